@@ -265,10 +265,10 @@ rp_rejoin_run(const RpRejoinRequest *request)
 
 	outside = CurrentMemoryContext;
 	rejoin->request = *request;
-	rejoin->node = rp_node_find(MyDatabaseId);
 	transaction_begin();
-	found = node_read(rejoin);
 	(void) rp_write_refusal(); /* waits until the workers have checked the node */
+	rejoin->node = rp_node_find(MyDatabaseId);
+	found = node_read(rejoin);
 	transaction_end();
 	if (!found || (request->is_automatic && !rejoin->has_left && !has_lost_state(rejoin->node)))
 	{
