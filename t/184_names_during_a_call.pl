@@ -57,4 +57,31 @@ SET my.go = on;
 SELECT count(*) || ' orphans' FROM replp2p.fk_violations();
 SQL
 
+$g->ddl(q{CREATE TABLE x.placed (id int PRIMARY KEY, k old); CREATE TABLE retyped (id int PRIMARY KEY, v text)});
+$g->sql('a', "INSERT INTO x.placed VALUES (1); SELECT replp2p.set_placement('x.placed', nodes => '{a}')");
+$g->eventually('b', 'SELECT count(*) = 2 FROM replp2p.aside_tables') or die 'b keeps its replica';
+race('ALTER TYPE old RENAME TO older; ALTER DOMAIN e RENAME TO old; ALTER SCHEMA x OWNER TO mallory',
+	"ALTER TABLE x.placed ADD CHECK (coalesce(k, 'x') IS NOT NULL);\n");
+is($g->sql('b', 'SELECT last_value FROM loot'), 1, 'the check of a shell gives her domain no right');
+
+# Let a change the schema while b writes a row.
+sub late_row
+{
+	my ($row, $commands) = @_;
+
+	$g->sql('b', 'SELECT replp2p.pause_apply()');
+	$g->sql('a', "SET replp2p.ddl_lock = off; $commands");
+	$g->sql('b', "INSERT INTO $row; SELECT replp2p.resume_apply()");
+}
+
+$g->ddl('CREATE TABLE parted (id int PRIMARY KEY, replp2p_gone bigint) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF parted DEFAULT');
+late_row('parted VALUES (1, 7)', 'CREATE TABLE one PARTITION OF parted FOR VALUES IN (1)');
+$g->sync;
+is($g->sql('b', 'TABLE one'), '1|7', 'a column does not hide the row that moves to a new partition');
+
+late_row(q{retyped VALUES (1, 'a')}, q{ALTER TABLE retyped ALTER v TYPE older USING CASE WHEN v = 'a' THEN 'x'::older END;
+	ALTER TYPE older RENAME TO oldest; ALTER DOMAIN old RENAME TO older});
+$g->eventually('a', 'SELECT EXISTS (TABLE retyped) OR EXISTS (TABLE replp2p.failed_changes)');
+is($g->sql('a', 'SELECT last_value FROM loot'), 1, 'USING for a late row gives her domain no right');
+
 done_testing();

@@ -48,7 +48,8 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 		Relation rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;
 		Form_pg_attribute att =
 			n > 0 && change != NULL
-				? TupleDescAttr(RelationGetDescr(rel), get_attnum(relation, new_name) - 1)
+				? TupleDescAttr(CreateTupleDescCopyConstr(RelationGetDescr(rel)),
+								get_attnum(relation, new_name) - 1)
 				: NULL;
 
 		for (uint64 i = 0; i < n; i++)

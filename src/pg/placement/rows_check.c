@@ -31,6 +31,7 @@
 
 #include "placement/rows_check.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
@@ -43,15 +44,15 @@ static bool
 query_finds(Oid relation, const char *targets, const char *rest)
 {
 	RpOwner before;
+	const char *query;
 	bool finds;
 
 	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relation));
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
-	if (SPI_connect() != SPI_OK_CONNECT ||
-		SPI_execute(psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_pinned_name(relation),
-							 rest),
-					false, 1) != SPI_OK_SELECT)
+	query = psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_pinned_name(relation), rest);
+	rp_functions_lower(rp_query_code_role(query));
+	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(query, false, 1) != SPI_OK_SELECT)
 		elog(ERROR, "could not check the rows of a table");
 	finds = SPI_processed > 0;
 	(void) SPI_finish();

@@ -51,6 +51,7 @@
 #include "rows/transaction.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/published.h"
 #include "support/texts.h"
@@ -70,6 +71,7 @@ typedef struct Step
 	bool depends;      /* on settings that are not known */
 	ExprState *state;  /* NULL: not needed yet */
 	ExprContext *context;
+	Oid role; /* of the names in `using` */
 } Step;
 
 struct RpConversion
@@ -724,6 +726,8 @@ static Datum
 step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row)
 {
 	ParamListInfo parameters = parameters_make(conversion, step, value, row);
+	RpOwner before = {false};
+	Datum result;
 
 	if (step->depends)
 		step_refuse(conversion, step, "the result of the conversion depends on settings");
@@ -731,6 +735,13 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step_refuse(conversion, step, "the result of USING does not depend on the row alone");
 	if (conversion->reshaped_later)
 		step_refuse(conversion, step, "that type has changed again after USING");
+	if (step->using != NULL)
+	{
+		if (step->cast == NULL)
+			step->role = rp_query_code_role(psprintf("SELECT (%s)", step->using));
+		rp_functions_begin(&before);
+		rp_functions_lower(step->role);
+	}
 	if (step->state == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
@@ -742,7 +753,9 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		MemoryContextSwitchTo(old);
 	}
 	step->context->ecxt_param_list_info = parameters;
-	return step_evaluate(step, &value->isnull);
+	result = step_evaluate(step, &value->isnull);
+	rp_function_end(&before);
+	return result;
 }
 
 /* Read a value by the functions of the type in which it was sent. */

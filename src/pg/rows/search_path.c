@@ -100,6 +100,7 @@ evaluate(void *arg)
 	rp_owner_begin_pinned(evaluation->owner, &before);
 	PG_TRY();
 	{
+		rp_functions_lower(rp_query_code_role(evaluation->query));
 		if (SPI_connect() != SPI_OK_CONNECT ||
 			SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
 			SPI_finish() != SPI_OK_FINISH)

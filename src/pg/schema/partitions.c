@@ -145,6 +145,8 @@ run_as(Oid role, const char *sql, Oid table, Oid type, Datum value)
 	RpOwner before;
 
 	rp_role_begin(role, true, &before);
+	if (!OidIsValid(type)) /* only the DELETE has an expression */
+		rp_functions_lower(rp_query_code_role(sql));
 	rp_owner_statement(sql, table);
 	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) !=
 		SPI_OK_SELECT)
@@ -169,13 +171,15 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	SPI_connect();
 	run_as(rp_code_role(table, NULL),
 		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE"
-					" RETURNING replp2p_gone AS r)"
+					" RETURNING COALESCE(replp2p_gone.*) AS r)"
 					" SELECT pg_catalog.array_agg(r) FROM gone",
 					name,
 					deparse_expression(there, deparse_context_for("replp2p_gone", table), true,
 									   false),
 					is_true ? "" : "NOT"),
 		   table, InvalidOid, (Datum) 0);
+	if (SPI_gettypeid(SPI_tuptable->tupdesc, 1) != rows->array_type)
+		elog(ERROR, "the rows of a partition have an unexpected type");
 	array = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 	if (!isnull)
 	{

@@ -328,7 +328,8 @@ target_add(Write *write, const char *name, const char *value, bool is_key)
 
 	if (attno <= 0)
 		return false;
-	att = TupleDescAttr(desc, attno - 1);
+	/* a copy, because the condition of a domain can alter the table */
+	att = memcpy(palloc0(sizeof(*att)), TupleDescAttr(desc, attno - 1), ATTRIBUTE_FIXED_PART_SIZE);
 	if (att->attgenerated)
 		return false;
 	getTypeInputInfo(att->atttypid, &input, &param);

@@ -26,18 +26,26 @@
 
 #include "access/htup_details.h"
 #include "access/relation.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_database.h"
 #include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "parser/parse_type.h"
+#include "parser/parser.h"
 #include "utils/acl.h"
+#include "utils/catcache.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -127,6 +135,71 @@ rp_code_role_reindex(Relation rel)
 	/* the server switches to the owner itself */
 	if (role != owner)
 		rp_functions_lower(role);
+}
+
+/* Count the roles that can give the name of a type to a domain: its owner, and its schema's. */
+static void
+type_name_visit(Search *search, const TypeName *name)
+{
+	Type tuple = LookupTypeName(NULL, name, NULL, true);
+	FormData_pg_type type;
+	Oid of_schema;
+
+	if (tuple == NULL)
+	{
+		search->role = RP_PUBLIC_ONLY;
+		return;
+	}
+	type = *(Form_pg_type) GETSTRUCT(tuple);
+	ReleaseSysCache(tuple);
+	of_schema = GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
+								ObjectIdGetDatum(type.typnamespace));
+	if (of_schema == ROLE_PG_DATABASE_OWNER)
+		of_schema =
+			GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
+	search->role = rp_role_lesser(rp_role_lesser(search->role, type.typowner), of_schema);
+	object_visit(search, TypeRelationId, type.oid);
+}
+
+/* Search the functions of a name, in its schema or in the search path. */
+static void
+function_name_visit(Search *search, const List *name)
+{
+	CatCList *all = SearchSysCacheList1(PROCNAMEARGSNSP, CStringGetDatum(strVal(llast(name))));
+	List *schemas = list_length(name) > 1
+						? list_make1_oid(get_namespace_oid(strVal(linitial(name)), true))
+						: fetch_search_path(false);
+
+	for (int i = 0; i < all->n_members; i++)
+	{
+		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
+
+		if (list_member_oid(schemas, form->pronamespace))
+			object_visit(search, ProcedureRelationId, form->oid);
+	}
+	ReleaseSysCacheList(all);
+}
+
+static bool
+names_visit(Node *raw, void *search)
+{
+	if (raw == NULL)
+		return false;
+	if (IsA(raw, TypeName))
+		type_name_visit(search, (TypeName *) raw);
+	if (IsA(raw, FuncCall))
+		function_name_visit(search, ((FuncCall *) raw)->funcname);
+	return raw_expression_tree_walker(raw, names_visit, search);
+}
+
+Oid
+rp_query_code_role(const char *query)
+{
+	Search search = {new_object_addresses(), GetUserId()};
+
+	(void) names_visit(linitial_node(RawStmt, raw_parser(query, RAW_PARSE_DEFAULT))->stmt, &search);
+	free_object_addresses(search.visited);
+	return search.role;
 }
 
 /* Search an object, its parts, and what they use. Built-in objects use nothing of users. */

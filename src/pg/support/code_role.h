@@ -32,4 +32,10 @@ void rp_code_role_plan(Oid table);
 /* Like rp_code_role_plan(), before the server builds the indexes of one table again. */
 void rp_code_role_reindex(Relation rel);
 
+/*
+ * Return the role for rp_functions_lower() before a query with a deparsed expression is analyzed.
+ * The names in its text may belong to other objects by now.
+ */
+Oid rp_query_code_role(const char *query);
+
 #endif /* RP_SUPPORT_CODE_ROLE_H */

@@ -80,8 +80,11 @@ rp_targets_qualify_utility(RpUtilityCall *call)
 void
 rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (access == OAT_POST_ALTER && class_id == NamespaceRelationId &&
-		has_privs_of_role(GetUserId(), GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
-													   ObjectIdGetDatum(object_id))))
+	if (class_id != NamespaceRelationId)
+		return;
+	if (access == OAT_DROP ||
+		(access == OAT_POST_ALTER &&
+		 has_privs_of_role(GetUserId(), GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
+														ObjectIdGetDatum(object_id)))))
 		LockDatabaseObject(NamespaceRelationId, object_id, NAME_PART, AccessExclusiveLock);
 }

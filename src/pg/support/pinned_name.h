@@ -20,7 +20,7 @@ char *rp_pinned_name(Oid relation);
 Oid rp_name_qualify(RangeVar *name);
 /* Qualify the tables of COPY FROM and TRUNCATE. */
 void rp_targets_qualify_utility(RpUtilityCall *call);
-/* Let ALTER SCHEMA wait for the pins. Called from the object access hook. */
+/* Let ALTER SCHEMA and DROP SCHEMA wait for the pins. Called from the object access hook. */
 void rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
 							void *arg);
 
