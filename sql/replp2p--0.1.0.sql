@@ -481,7 +481,8 @@ CREATE TABLE replp2p.restored_settings (
 	column_name name NOT NULL,				-- of a merge; else ''
 	setting text NOT NULL,					-- of a placement: its label
 	function_name text NOT NULL,			-- of handler custom; else ''
-	error_message text						-- of the last attempt
+	error_message text,						-- of the last attempt
+	has_identity_index boolean DEFAULT false	-- the primary key is not the key of the table
 );
 ALTER TABLE replp2p.restored_settings REPLICA IDENTITY FULL;	-- a publication needs one
 
@@ -489,7 +490,8 @@ ALTER TABLE replp2p.restored_settings REPLICA IDENTITY FULL;	-- a publication ne
 CREATE FUNCTION replp2p.get_dumped_settings() RETURNS SETOF replp2p.restored_settings
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 	SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname) AS table_name, s.kind,
-		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message
+		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message,
+		   c.relreplident = 'i' AS has_identity_index
 	FROM ((SELECT DISTINCT ON (relation, column_number, kind)
 				  relation, column_number, CASE column_name WHEN '' THEN 'handler' ELSE 'merge' END AS kind,
 				  setting, function_name

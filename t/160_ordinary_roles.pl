@@ -457,12 +457,12 @@ is($g->succeeded($chained), 0, 'also if its views form a cycle that is too long 
 $g->set('b', 'max_stack_depth', undef);
 
 $bystander->query_safe('CREATE TEMP VIEW kept AS SELECT w FROM viewed');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE VIEW only_here AS SELECT w FROM viewed');
+$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE VIEW hindering AS SELECT w FROM viewed');
 $g->sql('a', 'ALTER TABLE viewed DROP w');
 ok($g->eventually('b', 'SELECT attempts > 2 FROM replp2p.failed_changes'), 'a command has another hindrance, too');
 is($bystander->query_safe('SELECT count(*) FROM kept'), 0, 'then the temporary view stays');
 $g->set('b', 'replp2p.blocker_timeout', 0);
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP VIEW only_here');
+$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP VIEW hindering');
 my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');
 ok($g->eventually('b', "SELECT attempts > $attempts + 1 FROM replp2p.failed_changes"), 'also if no session may be terminated');
 $bystander->query_safe('DROP VIEW kept; CREATE TEMP VIEW orphan AS SELECT x FROM viewed');

@@ -95,6 +95,10 @@ $g->sql('b', 'DELETE FROM t');
 ok($g->eventually('a', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'no change is applied without the trigger of pg_repack');
 $g->sql('a', "SELECT repack.repack_drop('t'::regclass, 4)");
 $g->sync;
+$g->set($_, 'replp2p.dead_after', 1) foreach qw(a b c);
+$g->lose_slot('a', "SELECT create_pktype, create_log, create_trigger, enable_trigger FROM repack.tables WHERE relname = 'public.t' \\gexec");
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'a node that joins again removes them itself');
 ok($g->eventually($_, "SELECT count(*) = 0 FROM pg_class WHERE relname ~ '^(log|table|pk|index)_[0-9]'"), "nothing is left on $_") foreach qw(a b c);
 is($g->findings('a', $_), '', "health() finds nothing about $_") foreach qw(tables triggers schema equality);
 

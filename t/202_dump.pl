@@ -39,9 +39,16 @@ foreach my $jobs (1, 3)
 	ok($g->eventually('b', $places, 'named a, twice a, twice b'), 'and the placements');
 }
 
-run_log([ 'pg_dump', '-f', "$dump.part", '-t', 'account', '-t', 'replp2p.restored_settings', $g->node('a')->connstr('postgres') ]);
-$g->ddl("DROP TABLE account;\n" . slurp_file("$dump.part"));
-is($g->sql('b', $handlers), $expected, 'the dump of one table can have them, too');
+$g->ddl(<<'SQL');
+CREATE TABLE coded (id int PRIMARY KEY, code int NOT NULL, n int NOT NULL); CREATE UNIQUE INDEX by_code ON coded (code);
+ALTER TABLE coded REPLICA IDENTITY USING INDEX by_code;
+SELECT replp2p.set_column_merge('coded', 'n', 'max');
+SQL
+run_log([ 'pg_dump', '-f', "$dump.part", '-t', 'coded', '-t', 'replp2p.restored_settings', $g->node('a')->connstr('postgres') ]);
+$g->ddl("DROP TABLE coded;\n" . slurp_file("$dump.part"));
+like($g->sql('b', $handlers), qr/^coded.*max/m, 'a merge waits for the index of the replica identity');
+$g->ddl('DROP TABLE coded');
+
 $g->sql_all($_) foreach 'SELECT replp2p.pause_apply()', 'UPDATE account SET balance = balance + 1', 'SELECT replp2p.resume_apply()';
 $g->sync;
 is($g->sql($_, 'SELECT balance FROM account, named'), 102, "the counter counts on $_") foreach $g->names;

@@ -52,6 +52,7 @@
 #include "membership/join_undo.h"
 #include "node/worker.h"
 #include "rows/deferred.h"
+#include "rows/repack.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/owner.h"
@@ -460,6 +461,9 @@ rp_join_differences_copy(RpJoin *join)
 
 	rp_relation_maps_init();
 	rp_join_phase(join->node, "schema", NULL);
+	rp_join_write_begin(join);
+	rp_repack_remains_drop();
+	rp_join_write_commit(join);
 	rp_join_unsent_commands_save(join);
 	schema_match(join, hash);
 	tables = rp_join_tables(join);

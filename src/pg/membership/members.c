@@ -646,5 +646,6 @@ rp_member_forget(RpNode *node, int slot)
 	LWLockRelease(&node->contacts->lock);
 	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
 	node->schema->known_seqs[slot] = 0;
+	node->schema->group_lock.permitted[slot] = false;
 	LWLockRelease(&node->schema->lock);
 }

@@ -329,6 +329,11 @@ extension_drop_begin(Node *statement)
 	 */
 	stopped_in = GetCurrentSubTransactionId();
 	rp_workers_stop_and_wait(MyDatabaseId);
+	/* it can wait for these workers, with locks on our tables */
+	(void) rp_catalog_execute(
+		"SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+		" WHERE datname = current_database() AND backend_type = 'replp2p placement'",
+		SPI_OK_SELECT, NULL, 0);
 	return true;
 }
 

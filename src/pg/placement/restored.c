@@ -143,7 +143,7 @@ calls_find(Oid relation, MemoryContext memory)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT DISTINCT " CALL_OF_ROW " FROM replp2p.restored_settings s"
 					   " JOIN pg_index ON indrelid = to_regclass(table_name)"
-					   " WHERE (indisprimary OR indisreplident)"
+					   " WHERE ((indisprimary AND NOT has_identity_index) OR indisreplident)"
 					   " AND ($1 = 0 OR (indrelid = $1 AND kind <> 'placement')) ORDER BY 1",
 					   SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)

@@ -23,9 +23,7 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
-#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
-#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
@@ -47,6 +45,7 @@
 #include "utils/syscache.h"
 
 #include "rows/conversion.h"
+#include "rows/expression_code.h"
 #include "rows/reshape.h"
 #include "rows/transaction.h"
 #include "support/attempt.h"
@@ -564,50 +563,6 @@ using_explain(void *arg)
 {
 	errcontext("converting an older row with USING %s", (const char *) arg);
 	errhint("Create again what the expression needs, and drop it when the change is applied.");
-}
-
-/* Callback of check_functions_in_node(). */
-static bool
-function_describe(Oid function, void *code)
-{
-	static const AttrNumber bodies[] = {Anum_pg_proc_prosrc, Anum_pg_proc_prosqlbody};
-	HeapTuple tuple = function >= FirstNormalObjectId
-						  ? SearchSysCache1(PROCOID, ObjectIdGetDatum(function))
-						  : NULL;
-
-	if (tuple == NULL)
-		return false;
-	appendStringInfoString(code, quote_identifier(
-									 GetUserNameFromId(((Form_pg_proc) GETSTRUCT(tuple))->proowner,
-													   false)));
-	for (size_t i = 0; i < lengthof(bodies); i++)
-	{
-		bool isnull;
-		Datum value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
-		const char *body = isnull ? "" : TextDatumGetCString(value);
-
-		appendStringInfo(code, " %u ",
-						 hash_bytes((const unsigned char *) body, (int) strlen(body)));
-	}
-	ReleaseSysCache(tuple);
-	return false;
-}
-
-static bool
-functions_describe(Node *node, void *code)
-{
-	return node != NULL && (check_functions_in_node(node, function_describe, code) ||
-							expression_tree_walker(node, functions_describe, code));
-}
-
-char *
-rp_expression_code(Node *expression)
-{
-	StringInfoData code;
-
-	initStringInfo(&code);
-	(void) functions_describe(expression, &code);
-	return code.data;
 }
 
 List *

@@ -61,13 +61,6 @@ Datum rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P
 						bool *isnull);
 
 /*
- * Return a palloc'd fingerprint of the user-defined functions that expression calls. The
- * fingerprint changes if a function gets another body or owner, or if another function takes its
- * name.
- */
-char *rp_expression_code(Node *expression);
-
-/*
  * Return whether a type change has a USING expression that calls a user-defined function.
  * description is the text that schema/retype.c has written for the change.
  */

@@ -63,3 +63,14 @@ rp_repack_absent_required(void)
 				errhint("This is retried automatically. If pg_repack was killed, call "
 						"repack.repack_drop('table'::regclass, 4) on its node."));
 }
+
+/* The type pk_N is the first object of a run. */
+void
+rp_repack_remains_drop(void)
+{
+	if (rp_is_repack_schema(RP_REPACK_SCHEMA))
+		(void) rp_catalog_execute("SELECT repack.repack_drop(t.oid, 4) FROM pg_class t"
+								  " JOIN pg_class k ON k.relname = 'pk_' || t.oid"
+								  " WHERE k.relnamespace = 'repack'::regnamespace",
+								  SPI_OK_SELECT, NULL, 0);
+}

@@ -29,4 +29,7 @@ int rp_repack_trigger(Relation rel);
 /* ERROR while pg_repack copies a table. */
 void rp_repack_absent_required(void);
 
+/* Drop the objects of unfinished runs, such as those that a standby has from its primary. */
+void rp_repack_remains_drop(void);
+
 #endif /* RP_ROWS_REPACK_H */

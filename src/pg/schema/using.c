@@ -29,6 +29,7 @@
 #include "utils/syscache.h"
 
 #include "rows/conversion.h"
+#include "rows/expression_code.h"
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/owner.h"

@@ -1,0 +1,61 @@
+/*
+ * expression_code.c
+ *	  A fingerprint of the functions that an expression calls.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_proc.h"
+#include "common/hashfn.h"
+#include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "utils/builtins.h"
+#include "utils/syscache.h"
+
+#include "rows/expression_code.h"
+
+/* Callback of check_functions_in_node(). */
+static bool
+function_describe(Oid function, void *code)
+{
+	static const AttrNumber bodies[] = {Anum_pg_proc_prosrc, Anum_pg_proc_prosqlbody};
+	HeapTuple tuple = function >= FirstNormalObjectId
+						  ? SearchSysCache1(PROCOID, ObjectIdGetDatum(function))
+						  : NULL;
+
+	if (tuple == NULL)
+		return false;
+	appendStringInfoString(code, quote_identifier(
+									 GetUserNameFromId(((Form_pg_proc) GETSTRUCT(tuple))->proowner,
+													   false)));
+	for (size_t i = 0; i < lengthof(bodies); i++)
+	{
+		bool isnull;
+		Datum value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
+		const char *body = isnull ? "" : TextDatumGetCString(value);
+
+		appendStringInfo(code, " %u ",
+						 hash_bytes((const unsigned char *) body, (int) strlen(body)));
+	}
+	ReleaseSysCache(tuple);
+	return false;
+}
+
+static bool
+functions_describe(Node *node, void *code)
+{
+	return node != NULL && (check_functions_in_node(node, function_describe, code) ||
+							expression_tree_walker(node, functions_describe, code));
+}
+
+char *
+rp_expression_code(Node *expression)
+{
+	StringInfoData code;
+
+	initStringInfo(&code);
+	(void) functions_describe(expression, &code);
+	return code.data;
+}

@@ -1,0 +1,19 @@
+/*
+ * expression_code.h
+ *	  A fingerprint of the functions that an expression calls.
+ */
+#ifndef RP_ROWS_EXPRESSION_CODE_H
+#define RP_ROWS_EXPRESSION_CODE_H
+
+#include "postgres.h"
+
+#include "nodes/nodes.h"
+
+/*
+ * Return a palloc'd fingerprint of the user-defined functions that expression calls. The
+ * fingerprint changes if a function gets another body or owner, or if another function takes its
+ * name.
+ */
+char *rp_expression_code(Node *expression);
+
+#endif /* RP_ROWS_EXPRESSION_CODE_H */
