@@ -209,12 +209,6 @@ is_left_behind(RpNode *node, const RoleSpec *spec, const RpJoinRows *rows)
 		   !is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(spec->rolename)), true);
 }
 
-static Oid
-database_owner(void)
-{
-	return GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
-}
-
 /*
  * Forbid the login of a role that the sponsor does not have. Return false if the sponsor has the
  * role.
@@ -268,7 +262,7 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 			if (linitial_node(RoleSpec, privilege->grantees)->roletype == ROLESPEC_PUBLIC)
 				return has_grantor(statement);
 			return is_left_behind(node, linitial(privilege->grantees), rows) &&
-				   get_rolespec_oid(linitial(privilege->grantees), false) != database_owner();
+				   get_rolespec_oid(linitial(privilege->grantees), false) != rp_database_owner();
 		default:
 			return false;
 	}

@@ -142,14 +142,6 @@ attempt(void)
 }
 
 static void
-worker_open(Datum dboid, const char *name)
-{
-	rp_worker_open_alone(DatumGetObjectId(dboid), name);
-	MemoryContextSwitchTo(
-		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES));
-}
-
-static void
 attempt_await(long ms)
 {
 	MemoryContextReset(CurrentMemoryContext);
@@ -165,7 +157,7 @@ attempt_await(long ms)
 void
 rp_rejoin_alone_main(Datum dboid)
 {
-	worker_open(dboid, "rejoin");
+	rp_rejoin_worker_open(dboid, "rejoin");
 	while (attempt() != 0 && rp_rejoin_is_begun())
 		attempt_await(RETRY_MS);
 }
@@ -205,7 +197,7 @@ rp_failover_main(Datum dboid)
 	char dsn[P2P_DSN_SIZE];
 	RpNode *node;
 
-	worker_open(dboid, "failover");
+	rp_rejoin_worker_open(dboid, "failover");
 	if (!failover_begin(rp_node_current(), dsn))
 		return;
 	while ((node = rp_node_current()) != NULL ? rp_auto_rejoin_is_due(node) : rp_rejoin_is_begun())

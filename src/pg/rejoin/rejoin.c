@@ -47,9 +47,7 @@ request_run(void *unused)
 void
 rp_rejoin_main(Datum dboid)
 {
-	rp_worker_open_alone(DatumGetObjectId(dboid), "rejoin");
-	MemoryContextSwitchTo(
-		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES));
+	rp_rejoin_worker_open(dboid, "rejoin");
 	rp_job_work(&rp_shared->rejoin->job, request_run, NULL);
 }
 

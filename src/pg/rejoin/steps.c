@@ -24,6 +24,7 @@
 
 #include "access/xact.h"
 #include "miscadmin.h"
+#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 #include "join/former.h"
@@ -254,6 +255,14 @@ settings_restore(void)
 		rp_pause(LOOK_MS, RP_WAIT_RETRY);
 	if (node != NULL)
 		rp_restored_upkeep(node);
+}
+
+void
+rp_rejoin_worker_open(Datum dboid, const char *name)
+{
+	rp_worker_open_alone(DatumGetObjectId(dboid), name);
+	MemoryContextSwitchTo(
+		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES));
 }
 
 void

@@ -21,4 +21,7 @@ void rp_rejoin_run(const RpRejoinRequest *request);
  */
 bool rp_rejoin_is_begun(void);
 
+/* Connect a worker of this name to its database, and switch to memory for rp_rejoin_run(). */
+void rp_rejoin_worker_open(Datum dboid, const char *name);
+
 #endif /* RP_REJOIN_STEPS_H */

@@ -30,6 +30,7 @@
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_database.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
@@ -419,6 +420,18 @@ rp_table_of(const char *schema, const char *table)
 		strcmp(schema, RP_SCHEMA) == 0 ? rp_schema_oid() : get_namespace_oid(schema, true);
 
 	return OidIsValid(namespace) ? get_relname_relid(table, namespace) : InvalidOid;
+}
+
+Oid
+rp_namespace_owner(Oid schema)
+{
+	return GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner, ObjectIdGetDatum(schema));
+}
+
+Oid
+rp_database_owner(void)
+{
+	return GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
 }
 
 char *

@@ -152,6 +152,10 @@ Oid rp_table_of(const char *schema, const char *table);
 char *rp_relation_name(Oid relation);
 /* Return the owner of a table, or InvalidOid if it does not exist any more. */
 Oid rp_table_owner(Oid table);
+/* Return the owner of a schema, or InvalidOid if it does not exist. */
+Oid rp_namespace_owner(Oid schema);
+/* Return the owner of this database. */
+Oid rp_database_owner(void);
 /* Return the oid of a table of schema replp2p, or InvalidOid if it does not exist. */
 Oid rp_catalog_table(const char *name);
 /*

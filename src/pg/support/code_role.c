@@ -31,10 +31,8 @@
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
-#include "catalog/pg_database.h"
 #include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
-#include "catalog/pg_namespace.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_statistic_ext.h"
@@ -152,11 +150,9 @@ type_name_visit(Search *search, const TypeName *name)
 	}
 	type = *(Form_pg_type) GETSTRUCT(tuple);
 	ReleaseSysCache(tuple);
-	of_schema = GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
-								ObjectIdGetDatum(type.typnamespace));
+	of_schema = rp_namespace_owner(type.typnamespace);
 	if (of_schema == ROLE_PG_DATABASE_OWNER)
-		of_schema =
-			GetSysCacheOid1(DATABASEOID, Anum_pg_database_datdba, ObjectIdGetDatum(MyDatabaseId));
+		of_schema = rp_database_owner();
 	search->role = rp_role_lesser(rp_role_lesser(search->role, type.typowner), of_schema);
 	object_visit(search, TypeRelationId, type.oid);
 }

@@ -14,7 +14,6 @@
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "support/catalog.h"
 #include "support/pinned_name.h"
@@ -83,8 +82,6 @@ rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int
 	if (class_id != NamespaceRelationId)
 		return;
 	if (access == OAT_DROP ||
-		(access == OAT_POST_ALTER &&
-		 has_privs_of_role(GetUserId(), GetSysCacheOid1(NAMESPACEOID, Anum_pg_namespace_nspowner,
-														ObjectIdGetDatum(object_id)))))
+		(access == OAT_POST_ALTER && has_privs_of_role(GetUserId(), rp_namespace_owner(object_id))))
 		LockDatabaseObject(NamespaceRelationId, object_id, NAME_PART, AccessExclusiveLock);
 }
