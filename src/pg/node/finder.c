@@ -14,6 +14,7 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
+#include "tcop/tcopprot.h"
 #include "utils/snapmgr.h"
 
 #include "node/names.h"
@@ -47,6 +48,7 @@ rp_finder_main(Datum connect_to)
 	List *names;
 	ListCell *cell;
 
+	pqsignal(SIGTERM, die); /* the default handler would exit in the middle of a commit */
 	BackgroundWorkerUnblockSignals();
 	BackgroundWorkerInitializeConnectionByOid(DatumGetObjectId(connect_to), InvalidOid,
 											  BGWORKER_BYPASS_ALLOWCONN);
