@@ -22,10 +22,13 @@ sub captured
 	  $g->sql('a', 'SELECT captured_transactions, captured_batches, log_syncs FROM replp2p.stat_capture');
 }
 
+my $committed = 0;
+
 # Commit n transactions one after another.
 sub commits
 {
 	my ($n) = @_;
+	$committed += $n;
 	$g->sql('a', "DO 'BEGIN FOR i IN 1..$n LOOP INSERT INTO t (v) VALUES (i); COMMIT; END LOOP; END'");
 }
 
@@ -61,13 +64,19 @@ sub many_at_once
 	cmp_ok($now[2] - $syncs, '<=', 3, 'with as many syncs');
 }
 
-# capture pauses between batches
+# Capture pauses between batches. Any signal of the server ends the pause, so there are several attempts.
 {
-	my ($transactions, $batches) = captured();
-	commits(1) foreach 1 .. 20;
-	my $token = $g->sql('a', 'SELECT replp2p.current_token()');
-	my @now = captured();
-	is($now[0], $transactions + 20, 'who waits for capture ends its rest');
+	my ($transactions, $batches, $token, @now);
+	foreach (1 .. 5)
+	{
+		many_at_once();
+		($transactions, $batches) = captured();
+		commits(1) foreach 1 .. 20;
+		$token = $g->sql('a', 'SELECT replp2p.current_token()');
+		@now = captured();
+		last if $now[1] - $batches <= 2;
+	}
+	is($now[0], $transactions + 20, 'a session that waits for capture ends its pause');
 	cmp_ok($now[1] - $batches, '<=', 2, 'what has come meanwhile shares a batch');
 	is($g->sql('b', "SELECT replp2p.wait_for_token('$token', '1 minute')"), '', 'the other node gets it');
 }
@@ -94,6 +103,6 @@ sub received
 
 $g->sync;
 $g->same('t');
-is($g->sql('b', 'SELECT count(*) FROM t'), 5 + 3 * $many + 20, 'nothing is lost');
+is($g->sql('b', 'SELECT count(*) FROM t'), $committed, 'nothing is lost');
 $g->stop;
 done_testing();

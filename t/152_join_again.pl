@@ -106,7 +106,7 @@ my $offset = -s $c->logfile;
 restore();
 $g->set('c', 'replp2p.apply_ddl', 'off');
 my ($rc, $out, $err) = $c->psql('postgres', 'SELECT replp2p.rejoin()');
-like($err, qr/cannot choose by itself.*replp2p\.apply_ddl forbids/s, 'a node that trusts the members less joins by none that its superuser has not chosen');
+like($err, qr/cannot automatically choose.*replp2p\.apply_ddl forbids/s, 'a node that trusts the members less joins by none that its superuser has not chosen');
 $g->set('c', 'replp2p.apply_ddl', undef);
 $g->sql('c', 'SELECT replp2p.rejoin()');
 $g->ready('c');

@@ -310,12 +310,17 @@ state_has_applied(const RpLeave *leave, const P2pNodeState *state)
 	return p2p_member_has_met(&state->ack, &leave->had);
 }
 
-/* Condition of phase 2: the member stores the leave row and its deps, and is not joining. */
+/*
+ * Condition of phase 2: the member has the leave row and its deps, and is not joining. A member
+ * that has applied the row may have released a former member since then. Its vectors do not name
+ * that one.
+ */
 static bool
 state_has_leave(const RpLeave *leave, const P2pNodeState *state)
 {
 	return state->phase != P2P_PHASE_JOINING &&
-		   p2p_member_has_leave(&state->stored, &leave->me->self, leave->seq, &leave->had);
+		   (p2p_vector_get(&state->ack, &leave->me->self) >= leave->seq ||
+			p2p_member_has_leave(&state->stored, &leave->me->self, leave->seq, &leave->had));
 }
 
 /*
@@ -350,6 +355,8 @@ leave_row_insert(RpLeave *leave)
 	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	if (is_free)
+		RP_CRASH_POINT("leave_after_row");
 	return is_free;
 }
 

@@ -282,7 +282,7 @@ rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE])
 
 	if (!rp_apply_ddl)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("this node cannot choose by itself by which member it joins again"),
+				errmsg("this node cannot automatically choose the member by which it joins again"),
 				errdetail("It would have to trust any member like a superuser, and "
 						  "replp2p.apply_ddl forbids that."),
 				errhint(INVITE_HINT));
