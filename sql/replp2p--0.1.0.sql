@@ -482,16 +482,21 @@ CREATE TABLE replp2p.restored_settings (
 	setting text NOT NULL,					-- of a placement: its label
 	function_name text NOT NULL,			-- of handler custom; else ''
 	error_message text,						-- of the last attempt
-	has_identity_index boolean DEFAULT false	-- the primary key is not the key of the table
+	has_identity_index boolean DEFAULT false,	-- the primary key is not the key of the table
+	relation oid							-- that had the name when the row was restored
 );
 ALTER TABLE replp2p.restored_settings REPLICA IDENTITY FULL;	-- a publication needs one
+CREATE FUNCTION replp2p.bind_restored_setting() RETURNS trigger LANGUAGE c AS 'MODULE_PATHNAME', 'rp_restored_bind';
+CREATE TRIGGER bind BEFORE INSERT ON replp2p.restored_settings FOR EACH ROW EXECUTE FUNCTION replp2p.bind_restored_setting();
+ALTER TABLE replp2p.restored_settings ENABLE ALWAYS TRIGGER bind;
+COMMENT ON FUNCTION replp2p.bind_restored_setting() IS 'finds the table of a row of restored_settings; internal';
 
 -- What is in force, in the same form. It reads no shared memory, so it also works on a standby.
 CREATE FUNCTION replp2p.get_dumped_settings() RETURNS SETOF replp2p.restored_settings
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 	SELECT format('%s.%I', c.relnamespace::regnamespace, c.relname) AS table_name, s.kind,
 		   coalesce(a.attname, '') AS column_name, s.setting, s.function_name, NULL::text AS error_message,
-		   c.relreplident = 'i' AS has_identity_index
+		   c.relreplident = 'i' AS has_identity_index, NULL::oid AS relation
 	FROM ((SELECT DISTINCT ON (relation, column_number, kind)
 				  relation, column_number, CASE column_name WHEN '' THEN 'handler' ELSE 'merge' END AS kind,
 				  setting, function_name

@@ -74,7 +74,7 @@ sub late_row
 	$g->sql('b', "INSERT INTO $row; SELECT replp2p.resume_apply()");
 }
 
-$g->ddl('CREATE TABLE parted (id int PRIMARY KEY, replp2p_gone bigint) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF parted DEFAULT');
+$g->ddl('CREATE TABLE parted (id int PRIMARY KEY, t bigint) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF parted DEFAULT');
 late_row('parted VALUES (1, 7)', 'CREATE TABLE one PARTITION OF parted FOR VALUES IN (1)');
 $g->sync;
 is($g->sql('b', 'TABLE one'), '1|7', 'a column does not hide the row that moves to a new partition');

@@ -13,4 +13,4 @@ CREATE TYPE replp2p.conflict AS (relation text, key jsonb, older_node text, olde
 	newer_node text, newer_stamp timestamptz, newer_kind text);
 
 CREATE TABLE replp2p.restored_settings (table_name text, kind text, column_name name, setting text, function_name text,
-	error_message text, has_identity_index boolean);
+	error_message text, has_identity_index boolean, relation oid);

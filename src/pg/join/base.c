@@ -200,6 +200,8 @@ key_extract(Oid table, HeapTuple row)
 							   VARATT_IS_COMPRESSED(DatumGetPointer(values[a])))))
 			fits = false;
 	}
+	/* the WAL has the key of a deleted row with its TOAST values */
+	fits = fits && heap_compute_data_size(desc, values, nulls) <= BLCKSZ;
 	row = fits ? heap_form_tuple(desc, values, nulls) : NULL;
 	bms_free(key);
 	relation_close(rel, NoLock);

@@ -13,11 +13,14 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/namespace.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
+#include "utils/rel.h"
 
 #include "node/local_node.h"
 #include "node/worker.h"
@@ -33,11 +36,11 @@
 /* SQL: the call that puts row s into force. core/p2p_label.h has the format of a label. */
 #define CALL_OF_ROW \
 	"CASE s.kind WHEN 'merge' THEN" \
-	" format('SELECT replp2p.set_column_merge(%L, %L, %L)', table_name, column_name, setting)" \
+	" format('SELECT replp2p.set_column_merge(%L, %L, %L)', relation, column_name, setting)" \
 	" WHEN 'handler' THEN" \
-	" format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', table_name, setting," \
-	"  nullif(function_name, '') || format('(%1$s, %1$s, replp2p.conflict)', table_name))" \
-	" ELSE format('SELECT replp2p.set_placement(%L, %L, %L)', table_name," \
+	" format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', relation, setting," \
+	"  nullif(function_name, '') || format('(%1$s, %1$s, replp2p.conflict)', relation::regclass))" \
+	" ELSE format('SELECT replp2p.set_placement(%L, %L, %L)', relation," \
 	"  nullif(substring(setting, '[0-9]+'), '0')," \
 	"  (SELECT array_agg(m[1]) FROM regexp_matches(setting, ', @([^,]+)', 'g') m)) END"
 
@@ -45,6 +48,30 @@ static bool label_keep(const SecLabelStmt *label);
 static void table_restore(const AlterTableStmt *alter);
 static List *calls_find(Oid relation, MemoryContext memory);
 static void call_try(char *call);
+
+PG_FUNCTION_INFO_V1(rp_restored_bind);
+
+/* SQL: the trigger that sets column relation. The name may denote another role's table later. */
+Datum
+rp_restored_bind(PG_FUNCTION_ARGS)
+{
+	const TriggerData *trigger = (TriggerData *) fcinfo->context;
+	TupleDesc desc;
+	int column;
+	RpArg name;
+	Datum relation;
+
+	if (!CALLED_AS_TRIGGER(fcinfo) ||
+		RelationGetRelid(trigger->tg_relation) != rp_catalog_table("restored_settings"))
+		elog(ERROR, "this trigger is only for replp2p.restored_settings");
+	desc = RelationGetDescr(trigger->tg_relation);
+	column = SPI_fnumber(desc, "relation");
+	name = rp_arg_text(SPI_getvalue(trigger->tg_trigtuple, desc, SPI_fnumber(desc, "table_name")));
+	relation =
+		ObjectIdGetDatum(atooid(rp_catalog_text("SELECT concat(to_regclass($1)::oid)", &name, 1)));
+	return PointerGetDatum(heap_modify_tuple_by_cols(trigger->tg_trigtuple, desc, 1, &column,
+													 &relation, &(bool) {relation == 0}));
+}
 
 void
 rp_restored_utility(RpUtilityCall *call)
@@ -89,10 +116,10 @@ rp_restored_forget(Oid relation, const char *kind, const char *column)
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(kind), rp_arg_name(column)};
 
 	if (rp_catalog_has_row("restored_settings"))
-		(void) rp_catalog_execute(
-			"DELETE FROM replp2p.restored_settings"
-			" WHERE to_regclass(table_name) = $1 AND kind = $2 AND column_name = $3",
-			SPI_OK_DELETE, args, lengthof(args));
+		(void) rp_catalog_execute("DELETE FROM replp2p.restored_settings"
+								  " WHERE coalesce(relation, to_regclass(table_name)) = $1 AND "
+								  "kind = $2 AND column_name = $3",
+								  SPI_OK_DELETE, args, lengthof(args));
 }
 
 /*
@@ -142,7 +169,7 @@ calls_find(Oid relation, MemoryContext memory)
 		return NIL;
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT DISTINCT " CALL_OF_ROW " FROM replp2p.restored_settings s"
-					   " JOIN pg_index ON indrelid = to_regclass(table_name)"
+					   " JOIN pg_index ON indrelid = relation"
 					   " WHERE ((indisprimary AND NOT has_identity_index) OR indisreplident)"
 					   " AND ($1 = 0 OR (indrelid = $1 AND kind <> 'placement')) ORDER BY 1",
 					   SPI_OK_SELECT, args, lengthof(args));

@@ -18,7 +18,6 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
-#include "parser/parse_collate.h"
 #include "parser/parse_expr.h"
 #include "parser/parse_relation.h"
 #include "parser/parse_type.h"
@@ -26,22 +25,21 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
 #include "placement/rows_check.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/tree_query.h"
 
 /*
  * Run a query as the owner of the table, whose rights the client has, and with the settings of the
- * client. Returns whether it has a row. Names in the text are qualified as for these settings.
+ * client. Returns whether it has a row. $1 in the text stands for the expression `tree`.
  */
 static bool
-query_finds(Oid relation, const char *targets, const char *rest)
+query_finds(Oid relation, const char *targets, const char *rest, Node *tree)
 {
 	RpOwner before;
 	const char *query;
@@ -51,26 +49,18 @@ query_finds(Oid relation, const char *targets, const char *rest)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relation));
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
 	query = psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_pinned_name(relation), rest);
-	rp_functions_lower(rp_query_code_role(query));
-	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute(query, false, 1) != SPI_OK_SELECT)
-		elog(ERROR, "could not check the rows of a table");
+	SPI_connect();
+	rp_tree_query_run(query, list_make1(tree));
 	finds = SPI_processed > 0;
 	(void) SPI_finish();
 	rp_owner_end(&before);
 	return finds;
 }
 
-static char *
-expression_text(Oid relation, Node *expression)
-{
-	return deparse_expression(expression, deparse_context_for(get_rel_name(relation), relation),
-							  false, false);
-}
-
 bool
 rp_rows_exist(Oid relation)
 {
-	return query_finds(relation, "", "");
+	return query_finds(relation, "", "", NULL);
 }
 
 /* Add the names of a table and of one of its parts to an error, as the server does. */
@@ -91,19 +81,21 @@ null_refuse(Oid relation, const char *column)
 			names_report(relation, PG_DIAG_COLUMN_NAME, column));
 }
 
-/* ERROR if the value that a column is to have is NULL in some row. */
+/* ERROR if a column is NULL in some row; or with `value`, if that expression is. */
 static void
-nulls_check(Oid relation, const char *column, const char *value)
+nulls_check(Oid relation, const char *column, Node *value)
 {
-	if (query_finds(relation, "", psprintf("WHERE (%s) IS NOT DISTINCT FROM NULL", value)))
+	if (query_finds(relation, "",
+					psprintf("WHERE %s IS NOT DISTINCT FROM NULL",
+							 value != NULL ? "$1" : quote_identifier(column)),
+					value))
 		null_refuse(relation, column);
 }
 
 static void
 condition_check(Oid relation, const char *name, Node *condition)
 {
-	if (!query_finds(relation, "",
-					 psprintf("WHERE NOT (%s)", expression_text(relation, condition))))
+	if (!query_finds(relation, "", "WHERE NOT $1", condition))
 		return;
 	ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 			name != NULL
@@ -149,7 +141,6 @@ added_check(Oid relation, const Constraint *constraint)
 								  transformExpr(state, copyObject(constraint->raw_expr),
 												EXPR_KIND_CHECK_CONSTRAINT),
 								  "CHECK");
-	assign_expr_collations(state, condition);
 	condition_check(relation, constraint->conname, condition);
 	free_parsestate(state);
 	relation_close(rel, AccessShareLock);
@@ -181,45 +172,12 @@ validated_check(Oid relation, const char *name)
 }
 
 /*
- * Make conversions visible in the text of an expression. They have the same effect there as in an
- * assignment, which refuses a text that is too long, for example, where an explicit cast would cut
- * it.
- */
-static bool
-conversions_show(Node *node, void *context)
-{
-	if (node == NULL)
-		return false;
-	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)
-		((FuncExpr *) node)->funcformat = COERCE_EXPLICIT_CALL;
-	else if (IsA(node, RelabelType))
-		((RelabelType *) node)->relabelformat = COERCE_EXPLICIT_CAST;
-	else if (IsA(node, CoerceViaIO))
-		((CoerceViaIO *) node)->coerceformat = COERCE_EXPLICIT_CAST;
-	else if (IsA(node, CoerceToDomain))
-		((CoerceToDomain *) node)->coercionformat = COERCE_EXPLICIT_CAST;
-	return expression_tree_walker(node, conversions_show, context);
-}
-
-/*
- * expression_tree_walker() callback: text cannot tell how the elements of an array are converted,
- * or the columns of a row.
- */
-static bool
-converts_parts(Node *node, void *context)
-{
-	return node != NULL && (IsA(node, ArrayCoerceExpr) || IsA(node, ConvertRowtypeExpr) ||
-							expression_tree_walker(node, converts_parts, context));
-}
-
-/*
  * Compute an expression of a command for each row, and convert it to the type of a column, as an
- * assignment does. Returns false if a query cannot do that in the same way. *text: the converted
- * expression; NULL if the command itself fails, and says why.
+ * assignment does. Returns the converted expression; NULL if the command itself fails, and says
+ * why.
  */
-static bool
-values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name,
-			   char **text)
+static Node *
+values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeName *name)
 {
 	Relation rel = relation_open(relation, AccessShareLock);
 	ParseState *state = parse_begin(rel);
@@ -230,17 +188,11 @@ values_compute(Oid relation, Node *expression, ParseExprKind kind, const TypeNam
 	typenameTypeIdAndMod(state, name, &type, &typmod);
 	value = coerce_to_target_type(state, value, exprType(value), type, typmod, COERCION_ASSIGNMENT,
 								  COERCE_IMPLICIT_CAST, -1);
-	*text = NULL;
-	if (value != NULL && !converts_parts(value, NULL))
-	{
-		assign_expr_collations(state, value);
-		(void) conversions_show(value, NULL);
-		*text = expression_text(relation, value);
-		(void) query_finds(relation, psprintf("pg_catalog.count(%s)", *text), "");
-	}
+	if (value != NULL)
+		(void) query_finds(relation, "pg_catalog.count($1)", "", value);
 	free_parsestate(state);
 	relation_close(rel, AccessShareLock);
-	return *text != NULL || value == NULL;
+	return value;
 }
 
 /*
@@ -267,10 +219,10 @@ rp_rows_key_changes(Oid relation, const AlterTableCmd *change)
 
 /* ERROR if two rows have the same key when one of its columns has this value. */
 static void
-key_check(Oid relation, const char *column, char *value)
+key_check(Oid relation, const char *column, Node *value)
 {
 	Bitmapset *columns = key_columns(relation);
-	char *key = value;
+	const char *key = "$1";
 
 	for (int i = bms_next_member(columns, -1); i >= 0; i = bms_next_member(columns, i))
 	{
@@ -282,7 +234,8 @@ key_check(Oid relation, const char *column, char *value)
 	}
 	if (query_finds(relation, "",
 					psprintf("GROUP BY ROW(%s) HAVING pg_catalog.count(*) OPERATOR(pg_catalog.>) 1",
-							 key)))
+							 key),
+					value))
 		ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
 				errmsg("could not change the type of column \"%s\" of relation \"%s\"", column,
 					   get_rel_name(relation)),
@@ -301,27 +254,24 @@ is_required(Oid relation, const char *column)
 	return required;
 }
 
-/*
- * Convert the values of a column to another type. Returns false if values_compute() does, or if the
- * key gets another collation.
- */
+/* Convert the values of a column to another type. Returns false if the key gets a collation. */
 static bool
 type_check(Oid relation, const AlterTableCmd *change)
 {
 	const ColumnDef *changed = castNode(ColumnDef, change->def);
 	bool is_key = rp_rows_key_changes(relation, change);
 	ColumnRef *old = makeNode(ColumnRef);
-	char *value;
+	Node *value;
 
 	if (get_attnum(relation, change->name) <= 0)
 		return true; /* the command itself fails */
 	old->fields = list_make1(makeString(change->name));
 	old->location = -1;
-	if ((is_key && changed->collClause != NULL) ||
-		!values_compute(relation,
-						changed->raw_default != NULL ? changed->raw_default : (Node *) old,
-						EXPR_KIND_ALTER_COL_TRANSFORM, changed->typeName, &value))
+	if (is_key && changed->collClause != NULL)
 		return false;
+	value =
+		values_compute(relation, changed->raw_default != NULL ? changed->raw_default : (Node *) old,
+					   EXPR_KIND_ALTER_COL_TRANSFORM, changed->typeName);
 	if (value != NULL && is_required(relation, change->name))
 		nulls_check(relation, change->name, value);
 	if (value != NULL && is_key)
@@ -334,7 +284,6 @@ static bool
 column_check(Oid relation, const ColumnDef *column)
 {
 	Node *generated = NULL;
-	char *value;
 	bool is_not_null = column->is_not_null;
 	Oid type;
 	ListCell *cell;
@@ -355,9 +304,8 @@ column_check(Oid relation, const ColumnDef *column)
 		(generated != NULL && is_not_null))
 		return false; /* bigserial, for example, is no type */
 	if (generated != NULL)
-		return values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName,
-							  &value);
-	if (rp_rows_exist(relation))
+		(void) values_compute(relation, generated, EXPR_KIND_GENERATED_COLUMN, column->typeName);
+	else if (rp_rows_exist(relation))
 		null_refuse(relation, column->colname);
 	return true;
 }
@@ -369,7 +317,7 @@ rp_rows_check(Oid relation, const AlterTableCmd *change)
 	{
 		case AT_SetNotNull:
 			if (get_attnum(relation, change->name) > 0)
-				nulls_check(relation, change->name, quote_identifier(change->name));
+				nulls_check(relation, change->name, NULL);
 			return true;
 		case AT_AddColumn:
 			return column_check(relation, castNode(ColumnDef, change->def));

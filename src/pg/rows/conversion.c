@@ -17,6 +17,9 @@
  * that owner or to a superuser. A value of another type, or of one that does not exist any more, is
  * read as text.
  *
+ * The old types and the expression are no parts of the table any more, and their names may denote
+ * other objects by now. So each step chooses its role from the objects that it really uses.
+ *
  * Called by relation.c for each column of a map, and by values.c.
  */
 #include "postgres.h"
@@ -36,6 +39,7 @@
 #include "parser/parse_expr.h"
 #include "parser/parse_param.h"
 #include "parser/parser.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
@@ -70,7 +74,7 @@ typedef struct Step
 	bool depends;      /* on settings that are not known */
 	ExprState *state;  /* NULL: not needed yet */
 	ExprContext *context;
-	Oid role; /* of the names in `using` */
+	const char *author; /* of `using` */
 } Step;
 
 struct RpConversion
@@ -99,13 +103,14 @@ typedef struct Type
 /* A type change, as schema/retype.c has written it. */
 typedef struct TypeChange
 {
-	RpShape *shape;    /* how the text of values has changed; if set, no other field is */
-	List *settings;    /* char *, as in Step */
-	List *types;       /* Type *: the old one, those to which USING casts, the new one */
-	const char *using; /* as in Step */
-	const char *code;  /* as in Step */
-	int before_using;  /* number of the types that come before the expression */
-	List *sources;     /* char *, of its inputs; NULL: the row lacks one */
+	RpShape *shape;     /* how the text of values has changed; if set, no other field is */
+	List *settings;     /* char *, as in Step */
+	List *types;        /* Type *: the old one, those to which USING casts, the new one */
+	const char *using;  /* as in Step */
+	const char *code;   /* as in Step */
+	const char *author; /* as in Step */
+	int before_using;   /* number of the types that come before the expression */
+	List *sources;      /* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
 
 /* A column, as it is or was. */
@@ -305,6 +310,8 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 		}
 		else if (strcmp(name, RP_USING_CODE) == 0)
 			change->code = value;
+		else if (strcmp(name, RP_USING_ROLE) == 0)
+			change->author = value;
 		else if (strcmp(name, RP_USING_INPUT) == 0 || strcmp(name, RP_USING_SOURCE) == 0)
 			change->sources =
 				lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
@@ -395,6 +402,7 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 	step->to_typmod = type->typmod;
 	step->using = change->using;
 	step->code = change->code != NULL ? change->code : "";
+	step->author = change->author != NULL ? change->author : "";
 	step->settings = change->settings;
 	foreach(cell, change->sources)
 		step->inputs = lappend(step->inputs, input_make(lfirst(cell), conversion->column, table));
@@ -535,7 +543,15 @@ rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValu
 		value = &conversion->fill;
 	error_context_stack = &explain;
 	if (value->kind != P2P_VALUE_NULL)
+	{
+		RpOwner before;
+
+		rp_owner_begin(rp_expression_code_role(
+						   (Node *) makeNullConst(conversion->from, -1, InvalidOid)),
+					   &before);
 		converted = (NullableDatum) {value_read(conversion, value), false};
+		rp_owner_end(&before);
+	}
 	foreach(cell, conversion->steps)
 	{
 		if (!converted.isnull || ((Step *) lfirst(cell))->using != NULL)
@@ -596,6 +612,7 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	Oid *types = palloc_array(Oid, parameters->numParams);
 	const RawStmt *raw;
 	Node *expression;
+	RpOwner before;
 
 	for (int i = 0; i < parameters->numParams; i++)
 		types[i] = parameters->params[i].ptype;
@@ -605,11 +622,15 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	if (list_length(castNode(SelectStmt, raw->stmt)->targetList) != 1)
 		rp_change_refuse();
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
+	/* the input of a constant can check a domain, before its owner is known */
+	rp_functions_begin(&before);
+	rp_functions_lower(RP_PUBLIC_ONLY);
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (strcmp(rp_expression_code(expression), step->code) != 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a function has changed since it has converted the column"));
 	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);
+	rp_function_end(&before);
 	assign_expr_collations(parser, expression);
 	error_context_stack = explain.previous;
 	return (Expr *) expression;
@@ -676,12 +697,23 @@ step_evaluate(Step *step, bool *isnull)
 	return result;
 }
 
+/* Return the role that runs a step. The table may have got another owner since its command. */
+static Oid
+step_role(const Step *step)
+{
+	Oid role = rp_expression_code_role((Node *) step->cast);
+	Oid author = step->using != NULL ? get_role_oid(step->author, true) : role;
+
+	return OidIsValid(author) ? rp_role_lesser(role, author) : RP_PUBLIC_ONLY;
+}
+
 /* Run one step. This also sets value->isnull. */
 static Datum
 step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row)
 {
 	ParamListInfo parameters = parameters_make(conversion, step, value, row);
-	RpOwner before = {false};
+	MemoryContext old;
+	RpOwner before;
 	Datum result;
 
 	if (step->depends)
@@ -690,26 +722,21 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step_refuse(conversion, step, "the result of USING does not depend on the row alone");
 	if (conversion->reshaped_later)
 		step_refuse(conversion, step, "that type has changed again after USING");
-	if (step->using != NULL)
-	{
-		if (step->cast == NULL)
-			step->role = rp_query_code_role(psprintf("SELECT (%s)", step->using));
-		rp_functions_begin(&before);
-		rp_functions_lower(step->role);
-	}
+	old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
+	if (step->cast == NULL)
+		step->cast = using_analyze(step, parameters);
+	MemoryContextSwitchTo(old);
+	rp_owner_begin(step_role(step), &before);
 	if (step->state == NULL)
 	{
-		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
-
-		if (step->cast == NULL)
-			step->cast = using_analyze(step, parameters);
+		MemoryContextSwitchTo(GetMemoryChunkContext(step));
 		step->context = CreateStandaloneExprContext();
 		step->state = ExecInitExpr(expression_planner(step->cast), NULL);
 		MemoryContextSwitchTo(old);
 	}
 	step->context->ecxt_param_list_info = parameters;
 	result = step_evaluate(step, &value->isnull);
-	rp_function_end(&before);
+	rp_owner_end(&before);
 	return result;
 }
 

@@ -17,8 +17,8 @@
  * (schema/retype.c).
  *
  * RP_CHANGE_TIME is followed by the time of the command. RP_USING is followed by the USING
- * expression, and RP_USING_CODE by its rp_expression_code(). RP_USING_INPUT stands for another
- * column that the expression reads.
+ * expression, RP_USING_CODE by its rp_expression_code(), and RP_USING_ROLE by the name of its
+ * author. RP_USING_INPUT stands for another column that the expression reads.
  *
  * schema/translation.c replaces each RP_USING_INPUT by an RP_USING_SOURCE, which says where the
  * value comes from. Its value is {type, number of the sent column, its type, its changes ...}. For
@@ -28,6 +28,7 @@
 #define RP_CHANGE_TIME "=now"
 #define RP_USING "=using"
 #define RP_USING_CODE "=code"
+#define RP_USING_ROLE "=role"
 #define RP_USING_INPUT "=input"
 #define RP_USING_SOURCE "=source"
 

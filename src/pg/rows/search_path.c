@@ -24,6 +24,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/pinned_name.h"
+#include "support/tree_query.h"
 
 bool
 rp_error_lacks_name(int sqlerrcode)
@@ -82,29 +83,47 @@ rp_search_path_cure_table(Oid relid)
 	return text == NULL ? NULL : rp_search_path_cure(text);
 }
 
-/* A query that computes the expressions of a table. */
+/* An attempt to compute the expressions of a table. */
 typedef struct Evaluation
 {
-	Oid owner;
-	char *query;
+	Oid table;
+	List *trees;
 	bool lacks_name;
 } Evaluation;
 
-/* Callback of rp_attempt(): run the query as the role for the code of its table. */
+/* Return the expressions of a table's indexes and generated columns. */
+static List *
+expressions_read(Oid table)
+{
+	List *all = NIL;
+	ListCell *cell;
+
+	foreach(cell, (List *) stringToNode(text_query(
+					  "SELECT concat('(', string_agg(expression, ' '), ')') FROM " RP_EXPRESSIONS
+					  " e WHERE relid = $1",
+					  rp_arg_oid(table))))
+		all = IsA(lfirst(cell), List) ? list_concat(all, lfirst(cell)) : lappend(all, lfirst(cell));
+	return all;
+}
+
+/* Callback of rp_attempt(): compute them for one row, as the role for the code of the table. */
 static void
 evaluate(void *arg)
 {
 	Evaluation *evaluation = arg;
+	StringInfo query = makeStringInfo();
 	RpOwner before;
 
-	rp_owner_begin_pinned(evaluation->owner, &before);
+	appendStringInfoString(query, "SELECT 0");
+	for (int i = 1; i <= list_length(evaluation->trees); i++)
+		appendStringInfo(query, ", $%d", i);
+	appendStringInfo(query, " FROM ONLY %s LIMIT 1", rp_pinned_name(evaluation->table));
+	rp_owner_begin_pinned(rp_code_role(evaluation->table, NULL), &before);
 	PG_TRY();
 	{
-		rp_functions_lower(rp_query_code_role(evaluation->query));
-		if (SPI_connect() != SPI_OK_CONNECT ||
-			SPI_execute(evaluation->query, true, 0) != SPI_OK_SELECT ||
-			SPI_finish() != SPI_OK_FINISH)
-			elog(ERROR, "could not run \"%s\"", evaluation->query);
+		SPI_connect();
+		rp_tree_query_run(query->data, evaluation->trees);
+		SPI_finish();
 	}
 	PG_CATCH();
 	{
@@ -144,21 +163,13 @@ char *
 rp_search_path_try(Oid relid)
 {
 	RpArg args[] = {rp_arg_oid(relid)};
-	Evaluation evaluation = {0};
+	Evaluation evaluation = {relid};
 	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
 
 	if (cure == NULL ||
 		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return cure;
-	if (!rp_name_pin(relid))
-		return NULL;
-	evaluation = (Evaluation) {rp_code_role(relid, NULL)};
-	evaluation.query =
-		text_query("SELECT coalesce('SELECT ' || string_agg(expression, ', ') || ' FROM ONLY '"
-				   " || $1::regclass::text || ' LIMIT 1', '') FROM " RP_EXPRESSIONS
-				   " e WHERE relid = $1",
-				   rp_arg_oid(relid));
-	if (evaluation.query != NULL)
+	if (rp_name_pin(relid) && (evaluation.trees = expressions_read(relid)) != NIL)
 		(void) rp_attempt(evaluate, &evaluation);
 	return evaluation.lacks_name ? cure : NULL;
 }

@@ -31,15 +31,15 @@ char *rp_search_path_cure_table(Oid relid);
 char *rp_search_path_commands(void);
 
 /*
- * An SQL subquery that returns (relid, expression) for all index expressions, index predicates and
- * generated columns.
+ * An SQL subquery that returns (relid, expression tree) for all index expressions, index predicates
+ * and generated columns.
  */
 #define RP_EXPRESSIONS \
-	"(SELECT indrelid AS relid, pg_get_expr(indexprs, indrelid) AS expression" \
+	"(SELECT indrelid AS relid, indexprs AS expression" \
 	"  FROM pg_index WHERE indexprs IS NOT NULL" \
-	" UNION ALL SELECT indrelid, pg_get_expr(indpred, indrelid) FROM pg_index" \
+	" UNION ALL SELECT indrelid, indpred FROM pg_index" \
 	" WHERE indpred IS NOT NULL" \
-	" UNION ALL SELECT d.adrelid, pg_get_expr(d.adbin, d.adrelid) FROM pg_attrdef d" \
+	" UNION ALL SELECT d.adrelid, d.adbin FROM pg_attrdef d" \
 	" JOIN pg_attribute a" \
 	"  ON a.attrelid = d.adrelid AND a.attnum = d.adnum AND a.attgenerated <> '')"
 

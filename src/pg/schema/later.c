@@ -52,9 +52,9 @@ static void view_refresh(const RpSchemaLine *line);
 static RangeVar *unbuilt_find(const RpSchemaLine *line);
 static RangeVar *leftover_find(const RpSchemaLine *line);
 static RangeVar *index_select(const char *query, const RpArg *args, int nargs);
-static void index_build_concurrently(RangeVar *index);
-static void index_drop_concurrently(RangeVar *index);
-static void statement_run(Node *statement, const char *text);
+static Node *index_build_concurrently(RangeVar *index);
+static Node *index_drop_concurrently(RangeVar *index);
+static bool index_step(const RpSchemaLine *line, bool *builds);
 static void statement_process(Node *statement, const char *text);
 
 void
@@ -147,7 +147,7 @@ static void
 command_run(RpSchemaLine *line)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	RangeVar *index;
+	bool builds = false;
 
 	Assert(!IsTransactionOrTransactionBlock());
 	StartTransactionCommand();
@@ -168,11 +168,8 @@ command_run(RpSchemaLine *line)
 		return;
 	}
 	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-	while ((index = leftover_find(line)) != NULL)
-		index_drop_concurrently(index);
-	/* this loop runs once, unless the index's name is given to another index concurrently */
-	while ((index = unbuilt_find(line)) != NULL)
-		index_build_concurrently(index);
+	while (index_step(line, &builds))
+		;
 	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 }
 
@@ -259,7 +256,6 @@ index_select(const char *query, const RpArg *args, int nargs)
 	RangeVar *index = NULL;
 	RpCatalog catalog;
 
-	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(query, SPI_OK_SELECT, args, nargs) > 0)
 	{
@@ -268,12 +264,11 @@ index_select(const char *query, const RpArg *args, int nargs)
 							 pstrdup(NameStr(*DatumGetName(rp_column(0, 2)))), -1);
 	}
 	rp_catalog_close(&catalog);
-	CommitTransactionCommand();
 	MemoryContextSwitchTo(memory);
 	return index;
 }
 
-static void
+static Node *
 index_build_concurrently(RangeVar *index)
 {
 	ReindexStmt *reindex = makeNode(ReindexStmt);
@@ -281,10 +276,10 @@ index_build_concurrently(RangeVar *index)
 	reindex->kind = REINDEX_OBJECT_INDEX;
 	reindex->relation = index;
 	reindex->params = list_make1(makeDefElem("concurrently", (Node *) makeString("on"), -1));
-	statement_run((Node *) reindex, "REINDEX INDEX CONCURRENTLY");
+	return (Node *) reindex;
 }
 
-static void
+static Node *
 index_drop_concurrently(RangeVar *index)
 {
 	DropStmt *drop = makeNode(DropStmt);
@@ -295,19 +290,32 @@ index_drop_concurrently(RangeVar *index)
 	drop->behavior = DROP_RESTRICT;
 	drop->missing_ok = true;
 	drop->concurrent = true;
-	statement_run((Node *) drop, "DROP INDEX CONCURRENTLY");
+	return (Node *) drop;
 }
 
-/* Run a statement as if a client had sent it alone. */
-static void
-statement_run(Node *statement, const char *text)
+/*
+ * Drop one leftover. If none is left, build the index, and set *builds. Returns false if nothing
+ * was to be done. The index is built once, unless its name is given to another index concurrently.
+ */
+static bool
+index_step(const RpSchemaLine *line, bool *builds)
 {
 	MemoryContext memory = CurrentMemoryContext;
+	RangeVar *index;
 
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
-	statement_process(statement, text);
+	(void) rp_name_pin(line->built_on);
+	if (!*builds && (index = leftover_find(line)) != NULL)
+		statement_process(index_drop_concurrently(index), "DROP INDEX CONCURRENTLY");
+	else if ((index = unbuilt_find(line)) != NULL)
+	{
+		*builds = true;
+		statement_process(index_build_concurrently(index), "REINDEX INDEX CONCURRENTLY");
+	}
 	CommitTransactionCommand();
+	MemoryContextSwitchTo(memory);
+	return index != NULL;
 }
 
 /*

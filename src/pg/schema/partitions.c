@@ -25,6 +25,7 @@
 #include "executor/spi.h"
 #include "lib/stringinfo.h"
 #include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
 #include "parser/parse_node.h"
 #include "parser/parse_utilcmd.h"
 #include "partitioning/partbounds.h"
@@ -32,7 +33,6 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/ruleutils.h"
 
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
@@ -40,6 +40,7 @@
 #include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/tree_query.h"
 
 /* Rows that were deleted from one table. */
 typedef struct Rows
@@ -135,23 +136,23 @@ columns_list(Relation rel)
 	return list.data;
 }
 
-/*
- * Run a statement that writes to a table, as a role. The result is in SPI's memory, until
- * SPI_finish().
- */
-static void
-run_as(Oid role, const char *sql, Oid table, Oid type, Datum value)
+/* Make the collation of a partition key explicit, since the parser assigns collations again. */
+static Node *
+collations_keep(Node *node, void *arg)
 {
-	RpOwner before;
+	Node *copy = expression_tree_mutator(node, collations_keep, arg);
+	CollateExpr *collated;
 
-	rp_role_begin(role, true, &before);
-	if (!OidIsValid(type)) /* only the DELETE has an expression */
-		rp_functions_lower(rp_query_code_role(sql));
-	rp_owner_statement(sql, table);
-	if (SPI_execute_with_args(sql, OidIsValid(type), &type, &value, NULL, false, 0) !=
-		SPI_OK_SELECT)
-		elog(ERROR, "could not move rows to another partition");
-	rp_owner_end(&before);
+	if (copy == NULL || !IsA(copy, RelabelType) ||
+		!OidIsValid(exprCollation((Node *) ((RelabelType *) copy)->arg)) ||
+		!OidIsValid(exprCollation(copy)) ||
+		exprCollation(copy) == exprCollation((Node *) ((RelabelType *) copy)->arg))
+		return copy;
+	collated = makeNode(CollateExpr);
+	collated->arg = (Expr *) copy;
+	collated->collOid = exprCollation(copy);
+	collated->location = -1;
+	return (Node *) collated;
 }
 
 /* Delete the rows of a table for which the condition on the parent's columns is true, or is not. */
@@ -162,22 +163,21 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	Relation rel = table_open(table, AccessExclusiveLock);
 	Node *there = (Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
 	Rows *rows = palloc0_object(Rows);
-	const char *name = rp_pinned_name(RelationGetRelid(rel));
+	const char *sql = psprintf("WITH gone AS (DELETE FROM %s t WHERE $1 IS %s TRUE"
+							   " RETURNING COALESCE(t.*) AS r)"
+							   " SELECT pg_catalog.array_agg(r) FROM gone",
+							   rp_pinned_name(table), is_true ? "" : "NOT");
+	RpOwner before;
 	bool isnull;
 	Datum array;
 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
-	run_as(rp_code_role(table, NULL),
-		   psprintf("WITH gone AS (DELETE FROM %s replp2p_gone WHERE (%s) IS %s TRUE"
-					" RETURNING COALESCE(replp2p_gone.*) AS r)"
-					" SELECT pg_catalog.array_agg(r) FROM gone",
-					name,
-					deparse_expression(there, deparse_context_for("replp2p_gone", table), true,
-									   false),
-					is_true ? "" : "NOT"),
-		   table, InvalidOid, (Datum) 0);
+	rp_role_begin(rp_code_role(table, NULL), true, &before);
+	rp_owner_statement(sql, table);
+	rp_tree_query_run(sql, list_make1(collations_keep(there, NULL)));
+	rp_owner_end(&before);
 	if (SPI_gettypeid(SPI_tuptable->tupdesc, 1) != rows->array_type)
 		elog(ERROR, "the rows of a partition have an unexpected type");
 	array = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
@@ -236,18 +236,24 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 		role = rp_role_lesser(role, rp_code_role(lfirst_oid(cell), NULL));
 	foreach(cell, taken->tables)
 	{
-		const Rows *rows = lfirst(cell);
+		Rows *rows = lfirst(cell);
 		List *partitions = NIL;
 		ListCell *partition;
 		MemoryContext caller = CurrentMemoryContext;
+		const char *sql =
+			psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s"
+					 " FROM pg_catalog.unnest($1)"
+					 " RETURNING tableoid AS t) SELECT DISTINCT t FROM new",
+					 parent, rows->columns, rows->columns);
+		RpOwner before;
 
 		SPI_connect();
-		run_as(role,
-			   psprintf("WITH new AS (INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s"
-						" FROM pg_catalog.unnest($1)"
-						" RETURNING tableoid AS t) SELECT DISTINCT t FROM new",
-						parent, rows->columns, rows->columns),
-			   taken->parent, rows->array_type, rows->array);
+		rp_role_begin(role, true, &before);
+		rp_owner_statement(sql, taken->parent);
+		if (SPI_execute_with_args(sql, 1, &rows->array_type, &rows->array, NULL, false, 0) !=
+			SPI_OK_SELECT)
+			elog(ERROR, "could not move rows to another partition");
+		rp_owner_end(&before);
 		partitions = rp_column_oids(SPI_processed, caller);
 		SPI_finish();
 		foreach(partition, partitions)

@@ -241,9 +241,7 @@ keys_drop(Oid table)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
 		ALTERED
-		" SELECT o.conrelid, o.conname, format('ALTER TABLE %s ADD CONSTRAINT %I %s',"
-		"  o.conrelid::regclass, o.conname, pg_get_constraintdef(o.oid)), obj_description(o.oid,"
-		" 'pg_constraint')"
+		" SELECT o.conrelid, o.conname, o.oid, obj_description(o.oid, 'pg_constraint'), o.confrelid"
 		" FROM pg_constraint o JOIN pg_class c ON c.oid = o.conrelid"
 		" WHERE o.contype = 'f' AND o.conparentid = 0 AND c.relkind = 'p'"
 		" AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered))",
@@ -255,7 +253,11 @@ keys_drop(Oid table)
 
 		key->table = DatumGetObjectId(rp_column(i, 1));
 		rp_column_name(i, 2, key->name);
-		key->command = TextDatumGetCString(rp_column(i, 3));
+		(void) rp_name_pin(DatumGetObjectId(rp_column(i, 5)));
+		key->command = psprintf("ALTER TABLE %s ADD CONSTRAINT %s %s", rp_pinned_name(key->table),
+								quote_identifier(key->name),
+								TextDatumGetCString(
+									DirectFunctionCall1(pg_get_constraintdef, rp_column(i, 3))));
 		key->comment = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 4);
 		keys = lappend(keys, key);
 		MemoryContextSwitchTo(old);

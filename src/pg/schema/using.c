@@ -63,6 +63,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	if (expression == NULL || is_cast_of(expression, column->name))
 		return NULL;
 	analysis.using = palloc0_object(RpUsing);
+	analysis.using->author = command->role;
 	if (references_check(expression, &analysis))
 		return analysis.using;
 	parser = make_parsestate(NULL);

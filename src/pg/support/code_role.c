@@ -26,9 +26,7 @@
 
 #include "access/htup_details.h"
 #include "access/relation.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
-#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
@@ -40,10 +38,7 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
-#include "parser/parse_type.h"
-#include "parser/parser.h"
 #include "utils/acl.h"
-#include "utils/catcache.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -135,65 +130,62 @@ rp_code_role_reindex(Relation rel)
 		rp_functions_lower(role);
 }
 
-/* Count the roles that can give the name of a type to a domain: its owner, and its schema's. */
+/* Count the owner of a type or operator. That role chooses the function of a cast or an operator.
+ */
 static void
-type_name_visit(Search *search, const TypeName *name)
+owner_count(Search *search, int cache, AttrNumber column, Oid object)
 {
-	Type tuple = LookupTypeName(NULL, name, NULL, true);
-	FormData_pg_type type;
-	Oid of_schema;
-
-	if (tuple == NULL)
-	{
-		search->role = RP_PUBLIC_ONLY;
-		return;
-	}
-	type = *(Form_pg_type) GETSTRUCT(tuple);
-	ReleaseSysCache(tuple);
-	of_schema = rp_namespace_owner(type.typnamespace);
-	if (of_schema == ROLE_PG_DATABASE_OWNER)
-		of_schema = rp_database_owner();
-	search->role = rp_role_lesser(rp_role_lesser(search->role, type.typowner), of_schema);
-	object_visit(search, TypeRelationId, type.oid);
+	if (object >= FirstNormalObjectId)
+		search->role =
+			rp_role_lesser(search->role, GetSysCacheOid1(cache, column, ObjectIdGetDatum(object)));
 }
 
-/* Search the functions of a name, in its schema or in the search path. */
-static void
-function_name_visit(Search *search, const List *name)
+/* Callback of check_functions_in_node(). */
+static bool
+call_visit(Oid function, void *search)
 {
-	CatCList *all = SearchSysCacheList1(PROCNAMEARGSNSP, CStringGetDatum(strVal(llast(name))));
-	List *schemas = list_length(name) > 1
-						? list_make1_oid(get_namespace_oid(strVal(linitial(name)), true))
-						: fetch_search_path(false);
+	object_visit(search, ProcedureRelationId, function);
+	return false;
+}
 
-	for (int i = 0; i < all->n_members; i++)
-	{
-		Form_pg_proc form = (Form_pg_proc) GETSTRUCT(&all->members[i]->tuple);
-
-		if (list_member_oid(schemas, form->pronamespace))
-			object_visit(search, ProcedureRelationId, form->oid);
-	}
-	ReleaseSysCacheList(all);
+static List *
+operators_of(Node *node)
+{
+	if (IsA(node, OpExpr) || IsA(node, DistinctExpr) || IsA(node, NullIfExpr))
+		return list_make1_oid(((OpExpr *) node)->opno);
+	if (IsA(node, ScalarArrayOpExpr))
+		return list_make1_oid(((ScalarArrayOpExpr *) node)->opno);
+	return IsA(node, RowCompareExpr) ? ((RowCompareExpr *) node)->opnos : NIL;
 }
 
 static bool
-names_visit(Node *raw, void *search)
+node_visit(Node *node, void *search)
 {
-	if (raw == NULL)
+	ListCell *cell;
+
+	if (node == NULL)
 		return false;
-	if (IsA(raw, TypeName))
-		type_name_visit(search, (TypeName *) raw);
-	if (IsA(raw, FuncCall))
-		function_name_visit(search, ((FuncCall *) raw)->funcname);
-	return raw_expression_tree_walker(raw, names_visit, search);
+	if (!IsA(node, List) && !IsA(node, CaseWhen))
+		object_visit(search, TypeRelationId, exprType(node));
+	(void) check_functions_in_node(node, call_visit, search);
+	foreach(cell, operators_of(node))
+		owner_count(search, OPEROID, Anum_pg_operator_oprowner, lfirst_oid(cell));
+	if (IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
+								((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST))
+	{
+		owner_count(search, TYPEOID, Anum_pg_type_typowner, exprType(node));
+		owner_count(search, TYPEOID, Anum_pg_type_typowner,
+					getBaseType(exprType(linitial(((FuncExpr *) node)->args))));
+	}
+	return expression_tree_walker(node, node_visit, search);
 }
 
 Oid
-rp_query_code_role(const char *query)
+rp_expression_code_role(Node *expression)
 {
 	Search search = {new_object_addresses(), GetUserId()};
 
-	(void) names_visit(linitial_node(RawStmt, raw_parser(query, RAW_PARSE_DEFAULT))->stmt, &search);
+	(void) node_visit(expression, &search);
 	free_object_addresses(search.visited);
 	return search.role;
 }

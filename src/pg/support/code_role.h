@@ -33,9 +33,9 @@ void rp_code_role_plan(Oid table);
 void rp_code_role_reindex(Relation rel);
 
 /*
- * Return the role for rp_functions_lower() before a query with a deparsed expression is analyzed.
- * The names in its text may belong to other objects by now.
+ * Like rp_code_role(), for an analyzed expression that is no part of a table. The result has no
+ * right that the current user lacks.
  */
-Oid rp_query_code_role(const char *query);
+Oid rp_expression_code_role(Node *expression);
 
 #endif /* RP_SUPPORT_CODE_ROLE_H */
