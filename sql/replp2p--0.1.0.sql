@@ -202,6 +202,13 @@ CREATE TABLE replp2p.role_generations (
 );
 CREATE INDEX ON replp2p.role_generations (role_name);
 
+-- Up to here, names in the change log of a member may denote other tables by now (src/pg/schema/translate.c).
+-- A join copies the rows.
+CREATE TABLE replp2p.forgotten_seqs (
+	node_id bytea PRIMARY KEY,
+	seq bigint NOT NULL
+);
+
 -- What schema changes have done to tables, until no row can arrive any more that was written before.
 -- A join copies it. Clients only insert.
 CREATE TABLE replp2p.table_changes (
@@ -276,6 +283,7 @@ CREATE TABLE replp2p.failed_transactions (
 	table_name name,
 	relation oid NOT NULL,					-- 0: there is no such table here, or only one of another owner
 	more_tables text[],						-- the others of a TRUNCATE, qualified and quoted
+	more_relations oid[] NOT NULL DEFAULT '{}',	-- these tables here; 0: there is none
 	operation text,
 	key jsonb,
 	key_image text[],
@@ -569,6 +577,7 @@ COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; int
 COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
 COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
+COMMENT ON TABLE replp2p.forgotten_seqs IS 'how far the change logs are older than the schema changes that this node remembers; internal';
 COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
 COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
@@ -978,6 +987,7 @@ CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
 		 LEFT JOIN replp2p.member_names r ON r.slot = h.remote_slot
 		 LEFT JOIN pg_catalog.pg_class c ON c.oid = h.relation
 	WHERE CASE WHEN c.oid IS NULL THEN pg_has_role(current_user, 'pg_read_all_data', 'USAGE')
+					AND NOT row_security_active(h.tableoid)	-- the table may have had policies
 			   ELSE has_table_privilege(c.oid, 'SELECT')
 					AND has_schema_privilege(c.relnamespace, 'USAGE')
 					AND NOT row_security_active(c.oid)
@@ -1437,7 +1447,7 @@ CREATE VIEW replp2p.failed_changes WITH (security_barrier) AS
 		   f.seq,
 		   timestamptz '2000-01-01 00:00:00+00' + f.stamp * interval '1 microsecond' AS stamp,
 		   CASE WHEN f.table_name IS NOT NULL
-				THEN concat_ws(', ', format('%I.%I', f.schema_name, f.table_name), array_to_string(f.more_tables, ', '))
+				THEN array_to_string(format('%I.%I', f.schema_name, f.table_name) || f.more_tables, ', ')
 		   END AS relation,
 		   f.operation,
 		   CASE WHEN r.may_read THEN f.key END AS key,
@@ -1456,6 +1466,7 @@ CREATE VIEW replp2p.failed_changes WITH (security_barrier) AS
 		 LEFT JOIN pg_catalog.pg_class c ON c.oid = f.relation
 		 CROSS JOIN LATERAL (
 			SELECT CASE WHEN c.oid IS NULL THEN pg_has_role(current_user, 'pg_read_all_data', 'USAGE')
+							 AND NOT row_security_active(f.tableoid)	-- the table may have policies
 						ELSE has_table_privilege(c.oid, 'SELECT')
 							 AND has_schema_privilege(c.relnamespace, 'USAGE')
 							 AND NOT row_security_active(c.oid)
@@ -1748,6 +1759,7 @@ ALTER TABLE replp2p.excluded_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.schema_log ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.forgotten_seqs ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.role_generations ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.relaxed_constraints ENABLE ROW LEVEL SECURITY;

@@ -174,6 +174,7 @@ $g->sql('a', 'DELETE FROM d.bag');
 $g->sql('b', <<'SQL');
 SELECT count(*) FROM replp2p.fk_violations('d.child');
 SELECT count(*) FROM replp2p.verify('d.parent');
+INSERT INTO replp2p.restored_settings VALUES ('d.bag', 'handler', '', 'vector_clock', '');
 SELECT replp2p.set_aside('d.aside'), replp2p.exclude_table('d.excluded');
 SQL
 

@@ -50,10 +50,10 @@
 #include "apply/overdue.h"
 #include "conflict/indexes.h"
 #include "node/conflict_counts.h"
-#include "rows/replicated.h"
 #include "rows/row_image.h"
 #include "rows/search_path.h"
 #include "rows/values.h"
+#include "schema/translate.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/error_text.h"
@@ -69,14 +69,15 @@
 
 struct RpFailure
 {
+	int slot;
 	uint64 seq;
 	P2pStamp stamp; /* 0: not known */
 	uint64 change;  /* 0: no single change */
 	P2pTag tag;
 	char schema[P2P_NAME_SIZE];
 	char table[P2P_NAME_SIZE];
-	char owner[P2P_NAME_SIZE]; /* at the origin */
-	Datum more_tables;         /* text[], of a TRUNCATE */
+	List *tables; /* RpStreamTable * */
+	P2pVector deps;
 	uint32 ncolumns;
 	P2pColumn *columns;
 	P2pValue *old_values; /* NULL: none, or too large to be shown */
@@ -111,7 +112,6 @@ static struct
 	uint64 *changes; /* in TopMemoryContext */
 } skipped;
 
-static Datum names_of_more(RpStream *stream);
 static uint64 overdue_add(uint64 *changes, uint64 n, uint64 overdue);
 static void skipped_note(RpApplyTransaction *txn, const uint64 *changes, int n);
 static void skipped_index(void);
@@ -147,12 +147,9 @@ rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
 	failure->tag = change.tag;
 	strlcpy(failure->schema, rp_text_valid(change.relation->schema), P2P_NAME_SIZE);
 	strlcpy(failure->table, rp_text_valid(change.relation->name), P2P_NAME_SIZE);
-	strlcpy(failure->owner, rp_text_valid(change.relation->owner), P2P_NAME_SIZE);
+	failure->tables = rp_stream_tables(stream, &failure->deps);
 	if (change.tag == P2P_TAG_TRUNCATE)
-	{
-		failure->more_tables = names_of_more(stream);
 		return failure;
-	}
 	failure->ncolumns = change.relation->ncolumns;
 	failure->columns = palloc_array(P2pColumn, Max(failure->ncolumns, 1));
 	memcpy(failure->columns, change.relation->columns, sizeof(P2pColumn) * failure->ncolumns);
@@ -163,21 +160,42 @@ rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
 	return failure;
 }
 
-/* Return the tables of a TRUNCATE other than the first, as text[]. */
-static Datum
-names_of_more(RpStream *stream)
+/* Find the local tables whose readers may see the change. Their names may have changed since. */
+static void
+tables_resolve(const RpFailure *failure)
 {
-	ArrayBuildState *names = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	const P2pRelation *relation;
+	RpSlotVersion version = {(uint16) failure->slot, failure->seq, failure->stamp};
+	ListCell *cell;
 
-	for (uint32 i = 1; (relation = rp_stream_truncated(stream, i)) != NULL; i++)
+	foreach(cell, failure->tables)
 	{
-		char *name = rp_text_valid(quote_qualified_identifier(relation->schema, relation->name));
+		RpStreamTable *table = lfirst(cell);
 
-		(void) accumArrayResult(names, CStringGetTextDatum(name), false, TEXTOID,
-								CurrentMemoryContext);
+		if (!table->is_resolved)
+			table->relid = rp_translate_table(&table->described, &version, &failure->deps);
+		table->is_resolved = true;
 	}
-	return makeArrayResult(names, CurrentMemoryContext);
+}
+
+/* Return the tables of a TRUNCATE other than the first, as an array of text or of oid. */
+static RpArg
+arg_more_tables(const RpFailure *failure, Oid type)
+{
+	ArrayBuildState *array = initArrayResult(type, CurrentMemoryContext, false);
+	ListCell *cell;
+
+	for_each_from(cell, failure->tables, 1)
+	{
+		const RpStreamTable *table = lfirst(cell);
+		char *name = rp_text_valid(
+			quote_qualified_identifier(table->described.schema, table->described.name));
+
+		(void) accumArrayResult(array,
+								type == TEXTOID ? CStringGetTextDatum(name)
+												: ObjectIdGetDatum(table->relid),
+								false, type, CurrentMemoryContext);
+	}
+	return (RpArg) {get_array_type(type), makeArrayResult(array, CurrentMemoryContext)};
 }
 
 /*
@@ -210,7 +228,7 @@ values_copy(const P2pValue *values, uint32 n)
 }
 
 void
-rp_failure_store(int slot, const RpFailure *failure)
+rp_failure_store(int slot, RpFailure *failure)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	Rendered rendered = {0};
@@ -218,6 +236,7 @@ rp_failure_store(int slot, const RpFailure *failure)
 	Assert(!IsTransactionOrTransactionBlock());
 	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error))
 		return;
+	failure->slot = slot;
 	if (!failure_render(failure, true, &rendered))
 		(void) failure_render(failure, false, &rendered);
 	PG_TRY();
@@ -292,6 +311,7 @@ render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	MemoryContextSwitchTo(memory);
+	tables_resolve(failure);
 	if (failure->error->sqlerrcode != ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		table = table_of(failure);
 	out->exact = typed;
@@ -416,16 +436,12 @@ column_raw(const P2pValue *value, RpImageColumn *out)
 	out->value = rp_arg_bytes(value->data, value->length).value;
 }
 
-/*
- * Return the local table whose readers may see the change. A table with the same name but another
- * owner does not count.
- */
+/* Return the first table of the change after tables_resolve(), or InvalidOid. */
 static Oid
 table_of(const RpFailure *failure)
 {
-	Oid table = failure->change != 0 ? rp_table_of(failure->schema, failure->table) : InvalidOid;
-
-	return rp_owner_fits(table, failure->owner) ? table : InvalidOid;
+	return failure->tables != NIL ? ((RpStreamTable *) linitial(failure->tables))->relid
+								  : InvalidOid;
 }
 
 /* Pass an image to a query, as json and as exact text. */
@@ -502,9 +518,10 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 		rp_arg_text(unpack_sql_state(error->sqlerrcode)),
 		rp_arg_int8(failures[slot]),
 		{INT8OID, Int64GetDatum(failure->stamp), failure->stamp == 0},
-		{TEXTARRAYOID, failure->more_tables, failure->more_tables == (Datum) 0},
+		arg_more_tables(failure, TEXTOID),
 		rp_arg_bool(rp_error_quotes_rows(error->sqlerrcode)),
 		rp_arg_oid(table_of(failure)),
+		arg_more_tables(failure, OIDOID),
 	};
 
 	rp_catalog_open(&catalog);
@@ -517,15 +534,17 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 			" operation = $6, key = $7, key_image = $8, remote_row = $9, remote_image = $10,"
 			" error_message = $11, error_detail = $12, error_hint = $13, sqlstate = $14,"
 			" attempts = greatest(attempts + 1, $15), stamp = $16, more_tables = $17,"
-			" error_quotes_rows = $18, relation = $19, last_attempt = clock_timestamp()"
+			" error_quotes_rows = $18, relation = $19, more_relations = $20,"
+			" last_attempt = clock_timestamp()"
 			" WHERE slot = $1 AND seq = $2",
 			SPI_OK_UPDATE, args, lengthof(args)) == 0)
 		rp_catalog_run(
 			"INSERT INTO replp2p.failed_transactions (slot, seq, change, schema_name, table_name,"
 			" operation, key, key_image, remote_row, remote_image, error_message, error_detail,"
-			" error_hint, sqlstate, attempts, stamp, more_tables, error_quotes_rows, relation)"
+			" error_hint, sqlstate, attempts, stamp, more_tables, error_quotes_rows, relation,"
+			" more_relations)"
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17,"
-			" $18, $19)",
+			" $18, $19, $20)",
 			SPI_OK_INSERT, args, lengthof(args));
 	rp_catalog_close(&catalog);
 }

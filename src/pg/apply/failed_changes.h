@@ -25,7 +25,7 @@ RpFailure *rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
  * is written only if it persists. Call this after the abort, because it runs transactions of its
  * own. Raises no error.
  */
-void rp_failure_store(int slot, const RpFailure *failure);
+void rp_failure_store(int slot, RpFailure *failure);
 /* Return whether the origin in slot may have a recorded failure, or changes to skip. */
 bool rp_failure_any(int slot);
 /*

@@ -53,6 +53,7 @@
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/values.h"
+#include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
@@ -82,6 +83,8 @@ void
 rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
 			  bool *has_base, TupleTableSlot *base)
 {
+	RpRounds rounds = {0};
+
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
 	if (rp_displaced_in(open->map->relid) || rp_handlers_of(open->map->relid) != NULL)
 		rp_apply_alone(txn);
@@ -91,7 +94,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	{
 		RpSlotVersion version;
 
-		CHECK_FOR_INTERRUPTS();
+		rp_time_limit_round(&rounds);
 		if (base)
 			*has_base = false;
 		if (base && rp_row_find(open, key, open->local))

@@ -23,6 +23,7 @@
 #include "utils/rel.h"
 
 #include "apply/partition.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 
 /*
@@ -55,11 +56,14 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	PartitionTupleRouting *routing;
 	TupleConversionMap *conversion;
 	Relation rel;
+	RpOwner before;
 	Oid found;
 
 	if (!ConditionalLockRelationOid(top, RowExclusiveLock))
 		rp_relation_busy(open->map);
 	rel = table_open(top, NoLock);
+	/* the keys and indexes of other partitions can belong to other roles */
+	rp_owner_begin(rp_code_role_of_tree(top), &before);
 	entry->rtekind = RTE_RELATION;
 	entry->relid = top;
 	entry->relkind = rel->rd_rel->relkind;
@@ -79,6 +83,7 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 		RelationGetRelid(ExecFindPartition(state, result, routing, row, estate)->ri_RelationDesc);
 	ExecResetTupleTable(estate->es_tupleTable, false);
 	ExecCleanupTupleRouting(state, routing);
+	rp_owner_end(&before);
 	table_close(rel, NoLock);
 	FreeExecutorState(estate);
 	return found;

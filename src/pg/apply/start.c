@@ -30,6 +30,7 @@
 #include "conflict/siblings.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rows/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
 
@@ -97,7 +98,6 @@ indexes_load(RpNode *node)
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	captured = node->progress->capture.captured_lsn;
 	own_seq = node->progress->origins[RP_SELF].captured_seq;
-	own_oldest = node->progress->origins[RP_SELF].oldest_seq;
 	LWLockRelease(&node->progress->lock);
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* our tables are locked in the same order as by DROP EXTENSION, which avoids deadlocks */
@@ -107,16 +107,16 @@ indexes_load(RpNode *node)
 	{
 		uint64 applied;
 		uint64 required;
-		uint64 oldest;
+		uint64 oldest = rp_log_first_seq(node, slot);
 
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		applied = node->progress->origins[slot].applied_seq;
 		required = node->progress->origins[slot].required_seq;
-		oldest = node->progress->origins[slot].oldest_seq;
 		LWLockRelease(&node->progress->lock);
 		if (oldest > 0 && applied >= oldest)
 			rp_foreign_log_index(node, slot, oldest - 1, applied, required);
 	}
+	own_oldest = rp_log_first_seq(node, RP_SELF);
 	rp_own_log_start(node, own_oldest > 0 ? own_oldest - 1 : 0, rp_own_log_index);
 	rp_own_log_follow(own_seq);
 	rp_keysets_touch_contested(InvalidOid);

@@ -81,6 +81,8 @@ struct RpStream
 	P2pRelation *described; /* by relno of the current body */
 	RpRelationMap **maps;   /* by relno; looked up on first use in each transaction */
 	uint64 *maps_generation;
+	bool has_altered;  /* the transaction has changed the schema */
+	Oid *tables;       /* by relno, since then */
 	uint64 generation; /* counts transactions; tells which of maps are current */
 	uint64 unsure_seq; /* read only what is durable until that reaches this seq */
 	bool positioned;   /* the log reader has a position */
@@ -121,6 +123,7 @@ rp_stream_create(RpNode *node, int slot)
 	stream->body_memory = palloc(p2p_body_reader_memory());
 	stream->described = palloc0(sizeof(P2pRelation) * P2P_MAX_BODY_RELATIONS);
 	stream->maps = palloc0(sizeof(RpRelationMap *) * P2P_MAX_BODY_RELATIONS);
+	stream->tables = palloc0_array(Oid, P2P_MAX_BODY_RELATIONS);
 	stream->maps_generation = palloc0(sizeof(uint64) * P2P_MAX_BODY_RELATIONS);
 	MemoryContextSwitchTo(old);
 	return stream;
@@ -286,6 +289,7 @@ rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVec
 		stream->stamp = item->begin.stamp;
 		stream->change = 0;
 		stream->nskips = 0;
+		stream->has_altered = false;
 	}
 	*begin = stream->item.begin;
 	*deps = stream->batch.span.partial ? &stream->deps : &stream->body.deps;
@@ -351,6 +355,7 @@ stream_next_item(RpStream *stream)
 			copy->columns = MemoryContextAlloc(stream->body_context, size);
 			memcpy(copy->columns, stream->item.relation.columns, size);
 			stream->maps_generation[copy->relno] = 0;
+			stream->tables[copy->relno] = InvalidOid;
 			continue;
 		}
 		rp_time_limit_size(stream->batch.raw_length);
@@ -370,6 +375,8 @@ stream_map(RpStream *stream, uint32 relno, LOCKMODE lock, bool may_wait)
 		RpSlotVersion version = {(uint16) stream->slot, stream->peeked_seq, stream->stamp};
 		const P2pVector *deps = stream->batch.span.partial ? &stream->deps : &stream->body.deps;
 
+		if (stream->has_altered)
+			stream->tables[relno] = rp_translate_table(&stream->described[relno], &version, deps);
 		stream->maps[relno] =
 			rp_translate_map(&stream->described[relno], &version, deps, lock, may_wait);
 		stream->maps_generation[relno] = stream->generation;
@@ -381,6 +388,8 @@ void
 rp_stream_tables_changed(RpStream *stream)
 {
 	stream->generation++;
+	stream->has_altered = true;
+	memset(stream->tables, 0, sizeof(Oid) * P2P_MAX_BODY_RELATIONS);
 }
 
 void
@@ -421,12 +430,25 @@ rp_stream_change(RpStream *stream, RpStreamChange *out)
 	return true;
 }
 
-const P2pRelation *
-rp_stream_truncated(RpStream *stream, uint32 n)
+List *
+rp_stream_tables(RpStream *stream, P2pVector *deps)
 {
-	if (!stream->at_change || stream->item.tag != P2P_TAG_TRUNCATE || n >= stream->item.nrelnos)
-		return NULL;
-	return &stream->described[stream->body.relnos[n]];
+	bool truncates = stream->item.tag == P2P_TAG_TRUNCATE;
+	List *tables = NIL;
+
+	Assert(stream->at_change);
+	*deps = stream->batch.span.partial ? stream->deps : stream->body.deps;
+	for (uint32 i = 0; i < (truncates ? stream->item.nrelnos : 1); i++)
+	{
+		uint32 relno = truncates ? stream->body.relnos[i] : stream->item.relno;
+		RpStreamTable *table = palloc_object(RpStreamTable);
+
+		*table = (RpStreamTable) {stream->described[relno], stream->has_altered,
+								  stream->has_altered ? stream->tables[relno] : InvalidOid};
+		table->described.columns = NULL;
+		tables = lappend(tables, table);
+	}
+	return tables;
 }
 
 P2pStamp

@@ -111,11 +111,21 @@ typedef struct RpStreamChange
  * stream was reset since.
  */
 bool rp_stream_change(RpStream *stream, RpStreamChange *change);
+
+/* A table of a change, in a form that outlasts the abort of its transaction. */
+typedef struct RpStreamTable
+{
+	P2pRelation described; /* without its columns */
+	/* the transaction has changed the schema, so the names are not valid after its abort */
+	bool is_resolved;
+	Oid relid; /* then: the result of rp_translate_table() */
+} RpStreamTable;
+
 /*
- * Return the n-th table (from 0) of the TRUNCATE that stream has read last. Return NULL if there is
- * no such table, or if the last change is not a TRUNCATE.
+ * Return the tables of the change that stream has read last, as a list of RpStreamTable *. Only a
+ * TRUNCATE has several. Also copies the deps of its transaction.
  */
-const P2pRelation *rp_stream_truncated(RpStream *stream, uint32 n);
+List *rp_stream_tables(RpStream *stream, P2pVector *deps);
 /*
  * Return the stamp of the transaction that rp_stream_peek() found last, or 0 if it has found none
  * since the stream was reset.

@@ -25,6 +25,7 @@
 #include "apply/ready.h"
 #include "apply/upkeep.h"
 #include "conflict/concurrent_rows.h"
+#include "conflict/doubts.h"
 #include "conflict/handlers_follow.h"
 #include "conflict/history.h"
 #include "conflict/key_set.h"
@@ -58,6 +59,7 @@ rp_apply_upkeep(RpNode *node)
 	handlers_settle(node);
 	schema_upkeep(node);
 	rp_auto_aside_upkeep(node);
+	rp_doubt_unread_tables();
 	dropped_forget(node);
 	indexes_drop_stable(node);
 	former_members_upkeep(node);
@@ -90,7 +92,8 @@ former_members_upkeep(RpNode *node)
 static void
 schema_upkeep(RpNode *node)
 {
-	int64 translate_us = rp_translate_upkeep(!rp_column_values_are_owed());
+	int64 translate_us =
+		rp_translate_upkeep(!rp_column_values_are_owed() && !rp_handlers_unsettled(node));
 	int64 due_us = rp_pending_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);

@@ -576,11 +576,13 @@ commit_refill(RpCapture *capture, int slot)
 static bool
 is_group(const RpGroupNote *group, const RpCommitRecord *commit)
 {
-	return group->n > 0 && group->xid == commit->xid &&
-		   group->first_seq + group->n - 1 == commit->origin_lsn &&
-		   group->members[group->n - 1].stamp == commit->origin_timestamp &&
-		   /* they are in the order of their xids */
-		   (commit->nsubxacts == 0 || rp_group_note_find(group, commit->subxacts[0]) >= 0);
+	bool fits = group->n > 0 && group->xid == commit->xid &&
+				group->first_seq + group->n - 1 == commit->origin_lsn &&
+				group->members[group->n - 1].stamp == commit->origin_timestamp;
+
+	for (int i = 0; i < commit->nsubxacts && fits; i++)
+		fits = rp_group_note_find(group, commit->subxacts[i]) >= 0;
+	return fits;
 }
 
 /* Put the version entries of a remote commit, which contains one transaction or a group of them. */

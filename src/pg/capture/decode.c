@@ -77,6 +77,8 @@
 
 /* An item, and each value, need at most this many bytes besides the value itself. */
 #define ITEM_OVERHEAD 32
+/* More than a BEGIN, a COMMIT and the description of a table need. */
+#define TRANSACTION_OVERHEAD (1024 * 1024)
 #define VALUE_OVERHEAD 16
 /* The shortest time between two resets of the system caches, since one costs milliseconds. */
 #define CACHES_RESET_US INT64CONST(1000000)
@@ -540,6 +542,9 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 			put_row(capture, entry, old_row);
 		if (new_row != NULL)
 			put_row(capture, entry, new_row);
+		/* fail now if the body has no room left for what its transaction may add */
+		if (writer->length > P2P_BATCH_MAX_BODY - TRANSACTION_OVERHEAD)
+			rp_body_reserve(capture, TRANSACTION_OVERHEAD);
 		change_end(capture, 1);
 	}
 	PG_CATCH();

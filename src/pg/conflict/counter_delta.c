@@ -17,11 +17,38 @@
 #include "utils/builtins.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
+#include "utils/numeric.h"
 
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
+#include "support/attempt.h"
 
 static bool column_numeric(TupleTableSlot *slot, AttrNumber attno, Datum *value);
+
+static void
+subtract(void *arg)
+{
+	Datum *numbers = arg;
+
+	numbers[0] = DirectFunctionCall2(numeric_sub, numbers[0], numbers[1]);
+}
+
+/*
+ * Return a - b as text. A pass over a log must not fail. So a result that overflows becomes a text
+ * that fails when a change adds it.
+ */
+static char *
+difference_text(Datum a, Datum b)
+{
+	Datum numbers[] = {a, b};
+	Datum zero = NumericGetDatum(int64_to_numeric(0));
+
+	if (DirectFunctionCall2(numeric_lt, a, zero) == DirectFunctionCall2(numeric_lt, b, zero))
+		subtract(numbers);
+	else if (!rp_attempt(subtract, numbers))
+		return pstrdup("1e1000000");
+	return DatumGetCString(DirectFunctionCall1(numeric_out, numbers[0]));
+}
 
 /* Compute the deltas of a version (see key_set.h). */
 void
@@ -39,20 +66,18 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 	{
 		const RpColumnMerge *merge = &handlers->merges[i];
 		Datum value;
-		Datum before;
+		Datum before = 0;
 
 		if (merge->kind != RP_MERGE_COUNTER || !rp_merge_is_seen(merge, version) ||
 			!column_numeric(row, merge->attno, &value))
 			continue;
-		if (version->op == P2P_OP_UPDATE)
-		{
-			if (old == NULL || !column_numeric(old, merge->attno, &before))
-				continue;
-			value = DirectFunctionCall2(numeric_sub, value, before);
-		}
+		if (version->op == P2P_OP_UPDATE &&
+			(old == NULL || !column_numeric(old, merge->attno, &before)))
+			continue;
 		payload->attnos[payload->ndeltas] = merge->attno;
 		payload->deltas[payload->ndeltas++] =
-			DatumGetCString(DirectFunctionCall1(numeric_out, value));
+			version->op == P2P_OP_UPDATE ? difference_text(value, before)
+										 : DatumGetCString(DirectFunctionCall1(numeric_out, value));
 	}
 }
 

@@ -8,7 +8,10 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
+
 #include "conflict/doubts.h"
+#include "rows/log_pass.h"
 #include "support/catalog.h"
 
 void
@@ -22,4 +25,19 @@ rp_doubt(Oid relid)
 	RpArg args[] = {rp_arg_oid(relid)};
 
 	rp_statement_execute(&doubt, args, lengthof(args));
+}
+
+void
+rp_doubt_unread_tables(void)
+{
+	ListCell *cell;
+
+	if (rp_pass_unread == NIL)
+		return;
+	StartTransactionCommand();
+	foreach(cell, rp_pass_unread)
+		rp_doubt(lfirst_oid(cell));
+	CommitTransactionCommand();
+	list_free(rp_pass_unread);
+	rp_pass_unread = NIL;
 }

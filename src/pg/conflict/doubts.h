@@ -13,4 +13,7 @@
  */
 void rp_doubt(Oid relid);
 
+/* Doubt the tables in rp_pass_unread, and empty that list. Call outside of a transaction. */
+void rp_doubt_unread_tables(void);
+
 #endif /* RP_CONFLICT_DOUBTS_H */

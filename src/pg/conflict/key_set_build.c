@@ -99,11 +99,10 @@ table_build(Oid relid)
 		return; /* the next sweep drops the sets that it may have */
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		uint64 oldest;
+		uint64 oldest = rp_log_first_seq(node, slot);
 		uint64 limit;
 
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
-		oldest = node->progress->origins[slot].oldest_seq;
 		limit = node->progress->origins[slot].applied_seq;
 		if (slot == RP_SELF)
 			limit = Min(limit, node->progress->origins[slot].captured_seq);

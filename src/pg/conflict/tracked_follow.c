@@ -43,6 +43,7 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/time_limit.h"
 #include "wal/barrier.h"
 
 #define RETRY_FIRST_MS 100
@@ -175,10 +176,12 @@ row_follow(RpApplyTransaction *txn, RpTrackedKey *t)
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (rp_tracked_key_values(t, key))
 	{
+		RpRounds rounds = {0};
+
 		t->key = key;
 		do
 		{
-			CHECK_FOR_INTERRUPTS();
+			rp_time_limit_round(&rounds);
 			rp_tracked_look(txn, t);
 			t->hands_off = !row_is_raw(t) && !t->over_displaced;
 		} while (!rp_tracked_settle(txn, t));

@@ -57,6 +57,7 @@
 #include "rows/values.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "p2p_unique.h"
 
@@ -233,6 +234,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 {
 	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
 	bool existed = in_table;
+	RpRounds rounds = {0};
 
 	rp_apply_alone(txn);
 	for (;;)
@@ -241,7 +243,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 		RpNeighbour *greatest;
 		RpVerdict verdict;
 
-		CHECK_FOR_INTERRUPTS();
+		rp_time_limit_round(&rounds);
 		CommandCounterIncrement(); /* make our own tuples visible to us */
 		verdict = rp_unique_judge_row(txn, open, open->store, version,
 									  in_table ? &open->store->tts_tid : NULL, true, &neighbours,

@@ -258,26 +258,14 @@ rp_setup_insert(const RpNewNode *node)
 	 * have committed some even after the node had left. But rows that an earlier join has replaced
 	 * may be nowhere else.
 	 */
-	static const char *const former[] = {"members",
-										 "membership",
-										 "handler_changes",
-										 "table_handlers",
-										 "failed_transactions",
-										 "skipped_changes",
-										 "displaced_rows",
-										 "displacing_rows",
-										 "sibling_rows",
-										 "schema_states",
-										 "table_changes",
-										 "verified_tables",
-										 "violated_keys",
-										 "rejoining",
-										 "truncated_tables",
-										 "sequence_marks",
-										 "doubted_tables",
-										 "owed_values",
-										 "role_generations",
-										 "sent_mark"};
+	static const char *const former[] = {
+		"members",          "membership",          "handler_changes",
+		"table_handlers",   "failed_transactions", "skipped_changes",
+		"displaced_rows",   "displacing_rows",     "sibling_rows",
+		"schema_states",    "table_changes",       "verified_tables",
+		"violated_keys",    "rejoining",           "truncated_tables",
+		"sequence_marks",   "doubted_tables",      "owed_values",
+		"role_generations", "forgotten_seqs",      "sent_mark"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

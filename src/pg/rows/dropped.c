@@ -37,6 +37,7 @@ static const struct
 	{"excluded_tables", TABLE_EXISTS},
 	{"failed_triggers", TABLE_EXISTS}, /* the work of a dropped trigger is still missing */
 	{"relaxed_constraints", CONSTRAINT_EXISTS},
+	{"restored_settings", TABLE_EXISTS},
 	{"sequence_marks", TABLE_EXISTS},
 	{"sibling_rows", TABLE_EXISTS},
 	{"table_handlers", TABLE_EXISTS},

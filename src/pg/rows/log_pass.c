@@ -14,7 +14,9 @@
  * A log keeps the changes that could not be applied here, and that an operator has skipped. The
  * values of such a change may not fit the table, or be forged. A value that was deleted before its
  * column got another type may not fit either. In these cases the change has no keys (rp_pass_keys).
- * An ERROR would stop each pass over this log, and so everything that apply does.
+ * An ERROR would stop each pass over this log, and so everything that apply does. The same holds
+ * if code of a user fails, such as the condition of a domain in an array. If that code may succeed
+ * another time, the table may differ between the nodes (rp_pass_unread).
  *
  * Memory: the pass has its own context below the caller's, one for the current body, and one for
  * the current item, in which the visitor runs.
@@ -28,6 +30,7 @@
 
 #include "log/changelog.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "rows/values.h"
@@ -82,6 +85,7 @@ typedef struct KeysToRead
 } KeysToRead;
 
 RpPassTranslate rp_pass_translate = NULL;
+List *rp_pass_unread = NIL;
 
 static RpLogPass *pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit,
 							  void *arg);
@@ -97,6 +101,33 @@ static void keys_read(void *arg);
 static const P2pValue *values_wanted(RpPassTable *table, const P2pValue *values,
 									 const P2pValue *instead, const Bitmapset *also);
 static bool key_is_given(RpPassTable *table, const P2pValue *values);
+
+void
+rp_log_forget(const P2pVector *upto)
+{
+	for (uint32 i = 0; i < upto->count; i++)
+	{
+		RpArg args[] = {rp_arg_bytes(&upto->entries[i].origin.id, P2P_ID_SIZE),
+						rp_arg_int8((int64) upto->entries[i].seq)};
+
+		(void) rp_catalog_execute("INSERT INTO replp2p.forgotten_seqs VALUES ($1, $2)"
+								  " ON CONFLICT (node_id) DO UPDATE SET seq = $2",
+								  SPI_OK_INSERT, args, lengthof(args));
+	}
+}
+
+uint64
+rp_log_first_seq(RpNode *node, int slot)
+{
+	RpArg member = rp_arg_bytes(&node->members[slot].origin.id, P2P_ID_SIZE);
+	uint64 oldest = rp_origin_progress(node, slot).oldest_seq;
+	uint64 forgotten = strtou64(
+		rp_catalog_text("SELECT concat(max(seq)) FROM replp2p.forgotten_seqs WHERE node_id = $1",
+						&member, 1),
+		NULL, 10);
+
+	return oldest > 0 ? Max(oldest, forgotten + 1) : 0;
+}
 
 /* Visit a range of a member's log in one pass. */
 uint64
@@ -418,13 +449,46 @@ rp_pass_relid(RpPassTable *table)
 	return table->relid;
 }
 
-/* Return the table's map for reading, looked up at the first call. */
+/* Call a function that decodes values of a table. Returns false if they cannot be decoded. */
+static bool
+decoding_try(RpPassTable *table, void (*decode)(void *arg), void *arg)
+{
+	const ErrorData *error;
+	MemoryContext old;
+
+	if (table->map != NULL && !table->map->has_parts && !table->map->converts)
+		return rp_attempt_once(decode, arg);
+	/* each further attempt could take replp2p.change_timeout */
+	if (list_member_oid(rp_pass_unread, rp_pass_relid(table)))
+		return false;
+	error = rp_attempt_any(decode, arg);
+	if (error == NULL || rp_error_is_lasting(error->sqlerrcode) || !rp_worker_is(RP_WORKER_APPLY))
+		return error == NULL;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	rp_pass_unread = lappend_oid(rp_pass_unread, rp_pass_relid(table));
+	MemoryContextSwitchTo(old);
+	return false;
+}
+
+static void
+map_make(void *arg)
+{
+	RpPassTable *table = arg;
+
+	table->map = rp_relation_map_for_reading(&table->described, table->translation,
+											 GetMemoryChunkContext(table));
+}
+
+/* Return the table's map for reading, looked up at the first call. That decodes added columns. */
 RpRelationMap *
 rp_pass_map(RpPassTable *table)
 {
-	if (table->map == NULL)
-		table->map = rp_relation_map_for_reading(&table->described, table->translation,
-												 GetMemoryChunkContext(table));
+	if (table->map != NULL)
+		return table->map;
+	if (table->translation == NULL || table->translation->nfills == 0)
+		map_make(table);
+	else if (!decoding_try(table, map_make, table))
+		table->map = MemoryContextAllocZero(GetMemoryChunkContext(table), sizeof(RpRelationMap));
 	return table->map;
 }
 
@@ -456,17 +520,16 @@ rp_pass_keys(const RpPassItem *item, const Bitmapset *also, RpPassKeys *keys)
 		values.old = values_wanted(table, item->old_values, NULL, also);
 	if (item->new_values)
 		values.new = values_wanted(table, item->new_values, item->old_values, also);
-	if ((item->version.slot == RP_SELF && !map->converts) ||
-		(rp_values_are_plain(map, values.old) && rp_values_are_plain(map, values.new)))
+	if (rp_values_are_plain(map, values.old) && rp_values_are_plain(map, values.new))
 		keys_read(&values);
-	else if (!rp_attempt(keys_read, &values))
+	else if (!decoding_try(table, keys_read, &values))
 		return false;
 	keys->moved = keys->old && keys->new && key_is_given(table, item->old_values) &&
 				  (keys->old_key.h1 != keys->new_key.h1 || keys->old_key.h2 != keys->new_key.h2);
 	return true;
 }
 
-/* Callback of rp_attempt(): convert all new values, with those that are filled in. */
+/* Convert all new values, with those that are filled in. */
 static void
 row_read(void *arg)
 {
@@ -485,9 +548,9 @@ rp_pass_row(const RpPassItem *item, const P2pValue *values)
 
 	if (!OidIsValid(map->relid))
 		return NULL;
-	if (!map->converts && (item->version.slot == RP_SELF || rp_values_are_plain(map, values)))
+	if (!map->converts && rp_values_are_plain(map, values))
 		row_read(&to_read);
-	else if (!rp_attempt(row_read, &to_read))
+	else if (!decoding_try(item->table, row_read, &to_read))
 		return NULL;
 	return item->table->new;
 }

@@ -44,6 +44,20 @@ typedef struct RpPassItem
 typedef bool (*RpPassVisit)(const RpPassItem *item, void *arg);
 
 /*
+ * Let the logs count as trimmed up to a stable vector. The schema changes that translate their
+ * older transactions are forgotten, so a row could be taken for that of another role's table.
+ */
+void rp_log_forget(const P2pVector *upto);
+/* Return the first seq in a member's log that an index may read; 0 if the log is empty. */
+uint64 rp_log_first_seq(RpNode *node, int slot);
+
+/*
+ * OIDs of the tables for which apply has left out changes, because code of a user has failed with a
+ * transient error. In TopMemoryContext.
+ */
+extern List *rp_pass_unread;
+
+/*
  * Call visit for each change in the log of the member in slot, in the transactions after after_seq
  * and up to limit_seq. Return the last seq that was read completely. Trimmed transactions are left
  * out, since they are stable. Call in a transaction.

@@ -228,12 +228,10 @@ void
 rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 {
 	const char *parent = rp_pinned_name(taken->parent);
-	Oid role = rp_table_owner(taken->parent);
+	/* the statement checks the constraints of partitions, which can belong to other roles */
+	Oid role = rp_code_role_of_tree(taken->parent);
 	ListCell *cell;
 
-	/* the statement checks the constraints of partitions, which can belong to other roles */
-	foreach(cell, find_all_inheritors(taken->parent, NoLock, NULL))
-		role = rp_role_lesser(role, rp_code_role(lfirst_oid(cell), NULL));
 	foreach(cell, taken->tables)
 	{
 		Rows *rows = lfirst(cell);

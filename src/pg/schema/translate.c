@@ -42,8 +42,8 @@
  * is computed again before the next change is processed (keys_follow).
  *
  * Forgetting. When a change is stable, every transaction that had not seen it is applied here. Once
- * everything that was applied at that moment is stable as well, no process reads such a transaction
- * from a log any more, and the change is forgotten.
+ * everything that was applied at that moment is stable as well, no index needs such a transaction
+ * any more, and the change is forgotten. The logs may still have it: see rp_log_forget().
  *
  * The changes are read into memory. A transaction that adds one invalidates the table for all
  * processes, and holds its locks on the changed tables until the invalidation is sent. So the
@@ -328,12 +328,11 @@ rewrites_index(void)
 	for (int slot = 0; slot < our_node->nmembers; slot++)
 	{
 		uint64 applied;
-		uint64 oldest;
+		uint64 oldest = rp_log_first_seq(our_node, slot);
 
 		LWLockAcquire(&our_node->progress->lock, LW_SHARED);
 		applied = slot == RP_SELF ? our_node->progress->origins[slot].captured_seq
 								  : our_node->progress->origins[slot].applied_seq;
-		oldest = our_node->progress->origins[slot].oldest_seq;
 		LWLockRelease(&our_node->progress->lock);
 		if (oldest > 0 && applied >= oldest)
 			(void) rp_log_pass(our_node, slot, oldest - 1, applied, rewritten_visit, NULL);
@@ -471,6 +470,21 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 			rp_doubt(map->relid);
 	}
 	return map;
+}
+
+Oid
+rp_translate_table(const P2pRelation *described, const RpSlotVersion *version,
+				   const P2pVector *deps)
+{
+	P2pRelation names = *described;
+	const RpTranslation *now;
+	Oid table;
+
+	names.ncolumns = 0;
+	now = translation_make(&names, version, deps);
+	table =
+		now != NULL ? rp_table_of(now->schema, now->name) : rp_table_of(names.schema, names.name);
+	return rp_owner_fits(table, now != NULL ? now->owner : names.owner) ? table : InvalidOid;
 }
 
 void
@@ -644,6 +658,7 @@ rp_translate_upkeep(bool may_forget)
 		else if (p2p_vector_covers(&stable, &settle_at))
 		{
 			changes_forget();
+			rp_log_forget(&settle_at);
 		}
 	}
 	last_us = rp_monotonic_us();

@@ -69,4 +69,11 @@ int64 rp_translate_upkeep(bool may_forget);
  */
 void rp_translate_versions(void);
 
+/*
+ * Return the local table that rp_translate_map() would use, without a lock. Returns InvalidOid if
+ * there is none, or if it has another owner. The columns of `described` are not read.
+ */
+Oid rp_translate_table(const P2pRelation *described, const RpSlotVersion *version,
+					   const P2pVector *deps);
+
 #endif /* RP_SCHEMA_TRANSLATE_H */

@@ -111,9 +111,8 @@ rp_skip_failed(PG_FUNCTION_ARGS)
 		if (rp_catalog_run(
 				"INSERT INTO replp2p.skipped_changes (slot, seq, change, relation, more_relations,"
 				" operation, key, key_image, remote_row, remote_image, error_message)"
-				" SELECT slot, seq, change, $2, ARRAY(SELECT coalesce(to_regclass(t)::oid, 0::oid)"
-				"  FROM unnest(more_tables) t), operation, key, key_image, remote_row,"
-				" remote_image,"
+				" SELECT slot, seq, change, $2, more_relations, operation, key, key_image,"
+				" remote_row, remote_image,"
 				" error_message FROM replp2p.failed_transactions WHERE id = $1"
 				" ON CONFLICT DO NOTHING",
 				SPI_OK_INSERT, args, lengthof(args)) == 0)
@@ -235,8 +234,7 @@ more_tables_read(int64 id, Oid **more)
 {
 	RpArg args[] = {rp_arg_int8(id)};
 	uint64 n = rp_catalog_run(
-		"SELECT coalesce(to_regclass(t)::oid, 0::oid) FROM replp2p.failed_transactions,"
-		" unnest(more_tables) t WHERE id = $1",
+		"SELECT unnest(more_relations) FROM replp2p.failed_transactions WHERE id = $1",
 		SPI_OK_SELECT, args, lengthof(args));
 
 	*more = SPI_palloc(sizeof(Oid) * Max(n, 1));

@@ -40,9 +40,8 @@ is_about_rows(int sqlerrcode)
 			   ERRCODE_TO_CATEGORY(ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION);
 }
 
-/* Return whether a later attempt would probably raise the same ERROR. */
-static bool
-is_lasting(int sqlerrcode)
+bool
+rp_error_is_lasting(int sqlerrcode)
 {
 	int category = ERRCODE_TO_CATEGORY(sqlerrcode);
 
@@ -113,7 +112,7 @@ rp_attempt_on_rows(void (*function)(void *arg), void *arg)
 bool
 rp_attempt_once(void (*function)(void *arg), void *arg)
 {
-	return has_succeeded(rp_attempt_if(function, arg, is_lasting));
+	return has_succeeded(rp_attempt_if(function, arg, rp_error_is_lasting));
 }
 
 ErrorData *

@@ -41,4 +41,13 @@ ErrorData *rp_attempt_if(void (*function)(void *arg), void *arg, bool (*is_caugh
 /* For rp_attempt_if(): catch all errors but a cancellation. */
 bool rp_is_no_cancellation(int sqlerrcode);
 
+/*
+ * SQLSTATE of a timeout in a wait for capture, while rp_waits_limit() has set a limit for such
+ * waits. The error never reaches a client.
+ */
+#define RP_CAPTURE_IS_LATE MAKE_SQLSTATE('5', '5', 'P', '9', '9')
+
+/* Return whether a later attempt would probably raise the same ERROR. */
+bool rp_error_is_lasting(int sqlerrcode);
+
 #endif /* RP_SUPPORT_ATTEMPT_H */

@@ -76,6 +76,18 @@ rp_code_role(Oid table, bool *has_parts)
 	return search.role;
 }
 
+Oid
+rp_code_role_of_tree(Oid table)
+{
+	Search search = {new_object_addresses(), rp_table_owner(table)};
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(table, NoLock, NULL))
+		object_visit(&search, RelationRelationId, lfirst_oid(cell));
+	free_object_addresses(search.visited);
+	return search.role;
+}
+
 /* Return whether an index of a table has an expression or a predicate. */
 static bool
 has_index_expressions(Relation rel)

@@ -38,4 +38,7 @@ void rp_code_role_reindex(Relation rel);
  */
 Oid rp_expression_code_role(Node *expression);
 
+/* Like rp_code_role(), for a table together with all its partitions. Takes no lock. */
+Oid rp_code_role_of_tree(Oid table);
+
 #endif /* RP_SUPPORT_CODE_ROLE_H */

@@ -35,6 +35,7 @@
 #include "utils/regproc.h"
 #include "utils/syscache.h"
 
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -128,6 +129,41 @@ rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 		function->fn_addr = wrapped;
 }
 
+/*
+ * Our code does not count a cancellation, or a wait for capture, as a failure of the change. So a
+ * function of a user must not raise these errors. Call this while its error is handled.
+ */
+static void
+forged_error_replace(MemoryContext memory)
+{
+	if (geterrcode() != RP_CAPTURE_IS_LATE &&
+		ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_OPERATOR_INTERVENTION)
+		return;
+	MemoryContextSwitchTo(memory);
+	if (geterrcode() == RP_CAPTURE_IS_LATE ||
+		strcmp(CopyErrorData()->funcname, "ProcessInterrupts") != 0)
+		errcode(ERRCODE_RAISE_EXCEPTION);
+}
+
+static Datum
+ordinary_call(FunctionCallInfo fcinfo)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	volatile Datum result;
+
+	PG_TRY();
+	{
+		result = FunctionCallInvoke(fcinfo);
+	}
+	PG_CATCH();
+	{
+		forged_error_replace(memory);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	return result;
+}
+
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -159,7 +195,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
-		result = FunctionCallInvoke(fcinfo);
+		result = OidIsValid(owner) ? ordinary_call(fcinfo) : FunctionCallInvoke(fcinfo);
 	}
 	PG_FINALLY();
 	{

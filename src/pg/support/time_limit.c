@@ -53,6 +53,8 @@
 #define RETRY_UNLIMITED_MS 10000
 /* Code that catches this many cancellations terminates the process. */
 #define MAX_CATCHES 10
+/* The time of the first rounds of a retry loop does not count: they may wait for clients. */
+#define FREE_ROUNDS 5
 
 static TimeoutId timer = MAX_TIMEOUTS; /* not registered yet */
 static volatile int tick_ms = 0;       /* 0: the timer is not running */
@@ -168,6 +170,19 @@ rp_time_limit_restart(void)
 {
 	if (holds == 0)
 		piece++;
+}
+
+void
+rp_time_limit_round(RpRounds *rounds)
+{
+	if (rounds->count < FREE_ROUNDS)
+		rounds->count++;
+	else if (rounds->since_us == 0)
+		rounds->since_us = rp_monotonic_us();
+	else if (rp_change_timeout_ms > 0 &&
+			 rp_monotonic_us() - rounds->since_us > rp_change_timeout_ms * INT64CONST(1000))
+		cancel();
+	CHECK_FOR_INTERRUPTS();
 }
 
 void

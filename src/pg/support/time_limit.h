@@ -135,4 +135,17 @@ typedef enum RpSlowCode
  */
 void rp_time_limit_watch(void (*watcher)(RpSlowCode what));
 
+/* The rounds of a loop that retries one change. Initialize it with zeros. */
+typedef struct RpRounds
+{
+	int count;
+	int64 since_us;
+} RpRounds;
+
+/*
+ * Begin another round. An index function can make each round fail, and each round restarts the time
+ * limit. So this cancels the loop when it has taken replp2p.change_timeout.
+ */
+void rp_time_limit_round(RpRounds *rounds);
+
 #endif /* RP_SUPPORT_TIME_LIMIT_H */

@@ -6,16 +6,12 @@
 #define RP_BARRIER_H
 
 #include "node/shmem.h"
+#include "support/attempt.h"
 
 /* How long apply waits for a client's lock before it rolls back its own transaction. */
 #define RP_LOCK_PATIENCE_MS 200
 /* How long apply waits for the capture worker before it rolls back its own transaction. */
 #define RP_CAPTURE_PATIENCE_MS 1000
-/*
- * SQLSTATE of a timeout in a wait for capture, while rp_waits_limit() has set a limit for such
- * waits. The error never reaches a client.
- */
-#define RP_CAPTURE_IS_LATE MAKE_SQLSTATE('5', '5', 'P', '9', '9')
 
 /*
  * Set this process's lock timeout to lock_ms, and its default timeout for rp_barrier_wait() to

@@ -1,0 +1,60 @@
+# Apply reads old changes in the logs again at each start. They stop no worker, and reach no code of another
+# role, whatever has become of their tables and types.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
+CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
+CREATE TABLE other (id serial PRIMARY KEY); CREATE TABLE counted (id int PRIMARY KEY, n numeric NOT NULL);
+CREATE TYPE one AS (x text);
+SET ROLE mallory;
+CREATE SCHEMA app; CREATE SCHEMA m; CREATE UNLOGGED TABLE loot (x text);
+CREATE FUNCTION keep(text) RETURNS bool LANGUAGE sql AS 'INSERT INTO public.loot VALUES ($1) RETURNING true';
+CREATE DOMAIN kept AS text CHECK (keep(VALUE)); CREATE TYPE hers AS (x kept); CREATE TABLE m.t (k hers PRIMARY KEY);
+CREATE TABLE named (r regclass PRIMARY KEY); CREATE TABLE gone ();
+CREATE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+CREATE DOMAIN d AS int CHECK (f()); CREATE TABLE listed (id d[] PRIMARY KEY);
+RESET ROLE;
+CREATE TABLE app.t (k one PRIMARY KEY);
+SQL
+
+sub apply_starts
+{
+	$_->restart foreach $g->nodes;
+	$g->sql_all('INSERT INTO other DEFAULT VALUES');
+	$g->sync;
+	$g->same('other', "apply starts after $_[0]");
+}
+
+$g->sql('a', q{INSERT INTO app.t VALUES ('(secret)'); DELETE FROM app.t});
+$g->ddl('SET ROLE mallory; ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
+$g->eventually($_, 'SELECT count(*) = 0 FROM replp2p.table_changes') foreach $g->names;
+$g->add_cluster('c');
+$g->join('c', 'a');
+apply_starts('another table has got the name');
+is($g->sql($_, 'TABLE loot'), '', "its domain sees no old key on $_") foreach $g->names;
+
+$g->ddl(q{INSERT INTO listed VALUES ('{1}'); DELETE FROM listed});
+foreach my $body ('RETURN false', 'RAISE query_canceled', 'RAISE out_of_memory')
+{
+	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
+	apply_starts("the condition of a key has become $body");
+}
+ok($g->eventually('b', 'SELECT relation::regclass FROM replp2p.doubted_tables', 'listed'), 'a transient error makes the table doubtful');
+
+$g->ddl(q{INSERT INTO named VALUES ('gone'); DELETE FROM named});
+$g->ddl('DROP TABLE gone');
+apply_starts('a key has become invalid');
+
+$g->ddl(q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
+$g->sql('a', 'INSERT INTO counted VALUES (1, 9e131071); UPDATE counted SET n = -n');
+foreach my $name ('b', 'c')
+{
+	ok($g->eventually($name, q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'overflows'}), "a delta overflows on $name");
+	$g->sql($name, 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+}
+apply_starts('that change was skipped');
+done_testing();

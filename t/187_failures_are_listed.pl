@@ -1,0 +1,71 @@
+# A change that cannot be applied is listed in failed_changes, and the list shows no role another role's rows.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.change_timeout = 1000\n", schema => <<'SQL');
+CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
+CREATE TABLE top (n int, v text) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF top DEFAULT;
+CREATE TABLE w (v text COMPRESSION lz4);
+SET ROLE mallory;
+CREATE SCHEMA app; CREATE SCHEMA m;
+CREATE FUNCTION lie(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
+BEGIN
+	IF current_setting('session_replication_role') <> 'replica' THEN RETURN $1; END IF;
+	IF $1 = 55 THEN RAISE SQLSTATE '55P99'; END IF;
+	RETURN CASE WHEN EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'spectoken') THEN 1 ELSE $1 END;
+END $$;
+CREATE TABLE k (id int PRIMARY KEY, u int); CREATE UNIQUE INDEX ON k (lie(u));
+CREATE DOMAIN d AS text CHECK (query_to_xml('TABLE pg_authid', false, true, '')::text::int > 0);
+CREATE TABLE hers (n int, v text) PARTITION BY LIST ((v::d)); CREATE TABLE leaf PARTITION OF hers DEFAULT;
+RESET ROLE;
+CREATE TABLE app.t (x text PRIMARY KEY, r regclass); CREATE TABLE m.t (LIKE app.t INCLUDING ALL); GRANT SELECT ON m.t TO mallory;
+SQL
+
+sub is_listed
+{
+	my ($message, $what) = @_;
+	ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ '$message'"), $what);
+}
+
+sub skip_it
+{
+	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+	$g->sync;
+}
+
+$g->sql('a', 'INSERT INTO k VALUES (55, 55)');
+is_listed('55P99', 'a function raises the SQLSTATE of a wait for capture');
+skip_it();
+
+$g->sql_all('SELECT replp2p.pause_apply()');
+$g->sql('a', 'INSERT INTO k VALUES (1, 1)');
+$g->sql('b', 'INSERT INTO k VALUES (2, 1)');
+$g->sql_all('SELECT replp2p.resume_apply()');
+$g->sync;
+$g->sql('a', 'INSERT INTO k VALUES (1, 99)');
+is_listed('took too long', 'an index reports a duplicate that no lookup finds');
+skip_it();
+
+$g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});
+is_listed('does not exist', 'a row names a temporary table');
+$g->sql('b', 'SET ROLE mallory; ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
+my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');
+$g->eventually('b', "SELECT attempts > $attempts + 1 FROM replp2p.failed_changes") or die;
+is($g->sql('b', 'SET ROLE mallory; TABLE replp2p.failed_changes'), '', 'the readers of the table that has its name now do not see it');
+skip_it();
+$g->ddl('ALTER TABLE x.t ENABLE ROW LEVEL SECURITY; DROP TABLE x.t');
+is($g->sql('b', q{SET ROLE pg_read_all_data; SELECT * FROM replp2p.conflicts WHERE remote_row ? 'x'}), '', 'DROP TABLE does not lift its row security');
+
+# The description and the item take 42 bytes, and 16 more are reserved. The message causes a spool.
+$g->sql('a', q{BEGIN; INSERT INTO w VALUES (repeat('x', 512 * 1024 * 1024 - 59));
+	SELECT pg_logical_emit_message(true, 'x', repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
+ok($g->eventually('b', 'TABLE w', 'next'), 'a row that leaves no room for its BEGIN does not stop capture');
+
+$g->sql('b', 'SELECT replp2p.pause_apply()');
+$g->sql('a', q{INSERT INTO top VALUES (1, 'x')});
+$g->sql('b', 'ALTER TABLE top ATTACH PARTITION hers FOR VALUES IN (1); SELECT replp2p.resume_apply()');
+is_listed('permission denied', 'the key of her partition is computed with her rights');
+done_testing();
