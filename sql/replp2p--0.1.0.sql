@@ -185,6 +185,7 @@ CREATE TABLE replp2p.schema_log (
 	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)
 	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c)
 	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
+	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 
@@ -201,6 +202,13 @@ CREATE TABLE replp2p.role_generations (
 	number integer
 );
 CREATE INDEX ON replp2p.role_generations (role_name);
+
+-- The names that ALTER SCHEMA has given (src/pg/schema/schema_renames.c). A join copies the rows.
+CREATE TABLE replp2p.renamed_schemas (
+	id uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),
+	number integer NOT NULL,				-- of the rename in the group, from 1
+	schema_name name						-- NULL: the command was skipped here
+);
 
 -- Up to here, names in the change log of a member may denote other tables by now (src/pg/schema/translate.c).
 -- A join copies the rows.
@@ -578,6 +586,7 @@ COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and co
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
 COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.forgotten_seqs IS 'how far the change logs are older than the schema changes that this node remembers; internal';
+COMMENT ON TABLE replp2p.renamed_schemas IS 'the names that ALTER SCHEMA has given; internal';
 COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
 COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
@@ -1760,6 +1769,7 @@ ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.schema_log ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.forgotten_seqs ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.renamed_schemas ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.role_generations ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.relaxed_constraints ENABLE ROW LEVEL SECURITY;

@@ -45,6 +45,7 @@
 #include "placement/statement.h"
 #include "schema/lock.h"
 #include "schema/publish.h"
+#include "schema/query_watch.h"
 #include "schema/touched.h"
 #include "subjects.h"
 #include "support/compat.h"
@@ -146,7 +147,7 @@ executor_start(QueryDesc *query, int eflags)
 	rp_write_guard_started(query, eflags);
 	/* after the guard, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
-	rp_publish_query_started(query);
+	rp_query_watch_started(query);
 }
 
 /* The arguments of ExecutorRun. Newer servers do not have `once`. */

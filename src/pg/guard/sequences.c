@@ -438,6 +438,9 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 	bool may_set;
 	bool raises;
 
+	if (!rp_function_is_executable(F_SETVAL_REGCLASS_INT8_BOOL, GetUserId()) &&
+		!(is_called && rp_function_is_executable(F_SETVAL_REGCLASS_INT8, GetUserId())))
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "setval");
 	rp_own_table_check(relation);
 	/* the definition does not change until the end of the transaction */
 	if (get_rel_relkind(relation) == RELKIND_SEQUENCE)

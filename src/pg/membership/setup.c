@@ -265,7 +265,8 @@ rp_setup_insert(const RpNewNode *node)
 		"schema_states",    "table_changes",       "verified_tables",
 		"violated_keys",    "rejoining",           "truncated_tables",
 		"sequence_marks",   "doubted_tables",      "owed_values",
-		"role_generations", "forgotten_seqs",      "sent_mark"};
+		"role_generations", "renamed_schemas",     "forgotten_seqs",
+		"sent_mark"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

@@ -110,17 +110,18 @@ rp_former_key_add(Oid relation, const List *columns)
 	foreach(cell, columns)
 	{
 		AttrNumber attnum = get_attnum(relation, lfirst(cell));
-		TypeCacheEntry *type;
+		/* the column can have another type by now */
+		Oid equal = attnum > 0
+						? lookup_type_cache(get_atttype(relation, attnum), TYPECACHE_EQ_OPR)->eq_opr
+						: InvalidOid;
 
-		if (attnum <= 0 || former->key->nkeys == INDEX_MAX_KEYS)
+		if (!OidIsValid(equal) || former->key->nkeys == INDEX_MAX_KEYS)
 		{
 			former->key = NULL;
 			break;
 		}
-		type = lookup_type_cache(TupleDescAttr(RelationGetDescr(rel), attnum - 1)->atttypid,
-								 TYPECACHE_EQ_OPR);
 		rp_key_column_set(former->key, former->key->nkeys++, RelationGetDescr(rel), attnum - 1,
-						  get_opcode(type->eq_opr),
+						  get_opcode(equal),
 						  TupleDescAttr(RelationGetDescr(rel), attnum - 1)->attcollation);
 	}
 	if (former->key != NULL && is_present(former->key, rel))

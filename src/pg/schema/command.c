@@ -571,29 +571,31 @@ relations_of_drop(DropStmt *statement)
 	return relations;
 }
 
+Node *
+rp_command_explained(Node *statement)
+{
+	const ExplainStmt *explain = castNode(ExplainStmt, statement);
+	ListCell *cell;
+	bool runs = false;
+
+	foreach(cell, explain->options)
+	{
+		DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "analyze") == 0)
+			runs = defGetBoolean(option);
+	}
+	return runs ? castNode(Query, explain->query)->utilityStmt : NULL;
+}
+
 CreateTableAsStmt *
 rp_command_table_as(Node *statement)
 {
 	CreateTableAsStmt *create;
 
 	if (IsA(statement, ExplainStmt))
-	{
-		Query *query = castNode(Query, ((ExplainStmt *) statement)->query);
-		ListCell *cell;
-		bool runs = false;
-
-		foreach(cell, ((ExplainStmt *) statement)->options)
-		{
-			DefElem *option = lfirst(cell);
-
-			if (strcmp(option->defname, "analyze") == 0)
-				runs = defGetBoolean(option);
-		}
-		if (!runs || query->commandType != CMD_UTILITY)
-			return NULL;
-		statement = query->utilityStmt;
-	}
-	if (!IsA(statement, CreateTableAsStmt))
+		statement = rp_command_explained(statement);
+	if (statement == NULL || !IsA(statement, CreateTableAsStmt))
 		return NULL;
 	create = (CreateTableAsStmt *) statement;
 	return create->objtype == OBJECT_TABLE ? create : NULL;

@@ -100,4 +100,7 @@ CreateTableAsStmt *rp_command_table_as(Node *statement);
 /* Parse the text of one command; ERROR unless the text has exactly one command. */
 RawStmt *rp_command_parse(const char *text);
 
+/* Return the utility statement that an EXPLAIN runs, or NULL. */
+Node *rp_command_explained(Node *statement);
+
 #endif /* RP_SCHEMA_COMMAND_H */

@@ -33,6 +33,7 @@
 #include "schema/named_roles.h"
 #include "schema/password.h"
 #include "schema/roles.h"
+#include "schema/schema_renames.h"
 #include "schema/stored_settings.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
@@ -62,7 +63,8 @@ enum
 	LINE_SPARES_TABLES,
 	LINE_GENERATIONS,
 	LINE_STORED_VALUES,
-	LINE_ROLE_SHARE
+	LINE_ROLE_SHARE,
+	LINE_SCHEMA_RENAMES
 };
 
 static void missing_roles_remove(Node *statement);
@@ -73,7 +75,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_ROLE_SHARE)
+	if (slot->tts_tupleDescriptor->natts < LINE_SCHEMA_RENAMES)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
@@ -102,6 +104,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->generations = rp_published_column(slot, LINE_GENERATIONS);
 	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
 	line->share = (RpShare) DatumGetInt32(rp_published_column(slot, LINE_ROLE_SHARE));
+	line->schema_renames = DatumGetInt32(rp_published_column(slot, LINE_SCHEMA_RENAMES));
 	rp_schema_line_parse(line);
 }
 
@@ -128,7 +131,7 @@ rp_schema_line_load(RpSchemaLine *line)
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
-				" generations, stored_values, role_share FROM "
+				" generations, stored_values, role_share, schema_renames FROM "
 				"replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -151,6 +154,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->generations = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 14)));
 	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
 	line->share = (RpShare) DatumGetInt32(rp_column(0, 16));
+	line->schema_renames = DatumGetInt32(rp_column(0, 17));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -347,6 +351,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	if (hides)
 		rp_drop_owned_unhide();
 	owner_check(line, touched);
+	rp_schema_renames_check(line, touched);
 	rp_generation_mark(line);
 	rp_hindrances_terminate(cleared);
 }

@@ -36,10 +36,11 @@ typedef struct RpSchemaLine
 	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
 	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
 	bool spares_tables;
-	Datum generations;   /* jsonb: of the roles that it names (generations.c) */
-	Datum stored_values; /* text[]: of SET ... FROM CURRENT (stored_settings.c) */
-	RpShare share;       /* of its role, on the origin */
-	P2pStamp stamp;      /* stamp of the command's transaction; not set by rp_schema_line_load() */
+	Datum generations;    /* jsonb: of the roles that it names (generations.c) */
+	Datum stored_values;  /* text[]: of SET ... FROM CURRENT (stored_settings.c) */
+	RpShare share;        /* of its role, on the origin */
+	int32 schema_renames; /* that it has seen (schema_renames.c) */
+	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */
 	Oid to_build;      /* index or materialized view that is in the catalog, but not filled yet */

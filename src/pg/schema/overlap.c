@@ -309,11 +309,11 @@ others_compare(const ListCell *a, const ListCell *b)
 }
 
 static void
-run_again(void *arg)
+run_again(void *line)
 {
-	RpSchemaLine *line = arg;
+	RpTouched touched;
 
-	(void) rp_command_run(line->command, line->raw, &line->circumstances);
+	rp_schema_line_run(line, &touched);
 }
 
 static bool

@@ -39,6 +39,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
+#include "schema/query_watch.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -77,6 +78,7 @@
 #include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/schema_renames.h"
 #include "schema/stored_settings.h"
 #include "schema/table_as.h"
 #include "schema/table_changes.h"
@@ -111,14 +113,12 @@ typedef struct Command
 	RpShare share; /* it can drop its last object */
 	bool knows_share;
 	Datum settings;
-	Datum stored_values; /* or 0: there are none */
-	Datum generations;   /* only of a command about roles, which can change them */
+	Datum stored_values;  /* or 0: there are none */
+	Datum generations;    /* only of a command about roles, which can change them */
+	int32 schema_renames; /* that it has seen */
+	Oid table_schema;     /* in which CREATE TABLE AS has announced its table, or InvalidOid */
 } Command;
 
-/* What is done for each query that starts inside the running utility statement, or NULL. */
-typedef void (*QueryWatch)(QueryDesc *query);
-
-static QueryWatch query_watch = NULL;
 static Command *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
@@ -154,6 +154,9 @@ rp_publish_utility(RpUtilityCall *call)
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
 	if (IsA(statement, ReindexStmt) && client_replicates())
 		rp_refuse_reindex((ReindexStmt *) statement);
+	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
+		client_replicates())
+		rp_refuse_explained(rp_command_explained(statement));
 	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(statement, &command.node))
 	{
 		statement_run(call);
@@ -221,6 +224,7 @@ command_begin(Command *command)
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
 	}
+	command->schema_renames = rp_schema_renames_seen();
 	command->sent_before = sent;
 }
 
@@ -228,6 +232,8 @@ command_begin(Command *command)
 static void
 command_end(Command *command)
 {
+	if (rp_command_table_as(command->statement) != NULL)
+		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (!command->published)
 		command_publish(command);
 	if (command->has_locked && sent == command->sent_before)
@@ -253,80 +259,11 @@ mark_publish(RpNode *node, Oid index)
 	command_end(&command);
 }
 
-/*
- * A query starts while an extension is created or updated. The script's writes to the extension's
- * own tables get a replication origin that capture skips. Event triggers run for the commands of
- * the script, too, and what they write is sent.
- */
-static void
-script_query_watch(QueryDesc *query)
-{
-	const ResultRelInfo *written;
-
-	if (query->estate->es_opened_result_relations == NIL)
-		return;
-	written = linitial(query->estate->es_opened_result_relations);
-	replorigin_session_origin =
-		creating_extension && getExtensionOfObject(RelationRelationId,
-												   RelationGetRelid(written->ri_RelationDesc)) ==
-								  CurrentExtensionObject
-			? RP_COPY_ORIGIN
-			: InvalidRepOriginId;
-}
-
-/*
- * A query starts while ALTER TABLE runs. ALTER TABLE can call functions of users, which can write.
- */
-static void
-alter_query_watch(QueryDesc *query)
-{
-	ListCell *cell;
-
-	foreach(cell, query->estate->es_opened_result_relations)
-		rp_rewrite_refuse_write(
-			RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
-}
-
-/* Return the QueryWatch that a statement needs while it runs, or NULL. */
-static QueryWatch
-query_watch_for(const Node *statement)
-{
-	if (IsA(statement, AlterTableStmt))
-		return current != NULL && concerns_others(current) ? alter_query_watch : NULL;
-	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
-				   replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL
-			   ? script_query_watch
-			   : NULL;
-}
-
-/* Pass a statement on. The watch of an outer statement stays in effect. */
+/* Pass a statement on. */
 static void
 statement_run(const RpUtilityCall *call)
 {
-	RepOriginId origin = replorigin_session_origin;
-
-	if (query_watch != NULL || (query_watch = query_watch_for(call->planned->utilityStmt)) == NULL)
-	{
-		rp_utility_continue(call);
-		return;
-	}
-	PG_TRY();
-	{
-		rp_utility_continue(call);
-	}
-	PG_FINALLY();
-	{
-		query_watch = NULL;
-		replorigin_session_origin = origin;
-	}
-	PG_END_TRY();
-}
-
-void
-rp_publish_query_started(QueryDesc *query)
-{
-	if (query_watch != NULL)
-		query_watch(query);
+	rp_query_watch_run(call, current != NULL && concerns_others(current));
 }
 
 /* Note what the statement itself names. */
@@ -626,7 +563,8 @@ table_as_publish(Command *command, const CreateTableAsStmt *create)
 	command->published = true;
 	command->touched.reaches_table = true;
 	/* in a read-only transaction, the server refuses the command itself */
-	if (!XactReadOnly && rp_table_as_is_lasting(create) && is_node(command))
+	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
+	if (OidIsValid(command->table_schema) && is_node(command))
 		line_insert(command, rp_table_as_command(create));
 }
 
@@ -667,9 +605,10 @@ line_insert(Command *command, const char *text)
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
-		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share)"
+		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
+		" schema_renames)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18"
 		" FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
 		SPI_OK_INSERT_RETURNING};
 	RpTouched *touched = &command->touched;
@@ -725,6 +664,7 @@ line_insert(Command *command, const char *text)
 			{JSONBOID, line.generations, false},
 			{TEXTARRAYOID, command->stored_values, false},
 			rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
+			rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
 		};
 
 		if (rp_statement_run(&insert, args, lengthof(args)) > 0)
@@ -811,6 +751,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	command.share =
 		rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
 	command.knows_share = true;
+	command.schema_renames = rp_schema_renames_seen();
 	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;

@@ -40,11 +40,4 @@ void rp_publish_utility(RpUtilityCall *call);
  */
 void rp_publish_xact_event(XactEvent event);
 
-/*
- * Check a query that runs inside ALTER TABLE or the script of an extension. During a table rewrite,
- * a write to a replicated table raises an ERROR. The writes of a script to the extension's own
- * tables are hidden from capture. Call this after ExecutorStart().
- */
-void rp_publish_query_started(QueryDesc *query);
-
 #endif /* RP_SCHEMA_PUBLISH_H */

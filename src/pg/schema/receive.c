@@ -53,6 +53,7 @@
 #include "schema/relax.h"
 #include "schema/retired_roles.h"
 #include "schema/roles.h"
+#include "schema/schema_renames.h"
 #include "schema/stale_names.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
@@ -150,6 +151,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
 	rp_progress_write_end(txn->node);
 	rp_generations_note(&line);
+	rp_schema_renames_receive(&line);
 	if (rp_roles_concern_server(line.raw->stmt) && !rp_roles_are_our_task(txn->node, &line.author))
 		return;
 	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||

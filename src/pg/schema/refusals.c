@@ -286,3 +286,13 @@ rp_refuse_reindex(const ReindexStmt *statement)
 				errhint("If that command has ended, drop the index, and create it again."));
 	rp_catalog_close(&catalog);
 }
+
+void
+rp_refuse_explained(const Node *statement)
+{
+	if (IsA(statement, CreateTableAsStmt) &&
+		((const CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate CREATE MATERIALIZED VIEW inside EXPLAIN ANALYZE"),
+				errhint("Explain only its query."));
+}

@@ -30,4 +30,7 @@ void rp_refuse_columns(const char *table, TupleDesc columns);
  */
 void rp_refuse_reindex(const ReindexStmt *statement);
 
+/* ERROR if a statement inside EXPLAIN ANALYZE would change the schema of this node only. */
+void rp_refuse_explained(const Node *statement);
+
 #endif /* RP_SCHEMA_REFUSALS_H */

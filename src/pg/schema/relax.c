@@ -440,10 +440,10 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
-	/* the column may have another name by now */
+	/* the column may have another name by now, and a user can choose the name of a stand-in */
 	n = rp_catalog_run(
-		"SELECT relation::oid, constraint_name, CASE WHEN column_name = '' THEN ''"
-		" ELSE a.attname END"
+		"SELECT relation::oid, constraint_name, CASE WHEN column_name <> ''"
+		" AND starts_with(conbin, '{NULLTEST :arg {VAR') THEN coalesce(a.attname, '') ELSE '' END"
 		" FROM replp2p.relaxed_constraints"
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"

@@ -28,14 +28,27 @@ static TupleDesc columns_of(const CreateTableAsStmt *create);
 static void column_append(StringInfo text, const char *name, Form_pg_attribute att);
 static void options_append(StringInfo text, const IntoClause *into);
 
-bool
-rp_table_as_is_lasting(const CreateTableAsStmt *create)
+Oid
+rp_table_as_schema(const CreateTableAsStmt *create)
 {
 	const RangeVar *name = create->into->rel;
 	Oid schema = RangeVarGetCreationNamespace(name);
 
-	return name->relpersistence != RELPERSISTENCE_TEMP && !isAnyTempNamespace(schema) &&
-		   !(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema)));
+	if (name->relpersistence == RELPERSISTENCE_TEMP || isAnyTempNamespace(schema) ||
+		(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema))))
+		return InvalidOid;
+	return schema;
+}
+
+void
+rp_table_as_check(Oid schema, const List *relations)
+{
+	Oid found = relations != NIL ? get_rel_namespace(linitial_oid(relations)) : InvalidOid;
+
+	if (schema != (isAnyTempNamespace(found) ? InvalidOid : found))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("the name of the new table has changed its meaning during the command"),
+				errhint("Write the name with its schema, and run the command again."));
 }
 
 char *

@@ -9,8 +9,13 @@
 
 #include "nodes/parsenodes.h"
 
-/* Return whether the statement is going to create a table that is not temporary. */
-bool rp_table_as_is_lasting(const CreateTableAsStmt *create);
+/* Return the schema of the new table; InvalidOid if it is temporary, or if none will be created. */
+Oid rp_table_as_schema(const CreateTableAsStmt *create);
+/*
+ * After the command, ERROR unless the first relation that it has created is in the schema that
+ * rp_table_as_schema() has returned. A function in the query can change search_path.
+ */
+void rp_table_as_check(Oid schema, const List *relations);
 
 /*
  * Return the text of a plain CREATE TABLE that creates the table of a CREATE TABLE AS, without its

@@ -470,8 +470,10 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 					false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the rows of a table");
 	found = SPI_processed > 0;
-	if (found && SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) ==
-					 SPI_OK_SELECT)
+	if (found &&
+		SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) ==
+			SPI_OK_SELECT &&
+		SPI_processed > 0)
 	{
 		datum = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 		MemoryContextSwitchTo(caller);

@@ -25,7 +25,9 @@ typedef enum RpOwnLock
 	/* Exclusive: to settle changes of handlers. Shared: to write to table_handlers. */
 	RP_LOCK_HANDLERS,
 	/* Exclusive: to drop what a join has created. Shared: each transaction of the join. */
-	RP_LOCK_JOIN
+	RP_LOCK_JOIN,
+	/* Exclusive: to give a number to the rename of a schema. */
+	RP_LOCK_RENAMES
 } RpOwnLock;
 
 /* The two modes. A standby allows the shared one. */

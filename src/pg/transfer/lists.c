@@ -144,7 +144,7 @@ static const char special_tables_sql[] =
 	" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
 	"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass,"
 	"  'replp2p.schema_log'::regclass, 'replp2p.role_generations'::regclass,"
-	"  'replp2p.forgotten_seqs'::regclass)"
+	"  'replp2p.forgotten_seqs'::regclass, 'replp2p.renamed_schemas'::regclass)"
 	"  OR d.ours"
 	"  OR (n.nspname <> 'replp2p' AND x.condition IS NOT NULL))"
 	" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"

@@ -1,0 +1,99 @@
+/*
+ * query_watch.c
+ *	  Watches the queries that start inside a schema change.
+ *
+ * The command runs on each node, and so do these queries. What they write must not be sent as well.
+ */
+#include "postgres.h"
+
+#include "catalog/dependency.h"
+#include "commands/extension.h"
+#include "replication/origin.h"
+#include "utils/rel.h"
+
+#include "node/names.h"
+#include "node/shmem.h"
+#include "schema/query_watch.h"
+#include "schema/rewrite.h"
+
+/* What is done for each query that starts inside the running utility statement, or NULL. */
+typedef void (*QueryWatch)(QueryDesc *query);
+
+static QueryWatch query_watch = NULL;
+
+/*
+ * A query starts while an extension is created or updated. The script's writes to the extension's
+ * own tables get a replication origin that capture skips. Event triggers run for the commands of
+ * the script, too, and what they write is sent.
+ */
+static void
+script_query_watch(QueryDesc *query)
+{
+	const ResultRelInfo *written;
+
+	if (query->estate->es_opened_result_relations == NIL)
+		return;
+	written = linitial(query->estate->es_opened_result_relations);
+	replorigin_session_origin =
+		creating_extension && getExtensionOfObject(RelationRelationId,
+												   RelationGetRelid(written->ri_RelationDesc)) ==
+								  CurrentExtensionObject
+			? RP_COPY_ORIGIN
+			: InvalidRepOriginId;
+}
+
+/*
+ * A query starts while ALTER TABLE runs. ALTER TABLE can call functions of users, which can write.
+ */
+static void
+alter_query_watch(QueryDesc *query)
+{
+	ListCell *cell;
+
+	foreach(cell, query->estate->es_opened_result_relations)
+		rp_rewrite_refuse_write(
+			RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+}
+
+/* Return the QueryWatch that a statement needs while it runs, or NULL. */
+static QueryWatch
+query_watch_for(const Node *statement, bool is_sent)
+{
+	if (IsA(statement, AlterTableStmt))
+		return is_sent ? alter_query_watch : NULL;
+	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
+				   replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL
+			   ? script_query_watch
+			   : NULL;
+}
+
+/* The watch of an outer statement stays in effect. */
+void
+rp_query_watch_run(const RpUtilityCall *call, bool is_sent)
+{
+	RepOriginId origin = replorigin_session_origin;
+
+	if (query_watch != NULL ||
+		(query_watch = query_watch_for(call->planned->utilityStmt, is_sent)) == NULL)
+	{
+		rp_utility_continue(call);
+		return;
+	}
+	PG_TRY();
+	{
+		rp_utility_continue(call);
+	}
+	PG_FINALLY();
+	{
+		query_watch = NULL;
+		replorigin_session_origin = origin;
+	}
+	PG_END_TRY();
+}
+
+void
+rp_query_watch_started(QueryDesc *query)
+{
+	if (query_watch != NULL)
+		query_watch(query);
+}
