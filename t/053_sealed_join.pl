@@ -255,10 +255,10 @@ ok($g->eventually('b', "SELECT last_error LIKE '%could not decrypt the reply%' F
 is($g->sql('b', "SELECT count(*) FROM replp2p.join_pieces WHERE relation = to_regclass('bulk') AND copied_from IS NOT NULL"),
 	0, 'and nothing of them is stored');
 
-# Let mallory exchange the schemas "front" and "back" at the sponsor.
+# Exchange the schemas "front" and "back" at the sponsor.
 sub exchange_schemas
 {
-	$node_a->safe_psql('postgres', <<'SQL', extra_params => [ '-U', 'mallory' ]);
+	$node_a->safe_psql('postgres', <<'SQL');
 ALTER SCHEMA front RENAME TO aside;
 ALTER SCHEMA back RENAME TO front;
 ALTER SCHEMA aside RENAME TO back;

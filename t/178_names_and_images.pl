@@ -18,6 +18,7 @@ RESET ROLE;
 CREATE TABLE app.t (x text PRIMARY KEY); INSERT INTO app.t VALUES ('secret'); CREATE MATERIALIZED VIEW app.v AS SELECT 'secret' x;
 CREATE TABLE shown (id int PRIMARY KEY, u int UNIQUE, s span, j json);
 SQL
+my $admin = $g->sql('a', 'SELECT current_user');
 my $swap = 'BEGIN; ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app; ALTER SCHEMA x RENAME TO m';
 
 # Let a join on a node wait at the table "gate" while some code runs.
@@ -54,8 +55,8 @@ is($g->sql('a', q{SELECT count(*) FROM replp2p.conflicts WHERE relation = 'gate'
 $g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.stat_members WHERE state = 'active'});
 $g->sql('a', "SELECT replp2p.set_placement('m.t', nodes => '{a}')");
 $g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.aside_tables') or die 'b keeps its replica';
-like($g->sql_as('mallory', 'b', "$swap; TABLE app.t"), qr/both the definition and the rows/, 'a shell is not read under an uncommitted name');
-like($g->sql_as('mallory', 'b', "TABLE m.t; $swap; COMMIT; TABLE app.t; $swap; COMMIT"), qr/hers\nhers/, 'nor under its former name');
+like($g->sql_as($admin, 'b', "$swap; TABLE app.t"), qr/both the definition and the rows/, 'a shell is not read under an uncommitted name');
+like($g->sql_as($admin, 'b', "TABLE m.t; $swap; COMMIT; TABLE app.t; $swap; COMMIT"), qr/hers\nhers/, 'nor under its former name');
 $g->sync;
 $g->ddl_alone('b', "$swap; COMMIT");
 like($g->sql_as('mallory', 'b', 'TABLE app.t'), qr/has another owner/, 'nor under a name that it has only here');
@@ -63,7 +64,7 @@ $g->ddl_alone('b', "$swap; COMMIT");
 
 $g->add_cluster('c');
 during_join('c', sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $g->sql('a', 'SELECT replp2p.create_invite()')),
-	sub { $g->sql_as('mallory', 'a', "$swap; COMMIT") });
+	sub { $g->sql('a', "$swap; COMMIT") });
 $g->sql('a', 'SELECT replp2p.wait_for_replication()');
 is($g->sql('c', 'SELECT * FROM app.v, m.v w'), 'hers|secret', 'a join gives each view its own rows');
 

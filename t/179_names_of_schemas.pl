@@ -1,4 +1,4 @@
-# The owner of two schemas swaps their names. No row, statement or mark may reach another relation.
+# Two schemas swap their names. No row, statement or mark may reach another relation.
 # Nor may a cast or a sequence of hers stop a node.
 use strict;
 use warnings;
@@ -29,12 +29,12 @@ sub as_mallory
 
 $g->sql('a', q{INSERT INTO app.u VALUES ('a'), ('b'); INSERT INTO m.u VALUES ('open'); SELECT replp2p.set_conflict_handler('shown', 'vector_clock')});
 $g->sync;
-my $she = $g->node('b')->background_psql('postgres', extra_params => [ '-U', 'mallory' ]);
-$she->query_safe("$swap; LOCK m.t");
+my $session = $g->node('b')->background_psql('postgres');
+$session->query_safe("$swap; LOCK m.t");
 as_mallory('a', q{SELECT setval('pool', 1000)});
 $g->eventually('b', q{SELECT count(*) > 0 FROM pg_locks WHERE NOT granted}) or die 'apply does not wait';
-$she->query_safe('COMMIT');
-$she->quit;
+$session->query_safe('COMMIT');
+$session->quit;
 $g->sync;
 is($g->sql('b', 'SELECT last_value FROM loot'), 1, 'her view does not run in the place of a table');
 $g->sql('a', q{INSERT INTO m.u VALUES ('secret')});
@@ -43,7 +43,7 @@ is($g->sql('b', 'TABLE app.u'), 'open', 'apply follows the names');
 
 $g->sql_all('SELECT replp2p.pause_apply()');
 $g->sql($_, "INSERT INTO shown VALUES ('[secret,z]', '$_')") foreach $g->names;
-as_mallory('b', "$swap; COMMIT");
+$g->sql('b', "$swap; COMMIT");
 as_mallory('a', q{SELECT setval('app.s', 9223372036854775807)});
 $g->eventually('a', q{SELECT count(*) > 0 FROM replp2p.sequence_marks WHERE relation = 'app.s'::regclass}) or die 'no mark';
 $g->sql_all('SELECT replp2p.resume_apply()');

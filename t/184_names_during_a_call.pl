@@ -39,6 +39,7 @@ is($g->sql('b', 'SELECT last_value FROM loot'), 1, 'fk_violations() does not che
 
 $g->sql('a', "SELECT replp2p.set_placement('t', nodes => '{a}')");
 $g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.aside_tables') or die 'b keeps its replica';
+$g->ddl('DROP TABLE m.child, m.parent');
 race('ALTER SCHEMA m RENAME TO x; LOCK x.sub', "SET ROLE mallory; SET search_path = m, public; COPY t FROM STDIN;\n1\tmallory\n");
 is($g->sql('a', 'SELECT v FROM t'), 'admin', 'COPY does not overwrite a row of a shell');
 

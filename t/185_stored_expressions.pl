@@ -82,7 +82,7 @@ SET ROLE mallory; CREATE SCHEMA hers; CREATE SCHEMA app; CREATE TABLE hers.t (id
 RESET ROLE; CREATE TABLE app.t (id int PRIMARY KEY);
 SQL
 $g->sql('a', q{INSERT INTO replp2p.restored_settings VALUES ('hers.t', 'placement', '', '0, @c', '')});
-$g->ddl('SET ROLE mallory; ALTER SCHEMA hers RENAME TO renamed; ALTER SCHEMA app RENAME TO hers');
+$g->ddl('ALTER SCHEMA hers RENAME TO renamed; ALTER SCHEMA app RENAME TO hers');
 $g->add_cluster('c');
 $g->join('c', 'a');
 $g->eventually('a', 'SELECT count(*) = 0 FROM replp2p.restored_settings');

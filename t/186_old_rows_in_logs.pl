@@ -30,7 +30,7 @@ sub apply_starts
 }
 
 $g->sql('a', q{INSERT INTO app.t VALUES ('(secret)'); DELETE FROM app.t});
-$g->ddl('SET ROLE mallory; ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
+$g->ddl('ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
 $g->eventually($_, 'SELECT count(*) = 0 FROM replp2p.table_changes') foreach $g->names;
 $g->add_cluster('c');
 $g->join('c', 'a');

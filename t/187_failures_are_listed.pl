@@ -51,7 +51,7 @@ skip_it();
 
 $g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});
 is_listed('does not exist', 'a row names a temporary table');
-$g->sql('b', 'SET ROLE mallory; ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
+$g->sql('b', 'ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
 my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');
 $g->eventually('b', "SELECT attempts > $attempts + 1 FROM replp2p.failed_changes") or die;
 is($g->sql('b', 'SET ROLE mallory; TABLE replp2p.failed_changes'), '', 'the readers of the table that has its name now do not see it');

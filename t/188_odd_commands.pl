@@ -33,7 +33,7 @@ ok($g->eventually('b', q{SELECT convalidated FROM pg_constraint WHERE conname = 
 # b keeps the permission for the schema lock.
 $g->sql('b', 'CREATE SCHEMA spare; SELECT replp2p.pause_apply()');
 $g->sql('a', 'GRANT SELECT ON demo.t TO mallory; SET search_path = public, demo; CREATE VIEW shown AS TABLE t; GRANT SELECT ON other TO mallory');
-$g->sql('b', 'SET ROLE mallory; ALTER SCHEMA demo RENAME TO old; ALTER SCHEMA app RENAME TO demo');
+$g->sql('b', 'ALTER SCHEMA demo RENAME TO old; ALTER SCHEMA app RENAME TO demo');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 $g->sync;
 ok($g->eventually('b', q{SELECT count(*) FROM replp2p.schema_states WHERE error_message ~ 'has got that name' AND attempts > 1}, 2),

@@ -15,6 +15,7 @@
 
 #include "access/xact.h"
 #include "executor/executor.h"
+#include "guard/names.h"
 #include "guard/patroni.h"
 #include "guard/read_only_report.h"
 #include "libpq/auth.h"
@@ -258,8 +259,9 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
-	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
+	rp_function_access,      rp_drops_access,           rp_touched_access,
+	rp_large_objects_access, rp_patroni_access,         rp_pinned_names_access,
+	rp_sequences_access,     rp_join_conditions_access, rp_names_access,
 };
 
 static void

@@ -18,6 +18,7 @@
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/rls.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
@@ -29,6 +30,7 @@
 #include "placement/request.h"
 #include "schema/if_exists.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/pinned_name.h"
 
@@ -348,20 +350,25 @@ copy_columns(Oid relation, List *names)
 	return columns;
 }
 
-PlannedStmt *
-rp_copy_as_query(PlannedStmt *pstmt)
+void
+rp_copy_to_run(RpUtilityCall *call)
 {
+	PlannedStmt *pstmt = call->planned;
 	const CopyStmt *copy = castNode(CopyStmt, pstmt->utilityStmt);
 	Oid relation = copy->relation != NULL ? RangeVarGetRelid(copy->relation, AccessShareLock, true)
 										  : InvalidOid;
 	bool is_partitioned =
 		RP_COPIES_PARTITIONED && get_rel_relkind(relation) == RELKIND_PARTITIONED_TABLE;
 	CopyStmt *changed;
+	RpOwner before = {false};
 
 	if (!rp_table_is_fetched(relation) && !(is_partitioned && rp_shells_exist()) &&
 		!(ActiveSnapshotSet() && rp_replica_is_newer(relation, GetActiveSnapshot())))
-		return pstmt;
-	pstmt = copyObject(pstmt);
+	{
+		rp_utility_continue(call);
+		return;
+	}
+	call->planned = pstmt = copyObject(pstmt);
 	changed = castNode(CopyStmt, pstmt->utilityStmt);
 	changed->relation = NULL;
 	changed->attlist = NIL;
@@ -371,7 +378,14 @@ rp_copy_as_query(PlannedStmt *pstmt)
 						  psprintf("SELECT %s FROM %s%s", copy_columns(relation, copy->attlist),
 								   is_partitioned ? "" : "ONLY ", rp_pinned_name(relation))))
 			->stmt;
-	return pstmt;
+	/* the planner runs code of the table, which COPY does only under row security */
+	if (check_enable_rls(relation, InvalidOid, true) != RLS_ENABLED)
+	{
+		rp_owner_begin_as_is(GetUserId(), &before);
+		rp_code_role_plan(relation);
+	}
+	rp_utility_continue(call);
+	rp_owner_end(&before);
 }
 
 void

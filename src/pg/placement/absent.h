@@ -9,6 +9,8 @@
 
 #include "nodes/plannodes.h"
 
+#include "support/utility_call.h"
+
 /*
  * A subquery that has a row if any publication includes a table, directly or through a partitioned
  * ancestor. c is the alias of the table's pg_class row in the outer query.
@@ -29,12 +31,8 @@
  * index to a placed table, which can have only one (placement_sql.c).
  */
 void rp_rows_required(Node *statement);
-/*
- * Rewrite the command COPY table TO as COPY (SELECT ...) TO if the table is a shell. Only a query
- * fetches rows from a holder, so pg_dump would otherwise get an empty table. Returns a new
- * statement, or pstmt if no rewrite is needed.
- */
-PlannedStmt *rp_copy_as_query(PlannedStmt *pstmt);
+/* Run a COPY ... TO. If the rows of its table are on other nodes, it copies a query instead. */
+void rp_copy_to_run(RpUtilityCall *call);
 /*
  * Raise an ERROR if any publication includes a shell. The subscribers would miss the changes of
  * other nodes.

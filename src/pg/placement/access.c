@@ -334,9 +334,21 @@ shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *inf
 							 bool any_visible, bool progress, BlockNumber start, BlockNumber blocks,
 							 IndexBuildCallback callback, void *state, TableScanDesc scan)
 {
-	rel->rd_tableam = heap; /* the server builds no index for a table that a statement uses */
-	return heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress, start,
-										blocks, callback, state, scan);
+	volatile double rows;
+
+	/* brin_summarize_range() gets here while a statement uses the table */
+	rel->rd_tableam = heap;
+	PG_TRY();
+	{
+		rows = heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress,
+											start, blocks, callback, state, scan);
+	}
+	PG_FINALLY();
+	{
+		rel->rd_tableam = &routine;
+	}
+	PG_END_TRY();
+	return rows;
 }
 
 static void

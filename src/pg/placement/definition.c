@@ -9,7 +9,10 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_enum.h"
 #include "catalog/pg_namespace.h"
+#include "miscadmin.h"
+#include "utils/catcache.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 #include "utils/lsyscache.h"
@@ -44,6 +47,9 @@ static const Catalog columns = {AttributeRelationId,
 								{Anum_pg_attribute_attname, Anum_pg_attribute_atttypid,
 								 Anum_pg_attribute_atttypmod, Anum_pg_attribute_attcollation,
 								 Anum_pg_attribute_attgenerated}};
+static const Catalog enums = {EnumRelationId, EnumOidIndexId, ENUMOID, 1, {Anum_pg_enum_enumlabel}};
+
+static bool column_is_new(Oid relation);
 
 /* Return whether the row `now` had other fields before this transaction. */
 static bool
@@ -82,17 +88,59 @@ row_check(const Catalog *of, Oid object, AttrNumber column, bool *is_new)
 	return true;
 }
 
+static bool
+label_is_new(Oid type)
+{
+	CatCList *labels = SearchSysCacheList1(ENUMTYPOIDNAME, ObjectIdGetDatum(type));
+	bool is_new = false;
+
+	for (int i = 0; i < labels->n_members; i++)
+	{
+		HeapTuple label = &labels->members[i]->tuple;
+
+		/* a label that was only added is in no row of a holder */
+		if ((label->t_data->t_infomask & HEAP_UPDATED) != 0)
+			(void) row_check(&enums, ((Form_pg_enum) GETSTRUCT(label))->oid, 0, &is_new);
+	}
+	ReleaseSysCacheList(labels);
+	return is_new;
+}
+
+/* Return whether this transaction has changed the text of a type's values. */
+static bool
+type_is_new(Oid type)
+{
+	if (type < FirstNormalObjectId)
+		return false;
+	check_stack_depth();
+	CHECK_FOR_INTERRUPTS();
+	type = getBaseType(type);
+	if (type_is_enum(type))
+		return label_is_new(type);
+	if (OidIsValid(get_typ_typrelid(type)))
+		return column_is_new(get_typ_typrelid(type));
+	return type_is_new(get_element_type(type)) || type_is_new(get_range_subtype(type)) ||
+		   type_is_new(get_multirange_range(type));
+}
+
+static bool
+column_is_new(Oid relation)
+{
+	bool is_new = false;
+
+	for (AttrNumber column = 1; !is_new && row_check(&columns, relation, column, &is_new); column++)
+		is_new |= type_is_new(get_atttype(relation, column));
+	return is_new;
+}
+
 bool
 rp_definition_is_new(Oid relation)
 {
-	AttrNumber column = 1;
 	bool is_new = false;
 
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return false; /* it has changed nothing */
 	(void) row_check(&schemas, get_rel_namespace(relation), 0, &is_new);
 	(void) row_check(&tables, relation, 0, &is_new);
-	while (!is_new && row_check(&columns, relation, column, &is_new))
-		column++;
-	return is_new;
+	return is_new || column_is_new(relation);
 }

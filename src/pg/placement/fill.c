@@ -53,6 +53,7 @@
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
+#include "support/pinned_name.h"
 #include "support/wait.h"
 #include "transfer/key_table.h"
 #include "transfer/lists.h"
@@ -92,9 +93,9 @@ definition_await(RpJoin *later)
 	(void) rp_captured_vector_await(later->node, &later->vector, RP_NO_DEADLINE);
 }
 
-/* Step 3: take a snapshot that shows everything up to a vector. */
+/* Take a snapshot that shows everything up to a vector. */
 static void
-later_snapshot_take(RpJoin *later, const P2pVector *passed)
+snapshot_take(RpJoin *later, const P2pVector *passed)
 {
 	for (int i = 0; i < SNAPSHOTS; i++)
 	{
@@ -149,8 +150,12 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 
 	Assert(rp_in_worker && !ActiveSnapshotSet());
 	Assert(replorigin_session_origin == RP_COPY_ORIGIN);
+	/* the name must denote the same table on the donor; a rename that arrives cancels the copy */
+	(void) rp_name_pin(relation);
+	rp_barrier(node, BARRIER_MS);
+	rp_vector_captured(node, passed);
 	rp_join_donor_open(first);
-	rp_join_snapshot_take(first, LOCK_WAIT_MS);
+	snapshot_take(first, passed);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	pg_atomic_write_u32(&node->placement->filling_xid, GetTopTransactionId());
@@ -165,7 +170,7 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 		rp_repack_absent_required();
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
-	later_snapshot_take(later, passed);
+	snapshot_take(later, passed);
 	PushActiveSnapshot(GetLatestSnapshot());
 	changes_follow(first, later, rel);
 	PopActiveSnapshot();

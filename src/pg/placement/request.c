@@ -17,6 +17,7 @@
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "miscadmin.h"
+#include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/plancache.h"
 
@@ -420,6 +421,17 @@ failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 					rp_holders_text(shell->relid)));
 }
 
+/* ERROR if the holder may have read another table. ALTER SCHEMA does not wait for our lock. */
+static void
+name_check(const RpShell *shell)
+{
+	AcceptInvalidationMessages();
+	if (rp_table_of(shell->schema, shell->name) != shell->relid)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("the schema of table \"%s\" was renamed during the statement", shell->name),
+				errhint("Run the transaction again."));
+}
+
 bool
 rp_request_send(RpRequest *request, bool may_be_unfit)
 {
@@ -455,9 +467,11 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 	}
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);
-	if (result == P2P_FETCH_ROWS)
-		rp_order_await_schema(node, &request->reading);
-	return result == P2P_FETCH_ROWS;
+	if (result != P2P_FETCH_ROWS)
+		return false;
+	rp_order_await_schema(node, &request->reading);
+	name_check(shell);
+	return true;
 }
 
 void

@@ -485,8 +485,6 @@ rp_shell_utility(RpUtilityCall *call)
 		IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
 	List *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
 
-	if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
-		call->planned = rp_copy_as_query(call->planned);
 	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
 	/* in a transaction block, the server refuses the command */
@@ -494,6 +492,8 @@ rp_shell_utility(RpUtilityCall *call)
 		rp_order_prepared(prepared);
 	if (IsA(command, TruncateStmt))
 		truncate_run(call);
+	else if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
+		rp_copy_to_run(call);
 	else
 		rp_utility_continue(call);
 	if (accesses != NIL)

@@ -10,6 +10,7 @@
 #include "executor/executor.h"
 #include "funcapi.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -30,6 +31,7 @@ may_check(Oid type)
 			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
 											: get_element_type(type);
 
+	check_stack_depth();
 	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE ||
 		   (OidIsValid(part) && may_check(part));
 }
@@ -70,6 +72,7 @@ rp_codec_init(RpCodec *codec, Oid type)
 	Oid reader;
 	bool is_varlena;
 
+	check_stack_depth();
 	codec->type = getBaseType(type);
 	codec->form = form_of(codec->type);
 	codec->has_parts = may_check(codec->type);

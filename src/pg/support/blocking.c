@@ -10,6 +10,7 @@
 #include "utils/memutils.h"
 
 #include "support/blocking.h"
+#include "support/pinned_name.h"
 
 int
 rp_blocking_pids(pid_t waiting, pid_t *pids)
@@ -60,7 +61,8 @@ rp_blocking_schema_change(pid_t holder)
 	{
 		const LockInstanceData *awaited = &all->locks[i];
 
-		blocks = awaited->locktag.locktag_type == LOCKTAG_RELATION &&
+		blocks = (awaited->locktag.locktag_type == LOCKTAG_RELATION ||
+				  rp_lock_is_pin(&awaited->locktag)) &&
 				 awaited->waitLockMode >= ShareLock && awaited->pid != holder &&
 				 is_held_by(all, awaited, holder);
 	}

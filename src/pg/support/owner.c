@@ -286,7 +286,6 @@ rp_owner_begin_as_is(Oid owner, RpOwner *before)
 {
 	before->changed = true;
 	identity_push(OWNER, owner, false);
-	identities[nidentities - 1].for_client = true;
 }
 
 void

@@ -85,3 +85,10 @@ rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int
 		(access == OAT_POST_ALTER && has_privs_of_role(GetUserId(), rp_namespace_owner(object_id))))
 		LockDatabaseObject(NamespaceRelationId, object_id, NAME_PART, AccessExclusiveLock);
 }
+
+bool
+rp_lock_is_pin(const LOCKTAG *tag)
+{
+	return tag->locktag_type == LOCKTAG_OBJECT && tag->locktag_field2 == NamespaceRelationId &&
+		   tag->locktag_field4 == NAME_PART;
+}

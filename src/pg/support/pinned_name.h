@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "catalog/objectaccess.h"
+#include "storage/lock.h"
 
 #include "support/utility_call.h"
 
@@ -23,5 +24,8 @@ void rp_targets_qualify_utility(RpUtilityCall *call);
 /* Let ALTER SCHEMA and DROP SCHEMA wait for the pins. Called from the object access hook. */
 void rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
 							void *arg);
+
+/* Return whether a lock is that on the name of a schema. */
+bool rp_lock_is_pin(const LOCKTAG *tag);
 
 #endif /* RP_SUPPORT_PINNED_NAME_H */

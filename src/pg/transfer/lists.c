@@ -36,7 +36,7 @@
 
 /* The index of a table's key: that of the replica identity, otherwise that of the primary key. */
 #define KEY_INDEX \
-	"(SELECT i.indrelid, i.indkey FROM pg_index i WHERE i.indrelid = c.oid" \
+	"(SELECT i.indrelid, i.indkey[0:i.indnkeyatts - 1] FROM pg_index i WHERE i.indrelid = c.oid" \
 	"  AND (i.indisprimary OR i.indisreplident) AND i.indisvalid AND NOT i.indisexclusion" \
 	"  ORDER BY i.indisreplident DESC LIMIT 1)"
 
