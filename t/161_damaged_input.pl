@@ -195,7 +195,7 @@ my @comparisons = map {
 foreach my $side ([ 0, 'requests' ], [ 1, 'answers' ])
 {
 	garble($COMPARE, 0, $side->[0], 3);
-	some_refused("$side->[1] of COMPARE", qr/invalid answer|no replicated table|malformed/, @comparisons);
+	some_refused("$side->[1] of COMPARE", qr/invalid answer|no replicated table|malformed|message refused/, @comparisons);
 	goes_on("$side->[1] of COMPARE");
 }
 $g->sql('b', q{SELECT replp2p.sync_table('compared', 'a')});

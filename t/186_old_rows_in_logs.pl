@@ -6,7 +6,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
+my $conf = "replp2p.change_timeout = 1000\n";
+my $g = Replp2p->group([ 'a', 'b' ], conf => $conf, schema => <<'SQL');
 CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 CREATE TABLE other (id serial PRIMARY KEY); CREATE TABLE counted (id int PRIMARY KEY, n numeric NOT NULL);
 CREATE TYPE one AS (x text);
@@ -32,13 +33,14 @@ sub apply_starts
 $g->sql('a', q{INSERT INTO app.t VALUES ('(secret)'); DELETE FROM app.t});
 $g->ddl('ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
 $g->eventually($_, 'SELECT count(*) = 0 FROM replp2p.table_changes') foreach $g->names;
-$g->add_cluster('c');
+$g->add_cluster('c', conf => $conf);
 $g->join('c', 'a');
 apply_starts('another table has got the name');
 is($g->sql($_, 'TABLE loot'), '', "its domain sees no old key on $_") foreach $g->names;
 
 $g->ddl(q{INSERT INTO listed VALUES ('{1}'); DELETE FROM listed});
-foreach my $body ('RETURN false', 'RAISE query_canceled', 'RAISE out_of_memory')
+foreach my $body ('RETURN false', 'RAISE query_canceled',
+	'LOOP BEGIN PERFORM pg_sleep(100); EXCEPTION WHEN query_canceled THEN END; END LOOP', 'RAISE out_of_memory')
 {
 	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
 	apply_starts("the condition of a key has become $body");
@@ -57,4 +59,18 @@ foreach my $name ('b', 'c')
 	$g->sql($name, 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 }
 apply_starts('that change was skipped');
+
+$g->ddl('CREATE TABLE sums (id int PRIMARY KEY, x int, y int); INSERT INTO sums VALUES (1, 0, 0); DELETE FROM sums');
+$g->sql('a', 'BEGIN;' . 'ALTER TABLE sums ALTER x TYPE int USING x + y; ALTER TABLE sums ALTER y TYPE int USING x + y;' x 25 . 'COMMIT');
+apply_starts('many conversions that read each other');
+
+$g->ddl(q{CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+	CREATE TABLE claims (id d[] PRIMARY KEY, u int, x varchar(5), twice int GENERATED ALWAYS AS (2 * u) STORED UNIQUE)});
+$g->sql_all('SELECT replp2p.pause_apply()');
+$g->sql($_, "INSERT INTO claims VALUES (ARRAY[ascii('$_')], 1)") foreach 'a', 'b';
+$g->sql_all('SELECT replp2p.resume_apply()');
+$g->sync;
+is($g->sql('a', q{SELECT d.row ->> 'twice' FROM replp2p.displaced d}), 2, 'a displaced row shows its generated column');
+$g->sql('a', q{ALTER TABLE claims ALTER x TYPE text; CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN false; END'});
+apply_starts('the key of a displaced row has become invalid');
 done_testing();

@@ -30,6 +30,10 @@ $g->ddl('SET ROLE mallory; ALTER TABLE m.t ADD CONSTRAINT t_x_not_null CHECK (fa
 $g->sql('b', 'DELETE FROM m.t');
 ok($g->eventually('b', q{SELECT convalidated FROM pg_constraint WHERE conname = 't_x_not_null'}), 'a constraint has the name of a stand-in for NOT NULL');
 
+$g->ddl(q{CREATE TABLE m.lists (k int[] PRIMARY KEY, r int[] REFERENCES m.lists);
+	SET session_replication_role = replica; INSERT INTO m.lists VALUES ('{1}', '{1}'), ('{2}', '{3,4}')});
+is($g->sql('a', 'SELECT count(*) FROM replp2p.fk_violations()'), 1, 'a foreign key can be an array');
+
 # b keeps the permission for the schema lock.
 $g->sql('b', 'CREATE SCHEMA spare; SELECT replp2p.pause_apply()');
 $g->sql('a', 'GRANT SELECT ON demo.t TO mallory; SET search_path = public, demo; CREATE VIEW shown AS TABLE t; GRANT SELECT ON other TO mallory');

@@ -44,6 +44,7 @@
 #include "utils/resowner.h"
 
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
 #include "node/progress.h"
 #include "node/released.h"
 #include "rows/dropped.h"
@@ -162,8 +163,18 @@ row_json(RpOpenRelation *open, TupleTableSlot *row)
 {
 	TupleDesc desc = RelationGetDescr(open->rel);
 	RpImageColumn *columns = palloc_array(RpImageColumn, desc->natts);
+	int n = rp_image_columns(desc, row, NULL, columns);
 
-	return rp_image_json(columns, rp_image_columns(desc, row, NULL, columns));
+	/* a generated column can be the reason why the row is displaced */
+	for (int a = 0; a < desc->natts; a++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, a);
+
+		if (!att->attisdropped && att->attgenerated == ATTRIBUTE_GENERATED_STORED)
+			columns[n++] = (RpImageColumn) {NameStr(att->attname), att->atttypid,
+											row->tts_values[a], row->tts_isnull[a]};
+	}
+	return rp_image_json(columns, n);
 }
 
 /* Return the names of the key's columns as text[]. */
@@ -543,7 +554,7 @@ void
 rp_displaced_rekey(Oid relid)
 {
 	if (rp_displaced_in(relid))
-		table_rehash(relid);
+		rp_displaced_try(relid, table_rehash, "the displaced rows");
 }
 
 RpRelationMap *
@@ -631,24 +642,19 @@ load_run(void *arg)
 	((Load *) arg)->function(((Load *) arg)->relid);
 }
 
-/* Return false if the error is a request to cancel the start of the worker itself. */
-static bool
-is_no_cancel(int sqlerrcode)
-{
-	return sqlerrcode != ERRCODE_QUERY_CANCELED;
-}
-
 void
 rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what)
 {
-	ErrorData *error = rp_attempt_if(load_run, &(Load) {load, relid}, is_no_cancel);
+	ErrorData *error = rp_attempt_if(load_run, &(Load) {load, relid}, rp_is_no_cancellation);
 
-	if (error != NULL)
-		ereport(WARNING,
-				errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
-					   is_no_cancel(error->sqlerrcode) ? error->message
-													   : "code of its owner took too long"),
-				errhint("Revert the last change to the table, and restart the server."));
+	if (error == NULL)
+		return;
+	rp_doubt(relid);
+	ereport(WARNING,
+			errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
+				   rp_is_no_cancellation(error->sqlerrcode) ? error->message
+															: "code of its owner took too long"),
+			errhint("Revert the last change to the table, and restart the server."));
 }
 
 void

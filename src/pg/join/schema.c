@@ -59,6 +59,7 @@
 #include "join/schema.h"
 #include "join/write.h"
 #include "rows/search_path.h"
+#include "schema/command.h"
 #include "support/catalog.h"
 #include "support/function_owner.h"
 #include "support/owner.h"
@@ -541,7 +542,8 @@ tree_author(Oid role, Oid table)
 
 /*
  * Return statement_author() of ALTER TABLE. ATTACH PARTITION also simplifies the constraints of the
- * new partition, and those of the default one.
+ * new partition, and those of the default one. A foreign key loads the partition keys of both
+ * tables.
  */
 static Oid
 alter_author(const AlterTableStmt *alter)
@@ -550,6 +552,10 @@ alter_author(const AlterTableStmt *alter)
 	Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
 	Oid role = rp_table_owner(table);
 
+	if (OidIsValid(role) && part->subtype == AT_AddConstraint &&
+		((Constraint *) part->def)->pktable != NULL)
+		return tree_author(tree_author(role, table),
+						   RangeVarGetRelid(((Constraint *) part->def)->pktable, NoLock, true));
 	if (!OidIsValid(role) || part->subtype != AT_AttachPartition)
 		return role;
 	role = tree_author(role, RangeVarGetRelid(((PartitionCmd *) part->def)->name, NoLock, true));
@@ -564,7 +570,8 @@ alter_author(const AlterTableStmt *alter)
 static Oid
 statement_author(const List *statements, int position)
 {
-	const Node *tree = ((RpJoinStatement *) list_nth(statements, position))->tree;
+	Node *tree = ((RpJoinStatement *) list_nth(statements, position))->tree;
+	Oid table;
 	const RangeVar *relation = NULL;
 	const RpJoinStatement *later;
 	const ListCell *cell;
@@ -581,11 +588,13 @@ statement_author(const List *statements, int position)
 	}
 	if (IsA(tree, AlterTableStmt))
 		return alter_author((AlterTableStmt *) tree);
-	if (IsA(tree, IndexStmt))
-		relation = ((IndexStmt *) tree)->relation;
-	else if (IsA(tree, CreateStatsStmt))
+	if (IsA(tree, CreateStatsStmt))
 		relation = linitial_node(RangeVar, ((CreateStatsStmt *) tree)->relations);
-	return relation != NULL ? rp_table_owner(RangeVarGetRelid(relation, NoLock, true)) : InvalidOid;
+	else if (rp_command_relations(tree) != NIL && !rp_command_is_beside(tree))
+		relation = linitial(rp_command_relations(tree));
+	table = relation != NULL ? RangeVarGetRelid(relation, NoLock, true) : InvalidOid;
+	return IsA(tree, CreateTrigStmt) ? tree_author(rp_table_owner(table), table)
+									 : rp_table_owner(table);
 }
 
 /* Execute a statement. An ERROR contains its text. author: from statement_author(). */

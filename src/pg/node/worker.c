@@ -71,6 +71,8 @@ static const struct
 	{"synchronous_commit", "off"},
 	{"session_replication_role", "replica"},
 	{"jit", "off"},
+	{"quote_all_identifiers", "off"}, /* names of types are compared between nodes */
+	{"role", "none"},
 	/* parallel workers would run code of users without the rules of support/owner.h */
 	{"max_parallel_workers_per_gather", "0"},
 	{"max_parallel_maintenance_workers", "0"},
@@ -176,35 +178,36 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 }
 
 /*
- * Two settings that any user may change can terminate the process, and functions of users run in
- * workers. Refusing the change would stop the replication of a function with such a SET clause. So
- * the change is accepted, but has no effect.
+ * Let changes of two settings have no effect. Functions of users run in workers, and refusing a
+ * change would stop the replication of a function with such a SET clause.
  */
 static void
-fatal_settings_detach(void)
+settings_detach(const char *first, const char *second)
 {
 	int n;
 	struct config_generic **all = rp_settings_list(&n);
 
 	for (int i = 0; i < n; i++)
 	{
-		if (strcmp(all[i]->name, "exit_on_error") == 0 ||
-			strcmp(all[i]->name, "transaction_timeout") == 0)
+		if (strcmp(all[i]->name, first) == 0 || strcmp(all[i]->name, second) == 0)
 			rp_setting_detach(all[i]);
 	}
 }
 
-/* Override the settings, and set application_name for pg_stat_activity. */
+/* Connect to a database, override the settings, and set application_name for pg_stat_activity. */
 static void
-worker_pin_settings(const char *role)
+worker_connect(Oid dboid, uint32 flags, const char *role)
 {
 	char name[NAMEDATALEN];
 
+	/* the owner of the database can store these, too; only support/owner.c changes the user */
+	settings_detach("role", "session_authorization");
+	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, flags);
 	rp_settings_pin();
 	for (size_t i = 0; i < lengthof(pinned_settings); i++)
 		SetConfigOption(pinned_settings[i].name, pinned_settings[i].value, PGC_SUSET,
 						PGC_S_OVERRIDE);
-	fatal_settings_detach();
+	settings_detach("exit_on_error", "transaction_timeout");
 	snprintf(name, sizeof(name), "replp2p %s", role);
 	SetConfigOption("application_name", name, PGC_USERSET, PGC_S_OVERRIDE);
 }
@@ -298,9 +301,8 @@ rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to)
 
 	worker_enter(node, kind);
 
-	BackgroundWorkerInitializeConnectionByOid(connect_to, InvalidOid,
-											  connect_to == dboid ? 0 : BGWORKER_BYPASS_ALLOWCONN);
-	worker_pin_settings(rp_worker_name(kind));
+	worker_connect(connect_to, connect_to == dboid ? 0 : BGWORKER_BYPASS_ALLOWCONN,
+				   rp_worker_name(kind));
 	return node;
 }
 
@@ -317,8 +319,7 @@ rp_worker_open_helper(Oid dboid, const char *role)
 {
 	RpNode *node = process_begin_for(dboid);
 
-	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
-	worker_pin_settings(role);
+	worker_connect(dboid, 0, role);
 	return node;
 }
 
@@ -326,8 +327,7 @@ void
 rp_worker_open_alone(Oid dboid, const char *role)
 {
 	process_begin();
-	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, 0);
-	worker_pin_settings(role);
+	worker_connect(dboid, 0, role);
 }
 
 /*

@@ -618,12 +618,13 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 		types[i] = parameters->params[i].ptype;
 	setup_parse_fixed_parameters(parser, types, parameters->numParams);
 	error_context_stack = &explain;
+	rp_functions_begin(&before);
+	rp_setting_lend("standard_conforming_strings", "on");
 	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
 	if (list_length(castNode(SelectStmt, raw->stmt)->targetList) != 1)
 		rp_change_refuse();
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
 	/* the input of a constant can check a domain, before its owner is known */
-	rp_functions_begin(&before);
 	rp_functions_lower(RP_PUBLIC_ONLY);
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (strcmp(rp_expression_code(expression), step->code) != 0)

@@ -462,7 +462,8 @@ decoding_try(RpPassTable *table, void (*decode)(void *arg), void *arg)
 	if (list_member_oid(rp_pass_unread, rp_pass_relid(table)))
 		return false;
 	error = rp_attempt_any(decode, arg);
-	if (error == NULL || rp_error_is_lasting(error->sqlerrcode) || !rp_worker_is(RP_WORKER_APPLY))
+	if (error == NULL || (table->map != NULL && rp_error_is_lasting(error->sqlerrcode)) ||
+		!rp_worker_is(RP_WORKER_APPLY))
 		return error == NULL;
 	old = MemoryContextSwitchTo(TopMemoryContext);
 	rp_pass_unread = lappend_oid(rp_pass_unread, rp_pass_relid(table));
@@ -479,13 +480,13 @@ map_make(void *arg)
 											 GetMemoryChunkContext(table));
 }
 
-/* Return the table's map for reading, looked up at the first call. That decodes added columns. */
+/* Return the table's map for reading, looked up at the first call. */
 RpRelationMap *
 rp_pass_map(RpPassTable *table)
 {
 	if (table->map != NULL)
 		return table->map;
-	if (table->translation == NULL || table->translation->nfills == 0)
+	if (!rp_worker_is(RP_WORKER_APPLY))
 		map_make(table);
 	else if (!decoding_try(table, map_make, table))
 		table->map = MemoryContextAllocZero(GetMemoryChunkContext(table), sizeof(RpRelationMap));

@@ -53,7 +53,7 @@ uint64 rp_log_first_seq(RpNode *node, int slot);
 
 /*
  * OIDs of the tables for which apply has left out changes, because code of a user has failed with a
- * transient error. In TopMemoryContext.
+ * transient error, or because they have no map. In TopMemoryContext.
  */
 extern List *rp_pass_unread;
 

@@ -15,6 +15,9 @@
 #include "support/attempt.h"
 #include "support/texts.h"
 
+/* The sources of one USING contain those of earlier ones, so their size can grow exponentially. */
+#define MAX_SOURCES_SIZE (64 * 1024)
+
 RpTranslation *
 rp_translation_begin(const P2pRelation *described, int nchanges)
 {
@@ -89,6 +92,8 @@ static char *
 inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *read)
 {
 	List *texts = rp_change_pairs(change);
+	size_t size = 0;
+	ListCell *cell;
 
 	for (int i = 0; i + 1 < list_length(texts); i += 2)
 	{
@@ -102,7 +107,9 @@ inputs_resolve(char *change, const P2pRelation *described, const RpTranslation *
 			!rp_attempt(input_split, &input) || list_length(input) != 2)
 			continue;
 		source = source_find(linitial(input), lsecond(input), described, read);
-		if (source == NIL)
+		foreach(cell, source)
+			size += strlen(lfirst(cell));
+		if (source == NIL || size > MAX_SOURCES_SIZE)
 			continue;
 		lfirst(list_nth_cell(texts, i)) = RP_USING_SOURCE;
 		lfirst(list_nth_cell(texts, i + 1)) = rp_texts_join(source);

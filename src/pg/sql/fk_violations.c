@@ -283,6 +283,7 @@ static void
 orphans_put(RpRow *row, ForeignKey *fk)
 {
 	Portal portal;
+	long batch = FETCH_ROWS;
 	SPIPlanPtr plan = NULL;
 	uint64 n;
 	RpOwner before;
@@ -292,13 +293,17 @@ orphans_put(RpRow *row, ForeignKey *fk)
 	rp_code_role_plan(fk->relation);
 	(void) rp_name_pin(fk->relation);
 	for (int i = 0; i < fk->n; i++)
+	{
 		fk->types[i] = compared_type(fk, i);
+		if (type_is_array(fk->types[i]))
+			batch = 1; /* there are no arrays of arrays */
+	}
 	portal = SPI_cursor_open_with_args(NULL, referencing_query(fk), 0, NULL, NULL, NULL, true, 0);
 	do
 	{
 		SPITupleTable *rows;
 
-		SPI_cursor_fetch(portal, true, FETCH_ROWS);
+		SPI_cursor_fetch(portal, true, batch);
 		rows = SPI_tuptable;
 		n = SPI_processed;
 		if (n > 0)
@@ -316,20 +321,22 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 {
 	Oid types[INDEX_MAX_KEYS + 1] = {INT4OID};
 	Datum values[INDEX_MAX_KEYS + 1] = {Int32GetDatum((int32) n)};
+	char nulls[INDEX_MAX_KEYS + 1] = {' '};
 	SPITupleTable *orphans;
 	uint64 norphans;
 	RpOwner before;
 
 	for (int i = 0; i < fk->n; i++)
 	{
-		types[i + 1] = get_array_type(fk->types[i]);
+		types[i + 1] = get_promoted_array_type(fk->types[i]);
 		values[i + 1] = array_of_column(rows, n, i + 3, fk->types[i]);
+		nulls[i + 1] = values[i + 1] == (Datum) 0 ? 'n' : ' ';
 	}
 	rp_owner_begin(reader_of(fk->referenced), &before);
 	rp_code_role_plan(fk->referenced);
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
-	if (*plan == NULL || SPI_execute_plan(*plan, values, NULL, true, 0) != SPI_OK_SELECT)
+	if (*plan == NULL || SPI_execute_plan(*plan, values, nulls, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not look for referenced rows: %s", SPI_result_code_string(SPI_result));
 	rp_owner_end(&before);
 	orphans = SPI_tuptable;
@@ -354,7 +361,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 	SPI_freetuptable(orphans);
 }
 
-/* Return the values of a column as an array. */
+/* Return the values of a column as an array. Of an array column, return its one value, or 0. */
 static Datum
 array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 {
@@ -369,6 +376,8 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 		bool isnull;
 		Datum value = SPI_getbinval(rows->vals[i], rows->tupdesc, column, &isnull);
 
+		if (type_is_array(type))
+			return isnull ? (Datum) 0 : value;
 		(void) accumArrayResult(values, value, isnull, type, CurrentMemoryContext);
 	}
 	return makeArrayResult(values, CurrentMemoryContext);
@@ -504,7 +513,9 @@ put_conditions(StringInfo sql, const ForeignKey *fk)
 		if (i > 0)
 			appendStringInfoString(sql, " AND ");
 		generate_operator_clause(sql, column_of("p", fk->referenced, fk->referenced_columns[i]),
-								 referenced_type, fk->equal[i], psprintf("($%d)[i]", i + 2), type);
+								 referenced_type, fk->equal[i],
+								 psprintf("($%d)%s", i + 2, type_is_array(type) ? "" : "[i]"),
+								 type);
 		if (OidIsValid(collation))
 			appendStringInfo(sql, " COLLATE %s", generate_collation_name(collation));
 	}

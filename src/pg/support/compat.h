@@ -435,13 +435,17 @@ rp_setting_detach(struct config_generic *setting)
 #if PG_VERSION_NUM >= 190000
 	struct config_bool *as_bool = &setting->_bool;
 	struct config_int *as_int = &setting->_int;
+	struct config_string *as_string = &setting->_string;
 #else
+	struct config_string *as_string = (struct config_string *) setting;
 	struct config_bool *as_bool = (struct config_bool *) setting;
 	struct config_int *as_int = (struct config_int *) setting;
 #endif
 
 	if (setting->vartype == PGC_BOOL)
 		as_bool->variable = &flag;
+	else if (setting->vartype == PGC_STRING)
+		as_string->assign_hook = NULL;
 	else
 	{
 		as_int->variable = &number;

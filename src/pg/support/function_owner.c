@@ -47,6 +47,8 @@
 static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
 
+void (*rp_ordinary_call_watch)(Oid owner) = NULL;
+
 static int ordinary = 0; /* functions of ordinary users that are being executed */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
@@ -146,11 +148,13 @@ forged_error_replace(MemoryContext memory)
 }
 
 static Datum
-ordinary_call(FunctionCallInfo fcinfo)
+ordinary_call(FunctionCallInfo fcinfo, Oid owner)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	volatile Datum result;
 
+	if (ordinary == 1 && rp_ordinary_call_watch != NULL)
+		rp_ordinary_call_watch(owner);
 	PG_TRY();
 	{
 		result = FunctionCallInvoke(fcinfo);
@@ -195,12 +199,14 @@ call_wrap(PG_FUNCTION_ARGS)
 	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
-		result = OidIsValid(owner) ? ordinary_call(fcinfo) : FunctionCallInvoke(fcinfo);
+		result = OidIsValid(owner) ? ordinary_call(fcinfo, owner) : FunctionCallInvoke(fcinfo);
 	}
 	PG_FINALLY();
 	{
 		rp_function_call_end(caller);
 		ordinary -= OidIsValid(owner);
+		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
+			rp_ordinary_call_watch(InvalidOid);
 		if (OidIsValid(owner))
 			rp_compiled_discard();
 		if (is_held)

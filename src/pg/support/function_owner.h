@@ -41,4 +41,10 @@ void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
  */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 
+/*
+ * If set, this is called before the outermost function of an ordinary user begins, with its owner.
+ * It may raise an ERROR then. It is called with InvalidOid when the function has ended.
+ */
+extern void (*rp_ordinary_call_watch)(Oid owner);
+
 #endif /* RP_SUPPORT_FUNCTION_OWNER_H */
