@@ -65,7 +65,9 @@ typedef enum P2pCopyWhat
 	P2P_COPY_INSERTED_KEYS = 24, /* those of CHANGED_KEYS that were inserted */
 	P2P_COPY_KEYED_ROWS = 25,    /* the rows that have the keys in P2pCopy.keys */
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
-	P2P_COPY_LAST = P2P_COPY_VIEW_ROWS
+	/* The answer is a list. */
+	P2P_COPY_BINDINGS = 27, /* which object calls which function: join/bindings.c */
+	P2P_COPY_LAST = P2P_COPY_BINDINGS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -50,24 +50,28 @@ schema_check(Oid schema)
 }
 
 static void
-type_check(ObjectAddresses *visited, Oid type)
+type_check(Oid type)
 {
+	RpWalk walk = {0};
+	const ObjectAddress *object;
 	ListCell *cell;
 
-	if (!OidIsValid(type) || !rp_object_visit(visited, TypeRelationId, type))
-		return;
-	foreach(cell, rp_dependents(TypeRelationId, type))
+	(void) rp_walk_add(&walk, TypeRelationId, type);
+	while ((object = rp_walk_next(&walk)) != NULL)
 	{
-		Form_pg_depend row = lfirst(cell);
+		foreach(cell, rp_dependents(TypeRelationId, object->objectId))
+		{
+			Form_pg_depend row = lfirst(cell);
+			bool is_relation = row->classid == RelationRelationId;
 
-		if (row->classid == TypeRelationId)
-			type_check(visited, row->objid);
-		if (row->classid != RelationRelationId)
-			continue;
-		if (rp_table_is_placed(row->objid))
-			owner_required(row->objid, "change a type that it contains");
-		type_check(visited, get_rel_type_id(row->objid));
+			if (is_relation && rp_table_is_placed(row->objid))
+				owner_required(row->objid, "change a type that it contains");
+			if (is_relation || row->classid == TypeRelationId)
+				(void) rp_walk_add(&walk, TypeRelationId,
+								   is_relation ? get_rel_type_id(row->objid) : row->objid);
+		}
 	}
+	rp_walk_end(&walk);
 }
 
 void
@@ -82,7 +86,7 @@ rp_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id
 		schema_check(object_id);
 	else if (class_id == TypeRelationId && IsA(command.statement, AlterEnumStmt) &&
 			 ((const AlterEnumStmt *) command.statement)->oldVal != NULL)
-		type_check(new_object_addresses(), object_id);
+		type_check(object_id);
 	else if (class_id == RelationRelationId && access == OAT_DROP && sub_id > 0)
-		type_check(new_object_addresses(), get_rel_type_id(object_id));
+		type_check(get_rel_type_id(object_id));
 }

@@ -70,6 +70,7 @@
 #include "p2p_crypto.h"
 
 #include "conflict/handlers_catalog.h"
+#include "join/bindings.h"
 #include "join/copy.h"
 #include "join/differences.h"
 #include "join/other_donors.h"
@@ -203,6 +204,7 @@ schema_copy(RpJoin *join)
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
 	rp_join_execute(rp_join_statements(script), orders);
+	rp_join_bindings_check(rp_join_bindings(join));
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_write_commit(join);
@@ -239,6 +241,7 @@ indexes_check(RpJoin *join, List *statements)
 static void
 indexes_create(RpJoin *join, List *statements)
 {
+	List *bindings = rp_join_bindings(join);
 	int total = 0, processed = 0;
 	ListCell *cell;
 
@@ -257,6 +260,7 @@ indexes_create(RpJoin *join, List *statements)
 		if (!rp_join_step_is_done(statement->text))
 		{
 			rp_join_execute(list_make1(statement), NULL);
+			rp_join_bindings_check(bindings);
 			rp_join_step_done(statement->text);
 			RP_CRASH_POINT("join_before_index");
 		}
@@ -294,6 +298,8 @@ copy_complete(RpJoin *join, List *statements)
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
 	rp_join_execute(statements_left(statements), NULL);
+	if (statements != NIL)
+		rp_join_bindings_check(rp_join_bindings(join));
 	rp_join_views_copy(join, statements);
 	handlers_take_over(join);
 	members_take_over(join);

@@ -38,6 +38,7 @@
 #include "catalog/pg_inherits.h"
 #include "commands/extension.h"
 #include "executor/spi.h"
+#include "join/authors.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -59,7 +60,6 @@
 #include "join/schema.h"
 #include "join/write.h"
 #include "rows/search_path.h"
-#include "schema/command.h"
 #include "support/catalog.h"
 #include "support/function_owner.h"
 #include "support/owner.h"
@@ -512,92 +512,7 @@ index_make(const RpJoinStatement *statement)
 	AtEOXact_GUC(false, settings_level);
 }
 
-/*
- * Return the role to which a statement gives a table, or InvalidOid if it does something else. For
- * a missing role, return RP_PUBLIC_ONLY; the statement itself reports that.
- */
-static Oid
-new_owner(const Node *tree)
-{
-	const AlterTableCmd *part =
-		IsA(tree, AlterTableStmt) ? linitial(((AlterTableStmt *) tree)->cmds) : NULL;
-	Oid role;
-
-	if (part == NULL || part->subtype != AT_ChangeOwner)
-		return InvalidOid;
-	role = get_rolespec_oid(part->newowner, true);
-	return OidIsValid(role) ? role : RP_PUBLIC_ONLY;
-}
-
-/* Return the least privileged of a role and the owners of a table, if any, and its partitions. */
-static Oid
-tree_author(Oid role, Oid table)
-{
-	ListCell *cell;
-
-	foreach(cell, OidIsValid(table) ? find_all_inheritors(table, NoLock, NULL) : NIL)
-		role = rp_role_lesser(role, rp_table_owner(lfirst_oid(cell)));
-	return role;
-}
-
-/*
- * Return statement_author() of ALTER TABLE. ATTACH PARTITION also simplifies the constraints of the
- * new partition, and those of the default one. A foreign key loads the partition keys of both
- * tables.
- */
-static Oid
-alter_author(const AlterTableStmt *alter)
-{
-	const AlterTableCmd *part = linitial(alter->cmds);
-	Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
-	Oid role = rp_table_owner(table);
-
-	if (OidIsValid(role) && part->subtype == AT_AddConstraint &&
-		((Constraint *) part->def)->pktable != NULL)
-		return tree_author(tree_author(role, table),
-						   RangeVarGetRelid(((Constraint *) part->def)->pktable, NoLock, true));
-	if (!OidIsValid(role) || part->subtype != AT_AttachPartition)
-		return role;
-	role = tree_author(role, RangeVarGetRelid(((PartitionCmd *) part->def)->name, NoLock, true));
-	return tree_author(role, get_default_partition_oid(table));
-}
-
-/*
- * Return the role that may have written the expressions which the server simplifies for a
- * statement, or InvalidOid. A new table has no owner yet; pg_dump names it in the next ALTER ...
- * OWNER.
- */
-static Oid
-statement_author(const List *statements, int position)
-{
-	Node *tree = ((RpJoinStatement *) list_nth(statements, position))->tree;
-	Oid table;
-	const RangeVar *relation = NULL;
-	const RpJoinStatement *later;
-	const ListCell *cell;
-
-	if (IsA(tree, CreateStmt) || IsA(tree, CreateForeignTableStmt))
-	{
-		for_each_from(cell, statements, position)
-		{
-			later = lfirst(cell);
-			if (OidIsValid(new_owner(later->tree)))
-				return new_owner(later->tree);
-		}
-		return RP_PUBLIC_ONLY;
-	}
-	if (IsA(tree, AlterTableStmt))
-		return alter_author((AlterTableStmt *) tree);
-	if (IsA(tree, CreateStatsStmt))
-		relation = linitial_node(RangeVar, ((CreateStatsStmt *) tree)->relations);
-	else if (rp_command_relations(tree) != NIL && !rp_command_is_beside(tree))
-		relation = linitial(rp_command_relations(tree));
-	table = relation != NULL ? RangeVarGetRelid(relation, NoLock, true) : InvalidOid;
-	return IsA(tree, CreateTrigStmt) ? tree_author(rp_table_owner(table), table)
-									 : rp_table_owner(table);
-}
-
-/* Execute a statement. An ERROR contains its text. author: from statement_author(). */
+/* Execute a statement. An ERROR contains its text. author: from rp_join_author(). */
 static void
 statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *orders)
 {
@@ -677,7 +592,7 @@ rp_join_execute(const List *statements, const RpJoinRows *orders)
 
 				statement_run(statement,
 							  IsA(statement->tree, GrantStmt) ? InvalidOid
-															  : statement_author(statements, i),
+															  : rp_join_author(statements, i),
 							  orders);
 			}
 		}

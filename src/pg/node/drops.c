@@ -41,6 +41,7 @@
 #include "access/xact.h"
 #include "catalog/indexing.h"
 #include "catalog/objectaccess.h"
+#include "catalog/pg_database.h"
 #include "catalog/pg_extension.h"
 #include "commands/dbcommands.h"
 #include "commands/defrem.h"
@@ -366,6 +367,9 @@ rp_drops_utility(RpUtilityCall *call)
 	}
 	if (IsA(statement, DropdbStmt))
 		member_drop_refuse((DropdbStmt *) statement, rp_node_find(dboid));
+	/* the workers go on while the command waits for this lock */
+	LockSharedObject(DatabaseRelationId, dboid, 0,
+					 IsA(statement, CreatedbStmt) ? ShareLock : AccessExclusiveLock);
 	rp_commit_waits_for_nobody();
 	PG_ENSURE_ERROR_CLEANUP(command_failed, ObjectIdGetDatum(dboid));
 	{

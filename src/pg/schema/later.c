@@ -230,14 +230,14 @@ leftover_find(const RpSchemaLine *line)
 	return index_select(
 		"SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
 		" JOIN pg_namespace n ON n.oid = c.relnamespace,"
-		" regexp_replace(c.relname, '_cc(new|old)\\d*$', '') AS stem"
+		" regexp_replace(c.relname, '_cc(new|old)[0-9]*$', '') AS stem"
 		" WHERE i.indrelid = $1 AND stem <> c.relname AND (c.oid = $2 OR EXISTS ("
 		"  SELECT FROM (VALUES ($3), ((SELECT relname::text FROM pg_class"
 		" WHERE oid = $2))) v (name)"
 		/* the server shortens a long name */
 		"   WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))"
-		" AND (NOT i.indisvalid OR (c.oid = $2 AND c.relname ~ '_ccold\\d*$'"
-		" AND $3 !~ '_ccold\\d*$')"
+		" AND (NOT i.indisvalid OR (c.oid = $2 AND c.relname ~ '_ccold[0-9]*$'"
+		" AND $3 !~ '_ccold[0-9]*$')"
 		"  OR NOT EXISTS (SELECT FROM pg_class WHERE oid = $2)"
 		"  OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid"
 		"  WHERE s.indrelid = $1 AND s.indexrelid <> c.oid AND s.indisvalid"

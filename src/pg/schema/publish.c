@@ -588,8 +588,14 @@ text_settings_pin(void)
 
 /* ERROR if other nodes would reject a text. The server does not check the options of a client. */
 static void
-encoding_check(const char *text)
+encoding_check(const RpArg *arg)
 {
+	Oid output;
+	bool is_varlena;
+	const char *text;
+
+	getTypeOutputInfo(arg->type, &output, &is_varlena);
+	text = OidOutputFunctionCall(output, arg->value);
 	if (!pg_verifymbstr(text, (int) strlen(text), true))
 		ereport(ERROR, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
 				errmsg("cannot replicate a command with bytes that are invalid in encoding \"%s\"",
@@ -631,10 +637,6 @@ line_insert(Command *command, const char *text)
 		line.generations = rp_generations_of(command->statement, role);
 	if (command->stored_values == (Datum) 0)
 		command->stored_values = rp_texts_array(NIL);
-	encoding_check(text);
-	encoding_check(command->verifier != NULL ? command->verifier : "");
-	encoding_check(OidOutputFunctionCall(F_ARRAY_OUT, command->settings));
-	encoding_check(OidOutputFunctionCall(F_ARRAY_OUT, command->stored_values));
 	rp_catalog_open(&catalog);
 	text_settings_pin();
 	{
@@ -667,6 +669,8 @@ line_insert(Command *command, const char *text)
 			rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
 		};
 
+		for (size_t i = 0; i < lengthof(args); i++)
+			encoding_check(&args[i]);
 		if (rp_statement_run(&insert, args, lengthof(args)) > 0)
 		{
 			rp_schema_line_identify(&line, 0);

@@ -23,43 +23,47 @@
 #include "schema/reach.h"
 #include "support/depend.h"
 
-static bool table_search(ObjectAddresses *visited, Oid class_id, Oid object_id);
+static bool is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id);
 static Oid constraint_domain(Oid constraint);
-static List *names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names);
 
 bool
 rp_reaches_table(const ObjectAddress *object)
 {
-	return table_search(new_object_addresses(), object->classId, object->objectId);
+	RpWalk walk = {0};
+	bool found = false;
+
+	(void) rp_walk_add(&walk, object->classId, object->objectId);
+	while (!found && (object = rp_walk_next(&walk)) != NULL)
+		found = is_table_or_add(&walk, object->classId, object->objectId);
+	rp_walk_end(&walk);
+	return found;
 }
 
-/* Search the objects that depend on one, depth first. */
+/* Return whether an object is a table, or one of its constraints. If not, add the objects that use
+ * it. */
 static bool
-table_search(ObjectAddresses *visited, Oid class_id, Oid object_id)
+is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id)
 {
 	char kind = class_id == RelationRelationId ? get_rel_relkind(object_id) : '\0';
 	ListCell *cell;
 
-	if (!OidIsValid(object_id) || !rp_object_visit(visited, class_id, object_id))
-		return false;
-	if (kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE)
+	if (kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE ||
+		(class_id == ConstraintRelationId && !OidIsValid(constraint_domain(object_id))))
 		return true;
 	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
-		return table_search(visited, RelationRelationId, IndexGetRelation(object_id, true));
-	if (class_id == AttrDefaultRelationId)
-		return table_search(visited, RelationRelationId,
-							GetAttrDefaultColumnAddress(object_id).objectId);
-	if (kind == RELKIND_COMPOSITE_TYPE)
-		return table_search(visited, TypeRelationId, get_rel_type_id(object_id));
-	if (class_id == ConstraintRelationId)
-		return !OidIsValid(constraint_domain(object_id)) ||
-			   table_search(visited, TypeRelationId, constraint_domain(object_id));
-	foreach(cell, rp_dependents(class_id, object_id))
+		(void) rp_walk_add(walk, RelationRelationId, IndexGetRelation(object_id, true));
+	else if (class_id == AttrDefaultRelationId)
+		(void) rp_walk_add(walk, RelationRelationId,
+						   GetAttrDefaultColumnAddress(object_id).objectId);
+	else if (kind == RELKIND_COMPOSITE_TYPE)
+		(void) rp_walk_add(walk, TypeRelationId, get_rel_type_id(object_id));
+	else if (class_id == ConstraintRelationId)
+		(void) rp_walk_add(walk, TypeRelationId, constraint_domain(object_id));
+	else
 	{
-		Form_pg_depend row = lfirst(cell);
-
-		if (table_search(visited, row->classid, row->objid))
-			return true;
+		foreach(cell, rp_dependents(class_id, object_id))
+			(void) rp_walk_add(walk, ((Form_pg_depend) lfirst(cell))->classid,
+							   ((Form_pg_depend) lfirst(cell))->objid);
 	}
 	return false;
 }
@@ -79,38 +83,16 @@ constraint_domain(Oid constraint)
 	return domain;
 }
 
-List *
-rp_used_names(const List *objects)
-{
-	ObjectAddresses *visited = new_object_addresses();
-	List *names = NIL;
-	const ListCell *cell;
-
-	foreach(cell, objects)
-	{
-		const ObjectAddress *object = lfirst(cell);
-		/* the server reports a default by its column */
-		Oid id = object->classId == AttrDefaultRelationId
-					 ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
-					 : object->objectId;
-
-		names = names_collect(visited, object->classId, id, names);
-	}
-	return names;
-}
-
-/* Append the names of what an object uses, depth first. */
+/* Add what an object uses, and append its names. */
 static List *
-names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names)
+uses_add(RpWalk *walk, const ObjectAddress *object, List *names)
 {
 	ListCell *cell;
 
-	if (object_id < FirstNormalObjectId || !rp_object_visit(visited, class_id, object_id))
-		return names;
 	/* the attributes of a composite type belong to its relation */
-	if (class_id == TypeRelationId)
-		names = names_collect(visited, RelationRelationId, get_typ_typrelid(object_id), names);
-	foreach(cell, rp_dependencies(class_id, object_id))
+	if (object->classId == TypeRelationId)
+		(void) rp_walk_add(walk, RelationRelationId, get_typ_typrelid(object->objectId));
+	foreach(cell, rp_dependencies(object->classId, object->objectId))
 	{
 		Form_pg_depend row = lfirst(cell);
 		ObjectAddress used = {row->refclassid, row->refobjid, 0};
@@ -118,7 +100,34 @@ names_collect(ObjectAddresses *visited, Oid class_id, Oid object_id, List *names
 
 		if (name != NULL)
 			names = lappend(names, name);
-		names = names_collect(visited, used.classId, used.objectId, names);
+		(void) rp_walk_add(walk, used.classId, used.objectId);
 	}
+	return names;
+}
+
+List *
+rp_used_names(const List *objects)
+{
+	RpWalk walk = {0};
+	List *names = NIL;
+	const ObjectAddress *object;
+	const ListCell *cell;
+
+	foreach(cell, objects)
+	{
+		object = lfirst(cell);
+		/* the server reports a default by its column */
+		(void) rp_walk_add(&walk, object->classId,
+						   object->classId == AttrDefaultRelationId
+							   ? GetAttrDefaultOid(object->objectId,
+												   (AttrNumber) object->objectSubId)
+							   : object->objectId);
+	}
+	while ((object = rp_walk_next(&walk)) != NULL)
+	{
+		if (object->objectId >= FirstNormalObjectId)
+			names = uses_add(&walk, object, names);
+	}
+	rp_walk_end(&walk);
 	return names;
 }

@@ -14,6 +14,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_namespace.h"
+#include "miscadmin.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -27,7 +28,7 @@ typedef struct Found
 } Found;
 
 static Found find(Oid class_id, Oid object_id);
-static Found search(Oid class_id, Oid object_id, ObjectAddresses *visited);
+static Found search(Oid class_id, Oid object_id, RpWalk *visited);
 
 RpTemporary
 rp_temporary(const ObjectAddress *object)
@@ -60,22 +61,23 @@ rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema)
 static Found
 find(Oid class_id, Oid object_id)
 {
-	ObjectAddresses *visited = new_object_addresses();
-	Found found = search(class_id, object_id, visited);
+	RpWalk visited = {0};
+	Found found = search(class_id, object_id, &visited);
 
-	free_object_addresses(visited);
+	rp_walk_end(&visited);
 	return found;
 }
 
 /* Search depth first. An object that is in visited has been counted. */
 static Found
-search(Oid class_id, Oid object_id, ObjectAddresses *visited)
+search(Oid class_id, Oid object_id, RpWalk *visited)
 {
 	Found found = {RP_NOT_TEMPORARY};
 	List *rows = NIL;
 	ListCell *cell;
 
-	if (!rp_object_visit(visited, class_id, object_id))
+	check_stack_depth();
+	if (!rp_walk_add(visited, class_id, object_id))
 		return found;
 	/* the objects that contain this object come first */
 	foreach(cell, rp_dependencies(class_id, object_id))

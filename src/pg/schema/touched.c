@@ -564,6 +564,16 @@ has_identity(const ObjectAddress *object)
 	return true;
 }
 
+/* Return whether an object belongs to a temporary one of any session. Every role can name those. */
+static bool
+is_of_a_session(const ObjectAddress *object)
+{
+	ObjectAddress root;
+	Oid schema;
+
+	return rp_temporary_root(object, &root, &schema) == RP_IS_TEMPORARY;
+}
+
 /* Add the names of an object to those that other nodes are told. */
 static void
 name_add(RpTouched *touched, const ObjectAddress *object)
@@ -577,7 +587,8 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 
 	quote_all_identifiers = false; /* other nodes compare the names */
 	if (is_objectclass_supported(object->classId) && (place == EVERYWHERE || place == PART) &&
-		has_identity(object) && (identity = getObjectIdentity(object, true)) != NULL)
+		!is_of_a_session(object) && has_identity(object) &&
+		(identity = getObjectIdentity(object, true)) != NULL)
 	{
 		touched->subjects = append_new(touched->subjects, identity);
 		switch (object->classId)

@@ -50,12 +50,13 @@
 /* A search of pg_depend for the types that a table uses. */
 typedef struct Search
 {
-	ObjectAddresses *visited;
+	RpWalk walk;
 	Oid role; /* the least privileged role so far */
 	bool has_parts;
 } Search;
 
-static void object_visit(Search *search, Oid class_id, Oid object_id);
+static void search_run(Search *search);
+static void object_add(Search *search, Oid class_id, Oid object_id);
 static void type_visit(Search *search, Oid type);
 static void function_visit(Search *search, Oid function);
 static bool is_used(const FormData_pg_depend *row);
@@ -68,9 +69,8 @@ rp_code_role(Oid table, bool *has_parts)
 
 	if (!OidIsValid(search.role))
 		return RP_PUBLIC_ONLY;
-	search.visited = new_object_addresses();
-	object_visit(&search, RelationRelationId, table);
-	free_object_addresses(search.visited);
+	object_add(&search, RelationRelationId, table);
+	search_run(&search);
 	if (has_parts != NULL)
 		*has_parts = search.has_parts;
 	return search.role;
@@ -79,12 +79,12 @@ rp_code_role(Oid table, bool *has_parts)
 Oid
 rp_code_role_of_tree(Oid table)
 {
-	Search search = {new_object_addresses(), rp_table_owner(table)};
+	Search search = {.role = rp_table_owner(table)};
 	ListCell *cell;
 
 	foreach(cell, find_all_inheritors(table, NoLock, NULL))
-		object_visit(&search, RelationRelationId, lfirst_oid(cell));
-	free_object_addresses(search.visited);
+		object_add(&search, RelationRelationId, lfirst_oid(cell));
+	search_run(&search);
 	return search.role;
 }
 
@@ -156,7 +156,7 @@ owner_count(Search *search, int cache, AttrNumber column, Oid object)
 static bool
 call_visit(Oid function, void *search)
 {
-	object_visit(search, ProcedureRelationId, function);
+	object_add(search, ProcedureRelationId, function);
 	return false;
 }
 
@@ -178,7 +178,7 @@ node_visit(Node *node, void *search)
 	if (node == NULL)
 		return false;
 	if (!IsA(node, List) && !IsA(node, CaseWhen))
-		object_visit(search, TypeRelationId, exprType(node));
+		object_add(search, TypeRelationId, exprType(node));
 	(void) check_functions_in_node(node, call_visit, search);
 	foreach(cell, operators_of(node))
 		owner_count(search, OPEROID, Anum_pg_operator_oprowner, lfirst_oid(cell));
@@ -195,21 +195,27 @@ node_visit(Node *node, void *search)
 Oid
 rp_expression_code_role(Node *expression)
 {
-	Search search = {new_object_addresses(), GetUserId()};
+	Search search = {.role = GetUserId()};
 
 	(void) node_visit(expression, &search);
-	free_object_addresses(search.visited);
+	search_run(&search);
 	return search.role;
 }
 
-/* Search an object, its parts, and what they use. Built-in objects use nothing of users. */
+/* Built-in objects use nothing of users. */
+static void
+object_add(Search *search, Oid class_id, Oid object_id)
+{
+	if (object_id >= FirstNormalObjectId)
+		(void) rp_walk_add(&search->walk, class_id, object_id);
+}
+
+/* Count an object, and add its parts and what it uses. */
 static void
 object_visit(Search *search, Oid class_id, Oid object_id)
 {
 	ListCell *cell;
 
-	if (object_id < FirstNormalObjectId || !rp_object_visit(search->visited, class_id, object_id))
-		return;
 	if (class_id == TypeRelationId)
 		type_visit(search, object_id);
 	if (class_id == ProcedureRelationId)
@@ -221,15 +227,25 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		Form_pg_depend row = lfirst(cell);
 
 		if (is_used(row))
-			object_visit(search, row->refclassid, row->refobjid);
+			object_add(search, row->refclassid, row->refobjid);
 	}
 	foreach(cell, rp_dependents(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);
 
 		if (is_part(row))
-			object_visit(search, row->classid, row->objid);
+			object_add(search, row->classid, row->objid);
 	}
+}
+
+static void
+search_run(Search *search)
+{
+	const ObjectAddress *object;
+
+	while ((object = rp_walk_next(&search->walk)) != NULL)
+		object_visit(search, object->classId, object->objectId);
+	rp_walk_end(&search->walk);
 }
 
 /* Count the owner of a type, if that role can give it code. */
@@ -247,7 +263,7 @@ type_visit(Search *search, Oid type)
 		return;
 	search->has_parts = true;
 	search->role = rp_role_lesser(search->role, form.typowner);
-	object_visit(search, RelationRelationId, form.typrelid);
+	object_add(search, RelationRelationId, form.typrelid);
 }
 
 /*

@@ -12,6 +12,7 @@
 #include "utils/fmgroids.h"
 
 #include "support/depend.h"
+#include "support/hash_table.h"
 
 /* Return the rows that have an object in this column and the next one. */
 static List *
@@ -56,13 +57,35 @@ rp_role_dependents(Oid role)
 }
 
 bool
-rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id)
+rp_walk_add(RpWalk *walk, Oid class_id, Oid object_id)
 {
-	ObjectAddress object = {class_id, object_id, 0};
+	ObjectAddress *entry;
+	bool found;
 
-	check_stack_depth();
-	if (object_address_present(&object, visited))
+	if (!OidIsValid(object_id))
 		return false;
-	add_exact_object_address(&object, visited);
-	return true;
+	if (walk->seen == NULL)
+		walk->seen = rp_hash_make("replp2p visited objects", CurrentMemoryContext, 16,
+								  sizeof(ObjectAddress), sizeof(ObjectAddress));
+	entry = hash_search(walk->seen, &(ObjectAddress) {class_id, object_id, 0}, HASH_ENTER, &found);
+	if (!found)
+		walk->waiting = lappend(walk->waiting, entry);
+	return !found;
+}
+
+const ObjectAddress *
+rp_walk_next(RpWalk *walk)
+{
+	const ObjectAddress *next = walk->waiting != NIL ? llast(walk->waiting) : NULL;
+
+	CHECK_FOR_INTERRUPTS();
+	walk->waiting = list_delete_last(walk->waiting);
+	return next;
+}
+
+void
+rp_walk_end(RpWalk *walk)
+{
+	hash_destroy(walk->seen);
+	list_free(walk->waiting);
 }

@@ -11,6 +11,7 @@
 #include "catalog/pg_depend.h"
 #include "catalog/pg_shdepend.h"
 #include "nodes/pg_list.h"
+#include "utils/hsearch.h"
 
 /*
  * Return the rows of pg_depend that say what an object depends on. The result is a list of
@@ -27,10 +28,22 @@ List *rp_dependents(Oid class_id, Oid object_id);
  * list of Form_pg_shdepend, in CurrentMemoryContext.
  */
 List *rp_role_dependents(Oid role);
+
 /*
- * Add an object to the set `visited` of a recursive search. Returns false if the object was already
- * in the set.
+ * A search through objects, each of which is visited once. It needs no recursion, because any role
+ * can build a chain that is deeper than the stack. Initialize it with zeros.
  */
-bool rp_object_visit(ObjectAddresses *visited, Oid class_id, Oid object_id);
+typedef struct RpWalk
+{
+	HTAB *seen;    /* in the memory context of the first rp_walk_add() */
+	List *waiting; /* ObjectAddress * */
+} RpWalk;
+
+/* Add an object to those that wait. Returns false if it was added before, or has no OID. */
+bool rp_walk_add(RpWalk *walk, Oid class_id, Oid object_id);
+/* Return an object that waits, or NULL. */
+const ObjectAddress *rp_walk_next(RpWalk *walk);
+/* Free the memory of a search. */
+void rp_walk_end(RpWalk *walk);
 
 #endif /* RP_SUPPORT_DEPEND_H */

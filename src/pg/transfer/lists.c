@@ -337,6 +337,8 @@ list_sql(P2pCopyWhat what)
 			return roles_sql;
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
+		case P2P_COPY_BINDINGS:
+			return "SELECT " RP_BINDINGS;
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}

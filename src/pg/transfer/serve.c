@@ -117,6 +117,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_SCHEMA_CHANGES:
 		case P2P_COPY_ROLES:
 		case P2P_COPY_COLUMN_ORDERS:
+		case P2P_COPY_BINDINGS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;
