@@ -186,8 +186,10 @@ CREATE TABLE replp2p.schema_log (
 	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c)
 	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
 	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
+	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
+CREATE INDEX ON replp2p.schema_log (logical_time);
 
 -- How often the group has dropped or renamed a role of each name (src/pg/schema/generations.c).
 -- Each node derives the rows from schema_log. A join copies them.

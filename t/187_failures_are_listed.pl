@@ -64,6 +64,12 @@ $g->sql('a', q{BEGIN; INSERT INTO w VALUES (repeat('x', 512 * 1024 * 1024 - 59))
 	SELECT pg_logical_emit_message(true, 'x', repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
 ok($g->eventually('b', 'TABLE w', 'next'), 'a row that leaves no room for its BEGIN does not stop capture');
 
+# prlimit stands for the memory of the machine.
+system_or_bail('prlimit', '--as=4000000000', "--pid=$_") foreach $g->node('a')->{_pid}, $g->pid('a', 'capture');
+$g->sql('a', q{CREATE DOMAIN price AS numeric; CREATE TABLE prices (p price[]);
+	INSERT INTO prices VALUES (array_fill(1e131071::price, ARRAY[1000000])), ('{1,NULL}')});
+ok($g->eventually('b', 'TABLE prices', '{1,NULL}'), 'nor does an array whose text has 131 GB');
+
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', q{INSERT INTO top VALUES (1, 'x')});
 $g->sql('b', 'ALTER TABLE top ATTACH PARTITION hers FOR VALUES IN (1); SELECT replp2p.resume_apply()');

@@ -10,6 +10,9 @@
  * So this file takes a value apart until it reaches types without composite values, and calls their
  * output functions. It joins the texts as record_out(), range_out() and multirange_out() do.
  *
+ * Arrays are taken apart, too: array_out() builds all texts before it checks their size, which can
+ * be 300,000 times that of the stored value.
+ *
  * Called by decode.c and decode_relation.c.
  */
 #include "postgres.h"
@@ -27,6 +30,9 @@
 #include "utils/memutils.h"
 #include "utils/multirangetypes.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
+
+#include "p2p_batch.h"
 
 #include "capture/decode_composite.h"
 #include "support/compat.h"
@@ -41,8 +47,19 @@ static char *multirange_text(Oid range_type, Datum value);
 static char *range_text(Oid type, const RangeType *range);
 static void part_append(StringInfo out, const char *part, const char *specials);
 
+/* Return whether a type is an array whose elements can have a long text, and are separated as
+ * usual. */
+static bool
+has_long_elements(Oid type)
+{
+	Oid element = get_element_type(type);
+
+	return OidIsValid(element) && get_typlen(element) == -1 &&
+		   (char) GetSysCacheOid1(TYPEOID, Anum_pg_type_typdelim, ObjectIdGetDatum(element)) == ',';
+}
+
 bool
-rp_type_has_composite(Oid type)
+rp_type_is_taken_apart(Oid type)
 {
 	for (;;)
 	{
@@ -50,7 +67,7 @@ rp_type_has_composite(Oid type)
 
 		type = getBaseType(type);
 		kind = get_typtype(type);
-		if (kind == TYPTYPE_COMPOSITE)
+		if (kind == TYPTYPE_COMPOSITE || has_long_elements(type))
 			return true;
 		type = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
 			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
@@ -68,7 +85,7 @@ rp_decode_composite(Oid type, Datum value)
 
 	check_stack_depth();
 	type = getBaseType(type);
-	if (!rp_type_has_composite(type))
+	if (!rp_type_is_taken_apart(type))
 	{
 		getTypeOutputInfo(type, &output, &is_varlena);
 		return OidOutputFunctionCall(output, value);
@@ -133,6 +150,7 @@ array_text(Oid element_type, Datum value)
 	char alignment;
 	Datum *elements;
 	bool *nulls;
+	size_t size = 0;
 	int n;
 
 	get_typlenbyvalalign(element_type, &length, &by_value, &alignment);
@@ -148,6 +166,9 @@ array_text(Oid element_type, Datum value)
 		caller = MemoryContextSwitchTo(scratch);
 		element = rp_decode_composite(element_type, elements[i]);
 		MemoryContextSwitchTo(caller);
+		if ((size += strlen(element)) > P2P_BATCH_MAX_BODY)
+			ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+					errmsg("the text of an array is too large to be replicated"));
 		elements[i] = CStringGetTextDatum(element);
 		MemoryContextReset(scratch);
 	}

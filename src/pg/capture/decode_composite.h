@@ -7,9 +7,8 @@
 
 #include "postgres.h"
 
-/* Return whether a type is composite, or is a domain, array, range or multirange over such a type.
- */
-bool rp_type_has_composite(Oid type);
+/* Return whether the text of a type must come from rp_decode_composite(). */
+bool rp_type_is_taken_apart(Oid type);
 /*
  * Return the text that the output function of `type` returns for a value that is not NULL. It is
  * allocated in CurrentMemoryContext. Only decoding callbacks may call this.

@@ -396,7 +396,7 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	else
 	{
 		getTypeOutputInfo(att->atttypid, &function, &varlena);
-		column->form = rp_type_has_composite(base) ? RP_FORM_COMPOSITE : RP_FORM_TEXT;
+		column->form = rp_type_is_taken_apart(base) ? RP_FORM_COMPOSITE : RP_FORM_TEXT;
 	}
 	fmgr_info_cxt(function, &column->function, memory);
 }

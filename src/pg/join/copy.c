@@ -126,13 +126,12 @@ rp_join_copy(RpJoin *join)
 		copy_complete(join, NIL);
 		return;
 	}
-	rp_join_roles(join);
 	if (join->differences)
 	{
-		rp_join_differences_copy(join);
-		copy_complete(join, NIL);
+		copy_complete(join, rp_join_differences_copy(join));
 		return;
 	}
+	rp_join_roles(join);
 	schema_copy(join);
 	rp_join_phase(join->node, "data", NULL);
 	do

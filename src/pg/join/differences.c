@@ -45,6 +45,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/replay.h"
+#include "join/roles.h"
 #include "join/schema.h"
 #include "join/since.h"
 #include "join/unsent.h"
@@ -70,20 +71,23 @@
 #define BATCH_KEYS 2000
 
 /*
- * Return whether a comment of pg_dump introduces privileges on an object of replp2p. Each node has
- * its own, as after any join (schema.c).
+ * Return whether a comment of pg_dump introduces something that may differ: the rows of a
+ * materialized view, or privileges on an object of replp2p. Each node has its own, as after any
+ * join (schema.c).
  */
 static bool
-is_own_privilege(const char *line, size_t length)
+may_differ(const char *line, size_t length)
 {
 	const char *header = pnstrdup(line, length);
-	const char *type = strstr(header, "; Type: ACL; ");
+	const char *type = strstr(header, "; Type: ");
 
 	/* a name can contain the same words */
-	return type != NULL && type == strstr(header, "; Type: ") &&
-		   strstr(type + 1, "; Type: ") == NULL &&
-		   (strstr(type, "; Schema: " RP_SCHEMA "; ") != NULL ||
-			strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0);
+	if (type == NULL || strstr(type + 1, "; Type: ") != NULL)
+		return false;
+	return strstr(type, "; Type: MATERIALIZED VIEW DATA; ") != NULL ||
+		   (strstr(type, "; Type: ACL; ") != NULL &&
+			(strstr(type, "; Schema: " RP_SCHEMA "; ") != NULL ||
+			 strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0));
 }
 
 /*
@@ -100,7 +104,7 @@ line_counts(const char *line, size_t length, bool *counts)
 	/* the lines before the first object are about pg_dump and the session */
 	if (strncmp(line, RP_DUMP_OBJECT, strlen(RP_DUMP_OBJECT)) == 0 ||
 		strncmp(line, RP_DUMP_END, strlen(RP_DUMP_END)) == 0)
-		*counts = !is_own_privilege(line, length);
+		*counts = !may_differ(line, length);
 	if (!*counts)
 		return false;
 	/* each node has its own definitions of sequences */
@@ -201,15 +205,17 @@ labels_take(RpJoin *join, const char *before, const char *after)
 
 /* Bring the schema here to that of the sponsor; ERROR if it remains different. Returns its hash. */
 static void
-schema_match(RpJoin *join, uint8 hash[P2P_HASH_SIZE])
+schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 {
 	char *before = rp_join_schema(join, P2P_COPY_PRE_DATA);
-	char *after = rp_join_schema(join, P2P_COPY_POST_DATA);
 	const char *difference = schema_difference(join, before, after);
 
+	if (difference == NULL && rp_join_roles_are_reused(join))
+		difference = "The group has given the name of a role to another role.";
+	rp_join_replay(join, difference);
+	rp_join_roles(join);
 	if (difference != NULL)
 	{
-		rp_join_replay(join, difference);
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);
 	}
@@ -453,9 +459,33 @@ exclusions_compare(const List *tables)
 	}
 }
 
-void
+/* Return the statements of a script that fill materialized views which are empty here. */
+static List *
+empty_views(const char *script)
+{
+	List *statements = NIL;
+	ListCell *cell;
+
+	foreach(cell, rp_join_statements(script))
+	{
+		const RefreshMatViewStmt *refresh =
+			(RefreshMatViewStmt *) ((RpJoinStatement *) lfirst(cell))->tree;
+		Relation view;
+
+		if (!IsA(refresh, RefreshMatViewStmt))
+			continue;
+		view = table_openrv(refresh->relation, AccessShareLock);
+		if (!RelationIsPopulated(view))
+			statements = lappend(statements, lfirst(cell));
+		table_close(view, AccessShareLock);
+	}
+	return statements;
+}
+
+List *
 rp_join_differences_copy(RpJoin *join)
 {
+	const char *post_data;
 	uint8 hash[P2P_HASH_SIZE];
 	List *tables;
 
@@ -465,7 +495,8 @@ rp_join_differences_copy(RpJoin *join)
 	rp_repack_remains_drop();
 	rp_join_write_commit(join);
 	rp_join_unsent_commands_save(join);
-	schema_match(join, hash);
+	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
+	schema_match(join, post_data, hash);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);
 	(void) rp_join_plan_drop();
@@ -474,4 +505,5 @@ rp_join_differences_copy(RpJoin *join)
 	rp_join_plan_make(join, hash, tables);
 	rp_join_phase(join->node, "data", NULL);
 	tables_copy(join, tables);
+	return empty_views(post_data);
 }

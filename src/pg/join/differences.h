@@ -8,10 +8,10 @@
 #include "transfer/donor_session.h"
 
 /*
- * Make the existing replicated tables equal to those in the sponsor's snapshot, by copying only the
- * differences. Raises an ERROR if the local schema differs from the sponsor's. Returns in a write
- * (write.h), which the caller commits.
+ * Make the roles, the schema and the tables equal to those of the sponsor. This leaves the last
+ * write of the join open. Returns the RpJoinStatement * for the materialized views that are still
+ * empty.
  */
-void rp_join_differences_copy(RpJoin *join);
+List *rp_join_differences_copy(RpJoin *join);
 
 #endif /* RP_JOIN_DIFFERENCES_H */

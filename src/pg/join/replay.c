@@ -5,12 +5,15 @@
  *
  * replp2p.schema_log has the commands that were run here before, for example until the backup was
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
- * in the same order, in one transaction. Each runs as the local role with the name of its original
- * role.
+ * in the same order, up to the first that fails. Each runs as the local role with the name of its
+ * original role.
  *
  * If the extension was dropped and created again, for example on a clone of a member, the local
  * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
  * run here.
+ *
+ * No query of a materialized view runs. The view stays empty, and gets the rows of the sponsor
+ * (views.c).
  *
  * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied,
  * and copied as a whole.
@@ -20,10 +23,13 @@
  */
 #include "postgres.h"
 
+#include "access/table.h"
 #include "access/xact.h"
+#include "catalog/index.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "join/roles.h"
 #include "join/unsent.h"
 #include "nodes/makefuncs.h"
 #include "utils/array.h"
@@ -37,16 +43,18 @@
 #include "schema/digest.h"
 #include "schema/generations.h"
 #include "schema/line.h"
+#include "schema/named_roles.h"
 #include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "transfer/list_columns.h"
 
-/* Store a command of the sponsor. Returns false if this database has run it already. */
+/* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
 line_store(const RpJoinRows *rows, int i)
 {
@@ -55,6 +63,8 @@ line_store(const RpJoinRows *rows, int i)
 	return rp_catalog_execute("INSERT INTO replp2p.schema_log SELECT r.*"
 							  " FROM pg_catalog.jsonb_populate_record(NULL::replp2p.schema_log,"
 							  " $1::pg_catalog.jsonb) r"
+							  " WHERE r.logical_time >= (SELECT coalesce(min(logical_time), 0) "
+							  "FROM replp2p.schema_log)"
 							  " ON CONFLICT DO NOTHING",
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
@@ -70,23 +80,28 @@ line_load(const RpJoinRows *rows, int i)
 	line->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
 	line->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
 	rp_schema_line_load(line);
+	if (IsA(line->raw->stmt, RefreshMatViewStmt))
+	{
+		castNode(RefreshMatViewStmt, line->raw->stmt)->skipData = true;
+		castNode(RefreshMatViewStmt, line->raw->stmt)->concurrent = false;
+	}
 	return line;
 }
 
-/*
- * Build an index, or fill a materialized view, that the command has only entered into the catalog.
- */
+/* Build an index that the command has only entered into the catalog. */
 static void
-rest_build(Oid relation)
+index_complete(Oid index)
 {
-	const char *text =
-		psprintf(get_rel_relkind(relation) == RELKIND_MATVIEW ? "REFRESH MATERIALIZED VIEW %s"
-															  : "REINDEX INDEX %s",
-				 rp_pinned_name(relation));
+	Relation table = table_open(IndexGetRelation(index, false), ShareLock);
 	RpOwner before;
 
-	rp_owner_begin_session(relation, &before);
-	rp_sql_command_run(text);
+	rp_owner_begin_session(index, &before);
+	rp_code_role_reindex(table);
+	table_close(table, NoLock);
+	rp_setting_lend("max_parallel_workers", "0"); /* they would have no time limit */
+	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+	rp_sql_command_run(psprintf("REINDEX INDEX %s", rp_pinned_name(index)));
+	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	rp_function_end(&before);
 }
 
@@ -104,8 +119,8 @@ line_run(void *arg)
 	rp_roles_retire(line);
 	rp_join_guard_pass_next();
 	rp_schema_line_run(line, &touched);
-	if (OidIsValid(line->to_build))
-		rest_build(line->to_build);
+	if (get_rel_relkind(line->to_build) == RELKIND_INDEX)
+		index_complete(line->to_build);
 }
 
 /*
@@ -156,38 +171,40 @@ replay_run(void *arg)
 	line_run(replay->line);
 }
 
-/* Run a command. An ERROR names it, and why it was run. */
 static void
-line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
+replay_complete(void *replay)
 {
-	MemoryContext context = CurrentMemoryContext;
+	rp_schema_line_complete(((Replay *) replay)->line, replay_run, replay);
+}
 
-	PG_TRY();
+/*
+ * Raise the ERROR of the first of these commands. The earlier ones stay, so that a user finds the
+ * roles and objects that the command has found.
+ */
+pg_noreturn static void
+failure_report(RpJoin *join, const List *lines, ErrorData *error, const char *difference)
+{
+	const ListCell *cell;
+
+	error->message =
+		psprintf("could not run a schema change of the group here: %s", error->message);
+	error->detail =
+		psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
+				 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
+				 ((RpSchemaLine *) linitial(lines))->command, difference);
+	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
+		error->hint = "End the transactions that use the table. The join then continues.";
+	else if (error->hint == NULL)
+		error->hint = RP_OTHER_SCHEMA_HINT;
+	foreach(cell, lines)
 	{
-		Replay replay = {join, line};
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS((RpSchemaLine *) lfirst(cell))};
 
-		rp_schema_line_complete(line, replay_run, &replay);
+		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+								  SPI_OK_DELETE, args, lengthof(args));
 	}
-	PG_CATCH();
-	{
-		ErrorData *error;
-
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		error->message =
-			psprintf("could not run a schema change of the group here: %s", error->message);
-		error->detail =
-			psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
-					 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-					 line->command, difference);
-		if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
-			error->hint = "End the transactions that use the table. The join then continues.";
-		else if (error->hint == NULL)
-			error->hint = RP_OTHER_SCHEMA_HINT;
-		ReThrowError(error);
-	}
-	PG_END_TRY();
+	rp_join_write_commit(join);
+	ReThrowError(error);
 }
 
 /*
@@ -197,7 +214,11 @@ line_replay(RpJoin *join, RpSchemaLine *line, const char *difference)
 static void
 line_try(void *line)
 {
-	(void) rp_attempt_once(line_run, line);
+	const ErrorData *error = rp_attempt_if(line_run, line, rp_error_is_lasting);
+
+	if (error != NULL)
+		ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
+				errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
 }
 
 /*
@@ -288,41 +309,75 @@ rp_join_unsent_commands_save(RpJoin *join)
 	rp_join_write_commit(join);
 }
 
-void
-rp_join_replay(RpJoin *join, const char *difference)
+/*
+ * Store the commands that are missing here, and return those that may have to run. The first
+ * *ndoubtful of them may have run before. Also creates the missing roles that none of them creates.
+ */
+static List *
+lines_take(RpJoin *join, int *ndoubtful)
 {
-	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
+	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
+	List *lines = NIL;
+	List *new_roles = NIL;
 	int least = 0;
 	int most = 0;
-	int n = 0;
 
-	rp_join_write_begin(join);
-	state_forget();
-	rp_join_write_commit(join); /* also if a user must complete the schema */
-	rp_join_write_begin(join);
-	if (rp_catalog_execute("SELECT FROM replp2p.schema_log LIMIT 1", SPI_OK_SELECT, NULL, 0) == 0)
+	if (!rp_catalog_has_row("schema_log"))
 		lines_behind(rows, &least, &most);
+	*ndoubtful = most - least;
 	for (int i = 0; i < rows->nrows; i++)
 	{
-		RpSchemaLine *line;
+		const char *role;
 
 		if (!line_store(rows, i) || i < least)
 			continue;
-		line = line_load(rows, i);
-		if (rp_command_is_about_roles(line->raw->stmt) && !rp_replicate_roles)
+		lines = lappend(lines, line_load(rows, i));
+		role = rp_command_new_role_name(((RpSchemaLine *) llast(lines))->raw->stmt);
+		if (role != NULL)
+			new_roles = lappend(new_roles, makeString(pstrdup(role)));
+	}
+	if (lines != NIL)
+		rp_join_roles_add(join, new_roles);
+	return lines;
+}
+
+void
+rp_join_replay(RpJoin *join, const char *difference)
+{
+	ListCell *cell;
+	List *lines;
+	ErrorData *error;
+	int ndoubtful;
+	int n = 0;
+
+	if (difference == NULL && !rp_apply_ddl)
+		return;
+	rp_join_write_begin(join);
+	if (difference != NULL)
+		state_forget();
+	rp_join_write_commit(join); /* also if a user must complete the schema */
+	rp_join_write_begin(join);
+	MemoryContextSwitchTo(join->memory);
+	lines = lines_take(join, &ndoubtful);
+	foreach(cell, lines)
+	{
+		RpSchemaLine *line = lfirst(cell);
+		bool is_about_roles = rp_command_is_about_roles(line->raw->stmt);
+
+		if (is_about_roles ? !rp_replicate_roles : difference == NULL)
 			continue;
 		/*
-		 * It may have its result already, and roles.c makes the roles right anyway. A role without
+		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
 		 * tables must not stop the join; if its command matters, the schemas remain different.
 		 */
-		if (i < most || line->share != RP_SHARE_TABLES ||
-			rp_command_is_about_roles(line->raw->stmt))
+		if (foreach_current_index(cell) < ndoubtful || line->share != RP_SHARE_TABLES ||
+			is_about_roles)
 			rp_schema_line_complete(line, line_try, line);
+		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
+			failure_report(join, list_copy_tail(lines, foreach_current_index(cell)), error,
+						   difference);
 		else
-		{
-			line_replay(join, line, difference);
 			n++;
-		}
 	}
 	rp_join_write_commit(join);
 	if (n > 0)

@@ -8,9 +8,8 @@
 #include "transfer/donor_session.h"
 
 /*
- * Run the schema changes that the sponsor has applied but this database has missed. `difference`
- * describes how the schemas differ, for error messages. If a change fails, raises an ERROR, and all
- * changes are rolled back. Calls rp_join_write_begin() and rp_join_write_commit() itself.
+ * Run the schema changes of the group that this database has missed. difference is a sentence that
+ * says why, for errors. With NULL, the schema is right, and only the commands about roles run.
  */
 void rp_join_replay(RpJoin *join, const char *difference);
 

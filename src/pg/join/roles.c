@@ -10,14 +10,15 @@
  * An existing role is altered only if it is adopted here (membership/adopted_roles.c). preflight()
  * lists the existing roles that are not adopted.
  *
- * A database that was a node before may have missed commands that revoke or reset something. So it
- * builds the same list for itself, and first undoes the commands that the sponsor's list lacks.
+ * A database that was a node before first runs the commands that it has missed (replay.c), so that
+ * each finds the roles of its time. The sponsor may have forgotten some. So the database then
+ * builds the same list for itself, and undoes the commands that the sponsor's list lacks.
  *
  * If the group has given the name of a role to another one meanwhile, the role here must not get
- * the rights of its successor. Then the missed commands run first, and drop or rename it
- * (replay.c). If it still has the name afterwards, it is retired.
+ * the rights of its successor. The missed commands drop or rename it.
+ * If it still has the name afterwards, it is retired.
  *
- * Called by copy.c, before the schema is copied or compared.
+ * Called by copy.c before the schema is copied, and by differences.c.
  */
 #include "postgres.h"
 
@@ -36,7 +37,6 @@
 #include "utils/syscache.h"
 
 #include "join/privileges.h"
-#include "join/replay.h"
 #include "join/roles.h"
 #include "join/write.h"
 #include "membership/adopted_roles.h"
@@ -322,17 +322,36 @@ reused_names(const RpJoinRows *rows)
 	return names;
 }
 
-/* Run the missed commands first, if the group has reused the name of a role. */
-static void
-former_roles_replay(RpJoin *join, const RpJoinRows *rows)
+void
+rp_join_roles_add(RpJoin *join, const List *except)
 {
-	bool is_needed;
+	const RpJoinRows *rows =
+		rp_replicate_roles && rp_apply_ddl ? rp_join_list(join, P2P_COPY_ROLES) : NULL;
+
+	for (int i = 0; rows != NULL && i < rows->nrows; i++)
+	{
+		const char *text = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);
+		Command command = {text, rp_command_parse(text)->stmt};
+		const AlterRoleStmt *alter = (AlterRoleStmt *) command.statement;
+
+		if (!IsA(alter, AlterRoleStmt) || OidIsValid(get_rolespec_oid(alter->role, true)) ||
+			list_member(except, makeString(alter->role->rolename)))
+			continue;
+		(void) role_take(join->node, alter->role, rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED));
+		command_run(&command);
+	}
+}
+
+bool
+rp_join_roles_are_reused(RpJoin *join)
+{
+	bool found;
 
 	rp_join_write_begin(join);
-	is_needed = reused_names(rows) != NIL;
+	found = rp_replicate_roles && rp_apply_ddl &&
+			reused_names(rp_join_list(join, P2P_COPY_ROLES)) != NIL;
 	rp_join_write_commit(join);
-	if (is_needed)
-		rp_join_replay(join, "The group has given the name of a role to another role.");
+	return found;
 }
 
 /* Retire the roles of the group whose names belong to other roles on the sponsor. */
@@ -374,8 +393,6 @@ rp_join_roles(RpJoin *join)
 	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
-	if (join->differences)
-		former_roles_replay(join, rows);
 	rp_join_write_begin(join);
 	former_roles_retire(join, rows);
 	if (join->differences)

@@ -16,4 +16,9 @@
  */
 void rp_join_roles(RpJoin *join);
 
+/* Create the missing roles of the sponsor, except for some names: String *. In a write. */
+void rp_join_roles_add(RpJoin *join, const List *except);
+/* Return whether the group has given the name of a role to another role, unlike this server. */
+bool rp_join_roles_are_reused(RpJoin *join);
+
 #endif /* RP_JOIN_ROLES_H */

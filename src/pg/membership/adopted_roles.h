@@ -20,11 +20,12 @@
 
 /*
  * SQL condition that is true if peers can connect as the role: it may call replp2p.exchange(), and
- * is no superuser. `role` is an SQL expression for the role's OID.
+ * lacks the rights of its owner. `role` is an SQL expression for the role's OID.
  */
 #define RP_IS_PEER_ROLE(role) \
-	"EXISTS (SELECT FROM pg_roles peer WHERE peer.oid = " role " AND NOT peer.rolsuper" \
-	" AND has_function_privilege(peer.oid, 'replp2p.exchange(bytea)', 'EXECUTE'))"
+	"EXISTS (SELECT FROM pg_proc entry WHERE entry.oid = 'replp2p.exchange(bytea)'::regprocedure" \
+	" AND has_function_privilege(" role ", entry.oid, 'EXECUTE')" \
+	" AND NOT pg_has_role(" role ", entry.proowner, 'USAGE'))"
 
 /*
  * SQL condition that is true if replp2p.adopted is on for the role in the database. Both arguments
@@ -69,7 +70,7 @@
  * alter it. Call all functions of this header in a transaction.
  */
 bool rp_role_is_adopted(Oid role);
-/* Return whether the role is one for peers: it may call replp2p.exchange(), and is no superuser. */
+/* Return whether the role is one for peers: see RP_IS_PEER_ROLE(). */
 bool rp_role_is_for_peers(Oid role);
 /*
  * Return whether the role is adopted in another database of this server that is a node of the same

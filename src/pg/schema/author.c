@@ -49,6 +49,11 @@
 #include "support/role_power.h"
 #include "support/settings.h"
 
+/* Limits in bytes for the commands of a role without tables, and for those of any role. */
+#define SMALL_COMMAND (16 * 1024)
+#define SMALL_TRANSACTION (256 * 1024)
+#define LARGE_COMMAND (256 * 1024 * 1024)
+
 static RpShare owned_share(Oid role);
 static RpShare object_share(Oid class_id, Oid object);
 static bool object_counts(Oid class_id, Oid object);
@@ -207,4 +212,20 @@ role_check(Oid role)
 				errdetail("Role \"%s\" does not belong to the group.",
 						  GetUserNameFromId(role, false)),
 				errhint("Let the owner of the object run the command."));
+}
+
+/* Nothing interrupts the parser in apply, and its time can grow with the square of the size. */
+void
+rp_author_check_size(Oid role, RpShare share, size_t size, size_t total)
+{
+	bool is_limited = share != RP_SHARE_TABLES && !has_createrole_privilege(role);
+
+	if (is_limited ? size > SMALL_COMMAND || total > SMALL_TRANSACTION : size > LARGE_COMMAND)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("this command is too large to be replicated"),
+				is_limited ? errdetail("A role that owns no table can send %d bytes in a command, "
+									   "and %d in a transaction.",
+									   SMALL_COMMAND, SMALL_TRANSACTION)
+						   : 0,
+				errhint("Use shorter commands, each in a transaction of its own."));
 }

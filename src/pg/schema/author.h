@@ -30,4 +30,10 @@ RpShare rp_author_share(Oid role);
  */
 void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 
+/*
+ * Raise an ERROR if a command is too large for its role. size is that of its text and settings, and
+ * total that of all commands of its transaction so far, both in bytes.
+ */
+void rp_author_check_size(Oid role, RpShare share, size_t size, size_t total);
+
 #endif /* RP_SCHEMA_AUTHOR_H */

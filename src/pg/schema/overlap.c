@@ -373,7 +373,7 @@ commands_forget(RpNode *node)
 		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
 		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 		"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
-		" ORDER BY l.began_at DESC, number DESC OFFSET $1",
+		" ORDER BY logical_time DESC, l.began_at DESC, number DESC OFFSET $1",
 		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)
 		rp_barrier(node, 0); /* those of clients need their versions first */

@@ -122,7 +122,8 @@ typedef struct Command
 static Command *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
-static int sent = 0;                  /* rows that the current transaction has inserted */
+static size_t sent_bytes = 0; /* of the commands that roles without tables have sent in it */
+static int sent = 0;          /* rows that the current transaction has inserted */
 
 static void command_begin(Command *command);
 static void command_end(Command *command);
@@ -469,6 +470,18 @@ is_strict(const Command *command)
 	return rp_command_kind(command->statement) == RP_COMMAND_STRICT;
 }
 
+static void
+size_check(const Command *command)
+{
+	size_t size = strlen(command->text) + VARSIZE(DatumGetPointer(command->settings));
+
+	if (command->stored_values != (Datum) 0)
+		size += VARSIZE(DatumGetPointer(command->stored_values));
+	if (command->share != RP_SHARE_TABLES)
+		sent_bytes += size;
+	rp_author_check_size(command->role, command->share, size, sent_bytes);
+}
+
 /* The work of command_publish(). */
 static void
 command_send(Command *command)
@@ -501,6 +514,7 @@ command_send(Command *command)
 		command->knows_share = true;
 		rp_author_check(command->role, command->share, command->statement,
 						is_strict(command) && touched->reaches_table);
+		size_check(command);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
@@ -612,11 +626,12 @@ line_insert(Command *command, const char *text)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
 		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames)"
+		" schema_renames, logical_time)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
+		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log)"
 		" FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
-		SPI_OK_INSERT_RETURNING};
+		SPI_OK_INSERT_RETURNING, .sees_latest = true};
 	RpTouched *touched = &command->touched;
 	char *role = GetUserNameFromId(command->role, false);
 	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
@@ -709,6 +724,7 @@ rp_publish_xact_event(XactEvent event)
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		sent = 0;
+		sent_bytes = 0;
 		changes_catalogs = false;
 	}
 }

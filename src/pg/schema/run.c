@@ -255,6 +255,7 @@ rp_circumstances_parse(const RpCircumstances *circumstances, const char *command
 			strcmp(setting->name, "backslash_quote") == 0)
 			rp_setting_lend(setting->name, setting->value);
 	}
+	rp_setting_lend("escape_string_warning", "off"); /* each warning would scan the text */
 	raw = rp_command_parse(command);
 	AtEOXact_GUC(false, level);
 	return raw;
@@ -269,7 +270,6 @@ rp_circumstances_check_text(Datum settings, const char *text, const Node *statem
 
 	/* the client was already warned */
 	rp_setting_lend("client_min_messages", "error");
-	rp_setting_lend("escape_string_warning", "off");
 	parsed = rp_circumstances_parse(&circumstances, text)->stmt;
 	AtEOXact_GUC(false, level);
 	/* the query of a materialized view is analyzed already; literals.c has compared it */

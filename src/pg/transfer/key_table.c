@@ -134,7 +134,7 @@ rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *k
 bool
 rp_key_table_is_unclear(void)
 {
-	return statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (k IS NOT NULL) LIMIT 1",
+	return statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (ROW(k.*) IS NOT NULL) LIMIT 1",
 						 SPI_OK_SELECT) > 0;
 }
 

@@ -150,17 +150,14 @@ static const char special_tables_sql[] =
 	" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
 	" ORDER BY n.nspname, c.relname";
 
-/*
- * Columns: the row of schema_log as json, and the columns that identify it. Rows are only added, so
- * this is their order.
- */
+/* Columns: the row of schema_log as json, and the columns that identify it. In causal order. */
 static const char schema_changes_sql[] =
 	"SELECT to_json(l), encode(author_id, 'hex'), author_epoch, xid, number"
 	" FROM replp2p.schema_log l"
 	" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s WHERE s.state <> 'applied'"
 	"  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid,"
 	" l.number))"
-	" ORDER BY l.ctid";
+	" ORDER BY logical_time, began_at, number";
 
 /* Columns: schema, table, column. pg_dump keeps the order of the columns of partitions. */
 static const char column_orders_sql[] =

@@ -1,0 +1,48 @@
+# rejoin() runs the commands that a node has missed, in their order, each with the roles of its time. It runs
+# no query of a materialized view.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema => <<'SQL');
+CREATE ROLE mallory LOGIN; CREATE ROLE hr; CREATE ROLE readers; CREATE ROLE dev;
+GRANT readers TO hr WITH ADMIN OPTION; GRANT dev TO mallory WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO dev;
+CREATE TABLE secret (v text PRIMARY KEY); GRANT SELECT ON secret TO readers;
+SQL
+
+sub missed
+{
+	$g->sync;
+	$g->sql('a', 'SELECT replp2p.pause_apply()');
+	$g->sql('b', $_[0]);
+	$g->lose_slot('a');
+	$g->sql('a', 'SELECT replp2p.rejoin()');
+	$g->ready('a');
+}
+
+# The last statement reverses the order of the rows on disk.
+missed(<<'SQL');
+GRANT readers TO mallory;
+SET ROLE hr; REVOKE readers FROM mallory; RESET ROLE;
+REVOKE readers FROM hr;
+SET ROLE mallory; CREATE MATERIALIZED VIEW v AS SELECT current_setting('port'); CREATE TABLE t (); REVOKE dev FROM mallory; RESET ROLE;
+ALTER TABLE t ADD x int;
+SET replp2p.replicate_ddl = off;
+CREATE INDEX backwards ON replp2p.schema_log (xid DESC); CLUSTER replp2p.schema_log USING backwards; DROP INDEX replp2p.backwards;
+SQL
+is($g->sql('a', q{SELECT has_table_privilege('mallory', 'secret', 'SELECT')}), 'f', 'a revoked membership stays revoked');
+is($g->sql('a', 'SELECT count(x) FROM t'), 0, 'a command has the membership that its role has lost since');
+is($g->sql('a', 'TABLE v'), $g->node('b')->port, 'a new materialized view has the rows of the sponsor');
+
+my $super = $g->sql('b', 'SELECT 10::regrole');
+my $rights = q{SELECT pg_has_role('mallory', 10, 'MEMBER'), pg_has_role('pg_monitor', 'readers', 'MEMBER'),
+	has_database_privilege('pg_monitor', 'postgres', 'CREATE')};
+$g->ddl("GRANT $super TO mallory; GRANT readers TO pg_monitor; GRANT CREATE ON DATABASE postgres TO pg_monitor");
+is($g->sql('b', $rights), 't|t|t', 'grants for the roles of the server are replicated');
+$g->ddl("GRANT $super TO hr; REVOKE $super FROM hr");
+is($g->sql('b', q{SELECT pg_has_role('hr', 10, 'MEMBER')}), 'f', 'a member of the superuser does not count as a role for peers');
+missed("REVOKE $super FROM mallory; REVOKE readers FROM pg_monitor; REVOKE CREATE ON DATABASE postgres FROM pg_monitor");
+is($g->sql('a', $rights), 'f|f|f', 'and their missed REVOKE runs, although the schemas are equal');
+done_testing();
