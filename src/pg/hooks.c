@@ -299,6 +299,7 @@ xact_event(XactEvent event, void *arg)
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_files_xact_event(event);
+	rp_read_only_report_xact_event(event);
 	rp_write_guard_xact_event(event);
 	rp_sequences_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */

@@ -25,26 +25,33 @@
 #include "support/compat.h"
 
 static const struct config_generic *default_setting;
+static bool was_avoided = false; /* at the last look */
+static bool has_started = false; /* the transaction that starts the session has committed */
 
-/* Return whether writers should use another node. */
+/*
+ * Return whether writers should use another node. The server reports a setting outside of a
+ * transaction, and none can begin then. So the last answer counts.
+ */
 static bool
 is_avoided(void)
 {
-	MemoryContext caller = CurrentMemoryContext;
-	bool needs_transaction = !IsTransactionOrTransactionBlock();
 	RpNode *node = rp_node_current();
-	bool avoided;
 
-	if (default_setting->source >= PGC_S_CLIENT || !OidIsValid(MyDatabaseId) ||
-		RecoveryInProgress() || IsInParallelMode() || !(needs_transaction || IsTransactionState()))
+	if (!OidIsValid(MyDatabaseId) || RecoveryInProgress() || IsInParallelMode())
 		return false;
-	if (needs_transaction)
-		StartTransactionCommand();
-	avoided = rp_write_refusal_now() != NULL || (node != NULL && rp_is_in_maintenance(node));
-	if (needs_transaction)
-		CommitTransactionCommand();
-	MemoryContextSwitchTo(caller);
-	return avoided;
+	if (IsTransactionState())
+		was_avoided =
+			rp_write_refusal_now() != NULL || (node != NULL && rp_is_in_maintenance(node));
+	return was_avoided && default_setting->source < PGC_S_CLIENT;
+}
+
+void
+rp_read_only_report_xact_event(XactEvent event)
+{
+	if (has_started || default_setting == NULL || event != XACT_EVENT_PRE_COMMIT)
+		return;
+	has_started = true;
+	(void) is_avoided();
 }
 
 static const char *
