@@ -12,8 +12,9 @@ CREATE TABLE demo.t (id int PRIMARY KEY); CREATE TABLE app.t (id int PRIMARY KEY
 SET ROLE mallory; CREATE SCHEMA m; CREATE TABLE m.keyed (id text PRIMARY KEY); CREATE UNLOGGED TABLE m.t (x int); CREATE SEQUENCE m.s;
 SQL
 
-like($g->sql_as('nobody', 'a', <<'SQL'), qr/has changed its meaning/, 'CREATE TABLE AS creates the table that it sends');
+like($g->sql_as('mallory', 'a', <<'SQL'), qr/has changed its meaning/, 'CREATE TABLE AS creates the table that it sends');
 CREATE FUNCTION pg_temp.f() RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN set_config('search_path', 'pg_temp', false); END$$;
+SET search_path = m;
 CREATE TABLE x AS SELECT pg_temp.f();
 SQL
 like($g->sql_as('mallory', 'a', 'EXPLAIN ANALYZE CREATE MATERIALIZED VIEW m.v AS SELECT 1'), qr/cannot replicate/, 'EXPLAIN hides no command');

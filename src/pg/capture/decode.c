@@ -64,13 +64,13 @@
 #include "capture/batch.h"
 #include "capture/captured.h"
 #include "capture/decode.h"
-#include "capture/decode_composite.h"
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
 #include "capture/memory.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
 #include "node/names.h"
+#include "rows/datum_text.h"
 #include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -732,7 +732,7 @@ put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 			value.kind = P2P_VALUE_TEXT;
 			value.data = (const uint8_t *) (column->form == RP_FORM_TEXT
 												? OutputFunctionCall(&column->function, datum)
-												: rp_decode_composite(column->type, datum));
+												: rp_datum_text(column->type, datum));
 			value.length = strlen((const char *) value.data);
 			break;
 	}

@@ -42,8 +42,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "capture/decode_composite.h"
 #include "capture/decode_relation.h"
+#include "rows/datum_text.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"

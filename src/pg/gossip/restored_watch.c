@@ -41,6 +41,7 @@
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "wal/barrier.h"
 
 /* Time between two requests to a member that could not give a proof. */
 #define ASK_AGAIN_US INT64CONST(60000000)
@@ -113,7 +114,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	if (!is_ahead && !is_asked)
 		seen_lsn = InvalidXLogRecPtr;
 	else if (seen_lsn == InvalidXLogRecPtr)
-		seen_lsn = GetFlushRecPtr(NULL);
+		seen_lsn = rp_barrier_insert(); /* the flushed WAL can end inside a record */
 	/*
 	 * capture begins only after the decision if another server may use the change logs
 	 * (log/log_dir.c)

@@ -24,6 +24,7 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/catalog.h"
 #include "catalog/pg_database.h"
 #include "commands/user.h"
 #include "miscadmin.h"
@@ -226,6 +227,12 @@ login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
 	return true;
 }
 
+static bool
+is_predefined(const RoleSpec *spec)
+{
+	return spec->roletype == ROLESPEC_CSTRING && IsReservedName(spec->rolename);
+}
+
 /*
  * Turn a command of this node's own list into its opposite. Return false if the command must not be
  * undone.
@@ -253,6 +260,11 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 			membership->is_grant = false;
 			membership->behavior = DROP_CASCADE;
 			rp_grant_role_options_clear(membership);
+			if (is_predefined(linitial(membership->grantee_roles)))
+				return is_left_behind(node,
+									  &(RoleSpec) {T_RoleSpec, ROLESPEC_CSTRING,
+												   GetUserNameFromId(granted, false)},
+									  rows);
 			return is_left_behind(node, linitial(membership->grantee_roles), rows) &&
 				   (granted < FirstNormalObjectId || rp_role_is_adopted(granted));
 		case T_GrantStmt:
@@ -261,7 +273,8 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 			/* the sponsor's list revokes only what the owner has granted to PUBLIC */
 			if (linitial_node(RoleSpec, privilege->grantees)->roletype == ROLESPEC_PUBLIC)
 				return has_grantor(statement);
-			return is_left_behind(node, linitial(privilege->grantees), rows) &&
+			return (is_predefined(linitial(privilege->grantees)) ||
+					is_left_behind(node, linitial(privilege->grantees), rows)) &&
 				   get_rolespec_oid(linitial(privilege->grantees), false) != rp_database_owner();
 		default:
 			return false;

@@ -21,6 +21,7 @@
 #include "p2p_answer.h"
 
 #include "rows/codec.h"
+#include "rows/datum_text.h"
 
 /* Return whether the input function of a type can check a domain, now or after a schema change. */
 static bool
@@ -173,7 +174,7 @@ rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull)
 	}
 	if (isnull || codec->form == RP_CODEC_TEXT)
 	{
-		rp_codec_put_text(out, isnull ? NULL : OutputFunctionCall(&codec->writer, value));
+		rp_codec_put_text(out, isnull ? NULL : rp_output_text(&codec->writer, value));
 		return;
 	}
 	bytes = codec->form == RP_CODEC_STRING ? DatumGetByteaPP(value)

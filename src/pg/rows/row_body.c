@@ -30,6 +30,7 @@
 #include "p2p_image.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_text.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
@@ -229,9 +230,8 @@ value_encode(Form_pg_attribute att, Datum datum, P2pValue *value)
 	}
 	else
 	{
-		getTypeOutputInfo(att->atttypid, &function, &varlena);
 		value->kind = P2P_VALUE_TEXT;
-		value->data = (const uint8_t *) OidOutputFunctionCall(function, datum);
+		value->data = (const uint8_t *) rp_datum_text(base, datum);
 		value->length = strlen((const char *) value->data);
 	}
 }

@@ -20,6 +20,7 @@
 
 #include "p2p_crypto.h"
 
+#include "rows/datum_text.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/row_hash.h"
@@ -178,7 +179,7 @@ value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 			break;
 		}
 		case FORM_TEXT:
-			bytes = OutputFunctionCall(&column->output, value);
+			bytes = rp_output_text(&column->output, value);
 			length = strlen(bytes);
 			break;
 	}

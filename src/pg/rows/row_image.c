@@ -16,6 +16,7 @@
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 
+#include "rows/datum_text.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -80,29 +81,56 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 	image->present = true;
 }
 
-/* Return whether the row is too large for an image. Does not detoast any value. */
+/* A value whose text can be much larger than its stored form. */
+typedef struct Measured
+{
+	const RpImageColumn *column;
+	size_t budget; /* bytes of text that the row has left */
+} Measured;
+
+static void
+text_measure(void *arg)
+{
+	Measured *measured = arg;
+
+	(void) rp_datum_text_within(measured->column->type, measured->column->value, &measured->budget);
+}
+
+static bool
+is_over_limit(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+}
+
+/* Return whether the row is too large for an image, as it is stored or as text. */
 static bool
 image_is_too_large(const RpImageColumn *columns, int ncolumns)
 {
+	Measured measured = {.budget = 8 * RP_MAX_IMAGE_BYTES};
 	Size size = 0;
 
 	for (int i = 0; i < ncolumns; i++)
 	{
-		if (!columns[i].isnull && get_typlen(columns[i].type) == -1)
-			size += toast_raw_datum_size(columns[i].value);
+		Oid type = columns[i].type;
+
+		if (columns[i].isnull || get_typlen(type) != -1)
+			continue;
+		size += toast_raw_datum_size(columns[i].value);
+		if (size > RP_MAX_IMAGE_BYTES)
+			return true;
+		measured.column = &columns[i];
+		if ((rp_type_is_taken_apart(type) || getBaseType(type) == JSONBOID) &&
+			rp_attempt_if(text_measure, &measured, is_over_limit) != NULL)
+			return true;
 	}
-	return size > RP_MAX_IMAGE_BYTES;
+	return false;
 }
 
 /* Return a value as its type's output function writes it. */
 static Datum
 value_text(const RpImageColumn *column)
 {
-	Oid output;
-	bool varlena;
-
-	getTypeOutputInfo(column->type, &output, &varlena);
-	return CStringGetTextDatum(OidOutputFunctionCall(output, column->value));
+	return CStringGetTextDatum(rp_datum_text(column->type, column->value));
 }
 
 /* Convert an RpImageColumn by to_jsonb(). */

@@ -27,6 +27,7 @@
 #include "utils/uuid.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_text.h"
 #include "rows/relation.h"
 #include "rows/values.h"
 #include "support/owner.h"
@@ -290,7 +291,7 @@ rp_key_hash(RpRelationMap *map, TupleTableSlot *slot)
 		}
 		else
 		{
-			char *text = OutputFunctionCall(&map->key_out[k], value);
+			char *text = rp_output_text(&map->key_out[k], value);
 
 			a = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_1);
 			b = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_2);

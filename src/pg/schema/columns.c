@@ -21,6 +21,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "rows/datum_text.h"
 #include "schema/columns.h"
 #include "support/compat.h"
 #include "support/settings.h"
@@ -83,12 +84,14 @@ static char *
 missing_value(HeapTuple attribute)
 {
 	Relation rel = table_open(AttributeRelationId, AccessShareLock);
+	FmgrInfo output;
 	bool isnull;
 	Datum value =
 		rp_tuple_column(attribute, Anum_pg_attribute_attmissingval, RelationGetDescr(rel), &isnull);
 
 	table_close(rel, AccessShareLock);
-	return isnull ? NULL : OidOutputFunctionCall(F_ANYARRAY_OUT, value);
+	fmgr_info(F_ANYARRAY_OUT, &output);
+	return isnull ? NULL : rp_output_text(&output, value);
 }
 
 /* Append an entry that is like `table`, and return it. */

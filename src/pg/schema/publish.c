@@ -26,6 +26,7 @@
 #include "postgres.h"
 
 #include "access/parallel.h"
+#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/index.h"
@@ -39,7 +40,6 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
-#include "schema/query_watch.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -72,6 +72,7 @@
 #include "schema/password.h"
 #include "schema/pending.h"
 #include "schema/publish.h"
+#include "schema/query_watch.h"
 #include "schema/refusals.h"
 #include "schema/relax.h"
 #include "schema/repack_commands.h"
@@ -102,6 +103,7 @@ typedef struct Command
 	RpTouched touched;
 	bool idle; /* it changes nothing: if_exists.c */
 	bool published;
+	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
 	RpEffect effect;
 	bool has_locked;   /* it has taken the schema lock */
 	int sent_before;   /* rows that the transaction had inserted */
@@ -139,6 +141,7 @@ static void writes_required(void);
 static void session_user_check(const Command *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
 static void command_publish(Command *command);
+static void outer_publish(Command *command);
 static void table_as_publish(Command *command, const CreateTableAsStmt *create);
 static bool is_node(const Command *command);
 static void text_settings_pin(void);
@@ -175,7 +178,7 @@ rp_publish_utility(RpUtilityCall *call)
 	}
 	/* an event trigger has run this command for what the outer one has done */
 	if (current != NULL && !current->published && current->touched.objects != NIL)
-		command_publish(current);
+		outer_publish(current);
 
 	command.outer = current;
 	command.statement = copyObject(statement); /* running it may change the original */
@@ -233,6 +236,11 @@ command_begin(Command *command)
 static void
 command_end(Command *command)
 {
+	if (TransactionIdIsValid(command->sent_in) && TransactionIdDidAbort(command->sent_in))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command whose code has rolled back a schema change"),
+				errhint("In its functions and event triggers, use IF EXISTS or IF NOT EXISTS "
+						"instead of an EXCEPTION clause."));
 	if (rp_command_table_as(command->statement) != NULL)
 		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (!command->published)
@@ -544,6 +552,18 @@ command_publish(Command *command)
 		(void) rp_touched_watch(watched);
 	}
 	PG_END_TRY();
+}
+
+/* Send a command that is still running. Its code can roll that back, and continue. */
+static void
+outer_publish(Command *command)
+{
+	int before = sent;
+
+	command->sent_in = GetCurrentTransactionId();
+	command_publish(command);
+	if (sent == before)
+		command->sent_in = InvalidTransactionId;
 }
 
 /* Return whether this database is a node; ERROR unless it can replicate a schema change now. */

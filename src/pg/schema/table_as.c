@@ -37,14 +37,21 @@ rp_table_as_schema(const CreateTableAsStmt *create)
 	if (name->relpersistence == RELPERSISTENCE_TEMP || isAnyTempNamespace(schema) ||
 		(create->if_not_exists && OidIsValid(get_relname_relid(name->relname, schema))))
 		return InvalidOid;
-	return schema;
+	/* the server checks the privilege only after code of the query has run */
+	return RangeVarGetAndCheckCreationNamespace(copyObjectImpl(name), NoLock, NULL);
 }
 
 void
 rp_table_as_check(Oid schema, const List *relations)
 {
-	Oid found = relations != NIL ? get_rel_namespace(linitial_oid(relations)) : InvalidOid;
+	Oid found = InvalidOid;
+	const ListCell *cell;
 
+	foreach(cell, relations)
+	{
+		if (!OidIsValid(found) && get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			found = get_rel_namespace(lfirst_oid(cell));
+	}
 	if (schema != (isAnyTempNamespace(found) ? InvalidOid : found))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the name of the new table has changed its meaning during the command"),

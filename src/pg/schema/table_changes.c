@@ -45,6 +45,7 @@
 #include "conflict/stored_rows.h"
 #include "node/progress.h"
 #include "rows/conversion.h"
+#include "rows/datum_text.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
 #include "schema/renamed.h"
@@ -475,15 +476,16 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 			SPI_OK_SELECT &&
 		SPI_processed > 0)
 	{
+		FmgrInfo output;
+
 		datum = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 		MemoryContextSwitchTo(caller);
-		*value =
-			isnull
-				? NULL
-				: OidOutputFunctionCall(F_ARRAY_OUT,
-										PointerGetDatum(construct_array(&datum, 1, att->atttypid,
-																		att->attlen, att->attbyval,
-																		att->attalign)));
+		fmgr_info(F_ARRAY_OUT, &output);
+		*value = isnull ? NULL
+						: rp_output_text(&output,
+										 PointerGetDatum(construct_array(&datum, 1, att->atttypid,
+																		 att->attlen, att->attbyval,
+																		 att->attalign)));
 	}
 	rp_owner_end(&before);
 	table_close(rel, NoLock);

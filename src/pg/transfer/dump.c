@@ -38,6 +38,7 @@
 #include "utils/lsyscache.h"
 #include "utils/varlena.h"
 
+#include "membership/adopted_roles.h"
 #include "node/names.h"
 #include "rows/repack.h"
 #include "rows/search_path.h"
@@ -54,6 +55,7 @@ extern char **environ;
 #define MAX_STDERR 2000 /* bytes of its standard error that are kept */
 #define READ_SIZE 65536
 #define PIPES 2
+#define LOOK_MS 1000 /* between two checks while pg_dump is silent; below RP_ANSWER_PACE_MS */
 
 typedef struct Dump
 {
@@ -67,7 +69,7 @@ typedef struct Dump
 
 static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script);
 static void dump_start(Dump *dump, const char *path, const char *const *arguments);
-static void dump_read(Dump *dump);
+static char *dump_read(Dump *dump);
 static char *dump_wait(Dump *dump);
 static void pipes_close(int *ends);
 static void dump_cleanup(int code, Datum arg);
@@ -207,8 +209,9 @@ dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script)
 	PG_ENSURE_ERROR_CLEANUP(dump_cleanup, PointerGetDatum(&dump));
 	{
 		dump_start(&dump, path, arguments);
-		dump_read(&dump);
-		failure = dump_wait(&dump);
+		failure = dump_read(&dump);
+		if (failure == NULL)
+			failure = dump_wait(&dump);
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(dump_cleanup, PointerGetDatum(&dump));
 	dump_cleanup(0, PointerGetDatum(&dump));
@@ -361,13 +364,31 @@ pipe_read(Dump *dump, int which)
 	appendBinaryStringInfo(&dump->texts[which], bytes, (int) n);
 }
 
-/* Read both pipes to their ends. */
-static void
+/*
+ * Return a text that names a session which has locked pg_settings, or NULL. Every role may lock
+ * that view, and pg_dump reads it without a time limit.
+ */
+static char *
+blocker_text(void)
+{
+	char *pid = rp_catalog_text(
+		"SELECT coalesce(min(pid)::text, '') FROM pg_locks WHERE database = " RP_THIS_DATABASE
+		" AND relation = 'pg_settings'::regclass AND mode = 'AccessExclusiveLock'",
+		NULL, 0);
+
+	return pid[0] == '\0' ? NULL : psprintf("process %s has locked the view pg_settings", pid);
+}
+
+/* Read both pipes to their ends. Returns NULL, or the reason why pg_dump cannot continue. */
+static char *
 dump_read(Dump *dump)
 {
 	while (dump->pipes[0] >= 0 || dump->pipes[1] >= 0)
 	{
 		WaitEventSet *set = rp_wait_event_set_create(CurrentMemoryContext, PIPES + 2);
+		WaitEvent event;
+		int nevents;
+		char *blocker;
 
 		AddWaitEventToSet(set, WL_LATCH_SET, PGINVALID_SOCKET, MyLatch, NULL);
 		AddWaitEventToSet(set, WL_EXIT_ON_PM_DEATH, PGINVALID_SOCKET, NULL, NULL);
@@ -376,14 +397,12 @@ dump_read(Dump *dump)
 			if (dump->pipes[i] >= 0)
 				AddWaitEventToSet(set, WL_SOCKET_READABLE, dump->pipes[i], NULL, NULL);
 		}
-		{
-			WaitEvent event;
-
-			(void) WaitEventSetWait(set, RP_ANSWER_PACE_MS, &event, 1, rp_wait_event(RP_WAIT_DUMP));
-		}
+		nevents = WaitEventSetWait(set, LOOK_MS, &event, 1, rp_wait_event(RP_WAIT_DUMP));
 		FreeWaitEventSet(set);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
+		if (nevents == 0 && (blocker = blocker_text()) != NULL)
+			return blocker;
 		if (dump->answer != NULL)
 			rp_answer_continue(dump->answer);
 		for (int i = 0; i < PIPES; i++)
@@ -392,6 +411,7 @@ dump_read(Dump *dump)
 				pipe_read(dump, i);
 		}
 	}
+	return NULL;
 }
 
 /* Reap pg_dump, which has closed both pipes. Returns NULL, or the reason why it has failed. */

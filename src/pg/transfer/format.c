@@ -16,6 +16,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
+#include "rows/datum_text.h"
 #include "rows/replica_identity.h"
 #include "transfer/format.h"
 
@@ -183,7 +184,7 @@ row_put(RpRowFormat *format, TupleTableSlot *slot)
 					   SendFunctionCall(&column->output, slot->tts_values[column->index]));
 		else
 			text_put(format->answer,
-					 OutputFunctionCall(&column->output, slot->tts_values[column->index]));
+					 rp_output_text(&column->output, slot->tts_values[column->index]));
 	}
 	if (!format->binary)
 		rp_answer_put(format->answer, "\n", 1);

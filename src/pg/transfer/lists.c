@@ -219,7 +219,8 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	/* and since then, only the grantor can revoke a membership */
 	"    || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole ELSE '' END),"
 	"  '', false, CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END"
-	"  FROM pg_auth_members m JOIN ours ON member = role WHERE roleid <> 10"
+	"  FROM pg_auth_members m WHERE member IN (TABLE ours)"
+	"   OR (roleid IN (TABLE ours) AND pg_get_userbyid(member) ~ '^pg_')"
 	" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
 	"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
 	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"

@@ -1,6 +1,6 @@
 /*
- * decode_composite.c
- *	  Returns the text of a value that contains composite values, without a lock on their types.
+ * datum_text.c
+ *	  Returns the text of a value, with a bounded amount of memory.
  *
  * record_out() locks the relation of a composite type to read its columns. Capture must not wait
  * for that lock. The owner of the type could hold it for ever, and a synchronous commit that holds
@@ -12,8 +12,6 @@
  *
  * Arrays are taken apart, too: array_out() builds all texts before it checks their size, which can
  * be 300,000 times that of the stored value.
- *
- * Called by decode.c and decode_relation.c.
  */
 #include "postgres.h"
 
@@ -30,30 +28,28 @@
 #include "utils/memutils.h"
 #include "utils/multirangetypes.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "p2p_batch.h"
 
-#include "capture/decode_composite.h"
+#include "rows/datum_text.h"
 #include "support/compat.h"
 
 /* Besides white space, these characters make quotes necessary. */
 #define FIELD_SPECIALS "\"\\(),"
 #define BOUND_SPECIALS "\"\\()[],"
 
-static char *record_text(Oid type, Datum value);
-static char *array_text(Oid element_type, Datum value);
-static char *multirange_text(Oid range_type, Datum value);
-static char *range_text(Oid type, const RangeType *range);
+static char *record_text(Oid type, Datum value, size_t *budget);
+static char *array_text(Oid element_type, Datum value, size_t *budget);
+static char *multirange_text(Oid range_type, Datum value, size_t *budget);
+static char *range_text(Oid type, const RangeType *range, size_t *budget);
 static void part_append(StringInfo out, const char *part, const char *specials);
 
-/* Return whether a type is an array whose elements can have a long text, and are separated as
- * usual. */
+/* Return whether elements of this type can be long, and are separated by commas. */
 static bool
-has_long_elements(Oid type)
+is_long_element(Oid element)
 {
-	Oid element = get_element_type(type);
-
 	return OidIsValid(element) && get_typlen(element) == -1 &&
 		   (char) GetSysCacheOid1(TYPEOID, Anum_pg_type_typdelim, ObjectIdGetDatum(element)) == ',';
 }
@@ -67,7 +63,7 @@ rp_type_is_taken_apart(Oid type)
 
 		type = getBaseType(type);
 		kind = get_typtype(type);
-		if (kind == TYPTYPE_COMPOSITE || has_long_elements(type))
+		if (kind == TYPTYPE_COMPOSITE || is_long_element(get_element_type(type)))
 			return true;
 		type = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
 			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
@@ -77,8 +73,8 @@ rp_type_is_taken_apart(Oid type)
 	}
 }
 
-char *
-rp_decode_composite(Oid type, Datum value)
+static char *
+any_text(Oid type, Datum value, size_t *budget)
 {
 	Oid output;
 	bool is_varlena;
@@ -93,33 +89,100 @@ rp_decode_composite(Oid type, Datum value)
 	switch (get_typtype(type))
 	{
 		case TYPTYPE_COMPOSITE:
-			return record_text(type, value);
+			return record_text(type, value, budget);
 		case TYPTYPE_RANGE:
-			return range_text(type, DatumGetRangeTypeP(value));
+			return range_text(type, DatumGetRangeTypeP(value), budget);
 		case TYPTYPE_MULTIRANGE:
-			return multirange_text(get_multirange_range(type), value);
+			return multirange_text(get_multirange_range(type), value, budget);
 		default:
-			return array_text(get_element_type(type), value);
+			return array_text(get_element_type(type), value, budget);
 	}
 }
 
-static char *
-record_text(Oid type, Datum value)
+static void
+size_check(size_t size, size_t limit)
 {
-	HeapTupleData tuple = {.t_data = rp_composite_copy(value)};
-	Relation relation = RelationIdGetRelation(get_typ_typrelid(type));
-	const char *separator = "";
-	TupleDesc desc;
-	Datum *values;
-	bool *nulls;
-	StringInfoData out;
+	if (size > limit)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("the text of a value is too large to be replicated"));
+}
 
+char *
+rp_datum_text_within(Oid type, Datum value, size_t *budget)
+{
+	char *text = any_text(type, value, budget);
+	size_t size = strlen(text);
+
+	size_check(size, *budget);
+	*budget -= size;
+	return text;
+}
+
+char *
+rp_datum_text(Oid type, Datum value)
+{
+	size_t budget = MaxAllocSize;
+
+	return rp_datum_text_within(type, value, &budget);
+}
+
+char *
+rp_output_text(FmgrInfo *output, Datum value)
+{
+	size_t budget = MaxAllocSize;
+	void *whole;
+
+	switch (output->fn_oid)
+	{
+		case F_ARRAY_OUT:
+		case F_ANYARRAY_OUT:
+			whole = PG_DETOAST_DATUM(value);
+			value = PointerGetDatum(whole);
+			if (is_long_element(ARR_ELEMTYPE((ArrayType *) whole)))
+				return array_text(ARR_ELEMTYPE((ArrayType *) whole), value, &budget);
+			break;
+		case F_RECORD_OUT:
+			whole = PG_DETOAST_DATUM(value);
+			return record_text(HeapTupleHeaderGetTypeId((HeapTupleHeader) whole),
+							   PointerGetDatum(whole), &budget);
+		case F_RANGE_OUT:
+			whole = PG_DETOAST_DATUM(value);
+			return rp_datum_text(RangeTypeGetOid((RangeType *) whole), PointerGetDatum(whole));
+		case F_MULTIRANGE_OUT:
+			whole = PG_DETOAST_DATUM(value);
+			return rp_datum_text(MultirangeTypeGetOid((MultirangeType *) whole),
+								 PointerGetDatum(whole));
+	}
+	return OutputFunctionCall(output, value);
+}
+
+/* Return the columns of a composite type. Takes no lock during decoding. */
+static TupleDesc
+columns_of(Oid type)
+{
+	Relation relation;
+	TupleDesc desc;
+
+	if (!HistoricSnapshotActive())
+		return lookup_rowtype_tupdesc_copy(type, -1);
+	relation = RelationIdGetRelation(get_typ_typrelid(type));
 	if (!RelationIsValid(relation))
 		elog(ERROR, "could not open the relation of type %u", type);
 	desc = CreateTupleDescCopyConstr(RelationGetDescr(relation));
 	RelationClose(relation);
-	values = palloc(desc->natts * sizeof(Datum));
-	nulls = palloc(desc->natts * sizeof(bool));
+	return desc;
+}
+
+static char *
+record_text(Oid type, Datum value, size_t *budget)
+{
+	HeapTupleData tuple = {.t_data = rp_composite_copy(value)};
+	const char *separator = "";
+	TupleDesc desc = columns_of(type);
+	Datum *values = palloc(desc->natts * sizeof(Datum));
+	bool *nulls = palloc(desc->natts * sizeof(bool));
+	StringInfoData out;
+
 	tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
 	heap_deform_tuple(&tuple, desc, values, nulls);
 	initStringInfo(&out);
@@ -131,7 +194,8 @@ record_text(Oid type, Datum value)
 		appendStringInfoString(&out, separator);
 		separator = ",";
 		if (!nulls[i])
-			part_append(&out, rp_decode_composite(TupleDescAttr(desc, i)->atttypid, values[i]),
+			part_append(&out,
+						rp_datum_text_within(TupleDescAttr(desc, i)->atttypid, values[i], budget),
 						FIELD_SPECIALS);
 	}
 	appendStringInfoChar(&out, ')');
@@ -140,7 +204,7 @@ record_text(Oid type, Datum value)
 
 /* Let the server print an array of the elements' texts. */
 static char *
-array_text(Oid element_type, Datum value)
+array_text(Oid element_type, Datum value, size_t *budget)
 {
 	ArrayType *array = DatumGetArrayTypeP(value);
 	MemoryContext scratch =
@@ -164,11 +228,10 @@ array_text(Oid element_type, Datum value)
 			continue;
 		CHECK_FOR_INTERRUPTS();
 		caller = MemoryContextSwitchTo(scratch);
-		element = rp_decode_composite(element_type, elements[i]);
+		element = rp_datum_text_within(element_type, elements[i], budget);
 		MemoryContextSwitchTo(caller);
-		if ((size += strlen(element)) > P2P_BATCH_MAX_BODY)
-			ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-					errmsg("the text of an array is too large to be replicated"));
+		size += strlen(element);
+		size_check(size, P2P_BATCH_MAX_BODY);
 		elements[i] = CStringGetTextDatum(element);
 		MemoryContextReset(scratch);
 	}
@@ -179,7 +242,7 @@ array_text(Oid element_type, Datum value)
 }
 
 static char *
-multirange_text(Oid range_type, Datum value)
+multirange_text(Oid range_type, Datum value, size_t *budget)
 {
 	RangeType **ranges;
 	int32 n;
@@ -190,13 +253,13 @@ multirange_text(Oid range_type, Datum value)
 	initStringInfo(&out);
 	appendStringInfoChar(&out, '{');
 	for (int i = 0; i < n; i++)
-		appendStringInfo(&out, "%s%s", i > 0 ? "," : "", range_text(range_type, ranges[i]));
+		appendStringInfo(&out, "%s%s", i > 0 ? "," : "", range_text(range_type, ranges[i], budget));
 	appendStringInfoChar(&out, '}');
 	return out.data;
 }
 
 static char *
-range_text(Oid type, const RangeType *range)
+range_text(Oid type, const RangeType *range, size_t *budget)
 {
 	Oid subtype = get_range_subtype(type);
 	RangeBound lower;
@@ -211,10 +274,10 @@ range_text(Oid type, const RangeType *range)
 	initStringInfo(&out);
 	appendStringInfoChar(&out, lower.inclusive ? '[' : '(');
 	if (!lower.infinite)
-		part_append(&out, rp_decode_composite(subtype, lower.val), BOUND_SPECIALS);
+		part_append(&out, rp_datum_text_within(subtype, lower.val, budget), BOUND_SPECIALS);
 	appendStringInfoChar(&out, ',');
 	if (!upper.infinite)
-		part_append(&out, rp_decode_composite(subtype, upper.val), BOUND_SPECIALS);
+		part_append(&out, rp_datum_text_within(subtype, upper.val, budget), BOUND_SPECIALS);
 	appendStringInfoChar(&out, upper.inclusive ? ']' : ')');
 	return out.data;
 }

@@ -1,0 +1,24 @@
+/*
+ * datum_text.h
+ *	  Returns the text of a value, with a bounded amount of memory.
+ */
+#ifndef RP_ROWS_DATUM_TEXT_H
+#define RP_ROWS_DATUM_TEXT_H
+
+#include "postgres.h"
+
+#include "fmgr.h"
+
+/* Return whether the output function of a type must not be called directly. */
+bool rp_type_is_taken_apart(Oid type);
+/*
+ * Return the text that the output function of `type` returns for a value that is not NULL. It is
+ * allocated in CurrentMemoryContext. ERROR (program_limit_exceeded) if it is too large.
+ */
+char *rp_datum_text(Oid type, Datum value);
+/* The same, with a limit: the bytes of the text and of all its parts are taken from *budget. */
+char *rp_datum_text_within(Oid type, Datum value, size_t *budget);
+/* The same, for a caller that has the output function. Simple types then need no lookup. */
+char *rp_output_text(FmgrInfo *output, Datum value);
+
+#endif /* RP_ROWS_DATUM_TEXT_H */
