@@ -75,6 +75,7 @@ CREATE CAST (m.color AS text) WITH FUNCTION m.f;
 SQL
 $g->sql('a', 'ALTER TABLE colors VALIDATE CONSTRAINT k');
 nothing_stolen('VALIDATE CONSTRAINT on a shell does not call her later cast');
+$g->ddl('DROP CAST (m.color AS text)');    # a join would refuse it
 
 # The row is that of a dump. It waits, because the group lacks node c.
 $g->ddl(<<'SQL');

@@ -46,31 +46,10 @@ is($g->sql('b', q{SELECT pg_has_role('hr', 10, 'MEMBER')}), 'f', 'a member of th
 missed("REVOKE $super FROM mallory; REVOKE readers FROM pg_monitor; REVOKE CREATE ON DATABASE postgres FROM pg_monitor");
 is($g->sql('a', $rights), 'f|f|f', 'and their missed REVOKE runs, although the schemas are equal');
 
-$g->ddl(<<'SQL');
-CREATE TABLE n (i int PRIMARY KEY); INSERT INTO n VALUES (1);
-CREATE MATERIALIZED VIEW top AS SELECT max(i), 1 AS k FROM n; CREATE UNIQUE INDEX ON top (k); CREATE MATERIALIZED VIEW gone AS SELECT 1;
-CREATE FUNCTION top() RETURNS int STABLE LANGUAGE sql AS 'SELECT max FROM public.top';
-SQL
-missed('INSERT INTO n VALUES (2); REFRESH MATERIALIZED VIEW top; REFRESH MATERIALIZED VIEW gone WITH NO DATA');
-is($g->sql('a', 'SELECT max FROM top'), 2, 'so does a missed REFRESH');
-is($g->sql('a', q{SELECT relispopulated FROM pg_class WHERE relname = 'gone'}), 'f', 'also WITH NO DATA');
-missed('REFRESH MATERIALIZED VIEW top; ALTER TABLE n ADD CHECK (i <= top()); ALTER TABLE n ADD x int DEFAULT top()');
-is($g->sql('a', 'SELECT sum(x) FROM n'), 4, 'a later command can read the view');
-
 $g->ddl("GRANT $super TO mallory; GRANT readers TO pg_monitor; GRANT CREATE ON DATABASE postgres TO pg_monitor");
 missed('SELECT');
 is($g->sql('a', $rights), 't|t|t', 'the rights that the group has stay');
 missed("SET replp2p.replicate_ddl = off;
 	REVOKE $super FROM mallory; REVOKE readers FROM pg_monitor; REVOKE CREATE ON DATABASE postgres FROM pg_monitor");
 is($g->sql('a', $rights), 'f|f|f', 'a REVOKE counts although the sponsor has forgotten the command');
-
-my $port = $g->node('a')->port;
-eval { missed(<<"SQL") };
-GRANT readers TO mallory;
-CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE sql RETURN 1 / (current_setting('port')::int - $port);
-CREATE INDEX ON t ((x + f()));
-REVOKE readers FROM mallory;
-SQL
-like($@, qr/division by zero/, 'a command fails only here');
-is($g->sql('a', q{SELECT has_table_privilege('mallory', 'secret', 'SELECT')}), 'f', 'the GRANT before it does not stay');
 done_testing();

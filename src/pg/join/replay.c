@@ -5,15 +5,15 @@
  *
  * replp2p.schema_log has the commands that were run here before, for example until the backup was
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
- * in the same order. Each runs as the local role with the name of its original role. If one fails,
- * none is committed: a role could otherwise keep a right that a later command revokes.
+ * in the same order, up to the first that fails. Each runs as the local role with the name of its
+ * original role.
  *
  * If the extension was dropped and created again, for example on a clone of a member, the local
  * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
  * run here.
  *
- * No query of a materialized view runs. The view is marked as empty after the last command, and
- * gets the rows of the sponsor (views.c).
+ * No query of a materialized view runs. The view stays empty, and gets the rows of the sponsor
+ * (views.c).
  *
  * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied,
  * and copied as a whole.
@@ -29,6 +29,8 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "join/roles.h"
+#include "join/unsent.h"
 #include "nodes/makefuncs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -36,9 +38,6 @@
 
 #include "join/guard.h"
 #include "join/replay.h"
-#include "join/roles.h"
-#include "join/unsent.h"
-#include "join/views.h"
 #include "join/write.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
@@ -81,6 +80,11 @@ line_load(const RpJoinRows *rows, int i)
 	line->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
 	line->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
 	rp_schema_line_load(line);
+	if (IsA(line->raw->stmt, RefreshMatViewStmt))
+	{
+		castNode(RefreshMatViewStmt, line->raw->stmt)->skipData = true;
+		castNode(RefreshMatViewStmt, line->raw->stmt)->concurrent = false;
+	}
 	return line;
 }
 
@@ -101,16 +105,6 @@ index_complete(Oid index)
 	rp_function_end(&before);
 }
 
-/* Find and lock a relation that a command names, as its role would. */
-static Oid
-relation_find(const RpSchemaLine *line, RangeVar *name)
-{
-	AlterTableStmt *alter = makeNode(AlterTableStmt);
-
-	alter->relation = name;
-	return rp_command_table((Node *) alter, &line->circumstances, AccessExclusiveLock);
-}
-
 /* Callback of rp_attempt_on_rows(). */
 static void
 line_run(void *arg)
@@ -122,11 +116,6 @@ line_run(void *arg)
 	if (!rp_generations_prune(line))
 		return;
 	rp_generations_check(line);
-	if (IsA(line->raw->stmt, RefreshMatViewStmt))
-	{
-		line->to_build = relation_find(line, ((RefreshMatViewStmt *) line->raw->stmt)->relation);
-		return;
-	}
 	rp_roles_retire(line);
 	rp_join_guard_pass_next();
 	rp_schema_line_run(line, &touched);
@@ -142,16 +131,19 @@ static bool
 table_empty(RpJoin *join, const RpSchemaLine *line)
 {
 	Node *statement = line->raw->stmt;
-	Oid table;
 
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
-		table = relation_find(line, linitial(((CreateStmt *) statement)->inhRelations));
-	else if (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt))
-		table = rp_command_table(statement, &line->circumstances, AccessExclusiveLock);
-	else
+	{
+		AlterTableStmt *parent = makeNode(AlterTableStmt);
+
+		parent->relation = linitial(((CreateStmt *) statement)->inhRelations);
+		statement = (Node *) parent;
+	}
+	else if (!IsA(statement, AlterTableStmt) && !IsA(statement, IndexStmt))
 		return false;
-	rp_join_table_empty(join, table);
+	rp_join_table_empty(join,
+						rp_command_table(statement, &line->circumstances, AccessExclusiveLock));
 	CommandCounterIncrement();
 	return true;
 }
@@ -185,20 +177,33 @@ replay_complete(void *replay)
 	rp_schema_line_complete(((Replay *) replay)->line, replay_run, replay);
 }
 
-/* Raise the ERROR of a command. */
+/*
+ * Raise the ERROR of the first of these commands. The earlier ones stay, so that a user finds the
+ * roles and objects that the command has found.
+ */
 pg_noreturn static void
-failure_report(const RpSchemaLine *line, ErrorData *error, const char *difference)
+failure_report(RpJoin *join, const List *lines, ErrorData *error, const char *difference)
 {
+	const ListCell *cell;
+
 	error->message =
 		psprintf("could not run a schema change of the group here: %s", error->message);
 	error->detail =
 		psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
 				 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-				 line->command, difference);
+				 ((RpSchemaLine *) linitial(lines))->command, difference);
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
 		error->hint = "End the transactions that use the table. The join then continues.";
 	else if (error->hint == NULL)
 		error->hint = RP_OTHER_SCHEMA_HINT;
+	foreach(cell, lines)
+	{
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS((RpSchemaLine *) lfirst(cell))};
+
+		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+								  SPI_OK_DELETE, args, lengthof(args));
+	}
+	rp_join_write_commit(join);
 	ReThrowError(error);
 }
 
@@ -358,24 +363,22 @@ rp_join_replay(RpJoin *join, const char *difference)
 	{
 		RpSchemaLine *line = lfirst(cell);
 		bool is_about_roles = rp_command_is_about_roles(line->raw->stmt);
-		bool is_refresh = IsA(line->raw->stmt, RefreshMatViewStmt);
 
-		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
+		if (is_about_roles ? !rp_replicate_roles : difference == NULL)
 			continue;
 		/*
 		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
 		 * tables must not stop the join; if its command matters, the schemas remain different.
 		 */
 		if (foreach_current_index(cell) < ndoubtful || line->share != RP_SHARE_TABLES ||
-			is_about_roles || difference == NULL)
+			is_about_roles)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
-			failure_report(line, error, difference);
+			failure_report(join, list_copy_tail(lines, foreach_current_index(cell)), error,
+						   difference);
 		else
 			n++;
 	}
-	foreach(cell, lines)
-		rp_join_view_outdate(((RpSchemaLine *) lfirst(cell))->to_build);
 	rp_join_write_commit(join);
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));

@@ -105,8 +105,9 @@ alters_only(Node *statement, const List *taken)
 	{
 		Oid role = get_rolespec_oid(lfirst(cell), true);
 
-		if (!OidIsValid(role) || !(list_member_oid(taken, role) ||
-								   (IsA(statement, GrantRoleStmt) && role < FirstNormalObjectId)))
+		if (!OidIsValid(role) ||
+			!(list_member_oid(taken, role) ||
+			  (IsA(statement, GrantRoleStmt) && IsReservedName(GetUserNameFromId(role, false)))))
 			return false;
 	}
 	return true;
