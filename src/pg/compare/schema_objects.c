@@ -27,6 +27,7 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_enum.h"
+#include "catalog/pg_index.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
@@ -421,6 +422,15 @@ row_oid(Relation catalog, HeapTuple row, const char *column)
 	return DatumGetObjectId(rp_tuple_column(row, SPI_fnumber(desc, column), desc, &isnull));
 }
 
+/* Return false also if the index has just been dropped. The caller holds no lock on it. */
+static bool
+index_is_valid(Oid index)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
+
+	return tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisvalid;
+}
+
 /* Return false for the rows that pg_dump does not show, and for the labels of our own. */
 static bool
 row_counts(Relation catalog, HeapTuple row)
@@ -433,7 +443,7 @@ row_counts(Relation catalog, HeapTuple row)
 	switch (RelationGetRelid(catalog))
 	{
 		case RelationRelationId:
-			return class->relkind != RELKIND_INDEX || get_index_isvalid(class->oid);
+			return class->relkind != RELKIND_INDEX || index_is_valid(class->oid);
 		case AttributeRelationId:
 			kind = get_rel_relkind(column->attrelid);
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&

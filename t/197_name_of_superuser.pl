@@ -1,0 +1,17 @@
+# A join makes nobody a member of a superuser that only has the name of an ordinary role of the group.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group(['a'], schema => 'CREATE ROLE mallory LOGIN CREATEROLE; CREATE TABLE t (i int PRIMARY KEY); GRANT SELECT ON t TO mallory');
+$g->add_cluster('b');
+my $super = $g->sql('b', 'SELECT current_user');
+# as after initdb -U boss
+$g->sql('b', "UPDATE pg_authid SET rolname = 'boss' WHERE oid = 10; CREATE ROLE $super SUPERUSER LOGIN");
+note $g->sql_as('mallory', 'a', 'CREATE ROLE boss; GRANT boss TO mallory');
+eval { $g->join('b', 'a') }; diag $@ if $@;
+is($g->sql('b', q{SELECT count(*) FROM pg_auth_members WHERE roleid = 10}), 0, 'the superuser has no member');
+unlike($g->sql_as('mallory', 'b', q{SET ROLE boss; SELECT 'read ' || count(*) FROM pg_authid}), qr/read \d/, 'she cannot read pg_authid');
+done_testing();
