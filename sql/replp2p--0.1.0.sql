@@ -90,7 +90,7 @@ CREATE TABLE replp2p.invites (
 
 -- The tables that a join copies. They cannot be used until it is complete. Empty at other times.
 CREATE TABLE replp2p.join_tables (
-	relation oid PRIMARY KEY,
+	relation oid PRIMARY KEY,				-- 0: see src/pg/join/guard.c
 	donor_relation oid NOT NULL,			-- at the donor
 	donor_file oid NOT NULL,				-- its relfilenode there
 	key_columns text,						-- quoted; unique and never NULL

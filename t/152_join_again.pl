@@ -253,6 +253,7 @@ is($g->sql('d', q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attrib
 # It is down for so long that the logs of the others become too large. They evict it, and it comes back with its rows.
 $d->stop;
 $g->set($_, 'replp2p.max_log_size', '16MB') foreach qw(a b c);
+$g->set('a', 'replp2p.keep_logs', 0);    # otherwise trimmed segments stay for up to a minute
 $g->set($_, 'replp2p.dead_after', '2s') foreach qw(a b c);
 $g->sql('a', q{INSERT INTO t SELECT i, 0, (SELECT string_agg(md5(i || ' ' || j), '') FROM generate_series(1, 100) j) FROM generate_series(40000, 58000) i});
 ok($g->eventually('b', q{SELECT detail ~ 'kept for node "d"' FROM replp2p.health() WHERE check_name = 'log_size' AND node_name = 'b'}),
@@ -280,8 +281,8 @@ $g->ready('d');
 is($g->sql('a', $dropped), 0, 'its eviction is not news any more');
 $g->sync;
 is($g->sql('d', 'SELECT * FROM replp2p.verify()'), '', 'it has what it has missed');
-is($g->sql('d', q{SELECT string_agg(key->>'id', ' ' ORDER BY key->>'id') FROM replp2p.conflicts WHERE conflict_type = 'replaced'}), '7',
-	'the row that its first join has replaced is still kept');
-is($g->sql('a', 'SELECT id, v, filler = repeat($$x$$, 100) FROM t WHERE id IN (9, 60000) ORDER BY 1'), "9|99|t\n60000|1|f", 'the rows that only it had are published');
+is($g->sql('d', q{SELECT string_agg(key->>'id', ' ' ORDER BY key->>'id') FROM replp2p.conflicts WHERE conflict_type = 'replaced'}), '60000 7 9',
+	'the rows that only it had are kept, as is the one that its first join has replaced');
+is($g->sql('a', 'SELECT id, v = 99 FROM t WHERE id IN (9, 60000)'), '9|f', 'they are not published without a proof');
 
 done_testing();

@@ -16,7 +16,7 @@ sub missed
 {
 	$g->sync;
 	$g->sql('a', 'SELECT replp2p.pause_apply()');
-	$g->sql('b', $_[0]);
+	$g->sql('b', $_) foreach @_;
 	$g->lose_slot('a');
 	$g->sql('a', 'SELECT replp2p.rejoin()');
 	$g->ready('a');
@@ -46,10 +46,43 @@ is($g->sql('b', q{SELECT pg_has_role('hr', 10, 'MEMBER')}), 'f', 'a member of th
 missed("REVOKE $super FROM mallory; REVOKE readers FROM pg_monitor; REVOKE CREATE ON DATABASE postgres FROM pg_monitor");
 is($g->sql('a', $rights), 'f|f|f', 'and their missed REVOKE runs, although the schemas are equal');
 
+$g->ddl(<<'SQL');
+CREATE TABLE n (i int PRIMARY KEY); INSERT INTO n VALUES (1);
+CREATE MATERIALIZED VIEW top AS SELECT max(i), 1 AS k FROM n; CREATE UNIQUE INDEX ON top (k); CREATE MATERIALIZED VIEW gone AS SELECT 1;
+CREATE FUNCTION top() RETURNS int STABLE LANGUAGE sql AS 'SELECT max FROM public.top';
+SQL
+$g->eventually('b', q{SELECT bool_and(ispopulated) FROM pg_matviews}) or die 'the views stay empty';
+missed('INSERT INTO n VALUES (2); REFRESH MATERIALIZED VIEW top; REFRESH MATERIALIZED VIEW gone WITH NO DATA');
+is($g->sql('a', 'SELECT max FROM top'), 2, 'so does a missed REFRESH');
+is($g->sql('a', q{SELECT relispopulated FROM pg_class WHERE relname = 'gone'}), 'f', 'also WITH NO DATA');
+missed('REFRESH MATERIALIZED VIEW top; ALTER TABLE n ADD CHECK (i <= top()); ALTER TABLE n ADD x int DEFAULT top()');
+is($g->sql('a', 'SELECT sum(x) FROM n'), 4, 'a later command can read the view');
+$g->ddl(q{CREATE MATERIALIZED VIEW ones AS SELECT 1 AS k FROM n; CREATE TYPE e AS ENUM ('x'); ALTER TABLE n ADD v e; GRANT SELECT ON ones TO mallory});
+missed(q{DELETE FROM n WHERE i = 2; REFRESH MATERIALIZED VIEW ones; CREATE UNIQUE INDEX ON ones (k)});
+is($g->sql('a', 'TABLE ones'), 1, 'old rows of a view do not hinder a new index');
+missed(q{ALTER TYPE e ADD VALUE 'y'}, q{ALTER TABLE n ALTER v SET DEFAULT 'y'});
+like($g->sql_as('mallory', 'a', 'TABLE ones'), qr/^1$/, 'a command uses a new value of an enum, and clients can read afterwards');
+
+$g->ddl('CREATE ROLE nobody LOGIN');
+$g->sql_as('nobody', 'b', join '', map { "ALTER ROLE nobody SET work_mem = $_;" } 100 .. 160);
+ok($g->eventually('b', q{SELECT count(*) = 50 FROM replp2p.schema_log WHERE role_name = 'nobody'}), 'old commands are forgotten');
+is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_log WHERE command ~ 'ADD VALUE'}), 1, 'but a role without tables displaces only its like');
+
 $g->ddl("GRANT $super TO mallory; GRANT readers TO pg_monitor; GRANT CREATE ON DATABASE postgres TO pg_monitor");
 missed('SELECT');
 is($g->sql('a', $rights), 't|t|t', 'the rights that the group has stay');
 missed("SET replp2p.replicate_ddl = off;
 	REVOKE $super FROM mallory; REVOKE readers FROM pg_monitor; REVOKE CREATE ON DATABASE postgres FROM pg_monitor");
 is($g->sql('a', $rights), 'f|f|f', 'a REVOKE counts although the sponsor has forgotten the command');
+
+my $port = $g->node('a')->port;
+eval { missed(<<"SQL") };
+GRANT readers TO mallory;
+CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE sql RETURN 1 / (current_setting('port')::int - $port);
+CREATE INDEX ON t ((x + f()));
+REVOKE readers FROM mallory;
+SQL
+like($@, qr/division by zero/, 'a command fails only here');
+like($g->sql_as('mallory', 'a', 'TABLE secret'), qr/before this node has run all missed/, 'the GRANT before it is of no use');
+is($g->sql('a', 'SELECT count(*) FROM secret'), 0, 'a superuser can still read');
 done_testing();

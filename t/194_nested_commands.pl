@@ -29,4 +29,15 @@ SQL
 is($g->sql('a', q{SELECT command FROM replp2p.schema_log WHERE command ~ 'forged'}), '', 'a table that the role cannot create is not announced');
 $g->sql('a', 'INSERT INTO t VALUES (1)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'rows go on') or diag $g->sql('b', 'SELECT state, command, error FROM replp2p.schema_changes');
+
+$g->ddl('CREATE TABLE middle (id int PRIMARY KEY)');
+foreach my $first ('ALTER id SET NOT NULL', 'ADD y int')
+{
+	$g->node('a')->psql('postgres', <<"SQL", stderr => \my $refusal);
+CREATE FUNCTION pg_temp.v() RETURNS bool LANGUAGE plpgsql AS 'BEGIN CREATE TEMP TABLE IF NOT EXISTS x (); RETURN true; END';
+CREATE DOMAIN pg_temp.d AS int CHECK (pg_temp.v());
+ALTER TABLE middle $first, ADD CHECK ('{1}'::pg_temp.d[] IS NOT NULL);
+SQL
+	like($refusal, qr/in the middle of it/, "a command that goes on after an inner one is refused: $first");
+}
 done_testing();

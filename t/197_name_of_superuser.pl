@@ -1,4 +1,4 @@
-# A join makes nobody a member of a superuser that only has the name of an ordinary role of the group.
+# A join gives no member and no object to a superuser that only has the name of an ordinary role of the group.
 use strict;
 use warnings;
 use PostgreSQL::Test::Utils;
@@ -10,8 +10,11 @@ $g->add_cluster('b');
 my $super = $g->sql('b', 'SELECT current_user');
 # as after initdb -U boss
 $g->sql('b', "UPDATE pg_authid SET rolname = 'boss' WHERE oid = 10; CREATE ROLE $super SUPERUSER LOGIN");
-note $g->sql_as('mallory', 'a', 'CREATE ROLE boss; GRANT boss TO mallory');
-eval { $g->join('b', 'a') }; diag $@ if $@;
+$g->sql('a', q{CREATE ROLE boss; GRANT boss TO mallory; CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f OWNER TO boss});
+eval { $g->join('b', 'a') };
+like($@, qr/"boss" is a superuser here, but not at the sponsor/, 'its function stops the join');
+$g->sql('a', 'DROP FUNCTION f');
+ok($g->eventually('b', 'SELECT replp2p.is_ready()'), 'which continues without that function');
 is($g->sql('b', q{SELECT count(*) FROM pg_auth_members WHERE roleid = 10}), 0, 'the superuser has no member');
 unlike($g->sql_as('mallory', 'b', q{SET ROLE boss; SELECT 'read ' || count(*) FROM pg_authid}), qr/read \d/, 'she cannot read pg_authid');
 done_testing();

@@ -67,7 +67,8 @@ typedef enum P2pCopyWhat
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
 	/* The answer is a list. */
 	P2P_COPY_BINDINGS = 27, /* which object calls which function: join/bindings.c */
-	P2P_COPY_LAST = P2P_COPY_BINDINGS
+	P2P_COPY_OWNERS = 28,   /* the names of the ordinary roles that own objects */
+	P2P_COPY_LAST = P2P_COPY_OWNERS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -727,12 +727,9 @@ put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 			value.length = VARSIZE(bytes) - VARHDRSZ;
 			break;
 		case RP_FORM_TEXT:
-		case RP_FORM_COMPOSITE:
 			capture->repeatable = false; /* the text depends on settings and catalogs */
 			value.kind = P2P_VALUE_TEXT;
-			value.data = (const uint8_t *) (column->form == RP_FORM_TEXT
-												? OutputFunctionCall(&column->function, datum)
-												: rp_datum_text(column->type, datum));
+			value.data = (const uint8_t *) rp_output_text(&column->function, datum);
 			value.length = strlen((const char *) value.data);
 			break;
 	}

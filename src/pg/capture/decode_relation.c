@@ -43,7 +43,6 @@
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
-#include "rows/datum_text.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
@@ -385,7 +384,6 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	Oid function;
 	bool varlena;
 
-	column->type = att->atttypid;
 	column->byval = att->attbyval;
 	column->length = att->attlen;
 	if (rp_type_is_portable(base))
@@ -396,7 +394,7 @@ column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryContext memory
 	else
 	{
 		getTypeOutputInfo(att->atttypid, &function, &varlena);
-		column->form = rp_type_is_taken_apart(base) ? RP_FORM_COMPOSITE : RP_FORM_TEXT;
+		column->form = RP_FORM_TEXT;
 	}
 	fmgr_info_cxt(function, &column->function, memory);
 }

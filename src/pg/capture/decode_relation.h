@@ -17,11 +17,10 @@ typedef enum RpColumnForm
 {
 	/* the 1 to 8 bytes of a by-value type, big-endian as from its send function */
 	RP_FORM_FIXED,
-	RP_FORM_RAW,      /* the stored bytes of a fixed-length by-reference type */
-	RP_FORM_BYTES,    /* the data of a varlena, which equals the result of its send function */
-	RP_FORM_SEND,     /* the result of the send function */
-	RP_FORM_TEXT,     /* the result of the output function, if the binary form is not portable */
-	RP_FORM_COMPOSITE /* the same text, for a type that contains composite values */
+	RP_FORM_RAW,   /* the stored bytes of a fixed-length by-reference type */
+	RP_FORM_BYTES, /* the data of a varlena, which equals the result of its send function */
+	RP_FORM_SEND,  /* the result of the send function */
+	RP_FORM_TEXT,  /* the result of the output function, if the binary form is not portable */
 } RpColumnForm;
 
 /* What capture needs to encode the values of one replicated column. */
@@ -30,7 +29,6 @@ typedef struct RpDecodeColumn
 	int attno;    /* index in the tuple descriptor, from 0 */
 	bool key;     /* the column is part of the table's key */
 	bool counter; /* merged as a counter, so updates and deletes also send the old value */
-	Oid type;
 	bool byval;
 	int16 length; /* attlen */
 	RpColumnForm form;

@@ -132,6 +132,7 @@ rp_join_copy(RpJoin *join)
 		return;
 	}
 	rp_join_roles(join);
+	rp_join_owners_check(join);
 	schema_copy(join);
 	rp_join_phase(join->node, "data", NULL);
 	do

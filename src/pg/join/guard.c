@@ -13,6 +13,8 @@
  * (schema/publish.c), but only while replp2p.replicate_ddl is on. If it is off and a table is
  * dropped, the next attempt to join starts over.
  *
+ * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
+ *
  * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
  * names that the sponsor has sent. If a role could give such a name to one of its own functions,
  * the trigger of another role would call that function. This also holds for functions that the join
@@ -107,11 +109,19 @@ table_is_guarded(Oid relation)
 	return false;
 }
 
-/* ERROR if a table or one of its partitions is being copied. */
+/* ERROR if this client must not use a relation now. */
 static void
 table_check(Oid relation)
 {
-	if (relation >= FirstNormalObjectId && table_is_guarded(relation))
+	if (relation < FirstNormalObjectId)
+		return;
+	if (is_being_copied(InvalidOid) && !superuser_arg(GetSessionUserId()) &&
+		get_rel_namespace(relation) != get_namespace_oid(RP_SCHEMA, true))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot use \"%s\" before this node has run all missed schema changes",
+					   get_rel_name(relation)),
+				errhint("Use another node. replp2p.stat_join shows the command that has failed."));
+	if (table_is_guarded(relation))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("table \"%s\" is being copied from another node", get_rel_name(relation)),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
@@ -129,7 +139,7 @@ schema_is_being_copied(void)
 	if (rp_in_worker)
 		return node != NULL && rp_node_status(node) == RP_NODE_JOINING;
 	return may_be_joining() && OidIsValid(rp_catalog_table("join_steps")) &&
-		   rp_join_plan_is_there();
+		   (rp_join_plan_is_there() || is_being_copied(InvalidOid));
 }
 
 /* ERROR if an ordinary user changes the schema while it is being copied. */
@@ -179,4 +189,21 @@ void
 rp_join_guard_pass_next(void)
 {
 	passes_next = true;
+}
+
+void
+rp_join_guard_table(Oid relid)
+{
+	RpArg table = rp_arg_oid(relid);
+
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
+		" VALUES ($1, 0, 0, '') ON CONFLICT DO NOTHING",
+		SPI_OK_INSERT, &table, 1);
+}
+
+void
+rp_join_guard_all(void)
+{
+	rp_join_guard_table(InvalidOid);
 }

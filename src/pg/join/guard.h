@@ -27,4 +27,9 @@ void rp_join_guard_tables(List *range_table);
  */
 void rp_join_guard_utility(RpUtilityCall *call);
 
+/* Keep all clients out of a table until the copy is complete. In a write. */
+void rp_join_guard_table(Oid relid);
+/* Likewise for all relations outside schema replp2p, but let superusers in. */
+void rp_join_guard_all(void);
+
 #endif /* RP_JOIN_GUARD_H */

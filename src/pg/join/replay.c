@@ -5,15 +5,18 @@
  *
  * replp2p.schema_log has the commands that were run here before, for example until the backup was
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
- * in the same order, up to the first that fails. Each runs as the local role with the name of its
- * original role.
+ * in the same order. Each runs as the local role with the name of its original role.
+ *
+ * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
+ * and a user needs the roles and objects that the command has found. A later command may revoke
+ * what they have granted. So only superusers can use tables from then on (guard.c).
  *
  * If the extension was dropped and created again, for example on a clone of a member, the local
  * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
  * run here.
  *
- * No query of a materialized view runs. The view stays empty, and gets the rows of the sponsor
- * (views.c).
+ * No query of a materialized view runs. The view is marked as empty after the last command, and
+ * gets the rows of the sponsor (views.c).
  *
  * The rows here are old, so a new constraint or type may not fit them. Then the table is emptied,
  * and copied as a whole.
@@ -29,8 +32,6 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
-#include "join/roles.h"
-#include "join/unsent.h"
 #include "nodes/makefuncs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -38,12 +39,16 @@
 
 #include "join/guard.h"
 #include "join/replay.h"
+#include "join/roles.h"
+#include "join/unsent.h"
+#include "join/views.h"
 #include "join/write.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
 #include "schema/generations.h"
 #include "schema/line.h"
 #include "schema/named_roles.h"
+#include "schema/overlap.h"
 #include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
@@ -52,21 +57,25 @@
 #include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
+#include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
 line_store(const RpJoinRows *rows, int i)
 {
-	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW))};
+	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)),
+					rp_arg_int4(RP_KEPT_COMMANDS)};
 
-	return rp_catalog_execute("INSERT INTO replp2p.schema_log SELECT r.*"
-							  " FROM pg_catalog.jsonb_populate_record(NULL::replp2p.schema_log,"
-							  " $1::pg_catalog.jsonb) r"
-							  " WHERE r.logical_time >= (SELECT coalesce(min(logical_time), 0) "
-							  "FROM replp2p.schema_log)"
-							  " ON CONFLICT DO NOTHING",
-							  SPI_OK_INSERT, args, lengthof(args)) > 0;
+	return rp_catalog_execute(
+			   "INSERT INTO replp2p.schema_log SELECT r.*"
+			   " FROM jsonb_populate_record(NULL::replp2p.schema_log, $1::jsonb) r"
+			   " WHERE CASE WHEN NOT EXISTS (SELECT FROM replp2p.schema_log"
+			   "  WHERE (author_id, author_epoch, xid, number) ="
+			   "   (r.author_id, r.author_epoch, r.xid, r.number))"
+			   " THEN $2 > (SELECT count(*) FROM replp2p.schema_log"
+			   "  WHERE role_share = r.role_share AND logical_time >= r.logical_time) END",
+			   SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
 /* Load a command that line_store() has stored. */
@@ -80,11 +89,6 @@ line_load(const RpJoinRows *rows, int i)
 	line->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
 	line->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
 	rp_schema_line_load(line);
-	if (IsA(line->raw->stmt, RefreshMatViewStmt))
-	{
-		castNode(RefreshMatViewStmt, line->raw->stmt)->skipData = true;
-		castNode(RefreshMatViewStmt, line->raw->stmt)->concurrent = false;
-	}
 	return line;
 }
 
@@ -105,6 +109,16 @@ index_complete(Oid index)
 	rp_function_end(&before);
 }
 
+/* Find and lock a relation that a command names, as its role would. */
+static Oid
+relation_find(const RpSchemaLine *line, RangeVar *name)
+{
+	AlterTableStmt *alter = makeNode(AlterTableStmt);
+
+	alter->relation = name;
+	return rp_command_table((Node *) alter, &line->circumstances, AccessExclusiveLock);
+}
+
 /* Callback of rp_attempt_on_rows(). */
 static void
 line_run(void *arg)
@@ -116,6 +130,11 @@ line_run(void *arg)
 	if (!rp_generations_prune(line))
 		return;
 	rp_generations_check(line);
+	if (IsA(line->raw->stmt, RefreshMatViewStmt))
+	{
+		line->to_build = relation_find(line, ((RefreshMatViewStmt *) line->raw->stmt)->relation);
+		return;
+	}
 	rp_roles_retire(line);
 	rp_join_guard_pass_next();
 	rp_schema_line_run(line, &touched);
@@ -131,19 +150,22 @@ static bool
 table_empty(RpJoin *join, const RpSchemaLine *line)
 {
 	Node *statement = line->raw->stmt;
+	Oid table;
 
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
-	{
-		AlterTableStmt *parent = makeNode(AlterTableStmt);
-
-		parent->relation = linitial(((CreateStmt *) statement)->inhRelations);
-		statement = (Node *) parent;
-	}
-	else if (!IsA(statement, AlterTableStmt) && !IsA(statement, IndexStmt))
+		table = relation_find(line, linitial(((CreateStmt *) statement)->inhRelations));
+	else if (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt))
+		table = rp_command_table(statement, &line->circumstances, AccessExclusiveLock);
+	else
 		return false;
-	rp_join_table_empty(join,
-						rp_command_table(statement, &line->circumstances, AccessExclusiveLock));
+	if (get_rel_relkind(table) == RELKIND_MATVIEW)
+	{
+		rp_join_table_clear(table);
+		rp_join_view_outdate(table);
+	}
+	else
+		rp_join_table_empty(join, table);
 	CommandCounterIncrement();
 	return true;
 }
@@ -177,33 +199,42 @@ replay_complete(void *replay)
 	rp_schema_line_complete(((Replay *) replay)->line, replay_run, replay);
 }
 
-/*
- * Raise the ERROR of the first of these commands. The earlier ones stay, so that a user finds the
- * roles and objects that the command has found.
- */
-pg_noreturn static void
-failure_report(RpJoin *join, const List *lines, ErrorData *error, const char *difference)
+/* Commit the first ndone commands. The others are forgotten, so the next attempt runs them. */
+static void
+lines_commit(RpJoin *join, const List *lines, int ndone)
 {
 	const ListCell *cell;
 
+	foreach(cell, lines)
+	{
+		const RpSchemaLine *line = lfirst(cell);
+		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+
+		if (foreach_current_index(cell) < ndone)
+			rp_join_view_outdate(line->to_build);
+		else
+			(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+									  SPI_OK_DELETE, args, lengthof(args));
+	}
+	if (ndone > 0 && ndone < list_length(lines))
+		rp_join_guard_all();
+	rp_join_write_commit(join);
+}
+
+/* Raise the ERROR of a command. */
+pg_noreturn static void
+failure_report(const RpSchemaLine *line, ErrorData *error, const char *difference)
+{
 	error->message =
 		psprintf("could not run a schema change of the group here: %s", error->message);
 	error->detail =
 		psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
 				 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-				 ((RpSchemaLine *) linitial(lines))->command, difference);
+				 line->command, difference);
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
 		error->hint = "End the transactions that use the table. The join then continues.";
 	else if (error->hint == NULL)
 		error->hint = RP_OTHER_SCHEMA_HINT;
-	foreach(cell, lines)
-	{
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS((RpSchemaLine *) lfirst(cell))};
-
-		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
-								  SPI_OK_DELETE, args, lengthof(args));
-	}
-	rp_join_write_commit(join);
 	ReThrowError(error);
 }
 
@@ -363,23 +394,26 @@ rp_join_replay(RpJoin *join, const char *difference)
 	{
 		RpSchemaLine *line = lfirst(cell);
 		bool is_about_roles = rp_command_is_about_roles(line->raw->stmt);
+		bool is_refresh = IsA(line->raw->stmt, RefreshMatViewStmt);
 
-		if (is_about_roles ? !rp_replicate_roles : difference == NULL)
+		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
 			continue;
 		/*
 		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
 		 * tables must not stop the join; if its command matters, the schemas remain different.
 		 */
 		if (foreach_current_index(cell) < ndoubtful || line->share != RP_SHARE_TABLES ||
-			is_about_roles)
+			is_about_roles || difference == NULL)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
-			failure_report(join, list_copy_tail(lines, foreach_current_index(cell)), error,
-						   difference);
+		{
+			lines_commit(join, lines, foreach_current_index(cell));
+			failure_report(line, error, difference);
+		}
 		else
 			n++;
 	}
-	rp_join_write_commit(join);
+	lines_commit(join, lines, list_length(lines));
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
 }

@@ -9,7 +9,7 @@
 
 /*
  * Run the schema changes of the group that this database has missed. difference is a sentence that
- * says why, for errors. With NULL, the schema is right, and only the commands about roles run.
+ * says why, for errors. With NULL, the schema is right, and only role commands and REFRESH count.
  */
 void rp_join_replay(RpJoin *join, const char *difference);
 

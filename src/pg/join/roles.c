@@ -435,3 +435,22 @@ rp_join_roles(RpJoin *join)
 	}
 	rp_join_write_commit(join);
 }
+
+void
+rp_join_owners_check(RpJoin *join)
+{
+	const RpJoinRows *owners = rp_join_list(join, P2P_COPY_OWNERS);
+
+	rp_join_write_begin(join);
+	for (int i = 0; i < owners->nrows; i++)
+	{
+		const char *name = rp_join_text(owners, i, 0);
+
+		if (superuser_arg(get_role_oid(name, true)))
+			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					errmsg("role \"%s\" is a superuser here, but not at the sponsor", name),
+					errdetail("The code in its objects would run here with all rights."),
+					errhint("Rename one of the two roles. The join then continues."));
+	}
+	rp_join_write_commit(join);
+}

@@ -21,4 +21,7 @@ void rp_join_roles_add(RpJoin *join, const List *except);
 /* Return whether the group has given the name of a role to another role, unlike this server. */
 bool rp_join_roles_are_reused(RpJoin *join);
 
+/* ERROR if an ordinary role owns objects at the sponsor, and a superuser has its name here. */
+void rp_join_owners_check(RpJoin *join);
+
 #endif /* RP_JOIN_ROLES_H */

@@ -27,6 +27,7 @@
 
 #include "conflict/displaced.h"
 #include "conflict/history.h"
+#include "join/guard.h"
 #include "join/unsent.h"
 #include "node/identity.h"
 #include "rows/key_scan.h"
@@ -382,8 +383,6 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 	LockRelationOid(relid, AccessExclusiveLock); /* the next line locks only the children */
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{
-		RpArg table = rp_arg_oid(lfirst_oid(cell));
-
 		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION)
 			continue;
 		unsent.open =
@@ -396,9 +395,6 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 			rp_relation_close(unsent.open);
 		}
 		rp_join_table_clear(lfirst_oid(cell));
-		(void) rp_catalog_execute(
-			"INSERT INTO replp2p.join_tables (relation, donor_relation, donor_file, columns_here)"
-			" VALUES ($1, 0, 0, '') ON CONFLICT DO NOTHING",
-			SPI_OK_INSERT, &table, 1);
+		rp_join_guard_table(lfirst_oid(cell));
 	}
 }

@@ -11,6 +11,7 @@
 #include "access/table.h"
 #include "catalog/namespace.h"
 #include "commands/matview.h"
+#include "utils/lsyscache.h"
 
 #include "join/schema.h"
 #include "join/views.h"
@@ -20,6 +21,7 @@
 #include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
+#include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 
 typedef struct View
@@ -37,6 +39,7 @@ view_copy(void *arg)
 	P2pCopy *copy = palloc_object(P2pCopy);
 	RpOwner before;
 
+	rp_join_table_clear(view->relid);
 	rp_join_request(copy, P2P_COPY_VIEW_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	(void) rp_join_copy_rows(view->join, copy, rel);
@@ -78,4 +81,16 @@ rp_join_views_copy(RpJoin *join, const List *statements)
 					   error->message),
 				errhint("Run REFRESH MATERIALIZED VIEW later. The join continues."));
 	}
+}
+
+void
+rp_join_view_outdate(Oid relid)
+{
+	Relation rel;
+
+	if (get_rel_relkind(relid) != RELKIND_MATVIEW)
+		return;
+	rel = table_open(relid, AccessExclusiveLock);
+	SetMatViewPopulatedState(rel, false);
+	table_close(rel, NoLock);
 }

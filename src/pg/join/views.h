@@ -12,4 +12,7 @@
 /* Fill the views that these statements of pg_dump (RpJoinStatement *) would refresh. In a write. */
 void rp_join_views_copy(RpJoin *join, const List *statements);
 
+/* Mark a materialized view as not populated, so that it is copied. Ignores any other OID. */
+void rp_join_view_outdate(Oid relid);
+
 #endif /* RP_JOIN_VIEWS_H */

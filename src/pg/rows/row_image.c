@@ -15,13 +15,25 @@
 #include "utils/fmgroids.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 
 #include "rows/datum_text.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/compat.h"
 
-static bool image_is_too_large(const RpImageColumn *columns, int ncolumns);
+/* The bytes that an image has left. The text of a value can be much larger than its stored form. */
+typedef struct Room
+{
+	size_t stored;
+	size_t text;
+	const RpImageColumn *column; /* that is being measured */
+} Room;
+
+#define FULL_ROOM ((Room) {RP_MAX_IMAGE_BYTES, 8 * RP_MAX_IMAGE_BYTES})
+#define TOO_LARGE "<too large to show>"
+
+static bool column_fits(const RpImageColumn *column, Room *room);
 static Datum value_text(const RpImageColumn *column);
 static Jsonb *value_jsonb(const RpImageColumn *column);
 static void put_pair(RpJsonbState *state, const RpImageColumn *column);
@@ -45,8 +57,8 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 	return n;
 }
 
-Datum
-rp_image_json(const RpImageColumn *columns, int ncolumns)
+static Datum
+json_build(const RpImageColumn *columns, int ncolumns)
 {
 	RpJsonbState state = {0};
 
@@ -54,6 +66,19 @@ rp_image_json(const RpImageColumn *columns, int ncolumns)
 	for (int i = 0; i < ncolumns; i++)
 		put_pair(&state, &columns[i]);
 	return JsonbPGetDatum(JsonbValueToJsonb(rp_jsonb_push(&state, WJB_END_OBJECT, NULL)));
+}
+
+Datum
+rp_image_json(const RpImageColumn *columns, int ncolumns)
+{
+	RpImageColumn *shown = palloc_array(RpImageColumn, Max(ncolumns, 1));
+	Room room = FULL_ROOM;
+
+	for (int i = 0; i < ncolumns; i++)
+		shown[i] = column_fits(&columns[i], &room)
+					   ? columns[i]
+					   : (RpImageColumn) {columns[i].name, TEXTOID, CStringGetTextDatum(TOO_LARGE)};
+	return json_build(shown, ncolumns);
 }
 
 /* Create both forms of an image, unless the row is too large. */
@@ -64,36 +89,30 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 	bool *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
 	int dims[] = {ncolumns, 2};
 	int bounds[] = {1, 1};
+	Room room = FULL_ROOM;
 
 	memset(image, 0, sizeof(*image));
-	if (image_is_too_large(columns, ncolumns))
-		return;
 	for (int i = 0; i < ncolumns; i++)
 	{
+		if (!column_fits(&columns[i], &room))
+			return;
 		texts[2 * i] = CStringGetTextDatum(columns[i].name);
 		nulls[2 * i + 1] = columns[i].isnull;
 		if (!columns[i].isnull)
 			texts[2 * i + 1] = value_text(&columns[i]);
 	}
-	image->json = rp_image_json(columns, ncolumns);
+	image->json = json_build(columns, ncolumns);
 	image->exact = PointerGetDatum(
 		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
 	image->present = true;
 }
 
-/* A value whose text can be much larger than its stored form. */
-typedef struct Measured
-{
-	const RpImageColumn *column;
-	size_t budget; /* bytes of text that the row has left */
-} Measured;
-
 static void
 text_measure(void *arg)
 {
-	Measured *measured = arg;
+	Room *room = arg;
 
-	(void) rp_datum_text_within(measured->column->type, measured->column->value, &measured->budget);
+	(void) rp_datum_text_within(room->column->type, room->column->value, &room->text);
 }
 
 static bool
@@ -102,28 +121,33 @@ is_over_limit(int sqlerrcode)
 	return sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 }
 
-/* Return whether the row is too large for an image, as it is stored or as text. */
+/* Return whether a value fits into an image. If so, subtract its size from *room. */
 static bool
-image_is_too_large(const RpImageColumn *columns, int ncolumns)
+column_fits(const RpImageColumn *column, Room *room)
 {
-	Measured measured = {.budget = 8 * RP_MAX_IMAGE_BYTES};
-	Size size = 0;
+	Room left = {room->stored, room->text, column};
+	size_t size;
 
-	for (int i = 0; i < ncolumns; i++)
+	if (column->isnull || get_typlen(column->type) != -1)
+		return true;
+	size = toast_raw_datum_size(column->value);
+	if (size > left.stored)
+		return false;
+	left.stored -= size;
+	if (rp_type_is_taken_apart(column->type) || getBaseType(column->type) == JSONBOID)
 	{
-		Oid type = columns[i].type;
+		MemoryContext scratch =
+			AllocSetContextCreate(CurrentMemoryContext, "replp2p image", ALLOCSET_DEFAULT_SIZES);
+		MemoryContext caller = MemoryContextSwitchTo(scratch);
+		bool fits = rp_attempt_if(text_measure, &left, is_over_limit) == NULL;
 
-		if (columns[i].isnull || get_typlen(type) != -1)
-			continue;
-		size += toast_raw_datum_size(columns[i].value);
-		if (size > RP_MAX_IMAGE_BYTES)
-			return true;
-		measured.column = &columns[i];
-		if ((rp_type_is_taken_apart(type) || getBaseType(type) == JSONBOID) &&
-			rp_attempt_if(text_measure, &measured, is_over_limit) != NULL)
-			return true;
+		MemoryContextSwitchTo(caller);
+		MemoryContextDelete(scratch);
+		if (!fits)
+			return false;
 	}
-	return false;
+	*room = left;
+	return true;
 }
 
 /* Return a value as its type's output function writes it. */

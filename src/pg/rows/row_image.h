@@ -56,7 +56,7 @@ int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out
  * which may be user-defined. So the caller must have switched to the role that may run that code.
  */
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
-/* Like rp_image_make(), but return only the jsonb, whatever its size. */
+/* Like rp_image_make(), but return only the jsonb. A note replaces values that do not fit. */
 Datum rp_image_json(const RpImageColumn *columns, int ncolumns);
 
 /*

@@ -61,12 +61,6 @@
 #include "wal/barrier.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
-/* How many of the latest commands stay when every node has applied them. */
-#ifdef RP_CRASH_POINTS
-#define KEPT_COMMANDS 50
-#else
-#define KEPT_COMMANDS 1000
-#endif
 
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
@@ -360,20 +354,22 @@ commands_forget(RpNode *node)
 {
 	ArrayBuildState *array = initArrayResult(TIDOID, CurrentMemoryContext, false);
 	RpRelationMap *map = rp_displaced_map(rp_catalog_table(RP_SCHEMA_LOG));
-	RpArg kept[] = {rp_arg_int4(KEPT_COMMANDS)};
+	RpArg kept[] = {rp_arg_int4(RP_KEPT_COMMANDS)};
 	RpArg forgotten[1] = {{TIDARRAYOID}};
 	RpCatalog catalog;
 	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
-		"SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid FROM replp2p.schema_log l"
+		"SELECT * FROM (SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid, row_number()"
+		" OVER (PARTITION BY role_share ORDER BY logical_time DESC, l.began_at DESC, number DESC)"
+		" FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
 		/* see passed.c */
 		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
 		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 		"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
-		" ORDER BY logical_time DESC, l.began_at DESC, number DESC OFFSET $1",
+		") commands WHERE row_number > $1",
 		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)
 		rp_barrier(node, 0); /* those of clients need their versions first */

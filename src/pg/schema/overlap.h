@@ -62,4 +62,14 @@ void rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const 
  */
 void rp_overlap_upkeep(RpNode *node);
 
+/*
+ * How many of the latest commands stay in schema_log when every node has applied them. Each
+ * RpShare is counted separately, so that a role without tables displaces no command about a table.
+ */
+#ifdef RP_CRASH_POINTS
+#define RP_KEPT_COMMANDS 50
+#else
+#define RP_KEPT_COMMANDS 1000
+#endif
+
 #endif /* RP_SCHEMA_OVERLAP_H */

@@ -104,6 +104,7 @@ typedef struct Command
 	bool idle; /* it changes nothing: if_exists.c */
 	bool published;
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
+	int sent_at;           /* touched.naccesses at that time, or 0 */
 	RpEffect effect;
 	bool has_locked;   /* it has taken the schema lock */
 	int sent_before;   /* rows that the transaction had inserted */
@@ -232,15 +233,29 @@ command_begin(Command *command)
 	command->sent_before = sent;
 }
 
-/* Send a command that has succeeded. Release the schema lock if nothing was sent. */
+/* ERROR unless a command has ended as it was when outer_publish() checked it. */
 static void
-command_end(Command *command)
+outer_check(Command *command)
 {
+	rp_touched_finish(&command->touched);
+	if (command->touched.naccesses > command->sent_at && command->touched.permanent)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg(
+					"cannot replicate a command whose code changes the schema in the middle of it"),
+				errhint("Run the inner command separately, or in a trigger on ddl_command_end."));
 	if (TransactionIdIsValid(command->sent_in) && TransactionIdDidAbort(command->sent_in))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate a command whose code has rolled back a schema change"),
 				errhint("In its functions and event triggers, use IF EXISTS or IF NOT EXISTS "
 						"instead of an EXCEPTION clause."));
+}
+
+/* Send a command that has succeeded. Release the schema lock if nothing was sent. */
+static void
+command_end(Command *command)
+{
+	if (command->sent_at > 0)
+		outer_check(command);
 	if (rp_command_table_as(command->statement) != NULL)
 		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (!command->published)
@@ -561,6 +576,7 @@ outer_publish(Command *command)
 	int before = sent;
 
 	command->sent_in = GetCurrentTransactionId();
+	command->sent_at = command->touched.naccesses;
 	command_publish(command);
 	if (sent == before)
 		command->sent_in = InvalidTransactionId;

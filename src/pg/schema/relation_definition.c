@@ -36,6 +36,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "rows/datum_text.h"
 #include "rows/sequences.h"
 #include "schema/relation_definition.h"
 #include "support/compat.h"
@@ -161,13 +162,15 @@ text_of(const Row *row, AttrNumber column)
 {
 	bool isnull;
 	Datum value = rp_tuple_column(row->tuple, column, row->desc, &isnull);
+	FmgrInfo function;
 	Oid output;
 	bool is_varlena;
 
 	if (isnull)
 		return "";
 	getTypeOutputInfo(TupleDescAttr(row->desc, column - 1)->atttypid, &output, &is_varlena);
-	return OidOutputFunctionCall(output, value);
+	fmgr_info(output, &function);
+	return rp_output_text(&function, value);
 }
 
 /* Return what a function such as pg_get_indexdef() says, or "" if its object is gone. */

@@ -331,6 +331,7 @@ rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 		MemoryContext old = MemoryContextSwitchTo(watched->memory);
 		ObjectAddress object = {class_id, object_id, sub_id};
 
+		watched->naccesses++;
 		object_add(watched, access, &object, arg);
 		MemoryContextSwitchTo(old);
 	}

@@ -36,7 +36,8 @@ typedef struct RpTouched
 	bool names_local;    /* the text of the statement may name a local object */
 	bool uses_temporary; /* the command, or an object of it, needs a temporary object */
 	bool reaches_table;  /* a touched object is a table, or is used by a table */
-	bool repeats; /* the command created or dropped an object, so running it again would fail */
+	bool repeats;  /* the command created or dropped an object, so running it again would fail */
+	int naccesses; /* how often an object was created, altered or dropped */
 } RpTouched;
 
 /*

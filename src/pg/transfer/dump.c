@@ -371,12 +371,13 @@ pipe_read(Dump *dump, int which)
 static char *
 blocker_text(void)
 {
-	char *pid = rp_catalog_text(
-		"SELECT coalesce(min(pid)::text, '') FROM pg_locks WHERE database = " RP_THIS_DATABASE
+	char *who = rp_catalog_text(
+		"SELECT coalesce(min(coalesce('process ' || pid, 'a prepared transaction')), '')"
+		" FROM pg_locks WHERE database = " RP_THIS_DATABASE
 		" AND relation = 'pg_settings'::regclass AND mode = 'AccessExclusiveLock'",
 		NULL, 0);
 
-	return pid[0] == '\0' ? NULL : psprintf("process %s has locked the view pg_settings", pid);
+	return who[0] == '\0' ? NULL : psprintf("%s has locked the view pg_settings", who);
 }
 
 /* Read both pipes to their ends. Returns NULL, or the reason why pg_dump cannot continue. */

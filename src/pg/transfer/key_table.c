@@ -178,11 +178,14 @@ keys_equal(void)
 
 		if (i > 0)
 			appendStringInfoString(&condition, " AND ");
-		/* another type can have its operators in any schema, and its owner can define its casts */
+		/*
+		 * Another type can have its operators in any schema, and its owner can define its casts.
+		 * Arrays of records are compared by the default operator classes.
+		 */
 		if (att->atttypid < FirstNormalObjectId)
 			appendStringInfo(&condition, "k.%s = t.%s", name, name);
 		else
-			appendStringInfo(&condition, "concat(k.%s) = concat(t.%s)", name, name);
+			appendStringInfo(&condition, "ARRAY[ROW(k.%s)] = ARRAY[ROW(t.%s)]", name, name);
 	}
 	table_close(keys, NoLock);
 	return condition.data;

@@ -335,6 +335,9 @@ list_sql(P2pCopyWhat what)
 			return roles_sql;
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
+		case P2P_COPY_OWNERS:
+			return "SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_authid ON oid = refobjid"
+				   " WHERE deptype = 'o' AND NOT rolsuper AND dbid = " RP_THIS_DATABASE;
 		case P2P_COPY_BINDINGS:
 			return "SELECT " RP_BINDINGS;
 		default:

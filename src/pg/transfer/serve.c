@@ -118,6 +118,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_ROLES:
 		case P2P_COPY_COLUMN_ORDERS:
 		case P2P_COPY_BINDINGS:
+		case P2P_COPY_OWNERS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;
