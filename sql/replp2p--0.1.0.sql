@@ -276,6 +276,7 @@ CREATE TABLE replp2p.conflict_history (
 	remote_seq bigint,
 	remote_stamp bigint,
 	relationship text CHECK (relationship IN ('before', 'after', 'concurrent')),	-- NULL: a skipped change, or a join
+	unit integer NOT NULL DEFAULT 0,		-- of an unsent row: src/core/p2p_unsent.h
 	unsent bytea							-- the row that a join has replaced, until acknowledge_conflicts(): rows/row_body.c
 );
 CREATE INDEX conflict_history_unsent ON replp2p.conflict_history (id) WHERE unsent IS NOT NULL;
@@ -560,8 +561,7 @@ CREATE TABLE replp2p.former_node (
 	next_xid bigint NOT NULL,				-- 0: clients may have written what capture has not seen
 	origins oid[] NOT NULL,					-- the replication origins of its members
 	unclear oid[] NOT NULL,					-- tables whose rows do not follow from the vector
-	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
-	may_publish boolean NOT NULL DEFAULT false	-- the join has found no conflict
+	tracked oid[] NOT NULL					-- tables with a conflict handler or a merge
 );
 
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.

@@ -1,4 +1,4 @@
-# rejoin() publishes the writes that only its node has, all or none. What it does not publish is in replp2p.conflicts.
+# rejoin() publishes the writes that only its node has. What it does not publish is in replp2p.conflicts.
 #
 # Each case runs with the WAL of these writes, which names their keys, and without it.
 use strict;
@@ -15,9 +15,10 @@ CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL);
 SQL
 $g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
 my $replaced = q{FROM replp2p.conflicts WHERE conflict_type = 'replaced'};
-my $writes = <<'SQL';
+my $writes = <<'SQL';    # one transaction, which diverge() commits
+BEGIN;
 INSERT INTO t SELECT i, 'new' FROM generate_series(1001, 1100) i;
-BEGIN; UPDATE t SET v = (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i) WHERE id = 1; SAVEPOINT s; DELETE FROM t WHERE id = 2; COMMIT;
+UPDATE t SET v = (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i) WHERE id = 1; SAVEPOINT s; DELETE FROM t WHERE id = 2;
 UPDATE t SET id = 2003 WHERE id = 3;
 COPY t (id, v) FROM PROGRAM 'printf "2004\tcopied\n2005\tcopied\n"';
 INSERT INTO keyless VALUES ('same');
@@ -38,7 +39,7 @@ INSERT INTO t SELECT i, 'old', i FROM generate_series(1, 200) i; INSERT INTO key
 SQL
 	$g->sync;
 	$g->sql('a', 'SELECT replp2p.pause_apply()');
-	$g->lose_slot('a', $on_a // $writes);
+	$g->lose_slot('a', ($on_a // $writes) . '; COMMIT');
 	$g->sql('a', 'SELECT pg_switch_wal(); CHECKPOINT') foreach $has_wal ? () : (1, 2);
 	$g->sql('b', $on_b);
 }
@@ -75,7 +76,7 @@ $g->sql('a', "SELECT replp2p.revert_conflict(id) $replaced ORDER BY local_row NU
 ends_with($all, 'revert_conflict() writes them again');
 is($g->sql('a', 'SELECT replp2p.acknowledge_conflicts()') . $g->findings('a', 'conflicts'), 108, 'the warning ends when somebody has looked');
 
-diverge(1, 'SELECT', "$writes VACUUM FULL t");
+diverge(1, 'SELECT', "$writes COMMIT; VACUUM FULL t");
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ends_with($all, 'the WAL does not name the keys in a former file of the table');
 

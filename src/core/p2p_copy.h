@@ -68,7 +68,9 @@ typedef enum P2pCopyWhat
 	/* The answer is a list. */
 	P2P_COPY_BINDINGS = 27, /* which object calls which function: join/bindings.c */
 	P2P_COPY_OWNERS = 28,   /* the names of the ordinary roles that own objects */
-	P2P_COPY_LAST = P2P_COPY_OWNERS
+	/* The answer has rows. */
+	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
+	P2P_COPY_LAST = P2P_COPY_APPENDED_ROWS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

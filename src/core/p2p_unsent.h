@@ -33,4 +33,17 @@ typedef enum P2pUnsent
 /* Judge a key whose row here differs from that of the group. */
 P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history);
 
+/* The number of a transaction, from 1 on. A unit has the least number of its transactions. */
+typedef int P2pUnit;
+
+/* The unit of all transactions that are not published. */
+#define P2P_WITHHELD 0
+
+/* Give each of the numbers below n a unit of its own. `units` has n elements. */
+void p2p_units_init(P2pUnit *units, int n);
+/* Return the unit of a transaction. */
+P2pUnit p2p_unit_find(P2pUnit *units, P2pUnit transaction);
+/* Let two transactions share their fate. */
+void p2p_units_unite(P2pUnit *units, P2pUnit a, P2pUnit b);
+
 #endif /* P2P_UNSENT_H */

@@ -11,9 +11,10 @@
  *
  *	  - Only a write of the node that the group lacks is published.
  *	  - No published key has a change in the group that the database lacks.
- *	  - If anything is published, all such writes are.
+ *	  - If a write of a transaction is published, all are. With unknown bounds, all of the node are.
  *	  - Such a row is published, or kept as a conflict.
  *	  - Everything is published if the base is exact, and the group has changed none of the keys.
+ * With known bounds, that also holds for a key that was only written alone.
  */
 #include <stdio.h>
 
@@ -30,11 +31,13 @@ enum
 	BASE_TOO_LOW,
 	IGNORES_CONFLICT,
 	IGNORES_LATE_WRITE,
+	IGNORES_SHARED_KEY,
 	N_PLANTS
 };
 
-static const char *const plant_names[] = {"nothing", "base_too_high", "base_too_low",
-										  "ignores_conflict", "ignores_late_write"};
+static const char *const plant_names[] = {
+	"nothing",          "base_too_high",      "base_too_low",
+	"ignores_conflict", "ignores_late_write", "ignores_shared_key"};
 
 enum
 {
@@ -115,61 +118,112 @@ history_of(const State *state, const int *base, int key, int first)
 	return history;
 }
 
-/* Do what the server does: judge each key, and return whether the node publishes. */
-static bool
-rejoin(const State *state, int own_seq, int late_key, P2pUnsent *verdicts)
+/* The circumstances of a join, and its result. */
+typedef struct Join
 {
-	int base[ORIGINS] = {model_plant == BASE_TOO_HIGH ? state->has[GROUP][NODE] : own_seq,
-						 state->database[GROUP]};
-	bool publishes = base[NODE] == state->has[GROUP][NODE] || model_plant == BASE_TOO_LOW;
-	bool any = false;
+	int own_seq;
+	int late_key; /* or -1 */
+	bool knows_bounds;
+	P2pUnsent verdicts[KEYS];
+	bool publishes[KEYS];
+} Join;
 
+/* Unite the transactions that have written a key after the base, and return the last one. */
+static P2pUnit
+writers_unite(const State *state, const Join *join, int key, P2pUnit *units)
+{
+	P2pUnit last = P2P_WITHHELD;
+
+	for (int seq = join->own_seq + 1; seq <= state->database[NODE]; seq++)
+	{
+		if (state->logs[NODE][seq - 1].changes[key] == NONE)
+			continue;
+		if (last != P2P_WITHHELD && model_plant != IGNORES_SHARED_KEY)
+			p2p_units_unite(units, last, seq);
+		last = seq;
+	}
+	return last;
+}
+
+/* Do what the server does: judge each key, and decide whether the node publishes it. */
+static void
+rejoin(const State *state, Join *join)
+{
+	int base[ORIGINS] = {model_plant == BASE_TOO_HIGH ? state->has[GROUP][NODE] : join->own_seq,
+						 state->database[GROUP]};
+	bool is_exact = base[NODE] == state->has[GROUP][NODE] || model_plant == BASE_TOO_LOW;
+	P2pUnit units[EVENTS + 1];
+	P2pUnit writers[KEYS];
+
+	p2p_units_init(units, EVENTS + 1);
 	for (int key = 0; key < KEYS; key++)
 	{
 		Row here = row_at(state, state->database, key);
-		P2pLocalRow row = here.origin == NODE && here.seq > own_seq ? P2P_ROW_OWN : P2P_ROW_SHARED;
+		P2pLocalRow row =
+			here.origin == NODE && here.seq > join->own_seq ? P2P_ROW_OWN : P2P_ROW_SHARED;
+		P2pUnsent verdict = P2P_OUTDATED;
 
-		verdicts[key] = P2P_OUTDATED;
 		if (here.value != row_at(state, state->has[GROUP], key).value)
-			verdicts[key] = p2p_unsent_judge(here.value == 0 ? P2P_ROW_MISSING : row,
-											 history_of(state, base, key, NODE));
-		publishes &= verdicts[key] != P2P_CONFLICTING || model_plant == IGNORES_CONFLICT;
-		publishes &=
-			verdicts[key] != P2P_UNSENT || key != late_key || model_plant == IGNORES_LATE_WRITE;
-		any |= verdicts[key] == P2P_UNSENT;
+			verdict = p2p_unsent_judge(here.value == 0 ? P2P_ROW_MISSING : row,
+									   history_of(state, base, key, NODE));
+		writers[key] = join->knows_bounds ? writers_unite(state, join, key, units) : 1;
+		if (!is_exact || (verdict == P2P_CONFLICTING && model_plant != IGNORES_CONFLICT) ||
+			(verdict == P2P_UNSENT && key == join->late_key && model_plant != IGNORES_LATE_WRITE))
+			p2p_units_unite(units, writers[key], P2P_WITHHELD);
+		join->verdicts[key] = verdict;
 	}
-	return publishes && any;
+	for (int key = 0; key < KEYS; key++)
+		join->publishes[key] =
+			join->verdicts[key] == P2P_UNSENT && p2p_unit_find(units, writers[key]) != P2P_WITHHELD;
+}
+
+/* Return whether a transaction that the group lacks has written both keys. */
+static bool
+are_linked(const State *state)
+{
+	for (int i = state->has[GROUP][NODE]; i < state->database[NODE]; i++)
+	{
+		if (state->logs[NODE][i].changes[0] != NONE && state->logs[NODE][i].changes[1] != NONE)
+			return true;
+	}
+	return false;
 }
 
 static bool
-rejoin_is_right(const State *state, int own_seq, int late_key, int depth)
+rejoin_is_right(const State *state, Join join, int depth)
 {
-	P2pUnsent verdicts[KEYS];
-	bool publishes = rejoin(state, own_seq, late_key, verdicts);
-	bool is_easy = own_seq == state->has[GROUP][NODE];
-	bool any = false;
+	bool is_one = !join.knows_bounds || are_linked(state);
+	bool is_easy[KEYS];
+	bool is_withheld[KEYS];
 
 	tried++;
+	rejoin(state, &join);
 	for (int key = 0; key < KEYS; key++)
 	{
 		Row here = row_at(state, state->database, key);
 		bool differs = here.value != row_at(state, state->has[GROUP], key).value;
 		bool is_unsent = differs && here.origin == NODE && here.seq > state->has[GROUP][NODE];
-		bool is_changed =
-			key == late_key || history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
+		bool is_changed = key == join.late_key ||
+						  history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
 		bool is_overtaken =
 			here.value == 0 && history_of(state, state->database, key, GROUP) == P2P_KEY_INSERTED;
 
-		if (publishes && verdicts[key] == P2P_UNSENT && (!is_unsent || is_changed))
+		is_withheld[key] = is_unsent && !join.publishes[key];
+		if (join.publishes[key] && (!is_unsent || is_changed))
 			return model_wrong("a change of the group is undone", depth);
-		if (publishes && is_unsent && verdicts[key] != P2P_UNSENT && !is_overtaken)
+		if (is_one && join.publishes[!key] && is_withheld[key] && !is_overtaken)
 			return model_wrong("only a part of the writes is published", depth);
-		if (is_unsent && here.value != 0 && verdicts[key] == P2P_OUTDATED)
+		if (is_unsent && here.value != 0 && join.verdicts[key] == P2P_OUTDATED)
 			return model_wrong("a row is lost", depth);
-		is_easy &= !(differs && is_changed && (is_unsent || here.value == 0));
-		any |= is_unsent;
+		is_easy[key] = join.own_seq == state->has[GROUP][NODE] &&
+					   !(differs && is_changed && (is_unsent || here.value == 0));
 	}
-	return publishes || !any || !is_easy || model_wrong("a write is withheld needlessly", depth);
+	for (int key = 0; key < KEYS; key++)
+	{
+		if (is_withheld[key] && is_easy[key] && (is_easy[!key] || !is_one))
+			return model_wrong("a write is withheld needlessly", depth);
+	}
+	return true;
 }
 
 static bool explore(State state, int depth);
@@ -204,7 +258,8 @@ explore(State state, int depth)
 	for (int seq = 0; seq <= state.database[NODE] && seq <= state.has[GROUP][NODE]; seq++)
 	{
 		for (int late_key = -1; late_key < KEYS && right; late_key++)
-			right = rejoin_is_right(&state, seq, late_key, depth);
+			right = rejoin_is_right(&state, (Join) {.own_seq = seq, late_key, false}, depth) &&
+					rejoin_is_right(&state, (Join) {.own_seq = seq, late_key, true}, depth);
 	}
 	for (int side = 0; side < ORIGINS && depth < EVENTS && right; side++)
 	{

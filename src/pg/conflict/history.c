@@ -80,6 +80,7 @@ enum
 	C_REMOTE_STAMP,
 	C_RELATIONSHIP,
 	C_UNSENT,
+	C_UNIT,
 	C_COUNT
 };
 
@@ -132,6 +133,7 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 	args_set_version(&txn->slot_version, false, args, C_REMOTE_SLOT);
 	args[C_RELATIONSHIP] = rp_arg_text(relationship_of(txn, &record->local));
 	args[C_UNSENT] = rp_arg_bytes(NULL, 0);
+	args[C_UNIT] = rp_arg_int4(P2P_WITHHELD);
 
 	history_insert(args);
 	rp_conflict_count(txn->node, record->open->map->relid, type);
@@ -141,7 +143,7 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 }
 
 void
-rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete)
+rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete, P2pUnit unit)
 {
 	Relation rel = open->rel;
 	static const RpSlotVersion unknown = {0};
@@ -167,6 +169,7 @@ rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_del
 	args_set_image(is_delete ? &none : &image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
 	args[C_UNSENT] = (RpArg) {BYTEAOID, PointerGetDatum(rp_rowbody_encode(open, row, is_delete))};
 	rp_owner_end(&before);
+	args[C_UNIT] = rp_arg_int4(unit);
 	args[C_LOCAL_SIDE] = rp_arg_char(is_delete ? SIDE_DELETE : SIDE_ROW);
 	args_set_image(&none, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
 	args[C_REMOTE_SIDE] = rp_arg_char(SIDE_ROW);
@@ -235,10 +238,10 @@ history_insert(const RpArg *args)
 		" local_row, local_image, local_side, remote_row, remote_image, remote_side, applied_row,"
 		" loser,"
 		" local_slot, local_seq, local_stamp, remote_slot, remote_seq, remote_stamp, relationship,"
-		" unsent)"
+		" unsent, unit)"
 		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
 		" $19,"
-		" $20, $21, $22)",
+		" $20, $21, $22, $23)",
 		SPI_OK_INSERT};
 
 	rp_statement_execute(&insert, args, C_COUNT);

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "p2p_unsent.h"
+
 #include "p2p_resolve.h"
 
 #include "node/slot_version.h"
@@ -43,7 +45,8 @@ void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
  * entry stays until it is published (join/resend.c) or acknowledged. This does not count as a
  * conflict.
  */
-void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete);
+void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete,
+							   P2pUnit unit);
 /*
  * Delete the rows of the conflict history that exceed replp2p.conflict_history_days or
  * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.

@@ -42,13 +42,17 @@
 /* With more written keys than this, the further tables are compared. */
 #define MAX_KEYS 1000000
 
-/* An entry of RpBase.written. */
-typedef struct Written
+/* Stands for the transactions that the WAL does not show. */
+#define UNKNOWN_WRITER 1
+
+/* An entry of RpBase.commits, for a transaction or one of its subtransactions. */
+typedef struct Commit
 {
-	Oid table;
-	bool is_unknown;
-	List *keys;
-} Written;
+	TransactionId xid;
+	bool is_later;  /* it is local, and comes after the base */
+	bool is_unsent; /* the group may lack its rows */
+	P2pUnit number; /* if it may */
+} Commit;
 
 /* A search of the WAL. */
 typedef struct Search
@@ -59,6 +63,8 @@ typedef struct Search
 	uint64 last_xid;     /* of that transaction; 0: not known */
 	XLogRecPtr promoted; /* where this server has left the timeline of the mark, or 0 */
 	XLogRecPtr sent;     /* the group has all commits up to here */
+	uint64 base_xid;     /* of the transaction own_seq */
+	XLogRecPtr base_end; /* the commits up to here are in the base */
 	bool is_reused;      /* last_xid has committed after the promotion */
 	int nkeys;
 } Search;
@@ -119,16 +125,18 @@ is_indexed(const RpBase *base, TransactionId xid)
 	return found != NULL && found->seq <= base->own_seq;
 }
 
-/* First pass: find the commit of the group's last transaction. */
+/* First pass: find the last commit of the base, and that of the group. */
 static void
 last_find(const RpWalCommit *commit, void *arg)
 {
 	Search *search = arg;
 
+	if (commit->xid == (TransactionId) search->base_xid)
+		search->base_end = Max(search->base_end, commit->end);
 	if (commit->xid != (TransactionId) search->last_xid ||
 		(commit->end > search->promoted && search->base->own_seq != search->last_seq))
 		return;
-	search->sent = Max(commit->end, search->base->former.mark.end_lsn);
+	search->sent = search->base_end = Max(commit->end, search->base->former.mark.end_lsn);
 	search->base->own_seq = search->last_seq;
 }
 
@@ -158,25 +166,39 @@ has_last(Search *search)
 
 /* Second pass: collect the later commits. A rewrite gives its own xid to unsent rows, too. */
 static void
-unsent_add(const RpWalCommit *commit, void *arg)
+commit_add(const RpWalCommit *commit, void *arg)
 {
 	Search *search = arg;
 	RpBase *base = search->base;
 	bool is_local =
 		commit->origin != RP_COPY_ORIGIN && !list_member_oid(base->former.origins, commit->origin);
+	bool is_own = is_local && !is_indexed(base, commit->xid);
+	Commit entry = {.is_later = is_own && commit->end > search->base_end,
+					.is_unsent = (is_own || commit->drops_files) && commit->end > search->sent &&
+								 !base->has_all};
 
-	if (commit->end <= search->sent ||
-		!(commit->drops_files || (is_local && !is_indexed(base, commit->xid))))
-		return;
-	(void) hash_search(base->unsent_xids, &commit->xid, HASH_ENTER, NULL);
-	for (int i = 0; i < commit->nsubxacts; i++)
-		(void) hash_search(base->unsent_xids, &commit->subxacts[i], HASH_ENTER, NULL);
+	if (entry.is_unsent)
+		entry.number = base->nunits++;
+	for (int i = -1; i < commit->nsubxacts && (entry.is_later || entry.is_unsent); i++)
+	{
+		entry.xid = i < 0 ? commit->xid : commit->subxacts[i];
+		*(Commit *) hash_search(base->commits, &entry.xid, HASH_ENTER, NULL) = entry;
+	}
+}
+
+/* Return an entry of base->commits, or zeros. */
+static Commit
+commit_of(const RpBase *base, TransactionId xid)
+{
+	const Commit *commit = hash_search(base->commits, &xid, HASH_FIND, NULL);
+
+	return commit != NULL ? *commit : (Commit) {0};
 }
 
 static bool
-is_unsent(TransactionId xid, void *arg)
+is_collected(TransactionId xid, void *search)
 {
-	return hash_search(((Search *) arg)->base->unsent_xids, &xid, HASH_FIND, NULL) != NULL;
+	return TransactionIdIsValid(commit_of(((Search *) search)->base, xid).xid);
 }
 
 /* Return a row with only the key of another one. NULL if there is no key, or it is long. */
@@ -208,22 +230,43 @@ key_extract(Oid table, HeapTuple row)
 	return row;
 }
 
-/* Third pass: collect the keys. */
 static void
-key_add(Oid table, HeapTuple row, void *arg)
+key_add(Search *search, RpWritten *written, HeapTuple row, P2pUnit writer)
+{
+	RpWrittenKey *key;
+
+	if (written->writers == NIL || llast_int(written->writers) != writer)
+		written->writers = lappend_int(written->writers, writer);
+	written->knows_keys = written->knows_keys && row != NULL && search->nkeys++ < MAX_KEYS &&
+						  (row = key_extract(written->table, row)) != NULL;
+	if (!written->knows_keys)
+		return;
+	key = palloc_object(RpWrittenKey);
+	*key = (RpWrittenKey) {row, writer};
+	written->keys = lappend(written->keys, key);
+}
+
+/* Third pass: collect what these transactions have written. */
+static void
+write_add(const RpWalWrite *write, void *arg)
 {
 	Search *search = arg;
 	MemoryContext old = MemoryContextSwitchTo(search->memory);
+	Commit commit = commit_of(search->base, write->xid);
 	bool found;
-	Written *written = hash_search(search->base->written, &table, HASH_ENTER, &found);
+	RpWritten *written = hash_search(search->base->written, &write->relation, HASH_ENTER, &found);
 
 	if (!found)
-		*written = (Written) {table, get_rel_relkind(table) != RELKIND_RELATION};
-	if (written->is_unknown || row == NULL || search->nkeys++ >= MAX_KEYS ||
-		(row = key_extract(table, row)) == NULL)
-		written->is_unknown = true;
+		*written = (RpWritten) {write->relation,
+								get_rel_relkind(write->relation) == RELKIND_RELATION, NIL, true};
+	if (!TransactionIdIsValid(write->xid))
+		written->knows_keys = written->knows_writers = false;
+	if (!write->is_insert || !commit.is_later || written->appended < 0)
+		written->appended = -1;
 	else
-		written->keys = lappend(written->keys, row);
+		written->appended++;
+	if (commit.is_unsent)
+		key_add(search, written, write->row, commit.number);
 	MemoryContextSwitchTo(old);
 }
 
@@ -237,7 +280,7 @@ wal_search(Search *search)
 	if (!tliInHistory((TimeLineID) mark->timeline, timelines))
 		return;
 	search->promoted = tliSwitchPoint((TimeLineID) mark->timeline, timelines, NULL);
-	search->sent = mark->end_lsn;
+	search->sent = search->base_end = mark->end_lsn;
 	if (search->last_seq > base->own_seq && search->last_xid != 0)
 		search->sent = Max(search->sent, search->promoted);
 	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {last_find, .arg = search}))
@@ -246,14 +289,15 @@ wal_search(Search *search)
 			base->own_seq = search->last_seq;
 		return;
 	}
-	base->unsent_xids = rp_hash_make("replp2p unsent xids", search->memory, 64,
-									 sizeof(TransactionId), sizeof(TransactionId));
+	base->commits = rp_hash_make("replp2p later commits", search->memory, 64, sizeof(TransactionId),
+								 sizeof(Commit));
 	base->written =
-		rp_hash_make("replp2p written keys", search->memory, 64, sizeof(Oid), sizeof(Written));
-	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {unsent_add, .arg = search}))
-		base->unsent_xids = NULL;
-	if (base->unsent_xids == NULL ||
-		!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {NULL, is_unsent, key_add, search}))
+		rp_hash_make("replp2p written keys", search->memory, 64, sizeof(Oid), sizeof(RpWritten));
+	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {commit_add, .arg = search}))
+		base->commits = NULL;
+	if (base->commits == NULL ||
+		!rp_wal_writes_visit(mark->start_lsn,
+							 &(RpWalVisitor) {NULL, is_collected, write_add, search}))
 		base->written = NULL;
 }
 
@@ -282,10 +326,9 @@ rp_sponsor_has_applied(RpJoin *join)
 	return true;
 }
 
-RpBase *
-rp_base_find(RpJoin *join)
+static void
+base_prove(RpJoin *join, RpBase *base)
 {
-	RpBase *base = palloc0_object(RpBase);
 	RpFormer *former = &base->former;
 	Search search = {base, CurrentMemoryContext};
 	RpFormerVersion version;
@@ -297,7 +340,7 @@ rp_base_find(RpJoin *join)
 	{
 		*former = (RpFormer) {.discards = former->discards};
 		join->state = NULL;
-		return base;
+		return;
 	}
 	search.last_seq = p2p_vector_get(&join->vector, &former->origin);
 	search.last_xid =
@@ -308,38 +351,85 @@ rp_base_find(RpJoin *join)
 		base->own_seq = version.seq;
 	base->has_all = former->next_xid != 0 && search.last_xid >= former->next_xid &&
 					version_last(former, PG_UINT64_MAX).seq <= base->own_seq;
-	if (!base->has_all)
-		wal_search(&search);
+	search.base_xid =
+		(uint64) transaction_ask(join, former, base->own_seq, RP_LIST_TRANSACTION_XID);
+	wal_search(&search);
 	base->is_exact = base->own_seq == search.last_seq;
 	if (join->state != NULL && !p2p_vector_set(join->state, &former->origin, base->own_seq))
 		join->state = NULL;
+}
+
+RpBase *
+rp_base_find(RpJoin *join)
+{
+	RpBase *base = palloc0_object(RpBase);
+
+	base->nunits = UNKNOWN_WRITER + 1;
+	base_prove(join, base);
+	base->units = palloc_array(P2pUnit, base->nunits);
+	p2p_units_init(base->units, base->nunits);
 	return base;
+}
+
+static TransactionId
+xmin_of(TupleTableSlot *row)
+{
+	bool isnull;
+
+	return DatumGetTransactionId(slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull));
 }
 
 bool
 rp_base_may_lack(const RpBase *base, TupleTableSlot *row)
 {
-	bool isnull;
-	TransactionId xmin =
-		DatumGetTransactionId(slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull));
+	TransactionId xmin = xmin_of(row);
 
 	if (base->has_all)
 		return false;
-	if (base->unsent_xids != NULL)
-		return hash_search(base->unsent_xids, &xmin, HASH_FIND, NULL) != NULL ||
-			   TransactionIdIsCurrentTransactionId(xmin);
+	if (base->commits != NULL)
+		return commit_of(base, xmin).is_unsent || TransactionIdIsCurrentTransactionId(xmin);
 	return !TransactionIdPrecedes(xmin, (TransactionId) base->former.mark.xid) &&
 		   !is_indexed(base, xmin);
 }
 
 bool
-rp_base_keys(const RpBase *base, Oid table, List **keys)
+rp_base_precedes(const RpBase *base, TupleTableSlot *row)
 {
-	const Written *written =
-		base->written != NULL ? hash_search(base->written, &table, HASH_FIND, NULL) : NULL;
-	bool is_known =
-		base->has_all || (base->written != NULL && (written == NULL || !written->is_unknown));
+	return commit_of(base, xmin_of(row)).is_later;
+}
 
-	*keys = is_known && written != NULL ? written->keys : NIL;
-	return is_known;
+P2pUnit
+rp_base_writer(const RpBase *base, TupleTableSlot *row)
+{
+	return commit_of(base, xmin_of(row)).number;
+}
+
+RpWritten
+rp_base_written(const RpBase *base, Oid table)
+{
+	RpWritten written = {table, .appended = -1};
+
+	if (base->written != NULL)
+	{
+		const RpWritten *found = hash_search(base->written, &table, HASH_FIND, NULL);
+
+		written = found != NULL ? *found : (RpWritten) {table, true, NIL, true};
+	}
+	if (!written.knows_keys)
+		written.keys = NIL;
+	written.knows_keys |= base->has_all;
+	return written;
+}
+
+P2pUnit
+rp_base_unite(const RpBase *base, const RpWritten *written)
+{
+	P2pUnit unit = written->writers != NIL ? linitial_int(written->writers) : UNKNOWN_WRITER;
+	const ListCell *cell;
+
+	foreach(cell, written->writers)
+		p2p_units_unite(base->units, unit, lfirst_int(cell));
+	for (P2pUnit other = UNKNOWN_WRITER; other < base->nunits && !written->knows_writers; other++)
+		p2p_units_unite(base->units, unit, other);
+	return unit;
 }

@@ -26,7 +26,7 @@
  *
  * Writes that may exist on no other node are saved (unsent.c).
  *
- * A table without a key is copied as a whole.
+ * A table without a key is copied as a whole, unless rows were only added (appended.c).
  */
 #include "postgres.h"
 
@@ -41,6 +41,7 @@
 #include "p2p_crypto.h"
 
 #include "compare/rows.h"
+#include "join/appended.h"
 #include "join/differences.h"
 #include "join/plan.h"
 #include "join/progress.h"
@@ -376,36 +377,49 @@ rows_record(const Work *work)
 		SPI_OK_UPDATE, args, lengthof(args));
 }
 
-/* Make one table equal. Returns whether a row with a key was different. */
-static bool
-table_copy(const RpSince *since)
+/* Make one table equal by its keys, or as a whole, and save its unsent writes. */
+static void
+rows_replace(const RpSince *since, Work *work)
 {
 	RpJoin *join = since->join;
 	const RpJoinTable *table = since->table;
 	RpOther sponsor = {.id = join->sponsor, .session = join->donor};
-	Work work = {join, since->relid};
+	RpUnsent *unsent = rp_unsent_begin(since);
 
-	rp_slow_code_place(InvalidOid);
 	strlcpy(sponsor.name, join->sponsor_name, sizeof(sponsor.name));
-	if (!rp_since_copy(since, &work.rows))
+	if (!table->aside && !rp_since_copy(since, &work->rows))
 	{
 		ereport(LOG, errmsg("reading all rows of table \"%s.%s\"", table->schema, table->name));
 		if (table->key == NULL)
-			table_replace(join, work.relid);
-		else if (table_pass(&work, &sponsor, rows_delete) > 0)
-			(void) table_pass(&work, &sponsor, rows_insert);
+			table_replace(join, work->relid);
+		else if (table_pass(work, &sponsor, rows_delete) > 0)
+			(void) table_pass(work, &sponsor, rows_insert);
 	}
+	if (unsent != NULL)
+		rp_unsent_end(unsent, work->rows > 0);
+}
+
+static void
+table_copy(const RpSince *since)
+{
+	const RpJoinTable *table = since->table;
+	Work work = {since->join, since->relid};
+
+	rp_slow_code_place(InvalidOid);
+	if (table->aside || !rp_appended_copy(since, &work.rows))
+		rows_replace(since, &work);
+	if (table->aside)
+		return;
 	if (work.rows > 0)
 		ereport(LOG, errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows,
 							table->schema, table->name));
 	RP_CRASH_POINT("join_before_differences");
-	rp_join_renewed(join, work.relid);
+	rp_join_renewed(work.join, work.relid);
 	rows_record(&work);
-	rp_join_progress_load(join->node);
-	return work.rows > 0;
+	rp_join_progress_load(work.join->node);
 }
 
-/* Make all tables equal, and note whether the writes that this replaces may be published. */
+/* Make all tables equal, and note which of the writes that this replaces may be published. */
 static void
 tables_copy(RpJoin *join, const List *tables)
 {
@@ -414,23 +428,19 @@ tables_copy(RpJoin *join, const List *tables)
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p table", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	bool may_publish = changed != NULL && base->is_exact;
 	const ListCell *cell;
 
 	foreach(cell, tables)
 	{
 		RpSince since = rp_since_of(join, base, changed, lfirst(cell));
-		RpUnsent *unsent = since.table->excluded ? NULL : rp_unsent_begin(&since);
-		bool has_changed = !since.table->excluded && !since.table->aside && table_copy(&since);
 
-		may_publish &= unsent == NULL || rp_unsent_end(unsent, has_changed);
+		if (!since.table->excluded)
+			table_copy(&since);
 		MemoryContextSwitchTo(memory);
 		MemoryContextReset(memory);
 	}
 	MemoryContextSwitchTo(old);
-	if (may_publish)
-		(void) rp_catalog_execute("UPDATE replp2p.former_node SET may_publish = true",
-								  SPI_OK_UPDATE, NULL, 0);
+	rp_unsent_decide(base, changed != NULL && base->is_exact);
 }
 
 /*

@@ -116,7 +116,7 @@ table_check(Oid relation)
 	if (relation < FirstNormalObjectId)
 		return;
 	if (is_being_copied(InvalidOid) && !superuser_arg(GetSessionUserId()) &&
-		get_rel_namespace(relation) != get_namespace_oid(RP_SCHEMA, true))
+		get_rel_namespace(relation) != rp_schema_oid())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot use \"%s\" before this node has run all missed schema changes",
 					   get_rel_name(relation)),

@@ -11,8 +11,9 @@
  *	  - The change logs here have no later change of their keys, or of the schema.
  *
  * One ordinary transaction writes the rows, and deletes their entries. No trigger fires, because
- * the rows include what triggers have done. If anything fails, all entries stay, and health()
- * warns.
+ * the rows include what triggers have done. If some units cannot be published, the transaction
+ * is rolled back, and the next round leaves them out. Their entries stay, and health() warns. Once
+ * a unit is withheld, the others must also satisfy the foreign keys.
  */
 #include "postgres.h"
 
@@ -24,18 +25,22 @@
 #include "p2p_vector.h"
 
 #include "conflict/displaced.h"
+#include "join/references.h"
 #include "join/resend.h"
+#include "join/unsent.h"
 #include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/replicated.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/texts.h"
 #include "support/wait.h"
 #include "transfer/changed_keys.h"
 #include "wal/local_deletes.h"
@@ -44,23 +49,49 @@
 #define FREEZE_PATIENCE_US (3 * USECS_PER_SEC)
 #define LOOK_MS 200
 
-#define ENTRIES \
-	" FROM replp2p.conflict_history WHERE unsent IS NOT NULL AND id > (SELECT last_conflict FROM " \
-	"replp2p.local_node)"
+/* Each round can find units that depend on the last ones. After these, all are withheld. */
+#define MAX_ROUNDS 16
+
+#define ENTRIES " FROM replp2p.conflict_history WHERE unit > 0 AND " RP_UNSENT_ENTRIES
 
 /* A key that is published; with a hash of zeros, its table. */
 typedef struct Key
 {
 	uint64 relid;
 	RpKeyHash hash;
+	P2pUnit unit; /* not hashed */
 } Key;
 
+/* A row that is checked when all are written: in row.index, or without one, in its foreign keys. */
+typedef struct Check
+{
+	RpUnchecked row;
+	bool is_old;
+	P2pUnit unit;
+} Check;
+
+/* One round. */
 typedef struct Resend
 {
 	RpNode *node;
+	MemoryContext memory; /* outlives the transaction */
 	HTAB *keys;
 	Oid schema_log;
+	bool is_partial; /* some writes are withheld */
+	List *checks;    /* Check * */
+	List *withheld;  /* the units that this round has found, as texts, */
+	List *reasons;   /* and why */
 } Resend;
+
+static void
+unit_withhold(Resend *resend, P2pUnit unit, const char *reason)
+{
+	MemoryContext old = MemoryContextSwitchTo(resend->memory);
+
+	resend->withheld = lappend(resend->withheld, psprintf("%d", unit));
+	resend->reasons = lappend(resend->reasons, unconstify(char *, reason));
+	MemoryContextSwitchTo(old);
+}
 
 pg_noreturn static void
 withhold(const char *reason)
@@ -80,8 +111,6 @@ unsent_required(RpNode *node)
 {
 	int64 until_us = rp_monotonic_us() + FREEZE_PATIENCE_US;
 
-	if (!finds("SELECT FROM replp2p.former_node WHERE may_publish"))
-		withhold("the group has changed some of these rows, or may have");
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"
 			   " WHERE change = 'a')"))
@@ -98,60 +127,92 @@ unsent_required(RpNode *node)
 	}
 }
 
-static bool
+static Key *
 key_search(const Resend *resend, Oid relid, RpKeyHash hash, HASHACTION action)
 {
-	return hash_search(resend->keys, &(Key) {relid, hash}, action, NULL) != NULL;
+	return hash_search(resend->keys, &(Key) {relid, hash}, action, NULL);
+}
+
+static void
+check_add(Resend *resend, Check check)
+{
+	MemoryContext old = MemoryContextSwitchTo(resend->memory);
+
+	resend->checks = lappend(resend->checks, memcpy(palloc_object(Check), &check, sizeof(check)));
+	MemoryContextSwitchTo(old);
+}
+
+static void
+check_run(void *arg)
+{
+	Check *check = arg;
+
+	if (OidIsValid(check->row.index))
+		rp_deferred_check(&check->row);
+	else
+		rp_references_check(check->row.table, &check->row.tid, check->is_old);
 }
 
 /* Write one row, or delete its key. */
 static void
-row_write(const Resend *resend, RpOpenRelation *open, bytea *body, bool is_delete)
+row_write(Resend *resend, RpOpenRelation *open, bytea *body, bool is_delete, P2pUnit unit)
 {
+	Oid relid = open->map->relid;
+	bool has_references = resend->is_partial && rp_has_references(open->rel);
 	bool exists = false;
 	RpOwner before;
+	ListCell *cell;
 
 	rp_owner_begin(open->map->role, &before);
 	rp_rowbody_decode(open, body, open->store);
 	if (open->map->has_key)
 	{
-		(void) key_search(resend, open->map->relid, rp_key_hash(open->map, open->store),
-						  HASH_ENTER);
+		key_search(resend, relid, rp_key_hash(open->map, open->store), HASH_ENTER)->unit = unit;
 		exists = rp_row_find(open, open->store, open->local);
 	}
-	if (is_delete && exists)
-		rp_row_delete(open, open->local);
-	else if (!is_delete &&
-			 !(exists ? rp_row_update(open, true) == RP_UPDATED : rp_row_insert(open)))
-		withhold("one of these rows conflicts with another row in a unique key");
+	if (exists && has_references)
+		check_add(resend, (Check) {{relid, .tid = open->local->tts_tid}, true, unit});
+	if (is_delete)
+	{
+		if (exists)
+			rp_row_delete(open, open->local);
+	}
+	else if (!(exists ? rp_row_update(open, true) == RP_UPDATED : rp_row_insert(open)))
+		unit_withhold(resend, unit, "one of these rows conflicts with another row in a unique key");
+	else if (has_references)
+		check_add(resend, (Check) {{relid, .tid = open->store->tts_tid}, false, unit});
 	rp_owner_end(&before);
+	foreach(cell, rp_deferred_take())
+		check_add(resend, (Check) {*(RpUnchecked *) lfirst(cell), false, unit});
 }
 
 /* Publish the entry with this id. */
 static void
-entry_publish(const Resend *resend, RpOpenRelation *open, RpArg id)
+entry_publish(Resend *resend, RpOpenRelation *open, RpArg id)
 {
-	static RpStatement take = {
-		"DELETE FROM replp2p.conflict_history WHERE id = $1 RETURNING unsent, local_side = 'd'",
-		SPI_OK_DELETE_RETURNING};
+	static RpStatement take = {"DELETE FROM replp2p.conflict_history WHERE id = $1"
+							   " RETURNING unsent, local_side = 'd', unit",
+							   SPI_OK_DELETE_RETURNING};
 	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 	bytea *body;
 	bool is_delete;
+	P2pUnit unit;
 
 	rp_catalog_open(&catalog);
 	(void) rp_statement_run(&take, &id, 1);
 	MemoryContextSwitchTo(caller);
 	body = DatumGetByteaPCopy(rp_column(0, 1));
 	is_delete = DatumGetBool(rp_column(0, 2));
+	unit = DatumGetInt32(rp_column(0, 3));
 	rp_catalog_close(&catalog);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
-	row_write(resend, open, body, is_delete);
+	row_write(resend, open, body, is_delete, unit);
 }
 
 /* Publish the entries of one table. The deletes come first, since they free unique values. */
 static void
-table_publish(const Resend *resend, Oid relid)
+table_publish(Resend *resend, Oid relid)
 {
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p resent row", ALLOCSET_DEFAULT_SIZES);
@@ -178,11 +239,21 @@ table_publish(const Resend *resend, Oid relid)
 	rp_relation_close(open);
 }
 
-/* Callback of rp_changes_visit(): return false if a change concerns what is published. */
-static bool
-is_unrelated(const RpPassItem *item, void *arg)
+/* Withhold the unit of a key that the group has changed, if there is one. */
+static void
+key_withhold(Resend *resend, Oid relid, RpKeyHash hash)
 {
-	const Resend *resend = arg;
+	const Key *key = key_search(resend, relid, hash, HASH_REMOVE);
+
+	if (key != NULL)
+		unit_withhold(resend, key->unit, "the group has changed one of these rows during the join");
+}
+
+/* Callback of rp_changes_visit(). Returns false if a change can concern any unit. */
+static bool
+later_change_visit(const RpPassItem *item, void *arg)
+{
+	Resend *resend = arg;
 	Oid relid = item->tag != P2P_TAG_TRUNCATE ? rp_pass_relid(item->table) : InvalidOid;
 	RpPassKeys keys;
 
@@ -191,12 +262,16 @@ is_unrelated(const RpPassItem *item, void *arg)
 	if (!key_search(resend, relid, (RpKeyHash) {0}, HASH_FIND) ||
 		!rp_pass_map(item->table)->has_key)
 		return true;
-	return rp_pass_keys(item, NULL, &keys) &&
-		   (keys.old == NULL || !key_search(resend, relid, keys.old_key, HASH_FIND)) &&
-		   (keys.new == NULL || !key_search(resend, relid, keys.new_key, HASH_FIND));
+	if (!rp_pass_keys(item, NULL, &keys))
+		return false;
+	if (keys.old != NULL)
+		key_withhold(resend, relid, keys.old_key);
+	if (keys.new != NULL)
+		key_withhold(resend, relid, keys.new_key);
+	return true;
 }
 
-/* ERROR if a change since the sponsor's snapshot concerns what is published. */
+/* Withhold what the changes since the sponsor's snapshot concern. */
 static void
 later_changes_check(Resend *resend)
 {
@@ -213,69 +288,120 @@ later_changes_check(Resend *resend)
 		(void) p2p_vector_set(received, &node->members[slot].origin, progress.written_seq);
 	}
 	LWLockRelease(&node->lock);
-	if (!rp_changes_visit(node, copied, received, NULL, is_unrelated, resend))
+	if (!rp_changes_visit(node, copied, received, NULL, later_change_visit, resend))
 		withhold("the group has changed some of these rows, or the schema, during the join");
 }
 
-/* Publish all entries, or raise an ERROR. */
+/* Write all entries that are not withheld, and find the units that must be. */
 static void
-entries_publish(RpNode *node)
+entries_publish(Resend *resend)
 {
-	Resend resend = {node,
-					 rp_hash_make("replp2p resent keys", CurrentMemoryContext, 64, sizeof(Key),
-								  sizeof(Key)),
-					 rp_catalog_table(RP_SCHEMA_LOG)};
 	RpCatalog catalog;
 	List *tables;
 	ListCell *cell;
 
-	unsent_required(node);
+	unsent_required(resend->node);
+	resend->keys =
+		rp_hash_make("replp2p resent keys", resend->memory, 64, offsetof(Key, unit), sizeof(Key));
+	resend->schema_log = rp_catalog_table(RP_SCHEMA_LOG);
+	resend->is_partial = finds(
+		"SELECT FROM replp2p.conflict_history WHERE unit = 0 AND " RP_UNSENT_ENTRIES " LIMIT 1");
 	rp_relation_maps_init();
 	rp_catalog_open(&catalog);
 	tables =
 		rp_column_oids(rp_catalog_run("SELECT DISTINCT relation" ENTRIES, SPI_OK_SELECT, NULL, 0),
-					   TopTransactionContext);
+					   resend->memory);
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
-		table_publish(&resend, lfirst_oid(cell));
+		table_publish(resend, lfirst_oid(cell));
 	CommandCounterIncrement();
-	if (!rp_deferred_are_valid())
-		withhold("one of these rows violates a deferrable constraint");
-	later_changes_check(&resend); /* after the rows are locked */
-	ereport(LOG, errmsg("publishing the writes that only this node had, in %d tables",
-						list_length(tables)));
+	foreach(cell, resend->checks)
+	{
+		if (!rp_attempt_once(check_run, lfirst(cell)))
+			unit_withhold(resend, ((Check *) lfirst(cell))->unit,
+						  "one of these rows violates a foreign key or a deferrable constraint");
+	}
+	later_changes_check(resend); /* after the rows are locked */
+	if (resend->withheld == NIL)
+		ereport(LOG, errmsg("publishing the writes that only this node had, in %d tables",
+							list_length(tables)));
 }
 
-/* Publish the entries, or with `reason`, note in them why that has failed. Then commit. */
 static void
-former_end(RpNode *node, const char *reason)
+transaction_begin(void)
 {
-	RpArg arg;
-
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	arg = rp_arg_text(reason);
-	if (reason != NULL)
-		(void) rp_catalog_execute(
-			"UPDATE replp2p.conflict_history SET message = 'not published: ' || $1"
-			" WHERE message IS NULL AND id IN (SELECT id" ENTRIES ")",
-			SPI_OK_UPDATE, &arg, 1);
-	else if (rp_catalog_has_row("former_node") && finds("SELECT" ENTRIES " LIMIT 1"))
-		entries_publish(node);
-	(void) rp_catalog_execute("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
+}
+
+/* Roll a round back, and commit which units it has withheld. */
+static void
+round_undo(const Resend *resend)
+{
+	RpArg args[2];
+
+	AbortCurrentTransaction();
+	transaction_begin();
+	args[0] = (RpArg) {TEXTARRAYOID, rp_texts_array(resend->withheld)};
+	args[1] = (RpArg) {TEXTARRAYOID, rp_texts_array(resend->reasons)};
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.conflict_history SET unit = 0, message = 'not published: ' || reason"
+		" FROM (SELECT DISTINCT * FROM unnest($1::int[], $2)) w (withheld, reason)"
+		" WHERE unit = withheld AND " RP_UNSENT_ENTRIES,
+		SPI_OK_UPDATE, args, lengthof(args));
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+}
+
+/* Note why the remaining entries are not published, forget the former member, and commit. */
+static void
+former_end(const char *reason)
+{
+	RpArg arg = rp_arg_text(reason);
+
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.conflict_history SET unit = 0, message = 'not published: ' || CASE unit"
+		" WHEN 0 THEN 'the group has changed some of these rows, or may have' ELSE $1 END"
+		" WHERE message IS NULL AND " RP_UNSENT_ENTRIES,
+		SPI_OK_UPDATE, &arg, 1);
+	if (rp_catalog_execute("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0) > 0 &&
+		finds("SELECT FROM replp2p.conflict_history WHERE " RP_UNSENT_ENTRIES " LIMIT 1"))
+		ereport(WARNING, errmsg("could not publish all writes that only this node has"),
+				errhint("They are in replp2p.conflicts. See replp2p.health()."));
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
+/* Run rounds until one withholds nothing. Its transaction stays open. */
+static void
+rounds_run(RpNode *node, MemoryContext memory)
+{
+	for (int round = 0; round < MAX_ROUNDS; round++)
+	{
+		Resend resend = {node, memory};
+
+		MemoryContextReset(memory);
+		transaction_begin();
+		if (rp_catalog_has_row("former_node") && finds("SELECT" ENTRIES " LIMIT 1"))
+			entries_publish(&resend);
+		if (resend.withheld == NIL)
+			return;
+		round_undo(&resend);
+	}
+	withhold("too many of these rows depend on others that are not published");
 }
 
 void
 rp_unsent_publish(RpNode *node)
 {
 	MemoryContext caller = CurrentMemoryContext;
+	MemoryContext memory = AllocSetContextCreate(caller, "replp2p resend", ALLOCSET_DEFAULT_SIZES);
 
 	RP_CRASH_POINT("join_before_resend");
 	PG_TRY();
 	{
-		former_end(node, NULL);
+		rounds_run(node, memory);
+		former_end(NULL);
 	}
 	PG_CATCH();
 	{
@@ -286,14 +412,14 @@ rp_unsent_publish(RpNode *node)
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
 		rp_deferred_abort();
-		ereport(WARNING,
-				errmsg("could not publish the writes that only this node has: %s", error->message),
-				errhint("They are in replp2p.conflicts. See replp2p.health()."));
+		ereport(LOG,
+				errmsg("could not publish the writes that only this node has: %s", error->message));
+		transaction_begin();
 		/* another error can quote a row of another table */
-		former_end(node, error->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE
-							 ? error->message
-							 : "see the server log");
+		former_end(error->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE ? error->message
+																		  : "see the server log");
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(caller);
+	MemoryContextDelete(memory);
 }

@@ -10,6 +10,7 @@
  *	  changed		 The rows with the changed keys are replaced by those of the sponsor. patch.c
  *					 says why the table is equal then. That also holds with second unique keys, if
  *					 neither node has a displaced row.
+ *	  appended		 It has no key, and both sides have only inserted: appended.c.
  *	  otherwise		 The table is compared: differences.c.
  *
  * To find the changed keys of a table, the sponsor reads all changes twice more. So a table with
@@ -37,6 +38,7 @@
 #include "rows/values.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
+#include "support/owner.h"
 #include "support/settings.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
@@ -74,7 +76,7 @@ rp_since_of(RpJoin *join, const RpBase *base, const RpJoinRows *changed, const R
 {
 	RpSince since = {join, base, table, rp_table_of(table->schema, table->name)};
 
-	since.knows_keys = rp_base_keys(base, since.relid, &since.keys);
+	since.written = rp_base_written(base, since.relid);
 	since.is_tracked = list_member_oid(base->former.tracked, since.relid);
 	since.is_clear = changed != NULL && !list_member_oid(base->former.unclear, since.relid);
 	for (int i = 0; since.is_clear && i < changed->nrows - 1; i++)
@@ -102,46 +104,81 @@ rp_since_open(const RpSince *since)
 	return open;
 }
 
-/* Return whether a table has a key of built-in types, and more rows than there are changes. */
+/* Return whether a table has a key, and more rows than there are changes. */
 static bool
 is_by_key(const RpSince *since)
 {
 	Relation rel = table_open(since->relid, RowExclusiveLock);
-	Bitmapset *key = rp_relation_key(rel);
 	double rows =
 		Max(rel->rd_rel->reltuples, (double) RelationGetNumberOfBlocks(rel) * ROWS_PER_PAGE);
-	bool fits = key != NULL && since->table->key != NULL && !since->is_tracked &&
+	bool fits = rp_relation_key(rel) != NULL && since->table->key != NULL &&
 				(double) since->nchanges < rows;
 
-	for (int a = -1; (a = bms_next_member(key, a)) >= 0;)
-		fits &= TupleDescAttr(RelationGetDescr(rel), a - 1)->atttypid < FirstNormalObjectId;
 	table_close(rel, NoLock);
 	return fits;
 }
 
-/* Store a key of RpSince.keys in open->old. Returns whether the table has a row with it. */
-static bool
-key_find(RpOpenRelation *open, HeapTuple key)
+bool
+rp_since_keys_visit(const RpSince *since, P2pCopyWhat what, const P2pVector *after,
+					RpOpenRelation *open, void (*visit)(TupleTableSlot *key, void *arg), void *arg)
 {
-	CHECK_FOR_INTERRUPTS();
-	ExecForceStoreHeapTuple(key, open->old, false);
-	return rp_row_glance(open, open->old, open->local) != RP_GLANCE_NOTHING;
+	P2pCopy *copy = palloc_object(P2pCopy);
+	bool is_clear;
+
+	if (!since->is_changed)
+		return true;
+	rp_join_request(copy, what, open->rel);
+	copy->after = *after;
+	(void) rp_key_table_fill(since->join, copy, open->rel, since->table->key);
+	is_clear = !rp_key_table_is_unclear();
+	if (is_clear)
+		rp_key_table_visit(open->old, visit, arg);
+	rp_key_table_drop();
+	return is_clear;
 }
 
+typedef struct Deleting
+{
+	RpOpenRelation *open;
+	uint64 nrows;
+} Deleting;
+
+/* Delete the row with a key, if there is one. */
 static void
+row_delete(TupleTableSlot *key, void *arg)
+{
+	Deleting *deleting = arg;
+	RpOpenRelation *open = deleting->open;
+	RpOwner before;
+
+	CHECK_FOR_INTERRUPTS();
+	rp_owner_begin(open->map->role, &before);
+	if (rp_row_glance(open, key, open->local) != RP_GLANCE_NOTHING)
+	{
+		simple_heap_delete(open->rel, &open->local->tts_tid);
+		deleting->nrows++;
+	}
+	rp_owner_end(&before);
+}
+
+/* Delete the rows that either side has written. Returns their number; -1 if they are not known. */
+static int64
 written_rows_delete(const RpSince *since)
 {
 	RpOpenRelation *open = rp_since_open(since);
+	Deleting deleting = {open};
+	bool is_clear = rp_since_keys_visit(since, P2P_COPY_CHANGED_KEYS, since->join->state, open,
+										row_delete, &deleting);
 	ListCell *cell;
 
-	open->has_triggers = false;
-	foreach(cell, since->keys)
+	foreach(cell, is_clear ? since->written.keys : NIL)
 	{
-		if (key_find(open, lfirst(cell)))
-			simple_heap_delete(open->rel, &open->local->tts_tid);
+		ExecForceStoreHeapTuple(((RpWrittenKey *) lfirst(cell))->row, open->old, false);
+		row_delete(open->old, &deleting);
 	}
 	rp_relation_close(open);
 	CommandCounterIncrement();
+	return is_clear ? (int64) deleting.nrows : -1;
 }
 
 /* Return the written keys that have no row now, each once, as a list of bytea *. */
@@ -154,23 +191,28 @@ missing_keys(const RpSince *since)
 	List *missing = NIL;
 	ListCell *cell;
 
-	foreach(cell, since->keys)
+	foreach(cell, since->written.keys)
 	{
-		bool exists = key_find(open, lfirst(cell));
-		RpKeyHash hash = rp_key_hash(open->map, open->old);
+		RpOwner before;
+		RpKeyHash hash;
 		bool is_seen;
 
+		CHECK_FOR_INTERRUPTS();
+		ExecForceStoreHeapTuple(((RpWrittenKey *) lfirst(cell))->row, open->old, false);
+		rp_owner_begin(open->map->role, &before);
+		hash = rp_key_hash(open->map, open->old);
 		(void) hash_search(seen, &hash, HASH_ENTER, &is_seen);
-		if (!exists && !is_seen)
+		if (!is_seen && rp_row_glance(open, open->old, open->local) == RP_GLANCE_NOTHING)
 			missing = lappend(missing, rp_rowbody_encode(open, open->old, true));
+		rp_owner_end(&before);
 	}
 	rp_relation_close(open);
 	return missing;
 }
 
-/* Copy the sponsor's rows for these keys. No key is longer than a page (base.c). */
-static void
-keyed_rows_copy(RpJoin *join, Relation rel, const List *keys)
+/* Copy the sponsor's rows for these keys. Adds to *nrows. Returns false if a key is too long. */
+static bool
+keyed_rows_copy(RpJoin *join, Relation rel, const List *keys, int64 *nrows)
 {
 	P2pCopy *copy = palloc_object(P2pCopy);
 	uint8 *bytes = palloc(P2P_COPY_MAX_KEYS);
@@ -183,35 +225,44 @@ keyed_rows_copy(RpJoin *join, Relation rel, const List *keys)
 		for (; i < list_length(keys) && w.length < P2P_COPY_MAX_KEYS / 4; i++)
 			p2p_put_block(&w, VARDATA_ANY(list_nth(keys, i)), VARSIZE_ANY_EXHDR(list_nth(keys, i)));
 		if (w.overflow)
-			elog(ERROR, "a key does not fit into a request");
+			return false;
 		rp_join_request(copy, P2P_COPY_KEYED_ROWS, rel);
 		copy->keys = bytes;
 		copy->keys_length = w.length;
-		(void) rp_join_copy_rows(join, copy, rel);
+		*nrows += rp_join_copy_rows(join, copy, rel);
 	}
+	return true;
+}
+
+int64
+rp_since_rows_copy(const RpSince *since, P2pCopyWhat what, Relation rel)
+{
+	P2pCopy *copy = palloc_object(P2pCopy);
+
+	rp_join_request(copy, what, rel);
+	copy->after = *since->join->state;
+	return since->is_changed ? rp_join_copy_rows(since->join, copy, rel) : 0;
 }
 
 /* All deletes come before the first insert, because of second unique keys. */
 bool
 rp_since_copy(const RpSince *since, uint64 *rows)
 {
-	RpJoin *join = since->join;
 	Relation rel;
+	int64 ndeleted;
+	int64 ncopied;
 	bool done;
 
-	if (!since->is_clear || !since->knows_keys)
+	if (!since->is_clear || !since->written.knows_keys)
 		return false;
-	if (!since->is_changed && since->keys == NIL)
+	if (!since->is_changed && since->written.keys == NIL)
 		return true;
-	if (!is_by_key(since))
+	if (!is_by_key(since) || (ndeleted = written_rows_delete(since)) < 0)
 		return false;
-	written_rows_delete(since);
-	*rows += list_length(since->keys);
 	rel = table_open(since->relid, NoLock);
-	done =
-		!since->is_changed || rp_join_rows_replace(join, join->state, since->table->key, rel, rows);
-	if (done)
-		keyed_rows_copy(join, rel, missing_keys(since));
+	ncopied = rp_since_rows_copy(since, P2P_COPY_CHANGED_ROWS, rel);
+	done = keyed_rows_copy(since->join, rel, missing_keys(since), &ncopied);
 	table_close(rel, NoLock);
+	*rows += (uint64) Max(ndeleted, ncopied);
 	return done;
 }

@@ -8,7 +8,9 @@
  * unless resend.c publishes it.
  *
  * A table without a key is judged by counting. If its other rows and the group's changes add up to
- * the sponsor's rows, the node has only inserted. Otherwise nothing is published.
+ * the sponsor's rows, the node has only inserted. Otherwise its writers are withheld.
+ *
+ * If the WAL does not name the keys of a table, all its writers form one unit.
  */
 #include "postgres.h"
 
@@ -19,11 +21,13 @@
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "utils/array.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/tuplestore.h"
 
 #include "p2p_unsent.h"
+#include "p2p_vector.h"
 
 #include "conflict/displaced.h"
 #include "conflict/history.h"
@@ -46,6 +50,7 @@ typedef struct Entry
 {
 	RpKeyHash hash;
 	P2pKeyHistory history;
+	P2pUnit writer; /* one of those that the WAL names */
 	bool is_judged;
 	int64 surplus; /* such rows here, minus those of the sponsor */
 } Entry;
@@ -59,7 +64,8 @@ struct RpUnsent
 	RpRowHasher *hasher; /* for `open` */
 	uint8 seed[P2P_COMPARE_SEED_SIZE];
 	HTAB *entries;
-	bool conflicts;
+	P2pUnit writer;   /* of the row that is being visited */
+	bool conflicts;   /* all writers of the table are withheld */
 	bool is_doubtful; /* the sponsor has rows that may have been deleted here */
 	/* with a key */
 	RpTableKey key;
@@ -156,23 +162,49 @@ history_visit(TupleTableSlot *key, void *unsent)
 	row_visit(unsent, history_note, key);
 }
 
-/* Ask the sponsor for some of the keys that the group has changed. */
+/* Ask the sponsor what the group has done to the keys. */
 static void
-history_ask(RpUnsent *unsent, P2pCopyWhat what, P2pKeyHistory history)
+history_ask(RpUnsent *unsent)
 {
 	RpSince *since = &unsent->since;
-	P2pCopy *copy = palloc_object(P2pCopy);
+	const P2pOrigin *own = &since->base->former.origin;
+	P2pVector *after = palloc_object(P2pVector);
 
-	if (!since->is_clear || !since->is_changed)
-		return;
-	rp_join_request(copy, what, unsent->open->rel);
-	copy->after = *since->join->state;
-	(void) rp_key_table_fill(since->join, copy, unsent->open->rel, since->table->key);
-	since->is_clear = !rp_key_table_is_unclear();
-	unsent->history = history;
-	if (since->is_clear)
-		rp_key_table_visit(unsent->open->old, history_visit, unsent);
-	rp_key_table_drop();
+	*after = *since->join->state;
+	unsent->history = P2P_KEY_CHANGED;
+	since->is_clear = rp_since_keys_visit(since, P2P_COPY_CHANGED_KEYS, after, unsent->open,
+										  history_visit, unsent);
+	/* if the former member has inserted a key, its delete here can be the later change */
+	(void) p2p_vector_set(after, own, p2p_vector_get(&since->join->vector, own));
+	unsent->history = P2P_KEY_INSERTED;
+	since->is_clear &= rp_since_keys_visit(since, P2P_COPY_INSERTED_KEYS, after, unsent->open,
+										   history_visit, unsent);
+}
+
+/* Visit the keys that the WAL names. */
+static void
+written_keys_visit(RpUnsent *unsent, RowVisit visit)
+{
+	ListCell *cell;
+
+	foreach(cell, unsent->since.written.keys)
+	{
+		const RpWrittenKey *key = lfirst(cell);
+
+		unsent->writer = key->writer;
+		ExecForceStoreHeapTuple(key->row, unsent->open->old, false);
+		row_visit(unsent, visit, unsent->open->old);
+	}
+}
+
+static void
+writers_unite(RpUnsent *unsent, TupleTableSlot *key)
+{
+	Entry *entry = entry_of(unsent, rp_key_hash(unsent->open->map, key), HASH_ENTER);
+
+	if (entry->writer == P2P_WITHHELD)
+		entry->writer = unsent->writer;
+	p2p_units_unite(unsent->since.base->units, entry->writer, unsent->writer);
 }
 
 static bool
@@ -206,43 +238,43 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	if (is_here == is_there &&
 		(!is_here || values_hash(unsent, open->local).h1 == values_hash(unsent, open->found).h1))
 		return;
+	entry = is_here || since->is_clear || since->written.knows_keys
+				? entry_of(unsent, rp_key_hash(open->map, key), HASH_ENTER)
+				: NULL;
 	/* it is probably a new row of the group */
-	if (!is_here && !since->is_clear && !since->knows_keys)
+	if (entry == NULL || (!is_here && !since->written.knows_keys && !since->base->is_exact &&
+						  entry->history == P2P_KEY_CHANGED))
 	{
 		unsent->conflicts = unsent->is_doubtful = true;
 		return;
 	}
-	entry = entry_of(unsent, rp_key_hash(open->map, key), HASH_ENTER);
 	/* apply can have merged an unsent write into its own row */
 	if (is_here)
 		row = rp_base_may_lack(since->base, open->local) ||
 					  (since->is_tracked &&
-					   (since->knows_keys || entry->history == P2P_KEY_UNCHANGED))
+					   (since->written.knows_keys || entry->history == P2P_KEY_UNCHANGED))
 				  ? P2P_ROW_OWN
 				  : P2P_ROW_SHARED;
 	verdict = p2p_unsent_judge(row, since->is_clear ? entry->history : P2P_KEY_CHANGED);
 	if (verdict != P2P_OUTDATED && !entry->is_judged)
-		rp_conflict_keep_replaced(open, is_here ? open->local : open->found, !is_here);
+		rp_conflict_keep_replaced(open, is_here ? open->local : open->found, !is_here,
+								  unsent->writer);
 	entry->is_judged = true;
-	unsent->conflicts |= verdict == P2P_CONFLICTING;
+	if (verdict == P2P_CONFLICTING)
+		p2p_units_unite(since->base->units, unsent->writer, P2P_WITHHELD);
 }
 
 static void
 keys_judge(RpUnsent *unsent)
 {
 	RpOpenRelation *open = unsent->open;
-	ListCell *cell;
 
-	history_ask(unsent, P2P_COPY_CHANGED_KEYS, P2P_KEY_CHANGED);
-	history_ask(unsent, P2P_COPY_INSERTED_KEYS, P2P_KEY_INSERTED);
+	if (unsent->since.is_clear)
+		history_ask(unsent);
 	rp_table_key(open->rel, &unsent->key);
 	unsent->index = index_open(unsent->key.index, AccessShareLock);
-	foreach(cell, unsent->since.keys)
-	{
-		ExecForceStoreHeapTuple(lfirst(cell), open->old, false);
-		row_visit(unsent, key_judge, open->old);
-	}
-	if (!unsent->since.knows_keys)
+	written_keys_visit(unsent, key_judge);
+	if (!unsent->since.written.knows_keys)
 	{
 		rows_visit(unsent, unsent->before, unsent->after, key_judge);
 		rows_visit(unsent, unsent->after, unsent->before, key_judge);
@@ -287,7 +319,7 @@ own_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 	Entry *entry = entry_of(unsent, values_hash(unsent, row), HASH_FIND);
 
 	if (!unsent->conflicts || entry == NULL || entry->surplus-- > 0)
-		rp_conflict_keep_replaced(unsent->open, row, false);
+		rp_conflict_keep_replaced(unsent->open, row, false, unsent->writer);
 }
 
 static void
@@ -317,7 +349,7 @@ lone_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 {
 	if (!rp_base_may_lack(unsent->since.base, row))
 		return;
-	rp_conflict_keep_replaced(unsent->open, row, false);
+	rp_conflict_keep_replaced(unsent->open, row, false, unsent->writer);
 	unsent->conflicts = true;
 }
 
@@ -326,7 +358,7 @@ rp_unsent_begin(const RpSince *since)
 {
 	RpUnsent *unsent;
 
-	if (since->base->former.discards || (since->knows_keys && since->keys == NIL))
+	if (since->base->former.discards || (since->written.knows_keys && since->written.keys == NIL))
 		return NULL;
 	unsent = palloc_object(RpUnsent);
 	*unsent = (RpUnsent) {*since, snapshot_now()};
@@ -334,6 +366,10 @@ rp_unsent_begin(const RpSince *since)
 	relation_take(unsent);
 	unsent->entries = rp_hash_make("replp2p unsent rows", CurrentMemoryContext, 64,
 								   sizeof(RpKeyHash), sizeof(Entry));
+	if (since->written.knows_keys)
+		written_keys_visit(unsent, writers_unite);
+	else
+		unsent->writer = rp_base_unite(since->base, &since->written);
 	if (since->table->aside)
 		rows_visit(unsent, unsent->before, NULL, lone_row_keep);
 	else if (since->table->key == NULL || rp_relation_key(unsent->open->rel) == NULL)
@@ -346,7 +382,7 @@ rp_unsent_begin(const RpSince *since)
 	return unsent;
 }
 
-bool
+void
 rp_unsent_end(RpUnsent *unsent, bool has_changed)
 {
 	const RpSince *since = &unsent->since;
@@ -360,7 +396,7 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 	if (unsent->is_doubtful && rp_catalog_has_row("former_node"))
 		rp_conflict_note_replaced(since->relid, "rows that were deleted here may be back");
 	/* a shell keeps no rows, and displaced rows are gone with the former member */
-	if (since->keys != NIL &&
+	if (since->written.keys != NIL &&
 		(since->table->aside || list_member_oid(since->base->former.unclear, since->relid)))
 	{
 		unsent->conflicts = true;
@@ -371,7 +407,24 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 	rp_relation_close(unsent->open);
 	UnregisterSnapshot(unsent->before);
 	UnregisterSnapshot(unsent->after);
-	return !unsent->conflicts;
+	if (unsent->conflicts)
+		p2p_units_unite(since->base->units, rp_base_unite(since->base, &since->written),
+						P2P_WITHHELD);
+}
+
+void
+rp_unsent_decide(const RpBase *base, bool may_publish)
+{
+	Datum *units = palloc_array(Datum, base->nunits);
+	RpArg arg = {INT4ARRAYOID};
+
+	for (P2pUnit i = 0; i < base->nunits; i++)
+		units[i] = Int32GetDatum(may_publish ? p2p_unit_find(base->units, i) : P2P_WITHHELD);
+	arg.value = PointerGetDatum(
+		construct_array(units, base->nunits, INT4OID, sizeof(int32), true, TYPALIGN_INT));
+	(void) rp_catalog_execute("UPDATE replp2p.conflict_history SET unit = $1[unit + 1]"
+							  " WHERE unit <> $1[unit + 1] AND " RP_UNSENT_ENTRIES,
+							  SPI_OK_UPDATE, &arg, 1);
 }
 
 void

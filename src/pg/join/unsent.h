@@ -17,9 +17,16 @@ RpUnsent *rp_unsent_begin(const RpSince *since);
 
 /*
  * Call this afterwards, in the same transaction; has_changed = false says that no row differed.
- * Saves the unsent writes in the conflict history. Returns false if they must not be published.
+ * Saves the unsent writes in the conflict history. Unites their transactions in the base.
  */
-bool rp_unsent_end(RpUnsent *unsent, bool has_changed);
+void rp_unsent_end(RpUnsent *unsent, bool has_changed);
+
+/* After the last table, store the unit of each saved write. may_publish = false withholds all. */
+void rp_unsent_decide(const RpBase *base, bool may_publish);
+
+/* SQL: the rows of conflict_history that this join has saved. */
+#define RP_UNSENT_ENTRIES \
+	"unsent IS NOT NULL AND id > (SELECT last_conflict FROM replp2p.local_node)"
 
 /*
  * Delete all rows of a table and its partitions, and keep clients out of them. Rows that may exist

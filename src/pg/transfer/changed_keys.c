@@ -138,7 +138,7 @@ rows_visit(const RpPassItem *item, void *arg)
 	if (rp_pass_relid(item->table) != changed->relid)
 		return rp_pass_relid(item->table) != changed->schema_log;
 	/* without old values, it was written while the table had a key */
-	return (item->tag == P2P_TAG_INSERT || item->old_values != NULL) &&
+	return (item->tag == P2P_TAG_INSERT || (item->old_values != NULL && !changed->only_inserted)) &&
 		   values_visit(changed, item, item->old_values) &&
 		   values_visit(changed, item, item->new_values);
 }
@@ -150,6 +150,15 @@ rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2p
 	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG)};
 
 	return rp_changes_visit(node, after, upto, NULL, rows_visit, &changed);
+}
+
+bool
+rp_appended_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+					   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg)
+{
+	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG), true};
+
+	return rp_changes_visit(node, after, upto, answer, rows_visit, &changed);
 }
 
 /* Callback of rp_changes_visit(): visit the keys of one change. */

@@ -41,6 +41,9 @@ bool rp_inserted_keys_visit(RpNode *node, Oid relid, const P2pVector *after, con
  */
 bool rp_changed_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 						   RpChangedKeyVisit visit, void *arg);
+/* Like rp_changed_rows_visit(), but return false at an update or a delete. */
+bool rp_appended_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
+							RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg);
 /*
  * Read the transactions between the vectors `after` (exclusive) and `upto` (inclusive) from the
  * change logs of all origins, and pass their contents to `visit`. Returns false if some of the

@@ -241,6 +241,16 @@ table_truncate(Oid relid)
 	CommandCounterIncrement();
 }
 
+bool
+rp_join_can_delete(Relation rel)
+{
+	PublicationDesc published;
+
+	RelationBuildPublicationDesc(rel, &published);
+	return !published.pubactions.pubdelete || OidIsValid(RelationGetReplicaIndex(rel)) ||
+		   rel->rd_rel->relreplident == REPLICA_IDENTITY_FULL;
+}
+
 /*
  * A subscriber cannot apply a DELETE in a published table without a replica identity. TRUNCATE is
  * best for subscribers then. If a foreign key forbids that, the whole row is the identity for the
@@ -252,12 +262,8 @@ rp_join_table_clear(Oid relid)
 	Relation rel = table_open(relid, RowExclusiveLock);
 	char identity = rel->rd_rel->relreplident;
 	const char *name = quoted_name(rel);
-	PublicationDesc published;
-	bool can_delete;
+	bool can_delete = rp_join_can_delete(rel);
 
-	RelationBuildPublicationDesc(rel, &published);
-	can_delete = !published.pubactions.pubdelete || OidIsValid(RelationGetReplicaIndex(rel)) ||
-				 identity == REPLICA_IDENTITY_FULL;
 	table_close(rel, NoLock);
 	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
 	{

@@ -42,6 +42,8 @@ void rp_key_table_drop(void);
  * This does not use the temporary table of keys.
  */
 void rp_join_rows_clear(Relation rel, const char *condition);
+/* Return false if a table has subscribers that could not apply a delete. */
+bool rp_join_can_delete(Relation rel);
 /* Remove all rows of a table, even if it has no key. The caller must not have the table open. */
 void rp_join_table_clear(Oid relid);
 

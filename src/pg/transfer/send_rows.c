@@ -29,6 +29,7 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
+#include "transfer/appended_rows.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -59,6 +60,7 @@ typedef struct KeyLookup
 {
 	Relation rel;
 	Relation index;
+	Oid role; /* for the code of the table */
 	TupleTableSlot *found;
 	RpRowFormat *format;
 	HTAB *sent; /* ctids of the rows that were sent */
@@ -94,6 +96,8 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 		changed_keys_send(answer, copy, upto, rel);
 	else if (copy->what == P2P_COPY_CHANGED_ROWS || copy->what == P2P_COPY_KEYED_ROWS)
 		changed_rows_send(answer, copy, upto, rel);
+	else if (copy->what == P2P_COPY_APPENDED_ROWS)
+		rp_appended_rows_send(answer, rel, &copy->after, upto);
 	else
 		scanned_rows_send(answer, copy, rel);
 	table_close(rel, NoLock);
@@ -252,22 +256,23 @@ row_of_key_send(TupleTableSlot *key, void *arg)
 	int nkeys = IndexRelationGetNumberOfKeyAttributes(lookup->index);
 	ScanKeyData scan_keys[INDEX_MAX_KEYS];
 	IndexScanDesc scan;
-	bool sent;
+	RpOwner before;
+	bool found = false;
+	bool sent = true;
 
 	slot_getallattrs(key);
 	scan_keys_fill(lookup, key, scan_keys);
 	scan = rp_index_scan_begin(lookup->rel, lookup->index,
 							   rp_scan_snapshot(lookup->rel, GetActiveSnapshot()), nkeys);
+	rp_owner_begin(lookup->role, &before);
 	index_rescan(scan, scan_keys, nkeys, NULL, 0);
-	while (index_getnext_slot(scan, ForwardScanDirection, lookup->found))
-	{
-		if (!rp_scan_sees(lookup->found, scan->xs_snapshot, GetActiveSnapshot()))
-			continue;
+	while (!found && index_getnext_slot(scan, ForwardScanDirection, lookup->found))
+		found = rp_scan_sees(lookup->found, scan->xs_snapshot, GetActiveSnapshot());
+	rp_owner_end(&before);
+	if (found)
 		(void) hash_search(lookup->sent, &lookup->found->tts_tid, HASH_ENTER, &sent);
-		if (!sent)
-			rp_format_row(lookup->format, lookup->found);
-		break;
-	}
+	if (!sent)
+		rp_format_row(lookup->format, lookup->found);
 	ExecClearTuple(lookup->found);
 	index_endscan(scan);
 }
@@ -278,7 +283,6 @@ requested_rows_send(const P2pCopy *copy, KeyLookup *lookup)
 {
 	TupleDesc desc = RelationGetDescr(lookup->rel);
 	TupleTableSlot *key = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
-	Oid role = rp_code_role(RelationGetRelid(lookup->rel), NULL);
 	Bitmapset *columns = rp_relation_key(lookup->rel);
 	P2pReader r;
 
@@ -290,7 +294,7 @@ requested_rows_send(const P2pCopy *copy, KeyLookup *lookup)
 
 		if (r.bad || columns == NULL)
 			table_refuse(copy);
-		rp_rowbody_key_decode(desc, role, columns,
+		rp_rowbody_key_decode(desc, lookup->role, columns,
 							  DatumGetByteaP(rp_arg_bytes(bytes, length).value), key);
 		row_of_key_send(key, lookup);
 	}
@@ -301,7 +305,7 @@ requested_rows_send(const P2pCopy *copy, KeyLookup *lookup)
 static void
 changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto, Relation rel)
 {
-	KeyLookup lookup = {.rel = rel};
+	KeyLookup lookup = {.rel = rel, .role = rp_code_role(RelationGetRelid(rel), NULL)};
 
 	if (!OidIsValid(rp_relation_key_index(rel)))
 		table_refuse(copy);

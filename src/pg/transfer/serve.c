@@ -131,6 +131,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 			rp_transaction_send(answer, &copy->after, &transaction.vector);
 			break;
 		case P2P_COPY_INSERTED_KEYS:
+		case P2P_COPY_APPENDED_ROWS:
 		case P2P_COPY_KEYED_ROWS:
 		case P2P_COPY_ROWS:
 		case P2P_COPY_NEW_ROWS:

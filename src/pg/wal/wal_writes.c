@@ -27,7 +27,7 @@ typedef struct Reading
 	XLogReaderState *reader;
 	MemoryContext memory;
 	const RpWalVisitor *visitor;
-	Oid relation; /* of the current record */
+	RpWalWrite write; /* of the current record */
 } Reading;
 
 static void
@@ -54,12 +54,13 @@ commit_visit(const Reading *scan)
 static void
 row_visit(const Reading *scan, const char *bytes, Size length)
 {
-	HeapTupleData tuple = {.t_tableOid = scan->relation};
+	HeapTupleData tuple = {.t_tableOid = scan->write.relation};
+	RpWalWrite write = scan->write;
 	xl_heap_header header;
 
 	if (length < SizeOfHeapHeader)
 	{
-		scan->visitor->row(scan->relation, NULL, scan->visitor->arg);
+		scan->visitor->write(&write, scan->visitor->arg);
 		return;
 	}
 	memcpy(&header, bytes, SizeOfHeapHeader);
@@ -70,7 +71,8 @@ row_visit(const Reading *scan, const char *bytes, Size length)
 	tuple.t_data->t_hoff = header.t_hoff;
 	memcpy((char *) tuple.t_data + SizeofHeapTupleHeader, bytes + SizeOfHeapHeader,
 		   length - SizeOfHeapHeader);
-	scan->visitor->row(scan->relation, &tuple, scan->visitor->arg);
+	write.row = &tuple;
+	scan->visitor->write(&write, scan->visitor->arg);
 	pfree(tuple.t_data);
 }
 
@@ -103,8 +105,10 @@ heap_visit(Reading *scan)
 	if (!XLogRecHasBlockRef(reader, 0) ||
 		!scan->visitor->wants(XLogRecGetXid(reader), scan->visitor->arg))
 		return;
-	scan->relation = rp_block_relation(XLogRecGetBlock(reader, 0));
-	if (scan->relation < FirstNormalObjectId)
+	scan->write =
+		(RpWalWrite) {rp_block_relation(XLogRecGetBlock(reader, 0)), XLogRecGetXid(reader),
+					  XLogRecGetRmid(reader) == RM_HEAP2_ID || kind == XLOG_HEAP_INSERT};
+	if (scan->write.relation < FirstNormalObjectId)
 		return;
 	rows = XLogRecGetBlockData(reader, 0, &length);
 	if (XLogRecGetRmid(reader) == RM_HEAP2_ID)
@@ -132,8 +136,9 @@ new_file_visit(Reading *scan)
 {
 	if ((XLogRecGetInfo(scan->reader) & ~XLR_INFO_MASK) != XLOG_SMGR_CREATE)
 		return;
-	scan->relation = rp_block_relation((const xl_smgr_create *) XLogRecGetData(scan->reader));
-	if (scan->relation >= FirstNormalObjectId)
+	scan->write =
+		(RpWalWrite) {rp_block_relation((const xl_smgr_create *) XLogRecGetData(scan->reader))};
+	if (scan->write.relation >= FirstNormalObjectId)
 		row_visit(scan, NULL, 0);
 }
 

@@ -23,13 +23,22 @@ typedef struct RpWalCommit
 	const TransactionId *subxacts;
 } RpWalCommit;
 
+/* A new row, or the replica identity of an old one. */
+typedef struct RpWalWrite
+{
+	Oid relation;
+	TransactionId
+		xid; /* invalid: the table has got a new file, and its earlier writes are unknown */
+	bool is_insert;
+	HeapTuple row; /* NULL: not known */
+} RpWalWrite;
+
 /* The callbacks of rp_wal_writes_visit(). Their arguments are valid until they return. */
 typedef struct RpWalVisitor
 {
 	void (*commit)(const RpWalCommit *commit, void *arg); /* or NULL */
 	bool (*wants)(TransactionId xid, void *arg);          /* its rows; NULL: no rows are wanted */
-	/* a new row, or the replica identity of an old one; tuple is NULL for unknown rows */
-	void (*row)(Oid relation, HeapTuple tuple, void *arg);
+	void (*write)(const RpWalWrite *write, void *arg);
 	void *arg;
 } RpWalVisitor;
 

@@ -1,0 +1,64 @@
+# With the WAL, rejoin() publishes each unsent transaction that no conflict concerns. It reads no table as a
+# whole, whatever kind of key that has.
+use strict;
+use warnings;
+use List::Util qw(pairkeys pairmap);
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema => <<'SQL');
+CREATE EXTENSION citext; CREATE ROLE app; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
+CREATE TYPE kind AS ENUM ('x', 'y'); CREATE DOMAIN sort AS kind;
+CREATE TABLE t (id int PRIMARY KEY, v text, u int UNIQUE, d int UNIQUE DEFERRABLE, parent int REFERENCES t ON DELETE CASCADE);
+CREATE TABLE typed (k sort, name citext, v text, PRIMARY KEY (k, name));
+CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL);
+CREATE TABLE log (v text);
+INSERT INTO t SELECT i, 'old' FROM generate_series(1, 1000) i; UPDATE t SET parent = 20 WHERE id = 21;
+INSERT INTO typed SELECT 'x', 'n' || id, v FROM t; INSERT INTO counted SELECT id, 0 FROM t; INSERT INTO log SELECT v FROM t;
+SQL
+$g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
+$g->sync;
+
+# Each transaction also writes its name to the log. Those that begin with + must be published.
+my @transactions = (
+	'+before' => q{UPDATE t SET v = 'a' WHERE id = 1},
+	'-conflict' => q{UPDATE t SET v = 'a', parent = NULL WHERE id IN (2, 3, 21); SAVEPOINT s; INSERT INTO t VALUES (2001)},
+	'-same row' => q{UPDATE t SET v = 'again' WHERE id IN (3, 4)},
+	'-child' => q{INSERT INTO t (id, parent) VALUES (2002, 2001)},
+	'-grandchild' => q{INSERT INTO t (id, parent) VALUES (2003, 2002)},
+	'-former parent' => q{DELETE FROM t WHERE id = 20},
+	'-unique' => q{UPDATE t SET u = 1 WHERE id = 5},
+	'-deferrable' => q{UPDATE t SET d = 1 WHERE id = 6},
+	'-late' => q{UPDATE t SET v = 'a' WHERE id = 7},
+	'+child of an old row' => q{INSERT INTO t (id, parent) VALUES (2004, 2)},
+	'+delete' => q{DELETE FROM t WHERE id = 8},
+	'+typed' => q{UPDATE typed SET v = 'a' WHERE name = 'n1'; DELETE FROM typed WHERE name = 'n2'},
+	'-equal key' => q{INSERT INTO typed VALUES ('y', 'NEW', 'a')},
+	'+counter' => q{UPDATE counted SET n = n + 5 WHERE id = 1});
+$g->sql('a', 'SELECT replp2p.pause_apply()');
+$g->lose_slot('a', join '', pairmap { "BEGIN; $b; INSERT INTO log VALUES ('$a'); COMMIT;" } @transactions);
+$g->sql('b', <<'SQL');
+UPDATE t SET v = 'b', u = 1, d = 1 WHERE id = 2; INSERT INTO typed VALUES ('y', 'new', 'b'); DELETE FROM typed WHERE name = 'n3';
+UPDATE counted SET n = n + 7 WHERE id = 2; INSERT INTO log VALUES ('old'), ('old');
+SQL
+$g->set('a', 'replp2p.crash_point', 'stop:join_before_commit');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+my $join = $g->pid('a', 'join');
+$g->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+$g->sql('b', 'DELETE FROM t WHERE id = 7');
+$g->captured('b');
+kill 'CONT', $join;
+$g->ready('a');
+$g->sync;
+
+my @names = sort(pairkeys(@transactions));
+is($g->sql('b', q{SELECT v FROM log WHERE v <> 'old' ORDER BY v COLLATE "C"}), join("\n", grep { /^\+/ } @names), 'the independent transactions are published');
+is($g->sql('a', q{SELECT lost_row ->> 'v' COLLATE "C" FROM replp2p.conflicts WHERE relation = 'log'::regclass ORDER BY 1}),
+	join("\n", grep { /^-/ } @names), 'the others are kept');
+is($g->sql('b', q{SELECT string_agg(concat(id, v), ' ' ORDER BY id) FROM t WHERE id IN (1, 2, 3, 4, 7, 8, 20) OR id > 2000}),
+	'1a 2b 3old 4old 20old 2004', 'none of their rows is published');
+is($g->sql('b', 'SELECT (SELECT sum(n) FROM counted), count(*) FROM typed'), '12|999', 'the writes of both sides count');
+is($g->sql('a', 'SELECT * FROM replp2p.verify(); SELECT * FROM replp2p.fk_violations()'), '', 'the nodes are equal, and no row is an orphan');
+is(join(' ', slurp_file($g->node('a')->logfile) =~ /reading all rows of table (\S+)/g), '', 'no table was read as a whole');
+done_testing();
