@@ -12,6 +12,11 @@ use Replp2p::Ledger;
 my $conf = "replp2p.dead_after = 2\nmax_wal_senders = 6\nwal_retrieve_retry_interval = 100ms\n";
 my @servers = Replp2p->cluster('s0', conf => $conf);
 $servers[0]->safe_psql('postgres', Replp2p::Ledger->schema . 'CREATE TABLE big AS SELECT generate_series(1, 20000) id, 0 n; ALTER TABLE big ADD PRIMARY KEY (id)');
+$servers[0]->safe_psql('postgres', <<'SQL');
+CREATE TABLE keyless (v int); GRANT INSERT ON keyless TO PUBLIC;
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO keyless VALUES (1); RETURN NULL; END';
+CREATE TRIGGER note AFTER INSERT ON ledger FOR EACH ROW EXECUTE FUNCTION note();
+SQL
 $servers[0]->backup('early');
 $servers[0]->append_conf('postgresql.conf', 'wal_keep_size = 128MB');    # for the third server
 $servers[0]->reload;
@@ -85,7 +90,8 @@ promote(2);
 $ledger->kept($g, 'a standby that was behind');
 $g->same('big');
 is($g->sql('a', 'SELECT count(*) FROM big') . ' ' . $g->sql('a', 'SELECT count(*) FROM replp2p.conflicts'), '19999 0', 'its old rows are no writes');
-unlike(join('', map { slurp_file($_->logfile) } @servers), qr/reading all rows of table "public.big"/, 'no failover has read the whole table');
+unlike(join('', map { slurp_file($_->logfile) } @servers), qr/reading all rows of table "public.(big|keyless)"/, 'no failover has read a whole table');
+is(join(' ', $g->sql_all('SELECT count(*) - (SELECT count(*) FROM ledger) FROM keyless')), '0 0', 'equal rows without a key are neither lost nor doubled');
 
 # Return a new server from a backup. It has the port of a stopped one, so the dsn leads there.
 sub server_replace

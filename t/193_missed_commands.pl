@@ -10,6 +10,7 @@ my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema 
 CREATE ROLE mallory LOGIN; CREATE ROLE hr; CREATE ROLE readers; CREATE ROLE dev;
 GRANT readers TO hr WITH ADMIN OPTION; GRANT dev TO mallory WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO dev;
 CREATE TABLE secret (v text PRIMARY KEY); GRANT SELECT ON secret TO readers;
+CREATE FUNCTION peek() RETURNS text PARALLEL SAFE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT min(v) FROM secret); END';
 SQL
 
 sub missed
@@ -63,10 +64,10 @@ is($g->sql('a', 'TABLE ones'), 1, 'old rows of a view do not hinder a new index'
 missed(q{ALTER TYPE e ADD VALUE 'y'}, q{ALTER TABLE n ALTER v SET DEFAULT 'y'});
 like($g->sql_as('mallory', 'a', 'TABLE ones'), qr/^1$/, 'a command uses a new value of an enum, and clients can read afterwards');
 
-$g->ddl('CREATE ROLE nobody LOGIN');
+$g->ddl('CREATE ROLE nobody LOGIN; CREATE ROLE clerk; GRANT SELECT ON n TO clerk WITH GRANT OPTION; SET ROLE clerk; GRANT SELECT ON n TO nobody');
 $g->sql_as('nobody', 'b', join '', map { "ALTER ROLE nobody SET work_mem = $_;" } 100 .. 160);
 ok($g->eventually('b', q{SELECT count(*) = 50 FROM replp2p.schema_log WHERE role_name = 'nobody'}), 'old commands are forgotten');
-is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_log WHERE command ~ 'ADD VALUE'}), 1, 'but a role without tables displaces only its like');
+is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_log WHERE command ~ 'ADD VALUE|TO nobody'}), 2, 'but a role without tables displaces only its own');
 
 $g->ddl("GRANT $super TO mallory; GRANT readers TO pg_monitor; GRANT CREATE ON DATABASE postgres TO pg_monitor");
 missed('SELECT');
@@ -83,6 +84,8 @@ CREATE INDEX ON t ((x + f()));
 REVOKE readers FROM mallory;
 SQL
 like($@, qr/division by zero/, 'a command fails only here');
-like($g->sql_as('mallory', 'a', 'TABLE secret'), qr/before this node has run all missed/, 'the GRANT before it is of no use');
+like($g->sql_as('mallory', 'a', $_), qr/catches up with schema changes/, "the GRANT before it is of no use: $_")
+  foreach 'TABLE secret', 'TABLE pg_stats',
+  q{SET parallel_setup_cost = 0; SELECT set_config(name, 'on', false) FROM pg_show_all_settings() WHERE name ~ '^(force|debug)_parallel'; SELECT peek()};
 is($g->sql('a', 'SELECT count(*) FROM secret'), 0, 'a superuser can still read');
 done_testing();

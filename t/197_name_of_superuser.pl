@@ -17,4 +17,7 @@ $g->sql('a', 'DROP FUNCTION f');
 ok($g->eventually('b', 'SELECT replp2p.is_ready()'), 'which continues without that function');
 is($g->sql('b', q{SELECT count(*) FROM pg_auth_members WHERE roleid = 10}), 0, 'the superuser has no member');
 unlike($g->sql_as('mallory', 'b', q{SET ROLE boss; SELECT 'read ' || count(*) FROM pg_authid}), qr/read \d/, 'she cannot read pg_authid');
+
+$g->sql('a', 'CREATE FUNCTION g() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION g OWNER TO boss');
+ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ 'is a superuser here'}), 'apply gives it no function either');
 done_testing();

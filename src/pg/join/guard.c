@@ -31,8 +31,11 @@
 #include "access/table.h"
 #include "access/transam.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_statistic.h"
+#include "catalog/pg_statistic_ext_data.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
@@ -59,7 +62,10 @@ may_be_joining(void)
 {
 	volatile RpNode *node;
 
-	if (rp_shared == NULL || rp_in_worker || IsParallelWorker() || !OidIsValid(MyDatabaseId))
+	if (rp_shared == NULL || rp_in_worker || !OidIsValid(MyDatabaseId))
+		return false;
+	/* its leader may be one of our workers */
+	if (IsParallelWorker() && GetAuthenticatedUserId() == BOOTSTRAP_SUPERUSERID)
 		return false;
 	node = rp_node_current();
 	if (node == NULL)
@@ -113,14 +119,16 @@ table_is_guarded(Oid relation)
 static void
 table_check(Oid relation)
 {
-	if (relation < FirstNormalObjectId)
+	/* the statistics contain values of rows */
+	if (relation < FirstNormalObjectId && relation != StatisticRelationId &&
+		relation != StatisticExtDataRelationId)
 		return;
 	if (is_being_copied(InvalidOid) && !superuser_arg(GetSessionUserId()) &&
 		get_rel_namespace(relation) != rp_schema_oid())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("cannot use \"%s\" before this node has run all missed schema changes",
+				errmsg("cannot use \"%s\" while this node catches up with schema changes",
 					   get_rel_name(relation)),
-				errhint("Use another node. replp2p.stat_join shows the command that has failed."));
+				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 	if (table_is_guarded(relation))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("table \"%s\" is being copied from another node", get_rel_name(relation)),

@@ -8,8 +8,10 @@
  * in the same order. Each runs as the local role with the name of its original role.
  *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
- * and a user needs the roles and objects that the command has found. A later command may revoke
- * what they have granted. So only superusers can use tables from then on (guard.c).
+ * and a user needs the roles and objects that the command has found.
+ *
+ * The commands can grant rights that later ones revoke, or that were not meant for the old rows
+ * here. So only superusers can use tables from then on, until the copy is complete (guard.c).
  *
  * If the extension was dropped and created again, for example on a clone of a member, the local
  * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
@@ -67,15 +69,16 @@ line_store(const RpJoinRows *rows, int i)
 	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)),
 					rp_arg_int4(RP_KEPT_COMMANDS)};
 
-	return rp_catalog_execute(
-			   "INSERT INTO replp2p.schema_log SELECT r.*"
-			   " FROM jsonb_populate_record(NULL::replp2p.schema_log, $1::jsonb) r"
-			   " WHERE CASE WHEN NOT EXISTS (SELECT FROM replp2p.schema_log"
-			   "  WHERE (author_id, author_epoch, xid, number) ="
-			   "   (r.author_id, r.author_epoch, r.xid, r.number))"
-			   " THEN $2 > (SELECT count(*) FROM replp2p.schema_log"
-			   "  WHERE role_share = r.role_share AND logical_time >= r.logical_time) END",
-			   SPI_OK_INSERT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("INSERT INTO replp2p.schema_log SELECT r.*"
+							  " FROM jsonb_populate_record(NULL::replp2p.schema_log, $1::jsonb) r"
+							  " WHERE CASE WHEN NOT EXISTS (SELECT FROM replp2p.schema_log"
+							  "  WHERE (author_id, author_epoch, xid, number) ="
+							  "   (r.author_id, r.author_epoch, r.xid, r.number))"
+							  " THEN $2 > (SELECT count(*) FROM replp2p.schema_log"
+							  "  WHERE (" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA(
+								  "r.") ")"
+										"  AND logical_time >= r.logical_time) END",
+							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
 /* Load a command that line_store() has stored. */
@@ -216,8 +219,6 @@ lines_commit(RpJoin *join, const List *lines, int ndone)
 			(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 									  SPI_OK_DELETE, args, lengthof(args));
 	}
-	if (ndone > 0 && ndone < list_length(lines))
-		rp_join_guard_all();
 	rp_join_write_commit(join);
 }
 
@@ -398,6 +399,8 @@ rp_join_replay(RpJoin *join, const char *difference)
 
 		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
 			continue;
+		if (!is_refresh && !IsA(line->raw->stmt, AlterRoleSetStmt))
+			rp_join_guard_all();
 		/*
 		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
 		 * tables must not stop the join; if its command matters, the schemas remain different.

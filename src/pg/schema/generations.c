@@ -192,6 +192,35 @@ rp_generations_match(const RpSchemaLine *line)
 	return mismatch_first(line) == NULL;
 }
 
+/* ERROR if a command would give an object or a member to a superuser in place of an ordinary role.
+ */
+static void
+superusers_check(const RpSchemaLine *line)
+{
+	const Node *statement = line->raw->stmt;
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+	const char *name;
+
+	if (!IsA(statement, AlterOwnerStmt) && !IsA(statement, AlterTableStmt) &&
+		!IsA(statement, ReassignOwnedStmt) && !IsA(statement, CreateSchemaStmt) &&
+		!IsA(statement, CreateRoleStmt) &&
+		!(IsA(statement, GrantRoleStmt) && ((const GrantRoleStmt *) statement)->is_grant))
+		return;
+	name = rp_catalog_text(
+		"SELECT coalesce(min(rolname), '') FROM pg_authid, replp2p.schema_log" RP_SCHEMA_LINE_WHERE
+		" AND rolsuper AND rolname = ANY (ordinary_roles)"
+		" AND rolname <> role_name", /* run.c checks the author */
+		args, lengthof(args));
+	if (name[0] != '\0')
+		ereport(
+			ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("role \"%s\" is a superuser here, but not on the node that ran the command",
+				   name),
+			errhint(
+				"Rename the superuser here, and create an ordinary role, with "
+				"replp2p.replicate_roles set to \"off\". The command is retried automatically."));
+}
+
 void
 rp_generations_check(const RpSchemaLine *line)
 {
@@ -199,7 +228,10 @@ rp_generations_check(const RpSchemaLine *line)
 	const char *name = mismatch != NULL ? mismatch->name : NULL;
 
 	if (mismatch == NULL)
+	{
+		superusers_check(line);
 		return;
+	}
 	if (mismatch->is_ahead)
 		ereport(
 			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -362,14 +362,15 @@ commands_forget(RpNode *node)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
 		"SELECT * FROM (SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid, row_number()"
-		" OVER (PARTITION BY role_share ORDER BY logical_time DESC, l.began_at DESC, number DESC)"
-		" FROM replp2p.schema_log l"
-		" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
-		/* see passed.c */
-		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-		"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
-		") commands WHERE row_number > $1",
+		" OVER (PARTITION BY " RP_COMMAND_QUOTA(
+			"") " ORDER BY logical_time DESC, l.began_at DESC, number DESC)"
+				" FROM replp2p.schema_log l"
+				" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
+				/* see passed.c */
+				" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+				"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
+				"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
+				") commands WHERE row_number > $1",
 		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)
 		rp_barrier(node, 0); /* those of clients need their versions first */

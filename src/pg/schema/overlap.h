@@ -63,13 +63,17 @@ void rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const 
 void rp_overlap_upkeep(RpNode *node);
 
 /*
- * How many of the latest commands stay in schema_log when every node has applied them. Each
- * RpShare is counted separately, so that a role without tables displaces no command about a table.
+ * How many of the latest commands stay in schema_log when every node has applied them. Each role
+ * without tables has a quota of its own, so that it displaces no command of another role.
  */
 #ifdef RP_CRASH_POINTS
 #define RP_KEPT_COMMANDS 50
 #else
 #define RP_KEPT_COMMANDS 1000
 #endif
+
+/* SQL: two values that identify the quota of a row of schema_log. 2 is RP_SHARE_TABLES. */
+#define RP_COMMAND_QUOTA(row) \
+	row "role_share, CASE " row "role_share WHEN 2 THEN '' ELSE " row "role_name END"
 
 #endif /* RP_SCHEMA_OVERLAP_H */
