@@ -80,6 +80,11 @@ diverge(1, 'SELECT', "$writes COMMIT; VACUUM FULL t");
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ends_with($all, 'the WAL does not name the keys in a former file of the table');
 
+diverge(0, 'UPDATE counted SET n = n + 5');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ends_with('0|3|2|1|15', 'equal additions of both sides conflict');
+is($g->sql('a', "SELECT count(*) $replaced AND relation = 'counted'::regclass"), 1, 'that of this node is kept');
+
 diverge(0, q{UPDATE t SET v = 'b' WHERE id = 2});
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ends_with($none, 'a delete conflicts with an update of the group');

@@ -14,7 +14,7 @@ CREATE TABLE t (id int PRIMARY KEY, v text, u int UNIQUE, d int UNIQUE DEFERRABL
 CREATE TABLE typed (k sort, name citext, v text, PRIMARY KEY (k, name));
 CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL);
 CREATE TABLE log (v text);
-INSERT INTO t SELECT i, 'old' FROM generate_series(1, 1000) i; UPDATE t SET parent = 20 WHERE id = 21;
+INSERT INTO t SELECT i, 'old' FROM generate_series(1, 1000) i; UPDATE t SET parent = 20 WHERE id = 21; UPDATE t SET u = 31 WHERE id = 31;
 INSERT INTO typed SELECT 'x', 'n' || id, v FROM t; INSERT INTO counted SELECT id, 0 FROM t; INSERT INTO log SELECT v FROM t;
 SQL
 $g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
@@ -35,6 +35,9 @@ my @transactions = (
 	'+delete' => q{DELETE FROM t WHERE id = 8},
 	'+typed' => q{UPDATE typed SET v = 'a' WHERE name = 'n1'; DELETE FROM typed WHERE name = 'n2'},
 	'-equal key' => q{INSERT INTO typed VALUES ('y', 'NEW', 'a')},
+	'-equal counter' => q{UPDATE counted SET n = n + 7 WHERE id = 2},
+	'-moved' => q{UPDATE typed SET name = 'moved' WHERE name = 'n3'},
+	'+freed value' => q{UPDATE t SET v = 'a' WHERE id = 30; UPDATE t SET u = NULL WHERE id = 31; UPDATE t SET u = 31 WHERE id = 30},
 	'+counter' => q{UPDATE counted SET n = n + 5 WHERE id = 1});
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 $g->lose_slot('a', join '', pairmap { "BEGIN; $b; INSERT INTO log VALUES ('$a'); COMMIT;" } @transactions);
@@ -61,4 +64,14 @@ is($g->sql('b', q{SELECT string_agg(concat(id, v), ' ' ORDER BY id) FROM t WHERE
 is($g->sql('b', 'SELECT (SELECT sum(n) FROM counted), count(*) FROM typed'), '12|999', 'the writes of both sides count');
 is($g->sql('a', 'SELECT * FROM replp2p.verify(); SELECT * FROM replp2p.fk_violations()'), '', 'the nodes are equal, and no row is an orphan');
 is(join(' ', slurp_file($g->node('a')->logfile) =~ /reading all rows of table (\S+)/g), '', 'no table was read as a whole');
+
+$g->set('a', 'replp2p.crash_point', undef);
+$g->sql('a', 'SELECT replp2p.pause_apply()');
+$g->lose_slot('a', q{INSERT INTO counted VALUES (0, 0); BEGIN; DELETE FROM t WHERE id = 40; INSERT INTO t VALUES (3000); COMMIT;}
+	  . join '', map { "INSERT INTO t (id, parent) VALUES ($_, $_ - 1);" } 3001 .. 3040);
+$g->sql('b', q{UPDATE t SET v = 'b' WHERE id = 40});
+$g->sql('a', 'SELECT replp2p.rejoin()');
+$g->ready('a');
+$g->sync;
+is($g->sql('b', 'SELECT (SELECT min(id) FROM counted), max(id) FROM t'), '0|2004', 'a long chain of references withholds nothing else');
 done_testing();

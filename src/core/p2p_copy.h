@@ -67,7 +67,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
 	/* The answer is a list. */
 	P2P_COPY_BINDINGS = 27, /* which object calls which function: join/bindings.c */
-	P2P_COPY_OWNERS = 28,   /* the names of the ordinary roles that own objects */
+	P2P_COPY_OWNERS = 28,   /* name and power of the roles that own objects */
 	/* The answer has rows. */
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
 	P2P_COPY_LAST = P2P_COPY_APPENDED_ROWS

@@ -17,6 +17,8 @@
  *	  3  None of its keys conflicts.
  *	  4  The group has changed none of its keys between the comparison and the publication.
  *
+ * A key that both sides have changed conflicts even if the rows are equal: both may have added 1.
+ *
  * If the group has inserted a key that is missing here, that is no conflict. Had the node deleted
  * the key, the insert would count as the later change.
  *
@@ -25,11 +27,13 @@
 #include "p2p_unsent.h"
 
 P2pUnsent
-p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history)
+p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history, bool is_equal)
 {
 	if (row == P2P_ROW_SHARED || (row == P2P_ROW_MISSING && history == P2P_KEY_INSERTED))
 		return P2P_OUTDATED;
-	return history == P2P_KEY_UNCHANGED ? P2P_UNSENT : P2P_CONFLICTING;
+	if (history != P2P_KEY_UNCHANGED)
+		return P2P_CONFLICTING;
+	return is_equal ? P2P_OUTDATED : P2P_UNSENT;
 }
 
 void

@@ -30,8 +30,8 @@ typedef enum P2pUnsent
 	P2P_CONFLICTING /* perhaps a write of this node, but the group has changed the key, too */
 } P2pUnsent;
 
-/* Judge a key whose row here differs from that of the group. */
-P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history);
+/* Judge a key. is_equal says whether the group has the same row as this node, or both have none. */
+P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history, bool is_equal);
 
 /* The number of a transaction, from 1 on. A unit has the least number of its transactions. */
 typedef int P2pUnit;

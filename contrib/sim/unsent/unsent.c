@@ -32,12 +32,14 @@ enum
 	IGNORES_CONFLICT,
 	IGNORES_LATE_WRITE,
 	IGNORES_SHARED_KEY,
+	IGNORES_EQUAL_ROWS,
 	N_PLANTS
 };
 
 static const char *const plant_names[] = {
-	"nothing",          "base_too_high",      "base_too_low",
-	"ignores_conflict", "ignores_late_write", "ignores_shared_key"};
+	"nothing",           "base_too_high",      "base_too_low",
+	"ignores_conflict",  "ignores_late_write", "ignores_shared_key",
+	"ignores_equal_rows"};
 
 enum
 {
@@ -162,10 +164,11 @@ rejoin(const State *state, Join *join)
 		P2pLocalRow row =
 			here.origin == NODE && here.seq > join->own_seq ? P2P_ROW_OWN : P2P_ROW_SHARED;
 		P2pUnsent verdict = P2P_OUTDATED;
+		bool is_equal = here.value == row_at(state, state->has[GROUP], key).value;
 
-		if (here.value != row_at(state, state->has[GROUP], key).value)
+		if (!is_equal || (is_exact && model_plant != IGNORES_EQUAL_ROWS))
 			verdict = p2p_unsent_judge(here.value == 0 ? P2P_ROW_MISSING : row,
-									   history_of(state, base, key, NODE));
+									   history_of(state, base, key, NODE), is_equal);
 		writers[key] = join->knows_bounds ? writers_unite(state, join, key, units) : 1;
 		if (!is_exact || (verdict == P2P_CONFLICTING && model_plant != IGNORES_CONFLICT) ||
 			(verdict == P2P_UNSENT && key == join->late_key && model_plant != IGNORES_LATE_WRITE))
@@ -201,7 +204,8 @@ rejoin_is_right(const State *state, Join join, int depth)
 	for (int key = 0; key < KEYS; key++)
 	{
 		Row here = row_at(state, state->database, key);
-		bool differs = here.value != row_at(state, state->has[GROUP], key).value;
+		bool differs = here.value != row_at(state, state->has[GROUP], key).value ||
+					   history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
 		bool is_unsent = differs && here.origin == NODE && here.seq > state->has[GROUP][NODE];
 		bool is_changed = key == join.late_key ||
 						  history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;

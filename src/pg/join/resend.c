@@ -49,8 +49,11 @@
 #define FREEZE_PATIENCE_US (3 * USECS_PER_SEC)
 #define LOOK_MS 200
 
-/* Each round can find units that depend on the last ones. After these, all are withheld. */
-#define MAX_ROUNDS 16
+/*
+ * Each round can find units that depend on the last ones. After half of the rounds, all units are
+ * withheld that could depend on one by a constraint.
+ */
+#define MAX_ROUNDS 32
 
 #define ENTRIES " FROM replp2p.conflict_history WHERE unit > 0 AND " RP_UNSENT_ENTRIES
 
@@ -75,6 +78,7 @@ typedef struct Resend
 {
 	RpNode *node;
 	MemoryContext memory; /* outlives the transaction */
+	int round;
 	HTAB *keys;
 	Oid schema_log;
 	bool is_partial; /* some writes are withheld */
@@ -317,9 +321,9 @@ entries_publish(Resend *resend)
 	CommandCounterIncrement();
 	foreach(cell, resend->checks)
 	{
-		if (!rp_attempt_once(check_run, lfirst(cell)))
+		if (resend->round >= MAX_ROUNDS / 2 || !rp_attempt_once(check_run, lfirst(cell)))
 			unit_withhold(resend, ((Check *) lfirst(cell))->unit,
-						  "one of these rows violates a foreign key or a deferrable constraint");
+						  "one of these rows may violate a foreign key or a deferrable key");
 	}
 	later_changes_check(resend); /* after the rows are locked */
 	if (resend->withheld == NIL)
@@ -378,7 +382,7 @@ rounds_run(RpNode *node, MemoryContext memory)
 {
 	for (int round = 0; round < MAX_ROUNDS; round++)
 	{
-		Resend resend = {node, memory};
+		Resend resend = {node, memory, round};
 
 		MemoryContextReset(memory);
 		transaction_begin();

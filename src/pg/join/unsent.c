@@ -3,9 +3,9 @@
  *	  Saves the local writes that a join replaces, and that the group may lack.
  *
  * The join first makes a table equal to that of the sponsor. This file then compares two snapshots
- * of the table, from before and after that, and judges each key that differs (core/p2p_unsent.c).
- * Every write that may be unsent goes to the conflict history, without a limit. It stays there
- * unless resend.c publishes it.
+ * of the table, from before and after that, and judges the keys that either side has changed
+ * (core/p2p_unsent.c). Every write that may be unsent goes to the conflict history, without a
+ * limit. It stays there unless resend.c publishes it.
  *
  * A table without a key is judged by counting. If its other rows and the group's changes add up to
  * the sponsor's rows, the node has only inserted. Otherwise its writers are withheld.
@@ -51,6 +51,7 @@ typedef struct Entry
 	RpKeyHash hash;
 	P2pKeyHistory history;
 	P2pUnit writer; /* one of those that the WAL names */
+	int nwrites;    /* in the WAL, and not judged yet */
 	bool is_judged;
 	int64 surplus; /* such rows here, minus those of the sponsor */
 } Entry;
@@ -202,7 +203,7 @@ writers_unite(RpUnsent *unsent, TupleTableSlot *key)
 {
 	Entry *entry = entry_of(unsent, rp_key_hash(unsent->open->map, key), HASH_ENTER);
 
-	if (entry->writer == P2P_WITHHELD)
+	if (entry->nwrites++ == 0)
 		entry->writer = unsent->writer;
 	p2p_units_unite(unsent->since.base->units, entry->writer, unsent->writer);
 }
@@ -224,61 +225,94 @@ row_find(RpUnsent *unsent, Snapshot snapshot, TupleTableSlot *key, TupleTableSlo
 	return found;
 }
 
+/* Judge the row in open->local. Apply can have merged an unsent write into a row of its own. */
+static P2pLocalRow
+local_row_judge(const RpUnsent *unsent, bool only_differs_here)
+{
+	const RpSince *since = &unsent->since;
+
+	if (rp_base_may_lack(since->base, unsent->open->local) ||
+		(since->is_tracked && (since->written.knows_keys || only_differs_here)))
+		return P2P_ROW_OWN;
+	return P2P_ROW_SHARED;
+}
+
 static void
 key_judge(RpUnsent *unsent, TupleTableSlot *key)
 {
 	const RpSince *since = &unsent->since;
 	RpOpenRelation *open = unsent->open;
+	RpKeyHash hash = rp_key_hash(open->map, key);
+	Entry *entry = entry_of(unsent, hash, HASH_FIND);
+	P2pKeyHistory history = entry != NULL ? entry->history : P2P_KEY_UNCHANGED;
 	bool is_here = row_find(unsent, unsent->before, key, open->local);
-	bool is_there = row_find(unsent, unsent->after, key, open->found);
-	P2pLocalRow row = P2P_ROW_MISSING;
+	bool is_equal =
+		is_here == row_find(unsent, unsent->after, key, open->found) &&
+		(!is_here || values_hash(unsent, open->local).h1 == values_hash(unsent, open->found).h1);
 	P2pUnsent verdict;
-	Entry *entry;
 
-	if (is_here == is_there &&
-		(!is_here || values_hash(unsent, open->local).h1 == values_hash(unsent, open->found).h1))
+	/* rows are published in the order of their last writes, which can have freed unique values */
+	if (entry != NULL && (entry->is_judged || --entry->nwrites > 0))
 		return;
-	entry = is_here || since->is_clear || since->written.knows_keys
-				? entry_of(unsent, rp_key_hash(open->map, key), HASH_ENTER)
-				: NULL;
+	/* the group has later transactions of this node, which explain an equal row */
+	if (is_equal && !since->base->is_exact)
+		return;
 	/* it is probably a new row of the group */
-	if (entry == NULL || (!is_here && !since->written.knows_keys && !since->base->is_exact &&
-						  entry->history == P2P_KEY_CHANGED))
+	if (!is_here && !since->written.knows_keys &&
+		(!since->is_clear || (!since->base->is_exact && history == P2P_KEY_CHANGED)))
 	{
 		unsent->conflicts = unsent->is_doubtful = true;
 		return;
 	}
-	/* apply can have merged an unsent write into its own row */
-	if (is_here)
-		row = rp_base_may_lack(since->base, open->local) ||
-					  (since->is_tracked &&
-					   (since->written.knows_keys || entry->history == P2P_KEY_UNCHANGED))
-				  ? P2P_ROW_OWN
-				  : P2P_ROW_SHARED;
-	verdict = p2p_unsent_judge(row, since->is_clear ? entry->history : P2P_KEY_CHANGED);
-	if (verdict != P2P_OUTDATED && !entry->is_judged)
-		rp_conflict_keep_replaced(open, is_here ? open->local : open->found, !is_here,
-								  unsent->writer);
-	entry->is_judged = true;
+	verdict = p2p_unsent_judge(is_here ? local_row_judge(unsent,
+														 !is_equal && history == P2P_KEY_UNCHANGED)
+									   : P2P_ROW_MISSING,
+							   since->is_clear ? history : P2P_KEY_CHANGED, is_equal);
+	if (verdict == P2P_OUTDATED)
+		return;
+	rp_conflict_keep_replaced(open, is_here ? open->local : key, !is_here, unsent->writer);
+	entry_of(unsent, hash, HASH_ENTER)->is_judged = true;
 	if (verdict == P2P_CONFLICTING)
 		p2p_units_unite(since->base->units, unsent->writer, P2P_WITHHELD);
 }
 
 static void
-keys_judge(RpUnsent *unsent)
+changed_key_visit(TupleTableSlot *key, void *unsent)
 {
-	RpOpenRelation *open = unsent->open;
+	row_visit(unsent, key_judge, key);
+}
 
-	if (unsent->since.is_clear)
-		history_ask(unsent);
-	rp_table_key(open->rel, &unsent->key);
-	unsent->index = index_open(unsent->key.index, AccessShareLock);
-	written_keys_visit(unsent, key_judge);
-	if (!unsent->since.written.knows_keys)
+/* Without the WAL, judge the rows that differ, and those that the group has changed. */
+static void
+unknown_keys_judge(RpUnsent *unsent, bool has_changed)
+{
+	const RpSince *since = &unsent->since;
+
+	if (has_changed)
 	{
 		rows_visit(unsent, unsent->before, unsent->after, key_judge);
 		rows_visit(unsent, unsent->after, unsent->before, key_judge);
 	}
+	if (!since->base->is_exact)
+		return;
+	if (since->is_clear)
+		unsent->conflicts |= !rp_since_keys_visit(since, P2P_COPY_CHANGED_KEYS, since->join->state,
+												  unsent->open, changed_key_visit, unsent);
+	else if (since->is_tracked)
+		rows_visit(unsent, unsent->before, NULL, key_judge);
+}
+
+static void
+keys_judge(RpUnsent *unsent, bool has_changed)
+{
+	if (unsent->since.is_clear)
+		history_ask(unsent);
+	rp_table_key(unsent->open->rel, &unsent->key);
+	unsent->index = index_open(unsent->key.index, AccessShareLock);
+	if (unsent->since.written.knows_keys)
+		written_keys_visit(unsent, key_judge);
+	else
+		unknown_keys_judge(unsent, has_changed);
 	index_close(unsent->index, NoLock);
 }
 
@@ -391,8 +425,8 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 	relation_take(unsent);
 	if (unsent->rows != NULL)
 		keyless_judge(unsent);
-	else if (has_changed)
-		keys_judge(unsent);
+	else if (!since->table->aside)
+		keys_judge(unsent, has_changed);
 	if (unsent->is_doubtful && rp_catalog_has_row("former_node"))
 		rp_conflict_note_replaced(since->relid, "rows that were deleted here may be back");
 	/* a shell keeps no rows, and displaced rows are gone with the former member */
