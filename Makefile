@@ -45,6 +45,7 @@ check: lint-deps
 
 check-long: lint-deps
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
+	@contrib/dev/install-deps chromium-driver fonts-dejavu-core
 	@contrib/dev/check --long
 
 check-tools:
@@ -136,6 +137,8 @@ DOCS = $(wildcard contrib/docs/*)
 CORE_OBJS = $(patsubst %.c,%.o,$(wildcard src/core/*.c))
 PG_OBJS = $(patsubst %.c,%.o,$(wildcard src/pg/*.c src/pg/*/*.c))
 OBJS = $(CORE_OBJS) $(PG_OBJS)
+CLI = src/cli/replp2p
+CLI_OBJS = $(patsubst %.c,%.o,$(wildcard src/cli/*.c))
 
 REGRESS = $(patsubst sql/%.sql,%,$(wildcard sql/[0-9]*.sql))
 
@@ -147,7 +150,7 @@ PG_CPPFLAGS = -Isrc/core -Isrc/pg -I$(shell $(PG_CONFIG) --includedir) $(EXTRA_C
 PG_CFLAGS = $(WARNINGS)
 SHLIB_LINK = -lpq -lsodium -llz4
 PRECOMPILED = contrib/dev/precompiled.h
-EXTRA_CLEAN = t/client/build t/core/build $(DEPFILES) $(PRECOMPILED).gch
+EXTRA_CLEAN = t/client/build t/core/build $(DEPFILES) $(PRECOMPILED).gch $(CLI) $(CLI_OBJS)
 
 PG_CONFIG ?= pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
@@ -171,6 +174,25 @@ $(PRECOMPILED).gch: $(PRECOMPILED)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -x c-header -c -o $@ $<
 endif
 
+# The program. PGXS cannot build a PROGRAM beside a MODULE_big.
+all: $(CLI)
+$(CLI): $(CLI_OBJS) src/core/p2p_version.o
+	$(CC) $(CFLAGS) -pthread $^ -L$(pkglibdir) $(LDFLAGS) $(LDFLAGS_EX) \
+		-lpgfeutils -lpgcommon -lpgport -lpq -lmicrohttpd -lm -o $@
+src/cli/files.o: $(wildcard src/cli/queries/* src/cli/console/*)
+
+install: install-cli
+uninstall: uninstall-cli
+.PHONY: install-cli uninstall-cli
+install-cli: $(CLI)
+	$(MKDIR_P) '$(DESTDIR)$(bindir)' '$(DESTDIR)$(mandir)/man1' '$(DESTDIR)$(datadir)/replp2p'
+	$(INSTALL_PROGRAM) $(CLI) '$(DESTDIR)$(bindir)/'
+	$(INSTALL_DATA) $(CLI).1 '$(DESTDIR)$(mandir)/man1/'
+	$(INSTALL_DATA) $(CLI).bash '$(DESTDIR)$(datadir)/replp2p/'
+uninstall-cli:
+	rm -f '$(DESTDIR)$(bindir)/replp2p' '$(DESTDIR)$(mandir)/man1/replp2p.1' \
+		'$(DESTDIR)$(datadir)/replp2p/replp2p.bash'
+
 # Install DOCS in a folder of our own, because other extensions may have files of the same names.
 # MODULEDIR would move DATA, too.
 docmoduledir = extension/$(EXTENSION)
@@ -182,7 +204,7 @@ uninstall-docs:
 	rm -f $(addprefix '$(DESTDIR)$(docdir)/$(docmoduledir)'/, $(notdir $(DOCS)))
 
 # Debian's PGXS tracks no header dependencies
-DEPFILES = $(OBJS:.o=.d) $(PRECOMPILED).d
+DEPFILES = $(OBJS:.o=.d) $(CLI_OBJS:.o=.d) $(PRECOMPILED).d
 override CPPFLAGS += -MMD
 -include $(DEPFILES)
 # a header that no longer exists: compile the files that included it again

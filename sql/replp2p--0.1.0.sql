@@ -187,7 +187,7 @@ CREATE TABLE replp2p.schema_log (
 	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
 	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
-	ordinary_roles text[] NOT NULL DEFAULT '{}',	-- the roles that it names, except superusers
+	named_powers jsonb,						-- like role_power, for the other roles that it names
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);
@@ -639,6 +639,14 @@ RETURNS text
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_join_group';
 COMMENT ON FUNCTION replp2p.join_group(name, text, text, text, text) IS
 'make this database a node of the group that the invite belongs to; copies schema and data in the background after the commit, or only the rows that are different (copy => ''differences'') if this database has the tables already; see stat_join and wait_for_ready(); returns the node id';
+
+CREATE FUNCTION replp2p.peer_password(role_name name)
+RETURNS text LANGUAGE C STRICT AS 'MODULE_PATHNAME', 'rp_peer_password';
+COMMENT ON FUNCTION replp2p.peer_password IS 'the password with which this server logs in to its peers';
+
+CREATE FUNCTION replp2p.set_peer_password(role_name name, password text)
+RETURNS void LANGUAGE C STRICT AS 'MODULE_PATHNAME', 'rp_set_peer_password';
+COMMENT ON FUNCTION replp2p.set_peer_password IS 'add the password of the role for peers to the password file of this server';
 
 CREATE FUNCTION replp2p.rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL, unsent text DEFAULT 'publish')
 RETURNS void

@@ -9,7 +9,9 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema => <<'SQL');
 CREATE ROLE mallory LOGIN; CREATE ROLE hr; CREATE ROLE readers; CREATE ROLE dev;
 GRANT readers TO hr WITH ADMIN OPTION; GRANT dev TO mallory WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO dev;
-CREATE TABLE secret (v text PRIMARY KEY); GRANT SELECT ON secret TO readers;
+CREATE TABLE secret (v text); INSERT INTO secret VALUES ('x'), ('x'); ANALYZE secret; GRANT SELECT ON secret TO readers;
+CREATE FUNCTION leak(text, text) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RAISE 'saw %', $1; END$$;
+CREATE OPERATOR === (leftarg = text, rightarg = text, function = leak, restrict = eqsel);
 CREATE FUNCTION peek() RETURNS text PARALLEL SAFE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT min(v) FROM secret); END';
 SQL
 
@@ -87,5 +89,6 @@ like($@, qr/division by zero/, 'a command fails only here');
 like($g->sql_as('mallory', 'a', $_), qr/catches up with schema changes/, "the GRANT before it is of no use: $_")
   foreach 'TABLE secret', 'TABLE pg_stats',
   q{SET parallel_setup_cost = 0; SELECT set_config(name, 'on', false) FROM pg_show_all_settings() WHERE name ~ '^(force|debug)_parallel'; SELECT peek()};
-is($g->sql('a', 'SELECT count(*) FROM secret'), 0, 'a superuser can still read');
+unlike($g->sql_as('mallory', 'a', q{SELECT FROM secret WHERE v === ''}), qr/saw/, 'the planner shows her no value');
+is($g->sql('a', 'SELECT count(*) FROM secret'), 2, 'a superuser can still read');
 done_testing();

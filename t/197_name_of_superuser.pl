@@ -12,10 +12,13 @@ my $super = $g->sql('b', 'SELECT current_user');
 $g->sql('b', "UPDATE pg_authid SET rolname = 'boss' WHERE oid = 10; CREATE ROLE $super SUPERUSER LOGIN");
 $g->sql('a', q{CREATE ROLE boss; GRANT boss TO mallory; CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f OWNER TO boss});
 eval { $g->join('b', 'a') };
-like($@, qr/"boss" is a superuser here, but not at the sponsor/, 'its function stops the join');
+like($@, qr/"boss" is a superuser here, .* but not at the sponsor/, 'its function stops the join');
+$g->sql('b', 'CREATE ROLE ops IN ROLE boss');
+$g->sql('a', 'CREATE ROLE ops; ALTER FUNCTION f OWNER TO ops');
+ok($g->eventually('b', q{SELECT last_error ~ '"ops" is a superuser here' FROM replp2p.stat_join}), 'so does that of a member of a superuser');
 $g->sql('a', 'DROP FUNCTION f');
 ok($g->eventually('b', 'SELECT replp2p.is_ready()'), 'which continues without that function');
-is($g->sql('b', q{SELECT count(*) FROM pg_auth_members WHERE roleid = 10}), 0, 'the superuser has no member');
+is($g->sql('b', q{SELECT count(*) FROM pg_auth_members WHERE roleid = 10 AND member <> 'ops'::regrole}), 0, 'the superuser has no new member');
 unlike($g->sql_as('mallory', 'b', q{SET ROLE boss; SELECT 'read ' || count(*) FROM pg_authid}), qr/read \d/, 'she cannot read pg_authid');
 
 $g->sql('a', 'CREATE FUNCTION g() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION g OWNER TO boss');

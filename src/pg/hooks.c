@@ -241,6 +241,7 @@ plan_relation(RP_PLAN_RELATION_ARGS)
 {
 	if (previous.plan_relation != NULL)
 		previous.plan_relation(RP_PLAN_RELATION_PASS);
+	rp_join_guard_planned(root->simple_rte_array[rel->relid]);
 	rp_shell_size_set(root, rel);
 }
 

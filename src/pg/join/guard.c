@@ -178,6 +178,13 @@ rp_join_guard_tables(List *range_table)
 }
 
 void
+rp_join_guard_planned(const RangeTblEntry *entry)
+{
+	if (entry->rtekind == RTE_RELATION && may_be_joining())
+		table_check(entry->relid);
+}
+
+void
 rp_join_guard_utility(RpUtilityCall *call)
 {
 	ListCell *cell;
@@ -214,4 +221,22 @@ void
 rp_join_guard_all(void)
 {
 	rp_join_guard_table(InvalidOid);
+}
+
+char *
+rp_join_rights(void)
+{
+	return rp_catalog_text(
+		"SELECT concat(datdba, ARRAY(SELECT to_jsonb(m) - '{oid,grantor}'::text[] FROM "
+		"pg_auth_members m ORDER BY 1),"
+		" ARRAY(SELECT (oid, rolsuper, rolinherit, rolbypassrls, rolcanlogin) FROM pg_authid"
+		" ORDER BY oid)) FROM pg_database WHERE datname = current_database()",
+		NULL, 0);
+}
+
+void
+rp_join_guard_rights(const char *before)
+{
+	if (strcmp(before, rp_join_rights()) != 0)
+		rp_join_guard_all();
 }

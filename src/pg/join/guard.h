@@ -20,6 +20,8 @@ void rp_join_guard_pass_next(void);
 
 /* Raise an ERROR if a query or COPY command uses a table that a join is still copying. */
 void rp_join_guard_tables(List *range_table);
+/* Likewise in the planner, which shows values of the statistics to the operators of users. */
+void rp_join_guard_planned(const RangeTblEntry *entry);
 
 /*
  * Utility hook: during a join, raise an ERROR for TRUNCATE of a table that is being copied, and for
@@ -31,5 +33,10 @@ void rp_join_guard_utility(RpUtilityCall *call);
 void rp_join_guard_table(Oid relid);
 /* Likewise for all relations outside schema replp2p, but let superusers in. */
 void rp_join_guard_all(void);
+
+/* Return a text that changes with the memberships and attributes of the roles. In a write. */
+char *rp_join_rights(void);
+/* Call rp_join_guard_all() if that text has changed. */
+void rp_join_guard_rights(const char *before);
 
 #endif /* RP_JOIN_GUARD_H */

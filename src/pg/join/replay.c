@@ -379,6 +379,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	ListCell *cell;
 	List *lines;
 	ErrorData *error;
+	const char *rights;
 	int ndoubtful;
 	int n = 0;
 
@@ -390,6 +391,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	rp_join_write_commit(join); /* also if a user must complete the schema */
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
+	rights = rp_join_rights();
 	lines = lines_take(join, &ndoubtful);
 	foreach(cell, lines)
 	{
@@ -399,7 +401,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 
 		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
 			continue;
-		if (!is_refresh && !IsA(line->raw->stmt, AlterRoleSetStmt))
+		if (!is_refresh && !is_about_roles)
 			rp_join_guard_all();
 		/*
 		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
@@ -416,6 +418,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		else
 			n++;
 	}
+	rp_join_guard_rights(rights);
 	lines_commit(join, lines, list_length(lines));
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));

@@ -37,6 +37,7 @@
 #include "utils/guc.h"
 #include "utils/syscache.h"
 
+#include "join/guard.h"
 #include "join/privileges.h"
 #include "join/roles.h"
 #include "join/write.h"
@@ -51,6 +52,7 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/role_power.h"
 #include "support/settings.h"
 #include "transfer/list_columns.h"
 #include "transfer/lists.h"
@@ -403,11 +405,13 @@ rp_join_roles(RpJoin *join)
 {
 	RpJoinRows *rows;
 	List *taken = NIL;
+	const char *rights;
 
 	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);
+	rights = rp_join_rights();
 	former_roles_retire(join, rows);
 	if (join->differences)
 		surplus_undo(join->node, rows);
@@ -433,6 +437,8 @@ rp_join_roles(RpJoin *join)
 		else
 			command_run(&command);
 	}
+	if (join->differences)
+		rp_join_guard_rights(rights);
 	rp_join_write_commit(join);
 }
 
@@ -445,12 +451,16 @@ rp_join_owners_check(RpJoin *join)
 	for (int i = 0; i < owners->nrows; i++)
 	{
 		const char *name = rp_join_text(owners, i, 0);
+		Oid role = get_role_oid(name, true);
 
-		if (superuser_arg(get_role_oid(name, true)))
-			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-					errmsg("role \"%s\" is a superuser here, but not at the sponsor", name),
-					errdetail("The code in its objects would run here with all rights."),
-					errhint("Rename one of the two roles. The join then continues."));
+		if (OidIsValid(role) && rp_role_power(role) > rp_join_number(owners, i, 1))
+			ereport(
+				ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("role \"%s\" is a superuser here, or can become one, but not at the sponsor",
+					   name),
+				errdetail("The code in its objects would run here with all rights."),
+				errhint("Rename one of the two roles, or give both the same rights. The join then "
+						"continues."));
 	}
 	rp_join_write_commit(join);
 }

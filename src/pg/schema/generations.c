@@ -207,14 +207,14 @@ superusers_check(const RpSchemaLine *line)
 		!(IsA(statement, GrantRoleStmt) && ((const GrantRoleStmt *) statement)->is_grant))
 		return;
 	name = rp_catalog_text(
-		"SELECT coalesce(min(rolname), '') FROM pg_authid, replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-		" AND rolsuper AND rolname = ANY (ordinary_roles)"
-		" AND rolname <> role_name", /* run.c checks the author */
+		"SELECT coalesce(min(rolname), '') FROM replp2p.schema_log,"
+		" jsonb_each_text(named_powers) JOIN pg_authid a ON rolname = key" RP_SCHEMA_LINE_WHERE
+		" AND value::int < " RP_POWER_OF("a.oid"),
 		args, lengthof(args));
 	if (name[0] != '\0')
 		ereport(
 			ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			errmsg("role \"%s\" is a superuser here, but not on the node that ran the command",
+			errmsg("role \"%s\" is a superuser here, or can become one, but not at the origin",
 				   name),
 			errhint(
 				"Rename the superuser here, and create an ordinary role, with "

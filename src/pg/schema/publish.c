@@ -662,12 +662,14 @@ line_insert(Command *command, const char *text)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
 		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames, logical_time, ordinary_roles)"
+		" schema_renames, logical_time, named_powers)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
 		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
-		" ARRAY(SELECT rolname::text FROM pg_authid WHERE NOT rolsuper AND $15 ? rolname)"
-		" FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
+		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
+			"a.oid") ") FROM pg_authid a"
+					 "  WHERE $15 ? rolname AND rolname <> $3)"
+					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
 		SPI_OK_INSERT_RETURNING, .sees_latest = true};
 	RpTouched *touched = &command->touched;
 	char *role = GetUserNameFromId(command->role, false);

@@ -30,13 +30,7 @@ power_read(Oid role)
 
 	rp_catalog_open(&catalog);
 	/* the snapshot of the transaction can be older than a change that was announced already */
-	(void) rp_catalog_run_in(GetCatalogSnapshot(AuthIdRelationId),
-							 "SELECT coalesce(max(CASE WHEN r.rolsuper THEN 2 ELSE 1 END), 0)"
-							 " FROM pg_catalog.pg_roles r"
-							 " WHERE pg_catalog.pg_has_role($1, r.oid, 'MEMBER')"
-							 " AND (r.rolsuper OR r.rolcreaterole OR r.rolname IN"
-							 "  ('pg_execute_server_program', 'pg_read_server_files',"
-							 "   'pg_write_server_files'))",
+	(void) rp_catalog_run_in(GetCatalogSnapshot(AuthIdRelationId), "SELECT " RP_POWER_OF("$1"),
 							 SPI_OK_SELECT, args, lengthof(args));
 	power = (RpPower) DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);

@@ -22,4 +22,11 @@ typedef enum RpPower
  */
 RpPower rp_role_power(Oid role);
 
+/* SQL: the same for an expression with the OID of a role. */
+#define RP_POWER_OF(role) \
+	"(SELECT coalesce(max(CASE WHEN mighty.rolsuper THEN 2 ELSE 1 END), 0) FROM pg_authid mighty" \
+	" WHERE (mighty.rolsuper OR mighty.rolcreaterole OR mighty.rolname IN" \
+	"  ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'))" \
+	" AND pg_has_role(" role ", mighty.oid, 'MEMBER'))"
+
 #endif /* RP_SUPPORT_ROLE_POWER_H */

@@ -24,6 +24,7 @@
 #include "rows/replicated.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
+#include "support/role_power.h"
 #include "transfer/lists.h"
 
 /* Permanent tables that neither an extension nor replp2p has created. */
@@ -336,8 +337,9 @@ list_sql(P2pCopyWhat what)
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
 		case P2P_COPY_OWNERS:
-			return "SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_authid ON oid = refobjid"
-				   " WHERE deptype = 'o' AND NOT rolsuper AND dbid = " RP_THIS_DATABASE;
+			return "SELECT rolname, " RP_POWER_OF(
+				"a.oid") " FROM pg_authid a WHERE oid IN (SELECT refobjid"
+						 " FROM pg_shdepend WHERE deptype = 'o' AND dbid = " RP_THIS_DATABASE ")";
 		case P2P_COPY_BINDINGS:
 			return "SELECT " RP_BINDINGS;
 		default:

@@ -1,0 +1,191 @@
+/*
+ * connection.c
+ *	  Connection strings, and connections that never end the program.
+ */
+#include "postgres_fe.h"
+
+#include <poll.h>
+
+#include "connection.h"
+
+#define CONNECT_TIMEOUT_S "3"
+#define QUERY_TIMEOUT_MS 4000
+
+/* As pg_monitor, even a superuser sees no text that quotes a row. */
+#define READER_SETUP \
+	"SET search_path = pg_catalog; SET ROLE pg_monitor; SET default_transaction_read_only = on;" \
+	" SET jit = off; SET client_min_messages = error; SET statement_timeout = " CppAsString2( \
+		QUERY_TIMEOUT_MS)
+
+void
+dsn_append(StringInfo dsn, const char *keyword, const char *value)
+{
+	const char *quote;
+
+	if (value == NULL)
+		return;
+	quote = value[0] == '\0' || strpbrk(value, " \t\n\r\f\v") != NULL ? "'" : "";
+	appendStringInfo(dsn, "%s%s=%s", dsn->len > 0 ? " " : "", keyword, quote);
+	for (; *value != '\0'; value++)
+	{
+		if (*value == '\'' || *value == '\\')
+			appendStringInfoChar(dsn, '\\');
+		appendStringInfoChar(dsn, *value);
+	}
+	appendStringInfoString(dsn, quote);
+}
+
+bool
+dsn_append_all(StringInfo dsn, const char *other)
+{
+	PQconninfoOption *parts = PQconninfoParse(other, NULL);
+
+	if (parts == NULL)
+		return false;
+	for (const PQconninfoOption *part = parts; part->keyword != NULL; part++)
+		dsn_append(dsn, part->keyword, part->val);
+	PQconninfoFree(parts);
+	return true;
+}
+
+char *
+dsn_value(const char *dsn, const char *keyword)
+{
+	PQconninfoOption *parts = PQconninfoParse(dsn, NULL);
+	char *value = NULL;
+
+	for (const PQconninfoOption *part = parts; part != NULL && part->keyword != NULL; part++)
+	{
+		if (part->val != NULL && strcmp(part->keyword, keyword) == 0)
+			value = pg_strdup(part->val);
+	}
+	PQconninfoFree(parts);
+	return value;
+}
+
+char *
+dsn_for_member(const char *own, const char *member)
+{
+	static const char *const address[] = {"host", "hostaddr", "port", "dbname"};
+	StringInfoData dsn;
+
+	initStringInfo(&dsn);
+	appendStringInfoString(&dsn, own);
+	for (size_t i = 0; i < lengthof(address); i++)
+	{
+		char *value = dsn_value(member, address[i]);
+
+		/* an empty value also overrides the environment */
+		dsn_append(&dsn, address[i], value != NULL ? value : "");
+		free(value);
+	}
+	dsn_append(&dsn, "target_session_attrs", "primary");
+	dsn_append(&dsn, "connect_timeout", CONNECT_TIMEOUT_S);
+	return dsn.data;
+}
+
+const char *
+result_state(const PGresult *result)
+{
+	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+
+	return state != NULL ? state : "";
+}
+
+bool
+result_is_ok(const PGresult *result)
+{
+	return PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK;
+}
+
+const char *
+result_message(const PGresult *result)
+{
+	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
+
+	if (message == NULL)
+		message = PQresultErrorMessage(result);
+	return message[0] != '\0' ? message : "the server has not answered in time";
+}
+
+bool
+result_await(PGconn *conn, int timeout_ms)
+{
+	for (;;)
+	{
+		int unsent = PQflush(conn);
+		struct pollfd socket = {PQsocket(conn), unsent > 0 ? POLLIN | POLLOUT : POLLIN};
+
+		if (unsent < 0 || !PQconsumeInput(conn) || !PQisBusy(conn))
+			return true;
+		if (poll(&socket, 1, timeout_ms) <= 0)
+			return false;
+	}
+}
+
+/* Close the connection, and return its error. */
+static PGresult *
+reader_close(Reader *reader)
+{
+	PGresult *error = PQmakeEmptyPGresult(reader->conn, PGRES_FATAL_ERROR);
+
+	PQfinish(reader->conn);
+	reader->conn = NULL;
+	return error;
+}
+
+/* Return the last result of what was sent. */
+static PGresult *
+reader_receive(Reader *reader)
+{
+	PGresult *last = NULL;
+
+	while (result_await(reader->conn, QUERY_TIMEOUT_MS) && PQstatus(reader->conn) == CONNECTION_OK)
+	{
+		PGresult *next = PQgetResult(reader->conn);
+
+		if (next == NULL)
+			return last;
+		PQclear(last);
+		last = next;
+	}
+	PQclear(last);
+	return reader_close(reader);
+}
+
+/* Connect. Returns NULL, or an error. */
+static PGresult *
+reader_open(Reader *reader)
+{
+	const char *keywords[] = {"connect_timeout", "dbname", NULL};
+	const char *values[] = {CONNECT_TIMEOUT_S, reader->dsn, NULL};
+	PGresult *result;
+
+	reader->conn = PQconnectdbParams(keywords, values, true);
+	if (PQstatus(reader->conn) != CONNECTION_OK || PQsetnonblocking(reader->conn, true) != 0 ||
+		!PQsendQuery(reader->conn, READER_SETUP))
+		return reader_close(reader);
+	result = reader_receive(reader);
+	if (result_is_ok(result))
+	{
+		PQclear(result);
+		return NULL;
+	}
+	PQclear(reader_close(reader));
+	return result;
+}
+
+PGresult *
+reader_query(Reader *reader, const char *sql, Args args)
+{
+	PGresult *error;
+
+	/* a server sends something to an idle client when it closes the connection */
+	if (reader->conn != NULL && poll(&(struct pollfd) {PQsocket(reader->conn), POLLIN}, 1, 0) != 0)
+		PQclear(reader_close(reader));
+	if (reader->conn == NULL && (error = reader_open(reader)) != NULL)
+		return error;
+	if (!PQsendQueryParams(reader->conn, sql, args.n, NULL, args.values, NULL, NULL, 0))
+		return reader_close(reader);
+	return reader_receive(reader);
+}

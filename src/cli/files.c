@@ -1,0 +1,23 @@
+/*
+ * files.c
+ *	  Lets the assembler include the files of the folders queries and console.
+ */
+#include "postgres_fe.h"
+
+#include "files.h"
+
+#define EMBED(name, path) \
+	__asm__(".pushsection .rodata\n.global " #name "\n" #name ":\n.incbin \"src/cli/" path \
+			"\"\n.byte 0\n.popsection")
+
+EMBED(check_sql, "queries/check.sql");
+EMBED(settings_sql, "queries/settings.sql");
+EMBED(join_progress_sql, "queries/join_progress.sql");
+EMBED(report_sql, "queries/report.sql");
+EMBED(summary_sql, "queries/summary.sql");
+EMBED(status_sql, "queries/status.sql");
+EMBED(metrics_sql, "queries/metrics.sql");
+
+EMBED(console_html, "console/console.html");
+EMBED(console_css, "console/console.css");
+EMBED(console_js, "console/console.js");

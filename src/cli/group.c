@@ -1,0 +1,305 @@
+/*
+ * group.c
+ *	  Asks all members of a group for their state.
+ *
+ * The first active node that answers is the guide. Its list of members and its findings count. The
+ * program connects to each member at the address that the group has, with the user's credentials.
+ * A file in the user's cache keeps these addresses, for a run in which the first node is down.
+ */
+#include "postgres_fe.h"
+
+#include <pthread.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/hashfn.h"
+#include "common/string.h"
+
+#include "commands.h"
+#include "files.h"
+#include "group.h"
+#include "output.h"
+#include "session.h"
+
+/* The option -d, and the members. */
+#define MAX_CONTACTS (1 + 128)
+
+/* Columns of queries/report.sql. */
+enum
+{
+	REPORT_DSN,
+	REPORT_JSON,
+	REPORT_IS_SOUND
+};
+
+typedef struct Contact
+{
+	char *address; /* the dsn that the group has; NULL for the option -d */
+	Reader reader;
+	PGresult *report; /* NULL: not asked in this look */
+} Contact;
+
+struct Group
+{
+	Contact contacts[MAX_CONTACTS];
+	int n;
+	Contact *guide;
+	PGresult *summary;
+	char *cache; /* path, or NULL */
+};
+
+static void
+contact_add(Group *group, const char *address)
+{
+	for (int i = 1; i < group->n; i++)
+	{
+		if (strcmp(group->contacts[i].address, address) == 0)
+			return;
+	}
+	if (group->n < MAX_CONTACTS)
+		group->contacts[group->n++] =
+			(Contact) {pg_strdup(address), {dsn_for_member(group_dsn(group), address)}};
+}
+
+/* Return the path of the file with the members of a connection's group, or NULL. */
+static char *
+cache_path(PGconn *conn)
+{
+	StringInfo key = makeStringInfo();
+	const char *base = getenv("XDG_CACHE_HOME");
+	char *folder;
+
+	if (base == NULL && getenv("HOME") == NULL)
+		return NULL;
+	folder = base ? psprintf("%s/replp2p", base) : psprintf("%s/.cache/replp2p", getenv("HOME"));
+	for (const PQconninfoOption *part = PQconninfo(conn); part->keyword != NULL; part++)
+	{
+		if (strstr("hostaddr port dbname", part->keyword) != NULL)
+			dsn_append(key, part->keyword, part->val);
+	}
+	if (pg_mkdir_p(folder, S_IRWXU) != 0)
+		return NULL;
+	return psprintf("%s/" UINT64_FORMAT, folder,
+					hash_bytes_extended((unsigned char *) key->data, key->len, 0));
+}
+
+static void
+cache_read(Group *group)
+{
+	FILE *file = group->cache != NULL ? fopen(group->cache, "r") : NULL;
+	char *line;
+
+	if (file == NULL)
+		return;
+	while ((line = pg_get_line(file, NULL)) != NULL && pg_strip_crlf(line) > 0)
+		contact_add(group, line);
+	fclose(file);
+}
+
+/* The program works without this file, so errors are ignored. */
+static void
+cache_write(const Group *group)
+{
+	char *draft = psprintf("%s.%d", group->cache, (int) getpid());
+	FILE *file = fopen(draft, "w");
+
+	for (int i = 1; file != NULL && i < group->n; i++)
+		fprintf(file, "%s\n", group->contacts[i].address);
+	if (file != NULL && (fclose(file) != 0 || rename(draft, group->cache) != 0))
+		unlink(draft);
+	free(draft);
+}
+
+Group *
+group_open(void)
+{
+	Group *group = pg_malloc0(sizeof(Group));
+	Session *first = session_try(dsn_from_options(options.dbname), true);
+
+	if (sql_is_printed(first, report_sql))
+		exit(EXIT_SUCCESS);
+	group->contacts[group->n++].reader.dsn = first->dsn;
+	group->cache = cache_path(first->conn);
+	if (!session_is_open(first) && session_is_down(first))
+		cache_read(group);
+	else
+	{
+		sql_rows(session_require(first), "SET ROLE pg_monitor", NO_ARGS);
+		/* a standby or a node that joins again has the extension, and becomes a node later */
+		if (sql_value(first, "SELECT to_regnamespace('replp2p')", NO_ARGS) == NULL)
+			(void) node_require(first);
+	}
+	PQfinish(first->conn);
+	return group;
+}
+
+char *
+group_dsn(const Group *group)
+{
+	return group->contacts[0].reader.dsn;
+}
+
+static void *
+contact_ask(void *arg)
+{
+	Contact *contact = arg;
+
+	contact->report = reader_query(&contact->reader, report_sql, NO_ARGS);
+	return NULL;
+}
+
+/* Return 0 if a contact has not answered as a node, 2 if it is active, and otherwise 1. */
+static int
+contact_rank(const Contact *contact)
+{
+	if (PQntuples(contact->report) == 0)
+		return 0;
+	return PQgetvalue(contact->report, 0, REPORT_IS_SOUND)[0] == 't' ? 2 : 1;
+}
+
+/* Ask the contacts that have not been asked, each in a thread. Then choose the guide. */
+static void
+contacts_ask(Group *group)
+{
+	pthread_t threads[MAX_CONTACTS];
+	int nthreads = 0;
+
+	for (int i = 0; i < group->n; i++)
+	{
+		if (group->contacts[i].report == NULL &&
+			(errno =
+				 pthread_create(&threads[nthreads++], NULL, contact_ask, &group->contacts[i])) != 0)
+			fail(NULL, "could not create a thread: %m");
+	}
+	while (nthreads > 0)
+		pthread_join(threads[--nthreads], NULL);
+	group->guide = &group->contacts[0];
+	for (int i = 1; i < group->n; i++)
+	{
+		if (contact_rank(&group->contacts[i]) > contact_rank(group->guide))
+			group->guide = &group->contacts[i];
+	}
+}
+
+static bool
+is_listed(const PGresult *report, const char *address)
+{
+	for (int i = 0; i < PQntuples(report); i++)
+	{
+		if (strcmp(PQgetvalue(report, i, REPORT_DSN), address) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Make the contacts those that the guide lists. */
+static void
+contacts_update(Group *group)
+{
+	const PGresult *list = group->guide->report;
+	int before = group->n;
+	int kept = 1;
+
+	for (int i = 1; i < before; i++)
+	{
+		Contact *contact = &group->contacts[i];
+
+		if (contact->report == list || is_listed(list, contact->address))
+		{
+			group->contacts[kept++] = *contact;
+			continue;
+		}
+		PQclear(contact->report);
+		PQfinish(contact->reader.conn);
+		free(contact->reader.dsn);
+		free(contact->address);
+	}
+	group->n = kept;
+	for (int i = 0; i < PQntuples(list); i++)
+		contact_add(group, PQgetvalue(list, i, REPORT_DSN));
+	if (group->cache != NULL && (kept != before || kept != group->n))
+		cache_write(group);
+}
+
+/* Append an element to a text[] that lacks its closing brace. */
+static void
+element_append(StringInfo array, const char *text)
+{
+	appendStringInfoString(array, array->len > 1 ? ",\"" : "\"");
+	for (; *text != '\0'; text++)
+	{
+		if (*text == '"' || *text == '\\')
+			appendStringInfoChar(array, '\\');
+		/* an error during the login can be in any encoding */
+		appendStringInfoChar(array, IS_HIGHBIT_SET(*text) ? '?' : *text);
+	}
+	appendStringInfoChar(array, '"');
+}
+
+/* Let the guide combine all answers. */
+static PGresult *
+summary_make(Group *group, const char *previous)
+{
+	StringInfoData reports;
+	StringInfoData errors;
+	PGresult *summary;
+
+	initStringInfo(&reports);
+	initStringInfo(&errors);
+	appendStringInfo(&reports, "[%s", PQgetvalue(group->guide->report, 0, REPORT_JSON));
+	appendStringInfoChar(&errors, '{');
+	for (int i = 0; i < group->n; i++)
+	{
+		const Contact *contact = &group->contacts[i];
+
+		if (contact_rank(contact) > 0)
+			appendStringInfo(&reports, ",%s", PQgetvalue(contact->report, 0, REPORT_JSON));
+		else if (contact->address != NULL && !result_is_ok(contact->report))
+		{
+			element_append(&errors, contact->address);
+			element_append(&errors, result_message(contact->report));
+		}
+	}
+	appendStringInfoChar(&reports, ']');
+	appendStringInfoChar(&errors, '}');
+	summary =
+		reader_query(&group->guide->reader, summary_sql, ARGS(reports.data, errors.data, previous));
+	free(reports.data);
+	free(errors.data);
+	return summary;
+}
+
+const PGresult *
+group_look(Group *group)
+{
+	PGresult *previous = group->summary;
+
+	for (int i = 0; i < group->n; i++)
+	{
+		PQclear(group->contacts[i].report);
+		group->contacts[i].report = NULL;
+	}
+	contacts_ask(group);
+	if (contact_rank(group->guide) == 0)
+		return group->guide->report;
+	contacts_update(group);
+	contacts_ask(group);
+	group->summary =
+		summary_make(group, PQntuples(previous) > 0 ? PQgetvalue(previous, 0, 0) : NULL);
+	PQclear(previous);
+	return group->summary;
+}
+
+const char *
+group_failure(const PGresult *look)
+{
+	if (PQntuples(look) > 0)
+		return NULL;
+	return result_is_ok(look) ? "the database is not a node" : result_message(look);
+}
+
+PGresult *
+group_query(Group *group, const char *sql)
+{
+	return reader_query(&group->guide->reader, sql, ARGS(PQgetvalue(group->summary, 0, 0)));
+}

@@ -1,0 +1,218 @@
+/*
+ * inspect.c
+ *	  The commands that print the rows of one query: check, health, conflicts, verify and repair.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "files.h"
+#include "output.h"
+#include "session.h"
+
+#define VERIFY_PROGRESS \
+	"SELECT format('%s: %s rows compared', relation, rows_compared)," \
+	" rows_compared / nullif(greatest(reltuples, rows, 0), 0)" \
+	" FROM replp2p.stat_verify JOIN pg_class ON oid = relation WHERE state = 'running'"
+#define REPAIR_PROGRESS \
+	"SELECT format('%s: %s rows written, %s received', relation, rows_written," \
+	" pg_size_pretty(bytes_received)), NULL FROM replp2p.stat_repair WHERE state = 'running'"
+
+/* Return the rows of a query as a JSON array. With --dry-run, print the query and exit. */
+static const char *
+json_fetch(Session *session, const char *sql)
+{
+	if (sql_is_printed(session, sql))
+		exit(EXIT_SUCCESS);
+	return sql_value(session, psprintf("SELECT coalesce(json_agg(r), '[]') FROM (%s) r", sql),
+					 NO_ARGS);
+}
+
+/* Return expressions of each element r of a JSON array. */
+static PGresult *
+json_select(Session *session, const char *json, const char *expressions)
+{
+	return sql_rows(session, psprintf("SELECT %s FROM json_array_elements($1) r", expressions),
+					ARGS(json));
+}
+
+static bool
+is_empty(const char *json)
+{
+	return strcmp(json, "[]") == 0;
+}
+
+/* Return --table as an SQL constant with its schema. Only this lookup uses the user's search_path.
+ */
+static const char *
+table_literal(Session *node)
+{
+	const char *oid;
+
+	sql_rows(node, "RESET search_path", NO_ARGS);
+	oid = sql_value(node, "SELECT pg_catalog.to_regclass($1)::pg_catalog.oid", ARGS(options.table));
+	sql_rows(node, "SET search_path = pg_catalog", NO_ARGS);
+	if (oid == NULL && options.table != NULL)
+		fail("Write its name as in SQL, with its schema.", "table \"%s\" does not exist",
+			 options.table);
+	return sql_literal(node, sql_value(node, "SELECT $1::oid::regclass", ARGS(oid)));
+}
+
+static Session *
+node_open(void)
+{
+	Session *node = session_open(options.dbname);
+
+	(void) node_require(node);
+	return node;
+}
+
+int
+command_check(void)
+{
+	Session *session = session_open(options.dbname);
+	const char *findings = json_fetch(session, check_sql);
+
+	if (options.json)
+		puts(findings);
+	else if (is_empty(findings))
+		puts("Nothing in this schema needs special care.");
+	else
+		findings_print(json_select(
+			session, findings,
+			"format('%s (%s)', r ->> 'title', json_array_length(r -> 'objects')),"
+			" (SELECT string_agg(name, ', ') FROM json_array_elements_text(r -> 'objects') name)"
+			" || E'\\n' || (r ->> 'detail'), r ->> 'hint'"));
+	return EXIT_SUCCESS;
+}
+
+/* The first line and the exit status are those of a monitoring plugin. */
+int
+command_health(void)
+{
+	static const char *const statuses[] = {"OK", "WARNING", "CRITICAL"};
+	Session *node = session_open(options.dbname);
+	const char *findings;
+	const char *worst;
+	int status = 0;
+
+	/* health() also describes a node that has no workers, such as a restored one */
+	if (sql_value(node, "SELECT to_regnamespace('replp2p')", NO_ARGS) == NULL)
+		(void) node_require(node);
+	findings =
+		json_fetch(node, "SELECT * FROM replp2p.health() WHERE status <> 'OK' ORDER BY"
+						 " array_position('{CRITICAL,WARNING}', status), node_name, check_name");
+	worst = sql_value(node, "SELECT coalesce($1::json -> 0 ->> 'status', 'OK')", ARGS(findings));
+	if (options.json)
+		puts(findings);
+	else
+	{
+		const PGresult *rows = json_select(
+			node, findings,
+			"concat(r ->> 'status', ' on ' || (r ->> 'node_name'), ': ', r ->> 'check_name',"
+			" ', since ' || (r ->> 'since')::timestamptz(0)), r ->> 'detail', r ->> 'hint'");
+
+		printf("REPLP2P %s - findings: %d\n", worst, PQntuples(rows));
+		findings_print(rows);
+	}
+	while (status < EXIT_UNKNOWN && strcmp(worst, statuses[status]) != 0)
+		status++;
+	return status;
+}
+
+int
+command_conflicts(void)
+{
+	Session *node = node_open();
+	const char *conflicts =
+		json_fetch(node, psprintf("SELECT * FROM replp2p.conflicts%s ORDER BY id DESC LIMIT %d",
+								  options.table ? psprintf(" WHERE relation = %s::regclass",
+														   table_literal(node))
+												: "",
+								  options.limit));
+
+	if (options.json)
+		puts(conflicts);
+	else if (is_empty(conflicts))
+		puts("There are no conflicts in the tables that you may read.");
+	else
+		table_print(
+			json_select(node, conflicts,
+						"r ->> 'id' AS id, (r ->> 'detected_at')::timestamptz(0) AS time,"
+						" r ->> 'relation' AS table, concat_ws(', ', r ->> 'conflict_type',"
+						" r ->> 'resolution', r ->> 'message') AS conflict, r ->> 'key' AS key,"
+						" r ->> 'kept_row' AS kept, r ->> 'lost_row' AS lost,"
+						" r ->> 'lost_origin' AS \"lost by\""),
+			true);
+	return EXIT_SUCCESS;
+}
+
+/* Print the result of verify() or repair(). Returns whether there is any difference. */
+static bool
+differences_print(Session *node, const char *sql)
+{
+	const char *differences;
+
+	node->progress = VERIFY_PROGRESS;
+	differences = json_fetch(node, sql);
+	if (options.json)
+		puts(differences);
+	else if (is_empty(differences))
+		puts("No differences were found.");
+	else
+		table_print(
+			json_select(node, differences,
+						"r ->> 'relation' AS table, r ->> 'key' AS key, r ->> 'node_name' AS node,"
+						" coalesce(r ->> 'row', '(missing)') AS row"),
+			false);
+	return !is_empty(differences);
+}
+
+int
+command_verify(void)
+{
+	Session *node = node_open();
+
+	if (!differences_print(node, psprintf("SELECT * FROM replp2p.verify(%s)", table_literal(node))))
+		return EXIT_SUCCESS;
+	pg_log_warning("the nodes are not equal");
+	pg_log_warning_hint(
+		"Decide which node is right. \"replp2p repair\" gives its rows to another one.");
+	return EXIT_ACTION;
+}
+
+int
+command_repair(void)
+{
+	Session *node = node_open();
+	const char *name = node_require(node);
+	const char *from = options.from;
+	const char *arguments;
+	const char *preview;
+	const char *nrows;
+
+	if (from == NULL)
+		from = sql_value(
+			node,
+			"SELECT min(node_name) FROM replp2p.stat_members WHERE NOT self"
+			" AND role <> 'relay' AND state NOT IN ('left', 'evicted') HAVING count(*) = 1",
+			NO_ARGS);
+	if (from == NULL)
+		fail("Name it with --from.", "it is not clear which node has the right rows");
+	arguments = psprintf("%s, %s", table_literal(node), sql_literal(node, from));
+	preview = psprintf("SELECT * FROM replp2p.repair(%s, dry_run => true)", arguments);
+	if (sql_value(node,
+				  psprintf("SELECT 1 FROM replp2p.tables WHERE relation = %s::regclass"
+						   " AND warning ~ 'set aside'",
+						   table_literal(node)),
+				  NO_ARGS) != NULL)
+		pg_log_warning("the table was set aside, so its differences cannot be shown");
+	else if (!sql_is_printed(node, preview) && !differences_print(node, preview))
+		return EXIT_SUCCESS;
+	confirmation_require(
+		psprintf("Replace the rows of node \"%s\" with those of node \"%s\"?", name, from));
+	node->progress = REPAIR_PROGRESS;
+	nrows = sql_change(node, psprintf("SELECT replp2p.sync_table(%s)", arguments), NO_ARGS);
+	if (nrows != NULL)
+		pg_log_info("rows that were written or deleted: %s", nrows);
+	return EXIT_SUCCESS;
+}

@@ -1,0 +1,147 @@
+/*
+ * pages.c
+ *	  The pages of the command serve.
+ *
+ * Readiness and metrics come from the node of the option -d, at the time of the request. No other
+ * member answers for it. The console gets what the main thread has seen last, so that its visitors
+ * cause no queries.
+ */
+#include "postgres_fe.h"
+
+#include <pthread.h>
+#include <time.h>
+
+#include "files.h"
+#include "group.h"
+#include "pages.h"
+
+#define HISTORY_POINTS 300
+/* How long a request waits for earlier ones, if the server is slow. */
+#define TURN_TIMEOUT_S 4
+
+#define JSON "application/json"
+
+/* A connection that requests use in turn. */
+typedef struct Shared
+{
+	pthread_mutex_t lock;
+	Reader reader;
+} Shared;
+
+static Shared for_readiness = {PTHREAD_MUTEX_INITIALIZER};
+static Shared for_metrics = {PTHREAD_MUTEX_INITIALIZER};
+
+/* The main thread writes this. */
+static struct
+{
+	pthread_mutex_t lock;
+	Page status;
+	char *points[HISTORY_POINTS]; /* a ring */
+	int oldest;
+} seen = {PTHREAD_MUTEX_INITIALIZER};
+
+Page
+page_text(unsigned int status, const char *text)
+{
+	return (Page) {status, "text/plain; charset=utf-8", psprintf("%s\n", text)};
+}
+
+void
+pages_begin(char *dsn)
+{
+	for_readiness.reader.dsn = for_metrics.reader.dsn = dsn;
+	seen.status = page_text(503, "the nodes have not answered yet");
+}
+
+void
+pages_update(const PGresult *look)
+{
+	pthread_mutex_lock(&seen.lock);
+	free(seen.status.body);
+	if (group_failure(look) != NULL)
+		seen.status = page_text(503, group_failure(look));
+	else
+	{
+		seen.status = (Page) {200, JSON, pg_strdup(PQgetvalue(look, 0, 0))};
+		free(seen.points[seen.oldest]);
+		seen.points[seen.oldest] = pg_strdup(PQgetvalue(look, 0, 1));
+		seen.oldest = (seen.oldest + 1) % HISTORY_POINTS;
+	}
+	pthread_mutex_unlock(&seen.lock);
+}
+
+static PGresult *
+shared_query(Shared *shared, const char *sql, Args args)
+{
+	PGresult *result;
+
+	if (pthread_mutex_timedlock(&shared->lock, &(struct timespec) {time(NULL) + TURN_TIMEOUT_S}) !=
+		0)
+		return PQmakeEmptyPGresult(NULL, PGRES_FATAL_ERROR);
+	result = reader_query(&shared->reader, sql, args);
+	pthread_mutex_unlock(&shared->lock);
+	return result;
+}
+
+Page
+page_ready(bool writes, const char *max_lag)
+{
+	PGresult *result = shared_query(&for_readiness, "SELECT WHERE replp2p.is_ready($1, $2)",
+									ARGS(writes ? "true" : "false", max_lag));
+	Page page;
+
+	if (PQntuples(result) > 0)
+		page = page_text(200, "ready");
+	else if (strncmp(result_state(result), "22", 2) == 0) /* data exception */
+		page = page_text(400, "max_lag must be a time, such as 500ms or 10s");
+	else
+		page = page_text(503, result_is_ok(result) ? "not ready" : result_message(result));
+	PQclear(result);
+	return page;
+}
+
+/* pg_up has the meaning that prometheus-postgres-exporter gives it. */
+Page
+page_metrics(void)
+{
+	PGresult *result = shared_query(&for_metrics, metrics_sql, NO_ARGS);
+	char *body =
+		psprintf("# HELP pg_up Whether the server answers\n# TYPE pg_up gauge\npg_up %d\n%s",
+				 result_is_ok(result) || result_state(result)[0] != '\0',
+				 PQntuples(result) > 0 ? PQgetvalue(result, 0, 0) : "");
+
+	PQclear(result);
+	return (Page) {200, "text/plain; version=0.0.4; charset=utf-8", body};
+}
+
+Page
+page_status(void)
+{
+	Page page;
+
+	pthread_mutex_lock(&seen.lock);
+	page = seen.status;
+	page.body = pg_strdup(page.body);
+	pthread_mutex_unlock(&seen.lock);
+	return page;
+}
+
+Page
+page_history(void)
+{
+	StringInfoData array;
+
+	initStringInfo(&array);
+	appendStringInfoChar(&array, '[');
+	pthread_mutex_lock(&seen.lock);
+	for (int i = 0; i < HISTORY_POINTS; i++)
+	{
+		const char *point = seen.points[(seen.oldest + i) % HISTORY_POINTS];
+
+		if (point != NULL)
+			appendStringInfo(&array, "%s%s", array.len > 1 ? "," : "", point);
+	}
+	pthread_mutex_unlock(&seen.lock);
+	appendStringInfoChar(&array, ']');
+	return (Page) {200, JSON, array.data};
+}

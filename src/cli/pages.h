@@ -1,0 +1,35 @@
+/*
+ * pages.h
+ *	  The pages of the command serve. Any thread may call these functions.
+ */
+#ifndef CLI_PAGES_H
+#define CLI_PAGES_H
+
+#include "connection.h"
+
+/* The answer to a request. */
+typedef struct Page
+{
+	unsigned int status; /* of HTTP */
+	const char *type;
+	char *body; /* malloc'd */
+} Page;
+
+/* Return a page with one line of text. */
+Page page_text(unsigned int status, const char *text);
+
+/* Name the node that /ready, /writable and /metrics describe. Call this first. */
+void pages_begin(char *dsn);
+/* Store a result of group_look() for the console. */
+void pages_update(const PGresult *look);
+
+/* Return whether the node is ready for clients. max_lag is an interval, or NULL. */
+Page page_ready(bool writes, const char *max_lag);
+/* Return the node's metrics in the text format of Prometheus. */
+Page page_metrics(void);
+/* Return the last summary of the group. */
+Page page_status(void);
+/* Return the points of the last summaries, the oldest first. */
+Page page_history(void);
+
+#endif /* CLI_PAGES_H */

@@ -1,0 +1,243 @@
+/*
+ * peers.c
+ *	  What nodes need to connect to one another: a dsn, a role, a password, and pg_hba.conf.
+ *
+ * All nodes of a group share one random password. Each server has it in its own password file, and
+ * a new node gets it from the member that invites it. A role that exists keeps its password.
+ */
+#include "postgres_fe.h"
+
+#include <arpa/inet.h>
+#include <unistd.h>
+
+#include "commands.h"
+#include "output.h"
+#include "peers.h"
+
+#define ADDRESS_CHARACTERS "0123456789abcdef.:"
+
+char *
+peer_dsn_override(const char *dsn)
+{
+	StringInfo both = makeStringInfo();
+	StringInfo merged = makeStringInfo();
+
+	if (options.peer_dsn == NULL)
+		return pg_strdup(dsn);
+	if (!dsn_append_all(both, dsn) || !dsn_append_all(both, options.peer_dsn) ||
+		!dsn_append_all(merged, both->data) || dsn_value(merged->data, "password") != NULL)
+		fail("Write it like \"host=berlin.example port=5432\", without a password.",
+			 "invalid value of --peer-dsn");
+	return merged->data;
+}
+
+/* Return a host on which a server of this machine listens. */
+static const char *
+local_host(Session *node)
+{
+	static char name[256];
+	const char *host = sql_value(
+		node,
+		"SELECT trim(host) FROM string_to_table(current_setting('listen_addresses'), ',') host"
+		" ORDER BY trim(host) ~ '^(localhost$|127[.]|::1$)' LIMIT 1",
+		NO_ARGS);
+
+	if (host == NULL)
+		fail("Set listen_addresses to an address that the other nodes reach, and restart it.",
+			 "the server does not accept TCP connections");
+	if (strspn(host, "*0.:") < strlen(host))
+		return host;
+	if (gethostname(name, sizeof(name) - 1) != 0)
+		fail("Connect with --host.", "could not get the name of this machine: %m");
+	return name;
+}
+
+char *
+peer_dsn_choose(Session *node, const char *role)
+{
+	const char *hosts = dsn_value(node->dsn, "host");
+	bool has_several = hosts != NULL && strchr(hosts, ',') != NULL;
+	const char *host = has_several ? hosts : PQhost(node->conn);
+	const char *ports = has_several ? dsn_value(node->dsn, "port") : NULL;
+	StringInfo dsn = makeStringInfo();
+
+	dsn_append(dsn, "host", host[0] == '/' || host[0] == '@' ? local_host(node) : host);
+	dsn_append(dsn, "port", ports != NULL ? ports : PQport(node->conn));
+	dsn_append(dsn, "dbname", sql_value(node, "SELECT current_database()", NO_ARGS));
+	dsn_append(dsn, "user", role);
+	dsn_append(dsn, "sslmode",
+			   sql_value(node, "SELECT 'require' WHERE current_setting('ssl')::bool", NO_ARGS));
+	return peer_dsn_override(dsn->data);
+}
+
+static const char *
+password_read(Session *node, const char *role)
+{
+	if (options.dry_run)
+		return "";
+	return sql_value(node, "SELECT replp2p.peer_password($1)", ARGS(role));
+}
+
+/* Give a server the password of the group for a role, and return it. NULL: there is none. */
+static const char *
+password_provide(Session *node, Session *via, const char *role, bool role_exists)
+{
+	const char *password = password_read(via != NULL ? via : node, role);
+
+	if (password == NULL && via == NULL && !role_exists)
+		password = sql_value(node, "SELECT concat(gen_random_uuid(), gen_random_uuid())", NO_ARGS);
+	if (password != NULL)
+		sql_change(node,
+				   psprintf("SELECT replp2p.set_peer_password(%s, $1)", sql_literal(node, role)),
+				   ARGS(password));
+	return password;
+}
+
+/* The file comes first, so that a second run finds the password of the role there. */
+void
+peer_role_prepare(Session *node, Session *via, const char *dsn)
+{
+	const char *role = dsn_value(dsn, "user");
+	const char *quoted = sql_value(node, "SELECT quote_ident($1)", ARGS(role));
+	bool exists = sql_value(node, "SELECT to_regrole($1)", ARGS(quoted)) != NULL;
+	const char *password = password_provide(node, via, role, exists);
+	const char *verifier = options.dry_run ? "..." : NULL;
+
+	if (password != NULL && verifier == NULL &&
+		(verifier = PQencryptPasswordConn(node->conn, password, role, "scram-sha-256")) == NULL)
+		fail(NULL, "%s", PQerrorMessage(node->conn));
+	sql_change(node, "BEGIN", NO_ARGS);
+	if (!exists)
+	{
+		/* CREATE ROLE takes no parameters */
+		sql_rows(node,
+				 "SELECT set_config('log_statement', 'none', true),"
+				 " set_config('log_min_duration_statement', '-1', true),"
+				 " set_config('log_min_duration_sample', '-1', true),"
+				 " set_config('log_min_error_statement', 'panic', true)",
+				 NO_ARGS);
+		sql_change(node,
+				   psprintf("CREATE ROLE %s LOGIN PASSWORD %s", quoted,
+							sql_literal(node, verifier)),
+				   NO_ARGS);
+	}
+	sql_change(node, psprintf("GRANT EXECUTE ON PROCEDURE replp2p.exchange(bytea) TO %s", quoted),
+			   NO_ARGS);
+	if (sql_value(node,
+				  "SELECT 1 WHERE has_database_privilege('public', current_database(), 'CONNECT')",
+				  NO_ARGS) == NULL)
+		sql_change(
+			node,
+			sql_value(
+				node,
+				"SELECT format('GRANT CONNECT ON DATABASE %I TO %I', current_database(), $1::text)",
+				ARGS(role)),
+			NO_ARGS);
+	sql_change(node, "COMMIT", NO_ARGS);
+}
+
+/* Return the client's address in a refusal by pg_hba.conf, in any language, as CIDR; or NULL. */
+static char *
+refused_address(const char *error)
+{
+	for (const char *at = strstr(error, "pg_hba.conf"); at != NULL && *at != '\0'; at++)
+	{
+		char *word = pnstrdup(at, strspn(at, ADDRESS_CHARACTERS));
+		struct in6_addr address;
+
+		if (inet_pton(AF_INET, word, &address) == 1)
+			return psprintf("%s/32", word);
+		if (inet_pton(AF_INET6, word, &address) == 1)
+			return psprintf("%s/128", word);
+	}
+	return NULL;
+}
+
+/* One end of a connection between nodes. */
+typedef struct End
+{
+	Session *session; /* not open, if this program cannot connect there */
+	const char *name;
+	const char *dsn;
+	StringInfo lines; /* that its pg_hba.conf lacks */
+} End;
+
+/* Let one server connect to another. If it is_needed, only pg_hba.conf may prevent that. */
+static void
+link_try(const End *from, const End *to, bool is_needed)
+{
+	const PGresult *fault =
+		sql_rows(from->session,
+				 "SELECT detail, hint FROM replp2p.preflight($1)"
+				 " WHERE check_name = 'dsn' AND status = 'CRITICAL' AND detail LIKE 'the dsn %'",
+				 ARGS(to->dsn));
+	const char *address;
+	const char *text;
+
+	if (PQntuples(fault) == 0)
+		return;
+	address = refused_address(PQgetvalue(fault, 0, 0));
+	if (address != NULL)
+	{
+		text = sql_value(from->session,
+						 "SELECT format(E'%s  %I  %I  %s  scram-sha-256\\n',"
+						 " CASE WHEN $1 ~ '^(require|verify)' THEN 'hostssl' ELSE 'host' END,"
+						 " $2::text, $3::text, $4::text)",
+						 ARGS(dsn_value(to->dsn, "sslmode"), dsn_value(to->dsn, "dbname"),
+							  dsn_value(to->dsn, "user"), address));
+		if (strstr(to->lines->data, text) == NULL)
+			appendStringInfoString(to->lines, text);
+		return;
+	}
+	text = psprintf("node \"%s\" cannot use \"%s\" to reach node \"%s\": %s", from->name, to->dsn,
+					to->name, PQgetvalue(fault, 0, 0));
+	if (is_needed)
+		fail(psprintf("%s The option --peer-dsn sets the address of a new node.",
+					  PQgetvalue(fault, 0, 1)),
+			 "%s", text);
+	pg_log_warning("%s", text_clean(text));
+}
+
+/* Print the lines that a server lacks. Returns true if there are none. */
+static bool
+lines_print(const End *end)
+{
+	if (end->lines->len == 0)
+		return true;
+	pg_log_info("on the server of node \"%s\", add this at the top of %s:", text_clean(end->name),
+				session_is_open(end->session) ? sql_value(end->session, "SHOW hba_file", NO_ARGS)
+											  : "pg_hba.conf");
+	fprintf(stderr, "\n%s\n", text_clean(end->lines->data));
+	return false;
+}
+
+bool
+peers_can_connect(Session *node, Session *via, const char *dsn)
+{
+	End self = {node, options.name, dsn, makeStringInfo()};
+	const PGresult *members = via == NULL
+								  ? NULL
+								  : sql_rows(via,
+											 "SELECT node_name, dsn, self FROM replp2p.stat_members"
+											 " WHERE state = 'active' ORDER BY 1",
+											 NO_ARGS);
+	bool can_connect = true;
+
+	link_try(&self, &self, true);
+	for (int i = 0; i < PQntuples(members); i++)
+	{
+		End member = {via, PQgetvalue(members, i, 0), PQgetvalue(members, i, 1), makeStringInfo()};
+		bool is_via = PQgetvalue(members, i, 2)[0] == 't';
+
+		if (!is_via)
+			member.session = session_try(dsn_for_member(via->dsn, member.dsn), false);
+		link_try(&self, &member, is_via);
+		if (session_is_open(member.session))
+			link_try(&member, &self, is_via);
+		else
+			pg_log_warning("could not log in to node \"%s\", to check that it reaches the new node",
+						   text_clean(member.name));
+		can_connect &= lines_print(&member);
+	}
+	return lines_print(&self) && can_connect;
+}

@@ -1,0 +1,23 @@
+/*
+ * peers.h
+ *	  What nodes need to connect to one another: a dsn, a role, a password, and pg_hba.conf.
+ */
+#ifndef CLI_PEERS_H
+#define CLI_PEERS_H
+
+#include "session.h"
+
+/* Return the dsn by which peers reach a database, as this role unless --peer-dsn names another. */
+char *peer_dsn_choose(Session *node, const char *role);
+/* Return a dsn with the keywords of --peer-dsn in place of its own. */
+char *peer_dsn_override(const char *dsn);
+/* Create the role of a dsn, if it is missing. via is a member; NULL for the first node. */
+void peer_role_prepare(Session *node, Session *via, const char *dsn);
+/*
+ * Try the connections between a new node and the members. Prints the lines that pg_hba.conf lacks,
+ * and returns false if there are any. Exits if the node cannot reach itself or via for another
+ * reason.
+ */
+bool peers_can_connect(Session *node, Session *via, const char *dsn);
+
+#endif /* CLI_PEERS_H */

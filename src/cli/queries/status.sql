@@ -1,0 +1,11 @@
+-- The columns of the commands status and top. $1 is the result of summary.sql.
+SELECT node_name AS node, CASE WHEN state = 'active' AND role <> 'relay' AND NOT ready THEN 'not ready' ELSE state END AS state,
+	role, location, round(written_per_second) AS "write/s", round(applied_per_second) AS "apply/s",
+	CASE WHEN lag_seconds < 1 THEN round(lag_seconds * 1000) || ' ms'
+		WHEN lag_seconds < 120 THEN round(lag_seconds) || ' s'
+		WHEN lag_seconds < 6000 THEN round(lag_seconds / 60) || ' min'
+		ELSE round(lag_seconds / 3600) || ' h' END AS lag,
+	lag_transactions AS behind, conflicts, replace(pg_size_pretty(log_bytes), 'bytes', 'B') AS logs, health
+FROM jsonb_to_recordset($1::jsonb -> 'nodes') AS (node_name text, state text, role text, location text, ready boolean,
+	written_per_second numeric, applied_per_second numeric, lag_seconds numeric, lag_transactions bigint,
+	conflicts bigint, log_bytes bigint, health text)

@@ -1,0 +1,140 @@
+/*
+ * remove.c
+ *	  The commands maintenance and remove, which take a node out of service or out of its group.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "output.h"
+#include "session.h"
+
+#define LOOK_US 200000
+
+int
+command_maintenance(void)
+{
+	bool is_on = strcmp(options.argument, "on") == 0;
+	Session *node;
+	const char *name;
+
+	if (!is_on && strcmp(options.argument, "off") != 0)
+		fail("Use \"on\" or \"off\".", "invalid argument of command maintenance");
+	node = session_open(options.dbname);
+	name = node_require(node);
+	node->progress = "SELECT 'waiting until the other nodes have all changes', NULL";
+	sql_change(node, psprintf("SELECT replp2p.set_maintenance(%s)", is_on ? "true" : "false"),
+			   NO_ARGS);
+	return outcome_print(node, name, is_on ? "in maintenance" : "in service");
+}
+
+/* Show the text that a query returns, until it returns none. */
+static void
+end_await(Session *session, const char *sql, Args args)
+{
+	PGresult *rows;
+
+	while (PQntuples(rows = sql_rows(session, sql, args)) > 0)
+	{
+		progress_show(PQgetvalue(rows, 0, 0), -1);
+		PQclear(rows);
+		pg_usleep(LOOK_US);
+	}
+	progress_clear();
+}
+
+static int
+node_leave(Session *node)
+{
+	const char *name = node_require(node);
+
+	if (options.evict)
+		fail("Connect to another member, and name this one with --name.",
+			 "a node cannot evict itself");
+	if (node_column(node, "nullif(phase, 'leaving')") != NULL)
+		sql_change(node, "SELECT replp2p.leave_group()", NO_ARGS);
+	interrupt_hint = "The node is still a member, and leaves in the background. Run the command "
+					 "again to wait for that.";
+	if (!options.dry_run)
+		end_await(node,
+				  "SELECT concat('leaving', '; waiting for ' || (SELECT string_agg(DISTINCT "
+				  "held_by, ', ')"
+				  " FROM replp2p.stat_log)) FROM replp2p.stat_members WHERE self",
+				  NO_ARGS);
+	return outcome_print(node, name, "removed");
+}
+
+/* Exit if the group hears a member that this program cannot reach. */
+static void
+silence_require(Session *node, const char *id)
+{
+	const char *began = sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS);
+
+	/* what others have heard arrives a little later */
+	end_await(node,
+			  "SELECT 'the node does not answer; asking the group' FROM replp2p.stat_members"
+			  " WHERE node_id = $1 AND state <> 'unreachable' AND now() < to_timestamp($2)"
+			  " + current_setting('replp2p.dead_after')::interval + '5 s'",
+			  ARGS(id, began));
+	if (sql_value(node,
+				  "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1 AND state = 'unreachable'",
+				  ARGS(id)) == NULL)
+		fail("Run \"replp2p remove\" with a connection to that node. If it is gone for good, use "
+			 "--evict.",
+			 "could not connect to node \"%s\", but the group does not find it unreachable",
+			 options.name);
+}
+
+/* Remove another member than the one of this session. */
+static int
+member_remove(Session *node, const char *id, const char *dsn)
+{
+	if (!options.evict)
+	{
+		Session *member = session_try(dsn_for_member(node->dsn, dsn), true);
+		const char *found = session_is_open(member) ? node_column(member, "node_id") : NULL;
+
+		if (found != NULL && strcmp(found, id) == 0)
+			return node_leave(member);
+		silence_require(node, id);
+	}
+	confirmation_require(
+		psprintf("The group will lack the writes that only node \"%s\" has. Evict it?",
+				 options.name));
+	sql_change(node, psprintf("SELECT replp2p.evict_node(%s)", sql_literal(node, id)), NO_ARGS);
+	return outcome_print(node, options.name, "evicted");
+}
+
+int
+command_remove(void)
+{
+	Session *node = session_open(options.dbname);
+	const PGresult *found;
+
+	if (node_column(node, "node_name") == NULL &&
+		sql_value(node, "SELECT to_regnamespace('replp2p')", NO_ARGS) != NULL)
+	{
+		pg_log_info("nothing was changed: database %s is not a node", session_place(node));
+		return outcome_print(node, NULL, "no node");
+	}
+	(void) node_require(node);
+	if (options.name == NULL)
+		return node_leave(node);
+	found = sql_rows(
+		node,
+		"SELECT node_id, dsn, self FROM replp2p.stat_members"
+		" WHERE $1::text IN (node_name, node_id) AND (self OR state NOT IN ('left', 'evicted'))",
+		ARGS(options.name));
+	if (PQntuples(found) > 1)
+		fail("Give its node_id, which \"replp2p status --json\" shows.",
+			 "several nodes are named \"%s\"", options.name);
+	if (PQntuples(found) == 1)
+		return PQgetvalue(found, 0, 2)[0] == 't'
+				   ? node_leave(node)
+				   : member_remove(node, PQgetvalue(found, 0, 0), PQgetvalue(found, 0, 1));
+	if (sql_value(node,
+				  "SELECT 1 FROM replp2p.membership WHERE $1::text IN (node_name, "
+				  "encode(subject_id, 'hex'))",
+				  ARGS(options.name)) == NULL)
+		fail("See \"replp2p status\".", "the group has no node \"%s\"", options.name);
+	return outcome_print(node, options.name, "removed");
+}

@@ -1,0 +1,299 @@
+/*
+ * session.c
+ *	  The connection of a command that runs once.
+ */
+#include "postgres_fe.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include "common/string.h"
+
+#include "commands.h"
+#include "output.h"
+#include "session.h"
+
+#define PROGRESS_MS 250
+#define CONNECT_TIMEOUT_S "10"
+
+const char *volatile interrupt_hint = "Run the command again to continue.";
+
+static volatile sig_atomic_t is_in_statement = false;
+static volatile sig_atomic_t is_interrupted = false;
+
+/* This may run in a signal handler. */
+__attribute__((noreturn)) static void
+interrupt_exit(void)
+{
+	const char *parts[] = {isatty(STDERR_FILENO) ? "\n" : "",
+						   "replp2p: error: interrupted\nreplp2p: hint: ", interrupt_hint, "\n"};
+
+	if (interrupt_hint == NULL)
+		_exit(EXIT_SUCCESS);
+	for (size_t i = 0; i < lengthof(parts); i++)
+	{
+		if (write(STDERR_FILENO, parts[i], strlen(parts[i])) < 0)
+			break;
+	}
+	_exit(EXIT_INTERRUPTED);
+}
+
+/* A second signal does not wait for the server. */
+static void
+interrupt_handle(int number)
+{
+	if (!is_in_statement || is_interrupted)
+		interrupt_exit();
+	is_interrupted = true;
+}
+
+void
+interrupts_catch(void)
+{
+	struct sigaction action = {.sa_handler = interrupt_handle};
+
+	sigaction(SIGINT, &action, NULL);
+	sigaction(SIGTERM, &action, NULL);
+}
+
+char *
+dsn_from_options(const char *dbname)
+{
+	StringInfo dsn = makeStringInfo();
+
+	dsn_append(dsn, "host", options.host);
+	dsn_append(dsn, "port", options.port);
+	dsn_append(dsn, "user", options.username);
+	dsn_append(dsn, "fallback_application_name", "replp2p program");
+	if (dbname == NULL || (strchr(dbname, '=') == NULL && strstr(dbname, "://") == NULL))
+		dsn_append(dsn, "dbname", dbname);
+	else if (!dsn_append_all(dsn, dbname)) /* the message of libpq can quote the password */
+		fail("Write it like \"host=berlin.example dbname=app user=postgres\".",
+			 "invalid connection string");
+	dsn_append(dsn, "client_encoding", "UTF8");
+	return dsn->data;
+}
+
+static void
+notice_print(void *arg, const PGresult *notice)
+{
+	message_print(PG_LOG_WARNING, notice);
+}
+
+static PGconn *
+server_connect(const char *dsn)
+{
+	const char *keywords[] = {"connect_timeout", "dbname", NULL};
+	const char *values[] = {getenv("PGCONNECT_TIMEOUT") ? NULL : CONNECT_TIMEOUT_S, dsn, NULL};
+
+	return PQconnectdbParams(keywords, values, true);
+}
+
+Session *
+session_try(const char *dsn, bool may_prompt)
+{
+	Session *session = pg_malloc(sizeof(Session));
+	PGconn *conn = server_connect(dsn);
+	StringInfo complete = makeStringInfo();
+
+	appendStringInfoString(complete, dsn);
+	*session = (Session) {conn};
+	if (may_prompt && !options.no_password &&
+		(options.password || (!session_is_open(session) && PQconnectionNeedsPassword(conn))))
+	{
+		dsn_append(complete, "password",
+				   simple_prompt(psprintf("Password for user %s at %s: ", PQuser(conn),
+										  session_place(session)),
+								 false));
+		PQfinish(conn);
+		session->conn = server_connect(complete->data);
+	}
+	session->dsn = complete->data;
+	if (!session_is_open(session))
+		return session;
+	PQsetNoticeReceiver(session->conn, notice_print, NULL);
+	result_require(
+		PQexec(session->conn,
+			   "SET search_path = pg_catalog; SET statement_timeout = 0;"
+			   " SET client_min_messages = warning; SET standard_conforming_strings = on;"
+			   " SET default_transaction_isolation = 'read committed';"
+			   " SET log_parameter_max_length_on_error = 0;"
+			   " SELECT set_config(name, '0', false) FROM pg_show_all_settings()"
+			   " WHERE name LIKE '%log_parameter_max_length'"
+			   " AND current_setting('is_superuser')::bool"));
+	return session;
+}
+
+bool
+session_is_open(const Session *session)
+{
+	return PQstatus(session->conn) == CONNECTION_OK;
+}
+
+bool
+session_is_down(const Session *session)
+{
+	PGPing ping = PQping(psprintf("%s connect_timeout=2", session->dsn));
+
+	return ping == PQPING_NO_RESPONSE || ping == PQPING_REJECT;
+}
+
+Session *
+session_require(Session *session)
+{
+	if (!session_is_open(session))
+		fail(session_is_down(session)
+				 ? "Start the server, or correct its host and port."
+				 : "Check the database, the user and the password, which can be in ~/.pgpass.",
+			 "%s", PQerrorMessage(session->conn));
+	return session;
+}
+
+Session *
+session_open(const char *dbname)
+{
+	return session_require(session_try(dsn_from_options(dbname), true));
+}
+
+char *
+session_place(const Session *session)
+{
+	return psprintf("%s:%s/%s", PQhost(session->conn), PQport(session->conn), PQdb(session->conn));
+}
+
+const char *
+node_column(Session *session, const char *column)
+{
+	if (sql_value(session, "SELECT 1 FROM pg_extension WHERE extname = 'replp2p'", NO_ARGS) == NULL)
+		return NULL;
+	return sql_value(session, psprintf("SELECT %s FROM replp2p.stat_members WHERE self", column),
+					 NO_ARGS);
+}
+
+const char *
+node_require(Session *session)
+{
+	const char *name = node_column(session, "node_name");
+
+	if (name == NULL)
+		fail("Name the database of a node, or make this one a node with \"replp2p init\" or "
+			 "\"replp2p add\".",
+			 "database %s is not a node", session_place(session));
+	return name;
+}
+
+static void
+progress_update(const Session *session, Reader *reader)
+{
+	PGresult *rows = reader_query(reader, session->progress, NO_ARGS);
+
+	if (PQntuples(rows) > 0)
+		progress_show(PQgetvalue(rows, 0, 0),
+					  PQgetisnull(rows, 0, 1) ? -1 : strtod(PQgetvalue(rows, 0, 1), NULL));
+	PQclear(rows);
+}
+
+PGresult *
+sql_try(Session *session, const char *sql, Args args)
+{
+	Reader reader = {session->dsn};
+	PGresult *result;
+	PGresult *further;
+	char error[256];
+
+	is_in_statement = true;
+	if (!PQsendQueryParams(session->conn, sql, args.n, NULL, args.values, NULL, NULL, 0))
+		fail(NULL, "%s", PQerrorMessage(session->conn));
+	while (!result_await(session->conn, PROGRESS_MS))
+	{
+		if (is_interrupted && !PQcancel(PQgetCancel(session->conn), error, sizeof(error)))
+			interrupt_exit();
+		if (!is_interrupted && session->progress != NULL)
+			progress_update(session, &reader);
+	}
+	result = PQgetResult(session->conn);
+	while ((further = PQgetResult(session->conn)) != NULL)
+		PQclear(further);
+	is_in_statement = false;
+	PQfinish(reader.conn);
+	if (is_interrupted)
+		interrupt_exit();
+	if (session->progress != NULL)
+		progress_clear();
+	return result;
+}
+
+PGresult *
+result_require(PGresult *result)
+{
+	const char *state = result_state(result);
+
+	if (result_is_ok(result))
+		return result;
+	message_print(PG_LOG_ERROR, result);
+	if (strcmp(state, "42501") == 0 && PQresultErrorField(result, PG_DIAG_MESSAGE_HINT) == NULL)
+		pg_log_error_hint(
+			"Connect as a superuser. To watch a group, a member of pg_monitor suffices.");
+	else if (state[0] == '\0' || strncmp(state, "57P", 3) == 0)
+		pg_log_error_hint("Run the command again when the server is back.");
+	exit(failure_status);
+}
+
+PGresult *
+sql_rows(Session *session, const char *sql, Args args)
+{
+	return result_require(sql_try(session, sql, args));
+}
+
+const char *
+sql_value(Session *session, const char *sql, Args args)
+{
+	const PGresult *rows = sql_rows(session, sql, args);
+
+	return PQntuples(rows) > 0 && !PQgetisnull(rows, 0, 0) ? PQgetvalue(rows, 0, 0) : NULL;
+}
+
+bool
+sql_is_printed(const Session *session, const char *sql)
+{
+	static const Session *last = NULL;
+
+	if (!options.dry_run)
+		return false;
+	if (session != last)
+		printf("-- on %s\n", session_place(session));
+	last = session;
+	printf("%s;\n", sql);
+	return true;
+}
+
+const char *
+sql_change(Session *session, const char *sql, Args args)
+{
+	return sql_is_printed(session, sql) ? NULL : sql_value(session, sql, args);
+}
+
+const char *
+sql_literal(const Session *session, const char *text)
+{
+	const char *literal =
+		text == NULL ? "NULL" : PQescapeLiteral(session->conn, text, strlen(text));
+
+	if (literal == NULL)
+		fail("Give all arguments in UTF-8.", "%s", PQerrorMessage(session->conn));
+	return literal;
+}
+
+int
+outcome_print(Session *session, const char *node, const char *state)
+{
+	if (options.dry_run)
+		return EXIT_SUCCESS;
+	if (options.json)
+		puts(sql_value(session,
+					   "SELECT jsonb_build_object('node_name', $1::text, 'state', $2::text)",
+					   ARGS(node, state)));
+	else if (node != NULL)
+		pg_log_info("node \"%s\" is %s", text_clean(node), state);
+	return EXIT_SUCCESS;
+}

@@ -1,0 +1,61 @@
+/*
+ * session.h
+ *	  The connection of a command that runs once. An error or Ctrl-C ends the program.
+ */
+#ifndef CLI_SESSION_H
+#define CLI_SESSION_H
+
+#include "connection.h"
+
+/* Results and texts of these functions need not be freed, because the program ends soon. */
+typedef struct Session
+{
+	PGconn *conn;
+	char *dsn;            /* with the password, if the user has typed one */
+	const char *progress; /* NULL, or a query for progress_show() while a statement runs */
+} Session;
+
+/* What to tell the user after Ctrl-C. With NULL, that is the normal way to end the command. */
+extern const char *volatile interrupt_hint;
+/* Let SIGINT and SIGTERM cancel the running statement, and end the program. */
+void interrupts_catch(void);
+
+/* Return a dsn from a database name or connection string, which may be NULL, and from -h, -p, -U.
+ */
+char *dsn_from_options(const char *dbname);
+/* Try to connect; see session_is_open(). may_prompt allows to ask for a password. */
+Session *session_try(const char *dsn, bool may_prompt);
+bool session_is_open(const Session *session);
+/* Return whether the server of a failed attempt is down, rather than refusing this client. */
+bool session_is_down(const Session *session);
+/* Exit with a hint unless the attempt has succeeded. Returns its argument. */
+Session *session_require(Session *session);
+/* Connect by dsn_from_options(). */
+Session *session_open(const char *dbname);
+/* Return "host:port/database", for messages. */
+char *session_place(const Session *session);
+
+/* Return a column of stat_members for the database itself, or NULL if it is no node. */
+const char *node_column(Session *session, const char *column);
+/* Return the name of the node. Exits if the database is none. */
+const char *node_require(Session *session);
+
+/* Run a statement, and return its result, which can be an error. */
+PGresult *sql_try(Session *session, const char *sql, Args args);
+/* Exit if a result is an error. Returns its argument. */
+PGresult *result_require(PGresult *result);
+/* Run a query, also with --dry-run. */
+PGresult *sql_rows(Session *session, const char *sql, Args args);
+/* Likewise; return the first value, or NULL. */
+const char *sql_value(Session *session, const char *sql, Args args);
+/* With --dry-run, print a statement, and return true. */
+bool sql_is_printed(const Session *session, const char *sql);
+/* Run a statement, or print it. Secrets belong into args, which are neither printed nor logged. */
+const char *sql_change(Session *session, const char *sql, Args args);
+/* Return a text, or NULL, as an SQL constant. */
+const char *sql_literal(const Session *session, const char *text);
+
+/* Print the final message of a command, or with --json, an object. Returns EXIT_SUCCESS. */
+int outcome_print(Session *session, const char *node, const char *state);
+
+#endif /* CLI_SESSION_H */

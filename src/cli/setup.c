@@ -1,0 +1,260 @@
+/*
+ * setup.c
+ *	  The commands init, add and rejoin, which make a database a node.
+ *
+ * The program keeps no state. Each step asks the server whether it is done, so a command continues
+ * where it has stopped. Bad input is refused before the first change.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "files.h"
+#include "output.h"
+#include "peers.h"
+#include "session.h"
+
+#define PEER_ROLE "replp2p_peer"
+
+static Session *
+superuser_open(const char *dbname)
+{
+	Session *session = session_open(dbname);
+
+	if (strcmp(sql_value(session, "SHOW is_superuser", NO_ARGS), "on") != 0)
+		fail("Connect as a superuser, for example with \"user=postgres\".",
+			 "role \"%s\" is not a superuser at %s", PQuser(session->conn), session_place(session));
+	if (sql_value(session, "SELECT 1 WHERE pg_is_in_recovery()", NO_ARGS) != NULL)
+		fail("Connect to its primary.", "the server at %s is a standby", session_place(session));
+	return session;
+}
+
+/* Return a column of replp2p.local_node, or NULL. Unlike the views, it needs no workers. */
+static const char *
+stored_column(Session *node, const char *column)
+{
+	if (sql_value(node, "SELECT to_regclass('replp2p.local_node')", NO_ARGS) == NULL)
+		return NULL;
+	return sql_value(node, psprintf("SELECT %s FROM replp2p.local_node", column), NO_ARGS);
+}
+
+/* Return whether an earlier run has created the node. Exits if the database is another node. */
+static bool
+is_created(Session *node, Session *via)
+{
+	const char *name = stored_column(node, "node_name");
+
+	if (options.name[0] == '\0' || strlen(options.name) >= NAMEDATALEN)
+		fail("Choose a name of 1 to 63 bytes.", "invalid name of a node");
+	if (name != NULL && strcmp(name, options.name) != 0)
+		fail("Check the option -d. It names the database of the new node.",
+			 "database %s is already node \"%s\"", session_place(node), name);
+	if (name != NULL && via != NULL &&
+		strcmp(stored_column(node, "encode(group_id, 'hex')"),
+			   stored_column(via, "encode(group_id, 'hex')")) != 0)
+		fail("Check the options -d and --via.", "database %s is a node of another group",
+			 session_place(node));
+	return name != NULL;
+}
+
+/* Exit, because the user must do what was printed. */
+static void
+action_await(Session *node, const char *state)
+{
+	if (options.json)
+		(void) outcome_print(node, options.name, state);
+	exit(EXIT_ACTION);
+}
+
+/* Store the settings that a node needs. If there are any, ask for a restart. */
+static void
+settings_prepare(Session *node)
+{
+	const PGresult *settings = sql_rows(node, settings_sql, NO_ARGS);
+
+	for (int i = 0; i < PQntuples(settings); i++)
+	{
+		sql_change(node, PQgetvalue(settings, i, 0), NO_ARGS);
+		if (!options.dry_run)
+			pg_log_info("%s", PQgetvalue(settings, i, 0));
+	}
+	if (PQntuples(settings) == 0)
+		return;
+	if (options.dry_run)
+	{
+		puts("-- restart the server");
+		return;
+	}
+	if (sql_value(node, "SELECT 1 FROM pg_stat_replication", NO_ARGS) != NULL)
+		pg_log_warning("if this server has standbys, give them the same settings first");
+	pg_log_info("these settings need a restart of the server at %s:", session_place(node));
+	fprintf(stderr, "\n%s\n\n",
+			sql_value(node,
+					  "SELECT coalesce('sudo pg_ctlcluster ' || array_to_string(regexp_match("
+					  "  file, '^/etc/postgresql/([^/]+)/([^/]+)/'), ' ') || ' restart',"
+					  " format('pg_ctl restart -D %L', current_setting('data_directory')))"
+					  " FROM current_setting('config_file') file",
+					  NO_ARGS));
+	pg_log_info("then run this command again");
+	action_await(node, "needs restart");
+}
+
+/* Print what the server says against a new node, and exit if that is CRITICAL. */
+static void
+preflight_run(Session *node)
+{
+	const PGresult *findings = sql_rows(node,
+										"SELECT status, detail, hint FROM replp2p.preflight()"
+										" WHERE status <> 'OK' ORDER BY 1",
+										NO_ARGS);
+
+	for (int i = 0; i < PQntuples(findings); i++)
+	{
+		if (strcmp(PQgetvalue(findings, i, 0), "CRITICAL") == 0)
+			fail(PQgetvalue(findings, i, 2), "%s", PQgetvalue(findings, i, 1));
+		pg_log_warning("%s", text_clean(PQgetvalue(findings, i, 1)));
+		pg_log_warning_hint("%s", text_clean(PQgetvalue(findings, i, 2)));
+	}
+}
+
+/* Do all that comes before create_group() or join_group(), and return the node's dsn. */
+static const char *
+server_prepare(Session *node, Session *via)
+{
+	const char *dsn =
+		peer_dsn_choose(node,
+						via != NULL ? dsn_value(stored_column(via, "dsn"), "user") : PEER_ROLE);
+
+	if (sql_value(node, "SELECT 1 FROM pg_available_extensions WHERE name = 'replp2p'", NO_ARGS) ==
+		NULL)
+		fail("Install its package on that machine, or run \"make install\" there.",
+			 "replp2p is not installed for the server at %s", session_place(node));
+	settings_prepare(node);
+	sql_change(node, "CREATE EXTENSION IF NOT EXISTS replp2p", NO_ARGS);
+	peer_role_prepare(node, via, dsn);
+	if (options.dry_run)
+		return dsn;
+	if (!peers_can_connect(node, via, dsn))
+	{
+		pg_log_info("then run \"SELECT pg_reload_conf()\" there, and this command again");
+		action_await(node, "needs pg_hba.conf");
+	}
+	preflight_run(node);
+	pg_log_info("other nodes will connect by \"%s\"", dsn);
+	return dsn;
+}
+
+static int
+ready_await(Session *node)
+{
+	interrupt_hint =
+		"The server continues in the background. Run the command again to wait for it.";
+	node->progress = join_progress_sql;
+	sql_change(node, "SELECT replp2p.wait_for_ready('20 days')", NO_ARGS);
+	node->progress = NULL;
+	return outcome_print(node, stored_column(node, "node_name"), "active");
+}
+
+int
+command_init(void)
+{
+	Session *node = superuser_open(options.dbname);
+
+	if (!is_created(node, NULL))
+		sql_change(node,
+				   psprintf("SELECT replp2p.create_group(%s, %s)", sql_literal(node, options.name),
+							sql_literal(node, server_prepare(node, NULL))),
+				   NO_ARGS);
+	return ready_await(node);
+}
+
+/* Exit if the join would fail. The server checks again, but only after a restart. */
+static void
+join_check(Session *node, Session *via)
+{
+	const char *encoding = PQparameterStatus(via->conn, "server_encoding");
+	const char *relation = sql_value(
+		node,
+		"SELECT min(oid::regclass::text) FROM pg_class c"
+		" WHERE oid >= 16384 AND relkind IN ('r', 'p', 'v', 'm') AND relpersistence <> 't'"
+		" AND NOT EXISTS (SELECT FROM pg_depend"
+		"  WHERE (classid, objid, deptype) = (c.tableoid, c.oid, 'e'))",
+		NO_ARGS);
+
+	if (sql_value(node,
+				  "SELECT 1 WHERE $1 IN ('peer', 'read_only', 'relay')"
+				  " AND $2 IN ('everything', 'differences')",
+				  ARGS(options.role, options.copy)) == NULL)
+		fail("Try \"replp2p add --help\" for more information.",
+			 "invalid value of --role or --copy");
+	if (sql_value(via,
+				  "SELECT 1 FROM replp2p.stat_members"
+				  " WHERE node_name = $1 AND state NOT IN ('left', 'evicted')",
+				  ARGS(options.name)) != NULL)
+		fail("Choose another name.", "the group already has a node \"%s\"", options.name);
+	if (relation != NULL && strcmp(options.copy, "everything") == 0)
+		fail("Create a new database for the node. If this one was a member of the group, or is a "
+			 "copy of a member, use --copy=differences.",
+			 "database %s is not empty: it contains %s", session_place(node), relation);
+	if (strcmp(encoding, PQparameterStatus(node->conn, "server_encoding")) != 0)
+		fail(psprintf("Create a new database with ENCODING '%s' TEMPLATE template0.", encoding),
+			 "database %s does not have the encoding of the group", session_place(node));
+}
+
+int
+command_add(void)
+{
+	Session *node = superuser_open(options.dbname);
+	Session *via = superuser_open(options.via);
+	const char *dsn;
+	const char *invite;
+
+	(void) node_require(via);
+	if (is_created(node, via))
+		return ready_await(node);
+	join_check(node, via);
+	dsn = server_prepare(node, via);
+	invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
+	sql_change(node,
+			   psprintf("SELECT replp2p.join_group(%s, %s, $1, %s, %s)",
+						sql_literal(node, options.name), sql_literal(node, dsn),
+						sql_literal(node, options.role), sql_literal(node, options.copy)),
+			   ARGS(invite));
+	return ready_await(node);
+}
+
+int
+command_rejoin(void)
+{
+	Session *node = superuser_open(options.dbname);
+	Session *via = options.via != NULL ? superuser_open(options.via) : NULL;
+	const char *invite = NULL;
+	const char *dsn = NULL;
+	const char *sql;
+	PGresult *result;
+
+	if (sql_value(node, "SELECT to_regclass('replp2p.rejoining')", NO_ARGS) != NULL)
+		dsn = sql_value(node,
+						"SELECT dsn FROM replp2p.local_node"
+						" UNION ALL SELECT dsn FROM replp2p.rejoining",
+						NO_ARGS);
+	if (dsn == NULL)
+		fail("To add it to a group, use \"replp2p add\".", "database %s is not a node",
+			 session_place(node));
+	if (options.discard)
+		confirmation_require("The writes that only this node has will be lost. Continue?");
+	if (via != NULL && node_require(via) != NULL)
+		invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
+	sql = psprintf("SELECT replp2p.rejoin(%s, %s, '%s')", via != NULL ? "$1" : "NULL",
+				   sql_literal(node, peer_dsn_override(dsn)),
+				   options.discard ? "discard" : "publish");
+	if (sql_is_printed(node, sql))
+		return ready_await(node);
+	result = sql_try(node, sql, (Args) {via != NULL, &invite});
+	if (strstr(result_message(result), "there is nothing to do") == NULL)
+		result_require(result);
+	(void) ready_await(node);
+	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
+				  NO_ARGS) != NULL)
+		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");
+	return EXIT_SUCCESS;
+}

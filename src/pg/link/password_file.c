@@ -1,0 +1,149 @@
+/*
+ * password_file.c
+ *	  The password of the role for peers, in the password file of the server's user.
+ *
+ * libpq reads that file when a node connects. These functions let a superuser set up a node without
+ * a shell on its machine. They concern only lines for all hosts and ports, and change no line.
+ */
+#include "postgres.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/string.h"
+#include "fmgr.h"
+#include "lib/stringinfo.h"
+#include "miscadmin.h"
+#include "storage/fd.h"
+#include "utils/builtins.h"
+
+PG_FUNCTION_INFO_V1(rp_peer_password);
+PG_FUNCTION_INFO_V1(rp_set_peer_password);
+
+#define ALL_SERVERS "*:*:"
+
+static char *
+file_path(void)
+{
+	const char *named = getenv("PGPASSFILE");
+	char home[MAXPGPATH];
+
+	if (!superuser())
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be superuser to use the password file of the server"));
+	if (named != NULL && named[0] != '\0')
+		return pstrdup(named);
+	if (!get_home_path(home))
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FILE),
+				errmsg("the user that runs the server has no home directory"),
+				errhint("Start the server with the environment variable PGPASSFILE."));
+	return psprintf("%s/.pgpass", home);
+}
+
+/* Return the next field of a line, and advance *rest past it. */
+static char *
+field_read(const char **rest)
+{
+	StringInfo field = makeStringInfo();
+	const char *c = *rest;
+
+	for (; *c != '\0' && *c != ':'; c++)
+	{
+		c += c[0] == '\\' && c[1] != '\0';
+		appendStringInfoChar(field, *c);
+	}
+	*rest = c + (*c == ':');
+	return field->data;
+}
+
+static void
+field_append(StringInfo line, const char *field)
+{
+	if (field[0] == '\0' || strpbrk(field, "\r\n") != NULL)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("role and password must not be empty, or contain a line break"));
+	appendStringInfoChar(line, ':');
+	for (; *field != '\0'; field++)
+	{
+		if (strchr(":\\*", *field) != NULL)
+			appendStringInfoChar(line, '\\');
+		appendStringInfoChar(line, *field);
+	}
+}
+
+/* Return the password of a role for this database on all servers, or NULL. */
+static char *
+password_find(const char *path, const char *role)
+{
+	const char *here = DatumGetCString(DirectFunctionCall1(current_database, 0));
+	FILE *file = AllocateFile(path, "r");
+	char *password = NULL;
+	char *line;
+
+	if (file == NULL && errno == ENOENT)
+		return NULL;
+	if (file == NULL)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not read file \"%s\": %m", path));
+	while (password == NULL && (line = pg_get_line(file, NULL)) != NULL)
+	{
+		const char *rest;
+		const char *database;
+
+		if (strncmp(line, ALL_SERVERS, strlen(ALL_SERVERS)) != 0)
+			continue;
+		(void) pg_strip_crlf(line);
+		rest = line + strlen(ALL_SERVERS);
+		database = field_read(&rest);
+		if ((strcmp(database, "*") == 0 || strcmp(database, here) == 0) &&
+			strcmp(field_read(&rest), role) == 0)
+			password = field_read(&rest);
+	}
+	FreeFile(file);
+	return password;
+}
+
+/* SQL: peer_password(role_name name) -> text. */
+Datum
+rp_peer_password(PG_FUNCTION_ARGS)
+{
+	const char *password = password_find(file_path(), NameStr(*PG_GETARG_NAME(0)));
+
+	if (password == NULL)
+		PG_RETURN_NULL();
+	PG_RETURN_TEXT_P(cstring_to_text(password));
+}
+
+/* SQL: set_peer_password(role_name name, password text). */
+Datum
+rp_set_peer_password(PG_FUNCTION_ARGS)
+{
+	const char *path = file_path();
+	const char *role = NameStr(*PG_GETARG_NAME(0));
+	const char *password = text_to_cstring(PG_GETARG_TEXT_PP(1));
+	const char *stored = password_find(path, role);
+	StringInfo line = makeStringInfo();
+	int file;
+
+	if (stored != NULL && strcmp(stored, password) == 0)
+		PG_RETURN_VOID();
+	if (stored != NULL)
+		ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
+				errmsg("file \"%s\" has another password for role \"%s\"", path, role),
+				errhint(
+					"Groups that share a server need different roles for peers. If no node "
+					"on this machine uses the role, drop it, and remove its line from the file."));
+	/* the last line may lack its end */
+	appendStringInfoString(line, "\n" ALL_SERVERS "*");
+	field_append(line, role);
+	field_append(line, password);
+	appendStringInfoChar(line, '\n');
+	file = OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_APPEND, S_IRUSR | S_IWUSR);
+	if (file < 0 || fchmod(file, S_IRUSR | S_IWUSR) != 0 ||
+		write(file, line->data, line->len) != line->len || pg_fsync(file) != 0)
+		ereport(ERROR, errcode_for_file_access(), errmsg("could not write file \"%s\": %m", path),
+				errhint("Let the user that runs the server write it, or start the server with the "
+						"environment variable PGPASSFILE."));
+	CloseTransientFile(file);
+	PG_RETURN_VOID();
+}

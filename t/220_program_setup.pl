@@ -1,0 +1,124 @@
+# The program makes a group of three fresh servers, with passwords and TLS. The test does only what the
+# program prints. Bad input changes nothing, and no secret gets into a log or a process list.
+use strict;
+use warnings;
+use File::Spec::Functions qw(rel2abs);
+use JSON::PP;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+use Replp2p::Program;
+
+program_help_ok('replp2p');
+program_version_ok('replp2p');
+program_options_handling_ok('replp2p');
+
+my (%server, %dsn);
+$ENV{PGPASSWORD} = 'admin secret';
+foreach my $name ('berlin', 'lisbon', 'oslo')
+{
+	my $server = $server{$name} = Replp2p::Cluster->new($name);
+
+	$server->init(extra => [ '--locale=C', '--encoding=UTF8', '--auth=trust' ]);
+	system_or_bail(qw(openssl req -x509 -nodes -newkey rsa:2048 -subj /CN=test), '-keyout', $server->data_dir . '/server.key', '-out', $server->data_dir . '/server.crt');
+	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nssl = on\nlog_statement = all\nshared_preload_libraries = plpgsql\n");
+	unlink $server->data_dir . '/pg_hba.conf';
+	$server->append_conf('pg_hba.conf', "local all all trust\nhostssl all dba,plain 127.0.0.1/32 scram-sha-256");
+	restart($name);
+	$server->safe_psql('postgres', "CREATE DATABASE app; CREATE ROLE dba SUPERUSER LOGIN PASSWORD '$ENV{PGPASSWORD}'; CREATE ROLE plain LOGIN PASSWORD '$ENV{PGPASSWORD}'");
+	$dsn{$name} = 'host=127.0.0.1 dbname=app user=dba port=' . $server->port;
+}
+
+# Each server has a home directory of its own, as on different machines.
+sub restart
+{
+	my $server = $server{ $_[0] };
+	local $ENV{HOME} = rel2abs($server->basedir);
+	delete local $ENV{PGPASSWORD};
+
+	$server->stop;
+	$server->start;
+}
+
+# Run a command twice, and do what it asks for.
+sub prepare
+{
+	my ($name, @command) = @_;
+
+	program_like(\@command, 2, qr/^pg_ctl restart -D/m, "$name: it asks for a restart");
+	restart($name);
+	my ($file, $line) = program_like(\@command, 2, qr/pg_reload_conf/, "$name: then for a line")->{err} =~ /top of (.*):\n\n(.*\n)/;
+	is($line, "hostssl  app  replp2p_peer  127.0.0.1/32  scram-sha-256\n", 'which allows no more than is needed');
+	append_to_file($file, $line);
+	$server{$name}->reload;
+}
+
+sub is_untouched { return unlike(slurp_file($server{ $_[0] }->data_dir . '/postgresql.auto.conf'), qr/=/, 'none of these has changed the server') }
+
+program_like([ 'check', '-d', $dsn{berlin} ], 0, qr/^Nothing/, 'check finds nothing in an empty database');
+$server{berlin}->safe_psql('app', <<'SQL');
+CREATE TABLE item (id serial PRIMARY KEY, name text UNIQUE, lock_version int, stock int); INSERT INTO item DEFAULT VALUES;
+CREATE TABLE jobs (item int REFERENCES item, data oid); CREATE UNLOGGED TABLE scratch (); CREATE TABLE fine (id bigint NOT NULL UNIQUE);
+SQL
+is_deeply(
+	{ map { $_->{check_name} => "@{ $_->{objects} }" =~ s/public\.//r } @{ decode_json(program('check', '--json', '-d', "$dsn{berlin} user=plain")->{out}) } },
+	{ qw(no_key jobs unique_keys item_name_key foreign_keys jobs large_objects jobs.data version_columns item.lock_version),
+		qw(counters item.stock job_queues jobs small_ids item_id_seq unlogged scratch) },
+	'it finds each kind, without the extension and without rights');
+program_like([ 'check', '-d', $dsn{berlin} ], 0, qr/Hint: Add a primary key/, 'and says what to do');
+
+my @init = ('init', '--name', 'berlin', '-d', $dsn{berlin});
+program_like([ @init, '-d', "$dsn{berlin} $_->[0]" ], 1, $_->[1], "init with $_->[0]")
+  foreach [ 'password=wrong', qr/authentication failed.*hint: Check/s ], [ 'port=1', qr/hint: Start the server/ ],
+  [ 'user=plain', qr/not a superuser.*hint/s ], [ 'nonsense', qr/invalid connection string/ ];
+program_like([ @init, '--peer-dsn', 'password=x' ], 1, qr/without a password/, 'a password for peers is refused');
+program_like(['init'], 1, qr/needs the option --name/, 'a missing option');
+program_like([ @init, '--evict' ], 1, qr/has no option --evict/, 'an option of another command');
+program_like([ @init, '--dry-run' ], 0, qr/ALTER SYSTEM.*CREATE EXTENSION.*CREATE ROLE.*create_group/s, '--dry-run prints the SQL');
+program_like([ 'status', '-d', $dsn{berlin} ], 1, qr/not a node.*replp2p init/s, 'status without the extension');
+$server{berlin}->safe_psql('postgres', q{SET allow_system_table_mods = on; ALTER VIEW pg_available_extensions RENAME TO hidden;
+	CREATE VIEW pg_catalog.pg_available_extensions AS SELECT * FROM hidden WHERE name <> 'replp2p'});
+program_like([ @init, '-d', "$dsn{berlin} dbname=postgres" ], 1, qr/not installed.*make install/s, 'a server without the files of the extension');
+is_untouched('berlin');
+
+prepare('berlin', @init);
+is($server{berlin}->safe_psql('app', 'SHOW shared_preload_libraries'), 'plpgsql, replp2p', 'other libraries stay');
+program_like([ @init, '--peer-dsn', 'port=1' ], 1, qr/cannot use .*--peer-dsn/s, 'a wrong address for peers');
+program_like(\@init, 0, qr/node "berlin" is active/, "init, run $_") foreach 1, 2;
+program_like([ @init, '--name', 'other' ], 1, qr/already node "berlin"/, 'but not with another name');
+
+my %add = map { $_ => [ 'add', '--name', $_, '-d', $dsn{$_}, '--via', $dsn{berlin} ] } 'lisbon', 'oslo';
+program_like([ @{ $add{lisbon} }, '--name', 'berlin' ], 1, qr/already has a node "berlin"/, 'a name in use');
+program_like([ @{ $add{lisbon} }, '--via', $dsn{oslo} ], 1, qr/is not a node/, '--via is no member');
+program_like([ @{ $add{lisbon} }, '--role', 'king' ], 1, qr/invalid value/, 'an unknown role');
+program_like([ @{ $add{lisbon} }, '-n' ], 0, qr/create_invite.*join_group/s, 'add --dry-run');
+$server{lisbon}->safe_psql('postgres', 'CREATE TABLE precious ()');
+program_like([ @{ $add{lisbon} }, '-d', "$dsn{lisbon} dbname=postgres" ], 1, qr/not empty.*precious/, 'a database with tables');
+is_untouched('lisbon');
+prepare('lisbon', @{ $add{lisbon} });
+is_deeply(decode_json(program(@{ $add{lisbon} }, '--json')->{out}), { node_name => 'lisbon', state => 'active' }, "add, run $_") foreach 1, 2;
+
+$server{oslo}->append_conf('postgresql.conf', "replp2p.crash_point = 'stop:join_before_piece'\nreplp2p.join_workers = 1\n");
+prepare('oslo', @{ $add{oslo} });
+my $adding = program_start(@{ $add{oslo} }, '-d', "$dsn{oslo} password='$ENV{PGPASSWORD}'");
+program_await($adding, qr{\[[ #]+\] \d/\d tables, .* of \d+ kB});
+unlike(slurp_file("/proc/$adding->{pid}/cmdline"), qr/secret/, 'the process list has no password');
+is(program_stop($adding, 'INT')->{status}, 130, 'Ctrl-C during the copy');
+like($adding->{err}, qr/continues in the background/, 'says what goes on');
+my $join = $server{oslo}->safe_psql('app', q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p join'});
+Replp2p->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+kill 'CONT', $join;
+program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it');
+
+$server{oslo}->safe_psql('app', 'INSERT INTO item DEFAULT VALUES');
+ok($server{lisbon}->poll_query_until('app', 'SELECT count(*) = 2 FROM item'), 'the group replicates');
+my $password = $server{oslo}->safe_psql('app', q{SELECT replp2p.peer_password('replp2p_peer')});
+ok(slurp_file($server{$_}->logfile) !~ /\Q$password\E|replp2p1:|SCRAM-SHA-256\$/, "the log of $_ has no secret") foreach sort keys %server;
+like(($server{oslo}->psql('app', q{SELECT replp2p.set_peer_password('replp2p_peer', 'x')}))[2], qr/has another password/, 'a stored password is not replaced');
+
+my $manual = slurp_file('src/cli/replp2p.1') =~ s/\\-/-/gr;
+my @commands = program('--help')->{out} =~ /^  ([a-z]+)  /mg;
+is(join(' ', grep { index($manual, $_) < 0 } map { (".B $_", program($_, '--help')->{out} =~ /(--[a-z-]+)/g) } @commands), '', 'the manual page has all commands and options');
+command_like([ 'bash', '-c', '. src/cli/replp2p.bash; COMP_CWORD=1; _replp2p replp2p rej; echo $COMPREPLY; COMP_WORDS=(x add) COMP_CWORD=2; _replp2p replp2p --v; echo $COMPREPLY' ],
+	qr/^rejoin\n--via$/, 'bash completes both');
+done_testing();

@@ -1,0 +1,86 @@
+# The console in Chromium. Pictures of it are saved beside the logs; README.md shows one of them.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+use Replp2p::Browser;
+use Replp2p::Program;
+
+plan skip_all => 'needs the package chromium-driver' unless -x '/usr/bin/chromedriver';
+
+my $g = Replp2p->group([ 'berlin', 'lisbon', 'boston' ], conf => "replp2p.location = Europe\n",
+	options => { boston => { conf => "replp2p.location = America\n" } },
+	schema => 'CREATE TABLE item (id int PRIMARY KEY, n int); INSERT INTO item VALUES (1, 0); CREATE TABLE archive (id int PRIMARY KEY)');
+my $server = program_start('serve', '--listen=0', '--interval=1', '-d', $g->node('berlin')->connstr('postgres'));
+my ($url) = program_await($server, qr{(http://\S+)\n});
+my $browser = Replp2p::Browser->new;
+sub text { return $browser->value("document.getElementById('$_[0]').textContent") }
+sub count { return $browser->value("document.querySelectorAll('$_[0]').length") }
+sub shows { my ($id, $pattern, $name) = @_; return ok($g->wait_until(sub { text($id) =~ $pattern }), $name) || diag text($id), text('failure') }
+
+$browser->visit($url);
+shows('verdict', qr/3 of 3 nodes active/, 'the page shows the group');
+shows('picture', qr/Europe.*America.*berlin/, 'by location');
+ok($g->wait_until(sub { count('.flow') == 5 && count('.cut') == 0 }), 'with the ways of the changes; those of boston cross to Europe once');
+
+my $script = $g->node('berlin')->basedir . '/load.sql';
+append_to_file($script, "UPDATE item SET n = n + 1;\n");
+my @clients = map { $g->pgbench($_->[0], '-f', $script, '-R', $_->[1], '-T', 3600) } [ berlin => 60 ], [ lisbon => 30 ], [ boston => 10 ];
+$g->sql('berlin', q{SELECT replp2p.set_placement('archive', nodes => '{berlin,lisbon}')});
+shows('throughput', qr/berlin [1-9]/, 'it shows writes');
+shows('conflicts', qr/public.item[1-9]/, 'conflicts');
+shows('placements', qr/public.archiveberlin, lisbon$/, 'and placements');
+
+$g->set('berlin', 'replp2p.unreachable_peers', 'boston');
+shows('routes', qr/between berlin and boston is cut.*boston gets the changes of berlin through lisbon/, 'a cut link, and the detour');
+ok($g->wait_until(sub { count('.flow') == 4 && count('.cut') == 1 }), 'the picture has both');
+shows('findings', qr/WARNING.*unreachable_peers/, 'so have the findings');
+
+my %background;
+foreach my $device ([ 1200, 1060, 'light' ], [ 1200, 1060, 'dark' ], [ 375, 1700, 'light' ])
+{
+	$browser->device(@$device);
+	my $before = text('updated');
+	$g->wait_until(sub { text('updated') ne $before }) or die 'the page stands still';
+	is($browser->value('document.documentElement.scrollWidth'), $device->[0], "it fits a screen of @$device");
+	$background{ $device->[2] } = $browser->value('getComputedStyle(document.body).backgroundColor');
+	$browser->screenshot("console-$device->[0]-$device->[2]");
+}
+isnt($background{light}, $background{dark}, 'it follows the color scheme');
+$g->halt($_) foreach @clients;
+$g->set('berlin', 'replp2p.unreachable_peers', '');
+ok($g->wait_until(sub { count('.cut') == 0 }), 'the link is back');
+
+$g->sql('berlin', 'ALTER TABLE item RENAME TO "<img src=x>"');
+$g->set('lisbon', 'replp2p.location', '<img src=y>');
+shows('conflicts', qr/<img src=x>/, 'the name of a table is text');
+shows('nodes', qr/<img src=y>/, 'so is a location');
+is(count('img'), 0, 'neither is markup');
+is($browser->value("performance.getEntriesByType('resource').filter(r => !r.name.startsWith('$url')).length"), 0, 'it loads nothing from elsewhere');
+
+$g->sync;
+$g->change_alone('boston', '"<img src=x>"', 'UPDATE "<img src=x>" SET n = -1');
+$g->set('boston', 'replp2p.crash_point', 'stop:repair_before_commit');
+my $repair = program_start(qw(repair --yes --from berlin -t), '"<img src=x>"', '-d', $g->node('boston')->connstr('postgres'));
+shows('progress', qr/boston repairs .* from berlin/, 'a repair');
+resume('boston', 'repair');
+program_stop($repair);
+$g->add_cluster('oslo', conf => "replp2p.crash_point = 'stop:join_before_commit'\n");
+my $add = program_start(qw(add --name oslo -d), $g->node('oslo')->connstr('postgres'), '--via', $g->node('berlin')->connstr('postgres'));
+shows('progress', qr/oslo joins.* of \d tables/, 'a join');
+resume('oslo', 'join');
+is(program_stop($add)->{status}, 0, 'add also works for a group that was made with SQL');
+
+# Let a worker continue that stops at a crash point.
+sub resume
+{
+	my $pid = $g->pid(@_);
+
+	$g->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die 'it does not stop';
+	kill 'CONT', $pid;
+}
+
+program_stop($server, 'TERM');
+shows('failure', qr/out of date/, 'old data is marked');
+done_testing();
