@@ -180,6 +180,17 @@ command_verify(void)
 	return EXIT_ACTION;
 }
 
+/* Only a superuser can tell. For other roles, repair() then reports an error. */
+static bool
+is_set_aside(Session *node)
+{
+	return PQntuples(
+			   sql_try(node,
+					   psprintf("SELECT FROM replp2p.aside_tables WHERE relation = %s::regclass",
+								table_literal(node)),
+					   NO_ARGS)) > 0;
+}
+
 int
 command_repair(void)
 {
@@ -200,11 +211,7 @@ command_repair(void)
 		fail("Name it with --from.", "it is not clear which node has the right rows");
 	arguments = psprintf("%s, %s", table_literal(node), sql_literal(node, from));
 	preview = psprintf("SELECT * FROM replp2p.repair(%s, dry_run => true)", arguments);
-	if (sql_value(node,
-				  psprintf("SELECT 1 FROM replp2p.tables WHERE relation = %s::regclass"
-						   " AND warning ~ 'set aside'",
-						   table_literal(node)),
-				  NO_ARGS) != NULL)
+	if (is_set_aside(node))
 		pg_log_warning("the table was set aside, so its differences cannot be shown");
 	else if (!sql_is_printed(node, preview) && !differences_print(node, preview))
 		return EXIT_SUCCESS;
