@@ -1,6 +1,6 @@
 # Servers of two versions in one group, and an upgrade without downtime.
 #
-# The test follows the runbook in contrib/docs/operations.md ("Upgrading PostgreSQL") step by step,
+# The test follows the runbook in contrib/docs/upgrades.md ("Upgrading PostgreSQL") step by step,
 # while an application writes: nodes of the newer version join a group of older ones, clients move,
 # and the older nodes leave. No committed transaction may be missing at the end. While both versions
 # are in the group, values of all types replicate in both directions, and a node of the older

@@ -18,7 +18,7 @@ use Replp2p;
 # In the order in which their examples run: the first page forms the group, and later pages may use
 # the tables of earlier ones.
 my @names = ('README.md', map { "contrib/docs/$_.md" }
-	  qw(conflicts placement operations schema monitoring setup security limits reference glossary));
+	  qw(conflicts placement operations recovery upgrades errors schema monitoring setup security limits reference glossary));
 my %page = map { $_ => slurp_file($_) } @names;
 
 #

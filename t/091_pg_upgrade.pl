@@ -1,10 +1,10 @@
 # pg_upgrade of a node makes a clone of the node, which is not a node itself, and says so.
 #
-# The test upgrades a node of a group of two by pg_upgrade, which contrib/docs/operations.md advises
+# The test upgrades a node of a group of two by pg_upgrade, which contrib/docs/upgrades.md advises
 # against ("Not with pg_upgrade"). pg_upgrade must end without an error, because the old cluster may
 # be unusable by then. From PostgreSQL 17 on it also copies the replication slot of the node.
 # Nothing would ever use that slot, so it must be dropped, or the new cluster keeps its WAL forever.
-# Then the test makes the database a node again, as operations.md says.
+# Then the test makes the database a node again, as upgrades.md says.
 #
 # This needs a second server of another major version: see t/088_major_upgrade.pl.
 use strict;

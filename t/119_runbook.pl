@@ -1,6 +1,6 @@
 # The runbook works as written. The test brings a node into each kind of trouble that
-# contrib/docs/operations.md describes. It waits until health() names it, and then pastes the commands of
-# that page into psql or a shell. It replaces only hosts, folders and the invite. No command may fail.
+# the manual describes. It waits until health() names it, and then pastes the commands of
+# the manual into psql or a shell. It replaces only hosts, folders and the invite. No command may fail.
 use strict;
 use warnings;
 use IPC::Run;
@@ -12,7 +12,7 @@ use Replp2p;
 $Replp2p::DB = 'app';
 $Replp2p::PEER = 'replp2p_peer';
 my $HOUR = 3600;
-my $page = slurp_file('contrib/docs/operations.md');
+my $page = join "\n", map { slurp_file("contrib/docs/$_.md") } qw(operations recovery errors);
 my $conf = "replp2p.dead_after = 2s\n";
 my $g = Replp2p->group([ 'berlin', 'lisbon' ], conf => $conf,
 	options => { lisbon => { Replp2p->faked_clock('lisbon') } },
@@ -25,7 +25,7 @@ my $last = 0;
 sub block
 {
 	my ($heading, $first) = @_;
-	my ($section) = $page =~ /^#+ \Q$heading\E\n(.*?)(?=^#|\z)/ms or die "operations.md has no section \"$heading\"";
+	my ($section) = $page =~ /^#+ \Q$heading\E\n(.*?)(?=^#|\z)/ms or die "the manual has no section \"$heading\"";
 	my ($block) = grep { /^ *\Q$first\E/ } $section =~ /^ *```\w*\n(.*?)^ *```$/msg;
 	die "no block of \"$heading\" begins with $first" unless defined $block;
 	return $block =~ s/^ +//mgr;

@@ -22,7 +22,7 @@ sub make
 	return { what => 'port', cluster => $cluster, named => qr/ members WARNING .*"$node"/ };
 }
 
-# As operations.md says under "A node has moved".
+# As recovery.md says under "A node has moved".
 sub mend
 {
 	my ($self, $group, $fault) = @_;

@@ -45,7 +45,7 @@ sub make
 		named => qr/^$node own_log CRITICAL .*restored from an older backup/ };
 }
 
-# As operations.md says under "Join again".
+# As recovery.md says under "Join again".
 sub mend
 {
 	my ($self, $group, $fault) = @_;
