@@ -2,14 +2,18 @@
 #   - Every SQL example of README.md and contrib/docs runs on two nodes. They are set up as
 #     README.md says, with its lines for postgresql.conf and pg_hba.conf, and its five steps.
 #   - The reference has every function, view, column and setting that exists, and no other.
+#     Each function has a heading and an example. These examples run in a second group.
+#   - Concurrent writes end as applications.md says.
 #   - monitoring.md describes every check of health().
-#   - Links lead to pages and headings that exist.
+#   - Links lead to pages and headings that exist, and the index has every page.
 #
 # Examples are blocks marked ```sql, and SELECT statements in running text. The test replaces only
-# what depends on the reader's environment: hosts, tokens and invites.
+# what depends on the reader's environment: hosts, tokens, invites and ids.
 use strict;
 use warnings;
-use File::Basename qw(dirname);
+use File::Basename qw(basename dirname);
+use File::Path qw(rmtree);
+use List::Util qw(uniq);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -17,8 +21,9 @@ use Replp2p;
 
 # In the order in which their examples run: the first page forms the group, and later pages may use
 # the tables of earlier ones.
-my @names = ('README.md', map { "contrib/docs/$_.md" }
-	  qw(conflicts placement operations recovery upgrades errors schema monitoring setup security limits reference glossary));
+my @names = uniq('README.md',
+	(map { "contrib/docs/$_.md" } qw(applications conflicts placement operations)),
+	glob('contrib/docs/*.md'));
 my %page = map { $_ => slurp_file($_) } @names;
 
 #
@@ -45,6 +50,9 @@ foreach my $name (@names)
 	is_deeply(\@broken, [], "$name: links lead somewhere");
 }
 
+is_deeply([ grep { $page{'contrib/docs/README.md'} !~ /\]\(\Q$_\E\)/ } grep { !/README/ } map { basename($_) } @names ],
+	[], 'the index has every page');
+
 #
 # The examples.
 #
@@ -65,22 +73,24 @@ foreach my $name ('berlin', 'lisbon')
 		"SELECT error FROM pg_hba_file_rules WHERE error IS NOT NULL AND error !~ 'SSL is disabled'");
 	is($faults, '', "$name takes the line for pg_hba.conf");
 }
-$cluster{berlin}->safe_psql('app', 'CREATE TABLE guest (id int PRIMARY KEY, name text)');
+$cluster{berlin}->safe_psql('app', 'CREATE TABLE guest (id int PRIMARY KEY, name text); CREATE ROLE reports');
 
 # On which node a statement runs: the first match counts. Other statements run on both nodes.
 my @places = (
 	[ qr/create_group|create_invite|current_token|replicate_ddl/ => 'berlin' ],
 	[ qr/join_group|wait_for_token|leave_group/ => 'lisbon' ],
-	[ qr/'lisbon'/ => 'berlin' ]);
+	[ qr/'lisbon'|^ALTER ROLE/ => 'berlin' ]);
 my %remembered;    # results of functions that later statements need
 
 my @last;          # examples after which there is no group of two any more
-foreach my $name (@names)
+foreach my $name (grep { !/reference/ } @names)
 {
 	foreach my $example (examples($page{$name}))
 	{
 		if (grep { /leave_group/ } @$example) { push @last, [ $name, $example ] }
-		else { run_example($name, $example) }
+		elsif ($name =~ /applications/) { run_statements($name, 'berlin', @$example) }
+		# pg_repack may not be installed
+		elsif ($example->[0] !~ /repack\./) { run_example($name, $example) }
 	}
 }
 is($cluster{lisbon}->safe_psql('app', 'SELECT name FROM guest'), 'Ana', 'a token brings the row');
@@ -132,10 +142,11 @@ sub run_statements
 	my $text = join ";\n", @statements;
 
 	$cluster{berlin}->safe_psql('app', "INSERT INTO guest VALUES (1, 'Ana') ON CONFLICT DO NOTHING")
-	  if $text =~ /current_token/;
+	  if $text =~ /current_token/ && $page =~ /operations/;
 	(my $own = $text) =~ s/host=(\w+)\.example/$reach->($1)/ge;
 	$own =~ s/'replp2p1:\.\.\.'/'$remembered{create_invite}'/;
 	$own =~ s/'t1:\.\.\.'/'$remembered{current_token}'/;
+	$own =~ s/\(42\)/($remembered{id})/;
 	foreach my $name ($at eq 'both' ? sort keys %cluster : $at)
 	{
 		my ($out, $err) = ('', '');
@@ -151,6 +162,64 @@ sub run_statements
 		$remembered{$1} = (split /\n/, $out)[-1] if $statements[-1] =~ /replp2p\.(\w+)\(/;
 	}
 }
+
+sub sql { return $cluster{ $_[0] }->safe_psql('app', $_[1]) }
+
+sub await
+{
+	my ($name, $condition) = @_;
+	$cluster{$name}->poll_query_until('app', $condition) or die "timeout on $name: $condition";
+}
+
+# Wait until each node has the changes of the other one.
+sub sync
+{
+	foreach my $way ([ 'berlin', 'lisbon' ], [ 'lisbon', 'berlin' ])
+	{
+		my $token = sql($way->[0], 'SELECT replp2p.current_token()');
+		sql($way->[1], "SELECT replp2p.wait_for_token('$token', '3 minutes')");
+	}
+}
+
+# Run SQL on berlin and then on lisbon, which does not see the first write. Return both results.
+sub concurrently
+{
+	my ($text) = @_;
+	sync();
+	sql($_, 'SELECT replp2p.pause_apply()') foreach keys %cluster;
+	my @results = map { sql($_, $text) } sort keys %cluster;
+	sql($_, 'SELECT replp2p.resume_apply()') foreach keys %cluster;
+	sync();
+	return @results;
+}
+
+#
+# What applications.md says of concurrent writes.
+#
+
+# Return the statement of that page that begins like this.
+sub statement
+{
+	my ($start) = @_;
+	my ($found) = grep { /^\Q$start/ } map { @$_ } examples($page{'contrib/docs/applications.md'});
+	return $found // die "applications.md has no $start";
+}
+
+my @ids = concurrently(statement('INSERT INTO account') =~ s/'ana'/'eva'/r);
+isnt($ids[0], $ids[1], 'two nodes accept one login, with different ids');
+is(sql('berlin', "SELECT id FROM account WHERE login = 'eva'"), $ids[1], 'the later row stays');
+like(sql('berlin', statement('SELECT row, displaced_by')), qr/eva/, 'the other one is displaced');
+
+sql('berlin', 'UPDATE shelf SET stock = 1');
+concurrently(statement('UPDATE shelf'));
+is(sql('berlin', 'SELECT stock FROM shelf'), -1, 'a counter keeps both sales of the last item');
+
+sql('berlin', 'UPDATE document SET version = 1');
+is_deeply([ concurrently(statement('UPDATE document')) ], [ 2, 2 ], 'a version check passes on both nodes');
+is(sql('berlin', statement('SELECT row, origin')) =~ tr/\n//, 1, 'both versions are siblings');
+
+sql('berlin', "INSERT INTO job (site, task) VALUES ('berlin', 'twice')");
+is(scalar(grep { /twice/ } concurrently(statement('DELETE FROM job'))), 2, 'two nodes can take one job');
 
 #
 # The reference.
@@ -172,11 +241,18 @@ sub same_lists
 my ($functions, $views, $settings) = $reference =~ /^##+ Functions$(.*)^##+ Views$(.*)^##+ Settings$(.*)/ms
   or die 'reference.md needs the headings Functions, Views and Settings, in this order';
 
-# of each row of a table only the first cell counts, because others may mention functions, too
-$functions =~ s/^(\|[^|]*\|).*/$1/mg;
-
-# name(arguments) without defaults
-my @functions = map { s/ DEFAULT [^,)]*//gr } $functions =~ /`(\w+\([^`]*?\))(?: → [^`]*)?`/g;
+# A function for users has a section that begins with its signature. The others are only listed.
+my %section = $functions =~ /^#### (\w+)\n(.*?)(?=^#|\z)/msg;
+my ($listed) = $functions =~ /^### Internal functions$(.*)/ms;
+my @functions = $listed =~ /`(\w+\([^`]*\))`/g;    # name(arguments) without defaults
+my %result;
+foreach my $name (sort keys %section)
+{
+	my ($call, $result) = ($section{$name} =~ s/\s+/ /gr) =~ /^ ```text ($name\(.*?\)) → (.*?) ```/
+	  or die "the section of $name does not begin with its signature";
+	push @functions, $call =~ s/ DEFAULT [^,)]*//gr;
+	$result{$name} = $result;
+}
 my @there = split /\n/, $node->safe_psql('app', <<'SQL');
 SELECT proname || '(' || coalesce((
 	SELECT string_agg(CASE m WHEN 'b' THEN 'INOUT ' ELSE '' END || n || ' ' || format_type(t, NULL), ', ' ORDER BY i)
@@ -186,7 +262,6 @@ FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace
 SQL
 # not for users
 my $internal = qr/^(?:get_stat_|get_sequences|get_placements|get_dumped_settings|set_sequence|get_table_handlers|node_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
-my %result = $functions =~ /`(\w+)\([^`]*?\) → ([^`]*)`/g;
 same_lists(\@there, \@functions, 'functions');
 
 # results
@@ -197,6 +272,7 @@ SELECT proname, CASE WHEN prorettype <> 'record'::regtype THEN pg_get_function_r
 FROM pg_proc p WHERE pronamespace = 'replp2p'::regnamespace AND prokind = 'f'
 SQL
 delete $returns{$_} foreach grep { /$internal/ } keys %returns;
+same_lists([ keys %returns ], [ keys %section ], 'headings of functions');
 is_deeply(\%result, \%returns, 'the reference has the types of results');
 
 my %columns = $views =~ /^\| `(\w+)` \|.*\| ([^|]*) \|$/mg;
@@ -288,5 +364,81 @@ run_example(@$_) foreach @last;
 $cluster{berlin}->poll_query_until('app',
 	"SELECT state = 'left' FROM replp2p.stat_members WHERE node_name = 'lisbon'")
 	or die 'lisbon does not leave';
+
+#
+# The examples of the reference, from the creation of a group to its end.
+#
+
+foreach my $name (sort keys %cluster)
+{
+	$cluster{$name}->stop;
+	$cluster{$name} = Replp2p->cluster("${name}_2", no_extension => 1, conf => "replp2p.dead_after = 2s\n");
+	$cluster{$name}->safe_psql('postgres', 'CREATE DATABASE app');
+}
+run_example('README.md', grep { $_->[0] =~ /^CREATE EXTENSION/ } examples($page{'README.md'}));
+run_statements('reference.md', 'berlin', @$_) foreach examples($reference =~ s/^#### .*?(?=^#)//msgr);
+
+# Run the examples of functions on a node.
+sub show
+{
+	my ($at, @names) = @_;
+	foreach my $name (@names)
+	{
+		my @statements = map { @$_ } examples(delete $section{$name} // '');
+		ok(scalar(grep { /replp2p\.$name\(/ } @statements), "$name has an example") or next;
+		run_statements('reference.md', $at, @statements);
+	}
+}
+
+# Restart a node without its replication slot.
+sub lose_slot
+{
+	my ($name) = @_;
+	$cluster{$name}->stop;
+	rmtree([ glob($cluster{$name}->data_dir . '/pg_replslot/*') ]);
+	$cluster{$name}->start;
+	await($name, "SELECT state = 'detected' FROM replp2p.stat_members WHERE self");
+}
+
+show('berlin', qw(preflight create_group wait_for_ready create_invite));
+show('lisbon', 'join_group');
+sql('lisbon', 'SELECT replp2p.wait_for_ready()');
+
+lose_slot('lisbon');
+show('lisbon', 'rejoin');
+sql('lisbon', 'SELECT replp2p.wait_for_ready()');
+
+concurrently('INSERT INTO product SELECT 1, node_name FROM replp2p.stat_members WHERE self');
+$remembered{id} = sql('berlin', 'SELECT max(id) FROM replp2p.conflicts');
+show('berlin', qw(revert_conflict current_token));
+show('lisbon', 'wait_for_token');
+is(sql('lisbon', 'SELECT name FROM product'), 'berlin', 'the loser is back');
+
+# A change fails and is skipped, so that there is a row to repair.
+my $alter = 'SET replp2p.replicate_ddl = off; ALTER TABLE product ALTER name';
+sql('berlin', "$alter SET NOT NULL");
+sql('lisbon', 'INSERT INTO product VALUES (2, NULL)');
+await('berlin', 'SELECT count(*) = 1 FROM replp2p.failed_changes');
+$remembered{id} = sql('berlin', 'SELECT id FROM replp2p.failed_changes');
+show('berlin', qw(retry_failed skip_failed));
+sync();
+sql('berlin', "$alter DROP NOT NULL");
+show('berlin', qw(verify repair));
+ok($remembered{verify}, 'verify() has found the skipped row');
+is(sql('berlin', 'SELECT count(*) FROM product'), 2, 'repair() has copied it');
+
+# These need no special state, and run in the order of the page.
+show('berlin', grep { $section{$_} && !/^(?:evict_node|restore_group|leave_group)$/ } $functions =~ /^#### (\w+)$/mg);
+
+# A node that has a replica of a placed table cannot leave.
+sql('berlin', 'DROP TABLE event');
+sync();
+$cluster{lisbon}->stop;
+show('berlin', 'evict_node');
+lose_slot('berlin');
+show('berlin', 'restore_group');
+sql('berlin', 'SELECT replp2p.wait_for_ready()');
+show('berlin', 'leave_group');
+is_deeply([ keys %section ], [], 'the example of each function has run');
 
 done_testing();
