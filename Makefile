@@ -21,13 +21,14 @@
 #   make sim-plants                                       does that find the bugs that are planted in it?
 #   make sim-gossip NODES=50 LOSS=0.3 SEED=n              failure detection and gossip in simulated groups
 #   make torture NODES=3 SECONDS=60 NEMESES=all SEED=n    live clusters under faults, and checkers
+#   make docs                                             the manual as a site with search; checks its links
 #   make deb                                              Debian packages for the servers of this Debian
 #   make dist                                             the release for PGXN, a zip file
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-tools check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-gossip torture deb dist mixed format lint-deps compile_commands.json
+	fuzz sim sim-plants sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -44,6 +45,7 @@ check: lint-deps
 	@contrib/dev/check
 
 check-long: lint-deps
+	@contrib/dev/install-deps mkdocs
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 	@contrib/dev/check --long
 
@@ -86,6 +88,10 @@ format: lint-deps
 
 compile_commands.json: deps
 	@contrib/dev/compile-commands >$@
+
+docs:
+	@contrib/dev/install-deps mkdocs
+	@contrib/dev/docs-site
 
 fuzz:
 	@contrib/dev/install-deps clang libclang-rt-dev
