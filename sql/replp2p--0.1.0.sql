@@ -28,7 +28,6 @@ CREATE TABLE replp2p.local_node (
 	sponsor_dsn text,						-- while joining
 	sponsor_id bytea,
 	copy_differences boolean NOT NULL DEFAULT false,	-- join_group(copy => 'differences')
-	unshared_rows boolean NOT NULL DEFAULT false,	-- include_table() has included rows that no other node may have
 	last_conflict bigint NOT NULL DEFAULT 0,	-- the last row of conflict_history that an earlier node has left
 	membership_serial bigint NOT NULL DEFAULT 0,
 	handler_serial bigint NOT NULL DEFAULT 0
@@ -427,6 +426,11 @@ CREATE TABLE replp2p.truncated_tables (
 	epoch integer NOT NULL
 );
 
+-- Tables that had rows at include_table(), which no other node may have. Until verify() finds them equal.
+CREATE TABLE replp2p.included_tables (
+	relation oid PRIMARY KEY
+);
+
 -- Tables that may differ between the nodes (src/pg/conflict/doubts.c). A join copies it.
 CREATE TABLE replp2p.doubted_tables (
 	relation regclass PRIMARY KEY,
@@ -562,6 +566,7 @@ CREATE TABLE replp2p.former_node (
 	next_xid bigint NOT NULL,				-- 0: clients may have written what capture has not seen
 	origins oid[] NOT NULL,					-- the replication origins of its members
 	unclear oid[] NOT NULL,					-- tables whose rows do not follow from the vector
+	included oid[] NOT NULL,				-- of included_tables
 	tracked oid[] NOT NULL					-- tables with a conflict handler or a merge
 );
 
@@ -606,6 +611,7 @@ COMMENT ON TABLE replp2p.sent_mark IS 'a point up to which another member has th
 COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
 COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin() since restore_group(); internal';
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
+COMMENT ON TABLE replp2p.included_tables IS 'tables with rows from before include_table(); internal';
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
 COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
 COMMENT ON TABLE replp2p.sequence_marks IS 'values that the sequences of members have not passed; internal';
@@ -1793,6 +1799,7 @@ ALTER TABLE replp2p.sibling_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.displaced_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.displacing_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.included_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.owed_values ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sequence_marks ENABLE ROW LEVEL SECURITY;

@@ -66,6 +66,7 @@ is($g->sql('a', 'SELECT * FROM replp2p.verify(); SELECT * FROM replp2p.fk_violat
 is(join(' ', slurp_file($g->node('a')->logfile) =~ /reading all rows of table (\S+)/g), '', 'no table was read as a whole');
 
 $g->set('a', 'replp2p.crash_point', undef);
+$g->change_alone('a', 'typed', q{INSERT INTO typed VALUES ('y', 'only here')});
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 $g->lose_slot('a', q{INSERT INTO counted VALUES (0, 0); BEGIN; DELETE FROM t WHERE id = 40; INSERT INTO t VALUES (3000); COMMIT;}
 	  . join '', map { "INSERT INTO t (id, parent) VALUES ($_, $_ - 1);" } 3001 .. 3040);
@@ -74,4 +75,5 @@ $g->sql('a', 'SELECT replp2p.rejoin()');
 $g->ready('a');
 $g->sync;
 is($g->sql('b', 'SELECT (SELECT min(id) FROM counted), max(id) FROM t'), '0|2004', 'a long chain of references withholds nothing else');
+is($g->sql('a', q{SELECT count(*) FROM replp2p.conflicts WHERE key ->> 'name' = 'only here'}), 1, 'nor does a row from before include_table(), which is kept');
 done_testing();

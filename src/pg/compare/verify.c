@@ -384,6 +384,7 @@ results_store(const List *results)
 		if (XactReadOnly)
 			return;
 		(void) rp_catalog_execute(
+			"WITH equal AS (DELETE FROM replp2p.included_tables WHERE relation = $1 AND $3 = 0) "
 			"INSERT INTO replp2p.verified_tables VALUES ($1, pg_catalog.clock_timestamp(), $2, $3)"
 			" ON CONFLICT (relation) DO UPDATE SET verified_at = excluded.verified_at,"
 			" rows = excluded.rows, differences = excluded.differences",

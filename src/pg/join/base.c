@@ -384,6 +384,8 @@ rp_base_may_lack(const RpBase *base, TupleTableSlot *row)
 {
 	TransactionId xmin = xmin_of(row);
 
+	if (list_member_oid(base->former.included, row->tts_tableOid))
+		return true;
 	if (base->has_all)
 		return false;
 	if (base->commits != NULL)
@@ -415,9 +417,10 @@ rp_base_written(const RpBase *base, Oid table)
 
 		written = found != NULL ? *found : (RpWritten) {table, true, NIL, true};
 	}
+	written.knows_keys =
+		(written.knows_keys || base->has_all) && !list_member_oid(base->former.included, table);
 	if (!written.knows_keys)
 		written.keys = NIL;
-	written.knows_keys |= base->has_all;
 	return written;
 }
 

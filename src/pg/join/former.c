@@ -115,9 +115,9 @@ row_insert(RpNode *node, bool discards, bool is_known)
 	(void) rp_catalog_run(
 		"INSERT INTO replp2p.former_node SELECT node_id, epoch, (SELECT count(*)"
 		"  FROM replp2p.membership m WHERE change = 'a' AND m.node_name = n.node_name),"
-		" $1, $2 AND NOT unshared_rows, $3, coalesce((SELECT mark FROM replp2p.sent_mark), ''),"
+		" $1, $2, $3, coalesce((SELECT mark FROM replp2p.sent_mark), ''),"
 		" $4, $5, ARRAY(SELECT roident FROM pg_replication_origin WHERE roname ^@ $6),"
-		" ARRAY(" RP_UNCLEAR_TABLES "),"
+		" ARRAY(" RP_UNCLEAR_TABLES "), ARRAY(TABLE replp2p.included_tables),"
 		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers) FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
 }
@@ -173,6 +173,7 @@ rp_former_read(void)
 		former.mark = rp_sent_mark_read("former_node");
 		former.origins = oids_read("origins", caller);
 		former.unclear = oids_read("unclear", caller);
+		former.included = oids_read("included", caller);
 		former.tracked = oids_read("tracked", caller);
 	}
 	rp_catalog_close(&catalog);

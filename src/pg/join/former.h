@@ -28,6 +28,7 @@ typedef struct RpFormer
 	int nversions;
 	uint64 next_xid; /* 0: clients may have written what capture has not seen */
 	List *origins;   /* OIDs: its replication origins */
+	List *included;  /* OIDs: tables whose old rows may be nowhere else */
 	List *unclear;   /* OIDs: RP_UNCLEAR_TABLES */
 	List *tracked;   /* OIDs: tables with a conflict handler or a merge */
 	bool discards;

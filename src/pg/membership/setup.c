@@ -266,7 +266,7 @@ rp_setup_insert(const RpNewNode *node)
 		"violated_keys",    "rejoining",           "truncated_tables",
 		"sequence_marks",   "doubted_tables",      "owed_values",
 		"role_generations", "renamed_schemas",     "forgotten_seqs",
-		"sent_mark"};
+		"sent_mark",        "included_tables"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

@@ -36,6 +36,7 @@ static const struct
 	{"doubted_tables", TABLE_EXISTS},
 	{"excluded_tables", TABLE_EXISTS},
 	{"failed_triggers", TABLE_EXISTS}, /* the work of a dropped trigger is still missing */
+	{"included_tables", TABLE_EXISTS},
 	{"relaxed_constraints", CONSTRAINT_EXISTS},
 	{"restored_settings", TABLE_EXISTS},
 	{"sequence_marks", TABLE_EXISTS},

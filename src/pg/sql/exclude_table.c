@@ -108,9 +108,12 @@ table_change(Oid relation, bool exclude, bool copies)
 		 * a join must compare its rows, and keep those that it replaces: no other node may have
 		 * them
 		 */
+		RpArg table = rp_arg_oid(relation);
+
 		rp_catalog_run("WITH f AS (UPDATE replp2p.former_node SET is_known = false)"
-					   " UPDATE replp2p.local_node SET unshared_rows = true",
-					   SPI_OK_UPDATE, NULL, 0);
+					   " INSERT INTO replp2p.included_tables SELECT $1"
+					   " UNION SELECT relid::oid FROM pg_partition_tree($1) ON CONFLICT DO NOTHING",
+					   SPI_OK_INSERT, &table, 1);
 		if (!copies)
 			ereport(NOTICE,
 					errmsg("existing rows of table \"%s\" are not copied to other nodes",

@@ -22,6 +22,7 @@ void rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const 
 #define RP_UNCLEAR_TABLES \
 	"SELECT oid FROM pg_class WHERE oid IN (SELECT relation FROM replp2p.displaced_rows" \
 	" UNION SELECT relation FROM replp2p.doubted_tables" \
+	" UNION SELECT relation FROM replp2p.included_tables" \
 	" UNION SELECT relation FROM replp2p.aside_tables" \
 	" UNION SELECT relation FROM replp2p.verified_tables WHERE differences > 0)"
 
