@@ -17,6 +17,9 @@
 	" SET jit = off; SET client_min_messages = error; SET statement_timeout = " CppAsString2( \
 		QUERY_TIMEOUT_MS)
 
+/* Fails without the extension. An ordinary role could then have created a schema replp2p. */
+#define EXTENSION_CHECK "SELECT pg_get_object_address('extension', '{replp2p}', '{}')"
+
 void
 dsn_append(StringInfo dsn, const char *keyword, const char *value)
 {
@@ -67,10 +70,16 @@ char *
 dsn_for_member(const char *own, const char *member)
 {
 	static const char *const address[] = {"host", "hostaddr", "port", "dbname"};
+	char *sslmode = dsn_value(member, "sslmode");
 	StringInfoData dsn;
 
 	initStringInfo(&dsn);
-	appendStringInfoString(&dsn, own);
+	/* the user's own choice counts before that of the group */
+	if (getenv("PGSSLMODE") == NULL && getenv("PGSERVICE") == NULL &&
+		strstr(own, "service=") == NULL)
+		dsn_append(&dsn, "sslmode", sslmode);
+	free(sslmode);
+	appendStringInfo(&dsn, " %s", own);
 	for (size_t i = 0; i < lengthof(address); i++)
 	{
 		char *value = dsn_value(member, address[i]);
@@ -175,17 +184,27 @@ reader_open(Reader *reader)
 	return result;
 }
 
+static PGresult *
+reader_run(Reader *reader, const char *sql, Args args)
+{
+	if (!PQsendQueryParams(reader->conn, sql, args.n, NULL, args.values, NULL, NULL, 0))
+		return reader_close(reader);
+	return reader_receive(reader);
+}
+
 PGresult *
 reader_query(Reader *reader, const char *sql, Args args)
 {
-	PGresult *error;
+	PGresult *result;
 
 	/* a server sends something to an idle client when it closes the connection */
 	if (reader->conn != NULL && poll(&(struct pollfd) {PQsocket(reader->conn), POLLIN}, 1, 0) != 0)
 		PQclear(reader_close(reader));
-	if (reader->conn == NULL && (error = reader_open(reader)) != NULL)
-		return error;
-	if (!PQsendQueryParams(reader->conn, sql, args.n, NULL, args.values, NULL, NULL, 0))
-		return reader_close(reader);
-	return reader_receive(reader);
+	if (reader->conn == NULL && (result = reader_open(reader)) != NULL)
+		return result;
+	result = reader_run(reader, EXTENSION_CHECK, NO_ARGS);
+	if (!result_is_ok(result))
+		return result;
+	PQclear(result);
+	return reader_run(reader, sql, args);
 }

@@ -126,7 +126,7 @@ group_open(void)
 	{
 		sql_rows(session_require(first), "SET ROLE pg_monitor", NO_ARGS);
 		/* a standby or a node that joins again has the extension, and becomes a node later */
-		if (sql_value(first, "SELECT to_regnamespace('replp2p')", NO_ARGS) == NULL)
+		if (!extension_exists(first))
 			(void) node_require(first);
 	}
 	PQfinish(first->conn);

@@ -96,7 +96,7 @@ command_health(void)
 	int status = 0;
 
 	/* health() also describes a node that has no workers, such as a restored one */
-	if (sql_value(node, "SELECT to_regnamespace('replp2p')", NO_ARGS) == NULL)
+	if (!extension_exists(node))
 		(void) node_require(node);
 	findings =
 		json_fetch(node, "SELECT * FROM replp2p.health() WHERE status <> 'OK' ORDER BY"
@@ -182,12 +182,12 @@ command_verify(void)
 
 /* Only a superuser can tell. For other roles, repair() then reports an error. */
 static bool
-is_set_aside(Session *node)
+is_set_aside(Session *node, const char *table)
 {
 	return PQntuples(
 			   sql_try(node,
 					   psprintf("SELECT FROM replp2p.aside_tables WHERE relation = %s::regclass",
-								table_literal(node)),
+								table),
 					   NO_ARGS)) > 0;
 }
 
@@ -196,6 +196,7 @@ command_repair(void)
 {
 	Session *node = node_open();
 	const char *name = node_require(node);
+	const char *table = table_literal(node);
 	const char *from = options.from;
 	const char *arguments;
 	const char *preview;
@@ -209,14 +210,15 @@ command_repair(void)
 			NO_ARGS);
 	if (from == NULL)
 		fail("Name it with --from.", "it is not clear which node has the right rows");
-	arguments = psprintf("%s, %s", table_literal(node), sql_literal(node, from));
+	arguments = psprintf("%s, %s", table, sql_literal(node, from));
 	preview = psprintf("SELECT * FROM replp2p.repair(%s, dry_run => true)", arguments);
-	if (is_set_aside(node))
+	if (is_set_aside(node, table))
 		pg_log_warning("the table was set aside, so its differences cannot be shown");
 	else if (!sql_is_printed(node, preview) && !differences_print(node, preview))
 		return EXIT_SUCCESS;
 	confirmation_require(
-		psprintf("Replace the rows of node \"%s\" with those of node \"%s\"?", name, from));
+		psprintf("Replace the rows of %s on node \"%s\" with those of node \"%s\"?", table, name,
+				 from));
 	node->progress = REPAIR_PROGRESS;
 	nrows = sql_change(node, psprintf("SELECT replp2p.sync_table(%s)", arguments), NO_ARGS);
 	if (nrows != NULL)

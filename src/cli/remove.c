@@ -110,8 +110,7 @@ command_remove(void)
 	Session *node = session_open(options.dbname);
 	const PGresult *found;
 
-	if (node_column(node, "node_name") == NULL &&
-		sql_value(node, "SELECT to_regnamespace('replp2p')", NO_ARGS) != NULL)
+	if (node_column(node, "node_name") == NULL && extension_exists(node))
 	{
 		pg_log_info("nothing was changed: database %s is not a node", session_place(node));
 		return outcome_print(node, NULL, "no node");

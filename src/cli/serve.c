@@ -171,7 +171,7 @@ command_serve(void)
 		const PGresult *look = group_look(group);
 
 		if (group_failure(look) != NULL && !has_failed)
-			pg_log_warning("no node answers: %s", group_failure(look));
+			message_print(PG_LOG_WARNING, look);
 		has_failed = group_failure(look) != NULL;
 		pages_update(look);
 		sleep(options.interval_s);

@@ -161,10 +161,17 @@ session_place(const Session *session)
 	return psprintf("%s:%s/%s", PQhost(session->conn), PQport(session->conn), PQdb(session->conn));
 }
 
+bool
+extension_exists(Session *session)
+{
+	return sql_value(session, "SELECT 1 FROM pg_extension WHERE extname = 'replp2p'", NO_ARGS) !=
+		   NULL;
+}
+
 const char *
 node_column(Session *session, const char *column)
 {
-	if (sql_value(session, "SELECT 1 FROM pg_extension WHERE extname = 'replp2p'", NO_ARGS) == NULL)
+	if (!extension_exists(session))
 		return NULL;
 	return sql_value(session, psprintf("SELECT %s FROM replp2p.stat_members WHERE self", column),
 					 NO_ARGS);

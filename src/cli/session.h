@@ -35,6 +35,9 @@ Session *session_open(const char *dbname);
 /* Return "host:port/database", for messages. */
 char *session_place(const Session *session);
 
+/* Use no name in schema replp2p unless this is true. Any other schema of that name can be a trap.
+ */
+bool extension_exists(Session *session);
 /* Return a column of stat_members for the database itself, or NULL if it is no node. */
 const char *node_column(Session *session, const char *column);
 /* Return the name of the node. Exits if the database is none. */

@@ -32,7 +32,7 @@ superuser_open(const char *dbname)
 static const char *
 stored_column(Session *node, const char *column)
 {
-	if (sql_value(node, "SELECT to_regclass('replp2p.local_node')", NO_ARGS) == NULL)
+	if (!extension_exists(node))
 		return NULL;
 	return sql_value(node, psprintf("SELECT %s FROM replp2p.local_node", column), NO_ARGS);
 }
@@ -232,7 +232,7 @@ command_rejoin(void)
 	const char *sql;
 	PGresult *result;
 
-	if (sql_value(node, "SELECT to_regclass('replp2p.rejoining')", NO_ARGS) != NULL)
+	if (extension_exists(node))
 		dsn = sql_value(node,
 						"SELECT dsn FROM replp2p.local_node"
 						" UNION ALL SELECT dsn FROM replp2p.rejoining",

@@ -198,7 +198,12 @@ static void
 superusers_check(const RpSchemaLine *line)
 {
 	const Node *statement = line->raw->stmt;
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+	/* a new member lends its power to nobody */
+	List *members =
+		IsA(statement, GrantRoleStmt)
+			? names_of(((const GrantRoleStmt *) statement)->grantee_roles, line->circumstances.role)
+			: NIL;
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), {TEXTARRAYOID, rp_texts_array(members)}};
 	const char *name;
 
 	if (!IsA(statement, AlterOwnerStmt) && !IsA(statement, AlterTableStmt) &&
@@ -209,7 +214,7 @@ superusers_check(const RpSchemaLine *line)
 	name = rp_catalog_text(
 		"SELECT coalesce(min(rolname), '') FROM replp2p.schema_log,"
 		" jsonb_each_text(named_powers) JOIN pg_authid a ON rolname = key" RP_SCHEMA_LINE_WHERE
-		" AND value::int < " RP_POWER_OF("a.oid"),
+		" AND key <> ALL ($5) AND value::int < " RP_POWER_OF("a.oid"),
 		args, lengthof(args));
 	if (name[0] != '\0')
 		ereport(

@@ -590,6 +590,10 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 	RpNode *node;
 	int slot;
 
+	if (!superuser())
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("must be superuser to set the dsn of a node"),
+				errdetail("Nodes and administrators send their passwords to that address."));
 	rp_writable_required("replp2p.set_node_dsn()");
 	node = rp_active_node_required("replp2p.set_node_dsn()");
 	slot = rp_member_required(node, name);
