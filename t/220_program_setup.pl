@@ -87,6 +87,8 @@ program_like([ @init, '--peer-dsn', 'port=1' ], 1, qr/cannot use .*--peer-dsn/s,
 program_like(\@init, 0, qr/node "berlin" is active/, "init, run $_") foreach 1, 2;
 program_like([ @init, '--name', 'other' ], 1, qr/already node "berlin"/, 'but not with another name');
 
+program_like([ @init, '--peer-dsn', 'sslmode=verify-full' ], 1, qr/set_node_dsn/, 'nor with another address');
+
 my %add = map { $_ => [ 'add', '--name', $_, '-d', $dsn{$_}, '--via', $dsn{berlin} ] } 'lisbon', 'oslo';
 program_like([ @{ $add{lisbon} }, '--name', 'berlin' ], 1, qr/already has a node "berlin"/, 'a name in use');
 program_like([ @{ $add{lisbon} }, '--via', $dsn{oslo} ], 1, qr/is not a node/, '--via is no member');
@@ -96,6 +98,10 @@ $server{lisbon}->safe_psql('postgres', 'CREATE TABLE precious ()');
 program_like([ @{ $add{lisbon} }, '-d', "$dsn{lisbon} dbname=postgres" ], 1, qr/not empty.*precious/, 'a database with tables');
 is_untouched('lisbon');
 prepare('lisbon', @{ $add{lisbon} });
+my $hba = $server{berlin}->data_dir . '/pg_hba.conf';
+sub hba_prepend { my $rules = slurp_file($hba); unlink $hba; append_to_file($hba, "$_[0]\n$rules"); restart('berlin') }
+hba_prepend('local app all scram-sha-256');
+hba_prepend(program_like($add{lisbon}, 2, qr/node "berlin", add this/, 'the line for pg_dump on the sponsor')->{err} =~ /^(local .*)/m);
 is_deeply(decode_json(program(@{ $add{lisbon} }, '--json')->{out}), { node_name => 'lisbon', state => 'active' }, "add, run $_") foreach 1, 2;
 
 $server{oslo}->append_conf('postgresql.conf', "replp2p.crash_point = 'stop:join_before_piece'\nreplp2p.join_workers = 1\n");

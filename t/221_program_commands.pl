@@ -58,7 +58,14 @@ $g->ddl_alone('a', 'CREATE ROLE only_here SUPERUSER LOGIN');
 program_like(on('a', 'remove', '--name', 'b', '--yes', '-U', 'only_here'), 1, qr/does not find it unreachable/, 'a node that refuses the login is not evicted');
 program_like(on('a', 'remove', '--name', $long), 0, qr/is removed/, 'a node that answers leaves');
 is($g->sql($long, 'SELECT count(*) FROM replp2p.stat_members; SELECT count(*) FROM t'), "0\n2", 'and keeps its rows');
-program_like(on($_, 'remove', '--name', $long), 0, qr/is removed|not a node/, 'that can be repeated') foreach 'a', $long;
+program_like($_, 0, qr/is removed|not a node/, 'that can be repeated') foreach on('a', 'remove', '--name', $long), on($long, 'remove');
+
+program_like(on($long, 'remove', '--name', 'b'), 1, qr/not a node/, 'a former node removes no other one');
+
+$g->add_cluster('new')->safe_psql('postgres', 'CREATE TYPE t AS ENUM ()');
+program_like(on('new', 'add', '--name', 'new', '--via', $g->node('a')->connstr('postgres')), 1, qr/already exists/, 'a join that cannot continue');
+program_like(on('new', 'remove', '--yes'), 0, qr/is removed/, 'is abandoned');
+ok($g->eventually('a', q{SELECT count(*) = 2 FROM replp2p.stat_members WHERE state NOT IN ('left', 'evicted')}), 'and the group knows that');
 
 my $top = program_start(@{ on('a', 'top', '--interval=1') });
 program_await($top, qr/^a +active +\d+ +\d+ /m);

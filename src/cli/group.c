@@ -83,16 +83,39 @@ cache_path(PGconn *conn)
 					hash_bytes_extended((unsigned char *) key->data, key->len, 0));
 }
 
+/* Return whether a member lets this client in. A password that it asks for is used for all. */
+static bool
+login_try(Group *group, const char *address)
+{
+	Session *member = session_try(dsn_for_member(group_dsn(group), address), true);
+	bool is_open = session_is_open(member);
+	StringInfo dsn = makeStringInfo();
+
+	if (is_open)
+	{
+		appendStringInfoString(dsn, group_dsn(group));
+		dsn_append(dsn, "password", dsn_value(member->dsn, "password"));
+		group->contacts[0].reader.dsn = dsn->data;
+	}
+	PQfinish(member->conn);
+	return is_open;
+}
+
 static void
 cache_read(Group *group)
 {
 	FILE *file = group->cache != NULL ? fopen(group->cache, "r") : NULL;
+	bool has_login = options.password;
 	char *line;
 
 	if (file == NULL)
 		return;
 	while ((line = pg_get_line(file, NULL)) != NULL && pg_strip_crlf(line) > 0)
-		contact_add(group, line);
+	{
+		has_login = has_login || login_try(group, line);
+		if (has_login)
+			contact_add(group, line);
+	}
 	fclose(file);
 }
 

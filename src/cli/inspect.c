@@ -4,10 +4,14 @@
  */
 #include "postgres_fe.h"
 
+#include <unistd.h>
+
 #include "commands.h"
 #include "files.h"
 #include "output.h"
 #include "session.h"
+
+#define HEALTH_TIMEOUT_S 10
 
 #define VERIFY_PROGRESS \
 	"SELECT format('%s: %s rows compared', relation, rows_compared)," \
@@ -63,6 +67,8 @@ node_open(void)
 	Session *node = session_open(options.dbname);
 
 	(void) node_require(node);
+	if (node_column(node, "nullif(role, 'relay')") == NULL)
+		fail("Connect to another node.", "a relay has no tables");
 	return node;
 }
 
@@ -95,12 +101,14 @@ command_health(void)
 	const char *worst;
 	int status = 0;
 
+	alarm(HEALTH_TIMEOUT_S);
 	/* health() also describes a node that has no workers, such as a restored one */
 	if (!extension_exists(node))
 		(void) node_require(node);
 	findings =
 		json_fetch(node, "SELECT * FROM replp2p.health() WHERE status <> 'OK' ORDER BY"
 						 " array_position('{CRITICAL,WARNING}', status), node_name, check_name");
+	alarm(0);
 	worst = sql_value(node, "SELECT coalesce($1::json -> 0 ->> 'status', 'OK')", ARGS(findings));
 	if (options.json)
 		puts(findings);

@@ -15,7 +15,7 @@
 #include "output.h"
 #include "session.h"
 
-Options options = {.role = "peer", .copy = "everything", .interval_s = 2, .limit = 20};
+Options options = {.copy = "everything", .interval_s = 2, .limit = 20};
 
 typedef struct Command
 {

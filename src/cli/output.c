@@ -96,7 +96,7 @@ table_print(const PGresult *rows, bool expanded)
 									.start_table = true,
 									.stop_table = true,
 									.encoding = utf8(),
-									.columns = columns_of(STDOUT_FILENO)}};
+									.columns = columns_of(STDOUT_FILENO) - 1}};
 
 	printQuery(rows, &style, stdout, false, NULL);
 }

@@ -198,6 +198,21 @@ link_try(const End *from, const End *to, bool is_needed)
 	pg_log_warning("%s", text_clean(text));
 }
 
+/* A node runs pg_dump for those that join by it, also in a failover. */
+static void
+dump_try(const End *end)
+{
+	const char *line = sql_value(
+		end->session,
+		"SELECT format(E'local  %I  %s  peer\\n', current_database(), 10::regrole) FROM "
+		"replp2p.preflight()"
+		" WHERE check_name = 'pg_dump' AND detail ~ '[.]s[.]PGSQL.*(fe_sendauth|pg_hba[.]conf)'",
+		NO_ARGS);
+
+	if (line != NULL)
+		appendStringInfoString(end->lines, line);
+}
+
 /* Print the lines that a server lacks. Returns true if there are none. */
 static bool
 lines_print(const End *end)
@@ -224,12 +239,15 @@ peers_can_connect(Session *node, Session *via, const char *dsn)
 	bool can_connect = true;
 
 	link_try(&self, &self, true);
+	dump_try(&self);
 	for (int i = 0; i < PQntuples(members); i++)
 	{
 		End member = {via, PQgetvalue(members, i, 0), PQgetvalue(members, i, 1), makeStringInfo()};
 		bool is_via = PQgetvalue(members, i, 2)[0] == 't';
 
-		if (!is_via)
+		if (is_via)
+			dump_try(&member);
+		else
 			member.session = session_try(dsn_for_member(via->dsn, member.dsn), false);
 		link_try(&self, &member, is_via);
 		if (session_is_open(member.session))

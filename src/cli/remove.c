@@ -4,6 +4,8 @@
  */
 #include "postgres_fe.h"
 
+#include <unistd.h>
+
 #include "commands.h"
 #include "output.h"
 #include "session.h"
@@ -21,7 +23,8 @@ command_maintenance(void)
 		fail("Use \"on\" or \"off\".", "invalid argument of command maintenance");
 	node = session_open(options.dbname);
 	name = node_require(node);
-	node->progress = "SELECT 'waiting until the other nodes have all changes', NULL";
+	node->progress = "SELECT 'waiting for node ' || held_by, NULL FROM replp2p.stat_log WHERE "
+					 "held_by IS NOT NULL";
 	sql_change(node, psprintf("SELECT replp2p.set_maintenance(%s)", is_on ? "true" : "false"),
 			   NO_ARGS);
 	return outcome_print(node, name, is_on ? "in maintenance" : "in service");
@@ -42,16 +45,48 @@ end_await(Session *session, const char *sql, Args args)
 	progress_clear();
 }
 
+/* A node that is still copying cannot tell the group that it leaves. So its sponsor evicts it. */
+static void
+join_abandon(Session *node)
+{
+	const char *dsn = sql_value(node, "SELECT sponsor_dsn FROM replp2p.local_node", NO_ARGS);
+	Session *sponsor = session_try(dsn_for_member(node->dsn, dsn), true);
+
+	if (!session_is_open(sponsor) || !extension_exists(sponsor))
+		pg_log_warning("could not tell the group: also run \"replp2p remove --name\" on a member");
+	else
+		sql_change(sponsor,
+				   psprintf("SELECT replp2p.evict_node(node_id) FROM replp2p.stat_members"
+							" WHERE node_id = %s AND state NOT IN ('left', 'evicted')",
+							sql_literal(node, node_column(node, "node_id"))),
+				   NO_ARGS);
+}
+
 static int
 node_leave(Session *node)
 {
 	const char *name = node_require(node);
+	const char *phase = node_column(node, "phase");
+	bool is_active = phase != NULL && strcmp(phase, "active") == 0;
 
 	if (options.evict)
 		fail("Connect to another member, and name this one with --name.",
 			 "a node cannot evict itself");
-	if (node_column(node, "nullif(phase, 'leaving')") != NULL)
-		sql_change(node, "SELECT replp2p.leave_group()", NO_ARGS);
+	if (phase != NULL && strcmp(phase, "leaving") != 0)
+	{
+		if (!is_active)
+			confirmation_require(
+				psprintf("Node \"%s\" is not active (%s), so it sends nothing more. Remove it?",
+						 name, phase));
+		else if (options.name == NULL && isatty(STDIN_FILENO))
+			confirmation_require(psprintf("Remove node \"%s\" from its group?", name));
+		if (strcmp(phase, "joining") == 0)
+			join_abandon(node);
+		sql_change(node,
+				   is_active ? "SELECT replp2p.leave_group()"
+							 : "SELECT replp2p.leave_group(force => true)",
+				   NO_ARGS);
+	}
 	interrupt_hint = "The node is still a member, and leaves in the background. Run the command "
 					 "again to wait for that.";
 	if (!options.dry_run)
@@ -110,7 +145,7 @@ command_remove(void)
 	Session *node = session_open(options.dbname);
 	const PGresult *found;
 
-	if (node_column(node, "node_name") == NULL && extension_exists(node))
+	if (options.name == NULL && extension_exists(node) && node_column(node, "node_name") == NULL)
 	{
 		pg_log_info("nothing was changed: database %s is not a node", session_place(node));
 		return outcome_print(node, NULL, "no node");

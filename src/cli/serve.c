@@ -120,7 +120,7 @@ address_find(void)
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
 	struct addrinfo *address = NULL;
 
-	if (colon != NULL)
+	if (colon != NULL && colon != text)
 		host = text[0] == '[' ? pnstrdup(text + 1, strcspn(text + 1, "]"))
 							  : pnstrdup(text, colon - text);
 	if (port[0] == '\0' || strtoul(port, NULL, 10) > PG_UINT16_MAX ||

@@ -5,6 +5,7 @@
 #include "postgres_fe.h"
 
 #include <signal.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "common/string.h"
@@ -14,12 +15,16 @@
 #include "session.h"
 
 #define PROGRESS_MS 250
-#define CONNECT_TIMEOUT_S "10"
+#define CONNECT_TIMEOUT_S "5"
+#define CANCEL_TIMEOUT_S 3
 
 const char *volatile interrupt_hint = "Run the command again to continue.";
 
 static volatile sig_atomic_t is_in_statement = false;
 static volatile sig_atomic_t is_interrupted = false;
+
+static volatile sig_atomic_t is_prompting = false;
+static struct termios terminal; /* before the prompt has turned off the echo */
 
 /* This may run in a signal handler. */
 __attribute__((noreturn)) static void
@@ -28,6 +33,8 @@ interrupt_exit(void)
 	const char *parts[] = {isatty(STDERR_FILENO) ? "\n" : "",
 						   "replp2p: error: interrupted\nreplp2p: hint: ", interrupt_hint, "\n"};
 
+	if (is_prompting)
+		tcsetattr(STDERR_FILENO, TCSANOW, &terminal);
 	if (interrupt_hint == NULL)
 		_exit(EXIT_SUCCESS);
 	for (size_t i = 0; i < lengthof(parts); i++)
@@ -38,13 +45,18 @@ interrupt_exit(void)
 	_exit(EXIT_INTERRUPTED);
 }
 
-/* A second signal does not wait for the server. */
+/* A second signal, or the alarm, does not wait for the server. */
 static void
 interrupt_handle(int number)
 {
+	static const char late[] = "replp2p: error: the server has not answered in time\n";
+
+	if (number == SIGALRM && !is_interrupted)
+		_exit(write(STDERR_FILENO, late, sizeof(late) - 1) < 0 ? EXIT_UNKNOWN : failure_status);
 	if (!is_in_statement || is_interrupted)
 		interrupt_exit();
 	is_interrupted = true;
+	alarm(CANCEL_TIMEOUT_S);
 }
 
 void
@@ -54,6 +66,7 @@ interrupts_catch(void)
 
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGTERM, &action, NULL);
+	sigaction(SIGALRM, &action, NULL);
 }
 
 char *
@@ -89,6 +102,19 @@ server_connect(const char *dsn)
 	return PQconnectdbParams(keywords, values, true);
 }
 
+static char *
+password_ask(const Session *session)
+{
+	char *password;
+
+	is_prompting = tcgetattr(STDERR_FILENO, &terminal) == 0;
+	password = simple_prompt(psprintf("Password for user %s at %s: ", PQuser(session->conn),
+									  session_place(session)),
+							 false);
+	is_prompting = false;
+	return password;
+}
+
 Session *
 session_try(const char *dsn, bool may_prompt)
 {
@@ -101,10 +127,7 @@ session_try(const char *dsn, bool may_prompt)
 	if (may_prompt && !options.no_password &&
 		(options.password || (!session_is_open(session) && PQconnectionNeedsPassword(conn))))
 	{
-		dsn_append(complete, "password",
-				   simple_prompt(psprintf("Password for user %s at %s: ", PQuser(conn),
-										  session_place(session)),
-								 false));
+		dsn_append(complete, "password", password_ask(session));
 		PQfinish(conn);
 		session->conn = server_connect(complete->data);
 	}

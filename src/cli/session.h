@@ -17,7 +17,7 @@ typedef struct Session
 
 /* What to tell the user after Ctrl-C. With NULL, that is the normal way to end the command. */
 extern const char *volatile interrupt_hint;
-/* Let SIGINT and SIGTERM cancel the running statement, and end the program. */
+/* Let SIGINT and SIGTERM cancel the running statement, and end the program. alarm() fails it. */
 void interrupts_catch(void);
 
 /* Return a dsn from a database name or connection string, which may be NULL, and from -h, -p, -U.

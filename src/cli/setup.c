@@ -37,14 +37,31 @@ stored_column(Session *node, const char *column)
 	return sql_value(node, psprintf("SELECT %s FROM replp2p.local_node", column), NO_ARGS);
 }
 
+/* Exit if the options ask for something else than an earlier run has created. */
+static void
+changes_refuse(Session *node)
+{
+	const char *role = stored_column(node, "(SELECT role FROM replp2p.members WHERE slot = 0)");
+	StringInfo dsn = makeStringInfo();
+
+	if (options.role != NULL && role != NULL && strcmp(role, options.role) != 0)
+		fail("replp2p.set_node_role() changes that.", "the node exists, and has the role %s", role);
+	if (dsn_append_all(dsn, stored_column(node, "dsn")) &&
+		strcmp(dsn->data, peer_dsn_override(dsn->data)) != 0)
+		fail("replp2p.set_node_dsn() changes that.", "the node exists, and has the dsn \"%s\"",
+			 dsn->data);
+}
+
 /* Return whether an earlier run has created the node. Exits if the database is another node. */
 static bool
 is_created(Session *node, Session *via)
 {
 	const char *name = stored_column(node, "node_name");
 
-	if (options.name[0] == '\0' || strlen(options.name) >= NAMEDATALEN)
-		fail("Choose a name of 1 to 63 bytes.", "invalid name of a node");
+	if (options.name[0] == '\0' || strlen(options.name) >= NAMEDATALEN ||
+		sql_value(node, "SELECT 1 WHERE $1 ~ '[[:cntrl:]]'", ARGS(options.name)) != NULL)
+		fail("Choose a name of 1 to 63 bytes, without control characters.",
+			 "invalid name of a node");
 	if (name != NULL && strcmp(name, options.name) != 0)
 		fail("Check the option -d. It names the database of the new node.",
 			 "database %s is already node \"%s\"", session_place(node), name);
@@ -53,6 +70,8 @@ is_created(Session *node, Session *via)
 			   stored_column(via, "encode(group_id, 'hex')")) != 0)
 		fail("Check the options -d and --via.", "database %s is a node of another group",
 			 session_place(node));
+	if (name != NULL)
+		changes_refuse(node);
 	return name != NULL;
 }
 
@@ -91,7 +110,8 @@ settings_prepare(Session *node)
 			sql_value(node,
 					  "SELECT coalesce('sudo pg_ctlcluster ' || array_to_string(regexp_match("
 					  "  file, '^/etc/postgresql/([^/]+)/([^/]+)/'), ' ') || ' restart',"
-					  " format('pg_ctl restart -D %L', current_setting('data_directory')))"
+					  " format('pg_ctl restart -D %L  # as the user that runs it', "
+					  "current_setting('data_directory')))"
 					  " FROM current_setting('config_file') file",
 					  NO_ARGS));
 	pg_log_info("then run this command again");
@@ -181,7 +201,7 @@ join_check(Session *node, Session *via)
 		NO_ARGS);
 
 	if (sql_value(node,
-				  "SELECT 1 WHERE $1 IN ('peer', 'read_only', 'relay')"
+				  "SELECT 1 WHERE coalesce($1, 'peer') IN ('peer', 'read_only', 'relay')"
 				  " AND $2 IN ('everything', 'differences')",
 				  ARGS(options.role, options.copy)) == NULL)
 		fail("Try \"replp2p add --help\" for more information.",
@@ -191,6 +211,8 @@ join_check(Session *node, Session *via)
 				  " WHERE node_name = $1 AND state NOT IN ('left', 'evicted')",
 				  ARGS(options.name)) != NULL)
 		fail("Choose another name.", "the group already has a node \"%s\"", options.name);
+	if (node_column(via, "nullif(role, 'relay')") == NULL)
+		fail("Name a member with tables in --via.", "no node can join by a relay");
 	if (relation != NULL && strcmp(options.copy, "everything") == 0)
 		fail("Create a new database for the node. If this one was a member of the group, or is a "
 			 "copy of a member, use --copy=differences.",
@@ -217,7 +239,8 @@ command_add(void)
 	sql_change(node,
 			   psprintf("SELECT replp2p.join_group(%s, %s, $1, %s, %s)",
 						sql_literal(node, options.name), sql_literal(node, dsn),
-						sql_literal(node, options.role), sql_literal(node, options.copy)),
+						sql_literal(node, options.role ? options.role : "peer"),
+						sql_literal(node, options.copy)),
 			   ARGS(invite));
 	return ready_await(node);
 }

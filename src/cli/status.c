@@ -22,7 +22,7 @@ static const char notes_sql[] =
 	" FROM jsonb_path_query($1, '$.findings[0 to 3]') f"
 	" UNION ALL SELECT format('Could not ask %s: %s', n ->> 'node_name', n ->> 'error'), '', ''"
 	" FROM jsonb_path_query($1, '$.nodes[*] ? (@.error != null && @.state != \"unreachable\")') n"
-	" UNION ALL SELECT '\"replp2p health\" shows all findings, and what to do.', '', ''"
+	" UNION ALL SELECT '\"replp2p health\" shows all findings in full, and what to do.', '', ''"
 	" WHERE $1 -> 'findings' <> '[]'";
 
 /* Print the last look. Returns NULL, or a malloc'd reason why that is not possible. */
@@ -41,8 +41,8 @@ screen_print(Group *group, const PGresult *look, bool is_live)
 		puts(PQgetvalue(look, 0, 0));
 		return NULL;
 	}
-	sql = psprintf("SELECT node, state, %s, lag, behind, conflicts, logs, health FROM (%s) nodes",
-				   is_live ? "\"write/s\", \"apply/s\"" : "role, location", status_sql);
+	sql = psprintf("SELECT node, state, %s, lag, behind, conflicts, health FROM (%s) nodes",
+				   is_live ? "\"write/s\", \"apply/s\", logs" : "role, location", status_sql);
 	nodes = group_query(group, sql);
 	notes = group_query(group, notes_sql);
 	if (!result_is_ok(nodes) || !result_is_ok(notes))

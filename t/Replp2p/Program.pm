@@ -47,7 +47,7 @@ sub program_stop
 	@running = grep { $_ != $run } @running;
 	my ($status) = $run->{harness}->full_results;
 	$run->{status} = $status & 127 ? "signal $status" : $status >> 8;
-	note "$run->{out}$run->{err}";
+	print "$run->{out}$run->{err}";    # to the log of the test
 	return $run;
 }
 

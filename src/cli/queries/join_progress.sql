@@ -6,7 +6,7 @@ SELECT CASE
 			to_char((now() - started_at) * (greatest(bytes_total - bytes_processed, 0)::float8 / nullif(bytes_processed, 0)),
 				'HH24:MI:SS "left"'))
 		WHEN phase = 'indexes' THEN format('%s/%s indexes', indexes_processed, indexes_total)
-		ELSE coalesce(phase, (SELECT min(detail) FROM replp2p.health() WHERE check_name = 'ready'))
+		ELSE coalesce('joining: ' || phase, (SELECT min(detail) FROM replp2p.health() WHERE check_name = 'ready'))
 	END || concat('; waiting for ' || waits_for, '; last error: ' || last_error),
 	CASE phase
 		WHEN 'data' THEN bytes_processed::float8 / nullif(bytes_total, 0)

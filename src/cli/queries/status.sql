@@ -1,6 +1,10 @@
 -- The columns of the commands status and top. $1 is the result of summary.sql.
-SELECT node_name AS node, CASE WHEN state = 'active' AND role <> 'relay' AND NOT ready THEN 'not ready' ELSE state END AS state,
-	role, location, round(written_per_second) AS "write/s", round(applied_per_second) AS "apply/s",
+-- Long names lose their middle, so that the table fits 80 columns.
+SELECT regexp_replace(node_name, '^(.{7}).{2,}(.{6})$', E'\\1~\\2') AS node,
+	CASE WHEN state <> 'active' THEN state WHEN ready IS NULL THEN 'no answer'
+		WHEN role <> 'relay' AND NOT ready THEN 'not ready' ELSE state END AS state,
+	role, regexp_replace(location, '^(.{4}).{2,}(.{3})$', E'\\1~\\2') AS location,
+	round(written_per_second) AS "write/s", round(applied_per_second) AS "apply/s",
 	CASE WHEN lag_seconds < 1 THEN round(lag_seconds * 1000) || ' ms'
 		WHEN lag_seconds < 120 THEN round(lag_seconds) || ' s'
 		WHEN lag_seconds < 6000 THEN round(lag_seconds / 60) || ' min'

@@ -12,7 +12,7 @@ WITH reports AS (
 			coalesce(jsonb_object($2) ->> (member ->> 'dsn'), 'its address leads to another database'), E'\n', 1) END,
 		'health', coalesce(
 			jsonb_path_query_first($1, '$[0].findings[*] ? (@.node_name == $node_name)', member) ->> 'status',
-			CASE member ->> 'state' WHEN 'unreachable' THEN 'UNKNOWN' ELSE 'OK' END)) AS node
+			CASE WHEN own IS NULL OR member ->> 'state' = 'unreachable' THEN 'UNKNOWN' ELSE 'OK' END)) AS node
 	FROM jsonb_path_query($1, '$[0].members[*]') member
 	LEFT JOIN reports ON reports.id = member -> 'node_id'
 	LEFT JOIN previous USING (id),

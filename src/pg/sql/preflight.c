@@ -47,6 +47,7 @@
 #include "support/directory.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "transfer/dump.h"
 
 PG_FUNCTION_INFO_V1(rp_preflight);
 
@@ -95,6 +96,7 @@ static void check_large_objects(Preflight *p);
 static void check_publications(Preflight *p);
 static void check_prepared(Preflight *p);
 static void check_transactions(Preflight *p);
+static void check_dump(Preflight *p);
 static void check_dsn(Preflight *p);
 
 static const PreflightCheck checks[] = {
@@ -120,6 +122,7 @@ static const PreflightCheck checks[] = {
 	{"publications", check_publications, "no publication contains tables of replp2p"},
 	{"prepared_transactions", check_prepared, "there are no prepared transactions"},
 	{"running_transactions", check_transactions, "no transaction has been open for long"},
+	{"pg_dump", check_dump, "other nodes can join by this one"},
 	{"dsn", check_dsn, "a peer can connect with it and call replp2p.exchange"},
 };
 
@@ -162,7 +165,8 @@ rp_preflight(PG_FUNCTION_ARGS)
 	nodes_count(&p);
 	for (size_t i = 0; i < lengthof(checks); i++)
 	{
-		if (checks[i].run == check_dsn && p.dsn == NULL)
+		if ((checks[i].run == check_dsn && p.dsn == NULL) ||
+			(checks[i].run == check_dump && !superuser()))
 			continue;
 		CHECK_FOR_INTERRUPTS();
 		p.out.check = checks[i].name;
@@ -570,6 +574,18 @@ check_publications(Preflight *p)
 				" WHERE schemaname = '" RP_SCHEMA "'",
 				WARNING_STATUS,
 				"publications contain the tables of replp2p, which no subscriber can use", hint);
+}
+
+static void
+check_dump(Preflight *p)
+{
+	const char *failure = rp_dump_check();
+
+	if (failure != NULL)
+		rp_finding(&p->out, WARNING_STATUS,
+				   "pg_dump must be beside the server's programs. It logs in locally as the first "
+				   "superuser, by peer authentication or the .pgpass file of the server's user.",
+				   "no other node can join by this one: %s", failure);
 }
 
 static void
