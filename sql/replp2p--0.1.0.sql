@@ -567,6 +567,7 @@ CREATE TABLE replp2p.former_node (
 	origins oid[] NOT NULL,					-- the replication origins of its members
 	unclear oid[] NOT NULL,					-- tables whose rows do not follow from the vector
 	included oid[] NOT NULL,				-- of included_tables
+	displaced bytea[] NOT NULL,				-- table and key hash of each displaced row
 	tracked oid[] NOT NULL					-- tables with a conflict handler or a merge
 );
 

@@ -72,7 +72,9 @@ foreach my $has_wal (0, 1)
 	is($g->sql('a', "SELECT count(*) $replaced"), 108, 'all writes are kept, beyond the limit of the history');
 }
 like($g->findings('a', 'conflicts'), qr/taken back .*: 108/, 'health() warns');
-$g->sql('a', "SELECT replp2p.revert_conflict(id) $replaced ORDER BY local_row NULLS FIRST");
+like(($g->node('a')->psql('postgres', "SELECT replp2p.revert_conflict(id) $replaced AND relation = 'counted'::regclass"))[2], qr/Add the missing amount/,
+	'a counter is not overwritten');
+$g->sql('a', "SELECT replp2p.revert_conflict(id) $replaced AND relation <> 'counted'::regclass ORDER BY local_row NULLS FIRST; UPDATE counted SET n = n + 5");
 ends_with($all, 'revert_conflict() writes them again');
 is($g->sql('a', 'SELECT replp2p.acknowledge_conflicts()') . $g->findings('a', 'conflicts'), 108, 'the warning ends when somebody has looked');
 

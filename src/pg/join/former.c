@@ -14,12 +14,16 @@
 
 #include "p2p_vector.h"
 
+#include "conflict/displaced.h"
+#include "conflict/history.h"
 #include "join/former.h"
 #include "node/faults.h"
 #include "node/local_node.h"
 #include "node/names.h"
+#include "rows/row_body.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "transfer/changed_tables.h"
 #include "transfer/lists.h"
 #include "versions/xid_versions.h"
@@ -90,6 +94,41 @@ is_all_captured(RpNode *node)
 		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
 }
 
+/* Save the displaced rows that may be unsent. The join takes those of the sponsor. */
+static void
+displaced_rows_save(void)
+{
+	RpArg seq = rp_arg_int8((int64) rp_sent_mark_read("sent_mark").seq);
+	uint64 n = rp_catalog_run("SELECT relation, image FROM replp2p.displaced_rows"
+							  " JOIN replp2p.local_node USING (node_id, epoch) WHERE seq > $1",
+							  SPI_OK_SELECT, &seq, 1);
+
+	rp_relation_maps_init();
+	for (uint64 i = 0; i < n; i++)
+	{
+		RpOpenRelation *open = rp_displaced_open_any(DatumGetObjectId(rp_column(i, 1)));
+		RpOwner before;
+
+		if (open == NULL)
+			continue;
+		rp_owner_begin(open->map->role, &before);
+		rp_rowbody_decode(open, DatumGetByteaP(rp_column(i, 2)), open->store);
+		rp_conflict_keep_replaced(open, open->store, false, P2P_WITHHELD);
+		rp_owner_end(&before);
+		rp_relation_close(open);
+	}
+}
+
+bool
+rp_former_was_displaced(Oid relid, RpKeyHash key)
+{
+	RpArg args[] = {rp_arg_oid(relid), rp_arg_bytes(&key, sizeof(key))};
+
+	return rp_catalog_execute(
+			   "SELECT FROM replp2p.former_node WHERE oidsend($1) || $2 = ANY (displaced)",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
 static void
 row_insert(RpNode *node, bool discards, bool is_known)
 {
@@ -118,8 +157,11 @@ row_insert(RpNode *node, bool discards, bool is_known)
 		" $1, $2, $3, coalesce((SELECT mark FROM replp2p.sent_mark), ''),"
 		" $4, $5, ARRAY(SELECT roident FROM pg_replication_origin WHERE roname ^@ $6),"
 		" ARRAY(" RP_UNCLEAR_TABLES "), ARRAY(TABLE replp2p.included_tables),"
+		" ARRAY(SELECT oidsend(relation) || key_hash FROM replp2p.displaced_rows),"
 		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers) FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
+	if (!discards)
+		displaced_rows_save();
 }
 
 void

@@ -10,6 +10,7 @@
 #include "nodes/pg_list.h"
 
 #include "membership/sent_mark.h"
+#include "rows/values.h"
 
 /* An entry of the former member's version index. */
 typedef struct RpFormerVersion
@@ -42,5 +43,14 @@ void rp_former_record(RpNode *node, bool discards, bool is_known);
 
 /* Read what rp_former_record() has recorded, into CurrentMemoryContext. Call in a transaction. */
 RpFormer rp_former_read(void);
+
+/* Return whether the former member had a displaced row with this key. In a transaction. */
+bool rp_former_was_displaced(Oid relid, RpKeyHash key);
+
+/*
+ * How long a rejoin waits for a member that runs, but is behind. It then takes its unsent writes
+ * back, so that one stuck member does not keep a second node from accepting writes.
+ */
+#define RP_LAGGING_PATIENCE_US (2 * USECS_PER_MINUTE)
 
 #endif /* RP_JOIN_FORMER_H */

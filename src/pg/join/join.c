@@ -315,13 +315,16 @@ members_reload(RpNode *node)
 }
 
 /*
- * Return whether the sponsor's snapshot covers the snapshots of the other donors, and the
- * transactions that the local tables already contain.
+ * Return whether to wait for a snapshot of the sponsor that covers the snapshots of the other
+ * donors, and the transactions that the local tables already contain.
  */
 static bool
-snapshot_covers(RpJoin *join)
+snapshot_is_early(RpJoin *join, int tries, int64 until_us)
 {
-	return rp_join_donors_covered(join) && (join->state == NULL || rp_sponsor_has_applied(join));
+	if (join->state == NULL || rp_sponsor_has_applied(join))
+		return tries < COVER_TRIES && !rp_join_donors_covered(join);
+	rp_join_phase(join->node, "admission", "the sponsor to apply what this node has");
+	return rp_monotonic_us() < until_us;
 }
 
 /*
@@ -331,6 +334,8 @@ snapshot_covers(RpJoin *join)
 static void
 snapshots_take(RpJoin *join)
 {
+	int64 until_us = rp_monotonic_us() + RP_LAGGING_PATIENCE_US;
+
 	if (rp_node_is_relay(join->node))
 	{
 		rp_join_snapshot_take(join, LOCK_WAIT_MS);
@@ -340,7 +345,7 @@ snapshots_take(RpJoin *join)
 	rp_join_donors_open(join);
 	RP_CRASH_POINT("join_between_snapshots");
 	rp_join_snapshot_take(join, LOCK_WAIT_MS);
-	for (int i = 0; i < COVER_TRIES && !snapshot_covers(join); i++)
+	for (int i = 0; snapshot_is_early(join, i, until_us); i++)
 	{
 		rp_join_snapshot_end(join);
 		rp_worker_wait(join->node, RP_WORKER_JOIN, COVER_WAIT_MS);

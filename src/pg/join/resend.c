@@ -25,9 +25,11 @@
 #include "p2p_vector.h"
 
 #include "conflict/displaced.h"
+#include "join/progress.h"
 #include "join/references.h"
 #include "join/resend.h"
 #include "join/unsent.h"
+#include "membership/majority.h"
 #include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/replicated.h"
@@ -45,7 +47,7 @@
 #include "transfer/changed_keys.h"
 #include "wal/local_deletes.h"
 
-/* How long to wait for the freezes of the other members. */
+/* How long to wait for the freeze of a member with which there is no contact. */
 #define FREEZE_PATIENCE_US (3 * USECS_PER_SEC)
 #define LOOK_MS 200
 
@@ -56,6 +58,14 @@
 #define MAX_ROUNDS 32
 
 #define ENTRIES " FROM replp2p.conflict_history WHERE unit > 0 AND " RP_UNSENT_ENTRIES
+
+/* SQL: members, and whether each has no more of the former member than the snapshot, or NULL. */
+#define MEMBERS_WHERE_UNSENT \
+	"SELECT FROM replp2p.members m WHERE slot > 0 AND status = 'admitted' AND (" \
+	" SELECT bool_and(frozen_seq <= required_seq) FROM replp2p.former_node" \
+	" JOIN replp2p.members f USING (node_id, epoch) JOIN replp2p.membership" \
+	"  ON (change, subject_id, subject_epoch) = ('f', f.node_id, f.epoch)" \
+	" WHERE (author_id, author_epoch) = (m.node_id, m.epoch))"
 
 /* A key that is published; with a hash of zeros, its table. */
 typedef struct Key
@@ -113,19 +123,24 @@ finds(const char *sql)
 static void
 unsent_required(RpNode *node)
 {
-	int64 until_us = rp_monotonic_us() + FREEZE_PATIENCE_US;
+	int64 began_us = rp_monotonic_us();
 
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"
 			   " WHERE change = 'a')"))
 		withhold("another database has been this node in between");
-	while (finds("SELECT FROM replp2p.members m WHERE slot > 0 AND status = 'admitted' AND ("
-				 " SELECT bool_and(frozen_seq <= required_seq) FROM replp2p.former_node"
-				 " JOIN replp2p.members f USING (node_id, epoch) JOIN replp2p.membership"
-				 "  ON (change, subject_id, subject_epoch) = ('f', f.node_id, f.epoch)"
-				 " WHERE (author_id, author_epoch) = (m.node_id, m.epoch)) IS NOT TRUE"))
+	while (finds(MEMBERS_WHERE_UNSENT " IS NOT TRUE"))
 	{
-		if (!rp_sleep_on(&node->progress->applied_cv, until_us, LOOK_MS, RP_WAIT_APPLIED))
+		int members;
+		int contacts = rp_majority_contacts(node, &members);
+
+		rp_join_phase(node, "catching up",
+					  "all members to confirm that they lack the unsent writes");
+		if (finds(MEMBERS_WHERE_UNSENT " IS FALSE") ||
+			!rp_sleep_on(&node->progress->applied_cv,
+						 began_us +
+							 (contacts == members ? RP_LAGGING_PATIENCE_US : FREEZE_PATIENCE_US),
+						 LOOK_MS, RP_WAIT_APPLIED))
 			withhold("another member may have received these writes");
 		ConditionVariableCancelSleep();
 	}

@@ -225,14 +225,15 @@ row_find(RpUnsent *unsent, Snapshot snapshot, TupleTableSlot *key, TupleTableSlo
 	return found;
 }
 
-/* Judge the row in open->local. Apply can have merged an unsent write into a row of its own. */
+/* Judge the row in open->local. Apply can have merged an unsent write, or returned it. */
 static P2pLocalRow
 local_row_judge(const RpUnsent *unsent, bool only_differs_here)
 {
 	const RpSince *since = &unsent->since;
 
-	if (rp_base_may_lack(since->base, unsent->open->local) ||
-		(since->is_tracked && (since->written.knows_keys || only_differs_here)))
+	if (rp_base_may_lack(since->base, unsent->open->local) || since->written.knows_keys ||
+		(only_differs_here &&
+		 (since->is_tracked || (since->is_clear && since->written.writers != NIL))))
 		return P2P_ROW_OWN;
 	return P2P_ROW_SHARED;
 }
@@ -270,7 +271,8 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 							   since->is_clear ? history : P2P_KEY_CHANGED, is_equal);
 	if (verdict == P2P_OUTDATED)
 		return;
-	rp_conflict_keep_replaced(open, is_here ? open->local : key, !is_here, unsent->writer);
+	if (is_here || since->is_clear || !rp_former_was_displaced(since->relid, hash))
+		rp_conflict_keep_replaced(open, is_here ? open->local : key, !is_here, unsent->writer);
 	entry_of(unsent, hash, HASH_ENTER)->is_judged = true;
 	if (verdict == P2P_CONFLICTING)
 		p2p_units_unite(since->base->units, unsent->writer, P2P_WITHHELD);

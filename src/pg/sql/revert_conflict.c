@@ -83,6 +83,7 @@ typedef struct Write
 static void owner_become(const Write *write, RpOwner *before);
 static void deferral_end(Relation rel);
 static void conflict_visible_required(int64 id);
+static bool is_unsent_counter(int64 id);
 static void loser_read(int64 id, Loser *loser);
 static void images_read(Loser *loser, Datum row, bool no_row, Datum key, bool no_key);
 static Relation table_required(const Loser *loser);
@@ -118,6 +119,11 @@ rp_revert_conflict(PG_FUNCTION_ARGS)
 		row_delete(&write);
 	else if (loser.nkeys == 0 || !row_is_there(&write))
 		row_insert(&write);
+	else if (is_unsent_counter(loser.id))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot write a row with a counter again that a join has replaced"),
+				errdetail("That would undo what other nodes have added since."),
+				errhint("Add the missing amount with UPDATE."));
 	else if (!row_update(&write))
 		ereport(NOTICE, errmsg("the row already exists, and has no other column to write"));
 	SPI_finish();
@@ -180,6 +186,18 @@ conflict_visible_required(int64 id)
 				errhint("See replp2p.conflicts on this node. It shows only conflicts of tables "
 						"that you can read completely."));
 	SPI_finish();
+}
+
+static bool
+is_unsent_counter(int64 id)
+{
+	RpArg arg = rp_arg_int8(id);
+
+	return rp_catalog_execute(
+			   "SELECT FROM replp2p.conflict_history JOIN replp2p.tables USING (relation),"
+			   " jsonb_each_text(merges) m"
+			   " WHERE id = $1 AND conflict_type = 'replaced' AND m.value = 'counter'",
+			   SPI_OK_SELECT, &arg, 1) > 0;
 }
 
 /* Read the loser, with the rights of the bootstrap superuser. Allocates in CurrentMemoryContext. */
