@@ -176,6 +176,7 @@ SELECT count(*) FROM replp2p.fk_violations('d.child');
 SELECT count(*) FROM replp2p.verify('d.parent');
 INSERT INTO replp2p.restored_settings VALUES ('d.bag', 'handler', '', 'vector_clock', '');
 SELECT replp2p.set_aside('d.aside'), replp2p.exclude_table('d.excluded');
+SELECT replp2p.exclude_table('d.child'), replp2p.include_table('d.child');
 SQL
 
 # The others keep their rows on purpose, or have them only while some work is in progress.

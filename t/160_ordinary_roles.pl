@@ -256,7 +256,7 @@ $g->ddl('DROP TABLE wide');
 # Commands
 #
 
-my $sent = q{SELECT count(*) FROM replp2p.schema_log};
+my $sent = q{SELECT max(logical_time) FROM replp2p.schema_log};
 
 foreach my $case (
 	(map { [ 'nobody', $_ ] } 'GRANT SELECT ON t TO alice', 'REVOKE ALL ON SCHEMA public FROM PUBLIC', 'GRANT ALL ON DATABASE postgres TO alice',

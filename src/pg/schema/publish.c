@@ -32,20 +32,16 @@
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
-#include "catalog/pg_type.h"
 #include "commands/extension.h"
 #include "executor/executor.h"
-#include "executor/spi.h"
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
+#include "schema/outgoing.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/fmgrprotos.h"
-#include "utils/guc.h"
 #include "utils/json.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -57,12 +53,10 @@
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "node/worker.h"
-#include "rows/value_sender.h"
 #include "schema/author.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "schema/copied_types.h"
-#include "schema/definitions.h"
 #include "schema/effect.h"
 #include "schema/generations.h"
 #include "schema/if_exists.h"
@@ -90,68 +84,34 @@
 #include "support/sql_command.h"
 #include "support/texts.h"
 
-/* A schema change that is running in this process. */
-typedef struct Command
-{
-	struct Command *outer; /* the enclosing command, or NULL */
-	RpNode *node;          /* NULL: the node of this database is just being started */
-	Node *statement;
-	char *text;
-	int location;         /* of the text in the client's string */
-	const char *verifier; /* of the password that it sets, or NULL */
-	CommandId before;     /* the transaction's command id when it began */
-	RpTouched touched;
-	bool idle; /* it changes nothing: if_exists.c */
-	bool published;
-	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
-	int sent_at;           /* touched.naccesses at that time, or 0 */
-	RpEffect effect;
-	bool has_locked;   /* it has taken the schema lock */
-	int sent_before;   /* rows that the transaction had inserted */
-	char *definitions; /* jsonb as text, or NULL: as the objects are now */
-	Oid owner;         /* of the function or view that it has created or replaced, or InvalidOid */
-	/* as they were when it began, because code that it calls may run as somebody else */
-	Oid role;
-	RpPower power; /* the command can take it away */
-	RpShare share; /* it can drop its last object */
-	bool knows_share;
-	Datum settings;
-	Datum stored_values;  /* or 0: there are none */
-	Datum generations;    /* only of a command about roles, which can change them */
-	int32 schema_renames; /* that it has seen */
-	Oid table_schema;     /* in which CREATE TABLE AS has announced its table, or InvalidOid */
-} Command;
-
-static Command *current = NULL;
+static RpOutgoing *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 static size_t sent_bytes = 0; /* of the commands that roles without tables have sent in it */
 static int sent = 0;          /* rows that the current transaction has inserted */
 
-static void command_begin(Command *command);
-static void command_end(Command *command);
+static void command_begin(RpOutgoing *command);
+static void command_end(RpOutgoing *command);
 static void mark_publish(RpNode *node, Oid index);
 static void statement_run(const RpUtilityCall *call);
-static void touched_begin(Command *command);
+static void touched_begin(RpOutgoing *command);
 static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
-static bool concerns_others(const Command *command);
+static bool concerns_others(const RpOutgoing *command);
 static bool needs_lock(Node *statement);
 static bool is_ours(Node *statement);
 static void writes_required(void);
-static void session_user_check(const Command *command);
+static void session_user_check(const RpOutgoing *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
-static void command_publish(Command *command);
-static void outer_publish(Command *command);
-static void table_as_publish(Command *command, const CreateTableAsStmt *create);
-static bool is_node(const Command *command);
-static void text_settings_pin(void);
-static void line_insert(Command *command, const char *text);
+static void command_publish(RpOutgoing *command);
+static void outer_publish(RpOutgoing *command);
+static void table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create);
+static bool is_node(const RpOutgoing *command);
 
 void
 rp_publish_utility(RpUtilityCall *call)
 {
-	Command command = {0};
+	RpOutgoing command = {0};
 	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
 
@@ -215,7 +175,7 @@ rp_publish_utility(RpUtilityCall *call)
 
 /* Prepare to send a command. Its node, statement, text, role and settings must be set. */
 static void
-command_begin(Command *command)
+command_begin(RpOutgoing *command)
 {
 	command->before = GetCurrentCommandId(false);
 	command->power = rp_role_power(command->role);
@@ -235,7 +195,7 @@ command_begin(Command *command)
 
 /* ERROR unless a command has ended as it was when outer_publish() checked it. */
 static void
-outer_check(Command *command)
+outer_check(RpOutgoing *command)
 {
 	rp_touched_finish(&command->touched);
 	if (command->touched.naccesses > command->sent_at && command->touched.permanent)
@@ -252,7 +212,7 @@ outer_check(Command *command)
 
 /* Send a command that has succeeded. Release the schema lock if nothing was sent. */
 static void
-command_end(Command *command)
+command_end(RpOutgoing *command)
 {
 	if (command->sent_at > 0)
 		outer_check(command);
@@ -268,7 +228,7 @@ command_end(Command *command)
 static void
 mark_publish(RpNode *node, Oid index)
 {
-	Command command = {.node = node, .text = rp_clustered_command(index)};
+	RpOutgoing command = {.node = node, .text = rp_clustered_command(index)};
 	RpTouched *watched;
 
 	if (command.text == NULL)
@@ -292,7 +252,7 @@ statement_run(const RpUtilityCall *call)
 
 /* Note what the statement itself names. */
 static void
-touched_begin(Command *command)
+touched_begin(RpOutgoing *command)
 {
 	bool is_about_roles = rp_command_is_about_roles(command->statement);
 
@@ -363,7 +323,7 @@ is_sent(Node *statement, RpNode **node)
 
 /* Return whether the command can be about replicated objects of an active node. */
 static bool
-concerns_others(const Command *command)
+concerns_others(const RpOutgoing *command)
 {
 	Node *statement = command->statement;
 	const RangeVar *created = NULL;
@@ -437,7 +397,7 @@ writes_required(void)
  * nodes are told.
  */
 static void
-session_user_check(const Command *command)
+session_user_check(const RpOutgoing *command)
 {
 	if (command->role != GetSessionUserId() && rp_command_session_users(command->statement) != NIL)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -460,7 +420,7 @@ statement_text(const PlannedStmt *pstmt, const char *query)
  * detach it in the ordinary way, and have none. So drop it here.
  */
 static void
-detached_check_drop(const Command *command)
+detached_check_drop(const RpOutgoing *command)
 {
 	const AlterTableStmt *alter = (const AlterTableStmt *) command->statement;
 	const AlterTableCmd *part =
@@ -486,15 +446,8 @@ detached_check_drop(const Command *command)
 	}
 }
 
-/* Return whether rows can depend on a command of this kind. */
-static bool
-is_strict(const Command *command)
-{
-	return rp_command_kind(command->statement) == RP_COMMAND_STRICT;
-}
-
 static void
-size_check(const Command *command)
+size_check(const RpOutgoing *command)
 {
 	size_t size = strlen(command->text) + VARSIZE(DatumGetPointer(command->settings));
 
@@ -507,7 +460,7 @@ size_check(const Command *command)
 
 /* The work of command_publish(). */
 static void
-command_send(Command *command)
+command_send(RpOutgoing *command)
 {
 	RpTouched *touched = &command->touched;
 	bool is_void;
@@ -536,7 +489,8 @@ command_send(Command *command)
 			command->share = rp_author_share(command->role);
 		command->knows_share = true;
 		rp_author_check(command->role, command->share, command->statement,
-						is_strict(command) && touched->reaches_table);
+						rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
+							touched->reaches_table);
 		size_check(command);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
@@ -544,7 +498,7 @@ command_send(Command *command)
 		rp_circumstances_check_text(command->settings, command->text, command->statement);
 		if (command->share != RP_SHARE_TABLES)
 			rp_circumstances_try(command->settings, command->statement);
-		line_insert(command, command->text);
+		rp_outgoing_insert(command, command->text, ++sent, send_all);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
 	if (needs_snapshot)
@@ -553,7 +507,7 @@ command_send(Command *command)
 
 /* Send a command that has succeeded, unless it has touched only what belongs to this node. */
 static void
-command_publish(Command *command)
+command_publish(RpOutgoing *command)
 {
 	RpTouched *watched = rp_touched_watch(NULL);
 
@@ -571,7 +525,7 @@ command_publish(Command *command)
 
 /* Send a command that is still running. Its code can roll that back, and continue. */
 static void
-outer_publish(Command *command)
+outer_publish(RpOutgoing *command)
 {
 	int before = sent;
 
@@ -584,7 +538,7 @@ outer_publish(Command *command)
 
 /* Return whether this database is a node; ERROR unless it can replicate a schema change now. */
 static bool
-is_node(const Command *command)
+is_node(const RpOutgoing *command)
 {
 	RpNodeStatus status = command->node ? rp_node_status(command->node) : RP_NODE_NONE;
 
@@ -608,135 +562,14 @@ is_node(const Command *command)
 
 /* Send CREATE TABLE AS as a plain CREATE TABLE, before its rows. */
 static void
-table_as_publish(Command *command, const CreateTableAsStmt *create)
+table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 {
 	command->published = true;
 	command->touched.reaches_table = true;
 	/* in a read-only transaction, the server refuses the command itself */
 	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
 	if (OidIsValid(command->table_schema) && is_node(command))
-		line_insert(command, rp_table_as_command(create));
-}
-
-/*
- * Until the catalog is closed, write values and definitions as text that does not depend on the
- * user's settings. The apply worker has the same ones (support/owner.c).
- */
-static void
-text_settings_pin(void)
-{
-	static const char *const pinned[][2] = {
-		{"DateStyle", "ISO"},    {"IntervalStyle", "postgres"},
-		{"TimeZone", "UTC"},     {"extra_float_digits", "3"},
-		{"bytea_output", "hex"}, {"quote_all_identifiers", "off"},
-	};
-
-	for (size_t i = 0; i < lengthof(pinned); i++)
-		(void) set_config_option(pinned[i][0], pinned[i][1], PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
-}
-
-/* ERROR if other nodes would reject a text. The server does not check the options of a client. */
-static void
-encoding_check(const RpArg *arg)
-{
-	Oid output;
-	bool is_varlena;
-	const char *text;
-
-	getTypeOutputInfo(arg->type, &output, &is_varlena);
-	text = OidOutputFunctionCall(output, arg->value);
-	if (!pg_verifymbstr(text, (int) strlen(text), true))
-		ereport(ERROR, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
-				errmsg("cannot replicate a command with bytes that are invalid in encoding \"%s\"",
-					   GetDatabaseEncodingName()),
-				errhint(
-					"Check the command, and the settings with which the client has connected."));
-}
-
-/* Insert the row of a command into schema_log. */
-static void
-line_insert(Command *command, const char *text)
-{
-	static RpStatement insert = {
-		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
-		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
-		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames, logical_time, named_powers)"
-		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
-		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
-		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
-			"a.oid") ") FROM pg_authid a"
-					 "  WHERE $15 ? rolname AND rolname <> $3)"
-					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
-		SPI_OK_INSERT_RETURNING, .sees_latest = true};
-	RpTouched *touched = &command->touched;
-	char *role = GetUserNameFromId(command->role, false);
-	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
-	Datum subjects = rp_texts_array(touched->subjects);
-	bool repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
-				   IsA(command->statement, AlterObjectSchemaStmt) ||
-				   IsA(command->statement, AlterEnumStmt);
-	Datum keys = rp_texts_array(
-		repeats && !rp_command_has_hidden_result(command->statement) ? touched->keys : NIL);
-	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
-	RawStmt raw = {T_RawStmt, command->statement};
-	RpSchemaLine line = {.raw = &raw, .generations = command->generations};
-	List *volatile_columns;
-	ListCell *cell;
-	RpCatalog catalog;
-
-	if (line.generations == (Datum) 0)
-		line.generations = rp_generations_of(command->statement, role);
-	if (command->stored_values == (Datum) 0)
-		command->stored_values = rp_texts_array(NIL);
-	rp_catalog_open(&catalog);
-	text_settings_pin();
-	{
-		RpTableCommand done = {
-			command->statement, command->role,    command->settings, command->before,
-			touched->relations, touched->schemas, began_at};
-		Datum added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
-		RpArg args[] = {
-			rp_arg_int4(++sent),
-			rp_arg_text(text),
-			rp_arg_name(role),
-			{TEXTARRAYOID, command->settings, false},
-			rp_arg_time(began_at),
-			{TEXTARRAYOID, subjects, false},
-			{JSONBOID,
-			 command->definitions
-				 ? DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions))
-				 : rp_definitions(keys),
-			 false},
-			{TEXTARRAYOID, added, false},
-			rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
-			rp_arg_bool(send_all),
-			rp_arg_int4(command->power),
-			rp_arg_name(owner),
-			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
-			rp_arg_bool(is_strict(command) && !touched->reaches_table),
-			{JSONBOID, line.generations, false},
-			{TEXTARRAYOID, command->stored_values, false},
-			rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
-			rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
-		};
-
-		for (size_t i = 0; i < lengthof(args); i++)
-			encoding_check(&args[i]);
-		if (rp_statement_run(&insert, args, lengthof(args)) > 0)
-		{
-			rp_schema_line_identify(&line, 0);
-			strlcpy(line.circumstances.role, role, NAMEDATALEN);
-			rp_generations_end(&line);
-			rp_generation_mark(&line);
-		}
-	}
-	foreach(cell, volatile_columns)
-		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
-						   ((RpColumn *) lfirst(cell))->number);
-	rp_catalog_close(&catalog);
+		rp_outgoing_insert(command, rp_table_as_command(create), ++sent, send_all);
 }
 
 /*
@@ -795,7 +628,7 @@ rp_publish_command(const char *text)
 void
 rp_publish_sequence(Oid sequence, int64 value)
 {
-	Command command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
+	RpOutgoing command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
 	ObjectAddress object = {RelationRelationId, sequence, 0};
 	RpTouched *touched = &command.touched;
 	StringInfoData definitions;
@@ -821,6 +654,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	escape_json(&definitions, psprintf("s:%s " INT64_FORMAT, name, value));
 	appendStringInfoString(&definitions, ": \"reached\"}");
 	command.definitions = definitions.data;
-	line_insert(&command,
-				psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1));
+	rp_outgoing_insert(&command,
+					   psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1),
+					   ++sent, send_all);
 }

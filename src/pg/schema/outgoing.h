@@ -1,0 +1,54 @@
+/*
+ * outgoing.h
+ *	  A schema change of this node, and its row in replp2p.schema_log.
+ */
+#ifndef RP_SCHEMA_OUTGOING_H
+#define RP_SCHEMA_OUTGOING_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "schema/author.h"
+#include "schema/effect.h"
+#include "schema/touched.h"
+#include "support/role_power.h"
+
+/* A schema change that is running in this process. */
+typedef struct RpOutgoing
+{
+	struct RpOutgoing *outer; /* the enclosing command, or NULL */
+	RpNode *node;             /* NULL: the node of this database is just being started */
+	Node *statement;
+	char *text;
+	int location;         /* of the text in the client's string */
+	const char *verifier; /* of the password that it sets, or NULL */
+	CommandId before;     /* the transaction's command id when it began */
+	RpTouched touched;
+	bool idle; /* it changes nothing: if_exists.c */
+	bool published;
+	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
+	int sent_at;           /* touched.naccesses at that time, or 0 */
+	RpEffect effect;
+	bool has_locked;   /* it has taken the schema lock */
+	int sent_before;   /* rows that the transaction had inserted */
+	char *definitions; /* jsonb as text, or NULL: as the objects are now */
+	Oid owner;         /* of the function or view that it has created or replaced, or InvalidOid */
+	/* as they were when it began, because code that it calls may run as somebody else */
+	Oid role;
+	RpPower power; /* the command can take it away */
+	RpShare share; /* it can drop its last object */
+	bool knows_share;
+	Datum settings;
+	Datum stored_values;  /* or 0: there are none */
+	Datum generations;    /* only of a command about roles, which can change them */
+	int32 schema_renames; /* that it has seen */
+	Oid table_schema;     /* in which CREATE TABLE AS has announced its table, or InvalidOid */
+} RpOutgoing;
+
+/*
+ * Insert the row of a command. number counts the rows of the transaction from 1. on_request says
+ * that replicate_ddl() has sent it.
+ */
+void rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_request);
+
+#endif /* RP_SCHEMA_OUTGOING_H */
