@@ -27,8 +27,7 @@ sub missed
 
 # The last statement reverses the order of the rows on disk.
 missed(<<'SQL');
-GRANT readers TO mallory;
-SET ROLE hr; REVOKE readers FROM mallory; RESET ROLE;
+SET ROLE hr; GRANT readers TO mallory; REVOKE readers FROM mallory; RESET ROLE;
 REVOKE readers FROM hr;
 SET ROLE mallory; CREATE MATERIALIZED VIEW v AS SELECT current_setting('port'); CREATE TABLE t (); REVOKE dev FROM mallory; RESET ROLE;
 ALTER TABLE t ADD x int;

@@ -37,7 +37,7 @@ program_like(on('b', @repair), 2, qr/wrong.*nothing was changed/s, 'it shows the
 program_like(on('b', @repair, '-n'), 0, qr/sync_table/, '--dry-run');
 is($g->sql('b', 'SELECT v FROM t'), 'wrong', 'the row is unchanged');
 program_like(on('b', @repair, \"y\n"), 0, qr/written or deleted: 1/, 'it repairs');
-is_deeply(json('b', 'verify'), [], 'the nodes are equal');
+is_deeply(json($_, 'verify'), [], "$_ finds the nodes equal") foreach 'a', 'b';    # rejoin() needs that on both
 $g->sql('a', q{SELECT replp2p.set_aside('t')});
 ok(health_becomes(2), 'health exits with 2');
 program_like(on('a', @repair, '--from', 'b', '--yes'), 0, qr/written or deleted/, 'repair takes back a table that was set aside');

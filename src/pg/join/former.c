@@ -14,16 +14,12 @@
 
 #include "p2p_vector.h"
 
-#include "conflict/displaced.h"
-#include "conflict/history.h"
 #include "join/former.h"
 #include "node/faults.h"
 #include "node/local_node.h"
 #include "node/names.h"
-#include "rows/row_body.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "transfer/changed_tables.h"
 #include "transfer/lists.h"
 #include "versions/xid_versions.h"
@@ -94,29 +90,22 @@ is_all_captured(RpNode *node)
 		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
 }
 
-/* Save the displaced rows that may be unsent. The join takes those of the sponsor. */
+/*
+ * Save the displaced rows that may be unsent, because the join takes those of the sponsor. They are
+ * not decoded, since code of users could then stop a failover.
+ */
 static void
 displaced_rows_save(void)
 {
 	RpArg seq = rp_arg_int8((int64) rp_sent_mark_read("sent_mark").seq);
-	uint64 n = rp_catalog_run("SELECT relation, image FROM replp2p.displaced_rows"
-							  " JOIN replp2p.local_node USING (node_id, epoch) WHERE seq > $1",
-							  SPI_OK_SELECT, &seq, 1);
 
-	rp_relation_maps_init();
-	for (uint64 i = 0; i < n; i++)
-	{
-		RpOpenRelation *open = rp_displaced_open_any(DatumGetObjectId(rp_column(i, 1)));
-		RpOwner before;
-
-		if (open == NULL)
-			continue;
-		rp_owner_begin(open->map->role, &before);
-		rp_rowbody_decode(open, DatumGetByteaP(rp_column(i, 2)), open->store);
-		rp_conflict_keep_replaced(open, open->store, false, P2P_WITHHELD);
-		rp_owner_end(&before);
-		rp_relation_close(open);
-	}
+	(void) rp_catalog_run(
+		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, key,"
+		" local_row, local_side, loser, unsent) SELECT relation, 'replaced', 'apply_remote',"
+		" 'the row was displaced here, and the group may lack it', key, row_data, 'r', 'l', image"
+		" FROM replp2p.displaced_rows JOIN replp2p.local_node USING (node_id, epoch)"
+		" WHERE seq > $1",
+		SPI_OK_INSERT, &seq, 1);
 }
 
 bool

@@ -192,6 +192,20 @@ rp_generations_match(const RpSchemaLine *line)
 	return mismatch_first(line) == NULL;
 }
 
+/* Return whether a statement is ALTER GROUP ... ADD USER. */
+static bool
+is_add_user(const AlterRoleStmt *alter)
+{
+	const ListCell *cell;
+
+	foreach(cell, IsA(alter, AlterRoleStmt) && alter->action > 0 ? alter->options : NIL)
+	{
+		if (strcmp(lfirst_node(DefElem, cell)->defname, "rolemembers") == 0)
+			return true;
+	}
+	return false;
+}
+
 /* ERROR if a command would give an object or a member to a superuser in place of an ordinary role.
  */
 static void
@@ -208,7 +222,7 @@ superusers_check(const RpSchemaLine *line)
 
 	if (!IsA(statement, AlterOwnerStmt) && !IsA(statement, AlterTableStmt) &&
 		!IsA(statement, ReassignOwnedStmt) && !IsA(statement, CreateSchemaStmt) &&
-		!IsA(statement, CreateRoleStmt) &&
+		!IsA(statement, CreateRoleStmt) && !is_add_user((const AlterRoleStmt *) statement) &&
 		!(IsA(statement, GrantRoleStmt) && ((const GrantRoleStmt *) statement)->is_grant))
 		return;
 	name = rp_catalog_text(
