@@ -61,6 +61,18 @@ sub afresh
 	return;
 }
 
+# Two rows of one transaction are in the way. The view names the same one on all nodes.
+foreach my $gone (2, 3)
+{
+	my $left = 5 - $gone;
+
+	cross('a', "INSERT INTO t VALUES (1, 10, 1, 'x')", 'b', "INSERT INTO t VALUES (2, 10, 2, 'y'), (3, 30, 1, 'y')");
+	ends('displaced by two rows of one transaction', '2y 3y', '1x<3');
+	$g->sql('c', "DELETE FROM t WHERE id = $gone");
+	ends("and by row $left alone", "${left}y", "1x<$left");
+	afresh();
+}
+
 # Two rows with the same value, in every order.
 foreach my $pair ([ 'a', 'b' ], [ 'b', 'a' ], [ 'b', 'c' ], [ 'c', 'a' ])
 {

@@ -5,7 +5,7 @@
 # and no origin is blocked by an error.
 #
 # SEED repeats the choices of the clients. RP_STORM sets the number of transactions of each
-# client.
+# client, and RP_ROUNDS the number of storms while apply is paused.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -47,33 +47,42 @@ END $$;
 SQL
 my @nodes = $g->names;
 
-my $content = "SELECT md5(coalesce(string_agg(s::text, ',' ORDER BY id), '')) FROM s";
-my $displaced = "SELECT md5(coalesce(string_agg(concat_ws(',', key, row, origin, seq, stamp, displaced_by), ';' ORDER BY key), '')) FROM replp2p.displaced";
+my $state = <<'SQL';
+SELECT s::text FROM s
+UNION ALL SELECT concat_ws(' ', 'displaced', key, row, origin, seq, stamp, displaced_by) FROM replp2p.displaced
+SQL
+
+# Return one line for each row that only some nodes have, with the names of these nodes.
+sub differences
+{
+	my %holders;
+
+	foreach my $name (@nodes)
+	{
+		push @{ $holders{$_} }, $name foreach split /\n/, $g->sql($name, $state);
+	}
+	return join "\n", map { "@{ $holders{$_} }: $_" } grep { @{ $holders{$_} } != @nodes } sort keys %holders;
+}
 
 # Test that all nodes end the same, with correct displaced rows.
 sub settled
 {
 	my ($what) = @_;
+	my $differences;
 
 	$g->sync;
-	my $same = $g->wait_until(sub {
-			my %states = map { $g->sql($_, $content) . $g->sql($_, $displaced) => 1 } @nodes;
-			return keys %states == 1;
-		});
-	ok($same, "$what: the same rows stand, and the same are displaced, on all nodes");
+	$g->wait_until(sub { ($differences = differences()) eq '' });
+	is($differences, '', "$what: the same rows stand, and the same are displaced, on all nodes");
 	Replp2p::figure("$what: stand, displaced: " . $g->sql('a', "SELECT (SELECT count(*) FROM s) || ', ' || count(*) FROM replp2p.displaced"));
 	$g->displaced_right('s', $what);
 	$g->none_stands_still($what);
-	return if $same;
-	diag("$_: " . $g->sql($_, "SELECT s FROM s ORDER BY id") . "\n" .
-		$g->sql($_, "SELECT row, origin, seq, stamp, displaced_by FROM replp2p.displaced ORDER BY key")) foreach @nodes;
 }
 
 $g->unique_storms(
 	steps => "SELECT step(:op, :k, :l, :r);\n",
 	times => $steps,
 	seed => $seed,
-	rounds => 3,
+	rounds => $ENV{RP_ROUNDS} // 3,
 	settled => \&settled);
 
 # Delete all rows again and again: displaced rows return until none is left.

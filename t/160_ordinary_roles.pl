@@ -563,10 +563,10 @@ SQL
 
 # RELATION 0 without columns, RELATION 1 with two, BEGIN, INSERT into 0, COMMIT
 $g->sql('a', <<'SQL');
-INSERT INTO replp2p.displaced_rows (relation, key_hash, key, row_data, image, node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq)
+INSERT INTO replp2p.displaced_rows (relation, key_hash, key, row_data, image, node_id, epoch, seq, stamp, by_key, by_key_hash, by_node_id, by_epoch, by_seq, by_stamp, known_seq)
 SELECT 't', z, '{}', '{}',
 	'R\000\000\000\000\000R\001\000\000\000\002\002id\000\001\001v\000\000B\001'::bytea || decode(repeat('00', 25), 'hex') || 'I\000C'::bytea,
-	z, 0, 0, 0, '{}', z, 0, 0, 0, 0 FROM decode(repeat('00', 16), 'hex') z
+	z, 0, 0, 0, '{}', z, z, 0, 0, 0, 0 FROM decode(repeat('00', 16), 'hex') z
 SQL
 like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', q{SELECT count(*) FROM replp2p.verify('t')}), qr/malformed image/,
 	'an image is refused whose change belongs to another table');

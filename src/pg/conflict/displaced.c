@@ -199,6 +199,7 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 				 const RpSlotVersion *version, TupleTableSlot *by, const RpSlotVersion *by_version)
 {
 	RpKeyHash hash = rp_key_hash(open->map, row);
+	RpKeyHash by_hash = rp_key_hash(open->map, by);
 	P2pVersion v = version_write(version);
 	P2pVersion b = version_write(by_version);
 	bytea *image = rp_rowbody_encode(open, row, false);
@@ -212,18 +213,21 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 		ARGS_VERSION(b),
 		{TEXTARRAYOID, key_names(open), false},
 		rp_arg_int8((int64) rp_own_log_seq()),
+		ARG_HASH(by_hash),
 	};
 	static RpStatement insert = {
 		"INSERT INTO replp2p.displaced_rows AS d (relation, key_hash, key, row_data, image,"
-		" node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq)"
+		" node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq,"
+		" by_key_hash)"
 		" VALUES ($1, $2, " KEY_OF("$3", "$14")
 		", $3, $4, $5, $6, $7, $8, " KEY_OF("$9", "$14")
-		", $10, $11, $12, $13, $15)"
+		", $10, $11, $12, $13, $15, $16)"
 		" ON CONFLICT (relation, key_hash) DO UPDATE SET displaced_at = excluded.displaced_at,"
 		" key = excluded.key, row_data = excluded.row_data, image = excluded.image,"
 		" node_id = excluded.node_id, epoch = excluded.epoch,"
 		" seq = excluded.seq, stamp = excluded.stamp,"
-		" by_key = excluded.by_key, by_node_id = excluded.by_node_id,"
+		" by_key = excluded.by_key, by_key_hash = excluded.by_key_hash,"
+		" by_node_id = excluded.by_node_id,"
 		" by_epoch = excluded.by_epoch, by_seq = excluded.by_seq,"
 		" by_stamp = excluded.by_stamp, known_seq = excluded.known_seq, known_slot = 0",
 		SPI_OK_INSERT};
@@ -250,6 +254,7 @@ void
 rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *by,
 					const RpSlotVersion *by_version)
 {
+	RpKeyHash by_hash = rp_key_hash(open->map, by);
 	P2pVersion b = version_write(by_version);
 	RpArg args[] = {
 		arg_table(open->map->relid),
@@ -257,9 +262,10 @@ rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableS
 		arg_json(row_json(open, by)),
 		{TEXTARRAYOID, key_names(open), false},
 		ARGS_VERSION(b),
+		ARG_HASH(by_hash),
 	};
 	static RpStatement update = {"UPDATE replp2p.displaced_rows SET by_key = " KEY_OF("$3", "$4")
-								 ","
+								 ", by_key_hash = $9,"
 								 " by_node_id = $5, by_epoch = $6, by_seq = $7, by_stamp = $8"
 								 " WHERE relation = $1 AND key_hash = $2",
 								 SPI_OK_UPDATE};
@@ -455,8 +461,7 @@ rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 {
 	static RpStatement select = {
 		"SELECT key_hash, image, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq,"
-		" by_stamp,"
-		" known_seq, known_slot"
+		" by_stamp, known_seq, known_slot, by_key_hash"
 		" FROM replp2p.displaced_rows WHERE relation = $1"
 		" AND (stamp, node_id, epoch, seq, key_hash) < ($5, $2, $3, $4, $6)"
 		" ORDER BY stamp DESC, node_id DESC, epoch DESC, seq DESC, key_hash DESC LIMIT $7",
@@ -494,6 +499,7 @@ rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 		row->by_version = version_read(i, 7);
 		row->known_seq = (uint64) DatumGetInt64(rp_column(i, 11));
 		row->known_slot = DatumGetInt16(rp_column(i, 12));
+		rp_column_bytes(i, 13, &row->by_hash, sizeof(RpKeyHash));
 		rows = lappend(rows, row);
 		MemoryContextSwitchTo(old);
 	}

@@ -80,7 +80,8 @@ typedef struct RpDisplacedRow
 	RpKeyHash hash;
 	RpSlotVersion version;
 	bytea *image;
-	/* version of the displacing row that the view replp2p.displaced shows */
+	/* key and version of the displacing row that the view replp2p.displaced shows */
+	RpKeyHash by_hash;
 	RpSlotVersion by_version;
 	int known_slot; /* the node that displaced the row: this node, or the sponsor of its join */
 	/* the node in known_slot knew its own writes up to this seq when it displaced the row */

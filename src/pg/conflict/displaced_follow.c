@@ -333,6 +333,16 @@ image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *sl
 				errhint("Check whether a table in schema replp2p was modified manually."));
 }
 
+/* Return whether the view names this neighbour. The rows of one transaction share a version. */
+static bool
+is_shown_as_displacing(RpOpenRelation *open, const RpDisplacedRow *row, const RpNeighbour *other)
+{
+	RpKeyHash hash = rp_key_hash(open->map, other->row);
+
+	return memcmp(&hash, &row->by_hash, sizeof(hash)) == 0 &&
+		   rp_slot_version_compare(&other->version, &row->by_version) == 0;
+}
+
 /*
  * Judge one displaced row, and pin the greater rows that conflict with it. If there are none, it is
  * to come back.
@@ -370,8 +380,7 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 			rp_slot_version_compare(&other->version, &pinned) != 0)
 			rp_displaced_pin(open, other->row, &other->version);
 	}
-	if (verdict == RP_DISPLACED &&
-		rp_slot_version_compare(&greatest->version, &row->by_version) != 0)
+	if (verdict == RP_DISPLACED && !is_shown_as_displacing(open, row, greatest))
 		rp_displaced_set_by(open, row, greatest->row, &greatest->version);
 	rp_neighbours_release(neighbours);
 }

@@ -500,7 +500,7 @@ rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlo
 	Clash clash = {.open = open, .row = row, .version = version};
 	P2pUniqueTable table = {&clash, clash_compare, clash_is_kept, clash_neighbours, clash_set_kept};
 	P2pUniqueRow in_hand = 1;
-	ListCell *cell;
+	int best = 0;
 
 	*greatest = NULL;
 	if (!rp_neighbours_find(txn, open, row, self, lock, neighbours))
@@ -516,13 +516,11 @@ rp_unique_judge_row(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlo
 	} while (clash.stands && clash.first < list_length(*neighbours));
 	if (clash.stands)
 		return RP_STANDS;
-	foreach(cell, *neighbours)
+	for (int i = 1; i < list_length(*neighbours); i++)
 	{
-		RpNeighbour *other = lfirst(cell);
-
-		if (*greatest == NULL ||
-			rp_slot_version_compare(&other->version, &(*greatest)->version) > 0)
-			*greatest = other;
+		if (clash_compare(&clash, i + 2, best + 2) > 0)
+			best = i;
 	}
+	*greatest = list_nth(*neighbours, best);
 	return RP_DISPLACED;
 }
