@@ -23,4 +23,8 @@ unlike($g->sql_as('mallory', 'b', q{SET ROLE boss; SELECT 'read ' || count(*) FR
 
 $g->sql('a', 'CREATE FUNCTION g() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION g OWNER TO boss');
 ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ 'is a superuser here'}), 'apply gives it no function either');
+
+$g->sql('a', q{ALTER ROLE ops LOGIN PASSWORD 'known'; ALTER DEFAULT PRIVILEGES FOR ROLE ops GRANT ALL ON TABLES TO mallory});
+ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ '"ops"+ is a superuser here'}), 'nor a password');
+is($g->sql('b', q{SELECT rolcanlogin, (SELECT count(*) FROM pg_default_acl) FROM pg_roles WHERE rolname = 'ops'}), 'f|0', 'nor default privileges');
 done_testing();

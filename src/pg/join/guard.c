@@ -165,16 +165,8 @@ rp_join_guard_tables(List *range_table)
 {
 	ListCell *cell;
 
-	if (may_be_joining())
-	{
-		foreach(cell, range_table)
-		{
-			RangeTblEntry *entry = lfirst_node(RangeTblEntry, cell);
-
-			if (entry->rtekind == RTE_RELATION)
-				table_check(entry->relid);
-		}
-	}
+	foreach(cell, range_table)
+		rp_join_guard_planned(lfirst_node(RangeTblEntry, cell));
 }
 
 void

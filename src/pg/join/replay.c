@@ -62,6 +62,8 @@
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 
+#define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
+
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
 line_store(const RpJoinRows *rows, int i)
@@ -75,9 +77,7 @@ line_store(const RpJoinRows *rows, int i)
 							  "  WHERE (author_id, author_epoch, xid, number) ="
 							  "   (r.author_id, r.author_epoch, r.xid, r.number))"
 							  " THEN $2 > (SELECT count(*) FROM replp2p.schema_log"
-							  "  WHERE (" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA(
-								  "r.") ")"
-										"  AND logical_time >= r.logical_time) END",
+							  "  WHERE " SAME_QUOTA " AND logical_time >= r.logical_time) END",
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
@@ -202,12 +202,16 @@ replay_complete(void *replay)
 	rp_schema_line_complete(((Replay *) replay)->line, replay_run, replay);
 }
 
-/* Commit the first ndone commands. The others are forgotten, so the next attempt runs them. */
+/*
+ * Commit the first ndone commands. The others are forgotten, so the next attempt runs them.
+ * `rights` is the result of rp_join_rights() before the first command.
+ */
 static void
-lines_commit(RpJoin *join, const List *lines, int ndone)
+lines_commit(RpJoin *join, const List *lines, int ndone, const char *rights)
 {
 	const ListCell *cell;
 
+	rp_join_guard_rights(rights);
 	foreach(cell, lines)
 	{
 		const RpSchemaLine *line = lfirst(cell);
@@ -412,14 +416,13 @@ rp_join_replay(RpJoin *join, const char *difference)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
 		{
-			lines_commit(join, lines, foreach_current_index(cell));
+			lines_commit(join, lines, foreach_current_index(cell), rights);
 			failure_report(line, error, difference);
 		}
 		else
 			n++;
 	}
-	rp_join_guard_rights(rights);
-	lines_commit(join, lines, list_length(lines));
+	lines_commit(join, lines, list_length(lines), rights);
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
 }

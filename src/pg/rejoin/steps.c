@@ -44,6 +44,7 @@
 #include "rejoin/steps.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
+#include "support/owner.h"
 #include "support/small_file.h"
 #include "support/wait.h"
 
@@ -261,6 +262,7 @@ void
 rp_rejoin_worker_open(Datum dboid, const char *name)
 {
 	rp_worker_open_alone(DatumGetObjectId(dboid), name);
+	rp_owners_limit();
 	MemoryContextSwitchTo(
 		AllocSetContextCreate(TopMemoryContext, "replp2p rejoin", ALLOCSET_DEFAULT_SIZES));
 }

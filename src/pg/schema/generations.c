@@ -192,43 +192,23 @@ rp_generations_match(const RpSchemaLine *line)
 	return mismatch_first(line) == NULL;
 }
 
-/* Return whether a statement is ALTER GROUP ... ADD USER. */
-static bool
-is_add_user(const AlterRoleStmt *alter)
-{
-	const ListCell *cell;
-
-	foreach(cell, IsA(alter, AlterRoleStmt) && alter->action > 0 ? alter->options : NIL)
-	{
-		if (strcmp(lfirst_node(DefElem, cell)->defname, "rolemembers") == 0)
-			return true;
-	}
-	return false;
-}
-
-/* ERROR if a command would give an object or a member to a superuser in place of an ordinary role.
+/*
+ * ERROR if a command concerns a superuser in place of an ordinary role. It could give that
+ * superuser an object, a member or a password.
  */
 static void
 superusers_check(const RpSchemaLine *line)
 {
-	const Node *statement = line->raw->stmt;
-	/* a new member lends its power to nobody */
-	List *members =
-		IsA(statement, GrantRoleStmt)
-			? names_of(((const GrantRoleStmt *) statement)->grantee_roles, line->circumstances.role)
-			: NIL;
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), {TEXTARRAYOID, rp_texts_array(members)}};
+	List *names = names_of(rp_command_lending_roles(line->raw->stmt), line->circumstances.role);
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), {TEXTARRAYOID, rp_texts_array(names)}};
 	const char *name;
 
-	if (!IsA(statement, AlterOwnerStmt) && !IsA(statement, AlterTableStmt) &&
-		!IsA(statement, ReassignOwnedStmt) && !IsA(statement, CreateSchemaStmt) &&
-		!IsA(statement, CreateRoleStmt) && !is_add_user((const AlterRoleStmt *) statement) &&
-		!(IsA(statement, GrantRoleStmt) && ((const GrantRoleStmt *) statement)->is_grant))
+	if (names == NIL)
 		return;
 	name = rp_catalog_text(
 		"SELECT coalesce(min(rolname), '') FROM replp2p.schema_log,"
 		" jsonb_each_text(named_powers) JOIN pg_authid a ON rolname = key" RP_SCHEMA_LINE_WHERE
-		" AND key <> ALL ($5) AND value::int < " RP_POWER_OF("a.oid"),
+		" AND key = ANY ($5) AND value::int < " RP_POWER_OF("a.oid"),
 		args, lengthof(args));
 	if (name[0] != '\0')
 		ereport(

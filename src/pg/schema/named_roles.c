@@ -170,3 +170,47 @@ role_named(char *name)
 	role->location = -1;
 	return role;
 }
+
+/* Return whether ALTER ROLE ends a superuser, or does nothing but take something away. */
+static bool
+is_demotion(const AlterRoleStmt *alter)
+{
+	bool only_takes = true;
+	const ListCell *cell;
+
+	foreach(cell, alter->options)
+	{
+		const DefElem *option = lfirst(cell);
+		bool takes = option->arg == NULL || (IsA(option->arg, Boolean) && !boolVal(option->arg));
+
+		if (takes && strcmp(option->defname, "superuser") == 0)
+			return true;
+		only_takes &= takes;
+	}
+	return only_takes || alter->action < 0;
+}
+
+List *
+rp_command_lending_roles(Node *statement)
+{
+	List *named = rp_command_named_roles(statement);
+
+	switch (nodeTag(statement))
+	{
+		case T_GrantStmt:
+		case T_CreatePolicyStmt:
+		case T_AlterPolicyStmt:
+		case T_DropRoleStmt:
+			return NIL;
+		case T_AlterRoleStmt:
+			return is_demotion((AlterRoleStmt *) statement) ? NIL : named;
+		case T_AlterDefaultPrivilegesStmt:
+			return roles_of_options(((AlterDefaultPrivilegesStmt *) statement)->options);
+		case T_GrantRoleStmt:
+			return ((GrantRoleStmt *) statement)->is_grant
+					   ? list_difference_ptr(named, ((GrantRoleStmt *) statement)->grantee_roles)
+					   : NIL;
+		default:
+			return named;
+	}
+}

@@ -463,8 +463,9 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 								 GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	/* what an extension's script does may take its time */
-	rp_time_limit_command(is_script ? RP_COMMAND_IS_FREE : RP_COMMAND_MUST_PROGRESS,
+	/* a script that a superuser has chosen may take its time */
+	rp_time_limit_command(is_script && superuser_arg(role) ? RP_COMMAND_IS_FREE
+														   : RP_COMMAND_MUST_PROGRESS,
 						  rp_change_timeout_ms);
 	PG_TRY();
 	{

@@ -464,10 +464,11 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(column->relation);
-	if (SPI_execute(compare ? psprintf("SELECT FROM ONLY %s"
-									   " HAVING count(DISTINCT concat(%s)) = 1",
-									   table, name)
-							: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
+	if (SPI_execute(compare
+						? psprintf("SELECT FROM ONLY %1$s t, (SELECT %2$s FROM ONLY %1$s LIMIT 1) f"
+								   " HAVING every(record_image_eq(ROW(t.%2$s), ROW(f.%2$s)))",
+								   table, name)
+						: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
 					false, 0) != SPI_OK_SELECT)
 		elog(ERROR, "could not read the rows of a table");
 	found = SPI_processed > 0;

@@ -138,12 +138,15 @@ rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 static void
 forged_error_replace(MemoryContext memory)
 {
+	const char *raiser;
+
 	if (geterrcode() != RP_CAPTURE_IS_LATE &&
 		ERRCODE_TO_CATEGORY(geterrcode()) != ERRCODE_OPERATOR_INTERVENTION)
 		return;
 	MemoryContextSwitchTo(memory);
-	if (geterrcode() == RP_CAPTURE_IS_LATE ||
-		strcmp(CopyErrorData()->funcname, "ProcessInterrupts") != 0)
+	raiser = CopyErrorData()->funcname;
+	if (geterrcode() == RP_CAPTURE_IS_LATE || raiser == NULL ||
+		strcmp(raiser, "ProcessInterrupts") != 0)
 		errcode(ERRCODE_RAISE_EXCEPTION);
 }
 

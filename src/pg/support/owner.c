@@ -112,6 +112,7 @@ static bool limited = false;         /* rp_owners_limit() was called */
 static bool keeps_session = false;   /* rp_owners_keep_session_user() was called */
 static bool session_is_kept = false; /* lent_session is left over from an earlier transaction */
 
+static int first_role(void);
 static Identity *identity_add(IdentityKind kind, Oid user);
 static void identity_push(IdentityKind kind, Oid user, bool pins);
 static bool is_for_client(void);
@@ -320,7 +321,7 @@ rp_owner_end(const RpOwner *before)
 {
 	if (!before->changed)
 		return;
-	if (nidentities == 1 && identities[0].kind >= ROLE && !identities[0].for_client)
+	if (first_role() == nidentities - 1 && !identities[nidentities - 1].for_client)
 		cursors_close();
 	identity_pop();
 }
@@ -534,6 +535,17 @@ rp_owner_return(const RpOwner *before)
 	rp_owner_end(before);
 }
 
+/* Return the place of the outermost identity of a role on the stack, or nidentities. */
+static int
+first_role(void)
+{
+	int i = 0;
+
+	while (i < nidentities && identities[i].kind < ROLE)
+		i++;
+	return i;
+}
+
 /* Put an identity on the stack, without activating it. */
 static Identity *
 identity_add(IdentityKind kind, Oid user)
@@ -585,11 +597,9 @@ identity_add(IdentityKind kind, Oid user)
 static void
 identity_push(IdentityKind kind, Oid user, bool pins)
 {
-	bool is_first = kind >= ROLE; /* no code of a role has begun */
+	bool is_first = kind >= ROLE && first_role() == nidentities;
 	Identity *identity;
 
-	for (int i = 0; i < nidentities; i++)
-		is_first &= identities[i].kind < ROLE;
 	if (kind >= ROLE && !is_within_reach(user))
 		user = rp_role_lesser(client_role(), user);
 	identity = identity_add(kind, user);
