@@ -569,7 +569,9 @@ CREATE TABLE replp2p.former_node (
 	unclear oid[] NOT NULL,					-- tables whose rows do not follow from the vector
 	included oid[] NOT NULL,				-- of included_tables
 	displaced bytea[] NOT NULL,				-- table and key hash of each displaced row
-	tracked oid[] NOT NULL					-- tables with a conflict handler or a merge
+	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
+	sponsors jsonb NOT NULL,				-- id and dsn of the other members that have tables
+	successors bytea[] NOT NULL DEFAULT '{}'	-- the members as which this database has begun to join since
 );
 
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.

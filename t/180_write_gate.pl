@@ -5,9 +5,10 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ledger;
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\nwal_retrieve_retry_interval = 200ms\nmax_wal_senders = 6\n",
-	schema => 'CREATE TABLE t (id serial PRIMARY KEY); CREATE TABLE fed (id int PRIMARY KEY); CREATE ROLE anybody LOGIN');
+	schema => Replp2p::Ledger->schema . 'CREATE TABLE t (id serial PRIMARY KEY); CREATE TABLE fed (id int PRIMARY KEY); CREATE ROLE anybody LOGIN');
 my ($a, $b) = $g->nodes;
 my $admin = $g->sql('a', 'SELECT current_user');
 my $insert = 'INSERT INTO t DEFAULT VALUES';
@@ -51,6 +52,13 @@ $g->same('t', 'the node goes on replicating');
 $g->sql('a', 'SELECT replp2p.set_maintenance(false)');
 is(advice(), 'a off t|t', 'back in service');
 
+$g->set('a', 'replp2p.unreachable_peers', 'b');
+ok($g->eventually('a', q{SELECT replp2p.is_ready(true) AND NOT replp2p.is_ready(max_lag => '1 hour')}), 'a node that is cut off cannot know its lag');
+$g->set('a', 'replp2p.minority_writes', 'reject');
+$g->eventually('a', 'SELECT NOT replp2p.is_ready(true)');
+is(advice(), 'b on t|f', 'a node in a minority');
+$g->set('a', "replp2p.$_", undef) foreach 'minority_writes', 'unreachable_peers';
+
 $g->set('a', 'max_worker_processes', 0);
 $a->restart;
 is(advice(), 'b on f|f', 'a node that no worker has checked');
@@ -60,6 +68,7 @@ $a->restart;
 is($a->psql('postgres', $insert), 0, 'a write right after a start waits for the check');
 
 # Rows go from a plain server into a, and from b back to another database there.
+my $ledger = Replp2p::Ledger->start(map { $_ => $g->node($_)->connstr('postgres') } 'a', 'b');
 my $plain = Replp2p->cluster('plain', no_extension => 1, conf => 'max_wal_senders = 6');
 $plain->safe_psql('postgres', 'CREATE TABLE fed (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE fed; INSERT INTO fed VALUES (0); CREATE DATABASE sink');
 $g->sql('a', sprintf('CREATE SUBSCRIPTION s CONNECTION $$%s$$ PUBLICATION p', $plain->connstr('postgres')));
@@ -77,7 +86,14 @@ $session->quit;
 $plain->safe_psql('postgres', 'INSERT INTO fed SELECT generate_series(1, 50)');
 $g->eventually('a', 'SELECT apply_error_count > 0 OR (SELECT count(*) > 1 FROM fed) FROM pg_stat_subscription_stats');
 is($g->sql('a', 'SELECT count(*) FROM fed'), 1, 'and the rows of a subscription');
+$g->set('a', 'replp2p.crash_point', 'stop:join_between_snapshots');
 $g->sql('a', 'SELECT replp2p.rejoin()');
+$g->wait_until(sub { -e $a->data_dir . '/replp2p/stopped_at_join_between_snapshots' }) or die 'not reached';
+is(advice(), 'b on f|f', 'a node that joins');
+kill 'CONT', $g->pid('a', 'join');
 ok($plain->poll_query_until('sink', 'SELECT count(*) = 51 FROM fed'), 'they arrive after rejoin()');
+ok($ledger->advances, 'clients write on both nodes');
+$ledger->stop;
+$ledger->kept($g, 'with subscriptions');
 
 done_testing();

@@ -3,12 +3,14 @@ use strict;
 use warnings;
 use Test::More;
 use Replp2p;
+use Replp2p::Ledger;
 
 Replp2p->needs_extension('pg_cron');
 
 my $conf = "shared_preload_libraries = 'replp2p, pg_cron'\ncron.use_background_workers = on\n";
 my $exclude = "SELECT replp2p.exclude_table('cron.job'), replp2p.exclude_table('cron.job_run_details')";
-my $g = Replp2p->group([ 'a', 'b' ], conf => $conf);
+my $g = Replp2p->group([ 'a', 'b' ], conf => $conf, schema => Replp2p::Ledger->schema);
+my $ledger = Replp2p::Ledger->start(map { $_ => $g->node($_)->connstr('postgres') } 'a', 'b');
 $g->ddl('CREATE EXTENSION pg_cron');
 like($g->findings('b', 'tables'), qr/pg_cron/, 'health() warns that jobs would run on each node');
 $g->sql_all($exclude);
@@ -25,5 +27,8 @@ $g->add_cluster('c', conf => $conf);
 $g->join('c', 'a');
 is($g->sql($_, 'SELECT jobid FROM cron.job UNION SELECT jobid FROM cron.job_run_details'), '', "$_ neither has the job nor has run it") foreach 'b', 'c';
 like($g->findings('c', 'tables'), qr/pg_cron/, 'a new node is told to exclude the tables, too');
+ok($ledger->advances, 'clients write on both nodes');
+$ledger->stop;
+$ledger->kept($g, 'with pg_cron');
 
 done_testing();

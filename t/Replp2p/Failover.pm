@@ -5,7 +5,7 @@ use warnings;
 use Exporter 'import';
 use PostgreSQL::Test::Utils;
 
-our @EXPORT = qw(standby_add sends_nothing takes_over unsent_report $FAILOVER_CONF);
+our @EXPORT = qw(standby_add sends_nothing takes_over stops_in_failover unsent_report $FAILOVER_CONF);
 our $FAILOVER_CONF = "replp2p.dead_after = 2\nmax_wal_senders = 6\n";
 
 sub standby_add
@@ -32,6 +32,18 @@ sub takes_over
 	$standby->promote;
 	$g->{nodes}{a} = $standby;
 	$g->eventually('a', 'SELECT replp2p.is_ready(true)') or die unsent_report($g);
+}
+
+# Promote a standby, and wait until its join worker has stopped at a crash point.
+sub stops_in_failover
+{
+	my ($g, $standby, $point) = @_;
+
+	$standby->append_conf('postgresql.conf', "replp2p.crash_point = 'stop:$point'");
+	$standby->reload;
+	$standby->promote;
+	$g->{nodes}{a} = $standby;
+	$g->wait_until(sub { -e $standby->data_dir . "/replp2p/stopped_at_$point" }) or die "$point was not reached";
 }
 
 sub unsent_report

@@ -6,7 +6,7 @@
  *				  its schema. Changes nothing.
  *	  JOIN        uses up the invite, and commits the admission of the joining node as a transaction
  *				  of this node. If the same key asks again, because either node has crashed, the
- *				  answer is the same.
+ *				  answer is the same. So it is for a key that another member has admitted.
  *	  JOIN_CHECK  from the key that has used the invite reports that the copy is complete.
  *
  * An invite is identified by the hash of its secret. Its first use binds it to the key with which
@@ -210,6 +210,24 @@ joiner_has_left(const Request *request)
 						  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/*
+ * Decide about a request whose invite is unknown here. A member whose sponsor is lost needs none.
+ * It counts for stability here, since this node has applied its admission. Needs an open catalog.
+ */
+static Refusal
+uninvited_judge(Request *request)
+{
+	RpArg key = rp_arg_bytes(request->joiner_key, P2P_PUBLIC_KEY_SIZE);
+
+	request->admitted =
+		!rp_node_is_relay(request->node) &&
+		rp_catalog_run("SELECT FROM replp2p.members WHERE public_key = $1 AND status = 'admitted'",
+					   SPI_OK_SELECT, &key, 1) > 0;
+	return request->admitted
+			   ? granted
+			   : (Refusal) {P2P_ERROR_INVITE_INVALID, "this invite was not created here"};
+}
+
 /* Decide whether the invite is valid for this joining node. Needs an open catalog. */
 static Refusal
 invite_judge(Request *request)
@@ -224,7 +242,7 @@ invite_judge(Request *request)
 					   " expires_at < pg_catalog.clock_timestamp()"
 					   " FROM replp2p.invites WHERE secret_hash = $1",
 					   SPI_OK_SELECT, args, lengthof(args)) == 0)
-		return (Refusal) {P2P_ERROR_INVITE_INVALID, "this invite was not created here"};
+		return uninvited_judge(request);
 	request->admitted = DatumGetBool(rp_column(0, 2));
 	if (DatumGetBool(rp_column(0, 1)) && !request->admitted)
 		return used;

@@ -9,6 +9,7 @@
 
 #include "access/transam.h"
 #include "access/twophase.h"
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
 
@@ -147,7 +148,10 @@ row_insert(RpNode *node, bool discards, bool is_known)
 		" $4, $5, ARRAY(SELECT roident FROM pg_replication_origin WHERE roname ^@ $6),"
 		" ARRAY(" RP_UNCLEAR_TABLES "), ARRAY(TABLE replp2p.included_tables),"
 		" ARRAY(SELECT oidsend(relation) || key_hash FROM replp2p.displaced_rows),"
-		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers) FROM replp2p.local_node n",
+		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers),"
+		" (SELECT coalesce(jsonb_object_agg(encode(node_id, 'hex'), dsn), '{}') FROM "
+		"replp2p.members"
+		"  WHERE slot > 0 AND status = 'admitted' AND role <> 'relay') FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
 	if (!discards)
 		displaced_rows_save();
@@ -163,7 +167,8 @@ rp_former_record(RpNode *node, bool discards, bool is_known)
 	/* an unfinished join has not changed the rows of the member before */
 	if (rp_local_node_status() == RP_NODE_JOINING)
 		(void) rp_catalog_run(
-			"UPDATE replp2p.former_node SET discards = $1, is_known = is_known AND $2",
+			"UPDATE replp2p.former_node SET discards = $1, is_known = is_known AND $2,"
+			" successors = successors || (SELECT node_id FROM replp2p.local_node)",
 			SPI_OK_UPDATE, args, lengthof(args));
 	else
 		row_insert(node, discards, is_known);
@@ -209,4 +214,33 @@ rp_former_read(void)
 	}
 	rp_catalog_close(&catalog);
 	return former;
+}
+
+List *
+rp_former_sponsors(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *sponsors = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	StartTransactionCommand();
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT decode(key, 'hex'), value"
+					   " FROM replp2p.local_node, replp2p.former_node, jsonb_each_text(sponsors)"
+					   " WHERE decode(key, 'hex') <> sponsor_id",
+					   SPI_OK_SELECT, NULL, 0);
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < n; i++)
+	{
+		RpSponsor *sponsor = palloc_object(RpSponsor);
+
+		rp_column_bytes(i, 1, &sponsor->id, P2P_ID_SIZE);
+		rp_column_text(i, 2, sponsor->dsn, sizeof(sponsor->dsn));
+		sponsors = lappend(sponsors, sponsor);
+	}
+	rp_catalog_close(&catalog);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	return sponsors;
 }

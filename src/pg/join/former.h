@@ -53,4 +53,17 @@ bool rp_former_was_displaced(Oid relid, RpKeyHash key);
  */
 #define RP_LAGGING_PATIENCE_US (2 * USECS_PER_MINUTE)
 
+/* A member from which this database can copy. */
+typedef struct RpSponsor
+{
+	P2pId id;
+	char dsn[P2P_DSN_SIZE];
+} RpSponsor;
+
+/*
+ * Return the members that can replace the sponsor, as a list of RpSponsor *. It is empty unless
+ * this database has been a member. Call outside of a transaction.
+ */
+List *rp_former_sponsors(void);
+
 #endif /* RP_JOIN_FORMER_H */

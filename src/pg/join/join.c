@@ -21,6 +21,10 @@
  * worker dies: the next worker finds in the catalog how far the join has come (plan.c). The sponsor
  * accepts the invite again, because it comes from the same key.
  *
+ * If a database joins again and its sponsor is lost, another member becomes the sponsor. That
+ * member must know the admission. Such a join copies all rows in one transaction, so it keeps none
+ * of the first sponsor.
+ *
  * Some errors last until an operator acts (rp_join_error_lasts). wait_for_ready() reports such an
  * error when two attempts in a row have failed with it. Each call of wait_for_ready() starts the
  * next attempt at once.
@@ -56,10 +60,12 @@
 #include "node/worker.h"
 #include "rows/sequence_marks.h"
 #include "support/backoff.h"
+#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "support/wait.h"
 #include "transfer/slow_code.h"
 
@@ -78,6 +84,7 @@
 #define LOCK_WAIT_MS 60000
 
 static void step_copy(RpNode *node);
+static void step_replace_sponsor(RpNode *node);
 static void step_catch_up(RpNode *node);
 
 /*
@@ -117,13 +124,13 @@ attempt_failed(RpNode *node)
 	ConditionVariableBroadcast(&node->status_cv);
 }
 
-/* Run a step of the join. Returns false if it has failed. */
-static bool
+/* Run a step of the join. Returns the SQLSTATE of its error, or 0. */
+static int
 step_attempt(RpNode *node, void (*step)(RpNode *node))
 {
 	MemoryContext context =
 		AllocSetContextCreate(TopMemoryContext, "replp2p join", ALLOCSET_DEFAULT_SIZES);
-	volatile bool done = false;
+	volatile int code = 0;
 
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
 	node->join->retry_wanted = false;
@@ -132,17 +139,17 @@ step_attempt(RpNode *node, void (*step)(RpNode *node))
 	PG_TRY();
 	{
 		step(node);
-		done = true;
 	}
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(context);
+		code = geterrcode();
 		attempt_failed(node);
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(TopMemoryContext);
 	MemoryContextDelete(context);
-	return done;
+	return code;
 }
 
 /* Return whether wait_for_ready() has asked for an attempt since the last one began. */
@@ -183,15 +190,17 @@ rp_join_main(Datum dboid)
 	for (;;)
 	{
 		RpNodeStatus status = rp_node_status(node);
-		bool done = true;
+		int code;
 
 		if (status == RP_NODE_JOINING)
-			done = step_attempt(node, step_copy);
+			code = step_attempt(node, step_copy);
 		else if (status == RP_NODE_CATCHUP)
-			done = step_attempt(node, step_catch_up);
+			code = step_attempt(node, step_catch_up);
 		else
 			return;
-		if (done)
+		if (status == RP_NODE_JOINING && code == ERRCODE_CONNECTION_FAILURE)
+			(void) step_attempt(node, step_replace_sponsor);
+		if (code == 0)
 			rp_backoff_reset(&retry);
 		else
 		{
@@ -286,6 +295,46 @@ admission_request(RpJoin *join)
 	strlcpy(join->sponsor_name, reply.sponsor_name, sizeof(join->sponsor_name));
 	ereport(LOG, errmsg("admitted to group \"%s\" by node \"%s\"", reply.group_name,
 						reply.sponsor_name));
+}
+
+/* Return whether a member accepts this node without an invite of its own. */
+static bool
+is_admitted_at(RpJoin *join, const RpSponsor *other)
+{
+	uint8 *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
+	StringInfo answer = makeStringInfo();
+	char *error = NULL;
+	P2pWriter w;
+
+	p2p_writer_init(&w, request, P2P_JOIN_MAX_SIZE);
+	return request_write(join, P2P_MSG_JOIN, &w) &&
+		   rp_peer_call(other->dsn, &join->me, &join->me.group, &other->id, request, w.length,
+						answer, &error) &&
+		   answer->data[0] == P2P_MSG_JOIN_REPLY;
+}
+
+/* Make another member the sponsor, if one can be. */
+static void
+step_replace_sponsor(RpNode *node)
+{
+	RpJoin *join = rp_join_begin(node);
+	ListCell *cell;
+
+	/* a sponsor can run anything as a superuser here */
+	foreach(cell, rp_apply_ddl ? rp_former_sponsors() : NIL)
+	{
+		const RpSponsor *other = lfirst(cell);
+		RpArg args[] = {rp_arg_bytes(&other->id, P2P_ID_SIZE), rp_arg_text(other->dsn)};
+
+		if (!is_admitted_at(join, other))
+			continue;
+		StartTransactionCommand();
+		(void) rp_catalog_execute("UPDATE replp2p.local_node SET sponsor_id = $1, sponsor_dsn = $2",
+								  SPI_OK_UPDATE, args, lengthof(args));
+		CommitTransactionCommand();
+		ereport(LOG, errmsg("the sponsor cannot be reached, so another member replaces it"));
+		return;
+	}
 }
 
 /* Reset the counters of stat_join. */

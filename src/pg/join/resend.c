@@ -7,7 +7,7 @@
  *
  *	  - Every member has frozen the former member's log, and none has more of it than the snapshot.
  *	  - No other database has taken the member's place in between. That one may have published or
- *		discarded the same writes.
+ *		discarded the same writes. If this database has done so, the group has no transaction of it.
  *	  - The change logs here have no later change of their keys, or of the schema.
  *
  * One ordinary transaction writes the rows, and deletes their entries. No trigger fires, because
@@ -59,13 +59,18 @@
 
 #define ENTRIES " FROM replp2p.conflict_history WHERE unit > 0 AND " RP_UNSENT_ENTRIES
 
-/* SQL: members, and whether each has no more of the former member than the snapshot, or NULL. */
+/*
+ * SQL: members, and whether each has no more of the former member than the snapshot, and nothing of
+ * its successors; or NULL.
+ */
 #define MEMBERS_WHERE_UNSENT \
-	"SELECT FROM replp2p.members m WHERE slot > 0 AND status = 'admitted' AND (" \
-	" SELECT bool_and(frozen_seq <= required_seq) FROM replp2p.former_node" \
-	" JOIN replp2p.members f USING (node_id, epoch) JOIN replp2p.membership" \
+	"SELECT FROM replp2p.members m, replp2p.former_node n, unnest(n.node_id || ARRAY(" \
+	" SELECT node_id FROM replp2p.members WHERE node_id = ANY (successors))) former" \
+	" WHERE slot > 0 AND status = 'admitted' AND (" \
+	" SELECT bool_and(frozen_seq <= required_seq AND (former = n.node_id OR required_seq = 0))" \
+	" FROM replp2p.members f JOIN replp2p.membership" \
 	"  ON (change, subject_id, subject_epoch) = ('f', f.node_id, f.epoch)" \
-	" WHERE (author_id, author_epoch) = (m.node_id, m.epoch))"
+	" WHERE f.node_id = former AND (author_id, author_epoch) = (m.node_id, m.epoch))"
 
 /* A key that is published; with a hash of zeros, its table. */
 typedef struct Key
@@ -127,7 +132,7 @@ unsent_required(RpNode *node)
 
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"
-			   " WHERE change = 'a')"))
+			   " WHERE change = 'a' AND subject_id <> ALL (successors))"))
 		withhold("another database has been this node in between");
 	while (finds(MEMBERS_WHERE_UNSENT " IS NOT TRUE"))
 	{

@@ -51,6 +51,7 @@ typedef struct Member
 	P2pId id;
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
+	bool is_sponsor; /* of a join that is not complete, after an earlier rejoin() */
 	int answer;
 	const char *reason; /* NULL if it agrees, or was not asked */
 } Member;
@@ -83,17 +84,21 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 	asking->request.incarnation = node->members[RP_SELF].incarnation.id;
 	LWLockRelease(&node->lock);
 	rp_catalog_open(&catalog);
-	asking->n = (int) rp_catalog_run("SELECT node_id, node_name, dsn FROM replp2p.members"
-									 " WHERE slot > 0 AND status = 'admitted'"
-									 " UNION ALL SELECT sponsor_id, 'sponsor', sponsor_dsn"
-									 " FROM replp2p.local_node WHERE status = 'joining' ORDER BY 1",
-									 SPI_OK_SELECT, NULL, 0);
+	asking->n =
+		(int) rp_catalog_run("SELECT *, EXISTS (SELECT FROM replp2p.local_node, replp2p.former_node"
+							 "  WHERE sponsor_id = m.node_id)"
+							 " FROM (SELECT node_id, node_name, dsn FROM replp2p.members"
+							 "  WHERE slot > 0 AND status = 'admitted'"
+							 "  UNION ALL SELECT sponsor_id, 'sponsor', sponsor_dsn"
+							 "  FROM replp2p.local_node WHERE status = 'joining') m ORDER BY 1",
+							 SPI_OK_SELECT, NULL, 0);
 	asking->n = Min(asking->n, RP_MAX_MEMBERS);
 	for (int i = 0; i < asking->n; i++)
 	{
 		rp_column_bytes(i, 1, &asking->members[i].id, P2P_ID_SIZE);
 		rp_column_name(i, 2, asking->members[i].name);
 		rp_column_text(i, 3, asking->members[i].dsn, P2P_DSN_SIZE);
+		asking->members[i].is_sponsor = DatumGetBool(rp_column(i, 4));
 	}
 	rp_catalog_close(&catalog);
 	return asking;
@@ -184,6 +189,17 @@ rp_asking_sound(const RpAsking *asking)
 			return asking->members[i].name;
 	}
 	return NULL;
+}
+
+bool
+rp_asking_sponsor_is_silent(const RpAsking *asking)
+{
+	for (int i = 0; i < asking->n; i++)
+	{
+		if (asking->members[i].is_sponsor)
+			return asking->members[i].answer == SILENT;
+	}
+	return false;
 }
 
 /* Create an invite on behalf of a member, store it, and ask the member to accept it. */

@@ -156,7 +156,7 @@ asking_begin(const Rejoin *rejoin)
 	return asking;
 }
 
-/* ERROR unless the node has lost its state, or its group was restored without it. */
+/* ERROR unless the node has lost its state or its sponsor, or its group was restored without it. */
 static void
 need_required(const Rejoin *rejoin)
 {
@@ -168,7 +168,7 @@ need_required(const Rejoin *rejoin)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the group was already restored on node \"%s\"", restored),
 				errhint("Call replp2p.rejoin() here."));
-	if (!is_lost && restored == NULL)
+	if (!is_lost && restored == NULL && !rp_asking_sponsor_is_silent(asking))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("there is nothing to do: this node has not lost its state"),
 				errhint("See replp2p.health(). To make the rows of a table equal, call "

@@ -38,7 +38,7 @@ is_up_to_date(RpNode *node, Datum max_lag)
 	int members;
 	int contacts = rp_majority_contacts(node, &members);
 
-	if (view == NULL || contacts * 2 < members)
+	if (view == NULL || contacts * 2 <= members)
 		return false;
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
