@@ -28,7 +28,7 @@
 # All but the first line work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-tools check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
+	fuzz sim sim-plants sim-terms sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -109,6 +109,9 @@ sim: deps
 
 sim-plants: deps
 	@$(MAKE) --no-print-directory -C contrib/sim plants
+
+sim-terms: deps
+	@$(MAKE) --no-print-directory -C contrib/sim terms terms-plants
 
 sim-gossip: deps
 	@$(MAKE) --no-print-directory -C contrib/sim gossip

@@ -11,6 +11,7 @@
 
 #include <lz4.h>
 
+#include "p2p_ballot.h"
 #include "p2p_answer.h"
 #include "p2p_body.h"
 #include "p2p_compare.h"
@@ -358,6 +359,8 @@ seed_requests(void)
 	p2p_put_acks(&w, &(P2pAcks) {1, 2, 3, 4, 5});
 	put_message(&w);
 	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}, 3, true, false});
+	put_message(&w);
+	p2p_put_ballot(&w, &(P2pBallot) {.record.promised = 1, .asks = true});
 	put_message(&w);
 	fuzz_put_evicted(&w);
 	put_message(&w);

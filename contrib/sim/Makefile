@@ -5,6 +5,8 @@
 #   make plants                at which seed is each planted bug found?
 #   make exhaustive OPS=n      all histories of up to n operations, one by one
 #   make exhaustive-plants     does that find each of its planted bugs?
+#   make terms                 the election of a leader; SEEDS= and DEPTH= say how much is tried
+#   make terms-plants          does that notice if one of its rules is broken?
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
@@ -94,6 +96,15 @@ $(BUILD)/roles: roles/roles.c $(MODEL) | $(FOLDERS)
 $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
+	$(patsubst %,$(CORE)/p2p_%.c,terms duty elector awaited vector buf types)
+
+$(BUILD)/terms: terms/seeds.c random.c $(TERMS) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 $(filter %.c,$^) -o $@
+
+$(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -145,6 +156,14 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUIL
 	@$(BUILD)/release plants
 	@$(BUILD)/exhaustive plants
 
+DEPTH = 8
+terms: $(BUILD)/terms $(BUILD)/terms_search
+	@$(BUILD)/terms $(subst .., ,$(SEEDS))
+	@$(BUILD)/terms_search $(DEPTH)
+
+terms-plants: | $(FOLDERS)
+	@terms/plants $(BUILD)/planted terms/seeds.c random.c random.h $(TERMS)
+
 gossip: $(BUILD)/swim
 	@$(BUILD)/swim $(if $(NODES),nodes=$(NODES)) $(if $(LOSS),loss=$(LOSS)) $(if $(SEED),seed=$(SEED)) \
 		$(if $(HOURS),hours=$(HOURS))
@@ -158,4 +177,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all sim plants exhaustive exhaustive-plants gossip gossip-plants clean
+.PHONY: all terms terms-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean

@@ -58,7 +58,8 @@ typedef enum P2pMessageKind
 	P2P_MSG_EVICTED = 14,
 	P2P_MSG_REJOIN = 15,
 	P2P_MSG_ACKS = 16,
-	P2P_MSG_FETCH = 17
+	P2P_MSG_FETCH = 17,
+	P2P_MSG_BALLOT = 18
 } P2pMessageKind;
 
 /* The stage of its membership that a node reports in its state. ONLY APPEND. */

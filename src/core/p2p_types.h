@@ -20,7 +20,9 @@
 #define P2P_HASH_SIZE 32 /* BLAKE2b-256 */
 
 /* Limit of the members of a group, including former members and earlier epochs. */
+#ifndef P2P_MAX_MEMBERS
 #define P2P_MAX_MEMBERS 128
+#endif
 
 /* The result of a core function that can fail. */
 typedef enum P2pStatus

@@ -1,0 +1,381 @@
+/*
+ * group.c
+ *	  A group that elects its leader by src/core/p2p_terms.c. The events check these invariants:
+ *
+ *	  - Of two transactions of leaders that clients have seen, one has seen the other.
+ *	  - Such a transaction has seen all earlier writes of the time without a leader.
+ *	  - No client sees a transaction that is void, or that its origin undoes.
+ *	  - If no clock jumps, a leader with a lease has all that any client has seen.
+ */
+#include "group.h"
+
+#include <string.h>
+
+P2pOrigin
+origin_of(int i)
+{
+	return (P2pOrigin) {{{(uint8_t) i}}, 1};
+}
+
+static bool
+covers(const Seqs a, const Seqs b)
+{
+	for (int o = 0; o < NODES; o++)
+	{
+		if (a[o] < b[o])
+			return false;
+	}
+	return true;
+}
+
+static void
+vector_make(P2pVector *v, const Seqs seqs)
+{
+	v->count = 0;
+	for (int o = 0; o < NODES; o++)
+	{
+		if (seqs[o] == 0)
+			continue;
+		v->entries[v->count].origin = origin_of(o);
+		v->entries[v->count++].seq = seqs[o];
+	}
+}
+
+static P2pFate
+fate_at(const Group *g, int i, int o, int seq)
+{
+	const P2pTermRecord *record = &g->nodes[i].e.record;
+	P2pOrigin origin = origin_of(o);
+
+	return p2p_fate((uint64_t) seq, g->nodes[o].log[seq].tenure,
+					p2p_vector_get(&record->chosen, &origin), record->chosen_tenure);
+}
+
+/* Note that a client has seen a transaction. */
+static void
+show(Group *g, int o, uint8_t seq)
+{
+	const Transaction *t = &g->nodes[o].log[seq];
+
+	if (t->tenure == 0 || seq <= g->shown[o])
+		return;
+	g->shown[o] = seq;
+	for (int other = 0; other < g->n; other++)
+	{
+		for (int s = t->deps[other] + 1; s <= g->shown[other]; s++)
+		{
+			if (g->nodes[other].log[s].tenure != 0 && g->nodes[other].log[s].deps[o] < seq)
+				g->wrong = "two transactions have overlooked each other";
+		}
+		if (t->deps[other] < t->free_writes[other] && !g->nodes[other].is_gone)
+			g->wrong = "a leader has overlooked a write from the time without a leader";
+	}
+}
+
+static void
+tail_report(Group *g, Node *node)
+{
+	const P2pHistory *history = &node->e.record.history;
+	int leader = history->leader.id.bytes[0];
+
+	for (int seq = node->stored[leader]; seq > 0 && history->tenure != 0; seq--)
+	{
+		const Transaction *t = &g->nodes[leader].log[seq];
+		P2pVector tail;
+
+		if (t->tenure != history->tenure || !covers(node->stored, t->deps))
+			continue;
+		vector_make(&tail, t->deps);
+		p2p_terms_reach(&node->e, t->tenure, &tail);
+		return;
+	}
+}
+
+P2pElector *
+node_enter(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+	P2pTermFacts *facts = &node->e.facts;
+	Seqs members;
+
+	for (int o = 0; o < NODES; o++)
+		members[o] = node->members >> o & 1;
+	vector_make(&facts->members, members);
+	vector_make(&facts->stored, node->stored);
+	vector_make(&facts->applied, node->applied);
+	facts->now_us = g->now_us + node->clock_us;
+	facts->led_seq = node->stored[i];
+	while (facts->led_seq > 0 && node->log[facts->led_seq].tenure == 0)
+		facts->led_seq--;
+	facts->led_tenure = node->log[facts->led_seq].tenure;
+	facts->obstacle = node->is_relay ? P2P_OBSTACLE_RELAY : P2P_CAN_LEAD;
+	if (node->sponsor != 0)
+		facts->obstacle = P2P_OBSTACLE_STATUS;
+	facts->hears_leader = true;
+	facts->lease_ms = LEASE_MS;
+	tail_report(g, node);
+	return &node->e;
+}
+
+void
+node_leave(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	if (node->e.is_dirty)
+		node->disk = node->e.record;
+	node->e.is_dirty = false;
+	while (node->visible < node->stored[i] &&
+		   fate_at(g, i, i, node->visible + 1) == P2P_FATE_CHOSEN)
+		show(g, i, ++node->visible);
+	for (int o = 0; o < g->n; o++)
+	{
+		const P2pElector *origin = &g->nodes[o].e;
+
+		if (fate_at(g, i, o, g->shown[o]) == P2P_FATE_VOID)
+			g->wrong = "a client has seen a void transaction";
+		if (origin->duty == P2P_DUTY_VOID && g->shown[o] >= origin->facts.led_seq)
+			g->wrong = "a client has seen a transaction that its origin undoes";
+	}
+}
+
+void
+node_crash(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	memset(&node->e, 0, sizeof(node->e));
+	node->e.self = origin_of(i);
+	node->e.record = node->disk;
+	node->visible = node->stored[i];
+	node->is_writing = false;
+	p2p_terms_start(node_enter(g, i));
+}
+
+void
+group_init(Group *g, int n)
+{
+	memset(g, 0, sizeof(*g));
+	g->now_us = 1;
+	g->n = n;
+	for (int i = 0; i < n; i++)
+	{
+		g->nodes[i].members = (1u << n) - 1;
+		node_crash(g, i);
+	}
+}
+
+void
+node_work(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+	P2pElector *e = node_enter(g, i);
+
+	if (e->duty == P2P_DUTY_ENDING)
+		node->visible = node->stored[i];
+	if (!node->is_writing)
+		p2p_duty_done(e, e->duties);
+	p2p_terms_step(e);
+	node_leave(g, i);
+}
+
+bool
+node_pull(Group *g, int i, int from, int origin)
+{
+	if (g->nodes[from].is_gone || g->nodes[from].stored[origin] <= g->nodes[i].stored[origin])
+		return false;
+	g->nodes[i].stored[origin]++;
+	return true;
+}
+
+void
+node_apply(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	for (int o = 0; o < g->n; o++)
+	{
+		while (node->applied[o] < node->stored[o])
+		{
+			uint8_t seq = ++node->applied[o];
+			const Transaction *t = &g->nodes[o].log[seq];
+
+			if (!covers(node->applied, t->deps) || fate_at(g, i, o, seq) != P2P_FATE_CHOSEN ||
+				(t->tenure != 0 && p2p_duty_hides(node->e.duty)))
+			{
+				node->applied[o]--;
+				break;
+			}
+			show(g, o, seq);
+			node->members |= t->admits != 0 ? 1u << t->admits : 0;
+		}
+	}
+}
+
+/* Append a transaction to the own log. Its deps include itself. */
+static Transaction *
+commit(Group *g, int i, uint64_t tenure)
+{
+	Node *node = &g->nodes[i];
+	Transaction *t = &node->log[++node->stored[i]];
+
+	node->applied[i]++;
+	t->tenure = tenure;
+	memcpy(t->deps, node->applied, sizeof(Seqs));
+	memcpy(t->free_writes, g->free_writes, sizeof(Seqs));
+	return t;
+}
+
+/* Return whether clients can use a node. The end of its log is kept for admissions. */
+static bool
+has_room(const Group *g, int i)
+{
+	return g->nodes[i].stored[i] < LOG_SIZE - NODES && g->nodes[i].sponsor == 0;
+}
+
+void
+node_join(Group *g, int sponsor, int former)
+{
+	Node *from = &g->nodes[sponsor];
+	Node *node = &g->nodes[g->n];
+
+	if (g->n == NODES || from->is_gone || from->is_relay || from->sponsor != 0 ||
+		p2p_elector_fate(node_enter(g, sponsor)) != P2P_FATE_CHOSEN)
+		return;
+	if (former >= 0)
+		g->nodes[former].is_gone = true;
+	commit(g, sponsor, 0)->admits = (uint8_t) g->n;
+	node->members = from->members |= 1u << g->n;
+	node->sponsor = 1 + sponsor;
+	memcpy(node->stored, from->applied, sizeof(Seqs));
+	memcpy(node->applied, from->applied, sizeof(Seqs));
+	node_crash(g, g->n++);
+}
+
+bool
+message_make(Group *g, int from, int to, Message *m)
+{
+	const Node *node = &g->nodes[from];
+
+	if (from == to || (node->members >> to & 1) == 0 ||
+		(!p2p_terms_speaks(&node->e) && node->sponsor != 1 + to))
+		return false;
+	p2p_terms_step(node_enter(g, from));
+	node_leave(g, from);
+	m->from = from;
+	m->to = to;
+	m->is_reply = false;
+	m->sent_us = node->e.facts.now_us;
+	p2p_terms_tell(&node->e, &m->ballot);
+	return true;
+}
+
+bool
+message_deliver(Group *g, Message *m)
+{
+	int i = m->to;
+	Node *node = &g->nodes[i];
+	P2pOrigin from = origin_of(m->from);
+	uint64_t granted;
+
+	if (node->is_gone || (node->members >> m->from & 1) == 0)
+		return false;
+	if (m->is_reply)
+	{
+		p2p_terms_hear(node_enter(g, i), &from, &m->ballot, m->sent_us);
+		node_leave(g, i);
+		if (node->sponsor == 1 + m->from &&
+			node->e.record.history.term >= m->ballot.record.history.term)
+			node->sponsor = 0;
+		return false;
+	}
+	granted = p2p_terms_serve(node_enter(g, i), &from, &m->ballot);
+	node_leave(g, i);
+	p2p_terms_tell(&node->e, &m->ballot);
+	m->ballot.granted = granted;
+	m->to = m->from;
+	m->from = i;
+	m->is_reply = true;
+	return true;
+}
+
+void
+ballots_exchange(Group *g, int from, int to)
+{
+	Message m;
+
+	if (message_make(g, from, to, &m) && message_deliver(g, &m))
+		(void) message_deliver(g, &m);
+}
+
+static bool
+has_lease(const Group *g, const Node *node)
+{
+	return p2p_duty_leads(node->e.duty) && g->now_us + node->clock_us < node->e.lease_until_us;
+}
+
+void
+client_read(Group *g, int i)
+{
+	const Node *node = &g->nodes[i];
+
+	if (p2p_duty_hides(node->e.duty))
+		return;
+	for (uint8_t seq = g->shown[i]; seq <= node->visible; seq++)
+		show(g, i, seq);
+	if (!g->trusts_clocks || !has_lease(g, node))
+		return;
+	if (!covers(node->applied, g->shown))
+		g->wrong = "a leader has served a stale read";
+	for (int other = 0; other < g->n; other++)
+	{
+		if (other != i && has_lease(g, &g->nodes[other]))
+			g->wrong = "two leaders have a lease";
+	}
+}
+
+void
+client_write(Group *g, int i)
+{
+	Node *node = &g->nodes[i];
+
+	if (node->is_writing)
+	{
+		(void) commit(g, i, node->writing);
+		if (node->writing == 0)
+			g->free_writes[i] = node->stored[i];
+		node->is_writing = false;
+		return;
+	}
+	node->writing = node->e.duty == P2P_DUTY_LEADING ? node->e.record.history.tenure : 0;
+	node->is_writing = has_room(g, i) && (node->writing != 0 || node->e.duty == P2P_DUTY_FREE);
+}
+
+void
+client_write_anywhere(Group *g, int i)
+{
+	if (has_room(g, i) && g->nodes[i].e.duty == P2P_DUTY_FOLLOWING)
+		(void) commit(g, i, 0);
+}
+
+void
+group_round(Group *g)
+{
+	for (int i = 0; i < g->n; i++)
+	{
+		if (g->nodes[i].is_gone)
+			continue;
+		if (g->nodes[i].is_writing)
+			client_write(g, i);
+		for (int other = 0; other < g->n; other++)
+		{
+			for (int o = 0; o < g->n; o++)
+				while (node_pull(g, i, other, o))
+					;
+			ballots_exchange(g, i, other);
+		}
+		node_apply(g, i);
+		node_work(g, i);
+		client_read(g, i);
+	}
+}

@@ -1,0 +1,94 @@
+/*
+ * group.h
+ *	  A group that elects its leader by src/core/p2p_terms.c, and the events that can happen in it.
+ */
+#ifndef TERMS_GROUP_H
+#define TERMS_GROUP_H
+
+#include "p2p_terms.h"
+
+#define NODES P2P_MAX_MEMBERS /* with the former members */
+#define LOG_SIZE 24
+#define LEASE_MS 3000
+
+typedef uint8_t Seqs[NODES];
+
+typedef struct Transaction
+{
+	uint64_t tenure;
+	Seqs deps;
+	Seqs free_writes; /* Group.free_writes when it was committed */
+	uint8_t admits;   /* a node, or 0 */
+} Transaction;
+
+typedef struct Node
+{
+	P2pElector e;
+	P2pTermRecord disk;
+	bool is_gone;
+	bool is_relay;
+	int sponsor;      /* 1 + the node by which it joins; 0 when it is active */
+	uint32_t members; /* as far as it knows, one bit each */
+	int64_t clock_us; /* by so much, its clock has jumped */
+	Seqs stored;
+	Seqs applied;
+	uint8_t visible;  /* the later own transactions wait for a majority */
+	bool is_writing;  /* a client has passed the gate, and has not committed yet */
+	uint64_t writing; /* the tenure that it has seen there */
+	Transaction log[LOG_SIZE + 1];
+} Node;
+
+typedef struct Group
+{
+	int64_t now_us;
+	bool trusts_clocks;
+	int n;
+	Seqs shown;       /* of each origin, the last transaction of a tenure that a client has seen */
+	Seqs free_writes; /* and the last one that it has committed without a leader */
+	const char *wrong;
+	Node nodes[NODES];
+} Group;
+
+typedef struct Message
+{
+	int from;
+	int to;
+	bool is_reply;
+	int64_t sent_us; /* of the request */
+	P2pBallot ballot;
+} Message;
+
+P2pOrigin origin_of(int i);
+/* Create a group of n nodes without a leader. */
+void group_init(Group *g, int n);
+
+/* Update the facts of a node, and return its state. Call node_leave() after changing that. */
+P2pElector *node_enter(Group *g, int i);
+void node_leave(Group *g, int i);
+
+/* Let a node act on the time, and do the task of its duty. */
+void node_work(Group *g, int i);
+void node_crash(Group *g, int i);
+/* Store the next transaction of an origin. Returns false if `from` lacks it. */
+bool node_pull(Group *g, int i, int from, int origin);
+void node_apply(Group *g, int i);
+/* Add a node with the tables of a sponsor. It replaces the node `former`, unless that is -1. */
+void node_join(Group *g, int sponsor, int former);
+
+/* Make a request. Returns false if the node has nothing to say. */
+bool message_make(Group *g, int from, int to, Message *m);
+/* Deliver a message. Returns true if it has become a reply. */
+bool message_deliver(Group *g, Message *m);
+/* Make and deliver a request and its reply. */
+void ballots_exchange(Group *g, int from, int to);
+
+void client_read(Group *g, int i);
+/* Begin a write, or commit the one that has begun. */
+void client_write(Group *g, int i);
+/* Write a table that is writable anywhere. */
+void client_write_anywhere(Group *g, int i);
+
+/* Let all events happen once, without a fault. */
+void group_round(Group *g);
+
+#endif /* TERMS_GROUP_H */

@@ -1,0 +1,108 @@
+/*
+ * p2p_ballot.c
+ *	  Encode and decode ballots. The fields follow each other in the order of their structs, with
+ *	  integers as in p2p_buf.h. An enum or a bool takes one byte.
+ */
+#include "p2p_ballot.h"
+
+#include "p2p_message.h"
+
+static uint8_t
+get_enum(P2pReader *r, uint8_t last)
+{
+	uint8_t value = p2p_get_u8(r);
+
+	if (value <= last)
+		return value;
+	p2p_reader_fail(r);
+	return 0;
+}
+
+void
+p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record)
+{
+	const P2pHistory *history = &record->history;
+
+	p2p_put_u64(w, record->promised);
+	p2p_put_origin(w, &record->promised_to);
+	p2p_put_u64(w, history->term);
+	p2p_put_u64(w, history->tenure);
+	p2p_put_origin(w, &history->leader);
+	p2p_put_u8(w, (uint8_t) history->mode);
+	p2p_put_u32(w, history->lease_ms);
+	p2p_put_vector(w, &history->cuts);
+	p2p_put_vector(w, &history->voters);
+	p2p_put_vector(w, &history->old_voters);
+	p2p_put_u64(w, record->chosen_term);
+	p2p_put_u64(w, record->chosen_tenure);
+	p2p_put_vector(w, &record->chosen);
+	p2p_put_u8(w, record->has_led);
+}
+
+void
+p2p_get_term_record(P2pReader *r, P2pTermRecord *record)
+{
+	P2pHistory *history = &record->history;
+
+	record->promised = p2p_get_u64(r);
+	p2p_get_origin(r, &record->promised_to);
+	history->term = p2p_get_u64(r);
+	history->tenure = p2p_get_u64(r);
+	p2p_get_origin(r, &history->leader);
+	history->mode = (P2pLeaderMode) get_enum(r, P2P_MODE_ON);
+	history->lease_ms = p2p_get_u32(r);
+	p2p_get_vector(r, &history->cuts);
+	p2p_get_vector(r, &history->voters);
+	p2p_get_vector(r, &history->old_voters);
+	record->chosen_term = p2p_get_u64(r);
+	record->chosen_tenure = p2p_get_u64(r);
+	p2p_get_vector(r, &record->chosen);
+	record->has_led = p2p_get_bool(r);
+	if (history->tenure > history->term || history->term > record->promised ||
+		(history->mode == P2P_MODE_OFF) != (history->voters.count == 0))
+		p2p_reader_fail(r);
+}
+
+void
+p2p_put_ballot(P2pWriter *w, const P2pBallot *ballot)
+{
+	p2p_put_u8(w, P2P_MSG_BALLOT);
+	p2p_put_term_record(w, &ballot->record);
+	p2p_put_u64(w, ballot->length);
+	p2p_put_u64(w, ballot->applied);
+	p2p_put_u64(w, ballot->closed_seq);
+	p2p_put_u64(w, ballot->ended);
+	p2p_put_origin(w, &ballot->successor);
+	p2p_put_u8(w, (uint8_t) ballot->duty);
+	p2p_put_u8(w, (uint8_t) ballot->obstacle);
+	p2p_put_u8(w, ballot->asks);
+	p2p_put_u8(w, ballot->leads);
+	p2p_put_u8(w, ballot->is_bound);
+	p2p_put_u32(w, ballot->wait_ms);
+	p2p_put_u64(w, ballot->known_length);
+	p2p_put_u8(w, (uint8_t) ballot->order);
+	p2p_put_origin(w, &ballot->ordered);
+	p2p_put_u64(w, ballot->granted);
+}
+
+P2pStatus
+p2p_get_ballot(P2pReader *r, P2pBallot *ballot)
+{
+	p2p_get_term_record(r, &ballot->record);
+	ballot->length = p2p_get_u64(r);
+	ballot->applied = p2p_get_u64(r);
+	ballot->closed_seq = p2p_get_u64(r);
+	ballot->ended = p2p_get_u64(r);
+	p2p_get_origin(r, &ballot->successor);
+	ballot->duty = (P2pDuty) get_enum(r, P2P_DUTY_VOID);
+	ballot->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_COMMITS);
+	ballot->asks = p2p_get_bool(r);
+	ballot->leads = p2p_get_bool(r);
+	ballot->is_bound = p2p_get_bool(r);
+	ballot->wait_ms = p2p_get_u32(r);
+	ballot->known_length = p2p_get_u64(r);
+	ballot->order = (P2pOrder) get_enum(r, P2P_ORDER_FORCE);
+	p2p_get_origin(r, &ballot->ordered);
+	ballot->granted = p2p_get_u64(r);
+	return r->bad || p2p_reader_left(r) > 0 ? P2P_CORRUPT : P2P_OK;
+}

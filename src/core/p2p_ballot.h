@@ -1,0 +1,125 @@
+/*
+ * p2p_ballot.h
+ *	  What a node stores and says about the election of a leader. p2p_terms.c has the rules.
+ */
+#ifndef P2P_BALLOT_H
+#define P2P_BALLOT_H
+
+#include "p2p_vector.h"
+
+/* A set of members: those whose seq is 1. */
+typedef P2pVector P2pVoters;
+
+/* Whether a group has a leader. ONLY APPEND. */
+typedef enum P2pLeaderMode
+{
+	P2P_MODE_OFF = 0,
+	P2P_MODE_OPENING = 1, /* the leader waits until no other member writes any more */
+	P2P_MODE_ON = 2
+} P2pLeaderMode;
+
+/* What the winner of a term proposes. All zeros is the history of a new group. */
+typedef struct P2pHistory
+{
+	uint64_t term;
+	uint64_t tenure;  /* the first term since which the winner has led without a break */
+	P2pOrigin leader; /* the winner */
+	P2pLeaderMode mode;
+	uint32_t lease_ms;
+	P2pVector cuts;       /* the earlier transactions that count, with all that they depend on */
+	P2pVoters voters;     /* empty if the mode is off */
+	P2pVoters old_voters; /* these must accept the history, too */
+} P2pHistory;
+
+/* What a node must not forget in a crash. */
+typedef struct P2pTermRecord
+{
+	uint64_t promised; /* it votes in no lower term */
+	P2pOrigin promised_to;
+	P2pHistory history;   /* the latest one whose cuts it stores */
+	uint64_t chosen_term; /* of the latest history that it knows to be chosen */
+	uint64_t chosen_tenure;
+	P2pVector chosen; /* covers the cuts of that history. Only that much must be durable */
+	bool has_led;     /* its tables may contain transactions that are not chosen */
+} P2pTermRecord;
+
+/* What clients can do on a node. p2p_duty.c has the transitions. ONLY APPEND. */
+typedef enum P2pDuty
+{
+	P2P_DUTY_FREE = 0,      /* the group has no leader: read and write */
+	P2P_DUTY_CLOSING = 1,   /* read; earlier commits are still running */
+	P2P_DUTY_FOLLOWING = 2, /* read */
+	P2P_DUTY_PREPARING = 3, /* read; the node is about to lead */
+	P2P_DUTY_LEADING = 4,   /* read and write while the lease lasts */
+	P2P_DUTY_PAUSING = 5,   /* likewise, but new commits wait; earlier ones are still running */
+	P2P_DUTY_PAUSED = 6,    /* likewise, and no commit is running */
+	P2P_DUTY_ENDING = 7,    /* nothing; the node ends the sessions that it has served as leader */
+	P2P_DUTY_DOUBTING = 8,  /* nothing; it has commits that may not be chosen */
+	P2P_DUTY_VOID = 9       /* nothing; it has void commits, and must join again */
+} P2pDuty;
+
+/* Why a node cannot lead. ONLY APPEND. */
+typedef enum P2pObstacle
+{
+	P2P_CAN_LEAD = 0,
+	P2P_OBSTACLE_STATUS = 1, /* it joins or leaves */
+	P2P_OBSTACLE_READ_ONLY = 2,
+	P2P_OBSTACLE_SETTING = 3,     /* its server would not let commits wait */
+	P2P_OBSTACLE_WORKER = 4,      /* a worker that commits need does not run */
+	P2P_OBSTACLE_APPLY = 5,       /* it does not apply all changes of the others */
+	P2P_OBSTACLE_MAINTENANCE = 6, /* it is out of service */
+	P2P_OBSTACLE_RELAY = 7,
+	P2P_OBSTACLE_PROCESSES = 8, /* its server has no room for the workers of an election */
+	P2P_OBSTACLE_COMMITS = 9    /* it has commits that its history lacks */
+} P2pObstacle;
+
+/* What an operator asks for. ONLY APPEND. */
+typedef enum P2pOrder
+{
+	P2P_ORDER_NONE = 0,
+	P2P_ORDER_LEADER = 1, /* a certain node shall lead */
+	P2P_ORDER_OFF = 2,
+	P2P_ORDER_FORCE = 3 /* the present members replace the voters, without a majority of these */
+} P2pOrder;
+
+/* The message BALLOT. Request and reply both have the whole state of their sender. */
+typedef struct P2pBallot
+{
+	P2pTermRecord record;
+	uint64_t length;     /* it stores the leader's log up to this seq, with all deps */
+	uint64_t applied;    /* and has applied it up to this one */
+	uint64_t closed_seq; /* its own last seq when it began to refuse writes */
+	uint64_t ended;      /* the leader of this tenure has stepped down, */
+	P2pOrigin successor; /* in favor of this node, unless it is all zeros */
+	P2pDuty duty;
+	P2pObstacle obstacle;
+	bool asks;     /* for promises for record.promised */
+	bool leads;    /* it has proposed record.history, and has not stepped down */
+	bool is_bound; /* by a lease */
+
+	/* In a request. */
+	uint32_t wait_ms;      /* the reply may wait so long, */
+	uint64_t known_length; /* until the receiver has a greater length than this */
+	P2pOrder order;
+	P2pOrigin ordered; /* the node of P2P_ORDER_LEADER */
+
+	/* In a reply. */
+	uint64_t granted; /* the request has renewed the lease of this tenure; 0 = none */
+} P2pBallot;
+
+/* The greatest sizes of the encoded forms, in bytes. */
+#define P2P_TERM_RECORD_MAX_SIZE (96 + 4 * P2P_VECTOR_MAX_SIZE)
+#define P2P_BALLOT_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 112)
+
+/* Encode a record for the disk. */
+void p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record);
+/* Decode a record. The reader is bad afterwards if the bytes are invalid. */
+void p2p_get_term_record(P2pReader *r, P2pTermRecord *record);
+
+/* Encode BALLOT, with its kind byte. */
+void p2p_put_ballot(P2pWriter *w, const P2pBallot *ballot);
+/* Decode what follows the kind byte. Returns P2P_CORRUPT if it is invalid, or has a wrong length.
+ */
+P2pStatus p2p_get_ballot(P2pReader *r, P2pBallot *ballot);
+
+#endif /* P2P_BALLOT_H */

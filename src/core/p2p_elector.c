@@ -1,0 +1,161 @@
+/*
+ * p2p_elector.c
+ *	  Questions about the state of an election. Nothing here changes it.
+ *
+ * Called by p2p_terms.c, p2p_duty.c and src/pg/leader.
+ */
+#include "p2p_elector.h"
+
+#include "p2p_awaited.h"
+
+P2pFate
+p2p_fate(uint64_t seq, uint64_t tenure, uint64_t chosen_seq, uint64_t chosen_tenure)
+{
+	if (tenure == 0 || seq <= chosen_seq)
+		return P2P_FATE_CHOSEN;
+	return tenure < chosen_tenure ? P2P_FATE_VOID : P2P_FATE_OPEN;
+}
+
+P2pFate
+p2p_elector_fate(const P2pElector *e)
+{
+	return p2p_fate(e->facts.led_seq, e->facts.led_tenure,
+					p2p_vector_get(&e->record.chosen, &e->self), e->record.chosen_tenure);
+}
+
+bool
+p2p_record_is_chosen(const P2pTermRecord *record)
+{
+	return record->history.term == record->chosen_term;
+}
+
+bool
+p2p_record_is_off(const P2pTermRecord *record)
+{
+	return record->history.mode == P2P_MODE_OFF && p2p_record_is_chosen(record);
+}
+
+bool
+p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member)
+{
+	return p2p_vector_get(voters, member) != 0;
+}
+
+int64_t
+p2p_elector_lease_us(const P2pElector *e)
+{
+	return INT64_C(1000) * (p2p_record_is_off(&e->record) || e->record.history.term == 0
+								? e->facts.lease_ms
+								: e->record.history.lease_ms);
+}
+
+bool
+p2p_elector_is_established(const P2pElector *e)
+{
+	return e->leads && p2p_record_is_chosen(&e->record) && e->facts.now_us < e->lease_until_us;
+}
+
+bool
+p2p_elector_must_yield(const P2pElector *e)
+{
+	return e->order == P2P_ORDER_OFF ||
+		   (e->order == P2P_ORDER_LEADER && !p2p_origin_equal(&e->ordered, &e->self));
+}
+
+bool
+p2p_elector_may_rejoin(const P2pElector *e)
+{
+	return e->duty == P2P_DUTY_VOID && p2p_record_is_chosen(&e->record) &&
+		   !p2p_voters_have(&e->record.history.voters, &e->self);
+}
+
+/* Return whether the history that this node would propose has all commits in its tables. */
+static bool
+keeps_own_commits(const P2pElector *e)
+{
+	const P2pHistory *history = &e->record.history;
+
+	if (e->duty == P2P_DUTY_ENDING || e->duty == P2P_DUTY_VOID)
+		return false;
+	return e->facts.led_tenure == history->tenure ||
+		   e->facts.led_seq <= p2p_vector_get(&history->cuts, &e->self);
+}
+
+static P2pTermPeer
+self_describe(const P2pElector *e)
+{
+	const P2pHistory *history = &e->record.history;
+
+	return (P2pTermPeer) {
+		.origin = e->self,
+		.promised = e->record.promised,
+		.supports = e->asks,
+		.term = history->term,
+		.tenure = history->tenure,
+		.length = history->mode == P2P_MODE_ON ? p2p_vector_get(&e->reach, &history->leader) : 0,
+		.applied = p2p_vector_get(&e->facts.applied, &history->leader),
+		.closed_seq = e->closed_seq,
+		.duty = e->duty,
+		.obstacle = keeps_own_commits(e) ? e->facts.obstacle : P2P_OBSTACLE_COMMITS,
+		.is_bound = e->facts.now_us < (e->leads ? e->lease_until_us : e->bound_until_us),
+		.fresh_until_us = INT64_MAX,
+		.lease_until_us = INT64_MAX,
+	};
+}
+
+P2pTermPeer
+p2p_elector_peer(const P2pElector *e, const P2pOrigin *member)
+{
+	if (p2p_origin_equal(member, &e->self))
+		return self_describe(e);
+	for (uint32_t i = 0; i < e->npeers; i++)
+	{
+		if (p2p_origin_equal(member, &e->peers[i].origin))
+			return e->peers[i];
+	}
+	return (P2pTermPeer) {0};
+}
+
+bool
+p2p_peer_is_fresh(const P2pElector *e, const P2pTermPeer *peer)
+{
+	return e->facts.now_us < peer->fresh_until_us;
+}
+
+static uint64_t
+reach_of(const P2pElector *e, const P2pVoters *set, uint32_t needed, P2pMeasure measure)
+{
+	uint64_t values[P2P_MAX_MEMBERS];
+
+	for (uint32_t i = 0; i < set->count; i++)
+	{
+		P2pTermPeer peer = p2p_elector_peer(e, &set->entries[i].origin);
+
+		values[i] = measure(e, &peer);
+	}
+	return p2p_awaited_quorum(values, set->count, needed);
+}
+
+uint64_t
+p2p_majority_reach(const P2pElector *e, const P2pVoters *voters, P2pMeasure measure)
+{
+	return voters->count == 0 ? UINT64_MAX : reach_of(e, voters, voters->count / 2 + 1, measure);
+}
+
+uint64_t
+p2p_quorum_reach(const P2pElector *e, P2pMeasure measure)
+{
+	uint64_t reached = p2p_majority_reach(e, &e->record.history.voters, measure);
+	uint64_t by_old;
+
+	if (p2p_record_is_chosen(&e->record))
+		return reached;
+	by_old = p2p_majority_reach(e, &e->record.history.old_voters, measure);
+	return by_old < reached ? by_old : reached;
+}
+
+uint64_t
+p2p_members_reach(const P2pElector *e, P2pMeasure measure)
+{
+	return reach_of(e, &e->facts.members, e->facts.members.count, measure);
+}

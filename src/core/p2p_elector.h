@@ -1,0 +1,122 @@
+/*
+ * p2p_elector.h
+ *	  The state of one node in the election of a leader, and what follows from it.
+ */
+#ifndef P2P_ELECTOR_H
+#define P2P_ELECTOR_H
+
+#include "p2p_ballot.h"
+
+/* What the caller knows about its node. It updates this before each call of p2p_terms.h. */
+typedef struct P2pTermFacts
+{
+	int64_t now_us;       /* monotonic, and greater than 0 */
+	P2pVoters members;    /* with this node, and with those that join */
+	P2pVector stored;     /* durably; covers `applied` */
+	P2pVector applied;    /* durably, with all own transactions */
+	uint64_t led_seq;     /* the last own transaction that names a tenure */
+	uint64_t led_tenure;  /* that tenure */
+	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
+	bool is_evicting;     /* transactions of an evicted member can still arrive */
+	bool hears_leader;    /* it can pull from the leader of its history */
+	uint32_t lease_ms;    /* for a tenure of its own */
+} P2pTermFacts;
+
+/* The last ballot of another member. The fields without a comment are those of P2pBallot. */
+typedef struct P2pTermPeer
+{
+	P2pOrigin origin;
+	uint64_t promised;
+	bool supports; /* its promise is for this node */
+	uint64_t term;
+	uint64_t tenure;
+	uint64_t length;
+	uint64_t applied;
+	uint64_t closed_seq;
+	P2pDuty duty;
+	P2pObstacle obstacle;
+	bool is_bound;
+	int64_t fresh_until_us; /* until when its last reply counts as recent */
+	int64_t lease_until_us; /* the lease that it has given to this node */
+} P2pTermPeer;
+
+/* All zeros, with `self` and `record`, is the state for p2p_terms_start(). Times are monotonic. */
+typedef struct P2pElector
+{
+	P2pOrigin self;
+	P2pTermFacts facts;
+	P2pTermRecord record;
+	bool is_dirty; /* the caller must store `record` before it sends or shows anything */
+
+	P2pVector reach; /* the cuts, the leader's log as far as it is here, and all their deps */
+	P2pDuty duty;
+	uint32_t duties; /* counts the changes of duty */
+	uint64_t closed_seq;
+
+	bool asks;
+	bool leads;
+	int64_t gives_up_us;     /* a candidate, or a winner that has had no lease yet; else 0 */
+	int64_t lease_until_us;  /* as leader */
+	int64_t bound_until_us;  /* the lease that it has given to the leader of its history */
+	uint64_t bound_seq;      /* how much of that leader's log it stored then */
+	int64_t eligible_us;     /* since when it could have won; can be in the future */
+	int64_t speaks_until_us; /* after it has stepped down */
+	uint64_t ended;
+	P2pOrigin successor;
+
+	P2pOrder order;
+	P2pOrigin ordered;
+	int64_t order_until_us;
+
+	uint32_t npeers;
+	P2pTermPeer peers[P2P_MAX_MEMBERS];
+} P2pElector;
+
+/* What becomes of a transaction. */
+typedef enum P2pFate
+{
+	P2P_FATE_CHOSEN, /* or it needs no majority */
+	P2P_FATE_OPEN,
+	P2P_FATE_VOID
+} P2pFate;
+
+/*
+ * Return the fate of a transaction whose batch names `tenure`, or 0. chosen_seq is the entry of its
+ * origin in P2pTermRecord.chosen. It must not be older than chosen_tenure.
+ */
+P2pFate p2p_fate(uint64_t seq, uint64_t tenure, uint64_t chosen_seq, uint64_t chosen_tenure);
+/* Return the fate of the last transaction that this node has committed as leader. */
+P2pFate p2p_elector_fate(const P2pElector *e);
+
+/* Return whether the history of a record is the latest one that is known to be chosen. */
+bool p2p_record_is_chosen(const P2pTermRecord *record);
+/* Return whether that is so, and its mode is off. */
+bool p2p_record_is_off(const P2pTermRecord *record);
+
+/* Return whether a set contains a member. */
+bool p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member);
+/* Return the length of a lease in microseconds. All other times are parts of it. */
+int64_t p2p_elector_lease_us(const P2pElector *e);
+/* Return whether this node leads with a chosen history and a valid lease. */
+bool p2p_elector_is_established(const P2pElector *e);
+/* Return whether an operator has asked this leader to give up its tenure. */
+bool p2p_elector_must_yield(const P2pElector *e);
+/* Return whether this node has void commits, and no majority needs it any more. */
+bool p2p_elector_may_rejoin(const P2pElector *e);
+
+/* Return what is known of a member, which can be this node. All zeros if nothing is known. */
+P2pTermPeer p2p_elector_peer(const P2pElector *e, const P2pOrigin *member);
+/* Return whether a member has answered recently. */
+bool p2p_peer_is_fresh(const P2pElector *e, const P2pTermPeer *peer);
+
+/* A number for each member. */
+typedef uint64_t (*P2pMeasure)(const P2pElector *e, const P2pTermPeer *peer);
+
+/* Return the greatest number that a majority of a set has reached. UINT64_MAX if it is empty. */
+uint64_t p2p_majority_reach(const P2pElector *e, const P2pVoters *voters, P2pMeasure measure);
+/* Return the same for the voters of the history. Until it is chosen, the old ones count, too. */
+uint64_t p2p_quorum_reach(const P2pElector *e, P2pMeasure measure);
+/* Return the least number of all members. */
+uint64_t p2p_members_reach(const P2pElector *e, P2pMeasure measure);
+
+#endif /* P2P_ELECTOR_H */

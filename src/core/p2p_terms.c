@@ -1,0 +1,631 @@
+/*
+ * p2p_terms.c
+ *	  The election of a leader, and the choice of its transactions.
+ *
+ * The rules are those of Paxos (Lamport, 1998), with the up-to-date candidate, the pre-vote and the
+ * joint consensus of Raft (Ongaro, 2014). The change logs are the log, and gossip carries them. So
+ * the nodes only decide how much of each leader's log counts.
+ *
+ *	  promise	A candidate asks for promises for a new term. A node gives one promise in a term,
+ *				and votes in no lower term afterwards.
+ *	  propose	The candidate needs the promises of a majority that has no more than itself: first
+ *				by the term of the history, then by the length of that term's log. It proposes what
+ *				it has as the cuts of a new history.
+ *	  adopt		A node takes over any later history when it stores the cuts. That is a vote, unless
+ *				it has promised a greater term. Its length then is a vote for the leader's log.
+ *	  choose	What a majority has voted for is chosen. Any node passes that on.
+ *
+ * Two majorities share a node. So each proposal contains all that was or will be chosen in lower
+ * terms. A transaction beyond the cut of a chosen history is void. Its origin never leads again: it
+ * joins the group as a new member. So one seq for each origin says what is chosen.
+ *
+ * A leader begins a new term to change the voters or the mode, or to overtake a failed candidate.
+ * Its clients do not notice that. All these terms form a tenure, and its batches name the tenure.
+ *
+ * Only a chosen history can be followed by one with other voters. The new history needs a majority
+ * of both sets. A group without a leader has no voters, so there a candidate needs all members.
+ *
+ * Lease. A node that votes for a leader's request is bound for the time of a lease, also after a
+ * restart. Meanwhile it supports no other tenure. The leader counts from when it sent the request,
+ * and steps down when the lease of a majority ends. Only reads and locks rely on that. No clock
+ * decides what is chosen.
+ *
+ * Called by src/pg/leader, and by contrib/sim/terms, which also breaks each rule.
+ */
+#include "p2p_terms.h"
+
+#include <assert.h>
+
+/* A leader gives up this part of each lease, since clocks differ in their speed. */
+#define DRIFT_PARTS 10
+/* A candidate waits this part of a lease for each better one. */
+#define TURN_PARTS 10
+
+/* Return the time at which a part of a lease will have passed. */
+static int64_t
+after_part(const P2pElector *e, int parts)
+{
+	return e->facts.now_us + p2p_elector_lease_us(e) / parts;
+}
+
+static P2pTermPeer
+own(const P2pElector *e)
+{
+	return p2p_elector_peer(e, &e->self);
+}
+
+/*
+ * Measures of members
+ */
+
+static bool
+has_more(const P2pTermPeer *a, const P2pTermPeer *b)
+{
+	return a->term != b->term ? a->term > b->term : a->length > b->length;
+}
+
+static uint64_t
+would_support(const P2pElector *e, const P2pTermPeer *peer)
+{
+	P2pTermPeer me = own(e);
+
+	return p2p_peer_is_fresh(e, peer) && !peer->is_bound && !has_more(peer, &me);
+}
+
+static uint64_t
+supports(const P2pElector *e, const P2pTermPeer *peer)
+{
+	P2pTermPeer me = own(e);
+
+	return peer->supports && peer->promised == me.promised && !has_more(peer, &me);
+}
+
+/* Return 0 if a member has not voted for the history, and else 1 + its length. */
+static uint64_t
+vote_of(const P2pElector *e, const P2pTermPeer *peer)
+{
+	bool votes = peer->term == e->record.history.term && peer->promised == peer->term;
+
+	return votes ? 1 + peer->length : 0;
+}
+
+static uint64_t
+lease_of(const P2pElector *e, const P2pTermPeer *peer)
+{
+	(void) e;
+	return (uint64_t) peer->lease_until_us;
+}
+
+static uint64_t
+is_at_hand(const P2pElector *e, const P2pTermPeer *peer)
+{
+	return peer->lease_until_us > after_part(e, 2);
+}
+
+/* Return whether a member refuses writes, and this node has applied what it wrote before. */
+static uint64_t
+is_drained(const P2pElector *e, const P2pTermPeer *peer)
+{
+	return peer->tenure == e->record.history.tenure && peer->duty == P2P_DUTY_FOLLOWING &&
+		   p2p_vector_get(&e->facts.applied, &peer->origin) >= peer->closed_seq;
+}
+
+/*
+ * The leader
+ */
+
+void
+p2p_terms_resign(P2pElector *e)
+{
+	if (e->leads && e->ended < e->record.history.tenure)
+	{
+		e->ended = e->record.history.tenure;
+		e->successor = e->order == P2P_ORDER_LEADER ? e->ordered : (P2pOrigin) {0};
+		e->speaks_until_us = after_part(e, 1);
+	}
+	e->leads = e->asks = false;
+	e->gives_up_us = e->lease_until_us = 0;
+	p2p_duty_follow(e);
+}
+
+/* Let another node have its turn. */
+static void
+stand_back(P2pElector *e)
+{
+	p2p_terms_resign(e);
+	e->eligible_us = after_part(e, 3);
+}
+
+/* Return whether no client can commit here, and all earlier commits are chosen. */
+static bool
+is_at_rest(const P2pElector *e)
+{
+	return (e->duty == P2P_DUTY_PAUSED || e->duty == P2P_DUTY_FOLLOWING) &&
+		   p2p_elector_fate(e) == P2P_FATE_CHOSEN;
+}
+
+/* Collect the present voters and the members that can become one, without the member `except`. */
+static bool
+voters_collect(const P2pElector *e, const P2pOrigin *except, P2pVoters *voters)
+{
+	p2p_vector_clear(voters);
+	for (uint32_t i = 0; i < e->facts.members.count; i++)
+	{
+		const P2pOrigin *member = &e->facts.members.entries[i].origin;
+		P2pTermPeer peer = p2p_elector_peer(e, member);
+		bool is_fit = is_at_hand(e, &peer) && !p2p_duty_hides(peer.duty) &&
+					  peer.obstacle != P2P_OBSTACLE_STATUS;
+
+		if ((is_fit || p2p_voters_have(&e->record.history.voters, member)) &&
+			(except == NULL || !p2p_origin_equal(except, member)))
+			(void) p2p_vector_set(voters, member, 1);
+	}
+	return voters->count > 0 && p2p_majority_reach(e, voters, is_at_hand);
+}
+
+/* Choose the next voters. One with void commits is dismissed if the others can do without it. */
+static void
+voters_choose(const P2pElector *e, P2pVoters *voters)
+{
+	const P2pVoters *present = &e->record.history.voters;
+
+	for (uint32_t i = 0; i < present->count; i++)
+	{
+		const P2pOrigin *voter = &present->entries[i].origin;
+
+		if (p2p_elector_peer(e, voter).duty == P2P_DUTY_VOID && voters_collect(e, voter, voters) &&
+			voters->count >= 2 && voters->count * 2 >= e->facts.members.count)
+			return;
+	}
+	if (!voters_collect(e, NULL, voters))
+		*voters = *present;
+}
+
+static P2pLeaderMode
+mode_choose(const P2pElector *e)
+{
+	if (e->order == P2P_ORDER_OFF && is_at_rest(e))
+		return P2P_MODE_OFF;
+	if (e->record.history.mode == P2P_MODE_OPENING && !e->facts.is_evicting &&
+		p2p_members_reach(e, is_drained))
+		return P2P_MODE_ON;
+	return e->record.history.mode;
+}
+
+static uint64_t
+greatest_promise(const P2pElector *e)
+{
+	uint64_t greatest =
+		e->record.promised > e->record.chosen_term ? e->record.promised : e->record.chosen_term;
+
+	for (uint32_t i = 0; i < e->npeers; i++)
+	{
+		if (e->peers[i].promised > greatest)
+			greatest = e->peers[i].promised;
+	}
+	return greatest;
+}
+
+static bool
+needs_new_term(const P2pElector *e)
+{
+	P2pVoters voters;
+
+	if (greatest_promise(e) > e->record.promised)
+		return true;
+	if (e->asks)
+		return false;
+	voters_choose(e, &voters);
+	return mode_choose(e) != e->record.history.mode ||
+		   !p2p_vector_equal(&voters, &e->record.history.voters);
+}
+
+static void
+votes_count(P2pElector *e)
+{
+	P2pTermRecord *record = &e->record;
+	uint64_t votes = p2p_quorum_reach(e, vote_of);
+
+	if (votes == 0)
+		return;
+	(void) p2p_vector_raise(&record->chosen, &e->self, votes - 1);
+	if (p2p_record_is_chosen(record))
+		return;
+	(void) p2p_vector_merge(&record->chosen, &record->history.cuts);
+	record->chosen_term = record->history.term;
+	record->chosen_tenure = record->history.tenure;
+	e->is_dirty = true;
+}
+
+static bool
+successor_is_ready(const P2pElector *e)
+{
+	P2pTermPeer next = p2p_elector_peer(e, &e->ordered);
+
+	return e->order == P2P_ORDER_LEADER && p2p_elector_must_yield(e) && is_at_rest(e) &&
+		   is_at_hand(e, &next) && next.obstacle == P2P_CAN_LEAD && vote_of(e, &next) > 0 &&
+		   next.applied >= e->facts.led_seq;
+}
+
+static void
+lead(P2pElector *e)
+{
+	votes_count(e);
+	if (p2p_record_is_off(&e->record) || successor_is_ready(e))
+	{
+		p2p_terms_resign(e);
+		e->order = P2P_ORDER_NONE;
+		return;
+	}
+	e->lease_until_us = (int64_t) p2p_quorum_reach(e, lease_of);
+	if (!p2p_elector_is_established(e))
+		return;
+	e->gives_up_us = 0;
+	if (needs_new_term(e))
+		p2p_terms_stand(e);
+}
+
+/*
+ * A candidate
+ */
+
+static void
+promise(P2pElector *e, uint64_t term, const P2pOrigin *to)
+{
+	e->record.promised = term;
+	e->record.promised_to = *to;
+	e->is_dirty = true;
+}
+
+void
+p2p_terms_stand(P2pElector *e)
+{
+	promise(e, greatest_promise(e) + 1, &e->self);
+	e->asks = true;
+	if (!e->leads)
+		e->gives_up_us = after_part(e, 2);
+}
+
+/* Return whether all members decide, in place of the voters. */
+static bool
+begins_afresh(const P2pElector *e)
+{
+	return p2p_record_is_off(&e->record) || (e->order == P2P_ORDER_FORCE && !e->leads);
+}
+
+static uint64_t
+is_sound(const P2pElector *e, const P2pTermPeer *peer)
+{
+	(void) e;
+	return !p2p_duty_hides(peer->duty);
+}
+
+static bool
+has_electorate(const P2pElector *e, P2pMeasure measure)
+{
+	/* without a leader, a node with void commits leaves at any time, so it must not become a voter
+	 */
+	if (p2p_record_is_off(&e->record) && !p2p_members_reach(e, is_sound))
+		return false;
+	return (begins_afresh(e) ? p2p_members_reach(e, measure) : p2p_quorum_reach(e, measure)) != 0;
+}
+
+/*
+ * Return whether this node may lead or stand. Most obstacles do not count for switching the mode
+ * off. But if a relay won, all nodes with tables could have void commits.
+ */
+static bool
+is_eligible(const P2pElector *e)
+{
+	P2pObstacle obstacle = own(e).obstacle;
+
+	if (obstacle == P2P_OBSTACLE_COMMITS || obstacle == P2P_OBSTACLE_RELAY ||
+		(e->record.chosen_term > e->record.history.term && !begins_afresh(e)))
+		return false;
+	if (p2p_record_is_off(&e->record))
+		return obstacle == P2P_CAN_LEAD && e->order == P2P_ORDER_LEADER &&
+			   !p2p_elector_must_yield(e);
+	return obstacle == P2P_CAN_LEAD || e->order == P2P_ORDER_OFF ||
+		   e->record.history.mode == P2P_MODE_OFF;
+}
+
+/* Set the mode and the voters of the next history. */
+static void
+configuration_choose(const P2pElector *e, P2pHistory *next)
+{
+	if (begins_afresh(e))
+	{
+		next->mode = next->mode == P2P_MODE_OFF ? P2P_MODE_OPENING : next->mode;
+		p2p_vector_clear(&next->voters);
+		for (uint32_t i = 0; i < e->facts.members.count; i++)
+		{
+			const P2pOrigin *member = &e->facts.members.entries[i].origin;
+
+			if (p2p_elector_peer(e, member).obstacle != P2P_OBSTACLE_COMMITS)
+				(void) p2p_vector_set(&next->voters, member, 1);
+		}
+		p2p_vector_clear(&next->old_voters);
+	}
+	else if (p2p_record_is_chosen(&e->record))
+	{
+		next->old_voters = next->voters;
+		if (!e->leads)
+			return;
+		next->mode = mode_choose(e);
+		voters_choose(e, &next->voters);
+		if (next->mode == P2P_MODE_OFF)
+			p2p_vector_clear(&next->voters);
+	}
+}
+
+static void
+propose(P2pElector *e)
+{
+	P2pHistory next = e->record.history;
+
+	assert(e->record.promised > next.term);
+	configuration_choose(e, &next);
+	next.term = e->record.promised;
+	next.leader = e->self;
+	next.cuts = e->reach;
+	if (!e->leads)
+	{
+		next.tenure = next.term;
+		next.lease_ms = e->facts.lease_ms;
+		e->gives_up_us = after_part(e, 1);
+		for (uint32_t i = 0; i < e->npeers; i++)
+			e->peers[i].lease_until_us = 0;
+	}
+	e->record.history = next;
+	e->is_dirty = e->leads = true;
+	e->asks = false;
+	e->bound_until_us = 0;
+}
+
+/* Return how many turns this node leaves to others: to a successor, and to those that are ahead. */
+static int64_t
+turns_to_wait(const P2pElector *e)
+{
+	P2pTermPeer me = own(e);
+	bool has_successor = e->ended == me.tenure && e->successor.epoch != 0;
+	int64_t turns = has_successor ? 3 : 0;
+
+	if (begins_afresh(e) || (has_successor && p2p_origin_equal(&e->successor, &e->self)))
+		return 0;
+	for (uint32_t i = 0; i < e->npeers; i++)
+	{
+		const P2pTermPeer *peer = &e->peers[i];
+		bool is_ahead = peer->applied != me.applied
+							? peer->applied > me.applied
+							: p2p_origin_compare(&peer->origin, &e->self) > 0;
+
+		turns += p2p_peer_is_fresh(e, peer) && peer->obstacle == P2P_CAN_LEAD &&
+				 (has_more(peer, &me) || (is_ahead && !has_more(&me, peer)));
+	}
+	return turns;
+}
+
+/* Stand only if a majority would agree. So a node with a bad link deposes no leader. */
+static void
+candidacy_consider(P2pElector *e)
+{
+	int64_t now_us = e->facts.now_us;
+
+	if (own(e).is_bound || !is_eligible(e) || !has_electorate(e, would_support))
+		e->eligible_us = e->eligible_us > now_us ? e->eligible_us : now_us;
+	else if (now_us >= e->eligible_us + turns_to_wait(e) * p2p_elector_lease_us(e) / TURN_PARTS)
+		p2p_terms_stand(e);
+}
+
+/*
+ * All nodes
+ */
+
+void
+p2p_terms_start(P2pElector *e)
+{
+	const P2pHistory *history = &e->record.history;
+
+	e->duty = p2p_duty_at_start(&e->record);
+	e->reach = history->cuts;
+	if (p2p_origin_equal(&history->leader, &e->self))
+		e->ended = history->tenure;
+	else if (!p2p_record_is_off(&e->record))
+		e->bound_until_us = after_part(e, 1); /* it may have given a lease */
+}
+
+void
+p2p_terms_reach(P2pElector *e, uint64_t tenure, const P2pVector *tail)
+{
+	if (tenure == e->record.history.tenure)
+		(void) p2p_vector_merge(&e->reach, tail);
+}
+
+/* End what has run out. A late message must not revive it. */
+static void
+time_pass(P2pElector *e)
+{
+	int64_t end_us = e->gives_up_us != 0 ? e->gives_up_us : e->lease_until_us;
+
+	(void) p2p_vector_merge(&e->reach, &e->facts.applied);
+	if (e->facts.now_us >= e->order_until_us)
+		e->order = P2P_ORDER_NONE;
+	if ((e->leads || e->asks) && (e->facts.now_us >= end_us || !is_eligible(e)))
+		stand_back(e);
+}
+
+void
+p2p_terms_step(P2pElector *e)
+{
+	time_pass(e);
+	p2p_duty_follow(e);
+	if (!e->leads && !e->asks)
+		candidacy_consider(e);
+	if (e->asks && has_electorate(e, supports))
+		propose(e);
+	if (e->leads)
+		lead(e);
+	p2p_duty_follow(e);
+}
+
+void
+p2p_terms_order(P2pElector *e, P2pOrder order, const P2pOrigin *ordered)
+{
+	e->order = order;
+	e->ordered = *ordered;
+	e->order_until_us = after_part(e, 3);
+}
+
+bool
+p2p_terms_speaks(const P2pElector *e)
+{
+	return e->leads || e->facts.now_us < e->speaks_until_us ||
+		   (!own(e).is_bound && (e->duty != P2P_DUTY_FREE || is_eligible(e)));
+}
+
+void
+p2p_terms_tell(const P2pElector *e, P2pBallot *ballot)
+{
+	P2pTermPeer me = own(e);
+
+	*ballot = (P2pBallot) {
+		.record = e->record,
+		.length = me.length,
+		.applied = me.applied,
+		.closed_seq = e->closed_seq,
+		.ended = e->ended,
+		.successor = e->successor,
+		.duty = e->duty,
+		.obstacle = me.obstacle,
+		.asks = e->asks,
+		.leads = e->leads,
+		.is_bound = me.is_bound,
+	};
+}
+
+/* Return the entry of a member. If there is no room, it replaces the one that was silent longest.
+ */
+static P2pTermPeer *
+peer_enter(P2pElector *e, const P2pOrigin *member)
+{
+	P2pTermPeer *peer = e->peers;
+
+	for (uint32_t i = 0; i < e->npeers; i++)
+	{
+		if (p2p_origin_equal(member, &e->peers[i].origin))
+			return &e->peers[i];
+		if (e->peers[i].fresh_until_us < peer->fresh_until_us)
+			peer = &e->peers[i];
+	}
+	if (e->npeers < P2P_MAX_MEMBERS)
+		peer = &e->peers[e->npeers++];
+	*peer = (P2pTermPeer) {.origin = *member};
+	return peer;
+}
+
+static void
+history_adopt(P2pElector *e, const P2pHistory *history)
+{
+	if (history->term <= e->record.history.term ||
+		(own(e).is_bound && history->tenure != e->record.history.tenure) ||
+		!p2p_vector_covers(&e->facts.stored, &history->cuts))
+		return;
+	stand_back(e);
+	if (history->term >= e->record.promised)
+		promise(e, history->term, &history->leader);
+	e->record.history = *history;
+	e->reach = history->cuts;
+	e->is_dirty = true;
+}
+
+/* Learn from a request or a reply. */
+static void
+ballot_learn(P2pElector *e, const P2pBallot *ballot)
+{
+	P2pTermRecord *record = &e->record;
+
+	time_pass(e);
+	/* without room for all cuts, a chosen transaction would count as void */
+	if (p2p_vector_merge(&record->chosen, &ballot->record.chosen) &&
+		ballot->record.chosen_term > record->chosen_term)
+	{
+		record->chosen_term = ballot->record.chosen_term;
+		record->chosen_tenure = ballot->record.chosen_tenure;
+		e->is_dirty = true;
+	}
+	if (ballot->ended > e->ended)
+	{
+		e->ended = ballot->ended;
+		e->successor = ballot->successor;
+	}
+	if (ballot->ended == record->history.tenure || record->chosen_tenure > record->history.tenure)
+		e->bound_until_us = 0;
+	history_adopt(e, &ballot->record.history);
+}
+
+/*
+ * Give the leader a lease, if this node votes for it. A leader whose batches do not arrive gets
+ * none, because it cannot commit.
+ */
+static bool
+lease_grant(P2pElector *e, const P2pBallot *request)
+{
+	const P2pHistory *history = &e->record.history;
+	uint64_t stored = p2p_vector_get(&e->facts.stored, &history->leader);
+
+	if (!request->leads || request->record.history.tenure != history->tenure ||
+		e->record.promised != history->term || e->ended == history->tenure ||
+		(stored < request->length && stored == e->bound_seq && !e->facts.hears_leader))
+		return false;
+	e->bound_until_us = e->facts.now_us + INT64_C(1000) * history->lease_ms;
+	e->bound_seq = stored;
+	e->eligible_us = e->facts.now_us;
+	return true;
+}
+
+uint64_t
+p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request)
+{
+	uint64_t term = request->record.promised;
+	uint64_t granted;
+
+	ballot_learn(e, request);
+	granted = lease_grant(e, request) ? e->record.history.tenure : 0;
+	if (request->asks && term > e->record.promised &&
+		(!own(e).is_bound || p2p_origin_equal(from, &e->record.history.leader)))
+	{
+		stand_back(e);
+		promise(e, term, from);
+	}
+	else if (request->asks && e->asks && term == e->record.promised &&
+			 p2p_origin_compare(&e->self, from) > 0)
+		p2p_terms_stand(e); /* breaks the tie */
+	if (request->order != P2P_ORDER_NONE)
+		p2p_terms_order(e, request->order, &request->ordered);
+	p2p_terms_step(e);
+	return granted;
+}
+
+void
+p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us)
+{
+	P2pTermPeer *peer = peer_enter(e, from);
+	int64_t lease_us = p2p_elector_lease_us(e);
+	int64_t until_us = sent_us + lease_us - lease_us / DRIFT_PARTS;
+
+	ballot_learn(e, reply);
+	peer->promised = reply->record.promised;
+	peer->supports = p2p_origin_equal(&reply->record.promised_to, &e->self);
+	peer->term = reply->record.history.term;
+	peer->tenure = reply->record.history.tenure;
+	peer->length = reply->length;
+	peer->applied = reply->applied;
+	peer->closed_seq = reply->closed_seq;
+	peer->duty = reply->duty;
+	peer->obstacle = reply->obstacle;
+	peer->is_bound = reply->is_bound;
+	peer->fresh_until_us = after_part(e, 3);
+	if (e->leads && reply->granted == e->record.history.tenure && until_us > peer->lease_until_us)
+		peer->lease_until_us = until_us;
+	p2p_terms_step(e);
+}

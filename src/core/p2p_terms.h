@@ -1,0 +1,39 @@
+/*
+ * p2p_terms.h
+ *	  The election of a leader, and the choice of its transactions.
+ *
+ * Before each call, the caller updates e->facts, and calls p2p_terms_reach(). Afterwards it stores
+ * the record if e->is_dirty is set. Messages may be lost, late or doubled.
+ */
+#ifndef P2P_TERMS_H
+#define P2P_TERMS_H
+
+#include "p2p_duty.h"
+
+/* Begin after a start of the server. Of the facts, only the time is needed. */
+void p2p_terms_start(P2pElector *e);
+/*
+ * Report a transaction of a tenure that this node stores with all its deps. `tail` has its seq and
+ * its deps. The caller must report the last such transaction of e->record.history.tenure.
+ */
+void p2p_terms_reach(P2pElector *e, uint64_t tenure, const P2pVector *tail);
+/* Act on the time and the facts. */
+void p2p_terms_step(P2pElector *e);
+
+/* Return whether this node has to send requests to all members. */
+bool p2p_terms_speaks(const P2pElector *e);
+/* Describe this node. The fields that only requests or only replies have are set to zero. */
+void p2p_terms_tell(const P2pElector *e, P2pBallot *ballot);
+/* Take a member's request. Returns the field `granted` of the reply. */
+uint64_t p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request);
+/* Take a member's reply to a request that this node has sent at sent_us. */
+void p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us);
+
+/* Take an operator's order. It lapses after a third of a lease, unless it is repeated. */
+void p2p_terms_order(P2pElector *e, P2pOrder order, const P2pOrigin *ordered);
+/* Ask for promises for a new term. p2p_terms_step() does so if this node can win. */
+void p2p_terms_stand(P2pElector *e);
+/* Stop leading, or asking for promises. The others need not wait for the lease then. */
+void p2p_terms_resign(P2pElector *e);
+
+#endif /* P2P_TERMS_H */
