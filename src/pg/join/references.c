@@ -64,7 +64,7 @@ rp_references_check(Oid relid, ItemPointer tid, bool is_old)
 	{
 		Trigger *trigger = &triggers->triggers[i];
 
-		if (RI_FKey_trigger_type(trigger->tgfoid) != RI_TRIGGER_NONE &&
+		if (trigger->tgisinternal && RI_FKey_trigger_type(trigger->tgfoid) != RI_TRIGGER_NONE &&
 			(is_old ? TRIGGER_FOR_DELETE(trigger->tgtype) : TRIGGER_FOR_INSERT(trigger->tgtype)))
 			trigger_call(rel, trigger, row, is_old);
 	}

@@ -76,6 +76,7 @@ open_make(RpRelationMap *map, MemoryContext parent)
 								   ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(memory);
 	open = palloc0_object(RpOpenRelation);
+	open->resources = CurrentResourceOwner;
 	open->map = map;
 	open->memory = memory;
 	open->rel = rel;
@@ -248,6 +249,7 @@ open_attach(RpOpenRelation *open)
 	ResultRelInfo *result = open->result;
 
 	Assert(open->plain && open->scan == NULL);
+	open->resources = CurrentResourceOwner;
 	open->rel = table_open(open->map->relid, NoLock);
 	Assert(CheckRelationLockedByMe(open->rel, RowExclusiveLock, true));
 	result->ri_RelationDesc = open->rel;
@@ -307,7 +309,7 @@ rp_relation_key_scan(RpOpenRelation *open)
 		old = MemoryContextSwitchTo(open->scan_memory);
 		/* The scan must survive subtransactions, unless it ends after each lookup anyway. */
 		if (!RP_RESCAN_KEEPS_BUFFERS)
-			CurrentResourceOwner = TopTransactionResourceOwner;
+			CurrentResourceOwner = open->resources;
 		open->scan =
 			rp_index_scan_begin(open->rel, open->result->ri_IndexRelationDescs[open->key_index],
 								&open->dirty, open->map->nkeys);

@@ -14,6 +14,7 @@
 #include "nodes/execnodes.h"
 #include "storage/lockdefs.h"
 #include "utils/relcache.h"
+#include "utils/resowner.h"
 #include "utils/snapshot.h"
 #include "utils/typcache.h"
 
@@ -78,7 +79,8 @@ typedef struct RpOpenRelation
 	bool *given; /* for each local attribute, whether the change has a value for it in incoming */
 	/* for each local attribute, whether it is an unchanged TOAST value that was not sent */
 	bool *unavailable;
-	ExprState **defaults; /* executor state for map->defaults; created when first needed */
+	ExprState **defaults;    /* executor state for map->defaults; created when first needed */
+	ResourceOwner resources; /* under which the table was opened */
 } RpOpenRelation;
 
 /*
