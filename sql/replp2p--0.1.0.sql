@@ -574,6 +574,11 @@ CREATE TABLE replp2p.former_node (
 	successors bytea[] NOT NULL DEFAULT '{}'	-- the members as which this database has begun to join since
 );
 
+-- Has a row from when a former leader begins to join again until its tables have the rows of the group.
+CREATE TABLE replp2p.void_rows (
+	since timestamptz NOT NULL DEFAULT now()
+);
+
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.
 CREATE TABLE replp2p.awaited_members (
 	public_key bytea PRIMARY KEY,
@@ -612,6 +617,7 @@ COMMENT ON TABLE replp2p.violated_keys IS 'foreign keys of which fk_violations()
 COMMENT ON TABLE replp2p.aside_tables IS 'tables that set_aside() has taken out of replication on this node; internal, see health()';
 COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group again; internal';
 COMMENT ON TABLE replp2p.sent_mark IS 'a point up to which another member has the writes of this node; internal';
+COMMENT ON TABLE replp2p.void_rows IS 'has a row while the tables of a former leader must stay hidden; internal';
 COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
 COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin() since restore_group(); internal';
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
@@ -695,6 +701,30 @@ RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_maintenance';
 COMMENT ON FUNCTION replp2p.set_maintenance(boolean, interval) IS
 'take this node out of service, and wait until the others have its changes; or put it back; it replicates meanwhile';
+
+CREATE FUNCTION replp2p.set_leader(node_name name DEFAULT NULL)
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_leader';
+COMMENT ON FUNCTION replp2p.set_leader(name) IS
+'let one elected node accept all writes, beginning with this one; without a name, let each node accept writes again';
+
+CREATE FUNCTION replp2p.force_leader()
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_force_leader';
+COMMENT ON FUNCTION replp2p.force_leader() IS
+'after a majority is lost for good: evict the members that cannot be reached, and let this node lead; confirmed commits can be lost';
+
+CREATE FUNCTION replp2p.is_leader()
+RETURNS boolean
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_is_leader';
+COMMENT ON FUNCTION replp2p.is_leader() IS
+'whether this node leads its group now';
+
+CREATE FUNCTION replp2p.set_writable(relation regclass, nodes text)
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_writable';
+COMMENT ON FUNCTION replp2p.set_writable(regclass, text) IS
+'choose where a table can be written while the group has a leader: on the leader, or anywhere';
 
 CREATE FUNCTION replp2p.leave_group(force boolean DEFAULT false)
 RETURNS void
@@ -788,7 +818,10 @@ CREATE FUNCTION replp2p.get_stat_members(
 	OUT role text,
 	OUT location text,
 	OUT state_since timestamptz,
-	OUT unreachable_from name[])
+	OUT unreachable_from name[],
+	OUT leader boolean,
+	OUT voter boolean,
+	OUT term bigint)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'rp_get_stat_members';
 COMMENT ON FUNCTION replp2p.get_stat_members() IS 'the rows behind the view stat_members';
@@ -811,7 +844,7 @@ CREATE VIEW replp2p.stat_members AS
 					 WHERE m.subject_id = decode(g.node_id, 'hex')
 					   AND m.subject_epoch = g.epoch
 					   AND m.change IN ('l', 'e'))) AS state_since,
-		   g.unreachable_from
+		   g.unreachable_from, g.leader, g.voter, g.term
 	FROM replp2p.get_stat_members() g;
 COMMENT ON VIEW replp2p.stat_members IS
 'the members of the group as this node sees them; state is joining, syncing, active, unreachable, leaving, left or evicted; protocol is the newest protocol version that the member can use; unreachable_from has the members, up to four, that cannot reach it';
@@ -1733,6 +1766,9 @@ COMMENT ON COLUMN replp2p.stat_members.protocol IS 'Newest protocol version that
 COMMENT ON COLUMN replp2p.stat_members.role IS 'peer, read_only if clients cannot write there, or relay if the node has no tables.';
 COMMENT ON COLUMN replp2p.stat_members.location IS 'replp2p.location of the member.';
 COMMENT ON COLUMN replp2p.stat_members.state_since IS 'Time since which the member is in this state. For most states, at most the time since the server of this node started.';
+COMMENT ON COLUMN replp2p.stat_members.leader IS 'Whether the member leads the group now. This and the next two columns are null unless set_leader() is in force.';
+COMMENT ON COLUMN replp2p.stat_members.voter IS 'Whether the member counts for a majority.';
+COMMENT ON COLUMN replp2p.stat_members.term IS 'Number of the last election or change of the voters that this node knows of.';
 COMMENT ON COLUMN replp2p.stat_members.unreachable_from IS 'Names of up to four members that cannot reach this one at present. NULL if there are none.';
 
 COMMENT ON COLUMN replp2p.stat_server.requests_served IS 'Number of requests.';
@@ -1814,6 +1850,7 @@ ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.aside_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.rejoining ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_mark ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.void_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
 
@@ -1831,6 +1868,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.wait_for_token(text, interval),
 	replp2p.wait_for_replication(text, integer, interval),
 	replp2p.is_ready(boolean, interval),
+	replp2p.is_leader(),
 	replp2p.revert_conflict(bigint),
 	replp2p.fk_violations(regclass)
 	TO PUBLIC;

@@ -431,7 +431,7 @@ ok($remembered{verify}, 'verify() has found the skipped row');
 is(sql('berlin', 'SELECT count(*) FROM product'), 2, 'repair() has copied it');
 
 # These need no special state, and run in the order of the page.
-show('berlin', grep { $section{$_} && !/^(?:evict_node|restore_group|leave_group)$/ } $functions =~ /^#### (\w+)$/mg);
+show('berlin', grep { $section{$_} && !/^(?:evict_node|restore_group|leave_group|\w+_leader)$/ } $functions =~ /^#### (\w+)$/mg);
 
 # A node that has a replica of a placed table cannot leave.
 sql('berlin', 'DROP TABLE event');
@@ -441,6 +441,25 @@ show('berlin', 'evict_node');
 lose_slot('berlin');
 show('berlin', 'restore_group');
 sql('berlin', 'SELECT replp2p.wait_for_ready()');
+
+# A leader needs three nodes. Then two of them are lost.
+foreach my $name ('oslo', 'rome')
+{
+	my $new = $cluster{$name} = Replp2p->cluster($name, no_extension => 1);
+
+	$new->safe_psql('postgres', 'CREATE DATABASE app; CREATE ROLE replp2p_peer LOGIN');
+	sql($name, 'CREATE EXTENSION replp2p; GRANT EXECUTE ON PROCEDURE replp2p.exchange(bytea) TO replp2p_peer');
+	sql($name, sprintf(q{SELECT replp2p.join_group('%s', 'host=127.0.0.1 port=%d dbname=app user=replp2p_peer', '%s', 'relay');
+		SELECT replp2p.wait_for_ready()}, $name, $new->port, sql('berlin', 'SELECT replp2p.create_invite()')));
+}
+sql('berlin', q{ALTER SYSTEM SET synchronous_standby_names = 'replp2p'; SELECT pg_reload_conf()});
+await('berlin', q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication});
+show('berlin', qw(set_leader is_leader));
+run_statements('leader.md', 'berlin', @$_) foreach examples($page{'contrib/docs/leader.md'});
+$cluster{$_}->stop foreach 'oslo', 'rome';
+await('berlin', 'SELECT NOT replp2p.is_leader()');
+show('berlin', 'force_leader');
+sql('berlin', 'SELECT replp2p.set_leader()');
 show('berlin', 'leave_group');
 is_deeply([ keys %section ], [], 'the example of each function has run');
 

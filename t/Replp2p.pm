@@ -180,11 +180,11 @@ sub group
 # is ready, and the sponsor knows that.
 sub join
 {
-	my ($self, $name, $sponsor) = @_;
+	my ($self, $name, $sponsor, %opt) = @_;
 	my $node = $self->{nodes}{$name};
 	my $invite = $self->{nodes}{$sponsor}->safe_psql($DB, 'SELECT replp2p.create_invite()');
 	my $id = $node->safe_psql($DB,
-		sprintf("SELECT replp2p.join_group('%s', '%s', '%s')", $name, $self->dsn_of($name), $invite));
+		sprintf("SELECT replp2p.join_group('%s', '%s', '%s', '%s')", $name, $self->dsn_of($name), $invite, $opt{role} // 'peer'));
 	$self->ready($name);
 	$self->eventually($sponsor, "SELECT state NOT IN ('joining', 'syncing') FROM replp2p.stat_members WHERE node_id = '$id'")
 	  or die "$sponsor has not learned that $name is ready";

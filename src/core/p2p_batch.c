@@ -17,6 +17,8 @@
 #define SIGN_TAG "replp2p batch 1"
 #define FLAG_PARTIAL 0x01
 #define FLAG_NOT_FINAL 0x02
+#define FLAG_TENURE 0x04
+#define FLAGS_AT 6
 #define LZ4_MAX_RATIO 255 /* one byte of an LZ4 block expands to at most this many */
 
 static const uint8_t magic[4] = {'P', '2', 'P', 'B'};
@@ -55,6 +57,8 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 		flags |= FLAG_PARTIAL;
 	if (!batch->span.final)
 		flags |= FLAG_NOT_FINAL;
+	if (batch->tenure != 0)
+		flags |= FLAG_TENURE;
 
 	p2p_put_bytes(w, magic, sizeof(magic));
 	p2p_put_u8(w, batch->protocol);
@@ -72,6 +76,8 @@ put_header(P2pWriter *w, const P2pBatch *batch)
 	p2p_put_u32(w, batch->body_length);
 	p2p_put_u32(w, batch->raw_length);
 	p2p_put_vector(w, &batch->deps);
+	if (batch->tenure != 0)
+		p2p_put_u64(w, batch->tenure);
 }
 
 /*
@@ -126,7 +132,7 @@ get_preamble(P2pReader *r, P2pBatch *batch)
 	if (memcmp(found, magic, sizeof(magic)) != 0)
 		return P2P_CORRUPT;
 	if (!p2p_version_is_readable(batch->protocol) ||
-		(flags & ~(FLAG_PARTIAL | FLAG_NOT_FINAL)) != 0)
+		(flags & ~(FLAG_PARTIAL | FLAG_NOT_FINAL | FLAG_TENURE)) != 0)
 		return P2P_BAD_VERSION;
 	if (zero != 0)
 		return P2P_CORRUPT;
@@ -158,6 +164,7 @@ p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
 {
 	P2pReader r;
 	P2pStatus status;
+	bool has_tenure;
 
 	p2p_reader_init(&r, bytes, length);
 	status = get_preamble(&r, batch);
@@ -171,7 +178,9 @@ p2p_batch_parse(const void *bytes, size_t length, P2pBatch *batch)
 		return status;
 
 	p2p_get_vector(&r, &batch->deps);
-	if (r.bad)
+	has_tenure = (r.data[FLAGS_AT] & FLAG_TENURE) != 0;
+	batch->tenure = has_tenure ? p2p_get_u64(&r) : 0;
+	if (r.bad || has_tenure != (batch->tenure != 0))
 		return P2P_CORRUPT;
 	batch->signature = p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);
 	batch->header_length = r.pos;

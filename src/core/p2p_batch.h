@@ -7,7 +7,7 @@
  *	       0    4  magic "P2PB"
  *	       4    1  protocol version in which it is written (p2p_version.h)
  *	       5    1  compression of the body: 0 none, 1 LZ4 block
- *	       6    1  flags: 1 = a part of a large transaction, 2 = not its last part
+ *	       6    1  flags: 1 = a part of a large transaction, 2 = not its last part, 4 = tenure
  *	       7    1  zero
  *	       8   16  group id
  *	      24   16  origin: node id
@@ -20,7 +20,7 @@
  *	     104   32  BLAKE2b-256 of the stored body
  *	     136    4  length of the body as stored
  *	     140    4  length of the body unpacked
- *	     144    v  deps of the first transaction (p2p_put_vector)
+ *	     144    v  deps of the first transaction (p2p_put_vector); with flag 4, then u64 tenure
  *	    144+v  64  Ed25519 signature by the origin of all bytes before it, tag "replp2p batch 1"
  *	    208+v      body as stored
  *
@@ -44,7 +44,7 @@
  * Sizes in bytes: the header of a batch before its deps, the longest header, and the longest body.
  */
 #define P2P_BATCH_FIXED_SIZE 144
-#define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + P2P_SIGNATURE_SIZE)
+#define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + 8 + P2P_SIGNATURE_SIZE)
 #define P2P_BATCH_MAX_BODY ((uint32_t) 512 * 1024 * 1024)
 
 /* The header of a batch in decoded form, with a pointer to the body. */
@@ -58,7 +58,12 @@ typedef struct P2pBatch
 	uint8_t compression;
 	uint8_t previous_hash[P2P_HASH_SIZE]; /* hash of the origin's previous batch */
 	P2pVector deps;                       /* deps of the first transaction */
-	uint32_t raw_length;                  /* length of the uncompressed body */
+	/*
+	 * If not 0, a leader has committed the transactions, and they count only when they are chosen
+	 * (p2p_terms.c). They then all have the same deps of other origins.
+	 */
+	uint64_t tenure;
+	uint32_t raw_length; /* length of the uncompressed body */
 	/* p2p_batch_parse() and p2p_batch_seal() set the remaining fields. */
 	uint8_t body_hash[P2P_HASH_SIZE];
 	const uint8_t *body;

@@ -119,6 +119,11 @@ typedef enum P2pFindingCode
 	P2P_FOUND_RETIRED_ROLES = 86,  /* a: hash of the roles; 1: roles */
 	P2P_FOUND_CRON_JOBS = 100,
 	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */
+	P2P_FOUND_NO_LEADER = 102,
+	P2P_FOUND_OPEN_COMMITS = 103,
+	P2P_FOUND_VOID_COMMITS = 104,
+	P2P_FOUND_FEW_VOTERS = 105, /* 1: voters */
+	P2P_FOUND_CANNOT_LEAD = 106,
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

@@ -38,6 +38,9 @@
 #include "hooks.h"
 #include "join/domains.h"
 #include "join/guard.h"
+#include "leader/commit.h"
+#include "leader/statement.h"
+#include "leader/writable.h"
 #include "node/drops.h"
 #include "node/worker.h"
 #include "placement/placement_sql.h"
@@ -91,6 +94,9 @@ utility_execute(RpUtilityCall *call)
 
 /* From the outermost step to the innermost. */
 static const RpUtilityStep utility_steps[] = {
+	/* may end the session */
+	rp_leader_utility,
+	rp_writable_utility,
 	/* lets all other steps check the tables that the server will write */
 	rp_targets_qualify_utility,
 	/* keeps a restored label from being sent; sets handlers after the key was sent */
@@ -141,6 +147,7 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 static void
 executor_start(QueryDesc *query, int eflags)
 {
+	rp_leader_statement();
 	rp_shell_statement_starts(query, eflags);
 	previous.start(query, eflags);
 	/* only now are the tables known that the statement writes */
@@ -173,6 +180,9 @@ executor_run(RP_EXECUTOR_RUN_ARGS)
 		previous.run(RP_EXECUTOR_RUN_PASS);
 	else
 		rp_keyless_call(query, previous_run, &(RunCall) {RP_EXECUTOR_RUN_PASS});
+	/* after a wait for a row lock, it has read rows that are newer than its snapshot */
+	if (query->operation != CMD_SELECT || query->plannedstmt->rowMarks != NIL)
+		rp_leader_statement();
 }
 
 static void
@@ -206,6 +216,7 @@ executor_end(QueryDesc *query)
 static bool
 executor_check_perms(RP_CHECK_PERMS_ARGS)
 {
+	rp_leader_guard_tables(range_table);
 	rp_join_guard_tables(range_table);
 	return previous.check_perms == NULL || previous.check_perms(RP_CHECK_PERMS_PASS);
 }
@@ -301,14 +312,19 @@ xact_event(XactEvent event, void *arg)
 	rp_shell_xact_event(event);
 	rp_files_xact_event(event);
 	rp_read_only_report_xact_event(event);
+	rp_writable_xact_event(event);
+	/* from here on, a change of the node's duty waits for this transaction */
+	rp_leader_xact_event(event);
 	rp_write_guard_xact_event(event);
 	rp_sequences_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */
 	rp_publish_xact_event(event);
 	rp_schema_lock_xact_event(event);
 	rp_drops_xact_event(event);
-	/* last: apply waits for this transaction from here on, so nothing may wait for apply */
+	/* apply waits for this transaction from here on, so nothing may wait for apply */
 	rp_deletes_xact_event(event);
+	/* last: it ignores cancellations */
+	rp_leader_xact_event_last(event);
 }
 
 static void

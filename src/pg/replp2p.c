@@ -19,6 +19,7 @@
 
 #include "guard/keyless.h"
 #include "hooks.h"
+#include "leader/writable.h"
 #include "node/launcher.h"
 #include "node/standby.h"
 #include "placement/aggregate.h"
@@ -41,6 +42,7 @@ _PG_init(void)
 				errhint("Check that the system's random number generator works."));
 	rp_settings_define();
 	rp_provider_install();
+	rp_writable_install();
 	if (!process_shared_preload_libraries_in_progress || IsBinaryUpgrade)
 		return;
 	rp_hooks_install();

@@ -11,11 +11,13 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/shmem.h"
 
 #include "compare/verify_progress.h"
 #include "exchange/refusals.h"
+#include "leader/sessions.h"
 #include "membership/clones.h"
 #include "node/acks.h"
 #include "node/apply_status.h"
@@ -24,6 +26,7 @@
 #include "node/copying.h"
 #include "node/health_state.h"
 #include "node/join_progress.h"
+#include "node/leadership.h"
 #include "node/pollers.h"
 #include "node/progress.h"
 #include "node/repair_state.h"
@@ -45,6 +48,7 @@ typedef struct NodeSubjects
 	RpContacts contacts;
 	RpPollers pollers;
 	RpAckHurry hurry;
+	RpLeadership leadership;
 	RpCopyings copying;
 	RpSchemaState schema;
 	RpJoinProgress join;
@@ -85,6 +89,8 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, applying.lock), "replp2p_apply_status"},
 	{offsetof(NodeSubjects, contacts.lock), "replp2p_contacts"},
 	{offsetof(NodeSubjects, pollers.lock), "replp2p_pollers"},
+	{offsetof(NodeSubjects, leadership.vote_lock), "replp2p_vote"},
+	{offsetof(NodeSubjects, leadership.lock), "replp2p_leadership"},
 	{offsetof(NodeSubjects, copying.lock), "replp2p_transfers"},
 	{offsetof(NodeSubjects, schema.lock), "replp2p_schema"},
 	{offsetof(NodeSubjects, join.lock), "replp2p_join"},
@@ -96,10 +102,12 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
 };
 
+/* The sessions follow the last node. */
 static Size
 subjects_size(void)
 {
-	return add_size(offsetof(Subjects, nodes), mul_size(rp_max_databases, sizeof(NodeSubjects)));
+	return add_size(offsetof(Subjects, nodes) + MaxBackends * sizeof(RpSession),
+					mul_size(rp_max_databases, sizeof(NodeSubjects)));
 }
 
 void
@@ -128,6 +136,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->contacts = &subjects->contacts;
 	node->pollers = &subjects->pollers;
 	node->hurry = &subjects->hurry;
+	node->leadership = &subjects->leadership;
 	node->copying = &subjects->copying;
 	node->schema = &subjects->schema;
 	node->join = &subjects->join;
@@ -144,6 +153,8 @@ node_init(RpNode *node, NodeSubjects *subjects)
 
 	ConditionVariableInit(&node->progress->captured_cv);
 	ConditionVariableInit(&node->progress->applied_cv);
+	ConditionVariableInit(&node->leadership->stored_cv);
+	ConditionVariableInit(&node->leadership->chosen_cv);
 	ConditionVariableInit(&node->schema->changed_cv);
 	ConditionVariableInit(&node->repair->job.ended_cv);
 	ConditionVariableInit(&node->placement->filled_cv);
@@ -175,6 +186,7 @@ node_reset(RpNode *node)
 	rp_progress_write_end(node);
 	RESET(node->applying, lock, origins);
 	RESET(node->contacts, lock, swim);
+	RESET(node->leadership, lock, outcome);
 	RESET(node->copying, lock, entries);
 	RESET(node->schema, lock, group_lock);
 	RESET(node->join, lock, phase);
@@ -213,6 +225,7 @@ rp_shmem_startup(void)
 		memset(subjects, 0, subjects_size());
 		shared->sync = &subjects->sync;
 		shared->rejoin = &subjects->rejoin;
+		shared->sessions = (RpSession *) &subjects->nodes[shared->max_nodes];
 		ConditionVariableInit(&shared->rejoin->job.ended_cv);
 		for (int i = 0; i < shared->max_nodes; i++)
 			node_init(&shared->nodes[i], &subjects->nodes[i]);

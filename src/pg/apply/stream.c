@@ -542,3 +542,9 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 		out->new_values = stream->body.new_values;
 	return true;
 }
+
+uint64
+rp_stream_tenure(const RpStream *stream)
+{
+	return stream->batch.tenure;
+}

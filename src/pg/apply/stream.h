@@ -132,4 +132,7 @@ List *rp_stream_tables(RpStream *stream, P2pVector *deps);
  */
 P2pStamp rp_stream_stamp(RpStream *stream);
 
+/* Return the tenure that the transaction from rp_stream_peek() names, or 0. */
+uint64 rp_stream_tenure(const RpStream *stream);
+
 #endif /* RP_APPLY_STREAM_H */

@@ -273,6 +273,8 @@ rp_transaction_begin(RpCapture *capture)
 	tx->begin.xid = commit->full_xid;
 	vector_copy(&tx->deps, &capture->vector);
 	tx->start = body->writer.length;
+	Assert(body->first_seq == 0 || body->tenure == commit->tenure);
+	body->tenure = commit->tenure;
 	if (body->first_seq == 0)
 	{
 		vector_copy(&body->deps, &tx->deps);
@@ -347,6 +349,11 @@ rp_transaction_commit(RpCapture *capture)
 	capture->seq = tx->begin.seq;
 	if (tx->changes_schema)
 		capture->schema_seq = tx->begin.seq;
+	if (body->tenure != 0)
+	{
+		capture->led_seq = tx->begin.seq;
+		capture->led_tenure = body->tenure;
+	}
 	capture->stamp = tx->begin.stamp;
 	capture->last_commit_time = tx->begin.commit_time;
 	capture->captured[RP_SELF] = capture->seq;
@@ -496,6 +503,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	batch.group = capture->identity.group;
 	batch.origin = capture->identity.self;
 	batch.span = span;
+	batch.tenure = capture->body.tenure;
 	batch.last_stamp = last_stamp;
 	batch.raw_length = (uint32) capture->body.writer.length;
 	memcpy(batch.previous_hash, capture->cursor.hash, P2P_HASH_SIZE);
@@ -626,6 +634,8 @@ position_append(RpCapture *capture)
 	position.seq = capture->seq;
 	position.stamp = capture->stamp;
 	position.floor = capture->floor;
+	position.led_seq = capture->led_seq;
+	position.led_tenure = capture->led_tenure;
 	position.protocol = capture->protocol;
 	vector_copy(&position.vector, &capture->vector);
 	rp_log_append_position(capture->writer, &position);
@@ -672,6 +682,8 @@ rp_capture_publish(RpCapture *capture)
 		return;
 	}
 	ConditionVariableBroadcast(&node->progress->applied_cv);
+	if (pg_atomic_read_u32(&node->leadership->is_alone) != 0)
+		rp_worker_wake(node, RP_WORKER_LEADER);
 	/* gossip need not be woken: it sends its next state soon, and waiting pulls were woken above */
 	pg_memory_barrier();
 	if (pg_atomic_read_u32(&node->progress->apply_listens) != 0)
@@ -717,6 +729,12 @@ publish_self(RpCapture *capture)
 		return false;
 	capture->published_seq = capture->seq;
 	node->progress->capture.schema_seq = capture->schema_seq;
+	/* a restarted worker publishes some transactions again */
+	if (node->progress->capture.led_seq < capture->led_seq)
+	{
+		node->progress->capture.led_seq = capture->led_seq;
+		node->progress->capture.led_tenure = capture->led_tenure;
+	}
 	p2p_awaited_add(&node->progress->awaited, capture->seq, capture->stamp,
 					capture->unpublished_lsn);
 	capture->unpublished_lsn = InvalidXLogRecPtr;

@@ -116,6 +116,7 @@
 #include "capture/memory.h"
 #include "capture/position.h"
 #include "capture/skipped.h"
+#include "capture/tenures.h"
 #include "node/progress.h"
 #include "node/protocol.h"
 #include "node/sync_state.h"
@@ -455,6 +456,7 @@ record_process(RpCapture *capture)
 		pg_atomic_exchange_u32(&capture->node->progress->marks_current, 0) != 0)
 		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
 	is_commit = commit_parse(reader, &capture->commit);
+	rp_capture_tenure_follow(capture);
 	LogicalDecodingProcessRecord(capture->decoding, reader);
 	/* The server may have decoded inside a transaction, which changes both of these. */
 	CurrentResourceOwner = capture->owner;

@@ -59,6 +59,7 @@ typedef struct RpCommitRecord
 	/* in a commit of apply: the stamp of the applied transaction */
 	TimestampTz origin_timestamp;
 	bool changes_catalogs; /* the record has invalidation messages */
+	uint64 tenure;         /* 0 unless a client of the leader has committed: tenures.c */
 } RpCommitRecord;
 
 /* A range of bytes in an RpBody, as offsets. `end` is exclusive. */
@@ -84,6 +85,7 @@ typedef struct RpBody
 	P2pStamp last_stamp;    /* stamp of the last complete transaction */
 	int64 since_us;         /* monotonic time at which the first transaction was begun */
 	P2pVector deps;         /* deps of the first transaction */
+	uint64 tenure;          /* of all its transactions */
 	P2pVector last_deps;    /* deps of the last complete transaction */
 } RpBody;
 
@@ -149,6 +151,8 @@ typedef struct RpCapture
 	TimestampTz last_commit_time; /* commit time of the last finished local transaction */
 	/* no local transaction after this seq has changed the schema */
 	uint64 schema_seq;
+	uint64 led_seq; /* last local transaction that names a tenure, or 0 */
+	uint64 led_tenure;
 	P2pStamp floor; /* new stamps must be greater; see "Stamps" in capture.c */
 	uint8 protocol; /* protocol version in which batches are written */
 

@@ -351,6 +351,8 @@ position_restore(RpCapture *capture, const RpLogEnd *end)
 		capture->seq = position->seq;
 		capture->stamp = position->stamp;
 		capture->floor = position->floor;
+		capture->led_seq = position->led_seq;
+		capture->led_tenure = position->led_tenure;
 		capture->protocol = position->protocol;
 		for (int slot = RP_SELF + 1; slot < capture->nmembers; slot++)
 		{

@@ -17,7 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), COMPARE, FETCH
+ *					transfer/serve.c), COMPARE, FETCH, BALLOT
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
@@ -66,6 +66,8 @@
 #include "gossip/serve.h"
 #include "join/admission.h"
 #include "join/successor.h"
+#include "leader/serve.h"
+#include "leader/statement.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
 #include "membership/membership.h"
@@ -411,6 +413,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 	{
 		quiet_session();
 		rp_owners_serve_peer();
+		rp_leader_spare_peer();
 	}
 	if (!may_speak(node, &peer, plain[0], reply))
 		return P2P_OK;
@@ -432,6 +435,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_FETCH:
 			Assert(peer.standing == STANDING_MEMBER);
 			return answer_fetch(node, &r, reply);
+		case P2P_MSG_BALLOT:
+			return rp_serve_ballot(node, &peer.origin, (P2pBlock) {plain, length}, reply);
 		case P2P_MSG_REJOIN:
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:
@@ -473,6 +478,14 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 					   rp_member_is_awaited(rp_peer_session.peer_key)
 						   ? RP_RESTORED_TEXT
 						   : "you are not a member of the group");
+		return false;
+	}
+	if ((kind == P2P_MSG_COPY || kind == P2P_MSG_COMPARE || kind == P2P_MSG_FETCH ||
+		 kind == P2P_MSG_JOIN) &&
+		rp_gate_hides(node, rp_gate(node)))
+	{
+		rp_serve_error(reply, P2P_ERROR_NOT_READY,
+					   "this node may have commits that are not chosen");
 		return false;
 	}
 	if (peer->standing != STANDING_STRANGER && rp_peer_is_cut(peer->name))

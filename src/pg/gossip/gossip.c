@@ -114,6 +114,7 @@ rp_gossip_main(Datum dboid)
 	Gossip *gossip = MemoryContextAllocZero(TopMemoryContext, sizeof(Gossip));
 
 	rp_crypto_required();
+	(void) rp_gate(node); /* lets the launcher know whether an election runs */
 	gossip->node = node;
 	gossip->step =
 		AllocSetContextCreate(TopMemoryContext, "replp2p gossip step", ALLOCSET_DEFAULT_SIZES);

@@ -341,6 +341,8 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 {
 	Peer *peer = &peers->peers[slot];
 
+	if (rp_election_runs(peers->node))
+		rp_link_hasten(peer->control);
 	switch (rp_link_step(peer->control, ready))
 	{
 		case RP_LINK_NOTHING:

@@ -183,7 +183,8 @@ rp_pull_store(RpPull *pull)
 {
 	pull_write_logs(pull);
 	if (pull->sync_due_us != 0 &&
-		(rp_monotonic_us() >= pull->sync_due_us || rp_acks_wanted(pull->node, RP_ACK_STORED)))
+		(rp_monotonic_us() >= pull->sync_due_us || rp_acks_wanted(pull->node, RP_ACK_STORED) ||
+		 rp_election_runs(pull->node)))
 		rp_pull_commit(pull);
 }
 
@@ -251,6 +252,7 @@ rp_pull_commit(RpPull *pull)
 	}
 	if (!any)
 		return;
+	ConditionVariableBroadcast(&pull->node->leadership->stored_cv);
 	rp_pollers_acknowledge(pull->node);
 	if (is_due)
 		rp_worker_wake(pull->node, RP_WORKER_APPLY); /* it may wait for the flush */

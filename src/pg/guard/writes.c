@@ -26,6 +26,7 @@
 #include "commands/trigger.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "parser/parsetree.h"
 #include "rewrite/rewriteDefine.h"
 #include "storage/lock.h"
 #include "tcop/utility.h"
@@ -35,6 +36,8 @@
 
 #include "guard/writes.h"
 #include "join/schema.h"
+#include "leader/statement.h"
+#include "leader/writable.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
 #include "node/worker.h"
@@ -143,7 +146,7 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 		code_refuse(relid);
 	/* what remains are the published tables of the extension */
 	refusal = rp_write_refusal();
-	if (refusal != NULL &&
+	if (refusal != NULL && !(refusal->is_follower && rp_is_writable_anywhere(relid)) &&
 		(refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation) == NULL))
 		rp_write_refuse(refusal);
 }
@@ -213,12 +216,32 @@ target_check(Oid relid)
 	aside_check(relid);
 }
 
+/* ERROR if a query locks rows that only the leader writes. The lock would keep no writer away. */
+static void
+row_locks_check(const PlannedStmt *planned)
+{
+	RpNode *node = rp_client_node();
+	const RpWriteRefusal *refusal =
+		node != NULL && rp_gate(node).duty != P2P_DUTY_FREE ? rp_write_refusal_now() : NULL;
+	const ListCell *cell;
+
+	foreach(cell, refusal != NULL ? planned->rowMarks : NIL)
+	{
+		const PlanRowMark *mark = lfirst(cell);
+
+		if (RowMarkRequiresRowShareLock(mark->markType))
+			table_check(rt_fetch(mark->rti, planned->rtable)->relid, refusal);
+	}
+}
+
 void
 rp_write_guard_started(QueryDesc *query, int eflags)
 {
 	const RpWriteRefusal *refusal;
 	ListCell *cell;
 
+	if (query->plannedstmt->rowMarks != NIL && (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0)
+		row_locks_check(query->plannedstmt);
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)

@@ -12,6 +12,7 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "health/check_leader.h"
 #include "health/checks.h"
 #include "support/attempt.h"
 #include "support/error_text.h"
@@ -32,6 +33,7 @@ const RpCheck rp_checks[] = {
 	 "have a common protocol version with it"},
 	{"settings", rp_check_settings, "the settings of the server suit its nodes"},
 	{"synchronous", rp_check_synchronous, "no commit waits long for other nodes"},
+	{"leader", rp_check_leader, "the group needs no leader", true},
 	{"replication_origins", rp_check_origins, "there are enough for all members"},
 	{"evictions", rp_check_evictions, "no eviction is in progress", true},
 	{"node_names", rp_check_node_names, "the names of the members are different", true},

@@ -322,6 +322,24 @@ static const RpKind kinds[] = {
 		 "The server's log names the tables. "
 		 "The nodes may differ in the rows of these changes. "
 		 "replp2p.stat_reset() sets the count to zero."},
+	[P2P_FOUND_NO_LEADER] = {"leader", CRITICAL, "no leader is known, so writes are refused{more}",
+							 "A majority of the voters must reach one another. Start the other "
+							 "members, or repair the connections."},
+	[P2P_FOUND_OPEN_COMMITS] = {"leader", CRITICAL,
+								"the node was the leader, and hides its tables until it knows "
+								"whether its last commits count",
+								"It learns that from a majority of the voters. Start the other "
+								"members, or repair the connections."},
+	[P2P_FOUND_VOID_COMMITS] = {"leader", CRITICAL,
+								"the node was the leader, and hides its tables, because the group "
+								"has not chosen its last commits{more}",
+								"It joins again automatically when the other voters run. If "
+								"replp2p.rejoin is manual, call replp2p.rejoin()."},
+	[P2P_FOUND_FEW_VOTERS] =
+		{"leader", WARN, "the number of voters is {1}, so the loss of one would stop all writes",
+		 "Add a node, unless one is joining. A relay is enough.", true},
+	[P2P_FOUND_CANNOT_LEAD] = {"leader", WARN, "the node could not take over as leader{more}",
+							   "Remove the cause, which replp2p.health() names on that node."},
 	[P2P_FOUND_CRON_JOBS] =
 		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
 		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "

@@ -307,6 +307,7 @@ copy_complete(RpJoin *join, List *statements)
 	rp_numbers_use(true);
 	rp_join_plan_forget();
 	rp_sent_mark_begin();
+	(void) rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0);
 	copy_commit(join);
 	MemoryContextSwitchTo(join->memory);
 }

@@ -50,6 +50,7 @@
 #include "join/other_donors.h"
 #include "join/progress.h"
 #include "join/resend.h"
+#include "leader/poll.h"
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/numbers.h"
@@ -198,7 +199,7 @@ rp_join_main(Datum dboid)
 			code = step_attempt(node, step_catch_up);
 		else
 			return;
-		if (status == RP_NODE_JOINING && code == ERRCODE_CONNECTION_FAILURE)
+		if (status == RP_NODE_JOINING && ERRCODE_TO_CATEGORY(code) == ERRCODE_CONNECTION_EXCEPTION)
 			(void) step_attempt(node, step_replace_sponsor);
 		if (code == 0)
 			rp_backoff_reset(&retry);
@@ -332,7 +333,7 @@ step_replace_sponsor(RpNode *node)
 		(void) rp_catalog_execute("UPDATE replp2p.local_node SET sponsor_id = $1, sponsor_dsn = $2",
 								  SPI_OK_UPDATE, args, lengthof(args));
 		CommitTransactionCommand();
-		ereport(LOG, errmsg("the sponsor cannot be reached, so another member replaces it"));
+		ereport(LOG, errmsg("the sponsor has failed, so another member replaces it"));
 		return;
 	}
 }
@@ -416,6 +417,7 @@ step_copy(RpNode *node)
 	rp_join_donor_open(join);
 	rp_join_phase(node, "admission", NULL);
 	admission_request(join);
+	rp_history_note(node, join->donor);
 	snapshots_take(join);
 	rp_join_copy(join);
 	rp_peer_close(join->donor);
@@ -509,6 +511,7 @@ step_catch_up(RpNode *node)
 	rp_join_phase(node, "catching up", NULL);
 	copy_completion_report(join);
 	members_reload(node);
+	rp_history_await(node);
 	wait_for_target(node);
 	rp_unsent_publish(node);
 	rp_join_secret_remove(node->dboid);

@@ -8,6 +8,8 @@
  *	  - Every member has frozen the former member's log, and none has more of it than the snapshot.
  *	  - No other database has taken the member's place in between. That one may have published or
  *		discarded the same writes. If this database has done so, the group has no transaction of it.
+ *	  - The group has had no leader since. The writes could be void, or the leader has overlooked
+ * them.
  *	  - The change logs here have no later change of their keys, or of the schema.
  *
  * One ordinary transaction writes the rows, and deletes their entries. No trigger fires, because
@@ -30,6 +32,7 @@
 #include "join/resend.h"
 #include "join/unsent.h"
 #include "membership/majority.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "rows/deferred.h"
 #include "rows/replicated.h"
@@ -56,6 +59,8 @@
  * withheld that could depend on one by a constraint.
  */
 #define MAX_ROUNDS 32
+
+#define SEE_LOG "see the server log"
 
 #define ENTRIES " FROM replp2p.conflict_history WHERE unit > 0 AND " RP_UNSENT_ENTRIES
 
@@ -96,6 +101,7 @@ typedef struct Resend
 	int round;
 	HTAB *keys;
 	Oid schema_log;
+	Oid table;       /* that is being written */
 	bool is_partial; /* some writes are withheld */
 	List *checks;    /* Check * */
 	List *withheld;  /* the units that this round has found, as texts, */
@@ -112,9 +118,13 @@ unit_withhold(Resend *resend, P2pUnit unit, const char *reason)
 	MemoryContextSwitchTo(old);
 }
 
+/* Why all units are withheld. The text of an error could be that of a user, or quote a row. */
+static const char *common_reason;
+
 pg_noreturn static void
 withhold(const char *reason)
 {
+	common_reason = reason;
 	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE), errmsg_internal("%s", reason));
 }
 
@@ -130,6 +140,9 @@ unsent_required(RpNode *node)
 {
 	int64 began_us = rp_monotonic_us();
 
+	if (rp_free_term(node) == PG_UINT64_MAX ||
+		rp_free_term(node) != rp_sent_mark_read("former_node").free_term)
+		withhold("the group has had a leader since");
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"
 			   " WHERE change = 'a' AND subject_id <> ALL (successors))"))
@@ -236,8 +249,10 @@ entry_publish(Resend *resend, RpOpenRelation *open, RpArg id)
 
 /* Publish the entries of one table. The deletes come first, since they free unique values. */
 static void
-table_publish(Resend *resend, Oid relid)
+table_write(void *arg)
 {
+	Resend *resend = arg;
+	Oid relid = resend->table;
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p resent row", ALLOCSET_DEFAULT_SIZES);
 	RpOpenRelation *open = rp_displaced_open_any(relid);
@@ -247,7 +262,7 @@ table_publish(Resend *resend, Oid relid)
 								&table, 1);
 
 	if (open == NULL)
-		withhold("one of the tables was dropped");
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE), errmsg("the table was dropped"));
 	open->has_triggers = false;
 	rp_deletes_announce(relid);
 	(void) key_search(resend, relid, (RpKeyHash) {0}, HASH_ENTER);
@@ -261,6 +276,28 @@ table_publish(Resend *resend, Oid relid)
 		ResetPerTupleExprContext(open->estate);
 	}
 	rp_relation_close(open);
+}
+
+/* Call table_write(). If code of the table fails, only the units that write it are withheld. */
+static void
+table_publish(Resend *resend, Oid relid)
+{
+	RpArg table = rp_arg_oid(relid);
+	int nchecks = list_length(resend->checks);
+	const ErrorData *error;
+	char *units;
+
+	resend->table = relid;
+	if ((error = rp_attempt_any(table_write, resend)) == NULL)
+		return;
+	ereport(LOG, errmsg("could not publish the unsent writes of a table: %s", error->message));
+	rp_deferred_abort();
+	resend->checks = list_truncate(resend->checks, nchecks);
+	units =
+		rp_catalog_text("SELECT string_agg(DISTINCT unit::text, ' ')" ENTRIES " AND relation = $1",
+						&table, 1);
+	while (*units != '\0')
+		unit_withhold(resend, (P2pUnit) strtol(units, &units, 10), SEE_LOG);
 }
 
 /* Withhold the unit of a key that the group has changed, if there is one. */
@@ -422,6 +459,7 @@ rp_unsent_publish(RpNode *node)
 	MemoryContext memory = AllocSetContextCreate(caller, "replp2p resend", ALLOCSET_DEFAULT_SIZES);
 
 	RP_CRASH_POINT("join_before_resend");
+	common_reason = SEE_LOG;
 	PG_TRY();
 	{
 		rounds_run(node, memory);
@@ -439,9 +477,7 @@ rp_unsent_publish(RpNode *node)
 		ereport(LOG,
 				errmsg("could not publish the writes that only this node has: %s", error->message));
 		transaction_begin();
-		/* another error can quote a row of another table */
-		former_end(error->sqlerrcode == ERRCODE_T_R_SERIALIZATION_FAILURE ? error->message
-																		  : "see the server log");
+		former_end(common_reason);
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(caller);

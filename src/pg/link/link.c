@@ -254,6 +254,12 @@ rp_link_restart(RpLink *link)
 	link->restarts = true;
 }
 
+void
+rp_link_hasten(RpLink *link)
+{
+	link->retry.delay_ms = 0;
+}
+
 /* Reset the backoff. */
 void
 rp_link_prosper(RpLink *link)

@@ -156,6 +156,8 @@ void rp_link_restart(RpLink *link);
  * the peer has sent a valid reply.
  */
 void rp_link_prosper(RpLink *link);
+/* Let the link reconnect soon after its next failure, because commits may need the peer. */
+void rp_link_hasten(RpLink *link);
 
 /*
  * Copy the first line of `text` to `clean`, a buffer of `size` bytes. Each byte that is not

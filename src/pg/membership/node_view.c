@@ -378,7 +378,7 @@ rp_view_known_seq(const RpNodeView *view, int slot)
 	if (slot == RP_SELF)
 		return progress->applied_seq;
 	told = rp_view_told_seq(view, slot, &teller);
-	return Max(told, Max(progress->written_seq, progress->applied_seq));
+	return rp_counting_seq(progress, Max(told, Max(progress->written_seq, progress->applied_seq)));
 }
 
 bool

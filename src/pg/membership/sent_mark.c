@@ -7,7 +7,7 @@
  *
  *	  sampled	 the end of the WAL is noted, and then the next xid
  *	  captured	 capture has passed all earlier xids. Its position gives seq, stamp and end_lsn
- *	  written	 another member stores that seq
+ *	  written	 another member stores that seq, and it cannot become void
  *
  * An idle node writes no marks. But the mark moves on with the WAL segments, since a checkpoint
  * removes the old ones.
@@ -21,6 +21,7 @@
 #include "membership/sent_mark.h"
 #include "node/contacts.h"
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/standby.h"
 #include "support/catalog.h"
@@ -35,7 +36,8 @@ is_due(RpNode *node)
 	uint64 segments =
 		GetXLogInsertRecPtr() / wal_segment_size - written.start_lsn / wal_segment_size;
 
-	return written.xid == 0 || rp_origin_progress(node, RP_SELF).applied_seq != written.seq ||
+	return written.xid == 0 || written.free_term != rp_free_term(node) ||
+		   rp_origin_progress(node, RP_SELF).applied_seq != written.seq ||
 		   segments > (XLogArchiveTimeout > 0 ? 1 : 0);
 }
 
@@ -56,8 +58,8 @@ position_take(RpNode *node)
 	LWLockRelease(&node->progress->lock);
 }
 
-static bool
-is_stored_elsewhere(RpNode *node, uint64 seq)
+bool
+rp_is_stored_elsewhere(RpNode *node, uint64 seq)
 {
 	bool found = seq == 0;
 
@@ -100,10 +102,13 @@ rp_sent_mark_advance(RpNode *node)
 		return;
 	if (next.xid != 0 && XLogRecPtrIsInvalid(next.end_lsn))
 		position_take(node);
-	if (!XLogRecPtrIsInvalid(next.end_lsn) && is_stored_elsewhere(node, next.seq))
+	if (!XLogRecPtrIsInvalid(next.end_lsn) && rp_is_stored_elsewhere(node, next.seq) &&
+		rp_chosen_seq(node, &node->members[RP_SELF].origin) >=
+			Min(next.seq, rp_capture_progress(node).led_seq))
 		mark_write();
 	if (next.xid == 0 && is_due(node))
 	{
+		next.free_term = rp_free_term(node);
 		next.timeline = rp_timeline();
 		next.start_lsn = GetXLogInsertRecPtr();
 		next.xid = U64FromFullTransactionId(ReadNextFullTransactionId());

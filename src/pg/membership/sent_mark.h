@@ -21,6 +21,7 @@ typedef struct RpSentMark
 	XLogRecPtr start_lsn; /* no WAL record before this position, */
 	XLogRecPtr end_lsn;   /* and a commit record that ends after this one. */
 	uint64 timeline;
+	uint64 free_term; /* rp_free_term() */
 } RpSentMark;
 
 /* Advance the mark, if that is due. The health worker calls this each second, in no transaction. */
@@ -31,5 +32,8 @@ RpSentMark rp_sent_mark_read(const char *table);
 
 /* Write the first mark of a node that joins, while its clients cannot write yet. */
 void rp_sent_mark_begin(void);
+
+/* Return whether another member stores this node's transactions up to seq. */
+bool rp_is_stored_elsewhere(RpNode *node, uint64 seq);
 
 #endif /* RP_MEMBERSHIP_SENT_MARK_H */

@@ -12,6 +12,7 @@
  *				members ignore its later writes.
  *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes
  *				is reject.
+ *	  leader	The group has a leader, and it is another node (node/leadership.h).
  *
  * Writes of other nodes are applied in any case. Clients can read, and write to tables that are not
  * replicated.
@@ -19,6 +20,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "libpq-fe.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 
@@ -26,8 +28,10 @@
 #include "membership/majority.h"
 #include "membership/write_refusal.h"
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "node/status_wait.h"
+#include "node/worker.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -108,6 +112,63 @@ static const RpWriteRefusal of_minority = {
 	"this node does not accept writes, because it has no contact with a majority of the members",
 	"The other members may accept writes at the same time (replp2p.minority_writes).",
 	"Use another node, or try again when the connections work. See replp2p.health().", false};
+
+#define LEADER_HINT "Connect with the hosts of all nodes and target_session_attrs=read-write."
+
+static const RpWriteRefusal of_follower = {
+	"this node does not accept writes, because it is not the leader",
+	"No node is known to lead now.", LEADER_HINT, false, true};
+
+static const RpWriteRefusal of_former_leader = {
+	"this node does not accept writes, because it has stopped leading its group",
+	"It may have commits that the group has not chosen.", LEADER_HINT, true};
+
+static const RpWriteRefusal of_early_transaction = {
+	"this transaction cannot write, because it began before this node became the leader",
+	"It may have overlooked commits of other nodes.", "Run the transaction again.", false, true};
+
+/* Our workers change only the lists of replicas, and may do so on any sound node. */
+static const RpWriteRefusal *
+leader_refusal(RpNode *node)
+{
+	RpGate gate = rp_gate(node);
+
+	if (likely(gate.duty == P2P_DUTY_FREE))
+		return NULL;
+	if (rp_gate_hides(node, gate))
+		return &of_former_leader;
+	if (rp_in_worker)
+		return NULL;
+	if (!p2p_duty_leads(gate.duty))
+		return &of_follower;
+	return rp_xact_tenure == gate.tenure || rp_xact_tenure == RP_NOT_BEGUN ? NULL
+																		   : &of_early_transaction;
+}
+
+/* Return a sentence with the name and the address of the leader. */
+static const char *
+leader_describe(RpNode *node)
+{
+	int slot = node != NULL ? rp_leader_slot(node, rp_outcome(node)) : -1;
+	StringInfo text = makeStringInfo();
+	PQconninfoOption *options;
+
+	if (slot <= RP_SELF)
+		return of_follower.detail;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	appendStringInfo(text, "The leader is node \"%s\":", node->members[slot].name);
+	options = PQconninfoParse(node->members[slot].dsn, NULL);
+	LWLockRelease(&node->lock);
+	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL;
+		 option++)
+	{
+		if (option->val != NULL &&
+			(strncmp(option->keyword, "host", 4) == 0 || strcmp(option->keyword, "port") == 0))
+			appendStringInfo(text, " %s=%s", option->keyword, option->val);
+	}
+	PQconninfoFree(options);
+	return psprintf("%s.", text->data);
+}
 
 const RpWriteRefusal *
 rp_fault_refusal(uint32 faults)
@@ -196,7 +257,7 @@ rp_write_refusal_now(void)
 		return rp_node_is_relay(node) ? &of_relay : &of_read_only;
 	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node))
 		return &of_minority;
-	return NULL;
+	return leader_refusal(node);
 }
 
 const RpWriteRefusal *
@@ -218,7 +279,10 @@ rp_write_refusal(void)
 void
 rp_write_refuse(const RpWriteRefusal *refusal)
 {
+	const char *detail =
+		refusal == &of_follower ? leader_describe(rp_node_current()) : refusal->detail;
+
 	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-			errmsg_internal("%s", refusal->message), errdetail_internal("%s", refusal->detail),
+			errmsg_internal("%s", refusal->message), errdetail_internal("%s", detail),
 			errhint("%s", refusal->hint));
 }

@@ -18,6 +18,7 @@ typedef struct RpWriteRefusal
 	 * have no effect either.
 	 */
 	bool is_cut_off;
+	bool is_follower; /* the refusal does not concern the tables that are writable anywhere */
 } RpWriteRefusal;
 
 /*

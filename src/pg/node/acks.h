@@ -15,6 +15,7 @@
 
 #include "postgres.h"
 
+#include "node/leadership.h"
 #include "node/pollers.h"
 #include "node/shmem.h"
 #include "node/sync_state.h"
@@ -96,11 +97,13 @@ rp_acks_wanted(RpNode *node, RpAckKind kind)
 	return (int64) pg_atomic_read_u64(&node->hurry->wanted_us[kind]) > rp_monotonic_us();
 }
 
-/* Return whether another member waits for this node to store or apply transactions. */
+/* Return whether a member waits for this node to store or apply transactions. A leader always does.
+ */
 static inline bool
 rp_acks_any_wanted(RpNode *node)
 {
-	return rp_acks_wanted(node, RP_ACK_STORED) || rp_acks_wanted(node, RP_ACK_APPLIED);
+	return rp_acks_wanted(node, RP_ACK_STORED) || rp_acks_wanted(node, RP_ACK_APPLIED) ||
+		   rp_election_runs(node);
 }
 
 /*

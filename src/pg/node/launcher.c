@@ -62,6 +62,7 @@
 #include "node/blockers.h"
 #include "node/faults.h"
 #include "node/launcher.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "node/sweep.h"
 #include "node/sync_state.h"
@@ -110,6 +111,7 @@ static const char *const worker_mains[RP_WORKER_KINDS] = {
 	[RP_WORKER_CAPTURE] = "rp_capture_main", [RP_WORKER_GOSSIP] = "rp_gossip_main",
 	[RP_WORKER_APPLY] = "rp_apply_main",     [RP_WORKER_JOIN] = "rp_join_main",
 	[RP_WORKER_SWEEP] = "rp_sweep_main",     [RP_WORKER_HEALTH] = "rp_health_main",
+	[RP_WORKER_LEADER] = "rp_leader_main",
 };
 
 /* The launcher's state of one worker. */
@@ -445,6 +447,8 @@ node_supervise(RpNode *node, SupervisedNode *supervised)
 	int64 next = NEVER;
 	int64 blockers_at;
 
+	if ((wanted & WANT(RP_WORKER_CAPTURE)) != 0 && rp_election_runs(node))
+		wanted |= WANT(RP_WORKER_LEADER);
 	if (status == RP_NODE_GONE)
 	{
 		if (!node_workers_ended(node, supervised))

@@ -47,7 +47,8 @@ typedef struct RpOriginProgress
 	P2pStamp applied_stamp; /* of applied_seq; writers: apply, capture for self */
 	uint64 captured_seq;    /* applied, and read from the flushed WAL; writer: capture */
 	uint64 stable_seq;      /* applied by all members; writer: gossip */
-	uint64 rechecked_seq;   /* limit for rp_droppable_seq(); writer: apply */
+	uint64 void_seq; /* nothing is applied from here on; 0 = no such end is known; writer: apply */
+	uint64 rechecked_seq; /* limit for rp_droppable_seq(); writer: apply */
 	/*
 	 * The copy of this node's join includes the transactions up to this seq. Apply waits until the
 	 * change log has them, too.
@@ -59,6 +60,13 @@ typedef struct RpOriginProgress
 	 */
 	uint64 applied_schema_seq;
 } RpOriginProgress;
+
+/* Return a seq of an origin, or the last one before its void transactions if that is less. */
+static inline uint64
+rp_counting_seq(const RpOriginProgress *origin, uint64 seq)
+{
+	return origin->void_seq != 0 ? Min(seq, origin->void_seq - 1) : seq;
+}
 
 /* How far capture has read. Writer: capture. */
 typedef struct RpCaptureProgress
@@ -72,8 +80,10 @@ typedef struct RpCaptureProgress
 	XLogRecPtr confirmed_lsn;     /* confirmed position of the replication slot */
 	TransactionId captured_below; /* all commits of earlier xids are captured; may be invalid */
 	uint64 schema_seq;            /* no local transaction after this seq has changed the schema */
-	P2pStamp last_stamp;          /* greatest stamp that capture has assigned */
-	P2pStamp own_time;            /* greatest stamp that was taken from this node's own clock */
+	uint64 led_seq;               /* last local transaction that names a tenure, or 0 */
+	uint64 led_tenure;
+	P2pStamp last_stamp; /* greatest stamp that capture has assigned */
+	P2pStamp own_time;   /* greatest stamp that was taken from this node's own clock */
 	/*
 	 * Greatest stamp of any transaction that apply has begun, or a join has copied. New local
 	 * stamps exceed it. Apply and the join also write it, after they have put the value into the

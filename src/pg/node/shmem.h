@@ -10,8 +10,9 @@
  *
  *	  RpShared.lock  ->  RpNode.lock  ->  the lock of one subject  ->  RpProgress.lock
  *
- * node/pollers.h and node/progress.h each add one rule to this order. All these locks are LWLocks.
- * The extension has no spinlock, because the server panics if a process holds one for long.
+ * node/pollers.h, progress.h and leadership.h each add one rule to this order. All these locks are
+ * LWLocks. The extension has no spinlock, because the server panics if a process holds one for
+ * long.
  *
  * A member's slot is its index in RpNode.members, and in the arrays of the subjects. It identifies
  * one (node id, epoch), on this node only, until the group releases that member
@@ -87,6 +88,7 @@ typedef enum RpWorkerKind
 	RP_WORKER_JOIN,
 	RP_WORKER_SWEEP,  /* removes the slot, origins and files of a former node */
 	RP_WORKER_HEALTH, /* runs the health checks that are reported to other members */
+	RP_WORKER_LEADER, /* takes part in the election, if the group has a leader */
 	RP_WORKER_KINDS
 } RpWorkerKind;
 
@@ -174,6 +176,7 @@ typedef struct RpNode
 	struct RpContacts *contacts;              /* contacts.h */
 	struct RpPollers *pollers;                /* pollers.h */
 	struct RpAckHurry *hurry;                 /* acks.h */
+	struct RpLeadership *leadership;          /* leadership.h */
 	struct RpCopyings *copying;               /* copying.h */
 	struct RpSchemaState *schema;             /* schema_state.h */
 	struct RpJoinProgress *join;              /* join_progress.h */
@@ -264,8 +267,9 @@ typedef struct RpShared
 	pid_t launcher_pid;
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;
-	struct RpSync *sync;     /* sync_state.h */
-	struct RpRejoin *rejoin; /* rejoin/rejoin.h */
+	struct RpSync *sync;        /* sync_state.h */
+	struct RpRejoin *rejoin;    /* rejoin/rejoin.h */
+	struct RpSession *sessions; /* leader/sessions.h */
 	RpNode nodes[FLEXIBLE_ARRAY_MEMBER];
 } RpShared;
 

@@ -102,6 +102,8 @@ rp_worker_name(RpWorkerKind kind)
 			return "sweep";
 		case RP_WORKER_HEALTH:
 			return "health";
+		case RP_WORKER_LEADER:
+			return "leader";
 		case RP_WORKER_KINDS:
 			break;
 	}
@@ -358,6 +360,7 @@ rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms)
 		[RP_WORKER_CAPTURE] = RP_WAIT_CAPTURE_MAIN, [RP_WORKER_GOSSIP] = RP_WAIT_GOSSIP_MAIN,
 		[RP_WORKER_APPLY] = RP_WAIT_APPLY_MAIN,     [RP_WORKER_JOIN] = RP_WAIT_JOIN_MAIN,
 		[RP_WORKER_HEALTH] = RP_WAIT_HEALTH_MAIN,   [RP_WORKER_SWEEP] = RP_WAIT_RETRY,
+		[RP_WORKER_LEADER] = RP_WAIT_ELECTION,
 	};
 	int events = WL_LATCH_SET | WL_EXIT_ON_PM_DEATH;
 

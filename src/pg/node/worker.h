@@ -71,6 +71,7 @@ PGDLLEXPORT void rp_sweep_main(Datum dboid);
 PGDLLEXPORT void rp_finder_main(Datum connect_to);
 PGDLLEXPORT void rp_address_main(Datum dboid);
 PGDLLEXPORT void rp_health_main(Datum dboid);
+PGDLLEXPORT void rp_leader_main(Datum dboid);
 PGDLLEXPORT void rp_sync_main(Datum unused);
 /* Main function of a copier process. The join worker starts it. */
 PGDLLEXPORT void rp_copier_main(Datum dboid);

@@ -35,6 +35,7 @@
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "node/standby.h"
 #include "node/worker.h"
@@ -113,6 +114,15 @@ node_read(Rejoin *rejoin)
 	return found && (rejoin->has_left || rejoin->node != NULL);
 }
 
+/* Return whether all that the group lacks of this node is void. No client was told that it counts.
+ */
+static bool
+has_void_commits(RpNode *node)
+{
+	return rp_gate(node).duty == P2P_DUTY_VOID && !node->leadership->is_damaged &&
+		   (rp_node_faults(node) & ~RP_FAULT_EVICTED) == 0;
+}
+
 /* Return whether the node cannot go on as it is. With a damaged log, capture does not start. */
 static bool
 has_lost_state(RpNode *node)
@@ -122,7 +132,8 @@ has_lost_state(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
 	LWLockRelease(&node->lock);
-	return rp_node_faults(node) != 0 || rp_log_is_suspect(node->dboid, &self);
+	return rp_node_faults(node) != 0 || rp_outcome(node)->may_rejoin ||
+		   rp_log_is_suspect(node->dboid, &self);
 }
 
 /* ERROR if a node that was no standby loses its state again and again. */
@@ -149,7 +160,8 @@ asking_begin(const Rejoin *rejoin)
 	RpAsking *asking;
 
 	transaction_begin();
-	if (rejoin->request.is_automatic && !rp_was_standby(rejoin->node))
+	if (rejoin->request.is_automatic && !rp_was_standby(rejoin->node) &&
+		!has_void_commits(rejoin->node))
 		repetition_refuse(rejoin);
 	asking = rp_asking_begin(rejoin->node, rejoin->request.is_automatic);
 	transaction_end();
@@ -160,7 +172,8 @@ asking_begin(const Rejoin *rejoin)
 static void
 need_required(const Rejoin *rejoin)
 {
-	bool is_lost = has_lost_state(rejoin->node);
+	bool is_lost = has_lost_state(rejoin->node) ||
+				   (rejoin->request.restores && has_void_commits(rejoin->node));
 	RpAsking *asking = is_lost && !rejoin->request.restores ? NULL : asking_begin(rejoin);
 	const char *restored = asking != NULL ? rp_asking_restored(asking) : NULL;
 
@@ -168,6 +181,10 @@ need_required(const Rejoin *rejoin)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the group was already restored on node \"%s\"", restored),
 				errhint("Call replp2p.rejoin() here."));
+	if (!is_lost && restored == NULL && has_void_commits(rejoin->node))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node cannot join again while the group needs its vote"),
+				errhint("Start the other members, or repair the connections."));
 	if (!is_lost && restored == NULL && !rp_asking_sponsor_is_silent(asking))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("there is nothing to do: this node has not lost its state"),
@@ -216,7 +233,11 @@ group_leave(const Rejoin *rejoin)
 	if (rejoin->request.restores)
 		rp_restore_prepare();
 	else
-		rp_former_record(rejoin->node, rejoin->request.discards, !rejoin->is_restored);
+		rp_former_record(rejoin->node, rejoin->request.discards || has_void_commits(rejoin->node),
+						 !rejoin->is_restored);
+	if (p2p_duty_hides(rp_gate(rejoin->node).duty))
+		(void) rp_catalog_execute("INSERT INTO replp2p.void_rows DEFAULT VALUES", SPI_OK_INSERT,
+								  NULL, 0);
 	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
 							  " SELECT node_name, $1, $2, group_name FROM replp2p.local_node",
 							  SPI_OK_INSERT, args, lengthof(args));

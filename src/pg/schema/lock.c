@@ -27,8 +27,10 @@
 #include "link/link_set.h"
 #include "node/contacts.h"
 #include "node/identity.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/schema_state.h"
+#include "rows/placement_label.h"
 #include "rows/values.h"
 #include "schema/lock.h"
 #include "support/blocking.h"
@@ -84,6 +86,9 @@ rp_schema_lock(RpNode *node)
 
 	Assert(IsTransactionState());
 	if (locked != NULL || rp_ddl_lock == RP_DDL_LOCK_OFF)
+		return false;
+	/* beside a leader, other nodes change only the lists of placed tables */
+	if (p2p_duty_leads(rp_gate(node).duty) && rp_tables_listed() == NIL)
 		return false;
 	others = others_read(node, &nothers);
 	LWLockAcquire(&node->lock, LW_SHARED);

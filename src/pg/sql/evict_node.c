@@ -11,6 +11,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "leader/leader_sql.h"
 #include "membership/member_name.h"
 #include "membership/membership.h"
 #include "membership/setup.h"
@@ -31,6 +32,7 @@ victim_find(RpNode *node, const char *name, RpMembershipRow *row)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("\"%s\" is this node itself", name),
 				errhint("To remove this node from its group, call replp2p.leave_group()."));
+	rp_majority_without_required(node, slot);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_membership_row_begin(row, RP_MEMBERSHIP_EVICT, &node->members[slot]);
 	LWLockRelease(&node->lock);

@@ -27,6 +27,7 @@
 
 #include "join/admission.h"
 #include "join/invites.h"
+#include "leader/leader_sql.h"
 #include "link/dsn.h"
 #include "membership/adopted_roles.h"
 #include "membership/evict.h"
@@ -522,6 +523,9 @@ rp_leave_group(PG_FUNCTION_ARGS)
 				errhint("Wait: see replp2p.stat_members and replp2p.stat_join. Leaving with "
 						"force => true does not wait, but the other members may then miss the "
 						"last changes of this node."));
+	rp_follower_required(node, "replp2p.leave_group()");
+	if (!force && rp_node_faults(node) == 0)
+		rp_majority_without_required(node, RP_SELF);
 	if (!force)
 	{
 		const RpWriteRefusal *refusal = rp_fault_refusal(rp_node_faults(node));

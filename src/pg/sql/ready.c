@@ -11,11 +11,13 @@
 #include "utils/fmgrprotos.h"
 #include "utils/timestamp.h"
 
+#include "leader/leader_sql.h"
 #include "membership/majority.h"
 #include "membership/node_view.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/maintenance.h"
 #include "support/catalog.h"
 
@@ -61,7 +63,8 @@ rp_is_ready(PG_FUNCTION_ARGS)
 				errmsg("max_lag must not be negative"), errhint("Use NULL to accept any lag."));
 	PG_RETURN_BOOL(node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
 				   pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
-				   !rp_node_is_relay(node) && !rp_is_in_maintenance(node) &&
+				   !rp_node_is_relay(node) && !rp_gate_hides(node, rp_gate(node)) &&
+				   !rp_is_in_maintenance(node) &&
 				   (!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&
 				   (PG_ARGISNULL(1) || is_up_to_date(node, PG_GETARG_DATUM(1))));
 }
@@ -79,10 +82,14 @@ rp_set_maintenance(PG_FUNCTION_ARGS)
 {
 	ErrorContextCallback callback = {error_context_stack, wait_explain, NULL};
 	RpArg timeout[] = {{INTERVALOID, PG_GETARG_DATUM(1), false}};
+	RpNode *node;
 
 	rp_arg_required(fcinfo, 0, "enabled");
 	rp_arg_required(fcinfo, 1, "timeout");
-	rp_maintenance_set(rp_active_node_required("replp2p.set_maintenance()"), PG_GETARG_BOOL(0));
+	node = rp_active_node_required("replp2p.set_maintenance()");
+	if (PG_GETARG_BOOL(0))
+		rp_follower_required(node, "replp2p.set_maintenance()");
+	rp_maintenance_set(node, PG_GETARG_BOOL(0));
 	error_context_stack = &callback;
 	if (PG_GETARG_BOOL(0))
 		(void) rp_catalog_execute("SELECT replp2p.wait_for_replication(timeout => $1)",

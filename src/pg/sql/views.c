@@ -25,6 +25,7 @@
 #include "node/conflict_counts.h"
 #include "node/contacts.h"
 #include "node/join_progress.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/stats.h"
@@ -102,6 +103,21 @@ phase_name(const RpNodeView *view, int slot)
 	return NULL;
 }
 
+/* Add the columns leader, voter and term. They are null if the group has no leader. */
+static void
+put_election(RpRow *row, const RpMember *member, int slot)
+{
+	RpNode *node = rp_node_current(); /* it may have gone since the view was taken */
+	RpOutcome *outcome = node != NULL ? rp_outcome(node) : palloc0_object(RpOutcome);
+	const P2pHistory *history = &outcome->record.history;
+	bool is_off = p2p_record_is_off(&outcome->record);
+
+	rp_row_datum(row, BoolGetDatum(rp_leader_slot(node, outcome) == slot), is_off);
+	rp_row_datum(row, BoolGetDatum(p2p_voters_have(&history->voters, &member->origin)), is_off);
+	rp_row_datum(row, Int64GetDatum((int64) history->term), is_off);
+	pfree(outcome);
+}
+
 /* Add the row of one member to stat_members. */
 static void
 put_member(RpRow *row, const RpNodeView *view, int slot)
@@ -141,6 +157,7 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 													 : "");
 	rp_row_time(row, rp_view_state_since(view, slot));
 	put_accusers(row, view, slot);
+	put_election(row, m, slot);
 	rp_row_end(row);
 }
 

@@ -40,6 +40,8 @@ extern int rp_conflict_history_rows;
 extern int rp_connect_timeout_s;
 /* Time without contact after which a member counts as unreachable (sighup, default 10). */
 extern int rp_dead_after_s;
+/* replp2p.leader_lease: for so long, a node that has heard the leader elects no other. */
+extern int rp_leader_lease_ms;
 /* Time limit for a table owner's code per applied change. 0 = none (sighup, default 10000). */
 extern int rp_change_timeout_ms;
 /*

@@ -20,6 +20,7 @@ static const char *const names[RP_WAITS] = {
 	[RP_WAIT_JOIN_MAIN] = "Replp2pJoinMain",
 	[RP_WAIT_HEALTH_MAIN] = "Replp2pHealthMain",
 	[RP_WAIT_SYNC_MAIN] = "Replp2pSyncMain",
+	[RP_WAIT_ELECTION] = "Replp2pElection",
 	[RP_WAIT_APPLIED] = "Replp2pApplied",
 	[RP_WAIT_CAPTURED] = "Replp2pCaptured",
 	[RP_WAIT_BATCHES] = "Replp2pBatches",

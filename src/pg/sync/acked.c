@@ -23,6 +23,7 @@
 
 #include "node/contacts.h"
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "support/quorum.h"
@@ -284,4 +285,25 @@ rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others)
 	impossible = acks.needed > acks.n && has_followers(node);
 	LWLockRelease(&node->lock);
 	return impossible;
+}
+
+XLogRecPtr
+rp_chosen_lsn(RpNode *node)
+{
+	static P2pAwaitedMark *marks = NULL; /* by node */
+	uint64 chosen = rp_chosen_seq(node, &node->members[RP_SELF].origin);
+	XLogRecPtr lsn;
+
+	if (marks == NULL)
+		marks =
+			MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(P2pAwaitedMark));
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
+	/* the transactions after the last one of a client need no majority */
+	lsn = p2p_awaited_reached(&node->progress->awaited, &marks[node - rp_shared->nodes],
+							  chosen >= node->progress->capture.led_seq ? PG_UINT64_MAX : chosen,
+							  node->progress->capture.captured_lsn);
+	LWLockRelease(&node->progress->lock);
+	if (lsn > pg_atomic_read_u64(&node->leadership->chosen_lsn))
+		pg_atomic_write_u64(&node->leadership->chosen_lsn, lsn);
+	return lsn;
 }

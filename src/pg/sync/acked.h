@@ -34,4 +34,7 @@ void rp_acked_explain(RpNode *node, RpAckKind kind, XLogRecPtr awaited, StringIn
  */
 bool rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others);
 
+/* Return the LSN before which all commits of a leader are chosen, and publish it. */
+XLogRecPtr rp_chosen_lsn(RpNode *node);
+
 #endif /* RP_SYNC_ACKED_H */

@@ -18,6 +18,8 @@
  * If this worker exits or loses its connection, commits wait until it has reconnected. Only
  * replp2p.synchronous_timeout lets them return without acknowledgements.
  *
+ * A leader's commits wait until they are chosen, in place of being stored. No timeout ends that.
+ *
  * Workers of replp2p, backends that serve peers, and functions that change the membership do not
  * wait: a group must be able to admit a node, or evict one, while commits wait for a dead member.
  */
@@ -84,6 +86,7 @@ typedef struct Level
 static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
 
 static XLogRecPtr flushed;   /* by this server, as of the current step */
+static XLogRecPtr chosen;    /* all commits of leaders before it are chosen */
 static XLogRecPtr woken_lsn; /* capture was woken for what was flushed up to here */
 static XLogRecPtr reported[lengthof(levels)];
 static RpBackoff yielding = {YIELD_FIRST_MS};
@@ -153,6 +156,37 @@ connection_note(bool connected, const char *error)
 						role));
 }
 
+/* Return whether commits of a node may be waiting until they are chosen. */
+static bool
+needs_majority(RpNode *node)
+{
+	RpGate gate = rp_election_runs(node) ? rp_gate(node) : (RpGate) {0};
+
+	return p2p_duty_leads(gate.duty) || (gate.duty == P2P_DUTY_ENDING && gate.tenure != 0);
+}
+
+/* Return whether replp2p.synchronous_nodes decides about this kind of acknowledgement. */
+static bool
+needs_acks(RpNode *node, RpAckKind kind)
+{
+	return node != NULL && (kind != RP_ACK_STORED || !needs_majority(node));
+}
+
+static XLogRecPtr
+chosen_everywhere(void)
+{
+	XLogRecPtr least = flushed;
+
+	for (int i = 0; i < rp_shared->max_nodes; i++)
+	{
+		RpNode *node = rp_node_at(i);
+		XLogRecPtr lsn = node != NULL && needs_majority(node) ? rp_chosen_lsn(node) : flushed;
+
+		least = Min(least, lsn);
+	}
+	return least;
+}
+
 /* Let capture read what was flushed, and the members hurry, if a commit waits. */
 static void
 commits_hurry(void)
@@ -168,7 +202,7 @@ commits_hurry(void)
 		if (waits && woken_lsn < flushed && rp_captured_lsn(node) < flushed)
 			rp_worker_wake(node, RP_WORKER_CAPTURE);
 		for (size_t k = 0; k < lengthof(levels); k++)
-			if (levels[k].waits || levels[k].alone)
+			if ((levels[k].waits || levels[k].alone) && needs_acks(node, levels[k].kind))
 				rp_acks_await(node, levels[k].kind);
 	}
 	if (waits)
@@ -186,7 +220,7 @@ acked_everywhere(RpAckKind kind)
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = rp_node_at(i);
-		XLogRecPtr acked = node != NULL ? rp_acked_lsn(node, kind, flushed) : flushed;
+		XLogRecPtr acked = needs_acks(node, kind) ? rp_acked_lsn(node, kind, flushed) : flushed;
 
 		least = Min(least, acked);
 	}
@@ -289,7 +323,7 @@ positions_report(bool asked, char *error, size_t size)
 
 	for (size_t k = 0; k < lengthof(levels); k++)
 		now[levels[k].kind] = Max(Max(reported[levels[k].kind], FIRST_LSN),
-								  levels[k].alone ? flushed : levels[k].acked);
+								  Min(chosen, levels[k].alone ? flushed : levels[k].acked));
 	if (!asked && memcmp(now, reported, sizeof(now)) == 0)
 		return true;
 	memcpy(reported, now, sizeof(now));
@@ -306,6 +340,7 @@ levels_update(int64 now_us)
 	bool waits = false;
 
 	flushed = GetFlushRecPtr(NULL);
+	chosen = chosen_everywhere();
 	for (size_t k = 0; k < lengthof(levels); k++)
 	{
 		Level *level = &levels[k];
@@ -375,7 +410,8 @@ connection_continue(bool *asked, int64 now_us)
 static bool
 any_outstanding(void)
 {
-	return levels[RP_ACK_STORED].acked < flushed || levels[RP_ACK_APPLIED].acked < flushed;
+	return chosen < flushed || levels[RP_ACK_STORED].acked < flushed ||
+		   levels[RP_ACK_APPLIED].acked < flushed;
 }
 
 /* Take one step, and wait until there is something to do. */

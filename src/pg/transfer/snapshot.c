@@ -39,7 +39,8 @@
  * joining node. Nothing can undo such a commit, and other members show it already. So a snapshot
  * that is taken here sees it, too, if it was committed before. Then the snapshot also sees
  * everything on which that commit depends, because only what has returned can be read or
- * overwritten. The rows have to be read by scan.c.
+ * overwritten. The rows have to be read by scan.c. A leader's commit can be undone, so there the
+ * snapshot is used only when these commits are chosen.
  *
  * Stamps. What the joining node writes over copied rows must get greater stamps than these rows. So
  * the vector is sent with a stamp that no row in the snapshot exceeds: the greater of this node's
@@ -65,6 +66,7 @@
 #include "p2p_vector.h"
 
 #include "node/contacts.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "support/settings.h"
 #include "transfer/snapshot.h"
@@ -108,6 +110,7 @@ rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 	cut->snapshot = snapshot;
 	rp_barrier(node, BARRIER_TIMEOUT_MS);
 	captured_read(node, cut);
+	rp_chosen_await(node);
 	donor_check(node, cut->stamp);
 	rp_versions_attach(MyDatabaseId);
 	return cut_is_clean(cut) ? cut_encode(cut) : NULL;

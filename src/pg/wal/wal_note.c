@@ -13,18 +13,19 @@
  *	  BATCH	 Written before the commit of a transaction whose batch is not yet durable in its
  *			 log. If the commit is durable, the batch is, too, and can be put back into the log
  *			 (gossip/pull_refill.c).
+ *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
  *
  * The record is an XLOG_NOOP. Recovery ignores it, and output plugins do not see it. It contains
  *
  *	  4 bytes	 magic, also the version of this format
  *	  4 bytes	 oid of the database
  *	  1 byte	 kind (RpWalNoteKind, ONLY APPEND)
- *	  n bytes	 FLOOR: the stamp, 8 bytes. BATCH: the batch as it is in the log
+ *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
  * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot write such records.
  *
- * Written by apply and joins, read by capture and gossip.
+ * Written by apply, joins and leader/commit.c, read by capture and gossip.
  */
 #include "postgres.h"
 
@@ -77,6 +78,12 @@ rp_wal_note_floor(P2pStamp floor)
 	note_insert(RP_WAL_NOTE_FLOOR, &floor, sizeof(floor));
 }
 
+void
+rp_wal_note_tenure(uint64 tenure)
+{
+	note_insert(RP_WAL_NOTE_TENURE, &tenure, sizeof(tenure));
+}
+
 /* Insert a BATCH note. */
 void
 rp_wal_note_batch(const void *batch, uint32 length)
@@ -121,6 +128,11 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			if (length != sizeof(note->floor))
 				return false;
 			memcpy(&note->floor, data, sizeof(note->floor));
+			return true;
+		case RP_WAL_NOTE_TENURE:
+			if (length != sizeof(note->tenure))
+				return false;
+			memcpy(&note->tenure, data, sizeof(note->tenure));
 			return true;
 		case RP_WAL_NOTE_BATCH:
 			note->batch = data;

@@ -19,6 +19,8 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_FLOOR = 1,
 	/* A whole batch. Apply commits its transaction before the batch is durable in its log. */
 	RP_WAL_NOTE_BATCH = 2,
+	/* A client of the leader is about to commit. */
+	RP_WAL_NOTE_TENURE = 3,
 } RpWalNoteKind;
 
 /* A note that rp_wal_note_parse() has read from the WAL. */
@@ -26,6 +28,7 @@ typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
 	P2pStamp floor; /* FLOOR only: the new floor */
+	uint64 tenure;  /* TENURE only */
 	/* BATCH only: the batch as stored in a log; the WAL reader owns the bytes */
 	const void *batch;
 	uint32 length; /* BATCH only: length of the batch in bytes */
@@ -65,5 +68,8 @@ void rp_wal_note_batch(const void *batch, uint32 length);
  * BATCH note of this database.
  */
 bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
+
+/* Note that the current transaction needs a majority. Call before its commit, at the top level. */
+void rp_wal_note_tenure(uint64 tenure);
 
 #endif /* RP_WALNOTE_H */

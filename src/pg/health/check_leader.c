@@ -1,0 +1,59 @@
+/*
+ * check_leader.c
+ *	  The health check of the election.
+ */
+#include "postgres.h"
+
+#include "health/check_leader.h"
+#include "health/kinds.h"
+#include "leader/vote.h"
+#include "node/join_progress.h"
+
+/* Return why the last attempt to join again has failed, for the field {more}. */
+static const char *
+rejoin_error(RpNode *node)
+{
+	RpError error;
+
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	error = node->join->last_error;
+	LWLockRelease(&node->join->lock);
+	rp_error_hide_rows(error.message, error.quotes_rows);
+	return rp_because(node->leadership->is_damaged ? "its file \"terms\" is damaged"
+												   : error.message);
+}
+
+void
+rp_check_leader(RpCheckup *checkup)
+{
+	RpNode *node = checkup->node;
+	RpGate gate = rp_gate(node);
+	const RpOutcome *outcome = rp_outcome(node);
+	const P2pHistory *history = &outcome->record.history;
+	P2pObstacle obstacle = outcome->obstacle;
+	int leader = rp_leader_slot(node, outcome);
+
+	if (gate.duty == P2P_DUTY_FREE)
+		return;
+	if (gate.duty == P2P_DUTY_VOID)
+		rp_found(checkup, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rejoin_error(node)});
+	else if (rp_gate_hides(node, gate))
+		rp_found(checkup, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
+	else if (history->mode == P2P_MODE_OPENING)
+		rp_found(checkup, P2P_FOUND_NO_LEADER,
+				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
+	else if (leader == RP_SELF && !p2p_duty_leads(gate.duty))
+		rp_found(checkup, P2P_FOUND_NO_LEADER,
+				 (RpFacts) {.more = ": this node is elected, and applies the earlier changes",
+							.hint = "See replp2p.stat_lag."});
+	else if (leader < 0)
+		rp_found(checkup, P2P_FOUND_NO_LEADER, (RpFacts) {0});
+	else
+		checkup->fine = psprintf("node %s leads the group",
+								 rp_name_quoted(checkup->view->members[leader].m.name));
+	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
+		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
+	if (!rp_obstacle_is_intended(obstacle))
+		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
+				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
+}

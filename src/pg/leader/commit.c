@@ -1,0 +1,214 @@
+/*
+ * commit.c
+ *	  The commit of a client, in a group that may have a leader.
+ *
+ * On the leader, a commit notes the tenure in the WAL. It then waits as a synchronous commit, which
+ * is invisible until the sync worker reports that it is chosen (sync/sync.c). The server would end
+ * that wait in three ways:
+ *
+ *	  synchronous_commit	is raised for the transaction
+ *	  SIGINT				is ignored
+ *	  SIGTERM				is put off until the commit returns, or the node has stepped down
+ *
+ * If the wait ends all the same, for example by a new synchronous_standby_names, the client still
+ * gets no answer unless the commit is chosen.
+ *
+ * On the other nodes, a commit waits for no member unless its role, database or session asks for
+ * it.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "replication/syncrep.h"
+#include "storage/pmsignal.h"
+#include "tcop/tcopprot.h"
+#include "utils/guc_tables.h"
+
+#include "leader/commit.h"
+#include "leader/sessions.h"
+#include "leader/statement.h"
+#include "membership/write_refusal.h"
+#include "node/launcher.h"
+#include "node/sync_state.h"
+#include "support/wait.h"
+#include "wal/wal_note.h"
+
+#define LOOK_MS 20
+
+static RpNode *node = NULL; /* set while this session counts as committing */
+static uint64 tenure;       /* of that commit, or 0 */
+
+static volatile sig_atomic_t is_shielded = false;
+static volatile sig_atomic_t was_terminated = false;
+static struct sigaction on_cancel;
+static struct sigaction on_termination;
+
+static void
+signal_filter(int signo, siginfo_t *info, void *context)
+{
+	const struct sigaction *next = signo == SIGINT ? &on_cancel : &on_termination;
+
+	if (is_shielded)
+	{
+		was_terminated |= signo == SIGTERM;
+		if (signo == SIGINT || !rp_session()->is_released)
+			return;
+		whereToSendOutput = DestNone; /* the server would say that the commit counts */
+		ProcDiePending = InterruptPending = true;
+		SetLatch(MyLatch);
+	}
+	else if ((next->sa_flags & SA_SIGINFO) != 0)
+		next->sa_sigaction(signo, info, context);
+	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
+		next->sa_handler(signo);
+}
+
+static void
+shield_raise(void)
+{
+	static bool is_installed = false;
+	struct sigaction filter = {.sa_sigaction = signal_filter, .sa_flags = SA_RESTART | SA_SIGINFO};
+
+	if (!is_installed)
+	{
+		sigemptyset(&filter.sa_mask);
+		if (sigaction(SIGINT, &filter, &on_cancel) != 0 ||
+			sigaction(SIGTERM, &filter, &on_termination) != 0)
+			elog(FATAL, "could not install a signal handler: %m");
+		is_installed = true;
+	}
+	is_shielded = true;
+	CHECK_FOR_INTERRUPTS();
+	QueryCancelPending = false;
+}
+
+static void
+level_set(const char *level)
+{
+	(void) set_config_option("synchronous_commit", level, PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_LOCAL, true, 0, false);
+}
+
+/* Return whether this commit would wait for members only because a leader needs the sync worker. */
+static bool
+waits_unasked(void)
+{
+	static const struct config_generic *setting = NULL;
+
+	if (setting == NULL)
+	{
+		int n;
+		struct config_generic **all = rp_settings_list(&n);
+
+		while (strcmp(all[--n]->name, "synchronous_commit") != 0)
+			;
+		setting = all[n];
+	}
+	return synchronous_commit == SYNCHRONOUS_COMMIT_ON && setting->source < PGC_S_GLOBAL &&
+		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
+}
+
+/* Count as committing, and return the gate. A leader that is about to yield lets the commit wait.
+ */
+static RpGate
+gate_pass(void)
+{
+	RpGate gate;
+
+	for (;;)
+	{
+		rp_session()->is_committing = true;
+		pg_memory_barrier();
+		gate = rp_leader_enter(node);
+		if (gate.duty != P2P_DUTY_PAUSING && gate.duty != P2P_DUTY_PAUSED)
+			break;
+		rp_session()->is_committing = false;
+		(void) rp_sleep_on(&node->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_ELECTION);
+	}
+	ConditionVariableCancelSleep();
+	return gate;
+}
+
+static void
+commit_begin(bool prepares)
+{
+	const RpWriteRefusal *refusal;
+	RpGate gate;
+
+	tenure = 0;
+	/* without WAL, it has written only temporary and unlogged tables */
+	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || XactLastRecEnd == 0 ||
+		(node = rp_client_node()) == NULL || (gate = gate_pass()).duty == P2P_DUTY_FREE)
+		return;
+	if (prepares)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot prepare a transaction while the group has a leader"),
+				errdetail("The next leader could not commit it."), errhint("Use COMMIT."));
+	/* its statements have passed a gate that is closed now */
+	if ((rp_xact_was_free() || rp_xact_tenure != 0) && (refusal = rp_write_refusal_now()) != NULL &&
+		(gate.duty != P2P_DUTY_LEADING || rp_xact_tenure != gate.tenure))
+		rp_write_refuse(refusal);
+	if (gate.duty == P2P_DUTY_LEADING && pg_atomic_read_u64(&rp_session()->tenure) == gate.tenure)
+		tenure = gate.tenure;
+	else if (waits_unasked())
+		level_set("local");
+}
+
+/* Let the client have its answer only if the commit is chosen. No ERROR is possible any more. */
+static void
+chosen_await(void)
+{
+	while (pg_atomic_read_u64(&node->leadership->chosen_lsn) < XactLastCommitEnd)
+	{
+		if (rp_session()->is_released || !PostmasterIsAlive())
+		{
+			whereToSendOutput = DestNone;
+			ProcDiePending = InterruptPending = true;
+			return;
+		}
+		rp_sync_wake();
+		(void) WaitLatch(NULL, WL_TIMEOUT | WL_POSTMASTER_DEATH, LOOK_MS,
+						 rp_wait_event(RP_WAIT_ELECTION));
+	}
+}
+
+static void
+commit_end(void)
+{
+	rp_leader_xact_forget();
+	if (node == NULL)
+		return;
+	node = NULL;
+	tenure = 0;
+	is_shielded = false;
+	rp_session()->is_committing = false;
+	if (was_terminated)
+		(void) raise(SIGTERM);
+	was_terminated = false;
+}
+
+void
+rp_leader_xact_event(XactEvent event)
+{
+	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+		commit_begin(event == XACT_EVENT_PRE_PREPARE);
+}
+
+void
+rp_leader_xact_event_last(XactEvent event)
+{
+	if (event == XACT_EVENT_PRE_COMMIT && tenure != 0)
+	{
+		if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_WRITE)
+			level_set("on");
+		rp_wal_note_tenure(tenure);
+		shield_raise();
+	}
+	if (event == XACT_EVENT_COMMIT && tenure != 0)
+		chosen_await();
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+		commit_end();
+}

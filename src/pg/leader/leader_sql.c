@@ -1,0 +1,345 @@
+/*
+ * leader_sql.c
+ *	  SQL functions set_leader(), force_leader() and is_leader().
+ *
+ * The first two check the ballots of all members. Then they repeat an order until the workers have
+ * carried it out. An order lapses if its session ends. The checks only serve for clear errors: the
+ * election is safe with any order but that of force_leader().
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "fmgr.h"
+#include "miscadmin.h"
+#include "utils/snapmgr.h"
+
+#include "leader/leader_sql.h"
+#include "leader/poll.h"
+#include "leader/sessions.h"
+#include "leader/vote.h"
+#include "leader/writable.h"
+#include "membership/member_name.h"
+#include "membership/membership.h"
+#include "membership/setup.h"
+#include "node/worker.h"
+#include "support/monotonic.h"
+#include "support/wait.h"
+
+#define LOOK_MS 10
+/* For so many leases, an order is repeated. */
+#define PATIENCE_LEASES 5
+
+#define MAJORITY_HINT \
+	"Start the other members, or repair the connections. If they are gone for good, see " \
+	"replp2p.force_leader()."
+
+PG_FUNCTION_INFO_V1(rp_set_leader);
+PG_FUNCTION_INFO_V1(rp_force_leader);
+PG_FUNCTION_INFO_V1(rp_is_leader);
+PGDLLEXPORT void rp_force_main(Datum dboid);
+
+static int64
+after_leases(int n)
+{
+	return rp_monotonic_us() + n * (int64) rp_leader_lease_ms * 1000;
+}
+
+static List *
+poll_take(RpNode *node)
+{
+	List *poll = rp_poll_open(node);
+
+	rp_poll_round(node, poll, P2P_ORDER_NONE, NULL);
+	return poll;
+}
+
+/* Return the most recent record that a member has shown. */
+static const P2pTermRecord *
+latest_record(const List *poll)
+{
+	const P2pTermRecord *latest = &((RpPolled *) linitial(poll))->ballot.record;
+	const ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+		const P2pTermRecord *record = &polled->ballot.record;
+
+		if (polled->has_answered && (record->history.term != latest->history.term
+										 ? record->history.term > latest->history.term
+										 : record->chosen_term > latest->chosen_term))
+			latest = record;
+	}
+	return latest;
+}
+
+static bool
+majority_answers(const List *poll, const P2pVoters *voters, int except)
+{
+	uint32 n = 0;
+	const ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+
+		n += polled->has_answered && polled->slot != except &&
+			 p2p_voters_have(voters, &polled->origin);
+	}
+	return voters->count == 0 || n * 2 > voters->count;
+}
+
+/* Return whether the members that answer could elect a leader, without the one in slot `except`. */
+static bool
+has_majority(const List *poll, int except)
+{
+	const P2pTermRecord *record = latest_record(poll);
+
+	return majority_answers(poll, &record->history.voters, except) &&
+		   (p2p_record_is_chosen(record) ||
+			majority_answers(poll, &record->history.old_voters, except));
+}
+
+void
+rp_majority_without_required(RpNode *node, int slot)
+{
+	List *poll;
+
+	if (rp_gate(node).duty == P2P_DUTY_FREE)
+		return;
+	poll = poll_take(node);
+	if (!((RpPolled *) linitial(poll))->has_answered || !has_majority(poll, slot))
+		ereport(
+			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("without node \"%s\", no majority of the voters can be reached",
+				   node->members[slot].name),
+			errdetail("The group could not have a leader, and would accept no writes."),
+			errhint(
+				"If all members run, add a node first, or switch the leader off. " MAJORITY_HINT));
+	rp_poll_close(poll);
+}
+
+void
+rp_follower_required(RpNode *node, const char *function)
+{
+	if (p2p_duty_leads(rp_gate(node).duty))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot execute %s on the leader", function),
+				errhint("Call replp2p.set_leader() with the name of another node first."));
+}
+
+pg_noreturn static void
+member_refuse(const RpPolled *polled, const char *reason)
+{
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("cannot set the leader because of node \"%s\": %s", polled->name, reason),
+			errhint("See replp2p.health() there. Nothing was changed."));
+}
+
+static void
+fitness_required(const RpPolled *polled, bool shall_lead)
+{
+	P2pObstacle obstacle = polled->ballot.obstacle;
+
+	if (!polled->has_answered)
+		member_refuse(polled, "it cannot be reached, or is not active");
+	if (shall_lead ? obstacle != P2P_CAN_LEAD : !rp_obstacle_is_intended(obstacle))
+		member_refuse(polled, rp_obstacle_text(obstacle));
+}
+
+/* ERROR unless the mode can be switched on. All members must stop writing for that. */
+static void
+group_required(const List *poll)
+{
+	const ListCell *cell;
+
+	if (list_length(poll) < RP_MIN_VOTERS)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("a leader needs at least %d voters, but the group has %d", RP_MIN_VOTERS,
+					   list_length(poll)),
+				errdetail("The loss of one node would stop all writes."),
+				errhint("Add a node. A relay is enough."));
+	foreach(cell, poll)
+		fitness_required(lfirst(cell), false);
+	rp_writable_tables_report();
+}
+
+/* ERROR unless a node soon applies what is chosen now. Clients would have to wait for it. */
+static void
+nearness_required(RpNode *node, const List *poll, const RpPolled *target)
+{
+	P2pHistory history = latest_record(poll)->history;
+	uint64 seq = p2p_vector_get(&latest_record(poll)->chosen, &history.leader);
+	int64 until_us = after_leases(1);
+
+	while (target->ballot.record.history.tenure < history.tenure ||
+		   (target->ballot.record.history.tenure == history.tenure && target->ballot.applied < seq))
+	{
+		if (rp_monotonic_us() >= until_us)
+			member_refuse(target, "it is far behind");
+		rp_pause(LOOK_MS, RP_WAIT_ELECTION);
+		rp_poll_round(node, poll, P2P_ORDER_NONE, NULL);
+	}
+}
+
+/* Return whether `target` leads, or without one, whether all members that answer are free. */
+static bool
+is_carried_out(const List *poll, const RpPolled *target)
+{
+	const ListCell *cell;
+
+	if (target != NULL)
+		return target->has_answered && target->ballot.duty == P2P_DUTY_LEADING;
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+
+		if (polled->has_answered && !p2p_record_is_off(&polled->ballot.record))
+			return false;
+	}
+	return ((RpPolled *) linitial(poll))->has_answered;
+}
+
+/* Repeat an order until it is carried out. Returns false after a timeout. */
+static bool
+order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *target)
+{
+	int64 until_us = after_leases(PATIENCE_LEASES);
+
+	/* this session is to outlive the tenure */
+	pg_atomic_write_u64(&rp_session()->tenure, 0);
+	do
+	{
+		rp_poll_round(node, poll, order, target != NULL ? &target->origin : NULL);
+		if (is_carried_out(poll, target))
+			return true;
+		rp_pause(LOOK_MS, RP_WAIT_ELECTION);
+	} while (rp_monotonic_us() < until_us);
+	return false;
+}
+
+static RpNode *
+call_begin(const char *function)
+{
+	PreventInTransactionBlock(true, function); /* a rollback would not undo it */
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
+				errmsg("%s cannot run in a transaction that has written", function),
+				errhint("Call it in a statement of its own."));
+	return rp_active_node_required(function);
+}
+
+/* SQL: set_leader(node_name name). */
+Datum
+rp_set_leader(PG_FUNCTION_ARGS)
+{
+	RpNode *node = call_begin("replp2p.set_leader()");
+	int slot = PG_ARGISNULL(0) ? -1 : rp_member_required(node, NameStr(*PG_GETARG_NAME(0)));
+	List *poll = poll_take(node);
+	bool switches_on = slot >= 0 && p2p_record_is_off(latest_record(poll));
+	const RpPolled *target = NULL;
+	ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		if (((RpPolled *) lfirst(cell))->slot == slot)
+			target = lfirst(cell);
+	}
+	if (!((RpPolled *) linitial(poll))->has_answered || (slot >= 0 && target == NULL))
+		member_refuse(linitial(poll), "it does not vote now");
+	if (!has_majority(poll, -1))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node has no contact with a majority of the voters"),
+				errhint(MAJORITY_HINT));
+	if (switches_on)
+		group_required(poll);
+	if (target != NULL)
+	{
+		fitness_required(target, true);
+		nearness_required(node, poll, target);
+	}
+	if (!order_give(node, poll, target != NULL ? P2P_ORDER_LEADER : P2P_ORDER_OFF, target))
+	{
+		bool is_undone = switches_on && order_give(node, poll, P2P_ORDER_OFF, NULL);
+
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("timed out while setting the leader"),
+				is_undone ? errdetail("The group has no leader, as before. A member is far behind, "
+									  "or has a prepared transaction.")
+						  : 0,
+				errhint("See replp2p.health() and replp2p.stat_members."));
+	}
+	rp_poll_close(poll);
+	PG_RETURN_VOID();
+}
+
+/* The worker that evicts the lost members. That must commit before the election. */
+void
+rp_force_main(Datum dboid)
+{
+	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "force");
+	RpIdentity *me;
+
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	ForceSyncCommit();
+	me = rp_secret_alloc(sizeof(RpIdentity));
+	rp_identity_read(MyDatabaseId, me);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		RpMembershipRow row;
+
+		if (!node->leadership->lost[slot])
+			continue;
+		LWLockAcquire(&node->lock, LW_SHARED);
+		rp_membership_row_begin(&row, RP_MEMBERSHIP_EVICT, &node->members[slot]);
+		LWLockRelease(&node->lock);
+		rp_membership_add(node, me, &row);
+	}
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
+/* SQL: force_leader(). */
+Datum
+rp_force_leader(PG_FUNCTION_ARGS)
+{
+	RpNode *node = call_begin("replp2p.force_leader()");
+	List *poll = poll_take(node);
+	RpPolled *self = linitial(poll);
+	ListCell *cell;
+
+	fitness_required(self, true);
+	if (has_majority(poll, -1))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("there is nothing to force: the group has not lost its majority"),
+				errhint("Call replp2p.set_leader()."));
+	memset(node->leadership->lost, 0, sizeof(node->leadership->lost));
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+
+		node->leadership->lost[polled->slot] = !polled->has_answered;
+		if (!polled->has_answered)
+			ereport(WARNING, errmsg("evicting node \"%s\"", polled->name),
+					errdetail("Confirmed commits are lost if only the evicted nodes have them."),
+					errhint("Keep its files, and keep clients away from it. The evicted nodes "
+							"could elect a leader of their own."));
+	}
+	rp_worker_run("force", "rp_force_main");
+	if (!order_give(node, list_make1(self), P2P_ORDER_FORCE, self))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("timed out while making this node the leader"),
+				errhint("See replp2p.health() and the server log, and call the function again."));
+	rp_poll_close(poll);
+	PG_RETURN_VOID();
+}
+
+/* SQL: is_leader() -> boolean. */
+Datum
+rp_is_leader(PG_FUNCTION_ARGS)
+{
+	RpNode *node = rp_shared != NULL ? rp_node_current() : NULL;
+
+	PG_RETURN_BOOL(node != NULL && rp_gate_leads(node, rp_gate(node)));
+}

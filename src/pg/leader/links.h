@@ -1,0 +1,23 @@
+/*
+ * links.h
+ *	  The leader worker's links, and when it sends a ballot on each.
+ */
+#ifndef RP_LEADER_LINKS_H
+#define RP_LEADER_LINKS_H
+
+#include "postgres.h"
+
+#include "leader/vote.h"
+
+/*
+ * Send this node's ballot to the members whose turn it is. NULL closes all links. Returns the
+ * monotonic time at which the next call is due.
+ */
+int64 rp_ballots_send(RpNode *node, P2pBallot *ballot, int64 lease_us);
+/* Wait for replies or the latch, at most until the monotonic time until_us, and take the replies.
+ */
+void rp_ballots_receive(RpNode *node, int64 until_us);
+/* Return whether each member with an open link has answered since the last change of the ballot. */
+bool rp_ballots_are_answered(void);
+
+#endif /* RP_LEADER_LINKS_H */

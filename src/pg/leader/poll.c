@@ -1,0 +1,153 @@
+/*
+ * poll.c
+ *	  Asks the members for their ballots, on behalf of an SQL function or a join.
+ *
+ * The request is the ballot of a new group, which changes nothing at its receiver.
+ *
+ * A node can join while the mode is switched on. If its sponsor admits it before refusing writes,
+ * the first leader applies the admission, and waits for the new node, too. Otherwise the sponsor
+ * has the new history by then.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+
+#include "leader/poll.h"
+#include "leader/serve.h"
+#include "node/worker.h"
+#include "support/small_file.h"
+
+/* A file with the term of the sponsor's history, in the byte order of this machine. */
+#define AWAITED_FILE "terms.awaited"
+#define LOOK_MS 100
+
+static bool
+ballot_ask(RpNode *node, RpPeerSession *session, P2pBallot *ballot)
+{
+	StringInfoData request;
+	StringInfoData reply;
+	char *error = NULL;
+	bool has_answered;
+
+	initStringInfo(&request);
+	initStringInfo(&reply);
+	rp_ballot_write(&request, ballot);
+	has_answered = session != NULL && rp_peer_session_is_open(session) &&
+				   rp_peer_session_call(session, request.data, request.len,
+										rp_connect_timeout_s * INT64CONST(1000), &reply, &error) &&
+				   rp_ballot_read(node, reply.data, reply.len, ballot);
+	pfree(request.data);
+	pfree(reply.data);
+	return has_answered;
+}
+
+List *
+rp_poll_open(RpNode *node)
+{
+	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
+	List *poll = NIL;
+
+	rp_crypto_required();
+	rp_identity_read(MyDatabaseId, me);
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		RpPolled *polled;
+		char *error = NULL;
+
+		if (slot != RP_SELF && node->members[slot].status != RP_MEMBER_ADMITTED)
+			continue;
+		polled = palloc0_object(RpPolled);
+		polled->slot = slot;
+		LWLockAcquire(&node->lock, LW_SHARED);
+		polled->origin = node->members[slot].origin;
+		strlcpy(polled->name, node->members[slot].name, NAMEDATALEN);
+		LWLockRelease(&node->lock);
+		if (slot != RP_SELF && !rp_peer_is_cut(polled->name))
+			polled->session = rp_member_session_open(node, slot, me, "replp2p", &error);
+		poll = lappend(poll, polled);
+	}
+	return poll;
+}
+
+void
+rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *ordered)
+{
+	const ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		RpPolled *polled = lfirst(cell);
+
+		memset(&polled->ballot, 0, sizeof(P2pBallot));
+		polled->ballot.order = order;
+		if (ordered != NULL)
+			polled->ballot.ordered = *ordered;
+		polled->has_answered = polled->slot == RP_SELF
+								   ? rp_ballot_answer(node, &polled->origin, &polled->ballot)
+								   : ballot_ask(node, polled->session, &polled->ballot);
+	}
+}
+
+void
+rp_poll_close(List *poll)
+{
+	ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		if (((RpPolled *) lfirst(cell))->session != NULL)
+			rp_peer_close(((RpPolled *) lfirst(cell))->session);
+	}
+	list_free_deep(poll);
+}
+
+void
+rp_history_note(RpNode *node, RpPeerSession *sponsor)
+{
+	P2pBallot *ballot = palloc0_object(P2pBallot);
+	uint64 term;
+
+	if (!ballot_ask(node, sponsor, ballot))
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
+				errmsg("the sponsor does not say whether the group has a leader"),
+				errhint("The join is retried automatically. See replp2p.health() there."));
+	term = Max(ballot->record.history.term, ballot->record.chosen_term);
+	if (term != 0)
+		rp_file_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
+}
+
+/* Learn from the ballots of all members. Returns the term of this node's history, or 0. */
+static uint64
+history_fetch(RpNode *node)
+{
+	List *poll = rp_poll_open(node);
+	uint64 term = 0;
+	ListCell *cell;
+
+	rp_poll_round(node, poll, P2P_ORDER_NONE, NULL);
+	for_each_from(cell, poll, 1)
+	{
+		const RpPolled *polled = lfirst(cell);
+		P2pElector *e = polled->has_answered ? rp_vote_begin(node) : NULL;
+
+		if (e == NULL)
+			continue;
+		p2p_terms_hear(e, &polled->origin, &polled->ballot, 0);
+		term = e->record.history.term;
+		rp_vote_end(node);
+	}
+	rp_poll_close(poll);
+	return term;
+}
+
+void
+rp_history_await(RpNode *node)
+{
+	uint64 term;
+
+	if (rp_file_read(node->dboid, AWAITED_FILE, &term, sizeof(term)) < 0)
+		return;
+	while (history_fetch(node) < term)
+		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
+	rp_file_remove(node->dboid, AWAITED_FILE);
+}

@@ -1,0 +1,39 @@
+/*
+ * poll.h
+ *	  Asks the members for their ballots, on behalf of an SQL function or a join.
+ */
+#ifndef RP_LEADER_POLL_H
+#define RP_LEADER_POLL_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+#include "link/peer_call.h"
+#include "node/leadership.h"
+
+typedef struct RpPolled
+{
+	int slot;
+	P2pOrigin origin;
+	char name[NAMEDATALEN];
+	RpPeerSession *session;
+	bool has_answered; /* in the last round */
+	P2pBallot ballot;
+} RpPolled;
+
+/*
+ * Connect to the members that can be reached. Returns a list of RpPolled * with all members, this
+ * node first. The connections end with CurrentMemoryContext, or by rp_poll_close().
+ */
+List *rp_poll_open(RpNode *node);
+/* Ask each member for its ballot, and give it an order unless that is P2P_ORDER_NONE. */
+void rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *ordered);
+void rp_poll_close(List *poll);
+
+/* After the admission of this node, note durably which history its sponsor has. */
+void rp_history_note(RpNode *node, RpPeerSession *sponsor);
+/* Wait until this node has that history, or a later one. Only then may it accept writes. */
+void rp_history_await(RpNode *node);
+
+#endif /* RP_LEADER_POLL_H */

@@ -1,0 +1,29 @@
+/*
+ * sessions.h
+ *	  The sessions of clients, as the leader worker sees them.
+ */
+#ifndef RP_LEADER_SESSIONS_H
+#define RP_LEADER_SESSIONS_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+
+/* One for each process of the server. Only that process writes it, except for is_released. */
+typedef struct RpSession
+{
+	volatile pid_t pid; /* 0 = not in use */
+	volatile Oid dboid;
+	pg_atomic_uint64 tenure;     /* in which this node has served it as leader; 0 = none */
+	volatile bool is_committing; /* from before it reads the gate until its commit has ended */
+	volatile bool is_released;   /* SIGTERM may end its wait for a majority */
+} RpSession;
+
+/* Return the entry of this process. It stays in use until the process has ended its transaction. */
+RpSession *rp_session(void);
+/* Return whether a session in this database is committing. */
+bool rp_sessions_commit(void);
+/* Take the next step to end the sessions of a tenure. Returns true when all are gone. */
+bool rp_sessions_end(uint64 tenure);
+
+#endif /* RP_LEADER_SESSIONS_H */

@@ -1,0 +1,178 @@
+/*
+ * statement.c
+ *	  Checks each statement of a client against the duty of its node.
+ *
+ * A session that has run a statement on the leader belongs to that tenure, and ends with it. Its
+ * client relies on its locks, and on reading the latest rows. Each statement checks the lease
+ * itself, since the leader worker can hang.
+ *
+ * A former leader refuses to read users' tables until it knows that all its commits are chosen, or
+ * until it has the rows of the group again. Our own views work meanwhile.
+ *
+ * Called by hooks.c.
+ */
+#include "postgres.h"
+
+#include "access/parallel.h"
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "storage/pmsignal.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+
+#include "leader/sessions.h"
+#include "leader/statement.h"
+#include "node/status_wait.h"
+#include "node/worker.h"
+#include "support/catalog.h"
+#include "support/monotonic.h"
+#include "versions/xid_versions.h"
+
+#define START_PATIENCE_US (10 * USECS_PER_SEC)
+
+static bool is_peer = false;
+static bool was_free = false;
+static bool was_hidden = false; /* a snapshot of this transaction may see void rows */
+
+static bool
+is_client(void)
+{
+	return rp_shared != NULL && !rp_in_worker && !is_peer && !IsParallelWorker() &&
+		   MyBackendType != B_AUTOVAC_WORKER && !proc_exit_inprogress;
+}
+
+RpNode *
+rp_client_node(void)
+{
+	RpNode *node = is_client() ? rp_node_current() : NULL;
+
+	return node != NULL && ((volatile RpNode *) node)->status != RP_NODE_GONE ? node : NULL;
+}
+
+void
+rp_leader_spare_peer(void)
+{
+	if (!is_peer)
+		pg_atomic_write_u64(&rp_session()->tenure, 0);
+	is_peer = true;
+}
+
+/* Return whether the transaction has taken its only snapshot before this node had all rows. */
+static bool
+snapshot_is_early(RpNode *node)
+{
+	return IsolationUsesXactSnapshot() && ActiveSnapshotSet() &&
+		   rp_versions_full_xid(GetActiveSnapshot()->xmax) <
+			   pg_atomic_read_u64(&node->leadership->first_xid);
+}
+
+RpGate
+rp_leader_enter(RpNode *node)
+{
+	RpGate gate = rp_gate(node);
+	bool is_served;
+
+	if (likely(gate.duty == P2P_DUTY_FREE))
+	{
+		was_free = true;
+		rp_xact_tenure = 0;
+		return gate;
+	}
+	while (pg_atomic_read_u64(&rp_session()->tenure) != gate.tenure && rp_gate_leads(node, gate))
+	{
+		(void) pg_atomic_exchange_u64(&rp_session()->tenure, gate.tenure);
+		gate = rp_gate(node);
+		if (snapshot_is_early(node))
+			rp_xact_tenure = 0;
+	}
+	is_served = gate.tenure != 0 && pg_atomic_read_u64(&rp_session()->tenure) == gate.tenure;
+	/* the death of the postmaster ends the waits of all commits */
+	was_hidden |= rp_gate_hides(node, gate) ||
+				  (p2p_duty_leads(gate.duty) && (!is_served || !PostmasterIsAlive()));
+	if (was_hidden && is_served)
+		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+				errmsg("terminating connection because this node has stopped leading its group"),
+				errhint("Connect again, with all hosts and target_session_attrs=read-write."));
+	if (rp_xact_tenure == RP_NOT_BEGUN)
+		rp_xact_tenure = is_served && p2p_duty_leads(gate.duty) ? gate.tenure : 0;
+	return gate;
+}
+
+void
+rp_leader_statement(void)
+{
+	RpNode *node = rp_client_node();
+
+	if (node != NULL)
+		(void) rp_leader_enter(node);
+}
+
+void
+rp_leader_utility(RpUtilityCall *call)
+{
+	/* an aborted transaction has had its callback */
+	if (IsTransactionState())
+		rp_leader_statement();
+	rp_utility_continue(call);
+}
+
+static bool
+has_users_table(const List *range_table)
+{
+	const ListCell *cell;
+
+	foreach(cell, range_table)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		if (entry->rtekind == RTE_RELATION && entry->relkind != RELKIND_SEQUENCE &&
+			entry->relid >= FirstNormalObjectId &&
+			get_rel_namespace(entry->relid) != rp_schema_oid())
+			return true;
+	}
+	return false;
+}
+
+/* Return whether a database that is no active node may have void rows. */
+static bool
+may_have_void_rows(void)
+{
+	if (rp_shared->nodes_known || RecoveryInProgress() || !rp_terms_exist(MyDatabaseId))
+		return rp_catalog_has_row("void_rows");
+	if (rp_node_start_await(rp_monotonic_us() + START_PATIENCE_US) == NULL)
+		return true;
+	rp_leader_statement();
+	return was_hidden;
+}
+
+void
+rp_leader_guard_tables(const List *range_table)
+{
+	const volatile RpNode *node = rp_client_node();
+
+	if (likely(!was_hidden && (node != NULL ? node->status == RP_NODE_ACTIVE
+											: !is_client() || !OidIsValid(rp_schema_oid()))))
+		return;
+	if (has_users_table(range_table) && (was_hidden || may_have_void_rows()))
+		ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				errmsg("cannot use the tables of this node, because it was the leader"),
+				errdetail("They may contain commits that the group has not chosen."),
+				errhint("Use another node. This one comes back when it has contact with the group; "
+						"see replp2p.health()."));
+}
+
+bool
+rp_xact_was_free(void)
+{
+	return was_free;
+}
+
+void
+rp_leader_xact_forget(void)
+{
+	rp_xact_tenure = RP_NOT_BEGUN;
+	was_free = was_hidden = false;
+}

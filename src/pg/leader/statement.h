@@ -1,0 +1,35 @@
+/*
+ * statement.h
+ *	  Checks each statement of a client against the duty of its node.
+ */
+#ifndef RP_LEADER_STATEMENT_H
+#define RP_LEADER_STATEMENT_H
+
+#include "postgres.h"
+
+#include "node/leadership.h"
+#include "support/utility_call.h"
+
+/* Return the node of this database if this process works for a client, or else NULL. */
+RpNode *rp_client_node(void);
+/* Declare that this session belongs to another member. No change of the leader ends it. */
+void rp_leader_spare_peer(void);
+
+/*
+ * Let this session take part in the tenure of its node, and return the gate. Terminates the session
+ * if its tenure has ended.
+ */
+RpGate rp_leader_enter(RpNode *node);
+/* Call before each query, and after it has run. */
+void rp_leader_statement(void);
+/* The same as a step for utility statements. */
+void rp_leader_utility(RpUtilityCall *call);
+/* ERROR if a client must not see these relations, because they may have void rows. */
+void rp_leader_guard_tables(const List *range_table);
+
+/* Return whether the transaction has begun while the group had no leader. */
+bool rp_xact_was_free(void);
+/* Forget what is known about the transaction, which has ended. */
+void rp_leader_xact_forget(void);
+
+#endif /* RP_LEADER_STATEMENT_H */

@@ -1,0 +1,211 @@
+/*
+ * tasks.c
+ *	  What the leader worker does for each duty of its node. core/p2p_duty.c lists the tasks.
+ *
+ * The worker must keep the lease meanwhile. So nothing here waits, and a helper does the work on
+ * tables (takeover.c).
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "access/twophase.h"
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "utils/memutils.h"
+
+#include "leader/sessions.h"
+#include "leader/tasks.h"
+#include "leader/vote.h"
+#include "membership/sent_mark.h"
+#include "node/acks.h"
+#include "node/progress.h"
+#include "node/worker.h"
+#include "support/backoff.h"
+#include "support/blocking.h"
+#include "support/catalog.h"
+#include "wal/barrier.h"
+
+/* A node that could not take over leaves the lead to the others for so many leases. */
+#define UNFIT_LEASES 3
+#define REJOIN_FIRST_MS 500
+#define REJOIN_LAST_MS 5000
+
+typedef struct Task
+{
+	uint32 duties; /* P2pElector.duties when it began */
+	P2pDuty duty;
+	int64 began_us;
+	XLogRecPtr barrier; /* after the last commit; 0 = commits may still run */
+	BackgroundWorkerHandle *helper;
+	RpBackoff retry;
+} Task;
+
+static Task task = {PG_UINT32_MAX};
+
+static bool
+has_prepared_transactions(void)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	bool found;
+
+	StartTransactionCommand();
+	found = rp_catalog_execute("SELECT FROM pg_prepared_xact() WHERE dbid = $1", SPI_OK_SELECT,
+							   (RpArg[]) {rp_arg_oid(MyDatabaseId)}, 1) > 0;
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(memory);
+	return found;
+}
+
+/* Return whether all commits that have passed an earlier gate are captured. */
+static bool
+commits_are_captured(RpNode *node)
+{
+	if (XLogRecPtrIsInvalid(task.barrier))
+	{
+		if (rp_sessions_commit() || (task.duty == P2P_DUTY_CLOSING && max_prepared_xacts > 0 &&
+									 has_prepared_transactions()))
+			return false;
+		task.barrier = rp_barrier_insert();
+		rp_commit_publish(node, task.barrier);
+	}
+	return rp_captured_lsn(node) >= task.barrier;
+}
+
+static void
+helper_start(RpNode *node, const char *role, const char *main_name)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+	if (!rp_worker_start(node->dboid, role, main_name, task.duties, &task.helper))
+		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+				errmsg("no free slot for the %s worker", role),
+				errhint("Raise max_worker_processes and restart."));
+	MemoryContextSwitchTo(old);
+}
+
+/* Return whether the helper still works. *pid is 0 until it has started. */
+static bool
+helper_runs(pid_t *pid)
+{
+	*pid = 0;
+	if (task.helper != NULL && GetBackgroundWorkerPid(task.helper, pid) == BGWH_STOPPED)
+	{
+		pfree(task.helper);
+		task.helper = NULL;
+	}
+	return task.helper != NULL;
+}
+
+/* Watch the helper, which reports its success itself. No client may keep the group waiting. */
+static void
+takeover_watch(RpNode *node)
+{
+	pid_t blockers[RP_BLOCKING_MAX];
+	P2pElector *e;
+	pid_t pid;
+
+	if (helper_runs(&pid))
+	{
+		for (int n = pid != 0 ? rp_blocking_pids(pid, blockers) : 0; n > 0; n--)
+		{
+			if (blockers[n - 1] > 0)
+				(void) kill(blockers[n - 1], SIGTERM);
+		}
+	}
+	else if ((e = rp_vote_begin(node)) != NULL)
+	{
+		if (e->duties == task.duties)
+			node->leadership->unfit_until_us =
+				e->facts.now_us + UNFIT_LEASES * p2p_elector_lease_us(e);
+		rp_vote_end(node);
+	}
+}
+
+/* Let the node join again. Its writes from before the tenure must have reached a member first. */
+static void
+rejoin_start(RpNode *node)
+{
+	pid_t pid;
+
+	if (rp_rejoin_mode == RP_REJOIN_MANUAL || node->leadership->is_damaged || helper_runs(&pid) ||
+		!rp_backoff_is_due(&task.retry) || !rp_outcome(node)->may_rejoin ||
+		rp_node_status(node) != RP_NODE_ACTIVE ||
+		!rp_is_stored_elsewhere(node, rp_capture_progress(node).led_seq))
+		return;
+	rp_backoff_fail(&task.retry, REJOIN_FIRST_MS, REJOIN_LAST_MS);
+	helper_start(node, "rejoin", "rp_rejoin_alone_main");
+}
+
+static void
+task_begin(RpNode *node, uint32 duties, P2pDuty duty)
+{
+	static const char *const messages[] = {
+		[P2P_DUTY_FREE] = "the group has no leader, and each node accepts writes",
+		[P2P_DUTY_FOLLOWING] = "this node follows the leader of its group",
+		[P2P_DUTY_LEADING] = "this node leads its group",
+		[P2P_DUTY_ENDING] = "this node has stopped leading its group",
+		[P2P_DUTY_VOID] =
+			"this node has commits that its group has not chosen, and must join again",
+	};
+
+	if (task.helper != NULL)
+	{
+		if (duty != P2P_DUTY_LEADING)
+			TerminateBackgroundWorker(task.helper);
+		pfree(task.helper);
+	}
+	if (messages[duty] != NULL && duty != task.duty)
+		ereport(LOG, errmsg_internal("%s", messages[duty]));
+	task = (Task) {duties, duty, rp_monotonic_us()};
+	if (duty == P2P_DUTY_PREPARING)
+		helper_start(node, "takeover", "rp_takeover_main");
+}
+
+bool
+rp_task_continue(RpNode *node)
+{
+	P2pElector *e = &node->leadership->elector;
+	uint32 duties;
+	P2pDuty duty;
+	bool is_elected;
+
+	LWLockAcquire(&node->leadership->vote_lock, LW_SHARED);
+	duties = e->duties;
+	duty = e->duty;
+	is_elected = e->leads;
+	LWLockRelease(&node->leadership->vote_lock);
+	if (duty != rp_gate(node).duty)
+		return true; /* it is not published yet */
+	if (duties != task.duties)
+		task_begin(node, duties, duty);
+	switch (duty)
+	{
+		case P2P_DUTY_ENDING:
+		case P2P_DUTY_CLOSING:
+		case P2P_DUTY_PAUSING:
+			if ((duty != P2P_DUTY_ENDING || rp_sessions_end(rp_gate(node).tenure)) &&
+				commits_are_captured(node) && (e = rp_vote_begin(node)) != NULL)
+			{
+				p2p_duty_done(e, duties);
+				rp_vote_end(node);
+			}
+			return rp_monotonic_us() - task.began_us < USECS_PER_SEC;
+		case P2P_DUTY_PREPARING:
+			takeover_watch(node);
+			break;
+		case P2P_DUTY_FOLLOWING:
+			if (is_elected)
+				rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_REPEAT_US / 1000);
+			break;
+		case P2P_DUTY_VOID:
+			rejoin_start(node);
+			break;
+		case P2P_DUTY_FREE:
+		case P2P_DUTY_LEADING:
+		case P2P_DUTY_PAUSED:
+		case P2P_DUTY_DOUBTING:
+			break;
+	}
+	return false;
+}

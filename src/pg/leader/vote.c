@@ -1,0 +1,230 @@
+/*
+ * vote.c
+ *	  The one way to the state of the election on this node.
+ *
+ * The leader worker sends requests, and backends answer those of the others. Both use the elector
+ * in shared memory. This file tells it the facts about the node (core/p2p_elector.h).
+ *
+ * A node must never report less than it has voted for. So after a start it is silent until its logs
+ * are open and its WAL is captured. A node with a fault may have forgotten its promises, and is
+ * silent until it has joined again.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "replication/syncrep.h"
+
+#include "leader/tail.h"
+#include "leader/vote.h"
+#include "membership/evict.h"
+#include "node/apply_status.h"
+#include "node/contacts.h"
+#include "node/faults.h"
+#include "node/launcher.h"
+#include "node/maintenance.h"
+#include "node/prerequisites.h"
+#include "node/progress.h"
+#include "node/released.h"
+#include "node/sync_state.h"
+#include "support/monotonic.h"
+#include "wal/barrier.h"
+
+const char *
+rp_obstacle_text(P2pObstacle obstacle)
+{
+	static const char *const texts[] = {
+		[P2P_CAN_LEAD] = "it can lead",
+		[P2P_OBSTACLE_STATUS] = "it is joining or leaving",
+		[P2P_OBSTACLE_READ_ONLY] = "it is read-only",
+		[P2P_OBSTACLE_SETTING] =
+			"its setting synchronous_standby_names does not require \"replp2p\"",
+		[P2P_OBSTACLE_WORKER] = "its capture, sync or leader worker does not work",
+		[P2P_OBSTACLE_APPLY] = "it does not apply all changes of the others",
+		[P2P_OBSTACLE_MAINTENANCE] = "it is in maintenance",
+		[P2P_OBSTACLE_RELAY] = "it is a relay",
+		[P2P_OBSTACLE_PROCESSES] =
+			"its setting max_worker_processes leaves no room for two more workers",
+		[P2P_OBSTACLE_COMMITS] = "it has commits that the group has not chosen",
+	};
+
+	return texts[obstacle];
+}
+
+/* Return whether each node of this server can have a leader worker, and one of them a helper. */
+static bool
+has_processes(void)
+{
+	int nodes = 0;
+
+	for (int i = 0; i < rp_shared->max_nodes; i++)
+		nodes += rp_node_at(i) != NULL;
+	return max_worker_processes > rp_workers_needed(nodes) + nodes;
+}
+
+/* Return whether apply has stopped before something that this node would need as leader. */
+static bool
+apply_is_stuck(RpNode *node, const P2pElector *e)
+{
+	bool is_stuck = e->facts.now_us < node->leadership->unfit_until_us;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	LWLockAcquire(&node->applying->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		const P2pOrigin *origin = &node->members[slot].origin;
+		RpApplyState state = node->applying->origins[slot].state;
+
+		is_stuck |= node->members[slot].status == RP_MEMBER_ADMITTED && node->members[slot].paused;
+		if (state == RP_APPLY_ERROR || state == RP_APPLY_HELD || state == RP_APPLY_PAUSED)
+			is_stuck |=
+				p2p_vector_get(&e->facts.applied, origin) < p2p_vector_get(&e->reach, origin);
+	}
+	LWLockRelease(&node->applying->lock);
+	LWLockRelease(&node->lock);
+	return is_stuck;
+}
+
+static P2pObstacle
+obstacle_find(RpNode *node, const P2pElector *e)
+{
+	if (rp_node_status(node) != RP_NODE_ACTIVE)
+		return P2P_OBSTACLE_STATUS;
+	if (e->duty == P2P_DUTY_FREE && !has_processes())
+		return P2P_OBSTACLE_PROCESSES;
+	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)
+		return rp_node_is_relay(node) ? P2P_OBSTACLE_RELAY : P2P_OBSTACLE_READ_ONLY;
+	/* otherwise another standby could release a commit */
+	if (!rp_sync_is_wanted() || SyncRepConfig->num_sync != SyncRepConfig->nmembers)
+		return P2P_OBSTACLE_SETTING;
+	if (!rp_shared->sync->connected || node->workers[RP_WORKER_CAPTURE].pid == 0 ||
+		(e->duty != P2P_DUTY_FREE && node->workers[RP_WORKER_LEADER].pid == 0))
+		return P2P_OBSTACLE_WORKER;
+	if (rp_is_in_maintenance(node))
+		return P2P_OBSTACLE_MAINTENANCE;
+	return !p2p_duty_leads(e->duty) && apply_is_stuck(node, e) ? P2P_OBSTACLE_APPLY : P2P_CAN_LEAD;
+}
+
+static void
+members_read(RpNode *node, P2pElector *e)
+{
+	P2pTermFacts *facts = &e->facts;
+
+	p2p_vector_clear(&facts->members);
+	facts->hears_leader = false;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		const RpMember *member = &node->members[slot];
+
+		if (member->status == RP_MEMBER_ADMITTED || slot == RP_SELF)
+			(void) p2p_vector_set(&facts->members, &member->origin, 1);
+		if (p2p_origin_equal(&member->origin, &e->record.history.leader))
+			facts->hears_leader = node->contacts->members[slot].connected;
+	}
+	facts->is_evicting = !rp_evict_is_settled(node);
+	LWLockRelease(&node->lock);
+}
+
+/* All members have applied all that counts of a released one, so no vector needs it. */
+static void
+record_strip(RpNode *node, P2pTermRecord *record)
+{
+	rp_released_strip(node, &record->history.cuts);
+	rp_released_strip(node, &record->chosen);
+}
+
+static void
+facts_update(RpNode *node, P2pElector *e)
+{
+	P2pTermFacts *facts = &e->facts;
+	RpCaptureProgress capture;
+
+	members_read(node, e);
+	rp_vector_captured(node, &facts->applied);
+	rp_vector_stored(node, &facts->stored);
+	/* what a join has copied, or what is only in the WAL */
+	(void) p2p_vector_merge(&facts->stored, &facts->applied);
+	capture = rp_capture_progress(node);
+	facts->led_seq = capture.led_seq;
+	facts->led_tenure = capture.led_tenure;
+	record_strip(node, &e->record);
+	rp_released_strip(node, &e->reach);
+	rp_released_strip(node, &facts->applied);
+	rp_tail_report(node, e);
+	facts->now_us = rp_monotonic_us();
+	facts->obstacle = obstacle_find(node, e);
+}
+
+static bool
+may_vote(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+	RpNodeStatus status = rp_node_status(node);
+
+	if ((status != RP_NODE_CATCHUP && status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING) ||
+		shared->is_damaged || rp_node_faults(node) != 0)
+		return false;
+	if (XLogRecPtrIsInvalid(shared->start_lsn))
+	{
+		shared->start_lsn = rp_barrier_insert();
+		rp_commit_publish(node, shared->start_lsn);
+		shared->elector.self = node->members[RP_SELF].origin;
+		p2p_terms_start(&shared->elector);
+	}
+	return rp_captured_lsn(node) >= shared->start_lsn && node->progress->notes_known;
+}
+
+P2pElector *
+rp_vote_begin(RpNode *node)
+{
+	P2pElector *e = &node->leadership->elector;
+
+	(void) rp_gate(node);
+	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
+	e->facts.now_us = rp_monotonic_us();
+	e->facts.lease_ms = (uint32) rp_leader_lease_ms;
+	if (may_vote(node))
+	{
+		facts_update(node, e);
+		return e;
+	}
+	p2p_terms_resign(e);
+	rp_vote_end(node);
+	return NULL;
+}
+
+void
+rp_vote_end(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+	const P2pHistory *history = &shared->elector.record.history;
+
+	if (shared->elector.leads && history->mode == P2P_MODE_OPENING)
+		shared->opening_tenure = history->tenure;
+	rp_leadership_publish(node);
+	LWLockRelease(&shared->vote_lock);
+}
+
+void
+rp_ballot_write(StringInfo message, const P2pBallot *ballot)
+{
+	uint8 bytes[P2P_BALLOT_MAX_SIZE];
+	P2pWriter w;
+
+	p2p_writer_init(&w, bytes, sizeof(bytes));
+	p2p_put_ballot(&w, ballot);
+	Assert(!w.overflow);
+	appendBinaryStringInfo(message, (const char *) bytes, (int) w.length);
+}
+
+bool
+rp_ballot_read(RpNode *node, const void *bytes, size_t length, P2pBallot *ballot)
+{
+	P2pReader r;
+
+	p2p_reader_init(&r, bytes, length);
+	if (p2p_get_u8(&r) != P2P_MSG_BALLOT || p2p_get_ballot(&r, ballot) != P2P_OK)
+		return false;
+	record_strip(node, &ballot->record);
+	return true;
+}

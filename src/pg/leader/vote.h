@@ -1,0 +1,41 @@
+/*
+ * vote.h
+ *	  The one way to the state of the election on this node.
+ */
+#ifndef RP_LEADER_VOTE_H
+#define RP_LEADER_VOTE_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "node/leadership.h"
+
+/*
+ * Lock the elector, update its facts, and return it. Call rp_vote_end() after the functions of
+ * p2p_terms.h. Returns NULL, without a lock, if this node must not vote now. It then does not lead.
+ */
+P2pElector *rp_vote_begin(RpNode *node);
+/* Store and publish what has changed, and unlock the elector. Only then may a ballot be sent. */
+void rp_vote_end(RpNode *node);
+
+/* Append a ballot to a message. */
+void rp_ballot_write(StringInfo message, const P2pBallot *ballot);
+/* Decode a message of a peer, with its kind byte. Returns false unless it is a valid ballot. */
+bool rp_ballot_read(RpNode *node, const void *bytes, size_t length, P2pBallot *ballot);
+
+/* Return why a node cannot lead, as a clause that begins with "it" or "its". */
+const char *rp_obstacle_text(P2pObstacle obstacle);
+
+/* Return whether there is no obstacle, or an operator has chosen it. */
+static inline bool
+rp_obstacle_is_intended(P2pObstacle obstacle)
+{
+	return obstacle == P2P_CAN_LEAD || obstacle == P2P_OBSTACLE_READ_ONLY ||
+		   obstacle == P2P_OBSTACLE_RELAY || obstacle == P2P_OBSTACLE_MAINTENANCE;
+}
+
+/* With fewer voters, the loss of one stops all writes. */
+#define RP_MIN_VOTERS 3
+
+#endif /* RP_LEADER_VOTE_H */

@@ -1,0 +1,105 @@
+/*
+ * worker.c
+ *	  The leader worker: takes part in the election for its node.
+ *
+ * It runs on each node while the group has a leader, and exits when the mode is off.
+ *
+ *	  step of the election -> ballots (links.c) -> task of the duty (tasks.c) -> wait for replies
+ *
+ * Commits on the leader put off SIGTERM until this worker releases them. So it steps down whenever
+ * it exits. At a shutdown it also tells the others, which then need not wait for the lease.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "postmaster/interrupt.h"
+#include "storage/ipc.h"
+#include "storage/pmsignal.h"
+#include "utils/memutils.h"
+
+#include "leader/links.h"
+#include "leader/sessions.h"
+#include "leader/tasks.h"
+#include "node/identity.h"
+#include "node/worker.h"
+#include "support/crashpoint.h"
+#include "support/monotonic.h"
+#include "support/wait.h"
+
+#define SOON_MS 3
+/* How often to look for what does not wake this worker, such as the start of capture. */
+#define LOOK_US 100000
+#define FAREWELL_US 500000
+
+/* Exit callback. An ERROR may have left locks, and the disk may not work. */
+static void
+tenure_end(int code, Datum arg)
+{
+	RpNode *node = (RpNode *) DatumGetPointer(arg);
+
+	LWLockReleaseAll();
+	if (!PostmasterIsAlive())
+		return;
+	rp_leadership_resign(node);
+	while (rp_gate(node).duty == P2P_DUTY_ENDING && !rp_sessions_end(rp_gate(node).tenure) &&
+		   PostmasterIsAlive())
+		(void) WaitLatch(NULL, WL_TIMEOUT | WL_POSTMASTER_DEATH, SOON_MS,
+						 rp_wait_event(RP_WAIT_ELECTION));
+}
+
+/* Take one step, and wait until the next one is due. */
+static void
+round_run(RpNode *node)
+{
+	static P2pBallot ballot;
+	P2pElector *e = rp_vote_begin(node);
+	int64 due_us = rp_monotonic_us() + LOOK_US;
+	int64 lease_us = LOOK_US;
+	int64 next_us;
+	bool speaks = false;
+
+	if (e != NULL)
+	{
+		if (ShutdownRequestPending)
+			p2p_terms_resign(e);
+		else
+			p2p_terms_step(e);
+		p2p_terms_tell(e, &ballot);
+		speaks = p2p_terms_speaks(e);
+		lease_us = p2p_elector_lease_us(e);
+		if (e->duty == P2P_DUTY_FOLLOWING && !speaks)
+			due_us = e->bound_until_us;
+		rp_vote_end(node);
+	}
+	next_us = rp_ballots_send(node, speaks ? &ballot : NULL, lease_us);
+	if (rp_task_continue(node))
+		due_us = rp_monotonic_us() + SOON_MS * INT64CONST(1000);
+	rp_ballots_receive(node, Min(due_us, next_us));
+	MemoryContextReset(CurrentMemoryContext);
+}
+
+void
+rp_leader_main(Datum dboid)
+{
+	RpNode *node = rp_worker_open(dboid, RP_WORKER_LEADER);
+	int64 until_us;
+
+	rp_crypto_required();
+	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
+	before_shmem_exit(tenure_end, PointerGetDatum(node));
+	MemoryContextSwitchTo(
+		AllocSetContextCreate(TopMemoryContext, "replp2p leader", ALLOCSET_DEFAULT_SIZES));
+	while (!ShutdownRequestPending)
+	{
+		(void) rp_worker_check(node, RP_WORKER_LEADER);
+		if (!rp_election_runs(node))
+			rp_worker_renew(node, RP_WORKER_LEADER);
+		RP_CRASH_POINT("leader_before_round");
+		round_run(node);
+	}
+	until_us = rp_monotonic_us() + FAREWELL_US;
+	SetLatch(MyLatch);
+	do
+		round_run(node);
+	while (!rp_ballots_are_answered() && rp_monotonic_us() < until_us);
+}

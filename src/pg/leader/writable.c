@@ -1,0 +1,157 @@
+/*
+ * writable.c
+ *	  SQL function set_writable(): tables that each node can write although the group has a leader.
+ *
+ * Such a table has a security label, which reaches all nodes as a schema change, and is dumped. A
+ * partition is of the kind of its root. A placed table is always writable anywhere, because the
+ * leader may not have its rows.
+ *
+ * A foreign key between the two kinds would let another node break a constraint of the leader. It
+ * is checked at the end of a transaction, so that related tables can change their kind together.
+ */
+#include "postgres.h"
+
+#include "catalog/partition.h"
+#include "catalog/pg_class.h"
+#include "commands/seclabel.h"
+#include "fmgr.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "leader/statement.h"
+#include "leader/writable.h"
+#include "membership/setup.h"
+#include "rows/placement_label.h"
+#include "schema/publish.h"
+#include "support/catalog.h"
+#include "support/pinned_name.h"
+
+#define PROVIDER "replp2p_writable"
+#define ANYWHERE "anywhere"
+
+/* SQL: whether a table is writable anywhere. */
+#define IS_ANYWHERE(table) \
+	"EXISTS (SELECT FROM pg_seclabel WHERE classoid = 'pg_class'::regclass" \
+	" AND objoid IN (" table ", pg_partition_root(" table "))" \
+	" AND provider IN ('" PROVIDER "', '" RP_LABEL_PROVIDER "'))"
+
+PG_FUNCTION_INFO_V1(rp_set_writable);
+
+static bool is_unchecked = false; /* the transaction may have added a foreign key or a label */
+
+static void
+label_check(const ObjectAddress *object, const char *label)
+{
+	char kind = object->classId == RelationRelationId && object->objectSubId == 0
+					? get_rel_relkind(object->objectId)
+					: '\0';
+
+	if ((kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE) ||
+		(label != NULL && strcmp(label, ANYWHERE) != 0))
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("only a table can be writable anywhere"),
+				errhint("Call replp2p.set_writable() for a table."));
+}
+
+void
+rp_writable_install(void)
+{
+	register_label_provider(PROVIDER, label_check);
+}
+
+static bool
+has_label(Oid table, const char *provider)
+{
+	return GetSecurityLabel(&(ObjectAddress) {RelationRelationId, table, 0}, provider) != NULL;
+}
+
+bool
+rp_is_writable_anywhere(Oid table)
+{
+	List *ancestors = get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL;
+
+	return has_label(table, PROVIDER) || has_label(table, RP_LABEL_PROVIDER) ||
+		   (ancestors != NIL && rp_is_writable_anywhere(llast_oid(ancestors)));
+}
+
+static void
+foreign_keys_check(void)
+{
+	static const char sql[] =
+		"SELECT coalesce(min(format('%I of table %s', conname, conrelid::regclass)), '')"
+		" FROM pg_constraint WHERE EXISTS (SELECT FROM pg_seclabel) AND contype = 'f' "
+		"AND " IS_ANYWHERE("conrelid") " <> " IS_ANYWHERE("confrelid");
+	const char *key = rp_catalog_text(sql, NULL, 0);
+
+	if (key[0] != '\0')
+		ereport(
+			ERROR, errcode(ERRCODE_INVALID_FOREIGN_KEY),
+			errmsg(
+				"foreign key %s connects a table of the leader with one that is writable anywhere",
+				key),
+			errdetail("Another node could violate it."),
+			errhint("Call replp2p.set_writable() for both tables in one transaction."));
+}
+
+void
+rp_writable_tables_report(void)
+{
+	const char *placed =
+		rp_catalog_text("SELECT coalesce(string_agg(objoid::regclass::text, ', '), '')"
+						" FROM pg_seclabel WHERE provider = '" RP_LABEL_PROVIDER "'",
+						NULL, 0);
+
+	foreign_keys_check();
+	if (placed[0] != '\0')
+		ereport(NOTICE, errmsg("these placed tables stay writable on each node: %s", placed));
+}
+
+void
+rp_writable_utility(RpUtilityCall *call)
+{
+	const Node *statement = call->planned->utilityStmt;
+
+	is_unchecked |= IsA(statement, AlterTableStmt) || IsA(statement, SecLabelStmt);
+	rp_utility_continue(call);
+}
+
+void
+rp_writable_xact_event(XactEvent event)
+{
+	RpNode *node = is_unchecked ? rp_client_node() : NULL;
+
+	is_unchecked = false;
+	if (node != NULL && event == XACT_EVENT_PRE_COMMIT && rp_gate(node).duty != P2P_DUTY_FREE)
+		foreign_keys_check();
+}
+
+/* SQL: set_writable(relation regclass, nodes text). */
+Datum
+rp_set_writable(PG_FUNCTION_ARGS)
+{
+	Oid table = (rp_arg_required(fcinfo, 0, "relation"), PG_GETARG_OID(0));
+	const char *nodes = RP_ARG_TEXT(1, "nodes");
+	bool anywhere = strcmp(nodes, ANYWHERE) == 0;
+
+	(void) rp_active_node_required("replp2p.set_writable()");
+	if (!anywhere && strcmp(nodes, "leader") != 0)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("invalid value of argument nodes: \"%s\"", nodes),
+				errhint("The values are 'leader' and 'anywhere'."));
+	label_check(&(ObjectAddress) {RelationRelationId, table, 0}, NULL);
+	if (!has_privs_of_role(GetUserId(), rp_table_owner(table)))
+		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(table));
+	rp_publish_command(psprintf("SECURITY LABEL FOR " PROVIDER " ON TABLE %s IS %s",
+								rp_pinned_name(table), anywhere ? "'" ANYWHERE "'" : "NULL"));
+	CommandCounterIncrement();
+	if (rp_is_writable_anywhere(table) != anywhere)
+		ereport(
+			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("table \"%s\" is placed, or is a partition of a table that is writable anywhere",
+				   get_rel_name(table)),
+			errhint(
+				"Keep it on all nodes by replp2p.set_placement(), or name the partitioned table."));
+	PG_RETURN_VOID();
+}

@@ -1,0 +1,98 @@
+/*
+ * leadership.h
+ *	  What all processes must know about the leader of the group. leader/ holds the election.
+ */
+#ifndef RP_NODE_LEADERSHIP_H
+#define RP_NODE_LEADERSHIP_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "p2p_terms.h"
+
+/* The outcome of the election so far, as far as it is on disk. */
+typedef struct RpOutcome
+{
+	P2pTermRecord record;
+	P2pObstacle obstacle;
+	int64 led_until_us; /* until then the leader of the history has a lease; monotonic */
+	bool may_rejoin;    /* p2p_elector_may_rejoin(), or the record is damaged */
+} RpOutcome;
+
+typedef struct RpLeadership
+{
+	/* For `elector` and the fields after it. Take it before all other locks. It is held across I/O.
+	 */
+	LWLock vote_lock;
+	LWLock lock;                 /* for `outcome` */
+	ConditionVariable stored_cv; /* a log of another origin was flushed */
+	ConditionVariable chosen_cv; /* the duty has changed, or more is chosen */
+
+	/* Writer of these: rp_leadership_publish(). */
+	RpOutcome outcome;
+	pg_atomic_uint64 gate; /* an encoded RpGate; 0 = the record is not loaded */
+	pg_atomic_uint64 lease_until_us;
+	pg_atomic_uint32 wants_worker;
+	pg_atomic_uint32 is_alone; /* this node leads, and is the only voter */
+
+	pg_atomic_uint64 chosen_lsn; /* the commits up to here are chosen; writer: the sync worker */
+	pg_atomic_uint64 first_xid;  /* a snapshot with a lower xmax is older than the tenure */
+
+	P2pElector elector;
+	bool is_damaged;           /* the record could not be read, so this node must not vote */
+	XLogRecPtr start_lsn;      /* nor before capture has read this; 0 = not set yet */
+	uint64 opening_tenure;     /* in which this node has switched the mode on */
+	int64 unfit_until_us;      /* it could not prepare to lead, and does not try before this time */
+	bool lost[RP_MAX_MEMBERS]; /* the members that force_leader() evicts */
+} RpLeadership;
+
+/* What clients can do on this node. */
+typedef struct RpGate
+{
+	P2pDuty duty;
+	uint64 tenure; /* the last one in which this node has served them; 0 = none since the start */
+} RpGate;
+
+/* The tenure in which the transaction has begun: 0 for none, and RP_NOT_BEGUN before a statement.
+ */
+extern uint64 rp_xact_tenure;
+#define RP_NOT_BEGUN PG_UINT64_MAX
+
+/* Return the gate of a node. The first call reads a file, so hold no lock. Later ones take none. */
+RpGate rp_gate(RpNode *node);
+/* Return whether a node with this gate leads, and its lease has not ended. */
+bool rp_gate_leads(RpNode *node, RpGate gate);
+/* Return whether it must hide its tables. That includes a leader whose lease has ended. */
+bool rp_gate_hides(RpNode *node, RpGate gate);
+
+/* Return whether this node is known to take part in an election. The caller may hold locks. */
+static inline bool
+rp_election_runs(RpNode *node)
+{
+	return pg_atomic_read_u32(&node->leadership->wants_worker) != 0;
+}
+
+/* Return a copy of the outcome, in CurrentMemoryContext. */
+RpOutcome *rp_outcome(RpNode *node);
+/* Return the slot of the member that leads now, as far as this node knows, or -1. */
+int rp_leader_slot(RpNode *node, const RpOutcome *outcome);
+/* Return the seq up to which the transactions of an origin are known to be chosen. */
+uint64 rp_chosen_seq(RpNode *node, const P2pOrigin *origin);
+/* Return the fate of a transaction whose batch names this tenure, or 0. */
+P2pFate rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure);
+/* Wait until all own transactions that are captured now are chosen. ERROR if that is in doubt. */
+void rp_chosen_await(RpNode *node);
+
+/* Store the record if it has changed, and then show the state of the elector. Needs vote_lock. */
+void rp_leadership_publish(RpNode *node);
+
+/* Return whether the node of a database has ever taken part in an election. Reads a file. */
+bool rp_terms_exist(Oid dboid);
+
+/* Stop leading. This needs no disk, and raises no error. */
+void rp_leadership_resign(RpNode *node);
+
+/* Return the term since which the group has no leader, or PG_UINT64_MAX if it has one. */
+uint64 rp_free_term(RpNode *node);
+
+#endif /* RP_NODE_LEADERSHIP_H */

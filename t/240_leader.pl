@@ -1,0 +1,94 @@
+# set_leader() switches the mode on, moves the leader and switches the mode off, while clients write.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+use Replp2p::Leader;
+use Replp2p::Ledger;
+
+my $g = Replp2p->group([qw(a b)], conf => "${LEADER_CONF}max_prepared_transactions = 2\n", schema => Replp2p::Ledger->schema . <<'SQL');
+CREATE TABLE item (id serial PRIMARY KEY, n int); CREATE UNLOGGED TABLE cache (id int);
+CREATE TABLE cart (id serial PRIMARY KEY); CREATE TABLE line (cart int PRIMARY KEY REFERENCES cart);
+SQL
+my $insert = 'INSERT INTO item DEFAULT VALUES RETURNING id';
+my $modes = sub { join ' ', $g->sql_all(q{SELECT replp2p.is_leader(), current_setting('transaction_read_only')}) };
+
+like(refusal($g, 'a', q{SELECT replp2p.set_leader('a')}), qr/at least 3 voters/, 'two nodes are too few');
+$g->add_cluster('c');
+$g->join('c', 'a');
+$g->sync;
+like(refusal($g, 'a', q{SELECT replp2p.set_leader('x')}), qr/ERROR: .*"x"/, 'an unknown node');
+like(refusal($g, 'a', q{SELECT replp2p.set_leader('a')}), qr/"c": its setting synchronous_standby_names/, 'a server without the setting');
+$g->set('c', 'synchronous_standby_names', 'replp2p, other');
+like(refusal($g, 'a', q{SELECT replp2p.set_leader('a')}), qr/"c": its setting synchronous_standby_names/, 'or with an alternative');
+$g->set('c', 'synchronous_standby_names', 'replp2p');
+$g->eventually('c', q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication});
+is($modes->(), 'f|off f|off f|off', 'nothing has changed');
+
+my $ledger = Replp2p::Ledger->start(any => all_hosts($g), c => $g->node('c')->connstr('postgres'));
+my $early = $g->node('b')->background_psql('postgres', on_error_stop => 0);
+$g->sql_all('INSERT INTO cache VALUES (1)');
+$g->sql('b', 'INSERT INTO item (n) SELECT generate_series(1, 9)');
+$early->query_safe('BEGIN; TRUNCATE line');
+$ledger->advances;
+leader_set($g, 'a', 'b');
+is($modes->(), 't|off f|on f|on', 'one node accepts writes');
+$early->query('COMMIT');
+like($early->{stderr}, qr/not the leader/, 'an earlier transaction of another node cannot commit');
+$early->quit;
+my $id = $g->sql('a', $insert);
+is($g->sql('a', 'SELECT count(*), max(id), (TABLE cache) FROM item'), "10|$id|1", 'the leader has all earlier rows, and gives the greatest id');
+all_follow($g);
+my $port = $g->node('a')->port;
+like(refusal($g, 'b', $_), qr/25006: .* not the leader\nDETAIL: .*"a".* port=$port/, "a follower refuses $_")
+  foreach $insert, 'CREATE TABLE more ()', 'TRUNCATE item', 'SELECT FROM item FOR UPDATE';
+like(refusal($g, 'a', "BEGIN; $insert; PREPARE TRANSACTION 'p'"), qr/cannot prepare/, 'no prepared transactions');
+like(refusal($g, 'a', "SELECT replp2p.$_"), qr/on the leader/, "the leader refuses $_") foreach 'leave_group()', 'set_maintenance(true)';
+like($g->sql('c', q{SELECT detail FROM replp2p.health() WHERE check_name = 'leader'}), qr/"a" leads/, 'health() names the leader');
+
+like(refusal($g, 'a', q{SELECT replp2p.set_writable('cart', 'anywhere')}), qr/foreign key line_cart_fkey/, 'no foreign key between the two kinds');
+$g->sql('a', q{SELECT replp2p.set_writable('cart', 'anywhere'), replp2p.set_writable('line', 'anywhere')});
+like(refusal($g, 'a', 'CREATE TABLE more (cart int REFERENCES cart)'), qr/foreign key more_cart_fkey/, 'nor a new one');
+$g->sync;
+my $term = $g->sql('a', 'SELECT term FROM replp2p.stat_members WHERE self');
+isolate($g, 'b');
+ok($g->wait_until(sub { $g->findings('b', 'leader') =~ /no leader is known/ }), 'a node that is cut off knows no leader');
+$g->sql('b', 'WITH c AS (INSERT INTO cart DEFAULT VALUES RETURNING id) INSERT INTO line TABLE c');
+like(refusal($g, 'b', "SELECT replp2p.$_"), qr/majority/, "it cannot call $_") foreach 'set_leader()', q{set_leader('b')}, q{evict_node('a')};
+isolate($g);
+all_follow($g);
+ok($g->eventually('a', 'SELECT count(*) = 1 FROM line'), 'it has written the tables that are writable anywhere');
+is($g->sql('a', 'SELECT term FROM replp2p.stat_members WHERE self AND leader'), $term, 'and has caused no election');
+
+my $lock = $g->node('b')->background_psql('postgres', on_error_stop => 0);
+$g->set('b', 'replp2p.blocker_timeout', 0);
+$lock->query_safe('BEGIN; LOCK item');
+$g->sql('a', $insert);
+like(refusal($g, 'a', q{SELECT replp2p.set_leader('b')}), qr/far behind/, 'a node that is behind cannot lead');
+$lock->query_safe('ROLLBACK; BEGIN; SELECT FROM item');
+$g->sync;
+my $holder = $g->psql('a', "SELECT pg_advisory_lock(1), pg_sleep(3600);\n");
+$g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory'});
+$id = $g->sql('a', q{SELECT max(nextval('item_id_seq')) FROM generate_series(1, 100)});
+leader_set($g, 'b', 'a');
+is($g->succeeded($holder), 0, 'a move ends the sessions of the former leader');
+all_follow($g);
+is($modes->(), 'f|on t|off f|on', 'the leader has moved');
+cmp_ok($g->sql('b', $insert), '>', $id, 'ids do not go back');
+is($g->sql('b', 'TABLE cache'), '', 'unlogged tables are empty');
+$lock->query($insert);
+like($lock->{stderr}, qr/began before/, 'a transaction that has read as a follower cannot write');
+$lock->query('ROLLBACK');
+ok($ledger->advances('any'), 'clients find the new leader');
+
+$g->sql('c', 'SELECT replp2p.set_leader()');
+is($modes->(), 'f|off f|off f|off', 'all nodes accept writes again');
+like(scalar $lock->query($insert), qr/^\d+$/, 'that ends no session');
+$lock->quit;
+ok($ledger->advances, 'clients write on several nodes');
+ok($g->eventually($_, q{SELECT count(*) = 0 FROM pg_stat_activity WHERE backend_type = 'replp2p leader'}), "$_ has no leader worker") foreach $g->names;
+$ledger->stop;
+$ledger->kept($g, 'after all moves');
+is($g->sql('a', 'SELECT count(*) FROM replp2p.stat_members'), 3, 'no node had to join again');
+done_testing();

@@ -1,0 +1,74 @@
+# A group with an elected leader.
+package Replp2p::Leader;
+use strict;
+use warnings;
+use Exporter 'import';
+
+our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal leader_report $LEADER_CONF);
+our $LEADER_CONF = "synchronous_standby_names = 'replp2p'\nreplp2p.dead_after = 2\n";
+
+sub leader_report
+{
+	my ($g) = @_;
+	return join "\n", map { ("$_:", ($g->node($_)->psql('postgres', <<'SQL'))[ 1, 2 ]) } $g->names;
+SELECT node_name, state, leader, voter, term FROM replp2p.stat_members;
+SELECT check_name, detail FROM replp2p.health() WHERE status <> 'OK';
+SQL
+}
+
+sub leader_set
+{
+	my ($g, $name, $caller) = @_;
+	$g->sql($caller // $name, "SELECT replp2p.set_leader('$name')");
+}
+
+# Wait until one of these nodes leads, and return its name.
+sub leader_await
+{
+	my ($g, @names) = @_;
+	my $leader;
+
+	$g->wait_until(sub { ($leader) = grep { ($g->node($_)->psql('postgres', 'SELECT replp2p.is_leader()'))[1] eq 't' } @names })
+	  or die leader_report($g);
+	return $leader;
+}
+
+# Wait until all nodes are active, vote, and know a leader.
+sub all_follow
+{
+	my ($g) = @_;
+	my $n = $g->names;
+
+	$g->eventually($_, <<"SQL") or die leader_report($g) foreach $g->names;
+SELECT count(*) = $n AND bool_or(leader) AND bool_or(self AND (role = 'relay' OR replp2p.is_ready()))
+FROM replp2p.stat_members WHERE voter AND state = 'active'
+SQL
+}
+
+# Return a connection string that leads to a node which accepts writes.
+sub all_hosts
+{
+	my ($g) = @_;
+	return sprintf('host=%s port=%s dbname=postgres target_session_attrs=read-write connect_timeout=2',
+		join(',', map { '127.0.0.1' } $g->names), join(',', map { $_->port } $g->nodes));
+}
+
+# Let the other nodes cut their links with one, or without a name, with none.
+sub isolate
+{
+	my ($g, $name) = @_;
+
+	foreach my $other (grep { $_ ne ($name // '') } $g->names)
+	{
+		$g->set($other, 'replp2p.unreachable_peers', $name);
+	}
+}
+
+# Return the messages for a statement, with their SQLSTATE.
+sub refusal
+{
+	my ($g, $name, $sql) = @_;
+	return $g->sql_as(scalar getpwuid($<), $name, $sql);
+}
+
+1;
