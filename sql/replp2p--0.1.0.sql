@@ -576,7 +576,7 @@ CREATE TABLE replp2p.former_node (
 
 -- Has a row from when a former leader begins to join again until its tables have the rows of the group.
 CREATE TABLE replp2p.void_rows (
-	since timestamptz NOT NULL DEFAULT now()
+	since timestamptz PRIMARY KEY
 );
 
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.

@@ -86,7 +86,7 @@ my @places = (
 my %remembered;    # results of functions that later statements need
 
 my @last;          # examples after which there is no group of two any more
-foreach my $name (grep { !/reference/ } @names)
+foreach my $name (grep { !/reference|leader/ } @names)
 {
 	foreach my $example (examples($page{$name}))
 	{

@@ -34,14 +34,11 @@ $g->succeeded(@clients);
 $g->sync;
 is(join(' ', $g->sql_all($rows)), '0|3 0|3 0|3', 'until a majority stores them');
 
-# Capture is stopped, so that the commits reach nobody before the links are cut.
-my $capture = $g->pid('a', 'capture');
-$g->set('a', 'replp2p.crash_point', 'stop:capture_after_append,stop:capture_after_write');
+my $capture = capture_stop($g, 'a');
 @clients = $g->psql('a', "BEGIN; UPDATE item SET id = 1; INSERT INTO log VALUES (3); COMMIT;\n");
 $g->eventually('a', "SELECT count(*) = 1 $waiting");
 push @clients, $g->psql('a', "SELECT id FROM item FOR UPDATE;\n");
 $g->eventually('a', 'SELECT count(*) > 0 FROM pg_locks WHERE NOT granted');
-$g->set('a', 'replp2p.crash_point', undef);
 isolate($g, 'a');
 is($g->succeeded(@clients), 0, 'a leader that is cut off confirms nothing, and shows nothing');
 my $leader = leader_await($g, 'b', 'c');
@@ -59,6 +56,7 @@ kill 'CONT', $g->pid('a', 'join');
 all_follow($g);
 $g->sync;
 is(join(' ', $g->sql_all($rows)), '0,2|3 0,2|3 0,2|3', 'it comes back without its void commit');
+is($g->sql('a', 'SELECT count(*) FROM replp2p.conflicts'), 0, 'which is no conflict');
 unlike(slurp_file($g->node('a')->logfile), qr/reading all rows/, 'and compares no table for that');
 ok($g->wait_until(sub { $g->findings($leader, 'evictions') eq '' }), 'its eviction ends');
 

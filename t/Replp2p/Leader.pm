@@ -4,7 +4,7 @@ use strict;
 use warnings;
 use Exporter 'import';
 
-our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal leader_report $LEADER_CONF);
+our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal capture_stop leader_report $LEADER_CONF);
 our $LEADER_CONF = "synchronous_standby_names = 'replp2p'\nreplp2p.dead_after = 2\n";
 
 sub leader_report
@@ -62,6 +62,19 @@ sub isolate
 	{
 		$g->set($other, 'replp2p.unreachable_peers', $name);
 	}
+}
+
+# Stop the capture worker of a node, so that its next commits reach nobody. Return its pid.
+sub capture_stop
+{
+	my ($g, $name) = @_;
+	my $marker = $g->node($name)->data_dir . '/replp2p/stopped_at_capture_before_round';
+
+	unlink $marker;
+	$g->set($name, 'replp2p.crash_point', 'stop:capture_before_round');
+	$g->wait_until(sub { -e $marker }) or die 'capture has not stopped';
+	$g->set($name, 'replp2p.crash_point', undef);
+	return $g->pid($name, 'capture');
 }
 
 # Return the messages for a statement, with their SQLSTATE.

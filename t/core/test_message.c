@@ -649,6 +649,8 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			break; /* test_compare.c */
 		case P2P_MSG_FETCH:
 			break; /* test_fetch.c */
+		case P2P_MSG_BALLOT:
+			break; /* contrib/fuzz */
 		case P2P_MSG_REJOIN:
 			break; /* a number and a hash */
 		case P2P_MSG_EVICTED:

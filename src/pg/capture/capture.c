@@ -270,6 +270,7 @@ capture_round(RpCapture *capture)
 	uint64 commits = capture->commits;
 	uint64 catalog_commits = capture->catalog_commits;
 
+	RP_CRASH_POINT("capture_before_round");
 	rp_capture_members_refresh(capture);
 	protocol_follow(capture);
 	rp_capture_forget_released(capture);

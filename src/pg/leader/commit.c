@@ -111,7 +111,7 @@ waits_unasked(void)
 		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
 }
 
-/* Count as committing, and return the gate. A leader that is about to yield lets the commit wait.
+/* Count as committing, and return the gate. It waits while a tenure begins or is to end.
  */
 static RpGate
 gate_pass(void)
@@ -123,7 +123,8 @@ gate_pass(void)
 		rp_session()->is_committing = true;
 		pg_memory_barrier();
 		gate = rp_leader_enter(node);
-		if (gate.duty != P2P_DUTY_PAUSING && gate.duty != P2P_DUTY_PAUSED)
+		if (gate.duty != P2P_DUTY_PREPARING && gate.duty != P2P_DUTY_PAUSING &&
+			gate.duty != P2P_DUTY_PAUSED)
 			break;
 		rp_session()->is_committing = false;
 		(void) rp_sleep_on(&node->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_ELECTION);
@@ -151,7 +152,11 @@ commit_begin(bool prepares)
 	if ((rp_xact_was_free() || rp_xact_tenure != 0) && (refusal = rp_write_refusal_now()) != NULL &&
 		(gate.duty != P2P_DUTY_LEADING || rp_xact_tenure != gate.tenure))
 		rp_write_refuse(refusal);
-	if (gate.duty == P2P_DUTY_LEADING && pg_atomic_read_u64(&rp_session()->tenure) == gate.tenure)
+	if (gate.duty == P2P_DUTY_LEADING && pg_atomic_read_u64(&rp_session()->tenure) != gate.tenure)
+		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				errmsg("cannot commit, because the lease of this leader has ended"),
+				errhint("Use another node."));
+	if (gate.duty == P2P_DUTY_LEADING)
 		tenure = gate.tenure;
 	else if (waits_unasked())
 		level_set("local");

@@ -16,6 +16,7 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "leader/sessions.h"
 #include "leader/vote.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
@@ -23,6 +24,7 @@
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
+#include "support/wait.h"
 #include "transfer/key_table.h"
 
 PGDLLEXPORT void rp_takeover_main(Datum dboid);
@@ -54,6 +56,23 @@ complete_tables_required(void)
 						   get_rel_name(lfirst_oid(cell))),
 					errhint("Call replp2p.sync_table() for this table."));
 	}
+}
+
+/* A unique index that the last leader has created CONCURRENTLY must be in force here, too. */
+static void
+unique_indexes_required(void)
+{
+	List *indexes =
+		relations_find("SELECT to_build FROM replp2p.schema_states"
+					   " JOIN pg_index ON indexrelid = to_build JOIN pg_class c ON c.oid = indrelid"
+					   " WHERE state IN ('waiting', 'running') AND indisunique AND NOT indisvalid"
+					   " AND relkind = 'r' AND relpersistence = 'p'");
+
+	if (indexes != NIL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node cannot lead before it has built index \"%s\"",
+					   get_rel_name(linitial_oid(indexes))),
+				errhint("See replp2p.schema_changes."));
 }
 
 /* Let a sequence continue after the values in its columns. */
@@ -120,11 +139,15 @@ rp_takeover_main(Datum dboid)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());
 	complete_tables_required();
+	unique_indexes_required();
 	sequences_raise(is_first);
 	if (!is_first)
 		unlogged_tables_empty();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	/* a commit that needs no majority must not follow one that can become void */
+	while (rp_sessions_commit())
+		rp_pause(1, RP_WAIT_ELECTION);
 	if ((e = rp_vote_begin(node)) == NULL)
 		return;
 	pg_atomic_write_u64(&node->leadership->first_xid, xid + 1);

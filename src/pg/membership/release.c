@@ -155,9 +155,11 @@ any_is_stuck(RpNode *node, const Candidate *candidates)
 {
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
+		RpOriginProgress progress = rp_origin_progress(node, slot);
+
 		if (rp_member_is_former(&node->members[slot]) &&
 			(!candidates[slot].exists || candidates[slot].is_needed) &&
-			rp_origin_progress(node, slot).applied_seq < node->members[slot].left_seq)
+			progress.applied_seq < rp_counting_seq(&progress, node->members[slot].left_seq))
 			return true;
 	}
 	return false;

@@ -19,6 +19,7 @@
 
 #include "link/peer_call.h"
 #include "node/key_copy.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "rejoin/ask.h"
 #include "support/catalog.h"
@@ -61,6 +62,8 @@ struct RpAsking
 	RpIdentity me;
 	P2pRejoin request;
 	int n;
+	int first_sponsor; /* the one after the leader, whose admission could be lost with void commits
+						*/
 	Member members[RP_MAX_MEMBERS];
 };
 
@@ -74,6 +77,7 @@ RpAsking *
 rp_asking_begin(RpNode *node, bool is_automatic)
 {
 	RpAsking *asking = rp_secret_alloc(sizeof(RpAsking));
+	P2pId leader = rp_outcome(node)->record.history.leader.id;
 	RpCatalog catalog;
 
 	rp_crypto_required();
@@ -99,6 +103,8 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 		rp_column_name(i, 2, asking->members[i].name);
 		rp_column_text(i, 3, asking->members[i].dsn, P2P_DSN_SIZE);
 		asking->members[i].is_sponsor = DatumGetBool(rp_column(i, 4));
+		if (p2p_id_compare(&asking->members[i].id, &leader) == 0)
+			asking->first_sponsor = i + 1;
 	}
 	rp_catalog_close(&catalog);
 	return asking;
@@ -236,8 +242,10 @@ sponsor_find(RpAsking *asking, bool is_restored, char *invite)
 		return false;
 	for (int i = 0; i < asking->n && (is_restored || !is_vetoed(asking)); i++)
 	{
-		if (asking->members[i].answer == (is_restored ? P2P_ERROR_RESTORED : AGREES) &&
-			invite_request(asking, &asking->members[i], invite))
+		Member *member = &asking->members[(asking->first_sponsor + i) % asking->n];
+
+		if (member->answer == (is_restored ? P2P_ERROR_RESTORED : AGREES) &&
+			invite_request(asking, member, invite))
 			return true;
 	}
 	return false;

@@ -37,6 +37,7 @@
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/names.h"
+#include "node/progress.h"
 #include "node/standby.h"
 #include "node/worker.h"
 #include "placement/restored.h"
@@ -114,13 +115,12 @@ node_read(Rejoin *rejoin)
 	return found && (rejoin->has_left || rejoin->node != NULL);
 }
 
-/* Return whether all that the group lacks of this node is void. No client was told that it counts.
- */
+/* Return whether void commits are all that is wrong with the node. */
 static bool
 has_void_commits(RpNode *node)
 {
 	return rp_gate(node).duty == P2P_DUTY_VOID && !node->leadership->is_damaged &&
-		   (rp_node_faults(node) & ~RP_FAULT_EVICTED) == 0;
+		   rp_node_faults(node) == 0;
 }
 
 /* Return whether the node cannot go on as it is. With a damaged log, capture does not start. */
@@ -204,6 +204,10 @@ invite_get(Rejoin *rejoin)
 {
 	char *invite = rejoin->request.invite;
 
+	/* no client was told that a void commit counts, and the group has all earlier ones */
+	rejoin->request.discards |=
+		has_void_commits(rejoin->node) &&
+		rp_is_stored_elsewhere(rejoin->node, rp_capture_progress(rejoin->node).led_seq);
 	if (invite[0] == '\0')
 		rejoin->is_restored = rp_asking_invite(asking_begin(rejoin), invite);
 	PG_TRY();
@@ -233,11 +237,10 @@ group_leave(const Rejoin *rejoin)
 	if (rejoin->request.restores)
 		rp_restore_prepare();
 	else
-		rp_former_record(rejoin->node, rejoin->request.discards || has_void_commits(rejoin->node),
-						 !rejoin->is_restored);
+		rp_former_record(rejoin->node, rejoin->request.discards, !rejoin->is_restored);
 	if (p2p_duty_hides(rp_gate(rejoin->node).duty))
-		(void) rp_catalog_execute("INSERT INTO replp2p.void_rows DEFAULT VALUES", SPI_OK_INSERT,
-								  NULL, 0);
+		(void) rp_catalog_execute("INSERT INTO replp2p.void_rows VALUES (clock_timestamp())",
+								  SPI_OK_INSERT, NULL, 0);
 	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
 							  " SELECT node_name, $1, $2, group_name FROM replp2p.local_node",
 							  SPI_OK_INSERT, args, lengthof(args));
