@@ -336,7 +336,7 @@ test_batch_unknown_versions_are_told_apart(void **unused)
 	s.bytes[4] = 0;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[4] = p2p_versions.newest;
-	s.bytes[6] = 4;
+	s.bytes[6] = 8;
 	assert_int_equal(p2p_batch_parse(s.bytes, s.length, &found), P2P_BAD_VERSION);
 	s.bytes[6] = 0;
 	s.bytes[7] = 1;
@@ -361,9 +361,11 @@ test_batch_largest_header_fits_and_one_byte_less_does_not(void **unused)
 
 		assert_true(p2p_vector_set(&s.batch.deps, &origin, UINT64_MAX));
 	}
+	s.batch.tenure = 7;
 	assert_int_equal(seal(&s), P2P_OK);
 	assert_int_equal(s.batch.header_length, P2P_BATCH_MAX_HEADER);
 	assert_int_equal(receive(&s, s.bytes, s.length, &found), P2P_OK);
+	assert_int_equal(found.tenure, 7);
 	for (size_t capacity = 0; capacity < P2P_BATCH_MAX_HEADER; capacity += 61)
 		assert_int_equal(p2p_batch_seal(&s.batch, body, sizeof(body), s.secret_key, s.bytes,
 										capacity),
