@@ -34,7 +34,7 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'join', 'donors', 'multi', 'differences', 'restored', 'placement', 'schema');
+my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'quorum', 'join', 'donors', 'multi', 'differences', 'restored', 'placement', 'schema');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -360,6 +360,10 @@ sub round_run
 	foreach my $system ($wanted{synchronous} ? grep { $_->can('synchronous') } @order : ())
 	{
 		turn($system, 1, $round, $_, [ synchronous => \&Bench::Measures::synchronous ]) foreach \&group_one_way, \&group_far;
+	}
+	foreach my $system ($wanted{quorum} ? grep { $_->can('quorum_set') } @order : ())
+	{
+		turn($system, 2, $round, \&group_one_way, [ quorum => \&Bench::Measures::quorum ]);
 	}
 	foreach my $system ($wanted{join} ? @order : ())
 	{

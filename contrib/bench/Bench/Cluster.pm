@@ -180,6 +180,16 @@ sub poll
 	}
 }
 
+# Set synchronous_standby_names, and wait until so many standbys count.
+sub standbys_set
+{
+	my ($self, $names, $count) = @_;
+	$self->sql("ALTER SYSTEM SET synchronous_standby_names = '$names'");
+	$self->sql('SELECT pg_reload_conf()');
+	$self->poll("SELECT count(*) = $count FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
+		'a synchronous standby is missing');
+}
+
 sub name { return $_[0]{name} }
 sub port { return $_[0]{port} }
 

@@ -364,40 +364,49 @@ sub all_cpu
 		+ sum0(map { (Bench::Watch::cpu_ns($_) // 0) / 1000 } @pids, $cluster->{postmaster});
 }
 
-# Commits that wait for the first receiver, by level: how long a single client waits for one, how many 16
-# clients get through, and what each of these costs both servers.
+# How long a single client waits for a commit, how many 16 clients get through, and what each of these costs
+# all servers.
+sub commits
+{
+	my ($group, $size, $found, $name) = @_;
+	my $script = Bench::Load::script($group);
+	my $all_cpu = sub { sum0(map { all_cpu($_) } @{ $group->{clusters} }) };
+
+	foreach my $clients (1, 16)
+	{
+		my $cpu = $all_cpu->();
+		my ($count, $tps) = Bench::Load::pgbench_end(Bench::Load::pgbench_start($group, $group->{origin},
+			'-f', $script, '-c', $clients, '-T', $size->{seconds}));
+		Bench::Load::clients_gone($group->{origin});
+		$found->($name, '1 client', 'ms', 1000 / $tps) if $clients == 1;
+		next if $clients == 1;
+		$found->($name, '16 clients', 'tx/s', $tps);
+		$found->($name, 'their cpu', 'us/tx', ($all_cpu->() - $cpu) / $count);
+	}
+	Bench::Load::caught_up($group);
+}
+
+# Commits that wait for the first receiver, by level.
 sub synchronous
 {
 	my ($group, $size, $found) = @_;
-	my $origin = $group->{origin};
-	my @servers = ($origin, $group->{receivers}[0]);
-	my $script = Bench::Load::script($group);
 	my $away = $group->{links} ? ", $FAR_MS ms away" : '';
-	my $set = sub
-	{
-		$origin->sql("ALTER SYSTEM SET synchronous_standby_names = '$_[0]'");
-		$origin->sql('SELECT pg_reload_conf()');
-	};
 
-	$set->($group->{system}->synchronous);
-	$origin->poll("SELECT EXISTS (SELECT FROM pg_stat_replication WHERE sync_state = 'sync')", 'no standby is synchronous');
+	$group->{origin}->standbys_set($group->{system}->synchronous, 1);
 	foreach my $level (qw(local on remote_apply))
 	{
 		local $ENV{PGOPTIONS} = "-c synchronous_commit=$level";
-		foreach my $clients (1, 16)
-		{
-			my $cpu = sum0(map { all_cpu($_) } @servers);
-			my ($count, $tps) = Bench::Load::pgbench_end(Bench::Load::pgbench_start($group, $origin,
-				'-f', $script, '-c', $clients, '-T', $size->{seconds}));
-			Bench::Load::clients_gone($origin);
-			$found->("synchronous$away, $level", '1 client', 'ms', 1000 / $tps) if $clients == 1;
-			next if $clients == 1;
-			$found->("synchronous$away, $level", '16 clients', 'tx/s', $tps);
-			$found->("synchronous$away, $level", 'their cpu', 'us/tx', (sum0(map { all_cpu($_) } @servers) - $cpu) / $count);
-		}
-		Bench::Load::caught_up($group);
+		commits($group, $size, $found, "synchronous$away, $level");
 	}
-	$set->('');
+}
+
+# Commits that wait until two of three servers store them.
+sub quorum
+{
+	my ($group, $size, $found) = @_;
+
+	$group->{system}->quorum_set(@{ $group->{clusters} });
+	commits($group, $size, $found, 'quorum');
 }
 
 # All nodes write at once.

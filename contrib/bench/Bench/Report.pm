@@ -110,6 +110,7 @@ our @SECTIONS = (
 		'peak memory, bulk, origin', 'peak memory, bulk, receiver' ],
 	[ 'Commits that wait for the receiver', map { my $away = $_; map { "synchronous$away, $_" } qw(local on remote_apply) }
 			'', ', 20 ms away' ],
+	[ 'Commits that two of three servers store', 'quorum' ],
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
 		'restored, by the logs', 'restored, by comparing' ],
 	[ 'Replicas on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',

@@ -75,6 +75,9 @@ sub role { my ($self, $process) = @_; return undef }
 # system without synchronous commits leaves it out.
 # sub synchronous { return 'name' }
 
+# Let the commits of the origin wait for either of two receivers. A system that cannot leaves it out.
+# sub quorum_set { my ($self, $origin, @receivers) = @_ }
+
 # Roles that write what is replicated into tables.
 sub applies { my ($self, $role) = @_; return $role =~ /^apply/ }
 

@@ -1,5 +1,5 @@
-# Built-in physical replication: each receiver is a standby, which accepts no writes. For the measure
-# synchronous.
+# Built-in physical replication: each receiver is a standby, which accepts no writes. For the measures
+# synchronous and quorum.
 package System::physical;
 
 use strict;
@@ -36,5 +36,11 @@ sub role
 
 # The name of the first receiver in synchronous_standby_names.
 sub synchronous { return 'b' }
+
+sub quorum_set
+{
+	my ($self, $origin) = @_;
+	$origin->standbys_set('ANY 1 (b, c)', 2);
+}
 
 1;

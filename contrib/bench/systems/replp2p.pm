@@ -49,6 +49,14 @@ sub donors_set
 	$cluster->sql('SELECT pg_reload_conf()');
 }
 
+# The origin becomes the leader.
+sub quorum_set
+{
+	my ($self, $origin, @receivers) = @_;
+	$_->standbys_set('replp2p', 1) foreach $origin, @receivers;
+	$origin->sql("SELECT replp2p.set_leader('$origin->{name}')");
+}
+
 sub synchronous { return 'replp2p' }
 sub finds_differences { return 1 }
 sub places_tables { return 1 }
