@@ -72,6 +72,16 @@ shows('progress', qr/oslo joins.* of \d tables/, 'a join');
 resume('oslo', 'join');
 is(program_stop($add)->{status}, 0, 'add also works for a group that was made with SQL');
 
+is(count('.leader'), 0, 'no node is marked as the leader');
+program_like([ qw(leader lisbon -d), $g->node('berlin')->connstr('postgres') ], 0, qr/is leading/, 'until the group has one');
+shows('verdict', qr/active, lisbon leads$/, 'the page names it');
+shows('picture', qr/lisbon: leader/, 'so does the picture');
+is(count('.leader'), 1, 'which marks one node');
+$browser->device(1200, 1060, 'light');
+$browser->screenshot('console-leader');
+$g->node($_)->stop('immediate') foreach 'lisbon', 'oslo';
+shows('verdict', qr/no leader at the moment/, 'the majority is lost');
+
 # Let a worker continue that stops at a crash point.
 sub resume
 {

@@ -44,6 +44,29 @@ replp2p_member:
         usage: "GAUGE"
         description: "Number of members of this name in this state"
 
+replp2p_leader:
+  query: |
+    SELECT (count(term) > 0)::int AS enabled, count(*) FILTER (WHERE leader) AS known,
+           replp2p.is_leader()::int AS self, coalesce(max(term), 0) AS term, count(*) FILTER (WHERE voter) AS voters
+    FROM replp2p.stat_members HAVING count(*) > 0
+  master: true
+  metrics:
+    - enabled:
+        usage: "GAUGE"
+        description: "1 if the group is to have a leader"
+    - known:
+        usage: "GAUGE"
+        description: "1 if this node knows a leader now"
+    - self:
+        usage: "GAUGE"
+        description: "1 if this node leads"
+    - term:
+        usage: "GAUGE"
+        description: "Number of the latest term, which rises with each election"
+    - voters:
+        usage: "GAUGE"
+        description: "Number of voters"
+
 replp2p_lag:
   query: |
     SELECT origin, sum(lag_transactions) AS transactions, extract(epoch FROM max(lag)) AS seconds,

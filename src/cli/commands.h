@@ -16,7 +16,7 @@ typedef struct Options
 	int count; /* 0: no limit */
 	int limit;
 	bool password, no_password;
-	bool dry_run, json, yes, evict, discard;
+	bool dry_run, json, yes, evict, discard, off;
 } Options;
 
 extern Options options;
@@ -40,6 +40,7 @@ int command_conflicts(void);
 int command_remove(void);
 int command_rejoin(void);
 int command_maintenance(void);
+int command_leader(void);
 int command_serve(void);
 
 #endif /* CLI_COMMANDS_H */

@@ -159,6 +159,7 @@ reader_receive(Reader *reader)
 		last = next;
 	}
 	PQclear(last);
+	reader->was_closed = PQstatus(reader->conn) != CONNECTION_OK;
 	return reader_close(reader);
 }
 
@@ -192,11 +193,12 @@ reader_run(Reader *reader, const char *sql, Args args)
 	return reader_receive(reader);
 }
 
-PGresult *
-reader_query(Reader *reader, const char *sql, Args args)
+static PGresult *
+reader_try(Reader *reader, const char *sql, Args args)
 {
 	PGresult *result;
 
+	reader->was_closed = false;
 	/* a server sends something to an idle client when it closes the connection */
 	if (reader->conn != NULL && poll(&(struct pollfd) {PQsocket(reader->conn), POLLIN}, 1, 0) != 0)
 		PQclear(reader_close(reader));
@@ -207,4 +209,16 @@ reader_query(Reader *reader, const char *sql, Args args)
 		return result;
 	PQclear(result);
 	return reader_run(reader, sql, args);
+}
+
+/* A node ends its sessions when it stops leading, and accepts new ones at once. */
+PGresult *
+reader_query(Reader *reader, const char *sql, Args args)
+{
+	PGresult *result = reader_try(reader, sql, args);
+
+	if (!reader->was_closed)
+		return result;
+	PQclear(result);
+	return reader_try(reader, sql, args);
 }

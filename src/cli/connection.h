@@ -41,6 +41,7 @@ typedef struct Reader
 {
 	char *dsn;
 	PGconn *conn;
+	bool was_closed; /* by the server, during the last query */
 } Reader;
 
 /* Run a query, and give up after a few seconds. Returns rows, or an error for result_message(). */

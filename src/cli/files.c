@@ -12,6 +12,7 @@
 
 EMBED(check_sql, "queries/check.sql");
 EMBED(settings_sql, "queries/settings.sql");
+EMBED(standby_sql, "queries/standby.sql");
 EMBED(join_progress_sql, "queries/join_progress.sql");
 EMBED(report_sql, "queries/report.sql");
 EMBED(summary_sql, "queries/summary.sql");

@@ -24,7 +24,7 @@ typedef struct Command
 	const char *takes; /* codes of its options, besides COMMON_OPTIONS */
 	const char *needs;
 	const char *summary;
-	const char *argument; /* for --help; NULL if it has none */
+	const char *argument; /* for --help; in brackets if it is optional; NULL if it has none */
 } Command;
 
 #define COMMON_OPTIONS "dhpUwW"
@@ -41,6 +41,8 @@ static const Command commands[] = {
 	{"verify", command_verify, "tnJ", "", "compare the tables and the schema of all nodes"},
 	{"repair", command_repair, "tFynJ", "t", "give a table here the rows of another node"},
 	{"conflicts", command_conflicts, "tMnJ", "", "show the latest conflicts of this node"},
+	{"leader", command_leader, "OnJ", "", "show, set or move the node that accepts all writes",
+	 "[NAME]"},
 	{"maintenance", command_maintenance, "nJ", "", "take this node out of service, or back",
 	 "on|off"},
 	{"rejoin", command_rejoin, "VPDynJ", "", "let a node that has lost its state join again"},
@@ -74,6 +76,7 @@ static const Option all_options[] = {
 	{'K', "count", "NUMBER", "exit after so many updates", .number = &options.count},
 	{'E', "evict", NULL, "evict the node even if it is running", .flag = &options.evict},
 	{'D', "discard", NULL, "discard the writes that only this node has", .flag = &options.discard},
+	{'O', "off", NULL, "let all nodes accept writes again", .flag = &options.off},
 	{'y', "yes", NULL, "do not ask for confirmation", .flag = &options.yes},
 	{'n', "dry-run", NULL, "print the SQL, and change nothing", .flag = &options.dry_run},
 	{'J', "json", NULL, "print the result as JSON", .flag = &options.json},
@@ -184,9 +187,9 @@ options_read(const Command *command, int argc, char **argv)
 			fail(hint, "command %s has no option --%s", command->name, option_of(code)->name);
 		option_store(option_of(code), optarg);
 	}
-	if (command->argument != NULL && optind == argc)
+	if (command->argument != NULL && command->argument[0] != '[' && optind == argc)
 		fail(hint, "command %s needs an argument: %s", command->name, command->argument);
-	if (command->argument != NULL)
+	if (command->argument != NULL && optind < argc)
 		options.argument = argv[optind++];
 	if (optind < argc)
 		fail(hint, "too many command-line arguments");

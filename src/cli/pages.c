@@ -100,6 +100,20 @@ page_ready(bool writes, const char *max_lag)
 	return page;
 }
 
+Page
+page_leader(void)
+{
+	PGresult *result = shared_query(&for_readiness, "SELECT WHERE replp2p.is_leader()", NO_ARGS);
+	Page page;
+
+	if (PQntuples(result) > 0)
+		page = page_text(200, "leader");
+	else
+		page = page_text(503, result_is_ok(result) ? "not the leader" : result_message(result));
+	PQclear(result);
+	return page;
+}
+
 /* pg_up has the meaning that prometheus-postgres-exporter gives it. */
 Page
 page_metrics(void)

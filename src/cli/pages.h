@@ -18,13 +18,15 @@ typedef struct Page
 /* Return a page with one line of text. */
 Page page_text(unsigned int status, const char *text);
 
-/* Name the node that /ready, /writable and /metrics describe. Call this first. */
+/* Name the node that /ready, /writable, /leader and /metrics describe. Call this first. */
 void pages_begin(char *dsn);
 /* Store a result of group_look() for the console. */
 void pages_update(const PGresult *look);
 
 /* Return whether the node is ready for clients. max_lag is an interval, or NULL. */
 Page page_ready(bool writes, const char *max_lag);
+/* Return whether the node leads its group. */
+Page page_leader(void);
 /* Return the node's metrics in the text format of Prometheus. */
 Page page_metrics(void);
 /* Return the last summary of the group. */

@@ -12,6 +12,15 @@
 
 #define LOOK_US 200000
 
+/* Moving the leader ends the sessions of clients, so the user must ask for that. */
+static void
+follower_require(Session *node, const char *name)
+{
+	if (sql_value(node, "SELECT 1 WHERE replp2p.is_leader()", NO_ARGS) != NULL)
+		fail("Run \"replp2p leader\" with the name of another node first.",
+			 "node \"%s\" is the leader", name);
+}
+
 int
 command_maintenance(void)
 {
@@ -23,6 +32,8 @@ command_maintenance(void)
 		fail("Use \"on\" or \"off\".", "invalid argument of command maintenance");
 	node = session_open(options.dbname);
 	name = node_require(node);
+	if (is_on)
+		follower_require(node, name);
 	node->progress = "SELECT 'waiting for node ' || held_by, NULL FROM replp2p.stat_log WHERE "
 					 "held_by IS NOT NULL";
 	sql_change(node, psprintf("SELECT replp2p.set_maintenance(%s)", is_on ? "true" : "false"),
@@ -72,6 +83,7 @@ node_leave(Session *node)
 	if (options.evict)
 		fail("Connect to another member, and name this one with --name.",
 			 "a node cannot evict itself");
+	follower_require(node, name);
 	if (phase != NULL && strcmp(phase, "leaving") != 0)
 	{
 		if (!is_active)

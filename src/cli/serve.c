@@ -73,6 +73,8 @@ page_find(struct MHD_Connection *client, const char *method, const char *path)
 		return page_text(405, "this server only reads");
 	if (strcmp(path, "/ready") == 0 || strcmp(path, "/writable") == 0)
 		return readiness_check(client, strcmp(path, "/writable") == 0);
+	if (strcmp(path, "/leader") == 0)
+		return page_leader();
 	if (is_rebound(client))
 		return page_text(403, "the header Host must be localhost or an IP address");
 	if (strcmp(path, "/metrics") == 0)

@@ -178,6 +178,19 @@ session_open(const char *dbname)
 	return session_require(session_try(dsn_from_options(dbname), true));
 }
 
+Session *
+superuser_open(const char *dbname)
+{
+	Session *session = session_open(dbname);
+
+	if (strcmp(sql_value(session, "SHOW is_superuser", NO_ARGS), "on") != 0)
+		fail("Connect as a superuser, for example with \"user=postgres\".",
+			 "role \"%s\" is not a superuser at %s", PQuser(session->conn), session_place(session));
+	if (sql_value(session, "SELECT 1 WHERE pg_is_in_recovery()", NO_ARGS) != NULL)
+		fail("Connect to its primary.", "the server at %s is a standby", session_place(session));
+	return session;
+}
+
 char *
 session_place(const Session *session)
 {
@@ -265,7 +278,8 @@ result_require(PGresult *result)
 		pg_log_error_hint(
 			"Connect as a superuser. To watch a group, a member of pg_monitor suffices.");
 	else if (state[0] == '\0' || strncmp(state, "57P", 3) == 0)
-		pg_log_error_hint("Run the command again when the server is back.");
+		pg_log_error_hint(
+			"Run the command again when the server is back, or the leader has changed.");
 	exit(failure_status);
 }
 
@@ -326,4 +340,12 @@ outcome_print(Session *session, const char *node, const char *state)
 	else if (node != NULL)
 		pg_log_info("node \"%s\" is %s", text_clean(node), state);
 	return EXIT_SUCCESS;
+}
+
+void
+action_await(Session *session, const char *node, const char *state)
+{
+	if (options.json)
+		(void) outcome_print(session, node, state);
+	exit(EXIT_ACTION);
 }

@@ -32,6 +32,8 @@ bool session_is_down(const Session *session);
 Session *session_require(Session *session);
 /* Connect by dsn_from_options(). */
 Session *session_open(const char *dbname);
+/* Likewise, and exit unless this is a superuser on a primary. */
+Session *superuser_open(const char *dbname);
 /* Return "host:port/database", for messages. */
 char *session_place(const Session *session);
 
@@ -60,5 +62,7 @@ const char *sql_literal(const Session *session, const char *text);
 
 /* Print the final message of a command, or with --json, an object. Returns EXIT_SUCCESS. */
 int outcome_print(Session *session, const char *node, const char *state);
+/* Exit with EXIT_ACTION, because the user must do what was printed. */
+__attribute__((noreturn)) void action_await(Session *session, const char *node, const char *state);
 
 #endif /* CLI_SESSION_H */

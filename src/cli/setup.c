@@ -12,21 +12,9 @@
 #include "output.h"
 #include "peers.h"
 #include "session.h"
+#include "settings.h"
 
 #define PEER_ROLE "replp2p_peer"
-
-static Session *
-superuser_open(const char *dbname)
-{
-	Session *session = session_open(dbname);
-
-	if (strcmp(sql_value(session, "SHOW is_superuser", NO_ARGS), "on") != 0)
-		fail("Connect as a superuser, for example with \"user=postgres\".",
-			 "role \"%s\" is not a superuser at %s", PQuser(session->conn), session_place(session));
-	if (sql_value(session, "SELECT 1 WHERE pg_is_in_recovery()", NO_ARGS) != NULL)
-		fail("Connect to its primary.", "the server at %s is a standby", session_place(session));
-	return session;
-}
 
 /* Return a column of replp2p.local_node, or NULL. Unlike the views, it needs no workers. */
 static const char *
@@ -75,49 +63,6 @@ is_created(Session *node, Session *via)
 	return name != NULL;
 }
 
-/* Exit, because the user must do what was printed. */
-static void
-action_await(Session *node, const char *state)
-{
-	if (options.json)
-		(void) outcome_print(node, options.name, state);
-	exit(EXIT_ACTION);
-}
-
-/* Store the settings that a node needs. If there are any, ask for a restart. */
-static void
-settings_prepare(Session *node)
-{
-	const PGresult *settings = sql_rows(node, settings_sql, NO_ARGS);
-
-	for (int i = 0; i < PQntuples(settings); i++)
-	{
-		sql_change(node, PQgetvalue(settings, i, 0), NO_ARGS);
-		if (!options.dry_run)
-			pg_log_info("%s", PQgetvalue(settings, i, 0));
-	}
-	if (PQntuples(settings) == 0)
-		return;
-	if (options.dry_run)
-	{
-		puts("-- restart the server");
-		return;
-	}
-	if (sql_value(node, "SELECT 1 FROM pg_stat_replication", NO_ARGS) != NULL)
-		pg_log_warning("if this server has standbys, give them the same settings first");
-	pg_log_info("these settings need a restart of the server at %s:", session_place(node));
-	fprintf(stderr, "\n%s\n\n",
-			sql_value(node,
-					  "SELECT coalesce('sudo pg_ctlcluster ' || array_to_string(regexp_match("
-					  "  file, '^/etc/postgresql/([^/]+)/([^/]+)/'), ' ') || ' restart',"
-					  " format('pg_ctl restart -D %L  # as the user that runs it', "
-					  "current_setting('data_directory')))"
-					  " FROM current_setting('config_file') file",
-					  NO_ARGS));
-	pg_log_info("then run this command again");
-	action_await(node, "needs restart");
-}
-
 /* Print what the server says against a new node, and exit if that is CRITICAL. */
 static void
 preflight_run(Session *node)
@@ -148,7 +93,11 @@ server_prepare(Session *node, Session *via)
 		NULL)
 		fail("Install its package on that machine, or run \"make install\" there.",
 			 "replp2p is not installed for the server at %s", session_place(node));
-	settings_prepare(node);
+	if (!settings_prepare(node, via != NULL && node_column(via, "term") != NULL))
+	{
+		pg_log_info("then run this command again");
+		action_await(node, options.name, "needs restart");
+	}
 	sql_change(node, "CREATE EXTENSION IF NOT EXISTS replp2p", NO_ARGS);
 	peer_role_prepare(node, via, dsn);
 	if (options.dry_run)
@@ -156,14 +105,30 @@ server_prepare(Session *node, Session *via)
 	if (!peers_can_connect(node, via, dsn))
 	{
 		pg_log_info("then run \"SELECT pg_reload_conf()\" there, and this command again");
-		action_await(node, "needs pg_hba.conf");
+		action_await(node, options.name, "needs pg_hba.conf");
 	}
 	preflight_run(node);
 	pg_log_info("other nodes will connect by \"%s\"", dsn);
 	return dsn;
 }
 
-static int
+/* Let a new node of a group with a leader be able to lead. */
+static void
+candidate_prepare(Session *node)
+{
+	if (options.dry_run ? options.role != NULL && strcmp(options.role, "peer") != 0
+						: !standby_is_missing(node))
+		return;
+	if (!standby_is_possible(node))
+	{
+		pg_log_info("then run this command again; the node is active, but cannot lead yet");
+		action_await(node, options.name, "needs settings");
+	}
+	if (!standby_add(node))
+		exit(failure_status);
+}
+
+static void
 ready_await(Session *node)
 {
 	interrupt_hint =
@@ -171,7 +136,6 @@ ready_await(Session *node)
 	node->progress = join_progress_sql;
 	sql_change(node, "SELECT replp2p.wait_for_ready('20 days')", NO_ARGS);
 	node->progress = NULL;
-	return outcome_print(node, stored_column(node, "node_name"), "active");
 }
 
 int
@@ -184,7 +148,8 @@ command_init(void)
 				   psprintf("SELECT replp2p.create_group(%s, %s)", sql_literal(node, options.name),
 							sql_literal(node, server_prepare(node, NULL))),
 				   NO_ARGS);
-	return ready_await(node);
+	ready_await(node);
+	return outcome_print(node, options.name, "active");
 }
 
 /* Exit if the join would fail. The server checks again, but only after a restart. */
@@ -222,17 +187,12 @@ join_check(Session *node, Session *via)
 			 "database %s does not have the encoding of the group", session_place(node));
 }
 
-int
-command_add(void)
+static void
+join_begin(Session *node, Session *via)
 {
-	Session *node = superuser_open(options.dbname);
-	Session *via = superuser_open(options.via);
 	const char *dsn;
 	const char *invite;
 
-	(void) node_require(via);
-	if (is_created(node, via))
-		return ready_await(node);
 	join_check(node, via);
 	dsn = server_prepare(node, via);
 	invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
@@ -242,7 +202,22 @@ command_add(void)
 						sql_literal(node, options.role ? options.role : "peer"),
 						sql_literal(node, options.copy)),
 			   ARGS(invite));
-	return ready_await(node);
+}
+
+/* The session of via can end during the join, if that node stops leading. */
+int
+command_add(void)
+{
+	Session *node = superuser_open(options.dbname);
+	Session *via = superuser_open(options.via);
+
+	(void) node_require(via);
+	if (!is_created(node, via))
+		join_begin(node, via);
+	ready_await(node);
+	if (node_column(options.dry_run ? via : node, "term") != NULL)
+		candidate_prepare(node);
+	return outcome_print(node, options.name, "active");
 }
 
 int
@@ -271,11 +246,15 @@ command_rejoin(void)
 				   sql_literal(node, peer_dsn_override(dsn)),
 				   options.discard ? "discard" : "publish");
 	if (sql_is_printed(node, sql))
-		return ready_await(node);
+	{
+		ready_await(node);
+		return EXIT_SUCCESS;
+	}
 	result = sql_try(node, sql, (Args) {via != NULL, &invite});
 	if (strstr(result_message(result), "there is nothing to do") == NULL)
 		result_require(result);
-	(void) ready_await(node);
+	ready_await(node);
+	(void) outcome_print(node, stored_column(node, "node_name"), "active");
 	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
 				  NO_ARGS) != NULL)
 		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");

@@ -56,7 +56,18 @@ function groupBy(items, field) {
 	return [...groups];
 }
 
-const stateOf = node => node.state === 'active' && node.role !== 'relay' && node.ready === false ? 'not ready' : node.state;
+function stateOf(node) {
+	if (node.leader && node.ready)
+		return 'leader';
+	return node.state === 'active' && node.role !== 'relay' && node.ready === false ? 'not ready' : node.state;
+}
+
+function leaderText(nodes) {
+	const leader = nodes.find(node => node.leader);
+	if (leader)
+		return `, ${leader.node_name} leads`;
+	return nodes.some(node => node.term != null) ? ', no leader at the moment' : '';
+}
 
 //
 // The picture: nodes on a circle, with those of one location next to one another
@@ -85,7 +96,7 @@ function cutDraw(from, to) {
 
 function nodeDraw(node, {x, y}) {
 	const state = stateOf(node);
-	return svg('g', {class: `node ${state === 'unreachable' ? 'CRITICAL' : node.health}`},
+	return svg('g', {class: `node ${state === 'unreachable' ? 'CRITICAL' : node.health}${node.leader ? ' leader' : ''}`},
 		svg('title', {}, `${node.node_name}: ${state}, ${node.health}`),
 		svg('circle', {cx: x, cy: y, r: NODE_RADIUS}),
 		svg('text', {class: 'name', x, y: y - 8}, shorten(node.node_name, 10)),
@@ -184,7 +195,8 @@ function findingsShow({findings, nodes}) {
 	const worst = findings[0]?.status ?? 'OK';
 
 	document.title = `${worst} · replp2p`;
-	show('verdict', badge(worst), `${nodes.filter(node => node.state === 'active').length} of ${nodes.length} nodes active`);
+	show('verdict', badge(worst), `${nodes.filter(node => node.state === 'active').length} of ${nodes.length} nodes active`,
+		leaderText(nodes));
 	show('findings', findings.length === 0 ? note('No node has found anything that needs attention.') : findings.map(f =>
 		html('article', {}, html('p', {}, badge(f.status), html('b', {}, `${f.node_name}: `), f.detail), note(f.hint ?? ''))));
 }

@@ -10,6 +10,11 @@ WITH samples (subject, sample) AS (
 		SELECT node_name, state, count(*) AS count FROM replp2p.stat_members
 		WHERE state NOT IN ('left', 'evicted') GROUP BY 1, 2) r
 	UNION ALL
+	SELECT 'leader', to_jsonb(r) FROM (
+		SELECT (count(term) > 0)::int AS enabled, count(*) FILTER (WHERE leader) AS known,
+			replp2p.is_leader()::int AS self, coalesce(max(term), 0) AS term, count(*) FILTER (WHERE voter) AS voters
+		FROM replp2p.stat_members HAVING count(*) > 0) r
+	UNION ALL
 	SELECT 'lag', to_jsonb(r) FROM (
 		SELECT origin, sum(lag_transactions) AS transactions, extract(epoch FROM max(lag)) AS seconds,
 			sum(transactions_applied) AS transactions_applied, sum(changes_applied) AS changes_applied,
@@ -37,6 +42,11 @@ WITH samples (subject, sample) AS (
 	('health', 'findings', 'gauge', 'Number of findings of the check'),
 	('health', 'age_seconds', 'gauge', 'Age of the oldest of them'),
 	('member', 'count', 'gauge', 'Number of members of this name in this state'),
+	('leader', 'enabled', 'gauge', '1 if the group is to have a leader'),
+	('leader', 'known', 'gauge', '1 if this node knows a leader now'),
+	('leader', 'self', 'gauge', '1 if this node leads'),
+	('leader', 'term', 'gauge', 'Number of the latest term, which rises with each election'),
+	('leader', 'voters', 'gauge', 'Number of voters'),
 	('lag', 'transactions', 'gauge', 'Transactions that are not applied on this node yet'),
 	('lag', 'seconds', 'gauge', 'Age of the oldest of them'),
 	('lag', 'transactions_applied', 'counter', 'Transactions applied'),

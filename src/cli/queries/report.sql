@@ -1,6 +1,6 @@
 -- What one node knows. A row for each member, with its dsn. The first one is the node itself, and has its report.
 WITH members AS (
-	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location,
+	SELECT node_id, state, self, dsn, role, nullif(location, '') AS location, leader, voter, term,
 		CASE WHEN count(*) OVER (PARTITION BY node_name) = 1 THEN node_name::text ELSE node_id END AS node_name
 	FROM replp2p.stat_members WHERE self OR state NOT IN ('left', 'evicted')
 ), origins AS (
@@ -16,6 +16,8 @@ SELECT dsn, CASE WHEN self THEN jsonb_build_object(
 		'time', extract(epoch FROM now()),
 		'ready', replp2p.is_ready(),
 		'writable', replp2p.is_ready(true),
+		'leader', CASE WHEN term IS NOT NULL THEN replp2p.is_leader() END,
+		'term', term,
 		'lag_seconds', (SELECT coalesce(max(lag_seconds), 0) FROM origins),
 		'lag_transactions', (SELECT coalesce(sum(lag_transactions), 0) FROM origins),
 		'written', (SELECT seq FROM replp2p.stat_capture),

@@ -1,11 +1,12 @@
 -- The commands that a server needs before a restart lets it have a node; no rows if it can have one.
--- Values that the configuration files have for the next start are kept.
+-- Values that the configuration files have for the next start are kept. $1: the group is to have a leader.
 WITH settings AS (
 	SELECT name, setting AS running, coalesce((SELECT f.setting FROM pg_file_settings f
 		WHERE lower(f.name) = s.name ORDER BY seqno DESC LIMIT 1), setting) AS planned
 	FROM pg_settings s
 ), limits (name, needed, ample) AS (
-	VALUES ('max_worker_processes', 8, 24), ('max_replication_slots', 4, 64), ('max_active_replication_origins', 4, 64)
+	VALUES ('max_worker_processes', CASE WHEN $1 THEN 9 ELSE 8 END, 24),
+		('max_replication_slots', 4, 64), ('max_active_replication_origins', 4, 64)
 ), wanted (name, value, is_needed) AS (
 	SELECT name, 'logical', true FROM settings WHERE name = 'wal_level' AND running <> 'logical'
 	UNION ALL

@@ -1,0 +1,202 @@
+/*
+ * leader.c
+ *	  The command leader, which shows, sets or moves the leader, or switches it off.
+ *
+ * To switch it on, the program prepares the servers of all members, and for a move that of the new
+ * leader. synchronous_standby_names lets commits wait even without a leader. So it is set last, and
+ * taken back if the group refuses the leader.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "group.h"
+#include "output.h"
+#include "settings.h"
+
+#define MIN_VOTERS 3
+
+/* The name of the leader, the state, and both as JSON. $1 is the result of summary.sql. */
+static const char leader_sql[] =
+	"SELECT node_name, state, to_jsonb(r) FROM ("
+	" SELECT (array_agg(node_name ORDER BY term DESC) FILTER (WHERE leader))[1] AS node_name,"
+	"  CASE bool_or(leader) WHEN true THEN 'leading' WHEN false THEN 'electing' ELSE 'off' END"
+	"  AS state, max(term) AS term"
+	" FROM jsonb_to_recordset($1::jsonb -> 'nodes') AS (node_name text, leader bool, term int8)) r";
+
+typedef struct Server
+{
+	Session *session; /* NULL ends an array */
+	bool is_changed;  /* by standby_add() */
+} Server;
+
+static int
+leader_show(void)
+{
+	Group *group = group_open();
+	const char *failure = group_failure(group_look(group));
+	const PGresult *row;
+	bool is_electing;
+
+	if (failure != NULL)
+		fail("Connect to a node that is running.", "%s", failure);
+	row = result_require(group_query(group, leader_sql));
+	is_electing = strcmp(PQgetvalue(row, 0, 1), "electing") == 0;
+	if (options.json)
+		puts(PQgetvalue(row, 0, 2));
+	else if (!PQgetisnull(row, 0, 0))
+		puts(text_clean(PQgetvalue(row, 0, 0)));
+	else if (is_electing)
+		pg_log_warning("no node leads at the moment: see \"replp2p health\"");
+	else
+		pg_log_info("the leader is switched off");
+	return is_electing ? EXIT_ACTION : EXIT_SUCCESS;
+}
+
+/* Exit if no setting could help. The server checks again, but only after the changes. */
+static void
+candidate_check(Session *node, const char *name)
+{
+	const PGresult *found = sql_rows(
+		node,
+		"SELECT min(role) FILTER (WHERE $1::text IN (node_name, node_id)), count(*), max(term)"
+		" FROM replp2p.stat_members WHERE state NOT IN ('left', 'evicted')",
+		ARGS(name));
+
+	if (PQgetisnull(found, 0, 0))
+		fail("See \"replp2p status\".", "the group has no node \"%s\"", name);
+	if (strcmp(PQgetvalue(found, 0, 0), "peer") != 0)
+		fail("Choose a node with the role peer.", "node \"%s\" cannot lead: its role is %s", name,
+			 PQgetvalue(found, 0, 0));
+	if (PQgetisnull(found, 0, 2) && strtol(PQgetvalue(found, 0, 1), NULL, 10) < MIN_VOTERS)
+		fail("Add a node. \"replp2p add --role=relay\" is enough.",
+			 "a leader needs at least %d nodes", MIN_VOTERS);
+}
+
+/* Connect to the servers that may need settings. set_leader() judges those that are left out. */
+static Server *
+servers_open(Session *node, const char *name)
+{
+	const PGresult *members =
+		sql_rows(node,
+				 "SELECT node_name, node_id, dsn, self FROM replp2p.stat_members"
+				 " WHERE state NOT IN ('left', 'evicted')"
+				 " AND (term IS NULL OR $1::text IN (node_name, node_id)) ORDER BY 1",
+				 ARGS(name));
+	Server *servers = pg_malloc0((PQntuples(members) + 1) * sizeof(Server));
+	int n = 0;
+
+	for (int i = 0; i < PQntuples(members); i++)
+	{
+		Session *member =
+			PQgetvalue(members, i, 3)[0] == 't'
+				? node
+				: session_try(dsn_for_member(node->dsn, PQgetvalue(members, i, 2)), true);
+		const char *id = session_is_open(member) ? node_column(member, "node_id") : NULL;
+
+		if (id != NULL && strcmp(id, PQgetvalue(members, i, 1)) == 0)
+			servers[n++].session = member;
+		else
+			pg_log_warning("could not log in to node \"%s\", to check its settings",
+						   text_clean(PQgetvalue(members, i, 0)));
+	}
+	return servers;
+}
+
+/* Print all that the user must do first, and exit if there is anything. */
+static void
+servers_check(const Server *servers, Session *node, const char *name)
+{
+	const char *state = NULL;
+
+	for (const Server *server = servers; server->session != NULL; server++)
+	{
+		if (!settings_prepare(server->session, true) && state == NULL)
+			state = "needs restart";
+		if (standby_is_missing(server->session) && !standby_is_possible(server->session))
+			state = "needs settings";
+	}
+	if (state == NULL)
+		return;
+	pg_log_info("then run this command again");
+	action_await(node, name, state);
+}
+
+static void
+servers_restore(const Server *servers)
+{
+	for (const Server *server = servers; server->session != NULL; server++)
+	{
+		/* despite an error, the group can have a leader, which needs the setting */
+		if (server->is_changed && node_column(server->session, "term") == NULL)
+			standby_remove(server->session);
+	}
+}
+
+static bool
+servers_change(Server *servers)
+{
+	for (Server *server = servers; server->session != NULL; server++)
+	{
+		if (!standby_is_missing(server->session))
+			continue;
+		if (!standby_add(server->session))
+			return false;
+		server->is_changed = true;
+	}
+	return true;
+}
+
+static int
+leader_set(Session *node, const char *name)
+{
+	const char *sql = psprintf("SELECT replp2p.set_leader(%s)", sql_literal(node, name));
+	const PGresult *result;
+	Server *servers;
+
+	candidate_check(node, name);
+	servers = servers_open(node, name);
+	servers_check(servers, node, name);
+	if (servers_change(servers))
+	{
+		if (sql_is_printed(node, sql))
+			return EXIT_SUCCESS;
+		result = sql_try(node, sql, NO_ARGS);
+		if (result_is_ok(result))
+			return outcome_print(node, name, "leading");
+		message_print(PG_LOG_ERROR, result);
+	}
+	servers_restore(servers);
+	return EXIT_FAILURE;
+}
+
+/* The setting stays, because the user may have had synchronous commits before. */
+static int
+leader_switch_off(Session *node)
+{
+	bool was_on = node_column(node, "term") != NULL;
+
+	sql_change(node, "SELECT replp2p.set_leader()", NO_ARGS);
+	if (options.dry_run)
+		return EXIT_SUCCESS;
+	pg_log_info("the leader is switched off");
+	if (was_on)
+	{
+		pg_log_warning("commits still wait for another node");
+		pg_log_warning_hint("To end that, clear synchronous_standby_names on each server.");
+	}
+	return outcome_print(node, NULL, "off");
+}
+
+int
+command_leader(void)
+{
+	Session *node;
+
+	if (options.off && options.argument != NULL)
+		fail("Leave out one of them.", "command leader takes either a name or --off");
+	if (!options.off && options.argument == NULL)
+		return leader_show();
+	node = superuser_open(options.dbname);
+	(void) node_require(node);
+	return options.off ? leader_switch_off(node) : leader_set(node, options.argument);
+}

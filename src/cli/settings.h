@@ -1,0 +1,22 @@
+/*
+ * settings.h
+ *	  The settings that the server of a node needs.
+ */
+#ifndef CLI_SETTINGS_H
+#define CLI_SETTINGS_H
+
+#include "session.h"
+
+/* Store the missing settings. Returns false after it has asked for a restart. */
+bool settings_prepare(Session *node, bool for_leader);
+
+/* Return whether a node could lead, but its synchronous_standby_names lacks replp2p. */
+bool standby_is_missing(Session *node);
+/* Return whether standby_add() can work. Otherwise, print what the user must change. */
+bool standby_is_possible(Session *node);
+/* Set synchronous_standby_names. Returns false after it has printed an error, and undone that. */
+bool standby_add(Session *node);
+/* Undo standby_add(). */
+void standby_remove(Session *node);
+
+#endif /* CLI_SETTINGS_H */
