@@ -60,8 +60,9 @@ ok($g->eventually($former, q{SELECT bool_or(detail ~ 'schema') FROM replp2p.heal
 $g->sql($former, 'SET replp2p.replicate_ddl = off; ALTER TABLE item DROP more');
 is_undone('until it is undone');
 
-($former, $leader) = void_commit('CREATE TABLE more (id int PRIMARY KEY); INSERT INTO more VALUES (1)');
-$g->sql($leader, 'CREATE TABLE more (id int PRIMARY KEY); INSERT INTO more VALUES (2)');
+my $migration = 'CREATE TABLE draft (id int); CREATE INDEX ON draft (id); ALTER TABLE draft RENAME TO more';
+($former, $leader) = void_commit("$migration; INSERT INTO more VALUES (1)");
+$g->sql($leader, "BEGIN; $migration; INSERT INTO more VALUES (2); ALTER TABLE more RENAME id TO n; COMMIT");
 is_undone('or repeated on the leader');
 is($g->sql($former, 'TABLE more'), 2, 'with the rows of the leader');
 

@@ -62,6 +62,9 @@
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 
+/* SQL: how the conflict history introduces a command that only the former member has run. */
+#define UNSENT_COMMAND "'the group lacks: '"
+
 #define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
 
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
@@ -338,11 +341,27 @@ rp_join_unsent_commands_save(RpJoin *join)
 			"  NOT IN (SELECT string_to_table($1, ' ')) RETURNING xid, number, command)"
 			" INSERT INTO replp2p.conflict_history"
 			" (relation, conflict_type, resolution, message, unsent)"
-			" SELECT 0, 'replaced', 'apply_remote', 'the group lacks: ' || command, ''"
+			" SELECT 0, 'replaced', 'apply_remote', " UNSENT_COMMAND " || command, ''"
 			" FROM unsent ORDER BY xid, number",
 			SPI_OK_INSERT, &arg, 1) > 0)
 		state_forget();
 	rp_join_write_commit(join);
+}
+
+/*
+ * Return whether a command repeats an unsent one, as a client does that has got no answer. The
+ * group then no longer lacks that one.
+ */
+static bool
+repetition_take(const RpSchemaLine *line)
+{
+	RpArg command = rp_arg_text(line->command);
+
+	return rp_catalog_execute(
+			   "DELETE FROM replp2p.conflict_history WHERE id = (SELECT min(id)"
+			   " FROM replp2p.conflict_history WHERE relation = 0 AND " RP_UNSENT_ENTRIES
+			   " AND message = " UNSENT_COMMAND " || $1)",
+			   SPI_OK_DELETE, &command, 1) > 0;
 }
 
 /*
@@ -403,6 +422,8 @@ rp_join_replay(RpJoin *join, const char *difference)
 		bool is_about_roles = rp_command_is_about_roles(line->raw->stmt);
 		bool is_refresh = IsA(line->raw->stmt, RefreshMatViewStmt);
 
+		if (repetition_take(line) && !is_about_roles && !is_refresh)
+			continue;
 		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
 			continue;
 		if (!is_refresh && !is_about_roles)
