@@ -435,7 +435,8 @@ CREATE TABLE replp2p.included_tables (
 -- Tables that may differ between the nodes (src/pg/conflict/doubts.c). A join copies it.
 CREATE TABLE replp2p.doubted_tables (
 	relation regclass PRIMARY KEY,
-	doubted_at timestamptz NOT NULL
+	doubted_at timestamptz NOT NULL,
+	has_skipped boolean NOT NULL DEFAULT false	-- a change, while the group had a leader
 );
 
 -- New columns for which this node has yet to send values (src/pg/apply/column_values.c).

@@ -50,6 +50,7 @@
 #include "apply/overdue.h"
 #include "conflict/indexes.h"
 #include "node/conflict_counts.h"
+#include "node/leadership.h"
 #include "rows/row_image.h"
 #include "rows/search_path.h"
 #include "rows/values.h"
@@ -692,6 +693,14 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped");
+	/* leader/takeover.c */
+	if (rp_election_runs(txn->node))
+		(void) rp_catalog_run(
+			"INSERT INTO replp2p.doubted_tables SELECT oid, clock_timestamp(), true"
+			" FROM replp2p.skipped_changes JOIN pg_class ON oid = ANY (relation || more_relations)"
+			" WHERE slot = $1 AND seq = $2 AND change = $3 ON CONFLICT (relation)"
+			" DO UPDATE SET doubted_at = excluded.doubted_at, has_skipped = true",
+			SPI_OK_INSERT, args, 3);
 	rp_catalog_close(&catalog);
 	txn->changes++;
 }

@@ -524,6 +524,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	if (!plain || capture->appended)
 		capture->repeatable = false;
 	capture->appended = true;
+	rp_life_sign(capture->node, &capture->node->leadership->capture_us);
 	if (capture->oldest_seq == 0)
 		capture->oldest_seq = span.first_seq;
 	pg_atomic_fetch_add_u64(&stats->captured_bytes, batch.raw_length);

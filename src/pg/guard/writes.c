@@ -27,6 +27,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "parser/parsetree.h"
+#include "replication/logicalworker.h"
 #include "rewrite/rewriteDefine.h"
 #include "storage/lock.h"
 #include "tcop/utility.h"
@@ -307,6 +308,9 @@ static void
 locks_check(const RpWriteRefusal *refusal)
 {
 	const LockData *locks = GetLockStatusData();
+	/* a subscription also truncates without a statement */
+	LOCKMASK writes =
+		LOCKBIT_ON(RowExclusiveLock) | (IsLogicalWorker() ? LOCKBIT_ON(AccessExclusiveLock) : 0);
 
 	for (int i = 0; i < locks->nelements; i++)
 	{
@@ -314,7 +318,7 @@ locks_check(const RpWriteRefusal *refusal)
 		Oid relid = lock->locktag.locktag_field2;
 
 		if (lock->pid == MyProcPid && lock->locktag.locktag_type == LOCKTAG_RELATION &&
-			(lock->holdMask & LOCKBIT_ON(RowExclusiveLock)) != 0 && relid >= FirstNormalObjectId &&
+			(lock->holdMask & writes) != 0 && relid >= FirstNormalObjectId &&
 			get_rel_relkind(relid) == RELKIND_RELATION &&
 			get_rel_namespace(relid) != rp_schema_oid())
 			table_check(relid, refusal);

@@ -4,8 +4,11 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
+
 #include "health/check_leader.h"
 #include "health/kinds.h"
+#include "leader/takeover.h"
 #include "leader/vote.h"
 #include "node/join_progress.h"
 
@@ -32,7 +35,10 @@ rp_check_leader(RpCheckup *checkup)
 	const P2pHistory *history = &outcome->record.history;
 	P2pObstacle obstacle = outcome->obstacle;
 	int leader = rp_leader_slot(node, outcome);
+	const char *hindrance = gate.duty == P2P_DUTY_FOLLOWING ? rp_takeover_hindrance() : NULL;
 
+	if (!IsolationUsesXactSnapshot())
+		node->leadership->lacks_rows = hindrance != NULL;
 	if (gate.duty == P2P_DUTY_FREE)
 		return;
 	if (gate.duty == P2P_DUTY_VOID)
@@ -53,7 +59,8 @@ rp_check_leader(RpCheckup *checkup)
 								 rp_name_quoted(checkup->view->members[leader].m.name));
 	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
 		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
-	if (!rp_obstacle_is_intended(obstacle))
+	if (!rp_obstacle_is_intended(obstacle) || (obstacle == P2P_CAN_LEAD && hindrance != NULL))
 		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
-				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
+				 (RpFacts) {.more = rp_because(hindrance != NULL ? hindrance
+																 : rp_obstacle_text(obstacle))});
 }

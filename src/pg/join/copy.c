@@ -89,6 +89,7 @@
 #include "membership/numbers.h"
 #include "membership/sent_mark.h"
 #include "node/join_progress.h"
+#include "node/leadership.h"
 #include "node/names.h"
 #include "node/worker.h"
 #include "rows/replicated.h"
@@ -307,7 +308,9 @@ copy_complete(RpJoin *join, List *statements)
 	rp_numbers_use(true);
 	rp_join_plan_forget();
 	rp_sent_mark_begin();
-	(void) rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0);
+	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
+		pg_atomic_write_u64(&join->node->leadership->sound_xid,
+							U64FromFullTransactionId(GetTopFullTransactionId()));
 	copy_commit(join);
 	MemoryContextSwitchTo(join->memory);
 }

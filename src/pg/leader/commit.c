@@ -23,6 +23,7 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "replication/syncrep.h"
+#include "storage/ipc.h"
 #include "storage/pmsignal.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc_tables.h"
@@ -140,8 +141,11 @@ commit_begin(bool prepares)
 	RpGate gate;
 
 	tenure = 0;
+	/* it drops its temporary objects, and no signal would end its wait */
+	if (proc_exit_inprogress && rp_sync_is_wanted())
+		synchronous_commit = Min(synchronous_commit, SYNCHRONOUS_COMMIT_LOCAL_FLUSH);
 	/* without WAL, it has written only temporary and unlogged tables */
-	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || XactLastRecEnd == 0 ||
+	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || (XactLastRecEnd == 0 && !prepares) ||
 		(node = rp_client_node()) == NULL || (gate = gate_pass()).duty == P2P_DUTY_FREE)
 		return;
 	if (prepares)

@@ -2,7 +2,8 @@
  * links.c
  *	  The leader worker's links, and when it sends a ballot on each.
  *
- * Only a leader, and a node that hears none, has links. Each carries one request at a time:
+ * All nodes keep their links, since clients may take all connections when the leader fails. But
+ * only a leader, and a node that hears none, send more than one request in a lease:
  *
  *	  news			 A new term or duty is sent at once.
  *	  commits		 A leader asks a voter again as soon as its last vote is chosen. That request
@@ -112,7 +113,7 @@ awaits_next_vote(const Member *member, const P2pBallot *ballot)
 }
 
 int64
-rp_ballots_send(RpNode *node, P2pBallot *ballot, int64 lease_us)
+rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us)
 {
 	int64 now_us = rp_monotonic_us();
 	int64 heartbeat_us = lease_us / HEARTBEATS_PER_LEASE;
@@ -125,14 +126,16 @@ rp_ballots_send(RpNode *node, P2pBallot *ballot, int64 lease_us)
 		return now_us + lease_us;
 	}
 	news_note(ballot, now_us);
-	interval_us = Min(Max((now_us - news_us) / 4, SHORTEST_INTERVAL_US), heartbeat_us);
+	interval_us =
+		!speaks ? lease_us : Min(Max((now_us - news_us) / 4, SHORTEST_INTERVAL_US), heartbeat_us);
 	for (Member *member = members; member < members + nmembers; member++)
 	{
 		bool waits = awaits_next_vote(member, ballot);
 		StringInfoData request;
 
 		if (member->link == NULL || member->link->state != RP_LINK_READY ||
-			(!waits && member->sent_us >= news_us && now_us < member->sent_us + interval_us / 2))
+			(!waits && (member->sent_us >= news_us || !speaks) &&
+			 now_us < member->sent_us + interval_us / 2))
 			continue;
 		ballot->wait_ms = waits ? (uint32) (heartbeat_us / 1000) : 0;
 		ballot->known_length = member->length;

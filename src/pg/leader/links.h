@@ -11,9 +11,9 @@
 
 /*
  * Send this node's ballot to the members whose turn it is. NULL closes all links. Returns the
- * monotonic time at which the next call is due.
+ * monotonic time at which the next call is due. `speaks` is the result of p2p_terms_speaks().
  */
-int64 rp_ballots_send(RpNode *node, P2pBallot *ballot, int64 lease_us);
+int64 rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us);
 /* Wait for replies or the latch, at most until the monotonic time until_us, and take the replies.
  */
 void rp_ballots_receive(RpNode *node, int64 until_us);

@@ -13,6 +13,7 @@
 #include <signal.h>
 
 #include "miscadmin.h"
+#include "replication/syncrep.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
 
@@ -36,43 +37,51 @@ rp_session(void)
 	Assert(MyProc - ProcGlobal->allProcs < MaxBackends);
 	own = &rp_shared->sessions[MyProc - ProcGlobal->allProcs];
 	own->dboid = MyDatabaseId;
-	own->is_released = false;
+	own->is_released = own->listens = false;
 	own->pid = MyProcPid;
 	on_shmem_exit(session_leave, (Datum) 0);
 	return own;
 }
 
 bool
-rp_sessions_commit(void)
+rp_sessions_commit(bool with_waiting)
 {
 	pg_memory_barrier();
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		if (rp_shared->sessions[i].is_committing && rp_shared->sessions[i].dboid == MyDatabaseId)
+		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
+
+		if (rp_shared->sessions[i].is_committing && rp_shared->sessions[i].dboid == MyDatabaseId &&
+			(with_waiting || process->syncRepState != SYNC_REP_WAITING))
 			return true;
 	}
 	return false;
 }
 
-/* Terminate the sessions of a tenure, with or without those that commit. Returns their number. */
+/*
+ * Terminate the sessions of a tenure, with or without those that commit. Returns how many of them
+ * must be awaited. A terminated session that waits for a lock reads nothing more. It may be
+ * dropping its temporary objects, and need the lock of a commit.
+ */
 static int
 sessions_terminate(uint64 tenure, bool with_commits)
 {
 	int n = 0;
 
 	pg_memory_barrier();
-	for (RpSession *session = rp_shared->sessions; session < rp_shared->sessions + MaxBackends;
-		 session++)
+	for (int i = 0; i < MaxBackends; i++)
 	{
+		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
+		RpSession *session = &rp_shared->sessions[i];
 		pid_t pid = session->pid;
 
 		if (pid == 0 || session->dboid != MyDatabaseId ||
-			pg_atomic_read_u64(&session->tenure) != tenure ||
-			(session->is_committing && !with_commits))
+			(session->is_committing && !with_commits) ||
+			(pg_atomic_read_u64(&session->tenure) != tenure && !session->listens))
 			continue;
 		session->is_released = with_commits;
 		(void) kill(pid, SIGTERM);
-		n++;
+		n += with_commits || process->waitLock == NULL;
 	}
 	return n;
 }

@@ -16,13 +16,17 @@ typedef struct RpSession
 	volatile Oid dboid;
 	pg_atomic_uint64 tenure;     /* in which this node has served it as leader; 0 = none */
 	volatile bool is_committing; /* from before it reads the gate until its commit has ended */
+	volatile bool listens;       /* it has run LISTEN, so it sees commits without a statement */
 	volatile bool is_released;   /* SIGTERM may end its wait for a majority */
 } RpSession;
 
 /* Return the entry of this process. It stays in use until the process has ended its transaction. */
 RpSession *rp_session(void);
-/* Return whether a session in this database is committing. */
-bool rp_sessions_commit(void);
+/*
+ * Return whether a session in this database is committing. One that has written its commit record,
+ * and waits for other nodes, counts only with with_waiting.
+ */
+bool rp_sessions_commit(bool with_waiting);
 /* Take the next step to end the sessions of a tenure. Returns true when all are gone. */
 bool rp_sessions_end(uint64 tenure);
 

@@ -110,12 +110,28 @@ rp_leader_statement(void)
 		(void) rp_leader_enter(node);
 }
 
+pg_noreturn static void
+hidden_refuse(void)
+{
+	ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
+			errmsg("cannot use the tables of this node, because it was the leader"),
+			errdetail("They may contain commits that the group has not chosen."),
+			errhint("Use another node. This one comes back when it has contact with the group; see "
+					"replp2p.health()."));
+}
+
 void
 rp_leader_utility(RpUtilityCall *call)
 {
+	bool listens = IsA(call->planned->utilityStmt, ListenStmt) && is_client();
+
 	/* an aborted transaction has had its callback */
 	if (IsTransactionState())
 		rp_leader_statement();
+	if (listens && was_hidden)
+		hidden_refuse();
+	if (listens)
+		rp_session()->listens = true;
 	rp_utility_continue(call);
 }
 
@@ -148,20 +164,29 @@ may_have_void_rows(void)
 	return was_hidden;
 }
 
+/* Return whether the statement's snapshot is older than the join that has removed void rows. */
+static bool
+snapshot_has_void_rows(RpNode *node)
+{
+	uint64 xid = pg_atomic_read_u64(&node->leadership->sound_xid);
+
+	return xid != 0 && ActiveSnapshotSet() &&
+		   XidInMVCCSnapshot((TransactionId) xid, GetActiveSnapshot()) &&
+		   rp_versions_full_xid(GetActiveSnapshot()->xmin) <= xid;
+}
+
 void
 rp_leader_guard_tables(const List *range_table)
 {
-	const volatile RpNode *node = rp_client_node();
+	RpNode *node = rp_client_node();
+	bool is_hidden = was_hidden || (node != NULL && snapshot_has_void_rows(node));
+	bool is_known = node != NULL ? node->status == RP_NODE_ACTIVE
+								 : !is_client() || !OidIsValid(rp_schema_oid());
 
-	if (likely(!was_hidden && (node != NULL ? node->status == RP_NODE_ACTIVE
-											: !is_client() || !OidIsValid(rp_schema_oid()))))
+	if (likely(!is_hidden && is_known) || !has_users_table(range_table))
 		return;
-	if (has_users_table(range_table) && (was_hidden || may_have_void_rows()))
-		ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
-				errmsg("cannot use the tables of this node, because it was the leader"),
-				errdetail("They may contain commits that the group has not chosen."),
-				errhint("Use another node. This one comes back when it has contact with the group; "
-						"see replp2p.health()."));
+	if (is_hidden || may_have_void_rows() || (node != NULL && snapshot_has_void_rows(node)))
+		hidden_refuse();
 }
 
 bool

@@ -14,18 +14,22 @@
 #include "storage/lmgr.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 #include "leader/sessions.h"
+#include "leader/takeover.h"
 #include "leader/vote.h"
+#include "leader/writable.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
-#include "placement/shell.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
 #include "support/catalog.h"
 #include "support/wait.h"
 #include "transfer/key_table.h"
+
+#define RELATIONS_PER_TRANSACTION 16
 
 PGDLLEXPORT void rp_takeover_main(Datum dboid);
 
@@ -42,37 +46,67 @@ relations_find(const char *sql)
 	return found;
 }
 
-static void
-complete_tables_required(void)
+const char *
+rp_takeover_hindrance(void)
 {
-	ListCell *cell;
-
-	foreach(cell,
-			relations_find("SELECT oid FROM pg_class JOIN replp2p.aside_tables ON relation = oid"))
+	static const struct
 	{
-		if (!rp_is_shell(lfirst_oid(cell)))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("this node cannot lead, because table \"%s\" was set aside",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Call replp2p.sync_table() for this table."));
+		const char *sql; /* of relations */
+		const char *text;
+	} hindrances[] = {
+		{"SELECT relation FROM replp2p.aside_tables",
+		 "was set aside, and needs replp2p.sync_table()"},
+		{"SELECT relation FROM replp2p.doubted_tables d WHERE has_skipped AND NOT EXISTS (SELECT"
+		 " FROM replp2p.verified_tables v WHERE v.relation = d.relation AND verified_at > "
+		 "doubted_at"
+		 " AND differences = 0)",
+		 "lacks a skipped change, and needs replp2p.repair() and replp2p.verify()"},
+		{"SELECT indrelid FROM replp2p.schema_states JOIN pg_index ON indexrelid = to_build"
+		 " WHERE state IN ('waiting', 'running') AND indisunique AND NOT indisvalid",
+		 "has a unique index that is still being built"},
+	};
+
+	for (size_t i = 0; i < lengthof(hindrances); i++)
+	{
+		ListCell *cell;
+
+		foreach(cell, relations_find(psprintf("SELECT oid FROM pg_class WHERE relkind = 'r'"
+											  " AND relpersistence = 'p' AND oid IN (%s)",
+											  hindrances[i].sql)))
+		{
+			if (!rp_is_writable_anywhere(lfirst_oid(cell)))
+				return psprintf("table \"%s\" %s", get_rel_name(lfirst_oid(cell)),
+								hindrances[i].text);
+		}
 	}
+	return NULL;
 }
 
-/* A unique index that the last leader has created CONCURRENTLY must be in force here, too. */
 static void
-unique_indexes_required(void)
+transaction_begin(void)
 {
-	List *indexes =
-		relations_find("SELECT to_build FROM replp2p.schema_states"
-					   " JOIN pg_index ON indexrelid = to_build JOIN pg_class c ON c.oid = indrelid"
-					   " WHERE state IN ('waiting', 'running') AND indisunique AND NOT indisvalid"
-					   " AND relkind = 'r' AND relpersistence = 'p'");
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	MemoryContextSwitchTo(TopMemoryContext);
+}
 
-	if (indexes != NIL)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node cannot lead before it has built index \"%s\"",
-					   get_rel_name(linitial_oid(indexes))),
-				errhint("See replp2p.schema_changes."));
+static void
+transaction_end(void)
+{
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
+/* Call after each relation. The lock table may have no room for all of them. */
+static void
+transaction_renew(void)
+{
+	static int n = 0;
+
+	if (++n % RELATIONS_PER_TRANSACTION != 0)
+		return;
+	transaction_end();
+	transaction_begin();
 }
 
 /* Let a sequence continue after the values in its columns. */
@@ -105,9 +139,10 @@ sequences_raise(bool is_first)
 		if (rp_sequence_read(lfirst_oid(cell), &sequence) &&
 			(is_first || !p2p_sequence_is_divided(&sequence)))
 			sequence_raise(lfirst_oid(cell), &sequence);
+		else
+			rp_marks_skip(list_make1_oid(lfirst_oid(cell)));
+		transaction_renew();
 	}
-	if (!is_first)
-		rp_marks_skip();
 	if (rp_numbers_own(&number, NULL))
 		(void) rp_marks_publish(number);
 }
@@ -121,7 +156,10 @@ unlogged_tables_empty(void)
 			relations_find("SELECT oid FROM pg_class WHERE CASE WHEN relkind = 'r'"
 						   " AND relpersistence = 'u' AND relnamespace <> 'replp2p'::regnamespace"
 						   " THEN pg_relation_size(oid) > 0 END"))
+	{
 		rp_join_table_clear(lfirst_oid(cell));
+		transaction_renew();
+	}
 }
 
 void
@@ -129,24 +167,24 @@ rp_takeover_main(Datum dboid)
 {
 	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "takeover");
 	bool is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
+	const char *hindrance;
 	P2pElector *e;
 	uint32 duties;
 	uint64 xid;
 
 	memcpy(&duties, MyBgworkerEntry->bgw_extra, sizeof(duties));
 	rp_owners_limit();
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());
-	complete_tables_required();
-	unique_indexes_required();
+	if ((hindrance = rp_takeover_hindrance()) != NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node cannot lead: %s", hindrance));
 	sequences_raise(is_first);
 	if (!is_first)
 		unlogged_tables_empty();
-	PopActiveSnapshot();
-	CommitTransactionCommand();
+	transaction_end();
 	/* a commit that needs no majority must not follow one that can become void */
-	while (rp_sessions_commit())
+	while (rp_sessions_commit(false))
 		rp_pause(1, RP_WAIT_ELECTION);
 	if ((e = rp_vote_begin(node)) == NULL)
 		return;

@@ -39,6 +39,8 @@ typedef struct Task
 	XLogRecPtr barrier; /* after the last commit; 0 = commits may still run */
 	BackgroundWorkerHandle *helper;
 	RpBackoff retry;
+	uint64 applied;    /* of an elected node, */
+	int64 advanced_us; /* and since when; 0 = it is not elected */
 } Task;
 
 static Task task = {PG_UINT32_MAX};
@@ -63,8 +65,9 @@ commits_are_captured(RpNode *node)
 {
 	if (XLogRecPtrIsInvalid(task.barrier))
 	{
-		if (rp_sessions_commit() || (task.duty == P2P_DUTY_CLOSING && max_prepared_xacts > 0 &&
-									 has_prepared_transactions()))
+		if (rp_sessions_commit(task.duty != P2P_DUTY_CLOSING) ||
+			(task.duty == P2P_DUTY_CLOSING && max_prepared_xacts > 0 &&
+			 has_prepared_transactions()))
 			return false;
 		task.barrier = rp_barrier_insert();
 		rp_commit_publish(node, task.barrier);
@@ -97,29 +100,71 @@ helper_runs(pid_t *pid)
 	return task.helper != NULL;
 }
 
-/* Watch the helper, which reports its success itself. No client may keep the group waiting. */
+/* Terminate the clients whose locks keep a process, and so the whole group, waiting. */
+static void
+blockers_terminate(pid_t pid)
+{
+	pid_t blockers[RP_BLOCKING_MAX];
+
+	for (int n = pid != 0 ? rp_blocking_pids(pid, blockers) : 0; n > 0; n--)
+	{
+		if (blockers[n - 1] > 0)
+			(void) kill(blockers[n - 1], SIGTERM);
+	}
+}
+
+/* Step down, and leave the lead to the others for a while, unless the duty has changed. */
+static void
+lead_give_up(RpNode *node)
+{
+	P2pElector *e = rp_vote_begin(node);
+
+	if (e == NULL)
+		return;
+	if (e->duties == task.duties)
+		node->leadership->unfit_until_us = e->facts.now_us + UNFIT_LEASES * p2p_elector_lease_us(e);
+	rp_vote_end(node);
+}
+
+/* Watch the helper, which reports its success itself. */
 static void
 takeover_watch(RpNode *node)
 {
-	pid_t blockers[RP_BLOCKING_MAX];
-	P2pElector *e;
 	pid_t pid;
 
 	if (helper_runs(&pid))
-	{
-		for (int n = pid != 0 ? rp_blocking_pids(pid, blockers) : 0; n > 0; n--)
-		{
-			if (blockers[n - 1] > 0)
-				(void) kill(blockers[n - 1], SIGTERM);
-		}
-	}
-	else if ((e = rp_vote_begin(node)) != NULL)
-	{
-		if (e->duties == task.duties)
-			node->leadership->unfit_until_us =
-				e->facts.now_us + UNFIT_LEASES * p2p_elector_lease_us(e);
-		rp_vote_end(node);
-	}
+		blockers_terminate(pid);
+	else
+		lead_give_up(node);
+}
+
+/* Help an elected node to apply its cuts. `applied` grows when it makes progress. */
+static void
+catch_up_watch(RpNode *node, uint64 applied)
+{
+	int64 now_us = rp_monotonic_us();
+	int64 lease_us = rp_leader_lease_ms * INT64CONST(1000);
+
+	if (task.advanced_us == 0 || applied != task.applied)
+		task.advanced_us = now_us;
+	task.applied = applied;
+	if (now_us - task.advanced_us > lease_us / 3 && rp_blocker_timeout_ms != 0)
+		blockers_terminate(node->workers[RP_WORKER_APPLY].pid);
+	if (now_us - task.advanced_us > RP_STALLED_LEASES * lease_us)
+		lead_give_up(node);
+}
+
+/* Return the number of transactions within the cuts that are applied. */
+static uint64
+cuts_applied(const P2pElector *e)
+{
+	const P2pVector *cuts = &e->record.history.cuts;
+	uint64 sum = 0;
+
+	for (uint32 i = 0; i < cuts->count; i++)
+		sum +=
+			Min(cuts->entries[i].seq, p2p_vector_get(&e->facts.applied, &cuts->entries[i].origin));
+	return sum;
 }
 
 /* Let the node join again. Its writes from before the tenure must have reached a member first. */
@@ -169,16 +214,25 @@ rp_task_continue(RpNode *node)
 	uint32 duties;
 	P2pDuty duty;
 	bool is_elected;
+	bool catches_up;
+	uint64 applied;
 
 	LWLockAcquire(&node->leadership->vote_lock, LW_SHARED);
 	duties = e->duties;
 	duty = e->duty;
 	is_elected = e->leads;
+	catches_up = e->leads && e->record.history.mode == P2P_MODE_ON &&
+				 (duty == P2P_DUTY_FOLLOWING || duty == P2P_DUTY_CLOSING);
+	applied = catches_up ? cuts_applied(e) : 0;
 	LWLockRelease(&node->leadership->vote_lock);
 	if (duty != rp_gate(node).duty)
 		return true; /* it is not published yet */
 	if (duties != task.duties)
 		task_begin(node, duties, duty);
+	if (catches_up)
+		catch_up_watch(node, applied);
+	else
+		task.advanced_us = 0;
 	switch (duty)
 	{
 		case P2P_DUTY_ENDING:

@@ -65,7 +65,8 @@ has_processes(void)
 static bool
 apply_is_stuck(RpNode *node, const P2pElector *e)
 {
-	bool is_stuck = e->facts.now_us < node->leadership->unfit_until_us;
+	bool is_stuck =
+		e->facts.now_us < node->leadership->unfit_until_us || node->leadership->lacks_rows;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	LWLockAcquire(&node->applying->lock, LW_SHARED);
@@ -84,6 +85,25 @@ apply_is_stuck(RpNode *node, const P2pElector *e)
 	return is_stuck;
 }
 
+/* Return whether the workers that a commit needs run, and do not hang. */
+static bool
+workers_work(RpNode *node, const P2pElector *e)
+{
+	RpLeadership *shared = node->leadership;
+	int64 lease_us = p2p_elector_lease_us(e);
+	int64 signed_us =
+		(int64) Min(pg_atomic_read_u64(&shared->capture_us), pg_atomic_read_u64(&shared->sync_us));
+	int64 silent_us = e->facts.now_us - signed_us;
+
+	if (!rp_shared->sync->connected || node->workers[RP_WORKER_CAPTURE].pid == 0)
+		return false;
+	if (e->duty == P2P_DUTY_FREE)
+		return true;
+	if (silent_us > lease_us)
+		rp_sync_wake();
+	return node->workers[RP_WORKER_LEADER].pid != 0 && silent_us < RP_STALLED_LEASES * lease_us;
+}
+
 static P2pObstacle
 obstacle_find(RpNode *node, const P2pElector *e)
 {
@@ -96,8 +116,7 @@ obstacle_find(RpNode *node, const P2pElector *e)
 	/* otherwise another standby could release a commit */
 	if (!rp_sync_is_wanted() || SyncRepConfig->num_sync != SyncRepConfig->nmembers)
 		return P2P_OBSTACLE_SETTING;
-	if (!rp_shared->sync->connected || node->workers[RP_WORKER_CAPTURE].pid == 0 ||
-		(e->duty != P2P_DUTY_FREE && node->workers[RP_WORKER_LEADER].pid == 0))
+	if (!workers_work(node, e))
 		return P2P_OBSTACLE_WORKER;
 	if (rp_is_in_maintenance(node))
 		return P2P_OBSTACLE_MAINTENANCE;

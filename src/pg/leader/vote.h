@@ -38,4 +38,7 @@ rp_obstacle_is_intended(P2pObstacle obstacle)
 /* With fewer voters, the loss of one stops all writes. */
 #define RP_MIN_VOTERS 3
 
+/* An elected node gives up if its work has stood still for so many leases. */
+#define RP_STALLED_LEASES 10
+
 #endif /* RP_LEADER_VOTE_H */

@@ -47,8 +47,8 @@ tenure_end(int code, Datum arg)
 						 rp_wait_event(RP_WAIT_ELECTION));
 }
 
-/* Take one step, and wait until the next one is due. */
-static void
+/* Take one step, and wait until the next one is due. Returns p2p_terms_speaks(). */
+static bool
 round_run(RpNode *node)
 {
 	static P2pBallot ballot;
@@ -67,15 +67,16 @@ round_run(RpNode *node)
 		p2p_terms_tell(e, &ballot);
 		speaks = p2p_terms_speaks(e);
 		lease_us = p2p_elector_lease_us(e);
-		if (e->duty == P2P_DUTY_FOLLOWING && !speaks)
+		if (e->duty == P2P_DUTY_FOLLOWING && !speaks && !ShutdownRequestPending)
 			due_us = e->bound_until_us;
 		rp_vote_end(node);
 	}
-	next_us = rp_ballots_send(node, speaks ? &ballot : NULL, lease_us);
+	next_us = rp_ballots_send(node, e != NULL ? &ballot : NULL, speaks, lease_us);
 	if (rp_task_continue(node))
 		due_us = rp_monotonic_us() + SOON_MS * INT64CONST(1000);
 	rp_ballots_receive(node, Min(due_us, next_us));
 	MemoryContextReset(CurrentMemoryContext);
+	return speaks;
 }
 
 void
@@ -95,11 +96,10 @@ rp_leader_main(Datum dboid)
 		if (!rp_election_runs(node))
 			rp_worker_renew(node, RP_WORKER_LEADER);
 		RP_CRASH_POINT("leader_before_round");
-		round_run(node);
+		(void) round_run(node);
 	}
 	until_us = rp_monotonic_us() + FAREWELL_US;
 	SetLatch(MyLatch);
-	do
-		round_run(node);
-	while (!rp_ballots_are_answered() && rp_monotonic_us() < until_us);
+	while (round_run(node) && !rp_ballots_are_answered() && rp_monotonic_us() < until_us)
+		;
 }

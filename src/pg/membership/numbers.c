@@ -280,7 +280,7 @@ rp_numbers_use(bool after_rows)
 		return;
 	rp_sequences_divide(NIL, number, step, after_rows);
 	if (numbers_were_used(number, step))
-		rp_marks_skip();
+		rp_marks_skip(rp_sequences_find(NIL));
 }
 
 void

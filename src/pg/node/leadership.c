@@ -207,7 +207,11 @@ rp_leadership_publish(RpNode *node)
 	is_news |= gate_publish(shared);
 
 	if (pg_atomic_exchange_u32(&shared->wants_worker, wants_worker) != wants_worker)
+	{
+		rp_life_sign(node, &shared->capture_us);
+		rp_life_sign(node, &shared->sync_us);
 		rp_launcher_wake();
+	}
 	if (is_news)
 		rp_worker_wake(node, RP_WORKER_LEADER);
 	if (is_news || (has_grown && e->record.has_led))

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
+#include "support/monotonic.h"
 #include "p2p_terms.h"
 
 /* The outcome of the election so far, as far as it is on disk. */
@@ -37,6 +38,10 @@ typedef struct RpLeadership
 
 	pg_atomic_uint64 chosen_lsn; /* the commits up to here are chosen; writer: the sync worker */
 	pg_atomic_uint64 first_xid;  /* a snapshot with a lower xmax is older than the tenure */
+	pg_atomic_uint64 sound_xid;  /* the transaction of a join that has removed void rows, or 0 */
+	pg_atomic_uint64 capture_us; /* when capture last worked, while an election runs; monotonic */
+	pg_atomic_uint64 sync_us;    /* the same for the sync worker */
+	volatile bool lacks_rows;    /* rp_takeover_hindrance() at the last health check */
 
 	P2pElector elector;
 	bool is_damaged;           /* the record could not be read, so this node must not vote */
@@ -70,6 +75,14 @@ static inline bool
 rp_election_runs(RpNode *node)
 {
 	return pg_atomic_read_u32(&node->leadership->wants_worker) != 0;
+}
+
+/* Show that a worker which commits need does not hang. `sign` is its field of RpLeadership. */
+static inline void
+rp_life_sign(RpNode *node, pg_atomic_uint64 *sign)
+{
+	if (rp_election_runs(node))
+		pg_atomic_write_u64(sign, (uint64) rp_monotonic_us());
 }
 
 /* Return a copy of the outcome, in CurrentMemoryContext. */

@@ -31,6 +31,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
+#include "node/leadership.h"
 #include "node/pollers.h"
 #include "node/worker.h"
 #include "support/compat.h"
@@ -345,6 +346,8 @@ rp_worker_check(RpNode *node, RpWorkerKind kind)
 	if (worker_must_leave(node, kind))
 		proc_exit(0);
 	SetCurrentStatementStartTimestamp(); /* now() in the next transaction */
+	if (kind == RP_WORKER_CAPTURE)
+		rp_life_sign(node, &node->leadership->capture_us);
 	if (!ConfigReloadPending)
 		return false;
 	ConfigReloadPending = false;

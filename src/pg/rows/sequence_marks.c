@@ -189,11 +189,10 @@ mark_skip(Oid relation)
 }
 
 void
-rp_marks_skip(void)
+rp_marks_skip(const List *sequences)
 {
-	List *sequences = rp_sequences_find(NIL);
 	RpCatalog catalog;
-	ListCell *cell;
+	const ListCell *cell;
 
 	rp_catalog_open(&catalog);
 	foreach(cell, sequences)

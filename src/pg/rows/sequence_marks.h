@@ -17,7 +17,7 @@
 bool rp_marks_publish(uint32 number);
 /* Keep the mark in a row of replp2p.sent_sequence_marks that another member has sent. */
 void rp_mark_receive(TupleTableSlot *row);
-/* Move all sequences beyond the marks of all members. They must be divided, and not in use. */
-void rp_marks_skip(void);
+/* Move the sequences with these OIDs beyond the marks of all members. */
+void rp_marks_skip(const List *sequences);
 
 #endif /* RP_ROWS_SEQUENCE_MARKS_H */
