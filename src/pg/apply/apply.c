@@ -259,7 +259,8 @@ origin_apply_ready(int slot)
 		return false;
 	if (rp_apply_origins[slot].retry.due_us != 0)
 	{
-		if (rp_monotonic_us() < rp_apply_origins[slot].retry.due_us)
+		if (rp_monotonic_us() < rp_apply_origins[slot].retry.due_us &&
+			pg_atomic_exchange_u32(&node->leadership->urges_apply, 0) == 0)
 		{
 			rp_apply_wake_by(rp_apply_origins[slot].retry.due_us);
 			return false;

@@ -149,7 +149,11 @@ catch_up_watch(RpNode *node, uint64 applied)
 		task.advanced_us = now_us;
 	task.applied = applied;
 	if (now_us - task.advanced_us > lease_us / 3 && rp_blocker_timeout_ms != 0)
+	{
+		pg_atomic_write_u32(&node->leadership->urges_apply, 1);
+		rp_worker_wake(node, RP_WORKER_APPLY);
 		blockers_terminate(node->workers[RP_WORKER_APPLY].pid);
+	}
 	if (now_us - task.advanced_us > RP_STALLED_LEASES * lease_us)
 		lead_give_up(node);
 }

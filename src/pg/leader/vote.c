@@ -76,7 +76,9 @@ apply_is_stuck(RpNode *node, const P2pElector *e)
 		RpApplyState state = node->applying->origins[slot].state;
 
 		is_stuck |= node->members[slot].status == RP_MEMBER_ADMITTED && node->members[slot].paused;
-		if (state == RP_APPLY_ERROR || state == RP_APPLY_HELD || state == RP_APPLY_PAUSED)
+		/* an elected node ends the clients that block apply */
+		if ((state == RP_APPLY_ERROR && node->applying->origins[slot].blocked_us == 0) ||
+			state == RP_APPLY_HELD || state == RP_APPLY_PAUSED)
 			is_stuck |=
 				p2p_vector_get(&e->facts.applied, origin) < p2p_vector_get(&e->reach, origin);
 	}
