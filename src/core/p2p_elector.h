@@ -36,6 +36,7 @@ typedef struct P2pTermPeer
 	P2pDuty duty;
 	P2pObstacle obstacle;
 	bool is_bound;
+	int64_t asked_us;       /* when the request for that ballot was sent */
 	int64_t fresh_until_us; /* until when its last reply counts as recent */
 	int64_t lease_until_us; /* the lease that it has given to this node */
 } P2pTermPeer;

@@ -255,14 +255,14 @@ p2p_sequence_next(const P2pSequence *sequence, int64_t from, int64_t *value)
 	if (is_descending(sequence))
 	{
 		offset = modulo(-offset, step);
-		if (from < sequence->min + offset)
+		if (from < INT64_MIN + offset || from - offset < sequence->min)
 			return false;
 		*value = from - offset;
 	}
 	else
 	{
 		offset = modulo(offset, step);
-		if (from > sequence->max - offset)
+		if (from > INT64_MAX - offset || from + offset > sequence->max)
 			return false;
 		*value = from + offset;
 	}

@@ -613,7 +613,11 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int
 	int64_t lease_us = p2p_elector_lease_us(e);
 	int64_t until_us = sent_us + lease_us - lease_us / DRIFT_PARTS;
 
+	/* an older reply could make a voter of a node that is leaving with its void commits */
+	if (sent_us < peer->asked_us)
+		return;
 	ballot_learn(e, reply);
+	peer->asked_us = sent_us;
 	peer->promised = reply->record.promised;
 	peer->supports = p2p_origin_equal(&reply->record.promised_to, &e->self);
 	peer->term = reply->record.history.term;

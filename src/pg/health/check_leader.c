@@ -43,6 +43,13 @@ rp_check_leader(RpCheckup *checkup)
 		return;
 	if (gate.duty == P2P_DUTY_VOID)
 		rp_found(checkup, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rejoin_error(node)});
+	else if (gate.duty == P2P_DUTY_ENDING)
+		rp_found(
+			checkup, P2P_FOUND_OPEN_COMMITS,
+			(RpFacts) {
+				.hint =
+					"It first waits for its clients to exit, and for capture. If pg_stat_activity "
+					"shows a query that ignores its termination, restart the server."});
 	else if (rp_gate_hides(node, gate))
 		rp_found(checkup, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
 	else if (history->mode == P2P_MODE_OPENING)
@@ -50,7 +57,7 @@ rp_check_leader(RpCheckup *checkup)
 				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
 	else if (leader == RP_SELF && !p2p_duty_leads(gate.duty))
 		rp_found(checkup, P2P_FOUND_NO_LEADER,
-				 (RpFacts) {.more = ": this node is elected, and applies the earlier changes",
+				 (RpFacts) {.more = ": this node is elected, and prepares its tables",
 							.hint = "See replp2p.stat_lag."});
 	else if (leader < 0)
 		rp_found(checkup, P2P_FOUND_NO_LEADER, (RpFacts) {0});

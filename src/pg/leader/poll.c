@@ -121,6 +121,7 @@ static uint64
 history_fetch(RpNode *node)
 {
 	List *poll = rp_poll_open(node);
+	int64 asked_us = rp_monotonic_us();
 	uint64 term = 0;
 	ListCell *cell;
 
@@ -132,7 +133,7 @@ history_fetch(RpNode *node)
 
 		if (e == NULL)
 			continue;
-		p2p_terms_hear(e, &polled->origin, &polled->ballot, 0);
+		p2p_terms_hear(e, &polled->origin, &polled->ballot, asked_us);
 		term = e->record.history.term;
 		rp_vote_end(node);
 	}

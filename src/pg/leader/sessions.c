@@ -43,19 +43,23 @@ rp_session(void)
 	return own;
 }
 
-bool
-rp_sessions_commit(bool with_waiting)
+List *
+rp_sessions_committing(bool with_waiting)
 {
+	List *pids = NIL;
+
 	pg_memory_barrier();
 	for (int i = 0; i < MaxBackends; i++)
 	{
 		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
+		const RpSession *session = &rp_shared->sessions[i];
+		pid_t pid = session->pid;
 
-		if (rp_shared->sessions[i].is_committing && rp_shared->sessions[i].dboid == MyDatabaseId &&
+		if (pid != 0 && session->is_committing && session->dboid == MyDatabaseId &&
 			(with_waiting || process->syncRepState != SYNC_REP_WAITING))
-			return true;
+			pids = lappend_int(pids, pid);
 	}
-	return false;
+	return pids;
 }
 
 /*
@@ -86,9 +90,15 @@ sessions_terminate(uint64 tenure, bool with_commits)
 	return n;
 }
 
+/* A terminated reader can be slow to exit. That matters only while a commit waits. */
 bool
 rp_sessions_end(uint64 tenure)
 {
-	return tenure == 0 ||
-		   (sessions_terminate(tenure, false) == 0 && sessions_terminate(tenure, true) == 0);
+	bool is_quiet = rp_sessions_committing(true) == NIL;
+
+	if (tenure == 0)
+		return true;
+	/* a session that begins to commit from now on sees the gate */
+	return (sessions_terminate(tenure, is_quiet) == 0 && sessions_terminate(tenure, true) == 0) ||
+		   is_quiet;
 }

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 #include "node/shmem.h"
 
 /* One for each process of the server. Only that process writes it, except for is_released. */
@@ -23,11 +25,11 @@ typedef struct RpSession
 /* Return the entry of this process. It stays in use until the process has ended its transaction. */
 RpSession *rp_session(void);
 /*
- * Return whether a session in this database is committing. One that has written its commit record,
- * and waits for other nodes, counts only with with_waiting.
+ * Return the pids of the sessions that commit in this database. One that has written its commit
+ * record, and waits for other nodes, counts only with with_waiting.
  */
-bool rp_sessions_commit(bool with_waiting);
-/* Take the next step to end the sessions of a tenure. Returns true when all are gone. */
+List *rp_sessions_committing(bool with_waiting);
+/* Take the next step to end the sessions of a tenure. Returns true when none can commit. */
 bool rp_sessions_end(uint64 tenure);
 
 #endif /* RP_LEADER_SESSIONS_H */

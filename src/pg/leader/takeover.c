@@ -25,6 +25,7 @@
 #include "node/worker.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/wait.h"
 #include "transfer/key_table.h"
@@ -32,6 +33,8 @@
 #define RELATIONS_PER_TRANSACTION 16
 
 PGDLLEXPORT void rp_takeover_main(Datum dboid);
+
+static bool is_first; /* this node has switched the mode on */
 
 static List *
 relations_find(const char *sql)
@@ -124,23 +127,38 @@ sequence_raise(Oid relation, const P2pSequence *sequence)
 								   BoolGetDatum(false));
 }
 
-/* A divided sequence has marks, so a failover need not read its tables. */
+/* Callback of rp_attempt_if(). A divided sequence has marks, so a failover reads no table for it.
+ */
 static void
-sequences_raise(bool is_first)
+sequence_advance(void *arg)
+{
+	Oid relation = *(Oid *) arg;
+	P2pSequence sequence;
+
+	LockRelationOid(relation, AccessShareLock);
+	if (rp_sequence_read(relation, &sequence) && (is_first || !p2p_sequence_is_divided(&sequence)))
+		sequence_raise(relation, &sequence);
+	else
+		rp_marks_skip(list_make1_oid(relation));
+}
+
+/* Code of a table's owner can fail here. That must not leave all other tables without a leader. */
+static void
+sequences_advance(void)
 {
 	ListCell *cell;
 	uint32 number;
 
 	foreach(cell, rp_sequences_find(NIL))
 	{
-		P2pSequence sequence;
+		const ErrorData *error =
+			rp_attempt_if(sequence_advance, &lfirst_oid(cell), rp_is_no_cancellation);
 
-		LockRelationOid(lfirst_oid(cell), AccessShareLock);
-		if (rp_sequence_read(lfirst_oid(cell), &sequence) &&
-			(is_first || !p2p_sequence_is_divided(&sequence)))
-			sequence_raise(lfirst_oid(cell), &sequence);
-		else
-			rp_marks_skip(list_make1_oid(lfirst_oid(cell)));
+		if (error != NULL)
+			ereport(WARNING,
+					errmsg("could not raise sequence \"%s\": %s", get_rel_name(lfirst_oid(cell)),
+						   error->message),
+					errhint("It may return values that are in use. Call setval()."));
 		transaction_renew();
 	}
 	if (rp_numbers_own(&number, NULL))
@@ -157,6 +175,7 @@ unlogged_tables_empty(void)
 						   " AND relpersistence = 'u' AND relnamespace <> 'replp2p'::regnamespace"
 						   " THEN pg_relation_size(oid) > 0 END"))
 	{
+		LockRelationOid(lfirst_oid(cell), ExclusiveLock);
 		rp_join_table_clear(lfirst_oid(cell));
 		transaction_renew();
 	}
@@ -166,26 +185,26 @@ void
 rp_takeover_main(Datum dboid)
 {
 	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "takeover");
-	bool is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
 	const char *hindrance;
 	P2pElector *e;
 	uint32 duties;
 	uint64 xid;
 
 	memcpy(&duties, MyBgworkerEntry->bgw_extra, sizeof(duties));
+	is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
 	rp_owners_limit();
 	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());
 	if ((hindrance = rp_takeover_hindrance()) != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node cannot lead: %s", hindrance));
-	sequences_raise(is_first);
 	if (!is_first)
 		unlogged_tables_empty();
+	sequences_advance();
 	transaction_end();
 	/* a commit that needs no majority must not follow one that can become void */
-	while (rp_sessions_commit(false))
-		rp_pause(1, RP_WAIT_ELECTION);
+	while (rp_sessions_committing(false) != NIL)
+		rp_pause(5, RP_WAIT_ELECTION);
 	if ((e = rp_vote_begin(node)) == NULL)
 		return;
 	pg_atomic_write_u64(&node->leadership->first_xid, xid + 1);

@@ -28,6 +28,8 @@
 
 /* A node that could not take over leaves the lead to the others for so many leases. */
 #define UNFIT_LEASES 3
+/* After this time, a change of duty no longer waits for the locks of clients. */
+#define STUCK_US USECS_PER_SEC
 #define REJOIN_FIRST_MS 500
 #define REJOIN_LAST_MS 5000
 
@@ -65,7 +67,7 @@ commits_are_captured(RpNode *node)
 {
 	if (XLogRecPtrIsInvalid(task.barrier))
 	{
-		if (rp_sessions_commit(task.duty != P2P_DUTY_CLOSING) ||
+		if (rp_sessions_committing(task.duty == P2P_DUTY_PAUSING) != NIL ||
 			(task.duty == P2P_DUTY_CLOSING && max_prepared_xacts > 0 &&
 			 has_prepared_transactions()))
 			return false;
@@ -113,6 +115,25 @@ blockers_terminate(pid_t pid)
 	}
 }
 
+/*
+ * A commit can wait for a lock before its commit record, for example to empty a temporary table.
+ * End its session. On the leader it puts that off, so end the holders of the lock there.
+ */
+static void
+stuck_commits_end(void)
+{
+	pid_t blockers[RP_BLOCKING_MAX];
+	ListCell *cell;
+
+	foreach(cell, rp_sessions_committing(false))
+	{
+		if (task.duty == P2P_DUTY_PAUSING)
+			blockers_terminate(lfirst_int(cell));
+		else if (rp_blocking_pids(lfirst_int(cell), blockers) > 0)
+			(void) kill(lfirst_int(cell), SIGTERM);
+	}
+}
+
 /* Step down, and leave the lead to the others for a while, unless the duty has changed. */
 static void
 lead_give_up(RpNode *node)
@@ -148,7 +169,7 @@ catch_up_watch(RpNode *node, uint64 applied)
 	if (task.advanced_us == 0 || applied != task.applied)
 		task.advanced_us = now_us;
 	task.applied = applied;
-	if (now_us - task.advanced_us > lease_us / 3 && rp_blocker_timeout_ms != 0)
+	if (now_us - task.advanced_us > STUCK_US && rp_blocker_timeout_ms != 0)
 	{
 		pg_atomic_write_u32(&node->leadership->urges_apply, 1);
 		rp_worker_wake(node, RP_WORKER_APPLY);
@@ -233,6 +254,9 @@ rp_task_continue(RpNode *node)
 		return true; /* it is not published yet */
 	if (duties != task.duties)
 		task_begin(node, duties, duty);
+	if (duty != P2P_DUTY_FREE && duty != P2P_DUTY_FOLLOWING && duty != P2P_DUTY_LEADING &&
+		rp_monotonic_us() - task.began_us > STUCK_US)
+		stuck_commits_end();
 	if (catches_up)
 		catch_up_watch(node, applied);
 	else

@@ -39,7 +39,8 @@ rp_obstacle_text(P2pObstacle obstacle)
 		[P2P_OBSTACLE_SETTING] =
 			"its setting synchronous_standby_names does not require \"replp2p\"",
 		[P2P_OBSTACLE_WORKER] = "its capture, sync or leader worker does not work",
-		[P2P_OBSTACLE_APPLY] = "it does not apply all changes of the others",
+		[P2P_OBSTACLE_APPLY] =
+			"it does not apply all changes of the others, or its last takeover has failed",
 		[P2P_OBSTACLE_MAINTENANCE] = "it is in maintenance",
 		[P2P_OBSTACLE_RELAY] = "it is a relay",
 		[P2P_OBSTACLE_PROCESSES] =

@@ -41,6 +41,16 @@ PG_FUNCTION_INFO_V1(rp_set_writable);
 
 static bool is_unchecked = false; /* the transaction may have added a foreign key or a label */
 
+static bool
+may_set_writable(void)
+{
+	RpArg role = rp_arg_oid(GetUserId());
+
+	return rp_catalog_execute("SELECT WHERE has_function_privilege($1,"
+							  " 'replp2p.set_writable(regclass, text)', 'EXECUTE')",
+							  SPI_OK_SELECT, &role, 1) > 0;
+}
+
 static void
 label_check(const ObjectAddress *object, const char *label)
 {
@@ -49,10 +59,13 @@ label_check(const ObjectAddress *object, const char *label)
 					: '\0';
 
 	if ((kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE) ||
+		get_rel_persistence(object->objectId) == RELPERSISTENCE_TEMP ||
 		(label != NULL && strcmp(label, ANYWHERE) != 0))
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				errmsg("only a table can be writable anywhere"),
+				errmsg("only a permanent table can be writable anywhere"),
 				errhint("Call replp2p.set_writable() for a table."));
+	if (rp_client_node() != NULL && !superuser() && !may_set_writable())
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "set_writable");
 }
 
 void
@@ -113,7 +126,9 @@ rp_writable_utility(RpUtilityCall *call)
 {
 	const Node *statement = call->planned->utilityStmt;
 
-	is_unchecked |= IsA(statement, AlterTableStmt) || IsA(statement, SecLabelStmt);
+	is_unchecked |=
+		IsA(statement, AlterTableStmt) || IsA(statement, SecLabelStmt) ||
+		(IsA(statement, CreateStmt) && ((const CreateStmt *) statement)->partbound != NULL);
 	rp_utility_continue(call);
 }
 
