@@ -9,7 +9,7 @@
 #   $s->start('SELECT 1');                  as query(), but without waiting:
 #   @rows = $s->finish if $s->answered(1);  is there an answer within so many seconds?
 #   $s->limit(60);                          from now on a server that is silent for so many
-#                                           seconds counts as lost
+#                                           seconds counts as lost; also a fourth argument of new()
 #   $s->{sqlstate}                          of that error; undef: the session is lost, and
 #                                           nobody knows what has become of the query
 package PgSession;
@@ -23,13 +23,14 @@ use Socket qw(IPPROTO_TCP SOL_SOCKET SO_RCVTIMEO TCP_NODELAY);
 
 sub new
 {
-	my ($class, $port, $user, $database) = @_;
+	my ($class, $port, $user, $database, $seconds) = @_;
 	my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $port, Proto => 'tcp')
 		or die "cannot connect to port $port: $!\n";
 	my $self = bless { socket => $socket, buffer => '' }, $class;
 
 	setsockopt($socket, IPPROTO_TCP, TCP_NODELAY, 1);
 	binmode($socket);
+	$self->limit($seconds) if $seconds;
 	$self->send_bytes(with_length(pack('N', 3 << 16) . "user\0$user\0database\0$database\0\0"));
 	$self->read_until_ready;
 	return $self;
@@ -101,6 +102,7 @@ sub with_length
 sub send_bytes
 {
 	my ($self, $bytes) = @_;
+	$self->{sqlstate} = undef;
 	while (length $bytes)
 	{
 		my $n = syswrite($self->{socket}, $bytes);

@@ -2,7 +2,7 @@
 # everything at the end, has the checkers look, and prints one table. See README.md beside it.
 #
 #   torture.pl --work FOLDER --bin FOLDER [--nodes N] [--seconds S | --rounds R]
-#              [--nemeses a,b] [--workloads a,b] [--seed N] [--disks FOLDER] [--conf LINES]
+#              [--nemeses a,b] [--workloads a,b] [--seed N] [--disks FOLDER] [--conf LINES] [--leader]
 #
 # Called by "run", which makes the folder, and takes it away or keeps it. Exit status: 0, nothing was
 # found; 1, something was; else it could not run.
@@ -18,10 +18,14 @@ use Time::HiRes qw(sleep time);
 use Torture::Client;
 use Torture::Findings;
 use Torture::Group;
+use Torture::Leader::Client;
+use Torture::Leader::Group;
 use Torture::Nemesis;
 
 my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed);
 my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss);
+my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
+my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Mode Members);
 
 # Seconds that things may take before it is called a finding that they have not happened.
 my $PROGRESS_SECONDS = 120;
@@ -31,9 +35,10 @@ my $MEND_SECONDS = 300;
 
 my %option = (nodes => 3, seconds => 60, rounds => 0, nemeses => 'all', workloads => 'all',
 	seed => time % 1_000_000);
-GetOptions(\%option, qw(work=s bin=s nodes=i seconds=i rounds=i nemeses=s workloads=s seed=i disks=s conf=s))
+GetOptions(\%option, qw(work=s bin=s nodes=i seconds=i rounds=i nemeses=s workloads=s seed=i disks=s conf=s leader))
 	&& $option{work} && $option{bin} or die "torture.pl: wrong options\n";
 my $here = dirname(abs_path(__FILE__));
+my $family = $option{leader} ? 'Torture::Leader' : 'Torture';
 my $started = time;
 my $conductor = $$;
 my (@workloads, @nemeses, @clients, @running, $group);
@@ -74,6 +79,7 @@ sub tools_make
 	system('gcc', '-std=gnu11', '-O2', '-o', "$tools/links", "$here/links.c") == 0 or die "gcc failed\n";
 	system('gcc', '-shared', '-fPIC', '-o', "$tools/unfaked_waits.so", "$here/../../t/unfaked_waits.c") == 0
 		or die "gcc failed\n";
+	system('gcc', '-shared', '-fPIC', '-o', "$tools/routes.so", "$here/routes.c") == 0 or die "gcc failed\n";
 	return ($tools, $faketime);
 }
 
@@ -110,7 +116,7 @@ sub clients_start
 				count => scalar @homes, seed => $option{seed} * 1000 + $number++,
 				journal => "$option{work}/clients/" . $workload->name . ".$homes[$n]");
 			push @clients, { journal => $client{journal},
-				pid => process(sub { Torture::Client->new(%client)->run }) };
+				pid => process(sub { "${family}::Client"->new(%client)->run }) };
 		}
 	}
 }
@@ -269,7 +275,7 @@ sub first_of
 sub report
 {
 	my ($found, $journal, %figure) = @_;
-	my @kinds = @Torture::Findings::KINDS;
+	my @kinds = (@Torture::Findings::KINDS, $option{leader} ? @Torture::Findings::LEADER_KINDS : ());
 	my $bad = 0;
 	my %sum = map { $_ => 0 } 0 .. 2 + @kinds;
 
@@ -310,8 +316,8 @@ END
 	}
 }
 
-@workloads = map { $_->new } classes('Workload', $option{workloads}, @WORKLOADS);
-foreach my $class (classes('Nemesis', $option{nemeses}, @NEMESES))
+@workloads = map { $_->new } classes('Workload', $option{workloads}, $option{leader} ? @LEADER_WORKLOADS : @WORKLOADS);
+foreach my $class (classes('Nemesis', $option{nemeses}, $option{leader} ? @LEADER_NEMESES : @NEMESES))
 {
 	push @nemeses, $class->new(record => "$option{work}/faults." . $class->name, seed => $option{seed} * 100 + @nemeses);
 }
@@ -321,7 +327,7 @@ close $file;
 my ($tools, $faketime) = tools_make();
 my %asked = map { $_->name => 1 } @nemeses;
 my @lines;
-$group = Torture::Group->new(work => $option{work}, bin => $option{bin}, tools => $tools, nodes => $option{nodes},
+$group = "${family}::Group"->new(work => $option{work}, bin => $option{bin}, tools => $tools, nodes => $option{nodes},
 	schema => join('', map { $_->schema } @workloads, @nemeses), faked_clock => $asked{clock} ? $faketime : undef,
 	conf => $option{conf}, disks => $asked{disk} ? $option{disks} : undef);
 @nemeses = grep {
@@ -340,6 +346,7 @@ if (progress())
 say_progress('healing');
 heal();
 my $healed = time;
+eval { $group->settle; 1 } or push @failures, split /\n/, $@ unless @failures;
 progress() unless @failures;
 processes_end(60, map { $_->{pid} } splice @clients);
 died_read();
@@ -357,6 +364,7 @@ else
 	push @failures, $why, $group->complaints;
 }
 push @lines, sprintf('links carried %d connections, %.1f MB', map { $_->[0], $_->[1] / 1e6 } [ $group->links->carried ]);
+push @lines, $group->summary;
 my $good = report($found, $journal, lines => \@lines);
 printf "%s: %d nodes, %.0f s, seed %d\n", $good ? 'nothing was found' : 'FAILED', $option{nodes}, time - $started,
 	$option{seed};

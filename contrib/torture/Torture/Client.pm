@@ -16,6 +16,7 @@ package Torture::Client;
 use strict;
 use warnings;
 
+use POSIX qw(strftime);
 use Time::HiRes qw(sleep);
 
 use Torture::Cluster;
@@ -59,6 +60,9 @@ sub others
 	return grep { $_ ne $name } $self->{group}->names;
 }
 
+# Seconds after which a silent node counts as lost; undef: never.
+sub patience { undef }
+
 # A session with a node, made if need be; undef if it takes none now.
 sub session
 {
@@ -66,7 +70,7 @@ sub session
 	my $cluster = $self->{group}->cluster($name);
 
 	delete $self->{sessions}{$name} if $cluster->is_closed;
-	$self->{sessions}{$name} //= eval { $cluster->session } unless $cluster->is_closed;
+	$self->{sessions}{$name} //= eval { $cluster->session($self->patience($name)) } unless $cluster->is_closed;
 	sleep 0.05 unless $self->{sessions}{$name};
 	return $self->{sessions}{$name};
 }
@@ -120,7 +124,7 @@ sub note
 sub violation
 {
 	my ($self, $text) = @_;
-	$self->note("! client $self->{id}: $text");
+	$self->note("! client $self->{id}: $text, at " . strftime('%H:%M:%S', localtime));
 }
 
 #

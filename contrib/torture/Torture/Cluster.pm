@@ -33,6 +33,12 @@ our %KIND = (
 	client => qr/^postgres: $USER $DATABASE /,
 	server => qr/^postgres: (?:checkpointer|background writer|walwriter|autovacuum)/);
 
+# The same for the processes that only a group with a leader has.
+our %LEADER_KIND = (
+	leader => qr/^postgres: replp2p leader/,
+	sync => qr/^postgres: replp2p sync/,
+	join => qr/^postgres: replp2p (?:join|rejoin|takeover)/);
+
 # Options: work (folder), bin, name, fsync, environment (hash ref).
 sub new
 {
@@ -291,7 +297,7 @@ sub pids
 {
 	my ($self, $kind) = @_;
 	my %title = $self->processes;
-	return grep { $title{$_} =~ $KIND{$kind} } keys %title;
+	return grep { $title{$_} =~ ($KIND{$kind} // $LEADER_KIND{$kind}) } keys %title;
 }
 
 # Process id of its postmaster; undef if it does not run. Titles don't tell: a process that the
@@ -347,11 +353,11 @@ sub lock_file
 	return $file;
 }
 
-# A session of a client; dies if the server takes none.
+# A session of a client; dies if the server takes none. It is lost if the server is silent for so many seconds.
 sub session
 {
-	my ($self) = @_;
-	return PgSession->new($self->port, $USER, $DATABASE);
+	my ($self, $seconds) = @_;
+	return PgSession->new($self->port, $USER, $DATABASE, $seconds);
 }
 
 # Run SQL in a session of its own; the rows.

@@ -5,6 +5,7 @@ use strict;
 use warnings;
 
 our @KINDS = ('lost', 'duplicated', 'diverged', 'torn', 'dirty', 'false conflict');
+our @LEADER_KINDS = ('taken back', 'stale', 'cycle');
 
 use constant MAX_WORDS => 5;
 

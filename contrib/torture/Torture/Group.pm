@@ -38,6 +38,17 @@ sub cluster { return $_[0]{by_name}{ $_[1] } }
 sub names { return map { $_->name } $_[0]->clusters }
 sub links { return $_[0]{links} }
 
+# What is different in a Torture::Leader::Group.
+sub has_leader { 0 }
+sub rest_factor { 1 }
+sub settle { }
+sub summary { return () }
+
+# The cluster for the next fault; one on which clients write; the kinds of processes that a fault can hit.
+sub victim { return $_[0]{clusters}[ rand $_[0]{nodes} ] }
+sub writer { return $_[0]->victim }
+sub kinds { return ('postmaster', sort keys %Torture::Cluster::KIND) }
+
 # The gate for "writes", the steps of clients; for "faults", which mend themselves; for "mishaps".
 sub gate { return $_[0]{gates}{ $_[1] } }
 

@@ -53,6 +53,17 @@ sub fault
 	return $fault->{what};
 }
 
+# In a group with a leader: repeat a step for some seconds beside the other nemeses, and then without them.
+sub insist
+{
+	my ($self, $group, $step, $code) = @_;
+	my $complaint = $self->name . " could not $step";
+
+	$self->log($group, $step);
+	eval { $group->retry($complaint, $code, 8) } or $group->without_faults(sub { $group->retry($complaint, $code) });
+	$self->log($group, "$step: done");
+}
+
 # Nobody writes. Die if things do not become as they must be.
 sub look
 {

@@ -42,7 +42,7 @@ sub run
 	local $SIG{TERM} = sub { $self->{over} = 1 };
 	while (getppid() == $parent)
 	{
-		$self->wait_for(rand($self->rest));
+		$self->wait_for(rand($self->rest * $group->rest_factor));
 		last if $self->{over};
 		$self->fault_recorded($group);
 	}

@@ -28,7 +28,7 @@ sub judge
 {
 	my ($self, $group, $journal, $found) = @_;
 
-	$found->add($_ =~ / torn: / ? 'torn' : $_ =~ / lost: / ? 'lost' : 'dirty', $_) foreach @{ $journal->{violations} };
+	$found->add(/ (torn|lost|duplicated): / ? $1 : 'dirty', $_) foreach @{ $journal->{violations} };
 	foreach my $cluster ($group->clusters)
 	{
 		foreach my $table ($self->unshared)

@@ -6,7 +6,7 @@
 #
 # The last two happen to logs of other origins only, which a node fetches again from its peers. Of its own
 # log, which others already know, a node may not lose anything: it stops and says so
-# (t/043_log_damage.pl).
+# (t/043_log_damage.pl). With a leader there is only junk: a majority must keep what it has acknowledged.
 package Torture::Nemesis::Damage;
 
 use strict;
@@ -52,7 +52,7 @@ sub fault
 {
 	my ($self, $group) = @_;
 	my $cluster = Torture::Nemesis::one_of($group->clusters);
-	my $kind = Torture::Nemesis::one_of(sort keys %DAMAGE);
+	my $kind = $group->has_leader ? 'junk' : Torture::Nemesis::one_of(sort keys %DAMAGE);
 
 	return Torture::Cluster::locked(sub {
 		$cluster->stop('immediate');

@@ -9,8 +9,6 @@ use parent 'Torture::Nemesis';
 
 use Torture::Cluster;
 
-my @KINDS = ('postmaster', sort keys %Torture::Cluster::KIND);
-
 sub name { 'kill' }
 sub rest { 1.5 }
 # as many as there are nodes, each somewhere
@@ -19,8 +17,8 @@ sub per_round { return scalar $_[1]->clusters }
 sub fault
 {
 	my ($self, $group) = @_;
-	my $cluster = Torture::Nemesis::one_of($group->clusters);
-	my $kind = Torture::Nemesis::one_of(@KINDS);
+	my $cluster = $group->victim;
+	my $kind = Torture::Nemesis::one_of($group->kinds);
 
 	return $self->postmaster($cluster) if $kind eq 'postmaster';
 	my @pids = sort $cluster->pids($kind);

@@ -9,16 +9,14 @@ use parent 'Torture::Nemesis';
 
 use Torture::Cluster;
 
-my @KINDS = ('postmaster', sort keys %Torture::Cluster::KIND);
-
 sub name { 'pause' }
 sub rest { 2 }
 
 sub fault
 {
 	my ($self, $group) = @_;
-	my $cluster = Torture::Nemesis::one_of($group->clusters);
-	my $kind = Torture::Nemesis::one_of(@KINDS);
+	my $cluster = $group->victim;
+	my $kind = Torture::Nemesis::one_of($group->kinds);
 	my @pids = $kind eq 'postmaster' ? grep { defined } $cluster->postmaster : sort $cluster->pids($kind);
 
 	return undef unless @pids;

@@ -32,8 +32,8 @@ sub lacking
 sub fault
 {
 	my ($self, $group) = @_;
-	my $cluster = Torture::Nemesis::one_of($group->clusters);
 	my $kind = Torture::Nemesis::one_of(qw(own foreign));
+	my $cluster = $kind eq 'own' ? $group->writer : Torture::Nemesis::one_of($group->clusters);
 	my $mark = "$cluster->{data}/replp2p/crashed_at_${kind}_tail_lost";
 	my $deadline = time + PATIENCE;
 
