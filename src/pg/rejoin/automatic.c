@@ -43,8 +43,9 @@
 
 /* Longest pause of the health worker between two attempts. The first is replp2p.dead_after. */
 #define PAUSE_LAST_MS (3600 * 1000)
-/* Time between two attempts after a member has evicted the node. */
-#define RETRY_MS 60000
+/* Time between two attempts after a member has evicted the node. It doubles. */
+#define RETRY_FIRST_MS 500
+#define RETRY_LAST_MS 60000
 /* For so long, a failover is retried quickly. */
 #define FAILOVER_US (10 * USECS_PER_MINUTE)
 #define FAILOVER_RETRY_MS 500
@@ -158,8 +159,9 @@ void
 rp_rejoin_alone_main(Datum dboid)
 {
 	rp_rejoin_worker_open(dboid, "rejoin");
-	while (attempt() != 0 && rp_rejoin_is_begun())
-		attempt_await(RETRY_MS);
+	for (long ms = RETRY_FIRST_MS; attempt() != 0 && rp_rejoin_is_begun();
+		 ms = Min(2 * ms, RETRY_LAST_MS))
+		attempt_await(ms);
 }
 
 /* Begin a failover, and read the node's dsn. Returns false if the database is not a node. */
