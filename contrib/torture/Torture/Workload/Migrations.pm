@@ -32,16 +32,33 @@ sub change
 
 	$client->write($id, 'READ COMMITTED', sub {
 		my ($session) = @_;
-		my $old = ($session->query('SELECT pg_advisory_xact_lock(1); SELECT max(version) FROM migration'))[1][0];
-		my $new = $old + 1;
+		my $version = version_lock($session);
 
-		$session->query("INSERT INTO migrated (id, c$old) VALUES ('$id', -1)");
-		$session->query(<<"SQL") if time >= $self->{began} + $new * $SECONDS;
+		$session->query("INSERT INTO migrated (id) VALUES ('$id')");
+		$session->query("UPDATE migrated SET c$version = -1 WHERE id = '$id'");
+		migrate($session, $version) if time >= $self->{began} + ($version + 1) * $SECONDS;
+	});
+	$client->violation("torn: the schema does not have its version: " . $client->{error} =~ s/\n//r)
+		if ($client->{sqlstate} // '') =~ /^42(701|703|P07)/;
+}
+
+# Keep other migrations away until the transaction ends, and return the number of the last one.
+sub version_lock
+{
+	my ($session) = @_;
+	return ($session->query('SELECT pg_advisory_xact_lock(1); SELECT max(version) FROM migration'))[1][0];
+}
+
+sub migrate
+{
+	my ($session, $old) = @_;
+	my $new = $old + 1;
+
+	$session->query(<<"SQL");
 ALTER TABLE migrated ADD c$new int DEFAULT $new, DROP c$old;
 CREATE INDEX migrated_c$new ON migrated (c$new);
 INSERT INTO migration VALUES ($new)
 SQL
-	});
 }
 
 sub look
