@@ -92,6 +92,17 @@ sub leader
 		shuffle $self->clusters;
 }
 
+# The same, but wait for an election.
+sub next_leader
+{
+	my ($self) = @_;
+	my $deadline = time + 3 * LEASE_MS / 1000;
+	my $leader;
+
+	sleep 0.2 until ($leader = $self->leader) || time > $deadline;
+	return $leader;
+}
+
 sub writer { return $_[0]->leader // $_[0]->SUPER::victim }
 sub victim { return rand() < 0.3 ? $_[0]->writer : $_[0]->SUPER::victim }
 

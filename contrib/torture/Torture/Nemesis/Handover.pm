@@ -12,7 +12,7 @@ sub rest { 4 }
 sub fault
 {
 	my ($self, $group) = @_;
-	my $leader = $group->leader or return undef;
+	my $leader = $group->next_leader or return undef;
 	my $next = Torture::Nemesis::one_of(grep { $_ ne $leader->name } $group->names);
 
 	if (rand() < 0.3)

@@ -18,7 +18,7 @@ sub lacking { return $_[1]{schema} =~ /TABLE migration\b/ ? undef : 'needs the w
 sub fault
 {
 	my ($self, $group) = @_;
-	my $leader = $group->leader or return undef;
+	my $leader = $group->next_leader or return undef;
 
 	return Torture::Cluster::locked(sub {
 		my $session = eval { migration_begin($leader) } or return undef;
