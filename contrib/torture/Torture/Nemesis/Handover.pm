@@ -6,6 +6,10 @@ use warnings;
 
 use parent 'Torture::Nemesis';
 
+use Time::HiRes qw(sleep time);
+
+use Torture::Cluster;
+
 sub name { 'handover' }
 sub rest { 4 }
 
@@ -17,12 +21,30 @@ sub fault
 
 	if (rand() < 0.3)
 	{
-		$leader->while_stopped(sub { });
+		Torture::Cluster::locked(sub { restart($leader) }, $leader);
 		return 'restart';
 	}
 	# the nemesis "mode" must know whether there is a leader
 	return undef if $group->only_writer;
 	return eval { $group->set_leader($next) } ? 'moved' : 'refused';
+}
+
+# The postmaster of PostgreSQL 15 can wait for its checkpointer forever, if it is told to stop while it
+# recovers from a crash. So these two are killed after some seconds. Any other process that stays is a finding.
+sub restart
+{
+	my ($cluster) = @_;
+	my $postmaster = $cluster->postmaster // return;
+	my $began = time;
+
+	kill 'INT', $postmaster;
+	while ((my %title = $cluster->processes) && time < $began + 30)
+	{
+		delete $title{$postmaster};
+		$cluster->kill_all if time > $began + 5 && !grep { !/checkpointer/ } values %title;
+		sleep 0.1;
+	}
+	$cluster->start_again;
 }
 
 1;
