@@ -27,7 +27,7 @@ sub target
 sub write
 {
 	my ($self, $id, $isolation, $code) = @_;
-	my $name = $self->target;
+	my $name = $self->{writes_on} = $self->target;
 	my $session = $self->session($name);
 	my $outcome = '';
 

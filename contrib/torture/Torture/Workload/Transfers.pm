@@ -36,6 +36,12 @@ sub change
 	$client->write($id, 'READ COMMITTED', sub {
 		my ($session) = @_;
 		my @rows = $session->query("SELECT * FROM wallet WHERE id IN ($from, $to) ORDER BY id FOR UPDATE");
+
+		if (@rows != 2)
+		{
+			$client->violation("torn: $id has found " . @rows . " of 2 accounts on $client->{writes_on}");
+			die "an account is missing\n";
+		}
 		my %balance = map { @$_[ 0, 1 ] } @rows;
 		my $amount = int(rand($balance{$from} + 1));
 
