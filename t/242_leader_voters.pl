@@ -48,6 +48,16 @@ ok($g->eventually('a', q{SELECT bool_or(detail ~ 'is damaged') FROM replp2p.heal
 $g->sql('a', 'SELECT replp2p.rejoin()');
 all_follow($g);
 
+$g->sql('b', q{SELECT replp2p.evict_node('a')});
+$g->wait_until(sub { refusal($g, 'a', 'INSERT INTO item VALUES (3)') =~ /evicted/ }) or die leader_report($g);
+$g->set('a', 'replp2p.crash_point', 'stop:join_between_snapshots');
+$g->sql('a', sprintf(q{SELECT replp2p.rejoin('%s')}, $g->sql('b', 'SELECT replp2p.create_invite()')));
+$g->wait_until(sub { -e $g->node('a')->data_dir . '/replp2p/stopped_at_join_between_snapshots' }) or die leader_report($g);
+like(refusal($g, 'a', 'SELECT FROM item FOR UPDATE'), qr/25006/, 'a node that joins again refuses row locks');
+$g->set('a', 'replp2p.crash_point', undef);
+kill 'CONT', $g->pid('a', 'join');
+all_follow($g);
+
 $g->node($_)->stop('immediate') foreach 'a', 'r';
 isnt($g->node('b')->psql('postgres', 'INSERT INTO item VALUES (4)'), 0, 'without a majority, no commit is confirmed');
 $g->wait_until(sub { $g->findings('b', 'leader') =~ /hides its tables|no leader/ });

@@ -217,13 +217,18 @@ target_check(Oid relid)
 	aside_check(relid);
 }
 
-/* ERROR if a query locks rows that only the leader writes. The lock would keep no writer away. */
+/*
+ * ERROR if a query locks rows that only the leader writes. The lock would keep no writer away. A
+ * joining node does not know yet whether there is a leader. It also replaces rows, and a query that
+ * has waited for their lock would miss them.
+ */
 static void
 row_locks_check(const PlannedStmt *planned)
 {
 	RpNode *node = rp_client_node();
-	const RpWriteRefusal *refusal =
-		node != NULL && rp_gate(node).duty != P2P_DUTY_FREE ? rp_write_refusal_now() : NULL;
+	bool is_guarded = node != NULL && (rp_gate(node).duty != P2P_DUTY_FREE ||
+									   ((volatile RpNode *) node)->status == RP_NODE_JOINING);
+	const RpWriteRefusal *refusal = is_guarded ? rp_write_refusal_now() : NULL;
 	const ListCell *cell;
 
 	foreach(cell, refusal != NULL ? planned->rowMarks : NIL)
