@@ -675,7 +675,7 @@ link_take_welcome(RpLink *link, const void *bytes, size_t length)
 	if (status == P2P_REFUSED && p2p_session_refusal(bytes, length, text))
 		return link_fail(link, "refused by the peer", text);
 	if (status == P2P_BAD_SIGNATURE)
-		return link_fail(link, NULL, "a different node than expected answered");
+		return link_fail(link, NULL, RP_OTHER_NODE_TEXT);
 	if (status == P2P_BAD_VERSION)
 	{
 		(void) link_fail(link, NULL,

@@ -26,6 +26,9 @@
 
 #include "p2p_session.h"
 
+/* The error of a link whose dsn leads to another member, such as the successor of its peer. */
+#define RP_OTHER_NODE_TEXT "a different node than expected answered"
+
 /* The stage of a link's connection. The head of this file shows the transitions. */
 typedef enum RpLinkState
 {

@@ -17,6 +17,7 @@
 
 #include "p2p_answer.h"
 
+#include "link/link.h"
 #include "node/identity.h"
 #include "node/worker.h"
 #include "support/catalog.h"
@@ -150,6 +151,16 @@ rp_join_donor_open(RpJoin *join)
 
 	join->donor = rp_peer_open(join->donor_dsn, &join->me, &join->me.group, &join->donor_id,
 							   psprintf("replp2p join %s", join->name), &error);
+	if (join->donor == NULL && join->donor_name == NULL &&
+		strstr(error, RP_OTHER_NODE_TEXT) != NULL)
+		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg("the sponsor has been replaced by another member"),
+				errdetail_internal("%s", error),
+				errhint("If this continues, call replp2p.evict_node() for this node on a member "
+						"that lists it, and create a new invite there. %s",
+						join->differences
+							? "Give that to replp2p.rejoin()."
+							: "Here, call replp2p.leave_group(force => true), and join again."));
 	if (join->donor == NULL)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 				join->donor_name == NULL

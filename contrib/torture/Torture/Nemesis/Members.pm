@@ -34,7 +34,7 @@ sub fault
 		replace($group, $cluster) if $kind eq 'evicted';
 	});
 	$self->insist($group, 'join', sub { join_begin($group, $cluster) });
-	$self->insist($group, 'become ready', sub { $cluster->value('SELECT replp2p.is_ready()') eq 't' });
+	$self->insist($group, 'become ready', sub { is_ready($group, $cluster) });
 	$cluster->open_to_clients;
 	return $what;
 }
@@ -81,6 +81,20 @@ sub join_begin
 	my $invite = other_than($group, $cluster)->session(30)->value('SELECT replp2p.create_invite()');
 	$cluster->query(sprintf(q{SELECT replp2p.join_group('%s', '%s', '%s')}, $cluster->name, $cluster->dsn, $invite));
 	return 1;
+}
+
+# If the sponsor has become a new member meanwhile, do what the hint says.
+sub is_ready
+{
+	my ($group, $cluster) = @_;
+
+	if ($cluster->value(q{SELECT count(*) FROM replp2p.stat_join WHERE last_error ~ 'sponsor has been replaced'}))
+	{
+		evict($group, $cluster);
+		$cluster->query('SELECT replp2p.leave_group(force => true)');
+	}
+	join_begin($group, $cluster);
+	return $cluster->value('SELECT replp2p.is_ready()') eq 't';
 }
 
 1;
