@@ -58,7 +58,8 @@ check-tools:
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
 check-postgres: deps
 	@server=$$(contrib/dev/cassert-server) && source=$$(contrib/dev/server-source) && \
-	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres_regress postgres_isolation
+	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres_regress postgres_isolation \
+		postgres_isolation_leader
 
 # TESTS="t/010_rows.pl regress" chooses other tests for these three
 check-cassert: deps

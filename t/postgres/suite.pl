@@ -10,6 +10,7 @@
 # difference counts for the test after which it is first seen.
 #
 #   RP_SUITE           regress or isolation
+#   RP_SUITE_LEADER    if set, that node is the leader, and a relay is the third voter
 #   RP_SERVER_SOURCE   the sources of the server in PATH. The output counts only with the same minor version
 #   RP_SUITE_TESTS     names of tests: run only these. Most regression tests need test_setup
 use strict;
@@ -21,10 +22,12 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Leader;
 
 my $source = $ENV{RP_SERVER_SOURCE} or BAIL_OUT('RP_SERVER_SOURCE is not set: use "make check-postgres"');
 my $work = rel2abs("$PostgreSQL::Test::Utils::tmp_check/suite");
 my $suite = $ENV{RP_SUITE};
+my $has_leader = $ENV{RP_SUITE_LEADER};
 my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
 my %other_node = slurp_file(dirname(__FILE__) . '/other_node') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
 my ($version) = slurp_file("$source/configure") =~ /^PACKAGE_VERSION='(.*)'/m;
@@ -37,8 +40,15 @@ my %drivers = (
 # The tests expect this name.
 $Replp2p::DB = $suite eq 'regress' ? 'regression' : 'isolation_regression';
 my %options = (conf => "max_prepared_transactions = 10\nmax_connections = 100\ntimezone_abbreviations = 'Default'\n" .
-	"log_line_prefix = '%m [%p] %b %e '\n");
+	"log_line_prefix = '%m [%p] %b %e '\n" . ($has_leader ? "synchronous_standby_names = 'replp2p'\n" : ''));
 my $g = Replp2p->group([ 'a', 'b' ], %options);
+
+if ($has_leader)
+{
+	$g->add_cluster('relay', %options);
+	$g->join('relay', 'a', role => 'relay');
+	leader_set($g, 'a');
+}
 
 # What is known to differ, and how each table of a was when it was last compared.
 my (%known, %compared);
@@ -191,6 +201,7 @@ foreach my $test (@tests)
 }
 Replp2p::figure("of " . @tests . " tests, $equal leave the other node equal" .
 	($output_counts ? ", and $plain have the output of a plain server" : ''));
+is($g->sql('a', 'SELECT replp2p.is_leader()'), 't', 'a still leads') if $has_leader;
 is_equal('b', 'all tables', 'all');
 $g->add_cluster('c', %options);
 $g->join('c', 'a');
