@@ -6,6 +6,7 @@
 #   make check-long                                       all other tests: long variants, torture, models
 #   make check-postgres                                   PostgreSQL's own tests on a node of a group
 #   make check-tools                                      a group under Patroni, pgBackRest, pg_repack and others
+#   make check-apps                                       Django, pg-boss, MediaWiki and Redmine lose their leader
 #   make check-cassert                                    the tests on a server built with --enable-cassert
 #   make check-valgrind                                   a few tests on that server, under Valgrind
 #   make coverage                                         which lines and branches the tests reach
@@ -27,7 +28,7 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check check-long check-tools check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+OURS = check check-long check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
@@ -54,6 +55,9 @@ check-tools:
 	@major=$$(contrib/dev/pg-major) && contrib/dev/install-deps patroni etcd-server python3-etcd pgbackrest pgbouncer haproxy \
 		postgresql-$$major-repack postgresql-$$major-partman postgresql-$$major-cron
 	@contrib/dev/check --tools
+
+check-apps:
+	@apps=$$(t/apps/install) && RP_APPS=$$apps JOBS=$(or $(JOBS),1) contrib/dev/check --apps
 
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
 check-postgres: deps
