@@ -147,6 +147,22 @@ fitness_required(const RpPolled *polled, bool shall_lead)
 		member_refuse(polled, rp_obstacle_text(obstacle));
 }
 
+/* Wait while a member ends its tenure. With `must_end`, also while it still has its lease. */
+static void
+ending_await(RpNode *node, const List *poll, const RpPolled *member, bool must_end)
+{
+	int64 until_us = after_leases(2);
+
+	while (member->has_answered &&
+		   (member->ballot.duty == P2P_DUTY_ENDING || (must_end && member->ballot.leads)))
+	{
+		if (rp_monotonic_us() >= until_us)
+			member_refuse(member, "it has not finished its last time as leader");
+		rp_pause(LOOK_MS, RP_WAIT_ELECTION);
+		rp_poll_round(node, poll, P2P_ORDER_NONE, NULL);
+	}
+}
+
 /* ERROR unless the mode can be switched on. All members must stop writing for that. */
 static void
 group_required(const List *poll)
@@ -200,14 +216,20 @@ is_carried_out(const List *poll, const RpPolled *target)
 	return ((RpPolled *) linitial(poll))->has_answered;
 }
 
+/* Let this session outlive the tenure of its node. */
+static void
+session_spare(void)
+{
+	pg_atomic_write_u64(&rp_session()->tenure, 0);
+}
+
 /* Repeat an order until it is carried out. Returns false after a timeout. */
 static bool
 order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *target)
 {
 	int64 until_us = after_leases(PATIENCE_LEASES);
 
-	/* this session is to outlive the tenure */
-	pg_atomic_write_u64(&rp_session()->tenure, 0);
+	session_spare();
 	do
 	{
 		rp_poll_round(node, poll, order, target != NULL ? &target->origin : NULL);
@@ -255,6 +277,7 @@ rp_set_leader(PG_FUNCTION_ARGS)
 		group_required(poll);
 	if (target != NULL)
 	{
+		ending_await(node, poll, target, false);
 		fitness_required(target, true);
 		nearness_required(node, poll, target);
 	}
@@ -309,11 +332,13 @@ rp_force_leader(PG_FUNCTION_ARGS)
 	RpPolled *self = linitial(poll);
 	ListCell *cell;
 
-	fitness_required(self, true);
 	if (has_majority(poll, -1))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("there is nothing to force: the group has not lost its majority"),
 				errhint("Call replp2p.set_leader()."));
+	session_spare();
+	ending_await(node, list_make1(self), self, true);
+	fitness_required(self, true);
 	memset(node->leadership->lost, 0, sizeof(node->leadership->lost));
 	foreach(cell, poll)
 	{
