@@ -5,7 +5,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Leader;
 
-my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => <<'SQL');
+my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}restart_after_crash = on\n", schema => <<'SQL');
 CREATE TABLE item (id int PRIMARY KEY, n int UNIQUE); INSERT INTO item VALUES (1, 1), (2, 2);
 CREATE TABLE log (n int); ALTER TABLE log REPLICA IDENTITY FULL; INSERT INTO log VALUES (1), (1);
 CREATE TABLE cart (id int PRIMARY KEY, n int); INSERT INTO cart VALUES (1, 0);
@@ -21,7 +21,7 @@ all_follow($g);
 # Let the leader commit something that becomes void, and that overwrites a write of another node. Return both leaders.
 sub void_commit
 {
-	my ($sql) = @_;
+	my ($sql, $crash_point) = @_;
 	my $former = leader_await($g, $g->names);
 	my @others = grep { $_ ne $former } $g->names;
 
@@ -35,6 +35,7 @@ sub void_commit
 	my $leader = leader_await($g, @others);
 	kill 'CONT', $capture;
 	$client->{handle}->finish;
+	$g->set($former, 'replp2p.crash_point', $crash_point);
 	isolate($g);
 	return ($former, $leader);
 }
@@ -67,6 +68,7 @@ is_undone('or repeated on the leader');
 is($g->sql($former, 'TABLE more'), 2, 'with the rows of the leader');
 
 ok($g->eventually($_, 'SELECT count(released_stamp) > 0 FROM replp2p.members'), "$_ has released former leaders") foreach $g->names;
-void_commit('UPDATE item SET n = -n');
-is_undone('elections go on after that');
+($former) = void_commit('UPDATE item SET n = -n', 'rejoin_has_invite');
+ok($g->wait_until(sub { -e $g->node($former)->data_dir . '/replp2p/crashed_at_rejoin_has_invite' }), 'elections go on after that');
+is_undone('a crash after its eviction does not keep a former leader out');
 done_testing();

@@ -132,6 +132,9 @@ has_lost_state(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
 	LWLockRelease(&node->lock);
+	/* after a restart, a former leader does not know at once why it has asked for its invite */
+	if (p2p_duty_hides(rp_gate(node).duty) && rp_rejoin_is_begun())
+		return true;
 	return rp_node_faults(node) != 0 || rp_outcome(node)->may_rejoin ||
 		   rp_log_is_suspect(node->dboid, &self);
 }
@@ -223,6 +226,7 @@ invite_get(Rejoin *rejoin)
 	}
 	PG_END_TRY();
 	rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
+	RP_CRASH_POINT("rejoin_has_invite");
 }
 
 /* Step 2. The node is evicted or replaced by now, so apply need not start again after an error. */
