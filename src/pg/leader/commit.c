@@ -42,6 +42,8 @@
 static RpNode *node = NULL; /* set while this session counts as committing */
 static uint64 tenure;       /* of that commit, or 0 */
 
+static int messages_before = 0; /* client_min_messages, while that commit has raised it; else 0 */
+
 static volatile sig_atomic_t is_shielded = false;
 static volatile sig_atomic_t was_terminated = false;
 static struct sigaction on_cancel;
@@ -164,6 +166,9 @@ commit_begin(bool prepares)
 		tenure = gate.tenure;
 	else if (waits_unasked())
 		level_set("local");
+	/* a client that does not read debug messages would keep its commit running */
+	messages_before = client_min_messages;
+	client_min_messages = Max(client_min_messages, WARNING);
 }
 
 /* Let the client have its answer only if the commit is chosen. No ERROR is possible any more. */
@@ -192,6 +197,9 @@ commit_end(void)
 		return;
 	node = NULL;
 	tenure = 0;
+	if (messages_before != 0)
+		client_min_messages = messages_before;
+	messages_before = 0;
 	is_shielded = false;
 	rp_session()->is_committing = false;
 	if (was_terminated)

@@ -23,6 +23,7 @@
 #include "leader/writable.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
+#include "rows/column_last.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
 #include "support/attempt.h"
@@ -142,7 +143,7 @@ sequence_advance(void *arg)
 		rp_marks_skip(list_make1_oid(relation));
 }
 
-/* Code of a table's owner can fail here. That must not leave all other tables without a leader. */
+/* An error for one sequence must not leave all tables without a leader. */
 static void
 sequences_advance(void)
 {
@@ -192,6 +193,7 @@ rp_takeover_main(Datum dboid)
 
 	memcpy(&duties, MyBgworkerEntry->bgw_extra, sizeof(duties));
 	is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
+	rp_column_last_scans = !is_first; /* an owner's code could end each failover */
 	rp_owners_limit();
 	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());

@@ -129,7 +129,8 @@ stuck_commits_end(void)
 	{
 		if (task.duty == P2P_DUTY_PAUSING)
 			blockers_terminate(lfirst_int(cell));
-		else if (rp_blocking_pids(lfirst_int(cell), blockers) > 0)
+		else if (task.duty == P2P_DUTY_PREPARING ||
+				 rp_blocking_pids(lfirst_int(cell), blockers) > 0)
 			(void) kill(lfirst_int(cell), SIGTERM);
 	}
 }

@@ -34,6 +34,8 @@ static bool column_scan(Oid table, const char *column, bool descending, RpLimits
 						int64 *last);
 static bool integer_read(TupleTableSlot *row, AttrNumber column, RpLimits limits, int64 *value);
 
+bool rp_column_last_scans = false;
+
 bool
 rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value)
 {
@@ -44,7 +46,7 @@ rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, 
 	if (!OidIsValid(owner))
 		return false;
 	rp_owner_begin(rp_owner_or_client(owner), &before);
-	found = rp_table_is_readable(table) && !rp_client_is_definer()
+	found = rp_table_is_readable(table) && !(rp_column_last_scans || rp_client_is_definer())
 				? column_query(table, column, descending, limits, value)
 				: column_scan(table, column, descending, limits, value);
 	rp_owner_end(&before);

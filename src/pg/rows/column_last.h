@@ -20,4 +20,7 @@ typedef struct RpLimits
  */
 bool rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value);
 
+/* If true, rp_column_last() runs no code of users in this process, and reads all rows. */
+extern bool rp_column_last_scans;
+
 #endif /* RP_ROWS_COLUMN_LAST_H */
