@@ -377,7 +377,8 @@ lines_take(RpJoin *join, int *ndoubtful)
 	int least = 0;
 	int most = 0;
 
-	if (!rp_catalog_has_row("schema_log"))
+	/* rejoin() keeps the list, so then an empty one is right */
+	if (!rp_catalog_has_row("schema_log") && !rp_catalog_has_row("former_node"))
 		lines_behind(rows, &least, &most);
 	*ndoubtful = most - least;
 	for (int i = 0; i < rows->nrows; i++)
