@@ -22,6 +22,7 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_publication.h"
 #include "executor/executor.h"
+#include "storage/ipc.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
 
@@ -155,6 +156,9 @@ marks_remove(const Marked *outer, bool failed)
 static void
 marks_renew(Datum arg, Oid relid)
 {
+	/* a FATAL error frees the marks without removing them */
+	if (proc_exit_inprogress)
+		return;
 	for (Marked *mark = marked; mark != NULL; mark = mark->next)
 	{
 		mark->rebuilt |= mark->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
