@@ -394,7 +394,8 @@ CREATE TABLE replp2p.displaced_rows (
 	seq bigint NOT NULL,
 	stamp bigint NOT NULL,
 	by_key jsonb NOT NULL,					-- the greatest of those that displace it, and its version
-	by_key_hash bytea NOT NULL,				-- shows when by_key must be renewed
+	by_key_hash bytea NOT NULL				-- shows when by_key must be renewed; all zero: at once
+		DEFAULT '\x00000000000000000000000000000000',
 	by_node_id bytea NOT NULL,
 	by_epoch integer NOT NULL,
 	by_seq bigint NOT NULL,

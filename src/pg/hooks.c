@@ -281,6 +281,12 @@ object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 {
 	if (previous.object_access != NULL)
 		previous.object_access(access, class_id, object_id, sub_id, arg);
+	/*
+	 * A FATAL error frees the memory of the running statement, but runs no PG_FINALLY. So the state
+	 * of the subjects can point to that memory while the session drops its temporary objects.
+	 */
+	if (proc_exit_inprogress)
+		return;
 	for (size_t i = 0; i < lengthof(access_watchers); i++)
 		access_watchers[i](access, class_id, object_id, sub_id, arg);
 }

@@ -125,7 +125,7 @@ shell_tuple_fetch_row_version(Relation rel, ItemPointer ctid, Snapshot snapshot,
 		return heap->tuple_fetch_row_version(rel, ctid, snapshot, slot);
 	old = row_begin();
 	ExecForceStoreHeapTuple(fetched != NULL ? rp_fetched_row(fetched, number)
-											: rp_overlay_version(rel, ctid),
+											: rp_overlay_version_required(rel, ctid),
 							slot, false);
 	ExecMaterializeSlot(slot);
 	slot->tts_tid = *ctid;
@@ -260,7 +260,7 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 {
 	MemoryContext old = row_begin();
 	RpShell *shell = rp_shell(rel);
-	HeapTuple before = rp_overlay_version(rel, ctid);
+	HeapTuple before = rp_overlay_version_required(rel, ctid);
 	HeapTuple after = slot != NULL ? ExecFetchSlotHeapTuple(slot, true, NULL) : before;
 	bool moves = !rp_rows_are_same(shell->desc, before, after, shell->key.columns, shell->key.n);
 	Datum key[INDEX_MAX_KEYS];

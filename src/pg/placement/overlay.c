@@ -375,6 +375,22 @@ rp_overlay_version(Relation rel, ItemPointer ctid)
 	return copy;
 }
 
+HeapTuple
+rp_overlay_version_required(Relation rel, ItemPointer ctid)
+{
+	HeapTuple row = rp_overlay_version(rel, ctid);
+
+	if (row == NULL)
+		ereport(ERROR, errcode(ERRCODE_INVALID_CURSOR_STATE),
+				errmsg("a row that was read from table \"%s\" is no longer known",
+					   RelationGetRelationName(rel)),
+				errdetail(
+					"The row was fetched from another node in a subtransaction that was rolled "
+					"back."),
+				errhint("Open the cursor again, or name the row by its key."));
+	return row;
+}
+
 void
 rp_overlays_remove(void)
 {

@@ -84,6 +84,8 @@ ItemPointer rp_overlay_rows(RpOverlay *overlay, Relation rel, Snapshot snapshot,
  * if the version was removed.
  */
 HeapTuple rp_overlay_version(Relation rel, ItemPointer ctid);
+/* The same, with an ERROR instead of NULL. VACUUM can remove a row after its rollback. */
+HeapTuple rp_overlay_version_required(Relation rel, ItemPointer ctid);
 /* Return whether xid is the transaction in which the placement worker fills a replica. */
 bool rp_is_filling(TransactionId xid);
 

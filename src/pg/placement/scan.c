@@ -436,16 +436,8 @@ current_begin(ShellScan *scan)
 					   &state.base))
 		return;
 	fetched = rp_fetched_find(&state.base, &number);
-	row = fetched != NULL ? rp_fetched_row(fetched, number) : rp_overlay_version(rel, &state.base);
-	if (row == NULL)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_INVALID_CURSOR_STATE),
-			 errmsg("current row of the cursor on table \"%s\" is no longer known",
-					RelationGetRelationName(rel)),
-			 errdetail(
-				 "The row was fetched from another node in a subtransaction that was rolled back."),
-			 errhint("Open the cursor again, or name the row by its key.")));
+	row = fetched != NULL ? rp_fetched_row(fetched, number)
+						  : rp_overlay_version_required(rel, &state.base);
 	/* a rollback to a savepoint can have undone the base row, which the cursor still pins */
 	if (fetched != NULL ||
 		!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))

@@ -36,7 +36,6 @@
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
-#include "storage/ipc.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -322,10 +321,6 @@ rp_touched_watch(RpTouched *touched)
 void
 rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	/* a FATAL error frees the watch without ending it, and then drops the temporary tables */
-	if (proc_exit_inprogress)
-		return;
-
 	/*
 	 * what the script of an extension does belongs to the extension, which is recorded as one
 	 * object

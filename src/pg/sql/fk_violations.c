@@ -328,7 +328,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 
 	for (int i = 0; i < fk->n; i++)
 	{
-		types[i + 1] = get_promoted_array_type(fk->types[i]);
+		types[i + 1] = type_is_array(fk->types[i]) ? fk->types[i] : get_array_type(fk->types[i]);
 		values[i + 1] = array_of_column(rows, n, i + 3, fk->types[i]);
 		nulls[i + 1] = values[i + 1] == (Datum) 0 ? 'n' : ' ';
 	}

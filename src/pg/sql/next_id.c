@@ -93,7 +93,7 @@ limit_raise(RpNode *node, uint64 ms)
 		(void) OidFunctionCall2(F_SETVAL_REGCLASS_INT8, ObjectIdGetDatum(sequence),
 								Int64GetDatum((int64) limit));
 		rp_catalog_close(&catalog);
-		XLogFlush(GetXLogInsertRecPtr());
+		XLogFlush(XactLastRecEnd);
 		Assert(limit > pg_atomic_read_u64(&node->last_id->limit_ms));
 		pg_atomic_write_u64(&node->last_id->limit_ms, limit);
 	}
