@@ -124,6 +124,17 @@ static const RpUtilityStep utility_steps[] = {
 	rp_lock_guard_utility,
 	/* stops the workers, so no step that can refuse the statement or wait for them may follow */
 	rp_drops_utility,
+	rp_deletes_utility,
+	utility_execute,
+};
+
+/*
+ * The steps for BEGIN, COMMIT, SAVEPOINT and the like. Before and after these statements, the
+ * transaction can be in a state in which no catalog may be read.
+ */
+static const RpUtilityStep transaction_steps[] = {
+	rp_leader_utility,
+	rp_shell_transaction_utility,
 	/* needs the position of the WAL directly after COMMIT PREPARED */
 	rp_deletes_utility,
 	utility_execute,
@@ -134,8 +145,16 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
 				DestReceiver *dest, QueryCompletion *completion)
 {
-	RpUtilityCall call = {planned,     query, read_only_tree, context,      params,
-						  environment, dest,  completion,     utility_steps};
+	RpUtilityCall call = {planned,
+						  query,
+						  read_only_tree,
+						  context,
+						  params,
+						  environment,
+						  dest,
+						  completion,
+						  IsA(planned->utilityStmt, TransactionStmt) ? transaction_steps
+																	 : utility_steps};
 
 	rp_utility_continue(&call);
 }

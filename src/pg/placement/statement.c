@@ -474,22 +474,27 @@ copy_prepare(const CopyStmt *copy)
 }
 
 void
+rp_shell_transaction_utility(RpUtilityCall *call)
+{
+	RpNode *node;
+
+	/* in a transaction block, the server refuses the command */
+	if (castNode(TransactionStmt, call->planned->utilityStmt)->kind == TRANS_STMT_COMMIT_PREPARED &&
+		!IsTransactionBlock() && (node = rp_node_current()) != NULL)
+		rp_order_prepared(node);
+	rp_utility_continue(call);
+}
+
+void
 rp_shell_utility(RpUtilityCall *call)
 {
 	Node *command = call->planned->utilityStmt;
-	RpNode *prepared = IsA(command, TransactionStmt) &&
-							   ((TransactionStmt *) command)->kind == TRANS_STMT_COMMIT_PREPARED
-						   ? rp_node_current()
-						   : NULL;
 	bool copies_in =
 		IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
 	List *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
 
 	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
-	/* in a transaction block, the server refuses the command */
-	if (prepared != NULL && !IsTransactionBlock())
-		rp_order_prepared(prepared);
 	if (IsA(command, TruncateStmt))
 		truncate_run(call);
 	else if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)

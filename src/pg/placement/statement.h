@@ -65,6 +65,8 @@ void rp_shell_statement_end(QueryDesc *query, void (*end)(QueryDesc *query));
  * TRUNCATE. This is a step of the ProcessUtility hook.
  */
 void rp_shell_utility(RpUtilityCall *call);
+/* The step for a transaction statement: calls rp_order_prepared() before COMMIT PREPARED. */
+void rp_shell_transaction_utility(RpUtilityCall *call);
 
 /*
  * Handle a transaction event for shells. Before a commit or PREPARE, finish the deferred checks and

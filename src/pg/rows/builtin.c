@@ -15,6 +15,7 @@
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 
 #include "rows/builtin.h"
 
@@ -41,6 +42,19 @@ is_foreign_function(Oid function, void *context)
 		   get_func_retset(function);
 }
 
+/* An aggregate can be marked immutable although its functions are not, as jsonb_object_agg() is. */
+static bool
+is_foreign_aggregate(Oid aggregate)
+{
+	Oid transition =
+		GetSysCacheOid1(AGGFNOID, Anum_pg_aggregate_aggtransfn, ObjectIdGetDatum(aggregate));
+	Oid final =
+		GetSysCacheOid1(AGGFNOID, Anum_pg_aggregate_aggfinalfn, ObjectIdGetDatum(aggregate));
+
+	return is_foreign_function(transition, NULL) ||
+		   (OidIsValid(final) && is_foreign_function(final, NULL));
+}
+
 bool
 rp_node_is_builtin(Node *node)
 {
@@ -50,7 +64,9 @@ rp_node_is_builtin(Node *node)
 			return ((Var *) node)->varattno > 0 && ((Var *) node)->varlevelsup == 0 &&
 				   rp_type_is_builtin(getBaseType(exprType(node)));
 		case T_Aggref:
-			if (((Aggref *) node)->aggkind != AGGKIND_NORMAL || ((Aggref *) node)->aggorder != NIL)
+			if (((Aggref *) node)->aggkind != AGGKIND_NORMAL ||
+				((Aggref *) node)->aggorder != NIL ||
+				is_foreign_aggregate(((Aggref *) node)->aggfnoid))
 				return false;
 			break;
 		case T_Const:
