@@ -137,11 +137,11 @@ key_bring(RpOverlay *overlay, Relation rel, const Datum *key, CommandId cid, Ite
 		values[shell->key.columns[k] - 1] = key[k];
 		nulls[shell->key.columns[k] - 1] = false;
 	}
-	*base = rp_overlay_store(overlay, rel, heap_form_tuple(shell->desc, values, nulls), cid);
+	*base = rp_overlay_store(overlay, rel, heap_form_tuple(shell->desc, values, nulls));
 	rp_overlay_void(overlay, rel, base, cid);
 	row = key_fetch(shell, key, NULL);
 	if (row != NULL)
-		*base = rp_overlay_store(overlay, rel, row, cid);
+		*base = rp_overlay_store(overlay, rel, row);
 	rp_order_await();
 	return row;
 }
@@ -209,8 +209,7 @@ row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, S
  * the policy is not to wait.
  */
 static bool
-row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitPolicy policy,
-		 RpKeyState *state)
+row_lock(Relation rel, HeapTuple row, const Datum *key, LockWaitPolicy policy, RpKeyState *state)
 {
 	RpOverlay *overlay = rp_overlay(rel, false);
 	BlockNumber turn = policy == LockWaitBlock ? 0 : rp_shell_key_hash(rp_shell(rel), key);
@@ -225,7 +224,7 @@ row_lock(Relation rel, HeapTuple row, const Datum *key, CommandId cid, LockWaitP
 		rp_overlay_look(overlay, rel, key, NULL, state);
 	locks = !state->is_ours && (policy == LockWaitBlock || !state->is_busy);
 	if (locks)
-		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row, cid);
+		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row);
 	if (policy != LockWaitBlock)
 		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)},
 					ExclusiveLock);
@@ -253,7 +252,7 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 	bool is_new;
 
 	rp_shell_key(shell, scanned, key);
-	is_new = row_lock(rel, scanned, key, cid, policy, &state);
+	is_new = row_lock(rel, scanned, key, policy, &state);
 	if (!is_new && !state.is_ours)
 		return RP_CLAIM_BUSY;
 	overlay = rp_overlay(rel, false);
@@ -274,7 +273,7 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 	if (newest == NULL)
 		ItemPointerSetInvalid(base);
 	else if (is_new)
-		*base = rp_overlay_store(overlay, rel, newest, cid);
+		*base = rp_overlay_store(overlay, rel, newest);
 	if (IsolationUsesXactSnapshot())
 		return newest != NULL || state.updated != NIL ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
 	return row_follow(overlay, rel, scanned, &state, snapshot, cid, base);

@@ -7,8 +7,9 @@
  * row is deleted by then. A rollback to a savepoint removes rows and locks alike.
  *
  * A base row has command id 0, so that every command can change it, including the command that
- * fetched it. But for snapshots it counts as inserted by the command that stored it. So a running
- * scan or a cursor continues with the holder's row, and sees no key twice.
+ * fetched it. But for snapshots it counts as inserted by the latest command, even if an older
+ * cursor has fetched it. So a running scan or a cursor continues with the holder's row. It sees no
+ * key twice, and keeps no ctid that a rollback to a later savepoint could free.
  *
  * Nothing is left in a shell after a commit, except dead rows for VACUUM.
  */
@@ -152,9 +153,10 @@ keys_enter(Relation rel, HeapTuple row)
 }
 
 ItemPointerData
-rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid)
+rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row)
 {
 	bool is_toasted = row->t_len > TOAST_TUPLE_THRESHOLD || HeapTupleHasExternal(row);
+	CommandId cid = GetCurrentCommandId(true);
 
 	Assert(overlay->relid == RelationGetRelid(rel));
 	Assert(cid > FirstCommandId);

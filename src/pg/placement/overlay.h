@@ -57,10 +57,10 @@ bool rp_overlay_is_all(const RpOverlay *overlay);
 /* Add the row at ctid to the overlay, after the executor has stored it in the shell. */
 void rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);
 /*
- * Insert a holder's row into the shell on behalf of command cid, unseen by capture, and return its
+ * Insert a holder's row into the shell, unseen by capture, and return its
  * ctid. This "base row" locks its key. Waits if another transaction has locked the key.
  */
-ItemPointerData rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row, CommandId cid);
+ItemPointerData rp_overlay_store(RpOverlay *overlay, Relation rel, HeapTuple row);
 /*
  * Delete a row that rp_overlay_store() has inserted, but keep its key locked. The row is then
  * called void.

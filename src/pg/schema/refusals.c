@@ -15,6 +15,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
+#include "commands/prepare.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -287,9 +288,36 @@ rp_refuse_reindex(const ReindexStmt *statement)
 	rp_catalog_close(&catalog);
 }
 
+/* Return whether a prepared statement is a command, which EXPLAIN would run without our hook. */
+static bool
+executes_command(const ExecuteStmt *execute)
+{
+	const PreparedStatement *prepared = FetchPreparedStatement(execute->name, true);
+	RawStmt *raw = prepared->plansource->raw_parse_tree;
+	const SelectStmt *select;
+
+	if (raw == NULL || IsA(raw->stmt, InsertStmt) || IsA(raw->stmt, UpdateStmt) ||
+		IsA(raw->stmt, DeleteStmt) || IsA(raw->stmt, MergeStmt))
+		return false;
+	if (!IsA(raw->stmt, SelectStmt))
+		return true;
+	for (select = (SelectStmt *) raw->stmt; select->larg != NULL;)
+		select = select->larg;
+	return select->intoClause != NULL;
+}
+
 void
 rp_refuse_explained(const Node *statement)
 {
+	const Node *inner =
+		IsA(statement, CreateTableAsStmt)
+			? castNode(Query, ((const CreateTableAsStmt *) statement)->query)->utilityStmt
+			: statement;
+
+	if (inner != NULL && IsA(inner, ExecuteStmt) && executes_command((const ExecuteStmt *) inner))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a prepared command inside EXPLAIN ANALYZE"),
+				errhint("Explain the statement without preparing it."));
 	if (IsA(statement, CreateTableAsStmt) &&
 		((const CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
