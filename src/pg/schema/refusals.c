@@ -60,6 +60,11 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate a definition that depends on a temporary object"),
 				errdetail(LOCAL_DETAIL), errhint("Make both objects temporary, or neither."));
+	if (IsA(statement, RuleStmt) && ((const RuleStmt *) statement)->event == CMD_SELECT)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a rule ON SELECT"),
+				errdetail("It can turn a table into a view while other nodes write to the table."),
+				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	foreach(cell, touched->relations)

@@ -198,7 +198,6 @@ void
 rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session)
 {
 	GucAction action = for_session ? GUC_ACTION_SET : GUC_ACTION_SAVE;
-	GucContext context = superuser() ? PGC_SUSET : PGC_USERSET;
 	ListCell *cell;
 
 	foreach(cell, settings_of(circumstances))
@@ -224,7 +223,12 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 		if (strcmp(name, "timezone_abbreviations") == 0 &&
 			strcmp(GetConfigOption(name, false, false), value) == 0)
 			continue;
-		(void) set_config_option(name, value, context, PGC_S_SESSION, action, true, 0, false);
+		/*
+		 * Any caller of a SECURITY DEFINER function can have chosen the value. A library that
+		 * defines the setting later checks the rights of the role that is named here.
+		 */
+		(void) set_config_option_ext(name, value, PGC_USERSET, PGC_S_SESSION, RP_PUBLIC_ONLY,
+									 action, true, 0, false);
 	}
 	(void) set_config_option("check_function_bodies", "off", PGC_USERSET, PGC_S_SESSION, action,
 							 true, 0, false);

@@ -14,6 +14,7 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "access/transam.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
@@ -57,6 +58,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	Node *expression = raw_expression(command->statement, column->name);
 	Analysis analysis = {before, column};
 	ParseState *parser;
+	Relation rel;
 	RpOwner role;
 	int level;
 
@@ -69,6 +71,8 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	parser = make_parsestate(NULL);
 	parser->p_pre_columnref_hook = parameter_make;
 	parser->p_ref_hook_state = &analysis;
+	/* functions of the expression can run here, and cannot alter a table that is open */
+	rel = relation_open(column->relation, AccessShareLock);
 	rp_role_begin(command->role, true, &role);
 	level = NewGUCNestLevel();
 	rp_circumstances_set(&circumstances, NULL, false);
@@ -79,6 +83,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 		analysis.using->obstacle = "USING calls a function that is not immutable.";
 	AtEOXact_GUC(false, level);
 	rp_owner_end(&role);
+	relation_close(rel, NoLock);
 	(void) objects_check(expression, analysis.using);
 	if (column->key > 0 && analysis.using->inputs != NIL)
 		analysis.using->obstacle = "USING computes a column of the key from other columns.";
