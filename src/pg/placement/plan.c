@@ -276,6 +276,7 @@ scan_plan(PlannerInfo *root, RelOptInfo *rel, CustomPath *path, List *targets, L
 	plan.is_written = is_written(root, rel->relid);
 	plan.keeps_rows = plan.is_written || get_plan_rowmark(root->rowMarks, rel->relid) != NULL;
 	plan.columns = columns_needed(shell, used, plan.is_written);
+	plan.layout = rp_shell_layout(shell);
 	plan.is_alone = rp_reads_once(root);
 	plan.first_rows = root->limit_tuples > 0     ? (int) Min(root->limit_tuples, PG_INT32_MAX)
 					  : root->tuple_fraction > 0 ? 100

@@ -64,6 +64,7 @@ typedef struct ShellScan
 	RpScanPlan plan; /* its expressions are ExprState here */
 	SortSupport sorts;
 	RpShell *shell;
+	Relation key_index;
 	RpFetched *fetched;
 	RpView *view;
 	bool goes_back;
@@ -87,7 +88,7 @@ rp_scan_plan_store(CustomScan *scan, const RpScanPlan *plan)
 		list_make5(lappend_int(lappend_int(numbers, plan->limit), plan->first_rows),
 				   list_make3(makeString(plan->conditions), makeString(plan->leakproof),
 							  makeString(plan->order)),
-				   plan->columns, plan->collations, plan->sorts);
+				   list_make2(plan->columns, plan->layout), plan->collations, plan->sorts);
 }
 
 static void
@@ -107,7 +108,8 @@ plan_load(ShellScan *scan, const CustomScan *node)
 					  .conditions = strVal(linitial(texts)),
 					  .leakproof = strVal(lsecond(texts)),
 					  .order = strVal(lthird(texts)),
-					  .columns = lthird(node->custom_private),
+					  .columns = linitial(lthird(node->custom_private)),
+					  .layout = lsecond(lthird(node->custom_private)),
 					  .collations = lfourth(node->custom_private),
 					  .sorts = llast(node->custom_private),
 					  .current_of = linitial(node->custom_exprs),
@@ -125,6 +127,10 @@ scan_begin(CustomScanState *state, EState *estate, int eflags)
 
 	plan_load(scan, (CustomScan *) state->ss.ps.plan);
 	scan->shell = rp_shell(state->ss.ss_currentRelation);
+	/* a function can alter the table while the statement is planned; an open index prevents more */
+	if (!equal(scan->plan.layout, rp_shell_layout(scan->shell)))
+		rp_shell_refuse(scan->shell, "change the schema during a statement for");
+	scan->key_index = index_open(scan->shell->key.index, AccessShareLock);
 	if ((eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	scan->sorts = palloc0_array(SortSupportData, list_length(scan->plan.sorts));
@@ -599,6 +605,7 @@ scan_end(CustomScanState *state)
 {
 	if (((ShellScan *) state)->fetched != NULL)
 		rp_fetched_forget(((ShellScan *) state)->fetched);
+	index_close(((ShellScan *) state)->key_index, NoLock);
 }
 
 static void

@@ -13,6 +13,7 @@
 typedef struct RpScanPlan
 {
 	List *columns;   /* numbers of the columns to fetch */
+	List *layout;    /* rp_shell_layout() when the scan was planned */
 	bool is_written; /* the statement changes or locks the rows */
 	bool keeps_rows; /* the executor may look up the rows by ctid */
 	bool is_alone;   /* the scan runs once, and is the query's only scan: see rp_reads_once() */

@@ -349,3 +349,16 @@ rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *col
 	}
 	return true;
 }
+
+List *
+rp_shell_layout(const RpShell *shell)
+{
+	List *types = NIL;
+	List *key = NIL;
+
+	for (int a = 0; a < shell->desc->natts; a++)
+		types = lappend_oid(types, TupleDescAttr(shell->desc, a)->atttypid);
+	for (int k = 0; k < shell->key.n; k++)
+		key = lappend_int(key, shell->key.columns[k]);
+	return list_make2(types, key);
+}

@@ -95,4 +95,7 @@ uint32 rp_shell_key_hash(RpShell *shell, const Datum *values);
  */
 bool rp_rows_are_same(TupleDesc desc, HeapTuple a, HeapTuple b, const AttrNumber *columns, int n);
 
+/* Return the types of a shell's columns and the columns of its key, to be compared by equal(). */
+List *rp_shell_layout(const RpShell *shell);
+
 #endif /* RP_PLACEMENT_SHELL_H */

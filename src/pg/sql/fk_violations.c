@@ -464,7 +464,7 @@ orphans_query(const ForeignKey *fk)
 
 	initStringInfo(&sql);
 	appendStringInfo(&sql,
-					 "SELECT i FROM pg_catalog.generate_series(1, $1) i"
+					 "SELECT g.i FROM pg_catalog.generate_series(1, $1) g (i)"
 					 " WHERE NOT EXISTS (SELECT FROM %s p WHERE ",
 					 table_of(fk->referenced));
 	put_conditions(&sql, fk);
@@ -514,7 +514,7 @@ put_conditions(StringInfo sql, const ForeignKey *fk)
 			appendStringInfoString(sql, " AND ");
 		generate_operator_clause(sql, column_of("p", fk->referenced, fk->referenced_columns[i]),
 								 referenced_type, fk->equal[i],
-								 psprintf("($%d)%s", i + 2, type_is_array(type) ? "" : "[i]"),
+								 psprintf("($%d)%s", i + 2, type_is_array(type) ? "" : "[g.i]"),
 								 type);
 		if (OidIsValid(collation))
 			appendStringInfo(sql, " COLLATE %s", generate_collation_name(collation));
