@@ -19,6 +19,7 @@ typedef struct P2pTermFacts
 	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
 	bool is_evicting;     /* transactions of an evicted member can still arrive */
 	bool hears_leader;    /* it can pull from the leader of its history */
+	bool may_be_clone;    /* no member has connected to this server since its start */
 	uint32_t lease_ms;    /* for a tenure of its own */
 } P2pTermFacts;
 

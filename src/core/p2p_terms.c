@@ -30,6 +30,10 @@
  * and steps down when the lease of a majority ends. Only reads and locks rely on that. No clock
  * decides what is chosen.
  *
+ * Clones. Votes are replies, so they come from the server at a member's address. But a candidate
+ * also counts itself. So a server stands only after a member has connected to it. Until then it
+ * does not announce the end of a tenure either, because the original may still lead.
+ *
  * Called by src/pg/leader, and by contrib/sim/terms, which also breaks each rule.
  */
 #include "p2p_terms.h"
@@ -300,6 +304,12 @@ is_sound(const P2pElector *e, const P2pTermPeer *peer)
 	return !p2p_duty_hides(peer->duty);
 }
 
+static uint64_t
+is_self(const P2pElector *e, const P2pTermPeer *peer)
+{
+	return p2p_origin_equal(&peer->origin, &e->self);
+}
+
 static bool
 has_electorate(const P2pElector *e, P2pMeasure measure)
 {
@@ -321,6 +331,8 @@ is_eligible(const P2pElector *e)
 
 	if (obstacle == P2P_OBSTACLE_COMMITS || obstacle == P2P_OBSTACLE_RELAY ||
 		(e->record.chosen_term > e->record.history.term && !begins_afresh(e)))
+		return false;
+	if (e->facts.may_be_clone && !e->leads && !has_electorate(e, is_self))
 		return false;
 	if (p2p_record_is_off(&e->record))
 		return obstacle == P2P_CAN_LEAD && e->order == P2P_ORDER_LEADER &&
@@ -493,7 +505,7 @@ p2p_terms_tell(const P2pElector *e, P2pBallot *ballot)
 		.length = me.length,
 		.applied = me.applied,
 		.closed_seq = e->closed_seq,
-		.ended = e->ended,
+		.ended = e->facts.may_be_clone ? 0 : e->ended,
 		.successor = e->successor,
 		.duty = e->duty,
 		.obstacle = me.obstacle,

@@ -73,6 +73,7 @@
 #include "membership/membership.h"
 #include "node/faults.h"
 #include "node/identity.h"
+#include "node/leadership.h"
 #include "node/protocol.h"
 #include "node/released.h"
 #include "node/standby.h"
@@ -414,6 +415,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		quiet_session();
 		rp_owners_serve_peer();
 		rp_leader_spare_peer();
+		if (peer.slot != RP_SELF && !node->leadership->is_reached)
+			node->leadership->is_reached = true;
 	}
 	if (!may_speak(node, &peer, plain[0], reply))
 		return P2P_OK;

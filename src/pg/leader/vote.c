@@ -174,6 +174,7 @@ facts_update(RpNode *node, P2pElector *e)
 	rp_released_strip(node, &facts->applied);
 	rp_tail_report(node, e);
 	facts->now_us = rp_monotonic_us();
+	facts->may_be_clone = !node->leadership->is_reached;
 	facts->obstacle = obstacle_find(node, e);
 }
 
