@@ -82,6 +82,7 @@ CREATE TABLE replp2p.invites (
 	secret_hash bytea PRIMARY KEY,			-- BLAKE2b-256
 	created_at timestamptz NOT NULL DEFAULT now(),
 	expires_at timestamptz NOT NULL,
+	asked_by bytea,							-- public key of a member that joins again
 	used_at timestamptz,
 	used_by bytea,							-- public key of who joined by it
 	copied_at timestamptz					-- the joiner has said that its copy is complete

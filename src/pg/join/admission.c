@@ -34,6 +34,7 @@
 #include "p2p_crypto.h"
 
 #include "join/admission.h"
+#include "join/successor.h"
 #include "link/dsn.h"
 #include "link/session.h"
 #include "membership/members.h"
@@ -228,6 +229,21 @@ uninvited_judge(Request *request)
 			   : (Refusal) {P2P_ERROR_INVITE_INVALID, "this invite was not created here"};
 }
 
+/* Return whether a former member still needs the invite to join again. Needs an open catalog. */
+static bool
+invite_is_needed(const Request *request)
+{
+	RpArg hash = rp_arg_bytes(request->secret_hash, P2P_HASH_SIZE);
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
+
+	if (rp_catalog_run("SELECT asked_by FROM replp2p.invites"
+					   " WHERE secret_hash = $1 AND asked_by IS NOT NULL",
+					   SPI_OK_SELECT, &hash, 1) == 0)
+		return false;
+	rp_column_bytes(0, 1, key, sizeof(key));
+	return rp_place_is_vacant(key);
+}
+
 /* Decide whether the invite is valid for this joining node. Needs an open catalog. */
 static Refusal
 invite_judge(Request *request)
@@ -247,7 +263,7 @@ invite_judge(Request *request)
 	if (DatumGetBool(rp_column(0, 1)) && !request->admitted)
 		return used;
 	if (!request->admitted)
-		return DatumGetBool(rp_column(0, 3))
+		return DatumGetBool(rp_column(0, 3)) && !invite_is_needed(request)
 				   ? (Refusal) {P2P_ERROR_INVITE_EXPIRED, "the invite has expired"}
 				   : granted;
 	return joiner_has_left(request)

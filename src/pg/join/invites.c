@@ -4,6 +4,8 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_type_d.h"
+
 #include "p2p_crypto.h"
 
 #include "join/invites.h"
@@ -13,7 +15,7 @@
 #define INVITES_MAX 1000
 
 void
-rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at)
+rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at, const uint8 *asked_by)
 {
 	RpCatalog catalog;
 
@@ -29,9 +31,12 @@ rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at)
 				errhint("Try again later. Invites are deleted 30 days after they were used or "
 						"have expired."));
 	{
-		RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at)};
+		RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at),
+						asked_by != NULL ? rp_arg_bytes(asked_by, P2P_PUBLIC_KEY_SIZE)
+										 : (RpArg) {BYTEAOID, 0, true}};
 
-		rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at) VALUES ($1, $2)",
+		rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at, asked_by)"
+					   " VALUES ($1, $2, $3)",
 					   SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
@@ -51,7 +56,7 @@ rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_S
 	LWLockRelease(&node->lock);
 	rp_random(invite.secret, sizeof(invite.secret));
 	p2p_hash(invite.secret, P2P_SECRET_SIZE, NULL, 0, hash);
-	rp_invite_insert(hash, expires_at);
+	rp_invite_insert(hash, expires_at, NULL);
 	if (p2p_invite_to_text(&invite, text, P2P_INVITE_TEXT_SIZE) != P2P_OK)
 		elog(ERROR, "an invite does not fit");
 	p2p_wipe(&invite, sizeof(invite));

@@ -21,7 +21,11 @@
  */
 void rp_invite_make(RpNode *node, TimestampTz expires_at, char text[P2P_INVITE_TEXT_SIZE]);
 
-/* Store the hash of an invite's secret, and delete old invites. Call this in a transaction. */
-void rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at);
+/*
+ * Store the hash of an invite's secret, and delete old invites. asked_by is the public key of a
+ * member that joins again, or NULL. Call this in a transaction.
+ */
+void rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at,
+					  const uint8 *asked_by);
 
 #endif /* RP_JOIN_INVITES_H */

@@ -36,7 +36,7 @@
 #include "transfer/dump.h"
 #include "wal/barrier.h"
 
-/* How long the invite can be used. The node may have to be repaired first. */
+/* How long the invite can be used in any case. See also rp_place_is_vacant(). */
 #define INVITE_LIFE_US USECS_PER_DAY
 #define EVICTION_TIMEOUT_MS 60000
 /* How long the answer waits until this node has all transactions of the evicted member. */
@@ -102,6 +102,14 @@ line_find(const uint8 *key)
 				   DatumGetInt32(rp_column(0, 3))};
 	rp_catalog_close(&catalog);
 	return line;
+}
+
+bool
+rp_place_is_vacant(const uint8 key[P2P_PUBLIC_KEY_SIZE])
+{
+	Line line = line_find(key);
+
+	return line.length > 0 && !line.is_ended && line.slot < 0;
 }
 
 static bool
@@ -242,7 +250,7 @@ request_grant(RpNode *node, const RpIdentity *me, const uint8 *key, const P2pRej
 	if (refusal.code == 0 && slot >= 0)
 		member_evict(node, me, slot);
 	if (refusal.code == 0)
-		rp_invite_insert(request->secret_hash, GetCurrentTimestamp() + INVITE_LIFE_US);
+		rp_invite_insert(request->secret_hash, GetCurrentTimestamp() + INVITE_LIFE_US, key);
 	rp_catalog_close(&catalog);
 	SPI_commit();
 	rp_barrier(node, EVICTION_TIMEOUT_MS);

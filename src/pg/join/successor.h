@@ -21,6 +21,12 @@
 /* Return whether restore_group() awaits the member with this key. Call in a transaction. */
 bool rp_member_is_awaited(const uint8 key[P2P_PUBLIC_KEY_SIZE]);
 
+/*
+ * Return whether the member with this key was evicted in order to join again, and has no successor.
+ * Its invite does not expire meanwhile, since the key could get a new one. Call in a transaction.
+ */
+bool rp_place_is_vacant(const uint8 key[P2P_PUBLIC_KEY_SIZE]);
+
 /* Append the answer to a request from a peer that has proven `key`. It need not be a member. */
 void rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
 					 const P2pRejoin *request, StringInfo reply);
