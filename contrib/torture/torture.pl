@@ -25,7 +25,8 @@ use Torture::Nemesis;
 my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed);
 my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
-my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia);
+my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
+	LeaderLocks LeaderClone LeaderAddress);
 
 # Seconds that things may take before it is called a finding that they have not happened.
 my $PROGRESS_SECONDS = 120;

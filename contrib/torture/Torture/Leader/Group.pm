@@ -76,6 +76,17 @@ sub routes_write
 	}
 }
 
+# Give a stopped server another port. Its former one leads nowhere.
+sub move_to_port
+{
+	my ($self, $cluster, $port) = @_;
+
+	unlink map { "$self->{work}/routes_$_/" . $cluster->port } $self->names;
+	$cluster->move_to_port($port);
+	$self->links->lead_to_port($cluster->name, $port);
+	$self->routes_write;
+}
+
 sub link_nodes
 {
 	my ($self) = @_;
