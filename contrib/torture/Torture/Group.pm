@@ -377,8 +377,6 @@ sub crashes
 		while (my $line = <$file>)
 		{
 			chomp $line;
-			# the server's own warning of an immediate stop, in a backend that has closed its socket already
-			next if $line =~ /LOG:  could not send data to client: Bad file descriptor/;
 			push @found, "$name: $line" if $line =~ /TRAP: |PANIC: |terminated by signal (?!9:)|XX000|malloc\(\)|free\(\)/;
 		}
 	}

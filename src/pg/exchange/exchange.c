@@ -53,6 +53,7 @@
 #include "storage/ipc.h"
 #include "storage/proc.h"
 #include "tcop/pquery.h"
+#include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/pidfile.h"
@@ -271,6 +272,16 @@ leave_if_stopped(RpNode *node)
 					   "dropped, renamed or copied"));
 }
 
+/*
+ * Exit callback. An immediate shutdown also says "stopping", and its SIGQUIT can arrive while this
+ * backend exits. The server would send a warning to the socket that it has given up, and log that.
+ */
+static void
+output_end(int code, Datum arg)
+{
+	whereToSendOutput = DestNone;
+}
+
 /* Exit if the server is in a smart shutdown, which waits for its clients. */
 static void
 leave_if_stopping(void)
@@ -293,9 +304,11 @@ leave_if_stopping(void)
 			stopping = strncmp(line, PM_STATUS_STOPPING, strlen(PM_STATUS_STOPPING)) == 0;
 	}
 	fclose(file);
-	if (stopping)
-		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
-				errmsg("terminating a peer's connection because the server is shutting down"));
+	if (!stopping)
+		return;
+	on_proc_exit(output_end, (Datum) 0);
+	ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+			errmsg("terminating a peer's connection because the server is shutting down"));
 }
 
 /* Answer one message, valid or not. The answer is in CurrentMemoryContext. */
