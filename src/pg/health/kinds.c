@@ -334,7 +334,9 @@ static const RpKind kinds[] = {
 								"the node was the leader, and hides its tables, because the group "
 								"has not chosen its last commits{more}",
 								"It joins again automatically when the other voters run. If "
-								"replp2p.rejoin is manual, call replp2p.rejoin()."},
+								"replp2p.rejoin is manual, call replp2p.rejoin(). If its address "
+								"has changed, call replp2p.set_node_dsn() on the leader, and then "
+								"replp2p.rejoin(dsn => '...') on the node."},
 	[P2P_FOUND_FEW_VOTERS] =
 		{"leader", WARN, "the number of voters is {1}, so the loss of one would stop all writes",
 		 "Add a node, unless one is joining. A relay is enough.", true},
