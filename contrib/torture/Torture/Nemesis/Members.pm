@@ -78,7 +78,8 @@ sub join_begin
 	my ($group, $cluster) = @_;
 
 	return 1 if $cluster->value('SELECT count(*) FROM replp2p.local_node');
-	my $invite = other_than($group, $cluster)->session(30)->value('SELECT replp2p.create_invite()');
+	# the sponsor's clock can step forward by a day
+	my $invite = other_than($group, $cluster)->session(30)->value(q{SELECT replp2p.create_invite('2 days')});
 	$cluster->query(sprintf(q{SELECT replp2p.join_group('%s', '%s', '%s')}, $cluster->name, $cluster->dsn, $invite));
 	return 1;
 }
