@@ -67,6 +67,11 @@
 
 #define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
 
+/* SQL: a row of schema_log is of the former member, and its transaction is not in the list $1. */
+#define IS_UNSENT \
+	"is_known AND author_id = node_id AND encode(author_id, 'hex') || '/' || xid" \
+	" NOT IN (SELECT string_to_table($1, ' '))"
+
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
 line_store(const RpJoinRows *rows, int i)
@@ -323,6 +328,32 @@ state_forget(void)
 							  0);
 }
 
+/*
+ * Store the old commands again that unsent ones have pushed out of the list here. line_store() can
+ * tell a forgotten command from a missed one only while the list is full.
+ */
+static void
+forgotten_lines_restore(const RpJoinRows *rows, RpArg sent)
+{
+	const char *first_unsent = rp_catalog_text(
+		"SELECT coalesce(min(logical_time)::text, '') FROM replp2p.schema_log, replp2p.former_node"
+		" WHERE " IS_UNSENT,
+		&sent, 1);
+
+	for (int i = 0; i < rows->nrows && first_unsent[0] != '\0'; i++)
+	{
+		RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)),
+						rp_arg_int4(RP_KEPT_COMMANDS), rp_arg_text(first_unsent)};
+
+		(void) rp_catalog_execute(
+			"INSERT INTO replp2p.schema_log SELECT r.*"
+			" FROM jsonb_populate_record(NULL::replp2p.schema_log, $1::jsonb) r"
+			" WHERE r.logical_time < $3::bigint AND $2 <= (SELECT count(*) FROM replp2p.schema_log"
+			"  WHERE " SAME_QUOTA " AND logical_time >= r.logical_time) ON CONFLICT DO NOTHING",
+			SPI_OK_INSERT, args, lengthof(args));
+	}
+}
+
 void
 rp_join_unsent_commands_save(RpJoin *join)
 {
@@ -335,10 +366,10 @@ rp_join_unsent_commands_save(RpJoin *join)
 						 rp_join_text(rows, i, RP_LIST_CHANGE_XID));
 	arg = rp_arg_text(sent->data);
 	rp_join_write_begin(join);
+	forgotten_lines_restore(rows, arg);
 	if (rp_catalog_execute(
 			"WITH unsent AS (DELETE FROM replp2p.schema_log USING replp2p.former_node"
-			" WHERE is_known AND author_id = node_id AND encode(author_id, 'hex') || '/' || xid"
-			"  NOT IN (SELECT string_to_table($1, ' ')) RETURNING xid, number, command)"
+			" WHERE " IS_UNSENT " RETURNING xid, number, command)"
 			" INSERT INTO replp2p.conflict_history"
 			" (relation, conflict_type, resolution, message, unsent)"
 			" SELECT 0, 'replaced', 'apply_remote', " UNSENT_COMMAND " || command, ''"
