@@ -65,8 +65,9 @@ p2p_elector_must_yield(const P2pElector *e)
 bool
 p2p_elector_may_rejoin(const P2pElector *e)
 {
-	return e->duty == P2P_DUTY_VOID && p2p_record_is_chosen(&e->record) &&
-		   !p2p_voters_have(&e->record.history.voters, &e->self);
+	return e->duty == P2P_DUTY_VOID &&
+		   (e->is_dismissed || (p2p_record_is_chosen(&e->record) &&
+								!p2p_voters_have(&e->record.history.voters, &e->self)));
 }
 
 /* Return whether the history that this node would propose has all commits in its tables. */

@@ -440,6 +440,7 @@ p2p_terms_start(P2pElector *e)
 
 	e->duty = p2p_duty_at_start(&e->record);
 	e->reach = history->cuts;
+	e->is_dismissed = false;
 	if (p2p_origin_equal(&history->leader, &e->self))
 		e->ended = history->tenure;
 	else if (!p2p_record_is_off(&e->record))
@@ -550,6 +551,16 @@ history_adopt(P2pElector *e, const P2pHistory *history)
 	e->is_dirty = true;
 }
 
+static void
+dismissal_note(P2pElector *e, const P2pHistory *history)
+{
+	if (e->duty != P2P_DUTY_VOID || history->term != e->record.chosen_term ||
+		history->term < e->record.history.term)
+		return;
+	e->is_dismissed = !p2p_voters_have(&history->voters, &e->self);
+	e->later_voters = history->voters;
+}
+
 /* Learn from a request or a reply. */
 static void
 ballot_learn(P2pElector *e, const P2pBallot *ballot)
@@ -573,6 +584,7 @@ ballot_learn(P2pElector *e, const P2pBallot *ballot)
 	if (ballot->ended == record->history.tenure || record->chosen_tenure > record->history.tenure)
 		e->bound_until_us = 0;
 	history_adopt(e, &ballot->record.history);
+	dismissal_note(e, &ballot->record.history);
 }
 
 /*
