@@ -680,7 +680,7 @@ poll_delay(RpPeers *peers, Peer *peer, const RpPullTaken *taken)
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && pullers < P2P_FANOUT; slot++)
 		pullers += peers->peers[slot].linked ? 1 : 0;
 	p2p_pace_note(&peer->pace, link->replied_us, taken->transactions);
-	if (taken->full || rp_acks_any_wanted(peers->node))
+	if (taken->full || rp_acks_any_wanted(peers->node) || rp_election_runs(peers->node))
 		return 0;
 	return p2p_pace_pull_delay(&peer->pace, link->replied_us, taken->transactions / taken->batches,
 							   pullers, (int64) rp_batch_delay_ms * 1000);
@@ -825,6 +825,7 @@ send_pull(RpPeers *peers, int slot)
 	int64 patience_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
 	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
 				   rp_acks_any_wanted(peers->node) || rp_acks_any_awaited(peers->node) ||
+				   rp_election_runs(peers->node) ||
 				   /* rtt_us is read without a lock: only gossip writes it. */
 				   peers->node->contacts->members[slot].rtt_us >= LONG_WAY_US;
 	StringInfoData request;
