@@ -124,8 +124,7 @@ static void map_columns(RpRelationMap *map, const RpTranslation *translation, Re
 static void map_fills(RpRelationMap *map, const RpTranslation *translation, Relation rel);
 static bool type_has_receive(Oid type);
 static void map_key(RpRelationMap *map, Relation rel, bool other_key);
-static Relation key_index_open(const RpRelationMap *map, Oid index);
-static Oid key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted);
+static Oid key_index_find(Relation rel, const Bitmapset *wanted);
 static void map_required(RpRelationMap *map, Relation rel);
 static void map_defaults(RpRelationMap *map, Relation rel);
 
@@ -712,7 +711,7 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 		map->by_former_key = true;
 		key = own_key_columns(map, rel);
 	}
-	map->key_index = key != NULL ? key_index_find(map, rel, key) : InvalidOid;
+	map->key_index = key != NULL ? key_index_find(rel, key) : InvalidOid;
 	map->has_key = OidIsValid(map->key_index);
 	map->nkeys = 0;
 	if (!map->has_key && (map->for_reading || !map->key_was_sent))
@@ -725,7 +724,8 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 				errhint("Create the same primary key or replica identity index on this node. "
 						"The change is then applied automatically."));
 
-	index = key_index_open(map, map->key_index);
+	index = map->for_reading ? RelationIdGetRelation(map->key_index)
+							 : index_open(map->key_index, AccessShareLock);
 	if (index == NULL)
 	{
 		map->has_key = false;
@@ -743,16 +743,9 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	relation_close(index, map->for_reading ? NoLock : AccessShareLock);
 }
 
-/* Open an index; for writing, with a lock. NULL: it was dropped just now. */
-static Relation
-key_index_open(const RpRelationMap *map, Oid index)
-{
-	return map->for_reading ? RelationIdGetRelation(index) : index_open(index, AccessShareLock);
-}
-
 /* Return a valid, immediate, not partial unique index on exactly these columns; or InvalidOid. */
 static Oid
-key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted)
+key_index_find(Relation rel, const Bitmapset *wanted)
 {
 	Oid preferred = RelationGetReplicaIndex(rel);
 	Oid result = InvalidOid;
@@ -760,13 +753,15 @@ key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted)
 
 	foreach(cell, RelationGetIndexList(rel))
 	{
-		Relation index = key_index_open(map, lfirst_oid(cell));
-		Form_pg_index form = index != NULL ? index->rd_index : NULL;
+		/* without a lock on the table, opening an index would fail while it is being dropped */
+		HeapTuple index = SearchSysCache1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+		Form_pg_index form = index != NULL ? (Form_pg_index) GETSTRUCT(index) : NULL;
 		Bitmapset *have = NULL;
 		bool usable = form != NULL && form->indisunique && form->indisvalid && form->indimmediate &&
-					  index->rd_rel->relam == BTREE_AM_OID &&
-					  heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) &&
-					  heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL);
+					  GetSysCacheOid1(RELOID, Anum_pg_class_relam,
+									  ObjectIdGetDatum(form->indexrelid)) == BTREE_AM_OID &&
+					  heap_attisnull(index, Anum_pg_index_indexprs, NULL) &&
+					  heap_attisnull(index, Anum_pg_index_indpred, NULL);
 
 		for (int k = 0; usable && k < form->indnkeyatts; k++)
 			have = bms_add_member(have, form->indkey.values[k] - 1);
@@ -774,7 +769,7 @@ key_index_find(const RpRelationMap *map, Relation rel, const Bitmapset *wanted)
 			(!OidIsValid(result) || lfirst_oid(cell) == preferred))
 			result = lfirst_oid(cell);
 		if (index != NULL)
-			relation_close(index, map->for_reading ? NoLock : AccessShareLock);
+			ReleaseSysCache(index);
 	}
 	return result;
 }
