@@ -1,4 +1,4 @@
-# A former leader with void commits applies nothing, and so does not learn of new members. It still joins again
+# A former leader with void commits applies nothing, and so does not learn of evictions. It still joins again
 # after half of the other members have been replaced, and one of the new ones has led.
 use strict;
 use warnings;

@@ -73,7 +73,7 @@ typedef struct P2pElector
 	uint32_t npeers;
 	P2pTermPeer peers[P2P_MAX_MEMBERS];
 
-	/* A node with void commits learns of no new members, so it may be unable to adopt a history. */
+	/* A node with void commits applies nothing, so it may be unable to adopt a history. */
 	bool is_dismissed;      /* it has seen a chosen history in which it does not vote */
 	P2pVoters later_voters; /* of the last such history */
 } P2pElector;

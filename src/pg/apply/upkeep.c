@@ -20,6 +20,7 @@
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
+#include "apply/admissions.h"
 #include "apply/auto_aside.h"
 #include "apply/column_values.h"
 #include "apply/ready.h"
@@ -62,6 +63,7 @@ rp_apply_upkeep(RpNode *node)
 	rp_doubt_unread_tables();
 	dropped_forget(node);
 	indexes_drop_stable(node);
+	rp_admissions_upkeep(node);
 	former_members_upkeep(node);
 	stats_report();
 }
