@@ -20,6 +20,7 @@
 #   make bench                                            figures beside built-in replication and pglogical
 #   make sim SEED=n, make sim SEEDS=1..2000               a whole group in one process, replayed from a seed
 #   make sim-plants                                       does that find the bugs that are planted in it?
+#   make sim-parallel                                     a model of parallel apply, with a million seeds
 #   make sim-gossip NODES=50 LOSS=0.3 SEED=n              failure detection and gossip in simulated groups
 #   make torture NODES=3 SECONDS=60 NEMESES=all SEED=n    live clusters under faults, and checkers
 #   make docs                                             the manual as a site with search; checks its links
@@ -29,7 +30,7 @@
 # All but the first line work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-terms sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
+	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -117,6 +118,9 @@ sim-plants: deps
 
 sim-terms: deps
 	@$(MAKE) --no-print-directory -C contrib/sim terms terms-plants
+
+sim-parallel: deps
+	@$(MAKE) --no-print-directory -C contrib/sim parallel parallel-plants SEEDS=$(or $(SEEDS),1..1000000)
 
 sim-gossip: deps
 	@$(MAKE) --no-print-directory -C contrib/sim gossip

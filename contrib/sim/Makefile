@@ -7,13 +7,15 @@
 #   make exhaustive-plants     does that find each of its planted bugs?
 #   make terms                 the election of a leader; SEEDS= and DEPTH= say how much is tried
 #   make terms-plants          does that notice if one of its rules is broken?
+#   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
+#   make parallel-plants       does that find each of its planted bugs?
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
 # The exhaustive goals also try the schema lock, clones of a node, waiting commits, the repair and comparison of rows,
 # the replicas of tables, rows without a key, added columns, and names of roles in every order of events.
 #
-# The Makefile at the top has goals sim, sim-plants and sim-gossip for these.
+# The Makefile at the top has goals sim, sim-plants, sim-parallel and sim-gossip for these.
 
 CC = gcc
 TOP := ../..
@@ -105,6 +107,10 @@ $(BUILD)/terms: terms/seeds.c random.c $(TERMS) | $(FOLDERS)
 $(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
 
+$(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
+		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
+
 $(FOLDERS):
 	@mkdir -p $@
 
@@ -164,6 +170,12 @@ terms: $(BUILD)/terms $(BUILD)/terms_search
 terms-plants: | $(FOLDERS)
 	@terms/plants $(BUILD)/planted terms/seeds.c random.c random.h $(TERMS)
 
+parallel: $(BUILD)/parallel
+	@$(BUILD)/parallel $(subst .., ,$(SEEDS)) $(PLANT)
+
+parallel-plants: $(BUILD)/parallel
+	@$(BUILD)/parallel plants
+
 gossip: $(BUILD)/swim
 	@$(BUILD)/swim $(if $(NODES),nodes=$(NODES)) $(if $(LOSS),loss=$(LOSS)) $(if $(SEED),seed=$(SEED)) \
 		$(if $(HOURS),hours=$(HOURS))
@@ -177,4 +189,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all terms terms-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean
+.PHONY: all parallel parallel-plants terms terms-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean

@@ -1,0 +1,93 @@
+/*
+ * check.c
+ *	  Compares the node with one process that applies each group at the moment of its commit.
+ */
+#include "check.h"
+#include "history.h"
+
+static void serial_apply(Item *item);
+static bool rows_agree(const Row *a, const Row *b);
+
+/*
+ * Check the group of a session, whose rows have just become visible.
+ *
+ * The apply worker cannot lock a key without a row. If a client writes such a key between the
+ * lookup and the commit, this node records the conflict as of the lookup, also without parallel
+ * workers. Only the rows are compared then. This exception never applies to a parallel worker.
+ */
+void
+check_group(const Session *s)
+{
+	require(txn_is_ready(s->group.first, w.seen[LOCAL]),
+			"a reader sees an effect before its cause");
+	w.seen[LOCAL][s->group.last->origin] = s->group.last->seq;
+	require(txn_is_ready(s->group.last, w.seen[LOCAL]), "a reader sees an effect before its cause");
+	for (const Item *item = s->group.items; item < s->group.items + s->group.nitems; item++)
+	{
+		Item serial = *item;
+
+		serial_apply(&serial);
+		if (!(s->overtaken & BIT(item->change->key)))
+			require(serial.conflict.kind == item->conflict.kind &&
+						serial.conflict.with == item->conflict.with &&
+						serial.conflict.in_unique_key == item->conflict.in_unique_key,
+					"one process records other conflicts");
+		totals.conflicts += item->conflict.kind != P2P_NO_CONFLICT;
+		totals.skipped += item->skipped;
+	}
+	for (int key = 0; key < w.nkeys; key++)
+		require(rows_agree(&w.rows[LOCAL][key], &w.serial_rows[key]) &&
+					w.rows[LOCAL][key].unique == w.serial_rows[key].unique,
+				"one process has other rows");
+}
+
+/* Check that a local transaction wins over what it has overwritten, and take note of it. */
+void
+check_local(const Txn *txn)
+{
+	for (const Change *c = txn->changes; c < txn->changes + txn->nchanges; c++)
+	{
+		require(!txn_is_greater(w.serial_rows[c->key].writer, txn),
+				"the version of a key decreases");
+		w.serial_rows[c->key] = c->row;
+		w.sessions[APPLY].overtaken |= w.sessions[APPLY].absent & BIT(c->key);
+	}
+	tombstones_enter(w.serial_tombstones, txn, txn);
+}
+
+/* Check that another node has our rows when it has all transactions. */
+void
+check_end(void)
+{
+	tombstones_complete();
+	for (int i = 0; i < ORIGINS * ORIGINS * MAX_SEQ; i++)
+		origin_learn(1, i % ORIGINS);
+	for (int key = 0; key < w.nkeys; key++)
+		require(rows_agree(&w.rows[LOCAL][key], &w.rows[1][key]), "the nodes differ");
+}
+
+static void
+serial_apply(Item *item)
+{
+	const Change *c = item->change;
+	Row row = c->row;
+
+	if (!item_resolve(item, &w.serial_rows[c->key], w.serial_tombstones[c->key]))
+		return;
+	for (int key = 0; key < w.nkeys && row.unique != 0; key++)
+		if (key != c->key && w.serial_rows[key].unique == row.unique)
+		{
+			item->conflict.in_unique_key = true;
+			row.unique = 0;
+		}
+	w.serial_rows[c->key] = row;
+	if (c->op == P2P_OP_DELETE)
+		w.serial_tombstones[c->key] = item->txn;
+}
+
+static bool
+rows_agree(const Row *a, const Row *b)
+{
+	return a->exists == b->exists &&
+		   (!a->exists || (a->writer == b->writer && a->value == b->value && a->toast == b->toast));
+}

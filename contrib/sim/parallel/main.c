@@ -1,0 +1,217 @@
+/*
+ * main.c
+ *	  A model of parallel apply, tried with random histories.
+ *
+ *	  parallel FROM TO [NAME]	try these seeds, by the rules or with one departure from them
+ *	  parallel plants			is each planted bug found?
+ *
+ * One node has an apply worker, four parallel workers and two clients. Two other nodes write the
+ * same rows. These are the rules:
+ *
+ *	  queue.c	Groups of all origins are in one queue, each after its past. The floor is raised to
+ *				a group's last stamp before the group begins. An update is skipped if the next
+ *				change of its key in the group is an update with all values, in a table without a
+ *				second unique key. That one must be simple by the deps of the first skipped update.
+ *	  worker.c	A parallel worker applies only simple changes, and waits for no lock. A change may
+ *				wait for an earlier group with the same key, but this hint can miss.
+ *	  turn.c	Groups commit in queue order. The apply worker certifies the group of a parallel
+ *				worker against the tombstones, or applies the group itself. It waits for no lock
+ *				either. If it fails, all groups are rolled back, and it goes on one by one.
+ *
+ * Any worker can die at any step. Rows, versions and conflicts must be those of one process
+ * (check.c), readers must see causal order, each transaction must commit once, and all must end.
+ *
+ * Left out: stability, truncates, changed keys, crashes of the server and displaced rows. After a
+ * conflict in the second unique key, the incoming row just gets NULL there. One change is one step,
+ * and capture never waits for a lock.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "check.h"
+#include "client.h"
+#include "history.h"
+#include "queue.h"
+#include "session.h"
+#include "turn.h"
+#include "worker.h"
+
+#define BUSY_STEPS 1000
+#define MAX_DRAIN_STEPS 100000
+#define MAX_PLANT_SEEDS 200000
+#define FIRST_BUG IGNORE_DEPS
+
+static const struct
+{
+	const char *name;
+	const char *what;
+} plants[PLANTS] = {
+	[NO_PLANT] = {"none", "by the rules"},
+	/* these two are correct as well */
+	[CERTIFY_INSERTS_ONLY] = {"certify_inserts_only", "only inserts are certified"},
+	[FLOOR_AT_TURN] = {"floor_at_turn", "the floor is raised at the group's turn"},
+	/* bugs */
+	[IGNORE_DEPS] = {"ignore_deps", "a group is queued before its past"},
+	[FLOOR_OF_FIRST] = {"floor_of_first", "the floor is the group's first stamp"},
+	[FLOOR_AT_COMMIT] = {"floor_at_commit", "the floor is raised just before the commit"},
+	[NEXT_BEFORE_VISIBLE] = {"next_before_visible", "the turn ends with the commit record"},
+	[ANY_OLDER_ROW] = {"any_older_row", "a row with a lower version is simple"},
+	[UNDECODED_IS_ANCIENT] = {"undecoded_is_ancient", "an undecoded row counts as ancient"},
+	[DELETE_MISSING_ROW] = {"delete_missing_row", "a delete without a row is simple"},
+	[UPDATE_IGNORES_UNIQUE] = {"update_ignores_unique", "an update misses uncommitted values"},
+	[LOSER_IGNORES_LOCK] = {"loser_ignores_lock", "a change that loses takes no lock"},
+	[WAIT_FOR_ROW] = {"wait_for_row", "the apply worker waits for a row in a group"},
+	[APPLY_WAITS_FOR_TABLE] = {"apply_waits_for_table", "a group waits for its first table"},
+	[WORKER_WAITS_FOR_TABLE] = {"worker_waits_for_table", "a parallel worker waits for a table"},
+	[KEEP_LATER_GROUPS] = {"keep_later_groups", "later groups stay open after a failure"},
+	[HINT_IGNORES_CANCEL] = {"hint_ignores_cancel", "a wait for a key cannot be cancelled"},
+	[CERTIFY_BEFORE_WRITES] = {"certify_before_writes", "an unfinished group is certified"},
+	[CERTIFY_INCOMPLETE] = {"certify_incomplete", "undecoded deletes are not awaited"},
+	[CERTIFY_BY_STAMP] = {"certify_by_stamp", "any lower tombstone passes"},
+	[CERTIFY_BY_LAST] = {"certify_by_last", "the deps of the last member are used"},
+	[TOMBSTONES_BEFORE_COMMIT] = {"tombstones_before_commit", "certifying enters tombstones"},
+	[PUBLISH_WITH_ORIGIN] = {"publish_with_origin", "the origin is released after the turn"},
+	[DEAD_MEANS_ABORTED] = {"dead_means_aborted", "a dead worker's group is always retried"},
+	[DEAD_LEAVES_NO_TOMBSTONES] = {"dead_leaves_no_tombstones", "a dead worker's deletes are lost"},
+	[EARLY_SUCCESSOR] = {"early_successor", "a new apply worker starts at once"},
+	[NO_REBUILD] = {"no_rebuild", "a new apply worker lacks remote tombstones"},
+	[SKIP_BEFORE_TOAST] = {"skip_before_toast", "an update with unchanged TOAST supersedes"},
+	[SKIP_WITH_UNIQUE] = {"skip_with_unique", "updates are skipped despite a second key"},
+	[SKIP_BY_OWN_DEPS] = {"skip_by_own_deps", "a superseding update uses its own deps"},
+	[SKIP_WITH_FULL_RULES] = {"skip_with_full_rules", "a superseding update may conflict"},
+};
+
+/* Let one process of the node take a step. Clients begin transactions only while it is busy. */
+static void
+node_step(bool busy)
+{
+	int i = any(SESSIONS + 1) % SESSIONS;
+	Session *s = &w.sessions[i];
+
+	if (i > WORKERS)
+	{
+		if (s->phase != IDLE || busy)
+			client_step(s);
+	}
+	else if (i != APPLY)
+		worker_step(s);
+	else if (s->phase == DEAD || w.alone_until != NULL || any(3) > 0)
+		turn_step(s);
+	else
+	{
+		queue_extend(1 + any(ORIGINS - 1));
+		for (int n = 0; n < 2 * WORKERS; n++)
+			queue_dispatch(1 + any(WORKERS));
+	}
+}
+
+static bool
+node_is_done(void)
+{
+	for (int o = 1; o < ORIGINS; o++)
+		if (w.seen[LOCAL][o] < w.seen[o][o])
+			return false;
+	for (int i = 1 + WORKERS; i < SESSIONS; i++)
+		if (w.sessions[i].phase != IDLE)
+			return false;
+	return true;
+}
+
+/* Run one history. The seed also decides how frequent each kind of event is. */
+static void
+seed_run(unsigned long seed)
+{
+	int write_every, learn_every, client_every, decode_every, kill_every;
+
+	w = (World) {.random = {seed}};
+	w.nkeys = 2 + any(MAX_KEYS - 1);
+	w.hint_percent = 50 * any(3);
+	write_every = 4 << any(4);
+	learn_every = 1 << any(5);
+	client_every = 2 << any(7);
+	decode_every = 4 << any(6);
+	kill_every = 16 << any(7);
+	for (int o = 0; o < ORIGINS; o++)
+		for (int key = 0; key < w.nkeys / 2; key++)
+			w.rows[o][key].exists = w.serial_rows[key].exists = true;
+
+	for (int step = 0; step < BUSY_STEPS && w.wrong == NULL; step++)
+	{
+		int origin = 1 + any(ORIGINS - 1);
+		Session *victim = &w.sessions[any(1 + WORKERS)];
+
+		if (any(write_every) == 0)
+			origin_write(origin);
+		if (any(learn_every) == 0)
+			origin_learn(origin, any(ORIGINS));
+		if (any(decode_every) == 0)
+			tombstones_complete();
+		if (any(kill_every) == 0 && victim->phase != DEAD &&
+			(victim->phase != IDLE || victim == &w.sessions[APPLY]))
+		{
+			session_kill(victim);
+			totals.deaths++;
+		}
+		node_step(any(client_every) == 0);
+	}
+	for (int step = 0; !node_is_done() && w.wrong == NULL; step++)
+	{
+		require(step < MAX_DRAIN_STEPS, "the node is stuck");
+		node_step(false);
+	}
+	check_end();
+}
+
+/* Run seeds until one goes wrong, and return the last one that ran. */
+static unsigned long
+seeds_run(unsigned long seed, unsigned long last)
+{
+	seed_run(seed);
+	while (w.wrong == NULL && seed < last)
+		seed_run(++seed);
+	return seed;
+}
+
+static bool
+plants_find(void)
+{
+	bool all = true;
+
+	for (plant = FIRST_BUG; plant < PLANTS; plant++)
+	{
+		unsigned long seed = seeds_run(1, MAX_PLANT_SEEDS);
+
+		printf("%s - parallel: %s (%s), seed %lu: %s\n", w.wrong ? "ok" : "not ok",
+			   plants[plant].name, plants[plant].what, seed, w.wrong ? w.wrong : "NOT FOUND");
+		all &= w.wrong != NULL;
+	}
+	return all;
+}
+
+int
+main(int argc, char **argv)
+{
+	unsigned long seed;
+
+	if (argc == 2 && strcmp(argv[1], "plants") == 0)
+		return !plants_find();
+	while (argc == 4 && plant < PLANTS && strcmp(argv[3], plants[plant].name) != 0)
+		plant++;
+	if (argc < 3 || argc > 4 || plant == PLANTS)
+	{
+		fprintf(stderr, "usage: parallel FROM TO [NAME] | parallel plants\n");
+		return 2;
+	}
+	seed = seeds_run(strtoul(argv[1], NULL, 10), strtoul(argv[2], NULL, 10));
+	if (w.wrong != NULL)
+	{
+		printf("WRONG: seed %lu: %s\n", seed, w.wrong);
+		return 1;
+	}
+	printf("ok - parallel (%s): seeds %s to %s, %ld parallel commits, %ld not certified, "
+		   "%ld failed groups, %ld skipped updates, %ld conflicts, %ld deaths\n",
+		   plants[plant].what, argv[1], argv[2], totals.parallel, totals.uncertified, totals.failed,
+		   totals.skipped, totals.conflicts, totals.deaths);
+	return 0;
+}

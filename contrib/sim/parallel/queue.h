@@ -1,0 +1,15 @@
+/*
+ * queue.h
+ *	  The apply worker reads groups into its queue, and hands them to parallel workers.
+ */
+#ifndef PARALLEL_QUEUE_H
+#define PARALLEL_QUEUE_H
+
+#include "state.h"
+
+void queue_extend(int origin);
+void queue_dispatch(int worker);
+void queue_pop(void);
+void group_read(Group *group, const Txn *first, const Txn *last);
+
+#endif /* PARALLEL_QUEUE_H */

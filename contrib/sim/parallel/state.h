@@ -1,0 +1,218 @@
+/*
+ * state.h
+ *	  The state of the model of parallel apply, which main.c describes.
+ */
+#ifndef PARALLEL_STATE_H
+#define PARALLEL_STATE_H
+
+#include "p2p_resolve.h"
+#include "random.h"
+
+#define ORIGINS 3
+#define LOCAL 0 /* the origin of the node that is modelled */
+#define MAX_SEQ 24
+#define MAX_CHANGES 3 /* of a transaction */
+#define MAX_GROUP 3
+#define MAX_QUEUED 6
+#define MAX_KEYS 16
+#define TABLES 2
+#define UNIQUE_TABLE 1 /* has a second unique key */
+#define TABLE_OF(key) ((key) % TABLES)
+
+/* The sessions are the apply worker, the parallel workers and the clients, in this order. */
+#define APPLY 0
+#define WORKERS 4
+#define CLIENTS 2
+#define SESSIONS (1 + WORKERS + CLIENTS)
+#define BIT(n) (1u << (n))
+
+/* A departure from the rules. main.c says what each one does. */
+typedef enum Plant
+{
+	NO_PLANT,
+	CERTIFY_INSERTS_ONLY,
+	FLOOR_AT_TURN,
+	IGNORE_DEPS,
+	FLOOR_OF_FIRST,
+	FLOOR_AT_COMMIT,
+	NEXT_BEFORE_VISIBLE,
+	ANY_OLDER_ROW,
+	UNDECODED_IS_ANCIENT,
+	DELETE_MISSING_ROW,
+	UPDATE_IGNORES_UNIQUE,
+	LOSER_IGNORES_LOCK,
+	WAIT_FOR_ROW,
+	APPLY_WAITS_FOR_TABLE,
+	WORKER_WAITS_FOR_TABLE,
+	KEEP_LATER_GROUPS,
+	HINT_IGNORES_CANCEL,
+	CERTIFY_BEFORE_WRITES,
+	CERTIFY_INCOMPLETE,
+	CERTIFY_BY_STAMP,
+	CERTIFY_BY_LAST,
+	TOMBSTONES_BEFORE_COMMIT,
+	PUBLISH_WITH_ORIGIN,
+	DEAD_MEANS_ABORTED,
+	DEAD_LEAVES_NO_TOMBSTONES,
+	EARLY_SUCCESSOR,
+	NO_REBUILD,
+	SKIP_BEFORE_TOAST,
+	SKIP_WITH_UNIQUE,
+	SKIP_BY_OWN_DEPS,
+	SKIP_WITH_FULL_RULES,
+	PLANTS
+} Plant;
+
+typedef struct Txn Txn;
+
+typedef struct Row
+{
+	bool exists;
+	const Txn *writer; /* NULL if the version is ancient */
+	int value;
+	int toast;
+	int unique; /* 0 is NULL */
+} Row;
+
+typedef struct Change
+{
+	P2pOp op;
+	int key;
+	Row row;
+	bool toast_unchanged; /* row.toast is not sent; only the apply worker can fetch it */
+} Change;
+
+struct Txn
+{
+	int origin;
+	int seq;
+	int seen[ORIGINS]; /* the same as deps */
+	P2pVersion version;
+	P2pVector deps;
+	int nchanges;
+	Change changes[MAX_CHANGES];
+};
+
+/* The greatest delete of each key, or NULL. */
+typedef const Txn *Tombstones[MAX_KEYS];
+
+typedef struct Conflict
+{
+	P2pConflict kind;
+	const Txn *with;
+	bool in_unique_key;
+} Conflict;
+
+/* A change in a group. */
+typedef struct Item
+{
+	const Txn *txn;
+	const Change *change;
+	bool skipped;
+	const Txn *first_skipped; /* of the updates that this one supersedes, or NULL */
+	Conflict conflict;
+} Item;
+
+typedef struct Group
+{
+	const Txn *first;
+	const Txn *last;
+	int nitems;
+	Item items[MAX_GROUP * MAX_CHANGES];
+	const Txn *hint[MAX_KEYS]; /* a change of the key waits for this transaction */
+	int worker;                /* APPLY if no parallel worker has the group */
+	bool given_up;
+	bool certified; /* too early, by a planted bug */
+} Group;
+
+typedef enum Phase
+{
+	IDLE,
+	WRITING,
+	WRITTEN,
+	CERTIFIED,
+	LOGGED, /* the commit record is written */
+	VISIBLE,
+	PUBLISHED,
+	GAVE_UP,
+	DEAD
+} Phase;
+
+typedef struct Session
+{
+	Phase phase;
+	Group group;
+	int next_item;
+	bool cancelled;
+	int origin_held;        /* the replication origin, or LOCAL for none */
+	unsigned keys;          /* locked or inserted */
+	Row rows[MAX_KEYS];     /* these keys as the session sees them */
+	unsigned unique_values; /* of all row versions that it has written or replaced */
+	Tombstones deleted;     /* not committed yet */
+	unsigned tables;        /* locked for writing rows */
+	unsigned exclusive;     /* tables whose exclusive lock it holds or waits for */
+	unsigned waits_for;     /* sessions, as the deadlock detector sees them */
+	unsigned absent;        /* keys that it has found without a row, and so could not lock */
+	unsigned overtaken;     /* those of them that a client has written since */
+	Txn txn;                /* of a client */
+	int next_key;           /* of a client */
+} Session;
+
+typedef struct World
+{
+	Random random;
+	int nkeys;
+	int hint_percent;
+	int now;
+	const char *wrong;
+
+	Txn log[ORIGINS][MAX_SEQ + 1];
+	int seen[ORIGINS][ORIGINS]; /* by each node; seen[LOCAL] is visible to our readers */
+	Row rows[ORIGINS][MAX_KEYS];
+	P2pStamp floor[ORIGINS];
+
+	int decoded;           /* local transactions that capture has read */
+	int progress[ORIGINS]; /* of the replication origins */
+	Session sessions[SESSIONS];
+
+	/* what one process would have */
+	Row serial_rows[MAX_KEYS];
+	Tombstones serial_tombstones;
+
+	/* the private memory of the apply worker */
+	Tombstones tombstones;
+	int applied[ORIGINS];
+	Group queue[MAX_QUEUED];
+	int nqueued;
+	const Txn *alone_until; /* the end of a failed group that is applied one by one */
+} World;
+
+/* How often the paths were taken, over all seeds. */
+typedef struct Totals
+{
+	long parallel;
+	long uncertified;
+	long failed;
+	long skipped;
+	long conflicts;
+	long deaths;
+} Totals;
+
+extern World w;
+extern Plant plant;
+extern Totals totals;
+
+static inline int
+any(int n)
+{
+	return (int) random_below(&w.random, (uint32_t) n);
+}
+
+static inline void
+require(bool condition, const char *otherwise)
+{
+	if (!condition && w.wrong == NULL)
+		w.wrong = otherwise;
+}
+
+#endif /* PARALLEL_STATE_H */
