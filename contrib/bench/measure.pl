@@ -16,6 +16,7 @@ use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
 use Bench::Cluster;
 use Bench::Differences;
+use Bench::KeepUp;
 use Bench::Measures;
 use Bench::Placement;
 use Bench::Plot;
@@ -34,7 +35,8 @@ my @MEASURES = (
 	[ drain => 1, \&Bench::Measures::drains ],
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
-my @ALL = ((map { $_->[0] } @MEASURES), 'far', 'synchronous', 'quorum', 'join', 'donors', 'multi', 'differences', 'restored', 'placement', 'schema');
+my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
+	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -87,24 +89,41 @@ sub buffers_mb
 	return max(64, int(($quarter - 512) / $receivers / 32) * 32);
 }
 
+# Return the path of a library of the bench, which is built at its first use.
+sub library
+{
+	my ($name) = @_;
+	my ($here, $path) = (dirname(__FILE__), "$option{work}/$name.so");
+
+	return $path if -e $path;
+	chomp(my $major = `'$here/../dev/pg-major'`);
+	my $pg_config = $ENV{PG_CONFIG} || "/usr/lib/postgresql/$major/bin/pg_config";
+	chomp(my $headers = `'$pg_config' --includedir-server`);
+	system('gcc', '-O2', '-shared', '-fPIC', "-I$headers", '-o', $path, "$here/$name.c", '-ldl') == 0
+		or die "gcc failed\n";
+	return $path;
+}
+
 sub cluster_make
 {
 	my ($system, $name, %more) = @_;
+	my $preload = join ',', $system->preload || (), library('ended_workers');
 	return Bench::Cluster->make(name => $name, work => $option{work}, bin => $system->bin,
-		folder => join('-', 'data', $system->name, $name), preload => $system->preload, conf => $system->conf,
+		folder => join('-', 'data', $system->name, $name), preload => $preload, conf => $system->conf,
 		buffers_mb => 512, %more);
 }
 
+# more: options of all clusters
 sub group_make
 {
-	my ($system, $count) = @_;
+	my ($system, $count, %more) = @_;
 	my $group = { system => $system, count => $count, work => $option{work}, bin => $option{bin} };
 	my @names = ('a' .. 'z')[ 0 .. $count ];
 
 	foreach my $name (@names)
 	{
 		my $buffers = $name eq 'a' ? 512 : buffers_mb($count);
-		push @{ $group->{clusters} }, cluster_make($system, $name, buffers_mb => $buffers);
+		push @{ $group->{clusters} }, cluster_make($system, $name, buffers_mb => $buffers, %more);
 		$group->{clusters}[-1]->start;
 	}
 	($group->{origin}, @{ $group->{receivers} }) = @{ $group->{clusters} };
@@ -118,19 +137,36 @@ sub group_one_way
 	return group_follow(group_make($system, $count));
 }
 
-# Have the clusters of a group follow the first.
+# Have the clusters of a group follow the first. create: SQL that makes tables instead of pgbench's.
 sub group_follow
 {
-	my ($group) = @_;
+	my ($group, $create) = @_;
 	my $system = $group->{system};
 	my ($origin, @receivers) = @{ $group->{clusters} };
 
 	$origin->{session}->query($Bench::Cluster::TABLES);
-	$origin->pgbench_tables('dtgvp', $Bench::Load::SCALE);
+	if ($create)
+	{
+		$origin->{session}->query($_) foreach $create, 'VACUUM (FREEZE, ANALYZE)';
+	}
+	else
+	{
+		$origin->pgbench_tables('dtgvp', $Bench::Load::SCALE);
+	}
 	$system->set_up($origin);
 	$system->add_peer($origin, $_, @receivers) foreach @receivers;
 	Bench::Load::caught_up($group);
 	return $group;
+}
+
+# One origin and one receiver, for a load of Bench::KeepUp.
+sub group_for_load
+{
+	my ($system, $load) = @_;
+	my %slow = (buffers_mb => 8, conf => $system->conf . "fsync = off\n",
+		environment => { LD_PRELOAD => library('slow_disk'), SLOW_DISK => 'slow_disk' });
+
+	return group_follow(group_make($system, 1, $load->{slow} ? %slow : ()), $load->{create});
 }
 
 # Start the wires between the clusters of a group.
@@ -353,13 +389,20 @@ sub round_run
 		next if !@now;
 		turn($_, $count, $round, \&group_one_way, map { [ $_->[0], $_->[2] ] } @now) foreach @order;
 	}
+	foreach my $name (grep { $wanted{$_} } @Bench::KeepUp::NAMES)
+	{
+		my $load = $Bench::KeepUp::LOAD{$name};
+		turn($_, 1, $round, sub { group_for_load($_[0], $load) }, [ $name => sub { Bench::KeepUp::measure(@_[ 0, 2 ], $load) } ])
+			foreach grep { $_->ways } @order;
+	}
 	foreach my $system ($wanted{far} ? @order : ())
 	{
 		turn($system, 1, $round, \&group_far, [ far => \&Bench::Measures::far ]);
 	}
-	foreach my $system ($wanted{synchronous} ? grep { $_->can('synchronous') } @order : ())
+	foreach my $system (grep { $_->can('synchronous') } @order)
 	{
-		turn($system, 1, $round, $_, [ synchronous => \&Bench::Measures::synchronous ]) foreach \&group_one_way, \&group_far;
+		turn($system, 1, $round, \&group_one_way, [ synchronous => \&Bench::Measures::synchronous ]) if $wanted{synchronous};
+		turn($system, 1, $round, \&group_far, [ synchronous_far => \&Bench::Measures::synchronous ]) if $wanted{synchronous_far};
 	}
 	foreach my $system ($wanted{quorum} ? grep { $_->can('quorum_set') } @order : ())
 	{
@@ -392,9 +435,10 @@ sub round_run
 	{
 		turn($system, 1, $round, \&group_and_plain, [ schema => \&Bench::Schema::measure ]);
 	}
-	foreach my $system ($wanted{multi} ? grep { $_->can('mesh') } @order : ())
+	foreach my $system (grep { $_->can('mesh') } @order)
 	{
-		turn($system, 2, $round, \&group_mesh, [ multi => \&Bench::Measures::multi ]);
+		turn($system, 2, $round, \&group_mesh, [ multi => \&Bench::Measures::multi ]) if $wanted{multi};
+		turn($system, 2, $round, \&group_mesh, [ same_rows => \&Bench::Measures::same_rows ]) if $wanted{same_rows};
 	}
 }
 

@@ -34,7 +34,8 @@ SQL
 sub now { return clock_gettime(CLOCK_MONOTONIC) }
 
 # Options: name, work, bin, folder (of the data, in work), preload, buffers_mb, conf; from: a
-# data directory of a stopped cluster to copy instead of making a new one.
+# data directory of a stopped cluster to copy instead of making a new one; environment: a hash of
+# further variables for the server.
 sub make
 {
 	my ($class, %option) = @_;
@@ -94,6 +95,7 @@ max_connections = 100
 max_wal_senders = 40
 max_replication_slots = 40
 max_worker_processes = 40
+max_standby_streaming_delay = -1
 wal_retrieve_retry_interval = 100ms
 log_min_messages = warning
 log_line_prefix = '%m [%p] %b '
@@ -112,6 +114,7 @@ sub run
 sub start
 {
 	my ($self) = @_;
+	local %ENV = (%ENV, %{ $self->{environment} // {} });
 	$running{ $self->{data} } = $self;
 	$self->run("$self->{bin}/pg_ctl", '-D', $self->{data}, '-l', $self->{log}, '-w', '-s', 'start');
 	open my $file, '<', "$self->{data}/postmaster.pid" or die "postmaster.pid: $!\n";

@@ -17,12 +17,13 @@ our $SCALE = 5;
 # One row as every measure writes it: about a hundred bytes.
 my $ONE_ROW = "INSERT INTO item VALUES (nextval('item_id'), repeat('x', 60))";
 
+# Return a file for pgbench with this text, by default the insert of one row.
 sub script
 {
-	my ($group) = @_;
-	my $file = "$group->{work}/one_row.sql";
+	my ($group, $text) = @_;
+	my $file = "$group->{work}/script.sql";
 	open my $out, '>', $file or die "$file: $!\n";
-	print $out "$ONE_ROW;\n";
+	print $out $text // "$ONE_ROW;\n";
 	close $out or die "$file: $!\n";
 	return $file;
 }

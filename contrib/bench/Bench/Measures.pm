@@ -7,7 +7,7 @@ package Bench::Measures;
 use strict;
 use warnings;
 
-use List::Util qw(sum0);
+use List::Util qw(sum0 uniq);
 use Time::HiRes qw(sleep);
 
 use Bench::Load;
@@ -24,7 +24,7 @@ our $FAR_MS = 20;
 our %SIZE = (
 	whole => { idle => 10, transactions => 20_000, seconds => 10, bulk => 1_000_000, backlog => 60_000,
 		probes => 400, join_mb => 2048 },
-	quick => { idle => 2, transactions => 4_000, seconds => 3, bulk => 100_000, backlog => 10_000,
+	quick => { idle => 2, transactions => 20_000, seconds => 3, bulk => 100_000, backlog => 10_000,
 		probes => 100, join_mb => 200 });
 
 # CPU of a cluster by role and as a sum, each by count.
@@ -409,12 +409,34 @@ sub quorum
 	commits($group, $size, $found, 'quorum');
 }
 
-# All nodes write at once.
+# All nodes insert rows of their own.
 sub multi
 {
 	my ($group, $size, $found) = @_;
+	all_write($group, $size, $found, 'multi-master', Bench::Load::script($group));
+}
+
+# All nodes update the same rows. Not every system ends with equal ones.
+sub same_rows
+{
+	my ($group, $size, $found) = @_;
+	my $rows = 100;
+	my %values;
+
+	$group->{origin}->sql("INSERT INTO bulk SELECT g, '' FROM generate_series(1, $rows) g");
+	Bench::Load::caught_up($group);
+	all_write($group, $size, $found, 'same rows', Bench::Load::script($group,
+		"\\set id random(1, $rows)\nUPDATE bulk SET v = md5(random()::text) WHERE id = :id;\n"));
+	push @{ $values{ $_->[0] } }, $_->[1]
+		foreach map { $_->{session}->query('SELECT id, v FROM bulk') } @{ $group->{clusters} };
+	$found->('same rows that differ', '', 'rows', scalar grep { uniq(@$_) > 1 } values %values);
+}
+
+# All nodes run a script at once.
+sub all_write
+{
+	my ($group, $size, $found, $name, $script) = @_;
 	my @clusters = @{ $group->{clusters} };
-	my $script = Bench::Load::script($group);
 	my $watch = Bench::Watch->new($group->{system}, @clusters);
 	my $begun = now();
 	my @pgbench = map { Bench::Load::pgbench_start($group, $_, '-f', $script, '-c', 2, '-T', $size->{seconds}) }
@@ -434,10 +456,10 @@ sub multi
 	}
 	my $last = now();
 	$watch->end;
-	$found->('multi-master', '', 'tx/s', $tps);
-	$found->('multi-master lag at end', '', 's', $last - $ended);
-	$found->('multi-master throughput', '', 'tx/s', $count / ($last - $begun));
-	$found->('multi-master cpu', 'all nodes', 'us/tx',
+	$found->($name, '', 'tx/s', $tps);
+	$found->("$name lag at end", '', 's', $last - $ended);
+	$found->("$name throughput", '', 'tx/s', $count / ($last - $begun));
+	$found->("$name cpu", 'all nodes', 'us/tx',
 		sum0(map { values %{ $watch->cpu($_->{name}) } } @clusters) / $count);
 }
 

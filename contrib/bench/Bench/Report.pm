@@ -100,6 +100,7 @@ our @SECTIONS = (
 		'drain, one row, from the first', 'drain, TPC-B, from the first',
 		'drain, one row, origin cpu', 'drain, TPC-B, origin cpu', 'bulk visible',
 		'bulk, apply before commit' ],
+	[ 'Keeping up', map { ($_, "$_, receiver cpu") } 'slow disk', 'eight indexes', 'catch-up, TPC-B', 'wide rows' ],
 	[ 'Commit to visible', 'latency', 'latency, half load', 'latency, half load, origin cpu',
 		'latency, receiver cpu', 'latency, 20 ms away, 200 tx/s', 'latency, 20 ms away, 2000 tx/s' ],
 	[ 'Foreground', 'foreground', 'foreground client cpu', 'foreground origin cpu',
@@ -118,7 +119,7 @@ our @SECTIONS = (
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
-		'multi-master cpu' ]);
+		'multi-master cpu', 'same rows', map { "same rows $_" } 'throughput', 'lag at end', 'cpu', 'that differ' ]);
 
 # Where a measure has no counterpart of its own, it is compared with this one.
 our %COMPARED = map { ("$_, received" => $_, "$_, received, receiver cpu" => "$_, receiver cpu") }

@@ -83,7 +83,8 @@ sub applies { my ($self, $role) = @_; return $role =~ /^apply/ }
 
 # Ways in which a receiver can be kept back, each [name, stop, received, go]: functions of
 # the receiver and the origin. received waits until the backlog is where the way leaves it.
-# The first must keep everything from the receiver, and its name is ''.
+# The first must keep everything from the receiver, and its name is ''. The last leaves the
+# least to do besides applying.
 sub ways { return () }
 
 # A folder in the data directory with what replication itself stores; undef if it has none.

@@ -4,7 +4,7 @@
 #   ... $w->look now and then ...
 #   $w->end;
 #   $w->cpu('a')      {role => microseconds of CPU} on cluster a
-#   $w->clients('a')  microseconds of CPU of all processes of the cluster that have ended: pgbench's
+#   $w->clients('a')  microseconds of CPU of all other processes that have ended: pgbench's
 #   $w->wire          bytes that all of these processes have sent over TCP, to one another
 #   $w->wire_of('a')  ... that those of a have sent and received
 #   $w->wal('a'), $w->stored('a')    bytes of WAL, and by which the files of its own store grew
@@ -12,7 +12,8 @@
 #   $w->peak('a')     {role => kB}: the greatest private memory that was seen (look_memory)
 #
 # CPU comes from /proc/PID/schedstat: nanoseconds that were run, which utime and stime split into
-# ticks. A process that comes meanwhile counts from its start; of one that goes, what is used after
+# ticks. A process that comes meanwhile counts from its start; a background worker that ends
+# records its total (ended_workers.c). Of other processes that end, what is used after
 # the last look is lost. Bytes come from the kernel's counters of each connection (ss -ti), the same
 # for every system: payload of TCP, without headers. Nothing here asks a system about itself.
 package Bench::Watch;
@@ -23,6 +24,8 @@ use warnings;
 use File::Find ();
 use List::Util qw(max sum0);
 use POSIX ();
+
+my $WAL_END = 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END';
 
 sub new
 {
@@ -36,7 +39,8 @@ sub new
 		$seen->{first} = { map { $_ => cpu_ns($_) // 0 } keys %{ $seen->{role} } };
 		$seen->{last} = { %{ $seen->{first} } };
 		$seen->{clients} = ended_us($cluster->{postmaster});
-		$seen->{lsn} = $cluster->sql('SELECT pg_current_wal_insert_lsn()');
+		$seen->{ended_offset} = -s "$cluster->{data}/ended_workers" || 0;
+		$seen->{lsn} = $cluster->sql("SELECT $WAL_END");
 		$seen->{files} = store_sizes($system, $cluster);
 		$seen->{stored} = 0;
 		$seen->{peak} = {};
@@ -197,9 +201,28 @@ sub end
 	foreach my $cluster (@{ $self->{clusters} })
 	{
 		my $seen = $self->{ $cluster->{name} };
-		$seen->{wal} = $cluster->sql("SELECT pg_current_wal_insert_lsn() - '$seen->{lsn}'::pg_lsn");
-		$seen->{clients} = ended_us($cluster->{postmaster}) - $seen->{clients};
+		$seen->{wal} = $cluster->sql("SELECT $WAL_END - '$seen->{lsn}'::pg_lsn");
+		$seen->{clients} = ended_us($cluster->{postmaster}) - $seen->{clients} - ended_read($self, $seen);
 	}
+}
+
+# Enter the CPU of the workers that have ended meanwhile. Return their microseconds.
+sub ended_read
+{
+	my ($self, $seen) = @_;
+	my $us = 0;
+
+	open my $file, '<', "$seen->{cluster}{data}/ended_workers" or return 0;
+	seek $file, $seen->{ended_offset}, 0;
+	while (my $line = <$file>)
+	{
+		my ($pid, $ns, $type) = $line =~ /^(\d+) (\d+) (.*)\n/ or next;
+		my $role = $self->{system}->role({ type => $type, user => '', application => '' }) // next;
+		$seen->{role}{$pid} = $role;
+		$seen->{last}{$pid} = $ns;
+		$us += $ns / 1000;
+	}
+	return $us;
 }
 
 sub cpu

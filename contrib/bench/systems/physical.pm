@@ -1,5 +1,4 @@
-# Built-in physical replication: each receiver is a standby, which accepts no writes. For the measures
-# synchronous and quorum.
+# Built-in physical replication: each receiver is a standby, which accepts no writes.
 package System::physical;
 
 use strict;
@@ -30,8 +29,37 @@ sub add_peer
 sub role
 {
 	my ($self, $process) = @_;
-	return $1 if $process->{type} =~ /^(walsender|walreceiver|startup)$/;
+	return 'apply' if $process->{type} eq 'startup';
+	return $1 if $process->{type} =~ /^(walsender|walreceiver)$/;
 	return undef;
+}
+
+sub ways
+{
+	return (
+		[ '',
+			sub { setting_change($_[0], "SET primary_conninfo = ''") },
+			sub { },
+			sub { setting_change($_[0], 'RESET primary_conninfo') } ],
+		[ 'received',
+			sub { $_[0]->sql('SELECT pg_wal_replay_pause()') },
+			\&received,
+			sub { $_[0]->sql('SELECT pg_wal_replay_resume()') } ]);
+}
+
+sub setting_change
+{
+	my ($receiver, $change) = @_;
+	$receiver->sql("ALTER SYSTEM $change");
+	$receiver->sql('SELECT pg_reload_conf()');
+}
+
+# Wait until the standby has stored all that the origin has committed.
+sub received
+{
+	my ($receiver, $origin) = @_;
+	my $lsn = $origin->sql('SELECT pg_current_wal_flush_lsn()');
+	$receiver->poll("SELECT pg_last_wal_receive_lsn() >= '$lsn'", 'not received');
 }
 
 # The name of the first receiver in synchronous_standby_names.

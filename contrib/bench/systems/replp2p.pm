@@ -66,6 +66,7 @@ sub role
 {
 	my ($self, $process) = @_;
 	return 'session' if $process->{user} eq 'peer' && $process->{type} eq 'client backend';
+	return 'apply' if $process->{type} eq 'replp2p parallel apply';
 	return $1 if $process->{type} =~ /^replp2p (\w+)/;
 	return undef;
 }
