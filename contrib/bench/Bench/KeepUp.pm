@@ -33,7 +33,7 @@ SQL
 UPDATE large SET v = v + 1 WHERE id IN (:a, :b, :c, :d);
 SCRIPT
 	indexes => {
-		title => 'eight indexes', tables => ['indexed'], transactions => 8000, clients => 4,
+		title => 'eight indexes', tables => ['indexed'], transactions => 1600, clients => 4,
 		create => <<'SQL', script => <<'SCRIPT' },
 CREATE TABLE indexed (id bigint PRIMARY KEY, code text UNIQUE, customer int, placed timestamptz,
 	amount numeric, name text, tags int[], details jsonb);
@@ -45,10 +45,10 @@ CREATE INDEX ON indexed USING gin (tags);
 CREATE INDEX ON indexed USING gin (details);
 SQL
 INSERT INTO indexed
-	SELECT n, md5(n::text), n * 7919 % 100003, clock_timestamp(), n * 31 % 10000 / 100.0,
-		md5((-n)::text), ARRAY[n % 101, n % 1009, n % 10007],
+	SELECT n, reverse(n::text), n * 7919 % 100003, clock_timestamp(), n * 31 % 10000,
+		(n * 104729 % 1000003)::text, ARRAY[n % 101, n % 1009, n % 10007],
 		jsonb_build_object('kind', n % 17, 'shop', n % 5003)
-	FROM (SELECT nextval('item_id') FROM generate_series(1, 10)) ids (n);
+	FROM (SELECT nextval('item_id') FROM generate_series(1, 100)) ids (n);
 SCRIPT
 	catch_up => {
 		title => 'catch-up, TPC-B', tables => [ map { "pgbench_$_" } qw(accounts tellers branches history) ],
