@@ -913,6 +913,9 @@ CREATE FUNCTION replp2p.get_stat_apply(
 	OUT transactions_applied bigint,
 	OUT commits_applied bigint,
 	OUT changes_applied bigint,
+	OUT parallel_commits bigint,
+	OUT changes_superseded bigint,
+	OUT changes_read_ahead bigint,
 	OUT conflicts bigint,
 	OUT errors bigint,
 	OUT restarts bigint,
@@ -1666,6 +1669,9 @@ COMMENT ON COLUMN replp2p.stat_apply.started_at IS 'Start time of the worker.';
 COMMENT ON COLUMN replp2p.stat_apply.transactions_applied IS 'Number of transactions applied, of all origins.';
 COMMENT ON COLUMN replp2p.stat_apply.commits_applied IS 'Number of local commits that this took. It is smaller if the worker catches up, because it then applies several transactions in one commit.';
 COMMENT ON COLUMN replp2p.stat_apply.changes_applied IS 'Number of changed rows applied.';
+COMMENT ON COLUMN replp2p.stat_apply.parallel_commits IS 'Number of local commits that parallel workers have made.';
+COMMENT ON COLUMN replp2p.stat_apply.changes_superseded IS 'Number of updates that were not written, because a later one in the same commit replaced them.';
+COMMENT ON COLUMN replp2p.stat_apply.changes_read_ahead IS 'Number of changes whose pages parallel workers were asked to read in advance.';
 COMMENT ON COLUMN replp2p.stat_apply.conflicts IS 'Number of conflicts found.';
 COMMENT ON COLUMN replp2p.stat_apply.errors IS 'Number of attempts to apply a transaction that failed.';
 COMMENT ON COLUMN replp2p.stat_apply.restarts IS 'How often the worker was restarted.';

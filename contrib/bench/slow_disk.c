@@ -1,7 +1,7 @@
 /*
  * slow_disk.c
  *	  For LD_PRELOAD: each read of a table or index takes 1 ms longer, while the file exists that
- *the environment variable SLOW_DISK names.
+ *	  the environment variable SLOW_DISK names.
  *
  * Reads of different processes overlap, as on a network disk. There is no page cache in this model,
  * so posix_fadvise() gains nothing.

@@ -458,3 +458,19 @@ p2p_body_next(P2pBodyReader *r, P2pItem *item)
 		p2p_reader_fail(in);
 	return status;
 }
+
+bool
+p2p_relation_equal(const P2pRelation *a, const P2pRelation *b)
+{
+	if (a->ncolumns != b->ncolumns || strcmp(a->name, b->name) != 0 ||
+		strcmp(a->schema, b->schema) != 0 || strcmp(a->owner, b->owner) != 0)
+		return false;
+	for (uint32_t i = 0; i < a->ncolumns; i++)
+	{
+		if (a->columns[i].flags != b->columns[i].flags ||
+			strcmp(a->columns[i].name, b->columns[i].name) != 0 ||
+			strcmp(a->columns[i].type, b->columns[i].type) != 0)
+			return false;
+	}
+	return true;
+}

@@ -91,6 +91,9 @@ typedef struct P2pRelation
 	char owner[P2P_NAME_SIZE]; /* name of the role that owns the table */
 } P2pRelation;
 
+/* Return whether two items describe a table in the same way. Their relnos may differ. */
+bool p2p_relation_equal(const P2pRelation *a, const P2pRelation *b);
+
 /* A BEGIN item, which starts a transaction in the body of a batch. */
 typedef struct P2pBegin
 {

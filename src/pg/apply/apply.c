@@ -4,7 +4,8 @@
  *
  * One worker for each database serves all origins in turn. It takes the next transaction of an
  * origin once everything that the transaction depends on is applied. commit.c then applies it,
- * perhaps together with others, in one local transaction.
+ * perhaps together with others, in one local transaction. While many transactions are waiting,
+ * backlog.c applies the simple ones, with parallel workers.
  *
  * Each origin has a state, which the view stat_lag shows:
  *
@@ -28,6 +29,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "apply/backlog.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/ipc.h"
@@ -96,7 +98,7 @@ static void listening_set(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
 static int apply_next(int slot);
-static void commit_account(void);
+static void commit_follow(void);
 static void attempt_failed(void);
 static bool transaction_blocked(int slot);
 static void transaction_postponed(int slot);
@@ -131,6 +133,7 @@ rp_apply_main(Datum dboid)
 	turn_context = AllocSetContextCreate(TopMemoryContext, "replp2p apply", ALLOCSET_DEFAULT_SIZES);
 	rp_apply_ready_init(node);
 	rp_commit_init(node);
+	rp_backlog_init(node);
 	rp_versions_attach(node->dboid);
 	rp_relation_maps_init();
 	rp_translate_init(node);
@@ -304,12 +307,18 @@ apply_next(int slot)
 			if (state == RP_APPLY_WAITING)
 				deps_note(slot, begin.seq, deps);
 		}
+		else if (rp_backlog_exists(origin))
+		{
+			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
+			rp_backlog_apply(origin, &last_commit);
+			done = TURN_TRANSACTIONS;
+		}
 		else
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
 			rp_triggers_begin(&origin->prevented_us);
 			rp_commit_apply(&commit, &begin, deps);
-			commit_account();
+			commit_follow();
 			done = commit.n;
 			origin->retry.delay_ms = 0;
 			origin->capture_lsn = InvalidXLogRecPtr;
@@ -357,32 +366,10 @@ state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
 	LWLockRelease(&node->applying->lock);
 }
 
-/* Publish the progress and the counters of the last commit. */
+/* Do what the last commit has left to the main loop. */
 static void
-commit_account(void)
+commit_follow(void)
 {
-	RpOriginProgress *progress = &node->progress->origins[commit.origin->slot];
-	RpOriginStatus *applying = &node->applying->origins[commit.origin->slot];
-	bool captured;
-
-	Assert(commit.seq == commit.origin->applied_seq + commit.n);
-	commit.origin->applied_seq = commit.seq;
-	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
-	rp_progress_write_begin(node);
-	progress->applied_seq = commit.seq;
-	captured = progress->captured_seq >= commit.seq;
-	progress->applied_stamp = commit.stamp;
-	applying->transactions_applied += commit.n;
-	applying->commits_applied++;
-	applying->changes_applied += commit.txn.changes;
-	applying->conflicts += commit.txn.conflicts;
-	applying->error.message[0] = '\0';
-	applying->blocked_us = 0;
-	rp_progress_write_end(node);
-	LWLockRelease(&node->applying->lock);
-	ConditionVariableBroadcast(&node->progress->applied_cv);
-	if (captured)
-		rp_acks_advanced(node);
 	last_commit = XactLastCommitEnd;
 
 	if (commit.txn.membership_changed)

@@ -109,6 +109,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		change_elsewhere(txn, map, &partitions, tag, old_values, new_values);
 		return;
 	}
+	if (txn->is_parallel && map->has_key)
+		txn->key_hash = rp_key_hash(map, new_values ? open->incoming : open->old);
 	row_change(txn, open, tag, old_values, new_values);
 	rp_owner_end(&before);
 	if (open->has_triggers || open->is_repacked)

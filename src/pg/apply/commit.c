@@ -53,11 +53,12 @@
  * begins it with the first part (early.c). If that attempt fails, it leaves no trace, and the
  * transaction is applied once all its parts are here.
  *
- * Called by apply.c.
+ * Called by apply.c. For a backlog, group.c takes the same steps with a copy of the changes.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "apply/read_ahead.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -76,7 +77,10 @@
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
 #include "membership/origins.h"
+#include "node/acks.h"
 #include "node/apply_status.h"
+#include "node/progress.h"
+#include "node/worker.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
@@ -94,8 +98,6 @@
 #define CHANGES_PER_CHECK 1024
 /* How often the timeouts of a transaction are adapted to the time that it has worked. */
 #define CHANGES_PER_PATIENCE 64
-/* A group with this many changes takes no further member, because it holds locks. */
-#define GROUP_CHANGES 1000
 /* After failed groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
 
@@ -104,11 +106,10 @@ static MemoryContext change_context; /* reset after each change */
 
 static bool group_is_possible(const RpApplyOrigin *origin);
 static bool group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps);
-static void transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
 static void member_begin(RpCommit *commit, const P2pBegin *begin);
 static void patience_set(const RpCommit *commit);
 static void items_apply(RpCommit *commit);
-static void commit_finish(RpCommit *commit);
+static void progress_publish(const RpCommit *commit);
 
 void
 rp_commit_init(RpNode *of_node)
@@ -126,6 +127,8 @@ rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
 	commit->grouped = false;
 	commit->early = false;
 	commit->n = 0;
+	commit->superseded = 0;
+	commit->reads_ahead = false;
 	commit->txn.storing_run = false;
 }
 
@@ -136,32 +139,66 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	RpApplyOrigin *origin = commit->origin;
 	P2pBegin next = *begin;
 
-	Assert(commit->n == 0 && begin->seq == origin->applied_seq + 1);
+	Assert(begin->seq == origin->applied_seq + 1);
 	commit->seq = begin->seq;
 	commit->grouped = group_is_possible(origin);
-	commit->note.n = 0;
-	commit->note.first_seq = begin->seq;
-	memset(&commit->txn, 0, sizeof(commit->txn));
-	commit->txn.node = node;
-	commit->txn.change_context = change_context;
-	commit->txn.careful = origin->retry.delay_ms != 0 || begin->seq <= origin->careful_until;
-	commit->txn.group = commit->grouped ? &commit->note : NULL;
 	commit->early = !rp_stream_has(origin->stream, begin->seq - 1, 1);
-	commit->began_us = rp_monotonic_us();
-	patience_set(commit);
-
-	rp_origin_require(node, origin->slot);
-	StartTransactionCommand();
-	rp_apply_origin_set(node, origin->slot, begin->seq, begin->stamp);
-	commit->note.xid = GetTopTransactionId();
-	PushActiveSnapshot(GetTransactionSnapshot());
+	rp_commit_start(commit, begin);
 	do
-		transaction_apply(commit, &next, deps);
-	while (group_takes_another(commit, &next, &deps));
-	commit_finish(commit);
+	{
+		rp_commit_enter(commit, &next, deps);
+		items_apply(commit);
+		rp_commit_leave(commit);
+	} while (group_takes_another(commit, &next, &deps));
+	rp_applying->change = 0;
+	rp_apply_close_relations(&commit->txn);
+	rp_stream_secure(origin->stream, commit->seq);
+	rp_commit_finish(commit);
 	MemoryContextSwitchTo(context);
 	if (commit->n > 1)
 		origin->alone /= 2;
+}
+
+/* Let the session write in the name of a transaction of the origin. */
+static void
+origin_use(const RpCommit *commit, const P2pBegin *begin)
+{
+	if (commit->txn.is_parallel)
+		rp_apply_origin_name(node, commit->origin->slot, begin->stamp);
+	else
+		rp_apply_origin_set(node, commit->origin->slot, begin->seq, begin->stamp);
+}
+
+void
+rp_commit_start(RpCommit *commit, const P2pBegin *first)
+{
+	const RpApplyOrigin *origin = commit->origin;
+
+	Assert(commit->n == 0);
+	commit->note.n = 0;
+	commit->note.first_seq = first->seq;
+	commit->txn = (RpApplyTransaction) {
+		.node = node,
+		.change_context = change_context,
+		.careful = origin->retry.delay_ms != 0 || first->seq <= origin->careful_until,
+		.group = commit->grouped ? &commit->note : NULL,
+		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
+	};
+	commit->began_us = rp_monotonic_us();
+	patience_set(commit);
+	if (!commit->txn.is_parallel)
+		rp_origin_require(node, origin->slot);
+	StartTransactionCommand();
+	origin_use(commit, first);
+	commit->note.xid = GetTopTransactionId();
+	PushActiveSnapshot(GetTransactionSnapshot());
+}
+
+bool
+rp_commit_may_group(const RpApplyOrigin *origin)
+{
+	return origin->retry.delay_ms == 0 && origin->applied_seq >= origin->alone_until &&
+		   !rp_failure_any(origin->slot);
 }
 
 /*
@@ -171,8 +208,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 static bool
 group_is_possible(const RpApplyOrigin *origin)
 {
-	return origin->retry.delay_ms == 0 && origin->applied_seq >= origin->alone_until &&
-		   !rp_failure_any(origin->slot) && rp_stream_has(origin->stream, origin->applied_seq, 2) &&
+	return rp_commit_may_group(origin) && rp_stream_has(origin->stream, origin->applied_seq, 2) &&
 		   !rp_stream_is_large(origin->stream);
 }
 
@@ -182,15 +218,14 @@ group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **d
 {
 	RpApplyState state;
 
-	return commit->grouped && commit->n < RP_GROUP_MAX && commit->txn.changes < GROUP_CHANGES &&
+	return commit->grouped && commit->n < RP_GROUP_MAX && commit->txn.changes < RP_GROUP_CHANGES &&
 		   pg_atomic_read_u64(&node->wanted_generation) <= node->loaded_generation &&
 		   rp_apply_next_is_ready(commit->origin, commit->seq, begin, deps, &state) &&
 		   !rp_stream_is_large(commit->origin->stream);
 }
 
-/* Apply one whole transaction, in a subtransaction if this is a group. */
-static void
-transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
+void
+rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 {
 	int slot = commit->origin->slot;
 	RpApplyTransaction *txn = &commit->txn;
@@ -205,7 +240,7 @@ transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps
 	txn->deps = deps;
 	txn->item = 0;
 	txn->streak = 0;
-	rp_apply_origin_set(node, slot, begin->seq, begin->stamp);
+	origin_use(commit, begin);
 	commit->n++;
 	commit->seq = begin->seq;
 	commit->stamp = begin->stamp;
@@ -213,7 +248,13 @@ transaction_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps
 		member_begin(commit, begin);
 	MemoryContextSwitchTo(TopTransactionContext);
 	rp_versions_put(U64FromFullTransactionId(GetCurrentFullTransactionId()), &entry);
-	items_apply(commit);
+}
+
+void
+rp_commit_leave(RpCommit *commit)
+{
+	RpApplyTransaction *txn = &commit->txn;
+
 	(void) rp_run_flush(txn);
 	rp_keyless_end();
 	rp_unique_settle(txn);
@@ -261,6 +302,16 @@ patience_set(const RpCommit *commit)
 				   Max(Max(RP_CAPTURE_PATIENCE_MS, commit->origin->retry.delay_ms), worked_ms));
 }
 
+void
+rp_commit_read_ahead(RpCommit *commit, uint64 change)
+{
+	if (commit->txn.careful)
+		return;
+	commit->reads_ahead = true;
+	rp_read_ahead(node, commit->origin->slot, commit->seq, change);
+	commit->reads_ahead = false;
+}
+
 /* Apply all changes of the transaction that was peeked. */
 static void
 items_apply(RpCommit *commit)
@@ -286,6 +337,7 @@ items_apply(RpCommit *commit)
 		}
 		txn->item++;
 		*rp_applying = (RpOverdueChange) {commit->origin->slot, commit->seq, item.change};
+		rp_commit_read_ahead(commit, item.change);
 		if (item.skipped)
 			rp_failure_skip(txn, item.change);
 		else if (item.tag == P2P_TAG_TRUNCATE)
@@ -311,16 +363,17 @@ items_apply(RpCommit *commit)
 	txn->early = false;
 }
 
-/* Commit, then update the indexes in memory, which must not fail any more. */
-static void
-commit_finish(RpCommit *commit)
+void
+rp_commit_finish(RpCommit *commit)
 {
 	RpApplyTransaction *txn = &commit->txn;
 
-	Assert(!txn->early && !txn->storing_run);
-	rp_applying->change = 0;
-	rp_apply_close_relations(txn);
-	rp_stream_secure(commit->origin->stream, commit->seq);
+	Assert(!txn->early && !txn->storing_run && txn->opened == NIL);
+	if (txn->is_parallel)
+	{
+		rp_apply_origin_set(node, commit->origin->slot, commit->seq, commit->stamp);
+		rp_keyindex_abort(); /* the apply worker keeps the tombstones */
+	}
 	if (commit->grouped)
 	{
 		RpVersionEntry entry = {(uint16) commit->origin->slot, commit->seq, commit->stamp};
@@ -333,17 +386,51 @@ commit_finish(RpCommit *commit)
 		rp_failure_end(txn);
 	PopActiveSnapshot();
 	RP_CRASH_POINT("apply_before_commit");
+	/* the next apply worker continues from the progress in shared memory */
+	HOLD_INTERRUPTS();
 	rp_apply_origin_commit();
 	rp_waits_limit(0, 0);
 	RP_CRASH_POINT("apply_after_commit");
+	progress_publish(commit);
 	rp_keyindex_commit();
 	rp_keysets_commit();
+	RESUME_INTERRUPTS();
+}
+
+/* Publish the progress and the counters of a commit. */
+static void
+progress_publish(const RpCommit *commit)
+{
+	RpOriginProgress *progress = &node->progress->origins[commit->origin->slot];
+	RpOriginStatus *applying = &node->applying->origins[commit->origin->slot];
+	bool captured;
+
+	Assert(commit->txn.is_parallel || commit->seq == commit->origin->applied_seq + commit->n);
+	commit->origin->applied_seq = commit->seq;
+	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
+	rp_progress_write_begin(node);
+	progress->applied_seq = commit->seq;
+	captured = progress->captured_seq >= commit->seq;
+	progress->applied_stamp = commit->stamp;
+	applying->transactions_applied += commit->n;
+	applying->commits_applied++;
+	applying->parallel_commits += commit->txn.is_parallel;
+	applying->changes_superseded += commit->superseded;
+	applying->changes_applied += commit->txn.changes;
+	applying->conflicts += commit->txn.conflicts;
+	applying->error.message[0] = '\0';
+	applying->blocked_us = 0;
+	rp_progress_write_end(node);
+	LWLockRelease(&node->applying->lock);
+	ConditionVariableBroadcast(&node->progress->applied_cv);
+	if (captured)
+		rp_acks_advanced(node);
 }
 
 bool
 rp_commit_is_attempt(const RpCommit *commit)
 {
-	return commit->early || commit->grouped || commit->txn.storing_run;
+	return commit->early || commit->grouped || commit->txn.storing_run || commit->reads_ahead;
 }
 
 /*
@@ -358,7 +445,7 @@ rp_commit_give_up(RpCommit *commit)
 	rp_commit_undo(commit);
 	if (commit->early)
 		return;
-	if (commit->txn.storing_run)
+	if (commit->txn.storing_run || commit->reads_ahead)
 		origin->careful_until = commit->seq;
 	origin->alone = Min(origin->alone * 2 + 1, MAX_ALONE);
 	origin->alone_until = commit->seq + origin->alone - 1;
@@ -366,6 +453,13 @@ rp_commit_give_up(RpCommit *commit)
 
 void
 rp_commit_undo(RpCommit *commit)
+{
+	rp_commit_abort();
+	rp_stream_reset(commit->origin->stream);
+}
+
+void
+rp_commit_abort(void)
 {
 	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
@@ -380,5 +474,4 @@ rp_commit_undo(RpCommit *commit)
 	rp_triggers_abort();
 	rp_relations_abort();
 	MemoryContextReset(change_context);
-	rp_stream_reset(commit->origin->stream);
 }

@@ -14,6 +14,9 @@
 #include "rows/transaction.h"
 #include "wal/group_note.h"
 
+/* A group with this many changes takes no further member, because it holds locks. */
+#define RP_GROUP_CHANGES 1000
+
 /* The local transaction that apply is working on, and will commit. */
 typedef struct RpCommit
 {
@@ -24,6 +27,8 @@ typedef struct RpCommit
 	int n;          /* number of the origin's transactions that it contains so far */
 	uint64 seq;     /* seq and stamp of the latest of the origin's transactions in this commit */
 	P2pStamp stamp;
+	int superseded;   /* number of updates that it has not written (group.c) */
+	bool reads_ahead; /* so an error is not caused by the last change that was read */
 	/* the origin's transaction that was begun last; its counters cover the whole commit */
 	RpApplyTransaction txn;
 	/* if grouped, lists the subtransactions and the transactions that they apply */
@@ -60,5 +65,26 @@ void rp_commit_give_up(RpCommit *commit);
  * for it. This also resets the origin's stream.
  */
 void rp_commit_undo(RpCommit *commit);
+
+/* Like rp_commit_undo(), but leave the streams alone. */
+void rp_commit_abort(void);
+
+/* Return whether no recent failure keeps the next transactions of an origin out of groups. */
+bool rp_commit_may_group(const RpApplyOrigin *origin);
+
+/*
+ * The steps of rp_commit_apply(), for a caller that has the changes itself:
+ *
+ *	  rp_commit_start()		after rp_commit_begin(), and after setting commit->grouped
+ *	  rp_commit_enter()		for each transaction of the origin, before its changes
+ *	  rp_commit_leave()		after them
+ *	  rp_commit_finish()	after rp_apply_close_relations(); commits, and publishes the progress
+ */
+void rp_commit_start(RpCommit *commit, const P2pBegin *first);
+void rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
+void rp_commit_leave(RpCommit *commit);
+void rp_commit_finish(RpCommit *commit);
+/* In the apply worker, call this before each change, with its number in its transaction. */
+void rp_commit_read_ahead(RpCommit *commit, uint64 change);
 
 #endif /* RP_APPLY_COMMIT_H */

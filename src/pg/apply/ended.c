@@ -40,7 +40,8 @@ typedef struct Record
 	Oid ended_owner;       /* that field when the previous worker exited */
 } Record;
 
-volatile RpOverdueChange *rp_applying = NULL;
+static RpOverdueChange unrecorded; /* a parallel worker has no file */
+volatile RpOverdueChange *rp_applying = &unrecorded;
 
 static volatile Record *record;
 static Oid refused_owner = InvalidOid; /* RP_PUBLIC_ONLY: all */

@@ -90,6 +90,8 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		rp_apply_alone(txn);
 	else if (base == NULL && change_glanced(txn, open, op, key))
 		return;
+	else if (txn->is_parallel || txn->supersedes)
+		rp_apply_alone(txn);
 	do
 	{
 		RpSlotVersion version;

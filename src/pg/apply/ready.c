@@ -182,7 +182,7 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 		if (!p2p_origin_equal(origin, &node->members[slot].origin))
 			continue;
 		if (slot != RP_SELF)
-			return rp_apply_origins[slot].applied_seq;
+			return rp_apply_last_seq(&rp_apply_origins[slot]);
 		return rp_origin_progress(node, RP_SELF).captured_seq;
 	}
 	return rp_released_find(node, origin, &released) ? released.last_seq : 0;

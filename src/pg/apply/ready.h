@@ -21,9 +21,12 @@
 typedef struct RpApplyOrigin
 {
 	int slot;
-	RpStream *stream;   /* reads the origin's log; NULL until the worker has noticed the member */
-	uint64 applied_seq; /* last seq that is applied; only the apply worker writes it */
-	RpBackoff retry;    /* delay before the next transaction is retried after a failure */
+	RpStream *stream;    /* reads the origin's log; NULL until the worker has noticed the member */
+	uint64 applied_seq;  /* last seq that is applied; only the apply worker writes it */
+	uint64 queued_seq;   /* last seq in the queue of backlog.c; 0 while that is not running */
+	uint64 serial_until; /* transactions up to this seq do not go into that queue */
+	int serial_groups;   /* grows with each such exception, and extends the next one */
+	RpBackoff retry;     /* delay before the next transaction is retried after a failure */
 	/* the next transaction waits until capture has read the WAL up to here */
 	XLogRecPtr capture_lsn;
 	/* monotonic time since which a trigger has blocked the next transaction; 0 if not blocked */
@@ -45,6 +48,13 @@ typedef struct RpApplyOrigin
 
 /* The apply worker's state for each origin, indexed by slot. apply.c and commit.c maintain it. */
 extern RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
+
+/* Return the last seq of an origin that is applied, or is queued before anything that follows. */
+static inline uint64
+rp_apply_last_seq(const RpApplyOrigin *origin)
+{
+	return Max(origin->applied_seq, origin->queued_seq);
+}
 
 /* Initialize ready.c for the node that this worker serves. Call once, when the worker starts. */
 void rp_apply_ready_init(RpNode *of_node);

@@ -22,8 +22,6 @@
  *
  * A group of transactions may continue in the next batch. A stream keeps the bytes of one batch
  * only, so it secures a batch before it reads the next one.
- *
- * Called by apply.c, commit.c, early.c and failed_changes.c.
  */
 #include "postgres.h"
 
@@ -79,6 +77,7 @@ struct RpStream
 	void *body_memory;
 	P2pItem item;
 	P2pRelation *described; /* by relno of the current body */
+	uint64 descriptions;    /* plus a relno: a number that no other body uses */
 	RpRelationMap **maps;   /* by relno; looked up on first use in each transaction */
 	uint64 *maps_generation;
 	bool has_altered;  /* the transaction has changed the schema */
@@ -89,10 +88,13 @@ struct RpStream
 	bool in_body;
 	bool peeked; /* item is the BEGIN of transaction peeked_seq */
 	uint64 peeked_seq;
-	P2pStamp stamp;      /* of the peeked transaction; 0 after a reset */
-	uint64 change;       /* number of the last change read of that transaction, from 1 */
-	bool at_change;      /* item is that change */
-	const uint64 *skips; /* numbers of further changes to skip, ascending */
+	P2pBegin begin;         /* of the peeked transaction */
+	size_t begin_end;       /* position after its BEGIN in the body */
+	uint32 begin_relations; /* number of table descriptions before that position */
+	P2pStamp stamp;         /* of the peeked transaction; 0 after a reset */
+	uint64 change;          /* number of the last change read of that transaction, from 1 */
+	bool at_change;         /* item is that change */
+	const uint64 *skips;    /* numbers of further changes to skip, ascending */
 	int nskips;
 	P2pVector deps;
 };
@@ -283,6 +285,9 @@ rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVec
 					errhint(RESTORE_HINT));
 		stream->peeked = true;
 		stream->peeked_seq = item->begin.seq;
+		stream->begin = item->begin;
+		stream->begin_end = stream->body.reader.pos;
+		stream->begin_relations = stream->body.nrelations;
 		if (stream->batch.span.partial)
 			stream->deps = stream->body.deps; /* a copy, since each part replaces the body */
 		stream->generation++;
@@ -291,7 +296,7 @@ rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVec
 		stream->nskips = 0;
 		stream->has_altered = false;
 	}
-	*begin = stream->item.begin;
+	*begin = stream->begin;
 	*deps = stream->batch.span.partial ? &stream->deps : &stream->body.deps;
 	return true;
 }
@@ -317,6 +322,7 @@ stream_next_body(RpStream *stream)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("could not read change log: %s", p2p_status_text(status)));
 	MemoryContextReset(stream->body_context);
+	stream->descriptions += P2P_MAX_BODY_RELATIONS;
 	p2p_body_reader_init(&stream->body, stream->body_memory, body.bytes, body.length,
 						 &stream->batch.deps);
 	stream->in_body = true;
@@ -358,7 +364,6 @@ stream_next_item(RpStream *stream)
 			stream->tables[copy->relno] = InvalidOid;
 			continue;
 		}
-		rp_time_limit_size(stream->batch.raw_length);
 		return &stream->item;
 	}
 }
@@ -423,6 +428,7 @@ rp_stream_change(RpStream *stream, RpStreamChange *out)
 	out->change = stream->change;
 	out->tag = stream->item.tag;
 	out->relation = &stream->described[relno];
+	out->description = stream->descriptions + relno;
 	out->old_values = stream->item.has_old ? stream->body.old_values : NULL;
 	out->new_values = stream->item.tag != P2P_TAG_DELETE && stream->item.tag != P2P_TAG_TRUNCATE
 						  ? stream->body.new_values
@@ -488,35 +494,51 @@ rp_stream_has_no_end(RpStream *stream)
 			errhint(RESTORE_HINT));
 }
 
-bool
-rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
+RpStreamStep
+rp_stream_step(RpStream *stream)
 {
 	P2pItem *item;
 
-	Assert(IsTransactionState());
 	Assert(stream->peeked);
-	memset(out, 0, sizeof(*out));
-	for (;;)
-	{
+	do
 		item = stream_next_item(stream);
-		if (item == NULL && !stream->batch.span.final)
-		{
-			out->awaited = true;
-			return true;
-		}
-		if (item == NULL)
-			rp_stream_has_no_end(stream);
-		if (item->tag == P2P_TAG_COMMIT)
-		{
-			stream->peeked = false;
-			stream->in_use = true;
-			return false;
-		}
-		if (item->tag != P2P_TAG_BEGIN)
-			break; /* each further part repeats the BEGIN */
+	while (item != NULL && item->tag == P2P_TAG_BEGIN); /* each further part repeats the BEGIN */
+	if (item == NULL && !stream->batch.span.final)
+		return RP_STREAM_AWAITED;
+	if (item == NULL)
+		rp_stream_has_no_end(stream);
+	if (item->tag == P2P_TAG_COMMIT)
+	{
+		stream->peeked = false;
+		return RP_STREAM_COMMIT;
 	}
 	stream->change++;
 	stream->at_change = true;
+	return RP_STREAM_CHANGE;
+}
+
+void
+rp_stream_rewind(RpStream *stream)
+{
+	Assert(stream->peeked && !stream->batch.span.partial);
+	stream->body.reader.pos = stream->begin_end;
+	stream->body.nrelations = stream->begin_relations;
+	stream->change = 0;
+	stream->at_change = false;
+}
+
+bool
+rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
+{
+	RpStreamStep step = rp_stream_step(stream);
+	const P2pItem *item = &stream->item;
+
+	Assert(IsTransactionState());
+	*out = (RpStreamItem) {.awaited = step == RP_STREAM_AWAITED};
+	stream->in_use |= step == RP_STREAM_COMMIT;
+	if (step != RP_STREAM_CHANGE)
+		return out->awaited;
+	rp_time_limit_size(stream->batch.raw_length);
 	out->tag = item->tag;
 	out->change = stream->change;
 	out->skipped = change_is_skipped(stream);

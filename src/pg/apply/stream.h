@@ -27,6 +27,22 @@ RpStream *rp_stream_create(RpNode *node, int slot);
  */
 bool rp_stream_peek(RpStream *stream, uint64 after_seq, P2pBegin *begin, const P2pVector **deps);
 
+/* What rp_stream_step() has read. */
+typedef enum RpStreamStep
+{
+	RP_STREAM_CHANGE, /* rp_stream_change() returns it */
+	RP_STREAM_COMMIT,
+	RP_STREAM_AWAITED /* nothing: the transaction's next part has not arrived yet */
+} RpStreamStep;
+
+/*
+ * Read on in the stream's current transaction, without looking up a table. rp_stream_secure() does
+ * not cover a transaction that was read in this way.
+ */
+RpStreamStep rp_stream_step(RpStream *stream);
+/* Go back to the beginning of the current transaction. It must not be large. */
+void rp_stream_rewind(RpStream *stream);
+
 /* One change of a transaction, as rp_stream_next() returns it. */
 typedef struct RpStreamItem
 {
@@ -102,6 +118,7 @@ typedef struct RpStreamChange
 	 * The origin's description of the table; the first one for a TRUNCATE.
 	 */
 	const P2pRelation *relation;
+	uint64 description; /* changes of a stream with the same number have the same `relation` */
 	const P2pValue *old_values; /* the old row; NULL if the change has none */
 	const P2pValue *new_values;
 } RpStreamChange;

@@ -7,6 +7,7 @@
  *				 old commands
  *	  dropped	 delete the rows of our catalog tables that name dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
+ *	  workers	 end the parallel workers that are idle
  *	  report	 report the written rows to the server's statistics
  *
  * The worker wakes up when settling or reporting is due. Forgetting is done when the worker is
@@ -17,6 +18,8 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "apply/pool.h"
+#include "apply/read_ahead.h"
 #include "pgstat.h"
 #include "utils/timestamp.h"
 
@@ -65,6 +68,8 @@ rp_apply_upkeep(RpNode *node)
 	indexes_drop_stable(node);
 	rp_admissions_upkeep(node);
 	former_members_upkeep(node);
+	rp_pool_upkeep();
+	rp_read_ahead_upkeep();
 	stats_report();
 }
 

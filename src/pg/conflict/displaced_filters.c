@@ -112,7 +112,7 @@ rp_displaced_any_dirty(void)
 void
 rp_displaced_touch(Oid relid)
 {
-	if (hash_get_num_entries(tables) > 0)
+	if (tables != NULL && hash_get_num_entries(tables) > 0)
 		rp_displaced_set_dirty(relid, true);
 }
 

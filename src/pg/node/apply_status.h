@@ -49,8 +49,11 @@ typedef struct RpOriginStatus
 	RpError error; /* the last error; the next commit clears its message */
 	int64 errors;
 	int64 transactions_applied;
-	int64 commits_applied; /* local commits; one can contain several transactions */
+	int64 commits_applied;  /* local commits; one can contain several transactions */
+	int64 parallel_commits; /* those of them that parallel workers have made */
 	int64 changes_applied;
+	int64 changes_superseded; /* those of them that were not written */
+	int64 changes_read_ahead;
 	int64 conflicts;
 } RpOriginStatus;
 

@@ -25,12 +25,8 @@ rp_table_key(Relation rel, RpTableKey *key)
 	key->n = IndexRelationGetNumberOfKeyAttributes(index);
 	for (int k = 0; k < key->n; k++)
 	{
-		Oid type = index->rd_opcintype[k];
-		Oid equal = get_opfamily_member(index->rd_opfamily[k], type, type, BTEqualStrategyNumber);
-
 		key->columns[k] = index->rd_index->indkey.values[k];
-		ScanKeyEntryInitialize(&key->equal[k], 0, (AttrNumber) (k + 1), BTEqualStrategyNumber,
-							   InvalidOid, index->rd_indcollation[k], get_opcode(equal), (Datum) 0);
+		rp_scan_key_equal(&key->equal[k], index, k, (Datum) 0);
 	}
 	index_close(index, AccessShareLock);
 }
@@ -41,4 +37,14 @@ rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values)
 	for (int k = 0; k < key->n; k++)
 		key->equal[k].sk_argument = values[k];
 	index_rescan(scan, key->equal, key->n, NULL, 0);
+}
+
+void
+rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value)
+{
+	Oid type = index->rd_opcintype[column];
+	Oid equal = get_opfamily_member(index->rd_opfamily[column], type, type, BTEqualStrategyNumber);
+
+	ScanKeyEntryInitialize(key, 0, (AttrNumber) (column + 1), BTEqualStrategyNumber, InvalidOid,
+						   index->rd_indcollation[column], get_opcode(equal), value);
 }

@@ -32,4 +32,7 @@ void rp_table_key(Relation rel, RpTableKey *key);
  */
 void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
 
+/* Make *key search for `value` in a column (from 0) of a B-tree index. */
+void rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value);
+
 #endif /* RP_ROWS_KEY_SCAN_H */

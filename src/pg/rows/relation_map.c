@@ -302,19 +302,7 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 static bool
 map_fits(const RpRelationMap *map, const P2pRelation *remote)
 {
-	if (map->former_keys != rp_former_keys_version())
-		return false;
-	if (map->remote.ncolumns != remote->ncolumns || strcmp(map->remote.owner, remote->owner) != 0)
-		return false;
-	for (uint32 i = 0; i < remote->ncolumns; i++)
-	{
-		const P2pColumn *a = &map->remote.columns[i];
-		const P2pColumn *b = &remote->columns[i];
-
-		if (a->flags != b->flags || strcmp(a->name, b->name) != 0 || strcmp(a->type, b->type) != 0)
-			return false;
-	}
-	return true;
+	return map->former_keys == rp_former_keys_version() && p2p_relation_equal(&map->remote, remote);
 }
 
 /*

@@ -73,12 +73,13 @@ typedef struct RpTranslation
 
 /*
  * A "map": connects an origin's description of a table with the local table, its columns and its
- * key. Valid until the transaction ends. Read-only except for stale, hasher, glances and kept.
+ * key. Valid until the transaction ends. Read-only except for stale and the caches.
  */
 typedef struct RpRelationMap
 {
 	bool stale;           /* the table may have changed, so the next lookup builds a new map */
 	bool for_reading;     /* the map was made by rp_relation_map_for_reading() */
+	int simplicity;       /* cache of apply/simple.c; 0 until it is needed */
 	P2pRelation remote;   /* the origin's description, with its own copy of the columns */
 	Oid relid;            /* the local table; InvalidOid if it does not exist */
 	Oid owner;            /* the table's owner */

@@ -38,11 +38,17 @@ rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
 		rp_origin_session_setup(wanted);
 		session_origin = wanted;
 	}
-	replorigin_session_origin = wanted;
-	replorigin_session_origin_lsn = InvalidXLogRecPtr;
-	replorigin_session_origin_timestamp = 0;
 	session_seq = seq;
 	session_stamp = stamp;
+	rp_apply_origin_name(node, slot, stamp);
+}
+
+void
+rp_apply_origin_name(RpNode *node, int slot, P2pStamp stamp)
+{
+	replorigin_session_origin = node->members[slot].roident;
+	replorigin_session_origin_lsn = InvalidXLogRecPtr;
+	replorigin_session_origin_timestamp = 0;
 	rp_now_set(stamp, stamp);
 }
 

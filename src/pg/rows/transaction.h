@@ -52,6 +52,10 @@ typedef struct RpApplyTransaction
 	 * is not a group.
 	 */
 	const RpGroupNote *group;
+	/* a parallel worker applies it before its turn, and knows no tombstones (apply/parallel.c) */
+	bool is_parallel;
+	RpKeyHash key_hash; /* then: the key of the last change; zero in a table without a key */
+	bool supersedes;    /* the change also stands for updates that were skipped (apply/group.c) */
 } RpApplyTransaction;
 
 /*
@@ -60,6 +64,11 @@ typedef struct RpApplyTransaction
  * return stamp.
  */
 void rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp);
+/*
+ * Write rows as after rp_apply_origin_set(), but leave the replication origin to other processes.
+ * Call that function before the commit, or rp_apply_origin_forget() before any abort.
+ */
+void rp_apply_origin_name(RpNode *node, int slot, P2pStamp stamp);
 /* Detach this session from its replication origin, so that the origin can be dropped. */
 void rp_apply_origin_release(void);
 /*

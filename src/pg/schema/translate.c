@@ -472,6 +472,21 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	return map;
 }
 
+RpRelationMap *
+rp_translate_map_if_current(const P2pRelation *described, const RpSlotVersion *version,
+							const P2pVector *deps)
+{
+	RpRelationMap *map;
+
+	if (rp_node_is_relay(our_node) || translation_make(described, version, deps) != NULL)
+		return NULL;
+	map = map_lock(described, NULL, RowExclusiveLock, false);
+	if (stale)
+		return NULL;
+	rp_translate_versions();
+	return map;
+}
+
 Oid
 rp_translate_table(const P2pRelation *described, const RpSlotVersion *version,
 				   const P2pVector *deps)

@@ -76,4 +76,11 @@ void rp_translate_versions(void);
 Oid rp_translate_table(const P2pRelation *described, const RpSlotVersion *version,
 					   const P2pVector *deps);
 
+/*
+ * Like rp_translate_map() for writing rows, without waiting. Also returns NULL if the transaction
+ * may have missed a schema change of the table.
+ */
+RpRelationMap *rp_translate_map_if_current(const P2pRelation *described,
+										   const RpSlotVersion *version, const P2pVector *deps);
+
 #endif /* RP_SCHEMA_TRANSLATE_H */

@@ -395,11 +395,7 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 	RpRow row;
 	RpNodeView *view = rp_node_view();
 	const RpWorkerSlot *worker;
-	int64 transactions = 0;
-	int64 commits = 0;
-	int64 changes = 0;
-	int64 conflicts = 0;
-	int64 errors = 0;
+	RpOriginStatus sum = {0};
 
 	rp_row_begin(&row, fcinfo);
 	if (view == NULL)
@@ -407,21 +403,29 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
-		transactions += view->members[slot].applying.transactions_applied;
-		commits += view->members[slot].applying.commits_applied;
-		changes += view->members[slot].applying.changes_applied;
-		conflicts += view->members[slot].applying.conflicts;
-		errors += view->members[slot].applying.errors;
+		const RpOriginStatus *origin = &view->members[slot].applying;
+
+		sum.transactions_applied += origin->transactions_applied;
+		sum.commits_applied += origin->commits_applied;
+		sum.changes_applied += origin->changes_applied;
+		sum.conflicts += origin->conflicts;
+		sum.errors += origin->errors;
+		sum.parallel_commits += origin->parallel_commits;
+		sum.changes_superseded += origin->changes_superseded;
+		sum.changes_read_ahead += origin->changes_read_ahead;
 	}
 	worker = &view->workers[RP_WORKER_APPLY];
 	put_pid(&row, worker);
 	rp_row_text(&row, worst_apply_state(view));
 	rp_row_time(&row, worker->pid == 0 ? 0 : rp_view_time(view, worker->started_us));
-	rp_row_int64(&row, transactions);
-	rp_row_int64(&row, commits);
-	rp_row_int64(&row, changes);
-	rp_row_int64(&row, conflicts);
-	rp_row_int64(&row, errors);
+	rp_row_int64(&row, sum.transactions_applied);
+	rp_row_int64(&row, sum.commits_applied);
+	rp_row_int64(&row, sum.changes_applied);
+	rp_row_int64(&row, sum.parallel_commits);
+	rp_row_int64(&row, sum.changes_superseded);
+	rp_row_int64(&row, sum.changes_read_ahead);
+	rp_row_int64(&row, sum.conflicts);
+	rp_row_int64(&row, sum.errors);
 	rp_row_int64(&row, worker->restarts);
 	rp_row_text(&row, worker->last_error.message);
 	rp_row_time(&row, worker->last_error.at);

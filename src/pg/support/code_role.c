@@ -31,6 +31,7 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_statistic_ext.h"
@@ -53,6 +54,8 @@ typedef struct Search
 	RpWalk walk;
 	Oid role; /* the least privileged role so far */
 	bool has_parts;
+	bool calls_code;  /* a function that is not written in C was found */
+	bool only_stores; /* ignore the parts that storing a complete row does not use */
 } Search;
 
 static void search_run(Search *search);
@@ -61,6 +64,7 @@ static void type_visit(Search *search, Oid type);
 static void function_visit(Search *search, Oid function);
 static bool is_used(const FormData_pg_depend *row);
 static bool is_part(const FormData_pg_depend *row);
+static bool is_part_of_storing(const FormData_pg_depend *row);
 
 Oid
 rp_code_role(Oid table, bool *has_parts)
@@ -74,6 +78,16 @@ rp_code_role(Oid table, bool *has_parts)
 	if (has_parts != NULL)
 		*has_parts = search.has_parts;
 	return search.role;
+}
+
+bool
+rp_storing_runs_code(Oid table)
+{
+	Search search = {.role = rp_table_owner(table), .only_stores = true};
+
+	object_add(&search, RelationRelationId, table);
+	search_run(&search);
+	return search.has_parts || search.calls_code;
 }
 
 Oid
@@ -233,7 +247,7 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 	{
 		Form_pg_depend row = lfirst(cell);
 
-		if (is_part(row))
+		if (is_part(row) && (!search->only_stores || is_part_of_storing(row)))
 			object_add(search, row->classid, row->objid);
 	}
 }
@@ -279,6 +293,7 @@ function_visit(Search *search, Oid function)
 	if (!HeapTupleIsValid(tuple))
 		return;
 	form = (Form_pg_proc) GETSTRUCT(tuple);
+	search->calls_code |= form->prolang != ClanguageId && form->prolang != INTERNALlanguageId;
 	if (form->pronargdefaults > 0)
 	{
 		search->has_parts = true;
@@ -311,4 +326,12 @@ is_part(const FormData_pg_depend *row)
 	return row->classid == AttrDefaultRelationId || row->classid == ConstraintRelationId ||
 		   row->classid == TriggerRelationId || row->classid == StatisticExtRelationId ||
 		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
+}
+
+/* Return whether such a part is an index, a constraint or the expression of a generated column. */
+static bool
+is_part_of_storing(const FormData_pg_depend *row)
+{
+	return row->classid == RelationRelationId || row->classid == ConstraintRelationId ||
+		   (row->classid == AttrDefaultRelationId && row->deptype == DEPENDENCY_INTERNAL);
 }

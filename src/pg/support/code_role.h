@@ -41,4 +41,10 @@ Oid rp_expression_code_role(Node *expression);
 /* Like rp_code_role(), for a table together with all its partitions. Takes no lock. */
 Oid rp_code_role_of_tree(Oid table);
 
+/*
+ * Return whether storing a complete row in a table can run a condition of a domain, or a function
+ * that is not written in C. Triggers do not count.
+ */
+bool rp_storing_runs_code(Oid table);
+
 #endif /* RP_SUPPORT_CODE_ROLE_H */

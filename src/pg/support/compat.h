@@ -1151,4 +1151,11 @@ rp_transaction_timeout_disable(void)
 #define RP_PLPGSQL_XMIN(function) ((function)->fn_xmin)
 #endif
 
+/* The time that this process has read shared buffers, in microseconds. Needs track_io_timing. */
+#if PG_VERSION_NUM >= 170000
+#define rp_read_time_us() ((int64) INSTR_TIME_GET_MICROSEC(pgBufferUsage.shared_blk_read_time))
+#else
+#define rp_read_time_us() ((int64) INSTR_TIME_GET_MICROSEC(pgBufferUsage.blk_read_time))
+#endif
+
 #endif /* RP_COMPAT_H */

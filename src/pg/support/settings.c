@@ -36,6 +36,7 @@ int rp_leader_lease_ms = 3000;
 int rp_change_timeout_ms = 10000;
 int rp_set_aside_after_s = 0;
 int rp_conflict_warning = 1000;
+int rp_apply_workers = 24;
 int rp_join_workers = 2;
 int rp_join_donors = 2;
 bool rp_allow_different_owners = false;
@@ -63,6 +64,7 @@ int rp_ddl_lock_timeout_ms = 10000;
 int rp_replace_after_s = 600;
 char *rp_crash_point = NULL;
 bool rp_raw_stamps = false;
+bool rp_eager_workers = false;
 
 #define RP_MAX_DATABASES_LIMIT 256
 
@@ -139,6 +141,9 @@ static const IntSetting int_settings[] = {
 	{"replp2p.conflict_warning",
 	 "Number of conflicts within an hour above which health() warns. 0 disables the warning.",
 	 &rp_conflict_warning, 0, INT_MAX, 0},
+	{"replp2p.apply_workers",
+	 "Maximum number of processes that help the apply worker while it is behind.",
+	 &rp_apply_workers, 0, RP_APPLY_WORKERS_LIMIT, 0},
 	{"replp2p.join_workers",
 	 "Number of processes that copy tables at the same time while this node joins.",
 	 &rp_join_workers, 1, RP_JOIN_WORKERS_LIMIT, 0},
@@ -320,6 +325,10 @@ rp_settings_define(void)
 	DefineCustomBoolVariable("replp2p.raw_stamps",
 							 "Uses commit times as stamps, for a test that shows lost writes.",
 							 NULL, &rp_raw_stamps, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
+							 NULL);
+	DefineCustomBoolVariable("replp2p.eager_workers",
+							 "Uses parallel workers also where they gain nothing, for tests.", NULL,
+							 &rp_eager_workers, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
 							 NULL);
 #endif
 	if (!process_shared_preload_libraries_in_progress)

@@ -52,6 +52,9 @@ extern int rp_set_aside_after_s;
 extern int rp_conflict_warning;
 /* Number of processes that copy tables during a join (sighup, default 2). */
 extern int rp_join_workers;
+/* Maximum number of parallel workers of apply, from 0 to RP_APPLY_WORKERS_LIMIT. */
+extern int rp_apply_workers;
+#define RP_APPLY_WORKERS_LIMIT 64
 /* Maximum number of donors of a join, the sponsor included (sighup, default 2). */
 extern int rp_join_donors;
 /* Apply changes even if the table's owner has another name on the origin (sighup, default off). */
@@ -106,6 +109,8 @@ extern int rp_replace_after_s;
 extern char *rp_crash_point;
 /* Use plain commit times as stamps, for a test. Only in builds with RP_CRASH_POINTS. */
 extern bool rp_raw_stamps;
+/* Use parallel workers for the smallest backlog. Only in builds with RP_CRASH_POINTS. */
+extern bool rp_eager_workers;
 
 /* The greatest allowed values of replp2p.join_workers and replp2p.join_donors. */
 #define RP_JOIN_WORKERS_LIMIT 32

@@ -24,7 +24,7 @@
  * if it is empty. If the index needs 64 MB or more, it is in a mapped, unlinked file. So a peer
  * that is down for a day costs disk space and not memory.
  *
- * Only apply uses this index.
+ * Only apply uses this index. In a parallel worker it stays empty (apply/parallel.c).
  */
 #include "postgres.h"
 
@@ -160,7 +160,7 @@ keys_free(keys_hash *type, void *pointer)
 void
 rp_keyindex_init(RpNode *node)
 {
-	Assert(rp_worker_is(RP_WORKER_APPLY) && keys == NULL);
+	Assert(rp_in_worker && keys == NULL);
 	our_node = node;
 	keys = keys_create(TopMemoryContext, 1024, NULL);
 	truncates =

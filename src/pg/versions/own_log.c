@@ -128,7 +128,8 @@ rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table)
 	uint64 seq;
 
 	Assert(IsTransactionState() && !following);
-	if (!rp_deletes_since(node, table, deletes_known_to))
+	/* for a parallel worker, the apply worker does this before the commit */
+	if (txn->is_parallel || !rp_deletes_since(node, table, deletes_known_to))
 		return false;
 	if (rp_deletes_pending(node, table))
 		rp_barrier(node, 0);

@@ -62,7 +62,7 @@ rp_floor_raise(RpNode *node, P2pStamp stamp)
 {
 	P2pStamp floor = rp_capture_progress(node).floor;
 
-	Assert(rp_worker_is(RP_WORKER_APPLY) || rp_worker_is(RP_WORKER_JOIN));
+	Assert(rp_in_worker);
 	if (floor >= stamp)
 		return;
 	rp_wal_note_floor(stamp);

@@ -1,0 +1,329 @@
+/*
+ * backlog.c
+ *	  Applies many simple transactions at a time, with parallel workers.
+ *
+ * The apply worker reads groups (group.c) of all origins into one queue. A transaction can enter
+ * the queue if its deps are applied or queued. Groups commit in the order of the queue. A group
+ * takes the first of these ways that works:
+ *
+ *	  1  A parallel worker writes it before its turn (parallel.c). Or the apply worker writes it at
+ *		 its turn, if that is as fast. Both skip superseded updates.
+ *	  2  The apply worker writes all its changes at its turn, and resolves conflicts.
+ *	  3  All queued groups are rolled back, and the caller applies the transactions as if there were
+ *		 no backlog. Only that way waits for clients, and records failures.
+ *
+ * After repeated failures of a way, more and more groups leave it out.
+ *
+ * A round ends with an empty queue. So all other work of the apply worker runs alone.
+ */
+#include "postgres.h"
+
+#include <unistd.h>
+
+#include "access/xlog.h"
+#include "executor/instrument.h"
+#include "utils/memutils.h"
+
+#include "apply/backlog.h"
+#include "apply/group.h"
+#include "apply/parallel.h"
+#include "apply/read_ahead.h"
+#include "node/progress.h"
+#include "support/compat.h"
+#include "support/settings.h"
+#include "wal/wal_note.h"
+
+#define QUEUE_GROUPS (RP_APPLY_WORKERS_LIMIT + 1)
+/* A round queues groups for this long, or ten times the work of a group, up to LONG_ROUND_US. */
+#define ROUND_US 100000
+#define LONG_ROUND_US 1000000
+/* For a group that takes less time, the wake-ups of a parallel worker cost too much. */
+#define PARALLEL_FROM_US 500
+/* After failures, at most this many groups in a row leave out a way. */
+#define MAX_PENALTY (rp_eager_workers ? 0 : 64)
+/* So many transactions of one origin are a backlog. */
+#define BACKLOG_FROM (rp_eager_workers ? 1 : RP_GROUP_MAX)
+/* One more than there are processors, because a worker also waits for its turn. */
+#define MAX_WRITERS (rp_eager_workers ? 4 : processors + 1)
+
+typedef struct Queued
+{
+	RpChangeSet *set;
+	uint64 number;
+	bool is_optimistic;   /* it tries the first way */
+	RpPoolWorker *worker; /* NULL: the apply worker writes it */
+} Queued;
+
+static RpNode *node;
+static int processors;
+/* The next group to commit is the first. The entries after the last one keep their memory. */
+static Queued queue[QUEUE_GROUPS];
+static int queued = 0;
+static uint64 last_number = 0;
+static int64 work_us = 0;         /* the moving average of the time that a group computes */
+static uint64 cautious_until = 0; /* groups up to this number leave out the first way */
+static int cautious_groups = 0;   /* by how many groups the next failure raises that */
+
+static struct
+{
+	MemoryContext memory;
+	int64 began_us;
+	uint64 generation;
+	bool is_closed;        /* it queues nothing any more */
+	int next_slot;         /* origins take turns */
+	RpApplyOrigin *origin; /* whose transactions are being read or applied */
+	XLogRecPtr commit_end;
+} this_round;
+
+void
+rp_backlog_init(RpNode *of_node)
+{
+	node = of_node;
+	processors = (int) Max(sysconf(_SC_NPROCESSORS_ONLN), 1);
+}
+
+static bool
+may_queue(const RpApplyOrigin *origin)
+{
+	return origin->stream != NULL && origin->retry.due_us == 0 &&
+		   origin->applied_seq >= origin->serial_until && rp_commit_may_group(origin) &&
+		   node->members[origin->slot].status == RP_MEMBER_ADMITTED &&
+		   node->members[origin->slot].roident != InvalidRepOriginId;
+}
+
+bool
+rp_backlog_exists(const RpApplyOrigin *origin)
+{
+	return may_queue(origin) &&
+		   rp_origin_progress(node, origin->slot).stored_seq >= origin->applied_seq + BACKLOG_FROM;
+}
+
+/* Leave the transactions of an origin up to seq to the caller, and more if that happens often. */
+static void
+origin_pass(RpApplyOrigin *origin, uint64 seq)
+{
+	origin->serial_until = seq + (uint64) origin->serial_groups * RP_GROUP_MAX;
+	origin->serial_groups = Min(origin->serial_groups * 2 + 1, MAX_PENALTY);
+	this_round.is_closed = true;
+}
+
+/* Return whether a worker could write half of a group without waiting for the previous group. */
+static bool
+is_independent(const Queued *group)
+{
+	int written = 0;
+	int before_wait = INT_MAX;
+
+	for (const RpSetChange *change = group->set->first; change != NULL; change = change->next)
+	{
+		if (!change->is_superseded && change->after == group->number - 1)
+			before_wait = Min(before_wait, written);
+		written += !change->is_superseded;
+	}
+	return before_wait >= written / 2;
+}
+
+/* Return whether a parallel worker would make apply faster with this group. */
+static bool
+worker_pays(const Queued *group)
+{
+	/* writers read their pages themselves, which is slower than many readers */
+	if (rp_reads_are_slow() && processors < rp_apply_workers / 2)
+		return false;
+	return processors > 1 && work_us >= PARALLEL_FROM_US && is_independent(group);
+}
+
+/* Give a new group to a parallel worker, if that pays. Starts more workers for the next groups. */
+static void
+group_offer(Queued *group)
+{
+	if (!group->is_optimistic || rp_apply_workers < 2 || !(rp_eager_workers || worker_pays(group)))
+		return;
+	/* a single worker would only take the place of this process */
+	if (rp_pool_size(&rp_writers) >= 2 && (group->worker = rp_pool_idle(&rp_writers)) != NULL)
+		rp_parallel_begin(group->worker, group->set, queue[0].number - 1);
+	if (group->worker == NULL || rp_pool_idle(&rp_writers) == NULL)
+		(void) rp_pool_grow(&rp_writers, MAX_WRITERS);
+}
+
+/* Queue the next group of an origin. Returns false if it has none. */
+static bool
+group_queue(RpApplyOrigin *origin)
+{
+	RpChangeSet *set = queue[queued].set;
+
+	if (set == NULL)
+		set = queue[queued].set = MemoryContextAlloc(TopMemoryContext, RP_GROUP_BYTES);
+	this_round.origin = origin;
+	if (!rp_group_read(node, origin, set))
+		origin_pass(origin, rp_apply_last_seq(origin) + 1);
+	if (set->used.members == 0)
+		return false;
+	rp_group_link(set, ++last_number);
+	rp_floor_raise(node, set->members[set->used.members - 1].begin.stamp);
+	queue[queued] = (Queued) {set, last_number, last_number > cautious_until};
+	group_offer(&queue[queued++]);
+	return true;
+}
+
+static bool
+round_is_over(void)
+{
+	return this_round.is_closed || node->loaded_generation != this_round.generation ||
+		   pg_atomic_read_u64(&node->wanted_generation) > this_round.generation ||
+		   rp_monotonic_us() - this_round.began_us >
+			   Min(Max(ROUND_US, 10 * work_us), LONG_ROUND_US);
+}
+
+/* Queue a group for this process, or one for each idle worker. */
+static void
+queue_fill(void)
+{
+	int tried = 0; /* origins in a row that had nothing */
+
+	while (
+		tried < node->nmembers && !round_is_over() &&
+		(queued == 0 || (queued <= rp_pool_size(&rp_writers) && rp_pool_idle(&rp_writers) != NULL)))
+	{
+		RpApplyOrigin *origin = &rp_apply_origins[this_round.next_slot++ % node->nmembers];
+
+		tried = may_queue(origin) && group_queue(origin) ? 0 : tried + 1;
+	}
+}
+
+static void
+work_note(int64 us)
+{
+	work_us += (us - work_us) / 8;
+}
+
+/* The RpGroupHook of the apply worker. */
+static void
+change_begin(RpCommit *commit, const RpSetChange *change)
+{
+	rp_commit_read_ahead(commit, commit->txn.item);
+}
+
+/* Apply a group in this process. */
+static void
+group_apply(Queued *group, bool skips)
+{
+	static RpCommit commit;
+	int64 read_us = rp_read_time_us();
+
+	rp_group_write(&commit, group->set, skips, change_begin);
+	rp_commit_finish(&commit);
+	work_note(rp_monotonic_us() - commit.began_us - (rp_read_time_us() - read_us));
+	this_round.commit_end = XactLastCommitEnd;
+}
+
+/* Take the first way in this process. Returns whether the group has committed. */
+static bool
+group_try(Queued *group)
+{
+	volatile bool has_committed = true;
+
+	PG_TRY();
+	{
+		group_apply(group, true);
+	}
+	PG_CATCH();
+	{
+		/* only a conflict gives the second way a chance (rp_apply_alone) */
+		if (geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
+			PG_RE_THROW();
+		rp_group_abort(this_round.memory);
+		has_committed = false;
+	}
+	PG_END_TRY();
+	return has_committed;
+}
+
+/* End the first way of a group that a worker has. Returns whether the group has committed. */
+static bool
+group_collect(Queued *group)
+{
+	RpMailbox *result = group->worker->mailbox;
+	bool has_committed = rp_parallel_commit(node, group->worker, group->set);
+
+	rp_parallel_end(group->worker);
+	group->worker = NULL;
+	if (!has_committed)
+		return false;
+	work_note(result->work_us);
+	this_round.commit_end = Max(this_round.commit_end, result->commit_end);
+	rp_read_ahead_count(result);
+	return true;
+}
+
+/* Commit the first group of the queue, and remove it. */
+static void
+queue_advance(void)
+{
+	Queued *group = &queue[0];
+	Queued done = *group;
+
+	this_round.origin = &rp_apply_origins[group->set->slot];
+	if (!group->is_optimistic)
+		group_apply(group, false);
+	else if (group->worker != NULL ? group_collect(group) : group_try(group))
+		cautious_groups /= 2;
+	else
+	{
+		cautious_until = last_number + cautious_groups;
+		cautious_groups = Min(cautious_groups * 2 + 1, MAX_PENALTY);
+		group_apply(group, false);
+	}
+	this_round.origin->serial_groups = this_round.origin->serial_groups * 3 / 4;
+	memmove(queue, queue + 1, --queued * sizeof(Queued));
+	queue[queued] = done;
+	for (int i = 0; i < queued; i++)
+	{
+		if (queue[i].worker != NULL)
+			rp_parallel_tell(queue[i].worker, done.number);
+	}
+}
+
+/* After an ERROR: roll back all queued groups. */
+static void
+queue_discard(void)
+{
+	origin_pass(this_round.origin, rp_apply_last_seq(this_round.origin) + 1);
+	rp_stream_reset(this_round.origin->stream);
+	while (queued > 0)
+	{
+		Queued *group = &queue[--queued];
+
+		if (group->worker != NULL)
+			rp_parallel_end(group->worker);
+		rp_stream_reset(rp_apply_origins[group->set->slot].stream);
+	}
+}
+
+void
+rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
+{
+	this_round.memory = CurrentMemoryContext;
+	this_round.began_us = rp_monotonic_us();
+	this_round.generation = node->loaded_generation;
+	this_round.is_closed = false;
+	this_round.next_slot = first->slot + 1;
+	this_round.origin = first;
+	this_round.commit_end = *last_commit;
+	PG_TRY();
+	{
+		(void) group_queue(first);
+		for (queue_fill(); queued > 0; queue_fill())
+			queue_advance();
+	}
+	PG_CATCH();
+	{
+		rp_group_abort(this_round.memory);
+		queue_discard();
+	}
+	PG_END_TRY();
+	for (int slot = 0; slot < node->nmembers; slot++)
+		rp_apply_origins[slot].queued_seq = 0;
+	*last_commit = this_round.commit_end;
+	MemoryContextSwitchTo(this_round.memory);
+}

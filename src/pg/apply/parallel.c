@@ -1,0 +1,227 @@
+/*
+ * parallel.c
+ *	  Lets a parallel worker write the rows of a group before its turn, and commit at its turn.
+ *
+ * The result is the same as if the apply worker had applied the group at its turn:
+ *
+ *	  rows			The worker takes only changes that meet no conflict and no lock (key.c). So it
+ *					writes each row that it has judged, and holds its lock until the commit. If an
+ *					earlier group needs that row or one of its unique values later, that group
+ *					fails. Then all later groups are rolled back (backlog.c).
+ *	  tombstones	The worker knows none. At the group's turn, the apply worker certifies that none
+ *					would have mattered. All inserts are in their indexes by then, as key.c demands.
+ *	  tables		It also certifies that the tables are simple, while the worker has locked them.
+ *	  order			A group is certified only when the previous one is visible.
+ *	  progress		The worker holds the replication origin only for its commit.
+ *
+ * A change waits for an earlier group that is known to have the same key. That avoids rollbacks.
+ *
+ * No deadlock lasts. The first group of the queue waits for a lock for RP_LOCK_PATIENCE_MS at most,
+ * and then all groups give way. So the deadlock detector is not told of the wait for a turn: it
+ * could only choose a client as its victim.
+ *
+ * contrib/sim/parallel is the model.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "access/xlog.h"
+#include "executor/instrument.h"
+#include "miscadmin.h"
+#include "utils/snapmgr.h"
+
+#include "p2p_resolve.h"
+
+#include "apply/group.h"
+#include "apply/parallel.h"
+#include "apply/simple.h"
+#include "node/progress.h"
+#include "node/worker.h"
+#include "support/compat.h"
+#include "support/crashpoint.h"
+#include "support/wait.h"
+#include "versions/key_index.h"
+#include "versions/own_log.h"
+#include "wal/barrier.h"
+
+/* How long a worker keeps its locks while it waits for earlier groups. */
+#define TURN_PATIENCE_MS 2000
+
+const RpPoolKind rp_writers = {"rp_parallel_main", RP_GROUP_BYTES};
+
+/*
+ * In the apply worker
+ */
+
+void
+rp_parallel_begin(RpPoolWorker *worker, const RpChangeSet *set, uint64 committed)
+{
+	worker->is_reserved = true;
+	pg_atomic_write_u64(&worker->mailbox->committed, committed);
+	rp_pool_post(worker, set);
+}
+
+void
+rp_parallel_tell(RpPoolWorker *worker, uint64 committed)
+{
+	(void) pg_atomic_exchange_u64(&worker->mailbox->committed, committed);
+	if (pg_atomic_read_u64(&worker->mailbox->awaited) == committed)
+		SetLatch(worker->mailbox->latch);
+}
+
+/* Wait until the task has left this state, or its worker has ended. */
+static void
+state_await(RpPoolWorker *worker, RpTaskState state)
+{
+	HOLD_CANCEL_INTERRUPTS();
+	while (rp_task_state(worker->mailbox) == state && !rp_pool_has_ended(worker))
+		rp_pause(TURN_PATIENCE_MS, RP_WAIT_COMMIT_ORDER);
+	RESUME_CANCEL_INTERRUPTS();
+}
+
+/* Return whether a member of a set had seen a version. */
+static bool
+has_seen(RpNode *node, const RpChangeSet *set, int member, const RpSlotVersion *version)
+{
+	P2pDot dot = {node->members[set->slot].origin, set->members[member].begin.seq};
+	P2pVersion seen = rp_version_of(node, version);
+
+	return p2p_in_past(&seen.dot, &dot, set->members[member].deps);
+}
+
+/* Return whether a worker was right to write `written`, its copy of `set`. Notes the tombstones. */
+static bool
+certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
+{
+	for (int i = 0; i < set->used.tables; i++)
+	{
+		const RpRelationMap *map = rp_simple_map(set, i);
+
+		if (map == NULL || map->relid != written->tables[i].relid)
+			return false;
+		if (set->tables[i].has_inserts)
+			(void) rp_apply_deletes_complete(&(RpApplyTransaction) {.node = node}, map->relid);
+	}
+	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
+	{
+		RpKeyHash key = ((RpSetChange *) rp_set_in_copy(set, written, change))->key;
+		const P2pBegin *begin = &set->members[change->member].begin;
+		int judge = change->since_member >= 0 ? change->since_member : change->member;
+		RpSlotVersion known;
+
+		if (change->is_superseded)
+			continue;
+		if (rp_keyindex_tombstone(written->tables[change->table].relid, key, &known) &&
+			!has_seen(node, set, judge, &known))
+			return false;
+		/* the xmin of a row that was copied or rewritten does not show its version */
+		if (rp_keyindex_any(key, &known) && !has_seen(node, set, judge, &known))
+			return false;
+		if (change->tag == P2P_TAG_DELETE)
+			rp_keyindex_delete(key,
+							   &(RpSlotVersion) {(uint16) set->slot, begin->seq, begin->stamp});
+	}
+	return true;
+}
+
+bool
+rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
+{
+	uint64 last_seq = set->members[set->used.members - 1].begin.seq;
+	bool is_right;
+
+	state_await(worker, RP_TASK_POSTED);
+	if (rp_task_state(worker->mailbox) != RP_TASK_WRITTEN)
+		return false;
+	rp_waits_limit(RP_LOCK_PATIENCE_MS, RP_CAPTURE_PATIENCE_MS);
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	is_right = certify(node, set, &worker->mailbox->set);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	rp_waits_limit(0, 0);
+	rp_apply_origin_release();
+	if (is_right && rp_task_advance(worker->mailbox, RP_TASK_WRITTEN, RP_TASK_CERTIFIED))
+	{
+		RP_CRASH_POINT("parallel_certified");
+		state_await(worker, RP_TASK_CERTIFIED);
+	}
+	/* the worker can have ended before or after its commit */
+	if (rp_origin_progress(node, set->slot).applied_seq != last_seq)
+	{
+		rp_keyindex_abort();
+		return false;
+	}
+	rp_apply_origins[set->slot].applied_seq = last_seq;
+	rp_keyindex_commit();
+	return true;
+}
+
+void
+rp_parallel_end(RpPoolWorker *worker)
+{
+	if (!rp_task_advance(worker->mailbox, RP_TASK_POSTED, RP_TASK_CANCELED))
+		(void) rp_task_advance(worker->mailbox, RP_TASK_WRITTEN, RP_TASK_CANCELED);
+	state_await(worker, RP_TASK_CANCELED);
+	worker->is_reserved = false;
+}
+
+/*
+ * In a parallel worker
+ */
+
+static RpMailbox *task;
+static int64 waited_us; /* for earlier groups, in this task */
+
+/* Sleep until the apply worker has news. Cancel a task in this state if it has waited too long. */
+static void
+turn_await(RpTaskState state)
+{
+	int64 since_us = rp_monotonic_us();
+
+	if (waited_us >= TURN_PATIENCE_MS * INT64CONST(1000))
+		(void) rp_task_advance(task, state, RP_TASK_CANCELED);
+	else
+		rp_pause(TURN_PATIENCE_MS - (long) (waited_us / 1000), RP_WAIT_COMMIT_ORDER);
+	waited_us += rp_monotonic_us() - since_us;
+}
+
+/* The RpGroupHook: wait for the last group that has the same key. */
+static void
+change_await(RpCommit *commit, const RpSetChange *change)
+{
+	if (change->after > pg_atomic_read_u64(&task->committed))
+		(void) pg_atomic_exchange_u64(&task->awaited, change->after);
+	while (change->after > pg_atomic_read_u64(&task->committed) &&
+		   rp_task_state(task) == RP_TASK_POSTED)
+		turn_await(RP_TASK_POSTED);
+	if (rp_task_state(task) != RP_TASK_POSTED)
+		rp_group_give_up("the group was canceled");
+}
+
+static void
+group_apply(RpMailbox *mailbox)
+{
+	static RpCommit commit;
+	int64 read_us = rp_read_time_us();
+
+	task = mailbox;
+	waited_us = 0;
+	RP_CRASH_POINT("parallel_before_write");
+	rp_group_write(&commit, &task->set, true, change_await);
+	task->work_us = rp_monotonic_us() - commit.began_us - waited_us - (rp_read_time_us() - read_us);
+	RP_CRASH_POINT("parallel_written");
+	(void) rp_task_advance(task, RP_TASK_POSTED, RP_TASK_WRITTEN);
+	while (rp_task_state(task) == RP_TASK_WRITTEN)
+		turn_await(RP_TASK_WRITTEN);
+	if (rp_task_state(task) != RP_TASK_CERTIFIED)
+		rp_group_give_up("the group was canceled");
+	rp_commit_finish(&commit);
+	task->commit_end = XactLastCommitEnd;
+}
+
+void
+rp_parallel_main(Datum dboid)
+{
+	rp_pool_serve(dboid, group_apply);
+}

@@ -1,0 +1,303 @@
+/*
+ * pool.c
+ *	  Starts and ends the parallel workers of apply, and gives them their tasks.
+ *
+ * A writer applies a group before its turn (parallel.c). A reader only reads the pages that changes
+ * will need (reader.c). Apply never needs a worker: it does the work itself if none can start, or
+ * if one fails.
+ *
+ * The apply worker exits only after its workers. So no other code has to know of them. When the
+ * apply worker is gone, nothing is applied, and the progress in shared memory is complete.
+ */
+#include "postgres.h"
+
+#include "executor/instrument.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "postmaster/interrupt.h"
+#include "storage/ipc.h"
+#include "storage/proc.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
+
+#include "apply/group.h"
+#include "apply/pool.h"
+#include "node/worker.h"
+#include "support/compat.h"
+#include "support/owner.h"
+#include "support/settings.h"
+#include "support/wait.h"
+#include "versions/key_index.h"
+#include "versions/xid_versions.h"
+
+#define ROLE "parallel apply"
+#define IDLE_MS 2000        /* a worker without a task is dismissed after this time */
+#define START_RETRY_MS 1000 /* no worker is started for this long after one could not start */
+/* So many of max_worker_processes stay free for elections, repairs and the server's own needs. */
+#define SPARE_PROCESSES 4
+
+static RpPoolWorker workers[RP_APPLY_WORKERS_LIMIT];
+static int nworkers = 0;
+static RpBackoff start_retry;
+
+RpTaskState
+rp_task_state(RpMailbox *mailbox)
+{
+	RpTaskState state = pg_atomic_read_u32(&mailbox->state);
+
+	pg_read_barrier();
+	return state;
+}
+
+bool
+rp_task_advance(RpMailbox *mailbox, RpTaskState from, RpTaskState to)
+{
+	uint32 expected = from;
+	Latch *other;
+
+	if (!pg_atomic_compare_exchange_u32(&mailbox->state, &expected, to))
+		return false;
+	other = mailbox->apply_latch == MyLatch ? mailbox->latch : mailbox->apply_latch;
+	if (other != NULL)
+		SetLatch(other);
+	return true;
+}
+
+/*
+ * In the apply worker
+ */
+
+#define foreach_worker(worker) \
+	for (RpPoolWorker *worker = workers; worker < workers + lengthof(workers); worker++) \
+		if (worker->kind != NULL)
+
+/* Exit callback. */
+static void
+workers_end(int code, Datum arg)
+{
+	foreach_worker(worker)
+		TerminateBackgroundWorker(worker->handle);
+	foreach_worker(worker)
+		(void) WaitForBackgroundWorkerShutdown(worker->handle);
+}
+
+/* Estimate how many more background workers the server can start. */
+static int
+free_processes(void)
+{
+	int used = 0;
+
+	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	{
+		const PGPROC *process = &ProcGlobal->allProcs[i];
+
+		used += process->procgloballist == &ProcGlobal->bgworkerFreeProcs &&
+				process->procLatch.owner_pid != 0;
+	}
+	foreach_worker(worker)
+		used += !worker->mailbox->has_process;
+	return max_worker_processes - used;
+}
+
+/* Fill a free entry, and start its process. Returns false if the server has no room for it. */
+static bool
+worker_start(RpPoolWorker *worker, const RpPoolKind *kind)
+{
+	static bool has_callback = false;
+	dsm_segment *segment =
+		dsm_create(offsetof(RpMailbox, set) + kind->set_bytes, DSM_CREATE_NULL_IF_MAXSEGMENTS);
+	BackgroundWorkerHandle *handle;
+	RpMailbox *mailbox;
+
+	if (segment == NULL)
+		return false;
+	if (!has_callback)
+		before_shmem_exit(workers_end, (Datum) 0);
+	has_callback = true;
+	dsm_pin_mapping(segment);
+	mailbox = memset(dsm_segment_address(segment), 0, offsetof(RpMailbox, set));
+	pg_atomic_init_u32(&mailbox->state, RP_TASK_NONE);
+	pg_atomic_init_u64(&mailbox->committed, 0);
+	pg_atomic_init_u64(&mailbox->awaited, 0);
+	mailbox->apply_latch = MyLatch;
+	if (!rp_worker_start(MyDatabaseId, ROLE, kind->main_name, dsm_segment_handle(segment), &handle))
+	{
+		dsm_detach(segment);
+		return false;
+	}
+	*worker = (RpPoolWorker) {kind, handle, segment, mailbox, false, rp_monotonic_us()};
+	nworkers++;
+	return true;
+}
+
+RpPoolWorker *
+rp_pool_grow(const RpPoolKind *kind, int limit)
+{
+	RpPoolWorker *entry = workers;
+
+	if (nworkers >= rp_apply_workers || !rp_backoff_is_due(&start_retry))
+		return NULL;
+	foreach_worker(worker)
+		limit -= worker->kind == kind;
+	if (limit <= 0)
+		return NULL;
+	while (entry->kind != NULL)
+		entry++;
+	rp_backoff_set(&start_retry, START_RETRY_MS); /* also for an ERROR */
+	if (free_processes() <= SPARE_PROCESSES || !worker_start(entry, kind))
+		return NULL;
+	rp_backoff_reset(&start_retry);
+	return entry;
+}
+
+/* Always prefers the same workers, so that superfluous ones are dismissed. */
+RpPoolWorker *
+rp_pool_idle(const RpPoolKind *kind)
+{
+	foreach_worker(worker)
+	{
+		if (worker->kind == kind && !worker->is_reserved && worker->mailbox->latch != NULL &&
+			rp_task_state(worker->mailbox) == RP_TASK_NONE)
+			return worker;
+	}
+	return NULL;
+}
+
+int
+rp_pool_size(const RpPoolKind *kind)
+{
+	int n = 0;
+
+	foreach_worker(worker)
+		n += worker->kind == kind && worker->mailbox->latch != NULL &&
+			 rp_task_state(worker->mailbox) != RP_TASK_DISMISSED;
+	return n;
+}
+
+void
+rp_pool_post(RpPoolWorker *worker, const RpChangeSet *set)
+{
+	Assert(set->size <= worker->kind->set_bytes && rp_task_state(worker->mailbox) == RP_TASK_NONE);
+	memcpy((char *) worker->mailbox + offsetof(RpMailbox, set), set, set->used.bytes);
+	worker->used_us = rp_monotonic_us();
+	(void) rp_task_advance(worker->mailbox, RP_TASK_NONE, RP_TASK_POSTED);
+}
+
+bool
+rp_pool_has_ended(const RpPoolWorker *worker)
+{
+	pid_t pid;
+
+	return GetBackgroundWorkerPid(worker->handle, &pid) == BGWH_STOPPED;
+}
+
+void
+rp_pool_upkeep(void)
+{
+	int kept = 0;
+
+	if (nworkers == 0)
+		return;
+	foreach_worker(worker)
+	{
+		int64 due_us =
+			(rp_eager_workers ? rp_monotonic_us() : worker->used_us) + IDLE_MS * INT64CONST(1000);
+
+		Assert(!worker->is_reserved);
+		if (rp_pool_has_ended(worker))
+		{
+			if (rp_task_state(worker->mailbox) != RP_TASK_DISMISSED)
+				rp_backoff_set(&start_retry, START_RETRY_MS);
+			dsm_detach(worker->segment);
+			pfree(worker->handle);
+			worker->kind = NULL;
+			nworkers--;
+		}
+		else if (due_us <= rp_monotonic_us() || ++kept > rp_apply_workers)
+			(void) rp_task_advance(worker->mailbox, RP_TASK_NONE, RP_TASK_DISMISSED);
+		else
+			rp_apply_wake_by(due_us);
+	}
+}
+
+/*
+ * In a parallel worker
+ */
+
+/* Exit callback. It runs before the server aborts the transaction. */
+static void
+origin_forget(int code, Datum arg)
+{
+	rp_apply_origin_forget();
+}
+
+static RpMailbox *
+process_open(Oid dboid)
+{
+	dsm_handle handle;
+	dsm_segment *segment;
+	RpMailbox *mailbox;
+	RpNode *node;
+
+	memcpy(&handle, MyBgworkerEntry->bgw_extra, sizeof(handle));
+	if ((segment = dsm_attach(handle)) == NULL)
+		proc_exit(0);
+	mailbox = dsm_segment_address(segment);
+	mailbox->has_process = true;
+	node = rp_worker_open_helper(dboid, ROLE);
+	before_shmem_exit(origin_forget, (Datum) 0);
+	rp_commit_init(node);
+	rp_versions_attach(dboid);
+	rp_relation_maps_init();
+	rp_keyindex_init(node);
+	rp_owners_limit();
+	rp_owners_keep_session_user();
+	mailbox->latch = MyLatch;
+	pg_memory_barrier();
+	return mailbox;
+}
+
+static void
+task_run(RpMailbox *mailbox, void (*run)(RpMailbox *mailbox))
+{
+	int64 read_us = rp_read_time_us();
+	int64 reads = pgBufferUsage.shared_blks_read;
+
+	rp_set_relocate(&mailbox->set);
+	PG_TRY();
+	{
+		run(mailbox);
+	}
+	PG_CATCH();
+	{
+		rp_group_abort(TopMemoryContext);
+	}
+	PG_END_TRY();
+	rp_apply_origin_release();
+	mailbox->read_us = rp_read_time_us() - read_us;
+	mailbox->reads = pgBufferUsage.shared_blks_read - reads;
+	while (!rp_task_advance(mailbox, rp_task_state(mailbox), RP_TASK_NONE))
+		continue;
+	(void) pgstat_report_stat(false);
+}
+
+void
+rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox))
+{
+	RpMailbox *mailbox = process_open(DatumGetObjectId(dboid));
+	RpTaskState state;
+
+	while ((state = rp_task_state(mailbox)) != RP_TASK_DISMISSED)
+	{
+		if (ConfigReloadPending)
+		{
+			ConfigReloadPending = false;
+			ProcessConfigFile(PGC_SIGHUP);
+		}
+		if (state == RP_TASK_NONE)
+			rp_pause(IDLE_MS, RP_WAIT_PARALLEL_MAIN);
+		else
+			task_run(mailbox, run);
+	}
+	proc_exit(0);
+}

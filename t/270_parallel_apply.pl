@@ -1,0 +1,122 @@
+# Parallel workers and superseded updates leave the same rows, versions and conflicts as one process.
+# Node b applies prepared backlogs, and gives each simple group to a worker (replp2p.eager_workers).
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+use Replp2p::Backlog;
+
+my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
+CREATE TABLE filler (n int);
+CREATE TABLE t (id int PRIMARY KEY, v text, big text); ALTER TABLE t ALTER big SET STORAGE EXTERNAL;
+INSERT INTO t SELECT i, 'start' FROM generate_series(1, 100) i;
+CREATE TABLE u (id int PRIMARY KEY, v int UNIQUE); INSERT INTO u VALUES (1, 1), (2, 2);
+CREATE TABLE rewritten (id int PRIMARY KEY, v int); INSERT INTO rewritten VALUES (1, 0);
+CREATE TABLE emptied (n int);
+CREATE TABLE fired (id int PRIMARY KEY, v int); INSERT INTO fired VALUES (1, 0);
+CREATE UNLOGGED TABLE calls (v text);
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.calls SELECT v FROM public.t WHERE id = 9; RETURN NULL; END';
+CREATE TRIGGER note AFTER UPDATE ON fired FOR EACH ROW EXECUTE FUNCTION note(); ALTER TABLE fired ENABLE REPLICA TRIGGER note;
+CREATE FUNCTION own(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+CREATE TABLE coded (id int PRIMARY KEY); CREATE INDEX ON coded (own(id));
+SQL
+$g->set('b', 'replp2p.eager_workers', 'on');
+$g->sync;
+pause($g, 'a', 'b', 'c');
+workers_start($g, 'b', 'a');
+
+sub update { my ($id, @values) = @_; return join '', map { "UPDATE t SET v = '$_' WHERE id = $id;\n" } @values }
+sub value { return $g->sql('b', "SELECT v FROM t WHERE id = $_[0]") }
+
+$g->sql('a', join '', map { ("INSERT INTO t VALUES ($_, 'new');", update($_ - 30, 'changed'), "DELETE FROM t WHERE id = $_ - 70;") } 1001 .. 1200);
+cmp_ok(drain($g, 'b', 'a'), '>=', 8, 'workers apply groups that build on one another');
+my $rows = 'SELECT md5(string_agg(t::text, \'\' ORDER BY id)) FROM t';
+is($g->sql('b', $rows), $g->sql('a', $rows), 'with the same result');
+
+# Tombstones, which the workers do not know.
+$g->sql('a', "INSERT INTO t VALUES (201, 'a');" . filler(70) . "INSERT INTO t VALUES (202, 'a');" . filler(70) . 'INSERT INTO emptied VALUES (1)');
+$g->sql('c', "INSERT INTO t VALUES (201, 'c'); DELETE FROM t WHERE id = 201");
+is(drain($g, 'b', 'c'), 1, 'a worker deletes a row');
+$g->sql('b', "INSERT INTO t VALUES (202, 'b'); DELETE FROM t WHERE id = 202; TRUNCATE emptied");
+drain($g, 'b', 'a');
+is(value(201), '', 'an older insert loses to that delete');
+is(value(202), '', 'and to a local delete');
+is($g->sql('b', 'SELECT count(*) FROM emptied'), 0, 'and to a TRUNCATE');
+
+$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE rewritten ALTER v TYPE bigint;' . filler(200) . 'UPDATE rewritten SET v = 1');
+$g->sql('b', 'UPDATE rewritten SET v = 2');
+drain($g, 'b', 'a');
+is($g->sql('b', 'SELECT v FROM rewritten'), 2, 'a row keeps its version when its table is rewritten');
+
+# Superseded updates.
+$g->sql('a', update(1, 'early') . update(2, 'early', 'early too'));
+$g->sql('c', update(1, 'between') . update(2, 'between'));
+$g->sql('a', update(1, 'late', 'last'));
+is(drain($g, 'b', 'a', 'changes_superseded'), 3, 'only the last update of a row in a group is written');
+drain($g, 'b', 'c');
+is(value(1) . ',' . value(2), 'last,between', 'with the version of its own transaction');
+
+$g->sql('a', "UPDATE t SET big = repeat('x', 9000) WHERE id = 3;" . update(3, 'small'));
+drain($g, 'b', 'a');
+is($g->sql('b', 'SELECT v, length(big) FROM t WHERE id = 3'), 'small|9000', 'an unchanged TOAST value stays');
+
+$g->sql('b', update(4, 'local'));
+$g->sql('a', update(4, 'concurrent'));
+resume($g, 'a');
+applied($g, 'a', 'b');
+pause($g, 'a');
+$g->sql('a', update(4, 'informed'));
+is(drain($g, 'b', 'a', 'conflicts'), 1, 'the conflict of an update is recorded although a later one has none');
+
+$g->sql('a', join '', map { "UPDATE u SET v = 3 WHERE v = 1; UPDATE u SET v = 1 WHERE v = 2; UPDATE u SET v = 2 WHERE v = 3;" . filler(28) } 1 .. 9);
+is(drain($g, 'b', 'a', 'changes_superseded + conflicts'), 0, 'rows exchange unique values without a conflict');
+
+$g->sql('a', join '', map { update(9, $_) . 'UPDATE fired SET v = v + 1;' } 1 .. 5);
+drain($g, 'b', 'a');
+is($g->sql('b', "SELECT string_agg(v, '') FROM calls"), '12345', 'a trigger sees each version, also of other tables');
+
+$g->sql('b', "SELECT pg_create_logical_replication_slot('other', 'pgoutput')");
+$g->sql('a', update(5, 1 .. 5));
+is(drain($g, 'b', 'a', 'changes_superseded'), 0, 'another logical slot gets each version');
+$g->sql('b', "SELECT pg_drop_replication_slot('other')");
+
+$g->sql('a', 'INSERT INTO coded VALUES (1); INSERT INTO coded VALUES (2)');
+is(drain($g, 'b', 'a'), 0, 'workers run no function of a user');
+
+# A client holds a row of the second group, and then needs a row of the fourth.
+my $client = $g->node('b')->background_psql('postgres');
+my $filled = $g->sql('b', 'SELECT count(*) FROM filler');
+$g->sql('a', filler(70) . update(6, 'a') . filler(120) . update(7, 'a') . filler(10));
+stored($g, 'b', 'a');
+$client->query_safe('BEGIN; ' . update(6, 'client'));
+resume($g, 'b');
+ok($g->eventually('b', "SELECT state = 'blocked' FROM replp2p.stat_lag WHERE origin = 'a'"), 'a client blocks a transaction');
+is($g->sql('b', 'SELECT count(*) FROM filler') - $filled, 70, 'exactly the earlier transactions are visible');
+$g->sql('c', update(8, 'c'));
+applied($g, 'b', 'c');
+is(value(8), 'c', 'another origin goes on');
+$client->query_safe(update(7, 'client') . 'COMMIT');
+$client->quit;
+
+# Two origins take turns, and each transaction depends on the last one of the other origin.
+resume($g, 'a', 'c');
+$g->sync;
+pause($g, 'b');
+for my $round (1 .. 6)
+{
+	my ($writer, $other) = $round % 2 ? ('a', 'c') : ('c', 'a');
+	$g->sql($writer, filler(65) . "UPDATE t SET v = v || $round WHERE id = 10");
+	applied($g, $other, $writer);
+}
+stored($g, 'b', $_) for 'a', 'c';
+my $conflicts = $g->sql('b', 'SELECT conflicts FROM replp2p.stat_apply');
+resume($g, 'b');
+$g->sync;
+is($g->sql('b', 'SELECT conflicts FROM replp2p.stat_apply'), $conflicts, 'the queue keeps the causal order of origins');
+
+$g->same($_, "$_ is the same on all nodes") for qw(t u filler emptied rewritten fired coded);
+is($g->sql('b', 'SELECT errors, restarts FROM replp2p.stat_apply'), '0|0', 'nothing has failed');
+$g->set('b', 'replp2p.eager_workers', undef);
+ok($g->eventually('b', "SELECT count(*) = 0 FROM $WORKERS"), 'idle workers end');
+$g->stop;
+done_testing();
