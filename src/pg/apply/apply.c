@@ -93,11 +93,15 @@ static uint64 known_generation = 0; /* generation of the catalog when members we
 static XLogRecPtr last_commit = InvalidXLogRecPtr; /* not published to capture yet */
 static RpCommit commit;                            /* the current local transaction */
 
+/* By slot: for how long backlog.c has served other origins since the last turn of this one. */
+static int64 owed_us[RP_MAX_MEMBERS];
+
 static void commits_publish(void);
 static void listening_set(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
 static int apply_next(int slot);
+static void backlog_serve(RpApplyOrigin *origin);
 static void commit_follow(void);
 static void attempt_failed(void);
 static bool transaction_blocked(int slot);
@@ -251,13 +255,18 @@ members_refresh(void)
 	}
 }
 
-/* Apply what one origin has ready, up to TURN_TRANSACTIONS. Return whether anything was done. */
+/*
+ * Apply what one origin has ready, up to TURN_TRANSACTIONS, or for the time that it is owed. Return
+ * whether anything was done.
+ */
 static bool
 origin_apply_ready(int slot)
 {
+	int64 until_us = owed_us[slot] > 0 ? rp_monotonic_us() + owed_us[slot] : 0;
 	int done = 0;
 	int n;
 
+	owed_us[slot] = 0;
 	if (rp_apply_origins[slot].stream == NULL)
 		return false;
 	if (rp_apply_origins[slot].retry.due_us != 0)
@@ -270,7 +279,7 @@ origin_apply_ready(int slot)
 		}
 		rp_apply_origins[slot].retry.due_us = 0;
 	}
-	while (done < TURN_TRANSACTIONS && (n = apply_next(slot)) > 0)
+	while ((done < TURN_TRANSACTIONS || rp_monotonic_us() < until_us) && (n = apply_next(slot)) > 0)
 	{
 		done += n;
 		rp_worker_check(node, RP_WORKER_APPLY);
@@ -310,7 +319,7 @@ apply_next(int slot)
 		else if (rp_backlog_exists(origin))
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
-			rp_backlog_apply(origin, &last_commit);
+			backlog_serve(origin);
 			done = TURN_TRANSACTIONS;
 		}
 		else
@@ -347,6 +356,20 @@ apply_next(int slot)
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(turn_context);
 	return done;
+}
+
+/* Apply one round of a backlog. The origins that cannot take part get as much time afterwards. */
+static void
+backlog_serve(RpApplyOrigin *origin)
+{
+	int64 began_us = rp_monotonic_us();
+
+	rp_backlog_apply(origin, &last_commit);
+	for (int slot = 1; slot < node->nmembers; slot++)
+	{
+		if (slot != origin->slot && !rp_backlog_exists(&rp_apply_origins[slot]))
+			owed_us[slot] = Max(owed_us[slot], rp_monotonic_us() - began_us);
+	}
 }
 
 /*

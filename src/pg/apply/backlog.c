@@ -25,7 +25,9 @@
 #include "utils/memutils.h"
 
 #include "apply/backlog.h"
+#include "apply/ended.h"
 #include "apply/group.h"
+#include "apply/overdue.h"
 #include "apply/parallel.h"
 #include "apply/read_ahead.h"
 #include "node/progress.h"
@@ -55,6 +57,7 @@ typedef struct Queued
 } Queued;
 
 static RpNode *node;
+static RpCommit own_commit;
 static int processors;
 /* The next group to commit is the first. The entries after the last one keep their memory. */
 static Queued queue[QUEUE_GROUPS];
@@ -201,6 +204,7 @@ work_note(int64 us)
 static void
 change_begin(RpCommit *commit, const RpSetChange *change)
 {
+	rp_applying_table = &queue[0].set->tables[change->table].described;
 	rp_commit_read_ahead(commit, commit->txn.item);
 }
 
@@ -208,12 +212,11 @@ change_begin(RpCommit *commit, const RpSetChange *change)
 static void
 group_apply(Queued *group, bool skips)
 {
-	static RpCommit commit;
 	int64 read_us = rp_read_time_us();
 
-	rp_group_write(&commit, group->set, skips, change_begin);
-	rp_commit_finish(&commit);
-	work_note(rp_monotonic_us() - commit.began_us - (rp_read_time_us() - read_us));
+	rp_group_write(&own_commit, group->set, skips, change_begin);
+	rp_commit_finish(&own_commit);
+	work_note(rp_monotonic_us() - own_commit.began_us - (rp_read_time_us() - read_us));
 	this_round.commit_end = XactLastCommitEnd;
 }
 
@@ -318,12 +321,15 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 	}
 	PG_CATCH();
 	{
+		if (rp_overdue_caught() && rp_applying->change != 0 && !own_commit.txn.storing_run)
+			rp_overdue_note();
 		rp_group_abort(this_round.memory);
 		queue_discard();
 	}
 	PG_END_TRY();
 	for (int slot = 0; slot < node->nmembers; slot++)
 		rp_apply_origins[slot].queued_seq = 0;
+	rp_applying_table = NULL;
 	*last_commit = this_round.commit_end;
 	MemoryContextSwitchTo(this_round.memory);
 }

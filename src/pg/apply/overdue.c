@@ -40,6 +40,8 @@
 #include "support/owner.h"
 #include "support/settings.h"
 
+const P2pRelation *volatile rp_applying_table = NULL;
+
 static RpNode *node;           /* the node that this worker serves */
 static const RpCommit *commit; /* the worker's current local transaction */
 static bool failing = false;   /* rp_overdue_fail() has raised an ERROR */
@@ -130,21 +132,26 @@ worker_ends(int code, Datum arg)
 static void
 place_note(void)
 {
+	const P2pRelation *table = rp_applying->change != 0 ? rp_applying_table : NULL;
 	RpStreamChange change;
 
 	if (recording)
 		return;
-	if (commit->origin == NULL || !rp_stream_change(commit->origin->stream, &change))
+	if (table != NULL)
+		last = *rp_applying;
+	else if (commit->origin != NULL && rp_stream_change(commit->origin->stream, &change))
+	{
+		last = (RpOverdueChange) {commit->origin->slot, commit->seq, change.change};
+		table = change.relation;
+	}
+	else
 	{
 		last.change = 0; /* apply works on something other than a change */
 		node->applying->overdue.table[0] = '\0';
 		return;
 	}
-	last.slot = commit->origin->slot;
-	last.seq = commit->seq;
-	last.change = change.change;
-	strlcpy(node->applying->overdue.schema, change.relation->schema, NAMEDATALEN);
-	strlcpy(node->applying->overdue.table, change.relation->name, NAMEDATALEN);
+	strlcpy(node->applying->overdue.schema, table->schema, NAMEDATALEN);
+	strlcpy(node->applying->overdue.table, table->name, NAMEDATALEN);
 	node->applying->overdue.slot = last.slot;
 }
 

@@ -57,4 +57,7 @@ void rp_overdue_record(bool begin);
  */
 void rp_overdue_forget(void);
 
+/* The table of the change that backlog.c applies, or NULL. No stream shows such a change. */
+extern const P2pRelation *volatile rp_applying_table;
+
 #endif /* RP_APPLY_OVERDUE_H */

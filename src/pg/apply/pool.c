@@ -24,6 +24,7 @@
 #include "apply/pool.h"
 #include "node/worker.h"
 #include "support/compat.h"
+#include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/settings.h"
 #include "support/wait.h"
@@ -250,6 +251,7 @@ process_open(Oid dboid)
 	rp_versions_attach(dboid);
 	rp_relation_maps_init();
 	rp_keyindex_init(node);
+	rp_only_c_functions = true; /* simple.c cannot foresee each call */
 	rp_owners_limit();
 	rp_owners_keep_session_user();
 	mailbox->latch = MyLatch;

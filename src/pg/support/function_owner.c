@@ -49,6 +49,8 @@ static Datum call_wrap(PG_FUNCTION_ARGS);
 
 void (*rp_ordinary_call_watch)(Oid owner) = NULL;
 
+bool rp_only_c_functions = false;
+
 static int ordinary = 0; /* functions of ordinary users that are being executed */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
@@ -79,6 +81,11 @@ rp_function_ordinary_owner(Oid function)
 bool
 rp_function_needs_hook(Oid function)
 {
+	if (rp_only_c_functions && function >= FirstNormalObjectId &&
+		function_read(function).prolang != ClanguageId &&
+		function_read(function).prolang != INTERNALlanguageId)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("function %s cannot be called in this process", format_procedure(function)));
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return false;
 

@@ -47,4 +47,10 @@ void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int s
  */
 extern void (*rp_ordinary_call_watch)(Oid owner);
 
+/*
+ * If a process sets this before it prepares any call, a function of users that is not written in C
+ * raises an ERROR instead of running.
+ */
+extern bool rp_only_c_functions;
+
 #endif /* RP_SUPPORT_FUNCTION_OWNER_H */

@@ -2,7 +2,7 @@
  * row_version.c
  *	  The version of a row of this node, found by its xmin.
  *
- * Only the apply worker calls this, for rows that it has found by a dirty snapshot.
+ * Only apply calls this, for rows that it has found by a dirty snapshot.
  */
 #include "postgres.h"
 
@@ -20,8 +20,8 @@
 static RpSlotVersion own_version(const RpApplyTransaction *txn, TransactionId xmin);
 static void copied_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
 static void kept_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
-static bool frozen_version_is_right(RpOpenRelation *open, TupleTableSlot *row,
-									const RpVersionEntry *entry);
+static bool frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open,
+									TupleTableSlot *row, const RpVersionEntry *entry);
 
 /*
  * Return the version of a row of this node, found by its xmin; all zero if it is older than
@@ -65,7 +65,7 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 		if (rp_versions_get(rp_versions_full_xid(xmin), &entry))
 		{
 			if (HeapTupleHeaderXminFrozen(tuple->t_data) && entry.slot != RP_SLOT_COPIED &&
-				!frozen_version_is_right(open, row, &entry))
+				!frozen_version_is_right(txn, open, row, &entry))
 				break;
 			if (entry.slot == RP_SLOT_COPIED)
 				copied_version(open, row, &version);
@@ -111,10 +111,13 @@ copied_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version
  * transaction with the same 32 bits, which has not written this key.
  */
 static bool
-frozen_version_is_right(RpOpenRelation *open, TupleTableSlot *row, const RpVersionEntry *entry)
+frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
+						const RpVersionEntry *entry)
 {
 	if (EpochFromFullTransactionId(ReadNextFullTransactionId()) == 0)
 		return true; /* xids have never wrapped around */
+	if (txn->is_parallel)
+		rp_apply_alone(txn); /* only the apply worker knows the former names in the logs */
 	return open->map->has_key &&
 		   rp_keyindex_wrote(entry->slot, entry->seq, rp_key_hash(open->map, row));
 }
