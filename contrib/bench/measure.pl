@@ -17,6 +17,7 @@ use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 use Bench::Cluster;
 use Bench::Differences;
 use Bench::KeepUp;
+use Bench::Large;
 use Bench::Measures;
 use Bench::Placement;
 use Bench::Plot;
@@ -36,7 +37,7 @@ my @MEASURES = (
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
-	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema');
+	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema', 'large');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -434,6 +435,10 @@ sub round_run
 	foreach my $system ($wanted{schema} ? grep { $_->can('changes_schemas') } @order : ())
 	{
 		turn($system, 1, $round, \&group_and_plain, [ schema => \&Bench::Schema::measure ]);
+	}
+	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
+	{
+		turn($system, 24, $round, sub { Bench::Large::group($system, \&cluster_make) }, [ large => \&Bench::Large::measure ]);
 	}
 	foreach my $system (grep { $_->can('mesh') } @order)
 	{

@@ -151,7 +151,8 @@ fuzz_gossip(const uint8_t *bytes, size_t length)
 				 again.awaits_applied_ms == gossip.awaits_applied_ms &&
 				 again.awaits_state_ms == gossip.awaits_state_ms &&
 				 again.ndigest == gossip.ndigest && again.nstates == gossip.nstates &&
-				 again.ndoubts == gossip.ndoubts);
+				 again.ndoubts == gossip.ndoubts && again.nrenewals == gossip.nrenewals &&
+				 again.is_brief == gossip.is_brief);
 	for (uint32_t i = 0; i < gossip.ndigest; i++)
 		FUZZ_REQUIRE(again.digest[i].counter == gossip.digest[i].counter &&
 					 again.digest[i].incarnation == gossip.digest[i].incarnation &&

@@ -299,6 +299,8 @@ seed_messages(void)
 	gossip.digest[0] = (P2pDigestEntry) {state.node, 99, 5};
 	gossip.nstates = 1;
 	gossip.states[0] = (P2pBlock) {state.bytes, state.length};
+	gossip.nrenewals = 1;
+	gossip.renewals[0] = p2p_renewal_of(&state);
 	gossip.ndoubts = 1;
 	gossip.doubts[0] = (P2pGossipDoubt) {.member = state.node,
 										 .counter = 99,

@@ -124,6 +124,8 @@ typedef enum P2pFindingCode
 	P2P_FOUND_VOID_COMMITS = 104,
 	P2P_FOUND_FEW_VOTERS = 105, /* 1: voters */
 	P2P_FOUND_CANNOT_LEAD = 106,
+	P2P_FOUND_FEW_CONNECTIONS =
+		110, /* 1: connections of other members, 2: those for ordinary roles */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

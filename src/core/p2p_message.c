@@ -5,14 +5,13 @@
  *	  GOSSIP(_REPLY)  i64 clock, u32 awaits_stored_ms, u32 awaits_applied_ms, u32 awaits_state_ms,
  *	                  varint n, n * { origin, u64 counter, u64 incarnation },
  *	                  varint m, m * block (a signed state), varint d, d * { origin, u64 counter,
- *	                  varint a, a * origin (accusers), u8 asks, origin (asker) }
- *	  PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n,
- *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }
- *	  PULL_REPLY      block (a batch) to the end
- *	  ACKS            u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to
- *	  JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
- *	  JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq
- *	  LOCK            i64 stamp, u32 wait_ms
+ *	                  varint a, a * origin (accusers), u8 asks, origin (asker) },
+ *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s, 64 signature
+ *}, u8 is_brief PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n, n * {
+ * origin, u64 after_seq, u32 parts, u8 from_start } PULL_REPLY      block (a batch) to the end ACKS
+ * u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to JOIN(_CHECK)    32
+ * secret, text name, text dsn, u32 server_version, text encoding JOIN_REPLY      text group_name,
+ * sponsor (origin), text sponsor_name, u64 admission_seq LOCK            i64 stamp, u32 wait_ms
  *	  LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us, text role
  *	  REJOIN          u64 incarnation, 32 secret_hash
  *	  EVICTED         group id, u8 change, origin (subject), the rest of the row, 64 signature
@@ -60,10 +59,9 @@ phase_known(uint8_t phase)
 	return phase >= P2P_PHASE_JOINING && phase <= P2P_PHASE_LEAVING;
 }
 
-/* Encode and sign a state into memory. */
-P2pStatus
-p2p_state_seal(P2pNodeState *state, const P2pId *group,
-			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *memory, size_t capacity)
+/* Encode the part of a state that is signed. */
+static P2pWriter
+state_encode(const P2pNodeState *state, const P2pId *group, uint8_t *memory, size_t capacity)
 {
 	P2pWriter w;
 
@@ -85,6 +83,17 @@ p2p_state_seal(P2pNodeState *state, const P2pId *group,
 	p2p_put_text_field(&w, state->location, sizeof(state->location));
 	p2p_put_i64(&w, state->yields_to);
 	p2p_put_u8(&w, (uint8_t) state->service);
+	p2p_put_u64(&w, state->same_since);
+	return w;
+}
+
+/* Encode and sign a state into memory. */
+P2pStatus
+p2p_state_seal(P2pNodeState *state, const P2pId *group,
+			   const uint8_t secret_key[P2P_SECRET_KEY_SIZE], uint8_t *memory, size_t capacity)
+{
+	P2pWriter w = state_encode(state, group, memory, capacity);
+
 	if (w.overflow || capacity - w.length < P2P_SIGNATURE_SIZE)
 		return P2P_NO_SPACE;
 	p2p_sign(STATE_TAG, memory, w.length, secret_key, memory + w.length);
@@ -122,6 +131,7 @@ p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 	p2p_get_text(&r, state->location, sizeof(state->location));
 	state->yields_to = p2p_get_i64(&r);
 	state->service = (P2pService) p2p_get_u8(&r);
+	state->same_since = p2p_get_u64(&r);
 	(void) p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);
 	if (finish(&r) != P2P_OK)
 		return P2P_CORRUPT;
@@ -153,6 +163,64 @@ p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 					state->bytes + signed_length))
 		return P2P_BAD_SIGNATURE;
 	return P2P_OK;
+}
+
+P2pRenewal
+p2p_renewal_of(const P2pNodeState *state)
+{
+	P2pRenewal renewal = {state->node, state->same_since, state->counter, state->report.age_s, {0}};
+
+	memcpy(renewal.signature, state->bytes + state->length - P2P_SIGNATURE_SIZE,
+		   P2P_SIGNATURE_SIZE);
+	return renewal;
+}
+
+bool
+p2p_renewal_suffices(const P2pRenewal *renewal, uint64_t known_counter)
+{
+	return renewal->same_since != 0 && known_counter >= renewal->same_since;
+}
+
+bool
+p2p_state_renew(P2pNodeState *state, const P2pRenewal *renewal, uint8_t *memory)
+{
+	P2pId group;
+	P2pWriter w;
+
+	if (renewal->same_since != state->same_since || renewal->counter <= state->counter)
+		return false;
+	memcpy(group.bytes, state->bytes + STATE_GROUP_AT, P2P_ID_SIZE);
+	state->counter = renewal->counter;
+	state->report.age_s = renewal->age_s;
+	w = state_encode(state, &group, memory, P2P_STATE_MAX_SIZE);
+	p2p_put_bytes(&w, renewal->signature, P2P_SIGNATURE_SIZE);
+	state->bytes = memory;
+	state->length = w.length;
+	return !w.overflow;
+}
+
+static void
+put_renewal(P2pWriter *w, const P2pRenewal *renewal)
+{
+	p2p_put_origin(w, &renewal->node);
+	p2p_put_u64(w, renewal->same_since);
+	p2p_put_u64(w, renewal->counter);
+	p2p_put_u32(w, renewal->age_s);
+	p2p_put_bytes(w, renewal->signature, P2P_SIGNATURE_SIZE);
+}
+
+static void
+get_renewal(P2pReader *r, P2pRenewal *renewal)
+{
+	const uint8_t *signature;
+
+	p2p_get_origin(r, &renewal->node);
+	renewal->same_since = p2p_get_u64(r);
+	renewal->counter = p2p_get_u64(r);
+	renewal->age_s = p2p_get_u32(r);
+	signature = p2p_get_bytes(r, P2P_SIGNATURE_SIZE);
+	if (!r->bad)
+		memcpy(renewal->signature, signature, P2P_SIGNATURE_SIZE);
 }
 
 static void
@@ -188,7 +256,7 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 {
 	assert(kind == P2P_MSG_GOSSIP || kind == P2P_MSG_GOSSIP_REPLY);
 	if (gossip->ndigest > P2P_MAX_MEMBERS || gossip->nstates > P2P_MAX_MEMBERS ||
-		gossip->ndoubts > P2P_MAX_MEMBERS)
+		gossip->ndoubts > P2P_MAX_MEMBERS || gossip->nrenewals > P2P_MAX_MEMBERS)
 	{
 		w->overflow = true;
 		return;
@@ -211,6 +279,10 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 	p2p_put_varint(w, gossip->ndoubts);
 	for (uint32_t i = 0; i < gossip->ndoubts; i++)
 		put_doubt(w, &gossip->doubts[i]);
+	p2p_put_varint(w, gossip->nrenewals);
+	for (uint32_t i = 0; i < gossip->nrenewals; i++)
+		put_renewal(w, &gossip->renewals[i]);
+	p2p_put_u8(w, gossip->is_brief);
 }
 
 /* Read GOSSIP or GOSSIP_REPLY. The states point into the message and are not verified. */
@@ -221,6 +293,7 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 
 	gossip->nstates = 0;
 	gossip->ndoubts = 0;
+	gossip->nrenewals = 0;
 	gossip->clock = p2p_get_i64(r);
 	gossip->awaits_stored_ms = p2p_get_u32(r);
 	gossip->awaits_applied_ms = p2p_get_u32(r);
@@ -246,19 +319,40 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 	status = get_count(r, P2P_MAX_MEMBERS, &gossip->ndoubts);
 	for (uint32_t i = 0; i < gossip->ndoubts && status == P2P_OK; i++)
 		status = get_doubt(r, &gossip->doubts[i]);
+	if (status == P2P_OK)
+		status = get_count(r, P2P_MAX_MEMBERS, &gossip->nrenewals);
+	for (uint32_t i = 0; i < gossip->nrenewals; i++)
+		get_renewal(r, &gossip->renewals[i]);
+	gossip->is_brief = p2p_get_bool(r);
 	return status == P2P_OK ? finish(r) : status;
+}
+
+void
+p2p_digest_take(P2pGossip *kept, const P2pGossip *reply)
+{
+	for (uint32_t i = 0; reply->is_brief && reply->ndigest == 1 && i < kept->ndigest; i++)
+	{
+		if (p2p_origin_equal(&kept->digest[i].node, &reply->digest[0].node))
+		{
+			kept->digest[i] = reply->digest[0];
+			return;
+		}
+	}
+	kept->ndigest = reply->ndigest;
+	memcpy(kept->digest, reply->digest, sizeof(P2pDigestEntry) * reply->ndigest);
 }
 
 /* Return an upper bound of the bytes that p2p_put_gossip writes. */
 size_t
 p2p_gossip_size(const P2pGossip *gossip)
 {
-	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10;
+	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10 + 10 + 1;
 
 	size += (size_t) gossip->ndigest * (P2P_ID_SIZE + 4 + 8 + 8);
 	for (uint32_t i = 0; i < gossip->nstates; i++)
 		size += 10 + gossip->states[i].length;
 	size += (size_t) gossip->ndoubts * ((2 + P2P_SWIM_ACCUSERS) * (P2P_ID_SIZE + 4) + 8 + 10 + 1);
+	size += (size_t) gossip->nrenewals * (P2P_ID_SIZE + 4 + 8 + 8 + 4 + P2P_SIGNATURE_SIZE);
 	return size;
 }
 

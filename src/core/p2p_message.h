@@ -26,6 +26,10 @@
  * A state describes a member. The member signs it (tag "replp2p state 1"), and every other member
  * passes it on. So acks and new addresses also reach nodes that have no link to the member. ACKS is
  * not signed: it concerns only the client, and costs much less.
+ *
+ * A member signs its state again every few seconds, as a heartbeat, and sends it to all others.
+ * Both a state and a digest grow with the group. So a heartbeat has neither: it is a renewal in a
+ * brief GOSSIP. Otherwise the idle traffic of a node would grow with the square of the group.
  */
 #ifndef P2P_MESSAGE_H
 #define P2P_MESSAGE_H
@@ -110,6 +114,8 @@ typedef struct P2pNodeState
 	 */
 	P2pStamp yields_to;
 	P2pService service;
+	/* All states from this counter on differ only in counter and report.age_s; 0 = not known. */
+	uint64_t same_since;
 	/* the signed bytes, as received or sealed */
 	const uint8_t *bytes;
 	size_t length;
@@ -119,10 +125,11 @@ typedef struct P2pNodeState
  * Maximum size in bytes of an encoded state. The format is: u8 protocol, group id, u8 reads, node
  * (id, u32 epoch), u64 counter, u8 phase, u64 log_bytes, vectors stored, oldest, ack, u64
  * dsn_serial, text dsn, incarnation, report (p2p_finding.h), text location, i64 yields_to, u8
- * service; then a signature of 64 bytes over everything before it. ONLY APPEND to phases.
+ * service, u64 same_since; then a signature of 64 bytes over everything before it. ONLY APPEND to
+ * phases.
  */
 #define P2P_STATE_MAX_SIZE \
-	(91 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \
+	(99 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \
 	 P2P_REPORT_MAX_SIZE + P2P_LOCATION_SIZE + P2P_SIGNATURE_SIZE)
 
 /*
@@ -138,6 +145,29 @@ P2pStatus p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 
 P2pStatus p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 						   const uint8_t public_key[P2P_PUBLIC_KEY_SIZE]);
+
+/* A renewal: all that distinguishes a state from earlier ones with the same content. */
+typedef struct P2pRenewal
+{
+	P2pOrigin node;
+	uint64_t same_since;
+	uint64_t counter;
+	uint32_t age_s;
+	uint8_t signature[P2P_SIGNATURE_SIZE]; /* of the whole new state */
+} P2pRenewal;
+
+/* Return the renewal of a sealed or parsed state. */
+P2pRenewal p2p_renewal_of(const P2pNodeState *state);
+
+/* Return whether a renewal is enough for a peer that has the state with known_counter. */
+bool p2p_renewal_suffices(const P2pRenewal *renewal, uint64_t known_counter);
+
+/*
+ * Turn *state into the later state that a renewal describes, and encode it in `memory`, which needs
+ * P2P_STATE_MAX_SIZE bytes. The caller must verify the result. Return false if the renewal does not
+ * continue this state.
+ */
+bool p2p_state_renew(P2pNodeState *state, const P2pRenewal *renewal, uint8_t *memory);
 
 /*
  * An entry in the digest of a GOSSIP message. It identifies the newest state of one member that the
@@ -193,6 +223,9 @@ typedef struct P2pGossip
 	P2pBlock states[P2P_MAX_MEMBERS]; /* encoded and signed states of members */
 	uint32_t ndoubts;
 	P2pGossipDoubt doubts[P2P_MAX_MEMBERS];
+	uint32_t nrenewals;
+	P2pRenewal renewals[P2P_MAX_MEMBERS];
+	bool is_brief; /* the digest covers only the client, in a reply too */
 } P2pGossip;
 
 /*
@@ -204,6 +237,9 @@ typedef struct P2pGossip
 void p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip);
 
 P2pStatus p2p_get_gossip(P2pReader *r, P2pGossip *gossip);
+
+/* Update the digest in *kept from a reply. A brief reply changes only the entry that it has. */
+void p2p_digest_take(P2pGossip *kept, const P2pGossip *reply);
 
 /* Return an upper bound of the size in bytes of the encoded message. */
 size_t p2p_gossip_size(const P2pGossip *gossip);

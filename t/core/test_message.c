@@ -122,6 +122,54 @@ test_message_state_round_trips_and_verifies(void **unused)
 }
 
 static void
+test_message_renewal_gives_the_signed_state(void **unused)
+{
+	static P2pNodeState old;
+	static P2pNodeState new;
+	static uint8_t bytes[P2P_STATE_MAX_SIZE];
+	P2pRenewal renewal;
+
+	(void) unused;
+	describe_state(&old, 5);
+	old.same_since = old.counter;
+	new = old;
+	new.counter += 10;
+	new.report.age_s++;
+	assert_int_equal(p2p_state_seal(&old, &group, secret_key, bytes, sizeof(bytes)), P2P_OK);
+	assert_int_equal(p2p_state_seal(&new, &group, secret_key, memory, sizeof(memory)), P2P_OK);
+	assert_int_equal(p2p_state_parse(bytes, old.length, &old), P2P_OK);
+	renewal = p2p_renewal_of(&new);
+	assert_true(p2p_renewal_suffices(&renewal, old.counter));
+	assert_false(p2p_renewal_suffices(&renewal, old.counter - 1));
+	assert_true(p2p_state_renew(&old, &renewal, bytes));
+	assert_int_equal(old.length, new.length);
+	assert_memory_equal(bytes, memory, new.length);
+
+	/* a replayed renewal, a forged one, and one for another content */
+	assert_false(p2p_state_renew(&old, &renewal, bytes));
+	renewal.counter++;
+	assert_true(p2p_state_renew(&old, &renewal, bytes));
+	assert_int_equal(p2p_state_verify(&old, &group, public_key), P2P_BAD_SIGNATURE);
+	renewal.counter++;
+	renewal.same_since++;
+	assert_false(p2p_state_renew(&old, &renewal, bytes));
+}
+
+static void
+test_message_brief_digest_keeps_the_other_entries(void **unused)
+{
+	static P2pGossip kept = {.ndigest = 2, .digest = {{{{{1}}, 1}, 10, 1}, {{{{2}}, 1}, 20, 1}}};
+	static P2pGossip reply = {.ndigest = 1, .digest = {{{{{2}}, 1}, 21, 1}}, .is_brief = true};
+
+	(void) unused;
+	p2p_digest_take(&kept, &reply);
+	assert_true(kept.ndigest == 2 && kept.digest[0].counter == 10 && kept.digest[1].counter == 21);
+	reply.is_brief = false;
+	p2p_digest_take(&kept, &reply);
+	assert_true(kept.ndigest == 1 && kept.digest[0].counter == 21);
+}
+
+static void
 test_message_state_every_change_is_refused(void **unused)
 {
 	static P2pNodeState state;
@@ -210,6 +258,8 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->ndigest = n;
 	gossip->nstates = n;
 	gossip->ndoubts = n;
+	gossip->nrenewals = n;
+	gossip->is_brief = n == 1;
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
 	{
 		P2pGossipDoubt *doubt = &gossip->doubts[i];
@@ -223,6 +273,7 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 		doubt->asker.epoch = i;
 		gossip->digest[i] = (P2pDigestEntry) {{{{(uint8_t) i}}, i}, UINT64_MAX - i, i};
 		gossip->states[i] = (P2pBlock) {state, size};
+		gossip->renewals[i] = (P2pRenewal) {doubt->member, i + 1, i + 2, i + 3, {[63] = 9}};
 	}
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP_REPLY, gossip);
 	return w;
@@ -262,6 +313,8 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 		assert_int_equal(found.ndigest, n);
 		assert_int_equal(found.nstates, n);
 		assert_int_equal(found.ndoubts, n);
+		assert_int_equal(found.nrenewals, n);
+		assert_int_equal(found.is_brief, n == 1);
 		for (uint32_t i = 0; i < n; i++)
 		{
 			assert_true(p2p_origin_equal(&found.digest[i].node, &gossip.digest[i].node));
@@ -270,6 +323,10 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 			assert_int_equal(found.states[i].length, 300);
 			assert_memory_equal(found.states[i].bytes, gossip.states[i].bytes, 300);
 			assert_same_doubt(&found.doubts[i], &gossip.doubts[i]);
+			assert_true(p2p_origin_equal(&found.renewals[i].node, &gossip.renewals[i].node));
+			assert_true(found.renewals[i].same_since == i + 1 &&
+						found.renewals[i].counter == i + 2);
+			assert_true(found.renewals[i].age_s == i + 3 && found.renewals[i].signature[63] == 9);
 		}
 	}
 }
@@ -688,6 +745,7 @@ test_message_hostile_bytes_do_no_harm(void **unused)
 	memset(&gossip, 0, sizeof(gossip));
 	gossip.ndigest = 2;
 	gossip.nstates = 2;
+	gossip.nrenewals = 1;
 	gossip.states[0] = gossip.states[1] = (P2pBlock) {state_bytes, state.length};
 	w = start();
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP, &gossip);
@@ -760,6 +818,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_message_state_round_trips_and_verifies),
+		cmocka_unit_test(test_message_renewal_gives_the_signed_state),
+		cmocka_unit_test(test_message_brief_digest_keeps_the_other_entries),
 		cmocka_unit_test(test_message_state_every_change_is_refused),
 		cmocka_unit_test(test_message_state_of_another_group_or_key_is_refused),
 		cmocka_unit_test(test_message_state_of_an_unknown_version_or_phase_is_told_apart),

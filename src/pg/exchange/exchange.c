@@ -137,7 +137,7 @@ static bytea *take_frame(RpNode *node, const uint8 *bytes, size_t length);
 static P2pStatus answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply);
 static bool may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply);
 static void eviction_tell(const Peer *peer, uint8 kind, StringInfo reply);
-static P2pStatus answer_gossip(RpNode *node, P2pReader *r, StringInfo reply);
+static P2pStatus answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
@@ -437,7 +437,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 	switch (plain[0])
 	{
 		case P2P_MSG_GOSSIP:
-			return answer_gossip(node, &r, reply);
+			return answer_gossip(node, &peer, &r, reply);
 		case P2P_MSG_PULL:
 			return answer_pull(node, &peer, &r, reply);
 		case P2P_MSG_LOCK:
@@ -531,12 +531,12 @@ eviction_tell(const Peer *peer, uint8 kind, StringInfo reply)
 }
 
 static P2pStatus
-answer_gossip(RpNode *node, P2pReader *r, StringInfo reply)
+answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 {
 	P2pGossip *gossip = palloc(sizeof(P2pGossip));
 	P2pStatus status = p2p_get_gossip(r, gossip);
 
-	return status == P2P_OK ? rp_serve_gossip(node, gossip, reply) : status;
+	return status == P2P_OK ? rp_serve_gossip(node, peer->slot, gossip, reply) : status;
 }
 
 static P2pStatus

@@ -101,7 +101,7 @@ static void gossip_prepare(Gossip *gossip);
 static void gossip_wipe_identity(int code, Datum arg);
 static void gossip_follow_membership(Gossip *gossip);
 static void gossip_publish_freezes(Gossip *gossip);
-static bool gossip_absorb_states(Gossip *gossip);
+static bool gossip_absorb_states(Gossip *gossip, bool *any_differs);
 static bool gossip_publish_state(Gossip *gossip, bool hurry);
 static void gossip_run_interval(Gossip *gossip);
 static void gossip_continue_leave(Gossip *gossip);
@@ -245,7 +245,7 @@ gossip_become_active(Gossip *gossip)
 static void
 gossip_exchange_messages(Gossip *gossip)
 {
-	bool changed;
+	bool changed = false;
 	int64 due_us;
 	int64 left_us;
 	const char *evicted_by;
@@ -257,8 +257,7 @@ gossip_exchange_messages(Gossip *gossip)
 		gossip_publish_freezes(gossip);
 	if (gossip->node->progress->yields_to != 0 && rp_acks_any_wanted(gossip->node))
 		rp_pull_commit(gossip->pull); /* it acknowledges what is stored, and not yet applied */
-	changed = gossip_absorb_states(gossip);
-	if (changed)
+	if (gossip_absorb_states(gossip, &changed))
 		rp_majority_update(gossip->node);
 	if (rp_monotonic_us() >= gossip->tick_due_us)
 	{
@@ -372,9 +371,10 @@ gossip_publish_freezes(Gossip *gossip)
 	MemoryContextSwitchTo(gossip->step);
 }
 
-/* Take over the states of other members that have arrived since the last call, from any peer. */
+/* Take over the states of other members that have arrived since the last call, from any peer.
+ * Return whether there are any. Set *any_differs if one of them is more than a heartbeat. */
 static bool
-gossip_absorb_states(Gossip *gossip)
+gossip_absorb_states(Gossip *gossip, bool *any_differs)
 {
 	RpNode *node = gossip->node;
 	uint64 counters[RP_MAX_MEMBERS];
@@ -398,6 +398,7 @@ gossip_absorb_states(Gossip *gossip)
 
 		if (counters[slot] <= gossip->seen[slot] || !rp_state_read(node, slot, memory, &state))
 			continue;
+		*any_differs |= state.same_since == 0 || state.same_since > gossip->seen[slot];
 		gossip->seen[slot] = state.counter;
 		rp_pull_heard(gossip->pull, slot, &state);
 		rp_released_strip(node, &state.ack); /* the next ack must cover this one */

@@ -510,6 +510,7 @@ states_hear(RpPeers *peers, int slot, const P2pGossip *gossip)
 		if (!rp_state_hear(peers->node, &gossip->states[i], &newer))
 			rp_peer_fault(peers->node, slot, "refused an invalid state of a member");
 	}
+	(void) rp_renewals_hear(peers->node, gossip);
 }
 
 /* Take over the states, digest and clock that a peer has sent. */
@@ -523,11 +524,10 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 	rp_rival_follow(peers->node, gossip);
 	(void) rp_doubts_hear(peers->node, &peer->origin.id, gossip);
 
-	peer->theirs->ndigest = gossip->ndigest;
-	memcpy(peer->theirs->digest, gossip->digest, sizeof(P2pDigestEntry) * gossip->ndigest);
-	peer->lacks = rp_states_any_newer(peers->node, peer->theirs, false);
+	p2p_digest_take(peer->theirs, gossip);
+	peer->lacks = rp_states_any_newer(peers->node, peer->theirs, gossip->is_brief);
 	peer->push_due_us = 0;
-	push_plan(peers, slot, now, false);
+	push_plan(peers, slot, now, gossip->is_brief);
 	if (!peer->heard)
 		peers->plan_due = true;
 	peer->heard = true;
@@ -788,11 +788,14 @@ send_gossip(RpPeers *peers, int slot)
 {
 	Peer *peer = &peers->peers[slot];
 	P2pGossip *gossip = palloc0(sizeof(P2pGossip));
+	bool own_only = !peer->lacks && !states_are_urgent(peers->node);
+	bool has_turn = peer->gossip_due_us != PG_INT64_MAX;
 	StringInfoData request;
 
-	rp_states_digest(peers->node, gossip);
-	rp_states_newer(peers->node, peer->theirs, !peer->lacks && !states_are_urgent(peers->node),
-					gossip);
+	rp_states_newer(peers->node, peer->theirs, own_only ? RP_SELF : RP_ALL_STATES, gossip);
+	gossip->is_brief =
+		own_only && !has_turn && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
+	rp_states_digest(peers->node, RP_SELF, gossip);
 	peer->lacks = false;
 	rp_doubts_say(peers->node, gossip);
 	peer->sent_clock = GetCurrentTimestamp();

@@ -108,10 +108,10 @@ static void missing_batch_report(const ServedWant *want, P2pStatus status, Strin
 
 /* Answer GOSSIP. */
 P2pStatus
-rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply)
+rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo reply)
 {
 	P2pGossip *answer = palloc0(sizeof(P2pGossip));
-	bool any_newer = false;
+	bool any_newer = rp_renewals_hear(node, gossip);
 	bool valid = true;
 
 	for (uint32 i = 0; i < gossip->nstates && valid; i++)
@@ -134,8 +134,9 @@ rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply)
 	if (MyProcPort->remote_host != NULL)
 		rp_clone_locate(node, &rp_peer_session.peer_id, gossip, MyProcPort->remote_host);
 
-	rp_states_digest(node, answer);
-	rp_states_newer(node, gossip, false, answer);
+	answer->is_brief = gossip->is_brief && !rp_detector_needs_relays(node);
+	rp_states_digest(node, peer, answer);
+	rp_states_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
 	rp_doubts_say(node, answer);
 	answer->clock = GetCurrentTimestamp();
 	rp_states_write(reply, P2P_MSG_GOSSIP_REPLY, answer);

@@ -24,10 +24,10 @@
 #define RP_PULL_MAX_BYTES (16 * 1024 * 1024)
 
 /*
- * Answer a GOSSIP request: verify and store the signed states in `gossip`, and append a
- * GOSSIP_REPLY to `reply`. Return P2P_BAD_SIGNATURE if a state is invalid.
+ * Answer GOSSIP of the member in slot `peer`: verify and store the signed states in `gossip`, and
+ * append a GOSSIP_REPLY to `reply`. Return P2P_BAD_SIGNATURE if a state is invalid.
  */
-P2pStatus rp_serve_gossip(RpNode *node, const P2pGossip *gossip, StringInfo reply);
+P2pStatus rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo reply);
 /*
  * Produce one reply to a PULL request of the member in slot `peer`. Wait until a requested origin
  * has a new batch, or until the request's wait time is over. Then append a PULL_REPLY, ACKS or

@@ -8,11 +8,67 @@
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "replication/slot.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
 
 #include "health/checks.h"
 #include "health/kinds.h"
+#include "node/leadership.h"
 #include "node/prerequisites.h"
 #include "support/compat.h"
+
+/* Connections that each other member holds: gossip/peers.c, and leader/links.c. */
+#define LINKS 2
+#define LINKS_WITH_LEADER 3
+
+/* Return how many connections ordinary roles can have, such as the role for peers. */
+static int
+connections_allowed(void)
+{
+	const char *reserved = GetConfigOption("reserved_connections", true, false);
+
+	return MaxConnections - (reserved == NULL ? 0 : pg_strtoint32(reserved)) -
+		   pg_strtoint32(GetConfigOption("superuser_reserved_connections", false, false));
+}
+
+/* Return how many connections other members need to all nodes of this server. */
+static int
+connections_needed(void)
+{
+	int needed = 0;
+
+	for (int i = 0; rp_shared != NULL && i < rp_shared->max_nodes; i++)
+	{
+		RpNode *node = rp_node_at(i);
+
+		if (node == NULL)
+			continue;
+		LWLockAcquire(&node->lock, LW_SHARED);
+		for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+		{
+			if (node->members[slot].status == RP_MEMBER_ADMITTED)
+				needed += rp_election_runs(node) ? LINKS_WITH_LEADER : LINKS;
+		}
+		LWLockRelease(&node->lock);
+	}
+	return needed;
+}
+
+/*
+ * Return the facts about connections; severity 0 = there are enough. The warning begins at half of
+ * them, because more need a restart of each server.
+ */
+static RpFacts
+connections_judge(void)
+{
+	RpFacts facts = {.number1 = connections_needed(), .number2 = connections_allowed()};
+
+	if (facts.number1 >= facts.number2)
+		facts.severity = P2P_SEVERITY_CRITICAL;
+	else if (facts.number1 > facts.number2 / 2)
+		facts.severity = P2P_SEVERITY_WARNING;
+	return facts;
+}
 
 /* Find the settings by which the server can invalidate the slot of a node. Return their number. */
 static int
@@ -34,6 +90,7 @@ rp_check_settings(RpCheckup *checkup)
 {
 	P2pFinding limits[2];
 	int n = slot_limits(limits);
+	RpFacts connections = connections_judge();
 	int nodes = 0;
 	int needed;
 
@@ -47,6 +104,8 @@ rp_check_settings(RpCheckup *checkup)
 				 (RpFacts) {.a = "max_worker_processes",
 							.number1 = max_worker_processes,
 							.number2 = needed});
+	if (connections.severity != 0)
+		rp_found(checkup, P2P_FOUND_FEW_CONNECTIONS, connections);
 	if (wal_level < RP_WAL_LEVEL)
 		rp_finding(&checkup->out, CRITICAL_STATUS,
 				   "Set wal_level = " RP_WAL_LEVEL_NAME " and restart the server.",
@@ -69,4 +128,23 @@ rp_find_slot_limits(RpFindings *out)
 	for (int i = 0; i < n; i++)
 		rp_finding(out, WARNING_STATUS, rp_kind_text(kind->hint, &limits[i], NULL), "%s",
 				   rp_kind_text(kind->detail, &limits[i], NULL));
+}
+
+void
+rp_find_connections(RpFindings *out)
+{
+	const RpKind *kind = rp_kind(P2P_FOUND_FEW_CONNECTIONS);
+	RpFacts facts = connections_judge();
+	P2pFinding finding = {.numbers = {facts.number1, facts.number2}};
+	int room = (int) (facts.number2 / 2 - facts.number1);
+
+	if (facts.severity == 0)
+		rp_finding(out, OK_STATUS, NULL,
+				   "half of the connections are enough for %d more members, or %d in a group with "
+				   "a leader",
+				   room / LINKS, room / LINKS_WITH_LEADER);
+	else
+		rp_finding(out, facts.severity == P2P_SEVERITY_CRITICAL ? CRITICAL_STATUS : WARNING_STATUS,
+				   rp_kind_text(kind->hint, &finding, NULL), "%s",
+				   rp_kind_text(kind->detail, &finding, NULL));
 }

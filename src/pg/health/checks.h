@@ -108,6 +108,9 @@ void rp_check_settings(RpCheckup *checkup);
  */
 void rp_find_slot_limits(RpFindings *out);
 
+/* Add a finding if other members need too many connections. Otherwise say how many members fit. */
+void rp_find_connections(RpFindings *out);
+
 /* check_synchronous.c: commits that wait for other members */
 
 /* Check that synchronous commits work, and that no commit waits long for other members. */

@@ -210,6 +210,12 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_SETTING_LOW] = {"settings", CRITICAL,
 							   "{plain a} is {1}, but the nodes of this server need {2}",
 							   "Set {plain a} to {2} or more and restart the server."},
+	[P2P_FOUND_FEW_CONNECTIONS] =
+		{"settings", WARN,
+		 "other members need {1} connections, and max_connections allows {2} for them and the "
+		 "clients",
+		 "Set max_connections to {1} more than the clients need, and at least to twice that number "
+		 "plus the reserved connections. Then restart the server."},
 	[P2P_FOUND_SLOT_LIMIT] =
 		{"settings", WARN,
 		 "{plain a} is {1} {plain b}: a node whose workers do not run meanwhile loses its slot",

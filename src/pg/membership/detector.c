@@ -108,6 +108,24 @@ rp_detector_has_died(RpNode *node, int slot)
 }
 
 bool
+rp_detector_needs_relays(RpNode *node)
+{
+	const RpContacts *contacts = node->contacts;
+	bool needs = false;
+
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && !needs; slot++)
+	{
+		P2pSwimState state = contacts->swim.members[slot].state;
+
+		needs = (state == P2P_SWIM_ALIVE || state == P2P_SWIM_SUSPECT) &&
+				!contacts->members[slot].connected;
+	}
+	LWLockRelease(&node->contacts->lock);
+	return needs;
+}
+
+bool
 rp_detector_is_doubted(RpNode *node)
 {
 	bool doubted;

@@ -45,6 +45,11 @@ bool rp_detector_has_died(RpNode *node, int slot);
  * signed state as a sign of life.
  */
 bool rp_detector_is_doubted(RpNode *node);
+/*
+ * Return whether this node has no link to a member that may be alive. It then gets that member's
+ * states from others, which need its whole digest for that.
+ */
+bool rp_detector_needs_relays(RpNode *node);
 
 /* Fill gossip->doubts, for an outgoing message, with the members that are suspected to be down. */
 void rp_doubts_say(RpNode *node, P2pGossip *gossip);

@@ -110,6 +110,30 @@ rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
 	return true;
 }
 
+/*
+ * An invalid renewal is ignored, and is no fault of the peer. The member may have signed different
+ * contents with one same_since, and a peer that relays the renewal cannot know that.
+ */
+bool
+rp_renewals_hear(RpNode *node, const P2pGossip *gossip)
+{
+	bool any = false;
+
+	for (uint32 i = 0; i < gossip->nrenewals; i++)
+	{
+		int slot = rp_member_by_origin(node, &gossip->renewals[i].node);
+		uint8 memory[P2P_STATE_MAX_SIZE];
+		P2pNodeState state;
+		bool newer = false;
+
+		if (slot >= 0 && rp_state_read(node, slot, memory, &state) &&
+			p2p_state_renew(&state, &gossip->renewals[i], memory))
+			(void) rp_state_hear(node, &(P2pBlock) {state.bytes, state.length}, &newer);
+		any |= newer;
+	}
+	return any;
+}
+
 /* A peer knows a verified state of this node: an old one, or that of a clone. */
 static void
 self_hear(RpNode *node, const P2pNodeState *state)
@@ -172,6 +196,7 @@ keep_state(RpNode *node, int slot, const P2pNodeState *state)
 		member->incarnation = state->incarnation;
 		memcpy(member->state_bytes, state->bytes, state->length);
 		member->state_length = (uint32) state->length;
+		member->renewal = p2p_renewal_of(state);
 	}
 	LWLockRelease(&node->lock);
 }
@@ -267,6 +292,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	TimestampTz now = GetCurrentTimestamp();
 	uint64 known = counter_of(node, RP_SELF);
 	int64 heartbeat_us = (int64) rp_dead_after_s * 1000000 / 4;
+	bool is_same;
 
 	Assert(rp_worker_is(RP_WORKER_GOSSIP));
 	state.protocol = Max(p2p_versions.oldest, rp_protocol_group(node));
@@ -293,12 +319,14 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 
 	if (published_us != 0 && hurry && !has_awaited_news(node, &state, &last))
 		return false;
-	if (published_us != 0 && same_state(&state, &last) && known <= last.counter &&
+	is_same = published_us != 0 && same_state(&state, &last) && known <= last.counter;
+	if (is_same &&
 		rp_monotonic_us() <
 			published_us + (rp_detector_is_doubted(node) ? DEFENCE_PAUSE_US : heartbeat_us))
 		return false;
 
 	state.counter = Max(known + 1, (uint64) now);
+	state.same_since = is_same ? last.same_since : state.counter;
 	if (p2p_state_seal(&state, &me->group, me->secret_key, bytes, sizeof(bytes)) != P2P_OK)
 		elog(ERROR, "could not encode the node's state");
 	keep_state(node, RP_SELF, &state);
@@ -399,14 +427,15 @@ copy_is_covered(RpNode *node)
 	return covered;
 }
 
-/* Return whether two states of this node have the same content, apart from the counter. */
+/* Return whether two states of this node have the same content, apart from what a renewal has. This
+ * must cover every other field. */
 static bool
 same_state(const P2pNodeState *a, const P2pNodeState *b)
 {
-	return a->reads == b->reads && a->phase == b->phase && a->service == b->service &&
-		   a->log_bytes == b->log_bytes && a->yields_to == b->yields_to &&
-		   a->dsn_serial == b->dsn_serial && strcmp(a->dsn, b->dsn) == 0 &&
-		   strcmp(a->location, b->location) == 0 &&
+	return a->protocol == b->protocol && a->reads == b->reads && a->phase == b->phase &&
+		   a->service == b->service && a->log_bytes == b->log_bytes &&
+		   a->yields_to == b->yields_to && a->dsn_serial == b->dsn_serial &&
+		   strcmp(a->dsn, b->dsn) == 0 && strcmp(a->location, b->location) == 0 &&
 		   memcmp(&a->incarnation, &b->incarnation, sizeof(a->incarnation)) == 0 &&
 		   p2p_origin_equal(&a->node, &b->node) && p2p_report_equal(&a->report, &b->report) &&
 		   p2p_vector_equal(&a->stored, &b->stored) && p2p_vector_equal(&a->oldest, &b->oldest) &&
@@ -468,13 +497,13 @@ state_travels(const RpNode *node, int slot)
 }
 
 void
-rp_states_digest(RpNode *node, P2pGossip *gossip)
+rp_states_digest(RpNode *node, int client, P2pGossip *gossip)
 {
 	gossip->ndigest = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	for (int i = 0; i < node->nmembers; i++)
 	{
-		if (state_travels(node, i))
+		if (state_travels(node, i) && (!gossip->is_brief || i == client))
 		{
 			P2pDigestEntry *entry = &gossip->digest[gossip->ndigest++];
 
@@ -487,16 +516,24 @@ rp_states_digest(RpNode *node, P2pGossip *gossip)
 }
 
 void
-rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip *gossip)
+rp_states_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip)
 {
+	gossip->nrenewals = 0;
 	gossip->nstates = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int i = 0; i < (own_only ? RP_SELF + 1 : node->nmembers); i++)
+	for (int i = 0; i < node->nmembers; i++)
 	{
 		RpMember *member = &node->members[i];
+		uint64 known;
 
-		if (state_travels(node, i) &&
-			counter_of(node, i) > counter_in(theirs, &member->origin, member->incarnation.id))
+		if ((only != RP_ALL_STATES && i != only) || !state_travels(node, i))
+			continue;
+		known = counter_in(theirs, &member->origin, member->incarnation.id);
+		if (counter_of(node, i) <= known)
+			continue;
+		if (p2p_renewal_suffices(&member->renewal, known))
+			gossip->renewals[gossip->nrenewals++] = member->renewal;
+		else
 		{
 			P2pBlock *block = &gossip->states[gossip->nstates++];
 			uint8 *copy = palloc(member->state_length);

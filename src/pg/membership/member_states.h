@@ -22,6 +22,8 @@
  * forged, which never happens with an honest peer.
  */
 bool rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer);
+/* Store the states that the renewals in a message describe. Return whether any was newer. */
+bool rp_renewals_hear(RpNode *node, const P2pGossip *gossip);
 /*
  * Copy the newest signed state of the member in `slot` to `memory` (P2P_STATE_MAX_SIZE bytes), and
  * parse it into *state. Return false if no state is known.
@@ -52,15 +54,18 @@ bool rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks);
 
 /*
  * Fill gossip->digest with the counter of each member's newest known state. From the digest, a peer
- * can tell which states this node lacks.
+ * can tell which states this node lacks. In a brief message, it covers only the member in slot
+ * `client`.
  */
-void rp_states_digest(RpNode *node, P2pGossip *gossip);
+void rp_states_digest(RpNode *node, int client, P2pGossip *gossip);
 /*
  * Fill gossip->states with palloc'd copies of the signed states that a peer lacks, according to the
- * digest in its message `theirs`. If own_only is true, skip the states of other members. The states
- * of running clones are always added.
+ * digest in its message `theirs`. Where a renewal is enough, add that instead. Consider only the
+ * member in slot `only`, unless that is RP_ALL_STATES. The states of running clones are always
+ * added.
  */
-void rp_states_newer(RpNode *node, const P2pGossip *theirs, bool own_only, P2pGossip *gossip);
+void rp_states_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip);
+#define RP_ALL_STATES (-1)
 /*
  * Return whether a peer lacks a signed state that this node has, according to the digest in its
  * message `theirs`. If own_only is true, consider only this node's own state.

@@ -143,6 +143,7 @@ typedef struct RpMember
 	P2pIncarnation incarnation; /* the one that this node accepts; for self, see incarnation.c */
 	uint32 state_length;        /* 0 = no state received */
 	uint8 state_bytes[P2P_STATE_MAX_SIZE];
+	P2pRenewal renewal; /* of that state */
 } RpMember;
 
 /* Return whether a slot holds a member that has left or was evicted. */

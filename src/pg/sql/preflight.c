@@ -80,6 +80,7 @@ static void check_primary(Preflight *p);
 static void check_read_only(Preflight *p);
 static void check_wal_level(Preflight *p);
 static void check_workers(Preflight *p);
+static void check_connections(Preflight *p);
 static void check_slots(Preflight *p);
 static void check_origins(Preflight *p);
 static void check_slot_limits(Preflight *p);
@@ -105,6 +106,7 @@ static const PreflightCheck checks[] = {
 	{"read_only", check_read_only, "transactions may write"},
 	{"wal_level", check_wal_level, "wal_level is " RP_WAL_LEVEL_NAME " or more"},
 	{"max_worker_processes", check_workers, "there are enough worker processes"},
+	{"max_connections", check_connections, "there are enough connections"},
 	{"max_replication_slots", check_slots, "there is a free replication slot"},
 	{"replication_origins", check_origins, "there are enough replication origins"},
 	{"slot_limits", check_slot_limits, "the server never invalidates a replication slot"},
@@ -250,6 +252,12 @@ rows_count(const char *view)
 	n = DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return n;
+}
+
+static void
+check_connections(Preflight *p)
+{
+	rp_find_connections(&p->out);
 }
 
 static void
