@@ -954,6 +954,25 @@ CREATE VIEW replp2p.stat_links AS
 COMMENT ON VIEW replp2p.stat_links IS
 'the links from this node to its peers; undelivered counts how often the peer did not deliver transactions that it says it stores; cut is true if replp2p.unreachable_peers names the peer';
 
+CREATE FUNCTION replp2p.get_stat_flow(
+	OUT node_name name,
+	OUT state text,
+	OUT max_lag interval,
+	OUT expected_lag interval,
+	OUT delay interval,
+	OUT delayed_roles regrole[],
+	OUT delayed_transactions bigint,
+	OUT total_delay interval,
+	OUT stats_reset timestamptz)
+RETURNS SETOF record
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'rp_get_stat_flow';
+COMMENT ON FUNCTION replp2p.get_stat_flow() IS 'the rows behind the view stat_flow';
+
+CREATE VIEW replp2p.stat_flow AS
+	SELECT * FROM replp2p.get_stat_flow();
+COMMENT ON VIEW replp2p.stat_flow IS
+'flow control: for which peer the writers of this node are delayed, and by how much';
+
 CREATE FUNCTION replp2p.get_stat_server(
 	OUT requests_served bigint,
 	OUT bytes_sent bigint,
@@ -1734,6 +1753,15 @@ COMMENT ON COLUMN replp2p.stat_lag.changes_applied IS 'Number of transactions an
 COMMENT ON COLUMN replp2p.stat_lag.conflicts IS 'Number of transactions and of changed rows applied, and of conflicts found, since stats_reset.';
 COMMENT ON COLUMN replp2p.stat_lag.stats_reset IS 'Time since which the counters count.';
 
+COMMENT ON COLUMN replp2p.stat_flow.node_name IS 'Name of the peer.';
+COMMENT ON COLUMN replp2p.stat_flow.state IS 'off; ignored if the peer has no link or is not active; stalled if it does not apply; applying; or limiting if it determines how fast this node may write.';
+COMMENT ON COLUMN replp2p.stat_flow.max_lag IS 'The value of replp2p.max_lag that is in effect.';
+COMMENT ON COLUMN replp2p.stat_flow.expected_lag IS 'Time that the peer needs to apply what this node has written so far. 0 if it keeps up.';
+COMMENT ON COLUMN replp2p.stat_flow.delay IS 'Average of the latest waits, while the peer is limiting.';
+COMMENT ON COLUMN replp2p.stat_flow.delayed_roles IS 'The roles whose transactions wait, while the peer is limiting.';
+COMMENT ON COLUMN replp2p.stat_flow.delayed_transactions IS 'Number of transactions that were delayed for the peer.';
+COMMENT ON COLUMN replp2p.stat_flow.total_delay IS 'Sum of their waits, except those that were canceled.';
+COMMENT ON COLUMN replp2p.stat_flow.stats_reset IS 'Time since which the counters count.';
 COMMENT ON COLUMN replp2p.stat_links.node_name IS 'Name of the peer.';
 COMMENT ON COLUMN replp2p.stat_links.connected IS 'True if the link is up.';
 COMMENT ON COLUMN replp2p.stat_links.last_contact IS 'Time of the last reply.';
@@ -1894,6 +1922,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_stat_capture(),
 	replp2p.get_stat_apply(),
 	replp2p.get_stat_links(),
+	replp2p.get_stat_flow(),
 	replp2p.get_stat_server(),
 	replp2p.get_stat_log(),
 	replp2p.get_stat_join(),
@@ -1907,6 +1936,7 @@ GRANT SELECT ON
 	replp2p.stat_capture,
 	replp2p.stat_apply,
 	replp2p.stat_links,
+	replp2p.stat_flow,
 	replp2p.stat_server,
 	replp2p.stat_log,
 	replp2p.stat_join,

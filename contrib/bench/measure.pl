@@ -16,6 +16,7 @@ use lib dirname(__FILE__), dirname(__FILE__) . '/../torture';
 
 use Bench::Cluster;
 use Bench::Differences;
+use Bench::Flow;
 use Bench::KeepUp;
 use Bench::Large;
 use Bench::Measures;
@@ -37,7 +38,7 @@ my @MEASURES = (
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
-	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema', 'large');
+	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema', 'flow', 'large');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -435,6 +436,10 @@ sub round_run
 	foreach my $system ($wanted{schema} ? grep { $_->can('changes_schemas') } @order : ())
 	{
 		turn($system, 1, $round, \&group_and_plain, [ schema => \&Bench::Schema::measure ]);
+	}
+	foreach my $system ($wanted{flow} ? grep { $_->name eq 'replp2p' } @order : ())
+	{
+		turn($system, 1, $round, \&group_one_way, [ flow => \&Bench::Flow::measure ]);
 	}
 	foreach my $system ($wanted{large} ? grep { $_->preload eq 'replp2p' } @order : ())
 	{

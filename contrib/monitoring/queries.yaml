@@ -157,6 +157,21 @@ replp2p_link:
         usage: "COUNTER"
         description: "Errors of the link"
 
+replp2p_flow:
+  query: |
+    SELECT node_name, delayed_transactions, extract(epoch FROM total_delay) AS delay_seconds FROM replp2p.stat_flow
+  master: true
+  metrics:
+    - node_name:
+        usage: "LABEL"
+        description: "Name of the peer"
+    - delayed_transactions:
+        usage: "COUNTER"
+        description: "Transactions that flow control has delayed for the peer"
+    - delay_seconds:
+        usage: "COUNTER"
+        description: "Sum of their waits"
+
 replp2p_server:
   query: "SELECT requests_served, bytes_sent, refused_strangers, refused_messages, refused_batches FROM replp2p.stat_server"
   master: true

@@ -7,15 +7,14 @@
  *	                  varint m, m * block (a signed state), varint d, d * { origin, u64 counter,
  *	                  varint a, a * origin (accusers), u8 asks, origin (asker) },
  *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s, 64 signature
- *}, u8 is_brief PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n, n * {
- * origin, u64 after_seq, u32 parts, u8 from_start } PULL_REPLY      block (a batch) to the end ACKS
- * u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to JOIN(_CHECK)    32
- * secret, text name, text dsn, u32 server_version, text encoding JOIN_REPLY      text group_name,
- * sponsor (origin), text sponsor_name, u64 admission_seq LOCK            i64 stamp, u32 wait_ms
- *	  LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us, text role
- *	  REJOIN          u64 incarnation, 32 secret_hash
- *	  EVICTED         group id, u8 change, origin (subject), the rest of the row, 64 signature
- *	  ERROR           u16 code, text
+ *}, u8 is_brief, varint applied_seq, u8 is_hindered PULL            u32 wait_ms, u32 max_bytes, u32
+ * max_replies, varint n, n * { origin, u64 after_seq, u32 parts, u8 from_start } PULL_REPLY block
+ * (a batch) to the end ACKS u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64
+ * yields_to JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
+ * JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq LOCK i64
+ * stamp, u32 wait_ms LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us,
+ * text role REJOIN          u64 incarnation, 32 secret_hash EVICTED         group id, u8 change,
+ * origin (subject), the rest of the row, 64 signature ERROR           u16 code, text
  *
  * This is what follows the kind byte, with integers as in p2p_buf.h. A message must have exactly
  * the right length. If it is too long or too short, the result is P2P_CORRUPT: the session has
@@ -165,6 +164,23 @@ p2p_state_verify(const P2pNodeState *state, const P2pId *group,
 	return P2P_OK;
 }
 
+bool
+p2p_state_is_same(const P2pNodeState *state, const P2pNodeState *sealed)
+{
+	uint8_t memory[P2P_STATE_MAX_SIZE];
+	P2pNodeState copy = *state;
+	P2pId group;
+	P2pWriter w;
+
+	memcpy(group.bytes, sealed->bytes + STATE_GROUP_AT, P2P_ID_SIZE);
+	copy.counter = sealed->counter;
+	copy.same_since = sealed->same_since;
+	copy.report.age_s = sealed->report.age_s;
+	w = state_encode(&copy, &group, memory, sizeof(memory));
+	return w.length + P2P_SIGNATURE_SIZE == sealed->length &&
+		   memcmp(memory, sealed->bytes, w.length) == 0;
+}
+
 P2pRenewal
 p2p_renewal_of(const P2pNodeState *state)
 {
@@ -283,6 +299,8 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 	for (uint32_t i = 0; i < gossip->nrenewals; i++)
 		put_renewal(w, &gossip->renewals[i]);
 	p2p_put_u8(w, gossip->is_brief);
+	p2p_put_varint(w, gossip->applied_seq);
+	p2p_put_u8(w, gossip->is_hindered);
 }
 
 /* Read GOSSIP or GOSSIP_REPLY. The states point into the message and are not verified. */
@@ -324,6 +342,8 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 	for (uint32_t i = 0; i < gossip->nrenewals; i++)
 		get_renewal(r, &gossip->renewals[i]);
 	gossip->is_brief = p2p_get_bool(r);
+	gossip->applied_seq = p2p_get_varint(r);
+	gossip->is_hindered = p2p_get_bool(r);
 	return status == P2P_OK ? finish(r) : status;
 }
 
@@ -346,7 +366,7 @@ p2p_digest_take(P2pGossip *kept, const P2pGossip *reply)
 size_t
 p2p_gossip_size(const P2pGossip *gossip)
 {
-	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10 + 10 + 1;
+	size_t size = 1 + 8 + 4 + 4 + 4 + 10 + 10 + 10 + 10 + 1 + 10 + 1;
 
 	size += (size_t) gossip->ndigest * (P2P_ID_SIZE + 4 + 8 + 8);
 	for (uint32_t i = 0; i < gossip->nstates; i++)

@@ -156,6 +156,10 @@ typedef struct P2pRenewal
 	uint8_t signature[P2P_SIGNATURE_SIZE]; /* of the whole new state */
 } P2pRenewal;
 
+/* Return whether the encoding of a state differs from that of a sealed one only in what a renewal
+ * has. */
+bool p2p_state_is_same(const P2pNodeState *state, const P2pNodeState *sealed);
+
 /* Return the renewal of a sealed or parsed state. */
 P2pRenewal p2p_renewal_of(const P2pNodeState *state);
 
@@ -226,6 +230,9 @@ typedef struct P2pGossip
 	uint32_t nrenewals;
 	P2pRenewal renewals[P2P_MAX_MEMBERS];
 	bool is_brief; /* the digest covers only the client, in a reply too */
+	/* Only in a reply, for flow control (p2p_flow.h). Unlike an ack, this need not be durable. */
+	uint64_t applied_seq; /* the client's last transaction that the server has applied */
+	bool is_hindered;     /* the next one is paused, held, blocked or failing */
 } P2pGossip;
 
 /*

@@ -28,6 +28,7 @@
 #include "storage/ipc.h"
 
 #include "exchange/role_settings.h"
+#include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
 #include "guard/repack.h"
@@ -94,6 +95,8 @@ utility_execute(RpUtilityCall *call)
 
 /* From the outermost step to the innermost. */
 static const RpUtilityStep utility_steps[] = {
+	/* may sleep, so it precedes all checks and locks */
+	rp_delay_utility,
 	/* may end the session */
 	rp_leader_utility,
 	rp_writable_utility,
@@ -166,6 +169,8 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 static void
 executor_start(QueryDesc *query, int eflags)
 {
+	/* first, because the lease of a leader can end while it sleeps */
+	rp_delay_statement(query, eflags);
 	rp_leader_statement();
 	rp_shell_statement_starts(query, eflags);
 	previous.start(query, eflags);
@@ -342,6 +347,7 @@ xact_event(XactEvent event, void *arg)
 	rp_leader_xact_event(event);
 	rp_write_guard_xact_event(event);
 	rp_sequences_xact_event(event);
+	rp_delay_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */
 	rp_publish_xact_event(event);
 	rp_schema_lock_xact_event(event);

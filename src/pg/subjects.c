@@ -24,6 +24,7 @@
 #include "node/conflict_counts.h"
 #include "node/contacts.h"
 #include "node/copying.h"
+#include "node/flow_state.h"
 #include "node/health_state.h"
 #include "node/join_progress.h"
 #include "node/leadership.h"
@@ -48,6 +49,7 @@ typedef struct NodeSubjects
 	RpContacts contacts;
 	RpPollers pollers;
 	RpAckHurry hurry;
+	RpFlow flow;
 	RpLeadership leadership;
 	RpCopyings copying;
 	RpSchemaState schema;
@@ -89,6 +91,7 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, applying.lock), "replp2p_apply_status"},
 	{offsetof(NodeSubjects, contacts.lock), "replp2p_contacts"},
 	{offsetof(NodeSubjects, pollers.lock), "replp2p_pollers"},
+	{offsetof(NodeSubjects, flow.lock), "replp2p_flow"},
 	{offsetof(NodeSubjects, leadership.vote_lock), "replp2p_vote"},
 	{offsetof(NodeSubjects, leadership.lock), "replp2p_leadership"},
 	{offsetof(NodeSubjects, copying.lock), "replp2p_transfers"},
@@ -136,6 +139,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->contacts = &subjects->contacts;
 	node->pollers = &subjects->pollers;
 	node->hurry = &subjects->hurry;
+	node->flow = &subjects->flow;
 	node->leadership = &subjects->leadership;
 	node->copying = &subjects->copying;
 	node->schema = &subjects->schema;
@@ -186,6 +190,7 @@ node_reset(RpNode *node)
 	rp_progress_write_end(node);
 	RESET(node->applying, lock, origins);
 	RESET(node->contacts, lock, swim);
+	RESET(node->flow, lock, max_lag_ms);
 	RESET(node->leadership, lock, outcome);
 	RESET(node->copying, lock, entries);
 	RESET(node->schema, lock, group_lock);

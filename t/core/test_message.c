@@ -11,7 +11,7 @@
 #define MEMORY_SIZE (64 * 1024)
 
 static const P2pId group = {{0x47}};
-static uint8_t memory[MEMORY_SIZE];
+static uint8_t memory[2 * MEMORY_SIZE];
 static uint8_t public_key[P2P_PUBLIC_KEY_SIZE];
 static uint8_t secret_key[P2P_SECRET_KEY_SIZE];
 
@@ -138,6 +138,9 @@ test_message_renewal_gives_the_signed_state(void **unused)
 	assert_int_equal(p2p_state_seal(&old, &group, secret_key, bytes, sizeof(bytes)), P2P_OK);
 	assert_int_equal(p2p_state_seal(&new, &group, secret_key, memory, sizeof(memory)), P2P_OK);
 	assert_int_equal(p2p_state_parse(bytes, old.length, &old), P2P_OK);
+	assert_true(p2p_state_is_same(&new, &old));
+	new.ack.entries[new.ack.count++].seq = 0; /* an equal vector with other bytes */
+	assert_false(p2p_state_is_same(&new, &old));
 	renewal = p2p_renewal_of(&new);
 	assert_true(p2p_renewal_suffices(&renewal, old.counter));
 	assert_false(p2p_renewal_suffices(&renewal, old.counter - 1));
@@ -260,6 +263,8 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->ndoubts = n;
 	gossip->nrenewals = n;
 	gossip->is_brief = n == 1;
+	gossip->applied_seq = UINT64_MAX;
+	gossip->is_hindered = n == 3;
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
 	{
 		P2pGossipDoubt *doubt = &gossip->doubts[i];
@@ -315,6 +320,7 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 		assert_int_equal(found.ndoubts, n);
 		assert_int_equal(found.nrenewals, n);
 		assert_int_equal(found.is_brief, n == 1);
+		assert_true(found.applied_seq == UINT64_MAX && found.is_hindered == (n == 3));
 		for (uint32_t i = 0; i < n; i++)
 		{
 			assert_true(p2p_origin_equal(&found.digest[i].node, &gossip.digest[i].node));

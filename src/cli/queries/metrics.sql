@@ -36,6 +36,9 @@ WITH samples (subject, sample) AS (
 			sum(bytes_received) AS bytes_received, sum(errors) AS errors
 		FROM replp2p.stat_links GROUP BY 1) r
 	UNION ALL
+	SELECT 'flow', to_jsonb(r) FROM (
+		SELECT node_name, delayed_transactions, extract(epoch FROM total_delay) AS delay_seconds FROM replp2p.stat_flow) r
+	UNION ALL
 	SELECT 'server', to_jsonb(r) FROM (
 		SELECT requests_served, bytes_sent, refused_strangers, refused_messages, refused_batches FROM replp2p.stat_server) r
 ), metrics (subject, field, type, help) AS (VALUES
@@ -63,6 +66,8 @@ WITH samples (subject, sample) AS (
 	('link', 'rtt_seconds', 'gauge', 'Average time between a request and its reply'),
 	('link', 'bytes_received', 'counter', 'Bytes received from the peer'),
 	('link', 'errors', 'counter', 'Errors of the link'),
+	('flow', 'delayed_transactions', 'counter', 'Transactions that flow control has delayed for the peer'),
+	('flow', 'delay_seconds', 'counter', 'Sum of their waits'),
 	('server', 'requests_served', 'counter', 'Requests of peers that this node has answered'),
 	('server', 'bytes_sent', 'counter', 'Size of the replies'),
 	('server', 'refused_strangers', 'counter', 'Requests of strangers'),

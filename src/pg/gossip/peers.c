@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "gossip/flow.h"
 #include "gossip/link_errors.h"
 #include "gossip/peers.h"
 #include "gossip/restored_watch.h"
@@ -99,7 +100,7 @@ struct RpPeers
 	char application_name[NAMEDATALEN + 16];
 	bool plan_due;
 	char evicted_by[NAMEDATALEN]; /* the member that proved our eviction; '' = none */
-	int64 turn_us;                /* monotonic; when the next member has its turn */
+	int64 turn_us;                /* monotonic; when a turn or flow control is due */
 	bool more;                    /* a peer has more than its reply could hold */
 	int64 line_due_us;            /* monotonic; when replp2p.remote_bandwidth allows more */
 	RpLinkSet *set;
@@ -524,6 +525,7 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 	rp_rival_follow(peers->node, gossip);
 	(void) rp_doubts_hear(peers->node, &peer->origin.id, gossip);
 
+	rp_flow_hear(slot, gossip);
 	p2p_digest_take(peer->theirs, gossip);
 	peer->lacks = rp_states_any_newer(peers->node, peer->theirs, gossip->is_brief);
 	peer->push_due_us = 0;
@@ -692,8 +694,11 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 {
 	int64 now = rp_monotonic_us();
 	bool awaited = rp_acks_any_awaited(peers->node);
+	RpSlotSet asked = {0};
+	int64 flow_due_us = rp_flow_step(peers->node, &asked);
 
 	take_turns(peers);
+	peers->turn_us = Min(peers->turn_us, flow_due_us);
 	if (peers->plan_due || states_changed || rp_pull_plan_is_stale(peers->pull))
 		peers_renew_plan(peers);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
@@ -707,6 +712,8 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 			rp_link_fail(peer->poll, "no contact");
 		if (states_changed && peer->heard)
 			push_plan(peers, slot, now, !states_are_urgent(peers->node));
+		if (rp_slots_has(&asked, slot))
+			peer->push_due_us = now;
 		if (awaited && now - peer->awaited_us >= RP_ACKS_REPEAT_US)
 			peer->gossip_due_us = now;
 		if (peer->control->state == RP_LINK_READY &&

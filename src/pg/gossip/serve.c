@@ -42,6 +42,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "gossip/flow.h"
 #include "gossip/serve.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
@@ -138,6 +139,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	rp_states_digest(node, peer, answer);
 	rp_states_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
 	rp_doubts_say(node, answer);
+	rp_flow_answer(node, peer, answer);
 	answer->clock = GetCurrentTimestamp();
 	rp_states_write(reply, P2P_MSG_GOSSIP_REPLY, answer);
 	return P2P_OK;

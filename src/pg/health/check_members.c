@@ -11,6 +11,7 @@
 #include "health/kinds.h"
 #include "membership/majority.h"
 #include "membership/members.h"
+#include "node/flow_state.h"
 #include "node/protocol.h"
 #include "support/catalog.h"
 #include "support/settings.h"
@@ -228,6 +229,25 @@ rp_check_node_names(RpCheckup *checkup)
 				strcmp(a->given_name, b->given_name) == 0)
 				rp_found(checkup, P2P_FOUND_SAME_NAME, (RpFacts) {.a = a->given_name});
 		}
+}
+
+/* Have clients waited under the present limit of flow control? */
+void
+rp_check_flow(RpCheckup *checkup)
+{
+	RpFlow *flow = checkup->node->flow;
+	RpFacts facts = {0};
+	int slot;
+
+	LWLockAcquire(&flow->lock, LW_SHARED);
+	slot = flow->slowest;
+	facts.number1 = flow->members[slot].lag_us;
+	facts.number2 = flow->delay_us;
+	LWLockRelease(&flow->lock);
+	if (!rp_flow_is_limited(flow) || facts.number2 == 0 || slot >= checkup->view->nmembers)
+		return;
+	facts.a = checkup->view->members[slot].m.name;
+	rp_found(checkup, P2P_FOUND_WRITES_DELAYED, facts);
 }
 
 /* Which clocks are wrong: this node's, or a member's? */

@@ -40,6 +40,7 @@ const RpCheck rp_checks[] = {
 	{"apply", rp_check_apply, "no changes are paused, held or failing", true},
 	{"slow_changes", rp_check_slow_changes, "no change is taking long to apply", true},
 	{"lag", rp_check_lag, "the changes of all members are applied in time", true},
+	{"flow_control", rp_check_flow, "no writes are slowed down for another member", true},
 	{"clock", rp_check_clock, "the clocks agree", true},
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
 	{"tables", rp_check_tables, "all tables are replicated"},

@@ -135,6 +135,9 @@ void rp_check_evictions(RpCheckup *checkup);
 /* Report members that have the same name. */
 void rp_check_node_names(RpCheckup *checkup);
 
+/* Report the member for which flow control limits the writes of this node. */
+void rp_check_flow(RpCheckup *checkup);
+
 /* Check that the clocks of this node and the other members agree. */
 void rp_check_clock(RpCheckup *checkup);
 

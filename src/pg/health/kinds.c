@@ -295,6 +295,11 @@ static const RpKind kinds[] = {
 		{"lag", WARN,
 		 "the changes of node {a} are late: lag {time 1}, transactions not applied yet: {2}",
 		 LATE_HINT},
+	[P2P_FOUND_WRITES_DELAYED] = {"flow_control", WARN,
+								  "writes are slowed down for node {a}, which needs {time 1} to "
+								  "catch up: a delayed transaction waits {time 2}",
+								  "See replp2p.stat_flow on the node that is slowed down. Find out "
+								  "why node {a} is slow, write less, or raise replp2p.max_lag."},
 	[P2P_FOUND_OWN_CLOCK] =
 		{"clock", CRITICAL,
 		 "this node's own clock is wrong: it differs from group time by {time 1}",

@@ -59,7 +59,6 @@ static uint64 counter_of(RpNode *node, int slot);
 static uint64 counter_in(const P2pGossip *gossip, const P2pOrigin *origin, uint64 incarnation);
 static void self_hear(RpNode *node, const P2pNodeState *state);
 static void keep_state(RpNode *node, int slot, const P2pNodeState *state);
-static bool same_state(const P2pNodeState *a, const P2pNodeState *b);
 
 bool
 rp_state_hear(RpNode *node, const P2pBlock *bytes, bool *newer)
@@ -319,7 +318,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 
 	if (published_us != 0 && hurry && !has_awaited_news(node, &state, &last))
 		return false;
-	is_same = published_us != 0 && same_state(&state, &last) && known <= last.counter;
+	is_same = published_us != 0 && p2p_state_is_same(&state, &last) && known <= last.counter;
 	if (is_same &&
 		rp_monotonic_us() <
 			published_us + (rp_detector_is_doubted(node) ? DEFENCE_PAUSE_US : heartbeat_us))
@@ -425,21 +424,6 @@ copy_is_covered(RpNode *node)
 	}
 	LWLockRelease(&node->progress->lock);
 	return covered;
-}
-
-/* Return whether two states of this node have the same content, apart from what a renewal has. This
- * must cover every other field. */
-static bool
-same_state(const P2pNodeState *a, const P2pNodeState *b)
-{
-	return a->protocol == b->protocol && a->reads == b->reads && a->phase == b->phase &&
-		   a->service == b->service && a->log_bytes == b->log_bytes &&
-		   a->yields_to == b->yields_to && a->dsn_serial == b->dsn_serial &&
-		   strcmp(a->dsn, b->dsn) == 0 && strcmp(a->location, b->location) == 0 &&
-		   memcmp(&a->incarnation, &b->incarnation, sizeof(a->incarnation)) == 0 &&
-		   p2p_origin_equal(&a->node, &b->node) && p2p_report_equal(&a->report, &b->report) &&
-		   p2p_vector_equal(&a->stored, &b->stored) && p2p_vector_equal(&a->oldest, &b->oldest) &&
-		   p2p_vector_equal(&a->ack, &b->ack);
 }
 
 /* Write the dsn of this node, and its serial, to a state. */

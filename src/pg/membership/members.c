@@ -40,6 +40,7 @@
 #include "node/apply_status.h"
 #include "node/at_commit.h"
 #include "node/contacts.h"
+#include "node/flow_state.h"
 #include "node/faults.h"
 #include "node/identity.h"
 #include "node/names.h"
@@ -641,6 +642,7 @@ rp_member_forget(RpNode *node, int slot)
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	node->applying->origins[slot] = (RpOriginStatus) {0};
 	LWLockRelease(&node->applying->lock);
+	rp_flow_counters_reset(node->flow, slot);
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	node->contacts->members[slot] = RP_NO_CONTACT;
 	LWLockRelease(&node->contacts->lock);

@@ -177,6 +177,7 @@ typedef struct RpNode
 	struct RpContacts *contacts;              /* contacts.h */
 	struct RpPollers *pollers;                /* pollers.h */
 	struct RpAckHurry *hurry;                 /* acks.h */
+	struct RpFlow *flow;                      /* flow_state.h */
 	struct RpLeadership *leadership;          /* leadership.h */
 	struct RpCopyings *copying;               /* copying.h */
 	struct RpSchemaState *schema;             /* schema_state.h */

@@ -473,3 +473,9 @@ rp_schema_lock_subxact_event(SubXactEvent event, SubTransactionId subtransaction
 	if (event == SUBXACT_EVENT_ABORT_SUB && locked_in >= subtransaction)
 		rp_schema_unlock();
 }
+
+bool
+rp_schema_lock_is_held(void)
+{
+	return locked != NULL;
+}

@@ -25,6 +25,9 @@ bool rp_schema_lock(RpNode *node);
  */
 void rp_schema_unlock(void);
 
+/* Return whether this transaction holds the schema lock. */
+bool rp_schema_lock_is_held(void);
+
 /* Transaction callback: release the schema lock at commit, abort or prepare. */
 void rp_schema_lock_xact_event(XactEvent event);
 

@@ -24,6 +24,7 @@
 #include "node/apply_status.h"
 #include "node/conflict_counts.h"
 #include "node/contacts.h"
+#include "node/flow_state.h"
 #include "node/join_progress.h"
 #include "node/leadership.h"
 #include "node/names.h"
@@ -622,6 +623,7 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 		contact->link_errors = 0;
 		contact->undelivered = 0;
 		LWLockRelease(&node->contacts->lock);
+		rp_flow_counters_reset(node->flow, slot);
 	}
 	rp_conflict_counts_reset(node->conflict_counts);
 	node->stats->reset_at = GetCurrentTimestamp();

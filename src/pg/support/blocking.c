@@ -4,13 +4,19 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
 #include "storage/lock.h"
+#include "storage/proc.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
 #include "support/blocking.h"
 #include "support/pinned_name.h"
+
+/* The types of our background workers begin with this. */
+#define WORKER_PREFIX "replp2p "
 
 int
 rp_blocking_pids(pid_t waiting, pid_t *pids)
@@ -69,4 +75,41 @@ rp_blocking_schema_change(pid_t holder)
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);
 	return blocks;
+}
+
+/* Return whether this process blocks `waiting`, with at most `between` other processes in the
+ * chain. */
+static bool
+is_blocked_by_me(pid_t waiting, int between)
+{
+	pid_t pids[RP_BLOCKING_MAX];
+	int n = rp_blocking_pids(waiting, pids);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (pids[i] == MyProcPid)
+			return true;
+	}
+	for (int i = 0; i < n && between > 0; i++)
+	{
+		if (is_blocked_by_me(pids[i], between - 1))
+			return true;
+	}
+	return false;
+}
+
+bool
+rp_blocking_our_worker(void)
+{
+	for (int i = 0; i < MaxBackends; i++)
+	{
+		/* read without a lock: rp_blocking_pids() checks it again */
+		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+		const char *type = proc->waitLock != NULL ? GetBackgroundWorkerTypeByPid(proc->pid) : NULL;
+
+		if (type != NULL && strncmp(type, WORKER_PREFIX, strlen(WORKER_PREFIX)) == 0 &&
+			is_blocked_by_me(proc->pid, 1))
+			return true;
+	}
+	return false;
 }

@@ -21,5 +21,10 @@ int rp_blocking_pids(pid_t waiting, pid_t *pids);
  * stronger. Most schema changes need such a lock. Frees all memory that it allocates.
  */
 bool rp_blocking_schema_change(pid_t holder);
+/*
+ * Return whether one of our background workers waits for a lock, and this process blocks it, or
+ * blocks a process that does.
+ */
+bool rp_blocking_our_worker(void);
 
 #endif /* RP_BLOCKING_H */

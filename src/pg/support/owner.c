@@ -237,6 +237,12 @@ rp_is_users_statement(const char *text, Oid table)
 		   (text == NULL || text != last->statement || table != last->written);
 }
 
+bool
+rp_owner_is_catalog(void)
+{
+	return nidentities > 0 && identities[nidentities - 1].kind == SUPERUSER;
+}
+
 void
 rp_owner_statement(const char *text, Oid table)
 {

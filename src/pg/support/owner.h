@@ -195,6 +195,8 @@ RpLender rp_owner_lender(void);
 Oid rp_owner_running(void);
 /* Return whether this process is a worker of ours. */
 bool rp_owners_are_in_worker(void);
+/* Return whether our own statements run now, after rp_owner_leave_for_catalog(). */
+bool rp_owner_is_catalog(void);
 /*
  * Return whether a statement that starts in a worker comes from a user's code, and not from the
  * worker itself. A user's code is code of a table's owner, code called by a restricted command

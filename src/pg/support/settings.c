@@ -32,6 +32,7 @@ int rp_conflict_history_days = 30;
 int rp_conflict_history_rows = 100000;
 int rp_connect_timeout_s = 5;
 int rp_dead_after_s = 10;
+int rp_max_lag_ms = -1;
 int rp_leader_lease_ms = 3000;
 int rp_change_timeout_ms = 10000;
 int rp_set_aside_after_s = 0;
@@ -120,6 +121,10 @@ static const IntSetting int_settings[] = {
 	 &rp_connect_timeout_s, 1, 3600, GUC_UNIT_S},
 	{"replp2p.dead_after", "Time without contact after which a member counts as unreachable.",
 	 &rp_dead_after_s, 1, 86400, GUC_UNIT_S},
+	{"replp2p.max_lag",
+	 "Lag of other members that this node maintains at most, by delaying its writers. 0 disables "
+	 "this. -1 means 10 seconds on a leader, and 0 elsewhere.",
+	 &rp_max_lag_ms, -1, 86400000, GUC_UNIT_MS},
 	{"replp2p.leader_lease",
 	 "Time without contact after which the others replace this node as leader.",
 	 &rp_leader_lease_ms, 500, 600000, GUC_UNIT_MS},

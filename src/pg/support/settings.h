@@ -40,6 +40,7 @@ extern int rp_conflict_history_rows;
 extern int rp_connect_timeout_s;
 /* Time without contact after which a member counts as unreachable (sighup, default 10). */
 extern int rp_dead_after_s;
+extern int rp_max_lag_ms; /* -1 = only on a leader; RpFlow.max_lag_ms has the value in effect */
 /* replp2p.leader_lease: for so long, a node that has heard the leader elects no other. */
 extern int rp_leader_lease_ms;
 /* Time limit for a table owner's code per applied change. 0 = none (sighup, default 10000). */

@@ -35,6 +35,7 @@ static const char *const names[RP_WAITS] = {
 	[RP_WAIT_DUMP] = "Replp2pDump",
 	[RP_WAIT_RETRY] = "Replp2pRetry",
 	[RP_WAIT_THROTTLE] = "Replp2pThrottle",
+	[RP_WAIT_FLOW_CONTROL] = "Replp2pFlowControl",
 };
 
 static uint32 events[RP_WAITS];

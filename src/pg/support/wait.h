@@ -34,6 +34,7 @@ typedef enum RpWait
 	RP_WAIT_DUMP,
 	RP_WAIT_RETRY,
 	RP_WAIT_THROTTLE,
+	RP_WAIT_FLOW_CONTROL,
 	RP_WAITS
 } RpWait;
 
