@@ -117,6 +117,10 @@ our @SECTIONS = (
 	[ 'Replicas on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
 		'count, simple', 'limit, simple', 'UPDATE of 20,000 rows', 'COPY of 100,000 rows',
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
+	[ 'Flow control', 'flow, receiver can apply', 'flow off, origin', 'flow off, greatest lag after 5 s',
+		'flow on, greatest lag by max_lag', 'flow on, origin by receiver' ],
+	[ 'A node of an idle group', map { my $what = $_; map { "$_ nodes, $what" } 3, 6, 12, 25 }
+			'sessions', 'private memory', 'idle cpu', 'idle wire' ],
 	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu', 'same rows', map { "same rows $_" } 'throughput', 'lag at end', 'cpu', 'that differ' ]);
