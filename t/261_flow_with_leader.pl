@@ -6,7 +6,12 @@ use Replp2p;
 use Replp2p::Leader;
 use Test::More;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => $LEADER_CONF);
+my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => $LEADER_CONF, schema => <<'SQL');
+CREATE TABLE slow (n int);
+CREATE FUNCTION rest() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN NULL; END';
+CREATE TRIGGER rest AFTER INSERT ON slow FOR EACH ROW EXECUTE FUNCTION rest();
+ALTER TABLE slow ENABLE REPLICA TRIGGER rest;
+SQL
 my $FLOW = 'SELECT DISTINCT state, max_lag FROM replp2p.stat_flow';
 
 foreach ([ 'a', 'b' ], [ 'b', 'a' ])
@@ -18,6 +23,12 @@ foreach ([ 'a', 'b' ], [ 'b', 'a' ])
 	ok($g->eventually($leader, $FLOW, 'applying|00:00:10'), "on for the leader $leader");
 	ok($g->eventually($follower, $FLOW, 'off|'), "off for $follower");
 }
+
+my $writer = $g->psql('b', "DO 'BEGIN LOOP INSERT INTO slow SELECT generate_series(1, 50); COMMIT; END LOOP; END';\n");
+ok($g->eventually('b', 'SELECT sum(delayed_transactions) > 10 FROM replp2p.stat_flow'), 'slow followers delay a writer');
+$g->sql('b', "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE application_name = '$writer->{application}'");
+$writer->{handle}->finish;
+
 $g->set('b', 'replp2p.max_lag', 0);
 ok($g->eventually('b', $FLOW, 'off|'), '0 switches it off on a leader');
 
