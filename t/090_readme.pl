@@ -332,7 +332,7 @@ sub in_unit
 	my %ms = (ms => 1, s => 1000, min => 60000, h => 3600000, d => 86400000);
 	my %kb = (kB => 1, MB => 1024, GB => 1048576);
 	return '' if $value eq '(empty)';
-	return $1 if $value =~ /^`([a-z]+)`$/;
+	return $1 if $value =~ /^`([a-z]+|-1)`$/;
 	my ($number, $of) = $value =~ /^`(\d+)(\w*)`$/ or return "not understood: $value";
 	return $number if $unit eq '';
 	return $number * $ms{$of} / $ms{$unit} if $ms{$of} && $ms{$unit};
