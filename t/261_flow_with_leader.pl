@@ -26,8 +26,10 @@ foreach ([ 'a', 'b' ], [ 'b', 'a' ])
 
 my $writer = $g->psql('b', "DO 'BEGIN LOOP INSERT INTO slow SELECT generate_series(1, 50); COMMIT; END LOOP; END';\n");
 ok($g->eventually('b', 'SELECT sum(delayed_transactions) > 10 FROM replp2p.stat_flow'), 'slow followers delay a writer');
-$g->sql('b', "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE application_name = '$writer->{application}'");
-$writer->{handle}->finish;
+# a commit on a leader ignores a cancellation, so it is repeated
+ok($g->eventually('b', "SELECT count(pg_cancel_backend(pid)) = 0 FROM pg_stat_activity WHERE application_name = '$writer->{application}'"),
+	'it can be canceled');
+$writer->{handle}->kill_kill;
 
 $g->set('b', 'replp2p.max_lag', 0);
 ok($g->eventually('b', $FLOW, 'off|'), '0 switches it off on a leader');
