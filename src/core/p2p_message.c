@@ -6,15 +6,19 @@
  *	                  varint n, n * { origin, u64 counter, u64 incarnation },
  *	                  varint m, m * block (a signed state), varint d, d * { origin, u64 counter,
  *	                  varint a, a * origin (accusers), u8 asks, origin (asker) },
- *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s, 64 signature
- *}, u8 is_brief, varint applied_seq, u8 is_hindered PULL            u32 wait_ms, u32 max_bytes, u32
- * max_replies, varint n, n * { origin, u64 after_seq, u32 parts, u8 from_start } PULL_REPLY block
- * (a batch) to the end ACKS u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64
- * yields_to JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
- * JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq LOCK i64
- * stamp, u32 wait_ms LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us,
- * text role REJOIN          u64 incarnation, 32 secret_hash EVICTED         group id, u8 change,
- * origin (subject), the rest of the row, 64 signature ERROR           u16 code, text
+ *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s,
+ *	                  64 signature }, u8 is_brief, varint applied_seq, u8 is_hindered
+ *	  PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n,
+ *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }
+ *	  PULL_REPLY      block (a batch) to the end
+ *	  ACKS            u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to
+ *	  JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
+ *	  JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq
+ *	  LOCK            i64 stamp, u32 wait_ms
+ *	  LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us, text role
+ *	  REJOIN          u64 incarnation, 32 secret_hash
+ *	  EVICTED         group id, u8 change, origin (subject), the rest of the row, 64 signature
+ *	  ERROR           u16 code, text
  *
  * This is what follows the kind byte, with integers as in p2p_buf.h. A message must have exactly
  * the right length. If it is too long or too short, the result is P2P_CORRUPT: the session has
