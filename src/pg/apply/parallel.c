@@ -34,6 +34,7 @@
 
 #include "apply/group.h"
 #include "apply/parallel.h"
+#include "apply/pool_worker.h"
 #include "apply/simple.h"
 #include "node/progress.h"
 #include "node/worker.h"

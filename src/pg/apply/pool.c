@@ -11,27 +11,16 @@
  */
 #include "postgres.h"
 
-#include "executor/instrument.h"
 #include "miscadmin.h"
-#include "pgstat.h"
-#include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/proc.h"
-#include "utils/guc.h"
-#include "utils/memutils.h"
 
-#include "apply/group.h"
 #include "apply/pool.h"
+#include "apply/ready.h"
 #include "node/worker.h"
 #include "support/compat.h"
-#include "support/function_owner.h"
-#include "support/owner.h"
 #include "support/settings.h"
-#include "support/wait.h"
-#include "versions/key_index.h"
-#include "versions/xid_versions.h"
 
-#define ROLE "parallel apply"
 #define IDLE_MS 2000        /* a worker without a task is dismissed after this time */
 #define START_RETRY_MS 1000 /* no worker is started for this long after one could not start */
 /* So many of max_worker_processes stay free for elections, repairs and the server's own needs. */
@@ -63,10 +52,6 @@ rp_task_advance(RpMailbox *mailbox, RpTaskState from, RpTaskState to)
 		SetLatch(other);
 	return true;
 }
-
-/*
- * In the apply worker
- */
 
 #define foreach_worker(worker) \
 	for (RpPoolWorker *worker = workers; worker < workers + lengthof(workers); worker++) \
@@ -121,7 +106,8 @@ worker_start(RpPoolWorker *worker, const RpPoolKind *kind)
 	pg_atomic_init_u64(&mailbox->committed, 0);
 	pg_atomic_init_u64(&mailbox->awaited, 0);
 	mailbox->apply_latch = MyLatch;
-	if (!rp_worker_start(MyDatabaseId, ROLE, kind->main_name, dsm_segment_handle(segment), &handle))
+	if (!rp_worker_start(MyDatabaseId, RP_POOL_ROLE, kind->main_name, dsm_segment_handle(segment),
+						 &handle))
 	{
 		dsm_detach(segment);
 		return false;
@@ -219,87 +205,4 @@ rp_pool_upkeep(void)
 		else
 			rp_apply_wake_by(due_us);
 	}
-}
-
-/*
- * In a parallel worker
- */
-
-/* Exit callback. It runs before the server aborts the transaction. */
-static void
-origin_forget(int code, Datum arg)
-{
-	rp_apply_origin_forget();
-}
-
-static RpMailbox *
-process_open(Oid dboid)
-{
-	dsm_handle handle;
-	dsm_segment *segment;
-	RpMailbox *mailbox;
-	RpNode *node;
-
-	memcpy(&handle, MyBgworkerEntry->bgw_extra, sizeof(handle));
-	if ((segment = dsm_attach(handle)) == NULL)
-		proc_exit(0);
-	mailbox = dsm_segment_address(segment);
-	mailbox->has_process = true;
-	node = rp_worker_open_helper(dboid, ROLE);
-	before_shmem_exit(origin_forget, (Datum) 0);
-	rp_commit_init(node);
-	rp_versions_attach(dboid);
-	rp_relation_maps_init();
-	rp_keyindex_init(node);
-	rp_only_c_functions = true; /* simple.c cannot foresee each call */
-	rp_owners_limit();
-	rp_owners_keep_session_user();
-	mailbox->latch = MyLatch;
-	pg_memory_barrier();
-	return mailbox;
-}
-
-static void
-task_run(RpMailbox *mailbox, void (*run)(RpMailbox *mailbox))
-{
-	int64 read_us = rp_read_time_us();
-	int64 reads = pgBufferUsage.shared_blks_read;
-
-	rp_set_relocate(&mailbox->set);
-	PG_TRY();
-	{
-		run(mailbox);
-	}
-	PG_CATCH();
-	{
-		rp_group_abort(TopMemoryContext);
-	}
-	PG_END_TRY();
-	rp_apply_origin_release();
-	mailbox->read_us = rp_read_time_us() - read_us;
-	mailbox->reads = pgBufferUsage.shared_blks_read - reads;
-	while (!rp_task_advance(mailbox, rp_task_state(mailbox), RP_TASK_NONE))
-		continue;
-	(void) pgstat_report_stat(false);
-}
-
-void
-rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox))
-{
-	RpMailbox *mailbox = process_open(DatumGetObjectId(dboid));
-	RpTaskState state;
-
-	while ((state = rp_task_state(mailbox)) != RP_TASK_DISMISSED)
-	{
-		if (ConfigReloadPending)
-		{
-			ConfigReloadPending = false;
-			ProcessConfigFile(PGC_SIGHUP);
-		}
-		if (state == RP_TASK_NONE)
-			rp_pause(IDLE_MS, RP_WAIT_PARALLEL_MAIN);
-		else
-			task_run(mailbox, run);
-	}
-	proc_exit(0);
 }

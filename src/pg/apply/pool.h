@@ -13,6 +13,8 @@
 
 #include "apply/change_set.h"
 
+#define RP_POOL_ROLE "parallel apply"
+
 /*
  * The state of a worker's task. The apply worker takes the steps with "=>", the worker the others.
  *
@@ -86,11 +88,5 @@ void rp_pool_upkeep(void);
 RpTaskState rp_task_state(RpMailbox *mailbox);
 /* Change the state if it is `from`, and wake the other process. Returns whether it was. */
 bool rp_task_advance(RpMailbox *mailbox, RpTaskState from, RpTaskState to);
-
-/*
- * The main loop of a worker: call `run` for each task, until the worker is dismissed. An ERROR
- * aborts the transaction, and ends only the task.
- */
-pg_noreturn void rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox));
 
 #endif /* RP_APPLY_POOL_H */

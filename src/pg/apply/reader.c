@@ -21,6 +21,7 @@
 #include "utils/snapmgr.h"
 
 #include "apply/pool.h"
+#include "apply/pool_worker.h"
 #include "node/worker.h"
 #include "rows/key_scan.h"
 #include "rows/values.h"
