@@ -108,8 +108,11 @@ sub write_some
 
 source_is('a', 'c', 'c');
 source_is('c', 'a', 'a');
+# Only a writes. It also passes on the batches of b, until the new link between b and c is up.
+$g->sql('a', "INSERT INTO t VALUES ($_, 'once')") foreach (11 .. 20);
+$g->sync;
+cmp_ok(received('c', 'a'), '<=', seq('a') + seq('b'), 'no batch was sent twice');
 write_some('before');
-cmp_ok(received('c', 'a'), '<=', seq('a'), 'no batch was sent twice');
 
 cut('c');
 source_is('c', 'a', 'b');

@@ -345,7 +345,8 @@ $g->sql('b', "SELECT replp2p.pause_apply('a')");
 my $before = $g->sql('a', 'SELECT clock_timestamp()');
 $g->sql('a', 'INSERT INTO parent VALUES (9001); INSERT INTO parent VALUES (9002)');
 ok($g->eventually('b', "SELECT lag_transactions = 2 FROM replp2p.stat_lag WHERE origin = 'a'"), 'two changes wait');
-is($g->sql('b', "SELECT lag > '0' AND lag <= clock_timestamp() - '$before' FROM replp2p.stat_lag WHERE origin = 'a'"), 't',
+# The lag is only an estimate until the changes are here, and includes the estimated offset of the clocks.
+ok($g->eventually('b', "SELECT lag > '0' AND lag <= clock_timestamp() - '$before' FROM replp2p.stat_lag WHERE origin = 'a'"),
 	'lag is not the age of the last applied change');
 $g->sql('b', "SELECT replp2p.resume_apply('a')");
 

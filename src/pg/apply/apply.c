@@ -380,12 +380,14 @@ backlog_serve(RpApplyOrigin *origin)
 static void
 state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
 {
-	if (node->applying->origins[slot].state == state)
+	RpOriginStatus *status = &node->applying->origins[slot];
+
+	if (status->state == state && (state == RP_APPLY_APPLYING || status->next_seq == next_seq))
 		return;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
-	node->applying->origins[slot].state = state;
-	node->applying->origins[slot].next_seq = next_seq;
-	node->applying->origins[slot].next_stamp = next_stamp;
+	status->state = state;
+	status->next_seq = next_seq;
+	status->next_stamp = next_stamp;
 	LWLockRelease(&node->applying->lock);
 }
 

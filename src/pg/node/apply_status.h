@@ -39,7 +39,7 @@ typedef struct RpBlocker
 typedef struct RpOriginStatus
 {
 	RpApplyState state;
-	uint64 next_seq; /* the next transaction to apply, as of the last change of `state` */
+	uint64 next_seq; /* the next transaction to apply; not updated while it is applying */
 	P2pStamp next_stamp;
 
 	int64 blocked_us; /* since when apply has waited for a client's lock, monotonic; or 0 */
