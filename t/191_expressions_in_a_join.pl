@@ -23,9 +23,9 @@ CREATE FUNCTION valid(int) RETURNS bool LANGUAGE sql RETURN true;
 SQL
 my $node = $g->add_cluster('b');
 $g->sql('b', sprintf("SELECT replp2p.join_group('b', '%s', '%s')", $g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()')));
-ok($g->eventually('b', q{SELECT last_error ~ 't_c_check on public.t calls m.name_of' FROM replp2p.stat_join}), 'her later cast stops the join');
+ok($g->eventually('b', q{SELECT last_error ~ 't_c_check on public.t uses function m.name_of' FROM replp2p.stat_join}), 'her later cast stops the join');
 $g->ddl_alone('a', 'DROP CAST (m.color AS text)');
-ok($g->eventually('b', q{SELECT last_error ~ 'p on public.t calls public.valid' FROM replp2p.stat_join}), 'so does her overloaded function');
+ok($g->eventually('b', q{SELECT last_error ~ 'p on public.t uses function public.valid' FROM replp2p.stat_join}), 'so does her overloaded function');
 $g->ddl_alone('a', 'DROP FUNCTION valid(int)');
 ok($g->eventually('b', 'SELECT replp2p.is_ready(true)'), 'it completes without them');
 my %calls = map { $_ => 1 } slurp_file($node->logfile) =~ /<(\w+ as \w+)>/g;

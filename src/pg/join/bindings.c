@@ -21,6 +21,7 @@ static const char unknown_sql[] =
 	"SELECT * FROM (SELECT d.xmin, " RP_BINDINGS " AND age(d.xmin) <= 0"
 	"  AND NOT (SELECT rolsuper FROM pg_roles WHERE oid = CASE refclassid"
 	"   WHEN 'pg_proc'::regclass THEN (SELECT proowner FROM pg_proc WHERE oid = refobjid)"
+	"   WHEN 'pg_type'::regclass THEN (SELECT typowner FROM pg_type WHERE oid = refobjid)"
 	"   ELSE (SELECT oprowner FROM pg_operator WHERE oid = refobjid) END) OFFSET 0)"
 	" b (xid, binding) WHERE binding <> ALL ($1)";
 
@@ -47,12 +48,12 @@ rp_join_bindings_check(List *bindings)
 	for (uint64 i = 0; i < n; i++)
 	{
 		if (TransactionIdIsCurrentTransactionId(DatumGetTransactionId(rp_column(i, 1))))
-			ereport(
-				ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
-				errmsg("%s here, but not at the sponsor", TextDatumGetCString(rp_column(i, 2))),
-				errdetail(
-					"The function, operator or cast is newer than the object that would use it."),
-				errhint("Check it. At the sponsor, rename or remove it, or create the expression "
+			ereport(ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
+					errmsg("%s here, but not at the sponsor", TextDatumGetCString(rp_column(i, 2))),
+					errdetail("The function, operator, type or cast is newer than the object that "
+							  "would use it."),
+					errhint(
+						"Check it. At the sponsor, rename or remove it, or create the expression "
 						"again so that it uses it. "
 						"The join is retried automatically."));
 	}

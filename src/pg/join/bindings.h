@@ -11,8 +11,7 @@
 
 /* Ask the sponsor which object calls which function. Returns a list of char *. */
 List *rp_join_bindings(RpJoin *join);
-/* ERROR if this transaction has added a call of an ordinary role's function that is not among
- * these. */
+/* ERROR if this transaction has added another call of an ordinary role's code than these. */
 void rp_join_bindings_check(List *bindings);
 
 #endif /* RP_JOIN_BINDINGS_H */

@@ -165,7 +165,8 @@ static const char column_orders_sql[] =
 	"SELECT n.nspname, c.relname, a.attname FROM pg_class c"
 	" JOIN pg_namespace n ON n.oid = c.relnamespace"
 	" JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-	" WHERE NOT c.relispartition AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
+	" WHERE NOT c.relispartition AND c.relpersistence <> 't'"
+	" AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
 	" ORDER BY c.oid, a.attnum";
 
 #define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
@@ -405,6 +406,23 @@ sequences_put(RpCopyAnswer *answer, const SPITupleTable *sequences, uint64 n)
 	}
 }
 
+/*
+ * Send the list of bindings. It includes temporary objects, to which any role can give a name that
+ * is not valid. The joining node would refuse that text, and does not need it.
+ */
+static void
+bindings_put(RpCopyAnswer *answer, uint64 n)
+{
+	rp_answer_put_u32(answer, 1);
+	for (uint64 i = 0; i < n; i++)
+	{
+		const char *binding = TextDatumGetCString(rp_column(i, 1));
+
+		if (text_is_valid(binding))
+			rp_answer_put_value(answer, binding);
+	}
+}
+
 /* Send the rows of a query. */
 static void
 rows_put(RpCopyAnswer *answer, const SPITupleTable *rows, uint64 n)
@@ -432,6 +450,8 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);
+	else if (copy->what == P2P_COPY_BINDINGS)
+		bindings_put(answer, n);
 	else
 		rows_put(answer, SPI_tuptable, n);
 	rp_catalog_close(&catalog);
