@@ -23,13 +23,15 @@ my @gossips = map { $g->pid($_, 'gossip') } 'b', 'c';
 $g->set($_, 'replp2p.crash_point', 'stop:gossip_after_sync') foreach 'b', 'c';
 my @clients = $g->psql('a', "INSERT INTO log VALUES (0);\n");
 $g->wait_until(sub { 2 == grep { -e $g->node($_)->data_dir . '/replp2p/stopped_at_gossip_after_sync' } 'b', 'c' }) or die 'not stopped';
-push @clients, map { $g->psql('a', "$_;\n") } 'SET synchronous_commit = off; INSERT INTO log VALUES (1)', 'SET statement_timeout = 2000; DO $$BEGIN INSERT INTO log VALUES (2); COMMIT; END$$';
+push @clients, map { $g->psql('a', "$_;\n") } 'SET synchronous_commit = off; INSERT INTO log VALUES (1)',
+  'SET statement_timeout = 2000; DO $$BEGIN INSERT INTO log VALUES (2); COMMIT; INSERT INTO log VALUES (-1); END$$';
 ok($g->eventually('a', "SELECT count(*) = 3 $waiting"), 'commits wait, whatever their settings are');
 $g->sql('a', "SELECT pg_cancel_backend(pid) $waiting; SELECT pg_terminate_backend(pid) $waiting AND query ~ '0\\)'");
 ok($g->eventually('a', "SELECT count(*) = 3 $waiting AND now() - query_start > '2.2 s'"), 'no signal and no timeout ends the wait');
 is(join(' ', $g->sql_all($rows)), '0|0 0|0 0|0', 'no node shows them');
 $g->set($_, 'replp2p.crash_point', undef) foreach 'b', 'c';
 kill 'CONT', @gossips;
+ok(!pop(@clients)->{handle}->finish, 'a procedure is canceled after its commit');
 $g->succeeded(@clients);
 $g->sync;
 is(join(' ', $g->sql_all($rows)), '0|3 0|3 0|3', 'until a majority stores them');

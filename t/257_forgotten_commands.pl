@@ -20,4 +20,15 @@ $g->eventually('a', 'SELECT last_error IS NOT NULL FROM replp2p.stat_join') or d
 like($g->sql('a', 'SELECT last_error FROM replp2p.stat_join'), qr/another schema than the sponsor/, 'it only waits for the unsent command');
 $g->sql('b', 'CREATE TABLE unsent (id int PRIMARY KEY)');
 ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'and comes back when that is repeated') or diag $g->findings('a', 'ready');
+
+# The sponsor has forgotten a command of the node. That command is not unsent.
+$g->sql('a', join '', map { "ALTER TABLE t RENAME c@{[ $_ - 1 ]} TO c$_;" } $kept + 1 .. 2 * $kept);
+$g->sync;
+$g->set('b', 'replp2p.unreachable_peers', 'a');
+$g->sql('b', "SET replp2p.ddl_lock = off; DROP TABLE unsent; DELETE FROM replp2p.schema_log WHERE command ~ 'c$kept TO'");
+$g->lose_slot('a');
+$g->set('b', 'replp2p.unreachable_peers', undef);
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ok($g->eventually('a', q{SELECT replp2p.is_ready() AND to_regclass('unsent') IS NULL}), 'it comes back with a missed command');
+is($g->sql('a', q{SELECT message FROM replp2p.conflict_history WHERE message ~ 'RENAME'}), '', 'and asks nobody to repeat an old one');
 done_testing();

@@ -10,9 +10,8 @@
  * At each => the caller has done a task:
  *
  *	  CLOSING, PAUSING	 wait until the running commits have ended, and are captured
- *	  PREPARING			 raise the sequences, empty the unlogged tables, and await the running
- * commits ENDING			 end the sessions of the tenure, and wait until their commits are
- * captured
+ *	  PREPARING			 raise the sequences, empty the unlogged tables, await the running commits
+ *	  ENDING			 end the sessions of the tenure, and wait until their commits are captured
  *
  * A commit that waits for a majority becomes visible when its session ends, or the server restarts.
  * That is why a former leader hides its tables until it knows the fate of its last commit.

@@ -35,7 +35,6 @@
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "nodes/makefuncs.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -59,6 +58,7 @@
 #include "support/pinned_name.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
+#include "support/texts.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 
@@ -67,10 +67,32 @@
 
 #define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
 
-/* SQL: a row of schema_log is of the former member, and its transaction is not in the list $1. */
+/* SQL: defines the sponsor's list of commands, from the array $1. */
+#define WITH_SENT \
+	"WITH sent AS MATERIALIZED (SELECT r.* FROM unnest($1) line," \
+	" jsonb_populate_record(NULL::replp2p.schema_log, line::jsonb) r)"
+
+/* SQL: a list with $2 commands for each quota has no room for a command r that is so old. */
+#define IS_TOO_OLD_FOR(list) \
+	"$2 <= (SELECT count(*) FROM " list " WHERE " SAME_QUOTA " AND logical_time >= " \
+															 "r.logical_time)"
+
+/* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
 #define IS_UNSENT \
-	"is_known AND author_id = node_id AND encode(author_id, 'hex') || '/' || xid" \
-	" NOT IN (SELECT string_to_table($1, ' '))"
+	"is_known AND author_id = node_id AND (author_id, xid) NOT IN (SELECT author_id, xid FROM " \
+	"sent)" \
+	" AND NOT " IS_TOO_OLD_FOR("sent")
+
+/* Return the sponsor's commands as an array of json texts. */
+static RpArg
+lines_array(const RpJoinRows *rows)
+{
+	List *lines = NIL;
+
+	for (int i = 0; i < rows->nrows; i++)
+		lines = lappend(lines, pstrdup(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)));
+	return (RpArg) {TEXTARRAYOID, rp_texts_array(lines)};
+}
 
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
@@ -84,8 +106,7 @@ line_store(const RpJoinRows *rows, int i)
 							  " WHERE CASE WHEN NOT EXISTS (SELECT FROM replp2p.schema_log"
 							  "  WHERE (author_id, author_epoch, xid, number) ="
 							  "   (r.author_id, r.author_epoch, r.xid, r.number))"
-							  " THEN $2 > (SELECT count(*) FROM replp2p.schema_log"
-							  "  WHERE " SAME_QUOTA " AND logical_time >= r.logical_time) END",
+							  " THEN NOT " IS_TOO_OLD_FOR("replp2p.schema_log") " END",
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
@@ -296,16 +317,9 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps"
 		" GROUP BY place) s"
 		" WHERE place <= cardinality($1) ORDER BY fit DESC, place DESC LIMIT 1";
-	Datum *lines = palloc_array(Datum, rows->nrows);
+	RpArg args[2] = {lines_array(rows)};
 	RpCatalog catalog;
-	RpArg args[2];
 
-	for (int i = 0; i < rows->nrows; i++)
-		lines[i] = CStringGetTextDatum(rp_join_text(rows, i, RP_LIST_CHANGE_ROW));
-	args[0] = (RpArg) {TEXTARRAYOID,
-					   PointerGetDatum(
-						   construct_array(lines, rows->nrows, TEXTOID, -1, false, TYPALIGN_INT)),
-					   false};
 	rp_catalog_open(&catalog);
 	(void) rp_catalog_run(keys_sql, SPI_OK_SELECT, args, 1);
 	args[1] = (RpArg) {JSONBOID, rp_definitions(rp_column(0, 1)), false};
@@ -332,49 +346,28 @@ state_forget(void)
  * Store the old commands again that unsent ones have pushed out of the list here. line_store() can
  * tell a forgotten command from a missed one only while the list is full.
  */
-static void
-forgotten_lines_restore(const RpJoinRows *rows, RpArg sent)
-{
-	const char *first_unsent = rp_catalog_text(
-		"SELECT coalesce(min(logical_time)::text, '') FROM replp2p.schema_log, replp2p.former_node"
-		" WHERE " IS_UNSENT,
-		&sent, 1);
+static const char restore_sql[] = WITH_SENT
+	" INSERT INTO replp2p.schema_log SELECT * FROM sent r WHERE logical_time <"
+	" (SELECT min(logical_time) FROM replp2p.schema_log r, replp2p.former_node WHERE " IS_UNSENT ")"
+	" AND " IS_TOO_OLD_FOR("replp2p.schema_log") " ON CONFLICT DO NOTHING";
 
-	for (int i = 0; i < rows->nrows && first_unsent[0] != '\0'; i++)
-	{
-		RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)),
-						rp_arg_int4(RP_KEPT_COMMANDS), rp_arg_text(first_unsent)};
-
-		(void) rp_catalog_execute(
-			"INSERT INTO replp2p.schema_log SELECT r.*"
-			" FROM jsonb_populate_record(NULL::replp2p.schema_log, $1::jsonb) r"
-			" WHERE r.logical_time < $3::bigint AND $2 <= (SELECT count(*) FROM replp2p.schema_log"
-			"  WHERE " SAME_QUOTA " AND logical_time >= r.logical_time) ON CONFLICT DO NOTHING",
-			SPI_OK_INSERT, args, lengthof(args));
-	}
-}
+static const char save_sql[] = WITH_SENT
+	", unsent AS (DELETE FROM replp2p.schema_log r USING replp2p.former_node"
+	" WHERE " IS_UNSENT " RETURNING xid, number, command)"
+	" INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, unsent)"
+	" SELECT 0, 'replaced', 'apply_remote', " UNSENT_COMMAND " || command, ''"
+	" FROM unsent ORDER BY xid, number";
 
 void
 rp_join_unsent_commands_save(RpJoin *join)
 {
 	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	StringInfo sent = makeStringInfo();
-	RpArg arg;
+	RpArg args[2] = {[1] = rp_arg_int4(RP_KEPT_COMMANDS)};
 
-	for (int i = 0; i < rows->nrows; i++)
-		appendStringInfo(sent, "%s/%s ", rp_join_text(rows, i, RP_LIST_CHANGE_AUTHOR_ID),
-						 rp_join_text(rows, i, RP_LIST_CHANGE_XID));
-	arg = rp_arg_text(sent->data);
 	rp_join_write_begin(join);
-	forgotten_lines_restore(rows, arg);
-	if (rp_catalog_execute(
-			"WITH unsent AS (DELETE FROM replp2p.schema_log USING replp2p.former_node"
-			" WHERE " IS_UNSENT " RETURNING xid, number, command)"
-			" INSERT INTO replp2p.conflict_history"
-			" (relation, conflict_type, resolution, message, unsent)"
-			" SELECT 0, 'replaced', 'apply_remote', " UNSENT_COMMAND " || command, ''"
-			" FROM unsent ORDER BY xid, number",
-			SPI_OK_INSERT, &arg, 1) > 0)
+	args[0] = lines_array(rows);
+	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
+	if (rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args)) > 0)
 		state_forget();
 	rp_join_write_commit(join);
 }

@@ -7,7 +7,7 @@
  * that wait in three ways:
  *
  *	  synchronous_commit	is raised for the transaction
- *	  SIGINT				is ignored
+ *	  SIGINT				is ignored; in a procedure, it is put off until the commit returns
  *	  SIGTERM				is put off until the commit returns, or the node has stepped down
  *
  * If the wait ends all the same, for example by a new synchronous_standby_names, the client still
@@ -21,6 +21,7 @@
 #include <signal.h>
 
 #include "access/xlog.h"
+#include "executor/spi.h"
 #include "miscadmin.h"
 #include "replication/syncrep.h"
 #include "storage/ipc.h"
@@ -45,6 +46,7 @@ static uint64 tenure;       /* of that commit, or 0 */
 static int messages_before = 0; /* client_min_messages, while that commit has raised it; else 0 */
 
 static volatile sig_atomic_t is_shielded = false;
+static volatile sig_atomic_t was_canceled = false;
 static volatile sig_atomic_t was_terminated = false;
 static struct sigaction on_cancel;
 static struct sigaction on_termination;
@@ -56,6 +58,7 @@ signal_filter(int signo, siginfo_t *info, void *context)
 
 	if (is_shielded)
 	{
+		was_canceled |= signo == SIGINT;
 		was_terminated |= signo == SIGTERM;
 		if (signo == SIGINT || !rp_session()->is_released)
 			return;
@@ -114,8 +117,7 @@ waits_unasked(void)
 		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
 }
 
-/* Count as committing, and return the gate. It waits while a tenure begins or is to end.
- */
+/* Count as committing, and return the gate. It waits while a tenure begins or is to end. */
 static RpGate
 gate_pass(void)
 {
@@ -204,7 +206,9 @@ commit_end(void)
 	rp_session()->is_committing = false;
 	if (was_terminated)
 		(void) raise(SIGTERM);
-	was_terminated = false;
+	if (was_canceled && SPI_inside_nonatomic_context())
+		(void) raise(SIGINT);
+	was_terminated = was_canceled = false;
 }
 
 void
