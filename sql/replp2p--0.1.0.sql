@@ -49,6 +49,7 @@ CREATE TABLE replp2p.membership (
 	signature bytea NOT NULL,
 	numbers bytea NOT NULL DEFAULT '',		-- changes a, g, t: sequence numbers that change owners
 	role text NOT NULL DEFAULT '',			-- change r; change e: 'rejoin' if the subject has asked for it
+	invite_hash bytea NOT NULL DEFAULT '',	-- of such an eviction: the invite with which it joins again
 	PRIMARY KEY (author_id, author_epoch, serial)
 );
 

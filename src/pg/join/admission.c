@@ -3,7 +3,7 @@
  *	  The sponsor's side of a join: checks an invite and admits the node that holds it.
  *
  *	  JOIN_CHECK  join_group() asks whether a JOIN would be granted, and whether this node can dump
- *				  its schema. Changes nothing.
+ *				  its schema. Admits nobody.
  *	  JOIN        uses up the invite, and commits the admission of the joining node as a transaction
  *				  of this node. If the same key asks again, because either node has crashed, the
  *				  answer is the same. So it is for a key that another member has admitted.
@@ -184,6 +184,7 @@ request_judge(Request *request)
 	if (probe.fault != RP_DSN_FINE)
 		return (Refusal) {P2P_ERROR_BAD_REQUEST, rp_dsn_fault_text(probe.fault)};
 
+	rp_invite_inherit(request->secret_hash);
 	/* a node without a valid invite learns nothing beyond this */
 	refusal = invite_judge(request);
 	if (refusal.code != 0)

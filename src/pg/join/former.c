@@ -21,6 +21,7 @@
 #include "node/names.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "transfer/changed_tables.h"
 #include "transfer/lists.h"
 #include "versions/xid_versions.h"
@@ -30,6 +31,9 @@
 #define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
 /* Further entries are left out. Their rows then count as unsent if they differ. */
 #define MAX_VERSIONS_SIZE (128 * 1024 * 1024)
+
+#define POSSIBLE_SPONSORS \
+	"replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 
 /* Return the encoded vector of the other origins in the tables; empty if changes are missing. */
 static RpArg
@@ -149,9 +153,8 @@ row_insert(RpNode *node, bool discards, bool is_known)
 		" ARRAY(" RP_UNCLEAR_TABLES "), ARRAY(TABLE replp2p.included_tables),"
 		" ARRAY(SELECT oidsend(relation) || key_hash FROM replp2p.displaced_rows),"
 		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers),"
-		" (SELECT coalesce(jsonb_object_agg(encode(node_id, 'hex'), dsn), '{}') FROM "
-		"replp2p.members"
-		"  WHERE slot > 0 AND status = 'admitted' AND role <> 'relay') FROM replp2p.local_node n",
+		" (SELECT coalesce(jsonb_object_agg(encode(node_id, 'hex'), dsn), '{}') "
+		"FROM " POSSIBLE_SPONSORS ") FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
 	if (!discards)
 		displaced_rows_save();
@@ -217,19 +220,23 @@ rp_former_read(void)
 }
 
 List *
-rp_former_sponsors(void)
+rp_former_sponsors(const P2pId *lost)
 {
 	MemoryContext caller = CurrentMemoryContext;
+	RpArg arg = rp_arg_bytes(lost, P2P_ID_SIZE);
 	List *sponsors = NIL;
 	RpCatalog catalog;
 	uint64 n;
 
+	if (!rp_apply_ddl)
+		return NIL; /* a sponsor can run anything as a superuser here */
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT decode(key, 'hex'), value"
-					   " FROM replp2p.local_node, replp2p.former_node, jsonb_each_text(sponsors)"
-					   " WHERE decode(key, 'hex') <> sponsor_id",
-					   SPI_OK_SELECT, NULL, 0);
+	n = rp_catalog_run(
+		"SELECT * FROM (SELECT node_id, dsn FROM " POSSIBLE_SPONSORS
+		" UNION SELECT decode(key, 'hex'), value"
+		" FROM replp2p.former_node, jsonb_each_text(sponsors)) s WHERE node_id <> $1",
+		SPI_OK_SELECT, &arg, 1);
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
 	{

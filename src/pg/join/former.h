@@ -61,9 +61,9 @@ typedef struct RpSponsor
 } RpSponsor;
 
 /*
- * Return the members that can replace the sponsor, as a list of RpSponsor *. It is empty unless
+ * Return the members that can replace a lost sponsor, as a list of RpSponsor *. It is empty unless
  * this database has been a member. Call outside of a transaction.
  */
-List *rp_former_sponsors(void);
+List *rp_former_sponsors(const P2pId *lost);
 
 #endif /* RP_JOIN_FORMER_H */

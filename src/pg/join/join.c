@@ -22,8 +22,8 @@
  * accepts the invite again, because it comes from the same key.
  *
  * If a database joins again and its sponsor is lost, another member becomes the sponsor. That
- * member must know the admission. Such a join copies all rows in one transaction, so it keeps none
- * of the first sponsor.
+ * member must know the admission, or inherit the invite (successor.c). Such a join copies all rows
+ * in one transaction, so it keeps none of the first sponsor.
  *
  * Some errors last until an operator acts (rp_join_error_lasts). wait_for_ready() reports such an
  * error when two attempts in a row have failed with it. Each call of wait_for_ready() starts the
@@ -298,7 +298,7 @@ admission_request(RpJoin *join)
 						reply.sponsor_name));
 }
 
-/* Return whether a member accepts this node without an invite of its own. */
+/* Return whether a member accepts this node in place of the sponsor. */
 static bool
 is_admitted_at(RpJoin *join, const RpSponsor *other)
 {
@@ -321,8 +321,7 @@ step_replace_sponsor(RpNode *node)
 	RpJoin *join = rp_join_begin(node);
 	ListCell *cell;
 
-	/* a sponsor can run anything as a superuser here */
-	foreach(cell, rp_apply_ddl ? rp_former_sponsors() : NIL)
+	foreach(cell, rp_former_sponsors(&join->sponsor))
 	{
 		const RpSponsor *other = lfirst(cell);
 		RpArg args[] = {rp_arg_bytes(&other->id, P2P_ID_SIZE), rp_arg_text(other->dsn)};
@@ -414,6 +413,7 @@ step_copy(RpNode *node)
 	rp_slow_code_report();
 	wait_for_capture(node);
 	rp_join_phase(node, "connecting", NULL);
+	RP_CRASH_POINT("join_before_admission");
 	rp_join_donor_open(join);
 	rp_join_phase(node, "admission", NULL);
 	admission_request(join);

@@ -25,9 +25,11 @@
 
 #include "p2p_token.h"
 
+#include "join/former.h"
 #include "join/join_group.h"
 #include "join/same_relations.h"
 #include "link/dsn.h"
+#include "link/link.h"
 #include "link/peer_call.h"
 #include "membership/setup.h"
 #include "node/at_commit.h"
@@ -160,17 +162,14 @@ answer_read(const StringInfoData *answer, const P2pInvite *invite, P2pJoinReply 
 				errhint("Use the same version of replp2p on both servers."));
 }
 
-/* Ask the sponsor whether it accepts invite and name; ERROR if not. */
-static void
-sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
-			P2pJoinReply *reply)
+/* Send JOIN_CHECK. Returns false, and may set *error, if there is no answer. */
+static bool
+sponsor_call(const RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
+			 StringInfo answer, char **error)
 {
 	uint8 *request = rp_secret_alloc(P2P_JOIN_MAX_SIZE);
-	StringInfoData answer;
 	P2pJoin *join = rp_secret_alloc(sizeof(P2pJoin));
 	P2pWriter w;
-	char *error = NULL;
-	bool answered;
 
 	memcpy(join->secret, invite->secret, sizeof(join->secret));
 	strlcpy(join->name, name, sizeof(join->name));
@@ -181,11 +180,20 @@ sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, con
 	p2p_put_join(&w, P2P_MSG_JOIN_CHECK, join);
 	if (w.overflow)
 		elog(ERROR, "a join request does not fit");
+	initStringInfo(answer);
+	return rp_peer_call(invite->dsn, me, &invite->group, &invite->sponsor, request, w.length,
+						answer, error);
+}
 
-	initStringInfo(&answer);
-	answered = rp_peer_call(invite->dsn, me, &invite->group, &invite->sponsor, request, w.length,
-							&answer, &error);
-	if (!answered)
+/* Ask the sponsor whether it accepts invite and name; ERROR if not. */
+static void
+sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
+			P2pJoinReply *reply)
+{
+	StringInfoData answer;
+	char *error = NULL;
+
+	if (!sponsor_call(me, invite, name, dsn, &answer, &error))
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 				errmsg("cannot join: could not start a session with the sponsor"),
 				errdetail_internal("%s", error != NULL ? error : "The session ended."),
@@ -222,6 +230,35 @@ rp_invite_required(const char *text, const P2pId *group, const char *name, const
 				errhint("Call replp2p.create_invite() on a member of the group to which this node "
 						"belongs."));
 	sponsor_required(invite, name, dsn, me, &reply);
+}
+
+bool
+rp_invite_redirect(char text[P2P_INVITE_TEXT_SIZE], const char *name, const char *dsn)
+{
+	P2pInvite *invite = rp_secret_alloc(sizeof(P2pInvite));
+	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
+	StringInfoData answer;
+	char *error = NULL;
+	bool is_replaced;
+	ListCell *cell;
+
+	invite_read(text, invite);
+	rp_identity_make(&invite->group, me);
+	if (sponsor_call(me, invite, name, dsn, &answer, &error) &&
+		answer.data[0] == P2P_MSG_JOIN_REPLY)
+		return true;
+	is_replaced = error != NULL && strstr(error, RP_OTHER_NODE_TEXT) != NULL;
+	foreach(cell, rp_former_sponsors(&invite->sponsor))
+	{
+		const RpSponsor *other = lfirst(cell);
+
+		invite->sponsor = other->id;
+		strlcpy(invite->dsn, other->dsn, sizeof(invite->dsn));
+		if (sponsor_call(me, invite, name, dsn, &answer, &error) &&
+			answer.data[0] == P2P_MSG_JOIN_REPLY)
+			return p2p_invite_to_text(invite, text, P2P_INVITE_TEXT_SIZE) == P2P_OK;
+	}
+	return !is_replaced;
 }
 
 /*

@@ -7,6 +7,10 @@
  * cannot both get a majority. Then one member evicts the node, and stores the hash of an invite
  * that the database has created. So it has its invite even if the answer is lost.
  *
+ * The eviction also contains that hash. If the sponsor is evicted before the invite is used, its
+ * heir accepts the invite. There is only one heir, and it has all transactions of the sponsor
+ * (core/p2p_numbers.c). So the invite still admits only once.
+ *
  * The members that have replaced each other in this way form a line. The key of an earlier member,
  * from a backup, may replace the last one, but only at an operator's call. Any other eviction, and
  * a leave, end the line: no key of it gets an invite afterwards.
@@ -110,6 +114,28 @@ rp_place_is_vacant(const uint8 key[P2P_PUBLIC_KEY_SIZE])
 	Line line = line_find(key);
 
 	return line.length > 0 && !line.is_ended && line.slot < 0;
+}
+
+void
+rp_invite_inherit(const uint8 hash[P2P_HASH_SIZE])
+{
+	RpArg arg = rp_arg_bytes(hash, P2P_HASH_SIZE);
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
+
+	/* an heir has taken the sequence numbers */
+	if (rp_catalog_run("WITH RECURSIVE holders (node_id, asked_by, is_heir) AS ("
+					   " SELECT author_id, public_key, false FROM replp2p.membership"
+					   " WHERE change = 'e' AND invite_hash = $1"
+					   " UNION SELECT author_id, asked_by, true FROM holders"
+					   " JOIN replp2p.membership ON change = 't' AND subject_id = node_id)"
+					   " SELECT asked_by FROM holders JOIN replp2p.local_node USING (node_id)"
+					   " WHERE is_heir AND $1 NOT IN (SELECT secret_hash FROM replp2p.invites)",
+					   SPI_OK_SELECT, &arg, 1) == 0)
+		return;
+	rp_column_bytes(0, 1, key, sizeof(key));
+	/* It is stored as expired, so that it lasts only while the place is vacant. */
+	if (line_find(key).length == 1)
+		rp_invite_insert(hash, GetCurrentTimestamp() - INVITE_LIFE_US, key);
 }
 
 static bool
@@ -218,7 +244,7 @@ settlement_await(RpNode *node)
 }
 
 static void
-member_evict(RpNode *node, const RpIdentity *me, int slot)
+member_evict(RpNode *node, const RpIdentity *me, int slot, const P2pRejoin *request)
 {
 	RpMembershipRow row;
 
@@ -226,6 +252,7 @@ member_evict(RpNode *node, const RpIdentity *me, int slot)
 	rp_membership_row_begin(&row, RP_MEMBERSHIP_EVICT, &node->members[slot]);
 	LWLockRelease(&node->lock);
 	strlcpy(row.role, BY_REJOIN, sizeof(row.role));
+	memcpy(row.invite_hash, request->secret_hash, P2P_HASH_SIZE);
 	rp_membership_add(node, me, &row);
 	ereport(
 		LOG,
@@ -248,7 +275,7 @@ request_grant(RpNode *node, const RpIdentity *me, const uint8 *key, const P2pRej
 	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 	refusal = request_judge(node, key, request, &slot);
 	if (refusal.code == 0 && slot >= 0)
-		member_evict(node, me, slot);
+		member_evict(node, me, slot, request);
 	if (refusal.code == 0)
 		rp_invite_insert(request->secret_hash, GetCurrentTimestamp() + INVITE_LIFE_US, key);
 	rp_catalog_close(&catalog);

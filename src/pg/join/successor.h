@@ -27,6 +27,12 @@ bool rp_member_is_awaited(const uint8 key[P2P_PUBLIC_KEY_SIZE]);
  */
 bool rp_place_is_vacant(const uint8 key[P2P_PUBLIC_KEY_SIZE]);
 
+/*
+ * Store the invite with this hash if it is an unused one of a rejoin, and this node is the heir of
+ * its sponsor. The caller holds RP_LOCK_MEMBERS. Needs an open catalog.
+ */
+void rp_invite_inherit(const uint8 hash[P2P_HASH_SIZE]);
+
 /* Append the answer to a request from a peer that has proven `key`. It need not be a member. */
 void rp_serve_rejoin(RpNode *node, const RpIdentity *me, const uint8 key[P2P_PUBLIC_KEY_SIZE],
 					 const P2pRejoin *request, StringInfo reply);

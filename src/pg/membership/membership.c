@@ -28,22 +28,8 @@
  *	  'x' release  a member       a former     its slot becomes free; its name and key stay
  *								  member
  *
- * The author signs each row, with the tag "replp2p membership 1". The signature covers
- *
- *	  16  group id
- *	   1  change
- *	  20  subject: node id, epoch
- *	  20  author: node id, epoch
- *	   8  serial
- *	   v  text name, text dsn
- *	  32  public key of the subject
- *	   8  made_at
- *	   8  frozen_seq (freeze, done and release only)
- *	 128  sequence numbers (admit, give and take only)
- *	   v  text role (role, and an eviction that the subject has asked for)
- *
- * So a row is valid only in its own group, whichever node has relayed or restored it. ONLY APPEND
- * to the changes. Registering a row a second time has no effect.
+ * The author signs each row (membership_row.c). ONLY APPEND to the changes. Registering a row a
+ * second time has no effect.
  *
  * A new dsn also travels in the signed state of its node, with the serial of its row here, and the
  * greatest serial wins (gossip/addresses.c). The row is for nodes that join later.
@@ -93,29 +79,6 @@
 #include "support/published.h"
 #include "support/own_lock.h"
 
-#define MESSAGE_SIZE \
-	(P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + P2P_DSN_SIZE + \
-	 P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
-
-/* Columns of replp2p.membership, in their order in the table. */
-enum
-{
-	COLUMN_AUTHOR_ID = 1,
-	COLUMN_AUTHOR_EPOCH,
-	COLUMN_SERIAL,
-	COLUMN_CHANGE,
-	COLUMN_SUBJECT_ID,
-	COLUMN_SUBJECT_EPOCH,
-	COLUMN_NAME,
-	COLUMN_DSN,
-	COLUMN_PUBLIC_KEY,
-	COLUMN_MADE_AT,
-	COLUMN_FROZEN_SEQ,
-	COLUMN_SIGNATURE,
-	COLUMN_NUMBERS,
-	COLUMN_ROLE
-};
-
 /* How far the clocks of honest members can be ahead, at most, when they change a role. */
 #define ROLE_AHEAD_US (USECS_PER_DAY)
 
@@ -127,54 +90,6 @@ typedef struct Here
 	/* status is creating or joining: no member can have signed for another yet */
 	bool founding;
 } Here;
-
-bool
-rp_membership_moves_numbers(RpMembershipChange change)
-{
-	return change == RP_MEMBERSHIP_ADMIT || change == RP_MEMBERSHIP_GIVE ||
-		   change == RP_MEMBERSHIP_TAKE;
-}
-
-/* Write the bytes that a row's signature covers. Return their number. */
-static size_t
-row_message(const P2pId *group, const RpMembershipRow *row, uint8 message[MESSAGE_SIZE])
-{
-	P2pWriter w;
-
-	p2p_writer_init(&w, message, MESSAGE_SIZE);
-	p2p_put_membership_start(&w, group, (uint8) row->change, &row->subject);
-	p2p_put_origin(&w, &row->author);
-	p2p_put_i64(&w, row->serial);
-	p2p_put_text_field(&w, row->name, sizeof(row->name));
-	p2p_put_text_field(&w, row->dsn, sizeof(row->dsn));
-	p2p_put_bytes(&w, row->public_key, P2P_PUBLIC_KEY_SIZE);
-	p2p_put_i64(&w, row->made_at);
-	if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DONE ||
-		row->change == RP_MEMBERSHIP_RELEASE)
-		p2p_put_i64(&w, row->frozen_seq);
-	if (rp_membership_moves_numbers(row->change))
-		p2p_put_bytes(&w, row->numbers.bytes, P2P_NUMBERS_SIZE);
-	if (row->role[0] != '\0')
-		p2p_put_text_field(&w, row->role, sizeof(row->role));
-	if (w.overflow)
-		elog(ERROR, "name or dsn of a membership row does not end");
-	return w.length;
-}
-
-/*
- * Refuse a row. The error stops the stream that contains it. The subject is named by its id,
- * because its name in the row may be anything.
- */
-static void
-row_refuse(const RpMembershipRow *row, const char *why)
-{
-	char id[P2P_ID_TEXT_SIZE];
-
-	p2p_id_to_text(&row->subject.id, id);
-	ereport(ERROR, errcode(RP_REFUSED_CHANGE), errmsg("refused a membership change of node %s", id),
-			errdetail_internal("%s", why),
-			errhint("Check whether the tables of replp2p were changed by hand on a member."));
-}
 
 /* Read the identity, group and status of this node. Needs an open catalog. */
 static void
@@ -222,8 +137,8 @@ row_check_dsn(const RpMembershipRow *row)
 	RpDsnFault fault = rp_dsn_check(row->dsn, detail);
 
 	if (fault != RP_DSN_FINE)
-		row_refuse(row, psprintf("Its dsn %s.%s%s", rp_dsn_fault_text(fault),
-								 detail[0] != '\0' ? " " : "", detail));
+		rp_membership_refuse(row, psprintf("Its dsn %s.%s%s", rp_dsn_fault_text(fault),
+										   detail[0] != '\0' ? " " : "", detail));
 }
 
 /*
@@ -233,16 +148,16 @@ row_check_dsn(const RpMembershipRow *row)
 static void
 row_verify(const Here *here, const RpMembershipRow *row)
 {
-	uint8 message[MESSAGE_SIZE];
+	uint8 message[RP_MEMBERSHIP_MESSAGE_SIZE];
 	uint8 key[P2P_PUBLIC_KEY_SIZE];
 	P2pId id;
 	bool by_itself = p2p_origin_equal(&row->author, &row->subject);
 
 	p2p_id_of_key(row->public_key, &id);
 	if (p2p_id_compare(&id, &row->subject.id) != 0)
-		row_refuse(row, "Its public key is not that of the node.");
+		rp_membership_refuse(row, "Its public key is not that of the node.");
 	if (row->frozen_seq < 0)
-		row_refuse(row, "It freezes the node at a negative number.");
+		rp_membership_refuse(row, "It freezes the node at a negative number.");
 
 	switch (row->change)
 	{
@@ -252,16 +167,16 @@ row_verify(const Here *here, const RpMembershipRow *row)
 			 * a stream
 			 */
 			if (!by_itself || !here->founding)
-				row_refuse(row, "A group is created once, by its first node.");
+				rp_membership_refuse(row, "A group is created once, by its first node.");
 			memcpy(key, row->public_key, sizeof(key));
 			break;
 		case RP_MEMBERSHIP_ADMIT:
 			if (by_itself)
-				row_refuse(row, "A node cannot admit itself.");
+				rp_membership_refuse(row, "A node cannot admit itself.");
 			if (!rp_name_is_fit(row->name))
-				row_refuse(row, "Its name cannot be a node's name.");
+				rp_membership_refuse(row, "Its name cannot be a node's name.");
 			if (!member_key(&row->author, key))
-				row_refuse(row, "Its author is not a member.");
+				rp_membership_refuse(row, "Its author is not a member.");
 			break;
 		case RP_MEMBERSHIP_EVICT:
 		case RP_MEMBERSHIP_FREEZE:
@@ -270,24 +185,24 @@ row_verify(const Here *here, const RpMembershipRow *row)
 		case RP_MEMBERSHIP_DONE:
 		case RP_MEMBERSHIP_RELEASE:
 			if (by_itself)
-				row_refuse(row, "A node cannot evict or freeze itself.");
+				rp_membership_refuse(row, "A node cannot evict or freeze itself.");
 			if (!member_key(&row->author, key))
-				row_refuse(row, "Its author is not a member.");
+				rp_membership_refuse(row, "Its author is not a member.");
 			break;
 		case RP_MEMBERSHIP_ROLE:
 			if (row->made_at > GetCurrentTimestamp() + ROLE_AHEAD_US)
-				row_refuse(row, "Its time is more than a day ahead.");
+				rp_membership_refuse(row, "Its time is more than a day ahead.");
 			if (!by_itself && strcmp(row->role, rp_role_name(RP_ROLE_RELAY)) == 0)
-				row_refuse(row, "Only the node itself may say that it is a relay.");
+				rp_membership_refuse(row, "Only the node itself may say that it is a relay.");
 			if (!member_key(&row->author, key))
-				row_refuse(row, "Its author is not a member.");
+				rp_membership_refuse(row, "Its author is not a member.");
 			break;
 		case RP_MEMBERSHIP_LEAVE:
 		case RP_MEMBERSHIP_DSN:
 			if (!by_itself)
-				row_refuse(row, "Only the node itself may publish such a change.");
+				rp_membership_refuse(row, "Only the node itself may publish such a change.");
 			if (!member_key(&row->author, key))
-				row_refuse(row, "Its author is not a member.");
+				rp_membership_refuse(row, "Its author is not a member.");
 			break;
 		default:
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -295,9 +210,9 @@ row_verify(const Here *here, const RpMembershipRow *row)
 					errhint("Update replp2p on this node. The change is then applied "
 							"automatically."));
 	}
-	if (!p2p_verify(P2P_MEMBERSHIP_TAG, message, row_message(&here->group, row, message), key,
-					row->signature))
-		row_refuse(row, "Its signature is not its author's.");
+	if (!p2p_verify(P2P_MEMBERSHIP_TAG, message, rp_membership_message(&here->group, row, message),
+					key, row->signature))
+		rp_membership_refuse(row, "Its signature is not its author's.");
 	if (row->change == RP_MEMBERSHIP_CREATE || row->change == RP_MEMBERSHIP_ADMIT ||
 		row->change == RP_MEMBERSHIP_DSN)
 		row_check_dsn(row);
@@ -309,7 +224,7 @@ rp_membership_accept(const RpMembershipRow *row, const P2pOrigin *stream)
 	const char *why = rp_published_refusal(RP_MEMBERSHIP_LOG, &row->author, row->serial, stream);
 
 	if (why != NULL)
-		row_refuse(row, why);
+		rp_membership_refuse(row, why);
 }
 
 /*
@@ -467,7 +382,7 @@ member_release(const Here *here, const RpMembershipRow *row)
 					   " WHERE node_id = $1 AND epoch = $2 AND (is_done OR slot < 0)",
 					   SPI_OK_UPDATE, args, lengthof(args)) == 0 &&
 		!rp_membership_has_left())
-		row_refuse(row, "It releases a node that this node still needs.");
+		rp_membership_refuse(row, "It releases a node that this node still needs.");
 }
 
 /* Verify one row and register its effect. Needs an open catalog. */
@@ -503,35 +418,6 @@ rp_membership_register(RpNode *node, const RpMembershipRow *row, uint64 seq)
 	row_register(row, seq);
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
-}
-
-/* Insert a signed row. Needs an open catalog. */
-static void
-row_insert(const RpMembershipRow *row)
-{
-	RpArg args[] = {
-		rp_arg_bytes(&row->author.id, P2P_ID_SIZE),
-		rp_arg_int4((int32) row->author.epoch),
-		rp_arg_int8(row->serial),
-		rp_arg_char((char) row->change),
-		rp_arg_bytes(&row->subject.id, P2P_ID_SIZE),
-		rp_arg_int4((int32) row->subject.epoch),
-		rp_arg_name(row->name),
-		rp_arg_text(row->dsn),
-		rp_arg_bytes(row->public_key, P2P_PUBLIC_KEY_SIZE),
-		rp_arg_time(row->made_at),
-		rp_arg_int8(row->frozen_seq),
-		rp_arg_bytes(row->signature, P2P_SIGNATURE_SIZE),
-		rp_arg_bytes(row->numbers.bytes,
-					 rp_membership_moves_numbers(row->change) ? P2P_NUMBERS_SIZE : 0),
-		rp_arg_text(row->role),
-	};
-
-	rp_catalog_run("INSERT INTO replp2p.membership (author_id, author_epoch, serial, change,"
-				   " subject_id, subject_epoch, node_name, dsn, public_key, made_at,"
-				   " frozen_seq, signature, numbers, role)"
-				   " VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
-				   SPI_OK_INSERT, args, lengthof(args));
 }
 
 void
@@ -570,7 +456,7 @@ rp_membership_subject_read(RpMembershipRow *row)
 void
 rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row)
 {
-	uint8 message[MESSAGE_SIZE];
+	uint8 message[RP_MEMBERSHIP_MESSAGE_SIZE];
 	RpCatalog catalog;
 
 	rp_crypto_required();
@@ -584,9 +470,9 @@ rp_membership_add(RpNode *node, const RpIdentity *identity, RpMembershipRow *row
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("there is no row in replp2p.local_node"), errhint(RP_DAMAGED_ROW_HINT));
 	row->serial = DatumGetInt64(rp_column(0, 1));
-	p2p_sign(P2P_MEMBERSHIP_TAG, message, row_message(&identity->group, row, message),
+	p2p_sign(P2P_MEMBERSHIP_TAG, message, rp_membership_message(&identity->group, row, message),
 			 identity->secret_key, row->signature);
-	row_insert(row);
+	rp_membership_insert(row);
 	row_register(row, 0);
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
@@ -657,54 +543,6 @@ rp_membership_has_left(void)
 	return has_left;
 }
 
-/* Read the column role; ERROR if this release does not know the role. */
-static void
-role_read(TupleTableSlot *slot, RpMembershipRow *row)
-{
-	char *role = TextDatumGetCString(rp_published_column(slot, COLUMN_ROLE));
-	RpRole known;
-
-	if (!rp_role_of_name(role, &known))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("unknown role of a node"),
-				errhint("Update replp2p on this node. The change is then applied automatically."));
-	strlcpy(row->role, role, sizeof(row->role));
-	pfree(role);
-}
-
-void
-rp_membership_row_read(struct TupleTableSlot *slot, RpMembershipRow *row)
-{
-	char *dsn;
-
-	if (slot->tts_tupleDescriptor->natts < COLUMN_ROLE)
-		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
-				errmsg("table replp2p.membership has unexpected columns"),
-				errhint("Only the extension may change its tables. Undo the change."));
-	memset(row, 0, sizeof(*row));
-	rp_published_bytes(slot, COLUMN_AUTHOR_ID, &row->author.id, P2P_ID_SIZE);
-	row->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, COLUMN_AUTHOR_EPOCH));
-	row->serial = DatumGetInt64(rp_published_column(slot, COLUMN_SERIAL));
-	row->change = (RpMembershipChange) DatumGetChar(rp_published_column(slot, COLUMN_CHANGE));
-	rp_published_bytes(slot, COLUMN_SUBJECT_ID, &row->subject.id, P2P_ID_SIZE);
-	row->subject.epoch = (uint32) DatumGetInt32(rp_published_column(slot, COLUMN_SUBJECT_EPOCH));
-	strlcpy(row->name, NameStr(*DatumGetName(rp_published_column(slot, COLUMN_NAME))),
-			sizeof(row->name));
-	dsn = TextDatumGetCString(rp_published_column(slot, COLUMN_DSN));
-	if (strlcpy(row->dsn, dsn, sizeof(row->dsn)) >= sizeof(row->dsn))
-		row_refuse(row, "Its dsn is too long.");
-	pfree(dsn);
-	rp_published_bytes(slot, COLUMN_PUBLIC_KEY, row->public_key, P2P_PUBLIC_KEY_SIZE);
-	row->made_at = DatumGetTimestampTz(rp_published_column(slot, COLUMN_MADE_AT));
-	row->frozen_seq = DatumGetInt64(rp_published_column(slot, COLUMN_FROZEN_SEQ));
-	rp_published_bytes(slot, COLUMN_SIGNATURE, row->signature, P2P_SIGNATURE_SIZE);
-	if (rp_membership_moves_numbers(row->change))
-		rp_published_bytes(slot, COLUMN_NUMBERS, row->numbers.bytes, P2P_NUMBERS_SIZE);
-	if (row->change == RP_MEMBERSHIP_ROLE)
-		role_read(slot, row);
-	else if (row->change == RP_MEMBERSHIP_EVICT)
-		rp_published_text(slot, COLUMN_ROLE, row->role, sizeof(row->role));
-}
-
 /* Read the stored rows that the rest of a query selects. Needs an open catalog. */
 static RpMembershipRow *
 rows_read(const char *rest, const RpArg *args, int nargs, uint64 *n)
@@ -738,7 +576,7 @@ rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, String
 		rp_arg_bytes(&me->self.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) me->self.epoch),
 	};
-	uint8 message[MESSAGE_SIZE];
+	uint8 message[RP_MEMBERSHIP_MESSAGE_SIZE];
 	RpMembershipRow *row;
 	RpCatalog catalog;
 	uint64 n;
@@ -749,7 +587,8 @@ rp_membership_freeze_write(const RpIdentity *me, const P2pOrigin *former, String
 					args, lengthof(args), &n);
 	if (n > 0)
 	{
-		appendBinaryStringInfo(out, (char *) message, (int) row_message(&me->group, row, message));
+		appendBinaryStringInfo(out, (char *) message,
+							   (int) rp_membership_message(&me->group, row, message));
 		appendBinaryStringInfo(out, (char *) row->signature, P2P_SIGNATURE_SIZE);
 	}
 	rp_catalog_close(&catalog);

@@ -208,7 +208,7 @@ rp_failover_main(Datum dboid)
 		int code = attempt();
 
 		if (code != 0 && node != NULL && age_us > OUTLIVED_US && rp_is_successor(node) &&
-			(code == RP_PLACE_IS_TAKEN || leads_elsewhere(dsn)))
+			!rp_rejoin_is_begun() && (code == RP_PLACE_IS_TAKEN || leads_elsewhere(dsn)))
 			rp_successor_set(node, false);
 		attempt_await(age_us > FAILOVER_US ? rp_dead_after_s * 1000L : FAILOVER_RETRY_MS);
 	}

@@ -201,6 +201,20 @@ need_required(const Rejoin *rejoin)
 						"group back in time, first stop all nodes that are not restored."));
 }
 
+/*
+ * Read the invite of an earlier attempt. If its sponsor has been replaced, the eviction of this
+ * node may be lost with it. So step 1 then asks the members again.
+ */
+static void
+invite_resume(Rejoin *rejoin)
+{
+	char *invite = rejoin->request.invite;
+
+	if (rp_file_read(InvalidOid, rp_invite_file(), invite, P2P_INVITE_TEXT_SIZE - 1) > 0 &&
+		!rp_invite_redirect(invite, rejoin->name, rejoin->request.dsn) && !rejoin->has_left)
+		invite[0] = '\0';
+}
+
 /* Step 1. */
 static void
 invite_get(Rejoin *rejoin)
@@ -320,7 +334,7 @@ rp_rejoin_run(const RpRejoinRequest *request)
 						"tables of the group."));
 	}
 	if (invite[0] == '\0')
-		(void) rp_file_read(InvalidOid, rp_invite_file(), invite, P2P_INVITE_TEXT_SIZE - 1);
+		invite_resume(rejoin);
 	if (rejoin->has_left && invite[0] == '\0' && !request->restores)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node has left its group, and was interrupted before it could join "
