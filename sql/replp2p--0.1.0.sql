@@ -575,7 +575,8 @@ CREATE TABLE replp2p.former_node (
 	displaced bytea[] NOT NULL,				-- table and key hash of each displaced row
 	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
 	sponsors jsonb NOT NULL,				-- id and dsn of the other members that have tables
-	successors bytea[] NOT NULL DEFAULT '{}'	-- the members as which this database has begun to join since
+	successors bytea[] NOT NULL DEFAULT '{}',	-- the members as which this database has begun to join since
+	needs_help boolean NOT NULL DEFAULT false	-- a user may have to make the schemas equal
 );
 
 -- Has a row from when a former leader begins to join again until its tables have the rows of the group.

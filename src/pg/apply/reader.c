@@ -150,18 +150,30 @@ change_read(Table *table, RpSetChange *change)
 	}
 }
 
+/* Lock a table, and return its map. NULL: it is missing, or locked. */
+static RpRelationMap *
+map_lock(const P2pRelation *described)
+{
+	Oid relid = rp_relation_map_for_reading(described, NULL, CurrentMemoryContext)->relid;
+	RpRelationMap *map;
+
+	if (!OidIsValid(relid) || !ConditionalLockRelationOid(relid, AccessShareLock))
+		return NULL;
+	/* the table may have changed before the lock */
+	map = rp_relation_map_for_reading(described, NULL, CurrentMemoryContext);
+	return map->relid == relid && !map->stale ? map : NULL;
+}
+
 /* Read the pages for the changes of one table of a set. */
 static void
 table_read(RpChangeSet *set, int number)
 {
-	RpRelationMap *map =
-		rp_relation_map_for_reading(&set->tables[number].described, NULL, CurrentMemoryContext);
+	RpRelationMap *map = map_lock(&set->tables[number].described);
 	Table table = {map};
 	RpOwner before;
 	ListCell *cell;
 
-	if (!OidIsValid(map->relid) || !ConditionalLockRelationOid(map->relid, AccessShareLock) ||
-		map->stale || map->converts || (map->owner_differs && !rp_allow_different_owners))
+	if (map == NULL || map->converts || (map->owner_differs && !rp_allow_different_owners))
 		return;
 	table.rel = table_open(map->relid, NoLock);
 	table.row = MakeSingleTupleTableSlot(map->desc, &TTSOpsVirtual);

@@ -21,12 +21,12 @@
 #include "executor/executor.h"
 #include "executor/instrument.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 
 #include "guard/delay.h"
 #include "leader/statement.h"
 #include "node/flow_state.h"
-#include "rows/excluded.h"
-#include "rows/replicated.h"
+#include "rows/tables.h"
 #include "schema/command.h"
 #include "schema/lock.h"
 #include "support/blocking.h"
@@ -50,11 +50,12 @@ flow_ahead(void)
 	return rp_owner_is_catalog() ? NULL : node->flow;
 }
 
+/* Return whether a write may reach other nodes. An unlogged parent can have logged children. */
 static bool
 is_replicated(Oid relid)
 {
-	return OidIsValid(relid) && rp_table_refusal(relid, rp_system_relation) == NULL &&
-		   rp_table_refusal(relid, rp_never_replicated) == NULL && !rp_table_is_excluded(relid);
+	return rp_table_is_replicated(relid) || (get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE &&
+											 get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED);
 }
 
 /* Sleep until the ticket is due, or something else ends the wait. */

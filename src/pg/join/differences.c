@@ -210,12 +210,13 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 {
 	char *before = rp_join_schema(join, P2P_COPY_PRE_DATA);
 	const char *difference = schema_difference(join, before, after);
+	bool was_different;
 
 	if (difference == NULL && rp_join_roles_are_reused(join))
 		difference = "The group has given the name of a role to another role.";
-	rp_join_replay(join, difference);
+	was_different = rp_join_replay(join, difference);
 	rp_join_roles(join);
-	if (difference != NULL)
+	if (was_different)
 	{
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);

@@ -7,6 +7,9 @@
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
  * in the same order. Each runs as the local role with the name of its original role.
  *
+ * pg_dump does not show the result of each command. So they also run if the schemas look equal,
+ * unless a user may have made them so.
+ *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
  * and a user needs the roles and objects that the command has found.
  *
@@ -75,7 +78,7 @@
 /* SQL: a list with $2 commands for each quota has no room for a command r that is so old. */
 #define IS_TOO_OLD_FOR(list) \
 	"$2 <= (SELECT count(*) FROM " list " WHERE " SAME_QUOTA " AND logical_time >= " \
-															 "r.logical_time)"
+	"r.logical_time)"
 
 /* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
 #define IS_UNSENT \
@@ -342,6 +345,15 @@ state_forget(void)
 							  0);
 }
 
+/* Record that the list here no longer says which schema this database has. */
+static void
+help_expect(void)
+{
+	state_forget();
+	(void) rp_catalog_execute("UPDATE replp2p.former_node SET needs_help = true", SPI_OK_UPDATE,
+							  NULL, 0);
+}
+
 /*
  * Store the old commands again that unsent ones have pushed out of the list here. line_store() can
  * tell a forgotten command from a missed one only while the list is full.
@@ -368,7 +380,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
 	if (rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args)) > 0)
-		state_forget();
+		help_expect();
 	rp_join_write_commit(join);
 }
 
@@ -421,7 +433,28 @@ lines_take(RpJoin *join, int *ndoubtful)
 	return lines;
 }
 
-void
+/* Return whether the missed commands prove that the schema is different. */
+static bool
+is_behind(const List *lines)
+{
+	const ListCell *cell;
+
+	foreach(cell, lines)
+	{
+		const RpSchemaLine *line = lfirst(cell);
+		Node *statement = line->raw->stmt;
+
+		/* the join copies all sequences */
+		if (!rp_command_is_about_roles(statement) && !IsA(statement, RefreshMatViewStmt) &&
+			!rp_schema_line_raises_sequence(line))
+			return rp_catalog_execute(
+					   "SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
+					   SPI_OK_SELECT, NULL, 0) > 0;
+	}
+	return false;
+}
+
+bool
 rp_join_replay(RpJoin *join, const char *difference)
 {
 	ListCell *cell;
@@ -432,7 +465,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	int n = 0;
 
 	if (difference == NULL && !rp_apply_ddl)
-		return;
+		return false;
 	rp_join_write_begin(join);
 	if (difference != NULL)
 		state_forget();
@@ -441,6 +474,11 @@ rp_join_replay(RpJoin *join, const char *difference)
 	MemoryContextSwitchTo(join->memory);
 	rights = rp_join_rights();
 	lines = lines_take(join, &ndoubtful);
+	if (difference == NULL && is_behind(lines))
+	{
+		difference = "The command is not in replp2p.schema_log here.";
+		state_forget();
+	}
 	foreach(cell, lines)
 	{
 		RpSchemaLine *line = lfirst(cell);
@@ -462,6 +500,8 @@ rp_join_replay(RpJoin *join, const char *difference)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
 		{
+			if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
+				help_expect();
 			lines_commit(join, lines, foreach_current_index(cell), rights);
 			failure_report(line, error, difference);
 		}
@@ -471,4 +511,5 @@ rp_join_replay(RpJoin *join, const char *difference)
 	lines_commit(join, lines, list_length(lines), rights);
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
+	return difference != NULL;
 }

@@ -9,9 +9,9 @@
 
 /*
  * Run the schema changes of the group that this database has missed. difference is a sentence that
- * says why, for errors. With NULL, the schema is right, and only role commands and REFRESH count.
+ * says why, for errors. NULL: the dumps are equal. Returns whether the schema was different.
  */
-void rp_join_replay(RpJoin *join, const char *difference);
+bool rp_join_replay(RpJoin *join, const char *difference);
 
 #define RP_OTHER_SCHEMA_HINT \
 	"If replp2p.conflicts lists commands that the group lacks, run them on the sponsor. " \

@@ -37,6 +37,7 @@
 #include "rows/key_scan.h"
 #include "rows/replica_identity.h"
 #include "rows/row_hash.h"
+#include "rows/tables.h"
 #include "rows/values.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -472,7 +473,8 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 	LockRelationOid(relid, AccessExclusiveLock); /* the next line locks only the children */
 	foreach(cell, find_all_inheritors(relid, AccessExclusiveLock, NULL))
 	{
-		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION)
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_RELATION ||
+			!rp_table_is_replicated(lfirst_oid(cell)))
 			continue;
 		unsent.open =
 			unsent.since.base->former.discards ? NULL : rp_displaced_open_any(lfirst_oid(cell));

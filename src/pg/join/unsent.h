@@ -29,8 +29,8 @@ void rp_unsent_decide(const RpBase *base, bool may_publish);
 	"unsent IS NOT NULL AND id > (SELECT last_conflict FROM replp2p.local_node)"
 
 /*
- * Delete all rows of a table and its partitions, and keep clients out of them. Rows that may exist
- * on no other node are saved in the conflict history. In a write.
+ * Delete all replicated rows of a table and its partitions, and keep clients out of them. Rows that
+ * may exist on no other node are saved in the conflict history. In a write.
  */
 void rp_join_table_empty(RpJoin *join, Oid relid);
 

@@ -553,7 +553,7 @@ rows_read(const char *rest, const RpArg *args, int nargs, uint64 *n)
 	*n = rp_catalog_run(
 		psprintf("SELECT author_id, author_epoch, serial, change, subject_id,"
 				 " subject_epoch, node_name, dsn, public_key, made_at, frozen_seq, signature,"
-				 " numbers, role FROM replp2p.membership %s",
+				 " numbers, role, invite_hash FROM replp2p.membership %s",
 				 rest),
 		SPI_OK_SELECT, args, nargs);
 	rows = palloc_extended(*n * sizeof(RpMembershipRow) + 1, MCXT_ALLOC_HUGE);

@@ -14,6 +14,7 @@
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
+#include "parser/scanner.h"
 
 #include "transfer/dump_order.h"
 
@@ -51,10 +52,7 @@ privileges_compare(const ListCell *a, const ListCell *b)
 	return order != 0 ? order : strcmp(first->line, second->line);
 }
 
-/*
- * Return the text of an object, with its privileges sorted. Modifies `object`. A comment can
- * imitate such an object, so no part of it may be repeated in the result.
- */
+/* Return the text of an object, with its privileges sorted. Modifies `object`. */
 static char *
 object_text(char *object, const char *method)
 {
@@ -104,6 +102,38 @@ texts_compare(const ListCell *a, const ListCell *b)
 	return strcmp(lfirst(a), lfirst(b));
 }
 
+/*
+ * Return a script in which each line that continues a string or a quoted name begins with "|". So
+ * no text of a user can look like a line of pg_dump.
+ */
+static char *
+continuations_mark(const char *script)
+{
+	StringInfo marked = makeStringInfo();
+	core_yy_extra_type extra;
+	core_yyscan_t scanner = scanner_init(script, &extra, &ScanKeywords, ScanKeywordTokens);
+	core_YYSTYPE value;
+	int copied = 0;
+	int at;
+
+	while (core_yylex(&value, &at, scanner) != 0)
+	{
+		CHECK_FOR_INTERRUPTS();
+		/* the scanner ends the present token with a zero byte */
+		for (; extra.scanbuf[at] != '\0'; at++)
+		{
+			if (script[at] != '\n')
+				continue;
+			appendBinaryStringInfo(marked, script + copied, at + 1 - copied);
+			appendStringInfoChar(marked, '|');
+			copied = at + 1;
+		}
+	}
+	scanner_finish(scanner);
+	appendStringInfoString(marked, script + copied);
+	return marked->data;
+}
+
 char *
 rp_dump_sorted(const char *script)
 {
@@ -114,7 +144,7 @@ rp_dump_sorted(const char *script)
 	List *objects = NIL;
 	ListCell *cell;
 
-	for (const char *line = script;; line += line[0] == '\n')
+	for (const char *line = continuations_mark(script);; line += line[0] == '\n')
 	{
 		int length = (int) strcspn(line, "\n");
 
