@@ -138,7 +138,7 @@ sub lose_logs
 my $nothing = sub { };
 foreach my $case (
 	[ 'without these logs', \&back_up, \&lose_logs, 'SELECT', qr/comparing all tables/ ],
-	[ 'with a table that was made anew since', \&back_up, $nothing, 'SELECT', qr/comparing all tables/ ],
+	[ 'with a table that was made anew since', \&back_up, $nothing, 'SELECT', qr/reading all rows of table "public.anew"/ ],
 	[ 'from pg_basebackup', \&back_up_online, $nothing, 'SELECT', qr/the group has made \d+ changes/ ],
 	[ 'with excluded tables', \&back_up, $nothing, q{SELECT replp2p.include_table('same')}, qr/1 rows of table "public.same" were different/ ],
 	[ 'with rows from before a table was included', \&back_up, $nothing, 'SELECT', qr/1 rows of table "public.same" were different/ ])
