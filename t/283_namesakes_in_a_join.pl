@@ -10,6 +10,11 @@ my %cases = (
 ALTER TABLE t ADD CHECK (norm(x) <> '');
 SET ROLE mallory; CREATE DOMAIN norm AS text CHECK ($theft);
 SQL
+	range => <<'SQL',
+CREATE FUNCTION norm(anyelement, anyelement) RETURNS text LANGUAGE sql AS 'SELECT $1::text WHERE $1 = $2';
+CREATE POLICY p ON t USING (norm(x, x) IS NOT NULL);
+SET ROLE mallory; CREATE TYPE norm AS RANGE (subtype = text);
+SQL
 	namesake => <<"SQL");
 CREATE INDEX t_norm ON t (norm(x));
 SET ROLE mallory;

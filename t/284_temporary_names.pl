@@ -23,4 +23,22 @@ for my $case (qw(plain binding child))
 	$session->quit;
 	$g->ready($case);
 }
+
+my $session = $g->node('a')->background_psql('postgres');
+$session->query_safe(<<'SQL');
+SET SESSION AUTHORIZATION nobody;
+DO $$DECLARE
+	type text := 'pg_temp.' || quote_ident(repeat('"', 60));
+	calls text := (SELECT string_agg('pg_temp.f' || i || '()', ',') FROM generate_series(1, 300) i);
+BEGIN
+	EXECUTE format('CREATE DOMAIN %s AS int', type);
+	FOR i IN 1..300 LOOP EXECUTE format('CREATE FUNCTION pg_temp.f%s() RETURNS int RETURN 1', i); END LOOP;
+	FOR i IN 1..300 LOOP
+		EXECUTE format('CREATE FUNCTION pg_temp.g%s(%s int) RETURNS int[] RETURN ARRAY[%s]', i, repeat(type || ',', 99), calls);
+	END LOOP;
+END$$;
+SQL
+$g->add_cluster('many');
+ok(eval { $g->join('many', 'a'); 1 }, 'nor do temporary functions with 90,000 calls') or diag $@;
+$g->node('a')->stop('immediate');
 done_testing();

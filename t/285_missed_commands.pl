@@ -15,13 +15,13 @@ DO $$BEGIN EXECUTE format('COMMENT ON TABLE secret IS %L', E'\nSET default_table
 SQL
 is($g->sql('b', q{SELECT length(obj_description('secret'::regclass)) > 200000}), 't', 'a comment that imitates pg_dump stops no join');
 
-# Run commands on b, and let a begin to join again without them.
+# Run commands on b, and let a begin to join again without them. It may have an unsent one.
 sub miss
 {
 	$g->sync;
 	$g->sql('a', 'SELECT replp2p.pause_apply()');
 	$g->sql('b', $_[0]);
-	$g->lose_slot('a');
+	$g->lose_slot('a', $_[1] // ());
 	$g->sql('a', 'SELECT replp2p.rejoin()');
 }
 
@@ -32,6 +32,11 @@ is($g->sql('a', <<'SQL'), 'f|f', 'rights are gone that no dump shows');
 SELECT has_table_privilege('mallory', 'information_schema._pg_user_mappings', 'SELECT'), prosecdef
 FROM pg_proc WHERE proname = 'pg_buffercache_pages'
 SQL
+
+$g->ddl('GRANT SELECT ON information_schema._pg_user_mappings TO mallory');
+miss('REVOKE SELECT ON information_schema._pg_user_mappings FROM mallory', q{SET ROLE mallory; ALTER ROLE mallory SET work_mem = '5MB'});
+$g->ready('a');
+is($g->sql('a', q{SELECT has_table_privilege('mallory', 'information_schema._pg_user_mappings', 'SELECT')}), 'f', 'also after an unsent command');
 
 $g->sql_all(q{SELECT replp2p.exclude_table('audit')});
 $g->sql('a', 'INSERT INTO events VALUES (1, -1), (2, 1), (3, 1)');

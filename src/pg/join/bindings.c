@@ -17,13 +17,7 @@
 #include "support/texts.h"
 #include "transfer/lists.h"
 
-static const char unknown_sql[] =
-	"SELECT * FROM (SELECT d.xmin, " RP_BINDINGS " AND age(d.xmin) <= 0"
-	"  AND NOT (SELECT rolsuper FROM pg_roles WHERE oid = CASE refclassid"
-	"   WHEN 'pg_proc'::regclass THEN (SELECT proowner FROM pg_proc WHERE oid = refobjid)"
-	"   WHEN 'pg_type'::regclass THEN (SELECT typowner FROM pg_type WHERE oid = refobjid)"
-	"   ELSE (SELECT oprowner FROM pg_operator WHERE oid = refobjid) END) OFFSET 0)"
-	" b (xid, binding) WHERE binding <> ALL ($1)";
+#define UNKNOWN_SQL "SELECT xid, b FROM (%s) b WHERE age(xid) <= 0 AND hash <> ALL ($1)"
 
 List *
 rp_join_bindings(RpJoin *join)
@@ -44,7 +38,7 @@ rp_join_bindings_check(List *bindings)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(unknown_sql, SPI_OK_SELECT, &known, 1);
+	n = rp_catalog_run(psprintf(UNKNOWN_SQL, rp_copy_bindings), SPI_OK_SELECT, &known, 1);
 	for (uint64 i = 0; i < n; i++)
 	{
 		if (TransactionIdIsCurrentTransactionId(DatumGetTransactionId(rp_column(i, 1))))

@@ -11,7 +11,7 @@
 
 /* Ask the sponsor which object calls which function. Returns a list of char *. */
 List *rp_join_bindings(RpJoin *join);
-/* ERROR if this transaction has added another call of an ordinary role's code than these. */
+/* ERROR if this transaction has added a call that is not among these. */
 void rp_join_bindings_check(List *bindings);
 
 #endif /* RP_JOIN_BINDINGS_H */

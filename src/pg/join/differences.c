@@ -66,7 +66,7 @@
 #include "transfer/slow_code.h"
 
 /* The comment of pg_dump before the privileges on our schema. */
-#define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA ";"
+#define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA "; Type: ACL; "
 
 /* Rows that are requested at a time. */
 #define BATCH_KEYS 2000
@@ -81,14 +81,15 @@ may_differ(const char *line, size_t length)
 {
 	const char *header = pnstrdup(line, length);
 	const char *type = strstr(header, "; Type: ");
+	const char *owner = strstr(header, "; Owner: ");
 
 	/* a name can contain the same words */
-	if (type == NULL || strstr(type + 1, "; Type: ") != NULL)
+	if (type == NULL || owner == NULL || strstr(type + 1, "; Type: ") != NULL ||
+		strstr(owner + 1, "; Owner: ") != NULL)
 		return false;
 	return strstr(type, "; Type: MATERIALIZED VIEW DATA; ") != NULL ||
-		   (strstr(type, "; Type: ACL; ") != NULL &&
-			(strstr(type, "; Schema: " RP_SCHEMA "; ") != NULL ||
-			 strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0));
+		   strstr(type, "; Type: ACL; Schema: " RP_SCHEMA "; Owner: ") != NULL ||
+		   strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0;
 }
 
 /*

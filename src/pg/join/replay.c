@@ -7,8 +7,8 @@
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
  * in the same order. Each runs as the local role with the name of its original role.
  *
- * pg_dump does not show the result of each command. So they also run if the schemas look equal,
- * unless a user may have made them so.
+ * pg_dump does not show the result of each command. So they also run if the schemas look equal. If
+ * a user may have made them so, only those run that set rights.
  *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
  * and a user needs the roles and objects that the command has found.
@@ -267,7 +267,8 @@ failure_report(const RpSchemaLine *line, ErrorData *error, const char *differenc
 	error->detail =
 		psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
 				 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-				 line->command, difference);
+				 line->command,
+				 difference != NULL ? difference : "It is not in replp2p.schema_log here.");
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
 		error->hint = "End the transactions that use the table. The join then continues.";
 	else if (error->hint == NULL)
@@ -433,25 +434,64 @@ lines_take(RpJoin *join, int *ndoubtful)
 	return lines;
 }
 
-/* Return whether the missed commands prove that the schema is different. */
-static bool
-is_behind(const List *lines)
+/* Which missed commands run. Each level includes the earlier ones. */
+typedef enum Scope
 {
+	SCOPE_CONTENTS, /* roles, and the rows of materialized views */
+	SCOPE_RIGHTS,   /* commands that can take a right away, and do no harm if they run twice */
+	SCOPE_ALL
+} Scope;
+
+static Scope
+line_scope(const RpSchemaLine *line)
+{
+	if (rp_command_is_about_roles(line->raw->stmt))
+		return SCOPE_CONTENTS;
+	switch (nodeTag(line->raw->stmt))
+	{
+		case T_RefreshMatViewStmt:
+			return SCOPE_CONTENTS;
+		case T_GrantStmt:
+		case T_AlterOwnerStmt:
+		case T_AlterFunctionStmt:
+		case T_AlterPolicyStmt:
+		case T_AlterExtensionStmt:
+			return SCOPE_RIGHTS;
+		default:
+			return SCOPE_ALL;
+	}
+}
+
+/* Return which of these commands must run although the dumps are equal. */
+static Scope
+equal_scope(const List *lines)
+{
+	bool is_behind = false;
 	const ListCell *cell;
 
+	/* the join copies all sequences */
 	foreach(cell, lines)
-	{
-		const RpSchemaLine *line = lfirst(cell);
-		Node *statement = line->raw->stmt;
+		is_behind |= line_scope(lfirst(cell)) > SCOPE_CONTENTS &&
+					 !rp_schema_line_raises_sequence(lfirst(cell));
+	if (!is_behind || !rp_catalog_has_row("former_node"))
+		return SCOPE_CONTENTS;
+	return rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
+							  SPI_OK_SELECT, NULL, 0) > 0
+			   ? SCOPE_ALL
+			   : SCOPE_RIGHTS;
+}
 
-		/* the join copies all sequences */
-		if (!rp_command_is_about_roles(statement) && !IsA(statement, RefreshMatViewStmt) &&
-			!rp_schema_line_raises_sequence(line))
-			return rp_catalog_execute(
-					   "SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
-					   SPI_OK_SELECT, NULL, 0) > 0;
-	}
-	return false;
+/* Return whether a missed command must run. Call this once for each. */
+static bool
+line_is_due(const RpSchemaLine *line, Scope scope)
+{
+	if (repetition_take(line) && line_scope(line) > SCOPE_CONTENTS)
+		return false;
+	if (line_scope(line) > scope && scope == SCOPE_RIGHTS)
+		ereport(LOG, errmsg("skipping a schema change of the group, because the schemas are equal"),
+				errdetail("The command is: %s", line->command));
+	return line_scope(line) <= scope &&
+		   (rp_replicate_roles || !rp_command_is_about_roles(line->raw->stmt));
 }
 
 bool
@@ -461,6 +501,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	List *lines;
 	ErrorData *error;
 	const char *rights;
+	Scope scope;
 	int ndoubtful;
 	int n = 0;
 
@@ -474,29 +515,23 @@ rp_join_replay(RpJoin *join, const char *difference)
 	MemoryContextSwitchTo(join->memory);
 	rights = rp_join_rights();
 	lines = lines_take(join, &ndoubtful);
-	if (difference == NULL && is_behind(lines))
-	{
-		difference = "The command is not in replp2p.schema_log here.";
+	scope = difference != NULL ? SCOPE_ALL : equal_scope(lines);
+	if (scope > SCOPE_CONTENTS)
 		state_forget();
-	}
 	foreach(cell, lines)
 	{
 		RpSchemaLine *line = lfirst(cell);
-		bool is_about_roles = rp_command_is_about_roles(line->raw->stmt);
-		bool is_refresh = IsA(line->raw->stmt, RefreshMatViewStmt);
 
-		if (repetition_take(line) && !is_about_roles && !is_refresh)
+		if (!line_is_due(line, scope))
 			continue;
-		if (is_about_roles ? !rp_replicate_roles : difference == NULL && !is_refresh)
-			continue;
-		if (!is_refresh && !is_about_roles)
+		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();
 		/*
 		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
 		 * tables must not stop the join; if its command matters, the schemas remain different.
 		 */
 		if (foreach_current_index(cell) < ndoubtful || line->share != RP_SHARE_TABLES ||
-			is_about_roles || difference == NULL)
+			rp_command_is_about_roles(line->raw->stmt) || scope < SCOPE_ALL)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
 		{
@@ -511,5 +546,5 @@ rp_join_replay(RpJoin *join, const char *difference)
 	lines_commit(join, lines, list_length(lines), rights);
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
-	return difference != NULL;
+	return scope > SCOPE_CONTENTS;
 }

@@ -169,6 +169,33 @@ static const char column_orders_sql[] =
 	" AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
 	" ORDER BY c.oid, a.attnum";
 
+/*
+ * A type counts if another role's function has its name: the parser can take a call for a cast.
+ * Extensions can have another version on the joining node. So their own calls do not count, and
+ * calls of them count only if an ordinary role has installed them.
+ */
+const char *const rp_copy_bindings =
+	"WITH uncopied AS (SELECT classid, objid, deptype, refobjid FROM pg_depend WHERE deptype = 'e'"
+	"  OR refclassid = 'pg_namespace'::regclass"
+	"   AND refobjid IN (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_')),"
+	" calls AS MATERIALIZED (SELECT d.*, d.xmin AS xid FROM pg_depend d"
+	"  WHERE refobjid >= 16384 AND deptype = 'n'"
+	"  AND (refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)"
+	"   OR refclassid = 'pg_type'::regclass AND refobjid IN (SELECT t.oid FROM pg_type t"
+	"    JOIN pg_proc ON (proname, pronamespace) = (typname, typnamespace)"
+	"    WHERE proowner <> typowner AND prorettype <> t.oid))"
+	"  AND classid NOT IN ('pg_amop'::regclass, 'pg_amproc'::regclass)"
+	"  AND NOT EXISTS (SELECT FROM uncopied u WHERE (u.classid, u.objid) = (d.classid, d.objid))"
+	"  AND NOT EXISTS (SELECT FROM uncopied u"
+	"   WHERE (u.classid, u.objid) = (d.refclassid, d.refobjid) AND (u.deptype <> 'e'"
+	"    OR u.refobjid IN (SELECT x.oid FROM pg_extension x"
+	"     JOIN pg_roles a ON a.oid = extowner WHERE rolsuper))))"
+	/* convert_to() would fail on an invalid name, which a temporary table can have */
+	" SELECT encode(sha256(decode(replace(b, '\\', '\\\\'), 'escape')), 'base64') AS hash, b, xid"
+	" FROM calls, pg_identify_object(classid, objid, 0) o,"
+	" pg_identify_object(refclassid, refobjid, 0) r,"
+	" format('%s %s uses %s %s', o.type, o.identity, r.type, r.identity) b";
+
 #define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
 
 /* The settings of this database and of its adopted roles, as "name=value" in the column pair. */
@@ -342,7 +369,7 @@ list_sql(P2pCopyWhat what)
 				"a.oid") " FROM pg_authid a WHERE oid IN (SELECT refobjid"
 						 " FROM pg_shdepend WHERE deptype = 'o' AND dbid = " RP_THIS_DATABASE ")";
 		case P2P_COPY_BINDINGS:
-			return "SELECT " RP_BINDINGS;
+			return psprintf("SELECT hash FROM (%s) b", rp_copy_bindings);
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}
@@ -406,23 +433,6 @@ sequences_put(RpCopyAnswer *answer, const SPITupleTable *sequences, uint64 n)
 	}
 }
 
-/*
- * Send the list of bindings. It includes temporary objects, to which any role can give a name that
- * is not valid. The joining node would refuse that text, and does not need it.
- */
-static void
-bindings_put(RpCopyAnswer *answer, uint64 n)
-{
-	rp_answer_put_u32(answer, 1);
-	for (uint64 i = 0; i < n; i++)
-	{
-		const char *binding = TextDatumGetCString(rp_column(i, 1));
-
-		if (text_is_valid(binding))
-			rp_answer_put_value(answer, binding);
-	}
-}
-
 /* Send the rows of a query. */
 static void
 rows_put(RpCopyAnswer *answer, const SPITupleTable *rows, uint64 n)
@@ -450,8 +460,6 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);
-	else if (copy->what == P2P_COPY_BINDINGS)
-		bindings_put(answer, n);
 	else
 		rows_put(answer, SPI_tuptable, n);
 	rp_catalog_close(&catalog);

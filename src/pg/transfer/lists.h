@@ -53,17 +53,9 @@ bool rp_copy_special_table(const char *schema, const char *table, Oid *relid, ch
 Oid rp_copy_materialized_view(const char *schema, const char *name);
 
 /*
- * SQL after SELECT: a text for each row d of pg_depend that leads to a user's function or operator.
- * A type counts if another role's function has its name: the parser can take a call for a cast.
+ * A query for the calls of users' functions and operators. Columns: a hash of the next column, a
+ * sentence that names both objects, and the xid that has created the call.
  */
-#define RP_BINDINGS \
-	"format('%s %s uses %s %s', o.type, o.identity, r.type, r.identity) FROM pg_depend d," \
-	" pg_identify_object(classid, objid, 0) o, pg_identify_object(refclassid, refobjid, 0) r" \
-	" WHERE refobjid >= 16384 AND (refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)" \
-	"  OR refclassid = 'pg_type'::regclass AND refobjid IN (SELECT t.oid FROM pg_type t" \
-	"   JOIN pg_proc ON (proname, pronamespace) = (typname, typnamespace)" \
-	"   WHERE proowner <> typowner))" \
-	" AND deptype = 'n' AND NOT EXISTS (SELECT FROM pg_depend e" \
-	"  WHERE (e.classid, e.objid, e.deptype) = (d.refclassid, d.refobjid, 'e'))"
+extern const char *const rp_copy_bindings;
 
 #endif /* RP_TRANSFER_LISTS_H */
