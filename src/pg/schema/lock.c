@@ -390,6 +390,10 @@ lock_enter(RpNode *node, const Other *others, int nothers)
 static void
 changes_await(RpNode *node, const Other *other, int64 deadline_us)
 {
+	/* as a leader, it has changed the schema without the lock */
+	uint64 led_seq =
+		p2p_vector_get(&rp_outcome(node)->record.history.cuts, &node->members[other->slot].origin);
+
 	Assert(locked == node && !other->unreachable);
 	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	for (;;)
@@ -399,7 +403,7 @@ changes_await(RpNode *node, const Other *other, int64 deadline_us)
 
 		LWLockAcquire(&node->schema->lock, LW_SHARED);
 		applied = rp_origin_progress(node, other->slot).applied_seq >=
-				  node->schema->known_seqs[other->slot];
+				  Max(led_seq, node->schema->known_seqs[other->slot]);
 		LWLockRelease(&node->schema->lock);
 		if (applied)
 			break;

@@ -20,6 +20,8 @@ sub fault
 	my ($self, $group) = @_;
 	my $leader = $group->next_leader or return undef;
 
+	# while the mode is switched off, this would be a second writer
+	return undef if ($group->only_writer // $leader->name) ne $leader->name;
 	return Torture::Cluster::locked(sub {
 		my $session = eval { migration_begin($leader) } or return undef;
 
