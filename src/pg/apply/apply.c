@@ -29,6 +29,8 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "p2p_pace.h"
+
 #include "apply/backlog.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -63,7 +65,9 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/settings.h"
 #include "support/time_limit.h"
+#include "support/wait.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -71,6 +75,7 @@
 #define TURN_TRANSACTIONS 100 /* of one origin, before the others get their turn */
 #define RETRY_FIRST_MS 100
 #define RETRY_LAST_MS 30000
+#define GATHER_MS 4 /* see transactions_gather() */
 #define IDLE_WAIT_MS 10000
 /* Delay before apply retries a transaction that a client's lock has blocked. */
 #define BLOCKED_RETRY_MS 20
@@ -91,6 +96,7 @@ static RpNode *node;                /* the node that this worker serves */
 static MemoryContext turn_context;  /* reset after each turn of an origin */
 static uint64 known_generation = 0; /* generation of the catalog when members were last read */
 static XLogRecPtr last_commit = InvalidXLogRecPtr; /* not published to capture yet */
+static P2pPace pace;                               /* of the applied transactions */
 static RpCommit commit;                            /* the current local transaction */
 
 /* By slot: for how long backlog.c has served other origins since the last turn of this one. */
@@ -127,6 +133,20 @@ error_context_add(void *arg)
 
 	errcontext("applying transaction " UINT64_FORMAT " of node \"%s\"", place->seq,
 			   node->members[place->slot].name);
+}
+
+/*
+ * Sleep although more transactions arrive, if they are frequent and their commits wait until they
+ * are stored here. Their origin then collects none for a batch. Applying each one alone would take
+ * processor and disk from the next acknowledgement.
+ */
+static void
+transactions_gather(void)
+{
+	if (rp_acks_any_wanted(node) && !rp_acks_wanted(node, RP_ACK_APPLIED) &&
+		p2p_pace_rate(&pace, rp_monotonic_us()) > P2P_PACE_QUIET)
+		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, Min(GATHER_MS, rp_batch_delay_ms),
+						 rp_wait_event(RP_WAIT_APPLY_MAIN));
 }
 
 /* Run the apply worker. Does not return. */
@@ -169,6 +189,7 @@ rp_apply_main(Datum dboid)
 		if (progress)
 			continue;
 		commits_publish();
+		transactions_gather();
 		if (rp_apply_wake_us() != 0)
 			timeout = Min(timeout, (rp_apply_wake_us() - rp_monotonic_us() + 999) / 1000);
 		rp_worker_wait(node, RP_WORKER_APPLY, Max(timeout, 1));
@@ -285,6 +306,8 @@ origin_apply_ready(int slot)
 		rp_worker_check(node, RP_WORKER_APPLY);
 		members_refresh();
 	}
+	if (done > 0)
+		p2p_pace_note(&pace, rp_monotonic_us(), done);
 	return done > 0;
 }
 

@@ -1017,17 +1017,21 @@ rp_next_own_lock(int partition, PROCLOCK *previous)
 }
 
 /*
- * Return whether any process waits for synchronous standbys in the queue for `mode`
- * (SYNC_REP_WAIT_*). The caller holds SyncRepLock. From PostgreSQL 16 on, the waiting processes are
- * in a dlist instead of a SHM_QUEUE.
+ * Return the first process whose commit waits for synchronous standbys in this mode
+ * (SYNC_REP_WAIT_*), or NULL. The caller holds SyncRepLock. From PostgreSQL 16 on, the waiting
+ * processes are in a dlist instead of a SHM_QUEUE.
  */
-static inline bool
-rp_commits_wait(int mode)
+static inline const PGPROC *
+rp_first_waiting_commit(int mode)
 {
 #if PG_VERSION_NUM >= 160000
-	return !dlist_is_empty(&WalSndCtl->SyncRepQueue[mode]);
+	dlist_head *queue = &WalSndCtl->SyncRepQueue[mode];
+
+	return dlist_is_empty(queue) ? NULL : dlist_head_element(PGPROC, syncRepLinks, queue);
 #else
-	return !SHMQueueEmpty(&WalSndCtl->SyncRepQueue[mode]);
+	SHM_QUEUE *queue = &WalSndCtl->SyncRepQueue[mode];
+
+	return (PGPROC *) SHMQueueNext(queue, queue, offsetof(PGPROC, syncRepLinks));
 #endif
 }
 

@@ -72,8 +72,9 @@
 typedef struct Level
 {
 	RpAckKind kind;
-	bool waits;       /* there are such commits */
-	XLogRecPtr acked; /* commits before it need not wait; Invalid = not known */
+	bool waits;         /* there are such commits */
+	XLogRecPtr awaited; /* by the first of them */
+	XLogRecPtr acked;   /* commits before it need not wait; Invalid = not known */
 	/*
 	 * The flush position at since_us. The oldest commit has been waiting since that time. since_us
 	 * 0 = none waits.
@@ -312,6 +313,22 @@ waits_publish(void)
 	LWLockRelease(&rp_shared->sync->lock);
 }
 
+/* Return whether commits wait, and a report would wake the server without releasing one. */
+static bool
+report_is_early(const XLogRecPtr *positions)
+{
+	bool waits = false;
+
+	for (size_t k = 0; k < lengthof(levels); k++)
+	{
+		if (XLogRecPtrIsInvalid(reported[k]) ||
+			(levels[k].waits && levels[k].awaited <= positions[k]))
+			return false;
+		waits |= levels[k].waits;
+	}
+	return waits;
+}
+
 /*
  * Report what is acknowledged, if that has changed or the server asks. The server ignores a standby
  * without a valid position, and would let commits return when the next one in
@@ -325,7 +342,7 @@ positions_report(bool asked, char *error, size_t size)
 	for (size_t k = 0; k < lengthof(levels); k++)
 		now[levels[k].kind] = Max(Max(reported[levels[k].kind], FIRST_LSN),
 								  Min(chosen, levels[k].alone ? flushed : levels[k].acked));
-	if (!asked && memcmp(now, reported, sizeof(now)) == 0)
+	if (!asked && (memcmp(now, reported, sizeof(now)) == 0 || report_is_early(now)))
 		return true;
 	memcpy(reported, now, sizeof(now));
 	return rp_standby_report(now[RP_ACK_STORED], now[RP_ACK_APPLIED], error, size);
@@ -347,7 +364,8 @@ levels_update(int64 now_us)
 		Level *level = &levels[k];
 		XLogRecPtr before = level->acked;
 
-		level->waits = rp_commits_await(level->kind);
+		level->awaited = rp_commits_awaited_lsn(level->kind);
+		level->waits = !XLogRecPtrIsInvalid(level->awaited);
 		level->acked = acked_everywhere(level->kind);
 		if (level->acked != before)
 			yielding.delay_ms = YIELD_FIRST_MS;

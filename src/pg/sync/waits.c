@@ -42,17 +42,22 @@ typedef struct Search
 	Yielded found; /* the one with the least LSN */
 } Search;
 
-bool
-rp_commits_await(RpAckKind kind)
+XLogRecPtr
+rp_commits_awaited_lsn(RpAckKind kind)
 {
-	bool any;
+	XLogRecPtr least = InvalidXLogRecPtr;
 
 	LWLockAcquire(SyncRepLock, LW_SHARED);
-	any = kind == RP_ACK_APPLIED
-			  ? rp_commits_wait(SYNC_REP_WAIT_APPLY)
-			  : rp_commits_wait(SYNC_REP_WAIT_WRITE) || rp_commits_wait(SYNC_REP_WAIT_FLUSH);
+	for (int mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
+	{
+		const PGPROC *first = rp_first_waiting_commit(mode);
+
+		if (first != NULL && (mode == SYNC_REP_WAIT_APPLY) == (kind == RP_ACK_APPLIED) &&
+			(XLogRecPtrIsInvalid(least) || first->waitLSN < least))
+			least = first->waitLSN;
+	}
 	LWLockRelease(SyncRepLock);
-	return any;
+	return least;
 }
 
 /*

@@ -11,11 +11,11 @@
 #include "node/sync_state.h"
 
 /*
- * Return whether any commit of this server is waiting for synchronous standbys. With
+ * Return the least LSN for which a commit of this server waits, or Invalid. With
  * RP_ACK_APPLIED, only commits that wait for apply count. Otherwise only commits that wait for
  * write or flush count.
  */
-bool rp_commits_await(RpAckKind kind);
+XLogRecPtr rp_commits_awaited_lsn(RpAckKind kind);
 
 /*
  * Find out whether the node's apply worker is blocked by the locks of a synchronous commit that

@@ -28,7 +28,8 @@ Snapshot
 rp_scan_snapshot(Relation rel, Snapshot snapshot)
 {
 	if (rel->rd_rel->relam == HEAP_TABLE_AM_OID &&
-		(rp_commits_await(RP_ACK_STORED) || rp_commits_await(RP_ACK_APPLIED)))
+		(rp_commits_awaited_lsn(RP_ACK_STORED) != InvalidXLogRecPtr ||
+		 rp_commits_awaited_lsn(RP_ACK_APPLIED) != InvalidXLogRecPtr))
 		return SnapshotAny;
 	return snapshot;
 }
