@@ -9,8 +9,10 @@
  * of a group) ends, or when RUN_ROWS or RUN_BYTES are reached. Rows are gathered only if a conflict
  * is unlikely:
  *
- *	  - the table has no unique index other than that of its key, nothing that the executor would
- *		have to compute, no conflict handler and no displaced rows;
+ *	  - the table has nothing that the executor would have to compute, no conflict handler and no
+ *		displaced rows;
+ *	  - its only unique index is that of its key; or a parallel worker writes it, which gives up at
+ *		any conflict;
  *	  - the key has no tombstone;
  *	  - no insert into the table has met a row lately (RpRelationMap.glances).
  *
@@ -105,8 +107,9 @@ row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 	RpSlotVersion tombstone;
 	Oid relid = open->map->relid;
 
-	return !txn->careful && open->plain && open->key_alone && open->map->glances == 0 &&
-		   !rp_displaced_in(relid) && rp_handlers_of(relid) == NULL &&
+	return !txn->careful &&
+		   (txn->is_parallel ? open->only_stores : open->plain && open->key_alone) &&
+		   open->map->glances == 0 && !rp_displaced_in(relid) && rp_handlers_of(relid) == NULL &&
 		   !rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
 }
 
@@ -146,6 +149,31 @@ rp_run_abort(void)
 }
 
 /*
+ * Insert the rows into one index, and add those that meet another row to *met. In this order, the
+ * pages stay in the processor's cache, and parallel workers seldom need the same index.
+ */
+static void
+index_fill(RpOpenRelation *open, int index, Bitmapset **met)
+{
+	ResultRelInfo one = *open->result;
+
+	one.ri_NumIndices = 1;
+	one.ri_IndexRelationDescs += index;
+	one.ri_IndexRelationInfo += index;
+	for (int i = 0; i < run.n; i++)
+	{
+		bool clash = false;
+
+		rp_owner_next();
+		(void) rp_index_tuples_insert(&one, open->run[i], open->estate, false, true, &clash,
+									  open->arbiters, 0);
+		if (clash)
+			*met = bms_add_member(*met, i);
+		ResetPerTupleExprContext(open->estate);
+	}
+}
+
+/*
  * Insert the rows into the table and its indexes. Rows whose key exists already are removed again
  * and returned in *met, by their number in the run.
  */
@@ -155,21 +183,13 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 	CommandId cid = GetCurrentCommandId(true);
 	int row = -1;
 
-	Assert(open->plain && open->key_alone);
-	(void) txn;
+	Assert(open->only_stores);
 	open->estate->es_output_cid = cid;
 	table_multi_insert(open->rel, open->run, run.n, cid, 0, NULL);
-	for (int i = 0; i < run.n; i++)
-	{
-		bool clash = false;
-
-		rp_owner_next();
-		(void) rp_index_tuples_insert(open->result, open->run[i], open->estate, false, true, &clash,
-									  open->arbiters, 0);
-		if (clash)
-			*met = bms_add_member(*met, i);
-		ResetPerTupleExprContext(open->estate);
-	}
+	for (int index = 0; index < open->result->ri_NumIndices; index++)
+		index_fill(open, index, met);
+	if (*met != NULL && txn->is_parallel)
+		rp_apply_alone(txn);
 	CommandCounterIncrement();
 	while ((row = bms_next_member(*met, row)) >= 0)
 		rp_row_delete(open, open->run[row]);

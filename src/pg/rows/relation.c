@@ -37,7 +37,7 @@ static RpOpenRelation *taken = NULL; /* taken by rp_relation_take and not given 
 
 static RpOpenRelation *open_make(RpRelationMap *map, MemoryContext parent);
 static void open_slots(RpOpenRelation *open);
-static bool open_is_plain(RpOpenRelation *open);
+static bool open_only_stores(RpOpenRelation *open);
 static void open_attach(RpOpenRelation *open);
 static void open_detach(RpOpenRelation *open);
 static void open_free(RpOpenRelation *open);
@@ -111,7 +111,9 @@ open_make(RpRelationMap *map, MemoryContext parent)
 	open->arbiters = arbiters_find(open);
 	open->given = palloc0_array(bool, Max(map->natts, 1));
 	open->unavailable = palloc0_array(bool, Max(map->natts, 1));
-	open->plain = open_is_plain(open);
+	open->plain = open->only_stores = open_only_stores(open);
+	for (int i = 0; i < open->result->ri_NumIndices; i++)
+		open->plain &= open->result->ri_IndexRelationInfo[i]->ii_Am == BTREE_AM_OID;
 	rp_owner_end(&before);
 	MemoryContextSwitchTo(old);
 	MemoryContextSetParent(memory, parent);
@@ -137,9 +139,9 @@ open_slots(RpOpenRelation *open)
 	open->base = ExecInitExtraTupleSlot(open->estate, desc, &TTSOpsVirtual);
 }
 
-/* Return whether everything except the relations may be kept after the transaction. */
+/* Return whether storing a row needs no expression, trigger or exclusion constraint. */
 static bool
-open_is_plain(RpOpenRelation *open)
+open_only_stores(RpOpenRelation *open)
 {
 	TupleConstr *constraints = RelationGetDescr(open->rel)->constr;
 
@@ -150,8 +152,8 @@ open_is_plain(RpOpenRelation *open)
 	{
 		IndexInfo *info = open->result->ri_IndexRelationInfo[i];
 
-		if (info->ii_Am != BTREE_AM_OID || info->ii_Expressions != NIL ||
-			info->ii_Predicate != NIL || info->ii_ExclusionOps != NULL)
+		if (info->ii_Expressions != NIL || info->ii_Predicate != NIL ||
+			info->ii_ExclusionOps != NULL)
 			return false;
 	}
 	return true;

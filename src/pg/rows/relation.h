@@ -42,6 +42,7 @@ typedef struct RpOpenRelation
 	 * prevent that.
 	 */
 	bool plain;
+	bool only_stores;            /* the same, but with indexes of any method */
 	struct RpOpenRelation *next; /* link in the list of tables that rp_relation_take() has opened */
 	Relation rel;
 	EState *estate;
