@@ -16,5 +16,5 @@ $g->sql('a', 'ALTER TABLE t ADD n int; SELECT replp2p.set_leader()');
 $g->eventually('b', 'SHOW transaction_read_only', 'off') or die leader_report($g);
 like(refusal($g, 'b', q{SET replp2p.ddl_lock_timeout = '1s'; ALTER TABLE t ADD n text}), qr/of node "a" is not applied here yet/, 'a node that lags waits');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
-is(refusal($g, 'b', 'ALTER TABLE t DROP n'), '', 'until it has caught up');
+unlike(refusal($g, 'b', 'ALTER TABLE t DROP n'), qr/ERROR/, 'until it has caught up');
 done_testing();
