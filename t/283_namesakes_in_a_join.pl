@@ -15,6 +15,10 @@ CREATE FUNCTION norm(anyelement, anyelement) RETURNS text LANGUAGE sql AS 'SELEC
 CREATE POLICY p ON t USING (norm(x, x) IS NOT NULL);
 SET ROLE mallory; CREATE TYPE norm AS RANGE (subtype = text);
 SQL
+	vanished => <<'SQL',
+CREATE TYPE grade AS ENUM ('good'); ALTER TYPE grade OWNER TO mallory; CREATE VIEW v AS SELECT norm('good'::grade);
+SET ROLE mallory; ALTER TYPE grade RENAME TO norm;
+SQL
 	namesake => <<"SQL");
 CREATE INDEX t_norm ON t (norm(x));
 SET ROLE mallory;
@@ -36,6 +40,6 @@ SQL
 	is($g->sql($old, $write), 1, "$case: her code does not run at the sponsor");
 	$g->add_cluster($new);
 	$g->sql($new, sprintf("SELECT replp2p.join_group('$new', '%s', '%s')", $g->dsn_of($new), $g->sql($old, 'SELECT replp2p.create_invite()')));
-	ok($g->eventually($new, "SELECT last_error ~ 'norm.* here, but not at the sponsor' FROM replp2p.stat_join"), "$case: the join fails, and names her object");
+	ok($g->eventually($new, "SELECT last_error ~ 'norm.* (here, but not at the sponsor|must be renamed)' FROM replp2p.stat_join"), "$case: the join fails, and names her object");
 }
 done_testing();

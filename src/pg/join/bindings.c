@@ -44,7 +44,7 @@ rp_join_bindings_check(List *bindings)
 		if (TransactionIdIsCurrentTransactionId(DatumGetTransactionId(rp_column(i, 1))))
 			ereport(ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
 					errmsg("%s here, but not at the sponsor", TextDatumGetCString(rp_column(i, 2))),
-					errdetail("The function, operator, type or cast is newer than the object that "
+					errdetail("The function, operator or cast is newer than the object that "
 							  "would use it."),
 					errhint(
 						"Check it. At the sponsor, rename or remove it, or create the expression "

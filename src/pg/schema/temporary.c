@@ -13,8 +13,10 @@
 
 #include "catalog/namespace.h"
 #include "catalog/pg_attrdef.h"
+#include "catalog/pg_extension.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
+#include "utils/syscache.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -30,22 +32,55 @@ typedef struct Found
 static Found find(Oid class_id, Oid object_id);
 static Found search(Oid class_id, Oid object_id, RpWalk *visited);
 
+/* Return whether an object is in a schema that it depends on. A constant can name any schema. */
+static bool
+is_in_schema(const FormData_pg_depend *row)
+{
+	AttrNumber column = is_objectclass_supported(row->classid)
+							? get_object_attnum_namespace(row->classid)
+							: InvalidAttrNumber;
+
+	if (column == InvalidAttrNumber)
+		return row->classid == ExtensionRelationId;
+	return GetSysCacheOid1(get_object_catcache_oid(row->classid), column,
+						   ObjectIdGetDatum(row->objid)) == row->refobjid;
+}
+
+/* Return whether an object depends directly on the temporary schema of any session. */
+static bool
+names_temporary_schema(Oid class_id, Oid object_id)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_dependencies(class_id, object_id))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		if (row->refclassid == NamespaceRelationId && isAnyTempNamespace(row->refobjid) &&
+			!is_in_schema(row))
+			return true;
+	}
+	return false;
+}
+
 RpTemporary
 rp_temporary(const ObjectAddress *object)
 {
 	Oid id = object->objectId;
 	Oid schema;
 	Oid toast;
+	RpTemporary kind;
 
 	GetTempNamespaceState(&schema, &toast);
-	if (!OidIsValid(schema))
-		return RP_NOT_TEMPORARY;
 	if (object->classId == NamespaceRelationId)
 		return isAnyTempNamespace(id) ? RP_IS_TEMPORARY : RP_NOT_TEMPORARY;
 	/* the object access hook names a new default by its table and column */
 	if (object->classId == AttrDefaultRelationId && object->objectSubId > 0)
 		id = GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId);
-	return find(object->classId, id).kind;
+	kind = OidIsValid(schema) ? find(object->classId, id).kind : RP_NOT_TEMPORARY;
+	return kind == RP_NOT_TEMPORARY && names_temporary_schema(object->classId, id)
+			   ? RP_USES_TEMPORARY
+			   : kind;
 }
 
 RpTemporary
@@ -86,7 +121,7 @@ search(Oid class_id, Oid object_id, RpWalk *visited)
 
 		if (row->refclassid != NamespaceRelationId)
 			rows = row->deptype != DEPENDENCY_NORMAL ? lcons(row, rows) : lappend(rows, row);
-		else if (isAnyTempNamespace(row->refobjid))
+		else if (isAnyTempNamespace(row->refobjid) && is_in_schema(row))
 			found = (Found) {RP_IS_TEMPORARY, {class_id, object_id, 0}, row->refobjid};
 	}
 	foreach(cell, rows)

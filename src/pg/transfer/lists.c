@@ -170,20 +170,16 @@ static const char column_orders_sql[] =
 	" ORDER BY c.oid, a.attnum";
 
 /*
- * A type counts if another role's function has its name: the parser can take a call for a cast.
  * Extensions can have another version on the joining node. So their own calls do not count, and
  * calls of them count only if an ordinary role has installed them.
  */
 const char *const rp_copy_bindings =
 	"WITH uncopied AS (SELECT classid, objid, deptype, refobjid FROM pg_depend WHERE deptype = 'e'"
-	"  OR refclassid = 'pg_namespace'::regclass"
-	"   AND refobjid IN (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_')),"
+	"  UNION ALL SELECT tableoid, oid, 't', 0 FROM pg_proc"
+	"  WHERE pronamespace IN (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_')),"
 	" calls AS MATERIALIZED (SELECT d.*, d.xmin AS xid FROM pg_depend d"
 	"  WHERE refobjid >= 16384 AND deptype = 'n'"
-	"  AND (refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)"
-	"   OR refclassid = 'pg_type'::regclass AND refobjid IN (SELECT t.oid FROM pg_type t"
-	"    JOIN pg_proc ON (proname, pronamespace) = (typname, typnamespace)"
-	"    WHERE proowner <> typowner AND prorettype <> t.oid))"
+	"  AND refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)"
 	"  AND classid NOT IN ('pg_amop'::regclass, 'pg_amproc'::regclass)"
 	"  AND NOT EXISTS (SELECT FROM uncopied u WHERE (u.classid, u.objid) = (d.classid, d.objid))"
 	"  AND NOT EXISTS (SELECT FROM uncopied u"
@@ -336,6 +332,32 @@ rp_copy_roles(void)
 	return rp_catalog_run(roles_sql, SPI_OK_SELECT, &invalid, 1);
 }
 
+/*
+ * ERROR if an ordinary role's type has the name of another role's function that an expression
+ * calls. The joining node could parse the call as a cast, which may leave no trace in pg_depend.
+ */
+static void
+namesakes_check(void)
+{
+	if (rp_catalog_run(
+			"SELECT format_type(t.oid, NULL) FROM pg_type t"
+			" JOIN pg_proc p ON (proname, pronamespace) = (typname, typnamespace)"
+			" WHERE typrelid = 0 AND NOT pg_has_role(typowner, proowner, 'MEMBER')"
+			" AND NOT pg_is_other_temp_schema(typnamespace) AND EXISTS (SELECT FROM pg_depend"
+			"  WHERE (refclassid, refobjid, deptype) = (p.tableoid, p.oid, 'n')"
+			"  AND classid <> 'pg_cast'::regclass)"
+			/* the constructors of a range belong to a superuser */
+			" AND NOT EXISTS (SELECT FROM pg_depend"
+			"  WHERE (classid, objid, refobjid, deptype) = (p.tableoid, p.oid, t.oid, 'i')) LIMIT "
+			"1",
+			SPI_OK_SELECT, NULL, 0) > 0)
+		ereport(ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
+				errmsg("type %s must be renamed, because a function of another role has its name",
+					   TextDatumGetCString(rp_column(0, 1))),
+				errhint(
+					"Rename it, or give both the same owner. The join is retried automatically."));
+}
+
 /* Return the query of a list. */
 static const char *
 list_sql(P2pCopyWhat what)
@@ -457,6 +479,8 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	rp_catalog_open(&catalog);
 	if (lock)
 		tables_lock(sql, copy);
+	if (copy->what == P2P_COPY_BINDINGS)
+		namesakes_check();
 	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);
