@@ -1,4 +1,5 @@
 # A constant that names the temporary schema of another session does not get that session terminated.
+# An object that all nodes have cannot become temporary.
 use strict;
 use warnings;
 use Test::More;
@@ -18,4 +19,14 @@ ok($g->eventually('b', "SELECT to_regclass('m.t') IS NULL"), 'her command is app
 $g->sync;
 is($g->sql('b', "SELECT count(*) FROM pg_stat_activity WHERE pid = $pid"), 1, 'the session of the superuser remains');
 eval { $_->quit } for $victim, $hers;
+
+$g->ddl('SET ROLE mallory; CREATE DOMAIN m.d AS int; CREATE FUNCTION m.f() RETURNS int RETURN 1');
+foreach my $sql ('ALTER DOMAIN m.d SET DEFAULT pg_temp.one()', 'ALTER DOMAIN m.d ADD CHECK (pg_temp.one() = 1)',
+	'CREATE OR REPLACE FUNCTION m.f() RETURNS int RETURN pg_temp.one()', "ALTER DOMAIN m.d SET DEFAULT '$schema'::regnamespace::int",
+	"CREATE FUNCTION m.g(regnamespace DEFAULT '$schema') RETURNS int RETURN 1")
+{
+	like($g->sql_as('mallory', 'b', "CREATE FUNCTION pg_temp.one() RETURNS int RETURN 1; $sql"), qr/ERROR: .*cannot replicate/, $sql);
+}
+unlike($g->sql_as('mallory', 'b', 'CREATE TEMP TABLE x ();' . 'CREATE OR REPLACE FUNCTION m.h(x) RETURNS int RETURN 1;' x 2), qr/ERROR/,
+	'a new function can use a temporary table');
 done_testing();

@@ -46,13 +46,21 @@ is_in_schema(const FormData_pg_depend *row)
 						   ObjectIdGetDatum(row->objid)) == row->refobjid;
 }
 
-/* Return whether an object depends directly on the temporary schema of any session. */
-static bool
-names_temporary_schema(Oid class_id, Oid object_id)
+/* The object access hook names a new default by its table and column. */
+static Oid
+object_oid(const ObjectAddress *object)
+{
+	return object->classId == AttrDefaultRelationId && object->objectSubId > 0
+			   ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
+			   : object->objectId;
+}
+
+bool
+rp_names_temporary_schema(const ObjectAddress *object)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_dependencies(class_id, object_id))
+	foreach(cell, rp_dependencies(object->classId, object_oid(object)))
 	{
 		Form_pg_depend row = lfirst(cell);
 
@@ -66,21 +74,15 @@ names_temporary_schema(Oid class_id, Oid object_id)
 RpTemporary
 rp_temporary(const ObjectAddress *object)
 {
-	Oid id = object->objectId;
 	Oid schema;
 	Oid toast;
-	RpTemporary kind;
 
 	GetTempNamespaceState(&schema, &toast);
+	if (!OidIsValid(schema))
+		return RP_NOT_TEMPORARY;
 	if (object->classId == NamespaceRelationId)
-		return isAnyTempNamespace(id) ? RP_IS_TEMPORARY : RP_NOT_TEMPORARY;
-	/* the object access hook names a new default by its table and column */
-	if (object->classId == AttrDefaultRelationId && object->objectSubId > 0)
-		id = GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId);
-	kind = OidIsValid(schema) ? find(object->classId, id).kind : RP_NOT_TEMPORARY;
-	return kind == RP_NOT_TEMPORARY && names_temporary_schema(object->classId, id)
-			   ? RP_USES_TEMPORARY
-			   : kind;
+		return isAnyTempNamespace(object->objectId) ? RP_IS_TEMPORARY : RP_NOT_TEMPORARY;
+	return find(object->classId, object_oid(object)).kind;
 }
 
 RpTemporary

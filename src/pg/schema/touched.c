@@ -369,6 +369,9 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	copy = palloc_object(ObjectAddress);
 	*copy = *object;
 	touched->objects = lappend(touched->objects, copy);
+	/* in this hook, the catalogs still show the former definition */
+	if (object->classId != RelationRelationId && place_of(object) == EVERYWHERE)
+		touched->replicated = lappend(touched->replicated, copy);
 }
 
 /* Return whether the command itself has created or altered the object. */
@@ -388,6 +391,22 @@ is_new(const RpTouched *touched, const ObjectAddress *object)
 	return false;
 }
 
+/*
+ * Note whether an object needs a temporary one. Only a new object becomes temporary by that. One
+ * that all nodes have stays so, with its constraints, and the command is refused.
+ */
+static void
+temporary_use_note(RpTouched *touched, const ObjectAddress *object)
+{
+	RpTemporary kind = rp_temporary(object);
+
+	if (kind == RP_IS_TEMPORARY || (kind == RP_NOT_TEMPORARY && !rp_names_temporary_schema(object)))
+		return;
+	touched->uses_temporary = true;
+	touched->permanent |= list_member_ptr(touched->replicated, object) ||
+						  (object->classId == ConstraintRelationId && !is_part_of_relation(object));
+}
+
 void
 rp_touched_finish(RpTouched *touched)
 {
@@ -401,7 +420,7 @@ rp_touched_finish(RpTouched *touched)
 		place_count(touched, place_of(object));
 		name_add(touched, object);
 		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
-		touched->uses_temporary |= rp_temporary(object) == RP_USES_TEMPORARY;
+		temporary_use_note(touched, object);
 		/* the server also creates indexes on the partitions of the table */
 		if (object->classId == RelationRelationId && touched->named != NIL &&
 			(get_rel_relkind(object->objectId) == RELKIND_INDEX ||

@@ -333,8 +333,9 @@ rp_copy_roles(void)
 }
 
 /*
- * ERROR if an ordinary role's type has the name of another role's function that an expression
- * calls. The joining node could parse the call as a cast, which may leave no trace in pg_depend.
+ * ERROR if an ordinary role's type has the name of another role's polymorphic function. No call in
+ * a dump matches such a function exactly. So the joining node could parse it as a cast, which may
+ * leave no trace in pg_depend.
  */
 static void
 namesakes_check(void)
@@ -343,13 +344,8 @@ namesakes_check(void)
 			"SELECT format_type(t.oid, NULL) FROM pg_type t"
 			" JOIN pg_proc p ON (proname, pronamespace) = (typname, typnamespace)"
 			" WHERE typrelid = 0 AND NOT pg_has_role(typowner, proowner, 'MEMBER')"
-			" AND NOT pg_is_other_temp_schema(typnamespace) AND EXISTS (SELECT FROM pg_depend"
-			"  WHERE (refclassid, refobjid, deptype) = (p.tableoid, p.oid, 'n')"
-			"  AND classid <> 'pg_cast'::regclass)"
-			/* the constructors of a range belong to a superuser */
-			" AND NOT EXISTS (SELECT FROM pg_depend"
-			"  WHERE (classid, objid, refobjid, deptype) = (p.tableoid, p.oid, t.oid, 'i')) LIMIT "
-			"1",
+			" AND NOT pg_is_other_temp_schema(typnamespace) AND pronargs - pronargdefaults <= 1"
+			" AND proargtypes[0] IN (SELECT oid FROM pg_type WHERE typtype = 'p') LIMIT 1",
 			SPI_OK_SELECT, NULL, 0) > 0)
 		ereport(ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
 				errmsg("type %s must be renamed, because a function of another role has its name",
