@@ -185,7 +185,7 @@ scout_fill(Scout *scout, Place applied)
 }
 
 /* Give sets to readers, until all are busy or the scout is far enough ahead. */
-static void
+static pg_noinline void
 scout_run(RpNode *node, Scout *scout, Place applied)
 {
 	/* pages that are read too early would be evicted again */
@@ -213,6 +213,7 @@ void
 rp_read_ahead(RpNode *node, int slot, uint64 seq, uint64 change)
 {
 	static uint32 calls = 0;
+	const Place place = {seq, change};
 
 	if (++calls % CHANGES_PER_LOOK == 0)
 		(void) rp_reads_are_slow();
@@ -220,7 +221,7 @@ rp_read_ahead(RpNode *node, int slot, uint64 seq, uint64 change)
 		return;
 	PG_TRY();
 	{
-		scout_run(node, scout_of(node, slot, seq), (Place) {seq, change});
+		scout_run(node, scout_of(node, slot, seq), place);
 	}
 	PG_CATCH();
 	{

@@ -19,6 +19,7 @@
 #include "guard/patroni.h"
 #include "node/faults.h"
 #include "node/names.h"
+#include "support/compat.h"
 
 void
 rp_patroni_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
@@ -36,7 +37,8 @@ rp_patroni_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 		rp_slot_name(lfirst_oid(cell), name, sizeof(name));
 		slot = SearchNamedReplicationSlot(name, true);
 		/* Patroni leaves an active slot alone, and an error would end its work on other slots */
-		if (slot != NULL && slot->active_pid == 0 && !XLogRecPtrIsInvalid(slot->data.restart_lsn) &&
+		if (slot != NULL && !rp_slot_is_active(slot) &&
+			!XLogRecPtrIsInvalid(slot->data.restart_lsn) &&
 			strstr(debug_query_string, quote_literal_cstr(name)) != NULL)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("replication slot \"%s\" belongs to a node of replp2p", name),

@@ -7,7 +7,6 @@
 #include <locale.h>
 
 #include "utils/guc_tables.h"
-#include "utils/pg_locale.h"
 
 #include "support/compat.h"
 #include "support/user_settings.h"
@@ -43,5 +42,13 @@ rp_user_settings(void)
 bool
 rp_setting_lacks_locale(const char *name, const char *value)
 {
-	return strcmp(name, "lc_monetary") == 0 && !check_locale(LC_MONETARY, value, NULL);
+	locale_t locale;
+
+	if (strcmp(name, "lc_monetary") != 0)
+		return false;
+	/* the header of the server's check_locale() needs those of ICU */
+	if ((locale = newlocale(LC_MONETARY_MASK, value, (locale_t) 0)) == (locale_t) 0)
+		return true;
+	freelocale(locale);
+	return false;
 }
