@@ -167,7 +167,12 @@ rp_hindrances_drop(const RpSchemaLine *line)
 		LOCKMODE mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 
 		if (is_temporary(object))
-			users_drop(&clearing, object);
+		{
+			/* functions such as currval() take a weak lock on any relation */
+			if (mode >= ShareLock ||
+				rp_depends_on_role(object, rp_circumstances_role(&line->circumstances)))
+				users_drop(&clearing, object);
+		}
 		else if (mode >= ShareLock && users_of(object) != NIL)
 		{
 			/* the command changes this object; the lock keeps new users away */

@@ -16,7 +16,6 @@
 #include "catalog/pg_extension.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
-#include "utils/syscache.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -36,14 +35,8 @@ static Found search(Oid class_id, Oid object_id, RpWalk *visited);
 static bool
 is_in_schema(const FormData_pg_depend *row)
 {
-	AttrNumber column = is_objectclass_supported(row->classid)
-							? get_object_attnum_namespace(row->classid)
-							: InvalidAttrNumber;
-
-	if (column == InvalidAttrNumber)
-		return row->classid == ExtensionRelationId;
-	return GetSysCacheOid1(get_object_catcache_oid(row->classid), column,
-						   ObjectIdGetDatum(row->objid)) == row->refobjid;
+	return row->classid == ExtensionRelationId ||
+		   rp_object_schema(row->classid, row->objid) == row->refobjid;
 }
 
 /* The object access hook names a new default by its table and column. */
@@ -56,7 +49,7 @@ object_oid(const ObjectAddress *object)
 }
 
 bool
-rp_names_temporary_schema(const ObjectAddress *object)
+rp_names_other_session(const ObjectAddress *object)
 {
 	ListCell *cell;
 
@@ -64,8 +57,9 @@ rp_names_temporary_schema(const ObjectAddress *object)
 	{
 		Form_pg_depend row = lfirst(cell);
 
-		if (row->refclassid == NamespaceRelationId && isAnyTempNamespace(row->refobjid) &&
-			!is_in_schema(row))
+		if (row->refclassid == NamespaceRelationId
+				? isAnyTempNamespace(row->refobjid) && !is_in_schema(row)
+				: isOtherTempNamespace(rp_object_schema(row->refclassid, row->refobjid)))
 			return true;
 	}
 	return false;
@@ -88,7 +82,7 @@ rp_temporary(const ObjectAddress *object)
 RpTemporary
 rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema)
 {
-	Found found = find(object->classId, object->objectId);
+	Found found = find(object->classId, object_oid(object));
 
 	*root = found.root;
 	*schema = found.schema;

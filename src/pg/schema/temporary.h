@@ -31,7 +31,10 @@ RpTemporary rp_temporary(const ObjectAddress *object);
  */
 RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 
-/* Return whether a definition names the temporary schema of any session, as a constant can. */
-bool rp_names_temporary_schema(const ObjectAddress *object);
+/*
+ * Return whether a definition names a temporary schema, or a temporary object of another session. A
+ * constant can do that without any privilege.
+ */
+bool rp_names_other_session(const ObjectAddress *object);
 
 #endif /* RP_SCHEMA_TEMPORARY_H */

@@ -398,13 +398,31 @@ is_new(const RpTouched *touched, const ObjectAddress *object)
 static void
 temporary_use_note(RpTouched *touched, const ObjectAddress *object)
 {
-	RpTemporary kind = rp_temporary(object);
-
-	if (kind == RP_IS_TEMPORARY || (kind == RP_NOT_TEMPORARY && !rp_names_temporary_schema(object)))
+	if (rp_temporary(object) != RP_USES_TEMPORARY)
 		return;
 	touched->uses_temporary = true;
 	touched->permanent |= list_member_ptr(touched->replicated, object) ||
 						  (object->classId == ConstraintRelationId && !is_part_of_relation(object));
+}
+
+void
+rp_touched_check_constants(const RpTouched *touched)
+{
+	const ListCell *cell;
+
+	foreach(cell, touched->objects)
+	{
+		ObjectAddress root;
+		Oid schema;
+
+		if (rp_names_other_session(lfirst(cell)) &&
+			rp_temporary_root(lfirst(cell), &root, &schema) != RP_IS_TEMPORARY)
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg(
+						"cannot replicate a definition that names temporary objects of a session"),
+					errdetail("The end of that session would drop it on one node."),
+					errhint("Give the name or OID as text, and cast that."));
+	}
 }
 
 void

@@ -54,6 +54,12 @@ void rp_touched_begin(RpTouched *touched, Node *statement);
 RpTouched *rp_touched_watch(RpTouched *touched);
 
 /*
+ * ERROR if rp_names_other_session() is true for a touched object that is not temporary itself. Call
+ * this before rp_touched_finish().
+ */
+void rp_touched_check_constants(const RpTouched *touched);
+
+/*
  * Complete *touched after the command has run: look up the names of the objects, and set the flags.
  * Clears touched->objects. Does not need rp_catalog_open().
  */

@@ -9,7 +9,9 @@
 #include "access/table.h"
 #include "catalog/pg_authid.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/fmgroids.h"
+#include "utils/syscache.h"
 
 #include "support/depend.h"
 #include "support/hash_table.h"
@@ -88,4 +90,51 @@ rp_walk_end(RpWalk *walk)
 {
 	hash_destroy(walk->seen);
 	list_free(walk->waiting);
+}
+
+static Oid
+object_column(Oid class_id, Oid object_id, AttrNumber (*column_of)(Oid class_id))
+{
+	if (!is_objectclass_supported(class_id) || column_of(class_id) == InvalidAttrNumber ||
+		get_object_catcache_oid(class_id) < 0)
+		return InvalidOid;
+	return GetSysCacheOid1(get_object_catcache_oid(class_id), column_of(class_id),
+						   ObjectIdGetDatum(object_id));
+}
+
+Oid
+rp_object_schema(Oid class_id, Oid object_id)
+{
+	return object_column(class_id, object_id, get_object_attnum_namespace);
+}
+
+bool
+rp_depends_on_role(const ObjectAddress *object, Oid role)
+{
+	RpWalk walk = {0};
+	bool depends = false;
+	ListCell *cell;
+
+	(void) rp_walk_add(&walk, object->classId, object->objectId);
+	while (!depends && (object = rp_walk_next(&walk)) != NULL)
+	{
+		depends = has_privs_of_role(role, object_column(object->classId, object->objectId,
+														get_object_attnum_owner));
+		foreach(cell, rp_dependencies(object->classId, object->objectId))
+		{
+			const FormData_pg_depend *row = lfirst(cell);
+
+			(void) rp_walk_add(&walk, row->refclassid, row->refobjid);
+		}
+		/* a view depends on its tables only through its rule */
+		foreach(cell, rp_dependents(object->classId, object->objectId))
+		{
+			const FormData_pg_depend *row = lfirst(cell);
+
+			if (row->deptype == DEPENDENCY_INTERNAL)
+				(void) rp_walk_add(&walk, row->classid, row->objid);
+		}
+	}
+	rp_walk_end(&walk);
+	return depends;
 }

@@ -46,4 +46,9 @@ const ObjectAddress *rp_walk_next(RpWalk *walk);
 /* Free the memory of a search. */
 void rp_walk_end(RpWalk *walk);
 
+/* Return the schema of an object, or InvalidOid if it has none or is gone. Takes no lock. */
+Oid rp_object_schema(Oid class_id, Oid object_id);
+/* Return whether a role has the rights of the owner of an object, or of one that it depends on. */
+bool rp_depends_on_role(const ObjectAddress *object, Oid role);
+
 #endif /* RP_SUPPORT_DEPEND_H */
