@@ -149,6 +149,18 @@ rp_hindrances_are_suspected(const RpSchemaLine *line)
 	return failure != NULL && is_hindered(failure);
 }
 
+/*
+ * Return whether a command has the right to change an object. A lock does not prove that, because
+ * the command can run code of users.
+ */
+static bool
+is_in_reach(const RpSchemaLine *line, const ObjectAddress *object)
+{
+	if (object->classId == AuthIdRelationId)
+		return rp_command_is_about_roles(line->raw->stmt);
+	return rp_depends_on_role(object, rp_circumstances_role(&line->circumstances));
+}
+
 List *
 rp_hindrances_drop(const RpSchemaLine *line)
 {
@@ -166,13 +178,10 @@ rp_hindrances_drop(const RpSchemaLine *line)
 		const ObjectAddress *object = object_of(lock);
 		LOCKMODE mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 
+		if (!is_in_reach(line, object))
+			continue;
 		if (is_temporary(object))
-		{
-			/* functions such as currval() take a weak lock on any relation */
-			if (mode >= ShareLock ||
-				rp_depends_on_role(object, rp_circumstances_role(&line->circumstances)))
-				users_drop(&clearing, object);
-		}
+			users_drop(&clearing, object);
 		else if (mode >= ShareLock && users_of(object) != NIL)
 		{
 			/* the command changes this object; the lock keeps new users away */

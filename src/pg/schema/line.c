@@ -351,7 +351,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	if (hides)
 		rp_drop_owned_unhide();
 	owner_check(line, touched);
-	rp_touched_check_constants(touched);
+	rp_touched_check_constants(touched, line->raw->stmt);
 	rp_schema_renames_check(line, touched);
 	rp_generation_mark(line);
 	rp_hindrances_terminate(cleared);

@@ -473,7 +473,7 @@ command_send(RpOutgoing *command)
 	detached_check_drop(command);
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
-	rp_touched_check_constants(touched);
+	rp_touched_check_constants(touched, command->statement);
 	rp_touched_finish(touched);
 	/* it can overrule a command of another node that has not succeeded here yet */
 	if (is_void && (command->share == RP_SHARE_NONE || !rp_pending_has_failed(touched->subjects)))

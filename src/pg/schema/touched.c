@@ -406,10 +406,12 @@ temporary_use_note(RpTouched *touched, const ObjectAddress *object)
 }
 
 void
-rp_touched_check_constants(const RpTouched *touched)
+rp_touched_check_constants(const RpTouched *touched, const Node *statement)
 {
 	const ListCell *cell;
 
+	if (IsA(statement, ReassignOwnedStmt))
+		return; /* it reaches the objects of all sessions, and changes no definition */
 	foreach(cell, touched->objects)
 	{
 		ObjectAddress root;

@@ -57,7 +57,7 @@ RpTouched *rp_touched_watch(RpTouched *touched);
  * ERROR if rp_names_other_session() is true for a touched object that is not temporary itself. Call
  * this before rp_touched_finish().
  */
-void rp_touched_check_constants(const RpTouched *touched);
+void rp_touched_check_constants(const RpTouched *touched, const Node *statement);
 
 /*
  * Complete *touched after the command has run: look up the names of the objects, and set the flags.
