@@ -9,6 +9,8 @@ use Replp2p;
 my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n", schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 my $folder = $g->node('b')->data_dir . '/replp2p';
 
+# The limit for the invites of operators does not count.
+$g->sql('a', 'SELECT replp2p.create_invite() FROM generate_series(1, 999)');
 $g->lose_slot('b');
 $g->set('b', 'replp2p.crash_point', 'stop:rejoin_has_invite');
 my $call = $g->psql('b', "SELECT replp2p.rejoin();\n");

@@ -17,6 +17,9 @@
 void
 rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at, const uint8 *asked_by)
 {
+	RpArg asker = asked_by != NULL ? rp_arg_bytes(asked_by, P2P_PUBLIC_KEY_SIZE)
+								   : (RpArg) {BYTEAOID, 0, true};
+	RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at), asker};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
@@ -24,21 +27,16 @@ rp_invite_insert(const uint8 hash[P2P_HASH_SIZE], TimestampTz expires_at, const 
 		"DELETE FROM replp2p.invites"
 		" WHERE coalesce(used_at, expires_at) < pg_catalog.clock_timestamp() - interval '30 days'",
 		SPI_OK_DELETE, NULL, 0);
-	rp_catalog_run("SELECT count(*) FROM replp2p.invites", SPI_OK_SELECT, NULL, 0);
+	rp_catalog_run("SELECT count(*) FROM replp2p.invites WHERE asked_by IS NOT DISTINCT FROM $1",
+				   SPI_OK_SELECT, &asker, 1);
 	if (DatumGetInt64(rp_column(0, 1)) >= INVITES_MAX)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				errmsg("cannot create more than %d invites", INVITES_MAX),
 				errhint("Try again later. Invites are deleted 30 days after they were used or "
 						"have expired."));
-	{
-		RpArg args[] = {rp_arg_bytes(hash, P2P_HASH_SIZE), rp_arg_time(expires_at),
-						asked_by != NULL ? rp_arg_bytes(asked_by, P2P_PUBLIC_KEY_SIZE)
-										 : (RpArg) {BYTEAOID, 0, true}};
-
-		rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at, asked_by)"
-					   " VALUES ($1, $2, $3)",
-					   SPI_OK_INSERT, args, lengthof(args));
-	}
+	rp_catalog_run("INSERT INTO replp2p.invites (secret_hash, expires_at, asked_by)"
+				   " VALUES ($1, $2, $3)",
+				   SPI_OK_INSERT, args, lengthof(args));
 	rp_catalog_close(&catalog);
 }
 

@@ -100,6 +100,26 @@ has_majority(const List *poll, int except)
 			majority_answers(poll, &record->history.old_voters, except));
 }
 
+/* Return whether the member in slot is the only one that answers, and whose role lets it lead. */
+static bool
+is_last_candidate(RpNode *node, const List *poll, int slot)
+{
+	bool is_candidate = false;
+	const ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+
+		if (!polled->has_answered || node->members[polled->slot].role != RP_ROLE_PEER)
+			continue;
+		if (polled->slot != slot)
+			return false;
+		is_candidate = true;
+	}
+	return is_candidate;
+}
+
 void
 rp_majority_without_required(RpNode *node, int slot)
 {
@@ -116,6 +136,11 @@ rp_majority_without_required(RpNode *node, int slot)
 			errdetail("The group could not have a leader, and would accept no writes."),
 			errhint(
 				"If all members run, add a node first, or switch the leader off. " MAJORITY_HINT));
+	if (is_last_candidate(node, poll, slot))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("without node \"%s\", no running member could lead",
+					   node->members[slot].name),
+				errhint("First give another node the role peer, by replp2p.set_node_role()."));
 	rp_poll_close(poll);
 }
 

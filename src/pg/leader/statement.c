@@ -116,8 +116,10 @@ hidden_refuse(void)
 	ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
 			errmsg("cannot use the tables of this node, because it was the leader"),
 			errdetail("They may contain commits that the group has not chosen."),
-			errhint("Use another node. This one comes back when it has contact with the group; see "
-					"replp2p.health()."));
+			errhint(
+				"Use another node. This one comes back when it has contact with the group; see "
+				"replp2p.health(). If an operator has evicted it, call replp2p.rejoin() with an "
+				"invite, or replp2p.leave_group(force => true) to use its tables alone."));
 }
 
 void

@@ -3,8 +3,8 @@
  *	  SQL function set_writable(): tables that each node can write although the group has a leader.
  *
  * Such a table has a security label, which reaches all nodes as a schema change, and is dumped. A
- * partition is of the kind of its root. A placed table is always writable anywhere, because the
- * leader may not have its rows.
+ * label includes all partitions of its table. A placed table is always writable anywhere, because
+ * the leader may not have its rows.
  *
  * A foreign key between the two kinds would let another node break a constraint of the leader. It
  * is checked at the end of a transaction, so that related tables can change their kind together.
@@ -24,6 +24,7 @@
 #include "leader/writable.h"
 #include "membership/setup.h"
 #include "rows/placement_label.h"
+#include "rows/replicated.h"
 #include "schema/publish.h"
 #include "support/catalog.h"
 #include "support/pinned_name.h"
@@ -34,7 +35,7 @@
 /* SQL: whether a table is writable anywhere. */
 #define IS_ANYWHERE(table) \
 	"EXISTS (SELECT FROM pg_seclabel WHERE classoid = 'pg_class'::regclass" \
-	" AND objoid IN (" table ", pg_partition_root(" table "))" \
+	" AND objoid IN (SELECT " table " UNION ALL SELECT pg_partition_ancestors(" table "))" \
 	" AND provider IN ('" PROVIDER "', '" RP_LABEL_PROVIDER "'))"
 
 PG_FUNCTION_INFO_V1(rp_set_writable);
@@ -60,9 +61,10 @@ label_check(const ObjectAddress *object, const char *label)
 
 	if ((kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE) ||
 		get_rel_persistence(object->objectId) == RELPERSISTENCE_TEMP ||
+		rp_table_refusal(object->objectId, rp_system_relation) != NULL ||
 		(label != NULL && strcmp(label, ANYWHERE) != 0))
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				errmsg("only a permanent table can be writable anywhere"),
+				errmsg("only a permanent table of a user can be writable anywhere"),
 				errhint("Call replp2p.set_writable() for a table."));
 	if (rp_client_node() != NULL && !superuser() && !may_set_writable())
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "set_writable");
@@ -86,7 +88,7 @@ rp_is_writable_anywhere(Oid table)
 	List *ancestors = get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL;
 
 	return has_label(table, PROVIDER) || has_label(table, RP_LABEL_PROVIDER) ||
-		   (ancestors != NIL && rp_is_writable_anywhere(llast_oid(ancestors)));
+		   (ancestors != NIL && rp_is_writable_anywhere(linitial_oid(ancestors)));
 }
 
 static void
@@ -142,6 +144,22 @@ rp_writable_xact_event(XactEvent event)
 		foreign_keys_check();
 }
 
+/* ERROR if a partition of the table is writable anywhere. */
+static void
+partitions_check(Oid table)
+{
+	RpArg arg = rp_arg_oid(table);
+	const char *partition =
+		rp_catalog_text("SELECT coalesce(min(relid::text), '') FROM pg_partition_tree($1)"
+						" WHERE " IS_ANYWHERE("relid"),
+						&arg, 1);
+
+	if (partition[0] != '\0')
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("partition %s is writable anywhere", partition),
+				errhint("Call replp2p.set_writable() for it first."));
+}
+
 /* SQL: set_writable(relation regclass, nodes text). */
 Datum
 rp_set_writable(PG_FUNCTION_ARGS)
@@ -168,5 +186,7 @@ rp_set_writable(PG_FUNCTION_ARGS)
 				   get_rel_name(table)),
 			errhint(
 				"Keep it on all nodes by replp2p.set_placement(), or name the partitioned table."));
+	if (!anywhere)
+		partitions_check(table);
 	PG_RETURN_VOID();
 }
