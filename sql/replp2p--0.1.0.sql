@@ -1048,7 +1048,8 @@ COMMENT ON VIEW replp2p.member_names IS 'the names of members as the other views
 --
 -- Conflicts. The tables have stamps as microseconds since 2000, the views as timestamps.
 -- A user sees the conflicts of the tables that the user can read, unless row security
--- applies to the user there.
+-- applies to the user there. OFFSET keeps even leakproof conditions away from hidden rows:
+-- EXPLAIN ANALYZE would show whether they match.
 --
 
 CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
@@ -1081,7 +1082,8 @@ CREATE VIEW replp2p.conflicts WITH (security_barrier) AS
 			   ELSE has_table_privilege(c.oid, 'SELECT')
 					AND has_schema_privilege(c.relnamespace, 'USAGE')
 					AND NOT row_security_active(c.oid)
-		  END;
+		  END
+	OFFSET 0;
 COMMENT ON VIEW replp2p.conflicts IS
 'the conflicts that this node has resolved, with both rows and the result, the failed changes that it has skipped, and the rows that it had before it joined again; relationship is concurrent, after (the incoming change had seen the other row) or NULL (no conflict); shows only tables of which the user can read all rows; limited by replp2p.conflict_history_days and replp2p.conflict_history_rows';
 
@@ -1099,7 +1101,8 @@ CREATE VIEW replp2p.siblings WITH (security_barrier) AS
 		 LEFT JOIN replp2p.member_names m ON m.node_id = s.node_id AND m.epoch = s.epoch
 	WHERE has_table_privilege(c.oid, 'SELECT')
 	  AND has_schema_privilege(c.relnamespace, 'USAGE')
-	  AND NOT row_security_active(c.oid);
+	  AND NOT row_security_active(c.oid)
+	OFFSET 0;
 COMMENT ON VIEW replp2p.siblings IS
 'the concurrent versions of rows in tables with handler vector_clock, including the version that is in the table, until a later write replaces them; shows only tables that the user can read';
 
@@ -1135,7 +1138,8 @@ CREATE VIEW replp2p.displaced WITH (security_barrier) AS
 		 LEFT JOIN replp2p.member_names b ON b.node_id = d.by_node_id AND b.epoch = d.by_epoch
 	WHERE has_table_privilege(c.oid, 'SELECT')
 	  AND has_schema_privilege(c.relnamespace, 'USAGE')
-	  AND NOT row_security_active(c.oid);
+	  AND NOT row_security_active(c.oid)
+	OFFSET 0;
 COMMENT ON VIEW replp2p.displaced IS
 'rows that are kept outside of their table on all nodes, because a later row has the same value in another unique key; a row returns when the value is free, and is discarded when its primary key is written again; shows only tables that the user can read';
 
@@ -1562,7 +1566,8 @@ CREATE VIEW replp2p.failed_changes WITH (security_barrier) AS
 							 AND NOT row_security_active(c.oid)
 				   END AS may_read
 		 ) r
-	WHERE r.may_read OR pg_has_role(current_user, 'pg_monitor', 'USAGE');
+	WHERE r.may_read OR pg_has_role(current_user, 'pg_monitor', 'USAGE')
+	OFFSET 0;
 COMMENT ON VIEW replp2p.failed_changes IS
 'the transactions that this node cannot apply, with the change that fails and the error; they are retried automatically, and disappear from here when they are applied';
 

@@ -77,9 +77,26 @@ static bool defining = false;
  */
 static bool resumes = false;
 
+/*
+ * ERROR for a call of setval() that the planner has not replaced, if the role could set our own
+ * sequences by it. Its arguments are not known here.
+ */
+static void
+unreplaced_call_check(Oid function)
+{
+	if ((function == F_SETVAL_REGCLASS_INT8 || function == F_SETVAL_REGCLASS_INT8_BOOL) &&
+		!superuser() && has_privs_of_role(GetUserId(), ROLE_PG_WRITE_ALL_DATA) &&
+		OidIsValid(rp_schema_oid()))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("a member of pg_write_all_data cannot call setval() in this place"),
+				errhint("Call it in a SELECT."));
+}
+
 void
 rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
+	if (access == OAT_FUNCTION_EXECUTE)
+		unreplaced_call_check(object_id);
 	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
 		class_id == RelationRelationId && sub_id == 0)
 	{

@@ -39,6 +39,7 @@
 #include "membership/setup.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
+#include "rows/tables.h"
 #include "support/catalog.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
@@ -174,7 +175,15 @@ conflict_visible_required(int64 id)
 {
 	Oid type = INT8OID;
 	Datum value = Int64GetDatum(id);
+	RpArg arg = rp_arg_int8(id);
+	Oid table =
+		atooid(rp_catalog_text("SELECT coalesce(max(c.oid), 0)::text FROM replp2p.conflict_history"
+							   " JOIN pg_class c ON c.oid = relation WHERE id = $1",
+							   &arg, 1));
 
+	/* the view cannot use an index */
+	if (OidIsValid(table) && rp_table_is_readable(table))
+		return;
 	SPI_connect();
 	if (SPI_execute_with_args(
 			"SELECT FROM replp2p.conflicts c WHERE c.id OPERATOR(pg_catalog.=) $1", 1, &type,
