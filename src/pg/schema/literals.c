@@ -18,6 +18,7 @@
 #include "schema/command.h"
 #include "schema/literals.h"
 #include "support/attempt.h"
+#include "support/compat.h"
 #include "support/owner.h"
 
 /* One way to read a text. */
@@ -41,7 +42,8 @@ reading_try(void *arg)
 	rp_setting_lend("backslash_quote", "on");
 	/* the client was already warned */
 	rp_setting_lend("client_min_messages", "error");
-	rp_setting_lend("escape_string_warning", "off");
+	if (RP_WARNS_OF_ESCAPES)
+		rp_setting_lend("escape_string_warning", "off");
 	raw = rp_command_parse(reading->text);
 	AtEOXact_GUC(false, level);
 	/* the query of a materialized view is analyzed already */

@@ -259,7 +259,8 @@ rp_circumstances_parse(const RpCircumstances *circumstances, const char *command
 			strcmp(setting->name, "backslash_quote") == 0)
 			rp_setting_lend(setting->name, setting->value);
 	}
-	rp_setting_lend("escape_string_warning", "off"); /* each warning would scan the text */
+	if (RP_WARNS_OF_ESCAPES)
+		rp_setting_lend("escape_string_warning", "off"); /* each warning would scan the text */
 	raw = rp_command_parse(command);
 	AtEOXact_GUC(false, level);
 	return raw;

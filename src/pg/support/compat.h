@@ -1170,4 +1170,7 @@ rp_transaction_timeout_disable(void)
 #define rp_slot_is_active(slot) ((slot)->active_pid != 0)
 #endif
 
+/* Whether the server has escape_string_warning. PostgreSQL 19 has only standard strings. */
+#define RP_WARNS_OF_ESCAPES (PG_VERSION_NUM < 190000)
+
 #endif /* RP_COMPAT_H */
