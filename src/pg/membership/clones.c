@@ -252,6 +252,18 @@ rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 }
 
 bool
+rp_rival_misleads(RpNode *node)
+{
+	bool misleads;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	misleads = p2p_incarnation_counts(&node->members[RP_SELF].incarnation) &&
+			   node->clones->rival.followed_us > Max(rp_monotonic_us() - SETTLE_US, 0);
+	LWLockRelease(&node->lock);
+	return misleads;
+}
+
+bool
 rp_rival_may_run(RpNode *node)
 {
 	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;

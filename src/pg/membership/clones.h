@@ -141,4 +141,7 @@ bool rp_clones_begin(RpNode *node);
  */
 void rp_clones_judge(RpNode *node, bool may_decide);
 
+/* Return whether this server counts as the node, but a member has just followed another one. */
+bool rp_rival_misleads(RpNode *node);
+
 #endif /* RP_MEMBERSHIP_CLONES_H */

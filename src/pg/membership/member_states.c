@@ -42,6 +42,9 @@
 #include "p2p_clock.h"
 #include "p2p_member.h"
 
+/* This node overtakes the counter of a clone by so much, because that counter keeps growing. */
+#define LEAD_US (10 * USECS_PER_SEC)
+
 /* Interval at which the size of the logs is measured for the own state. */
 #define LOG_MEASURE_INTERVAL_US 1000000
 /* This node defends itself against doubts no more often than this. */
@@ -137,12 +140,16 @@ rp_renewals_hear(RpNode *node, const P2pGossip *gossip)
 static void
 self_hear(RpNode *node, const P2pNodeState *state)
 {
-	if (state->incarnation.standing != P2P_INCARNATION_NEWCOMER)
+	bool has_given_up = state->incarnation.standing == P2P_INCARNATION_NEWCOMER;
+
+	/* a member follows such a clone if it has heard that one first */
+	if (!has_given_up || rp_rival_misleads(node))
 	{
 		/* the next state of this node gets a greater counter */
 		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 		node->contacts->members[RP_SELF].heard_counter =
-			Max(node->contacts->members[RP_SELF].heard_counter, state->counter);
+			Max(node->contacts->members[RP_SELF].heard_counter,
+				state->counter + (has_given_up ? LEAD_US : 0));
 		LWLockRelease(&node->contacts->lock);
 	}
 	rp_rival_hear(node, state);
