@@ -4,8 +4,6 @@
 \echo Use "CREATE EXTENSION replp2p" to load this file. \quit
 
 CREATE SCHEMA replp2p;
-REVOKE ALL ON SCHEMA replp2p FROM PUBLIC;
-GRANT USAGE ON SCHEMA replp2p TO PUBLIC;
 
 --
 -- Tables. Users read them through views; only the extension writes them.
@@ -1849,11 +1847,21 @@ COMMENT ON COLUMN replp2p.tables.handler_function IS 'Function of handler custom
 COMMENT ON COLUMN replp2p.tables.merges IS 'Columns with a merge, and which one: {"stock": "counter"}.';
 
 --
--- Rights: PUBLIC has only those that are listed here.
+-- Rights: other roles have only those that are listed here, whatever ALTER DEFAULT PRIVILEGES has given them.
 --
 
-REVOKE ALL ON ALL TABLES IN SCHEMA replp2p FROM PUBLIC;
-REVOKE ALL ON ALL ROUTINES IN SCHEMA replp2p FROM PUBLIC;
+DO $$
+BEGIN
+	EXECUTE format('REVOKE ALL ON SCHEMA replp2p FROM %1$s;'
+				   ' REVOKE ALL ON ALL TABLES IN SCHEMA replp2p FROM %1$s;'
+				   ' REVOKE ALL ON ALL SEQUENCES IN SCHEMA replp2p FROM %1$s;'
+				   ' REVOKE ALL ON ALL ROUTINES IN SCHEMA replp2p FROM %1$s',
+				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
+					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
+					WHERE rolname <> current_user));
+END
+$$;
+GRANT USAGE ON SCHEMA replp2p TO PUBLIC;
 
 -- Members of pg_write_all_data have rights on all tables. With a row in schema_log, they could run any command as a
 -- superuser on the other nodes. Without a policy, they see no rows, and can add none.

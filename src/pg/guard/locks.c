@@ -36,6 +36,7 @@
 #include "utils/syscache.h"
 
 #include "guard/locks.h"
+#include "guard/writes.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/pinned_name.h"
@@ -105,6 +106,7 @@ trigger_check(Node *statement)
 
 	if (pg_class_aclcheck(relation, GetUserId(), ACL_TRIGGER) != ACLCHECK_OK)
 		refuse(ACLCHECK_NO_PRIV, relation, name);
+	rp_own_table_check(relation); /* it would fire as a superuser */
 }
 
 /* The foreign keys of a new table pass the hook later, as ALTER TABLE. */

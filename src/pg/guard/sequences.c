@@ -77,6 +77,13 @@ static bool defining = false;
  */
 static bool resumes = false;
 
+/* Return whether a role that is no superuser has pg_write_all_data, or can get it by SET ROLE. */
+static bool
+may_write_all(Oid role)
+{
+	return !superuser_arg(role) && is_member_of_role(role, ROLE_PG_WRITE_ALL_DATA);
+}
+
 /*
  * ERROR for a call of setval() that the planner has not replaced, if the role could set our own
  * sequences by it. Its arguments are not known here.
@@ -85,7 +92,7 @@ static void
 unreplaced_call_check(Oid function)
 {
 	if ((function == F_SETVAL_REGCLASS_INT8 || function == F_SETVAL_REGCLASS_INT8_BOOL) &&
-		!superuser() && has_privs_of_role(GetUserId(), ROLE_PG_WRITE_ALL_DATA) &&
+		(may_write_all(GetUserId()) || may_write_all(GetSessionUserId())) &&
 		OidIsValid(rp_schema_oid()))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("a member of pg_write_all_data cannot call setval() in this place"),
