@@ -9,7 +9,7 @@
 
 #include "transfer/donor_session.h"
 
-/* Ask the sponsor which object calls which function. Returns a list of char *. */
+/* Ask the sponsor which object calls which function. Returns their hashes: char *. */
 List *rp_join_bindings(RpJoin *join);
 /* ERROR if this transaction has added a call that is not among these. */
 void rp_join_bindings_check(List *bindings);

@@ -77,13 +77,13 @@
 
 /* SQL: a list with $2 commands for each quota has no room for a command r that is so old. */
 #define IS_TOO_OLD_FOR(list) \
-	"$2 <= (SELECT count(*) FROM " list " WHERE " SAME_QUOTA " AND logical_time >= " \
-	"r.logical_time)"
+	"$2 <= (SELECT count(*) FROM " list " WHERE " SAME_QUOTA " AND r.logical_time <= " \
+															 "logical_time)"
 
 /* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
 #define IS_UNSENT \
-	"is_known AND author_id = node_id AND (author_id, xid) NOT IN (SELECT author_id, xid FROM " \
-	"sent)" \
+	"is_known AND author_id = node_id" \
+	" AND (author_id, xid) NOT IN (SELECT author_id, xid FROM sent)" \
 	" AND NOT " IS_TOO_OLD_FOR("sent")
 
 /* Return the sponsor's commands as an array of json texts. */

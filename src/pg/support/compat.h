@@ -1162,8 +1162,7 @@ rp_transaction_timeout_disable(void)
 #define rp_read_time_us() ((int64) INSTR_TIME_GET_MICROSEC(pgBufferUsage.blk_read_time))
 #endif
 
-/* Return whether a process uses a replication slot. PostgreSQL 19 stores its number, not its pid.
- */
+/* Return whether a process uses a replication slot. PostgreSQL 19 stores no pid there. */
 #if PG_VERSION_NUM >= 190000
 #define rp_slot_is_active(slot) ((slot)->active_proc != INVALID_PROC_NUMBER)
 #else
