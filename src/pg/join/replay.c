@@ -77,8 +77,8 @@
 
 /* SQL: a list with $2 commands for each quota has no room for a command r that is so old. */
 #define IS_TOO_OLD_FOR(list) \
-	"$2 <= (SELECT count(*) FROM " list " WHERE " SAME_QUOTA " AND r.logical_time <= " \
-															 "logical_time)"
+	"$2 <= (SELECT count(*) FROM " list " WHERE logical_time >= r.logical_time" \
+	" AND " SAME_QUOTA ")"
 
 /* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
 #define IS_UNSENT \
