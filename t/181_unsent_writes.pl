@@ -118,7 +118,7 @@ is($g->sql('a', "SELECT relation::text $replaced AND message ~ 'may be back' ORD
 
 diverge(1, 'SELECT', 'SET replp2p.ddl_lock = off; ALTER TABLE keyless DROP v, ADD v text; CREATE TABLE unsent (id int PRIMARY KEY); INSERT INTO unsent VALUES (1)');
 $g->sql('a', 'SELECT replp2p.rejoin()');
-ok($g->eventually('a', "SELECT count(*) = 2 $replaced AND message ~ 'the group lacks: .* TABLE'"), 'unsent schema changes are listed');
+ok($g->eventually('a', "SELECT count(*) = 2 $replaced AND message ~ 'the group lacks, as role .* TABLE'"), 'unsent schema changes are listed');
 $g->sql('b', 'CREATE TABLE unsent (id int PRIMARY KEY)');
 $g->eventually('a', 'SELECT replp2p.is_ready()');
 ends_with($none, 'the join continues when the group has the table');

@@ -65,8 +65,8 @@
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 
-/* SQL: how the conflict history introduces a command that only the former member has run. */
-#define UNSENT_COMMAND "'the group lacks: '"
+/* SQL: the format in the conflict history of a command that only the former member has run. */
+#define UNSENT_COMMAND "'the group lacks, as role %I: %s'"
 
 #define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
 
@@ -366,9 +366,9 @@ static const char restore_sql[] = WITH_SENT
 
 static const char save_sql[] = WITH_SENT
 	", unsent AS (DELETE FROM replp2p.schema_log r USING replp2p.former_node"
-	" WHERE " IS_UNSENT " RETURNING xid, number, command)"
+	" WHERE " IS_UNSENT " RETURNING xid, number, role_name, command)"
 	" INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, unsent)"
-	" SELECT 0, 'replaced', 'apply_remote', " UNSENT_COMMAND " || command, ''"
+	" SELECT 0, 'replaced', 'apply_remote', format(" UNSENT_COMMAND ", role_name, command), ''"
 	" FROM unsent ORDER BY xid, number";
 
 void
@@ -392,13 +392,13 @@ rp_join_unsent_commands_save(RpJoin *join)
 static bool
 repetition_take(const RpSchemaLine *line)
 {
-	RpArg command = rp_arg_text(line->command);
+	RpArg args[] = {rp_arg_text(line->circumstances.role), rp_arg_text(line->command)};
 
 	return rp_catalog_execute(
 			   "DELETE FROM replp2p.conflict_history WHERE id = (SELECT min(id)"
 			   " FROM replp2p.conflict_history WHERE relation = 0 AND " RP_UNSENT_ENTRIES
-			   " AND message = " UNSENT_COMMAND " || $1)",
-			   SPI_OK_DELETE, &command, 1) > 0;
+			   " AND message = format(" UNSENT_COMMAND ", $1, $2))",
+			   SPI_OK_DELETE, args, lengthof(args)) > 0;
 }
 
 /*
