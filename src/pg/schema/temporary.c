@@ -59,7 +59,7 @@ rp_names_other_session(const ObjectAddress *object)
 
 		if (row->refclassid == NamespaceRelationId
 				? isAnyTempNamespace(row->refobjid) && !is_in_schema(row)
-				: isOtherTempNamespace(rp_object_schema(row->refclassid, row->refobjid)))
+				: isOtherTempNamespace(find(row->refclassid, row->refobjid).schema))
 			return true;
 	}
 	return false;

@@ -32,8 +32,8 @@ RpTemporary rp_temporary(const ObjectAddress *object);
 RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 
 /*
- * Return whether a definition names a temporary schema, or a temporary object of another session. A
- * constant can do that without any privilege.
+ * Return whether a definition names a temporary schema, or an object that ends with another
+ * session. A constant can do that without any privilege.
  */
 bool rp_names_other_session(const ObjectAddress *object);
 
