@@ -266,8 +266,6 @@ plan(RP_PLANNER_ARGS)
 		enable_partitionwise_aggregate = partitionwise;
 	}
 	PG_END_TRY();
-	/* an SQL function that calls setval() may have been inlined */
-	rp_sequences_replace_setval((Node *) planned->planTree->targetlist);
 	return planned;
 }
 
@@ -319,7 +317,7 @@ static bool
 needs_fmgr(Oid function)
 {
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
-		   rp_function_needs_hook(function);
+		   rp_function_needs_hook(function) || rp_sequences_forbid_inlining(function);
 }
 
 static void

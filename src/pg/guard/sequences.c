@@ -13,7 +13,8 @@
  *						command of its own. ALTER SEQUENCE is prepared before it runs: the limits of
  *						this node would refuse it.
  *	  setval()			has an effect for all sessions at once. So the planner hook replaces it by
- *						set_sequence(), which moves to the next value of this node.
+ *						set_sequence(), which moves to the next value of this node. A call that the
+ *						planner does not see is refused.
  *
  * nextval() and TRUNCATE ... RESTART IDENTITY need no help: the definition is enough for them.
  *
@@ -27,6 +28,7 @@
 #include "catalog/objectaccess.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
@@ -77,33 +79,34 @@ static bool defining = false;
  */
 static bool resumes = false;
 
-/* Return whether a role that is no superuser has pg_write_all_data, or can get it by SET ROLE. */
-static bool
-may_write_all(Oid role)
+/* Return the oid of set_sequence(), or InvalidOid if the extension is not in this database. */
+static Oid
+set_sequence_find(void)
 {
-	return !superuser_arg(role) && is_member_of_role(role, ROLE_PG_WRITE_ALL_DATA);
+	static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
+	Oid schema = rp_schema_oid();
+
+	if (!OidIsValid(schema))
+		return InvalidOid;
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum("set_sequence"),
+						   PointerGetDatum(buildoidvector(types, lengthof(types))),
+						   ObjectIdGetDatum(schema));
 }
 
-/*
- * ERROR for a call of setval() that the planner has not replaced, if the role could set our own
- * sequences by it. Its arguments are not known here.
- */
-static void
-unreplaced_call_check(Oid function)
+static bool
+is_setval(Oid function)
 {
-	if ((function == F_SETVAL_REGCLASS_INT8 || function == F_SETVAL_REGCLASS_INT8_BOOL) &&
-		(may_write_all(GetUserId()) || may_write_all(GetSessionUserId())) &&
-		OidIsValid(rp_schema_oid()))
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("a member of pg_write_all_data cannot call setval() in this place"),
-				errhint("Call it in a SELECT."));
+	return function == F_SETVAL_REGCLASS_INT8 || function == F_SETVAL_REGCLASS_INT8_BOOL;
 }
 
 void
 rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (access == OAT_FUNCTION_EXECUTE)
-		unreplaced_call_check(object_id);
+	if (access == OAT_FUNCTION_EXECUTE && is_setval(object_id) && OidIsValid(set_sequence_find()))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot call setval() outside of a query"),
+				errdetail("The sequence could then generate the values of another node."),
+				errhint("Call it in a SELECT, or in a function of your own."));
 	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
 		class_id == RelationRelationId && sub_id == 0)
 	{
@@ -360,20 +363,6 @@ rp_sequences_utility(RpUtilityCall *call)
 	}
 }
 
-/* Return the oid of set_sequence(), or InvalidOid if the extension is not in this database. */
-static Oid
-set_sequence_find(void)
-{
-	static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
-	Oid schema = rp_schema_oid();
-
-	if (!OidIsValid(schema))
-		return InvalidOid;
-	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum("set_sequence"),
-						   PointerGetDatum(buildoidvector(types, lengthof(types))),
-						   ObjectIdGetDatum(schema));
-}
-
 /* Replace setval() by set_sequence() in a query or expression. */
 static bool
 setval_replace(Node *node, void *context)
@@ -386,7 +375,7 @@ setval_replace(Node *node, void *context)
 	{
 		FuncExpr *call = (FuncExpr *) node;
 
-		if (call->funcid == F_SETVAL_REGCLASS_INT8 || call->funcid == F_SETVAL_REGCLASS_INT8_BOOL)
+		if (is_setval(call->funcid))
 		{
 			Oid function = set_sequence_find();
 
@@ -403,6 +392,31 @@ void
 rp_sequences_replace_setval(Node *expression)
 {
 	(void) setval_replace(expression, NULL);
+}
+
+bool
+rp_sequences_forbid_inlining(Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	bool may_call = false;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId)
+	{
+		bool is_null;
+		Datum body = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosqlbody, &is_null);
+		char *source = TextDatumGetCString(
+			is_null ? SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null) : body);
+
+		/* the body is either a text, or a parse tree */
+		may_call = strcasestr(source, "setval") != NULL ||
+				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8) " ") != NULL ||
+				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8_BOOL) " ") != NULL;
+		pfree(source);
+	}
+	ReleaseSysCache(tuple);
+	return may_call;
 }
 
 /*

@@ -14,7 +14,8 @@
 
 /*
  * Remember each relation that a command creates or alters, so that rp_sequences_utility() can
- * adjust its sequences. Called from the object access hook.
+ * adjust its sequences. Raises an ERROR for a call of setval() that the planner has not replaced.
+ * Called from the object access hook.
  */
 void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,
 						 void *arg);
@@ -41,5 +42,11 @@ void rp_sequences_xact_event(XactEvent event);
  * sequence to a value reserved for this node. The tree is modified in place.
  */
 void rp_sequences_replace_setval(Node *expression);
+
+/*
+ * Return whether this is an SQL function that may call setval(). The planner must not inline it,
+ * because rp_sequences_replace_setval() would not see that call. Called from needs_fmgr_hook.
+ */
+bool rp_sequences_forbid_inlining(Oid function);
 
 #endif /* RP_GUARD_SEQUENCES_H */
