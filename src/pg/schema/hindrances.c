@@ -6,8 +6,8 @@
  * then refuses to drop or alter that table or type. But the command has committed on its own node,
  * and rows wait for it. So the temporary objects must go, as queries must on a hot standby.
  *
- * This file knows no kind of command. The locks of the failed attempt show which objects the
- * command has worked on. The next attempt first drops the temporary objects that depend on these.
+ * The locks of the failed attempt show which objects the command has worked on. Only REASSIGN
+ * OWNED needs more. The next attempt first drops the temporary objects that depend on these.
  * That includes objects that a crash has left behind without a session. There can be more of them
  * than the lock table has room for, so only some stay locked. They can depend on each other in a
  * chain or cycle that is too long for the server's recursion, so they are dropped one by one.
@@ -30,6 +30,7 @@
 #include "port/pg_bitutils.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
+#include "utils/acl.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
@@ -50,7 +51,8 @@ typedef struct Failure
 	int64 xid;
 	int32 number;
 	int sqlerrcode;
-	List *locks; /* LockInstanceData * */
+	List *locks;    /* LockInstanceData * */
+	bool reassigns; /* the command is REASSIGN OWNED */
 } Failure;
 
 /* A depth-first search through the objects that depend on others. */
@@ -104,6 +106,7 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 	MemoryContextSwitchTo(TopMemoryContext);
 	failure = palloc_object(Failure);
 	*failure = (Failure) {line->author, line->xid, line->number, sqlerrcode, NIL};
+	failure->reassigns = IsA(line->raw->stmt, ReassignOwnedStmt);
 	for (int i = 0; i < all->nelements; i++)
 	{
 		const LockInstanceData *lock = &all->locks[i];
@@ -161,6 +164,31 @@ is_in_reach(const RpSchemaLine *line, const ObjectAddress *object)
 	return rp_depends_on_role(object, rp_circumstances_role(&line->circumstances));
 }
 
+/* Drop the temporary objects that REASSIGN OWNED would change. It locks only the relations. */
+static void
+reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
+{
+	Oid author = rp_circumstances_role(&line->circumstances);
+	const ListCell *name;
+	const ListCell *cell;
+
+	foreach(name, castNode(ReassignOwnedStmt, line->raw->stmt)->roles)
+	{
+		const RoleSpec *spec = lfirst(name);
+		Oid role = spec->roletype == ROLESPEC_CSTRING ? get_role_oid(spec->rolename, true) : author;
+
+		foreach(cell, has_privs_of_role(author, role) ? rp_role_dependents(role) : NIL)
+		{
+			const FormData_pg_shdepend *row = lfirst(cell);
+			const ObjectAddress *object = address_make(row->classid, row->objid);
+
+			if (row->dbid == MyDatabaseId && row->deptype == SHARED_DEPENDENCY_OWNER &&
+				is_temporary(object))
+				users_drop(clearing, object);
+		}
+	}
+}
+
 List *
 rp_hindrances_drop(const RpSchemaLine *line)
 {
@@ -172,6 +200,8 @@ rp_hindrances_drop(const RpSchemaLine *line)
 		return NIL;
 	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
 									sizeof(ObjectAddress), sizeof(ObjectAddress));
+	if (failure->reassigns)
+		reassigned_drop(&clearing, line);
 	foreach(cell, failure->locks)
 	{
 		const LockInstanceData *lock = lfirst(cell);
@@ -204,7 +234,8 @@ is_hindered(const Failure *failure)
 
 	if (failure->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
 		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
-		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR)
+		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
+		(failure->reassigns && failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return true;
 	foreach(cell, failure->locks)
 	{

@@ -24,6 +24,7 @@
 #include "commands/extension.h"
 #include "commands/policy.h"
 #include "commands/trigger.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_type.h"
 #include "rewrite/rewriteSupport.h"
@@ -227,6 +228,8 @@ enum_value_exists(const AlterEnumStmt *statement)
 
 	if (type == NULL)
 		return false;
+	if (!has_privs_of_role(GetUserId(), ((Form_pg_type) GETSTRUCT(type))->typowner))
+		aclcheck_error_type(ACLCHECK_NOT_OWNER, typeTypeId(type));
 	/* the command takes this lock, too. From now on nobody can rename the value */
 	LockDatabaseObject(TypeRelationId, typeTypeId(type), 0, ExclusiveLock);
 	found = SearchSysCacheExists2(ENUMTYPOIDNAME, ObjectIdGetDatum(typeTypeId(type)),

@@ -11,6 +11,7 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "support/depend.h"
@@ -95,11 +96,23 @@ rp_walk_end(RpWalk *walk)
 static Oid
 object_column(Oid class_id, Oid object_id, AttrNumber (*column_of)(Oid class_id))
 {
-	if (!is_objectclass_supported(class_id) || column_of(class_id) == InvalidAttrNumber ||
-		get_object_catcache_oid(class_id) < 0)
+	Relation catalog;
+	HeapTuple tuple;
+	bool is_null;
+	Oid value = InvalidOid;
+
+	if (!is_objectclass_supported(class_id) || column_of(class_id) == InvalidAttrNumber)
 		return InvalidOid;
-	return GetSysCacheOid1(get_object_catcache_oid(class_id), column_of(class_id),
-						   ObjectIdGetDatum(object_id));
+	catalog = table_open(class_id, AccessShareLock);
+	tuple = get_catalog_object_by_oid(catalog, get_object_attnum_oid(class_id), object_id);
+	if (HeapTupleIsValid(tuple))
+	{
+		value = DatumGetObjectId(
+			heap_getattr(tuple, column_of(class_id), RelationGetDescr(catalog), &is_null));
+		heap_freetuple(tuple);
+	}
+	table_close(catalog, AccessShareLock);
+	return value;
 }
 
 Oid
