@@ -123,8 +123,11 @@ promoted_read(RpNode *node, Promoted *promoted)
 		promoted->timeline == rp_timeline())
 		return true;
 	promoted->is_successor = true;
-	/* an idle primary may have sent nothing, but the port is set only after a connection */
-	return WalRcv->sender_port != 0 && recoveryTarget == RECOVERY_TARGET_UNSET;
+	/*
+	 * An idle primary may have sent nothing, but the port is set only after a connection. Newer
+	 * servers clear the port again when they try to reconnect.
+	 */
+	return (has_streamed() || WalRcv->sender_port != 0) && recoveryTarget == RECOVERY_TARGET_UNSET;
 }
 
 bool
