@@ -27,6 +27,7 @@ $g->sync;
 sub runs_since
 {
 	my ($from) = @_;
+	$g->sql('b', q{SELECT pg_logical_emit_message(true, 'flush', '')});    # apply commits asynchronously
 	my $to = $g->sql('b', 'SELECT pg_current_wal_flush_lsn()');
 	my ($out) = run_command([ 'pg_waldump', '--rmgr=Heap2', '-s', $from, '-e', $to, '-p', $g->node('b')->data_dir . '/pg_wal' ]);
 	return scalar(() = $out =~ /MULTI_INSERT/g);

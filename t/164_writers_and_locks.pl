@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.blocker_timeout = 1s\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.blocker_timeout = 1s\ndefault_toast_compression = pglz\n", schema => <<'SQL');
 CREATE TABLE marker (id int PRIMARY KEY);
 CREATE TABLE users (id int PRIMARY KEY, name text UNIQUE);
 CREATE TABLE two (id int PRIMARY KEY, x text, y text, UNIQUE (x, y));

@@ -68,12 +68,13 @@ $g->restart('b', 'fast');
 is(users_of('b', 'INSERT INTO m.u VALUES (1)'), 'mallory', 'her row in apply');
 
 # The server inlines an SQL function into an index expression, and caches that. And PL/pgSQL reads a literal once.
-$g->ddl(<<'SQL');
+my $strings = Replp2p->major < 19 ? 'off' : 'on';
+$g->ddl(<<'SQL' =~ s/:strings/$strings/r);
 CREATE FUNCTION shown(v bigint) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT v::text'; CREATE INDEX ON orders (shown(id));
 CREATE FUNCTION tab() RETURNS text LANGUAGE plpgsql IMMUTABLE SET search_path = '' AS $$BEGIN RETURN '\t'; END$$;
 ALTER TABLE orders ADD computed text GENERATED ALWAYS AS (tab() || state) STORED;
 SET ROLE mallory;
-CREATE FUNCTION m.peek(id int) RETURNS int LANGUAGE plpgsql IMMUTABLE SET search_path = m, pg_catalog SET standard_conforming_strings = off
+CREATE FUNCTION m.peek(id int) RETURNS int LANGUAGE plpgsql IMMUTABLE SET search_path = m, pg_catalog SET standard_conforming_strings = :strings
 AS 'BEGIN PERFORM public.tab(); PERFORM FROM public.orders; RETURN id; END';
 CREATE TABLE m.v (id int PRIMARY KEY, w int GENERATED ALWAYS AS (m.peek(id)) STORED);
 SQL

@@ -29,5 +29,7 @@ ok($g->eventually('b', q{SELECT last_error ~ 'p on public.t uses function public
 $g->ddl_alone('a', 'DROP FUNCTION valid(int)');
 ok($g->eventually('b', 'SELECT replp2p.is_ready(true)'), 'it completes without them');
 my %calls = map { $_ => 1 } slurp_file($node->logfile) =~ /<(\w+ as \w+)>/g;
-is_deeply([ sort keys %calls ], [ 'check as mallory', 'default as mallory' ], 'her constraint and her default argument run as her');
+# From PostgreSQL 18 on, a dump has NOT NULL in CREATE TABLE, which evaluates no constraint.
+my @check = Replp2p->major < 18 ? 'check as mallory' : ();
+is_deeply([ sort keys %calls ], [ @check, 'default as mallory' ], 'her constraint and her default argument run as her');
 done_testing();

@@ -34,7 +34,7 @@ $g->sync;
 is($g->sql('b', 'SELECT id, x FROM m.t'), '1|', 'the column outlives the session');
 
 my $hers = $g->node('b')->background_psql('postgres');
-$hers->query_safe('SET ROLE mallory; CREATE TEMP TABLE y (); CREATE FUNCTION m.f(y) RETURNS int RETURN 1');
+$hers->query_safe('SET client_min_messages = warning; SET ROLE mallory; CREATE TEMP TABLE y (); CREATE FUNCTION m.f(y) RETURNS int RETURN 1');
 $hers->query_safe('CREATE FUNCTION m.g() RETURNS int RETURN m.f(NULL)');
 like($g->sql_as('mallory', 'b', 'ALTER DOMAIN m.d SET DEFAULT m.g()'), qr/names temporary objects/, 'an indirect dependency is refused');
 $g->sql('a', 'REASSIGN OWNED BY mallory TO CURRENT_USER');

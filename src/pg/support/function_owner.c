@@ -184,7 +184,7 @@ call_wrap(PG_FUNCTION_ARGS)
 {
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
-	Oid owner;
+	volatile Oid owner;
 	Oid role;
 	Oid caller;
 	bool is_limited;
