@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.blocker_timeout = 1s\ndefault_toast_compression = pglz\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.blocker_timeout = 1s\n", schema => <<'SQL');
 CREATE TABLE marker (id int PRIMARY KEY);
 CREATE TABLE users (id int PRIMARY KEY, name text UNIQUE);
 CREATE TABLE two (id int PRIMARY KEY, x text, y text, UNIQUE (x, y));
@@ -130,7 +130,7 @@ goes_on('replp2p.set_aside_after lets the other tables go on');
 $temporary->quit;
 
 $g->sql('a', 'DELETE FROM doc WHERE v IS NOT NULL OR x IS NOT NULL');
-$g->add_cluster('c');
+$g->add_cluster('c', conf => "default_toast_compression = pglz\n");
 $g->sql('c', sprintf(q{SELECT replp2p.join_group('c', '%s', '%s')}, $g->dsn_of('c'), $g->sql('a', 'SELECT replp2p.create_invite()')));
 my $error = $g->sql_as('postgres', 'c', "SELECT replp2p.wait_for_ready('$PostgreSQL::Test::Utils::timeout_default s')");
 

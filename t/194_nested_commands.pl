@@ -30,8 +30,8 @@ is($g->sql('a', q{SELECT command FROM replp2p.schema_log WHERE command ~ 'forged
 $g->sql('a', 'INSERT INTO t VALUES (1)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'rows go on') or diag $g->sql('b', 'SELECT state, command, error FROM replp2p.schema_changes');
 
-$g->ddl('CREATE TABLE middle (id int PRIMARY KEY)');
-foreach my $first ('ALTER id SET NOT NULL', 'ADD y int')
+$g->ddl('CREATE TABLE middle (id int PRIMARY KEY, x int)');
+foreach my $first ('ALTER x SET NOT NULL', 'ADD y int')
 {
 	$g->node('a')->psql('postgres', <<"SQL", stderr => \my $refusal);
 CREATE FUNCTION pg_temp.v() RETURNS bool LANGUAGE plpgsql AS 'BEGIN CREATE TEMP TABLE IF NOT EXISTS x (); RETURN true; END';

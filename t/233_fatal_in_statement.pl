@@ -28,7 +28,7 @@ foreach my $case (
 		"SET SESSION AUTHORIZATION $role; SELECT pg_backend_pid(); CREATE TEMP TABLE tmp AS SELECT 1 i; $sql;",
 		extra_params => [ '-U', $role ]);
 	like($error, qr/terminating connection/, "$role ends the session");
-	my $exit = qr/server process \(PID $pid\) (.*)/;
+	my $exit = qr/(?:server process|client backend) \(PID $pid\) (.*)/;
 	$node->wait_for_log($exit);
 	like((slurp_file($node->logfile) =~ $exit)[0], qr/^exited with exit code 1/, 'no crash: ' . substr($sql, 0, 70) . ', length ' . length $sql);
 	$node->poll_query_until('postgres', 'SELECT replp2p.is_ready(true)') or die;
