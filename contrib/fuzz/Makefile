@@ -3,7 +3,7 @@
 #   make -C contrib/fuzz check          replay corpus and seeds (no fuzzer needed)
 #   make -C contrib/fuzz fuzz SECONDS=60 [RUNS=10000000]      libFuzzer; see ./run
 #
-# src/core is compiled here anew: the fuzzer wants its own instrumentation.
+# src/core is compiled here again: the fuzzer wants its own instrumentation.
 
 CC = gcc
 CLANG = clang

@@ -34,11 +34,11 @@
 	X(again_from_slot, "capture begins at the slot's position with the log's seqs") \
 	X(served_unsynced, "all batches are served before they are synced") \
 	X(unmade_own, "apply does not wait for what capture makes again of the own log") \
-	X(sealed_with_more, "what others may have is sealed anew with what came after it") \
+	X(sealed_with_more, "what others may have is sealed again with what came after it") \
 	X(unnoted, "what its log may yet lose is applied without a note of its batch") \
 	X(late_batch_note, "the note of a batch stands behind the commit") \
 	X(confirmed_notes, "the slot is confirmed past notes of what logs may yet lose") \
-	X(closed_log_notes, "apply notes what it has read of a log before that was opened anew") \
+	X(closed_log_notes, "apply notes what it has read of a log before that was opened again") \
 	X(early_confirm, "the slot is confirmed before the log is durable") \
 	X(lost_progress, "apply's progress is not in its transaction") \
 	X(copied_now, "a joiner's copied rows are as new as the copy") \

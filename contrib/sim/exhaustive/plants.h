@@ -54,7 +54,7 @@
 	X(late_notes, "a displaced row counts though a local write has superseded it") \
 	X(lost_pin, "a walk takes away pins that are still needed") \
 	X(tie_in_hand, "of two rows of one transaction the one in hand counts as the greater") \
-	X(no_notes, "a displaced row stays though a client has written its key anew") \
+	X(no_notes, "a displaced row stays though a client has written its key again") \
 	X(lost_dirty, "that displaced rows are to be judged is lost in a crash")
 
 typedef enum Plant
