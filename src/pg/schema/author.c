@@ -13,7 +13,8 @@
  *								 grantees must belong to the group
  *
  * A role that owns only views and functions can change them. It does not take the schema lock
- * either, and it cannot send a command whose failure would block rows.
+ * either, and it cannot send a command whose failure would block rows. Nor can it add a dependency
+ * on another role's object: a concurrent DROP or ALTER of that object would fail here.
  *
  * Each command carries the share of its author. On other nodes, a command of a role without tables
  * waits for no lock (line.c), and its failure delays no command of another role (pending.c).
@@ -34,6 +35,7 @@
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_shdepend.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_user_mapping.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -46,6 +48,7 @@
 #include "schema/command.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/depend.h"
 #include "support/role_power.h"
 #include "support/settings.h"
 
@@ -53,6 +56,10 @@
 #define SMALL_COMMAND (16 * 1024)
 #define SMALL_TRANSACTION (256 * 1024)
 #define LARGE_COMMAND (256 * 1024 * 1024)
+
+#define NO_TABLES_DETAIL "Role \"%s\" owns no table in this database, and can create none."
+#define NO_TABLES_HINT \
+	"Grant CREATE on a schema to the role first, or run the command as another role."
 
 static RpShare owned_share(Oid role);
 static RpShare object_share(Oid class_id, Oid object);
@@ -176,10 +183,8 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 	if (!needs_privilege(statement))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied to replicate this command"),
-				errdetail("Role \"%s\" owns no table in this database, and can create none.",
-						  GetUserNameFromId(role, false)),
-				errhint("Grant CREATE on a schema to the role first, or run the command as another "
-						"role."));
+				errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
+				errhint(NO_TABLES_HINT));
 	role_check(role);
 	foreach(cell, IsA(statement, GrantStmt) ? ((GrantStmt *) statement)->grantees : NIL)
 	{
@@ -187,6 +192,48 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 
 		if (grantee->roletype != ROLESPEC_PUBLIC)
 			role_check(get_rolespec_oid(grantee, false));
+	}
+}
+
+/*
+ * Return whether a privilege has let a role add this object to one of another role: a trigger to a
+ * table, or a user mapping to a server.
+ */
+static bool
+is_granted(Oid role, const ObjectAddress *object, const List *dependencies)
+{
+	const ListCell *cell;
+
+	foreach(cell, object->classId == TriggerRelationId ? dependencies : NIL)
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		if (row->refclassid == RelationRelationId &&
+			object_share(RelationRelationId, row->refobjid) == RP_SHARE_TABLES &&
+			pg_class_aclcheck(row->refobjid, role, ACL_TRIGGER) == ACLCHECK_OK)
+			return true;
+	}
+	return object->classId == UserMappingRelationId;
+}
+
+void
+rp_author_check_created(Oid role, const ObjectAddress *object)
+{
+	List *dependencies = rp_dependencies(object->classId, rp_accessed_oid(object));
+	const ListCell *cell;
+
+	foreach(cell, is_granted(role, object, dependencies) ? NIL : dependencies)
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+		ObjectAddress used = {row->refclassid, row->refobjid, 0};
+
+		if (row->deptype == DEPENDENCY_NORMAL && used.objectId >= FirstNormalObjectId &&
+			!has_privs_of_role(role, rp_object_owner(used.classId, used.objectId)))
+			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					errmsg("permission denied to replicate a dependency on %s",
+						   getObjectDescription(&used, false)),
+					errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
+					errhint(NO_TABLES_HINT));
 	}
 }
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "nodes/nodes.h"
+#include "catalog/objectaddress.h"
 
 /*
  * Which kinds of permanent objects a role owns in this database, or can create. The numbers are
@@ -29,6 +29,12 @@ RpShare rp_author_share(Oid role);
  * failure of the command on another node would make later rows wait.
  */
 void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
+
+/*
+ * Raise an ERROR if a role without tables has created an object that depends on one of another
+ * role. object is as the object access hook has named it.
+ */
+void rp_author_check_created(Oid role, const ObjectAddress *object);
 
 /*
  * Raise an ERROR if a command is too large for its role. size is that of its text and settings, and

@@ -1,13 +1,17 @@
 /*
  * drop_owned.c
- *	  DROP OWNED beside privileges that were granted concurrently.
+ *	  DROP OWNED and REASSIGN OWNED beside what their origin has not seen.
  *
  * GRANT takes no schema lock. So on another node, DROP OWNED can meet a privilege that it has not
  * met on its own. The server then fails if the author has, for example, only a privilege on a
  * column. That would let the owner of any view stop replication. So such a privilege stays, in
  * either order of the two commands (overlap.c).
  *
- * The server finds the privileges in pg_shdepend. Their rows there have refclassid = 0 while the
+ * Databases and tablespaces belong to one server. So REASSIGN OWNED can meet one that its author
+ * may not reassign. Unless the author is a superuser, they keep their owner, except for this
+ * database.
+ *
+ * The server finds all these in pg_shdepend. Their rows there have refclassid = 0 while the
  * command runs, which no other transaction sees.
  */
 #include "postgres.h"
@@ -75,21 +79,52 @@ role_hide(Oid author, Oid role)
 							  args, lengthof(args));
 }
 
+static void
+shared_objects_hide(Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(MyDatabaseId)};
+
+	(void) rp_catalog_execute("UPDATE pg_shdepend SET refclassid = 0"
+							  " WHERE deptype = 'o' AND refobjid = $1 AND dbid = 0"
+							  " AND (classid, objid) <> ('pg_database'::regclass, $2)",
+							  SPI_OK_UPDATE, args, lengthof(args));
+}
+
+List *
+rp_owned_by(const Node *statement, Oid author)
+{
+	const List *names = IsA(statement, DropOwnedStmt) ? ((const DropOwnedStmt *) statement)->roles
+						: IsA(statement, ReassignOwnedStmt)
+							? ((const ReassignOwnedStmt *) statement)->roles
+							: NIL;
+	List *roles = NIL;
+	ListCell *cell;
+
+	foreach(cell, names)
+	{
+		const RoleSpec *name = lfirst(cell);
+
+		roles = lappend_oid(roles, name->roletype == ROLESPEC_CSTRING
+									   ? get_role_oid(name->rolename, false)
+									   : author);
+	}
+	return roles;
+}
+
 bool
 rp_drop_owned_hide(const Node *statement, Oid author)
 {
+	List *roles = superuser_arg(author) ? NIL : rp_owned_by(statement, author);
 	ListCell *cell;
 
-	if (!IsA(statement, DropOwnedStmt) || superuser_arg(author))
-		return false;
-	foreach(cell, ((const DropOwnedStmt *) statement)->roles)
+	foreach(cell, roles)
 	{
-		const RoleSpec *role = lfirst(cell);
-
-		role_hide(author, role->roletype == ROLESPEC_CSTRING ? get_role_oid(role->rolename, false)
-															 : author);
+		if (IsA(statement, DropOwnedStmt))
+			role_hide(author, lfirst_oid(cell));
+		else
+			shared_objects_hide(lfirst_oid(cell));
 	}
-	return true;
+	return roles != NIL;
 }
 
 void

@@ -35,6 +35,7 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "schema/drop_owned.h"
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -169,13 +170,12 @@ static void
 reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 {
 	Oid author = rp_circumstances_role(&line->circumstances);
-	const ListCell *name;
+	const ListCell *named;
 	const ListCell *cell;
 
-	foreach(name, castNode(ReassignOwnedStmt, line->raw->stmt)->roles)
+	foreach(named, rp_owned_by(line->raw->stmt, author))
 	{
-		const RoleSpec *spec = lfirst(name);
-		Oid role = spec->roletype == ROLESPEC_CSTRING ? get_role_oid(spec->rolename, true) : author;
+		Oid role = lfirst_oid(named);
 
 		foreach(cell, has_privs_of_role(author, role) ? rp_role_dependents(role) : NIL)
 		{

@@ -458,6 +458,24 @@ size_check(const RpOutgoing *command)
 	rp_author_check_size(command->role, command->share, size, sent_bytes);
 }
 
+/* ERROR if the role of a command may not send it. */
+static void
+author_check(RpOutgoing *command)
+{
+	const RpTouched *touched = &command->touched;
+	const ListCell *cell;
+
+	if (!command->knows_share)
+		command->share = rp_author_share(command->role);
+	command->knows_share = true;
+	rp_author_check(command->role, command->share, command->statement,
+					rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
+						touched->reaches_table);
+	size_check(command);
+	foreach(cell, command->share != RP_SHARE_TABLES ? touched->created : NIL)
+		rp_author_check_created(command->role, lfirst(cell));
+}
+
 /* The work of command_publish(). */
 static void
 command_send(RpOutgoing *command)
@@ -486,13 +504,7 @@ command_send(RpOutgoing *command)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("another session has changed the schema at the same time"),
 					errhint("Run the command again."));
-		if (!command->knows_share)
-			command->share = rp_author_share(command->role);
-		command->knows_share = true;
-		rp_author_check(command->role, command->share, command->statement,
-						rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
-							touched->reaches_table);
-		size_check(command);
+		author_check(command);
 		rp_refuse_command(command->statement, touched);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);

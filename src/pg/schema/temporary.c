@@ -12,7 +12,6 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
-#include "catalog/pg_attrdef.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
@@ -39,21 +38,12 @@ is_in_schema(const FormData_pg_depend *row)
 		   rp_object_schema(row->classid, row->objid) == row->refobjid;
 }
 
-/* The object access hook names a new default by its table and column. */
-static Oid
-object_oid(const ObjectAddress *object)
-{
-	return object->classId == AttrDefaultRelationId && object->objectSubId > 0
-			   ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
-			   : object->objectId;
-}
-
 bool
 rp_names_other_session(const ObjectAddress *object)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_dependencies(object->classId, object_oid(object)))
+	foreach(cell, rp_dependencies(object->classId, rp_accessed_oid(object)))
 	{
 		Form_pg_depend row = lfirst(cell);
 
@@ -76,13 +66,13 @@ rp_temporary(const ObjectAddress *object)
 		return RP_NOT_TEMPORARY;
 	if (object->classId == NamespaceRelationId)
 		return isAnyTempNamespace(object->objectId) ? RP_IS_TEMPORARY : RP_NOT_TEMPORARY;
-	return find(object->classId, object_oid(object)).kind;
+	return find(object->classId, rp_accessed_oid(object)).kind;
 }
 
 RpTemporary
 rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema)
 {
-	Found found = find(object->classId, object_oid(object));
+	Found found = find(object->classId, rp_accessed_oid(object));
 
 	*root = found.root;
 	*schema = found.schema;

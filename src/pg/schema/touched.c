@@ -369,6 +369,8 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 	copy = palloc_object(ObjectAddress);
 	*copy = *object;
 	touched->objects = lappend(touched->objects, copy);
+	if (access == OAT_POST_CREATE)
+		touched->created = lappend(touched->created, copy);
 	/* in this hook, the catalogs still show the former definition */
 	if (object->classId != RelationRelationId && place_of(object) == EVERYWHERE)
 		touched->replicated = lappend(touched->replicated, copy);

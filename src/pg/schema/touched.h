@@ -16,6 +16,7 @@ typedef struct RpTouched
 {
 	MemoryContext memory; /* holds all lists below; survives the command */
 	List *objects;        /* ObjectAddress *: created or altered objects */
+	List *created;        /* those of them that are new or replaced */
 	List *replicated;     /* those of them that all nodes had before */
 	List *relations;      /* Oids of created, altered or dropped relations */
 	List *targets;        /* ObjectAddress *: objects that the statement names */

@@ -7,6 +7,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/pg_attrdef.h"
 #include "catalog/pg_authid.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -116,6 +117,20 @@ object_column(Oid class_id, Oid object_id, AttrNumber (*column_of)(Oid class_id)
 }
 
 Oid
+rp_accessed_oid(const ObjectAddress *object)
+{
+	return object->classId == AttrDefaultRelationId && object->objectSubId > 0
+			   ? GetAttrDefaultOid(object->objectId, (AttrNumber) object->objectSubId)
+			   : object->objectId;
+}
+
+Oid
+rp_object_owner(Oid class_id, Oid object_id)
+{
+	return object_column(class_id, object_id, get_object_attnum_owner);
+}
+
+Oid
 rp_object_schema(Oid class_id, Oid object_id)
 {
 	return object_column(class_id, object_id, get_object_attnum_namespace);
@@ -131,8 +146,7 @@ rp_depends_on_role(const ObjectAddress *object, Oid role)
 	(void) rp_walk_add(&walk, object->classId, object->objectId);
 	while (!depends && (object = rp_walk_next(&walk)) != NULL)
 	{
-		depends = has_privs_of_role(role, object_column(object->classId, object->objectId,
-														get_object_attnum_owner));
+		depends = has_privs_of_role(role, rp_object_owner(object->classId, object->objectId));
 		foreach(cell, rp_dependencies(object->classId, object->objectId))
 		{
 			const FormData_pg_depend *row = lfirst(cell);
