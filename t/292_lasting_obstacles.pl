@@ -45,4 +45,8 @@ with_rule('dropped', 'DROP TABLE dropped');
 like($g->sql_as('viewer', 'b', q{ALTER VIEW v ALTER x SET DEFAULT 'marker'::regclass::int}), qr/a dependency on table marker/, 'a default is refused, too');
 $g->sql_as('viewer', 'b', 'CREATE RULE own AS ON DELETE TO v DO INSTEAD SELECT old.x');
 ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_rules WHERE rulename = 'own'}), 'a rule may use her own view');
+
+$g->ddl('CREATE ROLE team; CREATE ROLE lead; GRANT team TO lead WITH ADMIN OPTION; GRANT team TO viewer GRANTED BY lead');
+$g->ddl('DROP ROLE team, lead');
+is($g->sql('b', q{SELECT rolname FROM pg_roles WHERE rolname ~ '^lead'}), '', 'a grantor is dropped with the role that it has granted');
 done_testing();

@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/pg_auth_members.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -42,7 +43,7 @@ static const char *const removals[] = {
 	"DELETE FROM pg_db_role_setting WHERE setrole = $1",
 };
 
-static bool is_held(Oid role, const P2pOrigin *author);
+static bool is_held(Oid role, const RpSchemaLine *line);
 static void drop_run(void *arg);
 static bool is_dependency(int sqlerrcode);
 
@@ -59,8 +60,7 @@ rp_roles_retire(const RpSchemaLine *line)
 		RpSchemaLine single = *line;
 		ErrorData *error;
 
-		if (!OidIsValid(role) || !is_held(role, &line->author) ||
-			rp_role_owns_replicated_table(role))
+		if (!OidIsValid(role) || !is_held(role, line) || rp_role_owns_replicated_table(role))
 			continue;
 		/* the server checks the author's rights before the dependencies */
 		single.raw = copyObject(line->raw);
@@ -97,15 +97,33 @@ rp_role_retire(Oid role)
 			errhint("replp2p.health() says what to do."));
 }
 
+/* Return whether a DROP ROLE removes a membership, which then no longer depends on its grantor. */
+static bool
+membership_ends(Oid membership, const RpSchemaLine *line)
+{
+	ListCell *cell;
+
+	foreach(cell, castNode(DropRoleStmt, line->raw->stmt)->roles)
+	{
+		RpArg args[] = {rp_arg_oid(membership), rp_arg_oid(get_rolespec_oid(lfirst(cell), true))};
+
+		if (rp_catalog_execute(
+				"SELECT FROM pg_auth_members WHERE oid = $1 AND $2 IN (roleid, member)",
+				SPI_OK_SELECT, args, lengthof(args)) > 0)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Return whether something depends on a role that will not go away. hindrances.c removes temporary
  * objects of this database. Another node on this server may still have to apply a REASSIGN OWNED.
  */
 static bool
-is_held(Oid role, const P2pOrigin *author)
+is_held(Oid role, const RpSchemaLine *line)
 {
 	RpNode *node = rp_node_current();
-	List *beside = rp_node_beside_is_behind(node, author) ? rp_databases_beside(node) : NIL;
+	List *beside = rp_node_beside_is_behind(node, &line->author) ? rp_databases_beside(node) : NIL;
 	bool held = false;
 	ListCell *cell;
 
@@ -118,6 +136,8 @@ is_held(Oid role, const P2pOrigin *author)
 
 		if (list_member_oid(beside, row->dbid))
 			return false;
+		if (row->classid == AuthMemRelationId && membership_ends(row->objid, line))
+			continue;
 		held = held || row->dbid != MyDatabaseId ||
 			   rp_temporary_root(&object, &root, &schema) == RP_NOT_TEMPORARY;
 	}
