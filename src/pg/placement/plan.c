@@ -6,6 +6,10 @@
  * conditions that a holder may compute (deparse.h), and perhaps with an order and a limit. All
  * conditions are computed here, too. Rights and row security are checked only here. So where a
  * policy applies, a holder gets only leakproof conditions, and no limit.
+ *
+ * A client can count the rows that a holder returns, by EXPLAIN ANALYZE. If these include rows that
+ * are hidden from it, the holder filters and sorts only by indexed columns. An index scan on a
+ * single server tells as much about these.
  */
 #include "postgres.h"
 
@@ -124,6 +128,66 @@ key_values(const RpDeparse *deparse, const RpShell *shell, const List *restricti
 	return list_length(values) == shell->key.n ? values : NIL;
 }
 
+/* Return whether a query may be part of a view with security_barrier. */
+static bool
+is_behind_barrier(const PlannerInfo *root)
+{
+	const ListCell *cell;
+
+	while ((root = root->parent_root) != NULL)
+	{
+		foreach(cell, root->parse->rtable)
+		{
+			if (lfirst_node(RangeTblEntry, cell)->security_barrier)
+				return true;
+		}
+	}
+	return false;
+}
+
+/* Return whether a holder may return rows that a policy or a view hides from the client. */
+static bool
+fetches_hidden_rows(const RpDeparse *deparse, const PlannerInfo *root)
+{
+	RpDeparse trial = {deparse->varno, deparse->relid};
+	bool is_view = is_behind_barrier(root);
+	const ListCell *cell;
+
+	foreach(cell, root->simple_rel_array[deparse->varno]->baserestrictinfo)
+	{
+		const RestrictInfo *restriction = lfirst(cell);
+
+		if ((is_view || restriction->security_level < root->qual_security_level) &&
+			!restriction->pseudoconstant &&
+			(contain_leaked_vars((Node *) restriction->clause) ||
+			 rp_deparse_condition(&trial, restriction->clause) == NULL))
+			return true;
+	}
+	return false;
+}
+
+/* Return whether an expression reads only such columns of a table as are keys of an index. */
+static bool
+is_indexed(const RelOptInfo *rel, Expr *expression)
+{
+	Bitmapset *columns = NULL;
+	const ListCell *cell;
+
+	pull_varattnos((Node *) expression, rel->relid, &columns);
+	foreach(cell, rel->indexlist)
+	{
+		const IndexOptInfo *index = lfirst(cell);
+
+		for (int k = 0; k < index->nkeycolumns; k++)
+		{
+			if (index->indexkeys[k] != 0 && index->indpred == NIL)
+				columns = bms_del_member(columns,
+										 index->indexkeys[k] - FirstLowInvalidHeapAttributeNumber);
+		}
+	}
+	return bms_is_empty(columns);
+}
+
 /*
  * Fill in the conditions that a holder computes. Returns whether these are all that the scan has,
  * and no policy applies. A condition that is evaluated only locally may filter out rows for which
@@ -133,7 +197,8 @@ static bool
 conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *restrictions,
 				   RpScanPlan *plan)
 {
-	bool complete = root->qual_security_level == 0;
+	bool has_hidden = fetches_hidden_rows(deparse, root);
+	bool complete = root->qual_security_level == 0 && !has_hidden;
 	ListCell *cell;
 
 	plan->conditions = plan->leakproof = "";
@@ -143,7 +208,8 @@ conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *rest
 		bool is_leakproof = !contain_leaked_vars((Node *) clause);
 		char *text;
 
-		if (lfirst_node(RestrictInfo, cell)->pseudoconstant)
+		if (lfirst_node(RestrictInfo, cell)->pseudoconstant ||
+			(has_hidden && !is_indexed(root->simple_rel_array[deparse->varno], clause)))
 			continue;
 		text = complete || is_leakproof ? rp_deparse_condition(deparse, clause) : NULL;
 		complete &= text != NULL;
@@ -174,7 +240,8 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 	const TypeCacheEntry *type;
 	char *text;
 
-	if (member == NULL || !bms_equal(member->em_relids, rel->relids))
+	if (member == NULL || !bms_equal(member->em_relids, rel->relids) ||
+		(fetches_hidden_rows(deparse, root) && !is_indexed(rel, member->em_expr)))
 		return false;
 	plan->order_computes |= !IsA(without_relabel((Node *) member->em_expr), Var);
 	if (plan->order_computes && !complete)

@@ -9,6 +9,7 @@
  */
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
 
@@ -32,7 +33,8 @@ typedef struct Attempt
 {
 	Oid relid;
 	LOCKMODE mode;
-	RpBackoff wait; /* delay_ms is the lock_timeout */
+	const List *ancestors; /* whose present writers must end first */
+	RpBackoff wait;        /* delay_ms is the lock_timeout */
 } Attempt;
 
 static void
@@ -40,8 +42,16 @@ lock_try(void *arg)
 {
 	const Attempt *attempt = arg;
 	int level = NewGUCNestLevel();
+	const ListCell *cell;
 
 	rp_setting_lend("lock_timeout", psprintf("%d", attempt->wait.delay_ms));
+	foreach(cell, attempt->ancestors)
+	{
+		LOCKTAG above;
+
+		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
+		WaitForLockers(above, ShareLock, false);
+	}
 	LockRelationOid(attempt->relid, attempt->mode);
 	AtEOXact_GUC(false, level);
 }
@@ -52,11 +62,10 @@ is_timeout(int sqlerrcode)
 	return sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE;
 }
 
-void
-rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode *node))
+static void
+lock_acquire(RpNode *node, Attempt attempt, void (*prepare)(RpNode *node))
 {
-	Attempt attempt = {relid, mode};
-	uint32 blocked = relid;
+	uint32 blocked = attempt.relid;
 
 	for (;;)
 	{
@@ -68,13 +77,25 @@ rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode
 		if ((error = rp_attempt_if(lock_try, &attempt, is_timeout)) == NULL)
 			break;
 		if (attempt.wait.delay_ms >= REPORTED_WAIT_MS)
-			pg_atomic_write_u32(&node->placement->blocked_table, relid);
+			pg_atomic_write_u32(&node->placement->blocked_table, attempt.relid);
 		rp_pause_until(rp_monotonic_us() + PAUSE_FACTOR * attempt.wait.delay_ms * INT64CONST(1000),
 					   RP_WAIT_RETRY);
 		if (attempt.wait.delay_ms == LAST_WAIT_MS)
 			ReThrowError(error);
 	}
 	(void) pg_atomic_compare_exchange_u32(&node->placement->blocked_table, &blocked, InvalidOid);
+}
+
+void
+rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode *node))
+{
+	lock_acquire(node, (Attempt) {relid, mode}, prepare);
+}
+
+void
+rp_placement_lock_for_drop(RpNode *node, Oid relid, const List *ancestors)
+{
+	lock_acquire(node, (Attempt) {relid, AccessExclusiveLock, ancestors}, NULL);
 }
 
 bool
@@ -90,7 +111,8 @@ rp_placement_is_blocked(RpNode *node, Oid relid, int *holder)
 	is_locked =
 		rp_catalog_run(
 			"SELECT coalesce(pid, 0) FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)"
-			" WHERE l.locktype = 'relation' AND l.relation = $1 AND l.database = $2 AND l.granted"
+			" WHERE l.locktype = 'relation' AND l.database = $2 AND l.granted AND (l.relation = $1"
+			"  OR l.mode ~ 'Exclusive' AND l.relation IN (SELECT pg_partition_ancestors($1)))"
 			" AND a.backend_type IS DISTINCT FROM 'replp2p placement'"
 			" ORDER BY a.xact_start NULLS FIRST LIMIT 1",
 			SPI_OK_SELECT, args, lengthof(args)) > 0;

@@ -19,6 +19,13 @@
 void rp_placement_lock(RpNode *node, Oid relid, LOCKMODE mode, void (*prepare)(RpNode *node));
 
 /*
+ * Lock a table exclusively in the same way, after the present writers of its ancestors have ended.
+ * A statement that began before the table had a list can route rows to it without knowing of
+ * shells.
+ */
+void rp_placement_lock_for_drop(RpNode *node, Oid relid, const List *ancestors);
+
+/*
  * Return whether the placement worker has failed to lock the table relid, and another transaction
  * still holds a lock on it. If so, *holder is set to the PID of the oldest transaction with a lock,
  * or to 0 for a prepared transaction.

@@ -183,22 +183,9 @@ ancestors_of(Oid relation)
 static void
 replica_drop(RpNode *node, const RpPlacedTable *table)
 {
-	ListCell *cell;
-
 	if (table->is_listed && !replicas_are_confirmed(node, table))
 		return;
-	/*
-	 * a statement that began before the table had a list can route rows to it without knowing of
-	 * shells
-	 */
-	foreach(cell, ancestors_of(table->relation))
-	{
-		LOCKTAG above;
-
-		SET_LOCKTAG_RELATION(above, MyDatabaseId, lfirst_oid(cell));
-		WaitForLockers(above, ShareLock, false);
-	}
-	rp_placement_lock(node, table->relation, AccessExclusiveLock, NULL);
+	rp_placement_lock_for_drop(node, table->relation, ancestors_of(table->relation));
 	if (list_is_unchanged(table))
 		rows_drop(node, table->relation);
 }

@@ -248,6 +248,35 @@ fields_get(P2pReader *r, Oid type)
 	return HeapTupleGetDatum(heap_form_tuple(desc, values, nulls));
 }
 
+/* Parse a value. An error does not quote it, because a policy may hide its row from the client. */
+static Datum
+text_parse(RpCodec *codec, char *text)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	volatile Datum value;
+
+	PG_TRY();
+	{
+		/* no code of users: the type has no domain in it */
+		value = InputFunctionCall(&codec->reader, text, codec->ioparam, -1);
+	}
+	PG_CATCH();
+	{
+		ErrorData *error;
+
+		if (geterrcode() == ERRCODE_QUERY_CANCELED)
+			PG_RE_THROW();
+		MemoryContextSwitchTo(memory);
+		error = CopyErrorData();
+		FlushErrorState();
+		ereport(ERROR, errcode(error->sqlerrcode),
+				errmsg("could not read a value from another node"),
+				errdetail_log("%s", error->message), errhint("The server log has the reason."));
+	}
+	PG_END_TRY();
+	return value;
+}
+
 Datum
 rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 {
@@ -272,8 +301,7 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 	if (codec->form == RP_CODEC_STRING)
 		return PointerGetDatum(cstring_to_text_with_len(bytes, (int) length));
 	if (codec->form == RP_CODEC_TEXT)
-		/* no code of users: the type has no domain in it */
-		return InputFunctionCall(&codec->reader, pnstrdup(bytes, length), codec->ioparam, -1);
+		return text_parse(codec, pnstrdup(bytes, length));
 	/* no code of users: the type is built in */
 	value = ReceiveFunctionCall(&codec->reader, &binary, codec->ioparam, -1);
 	if (binary.cursor != binary.len)
