@@ -148,10 +148,15 @@ offline_foreign('a foreign log whose first batch is damaged', sub { flip($_[0], 
 # both logs have prepared space after their records; this is no damage, and new records go there
 {
 	my $what = 'prepared space';
-	# Only a small sync prepares space. b has just pulled the whole log, so await that sync first.
-	$g->eventually('b', 'SELECT bool_and(durable_seq = stored_seq) FROM replp2p.stat_log');
-	write_on('a');
-	b_has();
+	# Only a small sync prepares space, and b may still be pulling the whole log.
+	foreach (1 .. 10)
+	{
+		write_on('a');
+		b_has();
+		$g->eventually('b', 'SELECT bool_and(durable_seq = stored_seq) FROM replp2p.stat_log');
+		my $file = last_segment($foreign);
+		last if -s $file > size($file);
+	}
 	ok($g->eventually($_, 'SELECT bool_and(durable_seq = stored_seq) FROM replp2p.stat_log'), "$what: all is durable on $_") foreach ('a', 'b');
 	$_->stop('immediate') foreach ($a, $b);
 	my @files = map { last_segment($_) } ($own, $foreign);
