@@ -12,6 +12,7 @@ CREATE TABLE u (id int PRIMARY KEY, who name, pin int); INSERT INTO u VALUES (1,
 ALTER TABLE u ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON u USING (who = current_user);
 CREATE TABLE w (id int PRIMARY KEY, who name, pin int, r regclass); INSERT INTO w VALUES (1, 'alice', 4711, 'merger.x');
 ALTER TABLE w ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON w USING (pg_has_role(who, 'MEMBER')); CREATE ROLE alice;
+CREATE INDEX ON w USING hash (pin);
 CREATE VIEW v WITH (security_barrier) AS SELECT * FROM w WHERE pg_has_role(who, 'MEMBER');
 GRANT SELECT ON t, u, v, w TO mallory, alice;
 SQL

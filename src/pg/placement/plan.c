@@ -16,6 +16,7 @@
 #include "access/stratnum.h"
 #include "access/sysattr.h"
 #include "access/table.h"
+#include "catalog/pg_am.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -166,7 +167,7 @@ fetches_hidden_rows(const RpDeparse *deparse, const PlannerInfo *root)
 	return false;
 }
 
-/* Return whether an expression reads only such columns of a table as are keys of an index. */
+/* Return whether an expression reads only such columns of a table as are keys of a B-tree. */
 static bool
 is_indexed(const RelOptInfo *rel, Expr *expression)
 {
@@ -180,7 +181,7 @@ is_indexed(const RelOptInfo *rel, Expr *expression)
 
 		for (int k = 0; k < index->nkeycolumns; k++)
 		{
-			if (index->indexkeys[k] != 0 && index->indpred == NIL)
+			if (index->indexkeys[k] != 0 && index->indpred == NIL && index->relam == BTREE_AM_OID)
 				columns = bms_del_member(columns,
 										 index->indexkeys[k] - FirstLowInvalidHeapAttributeNumber);
 		}
