@@ -14,7 +14,7 @@
  *
  * A role that owns only views and functions can change them. It does not take the schema lock
  * either, and it cannot send a command whose failure would block rows. Nor can it add a dependency
- * on another role's object: a concurrent DROP or ALTER of that object would fail here.
+ * on another object: a concurrent DROP or ALTER of that object would fail here.
  *
  * Each command carries the share of its author. On other nodes, a command of a role without tables
  * waits for no lock (line.c), and its failure delays no command of another role (pending.c).
@@ -35,7 +35,6 @@
 #include "catalog/pg_largeobject.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_shdepend.h"
-#include "catalog/pg_trigger.h"
 #include "catalog/pg_user_mapping.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -195,40 +194,41 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 	}
 }
 
-/*
- * Return whether a privilege has let a role add this object to one of another role: a trigger to a
- * table, or a user mapping to a server.
- */
-static bool
-is_granted(Oid role, const ObjectAddress *object, const List *dependencies)
+/* Return the relation to which a rule, default or trigger belongs, or InvalidOid. */
+static Oid
+relation_of(const List *dependencies)
 {
 	const ListCell *cell;
 
-	foreach(cell, object->classId == TriggerRelationId ? dependencies : NIL)
+	foreach(cell, dependencies)
 	{
 		const FormData_pg_depend *row = lfirst(cell);
 
-		if (row->refclassid == RelationRelationId &&
-			object_share(RelationRelationId, row->refobjid) == RP_SHARE_TABLES &&
-			pg_class_aclcheck(row->refobjid, role, ACL_TRIGGER) == ACLCHECK_OK)
-			return true;
+		if (row->deptype != DEPENDENCY_NORMAL && row->refclassid == RelationRelationId)
+			return row->refobjid;
 	}
-	return object->classId == UserMappingRelationId;
+	return InvalidOid;
 }
 
 void
 rp_author_check_created(Oid role, const ObjectAddress *object)
 {
 	List *dependencies = rp_dependencies(object->classId, rp_accessed_oid(object));
+	Oid relation = relation_of(dependencies);
 	const ListCell *cell;
 
-	foreach(cell, is_granted(role, object, dependencies) ? NIL : dependencies)
+	/* somebody has given the role a privilege for these */
+	if (object->classId == UserMappingRelationId ||
+		(object_share(RelationRelationId, relation) == RP_SHARE_TABLES &&
+		 pg_class_aclcheck(relation, role, ACL_TRIGGER) == ACLCHECK_OK))
+		return;
+	foreach(cell, dependencies)
 	{
 		const FormData_pg_depend *row = lfirst(cell);
 		ObjectAddress used = {row->refclassid, row->refobjid, 0};
 
 		if (row->deptype == DEPENDENCY_NORMAL && used.objectId >= FirstNormalObjectId &&
-			!has_privs_of_role(role, rp_object_owner(used.classId, used.objectId)))
+			(used.classId != RelationRelationId || used.objectId != relation))
 			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 					errmsg("permission denied to replicate a dependency on %s",
 						   getObjectDescription(&used, false)),

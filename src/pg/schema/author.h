@@ -31,8 +31,8 @@ RpShare rp_author_share(Oid role);
 void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
 
 /*
- * Raise an ERROR if a role without tables has created an object that depends on one of another
- * role. object is as the object access hook has named it.
+ * Raise an ERROR if a role without tables has created an object that depends on more than its own
+ * relation. object is as the object access hook has named it.
  */
 void rp_author_check_created(Oid role, const ObjectAddress *object);
 

@@ -125,12 +125,6 @@ rp_accessed_oid(const ObjectAddress *object)
 }
 
 Oid
-rp_object_owner(Oid class_id, Oid object_id)
-{
-	return object_column(class_id, object_id, get_object_attnum_owner);
-}
-
-Oid
 rp_object_schema(Oid class_id, Oid object_id)
 {
 	return object_column(class_id, object_id, get_object_attnum_namespace);
@@ -146,7 +140,8 @@ rp_depends_on_role(const ObjectAddress *object, Oid role)
 	(void) rp_walk_add(&walk, object->classId, object->objectId);
 	while (!depends && (object = rp_walk_next(&walk)) != NULL)
 	{
-		depends = has_privs_of_role(role, rp_object_owner(object->classId, object->objectId));
+		depends = has_privs_of_role(role, object_column(object->classId, object->objectId,
+														get_object_attnum_owner));
 		foreach(cell, rp_dependencies(object->classId, object->objectId))
 		{
 			const FormData_pg_depend *row = lfirst(cell);

@@ -48,8 +48,6 @@ void rp_walk_end(RpWalk *walk);
 
 /* Return an object's OID. The object access hook names a new default by its table and column. */
 Oid rp_accessed_oid(const ObjectAddress *object);
-/* Return the owner of an object, or InvalidOid if it has none or is gone. Takes no lock. */
-Oid rp_object_owner(Oid class_id, Oid object_id);
 /* Return the schema of an object, or InvalidOid if it has none or is gone. Takes no lock. */
 Oid rp_object_schema(Oid class_id, Oid object_id);
 /* Return whether a role has the rights of the owner of an object, or of one that it depends on. */
