@@ -12,10 +12,7 @@
  * value is converted directly to the type that the column has now. If the result depends on
  * settings, such a value is refused.
  *
- * The old type is the one that the sender names. A hostile member could name any role's type, and
- * the code of that type would run as the owner of the table. So a type counts only if it belongs to
- * that owner or to a superuser. A value of another type, or of one that does not exist any more, is
- * read as text.
+ * A value whose type does not exist any more, or does not count (sent_type.c), is read as text.
  *
  * The old types and the expression are no parts of the table any more, and their names may denote
  * other objects by now. So each step chooses its role from the objects that it really uses.
@@ -39,6 +36,7 @@
 #include "parser/parse_expr.h"
 #include "parser/parse_param.h"
 #include "parser/parser.h"
+#include "rows/sent_type.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -46,7 +44,6 @@
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 
 #include "rows/conversion.h"
 #include "rows/expression_code.h"
@@ -98,7 +95,10 @@ typedef struct Type
 {
 	Oid id; /* InvalidOid: none */
 	int32 typmod;
+	bool stands_in; /* this is the text of a value whose type is gone or does not count */
 } Type;
+
+static const Type as_text = {TEXTOID, -1, true};
 
 /* A type change, as schema/retype.c has written it. */
 typedef struct TypeChange
@@ -127,10 +127,8 @@ static RpConversion *fill_make(const char *array, const List *changes, const Tar
 static void casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type *type);
 static void using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *type);
 static Node *cast_make(Node *value, const Type *to, bool is_using);
+static Node *io_cast_make(Node *value, Oid to);
 static bool is_date(Oid type);
-static Oid type_by_name(const char *name);
-static Oid sent_type(const char *name, Oid table);
-static bool type_is_trusted(Oid type, Oid table);
 static Datum value_read(const RpConversion *conversion, const P2pValue *value);
 static Datum step_run(const RpConversion *conversion, Step *step, NullableDatum *value,
 					  const P2pValue *row);
@@ -187,7 +185,7 @@ rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute
 	name[pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1)] = '\0';
 	if (changes == NIL && strcmp(name, sent->type) == 0)
 		return NULL;
-	from = sent_type(sent->type, att->attrelid);
+	from = rp_sent_base_type(sent->type, att->attrelid);
 	if (changes == NIL && (!OidIsValid(from) || from == getBaseType(att->atttypid)))
 		return NULL;
 	conversion = making_try(&(Making) {changes, &target, .from = from});
@@ -219,7 +217,7 @@ static RpConversion *
 conversion_make(Oid from, const List *changes, const Target *target)
 {
 	RpConversion *conversion = palloc0_object(RpConversion);
-	Type type = {OidIsValid(from) ? from : TEXTOID, -1};
+	Type type = OidIsValid(from) ? (Type) {from, -1} : as_text;
 	const ListCell *cell;
 
 	check_stack_depth();
@@ -248,8 +246,7 @@ conversion_make(Oid from, const List *changes, const Target *target)
 static RpConversion *
 fill_make(const char *array, const List *changes, const Target *target)
 {
-	static const Type as_text = {TEXTOID, -1};
-	Oid type = target->type.id;
+	Oid type = getBaseType(target->type.id);
 	RpConversion *conversion;
 	const ListCell *cell;
 	int first = 1;
@@ -264,11 +261,11 @@ fill_make(const char *array, const List *changes, const Target *target)
 		if (change.types == NIL)
 			continue;
 		type = change.using != NULL && change.before_using == 0
-				   ? TEXTOID
-				   : ((Type *) linitial(change.types))->id;
+				   ? InvalidOid
+				   : getBaseType(((Type *) linitial(change.types))->id);
 		break;
 	}
-	conversion = conversion_make(getBaseType(type), changes, target);
+	conversion = conversion_make(type, changes, target);
 	conversion->source = -1;
 	conversion->fill.kind = P2P_VALUE_NULL;
 	if (array == NULL)
@@ -317,10 +314,10 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 				lappend(change->sources, strcmp(name, RP_USING_SOURCE) == 0 ? value : NULL);
 		else
 		{
-			type = palloc_object(Type);
-			type->id = type_by_name(name);
+			type = palloc0_object(Type);
+			type->id = rp_sent_type(name, table);
 			type->typmod = pg_strtoint32(value);
-			if (OidIsValid(type->id) && type_is_trusted(type->id, table))
+			if (OidIsValid(type->id))
 				change->types = lappend(change->types, type);
 		}
 	}
@@ -341,6 +338,9 @@ casts_add(RpConversion *conversion, const TypeChange *change, List *types, Type 
 	value->paramtypmod = type->typmod;
 	value->paramcollid = get_typcollation(type->id);
 	value->location = -1;
+	/* no command has used a cast from text here, and the owner of a type can create one */
+	if (type->stands_in && types != NIL)
+		cast = io_cast_make(cast, getBaseType(((Type *) linitial(types))->id));
 	foreach(cell, types)
 		cast =
 			cast_make(cast, lfirst(cell), cell != list_head(types) && lnext(types, cell) != NULL);
@@ -371,13 +371,14 @@ input_make(const char *source, const char *column, Oid table)
 
 	if (list_length(texts) < 3)
 		return NULL;
-	target.type.id = sent_type(linitial(texts), table);
+	target.type.id = rp_sent_base_type(linitial(texts), table);
 	if (!OidIsValid(target.type.id))
 		target.type.id = TEXTOID;
 	if (*(char *) lsecond(texts) == '\0')
 		return fill_make(*(char *) lthird(texts) != '\0' ? lthird(texts) : NULL,
 						 list_copy_tail(texts, 3), &target);
-	input = conversion_make(sent_type(lthird(texts), table), list_copy_tail(texts, 3), &target);
+	input =
+		conversion_make(rp_sent_base_type(lthird(texts), table), list_copy_tail(texts, 3), &target);
 	input->source = pg_strtoint32(lsecond(texts));
 	return input;
 }
@@ -397,7 +398,7 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 			  type);
 	step->from = type->id;
 	*type = list_length(change->types) > change->before_using ? *(Type *) llast(change->types)
-															  : (Type) {TEXTOID, -1};
+															  : as_text;
 	step->to = type->id;
 	step->to_typmod = type->typmod;
 	step->using = change->using;
@@ -417,7 +418,6 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 static Node *
 cast_make(Node *value, const Type *to, bool is_using)
 {
-	CoerceViaIO *text;
 	Node *cast = NULL;
 
 	if (!is_using)
@@ -426,12 +426,18 @@ cast_make(Node *value, const Type *to, bool is_using)
 	if (cast == NULL)
 		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod,
 									 COERCION_EXPLICIT, COERCE_IMPLICIT_CAST, -1);
-	if (cast != NULL)
-		return cast;
-	text = makeNode(CoerceViaIO);
+	return cast != NULL ? cast : io_cast_make(value, to->id);
+}
+
+/* Return a cast that calls only the output and input functions of the two types. */
+static Node *
+io_cast_make(Node *value, Oid to)
+{
+	CoerceViaIO *text = makeNode(CoerceViaIO);
+
 	text->arg = (Expr *) value;
-	text->resulttype = to->id;
-	text->resultcollid = get_typcollation(to->id);
+	text->resulttype = to;
+	text->resultcollid = get_typcollation(to);
 	text->coerceformat = COERCE_IMPLICIT_CAST;
 	text->location = -1;
 	return (Node *) text;
@@ -448,72 +454,6 @@ is_date(Oid type)
 
 	get_type_category_preferred(type, &category, &preferred);
 	return category == TYPCATEGORY_DATETIME || category == TYPCATEGORY_TIMESPAN;
-}
-
-/* The name of a type, and the type or InvalidOid. */
-typedef struct NamedType
-{
-	const char *name;
-	Oid type;
-} NamedType;
-
-/* Look up the type of that name. ERROR if it cannot be the name of a type. */
-static void
-type_find(void *arg)
-{
-	NamedType *named = arg;
-	LOCAL_FCINFO(call, 1);
-	Datum type;
-
-	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
-	call->args[0].value = CStringGetTextDatum(named->name);
-	call->args[0].isnull = false;
-	type = to_regtype(call);
-	named->type = call->isnull ? InvalidOid : DatumGetObjectId(type);
-}
-
-/* Return the type of that name, or InvalidOid. */
-static Oid
-type_by_name(const char *name)
-{
-	NamedType named = {name, InvalidOid};
-
-	(void) rp_attempt(type_find, &named);
-	return named.type;
-}
-
-/* Return the base type of a type that another node names, or InvalidOid if it does not count. */
-static Oid
-sent_type(const char *name, Oid table)
-{
-	Oid type = type_by_name(name);
-
-	if (OidIsValid(type))
-		type = getBaseType(type);
-	return OidIsValid(type) && type_is_trusted(type, table) ? type : InvalidOid;
-}
-
-/*
- * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this
- * must also be true of all types on which it is based: each has conditions of its own.
- */
-static bool
-type_is_trusted(Oid type, Oid table)
-{
-	while (OidIsValid(type))
-	{
-		HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
-		Oid owner;
-
-		if (!HeapTupleIsValid(tuple))
-			return false;
-		owner = ((Form_pg_type) GETSTRUCT(tuple))->typowner;
-		type = ((Form_pg_type) GETSTRUCT(tuple))->typbasetype;
-		ReleaseSysCache(tuple);
-		if (!superuser_arg(owner) && owner != rp_table_owner(table))
-			return false;
-	}
-	return true;
 }
 
 /*

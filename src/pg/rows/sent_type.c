@@ -1,0 +1,94 @@
+/*
+ * sent_type.c
+ *	  Finds a type that another node names for a column.
+ *
+ * A hostile member could name any role's type, and the code of that type would run as the owner of
+ * the table. So a type counts only if it belongs to that owner or to a superuser.
+ *
+ * Called by conversion.c.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "rows/sent_type.h"
+#include "support/attempt.h"
+#include "support/catalog.h"
+
+/* The name of a type, and the type or InvalidOid. */
+typedef struct NamedType
+{
+	const char *name;
+	Oid type;
+} NamedType;
+
+/* Look up the type of that name. ERROR if it cannot be the name of a type. */
+static void
+type_find(void *arg)
+{
+	NamedType *named = arg;
+	LOCAL_FCINFO(call, 1);
+	Datum type;
+
+	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
+	call->args[0].value = CStringGetTextDatum(named->name);
+	call->args[0].isnull = false;
+	type = to_regtype(call);
+	named->type = call->isnull ? InvalidOid : DatumGetObjectId(type);
+}
+
+/* Return the type of that name, or InvalidOid. */
+static Oid
+type_by_name(const char *name)
+{
+	NamedType named = {name, InvalidOid};
+
+	(void) rp_attempt(type_find, &named);
+	return named.type;
+}
+
+/*
+ * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this
+ * must also be true of all types on which it is based: each has conditions of its own.
+ */
+static bool
+type_is_trusted(Oid type, Oid table)
+{
+	while (OidIsValid(type))
+	{
+		HeapTuple tuple = SearchSysCache1(TYPEOID, ObjectIdGetDatum(type));
+		Oid owner;
+
+		if (!HeapTupleIsValid(tuple))
+			return false;
+		owner = ((Form_pg_type) GETSTRUCT(tuple))->typowner;
+		type = ((Form_pg_type) GETSTRUCT(tuple))->typbasetype;
+		ReleaseSysCache(tuple);
+		if (!superuser_arg(owner) && owner != rp_table_owner(table))
+			return false;
+	}
+	return true;
+}
+
+Oid
+rp_sent_type(const char *name, Oid table)
+{
+	Oid type = type_by_name(name);
+
+	return type_is_trusted(type, table) ? type : InvalidOid;
+}
+
+Oid
+rp_sent_base_type(const char *name, Oid table)
+{
+	Oid type = type_by_name(name);
+
+	if (OidIsValid(type))
+		type = getBaseType(type);
+	return type_is_trusted(type, table) ? type : InvalidOid;
+}
