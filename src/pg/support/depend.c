@@ -15,6 +15,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "support/compat.h"
 #include "support/depend.h"
 #include "support/hash_table.h"
 
@@ -109,7 +110,7 @@ object_column(Oid class_id, Oid object_id, AttrNumber (*column_of)(Oid class_id)
 	if (HeapTupleIsValid(tuple))
 	{
 		value = DatumGetObjectId(
-			heap_getattr(tuple, column_of(class_id), RelationGetDescr(catalog), &is_null));
+			rp_tuple_column(tuple, column_of(class_id), RelationGetDescr(catalog), &is_null));
 		heap_freetuple(tuple);
 	}
 	table_close(catalog, AccessShareLock);
