@@ -76,7 +76,7 @@ typedef struct P2pValue
 typedef struct P2pColumn
 {
 	char name[P2P_NAME_SIZE];
-	char type[P2P_TYPE_NAME_SIZE];
+	char type[P2P_TYPE_NAME_SIZE]; /* of a domain: its base type */
 	uint8_t flags;
 } P2pColumn;
 

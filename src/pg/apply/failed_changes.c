@@ -370,13 +370,13 @@ image_of(const RpFailure *failure, const P2pValue *values, bool key_only, Oid ta
 		rp_image_make(columns, n, image);
 }
 
-/* Return the type of a local column; InvalidOid if there is no such table or column. */
+/* Return the base type of a local column; InvalidOid if there is no such table or column. */
 static Oid
 type_of_column(Oid table, const char *name)
 {
 	AttrNumber attno = OidIsValid(table) ? get_attnum(table, name) : InvalidAttrNumber;
 
-	return attno > 0 ? get_atttype(table, attno) : InvalidOid;
+	return attno > 0 ? getBaseType(get_atttype(table, attno)) : InvalidOid;
 }
 
 /* Return the type of that name, or InvalidOid. */

@@ -46,6 +46,7 @@
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
+#include "rows/sent_type.h"
 #include "rows/value_sender.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -355,13 +356,11 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 	{
 		Form_pg_attribute att = TupleDescAttr(desc, i);
 		P2pColumn *column = &description->columns[n];
-		char *type;
 
 		if (att->attisdropped || att->attgenerated != '\0')
 			continue;
-		type = format_type_be_qualified(att->atttypid);
 		strlcpy(column->name, NameStr(att->attname), P2P_NAME_SIZE);
-		memcpy(column->type, type, pg_mbcliplen(type, strlen(type), P2P_TYPE_NAME_SIZE - 1));
+		rp_sent_type_set(column, att->atttypid);
 		entry->columns[n].attno = i;
 		entry->columns[n].key = bms_is_member(i + 1, key);
 		entry->columns[n].counter = entry->full && rule_holds(entry->relid, i + 1);

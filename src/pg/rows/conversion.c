@@ -63,13 +63,14 @@ typedef struct Step
 	Oid from;
 	Oid to;
 	int32 to_typmod;
-	Expr *cast;        /* of parameter 1; NULL: `using` is not analyzed yet */
-	const char *using; /* the text of an expression; "": it cannot be repeated; NULL: none */
-	const char *code;  /* of that expression, when the command has run */
-	List *inputs;      /* RpConversion *, for its further parameters; NULL: the row lacks it */
-	List *settings;    /* under which it runs, char *: name, value, name, value ... */
-	bool depends;      /* on settings that are not known */
-	ExprState *state;  /* NULL: not needed yet */
+	Expr *cast;            /* of parameter 1; NULL: `using` is not analyzed yet */
+	const char *using;     /* the text of an expression; "": it cannot be repeated; NULL: none */
+	const char *code;      /* of that expression, when the command has run */
+	const char *cast_code; /* of the cast of its result, at that time */
+	List *inputs;          /* RpConversion *, for its further parameters; NULL: the row lacks it */
+	List *settings;        /* under which it runs, char *: name, value, name, value ... */
+	bool depends;          /* on settings that are not known */
+	ExprState *state;      /* NULL: not needed yet */
 	ExprContext *context;
 	const char *author; /* of `using` */
 } Step;
@@ -83,6 +84,7 @@ struct RpConversion
 	bool computes;
 	bool malformed;      /* one of its type changes is malformed; then it converts nothing */
 	bool reshaped_later; /* the result of an expression has changed since */
+	bool casts_differ;   /* from those that the commands have used */
 	char column[NAMEDATALEN];
 	List *shapes; /* how its text has changed since, RpShape * */
 	List *steps;  /* Step * */
@@ -103,14 +105,15 @@ static const Type as_text = {TEXTOID, -1, true};
 /* A type change, as schema/retype.c has written it. */
 typedef struct TypeChange
 {
-	RpShape *shape;     /* how the text of values has changed; if set, no other field is */
-	List *settings;     /* char *, as in Step */
-	List *types;        /* Type *: the old one, those to which USING casts, the new one */
-	const char *using;  /* as in Step */
-	const char *code;   /* as in Step */
-	const char *author; /* as in Step */
-	int before_using;   /* number of the types that come before the expression */
-	List *sources;      /* char *, of its inputs; NULL: the row lacks one */
+	RpShape *shape;        /* how the text of values has changed; if set, no other field is */
+	List *settings;        /* char *, as in Step */
+	List *types;           /* Type *: the old one, those to which USING casts, the new one */
+	const char *using;     /* as in Step */
+	const char *code;      /* as in Step */
+	const char *author;    /* as in Step */
+	const char *cast_code; /* see RP_CAST_CODE */
+	int before_using;      /* number of the types that come before the expression */
+	List *sources;         /* char *, of its inputs; NULL: the row lacks one */
 } TypeChange;
 
 /* A column, as it is or was. */
@@ -176,14 +179,14 @@ RpConversion *
 rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att)
 {
 	Target target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
-	char *name = format_type_be_qualified(att->atttypid);
+	P2pColumn own;
 	RpConversion *conversion;
 	Oid from;
 
 	if (sent->type[0] == '\0') /* this node has described its own table (conflict/displaced.c) */
 		return NULL;
-	name[pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1)] = '\0';
-	if (changes == NIL && strcmp(name, sent->type) == 0)
+	rp_sent_type_set(&own, att->atttypid);
+	if (changes == NIL && strcmp(own.type, sent->type) == 0)
 		return NULL;
 	from = rp_sent_base_type(sent->type, att->attrelid);
 	if (changes == NIL && (!OidIsValid(from) || from == getBaseType(att->atttypid)))
@@ -218,6 +221,8 @@ conversion_make(Oid from, const List *changes, const Target *target)
 {
 	RpConversion *conversion = palloc0_object(RpConversion);
 	Type type = OidIsValid(from) ? (Type) {from, -1} : as_text;
+	const char *code_then = "";
+	const char *code_now = "";
 	const ListCell *cell;
 
 	check_stack_depth();
@@ -236,9 +241,15 @@ conversion_make(Oid from, const List *changes, const Target *target)
 		if (change.using != NULL)
 			using_add(conversion, &change, target->table, &type);
 		else
+		{
 			casts_add(conversion, &change, change.types, &type);
+			code_then = psprintf("%s%s", code_then, change.cast_code);
+		}
 	}
 	casts_add(conversion, &(TypeChange) {0}, list_make1(unconstify(Type *, &target->type)), &type);
+	foreach(cell, conversion->steps)
+		code_now = psprintf("%s%s", code_now, rp_cast_code((Node *) ((Step *) lfirst(cell))->cast));
+	conversion->casts_differ = changes != NIL && strcmp(code_then, code_now) != 0;
 	return conversion;
 }
 
@@ -286,7 +297,7 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 	bool in_settings = true;
 	List *texts;
 
-	*change = (TypeChange) {rp_shape_of(description)};
+	*change = (TypeChange) {rp_shape_of(description), .cast_code = ""};
 	if (change->shape != NULL)
 		return;
 	texts = rp_texts_split(description);
@@ -307,6 +318,8 @@ type_change_read(const char *description, Oid table, TypeChange *change)
 		}
 		else if (strcmp(name, RP_USING_CODE) == 0)
 			change->code = value;
+		else if (strcmp(name, RP_CAST_CODE) == 0)
+			change->cast_code = value;
 		else if (strcmp(name, RP_USING_ROLE) == 0)
 			change->author = value;
 		else if (strcmp(name, RP_USING_INPUT) == 0 || strcmp(name, RP_USING_SOURCE) == 0)
@@ -403,6 +416,7 @@ using_add(RpConversion *conversion, const TypeChange *change, Oid table, Type *t
 	step->to_typmod = type->typmod;
 	step->using = change->using;
 	step->code = change->code != NULL ? change->code : "";
+	step->cast_code = change->cast_code;
 	step->author = change->author != NULL ? change->author : "";
 	step->settings = change->settings;
 	foreach(cell, change->sources)
@@ -427,6 +441,19 @@ cast_make(Node *value, const Type *to, bool is_using)
 		cast = coerce_to_target_type(NULL, value, exprType(value), to->id, to->typmod,
 									 COERCION_EXPLICIT, COERCE_IMPLICIT_CAST, -1);
 	return cast != NULL ? cast : io_cast_make(value, to->id);
+}
+
+char *
+rp_casts_code(const List *types)
+{
+	Node *cast = (Node *) makeNullConst(linitial_oid(types), -1, InvalidOid);
+	const ListCell *cell;
+
+	if (get_typtype(linitial_oid(types)) == TYPTYPE_PSEUDO)
+		return ""; /* ROW() or a literal, for which users can define no cast */
+	for_each_from(cell, types, 1)
+		cast = cast_make(cast, &(Type) {lfirst_oid(cell), -1}, true);
+	return rp_cast_code(cast);
 }
 
 /* Return a cast that calls only the output and input functions of the two types. */
@@ -567,7 +594,8 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	/* the input of a constant can check a domain, before its owner is known */
 	rp_functions_lower(RP_PUBLIC_ONLY);
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
-	if (strcmp(rp_expression_code(expression), step->code) != 0)
+	if (strcmp(rp_expression_code(expression), step->code) != 0 ||
+		strcmp(rp_casts_code(list_make2_oid(exprType(expression), step->to)), step->cast_code) != 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a function has changed since it has converted the column"));
 	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);
@@ -661,6 +689,8 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step_refuse(conversion, step, "the result of the conversion depends on settings");
 	if (step->using != NULL && step->using[0] == '\0')
 		step_refuse(conversion, step, "the result of USING does not depend on the row alone");
+	if (conversion->casts_differ)
+		step_refuse(conversion, step, "the cast that has converted the column cannot be repeated");
 	if (conversion->reshaped_later)
 		step_refuse(conversion, step, "that type has changed again after USING");
 	old = MemoryContextSwitchTo(GetMemoryChunkContext(step));

@@ -6,6 +6,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "common/hashfn.h"
 #include "lib/stringinfo.h"
@@ -57,5 +58,32 @@ rp_expression_code(Node *expression)
 
 	initStringInfo(&code);
 	(void) functions_describe(expression, &code);
+	return code.data;
+}
+
+static bool
+casts_describe(Node *node, void *code)
+{
+	if (node == NULL)
+		return false;
+	(void) expression_tree_walker(node, casts_describe, code);
+	if (IsA(node, FuncExpr))
+	{
+		Oid function = ((FuncExpr *) node)->funcid;
+		Oid language = GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, ObjectIdGetDatum(function));
+
+		if (language != ClanguageId && language != INTERNALlanguageId)
+			(void) function_describe(function, code);
+	}
+	return false;
+}
+
+char *
+rp_cast_code(Node *cast)
+{
+	StringInfoData code;
+
+	initStringInfo(&code);
+	(void) casts_describe(cast, &code);
 	return code.data;
 }

@@ -16,4 +16,10 @@
  */
 char *rp_expression_code(Node *expression);
 
+/*
+ * Return the fingerprint of a chain of casts, from the first one to the last. Functions in C do not
+ * count: they come with their types, and some only apply a type modifier.
+ */
+char *rp_cast_code(Node *cast);
+
 #endif /* RP_ROWS_EXPRESSION_CODE_H */

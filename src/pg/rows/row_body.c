@@ -33,6 +33,7 @@
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
+#include "rows/sent_type.h"
 #include "rows/values.h"
 #include "support/owner.h"
 
@@ -40,7 +41,6 @@ static Bitmapset *key_columns(const RpRelationMap *map);
 static void value_encode(Form_pg_attribute att, Datum datum, P2pValue *value);
 static void value_convert(P2pColumn *column, P2pValue *value, const char *change,
 						  Form_pg_attribute att);
-static void type_set(P2pColumn *column, Form_pg_attribute att);
 static int attno_by_name(const void *a, const void *b, void *desc);
 static int value_compare(Form_pg_attribute att, Datum a, Datum b);
 static bytea *image_write(const P2pImage *image);
@@ -115,7 +115,7 @@ value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_at
 		value_encode(att, converted, value);
 	else if (value->kind != P2P_VALUE_ABSENT)
 		value->kind = P2P_VALUE_NULL;
-	type_set(column, att);
+	rp_sent_type_set(column, att->atttypid);
 }
 
 static bytea *
@@ -157,20 +157,10 @@ rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation)
 		if (att->attisdropped || att->attgenerated)
 			continue;
 		strlcpy(column->name, NameStr(att->attname), P2P_NAME_SIZE);
-		type_set(column, att);
+		rp_sent_type_set(column, att->atttypid);
 		column->flags = bms_is_member(a + 1, key) ? P2P_COLUMN_KEY : 0;
 		relation->ncolumns++;
 	}
-}
-
-/* Describe the type of a column. */
-static void
-type_set(P2pColumn *column, Form_pg_attribute att)
-{
-	const char *type = format_type_be_qualified(att->atttypid);
-
-	memset(column->type, 0, sizeof(column->type));
-	memcpy(column->type, type, pg_mbcliplen(type, strlen(type), P2P_TYPE_NAME_SIZE - 1));
 }
 
 /* Return the attribute numbers, from 1, of the key. */

@@ -1,16 +1,18 @@
 /*
  * sent_type.c
- *	  Finds a type that another node names for a column.
+ *	  The name by which nodes tell each other the type of a column.
  *
  * A hostile member could name any role's type, and the code of that type would run as the owner of
  * the table. So a type counts only if it belongs to that owner or to a superuser.
  *
- * Called by conversion.c.
+ * A sender names the base type of a domain. So the owner of the domain cannot choose how a value is
+ * read, by giving the domain's name to another type.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "catalog/pg_type.h"
+#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -86,9 +88,16 @@ rp_sent_type(const char *name, Oid table)
 Oid
 rp_sent_base_type(const char *name, Oid table)
 {
-	Oid type = type_by_name(name);
+	Oid type = rp_sent_type(name, table);
 
-	if (OidIsValid(type))
-		type = getBaseType(type);
-	return type_is_trusted(type, table) ? type : InvalidOid;
+	return OidIsValid(type) ? getBaseType(type) : InvalidOid;
+}
+
+void
+rp_sent_type_set(P2pColumn *column, Oid type)
+{
+	const char *name = format_type_be_qualified(getBaseType(type));
+
+	memset(column->type, 0, sizeof(column->type));
+	memcpy(column->type, name, pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1));
 }

@@ -7,7 +7,7 @@
  * which a value went, and the settings on which their casts can depend, as text[]:
  *
  *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type,
- *	  modifier}
+ *	  modifier, RP_CAST_CODE, the code of the casts}
  *
  * The last setting is RP_CHANGE_TIME, because a cast of the text 'now' depends on it.
  *
@@ -25,16 +25,19 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/parsenodes.h"
 #include "parser/parse_type.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 #include "utils/typcache.h"
 
 #include "rows/conversion.h"
@@ -49,7 +52,7 @@ static const char *const valued[] = {RP_MEANING_SETTINGS};
 
 static void pair_append(List **texts, const char *first, const char *second);
 static void settings_append(List **texts, Datum settings);
-static void using_append(List **texts, const char *column, const Node *statement, Datum settings);
+static List *using_append(List **texts, const char *column, const RpTableCommand *command);
 static void expression_append(List **texts, const RpUsing *using);
 static void type_append(List **texts, const RpColumnType *type);
 static bool part_append(List **texts, const List *reshaped, Oid type);
@@ -61,16 +64,21 @@ rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpC
 {
 	const RpUsing *using = rp_using_read(command, before, column);
 	List *texts = NIL;
+	List *cast_types;
 
 	settings_append(&texts, command->settings);
 	pair_append(&texts, RP_CHANGE_TIME, psprintf(INT64_FORMAT, command->began_at));
 	pair_append(&texts, "", "");
 	type_append(&texts, &column->type);
 	if (using != NULL)
+	{
 		expression_append(&texts, using);
+		cast_types = using->obstacle == NULL ? list_make1_oid(using->type) : NIL;
+	}
 	else
-		using_append(&texts, column->name, command->statement, command->settings);
+		cast_types = lcons_oid(column->type.id, using_append(&texts, column->name, command));
 	type_append(&texts, new);
+	pair_append(&texts, RP_CAST_CODE, rp_casts_code(lappend_oid(cast_types, new->id)));
 	return rp_texts_join(texts);
 }
 
@@ -101,17 +109,19 @@ settings_append(List **texts, Datum settings)
 	}
 }
 
-/* Append the types to which USING casts the column, in the order of the casts. */
-static void
-using_append(List **texts, const char *column, const Node *statement, Datum settings)
+/* Append the types to which USING casts the column, in that order. Returns their OIDs. */
+static List *
+using_append(List **texts, const char *column, const RpTableCommand *command)
 {
-	RpCircumstances circumstances = {.settings = settings};
+	const Node *statement = command->statement;
 	List *casts = NIL;
+	List *types = NIL;
 	ListCell *cell;
+	RpOwner before;
 	int level;
 
 	if (!IsA(statement, AlterTableStmt))
-		return;
+		return NIL;
 	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
 	{
 		const AlterTableCmd *part = lfirst(cell);
@@ -125,17 +135,18 @@ using_append(List **texts, const char *column, const Node *statement, Datum sett
 			casts = lcons(((TypeCast *) expression)->typeName, casts);
 	}
 	if (casts == NIL)
-		return;
-	level = NewGUCNestLevel();
-	rp_circumstances_set(&circumstances, NULL, false); /* the names may depend on search_path */
+		return NIL;
+	level = rp_circumstances_resume(command->role, command->settings, &before);
 	foreach(cell, casts)
 	{
 		RpColumnType type;
 
 		typenameTypeIdAndMod(NULL, lfirst(cell), &type.id, &type.typmod);
 		type_append(texts, &type);
+		types = lappend_oid(types, type.id);
 	}
-	AtEOXact_GUC(false, level);
+	rp_circumstances_end(level, &before);
+	return types;
 }
 
 static void
@@ -151,8 +162,9 @@ expression_append(List **texts, const RpUsing *using)
 		const RpColumn *input = lfirst(cell);
 
 		pair_append(texts, RP_USING_INPUT,
-					rp_texts_join(list_make2(pstrdup(input->name),
-											 format_type_be_qualified(input->type.id))));
+					rp_texts_join(
+						list_make2(pstrdup(input->name),
+								   format_type_be_qualified(getBaseType(input->type.id)))));
 	}
 }
 
@@ -163,22 +175,27 @@ type_append(List **texts, const RpColumnType *type)
 }
 
 RpReshaped *
-rp_relabelled(const Node *statement, Datum settings)
+rp_relabelled(const RpTableCommand *command)
 {
-	const AlterEnumStmt *alter = (const AlterEnumStmt *) statement;
-	RpCircumstances circumstances = {.settings = settings};
+	const AlterEnumStmt *alter = (const AlterEnumStmt *) command->statement;
 	RpReshaped *reshaped;
+	RpOwner before;
+	Type type;
 	int level;
 
-	if (!IsA(statement, AlterEnumStmt) || alter->oldVal == NULL)
+	if (!IsA(alter, AlterEnumStmt) || alter->oldVal == NULL)
 		return NULL;
 	reshaped = palloc0_object(RpReshaped);
 	reshaped->old_label = alter->oldVal;
 	reshaped->new_label = alter->newVal;
-	level = NewGUCNestLevel();
-	rp_circumstances_set(&circumstances, NULL, false);
-	reshaped->type = typenameTypeId(NULL, makeTypeNameFromNameList(alter->typeName));
-	AtEOXact_GUC(false, level);
+	level = rp_circumstances_resume(command->role, command->settings, &before);
+	type = typenameType(NULL, makeTypeNameFromNameList(alter->typeName), NULL);
+	reshaped->type = typeTypeId(type);
+	/* another session can have changed what the name means since the server has checked this */
+	if (!has_privs_of_role(command->role, ((Form_pg_type) GETSTRUCT(type))->typowner))
+		aclcheck_error_type(ACLCHECK_NOT_OWNER, reshaped->type);
+	ReleaseSysCache(type);
+	rp_circumstances_end(level, &before);
 	return reshaped;
 }
 

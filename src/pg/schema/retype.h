@@ -31,11 +31,8 @@ typedef struct RpReshaped
 	int nadded; /* row type: number of attributes that the command added */
 } RpReshaped;
 
-/*
- * If the statement is ALTER TYPE ... RENAME VALUE, return the enum with its old and new label.
- * Otherwise return NULL. The name of the enum is resolved with `settings`, as in RpCircumstances.
- */
-RpReshaped *rp_relabelled(const Node *statement, Datum settings);
+/* For ALTER TYPE ... RENAME VALUE, return the enum with its old and new label. Otherwise NULL. */
+RpReshaped *rp_relabelled(const RpTableCommand *command);
 
 /*
  * Return a text that describes how the changes in `reshaped`, a list of RpReshaped *, affect the

@@ -497,6 +497,17 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 }
 
 int
+rp_circumstances_resume(Oid role, Datum settings, RpOwner *before)
+{
+	int level;
+
+	rp_role_begin(role, true, before);
+	level = NewGUCNestLevel();
+	rp_circumstances_set(&(RpCircumstances) {.settings = settings}, NULL, false);
+	return level;
+}
+
+int
 rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before)
 {
 	int level;

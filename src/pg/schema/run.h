@@ -67,6 +67,8 @@ Oid rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circum
  * NULL, as for rp_circumstances_set(). Pass the result and *before to rp_circumstances_end().
  */
 int rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before);
+/* Do the same for a command that has run here, so that its names mean what they did for it. */
+int rp_circumstances_resume(Oid role, Datum settings, RpOwner *before);
 
 /* Restore the role and the settings that were in effect before rp_circumstances_begin(). */
 void rp_circumstances_end(int level, const RpOwner *before);

@@ -101,7 +101,7 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 					  const Datum *given, List **volatile_columns)
 {
 	Note note = {node, command, made, given};
-	RpReshaped *relabelled = rp_relabelled(command->statement, command->settings);
+	RpReshaped *relabelled = rp_relabelled(command);
 
 	note.values = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	note.reshaped = relabelled != NULL ? list_make1(relabelled) : NIL;

@@ -55,7 +55,6 @@ static bool objects_check(Node *node, void *arg);
 RpUsing *
 rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
 {
-	RpCircumstances circumstances = {.settings = command->settings};
 	Node *expression = raw_expression(command->statement, column->name);
 	Analysis analysis = {before, column};
 	ParseState *parser;
@@ -74,16 +73,13 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	parser->p_ref_hook_state = &analysis;
 	/* functions of the expression can run here, and cannot alter a table that is open */
 	rel = relation_open(column->relation, AccessShareLock);
-	rp_role_begin(command->role, true, &role);
-	level = NewGUCNestLevel();
-	rp_circumstances_set(&circumstances, NULL, false);
+	level = rp_circumstances_resume(command->role, command->settings, &role);
 	expression = transformExpr(parser, copyObject(expression), EXPR_KIND_ALTER_COL_TRANSFORM);
 	assign_expr_collations(parser, expression);
 	/* after planning, which adds the default arguments of functions */
 	if (is_mutable((Node *) expression_planner((Expr *) copyObject(expression)), NULL))
 		analysis.using->obstacle = "USING calls a function that is not immutable.";
-	AtEOXact_GUC(false, level);
-	rp_owner_end(&role);
+	rp_circumstances_end(level, &role);
 	relation_close(rel, NoLock);
 	(void) objects_check(expression, analysis.using);
 	if (column->key > 0 && analysis.using->inputs != NIL)
@@ -95,6 +91,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	 */
 	if (IsA(expression, CoerceViaIO) && type_is_enum(exprType(expression)))
 		expression = (Node *) ((CoerceViaIO *) expression)->arg;
+	analysis.using->type = exprType(expression);
 	analysis.using->code = rp_expression_code(expression);
 	level = rp_settings_pin_level();
 	rp_setting_lend("standard_conforming_strings", "on");

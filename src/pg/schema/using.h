@@ -21,6 +21,7 @@ typedef struct RpUsing
 	Oid author;
 	/* const RpColumn *: the other columns in the expression, for $2, $3 ... */
 	List *inputs;
+	Oid type; /* of its result */
 } RpUsing;
 
 /*
