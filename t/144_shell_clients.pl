@@ -213,11 +213,15 @@ like(on_c('SELECT runs FROM job WHERE id = 1; SELECT max(runs) FROM job'), qr/(4
 $g->sql('a', 'DROP TABLE job');
 
 # A holder computes for no client what its collation would sort differently.
-$g->sql('a', 'CREATE COLLATION ours FROM "C"');
-$g->sync;
-$g->ddl_alone($_, q{DROP COLLATION ours; CREATE COLLATION ours (provider = icu, locale = 'en-u-kn')}) foreach 'a', 'b';
-is(on_c(q{SELECT v FROM acc WHERE v > 'v998' COLLATE ours ORDER BY v COLLATE ours LIMIT 2; SELECT max(v COLLATE ours) FROM acc}), "v999\nv999\n",
-	"the collations of the client's node count");
+SKIP:
+{
+	skip 'the server lacks ICU', 1 unless $g->sql('a', q{SELECT count(*) FROM pg_collation WHERE collname ~ 'x-icu'});
+	$g->sql('a', 'CREATE COLLATION ours FROM "C"');
+	$g->sync;
+	$g->ddl_alone($_, q{DROP COLLATION ours; CREATE COLLATION ours (provider = icu, locale = 'en-u-kn')}) foreach 'a', 'b';
+	is(on_c(q{SELECT v FROM acc WHERE v > 'v998' COLLATE ours ORDER BY v COLLATE ours LIMIT 2; SELECT max(v COLLATE ours) FROM acc}), "v999\nv999\n",
+		"the collations of the client's node count");
+}
 
 # Only set_placement() places a table.
 $g->sql('a', q{SELECT replp2p.set_node_role('b', 'read_only')});
