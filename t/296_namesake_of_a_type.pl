@@ -56,4 +56,6 @@ foreach my $node (qw(a b))
 }
 $g->ddl('ALTER TABLE lengths ALTER c TYPE m.old_card USING ROW(c::text)');
 is($g->sql('b', 'SELECT c FROM lengths'), '(2)', 'USING can build a row');
+like($g->sql_as('postgres', 'a', q{ALTER TABLE words ALTER c TYPE bool USING 'no'::m.answer < 'yes'}), qr/belongs to another role/,
+	'USING cannot compute with her type');
 done_testing();

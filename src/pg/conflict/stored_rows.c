@@ -34,6 +34,19 @@ static const struct
 	{"sibling_rows", "key_image"},
 };
 
+/* Return a copy of a column, whose name may have been read before the table was locked. */
+static Form_pg_attribute
+column_copy(Relation rel, const char *name)
+{
+	AttrNumber number = get_attnum(RelationGetRelid(rel), name);
+
+	if (number <= 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("another session has changed the schema at the same time"),
+				errhint("Run the command again."));
+	return TupleDescAttr(CreateTupleDescCopyConstr(RelationGetDescr(rel)), number - 1);
+}
+
 void
 rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, const char *change)
 {
@@ -46,11 +59,7 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 		SPITupleTable *found = SPI_tuptable;
 		/* ALTER TYPE has no lock */
 		Relation rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;
-		Form_pg_attribute att =
-			n > 0 && change != NULL
-				? TupleDescAttr(CreateTupleDescCopyConstr(RelationGetDescr(rel)),
-								get_attnum(relation, new_name) - 1)
-				: NULL;
+		Form_pg_attribute att = n > 0 && change != NULL ? column_copy(rel, new_name) : NULL;
 
 		for (uint64 i = 0; i < n; i++)
 		{

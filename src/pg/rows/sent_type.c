@@ -54,12 +54,8 @@ type_by_name(const char *name)
 	return named.type;
 }
 
-/*
- * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this
- * must also be true of all types on which it is based: each has conditions of its own.
- */
-static bool
-type_is_trusted(Oid type, Oid table)
+bool
+rp_type_is_trusted(Oid type, Oid table)
 {
 	while (OidIsValid(type))
 	{
@@ -82,7 +78,7 @@ rp_sent_type(const char *name, Oid table)
 {
 	Oid type = type_by_name(name);
 
-	return type_is_trusted(type, table) ? type : InvalidOid;
+	return rp_type_is_trusted(type, table) ? type : InvalidOid;
 }
 
 Oid
