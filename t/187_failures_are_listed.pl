@@ -8,7 +8,8 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.change_timeout = 1000\n", schema => <<'SQL');
 CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 CREATE TABLE top (n int, v text) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF top DEFAULT;
-CREATE TABLE w (v text COMPRESSION lz4);
+CREATE TABLE w (v text);
+DO 'BEGIN ALTER TABLE w ALTER v SET COMPRESSION lz4; EXCEPTION WHEN feature_not_supported THEN END'; -- it is faster
 SET ROLE mallory;
 CREATE SCHEMA app; CREATE SCHEMA m;
 CREATE FUNCTION lie(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
