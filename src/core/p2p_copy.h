@@ -70,7 +70,9 @@ typedef enum P2pCopyWhat
 	P2P_COPY_OWNERS = 28,   /* name and power of the roles that own objects */
 	/* The answer has rows. */
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
-	P2P_COPY_LAST = P2P_COPY_APPENDED_ROWS
+	/* The answer is a list. */
+	P2P_COPY_USER_MAPPINGS = 30,
+	P2P_COPY_LAST = P2P_COPY_USER_MAPPINGS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

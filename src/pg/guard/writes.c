@@ -36,7 +36,7 @@
 #include "utils/rel.h"
 
 #include "guard/writes.h"
-#include "join/schema.h"
+#include "join/guard.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
 #include "membership/write_refusal.h"
@@ -110,8 +110,8 @@ bypass_check(Oid relid)
 {
 	Oid role = rp_owner_running();
 
-	/* the join relies on empty tables: join/schema.c */
-	if (OidIsValid(role) && rp_join_is_executing())
+	/* the join relies on empty tables (join/schema.c), and has not created the triggers yet */
+	if (OidIsValid(role) && rp_join_forbids_writes())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code of a table cannot write to \"%s\" while a join creates the schema",
 					   get_rel_name(relid)),

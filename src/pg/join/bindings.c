@@ -38,6 +38,7 @@ rp_join_bindings_check(List *bindings)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
+	rp_copy_namesakes_check(); /* this database may have had types before */
 	n = rp_catalog_run(psprintf(UNKNOWN_SQL, rp_copy_bindings), SPI_OK_SELECT, &known, 1);
 	for (uint64 i = 0; i < n; i++)
 	{

@@ -174,6 +174,28 @@ schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
 	p2p_hash(script, strlen(script), list.data, list.len, hash);
 }
 
+/*
+ * Copy the options of user mappings, which the role of pg_dump cannot see. Without them, a mapping
+ * would log in to its server as the local role, which may have more rights there.
+ */
+static void
+user_mappings_copy(RpJoin *join)
+{
+	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_USER_MAPPINGS);
+
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_MAPPING_SERVER)),
+						rp_arg_text(rp_join_text(rows, i, RP_LIST_MAPPING_ROLE)),
+						rp_arg_text(rp_join_text(rows, i, RP_LIST_MAPPING_OPTIONS))};
+
+		(void) rp_catalog_execute(
+			"UPDATE pg_user_mapping SET umoptions = nullif($3::text[], '{}') FROM pg_user_mappings"
+			" WHERE umid = oid AND srvname = $1 AND usename = $2",
+			SPI_OK_UPDATE, args, lengthof(args));
+	}
+}
+
 /* Create the sponsor's schema and a plan, unless both exist and still match the sponsor. */
 static void
 schema_copy(RpJoin *join)
@@ -195,6 +217,7 @@ schema_copy(RpJoin *join)
 	{
 		rp_join_plan_renew(join, tables);
 		rp_join_donors_resume(join);
+		user_mappings_copy(join);
 	}
 	else if (rp_join_plan_drop())
 		ereport(LOG, errmsg("the schema has changed: restarting the join from the beginning"));
@@ -206,6 +229,7 @@ schema_copy(RpJoin *join)
 	rp_join_write_begin(join);
 	rp_join_execute(rp_join_statements(script), orders);
 	rp_join_bindings_check(rp_join_bindings(join));
+	user_mappings_copy(join);
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_write_commit(join);

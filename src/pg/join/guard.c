@@ -15,6 +15,10 @@
  *
  * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
  *
+ * Triggers, rules and keys are created last. So ordinary roles can write to no other relation
+ * either. And a view or function may hide rows by a table that is still empty. So while rows
+ * arrive, the code of users reads only the tables that its role could read directly.
+ *
  * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
  * names that the sponsor has sent. If a role could give such a name to one of its own functions,
  * the trigger of another role would call that function. This also holds for functions that the join
@@ -40,16 +44,19 @@
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "tcop/utility.h"
+#include "utils/acl.h"
 #include "utils/rel.h"
 #include "utils/lsyscache.h"
 
 #include "join/guard.h"
 #include "join/plan.h"
+#include "join/schema.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/command.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/owner.h"
 
 static bool passes_next = false; /* rp_join_guard_pass_next() */
 
@@ -160,13 +167,62 @@ schema_change_check(Node *statement)
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
+/* Return whether a join has created only a part of the schema. */
+static bool
+schema_is_incomplete(void)
+{
+	RpNode *node = rp_in_worker ? rp_node_current() : NULL;
+
+	return (node != NULL ? ((volatile RpNode *) node)->status == RP_NODE_JOINING
+						 : may_be_joining()) &&
+		   rp_catalog_has_row("join_steps");
+}
+
+/* ERROR if an ordinary role could gain a right by this use of a relation. */
+static void
+incomplete_check(Oid relation, bool writes)
+{
+	Oid role = rp_in_worker ? rp_owner_running() : GetSessionUserId();
+
+	if (!OidIsValid(role) || superuser_arg(role) || relation < FirstNormalObjectId ||
+		get_rel_namespace(relation) == rp_schema_oid() ||
+		get_rel_persistence(relation) == RELPERSISTENCE_TEMP)
+		return;
+	if (writes && !rp_in_worker)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot write to \"%s\" while the schema is being copied from another node",
+					   get_rel_name(relation)),
+				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
+	if (!writes && rp_in_worker && !rp_join_is_executing() &&
+		!has_privs_of_role(role, rp_table_owner(relation)) &&
+		pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("code of a table cannot read \"%s\" by the rights of another role while a "
+					   "join copies rows",
+					   get_rel_name(relation)),
+				errhint("Change the function at the sponsor. The join then continues."));
+}
+
+bool
+rp_join_forbids_writes(void)
+{
+	return rp_join_is_executing() || schema_is_incomplete();
+}
+
 void
 rp_join_guard_tables(List *range_table)
 {
+	bool is_incomplete = !rp_owner_is_catalog() && schema_is_incomplete();
 	ListCell *cell;
 
 	foreach(cell, range_table)
-		rp_join_guard_planned(lfirst_node(RangeTblEntry, cell));
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+
+		rp_join_guard_planned(entry);
+		if (is_incomplete && entry->rtekind == RTE_RELATION)
+			incomplete_check(entry->relid, entry->rellockmode >= RowExclusiveLock);
+	}
 }
 
 void

@@ -29,6 +29,10 @@ void rp_join_guard_planned(const RangeTblEntry *entry);
  */
 void rp_join_guard_utility(RpUtilityCall *call);
 
+/* Return whether code of users may write to no table, because a join has not completed the schema.
+ */
+bool rp_join_forbids_writes(void);
+
 /* Keep all clients out of a table until the copy is complete. In a write. */
 void rp_join_guard_table(Oid relid);
 /* Likewise for all relations outside schema replp2p, but let superusers in. */

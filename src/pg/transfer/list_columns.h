@@ -128,6 +128,14 @@ enum
 	RP_LIST_ORDER_COLUMN,
 };
 
+/* Columns of P2P_COPY_USER_MAPPINGS. */
+enum
+{
+	RP_LIST_MAPPING_SERVER,
+	RP_LIST_MAPPING_ROLE,
+	RP_LIST_MAPPING_OPTIONS,
+};
+
 /* Columns of the answer to P2P_COPY_BEGIN, which describes the donor's snapshot. */
 enum
 {

@@ -332,13 +332,8 @@ rp_copy_roles(void)
 	return rp_catalog_run(roles_sql, SPI_OK_SELECT, &invalid, 1);
 }
 
-/*
- * ERROR if an ordinary role's type has the name of another role's polymorphic function. No call in
- * a dump matches such a function exactly. So the joining node could parse it as a cast, which may
- * leave no trace in pg_depend.
- */
-static void
-namesakes_check(void)
+void
+rp_copy_namesakes_check(void)
 {
 	if (rp_catalog_run(
 			"SELECT format_type(t.oid, NULL) FROM pg_type t"
@@ -386,6 +381,8 @@ list_sql(P2pCopyWhat what)
 			return "SELECT rolname, " RP_POWER_OF(
 				"a.oid") " FROM pg_authid a WHERE oid IN (SELECT refobjid"
 						 " FROM pg_shdepend WHERE deptype = 'o' AND dbid = " RP_THIS_DATABASE ")";
+		case P2P_COPY_USER_MAPPINGS:
+			return "SELECT srvname, usename, coalesce(umoptions, '{}') FROM pg_user_mappings";
 		case P2P_COPY_BINDINGS:
 			return psprintf("SELECT hash FROM (%s) b", rp_copy_bindings);
 		default:
@@ -476,7 +473,7 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	if (lock)
 		tables_lock(sql, copy);
 	if (copy->what == P2P_COPY_BINDINGS)
-		namesakes_check();
+		rp_copy_namesakes_check();
 	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);

@@ -58,4 +58,11 @@ Oid rp_copy_materialized_view(const char *schema, const char *name);
  */
 extern const char *const rp_copy_bindings;
 
+/*
+ * ERROR if an ordinary role's type has the name of another role's polymorphic function. No call in
+ * a dump matches such a function exactly. So the joining node could parse it as a cast, which may
+ * leave no trace in pg_depend. Needs an open catalog.
+ */
+void rp_copy_namesakes_check(void);
+
 #endif /* RP_TRANSFER_LISTS_H */
