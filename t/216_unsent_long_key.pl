@@ -1,8 +1,11 @@
 # An unsent delete of a key with 300 kB does not prevent rejoin().
 use strict;
 use warnings;
+use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+
+plan skip_all => 'the server lacks lz4' unless (run_command([ $ENV{PG_CONFIG} // 'pg_config', '--configure' ]))[0] =~ /--with-lz4/;
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema => <<'SQL');
 CREATE TABLE t (k text COMPRESSION lz4); ALTER TABLE t ALTER k SET STORAGE EXTERNAL;
