@@ -173,6 +173,7 @@ executor_start(QueryDesc *query, int eflags)
 	rp_delay_statement(query, eflags);
 	rp_leader_statement();
 	rp_shell_statement_starts(query, eflags);
+	rp_function_statement_starts(query);
 	previous.start(query, eflags);
 	/* only now are the tables known that the statement writes */
 	rp_deletes_started(query, eflags);
@@ -293,9 +294,9 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access,      rp_drops_access,           rp_touched_access,
-	rp_large_objects_access, rp_patroni_access,         rp_pinned_names_access,
-	rp_sequences_access,     rp_join_conditions_access, rp_names_access,
+	rp_function_access, rp_drops_access,          rp_touched_access,   rp_large_objects_access,
+	rp_patroni_access,  rp_pinned_names_access,   rp_sequences_access, rp_join_conditions_access,
+	rp_names_access,    rp_shell_function_access,
 };
 
 static void
@@ -317,7 +318,8 @@ static bool
 needs_fmgr(Oid function)
 {
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
-		   rp_function_needs_hook(function) || rp_sequences_forbid_inlining(function);
+		   rp_function_needs_hook(function) || rp_sequences_forbid_inlining(function) ||
+		   rp_shell_needs_hook(function);
 }
 
 static void

@@ -47,6 +47,7 @@
 #include "utils/acl.h"
 #include "utils/rel.h"
 #include "utils/lsyscache.h"
+#include "utils/rls.h"
 
 #include "join/guard.h"
 #include "join/plan.h"
@@ -195,7 +196,8 @@ incomplete_check(Oid relation, bool writes)
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 	if (!writes && rp_in_worker && !rp_join_is_executing() &&
 		!has_privs_of_role(role, rp_table_owner(relation)) &&
-		pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK)
+		(pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK ||
+		 check_enable_rls(relation, role, true) == RLS_ENABLED))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code of a table cannot read \"%s\" by the rights of another role while a "
 					   "join copies rows",

@@ -19,6 +19,8 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "partitioning/partdesc.h"
@@ -48,7 +50,9 @@
 #include "support/blocking.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/function_owner.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "support/wait.h"
 
 /*
@@ -305,23 +309,24 @@ shells_refuse(Relation rel)
 	{
 		if (rp_table_is_elsewhere(lfirst_oid(cell)))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("a trigger for changes of other nodes cannot use table \"%s\", because "
+					errmsg("code for changes of other nodes cannot use table \"%s\", because "
 						   "this node has no replica of it",
 						   get_rel_name(lfirst_oid(cell))),
-					errhint("Let the trigger fire only for clients, or give this node a replica."));
+					errhint("Give this node a replica, or let the code run only for clients."));
 	}
 }
 
 /*
- * ERROR if a statement would read a table here whose rows its snapshot does not show, or if a
- * trigger that apply fires would use a shell.
+ * ERROR if a statement would read a table here whose rows its snapshot does not show, or if code
+ * of users in a worker would take a shell for an empty table.
  */
 static void
 snapshot_check(const QueryDesc *query)
 {
 	const Statement *scans = statement_find(query->estate);
-	bool is_of_trigger = rp_in_worker && !rp_worker_fetches &&
-						 DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0;
+	bool is_of_code = rp_in_worker && !rp_worker_fetches &&
+					  (rp_hooked_function_is_running() ||
+					   DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0);
 
 	for (Index i = 0; i < query->estate->es_range_table_size; i++)
 	{
@@ -330,9 +335,35 @@ snapshot_check(const QueryDesc *query)
 		if (rel != NULL && rp_replica_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
-		if (rel != NULL && is_of_trigger)
+		if (rel != NULL && is_of_code)
 			shells_refuse(rel);
 	}
+}
+
+bool
+rp_shell_needs_hook(Oid function)
+{
+	Oid language;
+
+	if (!rp_in_worker || rp_worker_fetches || rp_owner_is_catalog() ||
+		function < FirstNormalObjectId)
+		return false;
+	language = GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, ObjectIdGetDatum(function));
+	return language != INTERNALlanguageId && language != ClanguageId && rp_placements_exist();
+}
+
+void
+rp_shell_function_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id, void *arg)
+{
+	if (access == OAT_FUNCTION_EXECUTE && rp_in_worker && !rp_worker_fetches &&
+		!rp_hooked_function_is_running() && rp_function_runs_queries(function) &&
+		rp_placements_exist())
+		ereport(
+			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg(
+				"an expression cannot call %s() for changes of other nodes while tables are placed",
+				get_func_name(function)),
+			errhint("Call it in a function of your own."));
 }
 
 /* Return whether a statement that starts will write or lock rows. */

@@ -52,6 +52,7 @@ void (*rp_ordinary_call_watch)(Oid owner) = NULL;
 bool rp_only_c_functions = false;
 
 static int ordinary = 0; /* functions of ordinary users that are being executed */
+static int hooked = 0;   /* running calls of call_wrap() */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -76,6 +77,12 @@ rp_function_ordinary_owner(Oid function)
 	Oid owner = function_read(function).proowner;
 
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
+}
+
+bool
+rp_hooked_function_is_running(void)
+{
+	return hooked > 0;
 }
 
 bool
@@ -206,6 +213,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
+	hooked++;
 	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
@@ -214,6 +222,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_FINALLY();
 	{
 		rp_function_call_end(caller);
+		hooked--;
 		ordinary -= OidIsValid(owner);
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
 			rp_ordinary_call_watch(InvalidOid);
@@ -231,9 +240,8 @@ call_wrap(PG_FUNCTION_ARGS)
 	return result;
 }
 
-/* Return whether a function of the server runs a query that an argument names. */
-static bool
-runs_queries(Oid function)
+bool
+rp_function_runs_queries(Oid function)
 {
 	const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
 
@@ -252,7 +260,7 @@ uses_rights(Oid function)
 		return function != F_GEN_RANDOM_UUID && function != F_CLOCK_TIMESTAMP &&
 			   strcmp(name, "random") != 0;
 	return form.provolatile == PROVOLATILE_STABLE &&
-		   (runs_queries(function) || strncmp(name, "pg_", 3) == 0 ||
+		   (rp_function_runs_queries(function) || strncmp(name, "pg_", 3) == 0 ||
 			strcmp(name, "current_setting") == 0);
 }
 
@@ -292,7 +300,7 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	 * so would a wait for a lock after it has set lock_timeout.
 	 */
 	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
-		(runs_queries(object) || object == F_SET_CONFIG))
+		(rp_function_runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
 	if (access == OAT_FUNCTION_EXECUTE && OidIsValid(rp_functions_lowered_to()))
 		lowered_call_check(object, rp_functions_lowered_to());
@@ -309,4 +317,16 @@ bool
 rp_ordinary_function_is_running(void)
 {
 	return ordinary > 0;
+}
+
+void
+rp_function_statement_starts(QueryDesc *query)
+{
+	if (!query->plannedstmt->parallelModeNeeded || rp_owner_lender() == RP_NOT_LENT)
+		return;
+	/* the plan may be cached */
+	query->plannedstmt =
+		memcpy(MemoryContextAlloc(GetMemoryChunkContext(query), sizeof(PlannedStmt)),
+			   query->plannedstmt, sizeof(PlannedStmt));
+	query->plannedstmt->parallelModeNeeded = false;
 }

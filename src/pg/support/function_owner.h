@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "catalog/objectaccess.h"
+#include "executor/execdesc.h"
 #include "fmgr.h"
 
 /*
@@ -20,6 +21,16 @@ Oid rp_function_ordinary_owner(Oid function);
  * extension has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_function_is_running(void);
+/* Likewise for a function of any owner, if needs_fmgr_hook has returned true for it. */
+bool rp_hooked_function_is_running(void);
+/* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
+bool rp_function_runs_queries(Oid function);
+
+/*
+ * Let a query with lent rights start no parallel workers, whatever its code has set. They would
+ * know none of the rules of owner.h. Called before ExecutorStart.
+ */
+void rp_function_statement_starts(QueryDesc *query);
 
 /*
  * Return whether the calls of a function must go through rp_function_event(). Called by our
