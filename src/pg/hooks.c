@@ -319,7 +319,7 @@ needs_fmgr(Oid function)
 {
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
 		   rp_function_needs_hook(function) || rp_sequences_forbid_inlining(function) ||
-		   rp_shell_needs_hook(function);
+		   rp_publish_forbids_inlining(function);
 }
 
 static void

@@ -23,6 +23,8 @@
  */
 #include "postgres.h"
 
+#include <ctype.h>
+
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
@@ -394,6 +396,18 @@ rp_sequences_replace_setval(Node *expression)
 	(void) setval_replace(expression, NULL);
 }
 
+static bool
+has_word(const char *text, const char *word)
+{
+	for (const char *at = text; (at = strcasestr(at, word)) != NULL; at++)
+	{
+		if ((at == text || !isalpha((unsigned char) at[-1])) &&
+			!isalpha((unsigned char) at[strlen(word)]))
+			return true;
+	}
+	return false;
+}
+
 bool
 rp_sequences_forbid_inlining(Oid function)
 {
@@ -410,7 +424,7 @@ rp_sequences_forbid_inlining(Oid function)
 			is_null ? SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null) : body);
 
 		/* the body is either a text, or a parse tree */
-		may_call = strcasestr(source, "setval") != NULL ||
+		may_call = has_word(source, "setval") ||
 				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8) " ") != NULL ||
 				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8_BOOL) " ") != NULL;
 		pfree(source);

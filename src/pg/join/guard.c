@@ -16,8 +16,8 @@
  * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
  *
  * Triggers, rules and keys are created last. So ordinary roles can write to no other relation
- * either. And a view or function may hide rows by a table that is still empty. So while rows
- * arrive, the code of users reads only the tables that its role could read directly.
+ * either. And a view or function may hide rows by a table that is still empty. So the code of users
+ * reads only the tables that its role could read directly.
  *
  * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
  * names that the sponsor has sent. If a role could give such a name to one of its own functions,
@@ -194,13 +194,12 @@ incomplete_check(Oid relation, bool writes)
 				errmsg("cannot write to \"%s\" while the schema is being copied from another node",
 					   get_rel_name(relation)),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
-	if (!writes && rp_in_worker && !rp_join_is_executing() &&
-		!has_privs_of_role(role, rp_table_owner(relation)) &&
+	if (!writes && rp_in_worker && !has_privs_of_role(role, rp_table_owner(relation)) &&
 		(pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(relation, role, true) == RLS_ENABLED))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("code of a table cannot read \"%s\" by the rights of another role while a "
-					   "join copies rows",
+				errmsg("code of a table cannot read \"%s\" by a policy or by the rights of another "
+					   "role during a join",
 					   get_rel_name(relation)),
 				errhint("Change the function at the sponsor. The join then continues."));
 }

@@ -19,8 +19,6 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
-#include "catalog/pg_language.h"
-#include "catalog/pg_proc.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "partitioning/partdesc.h"
@@ -35,7 +33,6 @@
 #include "utils/lsyscache.h"
 #include "utils/plancache.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "node/status_wait.h"
 #include "node/worker.h"
@@ -316,6 +313,16 @@ shells_refuse(Relation rel)
 	}
 }
 
+/* Return whether code of users runs a query in a worker. A command's own checks do not count. */
+static bool
+is_of_users(const QueryDesc *query, Relation rel)
+{
+	return rp_ordinary_function_is_running() ||
+		   DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0 ||
+		   (rp_owner_lender() == RP_LENT_BY_TABLE &&
+			rp_is_users_statement(query->sourceText, RelationGetRelid(rel)));
+}
+
 /*
  * ERROR if a statement would read a table here whose rows its snapshot does not show, or if code
  * of users in a worker would take a shell for an empty table.
@@ -324,9 +331,6 @@ static void
 snapshot_check(const QueryDesc *query)
 {
 	const Statement *scans = statement_find(query->estate);
-	bool is_of_code = rp_in_worker && !rp_worker_fetches &&
-					  (rp_hooked_function_is_running() ||
-					   DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0);
 
 	for (Index i = 0; i < query->estate->es_range_table_size; i++)
 	{
@@ -335,28 +339,17 @@ snapshot_check(const QueryDesc *query)
 		if (rel != NULL && rp_replica_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
-		if (rel != NULL && is_of_code)
+		if (rel != NULL && rp_in_worker && !rp_worker_fetches && is_of_users(query, rel))
 			shells_refuse(rel);
 	}
-}
-
-bool
-rp_shell_needs_hook(Oid function)
-{
-	Oid language;
-
-	if (!rp_in_worker || rp_worker_fetches || rp_owner_is_catalog() ||
-		function < FirstNormalObjectId)
-		return false;
-	language = GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, ObjectIdGetDatum(function));
-	return language != INTERNALlanguageId && language != ClanguageId && rp_placements_exist();
 }
 
 void
 rp_shell_function_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id, void *arg)
 {
 	if (access == OAT_FUNCTION_EXECUTE && rp_in_worker && !rp_worker_fetches &&
-		!rp_hooked_function_is_running() && rp_function_runs_queries(function) &&
+		rp_owner_lender() == RP_LENT_BY_COMMAND && OidIsValid(rp_owner_running()) &&
+		!rp_ordinary_function_is_running() && rp_function_runs_queries(function) &&
 		rp_placements_exist())
 		ereport(
 			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -77,13 +77,11 @@ void rp_shell_transaction_utility(RpUtilityCall *call);
 void rp_shell_xact_event(XactEvent event);
 
 /*
- * Object access hook: ERROR if an expression in a worker runs a query by a built-in function. That
- * query could not be told from ours, and would take a shell for an empty table.
+ * Object access hook: ERROR if a command in a worker runs a query by a built-in function. That
+ * query could not be told from the check of a foreign key, and would take a shell for an empty
+ * table.
  */
 void rp_shell_function_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id,
 							  void *arg);
-
-/* needs_fmgr_hook: return whether we must know when a function runs, to keep it from shells. */
-bool rp_shell_needs_hook(Oid function);
 
 #endif /* RP_PLACEMENT_STATEMENT_H */

@@ -32,6 +32,7 @@
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_proc.h"
 #include "commands/extension.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
@@ -80,6 +81,7 @@
 #include "schema/touched.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/function_owner.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "support/texts.h"
@@ -612,6 +614,16 @@ rp_publish_xact_event(XactEvent event)
 		sent_bytes = 0;
 		changes_catalogs = false;
 	}
+}
+
+bool
+rp_publish_forbids_inlining(Oid function)
+{
+	return current != NULL && current->knows_share &&
+		   (IsA(current->statement, IndexStmt) || IsA(current->statement, CreateStmt) ||
+			IsA(current->statement, AlterTableStmt)) &&
+		   OidIsValid(rp_function_ordinary_owner(function)) &&
+		   func_volatile(function) != PROVOLATILE_IMMUTABLE;
 }
 
 bool

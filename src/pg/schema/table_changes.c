@@ -444,6 +444,17 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 							value == NULL, TEXTOID, CurrentMemoryContext);
 }
 
+/* Run a query of ours on a table, as its owner. Returns whether SPI_tuptable has a row. */
+static bool
+query_finds_row(Oid table, const char *sql)
+{
+	rp_owner_statement(sql, table);
+	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
+		elog(ERROR, "could not read the rows of a table");
+	rp_owner_statement(NULL, InvalidOid);
+	return SPI_processed > 0;
+}
+
 /*
  * Read the value that the rows have in an added column, as the text of an array. Return false if
  * there are no rows. With compare, return false also if they have different values. As the table's
@@ -464,18 +475,14 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(column->relation);
-	if (SPI_execute(compare
-						? psprintf("SELECT FROM ONLY %1$s t, (SELECT %2$s FROM ONLY %1$s LIMIT 1) f"
-								   " HAVING every(record_image_eq(ROW(t.%2$s), ROW(f.%2$s)))",
-								   table, name)
-						: psprintf("SELECT FROM ONLY %s LIMIT 1", table),
-					false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read the rows of a table");
-	found = SPI_processed > 0;
+	found = query_finds_row(
+		column->relation,
+		compare ? psprintf("SELECT FROM ONLY %1$s t, (SELECT %2$s FROM ONLY %1$s LIMIT 1) f"
+						   " HAVING every(record_image_eq(ROW(t.%2$s), ROW(f.%2$s)))",
+						   table, name)
+				: psprintf("SELECT FROM ONLY %s LIMIT 1", table));
 	if (found &&
-		SPI_execute(psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table), false, 0) ==
-			SPI_OK_SELECT &&
-		SPI_processed > 0)
+		query_finds_row(column->relation, psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table)))
 	{
 		FmgrInfo output;
 

@@ -52,7 +52,6 @@ void (*rp_ordinary_call_watch)(Oid owner) = NULL;
 bool rp_only_c_functions = false;
 
 static int ordinary = 0; /* functions of ordinary users that are being executed */
-static int hooked = 0;   /* running calls of call_wrap() */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -77,12 +76,6 @@ rp_function_ordinary_owner(Oid function)
 	Oid owner = function_read(function).proowner;
 
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
-}
-
-bool
-rp_hooked_function_is_running(void)
-{
-	return hooked > 0;
 }
 
 bool
@@ -213,7 +206,6 @@ call_wrap(PG_FUNCTION_ARGS)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
-	hooked++;
 	ordinary += OidIsValid(owner);
 	PG_TRY();
 	{
@@ -222,7 +214,6 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_FINALLY();
 	{
 		rp_function_call_end(caller);
-		hooked--;
 		ordinary -= OidIsValid(owner);
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
 			rp_ordinary_call_watch(InvalidOid);
@@ -246,7 +237,7 @@ rp_function_runs_queries(Oid function)
 	const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
 
 	return name != NULL && (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 ||
-							strcmp(name, "ts_rewrite") == 0);
+							function == F_TS_REWRITE_TSQUERY_TEXT);
 }
 
 /* Return whether a built-in function can read or change something with the rights of its caller. */

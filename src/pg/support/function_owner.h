@@ -21,8 +21,6 @@ Oid rp_function_ordinary_owner(Oid function);
  * extension has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_function_is_running(void);
-/* Likewise for a function of any owner, if needs_fmgr_hook has returned true for it. */
-bool rp_hooked_function_is_running(void);
 /* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
 bool rp_function_runs_queries(Oid function);
 

@@ -87,9 +87,11 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	/* only function calls have a time limit: slow_code.c */
 	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
 	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
+	rp_owner_statement(sql, RelationGetRelid(rel));
 	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
 		SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not run \"%s\"", sql);
+	rp_owner_statement(NULL, InvalidOid);
 	rp_time_limit_end(limit);
 	rp_owner_end(&before);
 	CommandCounterIncrement();
