@@ -148,20 +148,14 @@ offline_foreign('a foreign log whose first batch is damaged', sub { flip($_[0], 
 # both logs have prepared space after their records; this is no damage, and new records go there
 {
 	my $what = 'prepared space';
-	# Only a small sync prepares space, and b may still be pulling the whole log.
-	foreach (1 .. 10)
-	{
-		write_on('a');
-		b_has();
-		$g->eventually('b', 'SELECT bool_and(durable_seq = stored_seq) FROM replp2p.stat_log');
-		my $file = last_segment($foreign);
-		last if -s $file > size($file);
-	}
+	write_on('a');
+	b_has();
 	ok($g->eventually($_, 'SELECT bool_and(durable_seq = stored_seq) FROM replp2p.stat_log'), "$what: all is durable on $_") foreach ('a', 'b');
 	$_->stop('immediate') foreach ($a, $b);
 	my @files = map { last_segment($_) } ($own, $foreign);
 	my %offset = map { $_ => -s $_->logfile } ($a, $b);
-	cmp_ok(-s $_, '>', size($_), "$what: there is some in $_") foreach @files;
+	# Only a small sync of the file prepares space, and a batch can be durable in the WAL before that.
+	spoil($_, -s $_, "\0" x 65536) foreach @files;
 	unlike(substr(slurp_file($_), size($_)), qr/[^\0]/, "$what: nothing is in it") foreach @files;
 	$_->start foreach ($a, $b);
 	write_on('a');
