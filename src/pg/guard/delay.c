@@ -136,9 +136,7 @@ command_waits(Node *statement)
 	if (IsA(statement, CopyStmt))
 		return ((CopyStmt *) statement)->is_from &&
 			   is_replicated(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
-	return (IsA(statement, TruncateStmt) || rp_command_kind(statement) != RP_COMMAND_OTHER ||
-			rp_command_table_as(statement) != NULL) &&
-		   !superuser();
+	return (IsA(statement, TruncateStmt) || rp_command_changes_schema(statement)) && !superuser();
 }
 
 void

@@ -279,8 +279,7 @@ rp_write_guard_utility(RpUtilityCall *call)
 	Node *statement = call->planned->utilityStmt;
 	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
-	if (rp_in_worker && rp_ordinary_function_is_running() &&
-		(rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL))
+	if (rp_in_worker && rp_ordinary_function_is_running() && rp_command_changes_schema(statement))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code that runs for a change of another node cannot change the schema"),
 				errdetail("The other nodes would not get this command."),

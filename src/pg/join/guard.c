@@ -162,7 +162,7 @@ schema_is_being_copied(void)
 static void
 schema_change_check(Node *statement)
 {
-	if (rp_command_kind(statement) != RP_COMMAND_OTHER && !superuser() && schema_is_being_copied())
+	if (rp_command_changes_schema(statement) && !superuser() && schema_is_being_copied())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema while it is being copied from another node"),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
@@ -185,7 +185,7 @@ incomplete_check(Oid relation, bool writes)
 {
 	Oid role = rp_in_worker ? rp_owner_running() : GetSessionUserId();
 
-	if (!OidIsValid(role) || superuser_arg(role) || relation < FirstNormalObjectId ||
+	if (!OidIsValid(role) || superuser_arg(role) ||
 		get_rel_namespace(relation) == rp_schema_oid() ||
 		get_rel_persistence(relation) == RELPERSISTENCE_TEMP)
 		return;

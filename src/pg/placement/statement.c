@@ -313,14 +313,24 @@ shells_refuse(Relation rel)
 	}
 }
 
+/* Return whether a command checks a foreign key by this query, for one row or for all. */
+static bool
+checks_foreign_key(const QueryDesc *query)
+{
+	return InNoForceRLSOperation() ||
+		   strncmp(query->sourceText, "SELECT fk.", strlen("SELECT fk.")) == 0;
+}
+
 /* Return whether code of users runs a query in a worker. A command's own checks do not count. */
 static bool
 is_of_users(const QueryDesc *query, Relation rel)
 {
-	return rp_ordinary_function_is_running() ||
-		   DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0 ||
-		   (rp_owner_lender() == RP_LENT_BY_TABLE &&
-			rp_is_users_statement(query->sourceText, RelationGetRelid(rel)));
+	if (rp_ordinary_function_is_running() ||
+		DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0)
+		return true;
+	return rp_is_users_statement(query->sourceText, RelationGetRelid(rel)) &&
+		   (rp_owner_lender() == RP_LENT_BY_TABLE ||
+			(OidIsValid(rp_owner_running()) && !checks_foreign_key(query)));
 }
 
 /*

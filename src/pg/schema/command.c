@@ -612,3 +612,11 @@ rp_command_parse(const char *text)
 				errhint("Send each command separately."));
 	return linitial_node(RawStmt, statements);
 }
+
+bool
+rp_command_changes_schema(Node *statement)
+{
+	if (IsA(statement, ExplainStmt))
+		statement = rp_command_explained(statement);
+	return statement != NULL && rp_command_kind(statement) != RP_COMMAND_OTHER;
+}

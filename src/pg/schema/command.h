@@ -22,6 +22,8 @@ typedef enum RpCommandKind
 
 /* Classify a parsed statement. Returns RP_COMMAND_OTHER if it is not sent automatically. */
 RpCommandKind rp_command_kind(Node *statement);
+/* Return whether a statement is a schema change, or EXPLAIN ANALYZE of one. */
+bool rp_command_changes_schema(Node *statement);
 
 /*
  * Return whether the command only sets a property to a value. Such a command is idempotent, and the

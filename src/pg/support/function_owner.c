@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/parallel.h"
 #include "access/transam.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
@@ -28,6 +29,8 @@
 #include "commands/trigger.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "storage/proc.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -78,14 +81,38 @@ rp_function_ordinary_owner(Oid function)
 	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
 }
 
-bool
-rp_function_needs_hook(Oid function)
+/* Return whether this is a parallel worker of the server that one of our workers has started. */
+static bool
+helps_our_worker(void)
 {
+	const char *leader = IsParallelWorker() && MyProc->lockGroupLeader != NULL
+							 ? GetBackgroundWorkerTypeByPid(MyProc->lockGroupLeader->pid)
+							 : NULL;
+
+	return leader != NULL && strncmp(leader, "replp2p ", strlen("replp2p ")) == 0;
+}
+
+/* ERROR if this kind of process may not call a function. */
+static void
+process_check(Oid function)
+{
+	/* an index build can start such a process, which knows none of the rules of owner.h */
+	if (helps_our_worker() && OidIsValid(rp_function_ordinary_owner(function)))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("function %s cannot be called by a parallel worker during replication",
+					   format_procedure(function)),
+				errhint("Mark the function that the index calls as PARALLEL RESTRICTED."));
 	if (rp_only_c_functions && function >= FirstNormalObjectId &&
 		function_read(function).prolang != ClanguageId &&
 		function_read(function).prolang != INTERNALlanguageId)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("function %s cannot be called in this process", format_procedure(function)));
+}
+
+bool
+rp_function_needs_hook(Oid function)
+{
+	process_check(function);
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return false;
 
@@ -129,6 +156,9 @@ role_for(Oid owner)
 void
 rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 {
+	/* the server does not ask needs_fmgr_hook for a function with SET or SECURITY DEFINER */
+	if (event == FHET_START)
+		process_check(function->fn_oid);
 	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT && function->fn_addr != call_wrap)
 	{
 		wrapped = function->fn_addr;
