@@ -66,8 +66,8 @@ is($g->sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'held'}), 't'
 $g->ddl(q{CREATE ROLE held LOGIN PASSWORD 'new'; GRANT SELECT ON t TO held});
 is(may_read('held'), 't f', 'a GRANT for the new role waits');
 $g->sql('b', q{SET ROLE held; ALTER ROLE held PASSWORD 'stolen'});
-$g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE boss CREATEROLE');
 my $password = $g->sql('b', q{SELECT rolpassword FROM pg_authid WHERE rolname = 'held'});
+$g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE boss CREATEROLE');
 $g->sync;
 isnt($g->sql('a', q{SELECT rolpassword FROM pg_authid WHERE rolname = 'held'}), $password, 'the former role cannot alter the new one');
 ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'nor can it prevent its DROP ROLE');
