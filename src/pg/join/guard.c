@@ -185,7 +185,7 @@ incomplete_check(Oid relation, bool writes)
 {
 	Oid role = rp_in_worker ? rp_owner_running() : GetSessionUserId();
 
-	if (!OidIsValid(role) || superuser_arg(role) ||
+	if (!OidIsValid(role) || superuser_arg(role) || relation < FirstNormalObjectId ||
 		get_rel_namespace(relation) == rp_schema_oid() ||
 		get_rel_persistence(relation) == RELPERSISTENCE_TEMP)
 		return;
@@ -195,7 +195,8 @@ incomplete_check(Oid relation, bool writes)
 					   get_rel_name(relation)),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 	if (!writes && rp_in_worker && !has_privs_of_role(role, rp_table_owner(relation)) &&
-		(pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK ||
+		(get_rel_relkind(relation) == RELKIND_VIEW ||
+		 pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK ||
 		 check_enable_rls(relation, role, true) == RLS_ENABLED))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code of a table cannot read \"%s\" by a policy or by the rights of another "
@@ -221,7 +222,8 @@ rp_join_guard_tables(List *range_table)
 		const RangeTblEntry *entry = lfirst(cell);
 
 		rp_join_guard_planned(entry);
-		if (is_incomplete && entry->rtekind == RTE_RELATION)
+		/* newer servers list a view as a subquery */
+		if (is_incomplete && (entry->rtekind == RTE_RELATION || entry->rtekind == RTE_SUBQUERY))
 			incomplete_check(entry->relid, entry->rellockmode >= RowExclusiveLock);
 	}
 }

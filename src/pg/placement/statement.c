@@ -33,6 +33,7 @@
 #include "utils/lsyscache.h"
 #include "utils/plancache.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "node/status_wait.h"
 #include "node/worker.h"

@@ -85,11 +85,17 @@ rp_function_ordinary_owner(Oid function)
 static bool
 helps_our_worker(void)
 {
-	const char *leader = IsParallelWorker() && MyProc->lockGroupLeader != NULL
-							 ? GetBackgroundWorkerTypeByPid(MyProc->lockGroupLeader->pid)
-							 : NULL;
+	static const char *leader = NULL;
 
-	return leader != NULL && strncmp(leader, "replp2p ", strlen("replp2p ")) == 0;
+	if (!IsParallelWorker() || MyProc->lockGroupLeader == NULL)
+		return false;
+	if (leader == NULL)
+	{
+		const char *type = GetBackgroundWorkerTypeByPid(MyProc->lockGroupLeader->pid);
+
+		leader = MemoryContextStrdup(TopMemoryContext, type != NULL ? type : "");
+	}
+	return strncmp(leader, "replp2p ", strlen("replp2p ")) == 0;
 }
 
 /* ERROR if this kind of process may not call a function. */
