@@ -156,14 +156,18 @@ rp_code_role_reindex(Relation rel)
 		rp_functions_lower(role);
 }
 
-/* Count the owner of a type or operator. That role chooses the function of a cast or an operator.
+/*
+ * Count the owner of a relation, type or operator. The latter two choose the function of a cast or
+ * an operator. The search takes no locks, so an object can be gone, as after DROP INDEX
+ * CONCURRENTLY.
  */
 static void
 owner_count(Search *search, int cache, AttrNumber column, Oid object)
 {
-	if (object >= FirstNormalObjectId)
-		search->role =
-			rp_role_lesser(search->role, GetSysCacheOid1(cache, column, ObjectIdGetDatum(object)));
+	Oid owner = GetSysCacheOid1(cache, column, ObjectIdGetDatum(object));
+
+	if (object >= FirstNormalObjectId && OidIsValid(owner))
+		search->role = rp_role_lesser(search->role, owner);
 }
 
 /* Callback of check_functions_in_node(). */
@@ -235,7 +239,7 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 	if (class_id == ProcedureRelationId)
 		function_visit(search, object_id);
 	if (class_id == RelationRelationId)
-		search->role = rp_role_lesser(search->role, rp_table_owner(object_id));
+		owner_count(search, RELOID, Anum_pg_class_relowner, object_id);
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);
