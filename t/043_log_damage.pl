@@ -136,6 +136,10 @@ write_on('a');
 write_on('b');
 write_on('c');
 whole('before');
+foreach my $file (map { last_segment($_) } $own, $foreign)
+{
+	ok($g->wait_until(sub { -s $file > size($file) }), "a small sync prepares space in $file");
+}
 
 offline_foreign('a foreign log with half a record at its end',
 	sub { spoil($_[0], size($_[0]), substr(content($_[0]), 0, 150)) });

@@ -29,8 +29,7 @@ void rp_join_guard_planned(const RangeTblEntry *entry);
  */
 void rp_join_guard_utility(RpUtilityCall *call);
 
-/* Return whether code of users may write to no table, because a join has not completed the schema.
- */
+/* Return whether the incomplete schema of a join forbids all writes by code of users. */
 bool rp_join_forbids_writes(void);
 
 /* Keep all clients out of a table until the copy is complete. In a write. */

@@ -36,7 +36,6 @@
 #include "parser/parse_expr.h"
 #include "parser/parse_param.h"
 #include "parser/parser.h"
-#include "rows/sent_type.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -48,6 +47,7 @@
 #include "rows/conversion.h"
 #include "rows/expression_code.h"
 #include "rows/reshape.h"
+#include "rows/sent_type.h"
 #include "rows/transaction.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
@@ -444,7 +444,7 @@ cast_make(Node *value, const Type *to, bool is_using)
 }
 
 char *
-rp_casts_code(const List *types)
+rp_cast_code_of_types(const List *types)
 {
 	Node *cast = (Node *) makeNullConst(linitial_oid(types), -1, InvalidOid);
 	const ListCell *cell;
@@ -595,7 +595,8 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	rp_functions_lower(RP_PUBLIC_ONLY);
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (strcmp(rp_expression_code(expression), step->code) != 0 ||
-		strcmp(rp_casts_code(list_make2_oid(exprType(expression), step->to)), step->cast_code) != 0)
+		strcmp(rp_cast_code_of_types(list_make2_oid(exprType(expression), step->to)),
+			   step->cast_code) != 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a function has changed since it has converted the column"));
 	expression = cast_make(expression, &(Type) {step->to, step->to_typmod}, false);

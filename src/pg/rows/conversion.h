@@ -16,10 +16,10 @@
  * Special names in the description of a column's type change, which is a list of names and values
  * (schema/retype.c).
  *
- * RP_CHANGE_TIME is followed by the time of the command, and RP_CAST_CODE by rp_casts_code().
- * RP_USING is followed by the USING expression, RP_USING_CODE by its rp_expression_code(), and
- * RP_USING_ROLE by the name of its author. RP_USING_INPUT stands for another column that the
- * expression reads.
+ * RP_CHANGE_TIME is followed by the time of the command, and RP_CAST_CODE by
+ * rp_cast_code_of_types(). RP_USING is followed by the USING expression, RP_USING_CODE by its
+ * rp_expression_code(), and RP_USING_ROLE by the name of its author. RP_USING_INPUT stands for
+ * another column that the expression reads.
  *
  * schema/translation.c replaces each RP_USING_INPUT by an RP_USING_SOURCE, which says where the
  * value comes from. Its value is {type, number of the sent column, its type, its changes ...}. For
@@ -83,6 +83,6 @@ List *rp_change_pairs(const char *description);
 Datum rp_fill_check(Form_pg_attribute att, const char *array);
 
 /* Return the rp_cast_code() of the casts that lead through a list of type OIDs now. */
-char *rp_casts_code(const List *types);
+char *rp_cast_code_of_types(const List *types);
 
 #endif /* RP_ROWS_CONVERSION_H */

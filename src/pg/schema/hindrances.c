@@ -52,8 +52,7 @@ typedef struct Failure
 	int64 xid;
 	int32 number;
 	int sqlerrcode;
-	List *locks;    /* LockInstanceData * */
-	bool reassigns; /* the command is REASSIGN OWNED */
+	List *locks; /* LockInstanceData * */
 } Failure;
 
 /* A depth-first search through the objects that depend on others. */
@@ -78,7 +77,7 @@ static List *failures = NIL; /* Failure *, in TopMemoryContext */
 
 static Failure *failure_find(const RpSchemaLine *line);
 static void failure_forget(Failure *failure);
-static bool is_hindered(const Failure *failure);
+static bool is_hindered(const RpSchemaLine *line, const Failure *failure);
 static ObjectAddress *object_of(const LockInstanceData *lock);
 static bool is_temporary(const ObjectAddress *object);
 static void users_drop(Clearing *clearing, const ObjectAddress *object);
@@ -107,7 +106,6 @@ rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
 	MemoryContextSwitchTo(TopMemoryContext);
 	failure = palloc_object(Failure);
 	*failure = (Failure) {line->author, line->xid, line->number, sqlerrcode, NIL};
-	failure->reassigns = IsA(line->raw->stmt, ReassignOwnedStmt);
 	for (int i = 0; i < all->nelements; i++)
 	{
 		const LockInstanceData *lock = &all->locks[i];
@@ -150,7 +148,7 @@ rp_hindrances_are_suspected(const RpSchemaLine *line)
 {
 	const Failure *failure = failure_find(line);
 
-	return failure != NULL && is_hindered(failure);
+	return failure != NULL && is_hindered(line, failure);
 }
 
 /*
@@ -196,11 +194,11 @@ rp_hindrances_drop(const RpSchemaLine *line)
 	Clearing clearing = {0};
 	ListCell *cell;
 
-	if (failure == NULL || !is_hindered(failure))
+	if (failure == NULL || !is_hindered(line, failure))
 		return NIL;
 	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
 									sizeof(ObjectAddress), sizeof(ObjectAddress));
-	if (failure->reassigns)
+	if (IsA(line->raw->stmt, ReassignOwnedStmt))
 		reassigned_drop(&clearing, line);
 	foreach(cell, failure->locks)
 	{
@@ -228,14 +226,15 @@ rp_hindrances_drop(const RpSchemaLine *line)
  * command because of a dependent object, or does not expect that object, or works on it.
  */
 static bool
-is_hindered(const Failure *failure)
+is_hindered(const RpSchemaLine *line, const Failure *failure)
 {
 	ListCell *cell;
 
 	if (failure->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
 		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
 		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
-		(failure->reassigns && failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
+		(IsA(line->raw->stmt, ReassignOwnedStmt) &&
+		 failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return true;
 	foreach(cell, failure->locks)
 	{

@@ -78,7 +78,7 @@ rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpC
 	else
 		cast_types = lcons_oid(column->type.id, using_append(&texts, column->name, command));
 	type_append(&texts, new);
-	pair_append(&texts, RP_CAST_CODE, rp_casts_code(lappend_oid(cast_types, new->id)));
+	pair_append(&texts, RP_CAST_CODE, rp_cast_code_of_types(lappend_oid(cast_types, new->id)));
 	return rp_texts_join(texts);
 }
 
