@@ -1,4 +1,4 @@
-# A placed table does not change what a command or row of an unrelated table does on another node.
+# A placed table does not hold up a command or row of an unrelated table on another node.
 use strict;
 use warnings;
 use Test::More;
@@ -19,10 +19,8 @@ sub arrives
 	my ($sql, $what) = @_;
 	$n++;
 	$g->sql('a', "BEGIN; $sql; INSERT INTO marks VALUES ($n); COMMIT");
-	$g->eventually('b', "SELECT EXISTS (SELECT FROM marks WHERE id = $n) OR EXISTS (SELECT FROM replp2p.failed_changes)") or die;
-	return if is($g->sql('b', 'SELECT error_message FROM replp2p.failed_changes'), '', $what);
-	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
-	$g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.failed_changes') or die;
+	ok($g->eventually('b', "SELECT EXISTS (SELECT FROM marks WHERE id = $n)"), $what)
+	  or die $g->sql('b', 'SELECT error_message FROM replp2p.failed_changes');
 }
 for my $when (qw(before after))
 {

@@ -11,6 +11,8 @@
  */
 #include "postgres.h"
 
+#include "guard/locks.h"
+#include "guard/reads.h"
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
 #include "access/xact.h"
@@ -56,8 +58,8 @@
 #include "support/compat.h"
 #include "support/function_owner.h"
 #include "support/pinned_name.h"
+#include "support/signals.h"
 #include "wal/local_deletes.h"
-#include "guard/locks.h"
 
 /*
  * The hooks that were installed before ours. If the server has a standard function, none is NULL.
@@ -178,7 +180,8 @@ executor_start(QueryDesc *query, int eflags)
 	/* only now are the tables known that the statement writes */
 	rp_deletes_started(query, eflags);
 	rp_write_guard_started(query, eflags);
-	/* after the guard, so that a refused statement asks no other node */
+	rp_read_guard_started(query);
+	/* after the guards, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
 	rp_query_watch_started(query);
 }
@@ -294,9 +297,9 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access, rp_drops_access,          rp_touched_access,   rp_large_objects_access,
-	rp_patroni_access,  rp_pinned_names_access,   rp_sequences_access, rp_join_conditions_access,
-	rp_names_access,    rp_shell_function_access,
+	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
+	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
+	rp_names_access,    rp_read_guard_access,
 };
 
 static void
@@ -376,6 +379,7 @@ client_authenticated(Port *port, int status)
 		previous.authentication(port, status);
 	rp_role_settings_hold(port, status);
 	rp_read_only_report_begin();
+	rp_stuck_client_watch();
 }
 
 static void

@@ -354,12 +354,25 @@ plugin_stream_stop(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 	rp_decode_relation_check();
 }
 
+/*
+ * Note the subtransaction of the next change, and make sure that the server reports its abort. The
+ * server sets this flag only if changes are left in memory after a run. None are left if it has
+ * read them from disk in several pieces.
+ */
+static void
+subtransaction_enter(ReorderBufferTXN *txn)
+{
+	subtransaction = txn->xid;
+	if (txn->toptxn != NULL)
+		txn->txn_flags |= RBTXN_IS_STREAMED;
+}
+
 /* Write one row change of a running transaction, or of one of its subtransactions. */
 static void
 plugin_stream_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relation,
 					 ReorderBufferChange *change)
 {
-	subtransaction = change->txn->xid;
+	subtransaction_enter(change->txn);
 	plugin_change(ctx, txn, relation, change);
 }
 
@@ -368,7 +381,7 @@ static void
 plugin_stream_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelations,
 					   Relation relations[], ReorderBufferChange *change)
 {
-	subtransaction = change->txn->xid;
+	subtransaction_enter(change->txn);
 	plugin_truncate(ctx, txn, nrelations, relations, change);
 }
 

@@ -390,7 +390,8 @@ static const RpKind kinds[] = {
 		{"schema", WARN,
 		 "constraints that are not valid yet, because rows were written before they were set: "
 		 "{1}{more}",
-		 "Correct the rows that violate them. The constraints are then validated automatically.",
+		 "Correct the rows that violate them, or give this node a replica of the tables that they "
+		 "read. The constraints are then validated automatically.",
 		 true},
 	[P2P_FOUND_SEQUENCES_COLLIDE] =
 		{"sequences", WARN,

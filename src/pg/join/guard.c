@@ -16,8 +16,7 @@
  * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
  *
  * Triggers, rules and keys are created last. So ordinary roles can write to no other relation
- * either. And a view or function may hide rows by a table that is still empty. So the code of users
- * reads only the tables that its role could read directly.
+ * either. guard/reads.c and guard/writes.c have the rules for their code in our workers.
  *
  * Ordinary users cannot change the schema meanwhile. The join creates triggers and indexes by the
  * names that the sponsor has sent. If a role could give such a name to one of its own functions,
@@ -44,14 +43,12 @@
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "tcop/utility.h"
-#include "utils/acl.h"
 #include "utils/rel.h"
 #include "utils/lsyscache.h"
-#include "utils/rls.h"
 
 #include "join/guard.h"
-#include "join/plan.h"
 #include "join/schema.h"
+#include "join/write.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/command.h"
@@ -79,6 +76,15 @@ may_be_joining(void)
 	if (node == NULL)
 		return !((volatile RpShared *) rp_shared)->nodes_known;
 	return node->status == RP_NODE_JOINING || node->status == RP_NODE_NONE;
+}
+
+/* Return whether this is a worker of a node that is joining. */
+static bool
+worker_is_joining(void)
+{
+	volatile RpNode *node = rp_in_worker ? rp_node_current() : NULL;
+
+	return node != NULL && node->status == RP_NODE_JOINING;
 }
 
 /* Return whether a table is in join_tables. */
@@ -143,19 +149,19 @@ table_check(Oid relation)
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
-/*
- * Return whether a join is copying the schema of this database, or has copied the schema and is not
- * complete yet.
- */
+/* Return whether a join has created only a part of the schema. */
+static bool
+schema_is_incomplete(void)
+{
+	return (worker_is_joining() || may_be_joining()) && rp_catalog_has_row("join_steps");
+}
+
+/* Return whether a join has begun to change the schema of this database, and is not complete. */
 static bool
 schema_is_being_copied(void)
 {
-	RpNode *node = rp_in_worker ? rp_node_current() : NULL;
-
-	if (rp_in_worker)
-		return node != NULL && rp_node_status(node) == RP_NODE_JOINING;
-	return may_be_joining() && OidIsValid(rp_catalog_table("join_steps")) &&
-		   (rp_join_plan_is_there() || is_being_copied(InvalidOid));
+	return worker_is_joining() || schema_is_incomplete() ||
+		   (may_be_joining() && is_being_copied(InvalidOid));
 }
 
 /* ERROR if an ordinary user changes the schema while it is being copied. */
@@ -168,41 +174,28 @@ schema_change_check(Node *statement)
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
 }
 
-/* Return whether a join has created only a part of the schema. */
-static bool
-schema_is_incomplete(void)
+bool
+rp_join_concerns(Oid relation)
 {
-	RpNode *node = rp_in_worker ? rp_node_current() : NULL;
-
-	return (node != NULL ? ((volatile RpNode *) node)->status == RP_NODE_JOINING
-						 : may_be_joining()) &&
-		   rp_catalog_has_row("join_steps");
+	return relation >= FirstNormalObjectId && get_rel_namespace(relation) != rp_schema_oid() &&
+		   get_rel_persistence(relation) != RELPERSISTENCE_TEMP;
 }
 
-/* ERROR if an ordinary role could gain a right by this use of a relation. */
+/* ERROR if a client could write past the triggers that the join has yet to create. */
 static void
-incomplete_check(Oid relation, bool writes)
+write_check(Oid relation)
 {
-	Oid role = rp_in_worker ? rp_owner_running() : GetSessionUserId();
-
-	if (!OidIsValid(role) || superuser_arg(role) || relation < FirstNormalObjectId ||
-		get_rel_namespace(relation) == rp_schema_oid() ||
-		get_rel_persistence(relation) == RELPERSISTENCE_TEMP)
-		return;
-	if (writes && !rp_in_worker)
+	if (schema_is_incomplete() && !superuser_arg(GetSessionUserId()) && rp_join_concerns(relation))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot write to \"%s\" while the schema is being copied from another node",
 					   get_rel_name(relation)),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
-	if (!writes && rp_in_worker && !has_privs_of_role(role, rp_table_owner(relation)) &&
-		(get_rel_relkind(relation) == RELKIND_VIEW ||
-		 pg_class_aclcheck(relation, role, ACL_SELECT) != ACLCHECK_OK ||
-		 check_enable_rls(relation, role, true) == RLS_ENABLED))
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("code of a table cannot read \"%s\" by a policy or by the rights of another "
-					   "role during a join",
-					   get_rel_name(relation)),
-				errhint("Change the function at the sponsor. The join then continues."));
+}
+
+bool
+rp_join_has_partial_rows(void)
+{
+	return (worker_is_joining() && rp_join_is_writing()) || schema_is_incomplete();
 }
 
 bool
@@ -214,7 +207,6 @@ rp_join_forbids_writes(void)
 void
 rp_join_guard_tables(List *range_table)
 {
-	bool is_incomplete = !rp_owner_is_catalog() && schema_is_incomplete();
 	ListCell *cell;
 
 	foreach(cell, range_table)
@@ -222,9 +214,8 @@ rp_join_guard_tables(List *range_table)
 		const RangeTblEntry *entry = lfirst(cell);
 
 		rp_join_guard_planned(entry);
-		/* newer servers list a view as a subquery */
-		if (is_incomplete && (entry->rtekind == RTE_RELATION || entry->rtekind == RTE_SUBQUERY))
-			incomplete_check(entry->relid, entry->rellockmode >= RowExclusiveLock);
+		if (entry->rellockmode >= RowExclusiveLock && !rp_in_worker && !rp_owner_is_catalog())
+			write_check(entry->relid);
 	}
 }
 

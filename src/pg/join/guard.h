@@ -29,6 +29,10 @@ void rp_join_guard_planned(const RangeTblEntry *entry);
  */
 void rp_join_guard_utility(RpUtilityCall *call);
 
+/* Return whether a join can create or fill a relation. */
+bool rp_join_concerns(Oid relation);
+/* Return whether this process can see tables that a join has emptied, or filled only in part. */
+bool rp_join_has_partial_rows(void);
 /* Return whether the incomplete schema of a join forbids all writes by code of users. */
 bool rp_join_forbids_writes(void);
 

@@ -35,6 +35,7 @@
 #include "membership/write_refusal.h"
 #include "node/launcher.h"
 #include "node/sync_state.h"
+#include "support/signals.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
 
@@ -54,36 +55,31 @@ static struct sigaction on_termination;
 static void
 signal_filter(int signo, siginfo_t *info, void *context)
 {
-	const struct sigaction *next = signo == SIGINT ? &on_cancel : &on_termination;
-
-	if (is_shielded)
+	if (!is_shielded)
+		rp_signal_forward(signo == SIGINT ? &on_cancel : &on_termination, signo, info, context);
+	else if (signo == SIGINT)
+		was_canceled = true;
+	else
 	{
-		was_canceled |= signo == SIGINT;
-		was_terminated |= signo == SIGTERM;
-		if (signo == SIGINT || !rp_session()->is_released)
+		was_terminated = true;
+		rp_stuck_client_disconnect();
+		if (!rp_session()->is_released)
 			return;
 		whereToSendOutput = DestNone; /* the server would say that the commit counts */
 		ProcDiePending = InterruptPending = true;
 		SetLatch(MyLatch);
 	}
-	else if ((next->sa_flags & SA_SIGINFO) != 0)
-		next->sa_sigaction(signo, info, context);
-	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
-		next->sa_handler(signo);
 }
 
 static void
 shield_raise(void)
 {
 	static bool is_installed = false;
-	struct sigaction filter = {.sa_sigaction = signal_filter, .sa_flags = SA_RESTART | SA_SIGINFO};
 
 	if (!is_installed)
 	{
-		sigemptyset(&filter.sa_mask);
-		if (sigaction(SIGINT, &filter, &on_cancel) != 0 ||
-			sigaction(SIGTERM, &filter, &on_termination) != 0)
-			elog(FATAL, "could not install a signal handler: %m");
+		rp_signal_filter_install(SIGINT, signal_filter, &on_cancel);
+		rp_signal_filter_install(SIGTERM, signal_filter, &on_termination);
 		is_installed = true;
 	}
 	is_shielded = true;

@@ -24,6 +24,7 @@
 #include "support/backoff.h"
 #include "support/blocking.h"
 #include "support/catalog.h"
+#include "support/signals.h"
 #include "wal/barrier.h"
 
 /* A node that could not take over leaves the lead to the others for so many leases. */
@@ -117,7 +118,8 @@ blockers_terminate(pid_t pid)
 
 /*
  * A commit can wait for a lock before its commit record, for example to empty a temporary table.
- * End its session. On the leader it puts that off, so end the holders of the lock there.
+ * End its session. On the leader it puts that off, so end the holders of the lock there. A commit
+ * that has failed can also wait until its client reads the error.
  */
 static void
 stuck_commits_end(void)
@@ -127,11 +129,13 @@ stuck_commits_end(void)
 
 	foreach(cell, rp_sessions_committing(false))
 	{
-		if (task.duty == P2P_DUTY_PAUSING)
-			blockers_terminate(lfirst_int(cell));
-		else if (task.duty == P2P_DUTY_PREPARING ||
-				 rp_blocking_pids(lfirst_int(cell), blockers) > 0)
-			(void) kill(lfirst_int(cell), SIGTERM);
+		pid_t pid = lfirst_int(cell);
+
+		if (task.duty == P2P_DUTY_PREPARING || rp_client_is_stuck(pid) ||
+			(task.duty != P2P_DUTY_PAUSING && rp_blocking_pids(pid, blockers) > 0))
+			(void) kill(pid, SIGTERM);
+		else if (task.duty == P2P_DUTY_PAUSING)
+			blockers_terminate(pid);
 	}
 }
 

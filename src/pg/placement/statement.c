@@ -28,7 +28,6 @@
 #include "tcop/pquery.h"
 #include "tcop/utility.h"
 #include "utils/catcache.h"
-#include "utils/fmgrprotos.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/plancache.h"
@@ -36,7 +35,6 @@
 #include "utils/syscache.h"
 
 #include "node/status_wait.h"
-#include "node/worker.h"
 #include "placement/absent.h"
 #include "placement/access.h"
 #include "placement/claim.h"
@@ -48,9 +46,7 @@
 #include "support/blocking.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/function_owner.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/wait.h"
 
 /*
@@ -296,48 +292,7 @@ tables_prepare(QueryDesc *query)
 	MemoryContextSwitchTo(old);
 }
 
-/* ERROR if a table is a shell, or has one as a partition. A holder could be waiting for apply. */
-static void
-shells_refuse(Relation rel)
-{
-	ListCell *cell;
-
-	foreach(cell,
-			rp_placements_exist() ? find_all_inheritors(RelationGetRelid(rel), NoLock, NULL) : NIL)
-	{
-		if (rp_table_is_elsewhere(lfirst_oid(cell)))
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("code for changes of other nodes cannot use table \"%s\", because "
-						   "this node has no replica of it",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Give this node a replica, or let the code run only for clients."));
-	}
-}
-
-/* Return whether a command checks a foreign key by this query, for one row or for all. */
-static bool
-checks_foreign_key(const QueryDesc *query)
-{
-	return InNoForceRLSOperation() ||
-		   strncmp(query->sourceText, "SELECT fk.", strlen("SELECT fk.")) == 0;
-}
-
-/* Return whether code of users runs a query in a worker. A command's own checks do not count. */
-static bool
-is_of_users(const QueryDesc *query, Relation rel)
-{
-	if (rp_ordinary_function_is_running() ||
-		DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0)
-		return true;
-	return rp_is_users_statement(query->sourceText, RelationGetRelid(rel)) &&
-		   (rp_owner_lender() == RP_LENT_BY_TABLE ||
-			(OidIsValid(rp_owner_running()) && !checks_foreign_key(query)));
-}
-
-/*
- * ERROR if a statement would read a table here whose rows its snapshot does not show, or if code
- * of users in a worker would take a shell for an empty table.
- */
+/* ERROR if a statement would read a table here whose rows its snapshot does not show. */
 static void
 snapshot_check(const QueryDesc *query)
 {
@@ -350,24 +305,7 @@ snapshot_check(const QueryDesc *query)
 		if (rel != NULL && rp_replica_is_newer(RelationGetRelid(rel), query->snapshot) &&
 			(scans == NULL || !list_member_oid(scans->scanned, RelationGetRelid(rel))))
 			arrival_report(RelationGetRelid(rel));
-		if (rel != NULL && rp_in_worker && !rp_worker_fetches && is_of_users(query, rel))
-			shells_refuse(rel);
 	}
-}
-
-void
-rp_shell_function_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id, void *arg)
-{
-	if (access == OAT_FUNCTION_EXECUTE && rp_in_worker && !rp_worker_fetches &&
-		rp_owner_lender() == RP_LENT_BY_COMMAND && OidIsValid(rp_owner_running()) &&
-		!rp_ordinary_function_is_running() && rp_function_runs_queries(function) &&
-		rp_placements_exist())
-		ereport(
-			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-			errmsg(
-				"an expression cannot call %s() for changes of other nodes while tables are placed",
-				get_func_name(function)),
-			errhint("Call it in a function of your own."));
 }
 
 /* Return whether a statement that starts will write or lock rows. */

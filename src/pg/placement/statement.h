@@ -8,7 +8,6 @@
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/objectaccess.h"
 #include "executor/execdesc.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
@@ -75,13 +74,5 @@ void rp_shell_transaction_utility(RpUtilityCall *call);
  * backend's state.
  */
 void rp_shell_xact_event(XactEvent event);
-
-/*
- * Object access hook: ERROR if a command in a worker runs a query by a built-in function. That
- * query could not be told from the check of a foreign key, and would take a shell for an empty
- * table.
- */
-void rp_shell_function_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id,
-							  void *arg);
 
 #endif /* RP_PLACEMENT_STATEMENT_H */

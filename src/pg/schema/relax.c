@@ -16,6 +16,8 @@
  *							 server relies on a NOT NULL column having no NULL, so none is ever
  *							 stored in one.
  *
+ * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
+ *
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
  *
@@ -50,6 +52,7 @@
 #include "schema/command.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -96,7 +99,7 @@ rp_relax_helps(Node *statement, int sqlerrcode)
 {
 	return IsA(statement, AlterTableStmt) &&
 		   (sqlerrcode == ERRCODE_CHECK_VIOLATION || sqlerrcode == ERRCODE_FOREIGN_KEY_VIOLATION ||
-			sqlerrcode == ERRCODE_NOT_NULL_VIOLATION);
+			sqlerrcode == ERRCODE_NOT_NULL_VIOLATION || sqlerrcode == RP_ROWS_ARE_INCOMPLETE);
 }
 
 List *

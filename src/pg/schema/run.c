@@ -496,26 +496,30 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	return to_build;
 }
 
-int
-rp_circumstances_resume(Oid role, Datum settings, RpOwner *before)
+/* Switch to a role and to the settings of a command. Returns the level of these settings. */
+static int
+circumstances_enter(Oid role, const RpCircumstances *circumstances, Node *statement,
+					RpOwner *before)
 {
 	int level;
 
 	rp_role_begin(role, true, before);
 	level = NewGUCNestLevel();
-	rp_circumstances_set(&(RpCircumstances) {.settings = settings}, NULL, false);
+	rp_circumstances_set(circumstances, statement, false);
 	return level;
 }
 
 int
 rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before)
 {
-	int level;
+	return circumstances_enter(rp_circumstances_role(circumstances), circumstances, statement,
+							   before);
+}
 
-	rp_role_begin(rp_circumstances_role(circumstances), true, before);
-	level = NewGUCNestLevel();
-	rp_circumstances_set(circumstances, statement, false);
-	return level;
+int
+rp_circumstances_resume(Oid role, Datum settings, RpOwner *before)
+{
+	return circumstances_enter(role, &(RpCircumstances) {.settings = settings}, NULL, before);
 }
 
 void

@@ -115,6 +115,16 @@ process_check(Oid function)
 				errmsg("function %s cannot be called in this process", format_procedure(function)));
 }
 
+/* Return whether a function of a user can start a query by SPI. One in SQL does without SPI. */
+static bool
+can_use_spi(Oid function)
+{
+	FormData_pg_proc form = function_read(function);
+
+	return function >= FirstNormalObjectId && form.prolang != SQLlanguageId &&
+		   (form.prolang != ClanguageId || form.provolatile != PROVOLATILE_IMMUTABLE);
+}
+
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -129,6 +139,9 @@ rp_function_needs_hook(Oid function)
 		return true;
 	if (function >= FirstNormalObjectId &&
 		(OidIsValid(rp_functions_lowered_to()) || rp_session_user_follows()))
+		return true;
+	/* its queries must not pass for those of the command: guard/reads.c */
+	if (rp_owner_lender() == RP_LENT_BY_COMMAND && !rp_owner_is_catalog() && can_use_spi(function))
 		return true;
 	/* the server would cache the inlined body for other roles: compiled.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&

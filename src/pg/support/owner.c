@@ -393,6 +393,12 @@ rp_function_call_end(Oid previous)
 	ncalls--;
 }
 
+bool
+rp_function_is_running(void)
+{
+	return ncalls > 0;
+}
+
 void
 rp_owner_begin_session(Oid relation, RpOwner *before)
 {

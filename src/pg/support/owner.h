@@ -148,6 +148,8 @@ void rp_function_begin(Oid role, RpOwner *before);
 Oid rp_function_call_begin(void);
 /* Undo rp_function_call_begin(). */
 void rp_function_call_end(Oid previous);
+/* Return whether such a call has begun, and not ended. */
+bool rp_function_is_running(void);
 /* Restore the user and the settings that were in effect before rp_function_begin(). */
 void rp_function_end(const RpOwner *before);
 /*
