@@ -60,9 +60,11 @@ skip_it();
 $g->ddl('ALTER TABLE x.t ENABLE ROW LEVEL SECURITY; DROP TABLE x.t');
 is($g->sql('b', q{SET ROLE pg_read_all_data; SELECT * FROM replp2p.conflicts WHERE remote_row ? 'x'}), '', 'DROP TABLE does not lift its row security');
 
-# The description and the item take 42 bytes, and 16 more are reserved. The message causes a spool.
+# The description and the item take 42 bytes, and 16 more are reserved. The other row causes a spool.
+$g->ddl('CREATE TABLE filler (v text); ALTER TABLE filler ALTER v SET STORAGE EXTERNAL');
+$g->sql_all(q{SELECT replp2p.exclude_table('filler')});
 $g->sql('a', q{BEGIN; INSERT INTO w VALUES (repeat('x', 512 * 1024 * 1024 - 59));
-	SELECT pg_logical_emit_message(true, 'x', repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
+	INSERT INTO filler VALUES (repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
 ok($g->eventually('b', 'TABLE w', 'next'), 'a row that leaves no room for its BEGIN does not stop capture');
 
 # prlimit stands for the memory of the machine.

@@ -103,7 +103,6 @@
 #include "access/xlog_internal.h"
 #include "miscadmin.h"
 #include "pgstat.h"
-#include "replication/decode.h"
 #include "replication/slot.h"
 #include "storage/ipc.h"
 #include "storage/procarray.h"
@@ -113,6 +112,7 @@
 #include "capture/batch.h"
 #include "capture/capture.h"
 #include "capture/captured.h"
+#include "capture/feed.h"
 #include "capture/memory.h"
 #include "capture/position.h"
 #include "capture/skipped.h"
@@ -458,7 +458,7 @@ record_process(RpCapture *capture)
 		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
 	is_commit = commit_parse(reader, &capture->commit);
 	rp_capture_tenure_follow(capture);
-	LogicalDecodingProcessRecord(capture->decoding, reader);
+	rp_feed_record(capture);
 	/* The server may have decoded inside a transaction, which changes both of these. */
 	CurrentResourceOwner = capture->owner;
 	MemoryContextSwitchTo(capture->step_memory);

@@ -165,7 +165,7 @@ rp_spool_change(RpCapture *capture, TransactionId xid)
 	if (rp_body_is_part(&capture->chunk))
 		chunk_end(capture);
 	if (xid != spool->last_xid && xid != spool->xid)
-		mark_add(spool, xid, capture->chunk.writer.length);
+		mark_add(spool, xid, complete);
 	spool->last_xid = xid;
 }
 
@@ -312,6 +312,9 @@ spool_truncate(RpSpool *spool, TransactionId xid)
 	spool->last_xid = spool->xid;
 	if (mark.chunk >= spool->nchunks)
 		return;
+	/* the bytes after a chunk are old values of clients, which must never pass for items */
+	if (mark.offset > spool->chunks[mark.chunk].length)
+		elog(ERROR, "subtransaction %u begins after the end of its chunk", xid);
 	spool->nchunks = mark.chunk;
 	if (mark.offset > 0)
 	{

@@ -210,6 +210,13 @@ rp_qualified_name(const char *name)
 #define RP_CHANGE_TUPLE(change_tuple) ((change_tuple) != NULL ? &(change_tuple)->tuple : NULL)
 #endif
 
+/* Allocate a change for the server's decoding. */
+#if PG_VERSION_NUM >= 180000
+#define rp_reorder_change_make(buffer) ReorderBufferAllocChange(buffer)
+#else
+#define rp_reorder_change_make(buffer) ReorderBufferGetChange(buffer)
+#endif
+
 /*
  * Rights
  */
@@ -898,17 +905,17 @@ rp_slot_create(const char *name)
 /* Return the relation whose file a part of a WAL record names, or InvalidOid. */
 #if PG_VERSION_NUM >= 160000
 #include "utils/relfilenumbermap.h"
-#define rp_block_relation(block) \
-	((block)->rlocator.dbOid != MyDatabaseId \
-		 ? InvalidOid \
-		 : RelidByRelfilenumber((block)->rlocator.spcOid, (block)->rlocator.relNumber))
+#define rp_block_database(block) ((block)->rlocator.dbOid)
+#define rp_block_file_relation(block) \
+	RelidByRelfilenumber((block)->rlocator.spcOid, (block)->rlocator.relNumber)
 #else
 #include "utils/relfilenodemap.h"
-#define rp_block_relation(block) \
-	((block)->rnode.dbNode != MyDatabaseId \
-		 ? InvalidOid \
-		 : RelidByRelfilenode((block)->rnode.spcNode, (block)->rnode.relNode))
+#define rp_block_database(block) ((block)->rnode.dbNode)
+#define rp_block_file_relation(block) \
+	RelidByRelfilenode((block)->rnode.spcNode, (block)->rnode.relNode)
 #endif
+#define rp_block_relation(block) \
+	(rp_block_database(block) == MyDatabaseId ? rp_block_file_relation(block) : InvalidOid)
 
 /*
  * Acquire a replication slot, and wait if another process uses it. The caller checks whether the

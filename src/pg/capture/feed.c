@@ -1,0 +1,184 @@
+/*
+ * feed.c
+ *	  Hands WAL records to the server's decoding, in a form that it can process.
+ *
+ * An ordinary role can write WAL at which decoding fails. Capture would read the same WAL after
+ * each restart, and this node would send nothing more. These are the known kinds.
+ *
+ * A write inside a speculative insertion. INSERT ... ON CONFLICT stores a row, evaluates its index
+ * expressions, and then confirms the row. Decoding expects no other change in between. If there is
+ * one, we tell it that the insertion has failed. A row that is confirmed later counts as skipped.
+ *
+ * Logical messages. Decoding reads thousands of spilled changes back at once, whatever their size.
+ * The plugin has no use for messages, so decoding gets none.
+ *
+ * Cache invalidations. Decoding keeps those of a transaction in one array of at most 1 GB, even
+ * those of aborted subtransactions. We replace a long array by a short one that resets all caches.
+ *
+ * Called by capture.c.
+ */
+#include "postgres.h"
+
+#include "access/heapam_xlog.h"
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "replication/decode.h"
+#include "replication/message.h"
+#include "replication/reorderbuffer.h"
+#include "storage/sinval.h"
+#include "utils/syscache.h"
+
+#include "capture/feed.h"
+#include "capture/skipped.h"
+#include "support/compat.h"
+
+/* This many invalidations of a transaction take 1 MB. */
+#define MAX_INVALIDATIONS 65536
+
+/* What a record means for a speculative insertion. */
+typedef enum HeapEvent
+{
+	NO_CHANGE,
+	CHANGE,
+	SPECULATION_BEGINS,
+	SPECULATION_SUCCEEDS,
+	SPECULATION_FAILS
+} HeapEvent;
+
+/* Return the top-level transaction of the current record, or NULL if decoding does not know it. */
+static ReorderBufferTXN *
+top_transaction(LogicalDecodingContext *decoding)
+{
+	TransactionId xid = XLogRecGetTopXid(decoding->reader);
+	ReorderBufferTXN *txn;
+
+	if (!TransactionIdIsValid(xid))
+		xid = XLogRecGetXid(decoding->reader);
+	if (!TransactionIdIsValid(xid))
+		return NULL;
+	/* the server exports no lookup, but remembers the result of the last one */
+	(void) ReorderBufferXidHasCatalogChanges(decoding->reorder, xid);
+	Assert(decoding->reorder->by_txn_last_xid == xid);
+	txn = decoding->reorder->by_txn_last_txn;
+	return txn != NULL && txn->toptxn != NULL ? txn->toptxn : txn;
+}
+
+static HeapEvent
+heap_event(XLogReaderState *reader)
+{
+	uint8 operation = XLogRecGetInfo(reader) & XLOG_HEAP_OPMASK;
+	const void *data = XLogRecGetData(reader);
+
+	if (XLogRecGetRmid(reader) == RM_HEAP2_ID && operation == XLOG_HEAP2_MULTI_INSERT)
+		return CHANGE;
+	if (XLogRecGetRmid(reader) != RM_HEAP_ID)
+		return NO_CHANGE;
+	switch (operation)
+	{
+		case XLOG_HEAP_INSERT:
+			return (((const xl_heap_insert *) data)->flags & XLH_INSERT_IS_SPECULATIVE) != 0
+					   ? SPECULATION_BEGINS
+					   : CHANGE;
+		case XLOG_HEAP_DELETE:
+			return (((const xl_heap_delete *) data)->flags & XLH_DELETE_IS_SUPER) != 0
+					   ? SPECULATION_FAILS
+					   : CHANGE;
+		case XLOG_HEAP_CONFIRM:
+			return SPECULATION_SUCCEEDS;
+		case XLOG_HEAP_UPDATE:
+		case XLOG_HEAP_HOT_UPDATE:
+			return CHANGE;
+		default:
+			return NO_CHANGE;
+	}
+}
+
+/* Let a speculative insertion fail just before the current record. It may be rolled back already.
+ */
+static void
+speculation_abandon(LogicalDecodingContext *decoding, ReorderBufferTXN *top)
+{
+	ReorderBufferChange *change = rp_reorder_change_make(decoding->reorder);
+
+	change->action = REORDER_BUFFER_CHANGE_INTERNAL_SPEC_ABORT;
+	change->data.tp.clear_toast_afterwards = true;
+	ReorderBufferQueueChange(decoding->reorder, top->xid, decoding->reader->ReadRecPtr - 1, change,
+							 false);
+}
+
+static void
+abandoned_row_report(RpCapture *capture)
+{
+	rp_skipped_count(capture->node);
+	ereport(WARNING, errcode(ERRCODE_DATA_EXCEPTION),
+			errmsg("a row of INSERT ... ON CONFLICT was not replicated"),
+			errdetail("A function of an index has written to a table during the insertion."),
+			errhint("Other nodes do not have this change: see replp2p.verify()."));
+}
+
+/*
+ * Feed a change of a table in this database. A top-level transaction has an output_plugin_private
+ * while decoding waits for the result of a speculative insertion.
+ */
+static void
+change_feed(RpCapture *capture, HeapEvent event)
+{
+	LogicalDecodingContext *decoding = capture->decoding;
+	ReorderBufferTXN *top = top_transaction(decoding);
+
+	if (top != NULL && top->output_plugin_private != NULL)
+	{
+		top->output_plugin_private = NULL;
+		if (event == CHANGE || event == SPECULATION_BEGINS)
+			speculation_abandon(decoding, top);
+	}
+	else if (event == SPECULATION_SUCCEEDS)
+	{
+		if (capture->caught_up)
+			abandoned_row_report(capture);
+		return;
+	}
+	LogicalDecodingProcessRecord(decoding, decoding->reader);
+	/* without a snapshot, decoding ignores the transaction */
+	if (event == SPECULATION_BEGINS && (top = top_transaction(decoding))->base_snapshot != NULL)
+		top->output_plugin_private = capture;
+}
+
+/* Replace too many invalidations by those for all catalogs and all relations. txn may be NULL. */
+static void
+invalidations_shorten(ReorderBufferTXN *txn)
+{
+	uint32 n = 0;
+
+	if (txn == NULL || txn->ninvalidations <= MAX_INVALIDATIONS)
+		return;
+	for (Oid catalog = 1; catalog < FirstGenbkiObjectId; catalog++)
+	{
+		if (RelationHasSysCache(catalog))
+			txn->invalidations[n++].cat =
+				(SharedInvalCatalogMsg) {SHAREDINVALCATALOG_ID, InvalidOid, catalog};
+	}
+	txn->invalidations[n++].rc =
+		(SharedInvalRelcacheMsg) {SHAREDINVALRELCACHE_ID, InvalidOid, InvalidOid};
+	txn->ninvalidations = n;
+}
+
+void
+rp_feed_record(RpCapture *capture)
+{
+	XLogReaderState *reader = capture->decoding->reader;
+	HeapEvent event = heap_event(reader);
+
+	if (event != NO_CHANGE && rp_block_database(XLogRecGetBlock(reader, 0)) == MyDatabaseId)
+	{
+		change_feed(capture, event);
+		return;
+	}
+	/* decoding ignores the messages of other databases */
+	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
+		((xl_logical_message *) XLogRecGetData(reader))->dbId = InvalidOid;
+	LogicalDecodingProcessRecord(capture->decoding, reader);
+	if (XLogRecGetRmid(reader) == RM_XACT_ID &&
+		(XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == XLOG_XACT_INVALIDATIONS)
+		invalidations_shorten(top_transaction(capture->decoding));
+}

@@ -1,0 +1,18 @@
+/*
+ * feed.h
+ *	  Hands WAL records to the server's decoding, in a form that it can process.
+ */
+#ifndef RP_CAPTURE_FEED_H
+#define RP_CAPTURE_FEED_H
+
+#include "postgres.h"
+
+#include "capture/capture.h"
+
+/*
+ * Let the server decode the record that capture has just read. This calls the output plugin, and
+ * can change the record.
+ */
+void rp_feed_record(RpCapture *capture);
+
+#endif /* RP_CAPTURE_FEED_H */
