@@ -45,6 +45,7 @@ my @nested = (
 	'INSERT INTO t VALUES (4) ON CONFLICT DO NOTHING',
 	'DELETE FROM t WHERE id = 1',
 	'CREATE TEMP TABLE x (); DROP TABLE x',
+	'DO $$BEGIN INSERT INTO t VALUES (5, 2) ON CONFLICT (id) DO NOTHING; EXCEPTION WHEN unique_violation THEN NULL; END$$',
 	'DO $$BEGIN INSERT INTO t VALUES (5), (5); EXCEPTION WHEN unique_violation THEN NULL; END$$');
 foreach my $sql (@nested)
 {

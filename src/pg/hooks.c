@@ -388,6 +388,7 @@ emit_log(ErrorData *error)
 	if (previous.emit_log != NULL)
 		previous.emit_log(error);
 	rp_worker_log_note(error);
+	rp_stuck_client_message(error);
 }
 
 static void

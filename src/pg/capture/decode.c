@@ -49,6 +49,7 @@
 
 #include "access/detoast.h"
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "port/pg_bswap.h"
@@ -66,6 +67,7 @@
 #include "capture/decode.h"
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
+#include "capture/feed.h"
 #include "capture/memory.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
@@ -349,7 +351,9 @@ plugin_stream_start(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 static void
 plugin_stream_stop(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 {
-	(void) txn;
+	/* after an error, the server has aborted the transaction in which callbacks run */
+	if (!IsTransactionState())
+		rp_feed_run_interrupted(txn->xid);
 	rp_spool_stop(ctx->output_plugin_private);
 	rp_decode_relation_check();
 }

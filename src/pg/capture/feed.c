@@ -15,7 +15,10 @@
  * Cache invalidations. Decoding keeps those of a transaction in one array of at most 1 GB, even
  * those of aborted subtransactions. We replace a long array by a short one that resets all caches.
  *
- * Called by capture.c.
+ * A subtransaction that aborts during a run (spool.c). Decoding then discards the rest of the run,
+ * including the snapshots that show other sessions' schema changes. We give it the newest again.
+ *
+ * Called by capture.c and decode.c.
  */
 #include "postgres.h"
 
@@ -25,7 +28,9 @@
 #include "replication/decode.h"
 #include "replication/message.h"
 #include "replication/reorderbuffer.h"
+#include "replication/snapbuild.h"
 #include "storage/sinval.h"
+#include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "capture/feed.h"
@@ -45,6 +50,8 @@ typedef enum HeapEvent
 	SPECULATION_FAILS
 } HeapEvent;
 
+static List *interrupted = NIL; /* xids, as integers: rp_feed_run_interrupted() */
+
 /* Return the top-level transaction of the current record, or NULL if decoding does not know it. */
 static ReorderBufferTXN *
 top_transaction(LogicalDecodingContext *decoding)
@@ -63,6 +70,15 @@ top_transaction(LogicalDecodingContext *decoding)
 	return txn != NULL && txn->toptxn != NULL ? txn->toptxn : txn;
 }
 
+/* Decoding ignores an insertion without its row, such as one into a catalog. */
+static HeapEvent
+insertion_event(uint8 flags)
+{
+	if ((flags & XLH_INSERT_IS_SPECULATIVE) != 0)
+		return SPECULATION_BEGINS;
+	return (flags & XLH_INSERT_CONTAINS_NEW_TUPLE) != 0 ? CHANGE : NO_CHANGE;
+}
+
 static HeapEvent
 heap_event(XLogReaderState *reader)
 {
@@ -70,15 +86,13 @@ heap_event(XLogReaderState *reader)
 	const void *data = XLogRecGetData(reader);
 
 	if (XLogRecGetRmid(reader) == RM_HEAP2_ID && operation == XLOG_HEAP2_MULTI_INSERT)
-		return CHANGE;
+		return insertion_event(((const xl_heap_multi_insert *) data)->flags);
 	if (XLogRecGetRmid(reader) != RM_HEAP_ID)
 		return NO_CHANGE;
 	switch (operation)
 	{
 		case XLOG_HEAP_INSERT:
-			return (((const xl_heap_insert *) data)->flags & XLH_INSERT_IS_SPECULATIVE) != 0
-					   ? SPECULATION_BEGINS
-					   : CHANGE;
+			return insertion_event(((const xl_heap_insert *) data)->flags);
 		case XLOG_HEAP_DELETE:
 			return (((const xl_heap_delete *) data)->flags & XLH_DELETE_IS_SUPER) != 0
 					   ? SPECULATION_FAILS
@@ -117,22 +131,24 @@ abandoned_row_report(RpCapture *capture)
 }
 
 /*
- * Feed a change of a table in this database. A top-level transaction has an output_plugin_private
- * while decoding waits for the result of a speculative insertion.
+ * Feed a change of a table in this database. While decoding waits for the result of a speculative
+ * insertion, the output_plugin_private of the top-level transaction is the xid of that insertion.
  */
 static void
 change_feed(RpCapture *capture, HeapEvent event)
 {
 	LogicalDecodingContext *decoding = capture->decoding;
 	ReorderBufferTXN *top = top_transaction(decoding);
+	void *xid = (void *) (uintptr_t) XLogRecGetXid(decoding->reader);
+	void *awaited = top != NULL ? top->output_plugin_private : NULL;
 
-	if (top != NULL && top->output_plugin_private != NULL)
+	if (awaited != NULL)
 	{
 		top->output_plugin_private = NULL;
-		if (event == CHANGE || event == SPECULATION_BEGINS)
+		if (event == CHANGE || event == SPECULATION_BEGINS || xid != awaited)
 			speculation_abandon(decoding, top);
 	}
-	else if (event == SPECULATION_SUCCEEDS)
+	if (event == SPECULATION_SUCCEEDS && xid != awaited)
 	{
 		if (capture->caught_up)
 			abandoned_row_report(capture);
@@ -141,7 +157,7 @@ change_feed(RpCapture *capture, HeapEvent event)
 	LogicalDecodingProcessRecord(decoding, decoding->reader);
 	/* without a snapshot, decoding ignores the transaction */
 	if (event == SPECULATION_BEGINS && (top = top_transaction(decoding))->base_snapshot != NULL)
-		top->output_plugin_private = capture;
+		top->output_plugin_private = xid;
 }
 
 /* Replace too many invalidations by those for all catalogs and all relations. txn may be NULL. */
@@ -163,6 +179,47 @@ invalidations_shorten(ReorderBufferTXN *txn)
 	txn->ninvalidations = n;
 }
 
+/* Feed any other record. */
+static void
+other_feed(LogicalDecodingContext *decoding)
+{
+	XLogReaderState *reader = decoding->reader;
+
+	/* decoding ignores the messages of other databases */
+	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
+		((xl_logical_message *) XLogRecGetData(reader))->dbId = InvalidOid;
+	LogicalDecodingProcessRecord(decoding, reader);
+	if (XLogRecGetRmid(reader) == RM_XACT_ID &&
+		(XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == XLOG_XACT_INVALIDATIONS)
+		invalidations_shorten(top_transaction(decoding));
+}
+
+void
+rp_feed_run_interrupted(TransactionId xid)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+	interrupted = lappend_int(interrupted, (int) xid);
+	MemoryContextSwitchTo(old);
+}
+
+/* Queue the newest snapshot for each interrupted transaction. That can start more runs. */
+static void
+snapshots_restore(LogicalDecodingContext *decoding)
+{
+	while (interrupted != NIL)
+	{
+		TransactionId xid = (TransactionId) llast_int(interrupted);
+		Snapshot snapshot = rp_decoding_snapshot(decoding->snapshot_builder);
+
+		interrupted = list_delete_last(interrupted);
+		if (!ReorderBufferXidHasBaseSnapshot(decoding->reorder, xid))
+			continue;             /* it has ended */
+		snapshot->active_count++; /* the builder counts its references there */
+		ReorderBufferAddSnapshot(decoding->reorder, xid, decoding->reader->ReadRecPtr, snapshot);
+	}
+}
+
 void
 rp_feed_record(RpCapture *capture)
 {
@@ -170,15 +227,8 @@ rp_feed_record(RpCapture *capture)
 	HeapEvent event = heap_event(reader);
 
 	if (event != NO_CHANGE && rp_block_database(XLogRecGetBlock(reader, 0)) == MyDatabaseId)
-	{
 		change_feed(capture, event);
-		return;
-	}
-	/* decoding ignores the messages of other databases */
-	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
-		((xl_logical_message *) XLogRecGetData(reader))->dbId = InvalidOid;
-	LogicalDecodingProcessRecord(capture->decoding, reader);
-	if (XLogRecGetRmid(reader) == RM_XACT_ID &&
-		(XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == XLOG_XACT_INVALIDATIONS)
-		invalidations_shorten(top_transaction(capture->decoding));
+	else
+		other_feed(capture->decoding);
+	snapshots_restore(capture->decoding);
 }

@@ -14,5 +14,7 @@
  * can change the record.
  */
 void rp_feed_record(RpCapture *capture);
+/* Note that an abort has ended a run of this top-level transaction. For the output plugin. */
+void rp_feed_run_interrupted(TransactionId xid);
 
 #endif /* RP_CAPTURE_FEED_H */

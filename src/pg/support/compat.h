@@ -210,6 +210,13 @@ rp_qualified_name(const char *name)
 #define RP_CHANGE_TUPLE(change_tuple) ((change_tuple) != NULL ? &(change_tuple)->tuple : NULL)
 #endif
 
+/* Return the catalog snapshot of decoding at its place in the WAL. */
+#if PG_VERSION_NUM >= 160000
+#define rp_decoding_snapshot(builder) SnapBuildGetOrBuildSnapshot(builder)
+#else
+#define rp_decoding_snapshot(builder) SnapBuildGetOrBuildSnapshot(builder, InvalidTransactionId)
+#endif
+
 /* Allocate a change for the server's decoding. */
 #if PG_VERSION_NUM >= 180000
 #define rp_reorder_change_make(buffer) ReorderBufferAllocChange(buffer)

@@ -14,11 +14,17 @@
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
+#include "utils/timeout.h"
+#include "utils/timestamp.h"
 #include "utils/wait_event.h"
 
 #include "support/signals.h"
 
+/* A session that is to end checks at this interval whether its client keeps it. */
+#define LOOK_MS 1000
+
 static struct sigaction on_termination;
+static TimeoutId looking = MAX_TIMEOUTS; /* valid after rp_stuck_client_watch() */
 
 void
 rp_signal_filter_install(int signo, RpSignalFilter filter, struct sigaction *next)
@@ -74,4 +80,13 @@ void
 rp_stuck_client_watch(void)
 {
 	rp_signal_filter_install(SIGTERM, termination_filter, &on_termination);
+	looking = RegisterTimeout(USER_TIMEOUT, rp_stuck_client_disconnect);
+}
+
+void
+rp_stuck_client_message(const ErrorData *error)
+{
+	if (looking != MAX_TIMEOUTS && (error->elevel == FATAL || ProcDiePending))
+		enable_timeout_every(looking, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LOOK_MS),
+							 LOOK_MS);
 }

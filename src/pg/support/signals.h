@@ -22,5 +22,7 @@ bool rp_client_is_stuck(pid_t pid);
 void rp_stuck_client_disconnect(void);
 /* Let SIGTERM do that, for the life of this session. */
 void rp_stuck_client_watch(void);
+/* Log hook: do the same if a message that is sent after the SIGTERM gets stuck. */
+void rp_stuck_client_message(const ErrorData *error);
 
 #endif /* RP_SUPPORT_SIGNALS_H */
