@@ -34,6 +34,7 @@
 #include "conflict/doubts.h"
 #include "conflict/handlers_catalog.h"
 #include "membership/membership.h"
+#include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
 #include "rows/sequence_marks.h"

@@ -24,6 +24,7 @@
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
 #include "node/progress.h"
+#include "rows/key_hash.h"
 #include "rows/log_pass.h"
 #include "rows/step.h"
 #include "rows/values.h"

@@ -26,7 +26,7 @@
 #include "conflict/key_set_build.h"
 #include "conflict/neighbours.h"
 #include "conflict/tracked_image.h"
-#include "rows/values.h"
+#include "rows/key_hash.h"
 #include "support/compat.h"
 #include "versions/row_version.h"
 

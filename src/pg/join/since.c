@@ -32,10 +32,10 @@
 
 #include "conflict/displaced.h"
 #include "join/since.h"
+#include "rows/key_hash.h"
 #include "rows/replica_identity.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
-#include "rows/values.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
 #include "support/owner.h"

@@ -8,12 +8,13 @@
 #include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
-#include "common/hashfn.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/syscache.h"
+
+#include "p2p_crypto.h"
 
 #include "rows/expression_code.h"
 
@@ -36,9 +37,13 @@ function_describe(Oid function, void *code)
 		bool isnull;
 		Datum value = SysCacheGetAttr(PROCOID, tuple, bodies[i], &isnull);
 		const char *body = isnull ? "" : TextDatumGetCString(value);
+		uint8 hash[P2P_HASH_SIZE];
+		char hex[2 * P2P_HASH_SIZE + 1] = {0};
 
-		appendStringInfo(code, " %u ",
-						 hash_bytes((const unsigned char *) body, (int) strlen(body)));
+		/* the owner of the function must not find another body with this hash */
+		p2p_hash(body, strlen(body), NULL, 0, hash);
+		(void) hex_encode((const char *) hash, sizeof(hash), hex);
+		appendStringInfo(code, " %s ", hex);
 	}
 	ReleaseSysCache(tuple);
 	return false;

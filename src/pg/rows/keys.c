@@ -32,19 +32,10 @@ static uint64 version = 0;          /* increases whenever the list changes */
 void
 rp_key_column_set(RpRelationMap *map, int k, TupleDesc desc, int attno, Oid equal, Oid collation)
 {
-	Form_pg_attribute att = TupleDescAttr(desc, attno);
-	TypeCacheEntry *type = lookup_type_cache(att->atttypid, TYPECACHE_HASH_EXTENDED_PROC);
-	Oid out;
-	bool varlena;
-
 	map->key_attnos[k] = attno;
 	fmgr_info_cxt(equal, &map->key_equal[k], map->memory);
 	map->key_collation[k] = collation;
-	map->key_hash[k].fn_oid = InvalidOid;
-	if (OidIsValid(type->hash_extended_proc))
-		fmgr_info_cxt(type->hash_extended_proc, &map->key_hash[k], map->memory);
-	getTypeOutputInfo(att->atttypid, &out, &varlena);
-	fmgr_info_cxt(out, &map->key_out[k], map->memory);
+	map->key_types[k] = TupleDescAttr(desc, attno)->atttypid;
 }
 
 void

@@ -31,6 +31,7 @@
 #include "log/changelog.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rows/key_hash.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "rows/values.h"

@@ -20,7 +20,7 @@
 
 #include "rows/relation_map.h"
 
-/* A hash of a key: two independent 64-bit hashes of the table and its key values. */
+/* A 128-bit hash of a table and the values of a key (key_hash.c). */
 typedef struct RpKeyHash
 {
 	uint64 h1;

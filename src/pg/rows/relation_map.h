@@ -103,9 +103,7 @@ typedef struct RpRelationMap
 	int key_attnos[INDEX_MAX_KEYS];
 	FmgrInfo key_equal[INDEX_MAX_KEYS];
 	Oid key_collation[INDEX_MAX_KEYS];
-	/* extended hash functions; if fn_oid is invalid, the value's text is hashed */
-	FmgrInfo key_hash[INDEX_MAX_KEYS];
-	FmgrInfo key_out[INDEX_MAX_KEYS];
+	Oid key_types[INDEX_MAX_KEYS];
 	bool is_mark;           /* the table is replp2p.sent_sequence_marks */
 	bool is_membership;     /* the table is replp2p.membership */
 	bool is_handler_change; /* the table is replp2p.handler_changes */

@@ -31,6 +31,7 @@
 
 #include "rows/conversion.h"
 #include "rows/datum_text.h"
+#include "rows/key_hash.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/sent_type.h"

@@ -121,6 +121,21 @@ is_over_limit(int sqlerrcode)
 	return sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 }
 
+/* Return the bytes that a value counts. In jsonb, even a NULL element has an entry on each level.
+ */
+static size_t
+stored_size(const RpImageColumn *column)
+{
+	size_t size = toast_raw_datum_size(column->value);
+	const ArrayType *array;
+
+	if (size > RP_MAX_IMAGE_BYTES || !OidIsValid(get_base_element_type(column->type)))
+		return size;
+	array = DatumGetArrayTypeP(column->value);
+	return Max(size,
+			   sizeof(JEntry) * ARR_NDIM(array) * ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)));
+}
+
 /* Return whether a value fits into an image. If so, subtract its size from *room. */
 static bool
 column_fits(const RpImageColumn *column, Room *room)
@@ -130,7 +145,7 @@ column_fits(const RpImageColumn *column, Room *room)
 
 	if (column->isnull || get_typlen(column->type) != -1)
 		return true;
-	size = toast_raw_datum_size(column->value);
+	size = stored_size(column);
 	if (size > left.stored)
 		return false;
 	left.stored -= size;
@@ -175,7 +190,8 @@ column_convert(void *arg)
 
 /*
  * Return a value as jsonb. It is a string if its type is not built in, because to_jsonb() would run
- * a cast of the type's owner. So is json that jsonb cannot represent.
+ * a cast of the type's owner. So is json that jsonb cannot represent, and the row of a catalog,
+ * whose arrays stored_size() does not count.
  */
 static Jsonb *
 value_jsonb(const RpImageColumn *column)
@@ -186,7 +202,8 @@ value_jsonb(const RpImageColumn *column)
 
 	if (is_json && rp_attempt_once(column_convert, &converted))
 		return DatumGetJsonbP(converted.value);
-	if (is_json || type >= FirstNormalObjectId)
+	if (is_json || type >= FirstNormalObjectId || type_is_rowtype(type) ||
+		type_is_rowtype(get_element_type(type)))
 		converted = (RpImageColumn) {.type = TEXTOID, .value = value_text(column)};
 	column_convert(&converted);
 	return DatumGetJsonbP(converted.value);

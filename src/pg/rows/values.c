@@ -1,6 +1,6 @@
 /*
  * values.c
- *	  Converts the values of a change into local datums, and hashes keys.
+ *	  Converts the values of a change into local datums.
  *
  * A value arrives in its type's binary format if that means the same on every server, otherwise as
  * text. The type's receive or input function converts it. These functions run as the table's owner,
@@ -9,15 +9,10 @@
  *
  * All stored text must be valid in the encoding of the database: the server relies on that. Receive
  * functions check it, input functions do not. So text is checked before an input function gets it.
- *
- * Two keys that are equal for the replica identity have the same hash even if their bytes differ,
- * because the hash functions of their types compute it. A type without a hash function is hashed by
- * its text.
  */
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
-#include "common/hashfn.h"
 #include "executor/executor.h"
 #include "mb/pg_wchar.h"
 #include "port/pg_bswap.h"
@@ -27,15 +22,12 @@
 #include "utils/uuid.h"
 
 #include "rows/conversion.h"
-#include "rows/datum_text.h"
 #include "rows/relation.h"
 #include "rows/values.h"
 #include "support/owner.h"
 
-#define KEY_HASH_SEED_1 UINT64CONST(0x6c62272e07bb0142)
 /* A buffer for values of at most this size is kept for the next value. */
 #define RECEIVED_KEPT (64 * 1024)
-#define KEY_HASH_SEED_2 UINT64CONST(0x9e3779b97f4a7c15)
 
 static StringInfoData received; /* scratch space of value_receive; data NULL: none */
 
@@ -260,48 +252,4 @@ value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 		default:
 			return false;
 	}
-}
-
-/*
- * Return the hash of the key columns of slot. This runs no code of the table's owner: only
- * superusers can define how the values of a type are hashed or written as text.
- */
-RpKeyHash
-rp_key_hash(RpRelationMap *map, TupleTableSlot *slot)
-{
-	RpKeyHash hash;
-
-	hash.h1 = hash_uint32_extended(map->relid, KEY_HASH_SEED_1);
-	hash.h2 = hash_uint32_extended(map->relid, KEY_HASH_SEED_2);
-	for (int k = 0; k < map->nkeys; k++)
-	{
-		bool isnull;
-		Datum value = slot_getattr(slot, map->key_attnos[k] + 1, &isnull);
-		uint64 a = 0;
-		uint64 b = 0;
-
-		if (isnull)
-			a = b = 1;
-		else if (OidIsValid(map->key_hash[k].fn_oid))
-		{
-			a = DatumGetUInt64(FunctionCall2Coll(&map->key_hash[k], map->key_collation[k], value,
-												 UInt64GetDatum(KEY_HASH_SEED_1)));
-			b = DatumGetUInt64(FunctionCall2Coll(&map->key_hash[k], map->key_collation[k], value,
-												 UInt64GetDatum(KEY_HASH_SEED_2)));
-		}
-		else
-		{
-			char *text = rp_output_text(&map->key_out[k], value);
-
-			a = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_1);
-			b = hash_bytes_extended((unsigned char *) text, strlen(text), KEY_HASH_SEED_2);
-		}
-		/*
-		 * A table can have had another key, with equal values in other columns. If only the order
-		 * of the columns has changed, the hash is the same.
-		 */
-		hash.h1 += DatumGetUInt64(hash_uint32_extended((uint32) map->key_attnos[k], a));
-		hash.h2 += DatumGetUInt64(hash_uint32_extended((uint32) map->key_attnos[k], b));
-	}
-	return hash;
 }

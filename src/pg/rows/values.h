@@ -1,6 +1,6 @@
 /*
  * values.h
- *	  Values and keys of rows.
+ *	  Values of rows.
  */
 #ifndef RP_ROWS_VALUES_H
 #define RP_ROWS_VALUES_H
@@ -33,10 +33,5 @@ char *rp_value_text(const P2pValue *value);
  * another member, such as an error message.
  */
 char *rp_text_valid(const char *text);
-/*
- * Return a hash of the table's OID and the key columns of the row in slot. Equal keys have the same
- * hash, even if their bytes differ.
- */
-RpKeyHash rp_key_hash(RpRelationMap *map, TupleTableSlot *slot);
 
 #endif /* RP_ROWS_VALUES_H */

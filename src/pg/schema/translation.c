@@ -13,6 +13,7 @@
 #include "schema/table_changes.h"
 #include "schema/translation.h"
 #include "support/attempt.h"
+#include "support/hash_table.h"
 #include "support/texts.h"
 
 /* The sources of one USING contain those of earlier ones, so their size can grow exponentially. */
@@ -203,7 +204,8 @@ rp_translation_follow(RpTranslation *now, RpTranslation **read, const P2pRelatio
 static uint64
 text_hash(uint64 hash, const char *text)
 {
-	return hash_combine64(hash, hash_bytes_extended((const unsigned char *) text, strlen(text), 0));
+	return hash_combine64(hash, hash_bytes_extended((const unsigned char *) text, strlen(text),
+													rp_hash_seed()));
 }
 
 static uint64

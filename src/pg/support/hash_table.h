@@ -15,15 +15,12 @@
  * Create a hash table in a child of `context`. nelem is the expected number of entries. Keys are
  * compared byte by byte, so their padding must be zero.
  */
-static inline HTAB *
-rp_hash_make(const char *name, MemoryContext context, long nelem, Size keysize, Size entrysize)
-{
-	HASHCTL ctl = {0};
+HTAB *rp_hash_make(const char *name, MemoryContext context, long nelem, Size keysize,
+				   Size entrysize);
 
-	ctl.keysize = keysize;
-	ctl.entrysize = entrysize;
-	ctl.hcxt = context;
-	return hash_create(name, nelem, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
-}
+/* Return a random number that is the same for the life of this process. */
+uint64 rp_hash_seed(void);
+/* Return a hash of a key with that seed, for another kind of hash table. */
+uint32 rp_hash_bucket(const void *key, Size size);
 
 #endif /* RP_HASHTABLE_H */

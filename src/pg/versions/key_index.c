@@ -61,7 +61,7 @@ static void index_free(void *unused, void *pointer);
 #define SH_ELEMENT_TYPE KeyEntry
 #define SH_KEY_TYPE RpKeyHash
 #define SH_KEY key
-#define SH_HASH_KEY(tb, k) ((uint32) (k).h1)
+#define SH_HASH_KEY(tb, k) rp_hash_bucket(&(k).h1, sizeof((k).h1))
 #define SH_EQUAL(tb, a, b) ((a).h1 == (b).h1 && (a).h2 == (b).h2)
 #define SH_SCOPE static inline
 #define SH_USE_NONDEFAULT_ALLOCATOR

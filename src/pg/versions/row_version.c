@@ -10,8 +10,8 @@
 #include "access/xact.h"
 
 #include "node/progress.h"
+#include "rows/key_hash.h"
 #include "rows/keys.h"
-#include "rows/values.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"
 #include "versions/xid_versions.h"
