@@ -38,6 +38,7 @@
 #include "membership/release.h"
 #include "node/progress.h"
 #include "rows/dropped.h"
+#include "rows/log_lookup.h"
 #include "schema/overlap.h"
 #include "schema/pending.h"
 #include "schema/relax.h"
@@ -70,6 +71,7 @@ rp_apply_upkeep(RpNode *node)
 	former_members_upkeep(node);
 	rp_pool_upkeep();
 	rp_read_ahead_upkeep();
+	rp_log_lookup_upkeep();
 	stats_report();
 }
 

@@ -25,6 +25,7 @@
 #include "conflict/key_set_build.h"
 #include "node/progress.h"
 #include "rows/key_hash.h"
+#include "rows/log_lookup.h"
 #include "rows/log_pass.h"
 #include "rows/step.h"
 #include "rows/values.h"
@@ -41,7 +42,7 @@ static P2pKeyVersion version_of_item(const RpPassItem *item, P2pOp op);
 static const RpTableHandlers *handlers_if_tracked(Oid relid);
 static bool is_stable(RpNode *node, const RpSlotVersion *version);
 static Bitmapset *counters_of(const RpTableHandlers *handlers);
-static bool image_visit(const RpPassItem *item, void *arg);
+static void image_visit(RpPassTable *table, const P2pValue *values, void *arg);
 
 /* Return the set of a key, after building the sets that are due. */
 P2pKeySet *
@@ -262,7 +263,6 @@ typedef struct ImageSearch
 {
 	Oid relid;
 	RpKeyHash key;
-	uint32 step;
 	TupleTableSlot *base;
 	TupleTableSlot *slot;
 	MemoryContext context; /* of the values */
@@ -275,12 +275,13 @@ rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
 				TupleTableSlot *base, TupleTableSlot *slot)
 {
 	RpNode *node = rp_node_current();
-	ImageSearch search = {map->relid, key, version->step, base, slot, CurrentMemoryContext, false};
+	ImageSearch search = {map->relid, key, base, slot, CurrentMemoryContext, false};
 	int member = ((RpKeyPayload *) version->payload)->slot;
+	RpSlotVersion writer = {(uint16) member, version->version.dot.seq, version->version.stamp};
 
 	Assert(version->op != P2P_OP_DELETE);
-	if (!rp_log_pass_one(node, member, version->version.dot.seq, image_visit, &search) ||
-		!search.found)
+	rp_log_lookup(node, &writer, version->step, image_visit, &search);
+	if (!search.found)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("could not find the row that transaction " UINT64_FORMAT
 					   " of node \"%s\" wrote to table \"%s.%s\" in the change log",
@@ -290,27 +291,24 @@ rp_keyset_image(RpRelationMap *map, RpKeyHash key, const P2pKeyVersion *version,
 						"all members have applied that transaction."));
 }
 
-/* Log pass callback: if the item is the one that is searched for, build its row. */
-static bool
-image_visit(const RpPassItem *item, void *arg)
+/* Callback of rp_log_lookup(): build the row. */
+static void
+image_visit(RpPassTable *table, const P2pValue *values, void *arg)
 {
 	ImageSearch *search = arg;
-	RpRelationMap *map;
+	RpRelationMap *map = rp_pass_map(table);
 	MemoryContext old;
 	RpKeyHash key;
 	bool *given;
 	bool *unavailable;
 
-	if (item->new_values == NULL || rp_step_storing(item->number) != search->step)
-		return true;
-	map = rp_pass_map(item->table);
 	if (map->relid != search->relid || !map->has_key)
-		return false;
+		return;
 	given = palloc_array(bool, Max(map->natts, 1));
 	unavailable = palloc_array(bool, Max(map->natts, 1));
 
 	old = MemoryContextSwitchTo(search->context);
-	rp_values_to_slot(map, item->new_values, search->slot, given, unavailable);
+	rp_values_to_slot(map, values, search->slot, given, unavailable);
 	MemoryContextSwitchTo(old);
 	if (search->base)
 		slot_getallattrs(search->base);
@@ -323,5 +321,4 @@ image_visit(const RpPassItem *item, void *arg)
 	}
 	key = rp_key_hash(map, search->slot);
 	search->found = key.h1 == search->key.h1 && key.h2 == search->key.h2;
-	return false;
 }

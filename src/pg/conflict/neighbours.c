@@ -28,6 +28,7 @@
 #include "conflict/tracked_image.h"
 #include "rows/key_hash.h"
 #include "support/compat.h"
+#include "support/hash_table.h"
 #include "versions/row_version.h"
 
 typedef enum Look
@@ -47,7 +48,8 @@ static void scan_keys(Relation index, const IndexInfo *info, const Datum *values
 static bool row_agrees(RpOpenRelation *open, int i, const Datum *values, TupleTableSlot *row);
 static Look rows_lock(RpApplyTransaction *txn, RpOpenRelation *open, List *rows);
 static void rows_drop(List *rows);
-static bool is_known(List *neighbours, TupleTableSlot *row);
+static List *known_remove(List *rows, const List *neighbours);
+static TupleTableSlot *slot_make(RpOpenRelation *open);
 static RpSlotVersion tracked_row_version(RpNode *node, RpOpenRelation *open, TupleTableSlot *row,
 										 const RpSlotVersion *by_xmin);
 
@@ -78,16 +80,10 @@ rp_neighbours_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot
 		} while (look == LOOK_AGAIN);
 		if (look == LOOK_BUSY)
 			return false;
-		foreach(cell, rows)
+		foreach(cell, known_remove(rows, *neighbours))
 		{
-			RpNeighbour *other;
+			RpNeighbour *other = palloc_object(RpNeighbour);
 
-			if (is_known(*neighbours, lfirst(cell)))
-			{
-				ExecDropSingleTupleTableSlot(lfirst(cell));
-				continue;
-			}
-			other = palloc_object(RpNeighbour);
 			other->row = lfirst(cell);
 			other->version = rp_neighbour_version(txn, open, other->row);
 			*neighbours = lappend(*neighbours, other);
@@ -117,17 +113,38 @@ is_constraint(const RpApplyTransaction *txn, RpOpenRelation *open, int i)
 			(index->rd_index->indisunique && index->rd_rel->relam == BTREE_AM_OID));
 }
 
-static bool
-is_known(List *neighbours, TupleTableSlot *row)
+/* Drop the rows that an earlier index has found, too, and return the others. */
+static List *
+known_remove(List *rows, const List *neighbours)
 {
+	List *others = NIL;
+	HTAB *known;
 	ListCell *cell;
 
+	if (rows == NIL || neighbours == NIL)
+		return rows;
+	known = rp_hash_make("replp2p neighbours", CurrentMemoryContext, list_length(neighbours),
+						 sizeof(ItemPointerData), sizeof(ItemPointerData));
 	foreach(cell, neighbours)
+		(void) hash_search(known, &((RpNeighbour *) lfirst(cell))->row->tts_tid, HASH_ENTER, NULL);
+	foreach(cell, rows)
 	{
-		if (ItemPointerEquals(&((RpNeighbour *) lfirst(cell))->row->tts_tid, &row->tts_tid))
-			return true;
+		TupleTableSlot *row = lfirst(cell);
+
+		if (hash_search(known, &row->tts_tid, HASH_FIND, NULL) != NULL)
+			ExecDropSingleTupleTableSlot(row);
+		else
+			others = lappend(others, row);
 	}
-	return false;
+	hash_destroy(known);
+	return others;
+}
+
+/* Use the map's descriptor. The server needs quadratic time to count references to the table's. */
+static TupleTableSlot *
+slot_make(RpOpenRelation *open)
+{
+	return MakeSingleTupleTableSlot(open->map->desc, table_slot_callbacks(open->rel));
 }
 
 static void
@@ -175,7 +192,7 @@ index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *va
 {
 	Relation index = open->result->ri_IndexRelationDescs[i];
 	int nkeys = IndexRelationGetNumberOfKeyAttributes(index);
-	TupleTableSlot *out = table_slot_create(open->rel, NULL);
+	TupleTableSlot *out = slot_make(open);
 	ScanKeyData keys[INDEX_MAX_KEYS];
 	SnapshotData dirty;
 	IndexScanDesc scan;
@@ -194,7 +211,7 @@ index_look(RpApplyTransaction *txn, RpOpenRelation *open, int i, const Datum *va
 		wait_for = TransactionIdIsValid(dirty.xmin) ? dirty.xmin : dirty.xmax;
 		ExecMaterializeSlot(out); /* releases its buffer */
 		*rows = lappend(*rows, out);
-		out = table_slot_create(open->rel, NULL);
+		out = slot_make(open);
 	}
 	index_endscan(scan);
 	ExecDropSingleTupleTableSlot(out);

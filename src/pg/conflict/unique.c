@@ -148,6 +148,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 	foreach(cell, rows)
 	{
 		const RpUnchecked *row = lfirst(cell);
+		ItemPointerData tid;
 
 		if (open != NULL && open->map->relid != row->table)
 		{
@@ -161,8 +162,10 @@ rp_unique_settle(RpApplyTransaction *txn)
 			rp_deferred_check(row);
 			continue;
 		}
+		if (!rp_deferred_find(open->rel, row, &tid))
+			continue;
 		rp_owner_begin(open->map->role, &before);
-		rp_unique_settle_row(txn, open, row->tid);
+		rp_unique_settle_row(txn, open, tid);
 		ResetPerTupleExprContext(open->estate);
 		rp_owner_end(&before);
 	}

@@ -11,7 +11,7 @@
  * output functions. It joins the texts as record_out(), range_out() and multirange_out() do.
  *
  * Arrays are taken apart, too: array_out() builds all texts before it checks their size, which can
- * be 300,000 times that of the stored value.
+ * be 300,000 times that of the stored value. The same holds for multiranges.
  */
 #include "postgres.h"
 
@@ -63,11 +63,10 @@ rp_type_is_taken_apart(Oid type)
 
 		type = getBaseType(type);
 		kind = get_typtype(type);
-		if (kind == TYPTYPE_COMPOSITE || is_long_element(get_element_type(type)))
+		if (kind == TYPTYPE_COMPOSITE || kind == TYPTYPE_MULTIRANGE ||
+			is_long_element(get_element_type(type)))
 			return true;
-		type = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
-			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
-											: get_element_type(type);
+		type = kind == TYPTYPE_RANGE ? get_range_subtype(type) : get_element_type(type);
 		if (!OidIsValid(type))
 			return false;
 	}

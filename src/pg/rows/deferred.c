@@ -16,6 +16,8 @@
 #include "access/xact.h"
 #include "catalog/index.h"
 #include "executor/executor.h"
+#include "storage/bufmgr.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -27,7 +29,8 @@
 
 static List *unchecked = NIL; /* RpUnchecked *, in TopTransactionContext */
 
-static void index_check(Relation rel, Relation index, TupleTableSlot *slot);
+static void index_check(Relation rel, Relation index, TupleTableSlot *slot,
+						ItemPointerData indexed);
 static void hint_add(void);
 
 void
@@ -65,26 +68,46 @@ rp_deferred_abort(void)
 	unchecked = NIL; /* its memory is gone */
 }
 
-void
-rp_deferred_check(const RpUnchecked *row)
+/*
+ * A HOT update makes no index entry, so its tuple is not noted. After a TRUNCATE or a rewrite, the
+ * place can be gone, or have another row. To check that row does no harm.
+ */
+bool
+rp_deferred_find(Relation rel, const RpUnchecked *row, ItemPointer tid)
+{
+	*tid = row->tid;
+	return ItemPointerGetBlockNumber(tid) < RelationGetNumberOfBlocks(rel) &&
+		   table_index_fetch_tuple_check(rel, tid, SnapshotSelf, NULL);
+}
+
+static void
+row_check(const RpUnchecked *row)
 {
 	Relation rel = table_open(row->table, RowExclusiveLock);
 	Relation index = index_open(row->index, RowExclusiveLock);
 	TupleTableSlot *slot = table_slot_create(rel, NULL);
-	ItemPointerData tid = row->tid;
+	ItemPointerData tid;
 	RpOwner before;
 
 	PushActiveSnapshot(GetLatestSnapshot());
-	if (table_tuple_fetch_row_version(rel, &tid, GetActiveSnapshot(), slot))
+	if (rp_deferred_find(rel, row, &tid) &&
+		table_tuple_fetch_row_version(rel, &tid, GetActiveSnapshot(), slot))
 	{
 		rp_owner_begin(row->owner, &before);
-		index_check(rel, index, slot);
+		index_check(rel, index, slot, row->tid);
 		rp_owner_end(&before);
 	}
 	PopActiveSnapshot();
 	ExecDropSingleTupleTableSlot(slot);
 	index_close(index, NoLock);
 	table_close(rel, NoLock);
+}
+
+void
+rp_deferred_check(const RpUnchecked *row)
+{
+	if (get_rel_relkind(row->index) == RELKIND_INDEX)
+		row_check(row);
 }
 
 /* Callback of rp_attempt_on_rows(). */
@@ -108,9 +131,9 @@ rp_deferred_are_valid(void)
 	return rp_attempt_on_rows(rows_check, rows);
 }
 
-/* ERROR if another row has the same values in the index. */
+/* ERROR if another row has the same values in the index, which has this row as `indexed`. */
 static void
-index_check(Relation rel, Relation index, TupleTableSlot *slot)
+index_check(Relation rel, Relation index, TupleTableSlot *slot, ItemPointerData indexed)
 {
 	IndexInfo *info = BuildIndexInfo(index);
 	EState *estate = CreateExecutorState();
@@ -122,8 +145,8 @@ index_check(Relation rel, Relation index, TupleTableSlot *slot)
 	PG_TRY();
 	{
 		if (info->ii_ExclusionOps == NULL)
-			(void) index_insert(index, values, isnull, &slot->tts_tid, rel, UNIQUE_CHECK_EXISTING,
-								false, info);
+			(void) index_insert(index, values, isnull, &indexed, rel, UNIQUE_CHECK_EXISTING, false,
+								info);
 		else
 			check_exclusion_constraint(rel, index, info, &slot->tts_tid, values, isnull, estate,
 									   false);

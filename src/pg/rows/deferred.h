@@ -33,7 +33,7 @@ void rp_deferred_note(RpOpenRelation *open, List *indexes);
 List *rp_deferred_take(void);
 /*
  * Raise an ERROR if row violates the constraint of its index. Does nothing if the transaction has
- * updated or deleted the row since.
+ * deleted the row or dropped the index since.
  */
 void rp_deferred_check(const RpUnchecked *row);
 /*
@@ -43,5 +43,7 @@ void rp_deferred_check(const RpUnchecked *row);
 bool rp_deferred_are_valid(void);
 /* Forget the rows that rp_deferred_note() has remembered. Call after an abort. */
 void rp_deferred_abort(void);
+/* Set *tid to the live tuple of the row's index entry. Return false if there is none. */
+bool rp_deferred_find(Relation rel, const RpUnchecked *row, ItemPointer tid);
 
 #endif /* RP_ROWS_DEFERRED_H */

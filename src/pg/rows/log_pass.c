@@ -94,7 +94,6 @@ static bool pass_seek_oldest(RpLogPass *pass);
 static void pass_look(RpLogPass *pass);
 static P2pStatus pass_batches(RpLogPass *pass, uint64 limit_seq);
 static void pass_body(RpLogPass *pass, const P2pBlock *body);
-static void pass_describe(RpLogPass *pass, const P2pRelation *relation);
 static void pass_transaction(RpLogPass *pass, const P2pBegin *begin);
 static void pass_change(RpLogPass *pass);
 static TupleTableSlot *table_slot(RpPassTable *table, TupleTableSlot **slot);
@@ -356,7 +355,8 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 					errmsg("malformed batch of node \"%s\": %s",
 						   pass->node->members[pass->slot].name, p2p_status_text(status)));
 		if (pass->raw.tag == P2P_TAG_RELATION)
-			pass_describe(pass, &pass->raw.relation);
+			pass->tables[pass->raw.relation.relno] =
+				rp_pass_table(&pass->raw.relation, &pass->item.version, &pass->reader.deps);
 		else if (pass->raw.tag == P2P_TAG_BEGIN)
 			pass_transaction(pass, &pass->raw.begin);
 		else if (pass->raw.tag != P2P_TAG_COMMIT)
@@ -370,8 +370,8 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 }
 
 /* Keep a copy of a table description, since the reader's columns live only until the next item. */
-static void
-pass_describe(RpLogPass *pass, const P2pRelation *relation)
+RpPassTable *
+rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version, const P2pVector *deps)
 {
 	RpPassTable *table = palloc0_object(RpPassTable);
 
@@ -379,9 +379,14 @@ pass_describe(RpLogPass *pass, const P2pRelation *relation)
 	table->described.columns = palloc_array(P2pColumn, Max(relation->ncolumns, 1));
 	memcpy(table->described.columns, relation->columns, sizeof(P2pColumn) * relation->ncolumns);
 	if (rp_pass_translate != NULL)
-		table->translation =
-			rp_pass_translate(&table->described, &pass->item.version, &pass->reader.deps);
-	pass->tables[relation->relno] = table;
+		table->translation = rp_pass_translate(&table->described, version, deps);
+	return table;
+}
+
+const P2pRelation *
+rp_pass_described(const RpPassTable *table)
+{
+	return &table->described;
 }
 
 /* Begin a transaction. At a further part of the same transaction the numbers of items continue. */

@@ -106,6 +106,11 @@ typedef const RpTranslation *(*RpPassTranslate)(const P2pRelation *described,
  */
 extern RpPassTranslate rp_pass_translate;
 
+/* Return the table that a transaction means by a description, in CurrentMemoryContext. */
+RpPassTable *rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version,
+						   const P2pVector *deps);
+/* Return that description again. */
+const P2pRelation *rp_pass_described(const RpPassTable *table);
 /*
  * Return the OID of the local table that corresponds to a table in a log, or InvalidOid if it no
  * longer exists. Takes no lock.

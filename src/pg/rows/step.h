@@ -40,4 +40,11 @@ rp_step_storing(uint32 number)
 	return 2 * number + 1;
 }
 
+/* Return the number of the change to which a step belongs. */
+static inline uint32
+rp_step_change(uint32 step)
+{
+	return step / 2;
+}
+
 #endif /* RP_STEP_H */

@@ -14,11 +14,14 @@
 
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
+#include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
+#include "utils/date.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 #include "utils/uuid.h"
 
 #include "rows/conversion.h"
@@ -34,6 +37,7 @@ static StringInfoData received; /* scratch space of value_receive; data NULL: no
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
+static bool odd_time_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
 
 /* Convert the values of a change and store them in slot. */
 void
@@ -181,7 +185,7 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 	RpColumnMap *column = &map->columns[i];
 	Datum datum;
 
-	if (value_read(column, value, &datum))
+	if (value_read(column, value, &datum) || odd_time_read(column, value, &datum))
 		return datum;
 	if (!column->has_receive)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
@@ -252,4 +256,31 @@ value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 		default:
 			return false;
 	}
+}
+
+/*
+ * Convert a time that the server stores, but its receive function refuses. Rounding can give the
+ * first timestamp after the valid ones, and AT TIME ZONE any offset. Returns false for other
+ * values.
+ */
+static bool
+odd_time_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
+{
+	StringInfoData sent = {(char *) value->data, (int) value->length};
+	Oid receive = column->receive.fn_oid;
+	TimeTzADT *time;
+
+	if (receive == F_TIMESTAMP_RECV || receive == F_TIMESTAMPTZ_RECV)
+	{
+		*datum = TimestampGetDatum(END_TIMESTAMP);
+		return value->length == sizeof(int64) && pq_getmsgint64(&sent) == END_TIMESTAMP;
+	}
+	if (receive != F_TIMETZ_RECV || value->length != sizeof(int64) + sizeof(int32))
+		return false;
+	time = palloc_object(TimeTzADT);
+	time->time = pq_getmsgint64(&sent);
+	time->zone = (int32) pq_getmsgint(&sent, sizeof(int32));
+	*datum = TimeTzADTPGetDatum(time);
+	return time->time >= 0 && time->time <= USECS_PER_DAY &&
+		   (time->zone <= -TZDISP_LIMIT || time->zone >= TZDISP_LIMIT);
 }
