@@ -6,7 +6,8 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE TABLE deferred (id int PRIMARY KEY, u text UNIQUE DEFERRABLE, v int);
-CREATE TABLE times (id int PRIMARY KEY, t timestamp(3), tz timestamptz(0), z timetz);
+CREATE DOMAIN moment AS timestamptz(0);
+CREATE TABLE times (id int PRIMARY KEY, u int UNIQUE, t timestamp(3), tz moment, z timetz);
 CREATE TABLE ranges (id int PRIMARY KEY, m nummultirange);
 CREATE TABLE merged (id int PRIMARY KEY, n int NOT NULL, v text);
 CREATE TABLE booked (id int PRIMARY KEY, r int4range, EXCLUDE USING gist (r WITH &&), EXCLUDE USING spgist (r WITH &&));
@@ -48,6 +49,11 @@ $g->ddl_at_once(
 both_have('SELECT count(*) FROM merged WHERE n = 2 * id AND v = md5(id::text)', 5000, 'two large transactions are merged');
 cmp_ok(bytes_read('a') - $before, '<', 100e6, 'their log is not read again for each row');
 
+$g->sql('b', q{ALTER SYSTEM SET temp_file_limit = '1kB'; SELECT pg_reload_conf()});
+$g->ddl_at_once(b => 'UPDATE merged SET n = 3 * id WHERE id <= 500', a => q{UPDATE merged SET v = 'new' WHERE id <= 500});
+both_have(q{SELECT count(*) FROM merged WHERE n = 3 * id AND v = 'new'}, 500, 'also without room for a temporary file');
+$g->sql('b', 'ALTER SYSTEM RESET temp_file_limit; SELECT pg_reload_conf()');
+
 $g->ddl_at_once(
 	a => 'INSERT INTO booked SELECT i, int4range(i, i + 1) FROM generate_series(1, 2000) i',
 	b => q{INSERT INTO booked VALUES (0, '(,)')});
@@ -56,9 +62,11 @@ both_have('TABLE booked', '0|(,)', 'one row displaces many that two constraints 
 # The server stores these values, but does not accept them as input.
 my $last = q{'294276-12-31 23:59:59.9999+0'};
 $g->ddl_at_once(
-	b => 'INSERT INTO times VALUES (1)',
-	a => "INSERT INTO times VALUES (1, $last, $last, timetz '1:00+0' AT TIME ZONE interval '20 hours')");
-both_have('TABLE times', $g->sql('a', 'TABLE times'), 'times beyond their range arrive');
+	a => "INSERT INTO times VALUES (1, 1, $last, $last, timetz '1:00+0' AT TIME ZONE interval '20 hours')",
+	b => 'INSERT INTO times VALUES (2, 1)');
+$g->sql('b', 'DELETE FROM times');
+ok($g->eventually($_, 'SELECT t, z FROM times', '294277-01-01 00:00:00|21:00:00+20'), "$_: a displaced row with such times returns")
+  foreach qw(a b);
 
 $g->ddl_at_once(
 	a => q{INSERT INTO ranges SELECT 1, range_agg(numrange((2 * i || 'e131000')::numeric, (2 * i + 1 || 'e131000')::numeric))

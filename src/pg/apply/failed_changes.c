@@ -51,6 +51,7 @@
 #include "conflict/indexes.h"
 #include "node/conflict_counts.h"
 #include "node/leadership.h"
+#include "rows/datum_binary.h"
 #include "rows/row_image.h"
 #include "rows/search_path.h"
 #include "rows/values.h"
@@ -400,7 +401,6 @@ column_typed(const P2pValue *value, RpImageColumn *out)
 	Oid type = getBaseType(out->type);
 	Oid function;
 	Oid param;
-	StringInfoData bytes;
 
 	out->isnull = value->kind == P2P_VALUE_NULL;
 	if (out->isnull)
@@ -411,10 +411,7 @@ column_typed(const P2pValue *value, RpImageColumn *out)
 		out->value = OidInputFunctionCall(function, rp_value_text(value), param, -1);
 		return;
 	}
-	initStringInfo(&bytes);
-	appendBinaryStringInfo(&bytes, (const char *) value->data, value->length);
-	getTypeBinaryInputInfo(type, &function, &param);
-	out->value = OidReceiveFunctionCall(function, &bytes, param, -1);
+	out->value = rp_value_receive(value, type, -1);
 }
 
 /* Take a value as it was sent: as text if it is valid text, or else as bytea. */

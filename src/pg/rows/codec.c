@@ -21,6 +21,7 @@
 #include "p2p_answer.h"
 
 #include "rows/codec.h"
+#include "rows/datum_binary.h"
 #include "rows/datum_text.h"
 
 /* Return whether the input function of a type can check a domain, now or after a schema change. */
@@ -303,7 +304,7 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 	if (codec->form == RP_CODEC_TEXT)
 		return text_parse(codec, pnstrdup(bytes, length));
 	/* no code of users: the type is built in */
-	value = ReceiveFunctionCall(&codec->reader, &binary, codec->ioparam, -1);
+	value = rp_datum_receive(&codec->reader, &binary, codec->ioparam, -1);
 	if (binary.cursor != binary.len)
 		rp_codec_refuse();
 	return value;

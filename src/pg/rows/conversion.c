@@ -45,6 +45,7 @@
 #include "utils/lsyscache.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_binary.h"
 #include "rows/expression_code.h"
 #include "rows/reshape.h"
 #include "rows/sent_type.h"
@@ -716,7 +717,6 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 static Datum
 value_read(const RpConversion *conversion, const P2pValue *value)
 {
-	StringInfoData bytes;
 	Oid function;
 	Oid param;
 
@@ -735,10 +735,7 @@ value_read(const RpConversion *conversion, const P2pValue *value)
 		getTypeInputInfo(conversion->from, &function, &param);
 		return OidInputFunctionCall(function, unconstify(char *, text), param, -1);
 	}
-	initStringInfo(&bytes);
-	appendBinaryStringInfo(&bytes, (const char *) value->data, value->length);
-	getTypeBinaryInputInfo(conversion->from, &function, &param);
-	return OidReceiveFunctionCall(function, &bytes, param, -1);
+	return rp_value_receive(value, conversion->from, -1);
 }
 
 /* Read the text of an array of this type, which must have one element. */

@@ -243,6 +243,8 @@ array_text(Oid element_type, Datum value, size_t *budget)
 static char *
 multirange_text(Oid range_type, Datum value, size_t *budget)
 {
+	MemoryContext scratch =
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p range", ALLOCSET_DEFAULT_SIZES);
 	RangeType **ranges;
 	int32 n;
 	StringInfoData out;
@@ -252,7 +254,16 @@ multirange_text(Oid range_type, Datum value, size_t *budget)
 	initStringInfo(&out);
 	appendStringInfoChar(&out, '{');
 	for (int i = 0; i < n; i++)
+	{
+		MemoryContext caller = MemoryContextSwitchTo(scratch);
+
+		CHECK_FOR_INTERRUPTS();
 		appendStringInfo(&out, "%s%s", i > 0 ? "," : "", range_text(range_type, ranges[i], budget));
+		size_check(out.len, P2P_BATCH_MAX_BODY);
+		MemoryContextSwitchTo(caller);
+		MemoryContextReset(scratch);
+	}
+	MemoryContextDelete(scratch);
 	appendStringInfoChar(&out, '}');
 	return out.data;
 }

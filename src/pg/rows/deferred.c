@@ -70,7 +70,7 @@ rp_deferred_abort(void)
 
 /*
  * A HOT update makes no index entry, so its tuple is not noted. After a TRUNCATE or a rewrite, the
- * place can be gone, or have another row. To check that row does no harm.
+ * place can be gone, or have another row, which is then checked needlessly.
  */
 bool
 rp_deferred_find(Relation rel, const RpUnchecked *row, ItemPointer tid)

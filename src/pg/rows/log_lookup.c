@@ -4,7 +4,10 @@
  *
  * A transaction can be read only from its start. If each of its rows has a conflict, that would
  * take quadratic time. So the rows of a large transaction that is needed often are copied to a
- * temporary file. Their places in that file take up to 48 bytes of memory for each change.
+ * temporary file. Their places in that file take 24 bytes of memory for each change.
+ *
+ * A copy reaches twice as far as the row that is wanted. It is made when the lookups in the log
+ * have cost as much. If there is no room for it, they go on.
  *
  * A row in the file is its array of P2pValue, followed by the bytes of these values.
  *
@@ -18,13 +21,15 @@
 
 #include "rows/log_lookup.h"
 #include "rows/step.h"
+#include "support/attempt.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 
-/* A transaction is copied when rows after its first NEAR_CHANGES were needed FAR_LOOKUPS times. */
+/* The first changes of a transaction are always read from the log. */
 #define NEAR_CHANGES 128
-#define FAR_LOOKUPS 8
+/* To copy a change costs about as much as to pass it this many times. */
+#define COPY_COST 16
 #define KEPT_US (10 * USECS_PER_SEC)
 
 typedef struct Place
@@ -38,21 +43,23 @@ typedef struct Place
 typedef struct Copy
 {
 	uint64 version[3]; /* hash key: slot, seq and stamp */
-	int lookups;
+	uint64 passed;     /* changes that lookups have read in the log since the last copy */
 	int64 used_us;
 	MemoryContext memory; /* of the following; NULL: they are not set */
-	bool is_complete;
 	P2pVector *deps;
-	List *tables;  /* P2pRelation * */
-	Place *places; /* by the number of the change */
-	size_t nplaces;
+	List *tables;   /* P2pRelation * */
+	Place *places;  /* by the number of the change */
+	uint64 nplaces; /* 0 while the copy is incomplete */
 	File file;
 	off_t size;
 } Copy;
 
 typedef struct Lookup
 {
-	uint32 number;
+	RpNode *node;
+	const RpSlotVersion *version;
+	uint64 number;
+	Copy *copy;
 	RpRowVisit visit;
 	void *arg;
 } Lookup;
@@ -69,9 +76,9 @@ copy_clear(Copy *copy)
 	memset(&copy->memory, 0, sizeof(Copy) - offsetof(Copy, memory));
 }
 
-/* Return the entry of a transaction, and count a lookup. */
+/* Return the entry of a transaction, which is created if necessary. */
 static Copy *
-copy_use(const RpSlotVersion *version)
+copy_enter(const RpSlotVersion *version)
 {
 	Copy new = {{version->slot, version->seq, (uint64) version->stamp}};
 	Copy *copy;
@@ -83,7 +90,6 @@ copy_use(const RpSlotVersion *version)
 	copy = hash_search(copies, new.version, HASH_ENTER, &found);
 	if (!found)
 		*copy = new;
-	copy->lookups = Min(copy->lookups + 1, FAR_LOOKUPS);
 	return copy;
 }
 
@@ -113,16 +119,8 @@ place_add(Copy *copy, const RpPassItem *item, int length)
 {
 	MemoryContext old = MemoryContextSwitchTo(copy->memory);
 
-	if (copy->nplaces == 0)
+	if (copy->tables == NIL)
 		*copy->deps = *item->deps;
-	if (item->number >= copy->nplaces)
-	{
-		size_t n = 2 * (size_t) item->number;
-
-		copy->places = repalloc_huge(copy->places, n * sizeof(Place));
-		memset(copy->places + copy->nplaces, 0, (n - copy->nplaces) * sizeof(Place));
-		copy->nplaces = n;
-	}
 	copy->places[item->number] =
 		(Place) {table_keep(copy, rp_pass_described(item->table)), copy->size, length};
 	copy->size += length;
@@ -139,11 +137,14 @@ bytes_of(const P2pValue *value)
 static bool
 row_write(const RpPassItem *item, void *arg)
 {
-	Copy *copy = arg;
+	const Lookup *lookup = arg;
+	Copy *copy = lookup->copy;
 	const P2pValue *values = item->new_values;
 	StringInfoData row;
 	uint32 n;
 
+	if (item->number >= 2 * lookup->number)
+		return false;
 	if (values == NULL)
 		return true;
 	n = rp_pass_described(item->table)->ncolumns;
@@ -161,17 +162,48 @@ row_write(const RpPassItem *item, void *arg)
 	return true;
 }
 
-/* After an ERROR the copy is incomplete, and the next lookup begins again. */
+/* Callback of rp_attempt_if(): make the copy for a lookup. */
 static void
-copy_fill(Copy *copy, RpNode *node, const RpSlotVersion *version)
+copy_fill(void *arg)
 {
+	Lookup *lookup = arg;
+	Copy *copy = lookup->copy;
+
 	copy_clear(copy);
+	copy->passed = 0;
 	copy->memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p log lookup", ALLOCSET_SMALL_SIZES);
 	copy->deps = MemoryContextAlloc(copy->memory, sizeof(P2pVector));
-	copy->places = MemoryContextAlloc(copy->memory, sizeof(Place));
+	copy->places = MemoryContextAllocExtended(copy->memory, 2 * lookup->number * sizeof(Place),
+											  MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	copy->file = OpenTemporaryFile(true);
-	copy->is_complete = rp_log_pass_one(node, version->slot, version->seq, row_write, copy);
+	if (rp_log_pass_one(lookup->node, lookup->version->slot, lookup->version->seq, row_write,
+						lookup))
+		copy->nplaces = 2 * lookup->number;
+}
+
+/* Return whether an error is about memory, the disk, or temp_file_limit. */
+static bool
+lacks_room(int sqlerrcode)
+{
+	return ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_INSUFFICIENT_RESOURCES;
+}
+
+/* Return whether a copy has the wanted change. Make one if that pays. */
+static bool
+copy_prepare(Lookup *lookup)
+{
+	Copy *copy = lookup->copy = copy_enter(lookup->version);
+
+	if (lookup->number >= copy->nplaces)
+	{
+		copy->passed += lookup->number;
+		if (copy->passed >= COPY_COST * 2 * lookup->number &&
+			rp_attempt_if(copy_fill, lookup, lacks_room) != NULL)
+			copy_clear(copy);
+	}
+	copy->used_us = rp_monotonic_us();
+	return lookup->number < copy->nplaces;
 }
 
 static const P2pValue *
@@ -192,20 +224,18 @@ row_read(const Copy *copy, const Place *place)
 	return values;
 }
 
-/* Visit a row of a copy, in the same state of the process as a pass would. */
+/* Visit a row of a copy. */
 static void
-copy_visit(const Copy *copy, const RpSlotVersion *version, const Lookup *lookup)
+copy_visit(const Lookup *lookup)
 {
+	const Copy *copy = lookup->copy;
 	const Place *place = &copy->places[lookup->number];
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p copied row", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
-	RpOwner before;
 
-	rp_owner_leave(&before);
-	lookup->visit(rp_pass_table(place->table, version, copy->deps), row_read(copy, place),
+	lookup->visit(rp_pass_table(place->table, lookup->version, copy->deps), row_read(copy, place),
 				  lookup->arg);
-	rp_owner_return(&before);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);
 }
@@ -224,17 +254,15 @@ log_visit(const RpPassItem *item, void *arg)
 void
 rp_log_lookup(RpNode *node, const RpSlotVersion *version, uint32 step, RpRowVisit visit, void *arg)
 {
-	Lookup lookup = {rp_step_change(step), visit, arg};
-	Copy *copy = lookup.number > NEAR_CHANGES ? copy_use(version) : NULL;
+	Lookup lookup = {node, version, rp_step_change(step), NULL, visit, arg};
+	RpOwner before;
 
-	if (copy != NULL && copy->lookups == FAR_LOOKUPS && !copy->is_complete)
-		copy_fill(copy, node, version);
-	if (copy == NULL || !copy->is_complete)
+	rp_owner_leave(&before);
+	if (lookup.number <= NEAR_CHANGES || !copy_prepare(&lookup))
 		(void) rp_log_pass_one(node, version->slot, version->seq, log_visit, &lookup);
-	else if (lookup.number < copy->nplaces && copy->places[lookup.number].table != NULL)
-		copy_visit(copy, version, &lookup);
-	if (copy != NULL)
-		copy->used_us = rp_monotonic_us();
+	else if (lookup.copy->places[lookup.number].table != NULL)
+		copy_visit(&lookup);
+	rp_owner_return(&before);
 }
 
 void

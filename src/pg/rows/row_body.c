@@ -30,6 +30,7 @@
 #include "p2p_image.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_binary.h"
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
 #include "rows/replica_identity.h"
@@ -387,17 +388,13 @@ value_decode(Form_pg_attribute att, const P2pValue *value)
 {
 	Oid function;
 	Oid ioparam;
-	StringInfoData buf;
 
 	if (value->kind == P2P_VALUE_TEXT)
 	{
 		getTypeInputInfo(att->atttypid, &function, &ioparam);
 		return OidInputFunctionCall(function, rp_value_text(value), ioparam, att->atttypmod);
 	}
-	getTypeBinaryInputInfo(att->atttypid, &function, &ioparam);
-	initStringInfo(&buf);
-	appendBinaryStringInfo(&buf, (const char *) value->data, value->length);
-	return OidReceiveFunctionCall(function, &buf, ioparam, att->atttypmod);
+	return rp_value_receive(value, att->atttypid, att->atttypmod);
 }
 
 /* Return the value of a column that did not exist when the row was encoded. */

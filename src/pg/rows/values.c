@@ -12,19 +12,16 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_type.h"
 #include "executor/executor.h"
-#include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
 #include "port/pg_bswap.h"
 #include "utils/builtins.h"
-#include "utils/date.h"
 #include "utils/fmgroids.h"
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 #include "utils/uuid.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_binary.h"
 #include "rows/relation.h"
 #include "rows/values.h"
 #include "support/owner.h"
@@ -37,7 +34,6 @@ static StringInfoData received; /* scratch space of value_receive; data NULL: no
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
-static bool odd_time_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
 
 /* Convert the values of a change and store them in slot. */
 void
@@ -185,7 +181,7 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 	RpColumnMap *column = &map->columns[i];
 	Datum datum;
 
-	if (value_read(column, value, &datum) || odd_time_read(column, value, &datum))
+	if (value_read(column, value, &datum))
 		return datum;
 	if (!column->has_receive)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
@@ -201,8 +197,7 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 	}
 	resetStringInfo(&received);
 	appendBinaryStringInfo(&received, (const char *) value->data, value->length);
-	datum =
-		ReceiveFunctionCall(&column->receive, &received, column->receive_ioparam, column->typmod);
+	datum = rp_datum_receive(&column->receive, &received, column->receive_ioparam, column->typmod);
 	if (received.cursor != received.len)
 		ereport(ERROR, errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
 				errmsg("value of column \"%s\" of table \"%s.%s\" does not fit its type here",
@@ -256,31 +251,4 @@ value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
 		default:
 			return false;
 	}
-}
-
-/*
- * Convert a time that the server stores, but its receive function refuses. Rounding can give the
- * first timestamp after the valid ones, and AT TIME ZONE any offset. Returns false for other
- * values.
- */
-static bool
-odd_time_read(const RpColumnMap *column, const P2pValue *value, Datum *datum)
-{
-	StringInfoData sent = {(char *) value->data, (int) value->length};
-	Oid receive = column->receive.fn_oid;
-	TimeTzADT *time;
-
-	if (receive == F_TIMESTAMP_RECV || receive == F_TIMESTAMPTZ_RECV)
-	{
-		*datum = TimestampGetDatum(END_TIMESTAMP);
-		return value->length == sizeof(int64) && pq_getmsgint64(&sent) == END_TIMESTAMP;
-	}
-	if (receive != F_TIMETZ_RECV || value->length != sizeof(int64) + sizeof(int32))
-		return false;
-	time = palloc_object(TimeTzADT);
-	time->time = pq_getmsgint64(&sent);
-	time->zone = (int32) pq_getmsgint(&sent, sizeof(int32));
-	*datum = TimeTzADTPGetDatum(time);
-	return time->time >= 0 && time->time <= USECS_PER_DAY &&
-		   (time->zone <= -TZDISP_LIMIT || time->zone >= TZDISP_LIMIT);
 }
