@@ -743,7 +743,8 @@ sub pid
 	return $self->sql($name, $query);
 }
 
-# Change a reloadable setting on a node, or reset it if value is undefined.
+# Change a reloadable setting on a node, or reset it if value is undefined. If the setting cuts links, wait until
+# they are closed: a busy gossip worker still takes what arrives.
 sub set
 {
 	my ($self, $name, $setting, $value) = @_;
@@ -751,6 +752,11 @@ sub set
 
 	$self->node($name)->safe_psql($DB, "ALTER SYSTEM $sql");
 	$self->node($name)->safe_psql($DB, 'SELECT pg_reload_conf()');
+	return unless $setting eq 'replp2p.unreachable_peers' && $value;
+	$self->eventually($name,
+		"SELECT current_setting('$setting') = (SELECT setting FROM pg_file_settings WHERE name = '$setting' AND applied)"
+		  . ' AND NOT EXISTS (SELECT FROM replp2p.stat_links WHERE cut AND connected)')
+	  or die "$name does not cut its links";
 }
 
 # Let apply wait on a node where it inserts into a table with a column id, while a client has advisory lock 1.
