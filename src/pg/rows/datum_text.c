@@ -34,6 +34,7 @@
 #include "p2p_batch.h"
 
 #include "rows/datum_text.h"
+#include "rows/tsquery_text.h"
 #include "support/compat.h"
 
 /* Besides white space, these characters make quotes necessary. */
@@ -63,7 +64,7 @@ rp_type_is_taken_apart(Oid type)
 
 		type = getBaseType(type);
 		kind = get_typtype(type);
-		if (kind == TYPTYPE_COMPOSITE || kind == TYPTYPE_MULTIRANGE ||
+		if (kind == TYPTYPE_COMPOSITE || kind == TYPTYPE_MULTIRANGE || type == TSQUERYOID ||
 			is_long_element(get_element_type(type)))
 			return true;
 		type = kind == TYPTYPE_RANGE ? get_range_subtype(type) : get_element_type(type);
@@ -80,6 +81,8 @@ any_text(Oid type, Datum value, size_t *budget)
 
 	check_stack_depth();
 	type = getBaseType(type);
+	if (type == TSQUERYOID)
+		return rp_tsquery_text(value);
 	if (!rp_type_is_taken_apart(type))
 	{
 		getTypeOutputInfo(type, &output, &is_varlena);
@@ -144,6 +147,8 @@ rp_output_text(FmgrInfo *output, Datum value)
 			whole = PG_DETOAST_DATUM(value);
 			return record_text(HeapTupleHeaderGetTypeId((HeapTupleHeader) whole),
 							   PointerGetDatum(whole), &budget);
+		case F_TSQUERYOUT:
+			return rp_tsquery_text(value);
 		case F_RANGE_OUT:
 			whole = PG_DETOAST_DATUM(value);
 			return rp_datum_text(RangeTypeGetOid((RangeType *) whole), PointerGetDatum(whole));

@@ -12,7 +12,7 @@
 /* Return whether the output function of a type must not be called directly. */
 bool rp_type_is_taken_apart(Oid type);
 /*
- * Return the text that the output function of `type` returns for a value that is not NULL. It is
+ * Return a text from which the input function of `type` reads this value, which is not NULL. It is
  * allocated in CurrentMemoryContext. ERROR (program_limit_exceeded) if it is too large.
  */
 char *rp_datum_text(Oid type, Datum value);
