@@ -6,7 +6,7 @@
  * it (apply/former_key.c). schema/translate.c notes these keys here when it reads the schema
  * changes.
  *
- * Called by relation_map.c, and by everything that compares or hashes former keys.
+ * Called by map_build.c, and by everything that compares or hashes former keys.
  */
 #include "postgres.h"
 

@@ -11,7 +11,7 @@
  * This file decides that for every kind of change, on both sides:
  *
  *	  capture/decode_relation.c		which tables are sent at all
- *	  rows/relation_map.c			each description that arrives, before the table is locked or
+ *	  rows/map_build.c				each description that arrives, before the table is locked or
  *									opened; so also TRUNCATE, and kinds of changes to come
  *	  conflict/handlers_catalog.c	for which tables a member may set a handler
  *	  sql/revert_conflict.c			a refused change that an operator has skipped stays refused
