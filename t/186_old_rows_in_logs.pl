@@ -39,13 +39,9 @@ apply_starts('another table has got the name');
 is($g->sql($_, 'TABLE loot'), '', "its domain sees no old key on $_") foreach $g->names;
 
 $g->ddl(q{INSERT INTO listed VALUES ('{1}'); DELETE FROM listed});
-foreach my $body ('RETURN false', 'RAISE query_canceled',
-	'LOOP BEGIN PERFORM pg_sleep(100); EXCEPTION WHEN query_canceled THEN END; END LOOP', 'RAISE out_of_memory')
-{
-	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
-	apply_starts("the condition of a key has become $body");
-}
-ok($g->eventually('b', 'SELECT relation::regclass FROM replp2p.doubted_tables', 'listed'), 'a transient error makes the table doubtful');
+$g->ddl(q{CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END'});
+apply_starts('the condition of a key has begun to fail');
+is($g->sql('b', 'TABLE replp2p.doubted_tables'), '', 'the key is read without it');
 
 $g->ddl(q{INSERT INTO named VALUES ('gone'); DELETE FROM named});
 $g->ddl('DROP TABLE gone');

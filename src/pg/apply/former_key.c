@@ -52,6 +52,7 @@
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "rows/triggers.h"
+#include "support/scratch.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
@@ -168,11 +169,13 @@ displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 	foreach(cell, rp_displaced_list(open->map->relid, NULL, INT_MAX))
 	{
 		const RpDisplacedRow *row = lfirst(cell);
+		RpScratch scratch = rp_scratch_begin();
 
-		rp_rowbody_decode(open, row->image, open->image);
+		rp_displaced_read(open, row, open->image);
 		if (rp_key_equals(rp_former_key(open->map->relid), open->image, key) &&
 			rp_row_has_former_key(txn, open, open->image, &row->version))
 			rp_displaced_forget(open->map->relid, row->hash);
+		rp_scratch_end(scratch);
 	}
 }
 

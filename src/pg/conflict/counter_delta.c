@@ -5,8 +5,9 @@
  * Apply computes the deltas of a change that it applies; a pass over a change log computes them for
  * the versions that it indexes. Both must get the same result, so both call this function.
  *
- * Deltas are computed as numeric, so that intermediate results cannot overflow. They are stored as
- * text, because most are short and a set may have many.
+ * Deltas are computed as numeric, so that intermediate results cannot overflow. A delta is a
+ *varlena that holds the new value and, for an update, the old one. Their difference can be
+ *thousands of times longer, or overflow, and a pass over a log must not fail.
  *
  * An update has old values because set_column_merge() sets REPLICA IDENTITY FULL for the table.
  */
@@ -21,33 +22,35 @@
 
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
-#include "support/attempt.h"
+#include "support/compat.h"
 
 static bool column_numeric(TupleTableSlot *slot, AttrNumber attno, Datum *value);
 
-static void
-subtract(void *arg)
+/* before: NULL for an insert. */
+static bytea *
+delta_make(Numeric after, Numeric before)
 {
-	Datum *numbers = arg;
+	size_t middle = VARHDRSZ + INTALIGN(VARSIZE(after));
+	size_t size = middle + (before != NULL ? VARSIZE(before) : 0);
+	bytea *delta = palloc0(size);
 
-	numbers[0] = DirectFunctionCall2(numeric_sub, numbers[0], numbers[1]);
+	SET_VARSIZE(delta, size);
+	memcpy(VARDATA(delta), after, VARSIZE(after));
+	if (before != NULL)
+		memcpy((char *) delta + middle, before, VARSIZE(before));
+	return delta;
 }
 
-/*
- * Return a - b as text. A pass over a log must not fail. So a result that overflows becomes a text
- * that fails when a change adds it.
- */
-static char *
-difference_text(Datum a, Datum b)
+Datum
+rp_counter_add(Datum sum, const bytea *delta)
 {
-	Datum numbers[] = {a, b};
-	Datum zero = NumericGetDatum(int64_to_numeric(0));
+	const char *after = VARDATA(delta);
+	const char *before = after + INTALIGN(VARSIZE(after));
+	Datum amount = PointerGetDatum(after);
 
-	if (DirectFunctionCall2(numeric_lt, a, zero) == DirectFunctionCall2(numeric_lt, b, zero))
-		subtract(numbers);
-	else if (!rp_attempt(subtract, numbers))
-		return pstrdup("1e1000000");
-	return DatumGetCString(DirectFunctionCall1(numeric_out, numbers[0]));
+	if (before < (const char *) delta + VARSIZE(delta))
+		amount = DirectFunctionCall2(numeric_sub, amount, PointerGetDatum(before));
+	return DirectFunctionCall2(numeric_add, sum, amount);
 }
 
 /* Compute the deltas of a version (see key_set.h). */
@@ -61,7 +64,7 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 	if (handlers == NULL || handlers->nmerges == 0 || version->op == P2P_OP_DELETE)
 		return;
 	payload->attnos = palloc_array(AttrNumber, handlers->nmerges);
-	payload->deltas = palloc_array(char *, handlers->nmerges);
+	payload->deltas = palloc_array(bytea *, handlers->nmerges);
 	for (int i = 0; i < handlers->nmerges; i++)
 	{
 		const RpColumnMerge *merge = &handlers->merges[i];
@@ -76,8 +79,8 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 			continue;
 		payload->attnos[payload->ndeltas] = merge->attno;
 		payload->deltas[payload->ndeltas++] =
-			version->op == P2P_OP_UPDATE ? difference_text(value, before)
-										 : DatumGetCString(DirectFunctionCall1(numeric_out, value));
+			delta_make(DatumGetNumeric(value),
+					   version->op == P2P_OP_UPDATE ? DatumGetNumeric(before) : NULL);
 	}
 }
 

@@ -20,5 +20,7 @@
  */
 void rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 					   TupleTableSlot *old, TupleTableSlot *row, RpKeyPayload *payload);
+/* Return the numeric `sum` plus one of these deltas. ERROR if that overflows. */
+Datum rp_counter_add(Datum sum, const bytea *delta);
 
 #endif /* RP_CONFLICT_COUNTER_DELTA_H */

@@ -57,6 +57,8 @@
 #include "support/catalog.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
+#include "support/scratch.h"
+#include "versions/key_index.h"
 #include "versions/own_log.h"
 
 static RpNode *our_node;           /* the node that this worker serves */
@@ -66,7 +68,6 @@ static void table_rehash(Oid relid);
 static RpArg arg_table(Oid relid);
 static RpArg arg_json(Datum json);
 static Datum row_json(RpOpenRelation *open, TupleTableSlot *row);
-static Datum key_names(RpOpenRelation *open);
 static P2pVersion version_write(const RpSlotVersion *version);
 static RpSlotVersion version_read(uint64 row, int column);
 
@@ -177,22 +178,23 @@ row_json(RpOpenRelation *open, TupleTableSlot *row)
 	return rp_image_json(columns, n);
 }
 
-/* Return the names of the key's columns as text[]. */
+/* The same for its key. */
 static Datum
-key_names(RpOpenRelation *open)
+key_json(RpOpenRelation *open, TupleTableSlot *row)
 {
-	RpRelationMap *map = open->map;
-	Datum names[INDEX_MAX_KEYS];
+	RpImageColumn columns[INDEX_MAX_KEYS];
 
-	for (int k = 0; k < map->nkeys; k++)
-		names[k] = CStringGetTextDatum(
-			NameStr(TupleDescAttr(RelationGetDescr(open->rel), map->key_attnos[k])->attname));
-	return PointerGetDatum(construct_array(names, map->nkeys, TEXTOID, -1, false, TYPALIGN_INT));
+	slot_getallattrs(row);
+	for (int k = 0; k < open->map->nkeys; k++)
+	{
+		int a = open->map->key_attnos[k];
+		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(open->rel), a);
+
+		columns[k] = (RpImageColumn) {NameStr(att->attname), att->atttypid, row->tts_values[a],
+									  row->tts_isnull[a]};
+	}
+	return rp_image_json(columns, open->map->nkeys);
 }
-
-#define KEY_OF(json, names) \
-	"(SELECT pg_catalog.jsonb_object_agg(k.key, k.value)" \
-	" FROM pg_catalog.jsonb_each(" json ") AS k WHERE k.key = ANY (" names "))"
 
 void
 rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
@@ -209,9 +211,9 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 		arg_json(row_json(open, row)),
 		{BYTEAOID, PointerGetDatum(image), false},
 		ARGS_VERSION(v),
-		arg_json(row_json(open, by)),
+		arg_json(key_json(open, by)),
 		ARGS_VERSION(b),
-		{TEXTARRAYOID, key_names(open), false},
+		arg_json(key_json(open, row)),
 		rp_arg_int8((int64) rp_own_log_seq()),
 		ARG_HASH(by_hash),
 	};
@@ -219,9 +221,7 @@ rp_displaced_put(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 		"INSERT INTO replp2p.displaced_rows AS d (relation, key_hash, key, row_data, image,"
 		" node_id, epoch, seq, stamp, by_key, by_node_id, by_epoch, by_seq, by_stamp, known_seq,"
 		" by_key_hash)"
-		" VALUES ($1, $2, " KEY_OF("$3", "$14")
-		", $3, $4, $5, $6, $7, $8, " KEY_OF("$9", "$14")
-		", $10, $11, $12, $13, $15, $16)"
+		" VALUES ($1, $2, $14, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $15, $16)"
 		" ON CONFLICT (relation, key_hash) DO UPDATE SET displaced_at = excluded.displaced_at,"
 		" key = excluded.key, row_data = excluded.row_data, image = excluded.image,"
 		" node_id = excluded.node_id, epoch = excluded.epoch,"
@@ -257,15 +257,10 @@ rp_displaced_set_by(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableS
 	RpKeyHash by_hash = rp_key_hash(open->map, by);
 	P2pVersion b = version_write(by_version);
 	RpArg args[] = {
-		arg_table(open->map->relid),
-		ARG_HASH(row->hash),
-		arg_json(row_json(open, by)),
-		{TEXTARRAYOID, key_names(open), false},
-		ARGS_VERSION(b),
-		ARG_HASH(by_hash),
+		arg_table(open->map->relid), ARG_HASH(row->hash), arg_json(key_json(open, by)),
+		ARG_HASH(by_hash),           ARGS_VERSION(b),
 	};
-	static RpStatement update = {"UPDATE replp2p.displaced_rows SET by_key = " KEY_OF("$3", "$4")
-								 ", by_key_hash = $9,"
+	static RpStatement update = {"UPDATE replp2p.displaced_rows SET by_key = $3, by_key_hash = $4,"
 								 " by_node_id = $5, by_epoch = $6, by_seq = $7, by_stamp = $8"
 								 " WHERE relation = $1 AND key_hash = $2",
 								 SPI_OK_UPDATE};
@@ -346,42 +341,57 @@ rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *ve
 	return found;
 }
 
-bool
-rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *version,
-				  TupleTableSlot *out)
+/* Decode the displaced row with this hash into `out`. Returns false if there is none. */
+static bool
+row_fetch(RpOpenRelation *open, RpKeyHash hash, RpSlotVersion *version, TupleTableSlot *out)
 {
 	static RpStatement select = {
 		"SELECT image, node_id, epoch, seq, stamp FROM replp2p.displaced_rows"
 		" WHERE relation = $1 AND key_hash = $2",
 		SPI_OK_SELECT};
+	RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
 	MemoryContext caller = CurrentMemoryContext;
-	RpKeyHash hash;
 	RpCatalog catalog;
 	bytea *image = NULL;
+
+	rp_catalog_open(&catalog);
+	if (rp_statement_run(&select, args, lengthof(args)) > 0)
+	{
+		MemoryContext old = MemoryContextSwitchTo(caller);
+
+		image = DatumGetByteaPCopy(rp_column(0, 1));
+		MemoryContextSwitchTo(old);
+		*version = version_read(0, 2);
+	}
+	rp_catalog_close(&catalog);
+	if (image != NULL)
+		rp_rowbody_decode(open, image, out);
+	return image != NULL;
+}
+
+bool
+rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *version,
+				  TupleTableSlot *out)
+{
+	RpKeyHash hash;
 
 	if (!rp_displaced_in(open->map->relid))
 		return false;
 	hash = rp_key_hash(open->map, key);
-	if (!rp_displaced_key(hash))
-		return false;
-	rp_catalog_open(&catalog);
-	{
-		RpArg args[] = {arg_table(open->map->relid), ARG_HASH(hash)};
+	return rp_displaced_key(hash) && row_fetch(open, hash, version, out);
+}
 
-		if (rp_statement_run(&select, args, lengthof(args)) > 0)
-		{
-			MemoryContext old = MemoryContextSwitchTo(caller);
+void
+rp_displaced_read(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *out)
+{
+	RpSlotVersion version;
 
-			image = DatumGetByteaPCopy(rp_column(0, 1));
-			MemoryContextSwitchTo(old);
-			*version = version_read(0, 2);
-		}
-	}
-	rp_catalog_close(&catalog);
-	if (image == NULL)
-		return false;
-	rp_rowbody_decode(open, image, out);
-	return true;
+	if (!row_fetch(open, row->hash, &version, out) ||
+		rp_slot_version_compare(&version, &row->version) != 0)
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("a displaced row of table \"%s\" was changed concurrently",
+					   RelationGetRelationName(open->rel)),
+				errhint("This is retried automatically."));
 }
 
 void
@@ -460,8 +470,8 @@ List *
 rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 {
 	static RpStatement select = {
-		"SELECT key_hash, image, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq,"
-		" by_stamp, known_seq, known_slot, by_key_hash"
+		"SELECT key_hash, by_key_hash, node_id, epoch, seq, stamp, by_node_id, by_epoch, by_seq,"
+		" by_stamp, known_seq, known_slot"
 		" FROM replp2p.displaced_rows WHERE relation = $1"
 		" AND (stamp, node_id, epoch, seq, key_hash) < ($5, $2, $3, $4, $6)"
 		" ORDER BY stamp DESC, node_id DESC, epoch DESC, seq DESC, key_hash DESC LIMIT $7",
@@ -494,12 +504,11 @@ rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit)
 		RpDisplacedRow *row = palloc0_object(RpDisplacedRow);
 
 		rp_column_bytes(i, 1, &row->hash, sizeof(RpKeyHash));
-		row->image = DatumGetByteaPCopy(rp_column(i, 2));
+		rp_column_bytes(i, 2, &row->by_hash, sizeof(RpKeyHash));
 		row->version = version_read(i, 3);
 		row->by_version = version_read(i, 7);
 		row->known_seq = (uint64) DatumGetInt64(rp_column(i, 11));
 		row->known_slot = DatumGetInt16(rp_column(i, 12));
-		rp_column_bytes(i, 13, &row->by_hash, sizeof(RpKeyHash));
 		rows = lappend(rows, row);
 		MemoryContextSwitchTo(old);
 	}
@@ -607,12 +616,15 @@ table_rehash(Oid relid)
 		{
 			RpKeyHash from;
 			RpKeyHash to;
+			RpScratch scratch;
 
 			SPI_tuptable = rows;
 			rp_column_bytes(row, 1, &from, sizeof(from));
+			scratch = rp_scratch_begin();
 			to = rp_rowbody_key_hash(map, DatumGetByteaPP(rp_column(row, 2)), key);
 			if (!rp_key_is_complete(map, key)) /* a pin lacks new columns of the key */
 				to = from;
+			rp_scratch_end(scratch);
 			rp_displaced_filters_add(relid, to);
 			if (from.h1 != to.h1 || from.h2 != to.h2)
 			{
@@ -664,28 +676,20 @@ rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what)
 }
 
 void
-rp_displaced_unpin(Oid relid, List *used)
+rp_displaced_unpin(Oid relid, HTAB *used)
 {
-	Datum *hashes = palloc_array(Datum, Max(list_length(used), 1));
-	RpCatalog catalog;
-	ListCell *cell;
+	ArrayBuildState *hashes = initArrayResult(BYTEAOID, CurrentMemoryContext, true);
+	RpArg args[] = {arg_table(relid), {BYTEAARRAYOID}};
+	HASH_SEQ_STATUS scan;
+	const RpKeyHash *hash;
 
-	foreach(cell, used)
-		hashes[foreach_current_index(cell)] = rp_arg_bytes(lfirst(cell), sizeof(RpKeyHash)).value;
-	{
-		RpArg args[] = {
-			arg_table(relid),
-			{BYTEAARRAYOID,
-			 PointerGetDatum(
-				 construct_array(hashes, list_length(used), BYTEAOID, -1, false, TYPALIGN_INT)),
-			 false},
-		};
-
-		rp_catalog_open(&catalog);
-		/* not a kept plan: only an array that the planner knows is searched by hash */
-		rp_catalog_run("DELETE FROM replp2p.displacing_rows WHERE relation = $1"
-					   " AND key_hash <> ALL ($2)",
-					   SPI_OK_DELETE, args, lengthof(args));
-		rp_catalog_close(&catalog);
-	}
+	hash_seq_init(&scan, used);
+	while ((hash = hash_seq_search(&scan)) != NULL)
+		(void) accumArrayResult(hashes, ARG_HASH(*hash).value, false, BYTEAOID,
+								CurrentMemoryContext);
+	args[1].value = makeArrayResult(hashes, CurrentMemoryContext);
+	/* not a kept plan: only an array that the planner knows is searched by hash */
+	(void) rp_catalog_execute("DELETE FROM replp2p.displacing_rows WHERE relation = $1"
+							  " AND key_hash <> ALL ($2)",
+							  SPI_OK_DELETE, args, lengthof(args));
 }

@@ -71,15 +71,11 @@ void rp_displaced_rekey(Oid relid);
  */
 void rp_displaced_truncate(RpApplyTransaction *txn, Oid relid);
 
-/*
- * A row of replp2p.displaced_rows. It has the hash of the key, the version, and the encoded row
- * (rows/row_body.h).
- */
+/* A row of replp2p.displaced_rows, without its values. */
 typedef struct RpDisplacedRow
 {
 	RpKeyHash hash;
 	RpSlotVersion version;
-	bytea *image;
 	/* key and version of the displacing row that the view replp2p.displaced shows */
 	RpKeyHash by_hash;
 	RpSlotVersion by_version;
@@ -94,6 +90,8 @@ typedef struct RpDisplacedRow
  * with the greatest version. The result is allocated in CurrentMemoryContext.
  */
 List *rp_displaced_list(Oid relid, const RpDisplacedRow *after, int limit);
+/* Decode the values of a listed row into `out`, in CurrentMemoryContext. ERROR if it is gone. */
+void rp_displaced_read(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *out);
 /* Delete the displaced row whose key has this hash from replp2p.displaced_rows. */
 void rp_displaced_forget(Oid relid, RpKeyHash hash);
 /*
@@ -133,11 +131,8 @@ RpOpenRelation *rp_displaced_open_any(Oid relid);
  * it starts.
  */
 RpRelationMap *rp_displaced_map(Oid relid);
-/*
- * Delete the pins (rp_displaced_pin) of a table, except for the keys that are listed in used
- * (RpKeyHash *).
- */
-void rp_displaced_unpin(Oid relid, List *used);
+/* Delete the pins (rp_displaced_pin) of a table, except for the keys (RpKeyHash) in `used`. */
+void rp_displaced_unpin(Oid relid, HTAB *used);
 
 /*
  * Look up the displaced row with the given key. If there is one, set *version, decode the row into

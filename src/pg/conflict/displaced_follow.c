@@ -58,12 +58,13 @@
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
-#include "rows/row_body.h"
 #include "rows/triggers.h"
 #include "support/backoff.h"
 #include "support/crashpoint.h"
+#include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/scratch.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
@@ -74,21 +75,32 @@
 /* Retry interval after an error, or if a local transaction was in the way. It doubles each time. */
 #define RETRY_MS 200
 #define RETRY_LAST_MS 30000
-/* After a walk, the next one waits for REST_FACTOR times its duration, REST_LAST_MS at most. */
+/*
+ * After a walk, the next one waits for REST_FACTOR times its duration, up to REST_LAST_MS. It waits
+ * at least for that duration, so that changes get half of the time.
+ */
 #define REST_FACTOR 4
 #define REST_LAST_MS 1000
+
+/* A pin that is needed, and stored. */
+typedef struct Pin
+{
+	RpKeyHash hash;
+	RpSlotVersion version;
+} Pin;
 
 /* A walk over one table's displaced rows. */
 typedef struct Walk
 {
 	Oid relid;
-	bool busy;                 /* a local transaction was in the way */
-	bool changed;              /* a row came back */
-	bool keyless;              /* the table has no key now, and nothing was judged */
-	RpDisplacedRow *last;      /* the row judged last; NULL: none yet */
-	RpDisplacedRow *returning; /* the row that comes back next */
-	List *pins;                /* keys whose pins are needed, RpKeyHash * */
-	MemoryContext context;     /* of the three above; outlives the transactions */
+	bool busy;     /* a local transaction was in the way */
+	bool changed;  /* a row came back */
+	bool keyless;  /* the table has no key now, and nothing was judged */
+	bool has_last; /* a row was judged */
+	bool returns;  /* that row comes back next */
+	RpDisplacedRow last;
+	HTAB *pins;            /* Pin */
+	MemoryContext context; /* outlives the transactions */
 } Walk;
 
 static RpNode *our_node; /* the node that this worker serves */
@@ -184,7 +196,8 @@ rp_displaced_follow_up(RpNode *node)
 	{
 		int64 end = rp_monotonic_us();
 
-		due_us = end + Min((end - start) * REST_FACTOR, REST_LAST_MS * INT64CONST(1000));
+		due_us = end + Max(end - start,
+						   Min((end - start) * REST_FACTOR, REST_LAST_MS * INT64CONST(1000)));
 	}
 	return done;
 }
@@ -255,6 +268,7 @@ table_walk(Oid relid, bool *settled)
 {
 	Walk walk = {.relid = relid, .context = CurrentMemoryContext};
 
+	walk.pins = rp_hash_make("replp2p pins", walk.context, 64, sizeof(RpKeyHash), sizeof(Pin));
 	rp_displaced_set_dirty(relid, false);
 	PG_TRY();
 	{
@@ -284,9 +298,9 @@ walk_continue(Walk *walk)
 {
 	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
 	RpOpenRelation *open;
-	List *rows;
+	bool has_more;
 
-	walk->returning = NULL;
+	walk->returns = false;
 	transaction_begin(&txn);
 	open = rp_displaced_open(walk->relid);
 	if (open == NULL)
@@ -299,34 +313,37 @@ walk_continue(Walk *walk)
 	owner_become(open);
 	do
 	{
+		RpScratch scratch = rp_scratch_begin();
+		List *rows = rp_displaced_list(walk->relid, walk->has_last ? &walk->last : NULL, WALK_ROWS);
 		ListCell *cell;
 
-		MemoryContextSwitchTo(walk->context);
-		rows = rp_displaced_list(walk->relid, walk->last, WALK_ROWS);
+		has_more = rows != NIL;
 		MemoryContextSwitchTo(txn.change_context);
 		foreach(cell, rows)
 		{
 			CHECK_FOR_INTERRUPTS();
 			rp_owner_next();
-			walk->last = lfirst(cell);
-			row_judge(walk, &txn, open, walk->last);
+			walk->has_last = true;
+			walk->last = *(RpDisplacedRow *) lfirst(cell);
+			row_judge(walk, &txn, open, &walk->last);
 			ResetPerTupleExprContext(open->estate);
 			MemoryContextReset(txn.change_context);
-			if (walk->returning)
+			if (walk->returns)
 				break;
 		}
-	} while (rows != NIL && walk->returning == NULL);
+		rp_scratch_end(scratch);
+	} while (has_more && !walk->returns);
 	rp_relation_close(open);
 	transaction_end(&txn);
 	MemoryContextSwitchTo(walk->context);
-	return walk->returning != NULL;
+	return walk->returns;
 }
 
 /* Decode a displaced row. A join copies its image, so that can be damaged. */
 static void
 image_decode(RpOpenRelation *open, const RpDisplacedRow *row, TupleTableSlot *slot)
 {
-	rp_rowbody_decode(open, row->image, slot);
+	rp_displaced_read(open, row, slot);
 	if (!rp_key_is_complete(open->map, slot))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("malformed image of a displaced row"), errdetail("Its key is incomplete."),
@@ -341,6 +358,20 @@ is_shown_as_displacing(RpOpenRelation *open, const RpDisplacedRow *row, const Rp
 
 	return memcmp(&hash, &row->by_hash, sizeof(hash)) == 0 &&
 		   rp_slot_version_compare(&other->version, &row->by_version) == 0;
+}
+
+/* Pin a row. It can displace many, so the walk remembers that. */
+static void
+neighbour_pin(Walk *walk, RpOpenRelation *open, const RpNeighbour *other)
+{
+	RpKeyHash hash = rp_key_hash(open->map, other->row);
+	bool is_pinned;
+	Pin *pin = hash_search(walk->pins, &hash, HASH_ENTER, &is_pinned);
+
+	is_pinned = is_pinned || rp_displaced_pinned(open, other->row, &pin->version);
+	if (!is_pinned || rp_slot_version_compare(&other->version, &pin->version) != 0)
+		rp_displaced_pin(open, other->row, &other->version);
+	pin->version = other->version;
 }
 
 /*
@@ -360,25 +391,13 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 								  &greatest);
 	if (verdict == RP_BUSY)
 		walk->busy = true;
-	if (verdict == RP_STANDS)
-		walk->returning = row;
+	walk->returns = verdict == RP_STANDS;
 	foreach(cell, neighbours)
 	{
 		RpNeighbour *other = lfirst(cell);
-		RpSlotVersion pinned;
-		MemoryContext old;
-		RpKeyHash *pin;
 
-		if (rp_slot_version_compare(&other->version, &row->version) < 0)
-			continue;
-		old = MemoryContextSwitchTo(walk->context);
-		pin = palloc_object(RpKeyHash);
-		*pin = rp_key_hash(open->map, other->row);
-		walk->pins = lappend(walk->pins, pin);
-		MemoryContextSwitchTo(old);
-		if (!rp_displaced_pinned(open, other->row, &pinned) ||
-			rp_slot_version_compare(&other->version, &pinned) != 0)
-			rp_displaced_pin(open, other->row, &other->version);
+		if (rp_slot_version_compare(&other->version, &row->version) >= 0)
+			neighbour_pin(walk, open, other);
 	}
 	if (verdict == RP_DISPLACED && !is_shown_as_displacing(open, row, greatest))
 		rp_displaced_set_by(open, row, greatest->row, &greatest->version);
@@ -389,7 +408,7 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 static void
 row_return(Walk *walk)
 {
-	RpDisplacedRow *row = walk->returning;
+	RpDisplacedRow *row = &walk->last;
 	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
 	RepOriginId origin;
 	RpOpenRelation *open;

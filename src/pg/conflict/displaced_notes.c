@@ -225,6 +225,20 @@ note_apply(const LocalNote *note)
 	}
 }
 
+void
+rp_displaced_notes_apply_to(Oid relid, RpKeyHash hash)
+{
+	RpKeyHash names[] = {hash, {relid, PG_UINT64_MAX}};
+
+	for (size_t i = 0; notes != NULL && i < lengthof(names); i++)
+	{
+		const LocalNote *note = hash_search(notes, &names[i], HASH_FIND, NULL);
+
+		if (note != NULL && rp_displaced_key(hash))
+			note_apply(&(LocalNote) {hash, relid, false, note->version});
+	}
+}
+
 bool
 rp_displaced_notes_apply(void)
 {

@@ -33,6 +33,8 @@ bool rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row);
  * a write twice is harmless.
  */
 bool rp_displaced_notes_apply(void);
+/* The same, but only for the displaced row of one key. */
+void rp_displaced_notes_apply_to(Oid relid, RpKeyHash hash);
 /*
  * Forget the noted writes. Call after the commit of the transaction that ran
  * rp_displaced_notes_apply().

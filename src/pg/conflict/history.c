@@ -207,6 +207,7 @@ image_of(const RpConflictRecord *record, TupleTableSlot *slot, bool key_only, Rp
 		leave_out[open->map->key_attnos[k]] = false;
 
 	rp_owner_begin(open->map->role, &before);
+	rp_owner_next();
 	n = rp_image_columns(desc, slot, leave_out, columns);
 	rp_image_make(columns, n, image);
 	rp_owner_end(&before);

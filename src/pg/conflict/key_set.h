@@ -32,7 +32,7 @@ typedef struct RpKeyPayload
 	uint16 slot;        /* slot of the version's origin */
 	int ndeltas;        /* number of deltas, and length of both arrays */
 	AttrNumber *attnos; /* the column of each delta, from 1 */
-	char **deltas;      /* the deltas, as the text of numeric values */
+	bytea **deltas;     /* for rp_counter_add() */
 } RpKeyPayload;
 
 /* Create the empty hash tables for the key sets. Call once, when the apply worker starts. */

@@ -37,6 +37,7 @@
 #include "utils/rel.h"
 #include "utils/typcache.h"
 
+#include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
 #include "conflict/merge_columns.h"
 
@@ -48,7 +49,7 @@ static bool was_counter(const RpTableHandlers *handlers, AttrNumber attno);
 static void extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind);
 static void counter_merge(RpTrackedKey *t, AttrNumber attno);
 static P2pKeySet view_of_column(RpTrackedKey *t, AttrNumber attno);
-static const char *delta_of(const P2pKeyVersion *version, AttrNumber attno);
+static const bytea *delta_of(const P2pKeyVersion *version, AttrNumber attno);
 static Datum value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum value);
 static Datum numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number);
 static Datum number_from_text(const char *text);
@@ -194,8 +195,7 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 		{
 			if (t->here && !t->here->isnull[a])
 				sum = value_to_numeric(t->open, attno, t->here->values[a]);
-			sum =
-				DirectFunctionCall2(numeric_add, sum, number_from_text(delta_of(newcomer, attno)));
+			sum = rp_counter_add(sum, delta_of(newcomer, attno));
 		}
 		else
 		{
@@ -209,10 +209,10 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 			/* counting restarts at the newcomer: add the deltas of all greater versions */
 			for (uint32 i = 0; i < view.count; i++)
 			{
-				const char *delta = delta_of(&view.versions[i], attno);
+				const bytea *delta = delta_of(&view.versions[i], attno);
 
 				if (delta && p2p_keyversion_compare(&view.versions[i], newcomer) > 0)
-					sum = DirectFunctionCall2(numeric_add, sum, number_from_text(delta));
+					sum = rp_counter_add(sum, delta);
 			}
 		}
 		t->row->values[a] = numeric_to_value(t->open, attno, sum);
@@ -280,7 +280,7 @@ view_of_column(RpTrackedKey *t, AttrNumber attno)
 }
 
 /* Return what a version adds to a counter; NULL if it has no delta for the column. */
-static const char *
+static const bytea *
 delta_of(const P2pKeyVersion *version, AttrNumber attno)
 {
 	const RpKeyPayload *payload = version->payload;

@@ -143,7 +143,7 @@ rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
 		if (!t->row_exists)
 			(void) rp_apply_deletes_complete(txn, open->map->relid);
 		rp_keysets_follow_own();
-		(void) rp_displaced_notes_apply(); /* deletes what local writes have superseded */
+		rp_displaced_notes_apply_to(open->map->relid, t->hash);
 	}
 	if (!t->row_exists && rp_displaced_find(open, t->key, &version, open->image))
 	{

@@ -45,6 +45,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/displaced.h"
+#include "conflict/displaced_notes.h"
 #include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/key_set_build.h"
@@ -57,6 +58,7 @@
 #include "rows/row_body.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/scratch.h"
 #include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "p2p_unique.h"
@@ -185,10 +187,12 @@ rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerD
 	RpApplyTransaction writer = *txn;
 	List *neighbours;
 	RpSlotVersion version;
+	RpScratch scratch;
 
 	UnregisterSnapshot(snapshot);
 	if (!exists)
 		return;
+	scratch = rp_scratch_begin();
 	ExecCopySlot(open->store, open->local);
 	open->store->tts_tid = tid;
 	looking.no_wait = true; /* in a group, apply does not wait */
@@ -208,6 +212,7 @@ rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerD
 	rp_neighbours_release(neighbours);
 	ExecClearTuple(open->local);
 	ExecClearTuple(open->store);
+	rp_scratch_end(scratch);
 }
 
 void
@@ -358,7 +363,7 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 	{
 		RpNeighbour *other = lfirst(cell);
 		RpConflictRecord record = {0};
-
+		RpScratch scratch = rp_scratch_begin();
 		TupleTableSlot *summed = neighbour_add_up(txn, open, other->row);
 
 		record.resolution = loser_keep(txn, open, summed ? summed : other->row, &other->version,
@@ -375,6 +380,7 @@ neighbours_displace(RpApplyTransaction *txn, RpOpenRelation *open, const RpSlotV
 		record.applied_row = open->store;
 		record.local = other->version;
 		rp_conflict_record(txn, &record);
+		rp_scratch_end(scratch);
 	}
 }
 
@@ -394,13 +400,14 @@ neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 
 	if (!is_tracked(open) || !rp_displaced_in(open->map->relid))
 		return NULL;
+	t.hash = rp_key_hash(open->map, row);
+	rp_displaced_notes_apply_to(open->map->relid, t.hash);
 	displaced = MakeSingleTupleTableSlot(RelationGetDescr(open->rel), &TTSOpsVirtual);
 	if (rp_displaced_find(open, row, &version, displaced))
 	{
 		P2pVersion older = rp_version_of(txn->node, &version);
 
 		t.handlers = rp_handlers_of(open->map->relid);
-		t.hash = rp_key_hash(open->map, row);
 		t.set = rp_keyset_of(open->map->relid, t.hash);
 		t.here = rp_image_of_slot(row);
 		rp_merge_displaced(&t, rp_image_of_slot(displaced), &older);

@@ -19,6 +19,7 @@
 #include "utils/memutils.h"
 
 #include "conflict/version_set.h"
+#include "support/compat.h"
 
 /* A set causes warnings from this size on. */
 #define KEYSET_WARN_VERSIONS 1024
@@ -266,26 +267,25 @@ static RpKeyPayload *
 payload_copy(const RpKeyPayload *payload)
 {
 	RpKeyPayload *copy;
-	Size text_size = 0;
-	char *text;
+	Size head =
+		INTALIGN(sizeof(RpKeyPayload) + (sizeof(bytea *) + sizeof(AttrNumber)) * payload->ndeltas);
+	Size size = head;
+	char *next;
 
 	if (payload->ndeltas == 0)
 		return &plain_payloads[payload->slot];
 	for (int i = 0; i < payload->ndeltas; i++)
-		text_size += strlen(payload->deltas[i]) + 1;
-	copy = MemoryContextAlloc(set_context,
-							  MAXALIGN(sizeof(RpKeyPayload)) + text_size +
-								  (sizeof(char *) + sizeof(AttrNumber)) * payload->ndeltas);
-	copy->slot = payload->slot;
-	copy->ndeltas = payload->ndeltas;
-	copy->deltas = (char **) ((char *) copy + MAXALIGN(sizeof(RpKeyPayload)));
+		size += INTALIGN(VARSIZE(payload->deltas[i]));
+	copy = MemoryContextAlloc(set_context, size);
+	*copy = *payload;
+	copy->deltas = (bytea **) (copy + 1);
 	copy->attnos = (AttrNumber *) (copy->deltas + payload->ndeltas);
-	text = (char *) (copy->attnos + payload->ndeltas);
+	next = (char *) copy + head;
 	for (int i = 0; i < payload->ndeltas; i++)
 	{
 		copy->attnos[i] = payload->attnos[i];
-		copy->deltas[i] = strcpy(text, payload->deltas[i]);
-		text += strlen(text) + 1;
+		copy->deltas[i] = memcpy(next, payload->deltas[i], VARSIZE(payload->deltas[i]));
+		next += INTALIGN(VARSIZE(next));
 	}
 	return copy;
 }

@@ -421,6 +421,38 @@ table_copy(const RpSince *since)
 	rp_join_progress_load(work.join->node);
 }
 
+/* A row whose text exceeds 1 GB can be neither compared nor saved. The join must not drop it. */
+static void
+table_copy_or_explain(const RpSince *since)
+{
+	MemoryContext caller = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		table_copy(since);
+	}
+	PG_CATCH();
+	{
+		ErrorData *error;
+
+		MemoryContextSwitchTo(caller);
+		error = CopyErrorData();
+		if (error->sqlerrcode != ERRCODE_PROGRAM_LIMIT_EXCEEDED || error->hint != NULL)
+			PG_RE_THROW();
+		FlushErrorState();
+		ereport(
+			ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			errmsg("could not compare or save the local rows of table \"%s.%s\"",
+				   since->table->schema, since->table->name),
+			errdetail_internal("%s", error->detail != NULL ? error->detail : error->message),
+			errhint(
+				"If a row is too large, call replp2p.leave_group(force => true), and store it in "
+				"parts. Then evict this node, and call replp2p.join_group() with copy => "
+				"'differences'."));
+	}
+	PG_END_TRY();
+}
+
 /* Make all tables equal, and note which of the writes that this replaces may be published. */
 static void
 tables_copy(RpJoin *join, const List *tables)
@@ -437,7 +469,7 @@ tables_copy(RpJoin *join, const List *tables)
 		RpSince since = rp_since_of(join, base, changed, lfirst(cell));
 
 		if (!since.table->excluded)
-			table_copy(&since);
+			table_copy_or_explain(&since);
 		MemoryContextSwitchTo(memory);
 		MemoryContextReset(memory);
 	}

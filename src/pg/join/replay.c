@@ -350,7 +350,6 @@ state_forget(void)
 static void
 help_expect(void)
 {
-	state_forget();
 	(void) rp_catalog_execute("UPDATE replp2p.former_node SET needs_help = true", SPI_OK_UPDATE,
 							  NULL, 0);
 }
@@ -363,6 +362,10 @@ static const char restore_sql[] = WITH_SENT
 	" INSERT INTO replp2p.schema_log SELECT * FROM sent r WHERE logical_time <"
 	" (SELECT min(logical_time) FROM replp2p.schema_log r, replp2p.former_node WHERE " IS_UNSENT ")"
 	" AND " IS_TOO_OLD_FOR("replp2p.schema_log") " ON CONFLICT DO NOTHING";
+
+/* Find the unsent commands that can have changed a table. */
+static const char of_owners_sql[] = WITH_SENT
+	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE role_share > 0 AND " IS_UNSENT;
 
 static const char save_sql[] = WITH_SENT
 	", unsent AS (DELETE FROM replp2p.schema_log r USING replp2p.former_node"
@@ -380,6 +383,8 @@ rp_join_unsent_commands_save(RpJoin *join)
 	rp_join_write_begin(join);
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
+	if (rp_catalog_execute(of_owners_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+		state_forget();
 	if (rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args)) > 0)
 		help_expect();
 	rp_join_write_commit(join);

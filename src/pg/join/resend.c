@@ -318,7 +318,9 @@ later_change_visit(const RpPassItem *item, void *arg)
 	Oid relid = item->tag != P2P_TAG_TRUNCATE ? rp_pass_relid(item->table) : InvalidOid;
 	RpPassKeys keys;
 
-	if (!OidIsValid(relid) || relid == resend->schema_log)
+	if (relid == resend->schema_log)
+		return rp_logged_command_spares_rows(item);
+	if (!OidIsValid(relid))
 		return false;
 	if (!key_search(resend, relid, (RpKeyHash) {0}, HASH_FIND) ||
 		!rp_pass_map(item->table)->has_key)

@@ -123,18 +123,16 @@ rp_since_keys_visit(const RpSince *since, P2pCopyWhat what, const P2pVector *aft
 					RpOpenRelation *open, void (*visit)(TupleTableSlot *key, void *arg), void *arg)
 {
 	P2pCopy *copy = palloc_object(P2pCopy);
-	bool is_clear;
 
 	if (!since->is_changed)
 		return true;
 	rp_join_request(copy, what, open->rel);
 	copy->after = *after;
-	(void) rp_key_table_fill(since->join, copy, open->rel, since->table->key);
-	is_clear = !rp_key_table_is_unclear();
-	if (is_clear)
-		rp_key_table_visit(open->old, visit, arg);
+	if (rp_key_table_fill_logged(since->join, copy, open->rel, since->table->key) < 0)
+		return false;
+	rp_key_table_visit(open->old, visit, arg);
 	rp_key_table_drop();
-	return is_clear;
+	return true;
 }
 
 typedef struct Deleting

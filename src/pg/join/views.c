@@ -64,8 +64,6 @@ rp_join_views_copy(RpJoin *join, const List *statements)
 		const RefreshMatViewStmt *refresh =
 			(RefreshMatViewStmt *) ((RpJoinStatement *) lfirst(cell))->tree;
 		ErrorData *error;
-		const char *bytes;
-		size_t length;
 
 		if (!IsA(refresh, RefreshMatViewStmt))
 			continue;
@@ -73,9 +71,7 @@ rp_join_views_copy(RpJoin *join, const List *statements)
 							   &(View) {join, RangeVarGetRelid(refresh->relation, NoLock, false)});
 		if (error == NULL)
 			continue;
-		/* skip the rest of the rows; if the session has failed, so does the next request */
-		while (rp_join_answer_next(join, &bytes, &length))
-			;
+		rp_join_answer_skip(join);
 		ereport(WARNING,
 				errmsg("could not copy materialized view \"%s\": %s", refresh->relation->relname,
 					   error->message),

@@ -15,7 +15,7 @@
  * values of such a change may not fit the table, or be forged. A value that was deleted before its
  * column got another type may not fit either. In these cases the change has no keys (rp_pass_keys).
  * An ERROR would stop each pass over this log, and so everything that apply does. The same holds
- * if code of a user fails, such as the condition of a domain in an array. If that code may succeed
+ * if code of a user fails, such as a conversion to the column's new type. If that code may succeed
  * another time, the table may differ between the nodes (rp_pass_unread).
  *
  * Memory: the pass has its own context below the caller's, one for the current body, and one for

@@ -12,7 +12,7 @@
  * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A
  * map for reading runs none of the owner's code, because no single table may delay a pass over a
  * log. It prepares no defaults, reads indexes only from the catalog, and decodes domains as their
- * base types.
+ * base types (datum_parse.c).
  */
 #include "postgres.h"
 

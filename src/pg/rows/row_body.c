@@ -31,6 +31,7 @@
 
 #include "rows/conversion.h"
 #include "rows/datum_binary.h"
+#include "rows/datum_parse.h"
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
 #include "rows/replica_identity.h"
@@ -335,6 +336,17 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 	return image_write(&(P2pImage) {relation, values, true});
 }
 
+/* Like value_decode(), but check no constraint of a domain. */
+static Datum
+key_value_decode(Form_pg_attribute att, const P2pValue *value)
+{
+	int32 typmod = att->atttypmod;
+	Oid type = getBaseTypeAndTypmod(att->atttypid, &typmod);
+
+	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, typmod, rp_value_text(value))
+										 : rp_value_receive(value, type, typmod);
+}
+
 void
 rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes,
 					  TupleTableSlot *slot)
@@ -354,7 +366,7 @@ rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *byt
 		if (a < 0 || !bms_is_member(a + 1, key) ||
 			(values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT))
 			continue;
-		slot->tts_values[a] = value_decode(TupleDescAttr(desc, a), &values[i]);
+		slot->tts_values[a] = key_value_decode(TupleDescAttr(desc, a), &values[i]);
 		slot->tts_isnull[a] = false;
 	}
 	ExecStoreVirtualTuple(slot);

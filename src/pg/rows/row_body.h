@@ -47,8 +47,7 @@ P2pValue *rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot 
 bytea *rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row);
 /*
  * Decode the key columns (attribute numbers from 1) of an encoded row or key into the virtual slot.
- * Most other columns are null. Input functions run as role. The caller must have made sure that
- * decoding runs no code of the table's owner.
+ * Most other columns are null. Input functions run as role. No code of users runs.
  */
 void rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes,
 						   TupleTableSlot *slot);

@@ -15,12 +15,12 @@
 #include "utils/fmgroids.h"
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
 
 #include "rows/datum_text.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/compat.h"
+#include "support/scratch.h"
 
 /* The bytes that an image has left. The text of a value can be much larger than its stored form. */
 typedef struct Room
@@ -32,6 +32,8 @@ typedef struct Room
 
 #define FULL_ROOM ((Room) {RP_MAX_IMAGE_BYTES, 8 * RP_MAX_IMAGE_BYTES})
 #define TOO_LARGE "<too large to show>"
+/* A larger array is shown as a string. to_jsonb() needs about 100 bytes for each element. */
+#define MAX_ARRAY_BYTES (64 * 1024)
 
 static bool column_fits(const RpImageColumn *column, Room *room);
 static Datum value_text(const RpImageColumn *column);
@@ -60,12 +62,14 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 static Datum
 json_build(const RpImageColumn *columns, int ncolumns)
 {
+	RpScratch scratch = rp_scratch_begin();
 	RpJsonbState state = {0};
 
 	rp_jsonb_push(&state, WJB_BEGIN_OBJECT, NULL);
 	for (int i = 0; i < ncolumns; i++)
 		put_pair(&state, &columns[i]);
-	return JsonbPGetDatum(JsonbValueToJsonb(rp_jsonb_push(&state, WJB_END_OBJECT, NULL)));
+	return rp_scratch_end_with(scratch, JsonbPGetDatum(JsonbValueToJsonb(
+											rp_jsonb_push(&state, WJB_END_OBJECT, NULL))));
 }
 
 Datum
@@ -118,7 +122,7 @@ text_measure(void *arg)
 static bool
 is_over_limit(int sqlerrcode)
 {
-	return sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+	return ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
 }
 
 /* Return the bytes that a value counts. In jsonb, even a NULL element has an entry on each level.
@@ -136,6 +140,14 @@ stored_size(const RpImageColumn *column)
 			   sizeof(JEntry) * ARR_NDIM(array) * ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)));
 }
 
+/* Return whether the texts of a type are known to fit, if its stored values do. */
+static bool
+has_short_text(Oid type)
+{
+	return type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID ||
+		   type == NUMERICOID;
+}
+
 /* Return whether a value fits into an image. If so, subtract its size from *room. */
 static bool
 column_fits(const RpImageColumn *column, Room *room)
@@ -149,15 +161,12 @@ column_fits(const RpImageColumn *column, Room *room)
 	if (size > left.stored)
 		return false;
 	left.stored -= size;
-	if (rp_type_is_taken_apart(column->type) || getBaseType(column->type) == JSONBOID)
+	if (!has_short_text(getBaseType(column->type)))
 	{
-		MemoryContext scratch =
-			AllocSetContextCreate(CurrentMemoryContext, "replp2p image", ALLOCSET_DEFAULT_SIZES);
-		MemoryContext caller = MemoryContextSwitchTo(scratch);
+		RpScratch scratch = rp_scratch_begin();
 		bool fits = rp_attempt_if(text_measure, &left, is_over_limit) == NULL;
 
-		MemoryContextSwitchTo(caller);
-		MemoryContextDelete(scratch);
+		rp_scratch_end(scratch);
 		if (!fits)
 			return false;
 	}
@@ -169,7 +178,10 @@ column_fits(const RpImageColumn *column, Room *room)
 static Datum
 value_text(const RpImageColumn *column)
 {
-	return CStringGetTextDatum(rp_datum_text(column->type, column->value));
+	RpScratch scratch = rp_scratch_begin();
+
+	return rp_scratch_end_with(scratch,
+							   CStringGetTextDatum(rp_datum_text(column->type, column->value)));
 }
 
 /* Convert an RpImageColumn by to_jsonb(). */
@@ -203,7 +215,8 @@ value_jsonb(const RpImageColumn *column)
 	if (is_json && rp_attempt_once(column_convert, &converted))
 		return DatumGetJsonbP(converted.value);
 	if (is_json || type >= FirstNormalObjectId || type_is_rowtype(type) ||
-		type_is_rowtype(get_element_type(type)))
+		type_is_rowtype(get_element_type(type)) ||
+		(type_is_array(type) && stored_size(column) > MAX_ARRAY_BYTES))
 		converted = (RpImageColumn) {.type = TEXTOID, .value = value_text(column)};
 	column_convert(&converted);
 	return DatumGetJsonbP(converted.value);

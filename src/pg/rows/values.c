@@ -22,6 +22,7 @@
 
 #include "rows/conversion.h"
 #include "rows/datum_binary.h"
+#include "rows/datum_parse.h"
 #include "rows/relation.h"
 #include "rows/values.h"
 #include "support/owner.h"
@@ -34,6 +35,18 @@ static StringInfoData received; /* scratch space of value_receive; data NULL: no
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
+
+/* Convert a value that was sent as text. */
+static Datum
+value_input(const RpRelationMap *map, RpColumnMap *column, const P2pValue *value)
+{
+	Form_pg_attribute att = TupleDescAttr(map->desc, column->attno);
+
+	if (map->for_reading)
+		return rp_datum_parse(att->atttypid, att->atttypmod, rp_value_text(value));
+	return InputFunctionCall(&column->input, rp_value_text(value), column->typioparam,
+							 column->typmod);
+}
 
 /* Convert the values of a change and store them in slot. */
 void
@@ -80,9 +93,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 				slot->tts_isnull[column->attno] = false;
 				break;
 			case P2P_VALUE_TEXT:
-				slot->tts_values[column->attno] =
-					InputFunctionCall(&column->input, rp_value_text(value), column->typioparam,
-									  column->typmod);
+				slot->tts_values[column->attno] = value_input(map, column, value);
 				slot->tts_isnull[column->attno] = false;
 				break;
 		}

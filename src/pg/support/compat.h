@@ -1183,6 +1183,13 @@ rp_transaction_timeout_disable(void)
 #define rp_slot_is_active(slot) ((slot)->active_pid != 0)
 #endif
 
+/* Make a range that is not empty. ERROR if its bounds are in the wrong order. */
+#if PG_VERSION_NUM >= 160000
+#define rp_range_make(type, lower, upper) make_range(type, lower, upper, false, NULL)
+#else
+#define rp_range_make(type, lower, upper) make_range(type, lower, upper, false)
+#endif
+
 /* Whether the server has escape_string_warning. PostgreSQL 19 has only standard strings. */
 #define RP_WARNS_OF_ESCAPES (PG_VERSION_NUM < 190000)
 

@@ -15,6 +15,8 @@
  */
 #include "postgres.h"
 
+#include "utils/lsyscache.h"
+
 #include "rows/replicated.h"
 #include "support/catalog.h"
 #include "transfer/changed_keys.h"
@@ -93,6 +95,16 @@ rp_inserted_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2
 	return rp_changes_visit(node, after, upto, answer, change_visit, &changed) && !changed.unclear;
 }
 
+/* The role_share of such a role is 0 (schema/author.h). */
+bool
+rp_logged_command_spares_rows(const RpPassItem *item)
+{
+	TupleTableSlot *row = item->tag == P2P_TAG_INSERT ? rp_pass_row(item, item->new_values) : NULL;
+	int a = get_attnum(rp_pass_relid(item->table), "role_share") - 1;
+
+	return row != NULL && !row->tts_isnull[a] && DatumGetInt32(row->tts_values[a]) == 0;
+}
+
 /* Return whether a TRUNCATE empties this table. */
 static bool
 is_truncated(const RpPassItem *item, Oid relid)
@@ -136,7 +148,8 @@ rows_visit(const RpPassItem *item, void *arg)
 	if (item->tag == P2P_TAG_TRUNCATE)
 		return !is_truncated(item, changed->relid);
 	if (rp_pass_relid(item->table) != changed->relid)
-		return rp_pass_relid(item->table) != changed->schema_log;
+		return rp_pass_relid(item->table) != changed->schema_log ||
+			   (changed->only_inserted && rp_logged_command_spares_rows(item));
 	/* without old values, it was written while the table had a key */
 	return (item->tag == P2P_TAG_INSERT || (item->old_values != NULL && !changed->only_inserted)) &&
 		   values_visit(changed, item, item->old_values) &&

@@ -78,6 +78,8 @@ change_visit(const RpPassItem *item, void *arg)
 	if (item->tag == P2P_TAG_INSERT && rp_pass_relid(item->table) == changes->membership_log &&
 		hides_changes(changes, item))
 		return false;
+	if (item->tag == P2P_TAG_INSERT && rp_pass_relid(item->table) == changes->schema_log)
+		return rp_logged_command_spares_rows(item);
 	if (item->tag != P2P_TAG_TRUNCATE)
 		return table_note(changes, rp_pass_relid(item->table),
 						  (item->tag == P2P_TAG_INSERT) - (item->tag == P2P_TAG_DELETE), false);

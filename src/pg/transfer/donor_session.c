@@ -381,3 +381,13 @@ rp_join_id(const char *text, P2pId *id)
 				errmsg("the sponsor has a member with a malformed node id"),
 				errhint("Join with an invite of another member."));
 }
+
+void
+rp_join_answer_skip(RpJoin *join)
+{
+	const char *bytes;
+	size_t length;
+
+	while (rp_join_answer_next(join, &bytes, &length))
+		;
+}

@@ -25,6 +25,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -133,11 +134,40 @@ rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *k
 	return n;
 }
 
-bool
-rp_key_table_is_unclear(void)
+/* The arguments and the result of rp_key_table_fill(). */
+typedef struct Filling
 {
-	return statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (ROW(k.*) IS NOT NULL) LIMIT 1",
-						 SPI_OK_SELECT) > 0;
+	RpJoin *join;
+	const P2pCopy *copy;
+	Relation rel;
+	const char *key;
+	int64 nkeys;
+} Filling;
+
+static void
+filling_run(void *arg)
+{
+	Filling *filling = arg;
+
+	filling->nkeys = rp_key_table_fill(filling->join, filling->copy, filling->rel, filling->key);
+}
+
+/* The donor sends a row of NULLs if it does not know all keys. */
+int64
+rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key)
+{
+	Filling filling = {join, copy, rel, key};
+
+	if (!rp_attempt_on_rows(filling_run, &filling))
+	{
+		rp_join_answer_skip(join);
+		return -1;
+	}
+	if (statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (ROW(k.*) IS NOT NULL) LIMIT 1",
+					  SPI_OK_SELECT) == 0)
+		return filling.nkeys;
+	rp_key_table_drop();
+	return -1;
 }
 
 void
@@ -293,13 +323,13 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 {
 	P2pCopy *copy = palloc(sizeof(P2pCopy));
 	int64 nkeys;
-	bool clear;
 
 	rp_join_request(copy, P2P_COPY_CHANGED_KEYS, rel);
 	copy->after = *after;
-	nkeys = rp_key_table_fill(join, copy, rel, key);
-	clear = nkeys == 0 || !rp_key_table_is_unclear();
-	if (nkeys > 0 && clear)
+	nkeys = rp_key_table_fill_logged(join, copy, rel, key);
+	if (nkeys < 0)
+		return false;
+	if (nkeys > 0)
 	{
 		uint64 ndeleted = rp_key_table_delete(rel, true);
 		uint64 ncopied;
@@ -311,5 +341,5 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 	rp_key_table_drop();
 	elog(DEBUG1, INT64_FORMAT " keys of table \"%s\" have changed since it was copied", nkeys,
 		 RelationGetRelationName(rel));
-	return clear;
+	return true;
 }

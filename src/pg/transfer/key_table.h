@@ -22,10 +22,11 @@
  */
 int64 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
 /*
- * Return whether the donor could not determine all keys for rp_key_table_fill(). The donor signals
- * this with a row of NULLs.
+ * The same, for keys from the donor's change logs. Returns -1, and leaves no table, if the donor
+ * does not know them all, or if one cannot be stored. Nobody can correct a key whose row is
+ * deleted.
  */
-bool rp_key_table_is_unclear(void);
+int64 rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key);
 /*
  * Delete the rows of rel whose keys are in the temporary table from rp_key_table_fill(). If
  * `listed` is false, delete all other rows instead. Returns the number of deleted rows.
