@@ -43,6 +43,16 @@ $g->ddl(q{CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN
 apply_starts('the condition of a key has begun to fail');
 is($g->sql('b', 'TABLE replp2p.doubted_tables'), '', 'the key is read without it');
 
+$g->ddl('SET ROLE mallory; CREATE DOMAIN e AS text; CREATE TABLE converted (id varchar PRIMARY KEY); INSERT INTO converted VALUES (1); DELETE FROM converted');
+$g->ddl_alone($_, 'ALTER TABLE converted ALTER id TYPE e; ALTER DOMAIN e ADD CHECK (f())') foreach $g->names;
+foreach my $body ('RETURN false', 'RAISE query_canceled',
+	'LOOP BEGIN PERFORM pg_sleep(100); EXCEPTION WHEN query_canceled THEN END; END LOOP', 'RAISE out_of_memory')
+{
+	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
+	apply_starts("the conversion of a key has become $body");
+}
+ok($g->eventually('b', 'SELECT relation::regclass FROM replp2p.doubted_tables', 'converted'), 'a transient error makes the table doubtful');
+
 $g->ddl(q{INSERT INTO named VALUES ('gone'); DELETE FROM named});
 $g->ddl('DROP TABLE gone');
 apply_starts('a key has become invalid');

@@ -21,25 +21,30 @@ SET ROLE mallory;
 CREATE FUNCTION f(text) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RAISE LOG 'checked for %', session_user; RETURN true; END$$;
 CREATE DOMAIN d AS text COLLATE "C" CHECK (public.f(VALUE));
 CREATE TYPE pair AS (x d, gone int, y numeric(3, 1), z d[]); ALTER TYPE pair DROP ATTRIBUTE gone;
+CREATE DOMAIN e AS text; CREATE TABLE converted (k varchar PRIMARY KEY); INSERT INTO converted VALUES (1);
 CREATE DOMAIN wrapped AS pair;
 CREATE TYPE drange AS RANGE (subtype = d);
 SQL
 my $insert = for_all(sub { "INSERT INTO $_[0] VALUES ('$_[2]');" });
-my $rows = for_all(sub { "TABLE $_[0];" });
+my $convert = 'ALTER TABLE converted ALTER k TYPE e; ALTER DOMAIN e ADD CHECK (public.f(VALUE))';
+my $rows = for_all(sub { "TABLE $_[0];" }) . q{SELECT k FROM converted WHERE k = '2'};
 
 # Apply finds the later deletes of b in its log.
 $g->ddl_at_once(a => $insert, b => $insert . for_all(sub { "DELETE FROM $_[0];" }));
 is($g->sql('b', $rows), '', 'the keys in the log are equal to those that the server reads');
 
 $g->sql('a', 'CREATE ROLE nobody; CREATE ROLE nemo');
+$g->ddl_alone('a', $convert);
 my $standby = standby_add($g, 'standby');
 sends_nothing($g);
 $g->sql('a', q{INSERT INTO other VALUES (1); SET replp2p.ddl_lock = off; SET SESSION AUTHORIZATION nemo; ALTER ROLE nemo SET work_mem = '5MB'});
 $g->node('a')->stop('immediate');
 $g->sql('b', $insert . <<'SQL');
+INSERT INTO converted VALUES (2);
 INSERT INTO times VALUES ('294276-12-31 23:59:59.9999'); DELETE FROM times WHERE t > '3000-01-01';
 SET SESSION AUTHORIZATION nobody; ALTER ROLE nobody SET work_mem = '5MB';
 SQL
+$g->ddl_alone('b', $convert);
 takes_over($g, $standby);
 $g->sync;
 is($g->sql('b', 'TABLE other'), 1, 'the unsent write is published') or diag unsent_report($g);

@@ -464,6 +464,9 @@ decoding_try(RpPassTable *table, void (*decode)(void *arg), void *arg)
 
 	if (table->map != NULL && !table->map->has_parts && !table->map->converts)
 		return rp_attempt_once(decode, arg);
+	/* a conversion runs code of users, for which only workers have all rules */
+	if (table->map != NULL && table->map->converts && !rp_owners_are_in_worker())
+		return false;
 	/* each further attempt could take replp2p.change_timeout */
 	if (list_member_oid(rp_pass_unread, rp_pass_relid(table)))
 		return false;
