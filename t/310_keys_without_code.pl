@@ -15,6 +15,7 @@ sub for_all { my ($sql) = @_; return join('', map { $sql->("t$_", $types[$_], $k
 
 my $g = Replp2p->group([qw(a b)], conf => $FAILOVER_CONF, schema => <<'SQL' . for_all(sub { "CREATE TABLE $_[0] (k $_[1] PRIMARY KEY);" }) . 'RESET ROLE');
 CREATE ROLE mallory; GRANT CREATE ON SCHEMA public TO mallory;
+CREATE DOMAIN one_box AS box; CREATE DOMAIN boxes AS one_box[]; CREATE TABLE keyless (v boxes[]);
 CREATE TABLE other (id int PRIMARY KEY);
 CREATE TABLE times (t timestamp(3) PRIMARY KEY); INSERT INTO times VALUES ('2020-01-01');
 SET ROLE mallory;
@@ -32,6 +33,11 @@ my $rows = for_all(sub { "TABLE $_[0];" }) . q{SELECT k FROM converted WHERE k =
 # Apply finds the later deletes of b in its log.
 $g->ddl_at_once(a => $insert, b => $insert . for_all(sub { "DELETE FROM $_[0];" }));
 is($g->sql('b', $rows), '', 'the keys in the log are equal to those that the server reads');
+
+my $boxes = q{INSERT INTO keyless VALUES ('{"{(1,1),(0,0)}";"{(2,2),(0,0)}"}')};
+$g->ddl($boxes);
+$g->ddl_at_once(a => 'DELETE FROM keyless', b => "DELETE FROM keyless; $boxes");
+is($g->sql('b', 'SELECT count(*) FROM keyless'), 1, 'also if an array has another delimiter');
 
 $g->sql('a', 'CREATE ROLE nobody; CREATE ROLE nemo');
 $g->ddl_alone('a', $convert);

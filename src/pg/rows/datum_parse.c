@@ -20,6 +20,7 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/multirangetypes.h"
+#include "utils/syscache.h"
 
 #include "rows/datum_parse.h"
 #include "support/compat.h"
@@ -83,6 +84,23 @@ record_parse(Oid type, char *string)
 	return HeapTupleGetDatum(record);
 }
 
+/* Read an array as text[], but with the delimiter of its elements. array_in() caches that. */
+static ArrayType *
+elements_split(Oid element, char *string)
+{
+	ArrayMetaState texts = {.element_type = TEXTOID};
+	FmgrInfo input;
+
+	get_type_io_data(TEXTOID, IOFunc_input, &texts.typlen, &texts.typbyval, &texts.typalign,
+					 &texts.typdelim, &texts.typioparam, &texts.typiofunc);
+	texts.typdelim =
+		(char) GetSysCacheOid1(TYPEOID, Anum_pg_type_typdelim, ObjectIdGetDatum(element));
+	fmgr_info(texts.typiofunc, &texts.proc);
+	fmgr_info(F_ARRAY_IN, &input);
+	input.fn_extra = &texts;
+	return DatumGetArrayTypeP(InputFunctionCall(&input, string, TEXTOID, -1));
+}
+
 /* Return an array with the shape of `texts`, whose elements are containers. */
 static ArrayType *
 elements_parse(Oid element, int32 typmod, ArrayType *texts)
@@ -114,11 +132,11 @@ static Datum
 array_parse(Oid element, int32 typmod, char *string)
 {
 	Oid base = getBaseTypeAndTypmod(element, &typmod);
-	ArrayType *array = DatumGetArrayTypeP(
-		OidInputFunctionCall(F_ARRAY_IN, string, is_container(base) ? TEXTOID : base, typmod));
+	ArrayType *array =
+		is_container(base)
+			? elements_parse(base, typmod, elements_split(element, string))
+			: DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, typmod));
 
-	if (is_container(base))
-		array = elements_parse(base, typmod, array);
 	ARR_ELEMTYPE(array) = element;
 	return PointerGetDatum(array);
 }

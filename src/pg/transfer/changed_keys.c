@@ -149,7 +149,7 @@ rows_visit(const RpPassItem *item, void *arg)
 		return !is_truncated(item, changed->relid);
 	if (rp_pass_relid(item->table) != changed->relid)
 		return rp_pass_relid(item->table) != changed->schema_log ||
-			   (changed->only_inserted && rp_logged_command_spares_rows(item));
+			   rp_logged_command_spares_rows(item);
 	/* without old values, it was written while the table had a key */
 	return (item->tag == P2P_TAG_INSERT || (item->old_values != NULL && !changed->only_inserted)) &&
 		   values_visit(changed, item, item->old_values) &&

@@ -158,7 +158,7 @@ rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, const 
 {
 	Filling filling = {join, copy, rel, key};
 
-	if (!rp_attempt_on_rows(filling_run, &filling))
+	if (!rp_attempt_once(filling_run, &filling))
 	{
 		rp_join_answer_skip(join);
 		return -1;
