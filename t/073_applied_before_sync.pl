@@ -156,7 +156,7 @@ write_on('b');	# makes the WAL durable
 $g->node('a')->stop('immediate');
 my $offset = crash($gossip);
 disarm();
-is($g->sql('b', "SELECT max(id) FROM once WHERE by = 'a'"), $seen, 'after the loss it is there still');
+is($g->sql('b', "SELECT count(*) FROM once WHERE id = $seen"), 1, 'after the loss it is there still');
 ok($g->eventually('b', "SELECT stored_seq >= $seq FROM replp2p.stat_log WHERE origin = 'a'"), 'and in the log again');
 $b->wait_for_log(qr/restored \d+ batch(es)? from the WAL/, $offset);
 $g->node('c')->start;
