@@ -6,8 +6,8 @@
  * the versions that it indexes. Both must get the same result, so both call this function.
  *
  * Deltas are computed as numeric, so that intermediate results cannot overflow. A delta is a
- *varlena that holds the new value and, for an update, the old one. Their difference can be
- *thousands of times longer, or overflow, and a pass over a log must not fail.
+ * varlena that holds the new value and, for an update, the old one. Their difference can be
+ * thousands of times longer, or overflow, and a pass over a log must not fail.
  *
  * An update has old values because set_column_merge() sets REPLICA IDENTITY FULL for the table.
  */

@@ -44,7 +44,7 @@ fields_split(char *string, int n)
 
 	for (int i = 1; i <= n; i++)
 		TupleDescInitEntry(desc, (AttrNumber) i, NULL, TEXTOID, -1, 0);
-	record = DatumGetHeapTupleHeader(
+	record = (HeapTupleHeader) DatumGetPointer(
 		OidInputFunctionCall(F_RECORD_IN, string, RECORDOID, rp_tupdesc_finish(desc)->tdtypmod));
 	for (int i = 0; i < n; i++)
 	{

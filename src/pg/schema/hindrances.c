@@ -7,10 +7,10 @@
  * and rows wait for it. So the temporary objects must go, as queries must on a hot standby.
  *
  * The locks of the failed attempt show which objects the command has worked on. Only REASSIGN
- * OWNED needs more. The next attempt first drops the temporary objects that depend on these.
- * That includes objects that a crash has left behind without a session. There can be more of them
- * than the lock table has room for, so only some stay locked. They can depend on each other in a
- * chain or cycle that is too long for the server's recursion, so they are dropped one by one.
+ * OWNED and ALTER DOMAIN need more. The next attempt first drops the temporary objects that depend
+ * on these. That includes objects that a crash has left behind without a session. There can be more
+ * of them than the lock table has room for, so only some stay locked. They can depend on each other
+ * in a chain or cycle that is too long for the server's recursion, so they are dropped one by one.
  *
  * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
  * terminated before the commit. Otherwise a statement for a temporary table could reach a
@@ -26,8 +26,12 @@
 #include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_type.h"
 #include "port/pg_bitutils.h"
+#include "storage/lmgr.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
@@ -187,6 +191,24 @@ reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 	}
 }
 
+/* Drop the temporary users of the domain in ALTER DOMAIN. It takes no lock that keeps new ones
+ * away. */
+static void
+domain_users_drop(Clearing *clearing, const RpSchemaLine *line)
+{
+	List *name = castNode(AlterDomainStmt, line->raw->stmt)->typeName;
+	RpOwner before;
+	int level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+	Oid domain = LookupTypeNameOid(NULL, makeTypeNameFromNameList(name), true);
+	const ObjectAddress *object = address_make(TypeRelationId, domain);
+
+	rp_circumstances_end(level, &before);
+	if (!OidIsValid(domain) || !is_in_reach(line, object))
+		return;
+	LockDatabaseObject(TypeRelationId, domain, 0, AccessExclusiveLock);
+	users_drop(clearing, object);
+}
+
 List *
 rp_hindrances_drop(const RpSchemaLine *line)
 {
@@ -200,6 +222,8 @@ rp_hindrances_drop(const RpSchemaLine *line)
 									sizeof(ObjectAddress), sizeof(ObjectAddress));
 	if (IsA(line->raw->stmt, ReassignOwnedStmt))
 		reassigned_drop(&clearing, line);
+	if (IsA(line->raw->stmt, AlterDomainStmt))
+		domain_users_drop(&clearing, line);
 	foreach(cell, failure->locks)
 	{
 		const LockInstanceData *lock = lfirst(cell);
@@ -233,6 +257,7 @@ is_hindered(const RpSchemaLine *line, const Failure *failure)
 	if (failure->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
 		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
 		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
+		failure->sqlerrcode == ERRCODE_STATEMENT_TOO_COMPLEX ||
 		(IsA(line->raw->stmt, ReassignOwnedStmt) &&
 		 failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return true;
