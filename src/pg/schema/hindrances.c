@@ -191,8 +191,7 @@ reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 	}
 }
 
-/* Drop the temporary users of the domain in ALTER DOMAIN. It takes no lock that keeps new ones
- * away. */
+/* Drop the temporary users of the domain in ALTER DOMAIN. Its own lock allows new ones. */
 static void
 domain_users_drop(Clearing *clearing, const RpSchemaLine *line)
 {

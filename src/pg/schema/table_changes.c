@@ -196,8 +196,8 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 		if (old[o].computed && !new[n].computed && note->made == NULL)
 			rp_rewrite_refuse_stored(new->relation, new[n].name);
 		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod ||
-			(new[n].file !=
-			 old[o].file &&rp_command_converts(note->command->statement, new[n].name)))
+			(old[o].file !=
+			 new[n].file &&rp_command_converts(note->command->statement, new[n].name)))
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
 						  rp_retype_text(note->command, &before, &old[o], &new[n].type), true);
 		if (!old[o].required && new[n].required)

@@ -109,8 +109,7 @@ void rp_join_ask(RpJoin *join, const P2pCopy *copy);
  * valid until the next call. Returns false at the end of the answer. ERROR if the donor fails.
  */
 bool rp_join_answer_next(RpJoin *join, const char **bytes, size_t *length);
-/* Skip the rest of the answer after an ERROR. If the session has failed, so does the next request.
- */
+/* Skip the rest of the answer after an ERROR. In a failed session, the next request fails. */
 void rp_join_answer_skip(RpJoin *join);
 /*
  * Get one section of the donor's schema, P2P_COPY_PRE_DATA or P2P_COPY_POST_DATA. Returns the SQL

@@ -152,13 +152,21 @@ filling_run(void *arg)
 	filling->nkeys = rp_key_table_fill(filling->join, filling->copy, filling->rel, filling->key);
 }
 
+/* Return whether a key can have caused an ERROR. Otherwise another attempt may get all keys. */
+static bool
+is_of_key(int sqlerrcode)
+{
+	return rp_error_is_lasting(sqlerrcode) &&
+		   ERRCODE_TO_CATEGORY(sqlerrcode) != ERRCODE_CONNECTION_EXCEPTION;
+}
+
 /* The donor sends a row of NULLs if it does not know all keys. */
 int64
 rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key)
 {
 	Filling filling = {join, copy, rel, key};
 
-	if (!rp_attempt_once(filling_run, &filling))
+	if (rp_attempt_if(filling_run, &filling, is_of_key) != NULL)
 	{
 		rp_join_answer_skip(join);
 		return -1;
