@@ -34,7 +34,10 @@ sub init
 
 	my $template = "$templates/" . md5_hex("@{ $params{extra} || [] }") . '.' . $clusters++;
 	open(my $lock, '>', "$template.lock") or die "$template.lock: $!";
-	flock($lock, LOCK_EX) or die "$template.lock: $!";
+	until (flock($lock, LOCK_EX))
+	{
+		die "$template.lock: $!" unless $!{EINTR};	# a client of the test has ended
+	}
 	if (!-d $template)
 	{
 		$self->SUPER::init(%params);
