@@ -54,6 +54,13 @@ static bool sum_is_due(Oid relid, RpKeyHash hash);
 static bool note_deletes_row(const LocalNote *note);
 static void note_apply(const LocalNote *note);
 
+/* Return the hash under which a TRUNCATE of a table is noted. */
+static RpKeyHash
+truncate_hash(Oid relid)
+{
+	return (RpKeyHash) {relid, PG_UINT64_MAX};
+}
+
 static HTAB *
 notes_make(void)
 {
@@ -91,7 +98,7 @@ rp_displaced_visit(const RpPassItem *item)
 		for (int i = 0; i < item->ntables; i++)
 		{
 			Oid relid = rp_pass_relid(item->tables[i]);
-			RpKeyHash hash = {relid, PG_UINT64_MAX};
+			RpKeyHash hash = truncate_hash(relid);
 
 			if (!rp_displaced_in(relid))
 				continue;
@@ -173,7 +180,7 @@ note_deletes_row(const LocalNote *note)
 bool
 rp_displaced_is_superseded(Oid relid, const RpDisplacedRow *row)
 {
-	RpKeyHash names[] = {row->hash, {relid, PG_UINT64_MAX}};
+	RpKeyHash names[] = {row->hash, truncate_hash(relid)};
 
 	for (size_t i = 0; notes != NULL && i < lengthof(names); i++)
 	{
@@ -228,7 +235,7 @@ note_apply(const LocalNote *note)
 void
 rp_displaced_notes_apply_to(Oid relid, RpKeyHash hash)
 {
-	RpKeyHash names[] = {hash, {relid, PG_UINT64_MAX}};
+	RpKeyHash names[] = {hash, truncate_hash(relid)};
 
 	for (size_t i = 0; notes != NULL && i < lengthof(names); i++)
 	{

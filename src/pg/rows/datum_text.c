@@ -55,8 +55,9 @@ is_long_element(Oid element)
 		   (char) GetSysCacheOid1(TYPEOID, Anum_pg_type_typdelim, ObjectIdGetDatum(element)) == ',';
 }
 
-bool
-rp_type_is_taken_apart(Oid type)
+/* Return whether the output function of a type must not be called directly. */
+static bool
+is_taken_apart(Oid type)
 {
 	for (;;)
 	{
@@ -83,7 +84,7 @@ any_text(Oid type, Datum value, size_t *budget)
 	type = getBaseType(type);
 	if (type == TSQUERYOID)
 		return rp_tsquery_text(value);
-	if (!rp_type_is_taken_apart(type))
+	if (!is_taken_apart(type))
 	{
 		getTypeOutputInfo(type, &output, &is_varlena);
 		return OidOutputFunctionCall(output, value);

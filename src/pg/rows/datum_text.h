@@ -9,8 +9,6 @@
 
 #include "fmgr.h"
 
-/* Return whether the output function of a type must not be called directly. */
-bool rp_type_is_taken_apart(Oid type);
 /*
  * Return a text from which the input function of `type` reads this value, which is not NULL. It is
  * allocated in CurrentMemoryContext. ERROR (program_limit_exceeded) if it is too large.
