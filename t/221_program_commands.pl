@@ -77,7 +77,6 @@ program_like(on('a', 'health'), 3, qr/Start the server/, 'health is UNKNOWN ther
 program_like(on('b', 'remove', '--name', 'a', \"n\n"), 2, qr/Evict it\?/, 'remove asks before it evicts');
 is(json('b', 'remove', '--name', 'a', \"y\n")->{state}, 'evicted', 'and then does');
 $g->node('a')->start;
-$g->eventually('a', 'SELECT status FROM replp2p.local_node', 'evicted') or die 'a does not learn of its eviction';
 program_like(on('a', 'rejoin', '--via', $g->node('b')->connstr('postgres')), 0, qr/node "a" is active/, 'an evicted node comes back with --via');
 is($g->sql('b', q{SELECT count(*) FROM replp2p.stat_members WHERE state NOT IN ('left', 'evicted')}), 2, 'the group has it');
 done_testing();

@@ -58,6 +58,7 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/catalog.h"
+#include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "transfer/serve.h"
@@ -299,6 +300,7 @@ gossip_prepare(Gossip *gossip)
 	gossip->me = palloc0(sizeof(RpIdentity));
 	before_shmem_exit(gossip_wipe_identity, PointerGetDatum(gossip->me));
 	rp_identity_read(MyDatabaseId, gossip->me);
+	RP_CRASH_POINT("gossip_before_incarnation");
 	if (rp_clones_begin(gossip->node))
 		rp_own_address_check(gossip->node);
 	LWLockAcquire(&gossip->node->lock, LW_SHARED);

@@ -23,6 +23,7 @@
 #include "node/names.h"
 #include "rejoin/ask.h"
 #include "support/catalog.h"
+#include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -60,6 +61,7 @@ typedef struct Member
 
 struct RpAsking
 {
+	RpNode *node;
 	RpIdentity me;
 	P2pRejoin request;
 	int n;
@@ -100,12 +102,10 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 	RpCatalog catalog;
 
 	rp_crypto_required();
+	asking->node = node;
 	rp_key_copy_read(&asking->me);
 	asking->request.claimant = (uint64) PgStartTime ^ (uint64) PostmasterPid << 32;
 	asking->request.is_automatic = is_automatic;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	asking->request.incarnation = node->members[RP_SELF].incarnation.id;
-	LWLockRelease(&node->lock);
 	rp_catalog_open(&catalog);
 	asking->n =
 		(int) rp_catalog_run("SELECT *, EXISTS (SELECT FROM replp2p.local_node, replp2p.former_node"
@@ -154,6 +154,10 @@ member_ask(RpAsking *asking, Member *member, bool only_asks)
 	if (session == NULL)
 		return;
 	asking->request.only_asks = only_asks;
+	/* after a start, the gossip worker can create the incarnation between two requests */
+	LWLockAcquire(&asking->node->lock, LW_SHARED);
+	asking->request.incarnation = asking->node->members[RP_SELF].incarnation.id;
+	LWLockRelease(&asking->node->lock);
 	p2p_writer_init(&w, request, sizeof(request));
 	p2p_put_rejoin(&w, &asking->request);
 	if (rp_peer_session_call(session, request, w.length,
@@ -203,6 +207,7 @@ rp_asking_restored(RpAsking *asking)
 		if (asking->members[i].answer == P2P_ERROR_RESTORED)
 			return asking->members[i].name;
 	}
+	RP_CRASH_POINT("rejoin_has_asked");
 	return NULL;
 }
 
@@ -215,6 +220,12 @@ rp_asking_sound(const RpAsking *asking)
 			return asking->members[i].name;
 	}
 	return NULL;
+}
+
+bool
+rp_asking_is_evicted(const RpAsking *asking)
+{
+	return answers_count(asking, P2P_ERROR_EVICTED) > 0;
 }
 
 bool
@@ -295,7 +306,7 @@ answers_report(const RpAsking *asking)
 	if (is_vetoed(asking))
 	{
 		code = RP_PLACE_IS_TAKEN;
-		hint = answers_count(asking, P2P_ERROR_EVICTED) > 0
+		hint = rp_asking_is_evicted(asking)
 				   ? "Call replp2p.create_invite() on a member, and give the invite to "
 					 "replp2p.rejoin()."
 				   : RP_CLONE_HINT;
@@ -344,8 +355,7 @@ rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE])
 		if (answers_count(asking, SILENT) == asking->n)
 			patience_us = REACH_US;
 		if (asking->request.is_automatic || answers_count(asking, P2P_ERROR_LOST) == asking->n ||
-			answers_count(asking, P2P_ERROR_EVICTED) > 0 ||
-			rp_monotonic_us() >= began_us + patience_us)
+			rp_asking_is_evicted(asking) || rp_monotonic_us() >= began_us + patience_us)
 			answers_report(asking);
 		rp_pause(ASK_MS, RP_WAIT_RETRY);
 	}

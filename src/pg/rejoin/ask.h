@@ -39,6 +39,9 @@ const char *rp_invite_file(void);
 /* After rp_asking_restored(): return the name of a member that runs with its state, or NULL. */
 const char *rp_asking_sound(const RpAsking *asking);
 
+/* After rp_asking_restored(): return whether a member says that this node was evicted. */
+bool rp_asking_is_evicted(const RpAsking *asking);
+
 /* After rp_asking_restored(), return whether an earlier rejoin() waits for a sponsor that is
  * silent. */
 bool rp_asking_sponsor_is_silent(const RpAsking *asking);

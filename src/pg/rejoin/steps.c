@@ -46,11 +46,13 @@
 #include "rejoin/steps.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
+#include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/small_file.h"
 #include "support/wait.h"
 
 #define SWEEP_PATIENCE_MS 120000
+#define EVICTION_PATIENCE_US (30 * USECS_PER_SEC)
 #define LOOK_MS 50
 
 /* What the worker needs to join again. */
@@ -171,6 +173,28 @@ asking_begin(const Rejoin *rejoin)
 	return asking;
 }
 
+/*
+ * Return whether a member has answered that this node was evicted. If so, wait until the gossip
+ * worker has got the signed proof.
+ */
+static bool
+eviction_await(RpNode *node, const RpAsking *asking)
+{
+	int64 until_us = rp_monotonic_us() + EVICTION_PATIENCE_US;
+
+	if (!rp_asking_is_evicted(asking))
+		return false;
+	while (!has_lost_state(node))
+	{
+		if (rp_monotonic_us() >= until_us)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("a member says that this node was evicted, but no proof has arrived"),
+					errhint("See replp2p.health(). Then call replp2p.rejoin() again."));
+		rp_pause(LOOK_MS, RP_WAIT_RETRY);
+	}
+	return true;
+}
+
 /* ERROR unless the node has lost its state or its sponsor, or its group was restored without it. */
 static void
 need_required(const Rejoin *rejoin)
@@ -188,7 +212,8 @@ need_required(const Rejoin *rejoin)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node cannot join again while the group needs its vote"),
 				errhint("Start the other members, or repair the connections."));
-	if (!is_lost && restored == NULL && !rp_asking_sponsor_is_silent(asking))
+	if (!is_lost && restored == NULL && !rp_asking_sponsor_is_silent(asking) &&
+		!eviction_await(rejoin->node, asking))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("there is nothing to do: this node has not lost its state"),
 				errhint("See replp2p.health(). To make the rows of a table equal, call "
