@@ -4,14 +4,19 @@ use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], schema => 'CREATE DOMAIN d AS int; CREATE TABLE t (id d PRIMARY KEY)');
-my $create = 'CREATE TEMP TABLE x AS SELECT 1::d';
-my $client = $g->client('b', '', 'psql', '-XAtq', '-c', $create,
-	'-c', "DO 'BEGIN LOOP DROP TABLE x; $create; COMMIT; PERFORM pg_sleep(0.02); END LOOP; END'");
+my $g = Replp2p->group([qw(a b)], schema => 'CREATE DOMAIN d AS int; CREATE DOMAIN e AS d; CREATE TABLE t (id d PRIMARY KEY)');
+my $n = 0;
 
-$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'no loop';
-$g->sql('a', 'ALTER DOMAIN d ADD CHECK (VALUE > 0); INSERT INTO t VALUES (1)');
-ok($g->eventually('b', 'TABLE t', 1), 'later rows arrive');
-$g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ '^DO '});
-$g->succeeded($client);
+foreach my $type ('d', 'd[]', 'e')
+{
+	my $create = "CREATE TEMP TABLE y AS SELECT NULL::$type; DROP TABLE IF EXISTS x; ALTER TABLE y RENAME TO x";
+	my @clients = map { $g->client('b', '', 'psql', '-XAtq', '-c', $create,
+		'-c', "DO 'BEGIN LOOP $create; PERFORM pg_sleep(0.05); COMMIT; END LOOP; END'") } 1 .. 3;
+
+	$g->eventually('b', q{SELECT count(*) = 3 FROM pg_stat_activity WHERE query ~ '^DO '}) or die 'no loop';
+	$g->sql('a', 'ALTER DOMAIN d ADD CHECK (VALUE > 0); INSERT INTO t VALUES (' . ++$n . ')');
+	ok($g->eventually('b', 'SELECT count(*) FROM t', $n), "later rows arrive beside a column of type $type");
+	$g->sql('b', q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE query ~ '^DO '});
+	$g->succeeded(@clients);
+}
 done_testing();

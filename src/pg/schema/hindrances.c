@@ -191,7 +191,7 @@ reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 	}
 }
 
-/* Drop the temporary users of the domain in ALTER DOMAIN. Its own lock allows new ones. */
+/* Drop the temporary users of the domain in ALTER DOMAIN. Its locks do not show the domain. */
 static void
 domain_users_drop(Clearing *clearing, const RpSchemaLine *line)
 {
@@ -202,10 +202,8 @@ domain_users_drop(Clearing *clearing, const RpSchemaLine *line)
 	const ObjectAddress *object = address_make(TypeRelationId, domain);
 
 	rp_circumstances_end(level, &before);
-	if (!OidIsValid(domain) || !is_in_reach(line, object))
-		return;
-	LockDatabaseObject(TypeRelationId, domain, 0, AccessExclusiveLock);
-	users_drop(clearing, object);
+	if (OidIsValid(domain) && is_in_reach(line, object))
+		users_drop(clearing, object);
 }
 
 List *
@@ -332,6 +330,9 @@ visit_begin(Clearing *clearing, const ObjectAddress *object)
 	kind = rp_temporary_root(object, &root, &schema);
 	if (kind != RP_NOT_TEMPORARY && !may_drop(schema))
 		return;
+	/* a new column locks only its own type, and not the domain or table from which that derives */
+	if (kind == RP_NOT_TEMPORARY && object->classId == TypeRelationId)
+		LockDatabaseObject(TypeRelationId, object->objectId, 0, AccessExclusiveLock);
 	visit = palloc0_object(Visit);
 	visit->object = *object;
 	visit->root = root;
