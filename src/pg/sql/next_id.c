@@ -70,34 +70,47 @@ last_id_raise(RpNode *node, uint64 ms)
 		continue;
 }
 
+/* Store a limit beyond a time, in milliseconds. After a start, ids continue from the old limit. */
+static void
+limit_store(RpNode *node, Oid sequence, uint64 ms)
+{
+	uint64 limit;
+
+	rp_catalog_run("SELECT last_value FROM replp2p.id_limit", SPI_OK_SELECT, NULL, 0);
+	limit = (uint64) DatumGetInt64(rp_column(0, 1));
+	if (pg_atomic_read_u64(&node->last_id->limit_ms) == 0)
+		last_id_raise(node, limit);
+	limit = Max(ms, limit) + LIMIT_MS;
+	(void) OidFunctionCall2(F_SETVAL_REGCLASS_INT8, ObjectIdGetDatum(sequence),
+							Int64GetDatum((int64) limit));
+	XLogFlush(XactLastRecEnd);
+	Assert(limit > pg_atomic_read_u64(&node->last_id->limit_ms));
+	pg_atomic_write_u64(&node->last_id->limit_ms, limit);
+}
+
 /*
- * Raise the limit beyond a time, in milliseconds. After a start, ids continue from the old limit.
- * The lock is released at once, because the caller's transaction may be long.
+ * Raise the limit, unless another session has done so. The lock is released before the client gets
+ * any message or error, because the client need not read it.
  */
 static void
 limit_raise(RpNode *node, uint64 ms)
 {
 	Oid sequence = rp_catalog_table("id_limit");
 	RpCatalog catalog;
-	uint64 limit;
 
+	rp_catalog_open(&catalog);
 	LockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
-	if (pg_atomic_read_u64(&node->last_id->limit_ms) <= ms)
+	PG_TRY();
 	{
-		rp_catalog_open(&catalog);
-		rp_catalog_run("SELECT last_value FROM replp2p.id_limit", SPI_OK_SELECT, NULL, 0);
-		limit = (uint64) DatumGetInt64(rp_column(0, 1));
-		if (pg_atomic_read_u64(&node->last_id->limit_ms) == 0)
-			last_id_raise(node, limit);
-		limit = Max(ms, limit) + LIMIT_MS;
-		(void) OidFunctionCall2(F_SETVAL_REGCLASS_INT8, ObjectIdGetDatum(sequence),
-								Int64GetDatum((int64) limit));
-		rp_catalog_close(&catalog);
-		XLogFlush(XactLastRecEnd);
-		Assert(limit > pg_atomic_read_u64(&node->last_id->limit_ms));
-		pg_atomic_write_u64(&node->last_id->limit_ms, limit);
+		if (pg_atomic_read_u64(&node->last_id->limit_ms) <= ms)
+			limit_store(node, sequence, ms);
 	}
-	UnlockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
+	PG_FINALLY();
+	{
+		UnlockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
+	}
+	PG_END_TRY();
+	rp_catalog_close(&catalog);
 }
 
 /* SQL: next_id() -> bigint. */

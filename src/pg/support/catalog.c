@@ -36,6 +36,7 @@
 #include "commands/extension.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
@@ -63,6 +64,9 @@ void
 rp_catalog_open(RpCatalog *catalog)
 {
 	rp_owner_leave_for_catalog(&catalog->before);
+	/* a client must not see the plans with our parameters, or stop us by not reading them */
+	if (client_min_messages < NOTICE)
+		rp_setting_lend("client_min_messages", "notice");
 	/* SPI needs a snapshot; workers, and procedures that have released theirs, have none */
 	catalog->pushed_snapshot = !ActiveSnapshotSet();
 	if (catalog->pushed_snapshot)
