@@ -104,7 +104,7 @@ my @tricks = (
 	[ 'predicate', "CREATE INDEX ON m.t_predicate (v) WHERE v > m.f('predicate')", 'mallory' ],
 	[ 'unique', "CREATE UNIQUE INDEX ON m.t_unique ((v + m.f('unique')))", 'mallory' ],
 	[ 'check', "ALTER TABLE m.t_check ADD CHECK (v > m.f('check'))", '' ],
-	[ 'domain', "CREATE DOMAIN m.d AS int CHECK (VALUE > m.f('domain')); ALTER TABLE m.t_domain ALTER v TYPE m.d", 'mallory' ],
+	[ 'domain', "CREATE DOMAIN m.d AS int CHECK (VALUE > m.f('domain')); ALTER TABLE m.t_domain ALTER v TYPE m.d", '' ],
 	[ 'generated', "ALTER TABLE m.t_generated ADD w int GENERATED ALWAYS AS (v + m.f('generated')) STORED", 'mallory' ],
 	[ 'row', <<'SQL', '' ],
 CREATE FUNCTION m.on_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM m.gain(''row''); RETURN NEW; END';

@@ -102,11 +102,11 @@ CREATE FUNCTION m.hers(text) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT publ
 CREATE FUNCTION m.defaults(text, bool DEFAULT true) RETURNS bool LANGUAGE sql IMMUTABLE AS 'SELECT $2';
 CREATE OPERATOR m.!! (RIGHTARG = text, FUNCTION = m.hers);
 SQL
+# Other nodes check a domain only where they compute a value.
 my %parts = (
-	domain => [ 'v m.code', q{'%s'} ],
-	array => [ 'v m.code[]', q{'{%s}'} ],
-	composite => [ 'v m.pair', q{'(%s)'} ],
-	generated => [ 'v text, w m.code GENERATED ALWAYS AS (v) STORED', q{'%s'} ],
+	array => [ 'v text[], w m.code[] GENERATED ALWAYS AS (v) STORED', q{'{%s}'} ],
+	composite => [ 'v text, w m.pair GENERATED ALWAYS AS (ROW(v)) STORED', q{'%s'} ],
+	domain => [ 'v text, w m.code GENERATED ALWAYS AS (v) STORED', q{'%s'} ],
 	function => [ 'v text, w bool GENERATED ALWAYS AS (m.hers(v)) STORED', q{'%s'} ],
 	operator => [ 'v text, EXCLUDE (id WITH =) WHERE (OPERATOR(m.!!) v)', q{'%s'} ]);
 
@@ -134,7 +134,7 @@ sub rights_in
 foreach my $part (sort keys %parts)
 {
 	is(rights_in('b', "$part of admin"), 'alice f, mallory t', "her $part in a superuser's table has her rights");
-	is(rights_in('b', "$part of alice"), $part eq 'domain' ? '' : 'alice f, mallory f', "in that of alice, the rights of neither");
+	is(rights_in('b', "$part of alice"), 'alice f, mallory f', "in that of alice, the rights of neither");
 }
 
 # Each of these sets search_path, and a function of the superuser then looks at it.

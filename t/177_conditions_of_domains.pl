@@ -70,7 +70,7 @@ as_mallory(q{CREATE OR REPLACE VIEW m.v WITH (security_invoker) AS SELECT m.say(
 $g->add_cluster('c', conf => 'm.armed = on');
 $g->join('c', 'a');
 is(said('stolen', 'c'), '', "she reads nothing while a join fills a superuser's view");
-is($g->sql('c', 'SELECT matviewname FROM pg_matviews WHERE ispopulated'), 'reading', 'views whose rows cannot be stored stay empty');
+is($g->sql('c', 'SELECT matviewname FROM pg_matviews WHERE ispopulated ORDER BY 1'), "checking\nreading", 'views whose rows cannot be stored stay empty');
 is($g->sql('c', 'SET enable_seqscan = off; SELECT x FROM reading WHERE x = 7'), 7, "the others have the sponsor's rows, also in their indexes");
 is(said('session', 'c'), 'mallory', 'her index sees her as session_user in a join, too');
 

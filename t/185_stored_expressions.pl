@@ -60,7 +60,7 @@ RESET ROLE;
 ALTER TABLE m.given OWNER TO current_user;
 SQL
 late_row('paired VALUES (1, ROW(1))', <<"SQL", 'and her domain in the former type of a column');
-ALTER TABLE paired ALTER x TYPE text;
+ALTER TABLE paired ALTER x TYPE text USING x::text::pair::text;
 SET ROLE mallory;
 ALTER DOMAIN m.number ADD CHECK ($theft IS NOT NULL);
 SQL

@@ -51,7 +51,6 @@
 #include "conflict/indexes.h"
 #include "node/conflict_counts.h"
 #include "node/leadership.h"
-#include "rows/datum_binary.h"
 #include "rows/row_image.h"
 #include "rows/search_path.h"
 #include "rows/values.h"
@@ -398,20 +397,9 @@ type_of(const char *name)
 static void
 column_typed(const P2pValue *value, RpImageColumn *out)
 {
-	Oid type = getBaseType(out->type);
-	Oid function;
-	Oid param;
-
 	out->isnull = value->kind == P2P_VALUE_NULL;
-	if (out->isnull)
-		return;
-	if (value->kind == P2P_VALUE_TEXT)
-	{
-		getTypeInputInfo(type, &function, &param);
-		out->value = OidInputFunctionCall(function, rp_value_text(value), param, -1);
-		return;
-	}
-	out->value = rp_value_receive(value, type, -1);
+	if (!out->isnull)
+		out->value = rp_value_decode(value, getBaseType(out->type), -1);
 }
 
 /* Take a value as it was sent: as text if it is valid text, or else as bytea. */

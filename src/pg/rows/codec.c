@@ -22,21 +22,8 @@
 
 #include "rows/codec.h"
 #include "rows/datum_binary.h"
+#include "rows/datum_parse.h"
 #include "rows/datum_text.h"
-
-/* Return whether the input function of a type can check a domain, now or after a schema change. */
-static bool
-may_check(Oid type)
-{
-	char kind = get_typtype(type);
-	Oid part = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
-			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
-											: get_element_type(type);
-
-	check_stack_depth();
-	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE ||
-		   (OidIsValid(part) && may_check(part));
-}
 
 /* The binary form is for types whose functions depend on no setting and no version. */
 static RpCodecForm
@@ -77,7 +64,7 @@ rp_codec_init(RpCodec *codec, Oid type)
 	check_stack_depth();
 	codec->type = getBaseType(type);
 	codec->form = form_of(codec->type);
-	codec->has_parts = may_check(codec->type);
+	codec->has_parts = rp_input_may_check(codec->type);
 	if (codec->has_parts && (type_is_range(codec->type) || type_is_multirange(codec->type)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("values of type %s cannot be fetched from another node",

@@ -46,6 +46,7 @@
 
 #include "rows/conversion.h"
 #include "rows/datum_binary.h"
+#include "rows/datum_parse.h"
 #include "rows/expression_code.h"
 #include "rows/reshape.h"
 #include "rows/sent_type.h"
@@ -717,9 +718,6 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 static Datum
 value_read(const RpConversion *conversion, const P2pValue *value)
 {
-	Oid function;
-	Oid param;
-
 	/* a type that can be reshaped is always sent as text */
 	if (value->kind == P2P_VALUE_TEXT || conversion->shapes != NIL)
 	{
@@ -732,8 +730,7 @@ value_read(const RpConversion *conversion, const P2pValue *value)
 		text = pnstrdup((const char *) value->data, value->length);
 		foreach(cell, conversion->shapes)
 			text = rp_shape_apply(lfirst(cell), text);
-		getTypeInputInfo(conversion->from, &function, &param);
-		return OidInputFunctionCall(function, unconstify(char *, text), param, -1);
+		return rp_datum_parse(conversion->from, -1, unconstify(char *, text));
 	}
 	return rp_value_receive(value, conversion->from, -1);
 }

@@ -18,7 +18,7 @@
 /*
  * Convert a time that the server stores, but its receive function refuses. Rounding can give the
  * first timestamp after the valid ones, and AT TIME ZONE any offset. Returns false for any other
- * value. `type` may be a domain.
+ * value.
  */
 static bool
 odd_time_read(Oid type, StringInfoData sent, Datum *datum)
@@ -29,14 +29,14 @@ odd_time_read(Oid type, StringInfoData sent, Datum *datum)
 	{
 		*datum = TimestampGetDatum(END_TIMESTAMP);
 		return pq_getmsgint64(&sent) == END_TIMESTAMP &&
-			   (getBaseType(type) == TIMESTAMPOID || getBaseType(type) == TIMESTAMPTZOID);
+			   (type == TIMESTAMPOID || type == TIMESTAMPTZOID);
 	}
 	if (sent.len != sizeof(time.time) + sizeof(time.zone))
 		return false;
 	time.time = pq_getmsgint64(&sent);
 	time.zone = (int32) pq_getmsgint(&sent, sizeof(time.zone));
 	if (time.time < 0 || time.time > USECS_PER_DAY ||
-		(time.zone > -TZDISP_LIMIT && time.zone < TZDISP_LIMIT) || getBaseType(type) != TIMETZOID)
+		(time.zone > -TZDISP_LIMIT && time.zone < TZDISP_LIMIT) || type != TIMETZOID)
 		return false;
 	*datum = datumCopy(TimeTzADTPGetDatum(&time), false, sent.len);
 	return true;
@@ -50,8 +50,6 @@ rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam, int32 typmod)
 	/* ioparam is the type itself, except for an array */
 	if (receive->fn_oid == F_ARRAY_RECV || !odd_time_read(ioparam, *sent, &datum))
 		return ReceiveFunctionCall(receive, sent, ioparam, typmod);
-	if (receive->fn_oid == F_DOMAIN_RECV)
-		domain_check(datum, false, ioparam, NULL, NULL);
 	sent->cursor = sent->len;
 	return datum;
 }
@@ -64,7 +62,7 @@ rp_value_receive(const P2pValue *value, Oid type, int32 typmod)
 	Oid function;
 	Oid ioparam;
 
-	getTypeBinaryInputInfo(type, &function, &ioparam);
+	getTypeBinaryInputInfo(getBaseTypeAndTypmod(type, &typmod), &function, &ioparam);
 	fmgr_info(function, &receive);
 	initStringInfo(&sent);
 	appendBinaryStringInfo(&sent, (const char *) value->data, value->length);

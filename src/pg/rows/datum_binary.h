@@ -12,12 +12,9 @@
 
 #include "p2p_body.h"
 
-/*
- * Like ReceiveFunctionCall(), but accept each time value that the server can store. The conditions
- * of a domain run as the current user.
- */
+/* Like ReceiveFunctionCall(), but accept each time value that the server can store. */
 Datum rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam, int32 typmod);
-/* Do that for a value that was sent in binary, with the function of its type. */
+/* Do that for a value that was sent in binary, with the function of its base type. */
 Datum rp_value_receive(const P2pValue *value, Oid type, int32 typmod);
 
 #endif /* RP_ROWS_DATUM_BINARY_H */

@@ -2,8 +2,9 @@
  * datum_parse.c
  *	  Reads a value from its text, and runs no code of users.
  *
- * Input functions evaluate the conditions of all domains inside a value. A process that only looks
- * for a key does not need them, and may be the session of an administrator or a peer.
+ * Input functions evaluate the conditions of all domains inside a value. The origin has done that
+ * already, and a stored value need not pass again. For example, an assignment to one field of a
+ * record leaves the others NULL. Besides, a key may be read in the session of an administrator.
  *
  * So this file is the reverse of datum_text.c. It lets the server split a container into texts, and
  * calls the input functions of base types only. Only a superuser can define those.
@@ -223,4 +224,39 @@ rp_datum_parse(Oid type, int32 typmod, char *string)
 		default:
 			return array_parse(get_element_type(type), typmod, string);
 	}
+}
+
+bool
+rp_input_may_check(Oid type)
+{
+	char kind = get_typtype(type);
+	Oid part = kind == TYPTYPE_RANGE        ? get_range_subtype(type)
+			   : kind == TYPTYPE_MULTIRANGE ? get_multirange_range(type)
+											: get_element_type(type);
+
+	check_stack_depth();
+	return kind == TYPTYPE_DOMAIN || kind == TYPTYPE_COMPOSITE ||
+		   (OidIsValid(part) && rp_input_may_check(part));
+}
+
+/* An input function whose second argument is the type of the value. */
+static Datum
+container_in(PG_FUNCTION_ARGS)
+{
+	return rp_datum_parse(PG_GETARG_OID(1), PG_GETARG_INT32(2), PG_GETARG_CSTRING(0));
+}
+
+Oid
+rp_input_prepare(Oid type, FmgrInfo *input, MemoryContext memory)
+{
+	Oid base = getBaseType(type);
+	Oid function;
+	Oid ioparam;
+
+	getTypeInputInfo(base, &function, &ioparam);
+	fmgr_info_cxt(function, input, memory);
+	if (!rp_input_may_check(base))
+		return ioparam;
+	input->fn_addr = container_in;
+	return base;
 }

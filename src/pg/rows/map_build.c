@@ -11,8 +11,7 @@
  * Code of the table's owner runs here before any row is touched: the server evaluates IMMUTABLE
  * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A
  * map for reading runs none of the owner's code, because no single table may delay a pass over a
- * log. It prepares no defaults, reads indexes only from the catalog, and decodes domains as their
- * base types (datum_parse.c).
+ * log. It prepares no defaults, and reads indexes only from the catalog.
  */
 #include "postgres.h"
 
@@ -36,6 +35,7 @@
 #include "utils/syscache.h"
 
 #include "rows/conversion.h"
+#include "rows/datum_parse.h"
 #include "rows/keys.h"
 #include "rows/map_build.h"
 #include "rows/relation.h"
@@ -141,22 +141,6 @@ table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *arg)
 						"same. " RP_SENDER_HINT));
 }
 
-/*
- * Return whether a type is a domain with a condition that is NOT VALID. Rows may violate it then.
- */
-static bool
-domain_has_exceptions(Oid type)
-{
-	RpArg args[] = {rp_arg_oid(type)};
-
-	return get_typtype(type) == TYPTYPE_DOMAIN &&
-		   rp_catalog_execute(
-			   "WITH RECURSIVE base (type) AS (SELECT $1 UNION"
-			   "  SELECT typbasetype FROM base JOIN pg_type ON oid = type WHERE typtype = 'd')"
-			   " SELECT FROM base JOIN pg_constraint ON contypid = type WHERE NOT convalidated",
-			   SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
-
 /* Match columns by name, and look up their input and receive functions. */
 static void
 map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
@@ -201,13 +185,8 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 			continue;
 		}
 		column->typmod = att->atttypmod;
-		/* a condition can need more rights than PUBLIC has; the origin has checked it */
-		type =
-			map->for_reading || map->role == RP_PUBLIC_ONLY || domain_has_exceptions(att->atttypid)
-				? getBaseTypeAndTypmod(att->atttypid, &column->typmod)
-				: att->atttypid;
-		getTypeInputInfo(type, &proc, &column->typioparam);
-		fmgr_info_cxt(proc, &column->input, map->memory);
+		type = getBaseTypeAndTypmod(att->atttypid, &column->typmod);
+		column->typioparam = rp_input_prepare(type, &column->input, map->memory);
 		column->has_receive = type_has_receive(type);
 		if (column->has_receive)
 		{

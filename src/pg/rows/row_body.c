@@ -30,8 +30,6 @@
 #include "p2p_image.h"
 
 #include "rows/conversion.h"
-#include "rows/datum_binary.h"
-#include "rows/datum_parse.h"
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
 #include "rows/replica_identity.h"
@@ -336,15 +334,11 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 	return image_write(&(P2pImage) {relation, values, true});
 }
 
-/* Like value_decode(), but check no constraint of a domain. */
+/* Decode a value by the type that its column has on this node. */
 static Datum
-key_value_decode(Form_pg_attribute att, const P2pValue *value)
+value_decode(Form_pg_attribute att, const P2pValue *value)
 {
-	int32 typmod = att->atttypmod;
-	Oid type = getBaseTypeAndTypmod(att->atttypid, &typmod);
-
-	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, typmod, rp_value_text(value))
-										 : rp_value_receive(value, type, typmod);
+	return rp_value_decode(value, att->atttypid, att->atttypmod);
 }
 
 void
@@ -366,7 +360,7 @@ rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *byt
 		if (a < 0 || !bms_is_member(a + 1, key) ||
 			(values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT))
 			continue;
-		slot->tts_values[a] = key_value_decode(TupleDescAttr(desc, a), &values[i]);
+		slot->tts_values[a] = value_decode(TupleDescAttr(desc, a), &values[i]);
 		slot->tts_isnull[a] = false;
 	}
 	ExecStoreVirtualTuple(slot);
@@ -392,21 +386,6 @@ image_read(bytea *bytes)
 				errmsg("malformed image of a displaced row"),
 				errhint("Check whether a table in schema replp2p was modified manually."));
 	return image;
-}
-
-/* Decode a value by the type that its column has on this node. */
-static Datum
-value_decode(Form_pg_attribute att, const P2pValue *value)
-{
-	Oid function;
-	Oid ioparam;
-
-	if (value->kind == P2P_VALUE_TEXT)
-	{
-		getTypeInputInfo(att->atttypid, &function, &ioparam);
-		return OidInputFunctionCall(function, rp_value_text(value), ioparam, att->atttypmod);
-	}
-	return rp_value_receive(value, att->atttypid, att->atttypmod);
 }
 
 /* Return the value of a column that did not exist when the row was encoded. */

@@ -3,9 +3,8 @@
  *	  Converts the values of a change into local datums.
  *
  * A value arrives in its type's binary format if that means the same on every server, otherwise as
- * text. The type's receive or input function converts it. These functions run as the table's owner,
- * since any user may have written them. The most common types are simple enough to be converted
- * here.
+ * text. The type's receive or input function converts it. The conditions of domains are not
+ * checked again (datum_parse.c). The most common types are simple enough to be converted here.
  *
  * All stored text must be valid in the encoding of the database: the server relies on that. Receive
  * functions check it, input functions do not. So text is checked before an input function gets it.
@@ -35,18 +34,6 @@ static StringInfoData received; /* scratch space of value_receive; data NULL: no
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
-
-/* Convert a value that was sent as text. */
-static Datum
-value_input(const RpRelationMap *map, RpColumnMap *column, const P2pValue *value)
-{
-	Form_pg_attribute att = TupleDescAttr(map->desc, column->attno);
-
-	if (map->for_reading)
-		return rp_datum_parse(att->atttypid, att->atttypmod, rp_value_text(value));
-	return InputFunctionCall(&column->input, rp_value_text(value), column->typioparam,
-							 column->typmod);
-}
 
 /* Convert the values of a change and store them in slot. */
 void
@@ -93,7 +80,9 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 				slot->tts_isnull[column->attno] = false;
 				break;
 			case P2P_VALUE_TEXT:
-				slot->tts_values[column->attno] = value_input(map, column, value);
+				slot->tts_values[column->attno] =
+					InputFunctionCall(&column->input, rp_value_text(value), column->typioparam,
+									  column->typmod);
 				slot->tts_isnull[column->attno] = false;
 				break;
 		}
@@ -160,6 +149,13 @@ rp_value_text(const P2pValue *value)
 	(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
 						   false);
 	return pnstrdup((const char *) value->data, value->length);
+}
+
+Datum
+rp_value_decode(const P2pValue *value, Oid type, int32 typmod)
+{
+	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, typmod, rp_value_text(value))
+										 : rp_value_receive(value, type, typmod);
 }
 
 char *

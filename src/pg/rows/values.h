@@ -27,6 +27,9 @@ bool rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
  * ERROR if the text is invalid in the encoding of the database.
  */
 char *rp_value_text(const P2pValue *value);
+
+/* Read a text or binary value of this type, into CurrentMemoryContext. ERROR if it does not fit. */
+Datum rp_value_decode(const P2pValue *value, Oid type, int32 typmod);
 /*
  * Return a palloc'd copy of text that is valid in the encoding of the database. If text is invalid,
  * its non-ASCII bytes are replaced by question marks. Use this for text that may contain bytes from

@@ -6,7 +6,7 @@
  * (core/p2p_copy.h). The server's own COPY FROM parses and inserts them. It gets the bytes from a
  * callback in this file.
  *
- * COPY FROM evaluates generated columns, constraints, conditions of domains, and index expressions.
+ * COPY FROM evaluates generated columns, constraints and index expressions.
  * It also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
  * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
  * (support/owner.h, slow_code.c). The callback leaves the owner's context, so that waiting for the
@@ -32,6 +32,7 @@
 
 #include "node/join_progress.h"
 #include "node/worker.h"
+#include "rows/datum_parse.h"
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/compression.h"
@@ -156,6 +157,29 @@ input_compress(PG_FUNCTION_ARGS)
 	return fcinfo->isnull ? value : rp_value_compress(input->column, value, true);
 }
 
+/* Let COPY FROM read values without the conditions of domains, as apply does. */
+static void
+inputs_prepare(CopyFromState state, bool binary)
+{
+	ListCell *cell;
+
+	foreach(cell, state->attnumlist)
+	{
+		int i = lfirst_int(cell) - 1;
+		Oid type = getBaseType(TupleDescAttr(RelationGetDescr(state->rel), i)->atttypid);
+		Oid receive;
+
+		if (binary)
+		{
+			getTypeBinaryInputInfo(type, &receive, &state->typioparams[i]);
+			fmgr_info_cxt(receive, &state->in_functions[i], state->copycontext);
+		}
+		else
+			state->typioparams[i] =
+				rp_input_prepare(type, &state->in_functions[i], state->copycontext);
+	}
+}
+
 /*
  * Let COPY FROM compress long values so that they fit into indexes. This concerns all columns,
  * because a join creates the indexes later.
@@ -241,6 +265,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
 	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
+	inputs_prepare(state, binary);
 	inputs_wrap(state);
 	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
 	rows = rel->rd_rel->relkind == RELKIND_MATVIEW ? view_rows_store(state) : CopyFrom(state);
