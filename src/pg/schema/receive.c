@@ -52,6 +52,7 @@
 #include "schema/receive.h"
 #include "schema/relax.h"
 #include "schema/retired_roles.h"
+#include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/schema_renames.h"
 #include "schema/stale_names.h"
@@ -314,7 +315,7 @@ remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode)
 static void
 attempt_run(void *arg)
 {
-	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, NO_REMEDY);
+	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, ((Attempt *) arg)->remedy);
 }
 
 /* Return whether an error concerns a command, and not the worker that runs it. */
@@ -329,10 +330,11 @@ is_of_command(int sqlerrcode)
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
-	Attempt attempt = {txn, line, NO_REMEDY};
+	Failed *failed = failed_find(txn, line->number);
+	/* an unlogged table can need this remedy; the others are for replicated rows */
+	Attempt attempt = {txn, line, failed != NULL && failed->remedy == RELAX ? RELAX : NO_REMEDY};
 	int attempts = 0;
 	bool succeeded;
-	Failed *failed;
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
 	do
@@ -450,6 +452,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
+	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);
 	rp_overlap_revoke(txn, line, touched.targets);

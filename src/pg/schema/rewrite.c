@@ -12,7 +12,7 @@
  * the logs instead (translate.c). That is not possible where versions are kept in other ways: in
  * tables with conflict handlers, merges or displaced rows.
  *
- * Called by the event trigger function in guard/rewrite.c.
+ * Called by the event trigger function in guard/rewrite.c, and by receive.c.
  */
 #include "postgres.h"
 
@@ -21,9 +21,11 @@
 #include "rewrite/rewriteHandler.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 
 #include "rows/excluded.h"
 #include "rows/replicated.h"
+#include "rows/tables.h"
 #include "schema/rewrite.h"
 #include "schema/using.h"
 #include "support/catalog.h"
@@ -128,6 +130,23 @@ rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid)
 							"rename the other one. If you do not need the rows, run TRUNCATE on "
 							"all nodes first."));
 	}
+}
+
+void
+rp_rewrite_refuse_local_rows(Oid relid)
+{
+	if (get_rel_relkind(relid) != RELKIND_RELATION ||
+		get_rel_persistence(relid) != RELPERSISTENCE_PERMANENT)
+		return;
+	PushActiveSnapshot(GetLatestSnapshot());
+	if (rp_table_has_rows(relid))
+		ereport(
+			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("cannot replicate the rows that unlogged table \"%s\" has", get_rel_name(relid)),
+			errdetail("They exist on this node only."),
+			errhint("Save the rows that you need, and delete all rows of the table on this node. "
+					"The command is then run automatically."));
+	PopActiveSnapshot();
 }
 
 void

@@ -38,6 +38,12 @@ void rp_rewrite_refuse_write(Oid relid);
 void rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid);
 
 /*
+ * Call this after a command of another node for a relation that was unlogged. Raises an ERROR if
+ * the relation is a logged table now, and has rows. Does nothing for InvalidOid.
+ */
+void rp_rewrite_refuse_local_rows(Oid relid);
+
+/*
  * Refuse to replace the key of a replicated table, with an ERROR, if the table has a conflict
  * handler, a column merge or displaced rows. These refer to the table's rows by the key.
  */
