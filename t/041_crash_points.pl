@@ -33,9 +33,10 @@ foreach my $file (glob('src/pg/*.c src/pg/*/*.c src/core/*.c'))
 }
 cmp_ok(scalar keys %points, '>', 0, 'there are crash points in the sources');
 # reached in other situations: t/034_late_writes.pl, t/135_failure_detection.pl, t/143_replicas.pl, t/151_repair.pl, t/152_join_again.pl, t/153_rejoin_alone.pl, t/156_repair_not_started.pl,
-# t/214_no_founder_left.pl, t/241_leader_lost.pl, t/243_leader_void.pl, t/271_parallel_workers_end.pl
+# t/214_no_founder_left.pl, t/241_leader_lost.pl, t/243_leader_void.pl, t/271_parallel_workers_end.pl, t/313_rejoin_after_start.pl
 delete @points{qw(leave_before_row leave_after_row gossip_before_question copy_before_snapshot table_copied placement_drop repair_before_commit repair_before_adopt join_before_differences rejoin_has_left
-	release_before_clear release_after_clear leader_before_round rejoin_has_invite parallel_before_write parallel_written parallel_certified)};
+	release_before_clear release_after_clear leader_before_round rejoin_has_invite parallel_before_write parallel_written parallel_certified
+	gossip_before_incarnation rejoin_has_asked)};
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "restart_after_crash = on\n", schema => <<'SQL');
 CREATE TABLE once (id int);

@@ -22,8 +22,8 @@ CREATE TABLE t (id int PRIMARY KEY, v text);
 CREATE TABLE once (id int);
 CREATE TABLE hot (id int PRIMARY KEY, v text);
 CREATE TABLE emptied (id int PRIMARY KEY);
-CREATE DOMAIN small AS int;
-CREATE TABLE limited (id int PRIMARY KEY, n small);
+CREATE DOMAIN small AS int CONSTRAINT little CHECK (VALUE < 100);
+CREATE TABLE limited (id int PRIMARY KEY, n int);
 INSERT INTO hot VALUES (1, 'start'), (2, 'start');
 INSERT INTO emptied VALUES (1);
 SQL
@@ -245,14 +245,14 @@ go_on('a');
 complete('truncate');
 
 # an error is reported only when the whole transaction is here
-$g->ddl_alone('b', 'ALTER DOMAIN small ADD CONSTRAINT little CHECK (VALUE < 100)');
+$g->ddl_alone('b', 'CREATE INDEX only_small ON limited ((n::small))');
 arm('a');
 $g->sql('a', large('INSERT INTO limited VALUES (1, 1000)'));
 ok($g->wait_until(sub { -e marker('a') }), 'failure: the transfer stops in the midst');
 ended('failure', 'value for domain public.small violates check constraint "little"');
 go_on('a');
 ok($g->eventually('b', "SELECT count(*) = 1 AND min(error_message) ~ 'little' FROM replp2p.failed_changes"), 'it fails when it is here');
-$g->ddl_alone('b', 'ALTER DOMAIN small DROP CONSTRAINT little; SELECT replp2p.retry_failed(id) FROM replp2p.failed_changes');
+$g->ddl_alone('b', 'DROP INDEX only_small; SELECT replp2p.retry_failed(id) FROM replp2p.failed_changes');
 complete('failure');
 
 # the origin is killed in the middle

@@ -12,10 +12,10 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL');
-CREATE DOMAIN small AS int;
+CREATE DOMAIN small AS int CONSTRAINT small CHECK (VALUE < 10);
 CREATE TABLE t (id int PRIMARY KEY, v text, j jsonb);
 CREATE TABLE other (id int PRIMARY KEY, v text);
-CREATE TABLE measured (id int PRIMARY KEY, n small);
+CREATE TABLE measured (id int PRIMARY KEY, n int);
 CREATE TABLE parent (id int PRIMARY KEY);
 CREATE TABLE child (id int PRIMARY KEY, parent int CONSTRAINT child_parent REFERENCES parent);
 SQL
@@ -220,7 +220,7 @@ is($g->sql('c', 'SELECT count(*) FROM replp2p.failed_changes'), 0, 'and the line
 # A value that one node refuses, and that is skipped there
 #
 
-$g->ddl_alone('c', 'ALTER DOMAIN small ADD CONSTRAINT small CHECK (VALUE < 10)');
+$g->ddl_alone('c', 'CREATE INDEX only_small ON measured ((n::small))');
 $g->sql('a', <<'SQL');
 BEGIN;
 INSERT INTO measured VALUES (1, 1);
@@ -230,7 +230,7 @@ INSERT INTO measured VALUES (4, 40);
 COMMIT;
 SQL
 is(failed('c', 'operation, key, remote_row, sqlstate'), 'INSERT|{"id": 2}|{"n": 20, "id": 2}|23514',
-	'a value that the domain refuses here is shown all the same');
+	'a value that an index refuses here is shown all the same');
 my $first = failed('c', 'id');
 $g->ddl_alone('c', "CREATE ROLE clerk; GRANT EXECUTE ON FUNCTION replp2p.skip_failed(bigint) TO clerk");
 my (undef, undef, $error) = $g->node('c')->psql('postgres', "SET ROLE clerk; SELECT replp2p.skip_failed($first)");
@@ -259,7 +259,7 @@ is(counted('c', 'measured'), 'skipped 2', 'it is counted');
 is($g->sql('c', 'SELECT count(*) FROM replp2p.skipped_changes'), 0, 'nothing is left of the order to skip');
 
 # repaired by writing the skipped values
-$g->ddl_alone('c', 'ALTER DOMAIN small DROP CONSTRAINT small');
+$g->ddl_alone('c', 'DROP INDEX only_small');
 $g->sql('c', "SELECT replp2p.revert_conflict(id) FROM replp2p.conflicts WHERE conflict_type = 'skipped'");
 $g->sync;
 $g->same('measured', 'reverting the skip mends the node');
@@ -342,7 +342,7 @@ is($g->sql('b', "SELECT count(*) FROM replp2p.conflicts WHERE conflict_type = 's
 # The lag is the age of the oldest change that waits, however long nothing was written before.
 $g->sync;
 $g->sql('b', "SELECT replp2p.pause_apply('a')");
-my $before = $g->sql('a', 'SELECT clock_timestamp()');
+$before = $g->sql('a', 'SELECT clock_timestamp()');
 $g->sql('a', 'INSERT INTO parent VALUES (9001); INSERT INTO parent VALUES (9002)');
 ok($g->eventually('b', "SELECT lag_transactions = 2 FROM replp2p.stat_lag WHERE origin = 'a'"), 'two changes wait');
 # The lag is only an estimate until the changes are here, and includes the estimated offset of the clocks.

@@ -10,6 +10,7 @@ CREATE DOMAIN mine AS varchar(9) CHECK (VALUE = current_setting('port'));
 CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, list required[], pair pair, amounts amount[], port mine);
 CREATE TABLE plain (id int PRIMARY KEY, n required, port mine);
 CREATE DOMAIN price AS int; CREATE TABLE late (id int PRIMARY KEY, n price);
+CREATE TYPE word AS (s text); CREATE TYPE span AS RANGE (subtype = word); CREATE TABLE spans (id int PRIMARY KEY, v span_multirange);
 SQL
 
 # Show that a node has the rows of a.
@@ -33,6 +34,7 @@ $g->sql('b', 'INSERT INTO t (id, u, pair.x) VALUES (3, 1, 1)');
 $g->set('a', 'replp2p.unreachable_peers', undef);
 $g->sync;
 is($g->sql('b', 'SELECT count(*) FROM replp2p.displaced'), 1, 'such a row can be displaced');
+like(eval { $g->sql('a', q{ALTER DOMAIN mine ADD CHECK (VALUE <> '')}) } // $@, qr/has displaced rows/, 'then no new condition is valid');
 $g->sql('a', 'DELETE FROM t WHERE u = 1');
 ok($g->eventually('a', 'SELECT pair FROM t WHERE u = 1', '(1,)'), 'and come back');
 follows('b', 'on all nodes');
@@ -53,4 +55,7 @@ ok($g->eventually('b', q{SELECT error_message ~ 'violate the new constraint' FRO
 $g->sql('b', 'UPDATE late SET n = 1');
 $g->sync;
 is($g->sql('a', 'SELECT n FROM late'), 1, 'and its correction is enough for all nodes');
+
+$g->ddl_at_once(a => q{INSERT INTO spans VALUES (1, span_multirange(span(ROW('a)'), ROW('b\\'))))}, b => 'ALTER TYPE word ADD ATTRIBUTE n int');
+$g->same('spans', 'a multirange is read whose records have got another field');
 done_testing();

@@ -42,7 +42,6 @@
 
 PG_FUNCTION_INFO_V1(rp_refuse_rewrite);
 
-static bool has_pages(Oid relid);
 static bool keeps_versions(Oid relid);
 
 /* Event trigger on table_rewrite: refuse to rewrite a replicated table that has pages. */
@@ -60,7 +59,7 @@ rp_refuse_rewrite(PG_FUNCTION_ARGS)
 	relid = DatumGetObjectId(OidFunctionCall0(F_PG_EVENT_TRIGGER_TABLE_REWRITE_OID));
 	is_sent = rp_publish_current(&command) && IsA(command.statement, AlterTableStmt);
 	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED &&
-		!rp_table_is_excluded(relid) && rp_local_node_exists() && has_pages(relid))
+		!rp_table_is_excluded(relid) && rp_local_node_exists() && rp_table_has_pages(relid))
 		rp_rewrite_refuse_logged((const AlterTableStmt *) command.statement, relid);
 	if (is_sent && rp_local_node_exists() && rp_table_is_replicated(relid))
 		rp_rewrite_check(&command, relid, keeps_versions(relid));
@@ -101,16 +100,5 @@ keeps_versions(Oid relid)
 
 	/* shared memory does not know the node before the launcher has run */
 	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) && rp_local_node_exists() &&
-		   rp_table_is_replicated(relid) && (has_pages(relid) || rp_is_shell(relid));
-}
-
-/* Does the table have any pages? The command holds a lock on it. */
-static bool
-has_pages(Oid relid)
-{
-	Relation relation = table_open(relid, AccessShareLock);
-	bool any = RelationGetNumberOfBlocks(relation) > 0;
-
-	table_close(relation, AccessShareLock);
-	return any;
+		   rp_table_is_replicated(relid) && (rp_table_has_pages(relid) || rp_is_shell(relid));
 }

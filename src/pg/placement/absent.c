@@ -14,6 +14,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_type.h"
+#include "schema/domain_rows.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -33,21 +34,6 @@
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/pinned_name.h"
-
-/* Return the domain with this name, or InvalidOid. */
-static Oid
-domain_find(const TypeName *name)
-{
-	Type type = LookupTypeName(NULL, name, NULL, true);
-	Oid domain = InvalidOid;
-
-	if (type == NULL)
-		return InvalidOid;
-	if (((Form_pg_type) GETSTRUCT(type))->typtype == TYPTYPE_DOMAIN)
-		domain = typeTypeId(type);
-	ReleaseSysCache(type);
-	return domain;
-}
 
 /*
  * Return whether a new column has conditions that existing rows could violate, or is computed from
@@ -72,7 +58,7 @@ column_is_checked(const ColumnDef *column)
 			return true;
 	}
 	return (is_not_null && !has_default) ||
-		   (column->typeName != NULL && OidIsValid(domain_find(column->typeName)));
+		   (column->typeName != NULL && OidIsValid(rp_domain_find(column->typeName)));
 }
 
 /* Return whether a part of ALTER TABLE can fail because of existing rows. */
@@ -96,18 +82,6 @@ part_needs_rows(const AlterTableCmd *part)
 	}
 }
 
-/*
- * Return whether ALTER DOMAIN can fail because of existing rows: ADD CONSTRAINT, SET NOT NULL,
- * VALIDATE CONSTRAINT.
- */
-static bool
-domain_needs_rows(const AlterDomainStmt *alter)
-{
-	if (alter->subtype == 'C')
-		return !castNode(Constraint, alter->def)->skip_validation;
-	return alter->subtype == 'O' || alter->subtype == 'V';
-}
-
 /* Return whether a command is a schema change that can fail because of existing rows. */
 static bool
 command_needs_rows(Node *statement)
@@ -121,7 +95,7 @@ command_needs_rows(Node *statement)
 		return ((CreateStmt *) statement)->partbound != NULL &&
 			   !((CreateStmt *) statement)->partbound->is_default;
 	if (IsA(statement, AlterDomainStmt))
-		return domain_needs_rows((AlterDomainStmt *) statement);
+		return rp_domain_needs_rows((AlterDomainStmt *) statement);
 	if (!IsA(statement, AlterTableStmt) || ((AlterTableStmt *) statement)->objtype != OBJECT_TABLE)
 		return false;
 	foreach(cell, ((AlterTableStmt *) statement)->cmds)
@@ -130,28 +104,6 @@ command_needs_rows(Node *statement)
 			return true;
 	}
 	return false;
-}
-
-/* Return the tables that have a column of a domain, or of a domain that is based on it. */
-static List *
-domain_tables(Oid domain)
-{
-	MemoryContext memory = CurrentMemoryContext;
-	RpArg args[] = {rp_arg_oid(domain)};
-	RpCatalog catalog;
-	List *tables;
-
-	rp_catalog_open(&catalog);
-	tables = rp_column_oids(
-		rp_catalog_run("WITH RECURSIVE d AS (SELECT $1 AS type"
-					   "  UNION SELECT oid FROM pg_catalog.pg_type JOIN d ON typbasetype = type)"
-					   " SELECT DISTINCT attrelid FROM pg_catalog.pg_attribute"
-					   " JOIN pg_catalog.pg_class c ON c.oid = attrelid AND relkind = 'r'"
-					   " WHERE atttypid IN (SELECT type FROM d) AND NOT attisdropped",
-					   SPI_OK_SELECT, args, lengthof(args)),
-		memory);
-	rp_catalog_close(&catalog);
-	return tables;
 }
 
 /* Return a relation, and all relations that inherit from it. */
@@ -174,7 +126,7 @@ may_change(Oid owner)
 static List *
 domain_checked(const AlterDomainStmt *alter)
 {
-	Oid domain = domain_find(makeTypeNameFromNameList(alter->typeName));
+	Oid domain = rp_domain_find(makeTypeNameFromNameList(alter->typeName));
 	HeapTuple tuple =
 		OidIsValid(domain) ? SearchSysCache1(TYPEOID, ObjectIdGetDatum(domain)) : NULL;
 	bool checked =
@@ -182,7 +134,7 @@ domain_checked(const AlterDomainStmt *alter)
 
 	if (HeapTupleIsValid(tuple))
 		ReleaseSysCache(tuple);
-	return checked ? domain_tables(domain) : NIL;
+	return checked ? rp_domain_tables(domain) : NIL;
 }
 
 /*

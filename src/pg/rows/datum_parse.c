@@ -175,7 +175,7 @@ range_parse(Oid type, const char *string)
 	return rp_range_make(described, &bounds[0], &bounds[1]);
 }
 
-/* Each range ends at a closing bracket outside of quotes. A quote inside them is doubled. */
+/* Each range ends at a closing bracket outside of quotes. reshape.c escapes by backslashes. */
 static Datum
 multirange_parse(Oid type, const char *string)
 {
@@ -187,6 +187,11 @@ multirange_parse(Oid type, const char *string)
 
 	for (const char *at = string; *at != '\0' && *before == (n == 0 ? '{' : ','); at++)
 	{
+		if (*at == '\\' && at[1] != '\0')
+		{
+			at++;
+			continue;
+		}
 		is_quoted ^= *at == '"';
 		if (is_quoted || (*at != ']' && *at != ')'))
 			continue;

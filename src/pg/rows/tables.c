@@ -10,6 +10,7 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_inherits.h"
 #include "miscadmin.h"
+#include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
@@ -60,6 +61,16 @@ rp_table_has_rows(Oid relid)
 		table_close(rel, NoLock);
 	}
 	return found;
+}
+
+bool
+rp_table_has_pages(Oid relid)
+{
+	Relation relation = table_open(relid, AccessShareLock);
+	bool any = RelationGetNumberOfBlocks(relation) > 0;
+
+	table_close(relation, AccessShareLock);
+	return any;
 }
 
 bool

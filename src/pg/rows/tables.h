@@ -28,5 +28,7 @@ HeapTuple rp_own_relation(Oid relid);
  * expressions. Needs an active snapshot.
  */
 bool rp_table_has_rows(Oid relid);
+/* Return whether the table itself has pages, even if all their rows are deleted. */
+bool rp_table_has_pages(Oid relid);
 
 #endif /* RP_ROWS_TABLES_H */

@@ -266,40 +266,11 @@ rp_command_is_beside(const Node *statement)
 }
 
 bool
-rp_command_alters_in_place(const Node *statement)
-{
-	const RenameStmt *rename = (const RenameStmt *) statement;
-
-	if (IsA(statement, RenameStmt))
-		return rename->renameType == OBJECT_COLUMN || rename->renameType == OBJECT_TABCONSTRAINT;
-	return (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt)) &&
-		   rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT;
-}
-
-/* Return whether a command does nothing but enable or force row security. */
-static bool
-enables_row_security(const Node *statement)
-{
-	ListCell *cell;
-
-	if (!IsA(statement, AlterTableStmt))
-		return false;
-	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
-	{
-		AlterTableType type = lfirst_node(AlterTableCmd, cell)->subtype;
-
-		if (type != AT_EnableRowSecurity && type != AT_ForceRowSecurity)
-			return false;
-	}
-	return true;
-}
-
-bool
 rp_command_may_revoke(const Node *statement)
 {
 	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
 		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		   IsA(statement, AlterRoleStmt) || enables_row_security(statement);
+		   IsA(statement, AlterRoleStmt);
 }
 
 bool

@@ -46,9 +46,6 @@ bool rp_command_adds_primary_key(Node *statement);
 /* Return whether the command can revoke a privilege, and is safe to run twice. */
 bool rp_command_may_revoke(const Node *statement);
 
-/* Return whether rows can depend on a command that alters a relation, but keeps its name. */
-bool rp_command_alters_in_place(const Node *statement);
-
 /* Return whether the command gives an object in the database to another role. */
 bool rp_command_changes_owner(const Node *statement);
 

@@ -124,7 +124,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 			rp_arg_name(owner),
 			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 			rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
-						rp_touched_spares_tables(touched)),
+						!touched->reaches_table),
 			{JSONBOID, line.generations, false},
 			{TEXTARRAYOID, command->stored_values, false},
 			rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),

@@ -18,8 +18,6 @@
  * table, because the failed command relies on the old name. Even that waits only if both commands
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
- * Each command for an unlogged table waits for a failed ALTER of it, except for its DROP.
- *
  * A role without tables can make its own commands fail (author.c). So these delay no command of
  * another role, which might take a right from it. But a view or function gets no new owner while a
  * command of a possible owner has failed: nobody has checked the definition that it has here.
@@ -95,10 +93,6 @@
 #define IS_IN_THE_WAY \
 	"s.state NOT IN ('applied', 'ignored') AND s.to_build IS NULL AND f.subjects && l.subjects"
 
-/* The row f of schema_log alters an unlogged table that the row l touches (reach.c). */
-#define ALTERS_ITS_TABLE \
-	"f.subjects && ARRAY(SELECT '" RP_UNLOGGED_SUBJECT "' || unnest(l.subjects))"
-
 static bool any = true; /* something may be set aside; true until the table was read */
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
 static int64 start_us = 0;                           /* when they may start again, monotonic */
@@ -168,7 +162,7 @@ rp_pending_drop(const RpSchemaLine *line)
 			"  = (f.author_id, f.author_epoch, f.xid, f.number)"
 			" AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
 			" AND s.state <> 'ignored' AND s.built_on IS NULL"
-			" AND f.subjects <> '{}' AND (f.subjects <@ l.subjects OR " ALTERS_ITS_TABLE ")",
+			" AND f.subjects <> '{}' AND f.subjects <@ l.subjects",
 			SPI_OK_DELETE, args, lengthof(args));
 }
 
@@ -283,7 +277,7 @@ rp_pending_overlaps(const RpSchemaLine *line)
 			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
 			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
-			   " AND (s.state <> 'failed' OR ($5 AND f.role_share >= $8) OR " ALTERS_ITS_TABLE
+			   " AND (s.state <> 'failed' OR ($5 AND f.role_share >= $8)"
 			   "  OR (($5 OR $6) AND f.role_name = l.role_name)) LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
@@ -599,7 +593,7 @@ retry_run(void *arg)
 	rp_roles_retire(&again->line);
 	rp_schema_line_run(&again->line, &touched);
 	rp_failed_objects_check(&again->line, &touched);
-	if (again->line.spares_tables && !rp_touched_spares_tables(&touched))
+	if (again->line.spares_tables && touched.reaches_table)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the command would change a table here, but has changed none on its own "
 					   "node"),

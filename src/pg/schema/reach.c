@@ -6,9 +6,6 @@
  * on another node, it is set aside there. The first command that lets a table use such an object
  * then waits for the failed command, because that node may have another object of the same name.
  *
- * The same holds for a command that alters only an unlogged table. Each node has other rows there,
- * so anybody who may write them can make the command fail.
- *
  * Called by touched.c on the origin of a command, and by receive.c on the other nodes.
  */
 #include "postgres.h"
@@ -19,7 +16,6 @@
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
-#include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -27,48 +23,32 @@
 #include "schema/reach.h"
 #include "support/depend.h"
 
-static bool reaches(Oid class_id, Oid object_id, bool only_logged);
-static bool is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id, bool only_logged);
-static void constrained_add(RpWalk *walk, Oid constraint);
+static bool is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id);
+static Oid constraint_domain(Oid constraint);
 
 bool
 rp_reaches_table(const ObjectAddress *object)
 {
-	return reaches(object->classId, object->objectId, false);
-}
-
-bool
-rp_is_unlogged_alone(Oid table)
-{
-	return get_rel_relkind(table) == RELKIND_RELATION &&
-		   get_rel_persistence(table) == RELPERSISTENCE_UNLOGGED && !has_superclass(table) &&
-		   !reaches(RelationRelationId, table, true);
-}
-
-/* With only_logged, an unlogged or temporary table does not count as a table. */
-static bool
-reaches(Oid class_id, Oid object_id, bool only_logged)
-{
 	RpWalk walk = {0};
-	const ObjectAddress *object;
 	bool found = false;
 
-	(void) rp_walk_add(&walk, class_id, object_id);
+	(void) rp_walk_add(&walk, object->classId, object->objectId);
 	while (!found && (object = rp_walk_next(&walk)) != NULL)
-		found = is_table_or_add(&walk, object->classId, object->objectId, only_logged);
+		found = is_table_or_add(&walk, object->classId, object->objectId);
 	rp_walk_end(&walk);
 	return found;
 }
 
-/* Return whether an object is a table. If not, add the objects that use it. */
+/* Return whether an object is a table, or one of its constraints. If not, add the objects that use
+ * it. */
 static bool
-is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id, bool only_logged)
+is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id)
 {
 	char kind = class_id == RelationRelationId ? get_rel_relkind(object_id) : '\0';
 	ListCell *cell;
 
-	if ((kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE) &&
-		(!only_logged || get_rel_persistence(object_id) == RELPERSISTENCE_PERMANENT))
+	if (kind == RELKIND_RELATION || kind == RELKIND_PARTITIONED_TABLE ||
+		(class_id == ConstraintRelationId && !OidIsValid(constraint_domain(object_id))))
 		return true;
 	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
 		(void) rp_walk_add(walk, RelationRelationId, IndexGetRelation(object_id, true));
@@ -78,7 +58,7 @@ is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id, bool only_logged)
 	else if (kind == RELKIND_COMPOSITE_TYPE)
 		(void) rp_walk_add(walk, TypeRelationId, get_rel_type_id(object_id));
 	else if (class_id == ConstraintRelationId)
-		constrained_add(walk, object_id);
+		(void) rp_walk_add(walk, TypeRelationId, constraint_domain(object_id));
 	else
 	{
 		foreach(cell, rp_dependents(class_id, object_id))
@@ -88,17 +68,19 @@ is_table_or_add(RpWalk *walk, Oid class_id, Oid object_id, bool only_logged)
 	return false;
 }
 
-/* Add the domain or table to which a constraint belongs. */
-static void
-constrained_add(RpWalk *walk, Oid constraint)
+/* Return the domain to which a constraint belongs, or InvalidOid. */
+static Oid
+constraint_domain(Oid constraint)
 {
 	HeapTuple tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint));
+	Oid domain = InvalidOid;
 
-	if (!HeapTupleIsValid(tuple))
-		return;
-	(void) rp_walk_add(walk, TypeRelationId, ((Form_pg_constraint) GETSTRUCT(tuple))->contypid);
-	(void) rp_walk_add(walk, RelationRelationId, ((Form_pg_constraint) GETSTRUCT(tuple))->conrelid);
-	ReleaseSysCache(tuple);
+	if (HeapTupleIsValid(tuple))
+	{
+		domain = ((Form_pg_constraint) GETSTRUCT(tuple))->contypid;
+		ReleaseSysCache(tuple);
+	}
+	return domain;
 }
 
 /* Add what an object uses, and append its names. */

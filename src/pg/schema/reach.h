@@ -15,9 +15,6 @@
  */
 bool rp_reaches_table(const ObjectAddress *object);
 
-/* Return whether a relation is an unlogged table without a parent, which no logged table uses. */
-bool rp_is_unlogged_alone(Oid table);
-
 /*
  * Return the names of all objects that the given objects use, directly or indirectly. objects is a
  * list of ObjectAddress *. The result is a list of object identities (char *).

@@ -315,7 +315,7 @@ remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode)
 static void
 attempt_run(void *arg)
 {
-	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, ((Attempt *) arg)->remedy);
+	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, NO_REMEDY);
 }
 
 /* Return whether an error concerns a command, and not the worker that runs it. */
@@ -330,11 +330,10 @@ is_of_command(int sqlerrcode)
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
-	Failed *failed = failed_find(txn, line->number);
-	/* an unlogged table can need this remedy; the others are for replicated rows */
-	Attempt attempt = {txn, line, failed != NULL && failed->remedy == RELAX ? RELAX : NO_REMEDY};
+	Attempt attempt = {txn, line, NO_REMEDY};
 	int attempts = 0;
 	bool succeeded;
+	Failed *failed;
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
 	do

@@ -21,7 +21,6 @@
 #include "rewrite/rewriteHandler.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/snapmgr.h"
 
 #include "rows/excluded.h"
 #include "rows/replicated.h"
@@ -135,18 +134,16 @@ rp_rewrite_refuse_logged(const AlterTableStmt *statement, Oid relid)
 void
 rp_rewrite_refuse_local_rows(Oid relid)
 {
-	if (get_rel_relkind(relid) != RELKIND_RELATION ||
-		get_rel_persistence(relid) != RELPERSISTENCE_PERMANENT)
-		return;
-	PushActiveSnapshot(GetLatestSnapshot());
-	if (rp_table_has_rows(relid))
-		ereport(
-			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("cannot replicate the rows that unlogged table \"%s\" has", get_rel_name(relid)),
-			errdetail("They exist on this node only."),
-			errhint("Save the rows that you need, and delete all rows of the table on this node. "
-					"The command is then run automatically."));
-	PopActiveSnapshot();
+	/* the rewrite has left out the deleted rows */
+	if (OidIsValid(relid) && get_rel_persistence(relid) == RELPERSISTENCE_PERMANENT &&
+		!rp_table_is_excluded(relid) && rp_table_has_pages(relid))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot replicate the rows that unlogged table \"%s\" has",
+					   get_rel_name(relid)),
+				errdetail("They exist on this node only."),
+				errhint("Save the rows that you need, and run DELETE FROM ONLY %s on this node. "
+						"The command is then run automatically.",
+						rp_relation_name(relid)));
 }
 
 void

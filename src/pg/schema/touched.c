@@ -105,10 +105,6 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 							  IsA(statement, AlterExtensionStmt) ||
 							  IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) ||
 							  IsA(statement, ReassignOwnedStmt);
-	if (rp_command_alters_in_place(statement) && touched->subjects != NIL &&
-		get_rel_persistence(linitial_oid(touched->relations)) == RELPERSISTENCE_UNLOGGED)
-		touched->unlogged = linitial_oid(touched->relations);
-	touched->was_alone = rp_is_unlogged_alone(touched->unlogged);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
@@ -175,6 +171,9 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	}
 	place_count(touched, place_of_relation(relation));
 	touched->relations = list_append_unique_oid(touched->relations, relation);
+	if (IsA(statement, AlterTableStmt) && get_rel_relkind(relation) == RELKIND_RELATION &&
+		get_rel_persistence(relation) == RELPERSISTENCE_UNLOGGED)
+		touched->unlogged = relation;
 	touched->reaches_table |= rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT &&
 							  rp_reaches_table(&object);
 	target_add(touched, &object);
@@ -456,20 +455,8 @@ rp_touched_finish(RpTouched *touched)
 	}
 	touched->objects = NIL;
 	if (touched->subjects == NIL)
-		touched->subjects = list_copy(touched->named);
-	/* if the command fails, later ones must wait even if they concern other columns */
-	if (touched->was_alone)
-		touched->subjects =
-			lappend(append_new(touched->subjects, linitial(touched->named)),
-					psprintf(RP_UNLOGGED_SUBJECT "%s", (char *) linitial(touched->named)));
+		touched->subjects = touched->named;
 	MemoryContextSwitchTo(old);
-}
-
-bool
-rp_touched_spares_tables(const RpTouched *touched)
-{
-	return !touched->reaches_table ||
-		   (touched->was_alone && rp_is_unlogged_alone(touched->unlogged));
 }
 
 Oid

@@ -11,9 +11,6 @@
 #include "catalog/objectaddress.h"
 #include "nodes/pg_list.h"
 
-/* A command that alters only an unlogged table has a subject of this text and the table's name. */
-#define RP_UNLOGGED_SUBJECT "unlogged table "
-
 /* The objects that one schema change has created, altered or dropped. */
 typedef struct RpTouched
 {
@@ -41,8 +38,7 @@ typedef struct RpTouched
 	bool names_local;    /* the text of the statement may name a local object */
 	bool uses_temporary; /* the command, or an object of it, needs a temporary object */
 	bool reaches_table;  /* a touched object is a table, or is used by a table */
-	Oid unlogged;        /* the table that the command alters, if it was unlogged before */
-	bool was_alone;      /* rp_is_unlogged_alone() held for that table */
+	Oid unlogged;        /* the table of an ALTER TABLE, if it was unlogged before */
 	bool repeats;  /* the command created or dropped an object, so running it again would fail */
 	int naccesses; /* how often an object was created, altered or dropped */
 } RpTouched;
@@ -70,9 +66,6 @@ void rp_touched_check_constants(const RpTouched *touched, const Node *statement)
  * Clears touched->objects. Does not need rp_catalog_open().
  */
 void rp_touched_finish(RpTouched *touched);
-
-/* After the command has run: return whether no replicated row can depend on it (reach.c). */
-bool rp_touched_spares_tables(const RpTouched *touched);
 
 /*
  * Return the owner of the function or view that the command has created or replaced, or InvalidOid
