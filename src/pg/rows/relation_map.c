@@ -64,9 +64,7 @@
 /* The key of a map. Each description of a table has a map of its own. */
 typedef struct MapKey
 {
-	char schema[P2P_NAME_SIZE]; /* both padded with zeros */
-	char name[P2P_NAME_SIZE];
-	uint64 columns;     /* hash of the owner, and of names, types and flags of columns */
+	uint64 description; /* a hash; map_fits() compares the description itself */
 	uint64 for_reading; /* 1: missing columns are left out */
 	uint64 translation; /* 0: the description is of the table as it is now */
 } MapKey;
@@ -153,21 +151,24 @@ parts_invalidate(Datum arg, int cache, uint32 hash)
 	}
 }
 
-/* Return a hash of a description's owner, and of the names, types and flags of its columns. */
 static uint64
-columns_hash(const P2pRelation *remote)
+name_hash(const char *name, uint64 seed)
 {
-	uint64 hash = hash_bytes_extended((const unsigned char *) remote->owner, strlen(remote->owner),
-									  remote->ncolumns);
+	return hash_bytes_extended((const unsigned char *) name, (int) strlen(name), seed);
+}
 
+/* Return a hash of a whole description. The seed is secret, because clients choose the names. */
+static uint64
+description_hash(const P2pRelation *remote)
+{
+	uint64 hash = name_hash(remote->schema, rp_hash_seed());
+
+	hash = name_hash(remote->name, hash);
+	hash = name_hash(remote->owner, hash);
 	for (uint32 i = 0; i < remote->ncolumns; i++)
 	{
-		const P2pColumn *column = &remote->columns[i];
-
-		hash = hash_combine64(hash, hash_bytes_extended((const unsigned char *) column->name,
-														strlen(column->name), column->flags));
-		hash = hash_combine64(hash, hash_bytes_extended((const unsigned char *) column->type,
-														strlen(column->type), 0));
+		hash = name_hash(remote->columns[i].name, hash + remote->columns[i].flags);
+		hash = name_hash(remote->columns[i].type, hash);
 	}
 	return hash;
 }
@@ -237,9 +238,7 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	bool found;
 
 	Assert(IsTransactionState());
-	strlcpy(key.schema, remote->schema, P2P_NAME_SIZE);
-	strlcpy(key.name, remote->name, P2P_NAME_SIZE);
-	key.columns = columns_hash(remote);
+	key.description = description_hash(remote);
 	key.for_reading = lock == NoLock;
 	key.translation = translation ? translation->id : 0;
 	if (lock != NoLock && hash_get_num_entries(maps) >= MAX_KEPT)
