@@ -116,6 +116,7 @@ p2p_put_position(P2pWriter *w, const P2pPosition *position)
 	p2p_put_u8(w, position->protocol);
 	p2p_put_varint(w, position->led_seq);
 	p2p_put_varint(w, position->led_tenure);
+	p2p_put_u64(w, position->salt);
 }
 
 /* Read the whole payload of a POSITION record. Returns P2P_OK or P2P_CORRUPT. */
@@ -133,5 +134,6 @@ p2p_get_position(const void *bytes, size_t length, P2pPosition *position)
 	position->protocol = p2p_get_u8(&r);
 	position->led_seq = p2p_get_varint(&r);
 	position->led_tenure = p2p_get_varint(&r);
+	position->salt = p2p_get_u64(&r);
 	return (r.bad || p2p_reader_left(&r) > 0) ? P2P_CORRUPT : P2P_OK;
 }

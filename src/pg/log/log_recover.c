@@ -22,6 +22,9 @@
  * the last flush from a torn tail. Capture notices that case: the slot has then been confirmed
  * beyond the position that is left.
  *
+ * A row in a torn batch can contain bytes that look like POSITION records. So only those count that
+ * have the salt of the log, which no client knows.
+ *
  * Normally recovery reads only the last segment. If that does not contain a batch and the end of a
  * transaction, it reads the last 2, 4, 8 ... segments. Doubling limits the repeated work if a large
  * transaction extends over many segments. If a reader has marked the log as suspect, recovery
@@ -351,6 +354,22 @@ check_own_damage(SegmentScan *scan)
 			errhint(RESTORE_HINT));
 }
 
+/* Return whether a POSITION record of this log begins at `bytes`. */
+static bool
+is_position(const SegmentScan *scan, const uint8 *bytes, size_t available)
+{
+	P2pLogType type;
+	uint32 length;
+	P2pPosition position;
+
+	if (p2p_logrec_peek(bytes, available, &type, &length) != P2P_OK || type != P2P_LOG_POSITION ||
+		length > P2P_POSITION_MAX_SIZE || p2p_logrec_check(bytes, available) != P2P_OK ||
+		p2p_get_position(bytes + P2P_LOGREC_HEADER_SIZE, length, &position) != P2P_OK)
+		return false;
+	/* the first position is flushed before any batch, so a crash cannot leave one without it */
+	return !scan->has_position || position.salt == scan->position.salt;
+}
+
 /* Count valid POSITION records that begin at any byte after here.offset, up to limit. */
 static int
 count_positions(SegmentScan *scan, int limit)
@@ -361,7 +380,6 @@ count_positions(SegmentScan *scan, int limit)
 	while (found < limit)
 	{
 		size_t available;
-		size_t i = 0;
 		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
 		/* a position that begins later may extend beyond the buffer */
 		size_t sure = available < RP_LOG_BUFFER_SIZE
@@ -369,16 +387,8 @@ count_positions(SegmentScan *scan, int limit)
 						  : RP_LOG_BUFFER_SIZE - P2P_LOGREC_HEADER_SIZE - P2P_POSITION_MAX_SIZE;
 
 		CHECK_FOR_INTERRUPTS();
-		for (i = 0; i < sure && found < limit; i++)
-		{
-			P2pLogType type;
-			uint32 length;
-
-			if (p2p_logrec_peek(bytes + i, available - i, &type, &length) == P2P_OK &&
-				type == P2P_LOG_POSITION && length <= P2P_POSITION_MAX_SIZE &&
-				p2p_logrec_check(bytes + i, available - i) == P2P_OK)
-				found++;
-		}
+		for (size_t i = 0; i < sure && found < limit; i++)
+			found += is_position(scan, bytes + i, available - i);
 		if (available < RP_LOG_BUFFER_SIZE)
 			break;
 		offset += sure;

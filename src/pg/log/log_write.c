@@ -139,6 +139,8 @@ rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 	*end = recovery->end;
 	writer->now.cursor = end->cursor;
 	writer->position = end->position;
+	if (own && !end->has_position && !pg_strong_random(&writer->position.salt, sizeof(uint64)))
+		elog(ERROR, "could not generate a random salt");
 	writer->closed_by_position = end->has_position;
 	if (!recovery->empty)
 	{
@@ -248,12 +250,14 @@ void
 rp_log_append_position(RpLogWriter *writer, const P2pPosition *position)
 {
 	const P2pCursor *cursor = &writer->now.cursor;
+	uint64 salt = writer->position.salt;
 
 	if (!writer->own || position->seq != cursor->seq || cursor->parts != 0)
 		elog(ERROR, "position of seq %llu does not continue change log \"%s\"",
 			 (unsigned long long) position->seq, writer->folder);
 	writer_begin_work(writer);
 	writer->position = *position;
+	writer->position.salt = salt;
 	writer->position_waits = true;
 	writer->failed = false;
 }

@@ -41,19 +41,18 @@ fields_split(char *string, int n)
 {
 	TupleDesc desc = CreateTemplateTupleDesc(n);
 	char **fields = palloc_array(char *, n);
-	HeapTupleHeader record;
+	Datum *values = palloc_array(Datum, n);
+	bool *nulls = palloc_array(bool, n);
+	HeapTupleData record = {0};
 
 	for (int i = 1; i <= n; i++)
 		TupleDescInitEntry(desc, (AttrNumber) i, NULL, TEXTOID, -1, 0);
-	record = (HeapTupleHeader) DatumGetPointer(
+	record.t_data = (HeapTupleHeader) DatumGetPointer(
 		OidInputFunctionCall(F_RECORD_IN, string, RECORDOID, rp_tupdesc_finish(desc)->tdtypmod));
+	record.t_len = HeapTupleHeaderGetDatumLength(record.t_data);
+	heap_deform_tuple(&record, desc, values, nulls);
 	for (int i = 0; i < n; i++)
-	{
-		bool isnull;
-		Datum field = GetAttributeByNum(record, (AttrNumber) (i + 1), &isnull);
-
-		fields[i] = isnull ? NULL : TextDatumGetCString(field);
-	}
+		fields[i] = nulls[i] ? NULL : TextDatumGetCString(values[i]);
 	FreeTupleDesc(desc);
 	return fields;
 }

@@ -458,6 +458,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
+	rp_relax_for_displaced(line->raw->stmt, &touched);
 	if (remedy == MOVE)
 		rp_partition_rows_put(txn, taken);
 	rp_catalog_open(&catalog);

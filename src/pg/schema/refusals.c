@@ -17,7 +17,6 @@
 #include "commands/defrem.h"
 #include "commands/prepare.h"
 #include "miscadmin.h"
-#include "nodes/makefuncs.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -36,7 +35,6 @@
 
 static bool is_mixed(const Node *statement, const RpTouched *touched);
 static void likeness_check(const CreateStmt *create);
-static void displaced_rows_check(const AlterDomainStmt *alter);
 static bool brings_columns(const Node *statement);
 static void table_check(Oid relation, bool new_columns, bool new_index);
 static bool brings_expressions(const Node *statement);
@@ -71,7 +69,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	if (IsA(statement, AlterDomainStmt))
-		displaced_rows_check((const AlterDomainStmt *) statement);
+		rp_domain_displaced_check((const AlterDomainStmt *) statement);
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);
@@ -116,28 +114,6 @@ likeness_check(const CreateStmt *create)
 					errhint("Use CREATE TABLE ... AS TABLE %s WITH NO DATA, and add constraints "
 							"and defaults.",
 							quote_identifier(like->relation->relname)));
-	}
-}
-
-/* ERROR if ALTER DOMAIN has missed displaced rows. Nothing checks them when they come back. */
-static void
-displaced_rows_check(const AlterDomainStmt *alter)
-{
-	ListCell *cell;
-
-	if (!rp_domain_needs_rows(alter))
-		return;
-	foreach(cell, rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(alter->typeName))))
-	{
-		RpArg table = rp_arg_oid(lfirst_oid(cell));
-
-		if (rp_catalog_execute("SELECT FROM replp2p.displaced_rows WHERE relation = $1 LIMIT 1",
-							   SPI_OK_SELECT, &table, 1) > 0)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("cannot check a domain while table \"%s\" has displaced rows",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Resolve the rows in replp2p.displaced first, or add the condition as "
-							"NOT VALID."));
 	}
 }
 

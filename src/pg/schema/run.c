@@ -49,8 +49,10 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "node/worker.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
+#include "schema/domain_rows.h"
 #include "schema/literals.h"
 #include "schema/module_settings.h"
 #include "schema/password.h"
@@ -433,6 +435,8 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_location = query->stmt_location;
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	if (IsA(query->utilityStmt, AlterDomainStmt) && rp_worker_is(RP_WORKER_APPLY))
+		rp_domain_displaced_check((AlterDomainStmt *) query->utilityStmt);
 	rp_password_store(query->utilityStmt, verifier);
 	if (settings != NULL)
 	{

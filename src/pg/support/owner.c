@@ -810,6 +810,7 @@ transaction_ended(XactEvent event, void *arg)
 		session_user_restore((SessionUser) {InvalidOid});
 		own_session.role = InvalidOid;
 	}
+	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
 	if (was_owner && pinned_for_life)

@@ -40,11 +40,10 @@
 /* A short limit has at least this many ticks. */
 #define TICKS 5
 /*
- * A row of more than LARGE_BYTES gets an additional millisecond for each BYTES_PER_MS. Otherwise a
- * client could stop replication with one large row.
+ * A large row gets the limit once more for each BYTES_PER_LIMIT. Otherwise a client could stop
+ * replication with one row. An owner gains nothing: as many small rows would get the same time.
  */
-#define LARGE_BYTES (32 * 1024 * 1024)
-#define BYTES_PER_MS 5000
+#define BYTES_PER_LIMIT (2 * 1024 * 1024)
 /* Code that has been running for this time is reported. */
 #define SLOW_MS 1000
 /* Longest delay before the next attempt. */
@@ -60,7 +59,7 @@ static TimeoutId timer = MAX_TIMEOUTS; /* not registered yet */
 static volatile int tick_ms = 0;       /* 0: the timer is not running */
 static volatile int limit_ms = RP_NO_TIME_LIMIT;
 static volatile uint32 piece = 0;
-static volatile uint32 size = 0;
+static volatile uint32 size = 0;                       /* rp_time_limit_size() */
 static const volatile uint64 *volatile counter = NULL; /* counts pieces, too */
 static ErrorContextCallback *volatile context; /* error_context_stack when the limit was set */
 static volatile sig_atomic_t slow = false;     /* the watcher was told that the code is slow */
@@ -193,9 +192,16 @@ rp_time_limit_hold(bool hold)
 }
 
 void
-rp_time_limit_size(uint32 new_size)
+rp_time_limit_size(size_t bytes)
 {
-	size = new_size;
+	if (holds == 0 && bytes > size)
+		size = (uint32) Min(bytes, PG_UINT32_MAX);
+}
+
+void
+rp_time_limit_size_forget(void)
+{
+	size = 0;
 }
 
 void
@@ -285,7 +291,7 @@ timer_ticked(void)
 	static int64 seen_us;     /* when that piece was first seen */
 	int64 now_us = rp_monotonic_us();
 	uint64 count = 0;
-	int64 extra_ms = size > LARGE_BYTES ? size / BYTES_PER_MS : 0;
+	int64 extra_ms = (int64) (size / BYTES_PER_LIMIT) * limit_ms;
 
 	/* a process that exits loses MyProc, which the checks below read */
 	if (proc_exit_inprogress || (limit_ms < 0 && command_rule == RP_COMMAND_IS_FREE))

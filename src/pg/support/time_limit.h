@@ -55,10 +55,11 @@ void rp_time_limit_restart(void);
  */
 void rp_time_limit_hold(bool hold);
 /*
- * Set the size in bytes of the data that the timed code processes from now on. Very large data
- * extends the time limit, because the server itself needs time to store the data.
+ * Report the size of a row or value that is about to be processed. The server itself needs time for
+ * it, so the largest size extends all limits, until rp_time_limit_size_forget().
  */
-void rp_time_limit_size(uint32 new_size);
+void rp_time_limit_size(size_t bytes);
+void rp_time_limit_size_forget(void);
 /*
  * Restart the clock of the time limit whenever *new_counter changes. The counter is watched until a
  * call with NULL, or until rp_time_limit_stop().

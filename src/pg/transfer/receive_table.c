@@ -140,6 +140,7 @@ typedef struct Input
 {
 	FmgrInfo function;
 	const FormData_pg_attribute *column;
+	const StringInfoData *bytes; /* of the row, or of the value in the binary format */
 } Input;
 
 /* Call the input function of a column, and compress the result. */
@@ -150,6 +151,7 @@ input_compress(PG_FUNCTION_ARGS)
 	Input *input = own->fn_extra;
 	Datum value;
 
+	rp_time_limit_size(input->bytes->len);
 	fcinfo->flinfo = &input->function;
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
@@ -199,7 +201,7 @@ inputs_wrap(CopyFromState state)
 		if (column->attlen != -1)
 			continue;
 		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
-		*input = (Input) {*function, column};
+		*input = (Input) {*function, column, &state->attribute_buf};
 		function->fn_addr = input_compress;
 		function->fn_extra = input;
 	}

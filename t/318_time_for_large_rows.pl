@@ -1,0 +1,37 @@
+# The server itself needs time for a large row. So a writer cannot make a change exceed replp2p.change_timeout by one.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE TYPE pair AS (x int, y int); CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, note text, pairs pair[]);
+SQL
+my $limit = '300ms';
+
+# The note only adds to the size, so that a busy machine has time enough.
+my $values = q{repeat('x', 80000000), array_fill(ROW(1, 1)::pair, ARRAY[500000])};
+
+sub arrives
+{
+	my ($name, $query, $what) = @_;
+
+	$g->eventually($name, "SELECT EXISTS ($query) OR EXISTS (SELECT FROM replp2p.failed_changes)");
+	unlike(PostgreSQL::Test::Utils::slurp_file($g->node($name)->logfile), qr/took too long/, $what) or die;
+}
+
+$g->set($_, 'replp2p.change_timeout', $limit) foreach qw(a b);
+$g->set('a', 'replp2p.unreachable_peers', 'b');
+$g->sql('a', "INSERT INTO t VALUES (1, 1, $values)");
+$g->sql('b', 'INSERT INTO t VALUES (2, 1)');
+$g->set('a', 'replp2p.unreachable_peers', undef);
+arrives('b', 'SELECT FROM replp2p.displaced_rows', 'a large row is read');
+arrives('a', 'SELECT FROM replp2p.displaced_rows', 'a small row displaces it');
+$g->sql('b', 'DELETE FROM t');
+arrives($_, 'SELECT FROM t WHERE id = 1', "it comes back on $_") foreach qw(a b);
+
+$g->add_cluster('c');
+$g->set('c', 'replp2p.change_timeout', $limit);
+$g->join('c', 'a');
+arrives('c', 'SELECT FROM t', 'a join copies it');
+done_testing();
