@@ -403,7 +403,8 @@ rp_overlap_upkeep(RpNode *node)
 	replorigin_session_origin = RP_COPY_ORIGIN;
 	PG_TRY();
 	{
-		commands_forget(node);
+		if (rp_catalog_has_rows(RP_SCHEMA_LOG, RP_KEPT_COMMANDS + 1))
+			commands_forget(node);
 		CommitTransactionCommand();
 	}
 	PG_FINALLY();

@@ -468,17 +468,23 @@ rp_catalog_table(const char *name)
 bool
 rp_catalog_has_row(const char *name)
 {
+	return rp_catalog_has_rows(name, 1);
+}
+
+bool
+rp_catalog_has_rows(const char *name, int count)
+{
 	Oid table_oid = rp_catalog_table(name);
 	Relation table;
 	SysScanDesc scan;
-	bool found;
 
 	if (!OidIsValid(table_oid))
 		return false;
 	table = table_open(table_oid, AccessShareLock);
 	scan = systable_beginscan(table, InvalidOid, false, NULL, 0, NULL);
-	found = HeapTupleIsValid(systable_getnext(scan));
+	while (count > 0 && HeapTupleIsValid(systable_getnext(scan)))
+		count--;
 	systable_endscan(scan);
 	table_close(table, AccessShareLock);
-	return found;
+	return count == 0;
 }

@@ -163,5 +163,7 @@ Oid rp_catalog_table(const char *name);
  * statement.
  */
 bool rp_catalog_has_row(const char *name);
+/* Likewise, for at least `count` rows. */
+bool rp_catalog_has_rows(const char *name, int count);
 
 #endif /* RP_CATALOG_H */
