@@ -34,4 +34,9 @@ $g->add_cluster('c');
 $g->set('c', 'replp2p.change_timeout', $limit);
 $g->join('c', 'a');
 arrives('c', 'SELECT FROM t', 'a join copies it');
+
+$g->ddl(q{CREATE FUNCTION slow(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2); RETURN 1; END';
+	CREATE TABLE small (id int PRIMARY KEY); CREATE INDEX ON small (slow(id))});
+$g->sql('a', q{BEGIN; INSERT INTO t VALUES (3, 3, repeat('x', 40000000)); INSERT INTO small VALUES (1); COMMIT});
+ok($g->eventually('b', q{SELECT error_message ~ 'small took too long' FROM replp2p.failed_changes}), 'the next row has the usual limit');
 done_testing();

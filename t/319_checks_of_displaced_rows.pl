@@ -24,6 +24,8 @@ my $valid = q{SELECT convalidated FROM pg_constraint WHERE conname = 't_n_check'
 displace('t', 'ALTER TABLE t ADD CHECK (n > 0)');
 $g->sync;
 is($g->sql('b', $valid), 'f', 'the CHECK of a table is relaxed');
+like(eval { $g->sql('a', "ALTER TABLE t $_") } // $@, qr/has displaced rows/, "a node that has the row refuses $_")
+  foreach 'ADD CHECK (n <> -1)', 'ALTER n SET NOT NULL';
 $g->sql('a', 'DELETE FROM t');
 $g->eventually($_, 'SELECT n FROM t', -1) foreach qw(a b);
 is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_check'}), 1, 'health() names it when the row is back');

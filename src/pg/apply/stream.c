@@ -76,6 +76,7 @@ struct RpStream
 	P2pBodyReader body;
 	void *body_memory;
 	P2pItem item;
+	size_t item_start;      /* its offset in the body */
 	P2pRelation *described; /* by relno of the current body */
 	uint64 descriptions;    /* plus a relno: a number that no other body uses */
 	RpRelationMap **maps;   /* by relno; looked up on first use in each transaction */
@@ -343,6 +344,7 @@ stream_next_item(RpStream *stream)
 		stream->at_change = false;
 		if (!stream->in_body && !stream_next_body(stream))
 			return NULL;
+		stream->item_start = stream->body.reader.pos;
 		status = p2p_body_next(&stream->body, &stream->item);
 		if (status == P2P_END)
 		{
@@ -538,7 +540,8 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 	stream->in_use |= step == RP_STREAM_COMMIT;
 	if (step != RP_STREAM_CHANGE)
 		return out->awaited;
-	rp_time_limit_size(stream->batch.raw_length);
+	rp_time_limit_size_forget();
+	rp_time_limit_size(stream->body.reader.pos - stream->item_start);
 	out->tag = item->tag;
 	out->change = stream->change;
 	out->skipped = change_is_skipped(stream);

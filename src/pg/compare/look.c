@@ -26,6 +26,7 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/wait.h"
 #include "transfer/changed_keys.h"

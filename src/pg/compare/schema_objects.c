@@ -58,6 +58,7 @@
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "wal/barrier.h"
 
 #define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)

@@ -59,6 +59,7 @@
 #include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "support/texts.h"

@@ -19,6 +19,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/pinned_name.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
 #include "transfer/key_table.h"

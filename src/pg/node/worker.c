@@ -38,6 +38,7 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/wait.h"
 
 #define STOP_POLL_MS 100 /* interval of checks whether the workers have ended */

@@ -50,6 +50,7 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "wal/barrier.h"
 
 /* Longest wait for apply, for capture and for a lock. Then the sender decides what to do. */

@@ -19,6 +19,7 @@
 #include "support/backoff.h"
 #include "support/catalog.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/wait.h"
 
 /* The first and the last attempt wait for so long. */

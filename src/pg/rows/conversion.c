@@ -55,6 +55,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/published.h"
 #include "support/texts.h"
 #include "support/user_settings.h"

@@ -2,15 +2,13 @@
  * domain_rows.c
  *	  Which rows an ALTER DOMAIN checks.
  *
- * The server does not see all rows of a table. Called by refusals.c, run.c and placement/absent.c.
+ * The server does not see all rows of a table. Called by unseen_rows.c and placement/absent.c.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
 #include "catalog/pg_type.h"
-#include "nodes/makefuncs.h"
 #include "parser/parse_type.h"
-#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 #include "schema/domain_rows.h"
@@ -57,24 +55,4 @@ rp_domain_tables(Oid domain)
 		memory);
 	rp_catalog_close(&catalog);
 	return tables;
-}
-
-void
-rp_domain_displaced_check(const AlterDomainStmt *alter)
-{
-	ListCell *cell;
-
-	if (!rp_domain_needs_rows(alter))
-		return;
-	foreach(cell, rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(alter->typeName))))
-	{
-		RpArg table = rp_arg_oid(lfirst_oid(cell));
-
-		if (rp_catalog_execute("SELECT FROM replp2p.displaced_rows WHERE relation = $1 LIMIT 1",
-							   SPI_OK_SELECT, &table, 1) > 0)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("cannot check a domain while table \"%s\" has displaced rows",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Resolve the rows in replp2p.displaced first."));
-	}
 }

@@ -21,7 +21,4 @@ bool rp_domain_needs_rows(const AlterDomainStmt *alter);
 /* Return the tables that have a column of a domain, or of a domain that is based on it. */
 List *rp_domain_tables(Oid domain);
 
-/* ERROR if ALTER DOMAIN has missed displaced rows. Nothing checks them when they come back. */
-void rp_domain_displaced_check(const AlterDomainStmt *alter);
-
 #endif /* RP_SCHEMA_DOMAIN_ROWS_H */

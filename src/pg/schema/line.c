@@ -38,6 +38,7 @@
 #include "schema/touched.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/pinned_settings.h"
 #include "support/published.h"
 #include "support/settings.h"
 

@@ -20,6 +20,7 @@
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 
 /* One way to read a text. */
 typedef struct Reading

@@ -55,6 +55,7 @@
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/texts.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"

@@ -26,9 +26,9 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/search_path.h"
-#include "schema/domain_rows.h"
 #include "schema/refusals.h"
 #include "schema/stored_settings.h"
+#include "schema/unseen_rows.h"
 #include "support/catalog.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
@@ -68,8 +68,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
-	if (IsA(statement, AlterDomainStmt))
-		rp_domain_displaced_check((const AlterDomainStmt *) statement);
+	rp_unseen_rows_refuse(statement);
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);

@@ -5,7 +5,7 @@
  * The server validates a value before it stores it. For "role", that fails in the restricted
  * context in which commands run here (run.c). So these commands run without the restriction, and in
  * a way that calls no code of a user: without event triggers, and separately from the rest of
- * CREATE FUNCTION.
+ * CREATE FUNCTION. The same holds for a RESET of "session_authorization".
  *
  * A stored value gives no right. The server checks the membership when it uses the value.
  *
@@ -25,7 +25,8 @@
 static bool
 is_role(const VariableSetStmt *setting)
 {
-	return setting->name != NULL && pg_strcasecmp(setting->name, "role") == 0;
+	return setting->name != NULL && (pg_strcasecmp(setting->name, "role") == 0 ||
+									 pg_strcasecmp(setting->name, "session_authorization") == 0);
 }
 
 static bool

@@ -52,16 +52,17 @@
 #include "node/worker.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
-#include "schema/domain_rows.h"
 #include "schema/literals.h"
 #include "schema/module_settings.h"
 #include "schema/password.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/unseen_rows.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/published.h"
 #include "support/settings.h"
 #include "support/user_settings.h"
@@ -436,7 +437,7 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
 	if (IsA(query->utilityStmt, AlterDomainStmt) && rp_worker_is(RP_WORKER_APPLY))
-		rp_domain_displaced_check((AlterDomainStmt *) query->utilityStmt);
+		rp_unseen_rows_refuse(query->utilityStmt);
 	rp_password_store(query->utilityStmt, verifier);
 	if (settings != NULL)
 	{

@@ -202,6 +202,24 @@ granted_add(RpTouched *touched, const GrantStmt *statement)
 	}
 }
 
+/* Return where a named object exists. An array or a row type is where its element or table is. */
+static Place
+place_of_named(ObjectAddress object)
+{
+	Oid relation = InvalidOid;
+
+	if (object.classId == TypeRelationId)
+	{
+		if (type_is_array(object.objectId))
+			object.objectId = get_element_type(object.objectId);
+		relation = get_typ_typrelid(object.objectId);
+	}
+	if (OidIsValid(relation) && rp_touched_is_here_only(relation))
+		return place_of_relation(relation);
+	/* the extension's own objects exist on all nodes */
+	return place_of(&object) == TEMPORARY ? TEMPORARY : EVERYWHERE;
+}
+
 /* Add an object that is no relation and belongs to none, by its name in a statement. */
 static void
 named_add(RpTouched *touched, ObjectType type, Node *name)
@@ -211,8 +229,7 @@ named_add(RpTouched *touched, ObjectType type, Node *name)
 
 	if (!OidIsValid(object.objectId))
 		return;
-	/* the extension's own objects exist on all nodes */
-	place_count(touched, place_of(&object) == TEMPORARY ? TEMPORARY : EVERYWHERE);
+	place_count(touched, place_of_named(object));
 	target_add(touched, &object);
 }
 

@@ -36,6 +36,7 @@
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 
 /* The state of the parser's hook. */
 typedef struct Analysis

@@ -45,6 +45,7 @@
 
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 
 /* A plan is replaced after this many uses, or this time. */

@@ -44,6 +44,7 @@
 #include "support/compat.h"
 #include "support/compiled.h"
 #include "support/function_owner.h"
+#include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/settings.h"
 
@@ -333,21 +334,23 @@ compiles_functions(Oid function)
 void
 rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
-	if (access == OAT_FUNCTION_EXECUTE)
-		rp_session_user_follow();
+	if (access != OAT_FUNCTION_EXECUTE)
+		return;
+	rp_session_user_follow();
 	/*
 	 * No hook sees the calls of such a function. What its query reads would count as progress, and
 	 * so would a wait for a lock after it has set lock_timeout.
 	 */
-	if (access == OAT_FUNCTION_EXECUTE && rp_time_limit_counts_progress() &&
+	if (rp_time_limit_counts_progress() &&
 		(rp_function_runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
-	if (access == OAT_FUNCTION_EXECUTE && OidIsValid(rp_functions_lowered_to()))
+	if (OidIsValid(rp_functions_lowered_to()))
 		lowered_call_check(object, rp_functions_lowered_to());
-	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT)
-		rp_compiled_call(object);
-	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() != RP_NOT_LENT &&
-		compiles_functions(object))
+	if (rp_owner_lender() == RP_NOT_LENT)
+		return;
+	rp_compiled_call(object);
+	rp_leftovers_call(object);
+	if (compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("function %s cannot be called during replication", format_procedure(object)),
 				errhint("Remove the call from the code of the table."));

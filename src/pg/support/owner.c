@@ -20,45 +20,22 @@
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "commands/trigger.h"
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/lock.h"
 #include "utils/acl.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
-#include "utils/portal.h"
 #include "utils/syscache.h"
 
 #include "support/compat.h"
 #include "support/compiled.h"
+#include "support/leftovers.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
 #include "support/usual_settings.h"
-
-/*
- * Settings that change what a value means, what its text looks like, or which object a name
- * denotes.
- */
-static const struct
-{
-	const char *name;
-	const char *value;
-} pinned[] = {
-	{"search_path", "pg_catalog, pg_temp"},
-	{"DateStyle", "ISO"},
-	{"IntervalStyle", "postgres"},
-	{"TimeZone", "UTC"},
-	{"extra_float_digits", "3"},
-	{"bytea_output", "hex"},
-	{"lc_monetary", "C"},
-	{"lc_numeric", "C"},
-	{"lc_time", "C"},
-	{"xmlbinary", "base64"},
-	{"xmloption", "content"},
-	{"array_nulls", "on"},
-};
 
 /* How deeply identities nest. Our own code needs three levels. */
 #define MAX_IDENTITIES 16
@@ -102,7 +79,6 @@ typedef struct Identity
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
 static bool was_owner = false;       /* in this transaction */
-static bool pinned_for_life = false; /* rp_settings_pin() was called */
 static SessionUser own_session;      /* valid while session_user is another role */
 static SessionUser lent_session;     /* that other role */
 static Oid caller = InvalidOid;      /* the user at the last rp_function_call_begin() */
@@ -119,7 +95,6 @@ static bool is_for_client(void);
 static Oid client_role(void);
 static bool is_within_reach(Oid role);
 static Oid session_user_for(Oid role, bool is_inside);
-static void cursors_close(void);
 static void identity_pop(void);
 static void identity_open(Identity *identity);
 static void settings_open(Identity *identity);
@@ -143,39 +118,6 @@ rp_role_lesser(Oid a, Oid b)
 }
 
 void
-rp_settings_pin(void)
-{
-	for (size_t i = 0; i < lengthof(pinned); i++)
-		SetConfigOption(pinned[i].name, pinned[i].value, PGC_SUSET, PGC_S_OVERRIDE);
-	/*
-	 * send and receive functions of some types (jsonb, text[]) convert from and to client_encoding
-	 */
-	SetConfigOption("client_encoding", GetDatabaseEncodingName(), PGC_SUSET, PGC_S_OVERRIDE);
-	pinned_for_life = true;
-	rp_usual_settings_take();
-}
-
-/* Open a level of settings with the first n pinned ones, and return it. */
-static int
-level_open(int n)
-{
-	int level = NewGUCNestLevel();
-
-	for (int i = 0; i < n; i++)
-		rp_setting_lend(pinned[i].name, pinned[i].value);
-	return level;
-}
-
-int
-rp_settings_pin_level(void)
-{
-	int level = level_open((int) lengthof(pinned));
-
-	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
-	return level;
-}
-
-void
 rp_owners_limit(void)
 {
 	limited = true;
@@ -190,7 +132,7 @@ rp_owners_keep_session_user(void)
 bool
 rp_owners_are_in_worker(void)
 {
-	return MyBgworkerEntry != NULL && pinned_for_life;
+	return MyBgworkerEntry != NULL && rp_settings_are_pinned;
 }
 
 RpLender
@@ -278,7 +220,7 @@ rp_owner_begin(Oid owner, RpOwner *before)
 	before->changed = last == NULL || last->kind != OWNER || last->owner != owner ||
 					  last->for_client || GetUserId() != owner;
 	if (before->changed)
-		identity_push(OWNER, owner, !pinned_for_life || OidIsValid(caller));
+		identity_push(OWNER, owner, !rp_settings_are_pinned || OidIsValid(caller));
 }
 
 void
@@ -327,8 +269,10 @@ rp_owner_end(const RpOwner *before)
 {
 	if (!before->changed)
 		return;
-	if (first_role() == nidentities - 1 && !identities[nidentities - 1].for_client)
-		cursors_close();
+	/* our own code has cursors only in the sessions of clients */
+	if (first_role() == nidentities - 1 && !identities[nidentities - 1].for_client &&
+		!is_for_client())
+		rp_leftovers_close();
 	identity_pop();
 }
 
@@ -465,7 +409,7 @@ rp_role_begin(Oid role, bool restricted, RpOwner *before)
 {
 	before->changed = true;
 	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role,
-				  !pinned_for_life || OidIsValid(caller));
+				  !rp_settings_are_pinned || OidIsValid(caller));
 }
 
 void
@@ -492,7 +436,7 @@ rp_role_finish(void)
 {
 	Assert(nidentities > 0 && identities[nidentities - 1].kind == UNRESTRICTED_ROLE);
 	AfterTriggerFireDeferred();
-	PortalHashTableDeleteAll();
+	rp_leftovers_close();
 }
 
 /*
@@ -519,6 +463,7 @@ rp_session_role_set(Oid role)
 	rp_compiled_watch(rp_owner_running);
 	rp_compiled_discard();
 	rp_compiled_enter(role, false);
+	rp_leftovers_disconnect();
 	own_session.role = lent_session.role = InvalidOid;
 	if (OidIsValid(role))
 		SetSessionAuthorization(role, superuser_arg(role));
@@ -531,14 +476,14 @@ rp_owner_leave(RpOwner *before)
 {
 	before->changed = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (before->changed)
-		identity_push(ITSELF, InvalidOid, !pinned_for_life);
+		identity_push(ITSELF, InvalidOid, !rp_settings_are_pinned);
 }
 
 void
 rp_owner_leave_for_catalog(RpOwner *before)
 {
 	before->changed = true;
-	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID, !pinned_for_life);
+	identity_push(SUPERUSER, BOOTSTRAP_SUPERUSERID, !rp_settings_are_pinned);
 }
 
 void
@@ -602,7 +547,11 @@ identity_add(IdentityKind kind, Oid user)
 	rp_compiled_discard();
 	/* within one statement, the functions of several roles share the caches on any server */
 	if (kind >= ROLE && (kind != FUNCTION || nidentities == 1))
+	{
 		rp_compiled_enter(user, nidentities > 1 || OidIsValid(caller));
+		if (!is_for_client())
+			rp_leftovers_disconnect();
+	}
 	return identity;
 }
 
@@ -617,7 +566,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 	identity = identity_add(kind, user);
 	identity->pins = pins;
 	identity_open(identity);
-	if (is_first && !pinned_for_life)
+	if (is_first && !rp_settings_are_pinned)
 		rp_usual_settings_take();
 }
 
@@ -625,7 +574,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 static bool
 is_for_client(void)
 {
-	return OidIsValid(caller) || (!pinned_for_life && !serves_peer);
+	return OidIsValid(caller) || (!rp_settings_are_pinned && !serves_peer);
 }
 
 /* Return the role that has called our code. */
@@ -643,17 +592,6 @@ is_within_reach(Oid role)
 {
 	return !is_for_client() || role == RP_PUBLIC_ONLY || superuser_arg(client_role()) ||
 		   rp_role_lesser(client_role(), role) == role;
-}
-
-/*
- * Close the cursors that the code of a role has left open. A transaction of ours goes on with code
- * of other roles, which could read them. Our own code has cursors only in the sessions of clients.
- */
-static void
-cursors_close(void)
-{
-	if (!is_for_client())
-		PortalHashTableDeleteAll();
 }
 
 static void
@@ -743,25 +681,16 @@ identity_open(Identity *identity)
 
 /*
  * Open a level of settings for an identity. Statements on our own tables depend on the search_path
- * alone, which is the first of the pinned settings.
+ * alone.
  */
 static void
 settings_open(Identity *identity)
 {
-	int n = identity->kind == SUPERUSER ? 1 : identity->pins ? (int) lengthof(pinned) : 0;
-
-	identity->settings_level = level_open(n);
-}
-
-void
-rp_setting_lend(const char *name, const char *value)
-{
-	const char *now = GetConfigOption(name, true, false);
-
-	/* some settings read a file when they are set */
-	if (now == NULL || strcmp(now, value) != 0)
-		(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
-								 false);
+	identity->settings_level = NewGUCNestLevel();
+	if (identity->kind == SUPERUSER)
+		rp_setting_lend("search_path", RP_PINNED_SEARCH_PATH);
+	else if (identity->pins)
+		rp_pinned_settings_lend();
 }
 
 /*
@@ -813,7 +742,7 @@ transaction_ended(XactEvent event, void *arg)
 	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
-	if (was_owner && pinned_for_life)
+	if (was_owner && rp_settings_are_pinned)
 		LockReleaseSession(USER_LOCKMETHOD);
 	was_owner = false;
 }

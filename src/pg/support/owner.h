@@ -41,7 +41,8 @@
  *	  user id				restored; changing it is refused meanwhile
  *	  advisory locks		a worker releases those of the session when its transaction ends. In a
  *							session they stay, because the session's user may have taken them
- *	  cursors				closed by the outermost rp_owner_end(), except in a client's session
+ *	  cursors, large objects, connections of dblink
+ *							closed, except in a client's session (leftovers.c)
  *	  temporary tables, prepared statements, cursors WITH HOLD, LISTEN, deferred triggers
  *							refused (SECURITY_RESTRICTED_OPERATION)
  *	  compiled functions, cached values
@@ -270,23 +271,5 @@ void rp_owners_limit(void);
 void rp_owners_keep_session_user(void);
 /* Restart the time limit for the next piece of work, for example the next row of a table. */
 #define rp_owner_next() rp_time_limit_restart()
-
-/*
- * Set search_path, DateStyle, client_encoding and the other settings that affect values and their
- * text to fixed values, for the life of this process. Each worker calls this once. rp_owner_begin()
- * then need not set them.
- */
-void rp_settings_pin(void);
-/*
- * Set the fixed settings of rp_settings_pin() temporarily, on a new GUC nesting level. Returns the
- * level. Pass it to AtEOXact_GUC() to restore the settings.
- */
-int rp_settings_pin_level(void);
-
-/*
- * Change a setting until the current GUC nesting level (NewGUCNestLevel) ends. This uses the rights
- * of the current user, and raises an ERROR if the setting cannot be changed.
- */
-void rp_setting_lend(const char *name, const char *value);
 
 #endif /* RP_SUPPORT_OWNER_H */

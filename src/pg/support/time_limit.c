@@ -41,7 +41,7 @@
 #define TICKS 5
 /*
  * A large row gets the limit once more for each BYTES_PER_LIMIT. Otherwise a client could stop
- * replication with one row. An owner gains nothing: as many small rows would get the same time.
+ * replication with one row.
  */
 #define BYTES_PER_LIMIT (2 * 1024 * 1024)
 /* Code that has been running for this time is reported. */

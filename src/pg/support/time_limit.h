@@ -56,7 +56,8 @@ void rp_time_limit_restart(void);
 void rp_time_limit_hold(bool hold);
 /*
  * Report the size of a row or value that is about to be processed. The server itself needs time for
- * it, so the largest size extends all limits, until rp_time_limit_size_forget().
+ * it, so the largest size extends the limits of rp_time_limit_begin(). That lasts until
+ * rp_time_limit_size_forget(), or until the transaction ends.
  */
 void rp_time_limit_size(size_t bytes);
 void rp_time_limit_size_forget(void);

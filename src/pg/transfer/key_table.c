@@ -31,6 +31,7 @@
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/pinned_settings.h"
 #include "support/sql_command.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"

@@ -140,8 +140,20 @@ typedef struct Input
 {
 	FmgrInfo function;
 	const FormData_pg_attribute *column;
-	const StringInfoData *bytes; /* of the row, or of the value in the binary format */
+	CopyFromState state;
 } Input;
+
+/* Give a large row more time. The buffer has the row, or one value in the binary format. */
+static void
+row_size_report(CopyFromState state)
+{
+	static uint64 row = 0;
+
+	if (row != state->cur_lineno)
+		rp_time_limit_size_forget();
+	row = state->cur_lineno;
+	rp_time_limit_size(state->attribute_buf.len);
+}
 
 /* Call the input function of a column, and compress the result. */
 static Datum
@@ -151,7 +163,7 @@ input_compress(PG_FUNCTION_ARGS)
 	Input *input = own->fn_extra;
 	Datum value;
 
-	rp_time_limit_size(input->bytes->len);
+	row_size_report(input->state);
 	fcinfo->flinfo = &input->function;
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
@@ -201,7 +213,7 @@ inputs_wrap(CopyFromState state)
 		if (column->attlen != -1)
 			continue;
 		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
-		*input = (Input) {*function, column, &state->attribute_buf};
+		*input = (Input) {*function, column, state};
 		function->fn_addr = input_compress;
 		function->fn_extra = input;
 	}

@@ -51,6 +51,7 @@
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 #include "transfer/changed_tables.h"
 #include "transfer/dump.h"
 #include "transfer/lists.h"

@@ -1,0 +1,113 @@
+/*
+ * leftovers.c
+ *	  Closes what the code of one role has left open, so that the next role cannot use it.
+ *
+ * The server checks privileges when a cursor, a large object or a connection of dblink is opened.
+ * Afterwards the whole session may use it. In our processes, all owners share that session.
+ *
+ * Called by owner.c and function_owner.c.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "fmgr.h"
+#include "libpq/be-fsstubs.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/portal.h"
+#include "utils/syscache.h"
+
+#include "support/leftovers.h"
+
+/* Functions of dblink, or NULL as long as it has not connected in this process. */
+static PGFunction dblink_get_connections = NULL;
+static PGFunction dblink_disconnect = NULL;
+
+void
+rp_leftovers_close(void)
+{
+	PortalHashTableDeleteAll();
+	AtEOXact_LargeObject(true);
+}
+
+/* Several SQL functions have this symbol. */
+static bool
+is_dblink_connect(Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	bool isnull;
+	bool found;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	found =
+		((Form_pg_proc) GETSTRUCT(tuple))->prolang == ClanguageId &&
+		strcmp(TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull)),
+			   "dblink_connect") == 0;
+	ReleaseSysCache(tuple);
+	return found;
+}
+
+void
+rp_leftovers_call(Oid function)
+{
+	const char *library = "$libdir/dblink";
+
+	if (function < FirstNormalObjectId || dblink_disconnect != NULL || !is_dblink_connect(function))
+		return;
+	dblink_get_connections =
+		(PGFunction) load_external_function(library, "dblink_get_connections", true, NULL);
+	dblink_disconnect =
+		(PGFunction) load_external_function(library, "dblink_disconnect", true, NULL);
+}
+
+/* Call a function without arguments. It returns 0 for NULL. */
+static Datum
+call_without_arguments(PGFunction function)
+{
+	FunctionCallInfoBaseData call = {0};
+
+	return function(&call);
+}
+
+/* Only an error tells that there is no unnamed connection. It leaves nothing to clean up. */
+static void
+unnamed_disconnect(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		(void) call_without_arguments(dblink_disconnect);
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(caller);
+		if (geterrcode() != ERRCODE_CONNECTION_DOES_NOT_EXIST)
+			PG_RE_THROW();
+		FlushErrorState();
+	}
+	PG_END_TRY();
+}
+
+void
+rp_leftovers_disconnect(void)
+{
+	Datum array;
+	Datum *names = NULL;
+	int n = 0;
+
+	if (dblink_disconnect == NULL)
+		return;
+	array = call_without_arguments(dblink_get_connections);
+	if (array != 0)
+		deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &names, NULL,
+						  &n);
+	for (int i = 0; i < n; i++)
+		(void) DirectFunctionCall1(dblink_disconnect, names[i]);
+	unnamed_disconnect();
+}
