@@ -14,11 +14,10 @@
  * There are links to every admitted member except this node itself and the members that
  * replp2p.unreachable_peers cuts off. They are closed when that changes. A peer may send anything:
  * the worst result is that it loses its link.
- *
- * Only this file writes the link's fields in RpContact.
  */
 #include "postgres.h"
 
+#include "gossip/link_status.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -38,7 +37,6 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 
-#include "p2p_clock.h"
 #include "p2p_pace.h"
 #include "p2p_relay.h"
 
@@ -115,14 +113,12 @@ static bool poll_is_wanted(const Peer *peer);
 static long next_timeout(RpPeers *peers, long timeout_ms);
 static void control_link_continue(RpPeers *peers, int slot, bool ready);
 static void poll_link_continue(RpPeers *peers, int slot, bool ready);
-static void note_versions(RpPeers *peers, int slot);
 static void control_failed(RpPeers *peers, int slot, const char *why);
 static void control_reply_handle(RpPeers *peers, int slot);
 static void eviction_hear(RpPeers *peers, int slot);
 static bool reply_is_error(const RpLink *link, P2pError *error);
 static void gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip);
 static void push_plan(RpPeers *peers, int slot, int64 now, bool own_only);
-static void note_contact(RpPeers *peers, int slot, int64 peer_clock);
 static void poll_reply_handle(RpPeers *peers, int slot);
 static int64 poll_delay(RpPeers *peers, Peer *peer, const RpPullTaken *taken);
 static void take_turns(RpPeers *peers);
@@ -233,9 +229,7 @@ close_peer(RpPeers *peers, int slot)
 	rp_link_free(peer->poll);
 	pfree(peer->theirs);
 	memset(peer, 0, sizeof(*peer));
-	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
-	peers->node->contacts->members[slot].connected = false;
-	LWLockRelease(&peers->node->contacts->lock);
+	rp_link_status_down(peers->node, slot, false);
 	rp_linkset_forget(peers->set);
 	peers->plan_due = true;
 }
@@ -349,14 +343,14 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 		case RP_LINK_NOTHING:
 			break;
 		case RP_LINK_OPENED:
-			note_versions(peers, slot);
+			rp_link_status_versions(peers->node, slot, peer->control);
 			peer->gossip_due_us = 0;
 			break;
 		case RP_LINK_REPLIED:
 			control_reply_handle(peers, slot);
 			break;
 		case RP_LINK_FAILED:
-			note_versions(peers, slot);
+			rp_link_status_versions(peers->node, slot, peer->control);
 			control_failed(peers, slot, peer->control->error);
 			break;
 	}
@@ -394,36 +388,18 @@ poll_link_continue(RpPeers *peers, int slot, bool ready)
 	} while (event == RP_LINK_REPLIED);
 }
 
-/* Note which protocol versions the peer supports, if the last handshake has shown that. */
-static void
-note_versions(RpPeers *peers, int slot)
-{
-	P2pVersions speaks = rp_link_peer_speaks(peers->peers[slot].control);
-
-	if (speaks.newest == 0)
-		return;
-	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
-	peers->node->contacts->members[slot].speaks = speaks;
-	LWLockRelease(&peers->node->contacts->lock);
-}
-
 /* Note that the control link is down, and discard the digest: the peer may have restarted. */
 static void
 control_failed(RpPeers *peers, int slot, const char *why)
 {
 	Peer *peer = &peers->peers[slot];
-	RpContact *contact = &peers->node->contacts->members[slot];
-	TimestampTz now = GetCurrentTimestamp();
 
 	rp_peer_error(peers->node, slot, why);
 	note_unreachable(peers, slot);
 	peer->heard = false;
 	peer->push_due_us = 0;
 	peer->theirs->ndigest = 0;
-	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
-	contact->connected = false;
-	contact->connect_failed_at = now;
-	LWLockRelease(&peers->node->contacts->lock);
+	rp_link_status_down(peers->node, slot, true);
 	peers->plan_due = true;
 }
 
@@ -533,7 +509,7 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 	if (!peer->heard)
 		peers->plan_due = true;
 	peer->heard = true;
-	note_contact(peers, slot, gossip->clock);
+	rp_link_status_answered(peers->node, slot, peer->control, peer->sent_clock, gossip->clock);
 }
 
 /*
@@ -553,27 +529,6 @@ push_plan(RpPeers *peers, int slot, int64 now, bool own_only)
 		return;
 	if (peer->push_due_us == 0 || peer->push_due_us > now + delay_us)
 		peer->push_due_us = now + delay_us;
-}
-
-/* Note the time of contact, round trip time and clock offset of a member. */
-static void
-note_contact(RpPeers *peers, int slot, int64 peer_clock)
-{
-	const Peer *peer = &peers->peers[slot];
-	RpContact *contact = &peers->node->contacts->members[slot];
-	int64 rtt = Max(peer->control->replied_us - peer->control->sent_us, 0);
-	int64 offset = p2p_clock_offset(peer->sent_clock, peer_clock, peer->sent_clock + rtt);
-	int64 now_us = rp_monotonic_us();
-
-	LWLockAcquire(&peers->node->contacts->lock, LW_EXCLUSIVE);
-	p2p_swim_answered(&peers->node->contacts->swim, slot, now_us);
-	contact->connected = true;
-	contact->contact_us = now_us;
-	contact->rtt_us = contact->rtt_us < 0 ? rtt : (contact->rtt_us * 7 + rtt) / 8;
-	contact->clock_offset_us = offset;
-	contact->clock_known = true;
-	LWLockRelease(&peers->node->contacts->lock);
-	rp_states_clock(peers->node);
 }
 
 /*

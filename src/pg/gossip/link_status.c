@@ -1,0 +1,61 @@
+/*
+ * link_status.c
+ *	  What other processes see of the control link to a member.
+ *
+ * Only this file writes the link's fields in RpContact. Called by peers.c.
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "gossip/link_status.h"
+#include "membership/member_states.h"
+#include "node/contacts.h"
+#include "support/monotonic.h"
+
+#include "p2p_clock.h"
+
+void
+rp_link_status_versions(RpNode *node, int slot, const RpLink *control)
+{
+	P2pVersions speaks = rp_link_peer_speaks(control);
+
+	if (speaks.newest == 0)
+		return;
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	node->contacts->members[slot].speaks = speaks;
+	LWLockRelease(&node->contacts->lock);
+}
+
+void
+rp_link_status_answered(RpNode *node, int slot, const RpLink *control, TimestampTz sent_clock,
+						int64 peer_clock)
+{
+	RpContact *contact = &node->contacts->members[slot];
+	int64 rtt = Max(control->replied_us - control->sent_us, 0);
+	int64 offset = p2p_clock_offset(sent_clock, peer_clock, sent_clock + rtt);
+	int64 now_us = rp_monotonic_us();
+
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	p2p_swim_answered(&node->contacts->swim, slot, now_us);
+	contact->connected = true;
+	contact->contact_us = now_us;
+	contact->rtt_us = contact->rtt_us < 0 ? rtt : (contact->rtt_us * 7 + rtt) / 8;
+	contact->clock_offset_us = offset;
+	contact->clock_known = true;
+	LWLockRelease(&node->contacts->lock);
+	rp_states_clock(node);
+}
+
+void
+rp_link_status_down(RpNode *node, int slot, bool has_failed)
+{
+	RpContact *contact = &node->contacts->members[slot];
+	TimestampTz now = GetCurrentTimestamp();
+
+	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
+	contact->connected = false;
+	if (has_failed)
+		contact->connect_failed_at = now;
+	LWLockRelease(&node->contacts->lock);
+}
