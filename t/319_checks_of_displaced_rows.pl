@@ -25,7 +25,11 @@ displace('t', 'ALTER TABLE t ADD CHECK (n > 0)');
 $g->sync;
 is($g->sql('b', $valid), 'f', 'the CHECK of a table is relaxed');
 like(eval { $g->sql('a', "ALTER TABLE t $_") } // $@, qr/has displaced rows/, "a node that has the row refuses $_")
-  foreach 'ADD CHECK (n <> -1)', 'ALTER n SET NOT NULL';
+  foreach 'ADD CHECK (n <> -1)', 'ALTER n SET NOT NULL', 'ADD z int CHECK (n <> -1)';
+like(eval { $g->sql('a', 'CREATE TABLE p (LIKE t) PARTITION BY LIST (id); ALTER TABLE p ATTACH PARTITION t FOR VALUES IN (2)') } // $@,
+	qr/has displaced rows/, 'and a partition bound');
+is(eval { $g->sql('a', 'BEGIN; ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES t NOT VALID; ALTER TABLE t VALIDATE CONSTRAINT f; ROLLBACK') } // $@,
+	'', 'but not a foreign key');
 $g->sql('a', 'DELETE FROM t');
 $g->eventually($_, 'SELECT n FROM t', -1) foreach qw(a b);
 is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_check'}), 1, 'health() names it when the row is back');

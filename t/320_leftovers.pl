@@ -1,36 +1,65 @@
 # One process runs the code of all owners. What one of them leaves open is of no use to the next one.
 use strict;
 use warnings;
+use List::Util;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], schema => q{CREATE EXTENSION dblink; SELECT lo_from_bytea(4711, 'secret')});
+my $g = Replp2p->group([qw(a b)], schema => q{CREATE EXTENSION dblink; CREATE EXTENSION postgres_fdw; SELECT lo_from_bytea(4711, 'secret')});
 my $dsn = $g->node('a')->connstr('postgres');
 
 # On other nodes, each of the two tables runs the statements in its rows as its owner.
-$g->sql('b', 'CREATE ROLE eve; CREATE UNLOGGED TABLE results (t name, result text); GRANT INSERT ON results TO eve');
+$g->sql('b', 'CREATE ROLE eve; CREATE UNLOGGED TABLE results (at timestamptz, result text); GRANT INSERT ON results TO eve');
 $g->sql('b', <<'SQL');
 CREATE FUNCTION run() RETURNS trigger LANGUAGE plpgsql SET search_path = public AS $$
 DECLARE result text;
 BEGIN
 	BEGIN EXECUTE NEW.statement INTO result; EXCEPTION WHEN others THEN result = SQLERRM; END;
-	INSERT INTO results VALUES (TG_TABLE_NAME, result);
+	INSERT INTO results VALUES (clock_timestamp(), result);
 	RETURN NULL;
 END$$
 SQL
-$g->sql('b', "CREATE TABLE $_ (statement text PRIMARY KEY); CREATE TRIGGER run AFTER INSERT ON $_ FOR EACH ROW EXECUTE FUNCTION run();
+$g->sql('b', "CREATE TABLE $_ (statement text, id uuid PRIMARY KEY DEFAULT gen_random_uuid()); CREATE TRIGGER run AFTER INSERT ON $_ FOR EACH ROW EXECUTE FUNCTION run();
 	ALTER TABLE $_ ENABLE REPLICA TRIGGER run") foreach qw(audited hers);
 $g->sql('b', 'ALTER TABLE hers OWNER TO eve');
+$g->sync;
 
-foreach (
-	[ 'a large object', 'lo_open(4711, 262144)', 'loread(0, 9)', qr/^0\ninvalid large-object descriptor/ ],
-	[ 'a connection of dblink', "dblink_connect('audit', \$d\$$dsn\$d\$)", 'dblink_get_connections() IS NULL', qr/^OK\ntrue/ ],
-	[ 'its unnamed connection', "dblink_connect(\$d\$$dsn\$d\$)", q{dblink_exec('CHECKPOINT')}, qr/^OK\nconnection not available/ ])
+$g->ddl(<<'SQL' . sprintf "ALTER SERVER s OPTIONS (host '%s', port '%d')", $g->node('a')->host, $g->node('a')->port);
+CREATE FUNCTION secret() RETURNS text IMMUTABLE RETURN 'secret'; REVOKE ALL ON FUNCTION secret FROM public;
+CREATE FUNCTION folded() RETURNS text LANGUAGE plpgsql SET search_path = public AS 'BEGIN RETURN secret(); END';
+CREATE FUNCTION file() RETURNS text LANGUAGE plpgsql SET search_path = public AS $$BEGIN RETURN pg_read_file('PG_VERSION'); END$$;
+CREATE FUNCTION is_open() RETURNS bool IMMUTABLE LANGUAGE plpgsql SET search_path = public
+	AS $$BEGIN RETURN current_setting('app.state', true) IS DISTINCT FROM 'closed'; END$$;
+CREATE TABLE jobs (id int); CREATE INDEX ON jobs (id) WHERE (id > 0) = is_open();
+CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (dbname 'postgres'); CREATE USER MAPPING FOR PUBLIC SERVER s;
+CREATE FOREIGN TABLE far () SERVER s OPTIONS (table_name 'jobs'); GRANT SELECT ON far TO eve;
+SQL
+
+# Let one transaction evaluate expressions on node a. Each follows the name of its table.
+sub results
 {
-	my ($what, $open, $use, $expected) = @$_;
+	my @inserts = List::Util::pairmap { "INSERT INTO $a VALUES (\$\$SELECT $b\$\$);" } @_;
 
-	$g->sql('b', "BEGIN; INSERT INTO audited VALUES (\$\$SELECT $open\$\$); INSERT INTO hers VALUES (\$\$SELECT $use\$\$); COMMIT");
+	$g->sql('b', "BEGIN; @inserts COMMIT");
 	$g->sync;
-	like($g->sql('a', 'SELECT result FROM results ORDER BY t; DELETE FROM results'), $expected, "$what is closed");
+	return $g->sql('a', q{SELECT string_agg(result, '; ' ORDER BY at) FROM results; DELETE FROM results});
 }
+
+like(results(audited => 'lo_open(4711, 262144)', hers => 'loread(0, 9)'), qr/^0; invalid large-object/, 'a large object is closed');
+is(results(audited => "dblink_connect('audit', \$d\$$dsn\$d\$)", map { $_ => 'dblink_get_connections() IS NULL' } qw(audited hers)),
+	'OK; false; true', 'a connection of dblink lasts until the code of another role runs');
+is(results(audited => "dblink_connect(\$d\$$dsn\$d\$)", hers => q{dblink_exec('CHECKPOINT')}),
+	'OK; connection not available', 'so does the unnamed one');
+is(results(audited => 'count(*) FROM far'), 0, 'a superuser needs no password for a foreign table');
+like(results(hers => 'count(*) FROM far'), qr/password .*required/, 'she does');
+like(results(audited => "$_()", hers => "$_()"), qr/^\w+\s*; permission denied/, "the privileges in $_() are checked again") foreach qw(folded file);
+
+my ($foreseen, undef, $drawn) = split /; /, results(hers => 'setseed(0)::text || random()', hers => 'setseed(0)', audited => 'random()');
+isnt($drawn, $foreseen, 'she does not choose random numbers for others');
+
+$g->restart('a', 'fast');
+results(hers => q{set_config('app.state', 'closed', true), query_to_xml('TABLE jobs', true, true, '')});
+$g->sql('b', 'INSERT INTO jobs VALUES (1)');
+$g->sync;
+is($g->sql('a', 'SET enable_seqscan = off; SELECT count(*) FROM jobs WHERE id > 0'), 1, 'her custom settings do not reach an index');
 done_testing();

@@ -21,6 +21,7 @@
 #include "schema/definitions.h"
 #include "schema/generations.h"
 #include "schema/outgoing.h"
+#include "schema/refusals.h"
 #include "schema/schema_renames.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
@@ -94,6 +95,9 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	ListCell *cell;
 	RpCatalog catalog;
 
+	/* DROP ... IF EXISTS may name what does not exist */
+	if (!IsA(command->statement, DropStmt))
+		rp_refuse_temporary_names(text);
 	if (line.generations == (Datum) 0)
 		line.generations = rp_generations_of(command->statement, role);
 	if (command->stored_values == (Datum) 0)

@@ -17,7 +17,9 @@
 #include "commands/defrem.h"
 #include "commands/prepare.h"
 #include "miscadmin.h"
+#include "parser/scanner.h"
 #include "utils/builtins.h"
+#include "utils/formatting.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/typcache.h"
@@ -81,6 +83,43 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 	}
 }
 
+/* Return whether a token is pg_temp, or pg_temp_ with a number. */
+static bool
+is_temporary_schema(const char *token)
+{
+	const char *name = token + (token[0] == '"');
+	size_t length = strlen("pg_temp");
+
+	return pg_strncasecmp(name, "pg_temp", length) == 0 &&
+		   name[length + strspn(name + length, "_0123456789\"")] == '\0';
+}
+
+void
+rp_refuse_temporary_names(const char *text)
+{
+	core_yy_extra_type extra;
+	core_yyscan_t scanner;
+	core_YYSTYPE value;
+	bool is_after_schema = false;
+	int token;
+	int at;
+
+	/* the scanner would repeat its notices */
+	if (strstr(asc_tolower(text, strlen(text)), "pg_temp") == NULL)
+		return;
+	scanner = scanner_init(text, &extra, &ScanKeywords, ScanKeywordTokens);
+	while ((token = core_yylex(&value, &at, scanner)) != 0)
+	{
+		if (is_after_schema && token == '.')
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate a command that names a temporary object"),
+					errdetail(LOCAL_DETAIL), errhint("Use a permanent object in its place."));
+		/* the scanner ends the present token with a zero byte */
+		is_after_schema = is_temporary_schema(extra.scanbuf + at);
+	}
+	scanner_finish(scanner);
+}
+
 /*
  * Return whether the text of the command would mean more on other nodes than its replicated part.
  * It may drop temporary objects on the way, such as a view of a table.
@@ -90,7 +129,10 @@ is_mixed(const Node *statement, const RpTouched *touched)
 {
 	if (IsA(statement, DropStmt))
 		return touched->lasting_local || (touched->local && touched->names_local);
-	return IsA(statement, GrantStmt) && touched->local;
+	/* an operator can create its negator, and a range type creates its multirange */
+	return (IsA(statement, GrantStmt) || IsA(statement, DefineStmt) ||
+			IsA(statement, CreateRangeStmt)) &&
+		   touched->local;
 }
 
 /* ERROR if a replicated table is defined like a relation that other nodes do not have. */

@@ -33,4 +33,10 @@ void rp_refuse_reindex(const ReindexStmt *statement);
 /* ERROR if a statement inside EXPLAIN ANALYZE would change the schema of this node only. */
 void rp_refuse_explained(const Node *statement);
 
+/*
+ * ERROR if the text of a command that is sent has a name in a temporary schema. The catalogs do not
+ * show all such uses, because a command can copy an object, or store only the result of a call.
+ */
+void rp_refuse_temporary_names(const char *text);
+
 #endif /* RP_SCHEMA_REFUSALS_H */

@@ -67,6 +67,7 @@ static void relation_add(RpTouched *touched, Oid relation, const Node *statement
 static List *default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement);
 static void granted_add(RpTouched *touched, const GrantStmt *statement);
 static void named_add(RpTouched *touched, ObjectType type, Node *name);
+static void dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement);
 static void members_add(RpTouched *touched, ObjectType type, Oid schema);
 static void target_add(RpTouched *touched, const ObjectAddress *object);
 static void former_name_add(RpTouched *touched, Node *statement);
@@ -95,8 +96,8 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	touched->names_local = touched->local || (names == NIL && IsA(statement, DropStmt) &&
 											  list_length(((DropStmt *) statement)->objects) > 1);
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
-	touched->permanent |= IsA(statement, AlterDefaultPrivilegesStmt) ||
-						  IsA(statement, DropOwnedStmt) || IsA(statement, AlterObjectDependsStmt);
+	touched->permanent |=
+		IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt);
 	/*
 	 * The server does not report what the script of an extension does, or which indexes use an
 	 * operator family. And a role could own different objects if the command ran later.
@@ -115,6 +116,8 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	if (IsA(statement, SecLabelStmt) && names == NIL)
 		named_add(touched, ((SecLabelStmt *) statement)->objtype,
 				  ((SecLabelStmt *) statement)->object);
+	if (IsA(statement, AlterObjectDependsStmt))
+		dependent_add(touched, (AlterObjectDependsStmt *) statement);
 	if (IsA(statement, AlterDefaultPrivilegesStmt))
 		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
 	foreach(cell, IsA(statement, DropOwnedStmt) ? ((DropOwnedStmt *) statement)->roles : NIL)
@@ -231,6 +234,17 @@ named_add(RpTouched *touched, ObjectType type, Node *name)
 		return;
 	place_count(touched, place_of_named(object));
 	target_add(touched, &object);
+}
+
+/* Add the object of ALTER ... DEPENDS ON EXTENSION. */
+static void
+dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement)
+{
+	if (statement->relation != NULL)
+		place_count(touched,
+					place_of_relation(RangeVarGetRelid(statement->relation, NoLock, true)));
+	else
+		named_add(touched, statement->objectType, statement->object);
 }
 
 /* Add the functions, sequences or other relations of a schema. */

@@ -10,9 +10,11 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "nodes/makefuncs.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 
 #include "schema/domain_rows.h"
 #include "schema/unseen_rows.h"
@@ -20,14 +22,42 @@
 
 /* A unique constraint is checked when a row comes back, and orphans are found in another way. */
 static bool
-part_validates(const AlterTableCmd *part)
+is_validated_check(const Constraint *added)
+{
+	return added->contype == CONSTR_CHECK && !added->skip_validation;
+}
+
+static bool
+is_foreign_key(Oid table, const char *name)
+{
+	return (char) GetSysCacheOid1(CONSTROID, Anum_pg_constraint_contype,
+								  ObjectIdGetDatum(
+									  get_relation_constraint_oid(table, name, true))) ==
+		   CONSTRAINT_FOREIGN;
+}
+
+static bool
+part_validates(const AlterTableCmd *part, Oid table)
 {
 	const Constraint *added = (const Constraint *) part->def;
+	ListCell *cell;
 
-	if (part->subtype == AT_AddConstraint)
-		return !added->skip_validation &&
-			   (added->contype == CONSTR_CHECK || added->contype == CONSTR_NOTNULL);
-	return part->subtype == AT_SetNotNull || part->subtype == AT_ValidateConstraint;
+	switch (part->subtype)
+	{
+		case AT_AddConstraint:
+			return is_validated_check(added) || added->contype == CONSTR_NOTNULL;
+		case AT_AddColumn:
+			foreach(cell, castNode(ColumnDef, part->def)->constraints)
+			{
+				if (is_validated_check(lfirst(cell)))
+					return true;
+			}
+			return false;
+		case AT_ValidateConstraint:
+			return !is_foreign_key(table, part->name);
+		default:
+			return part->subtype == AT_SetNotNull || part->subtype == AT_AttachPartition;
+	}
 }
 
 static List *
@@ -41,11 +71,14 @@ tables_validated(const Node *statement)
 		return rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName)));
 	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
 	{
-		Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
+		const AlterTableCmd *part = lfirst(cell);
+		const RangeVar *name = part->subtype == AT_AttachPartition
+								   ? castNode(PartitionCmd, part->def)->name
+								   : alter->relation;
+		Oid table = RangeVarGetRelid(name, NoLock, true);
 
-		if (OidIsValid(table) && part_validates(lfirst(cell)))
-			return alter->relation->inh ? find_all_inheritors(table, NoLock, NULL)
-										: list_make1_oid(table);
+		if (OidIsValid(table) && part_validates(part, table))
+			return name->inh ? find_all_inheritors(table, NoLock, NULL) : list_make1_oid(table);
 	}
 	return NIL;
 }

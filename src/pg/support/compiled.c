@@ -37,6 +37,7 @@
 #include "support/compat.h"
 #include "support/compiled.h"
 #include "support/owner.h"
+#include "support/user_settings.h"
 #include "support/usual_settings.h"
 
 typedef void (*Setup)(PLpgSQL_execstate *state, PLpgSQL_function *function);
@@ -45,6 +46,7 @@ typedef void (*Setup)(PLpgSQL_execstate *state, PLpgSQL_function *function);
 static List *noted = NIL;
 static Setup previous_setup = NULL;
 static Oid (*role_running)(void) = NULL;
+static void (*function_starts)(void) = NULL;
 
 /*
  * The role whose settings can have left a value in the server's caches. InvalidOid: none.
@@ -58,12 +60,13 @@ static bool is_at_risk(Oid function);
 
 /* There is only one plugin. If a debugger has installed its own, use that one. */
 void
-rp_compiled_watch(Oid (*running)(void))
+rp_compiled_watch(Oid (*running)(void), void (*starts)(void))
 {
 	static PLpgSQL_plugin own;
 	static PLpgSQL_plugin **plugin = NULL;
 
 	role_running = running;
+	function_starts = starts;
 	if (plugin == NULL)
 		plugin = (PLpgSQL_plugin **) find_rendezvous_variable("PLpgSQL_plugin");
 	if (*plugin == NULL)
@@ -94,14 +97,31 @@ rp_compiled_discard(void)
 	noted = NIL;
 }
 
-void
-rp_compiled_call(Oid function)
+/* Return whether a role's settings can change the result of an IMMUTABLE function. */
+static bool
+depends_on_settings(Oid function, bool may_have_custom)
 {
-	if (cached_for == RP_PUBLIC_ONLY || func_volatile(function) != PROVOLATILE_IMMUTABLE ||
-		!rp_compiled_settings_differ() || cached_for == role_running())
+	if (rp_settings_are_unusual())
+		return true;
+	if (!looks_up_names(function))
+		return false;
+	if (rp_search_path_is_unusual() && is_at_risk(function))
+		return true;
+	return may_have_custom && rp_user_settings_are_changed();
+}
+
+void
+rp_compiled_call(Oid function, bool may_have_custom)
+{
+	Oid role;
+
+	if (cached_for == RP_PUBLIC_ONLY || role_running == NULL ||
+		func_volatile(function) != PROVOLATILE_IMMUTABLE ||
+		!depends_on_settings(function, may_have_custom))
 		return;
-	if (rp_settings_are_unusual() || (looks_up_names(function) && is_at_risk(function)))
-		cached_for = OidIsValid(cached_for) ? RP_PUBLIC_ONLY : role_running();
+	role = role_running();
+	if (OidIsValid(role) && role != cached_for)
+		cached_for = OidIsValid(cached_for) ? RP_PUBLIC_ONLY : role;
 }
 
 void
@@ -120,6 +140,7 @@ function_note(PLpgSQL_execstate *state, PLpgSQL_function *function)
 {
 	static bool is_inside = false; /* the other plugin may call ours in turn */
 
+	function_starts();
 	if (OidIsValid(function->fn_oid) && rp_compiled_settings_differ() &&
 		!list_member_ptr(noted, function) && is_at_risk(function->fn_oid))
 	{

@@ -11,8 +11,9 @@
  * From now on, note each PL/pgSQL function of this process that may have been compiled with
  * settings which its owner has not chosen. Call this before the process runs code for a role.
  * `running` is rp_owner_running().
+ * starts() is called before each PL/pgSQL function runs.
  */
-void rp_compiled_watch(Oid (*running)(void));
+void rp_compiled_watch(Oid (*running)(void), void (*starts)(void));
 
 /* Return whether an ordinary role's code is running, and can have changed a setting. */
 bool rp_compiled_settings_differ(void);
@@ -23,8 +24,11 @@ bool rp_compiled_settings_differ(void);
  */
 void rp_compiled_discard(void);
 
-/* Report that the server prepares a call of a function in the code of a role. */
-void rp_compiled_call(Oid function);
+/*
+ * Report that the server prepares a call of a function in the code of a role.
+ * Unless may_have_custom is true, the slow search for changed custom settings is skipped.
+ */
+void rp_compiled_call(Oid function, bool may_have_custom);
 
 /*
  * Reset the server's caches if they can hold a result that depends on the settings of another role.

@@ -126,6 +126,20 @@ can_use_spi(Oid function)
 		   (form.prolang != ClanguageId || form.provolatile != PROVOLATILE_IMMUTABLE);
 }
 
+/*
+ * The server prepares a call. Claim the session now if the function can use it, because call_wrap()
+ * may not see the call.
+ */
+static void
+session_claim_for(Oid function)
+{
+	FormData_pg_proc form = function_read(function);
+
+	if ((form.provolatile == PROVOLATILE_VOLATILE || can_use_spi(function)) &&
+		superuser_arg(form.proowner))
+		rp_session_claim();
+}
+
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -135,6 +149,7 @@ rp_function_needs_hook(Oid function)
 
 	/* the server asks this before it prepares any call, also that of a trigger */
 	rp_session_user_follow();
+	session_claim_for(function);
 	/* regardless of the current user: the server caches plans and expressions across users */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
@@ -348,7 +363,8 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 		lowered_call_check(object, rp_functions_lowered_to());
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return;
-	rp_compiled_call(object);
+	rp_compiled_call(object, rp_function_is_running() || rp_owner_lender() == RP_LENT_BY_COMMAND);
+	session_claim_for(object);
 	rp_leftovers_call(object);
 	if (compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),

@@ -1,9 +1,13 @@
 /*
  * leftovers.c
- *	  Closes what the code of one role has left open, so that the next role cannot use it.
+ *	  Removes what the code of one role has left in the session, before another role can use it.
  *
- * The server checks privileges when a cursor, a large object or a connection of dblink is opened.
- * Afterwards the whole session may use it. In our processes, all owners share that session.
+ * The server checks privileges when it opens or plans something. Afterwards the whole session may
+ * use that. In our processes, all owners share one session. So the session belongs to the role
+ * whose function has run last, and is reset when a function of another role is about to run. Tables
+ * that call no function cause no reset.
+ *
+ * This can reset only what it knows. An extension may keep more: see security.md.
  *
  * Called by owner.c and function_owner.c.
  */
@@ -18,10 +22,14 @@
 #include "libpq/be-fsstubs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/inval.h"
+#include "utils/plancache.h"
 #include "utils/portal.h"
 #include "utils/syscache.h"
 
 #include "support/leftovers.h"
+
+static Oid holder = InvalidOid; /* the role to which the session belongs */
 
 /* Functions of dblink, or NULL as long as it has not connected in this process. */
 static PGFunction dblink_get_connections = NULL;
@@ -94,8 +102,8 @@ unnamed_disconnect(void)
 	PG_END_TRY();
 }
 
-void
-rp_leftovers_disconnect(void)
+static void
+dblink_disconnect_all(void)
 {
 	Datum array;
 	Datum *names = NULL;
@@ -110,4 +118,33 @@ rp_leftovers_disconnect(void)
 	for (int i = 0; i < n; i++)
 		(void) DirectFunctionCall1(dblink_disconnect, names[i]);
 	unnamed_disconnect();
+}
+
+static void
+random_reseed(void)
+{
+	int64 bits;
+
+	if (!pg_strong_random(&bits, sizeof(bits)))
+		elog(ERROR, "could not generate a random seed");
+	(void) DirectFunctionCall1(setseed, Float8GetDatum((double) bits / (double) PG_INT64_MIN));
+}
+
+void
+rp_leftovers_hand_over(Oid role)
+{
+	if (role == holder)
+		return;
+	ResetPlanCache();
+	/* foreign-data wrappers close their connections, as soon as no transaction uses them */
+	CallSyscacheCallbacks(USERMAPPINGOID, 0);
+	dblink_disconnect_all();
+	random_reseed();
+	holder = role;
+}
+
+void
+rp_leftovers_disown(void)
+{
+	holder = InvalidOid;
 }

@@ -1,6 +1,6 @@
 /*
  * leftovers.h
- *	  Closes what the code of one role has left open, so that the next role cannot use it.
+ *	  Removes what the code of one role has left in the session, before another role can use it.
  */
 #ifndef RP_SUPPORT_LEFTOVERS_H
 #define RP_SUPPORT_LEFTOVERS_H
@@ -12,8 +12,11 @@ void rp_leftovers_close(void);
 
 /* Note that a function is about to be called. It may open a connection. */
 void rp_leftovers_call(Oid function);
-/* Close all connections of dblink. They outlast an abort, so call this before the code of a role.
+
+/* Give the session to a role. If it had another one, reset plans, connections and random numbers.
  */
-void rp_leftovers_disconnect(void);
+void rp_leftovers_hand_over(Oid role);
+/* Let the next rp_leftovers_hand_over() reset the session, whatever its role is. */
+void rp_leftovers_disown(void);
 
 #endif /* RP_SUPPORT_LEFTOVERS_H */

@@ -320,11 +320,21 @@ session_user_for(Oid role, bool is_inside)
 	return rp_owner_lender() == RP_LENT_BY_TABLE ? rp_role_lesser(session, role) : session;
 }
 
+void
+rp_session_claim(void)
+{
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	if (!is_for_client() && (last == NULL || last->kind >= ROLE))
+		rp_leftovers_hand_over(last == NULL || last->of_several ? GetUserId() : last->owner);
+}
+
 Oid
 rp_function_call_begin(void)
 {
 	Oid previous = caller;
 
+	rp_session_claim();
 	caller = GetUserId();
 	ncalls++;
 	return previous;
@@ -460,10 +470,9 @@ void
 rp_session_role_set(Oid role)
 {
 	session_role_fix();
-	rp_compiled_watch(rp_owner_running);
+	rp_compiled_watch(rp_owner_running, rp_session_claim);
 	rp_compiled_discard();
 	rp_compiled_enter(role, false);
-	rp_leftovers_disconnect();
 	own_session.role = lent_session.role = InvalidOid;
 	if (OidIsValid(role))
 		SetSessionAuthorization(role, superuser_arg(role));
@@ -543,15 +552,14 @@ identity_add(IdentityKind kind, Oid user)
 	identity->security_context = identity->before_context | contexts[kind];
 	was_owner |= kind >= OWNER;
 	if (kind >= ROLE)
-		rp_compiled_watch(rp_owner_running);
+		rp_compiled_watch(rp_owner_running, rp_session_claim);
 	rp_compiled_discard();
 	/* within one statement, the functions of several roles share the caches on any server */
 	if (kind >= ROLE && (kind != FUNCTION || nidentities == 1))
-	{
 		rp_compiled_enter(user, nidentities > 1 || OidIsValid(caller));
-		if (!is_for_client())
-			rp_leftovers_disconnect();
-	}
+	/* unrelated owners share this role */
+	if (user == RP_PUBLIC_ONLY && ncalls == 0)
+		rp_leftovers_disown();
 	return identity;
 }
 

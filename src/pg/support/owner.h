@@ -41,14 +41,16 @@
  *	  user id				restored; changing it is refused meanwhile
  *	  advisory locks		a worker releases those of the session when its transaction ends. In a
  *							session they stay, because the session's user may have taken them
- *	  cursors, large objects, connections of dblink
- *							closed, except in a client's session (leftovers.c)
+ *	  cursors, large objects
+ *							closed by the outermost rp_owner_end(), except in a client's session
+ *	  plans, connections, setseed()
+ *							reset before a function of another role runs (leftovers.c)
  *	  temporary tables, prepared statements, cursors WITH HOLD, LISTEN, deferred triggers
  *							refused (SECURITY_RESTRICTED_OPERATION)
  *	  compiled functions, cached values
  *							discarded if it has chosen their settings (compiled.c)
- *	  setseed(), currval(), variables of procedural languages
- *							not undone. None of these affects how other tables are stored
+ *	  currval(), names of custom settings, variables of extensions and languages
+ *							not undone
  *
  * After an ERROR no cleanup is necessary: the abort of the transaction or subtransaction restores
  * the user and the settings.
@@ -271,5 +273,11 @@ void rp_owners_limit(void);
 void rp_owners_keep_session_user(void);
 /* Restart the time limit for the next piece of work, for example the next row of a table. */
 #define rp_owner_next() rp_time_limit_restart()
+
+/*
+ * Call this before a function runs that can use the state of the session. It gives the session to
+ * the role whose code is running (leftovers.c). It does nothing in a client's session.
+ */
+void rp_session_claim(void);
 
 #endif /* RP_SUPPORT_OWNER_H */

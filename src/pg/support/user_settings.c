@@ -40,6 +40,20 @@ rp_user_settings(void)
 }
 
 bool
+rp_user_settings_are_changed(void)
+{
+	int n;
+	struct config_generic **all = rp_settings_list(&n);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (all[i]->source == PGC_S_SESSION && is_of_users(all[i]))
+			return true;
+	}
+	return false;
+}
+
+bool
 rp_setting_lacks_locale(const char *name, const char *value)
 {
 	locale_t locale;

@@ -15,6 +15,8 @@
  * list of const char *, valid until the end of the transaction.
  */
 List *rp_user_settings(void);
+/* Return whether this session has given one of them a value, which is still in effect. */
+bool rp_user_settings_are_changed(void);
 
 /*
  * Return whether a setting of another node is lc_monetary, and names a locale that this server
