@@ -55,6 +55,10 @@ rp_check_leader(RpCheckup *checkup)
 	else if (history->mode == P2P_MODE_OPENING)
 		rp_found(checkup, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
+	else if (leader == RP_SELF && gate.duty == P2P_DUTY_CLOSING)
+		rp_found(checkup, P2P_FOUND_NO_LEADER,
+				 (RpFacts) {.more = ": this node is elected, and waits for earlier commits",
+							.hint = "See pg_prepared_xacts and pg_stat_activity."});
 	else if (leader == RP_SELF && !p2p_duty_leads(gate.duty))
 		rp_found(checkup, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and prepares its tables",

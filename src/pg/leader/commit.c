@@ -141,6 +141,9 @@ commit_begin(bool prepares)
 	RpGate gate;
 
 	tenure = 0;
+	/* such a node may not know yet that its group has a leader */
+	if (prepares)
+		rp_write_refuse_if_unready();
 	/* it drops its temporary objects, and no signal would end its wait */
 	if (proc_exit_inprogress && rp_sync_is_wanted())
 		synchronous_commit = Min(synchronous_commit, SYNCHRONOUS_COMMIT_LOCAL_FLUSH);

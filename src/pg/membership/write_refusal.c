@@ -275,6 +275,15 @@ rp_write_refusal(void)
 	return refusal;
 }
 
+void
+rp_write_refuse_if_unready(void)
+{
+	const RpWriteRefusal *refusal = rp_write_refusal();
+
+	if (refusal == &of_start || refusal == &of_join || refusal == &of_rejoin)
+		rp_write_refuse(refusal);
+}
+
 /* The SQLSTATE is that of a standby. Drivers and pools that look for a writable server know it. */
 void
 rp_write_refuse(const RpWriteRefusal *refusal)
