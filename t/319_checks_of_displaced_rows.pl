@@ -7,6 +7,7 @@ use Replp2p;
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE DOMAIN price AS int; CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int);
 CREATE TABLE priced (id int PRIMARY KEY, u int UNIQUE, n price);
+CREATE TABLE noted (LIKE t INCLUDING ALL, note text);
 SQL
 
 # Let a row of a displace one of b, which the command of a does not allow.
@@ -35,6 +36,11 @@ $g->eventually($_, 'SELECT n FROM t', -1) foreach qw(a b);
 is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_check'}), 1, 'health() names it when the row is back');
 $g->sql('a', 'UPDATE t SET n = 1');
 ok($g->eventually('b', $valid), 'it is validated after the correction');
+
+displace('noted', q{UPDATE noted SET note = ''; ALTER TABLE noted ALTER note SET NOT NULL});
+$g->sync;
+$g->sql('a', 'DELETE FROM noted');
+ok($g->eventually($_, 'SELECT n FROM noted', -1), "a row with a NULL comes back on $_") foreach qw(a b);
 
 displace('priced', 'ALTER DOMAIN price ADD CHECK (VALUE > 0)');
 ok($g->eventually('b', q{SELECT error_message ~ 'has displaced rows' FROM replp2p.failed_changes}), 'the CHECK of a domain waits');

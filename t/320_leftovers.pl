@@ -15,7 +15,7 @@ CREATE FUNCTION run() RETURNS trigger LANGUAGE plpgsql SET search_path = public 
 DECLARE result text;
 BEGIN
 	BEGIN EXECUTE NEW.statement INTO result; EXCEPTION WHEN others THEN result = SQLERRM; END;
-	INSERT INTO results VALUES (clock_timestamp(), result);
+	INSERT INTO public.results VALUES (clock_timestamp(), result);
 	RETURN NULL;
 END$$
 SQL
@@ -57,8 +57,29 @@ like(results(audited => "$_()", hers => "$_()"), qr/^\w+\s*; permission denied/,
 my ($foreseen, undef, $drawn) = split /; /, results(hers => 'setseed(0)::text || random()', hers => 'setseed(0)', audited => 'random()');
 isnt($drawn, $foreseen, 'she does not choose random numbers for others');
 
+$g->ddl(<<'SQL');
+CREATE TABLE asks (statement text PRIMARY KEY); ALTER TABLE asks OWNER TO eve;
+CREATE TRIGGER run AFTER INSERT ON asks FOR EACH ROW WHEN (table_to_xml('far', true, true, '') IS NOT NULL) EXECUTE FUNCTION run();
+ALTER TABLE asks ENABLE REPLICA TRIGGER run;
+CREATE DOMAIN alone AS text CHECK (dblink_get_connections() IS NULL); ALTER DOMAIN alone OWNER TO eve;
+CREATE TABLE indexed (id int PRIMARY KEY, s text); CREATE INDEX ON indexed ((s::alone)); INSERT INTO indexed VALUES (1, '');
+ALTER TABLE indexed OWNER TO eve;
+CREATE FUNCTION helper() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'; ALTER FUNCTION helper OWNER TO eve;
+ALTER FUNCTION run RESET search_path
+SQL
+my $connect = "public.dblink_connect('audit', \$d\$$dsn\$d\$)";
+is(results(audited => "$connect || public.helper() || public.dblink_disconnect('audit')"), 'OK1OK', 'a running function keeps its connection');
+results(audited => 'count(*) FROM public.far');
+is(results(asks => 1), '', 'a built-in function gets no connection of another role');
+results(audited => $connect);
+my $offset = -s $g->node('a')->logfile;
+$g->sql('b', 'ALTER TABLE indexed ALTER s TYPE varchar(9)');
+$g->eventually('a', q{SELECT pg_typeof(s) <> 'text'::regtype FROM indexed});
+ok(!$g->node('a')->log_contains(qr/alone_check/, $offset), 'nor does her index when a superuser builds it');
+
 $g->restart('a', 'fast');
-results(hers => q{set_config('app.state', 'closed', true), query_to_xml('TABLE jobs', true, true, '')});
+$g->sync;
+results(hers => q{set_config('app.state', 'closed', true), query_to_xml('TABLE public.jobs', true, true, '')});
 $g->sql('b', 'INSERT INTO jobs VALUES (1)');
 $g->sync;
 is($g->sql('a', 'SET enable_seqscan = off; SELECT count(*) FROM jobs WHERE id > 0'), 1, 'her custom settings do not reach an index');

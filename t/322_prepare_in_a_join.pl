@@ -12,7 +12,7 @@ is($g->sql('b', $prepare), '', 'a database without a group accepts it');
 my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 my $holder = $g->node('a')->background_psql('postgres');
 $holder->query_safe('BEGIN; LOCK t');
-$g->sql('b', sprintf q{SELECT replp2p.join_group('b', $d$%s$d$, '%s')}, $g->dsn('b'), $invite);
+$g->sql('b', sprintf q{SELECT replp2p.join_group('b', $d$%s$d$, '%s')}, $g->dsn_of('b'), $invite);
 like(eval { $g->sql('b', $prepare) } // $@, qr/does not accept writes/, 'a node that joins refuses it');
 $holder->quit;
 $g->ready('b');

@@ -10,6 +10,7 @@
 
 #include "health/checks.h"
 #include "health/kinds.h"
+#include "node/blockers.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/launcher.h"
@@ -98,8 +99,8 @@ static const char *
 awaited_transaction(RpNode *node, RpNodeStatus status)
 {
 	char waits_for[sizeof(node->join->waits_for)];
-	int pid =
-		status == RP_NODE_LEAVING ? rp_leave_writer(GetCurrentTimestamp() - LONG_WRITER_US) : 0;
+	int pid = status == RP_NODE_LEAVING ? rp_leave_writer(GetCurrentTimestamp() - LONG_WRITER_US)
+										: rp_blocker_of_join(node);
 
 	if (pid < 0)
 		return ", and it waits for a prepared transaction";

@@ -73,6 +73,7 @@
 #include "join/bindings.h"
 #include "join/copy.h"
 #include "join/differences.h"
+#include "join/guard.h"
 #include "join/other_donors.h"
 #include "join/patch.h"
 #include "join/pieces.h"
@@ -330,6 +331,7 @@ copy_complete(RpJoin *join, List *statements)
 	members_take_over(join);
 	displaced_rows_take_over(join);
 	rp_numbers_use(true);
+	rp_join_guard_snapshots(join->node);
 	rp_join_plan_forget();
 	rp_sent_mark_begin();
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)

@@ -13,6 +13,8 @@
  * (schema/publish.c), but only while replp2p.replicate_ddl is on. If it is off and a table is
  * dropped, the next attempt to join starts over.
  *
+ * A snapshot from before the last transaction is refused afterwards, too.
+ *
  * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
  *
  * Triggers, rules and keys are created last. So ordinary roles can write to no other relation
@@ -33,6 +35,7 @@
 #include "access/parallel.h"
 #include "access/table.h"
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
@@ -49,12 +52,14 @@
 #include "join/guard.h"
 #include "join/schema.h"
 #include "join/write.h"
+#include "node/join_progress.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/command.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "versions/xid_versions.h"
 
 static bool passes_next = false; /* rp_join_guard_pass_next() */
 
@@ -205,8 +210,26 @@ rp_join_forbids_writes(void)
 }
 
 void
+rp_join_guard_snapshots(RpNode *node)
+{
+	if (rp_catalog_has_row("join_tables"))
+		pg_atomic_write_u64(&node->join->copied_xid,
+							U64FromFullTransactionId(GetTopFullTransactionId()));
+}
+
+/* Return whether a client's snapshot can show an incomplete copy, although the join has ended. */
+static bool
+snapshot_is_early(void)
+{
+	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
+
+	return node != NULL && rp_snapshot_precedes(pg_atomic_read_u64(&node->join->copied_xid));
+}
+
+void
 rp_join_guard_tables(List *range_table)
 {
+	bool is_early = snapshot_is_early();
 	ListCell *cell;
 
 	foreach(cell, range_table)
@@ -214,6 +237,10 @@ rp_join_guard_tables(List *range_table)
 		const RangeTblEntry *entry = lfirst(cell);
 
 		rp_join_guard_planned(entry);
+		if (is_early && rp_join_concerns(entry->relid))
+			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("this transaction began before the node had copied its tables"),
+					errhint("Run the transaction again."));
 		if (entry->rellockmode >= RowExclusiveLock && !rp_in_worker && !rp_owner_is_catalog())
 			write_check(entry->relid);
 	}

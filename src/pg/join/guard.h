@@ -9,6 +9,7 @@
 
 #include "nodes/pg_list.h"
 
+#include "node/shmem.h"
 #include "support/utility_call.h"
 
 /*
@@ -45,5 +46,8 @@ void rp_join_guard_all(void);
 char *rp_join_rights(void);
 /* Call rp_join_guard_all() if that text has changed. */
 void rp_join_guard_rights(const char *before);
+
+/* Refuse the tables to all earlier snapshots. Call in the last transaction of the copy. */
+void rp_join_guard_snapshots(RpNode *node);
 
 #endif /* RP_JOIN_GUARD_H */

@@ -170,11 +170,7 @@ may_have_void_rows(void)
 static bool
 snapshot_has_void_rows(RpNode *node)
 {
-	uint64 xid = pg_atomic_read_u64(&node->leadership->sound_xid);
-
-	return xid != 0 && ActiveSnapshotSet() &&
-		   XidInMVCCSnapshot((TransactionId) xid, GetActiveSnapshot()) &&
-		   rp_versions_full_xid(GetActiveSnapshot()->xmin) <= xid;
+	return rp_snapshot_precedes(pg_atomic_read_u64(&node->leadership->sound_xid));
 }
 
 void

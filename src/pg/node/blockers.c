@@ -9,7 +9,7 @@
  * Once other nodes have applied the transaction, everything that they write depends on it. So an
  * idle session that holds a lock would eventually block all changes of all nodes. Such a session is
  * terminated after replp2p.blocker_timeout. A session that is working is only reported, in health()
- * and stat_lag.
+ * and stat_lag. The same holds for a session that blocks the join of this node.
  *
  * The timeout also applies to a session that has changed the schema and left its transaction open:
  * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
@@ -30,6 +30,7 @@
 #include "node/apply_status.h"
 #include "node/blockers.h"
 #include "node/copying.h"
+#include "node/join_progress.h"
 #include "node/schema_state.h"
 #include "support/blocking.h"
 #include "support/compat.h"
@@ -46,6 +47,7 @@
 
 static int64 table_copies_watch(RpNode *node);
 static int64 apply_watch(RpNode *node);
+static int64 join_watch(RpNode *node);
 static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
@@ -59,8 +61,42 @@ rp_blockers_watch(RpNode *node)
 {
 	int64 next_us = table_copies_watch(node);
 	int64 apply_us = apply_watch(node);
+	int64 join_us = join_watch(node);
 
-	return Min(next_us, apply_us);
+	return Min(next_us, Min(apply_us, join_us));
+}
+
+pid_t
+rp_blocker_of_join(RpNode *node)
+{
+	pid_t join = ((volatile RpNode *) node)->workers[RP_WORKER_JOIN].pid;
+
+	return join != 0 ? last_blocker(join) : 0;
+}
+
+/* Terminate an idle session for which the join waits. Returns the time of the next check. */
+static int64
+join_watch(RpNode *node)
+{
+	bool joins = rp_node_status(node) == RP_NODE_JOINING;
+	RpBlocker blocker = {joins ? rp_blocker_of_join(node) : 0};
+	int64 now_us = rp_monotonic_us();
+
+	if (blocker.pid == 0)
+		node->join->blocked_us = 0;
+	else if (node->join->blocked_us == 0)
+		node->join->blocked_us = now_us;
+	else if (session_read(node, blocker.pid, &blocker) &&
+			 may_terminate(&blocker, now_us - node->join->blocked_us))
+	{
+		ereport(LOG,
+				errmsg("terminating session with PID %d, which is idle in a transaction and holds "
+					   "up the join",
+					   (int) blocker.pid),
+				errhint("replp2p.blocker_timeout sets after which time this happens."));
+		(void) kill(blocker.pid, SIGTERM);
+	}
+	return joins ? now_us + FOUND_MS * INT64CONST(1000) : PG_INT64_MAX;
 }
 
 /*

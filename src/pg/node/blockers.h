@@ -9,14 +9,17 @@
 #include "node/shmem.h"
 
 /*
- * Find the session whose lock blocks apply, and terminate it if it is idle and
+ * Find the session whose lock blocks apply or a join, and terminate it if it is idle and
  * replp2p.blocker_timeout has passed. Also terminate each process that copies a single table and
  * blocks a schema change. The launcher calls this.
  *
  * Return the monotonic time at which the next call is due, or PG_INT64_MAX if nothing is blocked
- * and no table is being copied.
+ * and nothing is being copied.
  */
 int64 rp_blockers_watch(RpNode *node);
+
+/* Return the process for whose lock the join worker waits, -1 for a prepared transaction, or 0. */
+pid_t rp_blocker_of_join(RpNode *node);
 
 /*
  * Set *holder to the local session that holds the group's schema lock (schema/lock.c). If there are

@@ -286,6 +286,9 @@ has_group_roles(RpNode *node)
 {
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
+	/* the new password of an ordinary role must not stay on this node */
+	if (!has_createrole_privilege(GetUserId()))
+		return rp_local_node_exists() || rp_catalog_has_row("rejoining");
 	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
 		   rp_local_node_exists();
 }
@@ -315,9 +318,10 @@ is_sent(Node *statement, RpNode **node)
 		case RP_NODE_ACTIVE:
 		case RP_NODE_LEAVING:
 			return true;
-		case RP_NODE_CREATING: /* it has no peers, and nodes that join later copy its schema */
 		case RP_NODE_GONE:
-		case RP_NODE_EVICTED:
+		case RP_NODE_EVICTED: /* is_node() refuses what would hinder its next join */
+			return rp_write_refusal_now() != NULL;
+		case RP_NODE_CREATING: /* it has no peers, and nodes that join later copy its schema */
 			break;
 	}
 	return false;

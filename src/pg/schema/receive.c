@@ -58,6 +58,7 @@
 #include "schema/stale_names.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
+#include "schema/unseen_rows.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
@@ -426,6 +427,20 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 	}
 }
 
+/* The names in a command depend on its settings. */
+static void
+unseen_rows_refuse(const RpSchemaLine *line)
+{
+	RpOwner before;
+	int level;
+
+	if (!IsA(line->raw->stmt, AlterTableStmt) && !IsA(line->raw->stmt, AlterDomainStmt))
+		return;
+	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+	rp_unseen_rows_refuse(line->raw->stmt);
+	rp_circumstances_end(level, &before);
+}
+
 /* Run the command, and record what it does to tables. */
 static void
 command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
@@ -451,6 +466,9 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
+	/* otherwise a command with both a unique and another constraint could never succeed */
+	if (remedy != DISPLACE)
+		unseen_rows_refuse(line);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);
@@ -458,7 +476,6 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_relax_end(line->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
-	rp_relax_for_displaced(line->raw->stmt, &touched);
 	if (remedy == MOVE)
 		rp_partition_rows_put(txn, taken);
 	rp_catalog_open(&catalog);

@@ -17,7 +17,7 @@
  *							 stored in one.
  *
  * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
- * And it is NOT VALID while its table has displaced rows, because the server does not see them.
+ * CHECK and NOT NULL are also relaxed while their table has displaced rows (unseen_rows.c).
  *
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
@@ -66,10 +66,6 @@
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
 #define LOCK_TIMEOUT "1s"
-/* A condition for a row of pg_constraint. */
-#define MISSES_DISPLACED_ROWS \
-	"(contype = 'c' AND EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = " \
-	"conrelid))"
 
 /* A foreign key that is dropped while a command runs. */
 typedef struct Key
@@ -203,20 +199,6 @@ rp_relax_end(const Node *statement, const RpTouched *touched)
 		stand_ins_drop((const AlterTableStmt *) statement, linitial_oid(touched->relations));
 }
 
-/* Note the n constraints that the last statement has marked as not valid: table and name. */
-static void
-marked_note(uint64 n)
-{
-	for (uint64 i = 0; i < n; i++)
-	{
-		Oid relation = DatumGetObjectId(rp_column(i, 1));
-
-		CacheInvalidateRelcacheByRelid(relation);
-		note(relation, NameStr(*DatumGetName(rp_column(i, 2))), "");
-	}
-	CommandCounterIncrement();
-}
-
 /*
  * Mark the constraints of a table as not valid, and the foreign keys that refer to it. If the type
  * of a column changes, the server creates them again as they are marked.
@@ -238,31 +220,15 @@ constraints_relax(Oid table)
 		"   AND (o.conrelid IN (TABLE altered) OR o.confrelid IN (TABLE altered)))"
 		" RETURNING o.conrelid, o.conname",
 		SPI_OK_UPDATE_RETURNING, args, lengthof(args));
-	marked_note(n);
-	rp_catalog_close(&catalog);
-}
-
-void
-rp_relax_for_displaced(const Node *statement, const RpTouched *touched)
-{
-	RpCatalog catalog;
-	ListCell *cell;
-
-	if (!IsA(statement, AlterTableStmt) || !rp_catalog_has_row("displaced_rows"))
-		return;
-	rp_catalog_open(&catalog);
-	foreach(cell, touched->objects)
+	for (uint64 i = 0; i < n; i++)
 	{
-		const ObjectAddress *object = lfirst(cell);
-		RpArg constraint = rp_arg_oid(object->objectId);
+		Oid relation = DatumGetObjectId(rp_column(i, 1));
 
-		if (object->classId == ConstraintRelationId)
-			marked_note(rp_catalog_run("UPDATE pg_catalog.pg_constraint SET convalidated = false"
-									   " WHERE oid = $1 AND convalidated AND " MISSES_DISPLACED_ROWS
-									   " RETURNING conrelid, conname",
-									   SPI_OK_UPDATE_RETURNING, &constraint, 1));
+		CacheInvalidateRelcacheByRelid(relation);
+		note(relation, NameStr(*DatumGetName(rp_column(i, 2))), "");
 	}
 	rp_catalog_close(&catalog);
+	CommandCounterIncrement();
 }
 
 /* Drop the foreign keys between this table and partitioned ones. Return them: Key *. */
@@ -485,7 +451,8 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" FROM replp2p.relaxed_constraints"
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-		" WHERE NOT " MISSES_DISPLACED_ROWS
+		" WHERE contype <> 'c'"
+		" OR NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = conrelid)"
 		/* a slow constraint must not always delay the same other ones */
 		" ORDER BY pg_catalog.random()",
 		SPI_OK_SELECT, NULL, 0);

@@ -36,9 +36,6 @@ List *rp_relax_command(AlterTableStmt *statement, Oid table);
  */
 void rp_relax_note(const RpTouched *touched, const List *keys);
 
-/* After a command of another node, relax its CHECK constraints on tables with displaced rows. */
-void rp_relax_for_displaced(const Node *statement, const RpTouched *touched);
-
 /*
  * Drop the CHECK constraint that stands in for a relaxed NOT NULL, if the command has set or
  * dropped NOT NULL on that column. Call this after every schema change, whether local or from

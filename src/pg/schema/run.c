@@ -49,7 +49,6 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "node/worker.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
 #include "schema/literals.h"
@@ -58,7 +57,6 @@
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
-#include "schema/unseen_rows.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
@@ -436,8 +434,6 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_location = query->stmt_location;
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
-	if (IsA(query->utilityStmt, AlterDomainStmt) && rp_worker_is(RP_WORKER_APPLY))
-		rp_unseen_rows_refuse(query->utilityStmt);
 	rp_password_store(query->utilityStmt, verifier);
 	if (settings != NULL)
 	{

@@ -4,8 +4,8 @@
  *
  * The server does not see displaced rows, and nothing checks them when they come back.
  *
- * Called by refusals.c on the origin. Another node can have displaced a row meanwhile. It relaxes
- * the constraint of a table (relax.c), but cannot do that for a domain. So run.c calls this, too.
+ * Called by refusals.c on the origin. Another node can have displaced a row meanwhile, so receive.c
+ * calls this, too. There the error lets relax.c relax the constraint, where that is possible.
  */
 #include "postgres.h"
 
@@ -18,6 +18,7 @@
 
 #include "schema/domain_rows.h"
 #include "schema/unseen_rows.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 
 /* A unique constraint is checked when a row comes back, and orphans are found in another way. */
@@ -94,7 +95,7 @@ rp_unseen_rows_refuse(const Node *statement)
 
 		if (rp_catalog_execute("SELECT FROM replp2p.displaced_rows WHERE relation = $1 LIMIT 1",
 							   SPI_OK_SELECT, &table, 1) > 0)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
 					errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
 						   get_rel_name(lfirst_oid(cell))),
 					errhint("Resolve the rows in replp2p.displaced first."));

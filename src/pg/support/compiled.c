@@ -46,7 +46,6 @@ typedef void (*Setup)(PLpgSQL_execstate *state, PLpgSQL_function *function);
 static List *noted = NIL;
 static Setup previous_setup = NULL;
 static Oid (*role_running)(void) = NULL;
-static void (*function_starts)(void) = NULL;
 
 /*
  * The role whose settings can have left a value in the server's caches. InvalidOid: none.
@@ -60,13 +59,12 @@ static bool is_at_risk(Oid function);
 
 /* There is only one plugin. If a debugger has installed its own, use that one. */
 void
-rp_compiled_watch(Oid (*running)(void), void (*starts)(void))
+rp_compiled_watch(Oid (*running)(void))
 {
 	static PLpgSQL_plugin own;
 	static PLpgSQL_plugin **plugin = NULL;
 
 	role_running = running;
-	function_starts = starts;
 	if (plugin == NULL)
 		plugin = (PLpgSQL_plugin **) find_rendezvous_variable("PLpgSQL_plugin");
 	if (*plugin == NULL)
@@ -140,7 +138,6 @@ function_note(PLpgSQL_execstate *state, PLpgSQL_function *function)
 {
 	static bool is_inside = false; /* the other plugin may call ours in turn */
 
-	function_starts();
 	if (OidIsValid(function->fn_oid) && rp_compiled_settings_differ() &&
 		!list_member_ptr(noted, function) && is_at_risk(function->fn_oid))
 	{

@@ -11,9 +11,8 @@
  * From now on, note each PL/pgSQL function of this process that may have been compiled with
  * settings which its owner has not chosen. Call this before the process runs code for a role.
  * `running` is rp_owner_running().
- * starts() is called before each PL/pgSQL function runs.
  */
-void rp_compiled_watch(Oid (*running)(void), void (*starts)(void));
+void rp_compiled_watch(Oid (*running)(void));
 
 /* Return whether an ordinary role's code is running, and can have changed a setting. */
 bool rp_compiled_settings_differ(void);

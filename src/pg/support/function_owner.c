@@ -126,20 +126,6 @@ can_use_spi(Oid function)
 		   (form.prolang != ClanguageId || form.provolatile != PROVOLATILE_IMMUTABLE);
 }
 
-/*
- * The server prepares a call. Claim the session now if the function can use it, because call_wrap()
- * may not see the call.
- */
-static void
-session_claim_for(Oid function)
-{
-	FormData_pg_proc form = function_read(function);
-
-	if ((form.provolatile == PROVOLATILE_VOLATILE || can_use_spi(function)) &&
-		superuser_arg(form.proowner))
-		rp_session_claim();
-}
-
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -149,15 +135,14 @@ rp_function_needs_hook(Oid function)
 
 	/* the server asks this before it prepares any call, also that of a trigger */
 	rp_session_user_follow();
-	session_claim_for(function);
 	/* regardless of the current user: the server caches plans and expressions across users */
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
 	if (function >= FirstNormalObjectId &&
 		(OidIsValid(rp_functions_lowered_to()) || rp_session_user_follows()))
 		return true;
-	/* its queries must not pass for those of the command: guard/reads.c */
-	if (rp_owner_lender() == RP_LENT_BY_COMMAND && !rp_owner_is_catalog() && can_use_spi(function))
+	/* it must claim the session, and its queries must not pass for ours: guard/reads.c */
+	if (!rp_owner_is_catalog() && can_use_spi(function))
 		return true;
 	/* the server would cache the inlined body for other roles: compiled.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
@@ -364,7 +349,9 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return;
 	rp_compiled_call(object, rp_function_is_running() || rp_owner_lender() == RP_LENT_BY_COMMAND);
-	session_claim_for(object);
+	/* call_wrap() does not see a built-in function, such as random() */
+	if (object < FirstNormalObjectId && func_volatile(object) == PROVOLATILE_VOLATILE)
+		rp_session_claim();
 	rp_leftovers_call(object);
 	if (compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -381,7 +368,17 @@ rp_ordinary_function_is_running(void)
 void
 rp_function_statement_starts(QueryDesc *query)
 {
-	if (!query->plannedstmt->parallelModeNeeded || rp_owner_lender() == RP_NOT_LENT)
+	ListCell *cell;
+
+	if (rp_owner_lender() == RP_NOT_LENT)
+		return;
+	/* a built-in function, or one in SQL, can use the connection of a foreign table */
+	foreach(cell, query->plannedstmt->rtable)
+	{
+		if (lfirst_node(RangeTblEntry, cell)->relkind == RELKIND_FOREIGN_TABLE)
+			rp_session_claim();
+	}
+	if (!query->plannedstmt->parallelModeNeeded)
 		return;
 	/* the plan may be cached */
 	query->plannedstmt =

@@ -325,8 +325,11 @@ rp_session_claim(void)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
 
-	if (!is_for_client() && (last == NULL || last->kind >= ROLE))
-		rp_leftovers_hand_over(last == NULL || last->of_several ? GetUserId() : last->owner);
+	if (is_for_client() || (last != NULL && last->kind < ROLE))
+		return;
+	/* in a command, the server itself switches to the owner of each table */
+	rp_leftovers_hand_over(last != NULL && last->kind == OWNER && !last->of_several ? last->owner
+																					: GetUserId());
 }
 
 Oid
@@ -470,7 +473,7 @@ void
 rp_session_role_set(Oid role)
 {
 	session_role_fix();
-	rp_compiled_watch(rp_owner_running, rp_session_claim);
+	rp_compiled_watch(rp_owner_running);
 	rp_compiled_discard();
 	rp_compiled_enter(role, false);
 	own_session.role = lent_session.role = InvalidOid;
@@ -552,7 +555,7 @@ identity_add(IdentityKind kind, Oid user)
 	identity->security_context = identity->before_context | contexts[kind];
 	was_owner |= kind >= OWNER;
 	if (kind >= ROLE)
-		rp_compiled_watch(rp_owner_running, rp_session_claim);
+		rp_compiled_watch(rp_owner_running);
 	rp_compiled_discard();
 	/* within one statement, the functions of several roles share the caches on any server */
 	if (kind >= ROLE && (kind != FUNCTION || nidentities == 1))

@@ -37,6 +37,7 @@
 #include "port/atomics.h"
 #include "storage/fd.h"
 #include "utils/memutils.h"
+#include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
 #include "support/directory.h"
@@ -554,4 +555,12 @@ rp_versions_full_xid(TransactionId xid)
 	if (xid > XidFromFullTransactionId(next) && epoch > 0)
 		epoch--;
 	return (uint64) epoch << 32 | xid;
+}
+
+bool
+rp_snapshot_precedes(uint64 xid)
+{
+	return xid != 0 && ActiveSnapshotSet() &&
+		   XidInMVCCSnapshot((TransactionId) xid, GetActiveSnapshot()) &&
+		   rp_versions_full_xid(GetActiveSnapshot()->xmin) <= xid;
 }

@@ -95,5 +95,7 @@ typedef void (*RpVersionVisit)(uint64 xid, const RpVersionEntry *entry, void *ar
 void rp_versions_scan(uint64 first, uint64 end, RpVersionVisit visit, void *arg);
 /* Extend a 32-bit xid, such as a raw xmin, to 64 bits. The xid must not be in the future. */
 uint64 rp_versions_full_xid(TransactionId xid);
+/* Return whether there is an active snapshot that does not see a transaction. False for xid 0. */
+bool rp_snapshot_precedes(uint64 xid);
 
 #endif /* RP_VERSIONS_H */
