@@ -36,7 +36,7 @@ foreach my $first ('ALTER x SET NOT NULL', 'ADD y int')
 	$g->node('a')->psql('postgres', <<"SQL", stderr => \my $refusal);
 CREATE FUNCTION pg_temp.v() RETURNS bool LANGUAGE plpgsql AS 'BEGIN CREATE TEMP TABLE IF NOT EXISTS x (); RETURN true; END';
 CREATE DOMAIN pg_temp.d AS int CHECK (pg_temp.v());
-ALTER TABLE middle $first, ADD CHECK ('{1}'::pg_temp.d[] IS NOT NULL);
+ALTER TABLE middle $first, ADD CHECK ('{1}'::d[] IS NOT NULL);
 SQL
 	like($refusal, qr/in the middle of it/, "a command that goes on after an inner one is refused: $first");
 }

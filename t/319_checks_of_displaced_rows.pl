@@ -7,7 +7,7 @@ use Replp2p;
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE DOMAIN price AS int; CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int);
 CREATE TABLE priced (id int PRIMARY KEY, u int UNIQUE, n price);
-CREATE TABLE noted (LIKE t INCLUDING ALL, note text);
+CREATE TABLE noted (LIKE t INCLUDING ALL, note text); CREATE TABLE two (id int PRIMARY KEY, u int, n int);
 SQL
 
 # Let a row of a displace one of b, which the command of a does not allow.
@@ -37,7 +37,11 @@ is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_c
 $g->sql('a', 'UPDATE t SET n = 1');
 ok($g->eventually('b', $valid), 'it is validated after the correction');
 
-displace('noted', q{UPDATE noted SET note = ''; ALTER TABLE noted ALTER note SET NOT NULL});
+displace('two', 'ALTER TABLE two ADD UNIQUE (u), ADD CHECK (n > 0)');
+$g->sync;
+is($g->sql('b', $valid =~ s/t_n/two_n/r), 'f', 'it is also relaxed if its own command displaces the row');
+
+displace('noted', q{UPDATE noted SET note = ''; ALTER TABLE noted ALTER note SET NOT NULL, ADD z int CHECK (z > 0)});
 $g->sync;
 $g->sql('a', 'DELETE FROM noted');
 ok($g->eventually($_, 'SELECT n FROM noted', -1), "a row with a NULL comes back on $_") foreach qw(a b);

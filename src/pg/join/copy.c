@@ -318,7 +318,10 @@ copy_complete(RpJoin *join, List *statements)
 {
 	rp_join_phase(join->node, "completing", NULL);
 	if (!join->differences)
+	{
 		rp_join_write_begin(join);
+		rp_join_guard_snapshots(join->node);
+	}
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
@@ -331,7 +334,6 @@ copy_complete(RpJoin *join, List *statements)
 	members_take_over(join);
 	displaced_rows_take_over(join);
 	rp_numbers_use(true);
-	rp_join_guard_snapshots(join->node);
 	rp_join_plan_forget();
 	rp_sent_mark_begin();
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)

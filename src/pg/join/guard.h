@@ -47,7 +47,7 @@ char *rp_join_rights(void);
 /* Call rp_join_guard_all() if that text has changed. */
 void rp_join_guard_rights(const char *before);
 
-/* Refuse the tables to all earlier snapshots. Call in the last transaction of the copy. */
+/* If tables are guarded, refuse all earlier snapshots. Call when the last transaction begins. */
 void rp_join_guard_snapshots(RpNode *node);
 
 #endif /* RP_JOIN_GUARD_H */

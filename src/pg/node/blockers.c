@@ -24,13 +24,13 @@
 #include <signal.h>
 
 #include "catalog/pg_type.h"
+#include "storage/ipc.h"
 #include "utils/backend_status.h"
 #include "utils/builtins.h"
 
 #include "node/apply_status.h"
 #include "node/blockers.h"
 #include "node/copying.h"
-#include "node/join_progress.h"
 #include "node/schema_state.h"
 #include "support/blocking.h"
 #include "support/compat.h"
@@ -42,12 +42,14 @@
 #define FOUND_MS 1000
 /* Polling interval while a table is copied. It is shorter than apply's lock timeout. */
 #define COPY_MS 100
+/* Polling interval during a join. It is shorter than the lock timeout of a command. */
+#define JOIN_MS 300
 /* Maximum length of a chain of lock waiters that is followed. */
 #define MAX_QUEUE 64
 
 static int64 table_copies_watch(RpNode *node);
 static int64 apply_watch(RpNode *node);
-static int64 join_watch(RpNode *node);
+static int64 join_watch(pid_t worker);
 static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
@@ -61,9 +63,36 @@ rp_blockers_watch(RpNode *node)
 {
 	int64 next_us = table_copies_watch(node);
 	int64 apply_us = apply_watch(node);
-	int64 join_us = join_watch(node);
+	int64 join_us = rp_node_status(node) == RP_NODE_JOINING
+						? join_watch(node->workers[RP_WORKER_JOIN].pid)
+						: PG_INT64_MAX;
 
 	return Min(next_us, Min(apply_us, join_us));
+}
+
+int64
+rp_blockers_watch_rejoin(void)
+{
+	return rp_shared->rejoin_pid != 0 ? join_watch(rp_shared->rejoin_pid) : PG_INT64_MAX;
+}
+
+static void
+rejoin_end(int code, Datum arg)
+{
+	if (rp_shared->rejoin_pid == MyProcPid)
+		rp_shared->rejoin_pid = 0;
+}
+
+void
+rp_blockers_rejoin_begin(void)
+{
+	static bool registered = false;
+
+	if (!registered)
+		on_shmem_exit(rejoin_end, (Datum) 0);
+	registered = true;
+	rp_shared->rejoin_pid = MyProcPid;
+	rp_launcher_wake();
 }
 
 pid_t
@@ -74,29 +103,23 @@ rp_blocker_of_join(RpNode *node)
 	return join != 0 ? last_blocker(join) : 0;
 }
 
-/* Terminate an idle session for which the join waits. Returns the time of the next check. */
+/* A join may retry its lock, so only the idle time of the session counts. */
 static int64
-join_watch(RpNode *node)
+join_watch(pid_t worker)
 {
-	bool joins = rp_node_status(node) == RP_NODE_JOINING;
-	RpBlocker blocker = {joins ? rp_blocker_of_join(node) : 0};
-	int64 now_us = rp_monotonic_us();
+	RpBlocker blocker = {worker != 0 ? last_blocker(worker) : 0};
 
-	if (blocker.pid == 0)
-		node->join->blocked_us = 0;
-	else if (node->join->blocked_us == 0)
-		node->join->blocked_us = now_us;
-	else if (session_read(node, blocker.pid, &blocker) &&
-			 may_terminate(&blocker, now_us - node->join->blocked_us))
+	if (blocker.pid != 0 && session_read(NULL, blocker.pid, &blocker) &&
+		may_terminate(&blocker, GetCurrentTimestamp() - blocker.state_since))
 	{
 		ereport(LOG,
 				errmsg("terminating session with PID %d, which is idle in a transaction and holds "
-					   "up the join",
+					   "up a join",
 					   (int) blocker.pid),
 				errhint("replp2p.blocker_timeout sets after which time this happens."));
 		(void) kill(blocker.pid, SIGTERM);
 	}
-	return joins ? now_us + FOUND_MS * INT64CONST(1000) : PG_INT64_MAX;
+	return rp_monotonic_us() + JOIN_MS * INT64CONST(1000);
 }
 
 /*
@@ -230,7 +253,8 @@ session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 		blocker->idle = session->st_backendType == B_BACKEND &&
 						(session->st_state == STATE_IDLEINTRANSACTION ||
 						 session->st_state == STATE_IDLEINTRANSACTION_ABORTED);
-		blocker->copying = rp_copying_is(node, pid); /* clients choose their application_name */
+		/* clients choose their application_name */
+		blocker->copying = node != NULL && rp_copying_is(node, pid);
 		blocker->state_since = session->st_state_start_timestamp;
 		blocker->role = session->st_userid;
 		return true;

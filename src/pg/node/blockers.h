@@ -17,6 +17,10 @@
  * and nothing is being copied.
  */
 int64 rp_blockers_watch(RpNode *node);
+/* Likewise, for the worker of rejoin() or restore_group(). Its database may have no node. */
+int64 rp_blockers_watch_rejoin(void);
+/* Make this process that worker, until it exits. */
+void rp_blockers_rejoin_begin(void);
 
 /* Return the process for whose lock the join worker waits, -1 for a prepared transaction, or 0. */
 pid_t rp_blocker_of_join(RpNode *node);

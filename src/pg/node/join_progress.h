@@ -52,7 +52,6 @@ typedef struct RpJoinProgress
 	bool retry_wanted; /* wait_for_ready was called: start the next attempt now */
 	/* the last transaction of a join that has guarded tables, or 0; needs no lock */
 	pg_atomic_uint64 copied_xid;
-	int64 blocked_us; /* since when the join waits for a lock, or 0; only the launcher uses it */
 } RpJoinProgress;
 
 #endif /* RP_NODE_JOIN_PROGRESS_H */

@@ -523,7 +523,8 @@ static long
 launcher_supervise(void)
 {
 	int64 sync_at = sync_supervise();
-	int64 next = Min(after_ms(LAUNCHER_NAPTIME_MS), sync_at);
+	int64 rejoin_at = rp_blockers_watch_rejoin();
+	int64 next = Min(after_ms(LAUNCHER_NAPTIME_MS), Min(sync_at, rejoin_at));
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{

@@ -201,7 +201,7 @@ rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
 	/* unless somebody has set it aside again */
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying",
 							  SPI_OK_DELETE, args, lengthof(args));
-	pg_atomic_write_u32(&node->placement->arrived_xid, GetTopTransactionId());
+	pg_atomic_write_u32(&rp_shared->arrived_xid, GetTopTransactionId());
 	rp_shells_changed(relation);
 	rp_members_changed(node);
 	PopActiveSnapshot();

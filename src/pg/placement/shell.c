@@ -181,19 +181,20 @@ rp_shells_list(void)
 bool
 rp_replica_is_newer(Oid relid, Snapshot snapshot)
 {
-	RpNode *node = relid >= FirstNormalObjectId && !rp_in_worker ? rp_node_current() : NULL;
-	TransactionId arrived =
-		node != NULL ? pg_atomic_read_u32(&node->placement->arrived_xid) : InvalidTransactionId;
+	TransactionId arrived = relid >= FirstNormalObjectId && !rp_in_worker && rp_shared != NULL
+								? pg_atomic_read_u32(&rp_shared->arrived_xid)
+								: InvalidTransactionId;
 	RpAside then;
 	Oid file;
 
 	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
-		rp_is_shell(relid))
+		!OidIsValid(rp_catalog_table("aside_tables")) || rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);
-	/* the replica may have been dropped and filled again */
-	if (then == RP_NOT_ASIDE && IsolationUsesXactSnapshot())
+	/* the replica may have been dropped and filled again; a cursor keeps a snapshot, too */
+	if (then == RP_NOT_ASIDE &&
+		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot(arrived, snapshot)))
 		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
 			   file != rp_table_file(relid, NULL);
 	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&

@@ -28,14 +28,9 @@ typedef struct RpPlacementState
 	 */
 	RpWritten written[RP_WRITTEN_HASHES + 2];
 
-	ConditionVariable filled_cv; /* broadcast when a replica is complete */
-	RpJob job;                   /* the placement worker */
-	/*
-	 * The transaction that fills a replica, and the last transaction that completed a replica. Each
-	 * may be invalid.
-	 */
-	pg_atomic_uint32 filling_xid;
-	pg_atomic_uint32 arrived_xid;
+	ConditionVariable filled_cv;  /* broadcast when a replica is complete */
+	RpJob job;                    /* the placement worker */
+	pg_atomic_uint32 filling_xid; /* the transaction that fills a replica, or invalid */
 	/* OID of a table that the placement worker has failed to lock (table_lock.c) */
 	pg_atomic_uint32 blocked_table;
 } RpPlacementState;

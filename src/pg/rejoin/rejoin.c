@@ -19,6 +19,7 @@
 
 #include "log/changelog.h"
 #include "membership/setup.h"
+#include "node/blockers.h"
 #include "node/worker.h"
 #include "rejoin/steps.h"
 #include "support/directory.h"
@@ -48,6 +49,7 @@ void
 rp_rejoin_main(Datum dboid)
 {
 	rp_rejoin_worker_open(dboid, "rejoin");
+	rp_blockers_rejoin_begin();
 	rp_job_work(&rp_shared->rejoin->job, request_run, NULL);
 }
 

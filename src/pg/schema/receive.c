@@ -428,17 +428,19 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 }
 
 /* The names in a command depend on its settings. */
-static void
-unseen_rows_refuse(const RpSchemaLine *line)
+static Oid
+unseen_rows_table(const RpSchemaLine *line)
 {
+	Oid table;
 	RpOwner before;
 	int level;
 
 	if (!IsA(line->raw->stmt, AlterTableStmt) && !IsA(line->raw->stmt, AlterDomainStmt))
-		return;
+		return InvalidOid;
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	rp_unseen_rows_refuse(line->raw->stmt);
+	table = rp_unseen_rows_table(line->raw->stmt);
 	rp_circumstances_end(level, &before);
+	return table;
 }
 
 /* Run the command, and record what it does to tables. */
@@ -458,6 +460,9 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	error_context_stack = &callback;
 	if (remedy == DISPLACE)
 		rp_duplicates_displace(txn, line);
+	/* its other constraints would miss these rows */
+	if (remedy == DISPLACE && OidIsValid(unseen_rows_table(line)))
+		remedy = RELAX;
 	if (remedy == MOVE)
 		taken = rp_partition_rows_take(line);
 	if (remedy == RELAX)
@@ -466,9 +471,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	/* otherwise a command with both a unique and another constraint could never succeed */
-	if (remedy != DISPLACE)
-		unseen_rows_refuse(line);
+	rp_unseen_rows_refuse(unseen_rows_table(line));
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

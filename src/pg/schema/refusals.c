@@ -70,7 +70,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
-	rp_unseen_rows_refuse(statement);
+	rp_unseen_rows_refuse(rp_unseen_rows_table(statement));
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);

@@ -103,6 +103,25 @@ rp_relax_helps(Node *statement, int sqlerrcode)
 			sqlerrcode == ERRCODE_NOT_NULL_VIOLATION || sqlerrcode == RP_ROWS_ARE_INCOMPLETE);
 }
 
+static void
+validation_skip(Constraint *constraint)
+{
+	constraint->skip_validation = true;
+	constraint->initially_valid = false;
+}
+
+static void
+column_checks_relax(ColumnDef *column)
+{
+	ListCell *cell;
+
+	foreach(cell, column->constraints)
+	{
+		if (lfirst_node(Constraint, cell)->contype == CONSTR_CHECK)
+			validation_skip(lfirst(cell));
+	}
+}
+
 List *
 rp_relax_command(AlterTableStmt *statement, Oid table)
 {
@@ -121,10 +140,9 @@ rp_relax_command(AlterTableStmt *statement, Oid table)
 			lfirst(cell) = not_null_replace(statement, strVal(linitial(constraint->keys)));
 		else if (part->subtype == AT_AddConstraint &&
 				 (constraint->contype == CONSTR_CHECK || constraint->contype == CONSTR_FOREIGN))
-		{
-			constraint->skip_validation = true;
-			constraint->initially_valid = false;
-		}
+			validation_skip(constraint);
+		else if (part->subtype == AT_AddColumn)
+			column_checks_relax(castNode(ColumnDef, part->def));
 		else if (part->subtype == AT_AlterColumnType)
 		{
 			constraints_relax(table);
@@ -317,8 +335,7 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 	rp_constraint_enforce(constraint);
 	constraint->conname = not_null_name(statement->relation->relname, column_name);
 	constraint->raw_expr = (Node *) test;
-	constraint->skip_validation = true;
-	constraint->initially_valid = false;
+	validation_skip(constraint);
 	constraint->location = -1;
 	check->subtype = AT_AddConstraint;
 	check->def = (Node *) constraint;

@@ -84,8 +84,8 @@ tables_validated(const Node *statement)
 	return NIL;
 }
 
-void
-rp_unseen_rows_refuse(const Node *statement)
+Oid
+rp_unseen_rows_table(const Node *statement)
 {
 	ListCell *cell;
 
@@ -95,9 +95,17 @@ rp_unseen_rows_refuse(const Node *statement)
 
 		if (rp_catalog_execute("SELECT FROM replp2p.displaced_rows WHERE relation = $1 LIMIT 1",
 							   SPI_OK_SELECT, &table, 1) > 0)
-			ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
-					errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Resolve the rows in replp2p.displaced first."));
+			return lfirst_oid(cell);
 	}
+	return InvalidOid;
+}
+
+void
+rp_unseen_rows_refuse(Oid table)
+{
+	if (OidIsValid(table))
+		ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
+				errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
+					   get_rel_name(table)),
+				errhint("Resolve the rows in replp2p.displaced first."));
 }

@@ -9,7 +9,9 @@
 
 #include "nodes/nodes.h"
 
-/* ERROR if a command has checked the rows of a table that has displaced rows. Call after it. */
-void rp_unseen_rows_refuse(const Node *statement);
+/* Return a table with displaced rows for which a command validates a constraint, or InvalidOid. */
+Oid rp_unseen_rows_table(const Node *statement);
+/* ERROR if that has returned a table. */
+void rp_unseen_rows_refuse(Oid table);
 
 #endif /* RP_SCHEMA_UNSEEN_ROWS_H */
