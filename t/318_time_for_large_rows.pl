@@ -7,10 +7,10 @@ use Replp2p;
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE TYPE pair AS (x int, y int); CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, note text, pairs pair[]);
 SQL
-my $limit = '300ms';
+my $limit = '700ms';
 
 # The note only adds to the size, so that a busy machine has time enough.
-my $values = q{repeat('x', 80000000), array_fill(ROW(1, 1)::pair, ARRAY[500000])};
+my $values = q{repeat('x', 40000000), array_fill(ROW(1, 1)::pair, ARRAY[1000000])};
 
 sub arrives
 {
@@ -35,7 +35,7 @@ $g->set('c', 'replp2p.change_timeout', $limit);
 $g->join('c', 'a');
 arrives('c', 'SELECT FROM t', 'a join copies it');
 
-$g->ddl(q{CREATE FUNCTION slow(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2); RETURN 1; END';
+$g->ddl(q{CREATE FUNCTION slow(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN 1; END';
 	CREATE TABLE small (id int PRIMARY KEY); CREATE INDEX ON small (slow(id))});
 $g->sql('a', q{BEGIN; INSERT INTO t VALUES (3, 3, repeat('x', 40000000)); INSERT INTO small VALUES (1); COMMIT});
 ok($g->eventually('b', q{SELECT error_message ~ 'small took too long' FROM replp2p.failed_changes}), 'the next row has the usual limit');

@@ -188,7 +188,7 @@ rp_replica_is_newer(Oid relid, Snapshot snapshot)
 	Oid file;
 
 	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
-		!OidIsValid(rp_catalog_table("aside_tables")) || rp_is_shell(relid))
+		(rp_node_current() == NULL && !rp_catalog_has_row("rejoining")) || rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);

@@ -126,6 +126,16 @@ can_use_spi(Oid function)
 		   (form.prolang != ClanguageId || form.provolatile != PROVOLATILE_IMMUTABLE);
 }
 
+/* Return whether a function in C leaves nothing in the session, such as the input of citext. */
+static bool
+is_stateless(Oid function)
+{
+	FormData_pg_proc form = function_read(function);
+
+	return (form.prolang == ClanguageId || form.prolang == INTERNALlanguageId) &&
+		   form.provolatile != PROVOLATILE_VOLATILE;
+}
+
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -142,7 +152,8 @@ rp_function_needs_hook(Oid function)
 		(OidIsValid(rp_functions_lowered_to()) || rp_session_user_follows()))
 		return true;
 	/* it must claim the session, and its queries must not pass for ours: guard/reads.c */
-	if (!rp_owner_is_catalog() && can_use_spi(function))
+	if (!rp_owner_is_catalog() && can_use_spi(function) &&
+		(rp_owner_lender() == RP_LENT_BY_COMMAND || !is_stateless(function)))
 		return true;
 	/* the server would cache the inlined body for other roles: compiled.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
