@@ -7,6 +7,10 @@ use Replp2p;
 my $g = Replp2p->group([qw(a b)], schema => 'CREATE DOMAIN d AS int; CREATE DOMAIN e AS d; CREATE TABLE t (id d PRIMARY KEY)');
 my $n = 0;
 
+plan skip_all => 'this minor release does not lock the type of a new column: see security.md'
+  unless $g->sql('b', q{BEGIN; CREATE TEMP TABLE x (v d);
+	SELECT count(*) FROM pg_locks WHERE classid = 'pg_type'::regclass AND objid = 'd'::regtype; ROLLBACK});
+
 foreach my $type ('d', 'd[]', 'e')
 {
 	my $create = "CREATE TEMP TABLE y AS SELECT NULL::$type; DROP TABLE IF EXISTS x; ALTER TABLE y RENAME TO x";
