@@ -16,6 +16,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "node/worker.h"
 #include "schema/domain_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
@@ -56,8 +57,10 @@ part_validates(const AlterTableCmd *part, Oid table)
 			return false;
 		case AT_ValidateConstraint:
 			return !is_foreign_key(table, part->name);
+		case AT_AttachPartition: /* in apply it may displace rows itself, and cannot be relaxed */
+			return !rp_in_worker;
 		default:
-			return part->subtype == AT_SetNotNull || part->subtype == AT_AttachPartition;
+			return part->subtype == AT_SetNotNull;
 	}
 }
 
