@@ -428,19 +428,21 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 }
 
 /* The names in a command depend on its settings. */
-static Oid
-unseen_rows_table(const RpSchemaLine *line)
+static RpUnseenRows
+unseen_rows_find(const RpSchemaLine *line)
 {
-	Oid table;
+	const Node *statement = line->raw->stmt;
+	RpUnseenRows unseen = {NIL};
 	RpOwner before;
 	int level;
 
-	if (!IsA(line->raw->stmt, AlterTableStmt) && !IsA(line->raw->stmt, AlterDomainStmt))
-		return InvalidOid;
+	if (!IsA(statement, AlterTableStmt) && !IsA(statement, AlterDomainStmt) &&
+		!IsA(statement, CreateStmt))
+		return unseen;
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	table = rp_unseen_rows_table(line->raw->stmt);
+	unseen = rp_unseen_rows_find(statement);
 	rp_circumstances_end(level, &before);
-	return table;
+	return unseen;
 }
 
 /* Run the command, and record what it does to tables. */
@@ -452,6 +454,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 						   line->circumstances.settings, GetCurrentCommandId(false)};
 	List *volatile_columns;
 	RpTouched touched;
+	RpUnseenRows unseen;
 	RpTakenRows *taken = NULL;
 	List *keys = NIL;
 	RpCatalog catalog;
@@ -459,10 +462,14 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	Assert(line->kind == RP_COMMAND_STRICT || line->kind == RP_COMMAND_LOOSE);
 	error_context_stack = &callback;
 	if (remedy == DISPLACE)
+	{
 		rp_duplicates_displace(txn, line);
-	/* its other constraints would miss these rows */
-	if (remedy == DISPLACE && OidIsValid(unseen_rows_table(line)))
-		remedy = RELAX;
+		/* its other constraints would miss these rows */
+		unseen = unseen_rows_find(line);
+		if (IsA(line->raw->stmt, AlterTableStmt) &&
+			(unseen.by_check != NIL || unseen.by_value != NIL))
+			remedy = RELAX;
+	}
 	if (remedy == MOVE)
 		taken = rp_partition_rows_take(line);
 	if (remedy == RELAX)
@@ -471,7 +478,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	rp_unseen_rows_refuse(unseen_rows_table(line));
+	unseen = unseen_rows_find(line);
+	rp_unseen_rows_refuse(unseen.by_check);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);
@@ -489,5 +497,6 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 								 &volatile_columns);
 	values_owe(txn, volatile_columns);
 	rp_catalog_close(&catalog);
+	rp_unseen_rows_check(unseen.by_value);
 	error_context_stack = callback.previous;
 }

@@ -45,6 +45,7 @@ static Oid unreadable_part(Oid type);
 void
 rp_refuse_command(const Node *statement, const RpTouched *touched)
 {
+	RpUnseenRows unseen;
 	ListCell *cell;
 
 	rp_stored_settings_check(unconstify(Node *, statement));
@@ -70,7 +71,8 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
-	rp_unseen_rows_refuse(rp_unseen_rows_table(statement));
+	unseen = rp_unseen_rows_find(statement);
+	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);

@@ -17,7 +17,7 @@
  *							 stored in one.
  *
  * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
- * CHECK and NOT NULL are also relaxed while their table has displaced rows (unseen_rows.c).
+ * CHECK and NOT NULL are also relaxed if displaced rows may violate them (unseen_rows.c).
  *
  * New rows are checked in any case. Once no older row can arrive, each node tries to validate the
  * constraint, and to set NOT NULL again. That succeeds when somebody has corrected the rows.
@@ -30,6 +30,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "commands/comment.h"
@@ -85,7 +86,7 @@ static List *keys_drop(Oid table);
 static void key_set(const Key *key);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
-static void alter(Oid relation, const char *change);
+static void alter(Oid relation, bool with_children, const char *change);
 static bool restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
@@ -286,7 +287,7 @@ keys_drop(Oid table)
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, keys)
-		alter(((Key *) lfirst(cell))->table,
+		alter(((Key *) lfirst(cell))->table, false,
 			  psprintf("DROP CONSTRAINT %s", quote_identifier(((Key *) lfirst(cell))->name)));
 	return keys;
 }
@@ -403,6 +404,22 @@ note(Oid relation, const char *constraint, const char *column)
 	any = true;
 }
 
+/* Return the table from which a partition inherits NOT NULL for a column, or the table itself. */
+static Oid
+topmost_not_null(Oid table, const char *column)
+{
+	while (get_rel_relispartition(table))
+	{
+		Oid parent = get_partition_parent(table, true);
+		HeapTuple tuple = SearchSysCacheCopyAttName(parent, column);
+
+		if (tuple == NULL || !((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull)
+			break;
+		table = parent;
+	}
+	return table;
+}
+
 bool
 rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 				 const P2pVector *deps)
@@ -420,14 +437,16 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 			(name = get_attname(relation, column, true)) != NULL &&
 			rp_translate_may_be_null(relation, name, version, deps))
 		{
-			char *constraint = not_null_name(get_rel_name(relation), name);
+			Oid top = topmost_not_null(relation, name);
+			char *constraint = not_null_name(get_rel_name(top), name);
 
 			PushActiveSnapshot(GetTransactionSnapshot());
-			alter(relation, psprintf("ALTER %1$s DROP NOT NULL,"
-									 " ADD CONSTRAINT %2$s CHECK (%1$s IS NOT NULL) NOT VALID",
-									 quote_identifier(name), quote_identifier(constraint)));
+			alter(top, top != relation,
+				  psprintf("ALTER %1$s DROP NOT NULL,"
+						   " ADD CONSTRAINT %2$s CHECK (%1$s IS NOT NULL) NOT VALID",
+						   quote_identifier(name), quote_identifier(constraint)));
 			PopActiveSnapshot();
-			note(relation, constraint, name);
+			note(top, constraint, name);
 			relaxed = true;
 		}
 		CommitTransactionCommand();
@@ -469,7 +488,9 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
 		" WHERE contype <> 'c'"
-		" OR NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = conrelid)"
+		" OR NOT EXISTS (SELECT FROM replp2p.displaced_rows d JOIN pg_catalog.pg_constraint o"
+		"  ON o.conrelid = d.relation AND o.conname = c.conname" /* or the copy in a child */
+		"  WHERE o.oid = c.oid OR o.coninhcount > 0)"
 		/* a slow constraint must not always delay the same other ones */
 		" ORDER BY pg_catalog.random()",
 		SPI_OK_SELECT, NULL, 0);
@@ -499,7 +520,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
  * up soon if a client has locked the table.
  */
 static void
-alter(Oid relation, const char *change)
+alter(Oid relation, bool with_children, const char *change)
 {
 	char *table = rp_pinned_name(relation);
 	Relation rel;
@@ -515,7 +536,8 @@ alter(Oid relation, const char *change)
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	rp_sql_command_run(psprintf("ALTER TABLE ONLY %s %s", table, change));
+	rp_sql_command_run(
+		psprintf("ALTER TABLE %s%s %s", with_children ? "" : "ONLY ", table, change));
 	rp_owner_end(&before);
 }
 
@@ -540,10 +562,11 @@ restore(Oid relation, const char *constraint, const char *column)
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
+		alter(relation, true, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
 		if (column[0] != '\0')
-			alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s",
-									 quote_identifier(column), quote_identifier(constraint)));
+			alter(relation, true,
+				  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
+						   quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
 								  " WHERE relation = $1 AND constraint_name = $2",

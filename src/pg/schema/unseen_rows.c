@@ -6,21 +6,26 @@
  *
  * Called by refusals.c on the origin. Another node can have displaced a row meanwhile, so receive.c
  * calls this, too. There the error lets relax.c relax the constraint, where that is possible.
+ * A partition bound cannot be relaxed, and NOT NULL not always. So apply checks the rows for these.
  */
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
+#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "node/worker.h"
+#include "conflict/displaced.h"
 #include "schema/domain_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/owner.h"
+#include "support/scratch.h"
 
 /* A unique constraint is checked when a row comes back, and orphans are found in another way. */
 static bool
@@ -39,76 +44,152 @@ is_foreign_key(Oid table, const char *name)
 }
 
 static bool
-part_validates(const AlterTableCmd *part, Oid table)
+part_validates_check(const AlterTableCmd *part, Oid table)
 {
-	const Constraint *added = (const Constraint *) part->def;
 	ListCell *cell;
 
-	switch (part->subtype)
+	if (part->subtype == AT_AddConstraint)
+		return is_validated_check(castNode(Constraint, part->def));
+	foreach(cell, part->subtype == AT_AddColumn ? castNode(ColumnDef, part->def)->constraints : NIL)
 	{
-		case AT_AddConstraint:
-			return is_validated_check(added) || added->contype == CONSTR_NOTNULL;
-		case AT_AddColumn:
-			foreach(cell, castNode(ColumnDef, part->def)->constraints)
-			{
-				if (is_validated_check(lfirst(cell)))
-					return true;
-			}
-			return false;
-		case AT_ValidateConstraint:
-			return !is_foreign_key(table, part->name);
-		case AT_AttachPartition: /* in apply it may displace rows itself, and cannot be relaxed */
-			return !rp_in_worker;
-		default:
-			return part->subtype == AT_SetNotNull;
+		if (is_validated_check(lfirst(cell)))
+			return true;
 	}
+	return part->subtype == AT_ValidateConstraint && !is_foreign_key(table, part->name);
 }
 
+static bool
+part_sets_not_null(const AlterTableCmd *part)
+{
+	return part->subtype == AT_SetNotNull ||
+		   (part->subtype == AT_AddConstraint &&
+			castNode(Constraint, part->def)->contype == CONSTR_NOTNULL);
+}
+
+/* Return the tables that have displaced rows. */
 static List *
-tables_validated(const Node *statement)
+displaced_among(const List *tables)
 {
-	const AlterDomainStmt *domain = (const AlterDomainStmt *) statement;
-	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
-	ListCell *cell;
+	List *found = NIL;
+	const ListCell *cell;
 
-	if (IsA(statement, AlterDomainStmt) && rp_domain_needs_rows(domain))
-		return rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName)));
-	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
-	{
-		const AlterTableCmd *part = lfirst(cell);
-		const RangeVar *name = part->subtype == AT_AttachPartition
-								   ? castNode(PartitionCmd, part->def)->name
-								   : alter->relation;
-		Oid table = RangeVarGetRelid(name, NoLock, true);
-
-		if (OidIsValid(table) && part_validates(part, table))
-			return name->inh ? find_all_inheritors(table, NoLock, NULL) : list_make1_oid(table);
-	}
-	return NIL;
-}
-
-Oid
-rp_unseen_rows_table(const Node *statement)
-{
-	ListCell *cell;
-
-	foreach(cell, tables_validated(statement))
+	foreach(cell, tables)
 	{
 		RpArg table = rp_arg_oid(lfirst_oid(cell));
 
 		if (rp_catalog_execute("SELECT FROM replp2p.displaced_rows WHERE relation = $1 LIMIT 1",
 							   SPI_OK_SELECT, &table, 1) > 0)
-			return lfirst_oid(cell);
+			found = lappend_oid(found, lfirst_oid(cell));
 	}
-	return InvalidOid;
+	return found;
+}
+
+static List *
+displaced_below(Oid table, bool with_children)
+{
+	if (!OidIsValid(table))
+		return NIL;
+	return displaced_among(with_children ? find_all_inheritors(table, NoLock, NULL)
+										 : list_make1_oid(table));
+}
+
+/* A new partition narrows the bound of the default partition. */
+static List *
+displaced_in_default(const RangeVar *parent)
+{
+	return displaced_below(get_default_partition_oid(RangeVarGetRelid(parent, NoLock, true)), true);
+}
+
+RpUnseenRows
+rp_unseen_rows_find(const Node *statement)
+{
+	const AlterDomainStmt *domain = (const AlterDomainStmt *) statement;
+	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
+	const CreateStmt *create = (const CreateStmt *) statement;
+	RpUnseenRows unseen = {NIL};
+	ListCell *cell;
+
+	if (IsA(statement, AlterDomainStmt) && rp_domain_needs_rows(domain))
+		unseen.by_check = displaced_among(
+			rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName))));
+	if (IsA(statement, CreateStmt) && create->partbound != NULL)
+		unseen.by_value = displaced_in_default(linitial(create->inhRelations));
+	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+		Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
+
+		if (part->subtype == AT_AttachPartition)
+		{
+			Oid attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
+
+			unseen.by_value =
+				list_concat(displaced_below(attached, true), displaced_in_default(alter->relation));
+		}
+		else if (part_sets_not_null(part))
+			unseen.by_value = displaced_below(table, alter->relation->inh);
+		else if (OidIsValid(table) && part_validates_check(part, table))
+			unseen.by_check = displaced_below(table, alter->relation->inh);
+	}
+	return unseen;
 }
 
 void
-rp_unseen_rows_refuse(Oid table)
+rp_unseen_rows_refuse(const List *tables)
 {
-	if (OidIsValid(table))
+	if (tables != NIL)
 		ereport(ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),
 				errmsg("cannot validate a constraint while table \"%s\" has displaced rows",
-					   get_rel_name(table)),
+					   get_rel_name(linitial_oid(tables))),
 				errhint("Resolve the rows in replp2p.displaced first."));
+}
+
+/* Return whether a displaced row satisfies NOT NULL and the partition bound of its table. */
+static bool
+row_fits(RpOpenRelation *open, const RpDisplacedRow *row)
+{
+	RpOwner before;
+	bool fits;
+
+	rp_owner_begin(open->map->role, &before);
+	rp_displaced_read(open, row, open->image);
+	fits = !open->rel->rd_rel->relispartition ||
+		   ExecPartitionCheck(open->result, open->image, open->estate, false);
+	for (int i = 0; i < open->map->nrequired; i++)
+		fits &= !slot_attisnull(open->image, open->map->required_attnos[i] + 1);
+	ResetPerTupleExprContext(open->estate);
+	rp_owner_end(&before);
+	return fits;
+}
+
+static bool
+rows_fit(Oid table)
+{
+	RpOpenRelation *open = rp_displaced_open_any(table);
+	ListCell *cell;
+	bool fit = true;
+
+	if (open == NULL)
+		return false;
+	foreach(cell, rp_displaced_list(table, NULL, INT_MAX))
+	{
+		RpScratch scratch = rp_scratch_begin();
+
+		fit = fit && row_fits(open, lfirst(cell));
+		rp_scratch_end(scratch);
+	}
+	rp_relation_close(open);
+	return fit;
+}
+
+void
+rp_unseen_rows_check(const List *tables)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		if (!rows_fit(lfirst_oid(cell)))
+			rp_unseen_rows_refuse(list_make1_oid(lfirst_oid(cell)));
+	}
 }

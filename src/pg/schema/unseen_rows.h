@@ -7,11 +7,20 @@
 
 #include "postgres.h"
 
-#include "nodes/nodes.h"
+#include "nodes/pg_list.h"
 
-/* Return a table with displaced rows for which a command validates a constraint, or InvalidOid. */
-Oid rp_unseen_rows_table(const Node *statement);
-/* ERROR if that has returned a table. */
-void rp_unseen_rows_refuse(Oid table);
+/* The tables with displaced rows that a command constrains; lists of OIDs. */
+typedef struct RpUnseenRows
+{
+	List *by_check; /* by a CHECK, or by a domain */
+	List *by_value; /* by NOT NULL, or by a partition bound */
+} RpUnseenRows;
+
+/* Find these tables. Call this with the settings of the command. */
+RpUnseenRows rp_unseen_rows_find(const Node *statement);
+/* ERROR unless the list is empty. */
+void rp_unseen_rows_refuse(const List *tables);
+/* In apply: ERROR if a displaced row of these tables violates NOT NULL or a partition bound. */
+void rp_unseen_rows_check(const List *tables);
 
 #endif /* RP_SCHEMA_UNSEEN_ROWS_H */
