@@ -65,10 +65,12 @@ CREATE DOMAIN alone AS text CHECK (dblink_get_connections() IS NULL); ALTER DOMA
 CREATE TABLE indexed (id int PRIMARY KEY, s text); CREATE INDEX ON indexed ((s::alone)); INSERT INTO indexed VALUES (1, '');
 ALTER TABLE indexed OWNER TO eve;
 CREATE FUNCTION helper() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'; ALTER FUNCTION helper OWNER TO eve;
+CREATE FUNCTION uses() RETURNS text RETURN public.dblink_get_connections() IS NOT NULL; ALTER FUNCTION uses OWNER TO eve;
 ALTER FUNCTION run RESET search_path
 SQL
 my $connect = "public.dblink_connect('audit', \$d\$$dsn\$d\$)";
 is(results(audited => "$connect || public.helper() || public.dblink_disconnect('audit')"), 'OK1OK', 'a running function keeps its connection');
+is(results(audited => $connect, audited => 'public.uses()'), 'OK; false', 'but her function does not get it from a caller');
 results(audited => 'count(*) FROM public.far');
 is(results(asks => 1), '', 'a built-in function gets no connection of another role');
 results(audited => $connect);

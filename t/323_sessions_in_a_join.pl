@@ -22,7 +22,7 @@ sub session_of_eve
 $g->add_cluster('b', conf => "replp2p.join_workers = 1\nreplp2p.crash_point = 'stop:join_after_piece'\nreplp2p.blocker_timeout = 0");
 $g->sql('b', sprintf q{SELECT replp2p.join_group('b', $d$%s$d$, '%s')}, $g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()'));
 $g->wait_until(sub { -e $g->node('b')->data_dir . '/replp2p/stopped_at_join_after_piece' }) or die;
-my $reader = session_of_eve('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+my $reader = session_of_eve('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s');
 my $holder = session_of_eve('BEGIN; PREPARE p AS DELETE FROM docs_id_seq');
 my $pid = $holder->query_safe('SELECT pg_backend_pid()');
 kill 'CONT', $g->pid('b', 'join');
@@ -35,10 +35,14 @@ $g->ready('b');
 
 is(scalar $reader->query('TABLE shown'), '', 'a snapshot with half of the copy shows nothing');
 like($reader->{stderr}, qr/began before/, 'and gets an error');
-$reader->quit;
 
 $g->sql('a', q{SELECT replp2p.evict_node('b')});
 $g->eventually('b', q{SELECT status = 'evicted' FROM replp2p.local_node});
 like($g->sql_as('eve', 'b', $_), qr/not ready|does not accept writes/, "an evicted node refuses $_")
   foreach 'ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO public', q{ALTER ROLE eve PASSWORD 'local'};
+
+$g->sql('b', sprintf q{SELECT replp2p.rejoin('%s')}, $g->sql('a', 'SELECT replp2p.create_invite()'));
+$g->ready('b');
+is(scalar $reader->query('ROLLBACK TO s; TABLE shown'), '', 'the snapshot shows nothing after another join');
+$reader->quit;
 done_testing();

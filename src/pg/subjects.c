@@ -24,6 +24,7 @@
 #include "node/conflict_counts.h"
 #include "node/contacts.h"
 #include "node/copying.h"
+#include "node/fences.h"
 #include "node/flow_state.h"
 #include "node/health_state.h"
 #include "node/join_progress.h"
@@ -105,11 +106,12 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
 };
 
-/* The sessions follow the last node. */
+/* The sessions and the fences follow the last node. */
 static Size
 subjects_size(void)
 {
-	return add_size(offsetof(Subjects, nodes) + MaxBackends * sizeof(RpSession),
+	return add_size(offsetof(Subjects, nodes) +
+						MaxBackends * (sizeof(RpSession) + sizeof(RpFences)),
 					mul_size(rp_max_databases, sizeof(NodeSubjects)));
 }
 
@@ -231,6 +233,7 @@ rp_shmem_startup(void)
 		shared->sync = &subjects->sync;
 		shared->rejoin = &subjects->rejoin;
 		shared->sessions = (RpSession *) &subjects->nodes[shared->max_nodes];
+		shared->fences = (RpFences *) &shared->sessions[MaxBackends];
 		ConditionVariableInit(&shared->rejoin->job.ended_cv);
 		for (int i = 0; i < shared->max_nodes; i++)
 			node_init(&shared->nodes[i], &subjects->nodes[i]);

@@ -63,6 +63,7 @@
 #include "rows/replica_identity.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 
 /* How often step 3 is repeated for keys that change all the time. */

@@ -84,6 +84,7 @@
 #include "schema/lock_serve.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 #include "transfer/serve.h"
 

@@ -38,8 +38,7 @@ is_write(ObjectAccessType access, Oid class_id, Oid object_id)
 void
 rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (is_write(access, class_id, object_id) &&
-		(rp_local_node_exists() || rp_catalog_has_row("rejoining")))
+	if (is_write(access, class_id, object_id) && rp_local_node_exists_or_rejoins())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot write large objects in a replicated database"),
 				errdetail("Large objects are not replicated, and their OIDs can mean other objects "

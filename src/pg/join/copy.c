@@ -89,6 +89,7 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "membership/sent_mark.h"
+#include "node/fences.h"
 #include "node/join_progress.h"
 #include "node/leadership.h"
 #include "node/names.h"
@@ -320,7 +321,7 @@ copy_complete(RpJoin *join, List *statements)
 	if (!join->differences)
 	{
 		rp_join_write_begin(join);
-		rp_join_guard_snapshots(join->node);
+		rp_join_guard_snapshots();
 	}
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
@@ -337,8 +338,7 @@ copy_complete(RpJoin *join, List *statements)
 	rp_join_plan_forget();
 	rp_sent_mark_begin();
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
-		pg_atomic_write_u64(&join->node->leadership->sound_xid,
-							U64FromFullTransactionId(GetTopFullTransactionId()));
+		rp_fence_set(RP_FENCE_SOUND);
 	copy_commit(join);
 	MemoryContextSwitchTo(join->memory);
 }

@@ -544,7 +544,7 @@ rp_join_differences_copy(RpJoin *join)
 	schema_match(join, post_data, hash);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);
-	rp_join_guard_snapshots(join->node);
+	rp_join_guard_snapshots();
 	(void) rp_join_plan_drop();
 	exclusions_compare(tables);
 	(void) rp_catalog_execute("DELETE FROM replp2p.excluded_tables", SPI_OK_DELETE, NULL, 0);

@@ -52,7 +52,7 @@
 #include "join/guard.h"
 #include "join/schema.h"
 #include "join/write.h"
-#include "node/join_progress.h"
+#include "node/fences.h"
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/command.h"
@@ -210,26 +210,22 @@ rp_join_forbids_writes(void)
 }
 
 void
-rp_join_guard_snapshots(RpNode *node)
+rp_join_guard_snapshots(void)
 {
 	if (rp_catalog_has_row("join_tables"))
-		pg_atomic_write_u64(&node->join->copied_xid,
-							U64FromFullTransactionId(GetTopFullTransactionId()));
+		rp_fence_set(RP_FENCE_COPIED);
 }
 
 /* Return whether a client's snapshot can show an incomplete copy, although the join has ended. */
 static bool
 snapshot_is_early(void)
 {
-	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
-
-	return node != NULL && rp_snapshot_precedes(pg_atomic_read_u64(&node->join->copied_xid));
+	return !rp_in_worker && rp_snapshot_precedes(rp_fence_xid(RP_FENCE_COPIED));
 }
 
 void
 rp_join_guard_tables(List *range_table)
 {
-	bool is_early = snapshot_is_early();
 	ListCell *cell;
 
 	foreach(cell, range_table)
@@ -237,7 +233,8 @@ rp_join_guard_tables(List *range_table)
 		const RangeTblEntry *entry = lfirst(cell);
 
 		rp_join_guard_planned(entry);
-		if (is_early && rp_join_concerns(entry->relid))
+		/* in this order, because the join may commit in between */
+		if (snapshot_is_early() && rp_join_concerns(entry->relid))
 			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("this transaction began before the node had copied its tables"),
 					errhint("Run the transaction again."));

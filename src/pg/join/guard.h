@@ -48,6 +48,6 @@ char *rp_join_rights(void);
 void rp_join_guard_rights(const char *before);
 
 /* If tables are guarded, refuse all earlier snapshots. Call when the last transaction begins. */
-void rp_join_guard_snapshots(RpNode *node);
+void rp_join_guard_snapshots(void);
 
 #endif /* RP_JOIN_GUARD_H */

@@ -10,6 +10,7 @@
 
 #include "join/invites.h"
 #include "support/catalog.h"
+#include "support/random.h"
 
 /* Limit of rows in replp2p.invites, including used and expired invites. */
 #define INVITES_MAX 1000

@@ -43,6 +43,7 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
+#include "support/random.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 

@@ -25,6 +25,7 @@
 
 #include "leader/sessions.h"
 #include "leader/statement.h"
+#include "node/fences.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
 #include "support/catalog.h"
@@ -168,22 +169,22 @@ may_have_void_rows(void)
 
 /* Return whether the statement's snapshot is older than the join that has removed void rows. */
 static bool
-snapshot_has_void_rows(RpNode *node)
+snapshot_has_void_rows(void)
 {
-	return rp_snapshot_precedes(pg_atomic_read_u64(&node->leadership->sound_xid));
+	return rp_snapshot_precedes(rp_fence_xid(RP_FENCE_SOUND)) && is_client();
 }
 
 void
 rp_leader_guard_tables(const List *range_table)
 {
 	RpNode *node = rp_client_node();
-	bool is_hidden = was_hidden || (node != NULL && snapshot_has_void_rows(node));
+	bool is_hidden = was_hidden || snapshot_has_void_rows();
 	bool is_known = node != NULL ? node->status == RP_NODE_ACTIVE
 								 : !is_client() || !OidIsValid(rp_schema_oid());
 
 	if (likely(!is_hidden && is_known) || !has_users_table(range_table))
 		return;
-	if (is_hidden || may_have_void_rows() || (node != NULL && snapshot_has_void_rows(node)))
+	if (is_hidden || may_have_void_rows() || snapshot_has_void_rows())
 		hidden_refuse();
 }
 

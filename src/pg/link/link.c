@@ -32,6 +32,7 @@
 #include "node/identity.h"
 #include "node/protocol.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 
 #define FIRST_BACKOFF_MS 200

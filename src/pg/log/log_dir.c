@@ -28,6 +28,7 @@
 #include "node/incarnation.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
+#include "support/random.h"
 #include "support/settings.h"
 
 #define SUSPECT_NAME "suspect"

@@ -52,6 +52,7 @@
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
+#include "support/random.h"
 
 /*
  * How many zeros a small flush appends when it reaches the end of the file, and the maximum size of
@@ -139,8 +140,8 @@ rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 	*end = recovery->end;
 	writer->now.cursor = end->cursor;
 	writer->position = end->position;
-	if (own && !end->has_position && !pg_strong_random(&writer->position.salt, sizeof(uint64)))
-		elog(ERROR, "could not generate a random salt");
+	if (own && !end->has_position)
+		rp_random(&writer->position.salt, sizeof(uint64));
 	writer->closed_by_position = end->has_position;
 	if (!recovery->empty)
 	{

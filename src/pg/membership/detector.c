@@ -19,6 +19,7 @@
 #include "node/identity.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 
 static int slot_of(const RpNode *node, const P2pId *id, uint32 epoch);

@@ -40,6 +40,7 @@
 
 #include "node/identity.h"
 #include "support/directory.h"
+#include "support/random.h"
 #include "support/small_file.h"
 
 #define SECRET_FILE "join.secret"
@@ -76,14 +77,6 @@ rp_secret_alloc(size_t size)
 	secret->size = size;
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &secret->callback);
 	return secret->bytes;
-}
-
-void
-rp_random(void *memory, size_t length)
-{
-	if (!pg_strong_random(memory, length))
-		ereport(ERROR, errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate random bytes"),
-				errhint("Check the operating system's source of random numbers."));
 }
 
 /* Initialize libsodium; ERROR if that fails. */

@@ -64,8 +64,6 @@ void rp_join_secret_remove(Oid dboid);
  * also after an ERROR. Never free it.
  */
 void *rp_secret_alloc(size_t size);
-/* Fill memory from the server's source of strong random bytes; ERROR if that fails. */
-void rp_random(void *memory, size_t length);
 /* Initialize libsodium; ERROR if that fails. */
 void rp_crypto_required(void);
 

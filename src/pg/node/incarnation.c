@@ -34,6 +34,7 @@
 #include "node/incarnation.h"
 #include "node/worker.h"
 #include "support/directory.h"
+#include "support/random.h"
 #include "support/small_file.h"
 
 #define INCARNATION_FILE "incarnation"

@@ -50,8 +50,6 @@ typedef struct RpJoinProgress
 	 */
 	uint32 nblocked;
 	bool retry_wanted; /* wait_for_ready was called: start the next attempt now */
-	/* the last transaction of a join that has guarded tables, or 0; needs no lock */
-	pg_atomic_uint64 copied_xid;
 } RpJoinProgress;
 
 #endif /* RP_NODE_JOIN_PROGRESS_H */

@@ -38,7 +38,6 @@ typedef struct RpLeadership
 
 	pg_atomic_uint64 chosen_lsn;  /* the commits up to here are chosen; writer: the sync worker */
 	pg_atomic_uint64 first_xid;   /* a snapshot with a lower xmax is older than the tenure */
-	pg_atomic_uint64 sound_xid;   /* the transaction of a join that has removed void rows, or 0 */
 	pg_atomic_uint64 capture_us;  /* when capture last worked, while an election runs; monotonic */
 	pg_atomic_uint64 sync_us;     /* the same for the sync worker */
 	pg_atomic_uint32 urges_apply; /* 1: the group waits for this node, so apply retries at once */

@@ -39,3 +39,9 @@ rp_local_node_status(void)
 	rp_catalog_close(&catalog);
 	return status;
 }
+
+bool
+rp_local_node_exists_or_rejoins(void)
+{
+	return rp_local_node_exists() || rp_catalog_has_row("rejoining");
+}

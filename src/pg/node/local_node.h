@@ -17,6 +17,8 @@
 bool rp_extension_exists(void);
 /* Return whether replp2p.local_node has a row, which makes this database a node. Runs no query. */
 bool rp_local_node_exists(void);
+/* The same, but also true while rejoin() has removed that row. */
+bool rp_local_node_exists_or_rejoins(void);
 /*
  * Return the node's status as stored in replp2p.local_node, or RP_NODE_NONE if the table has no
  * row.

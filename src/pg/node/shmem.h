@@ -270,8 +270,7 @@ typedef struct RpShared
 	pid_t rejoin_pid; /* the worker of rejoin() or restore_group(), or 0: blockers.c */
 	bool nodes_known; /* the launcher has read the folder replp2p/; writer: launcher */
 	int max_nodes;
-	/* the last transaction that completed a replica, or invalid; snapshots outlive a node */
-	pg_atomic_uint32 arrived_xid;
+	struct RpFences *fences;    /* fences.h */
 	struct RpSync *sync;        /* sync_state.h */
 	struct RpRejoin *rejoin;    /* rejoin/rejoin.h */
 	struct RpSession *sessions; /* leader/sessions.h */

@@ -40,6 +40,7 @@
 
 #include "node/applied.h"
 #include "node/at_commit.h"
+#include "node/fences.h"
 #include "node/progress.h"
 #include "node/released.h"
 #include "node/worker.h"
@@ -201,7 +202,7 @@ rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
 	/* unless somebody has set it aside again */
 	(void) rp_catalog_execute("DELETE FROM replp2p.aside_tables WHERE relation = $1 AND copying",
 							  SPI_OK_DELETE, args, lengthof(args));
-	pg_atomic_write_u32(&rp_shared->arrived_xid, GetTopTransactionId());
+	rp_fence_set(RP_FENCE_FILLED);
 	rp_shells_changed(relation);
 	rp_members_changed(node);
 	PopActiveSnapshot();

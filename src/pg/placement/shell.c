@@ -21,6 +21,7 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
+#include "node/fences.h"
 #include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/shell.h"
@@ -29,6 +30,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
+#include "versions/xid_versions.h"
 
 typedef struct Entry
 {
@@ -181,20 +183,20 @@ rp_shells_list(void)
 bool
 rp_replica_is_newer(Oid relid, Snapshot snapshot)
 {
-	TransactionId arrived = relid >= FirstNormalObjectId && !rp_in_worker && rp_shared != NULL
-								? pg_atomic_read_u32(&rp_shared->arrived_xid)
-								: InvalidTransactionId;
+	uint64 arrived =
+		relid >= FirstNormalObjectId && !rp_in_worker ? rp_fence_xid(RP_FENCE_FILLED) : 0;
 	RpAside then;
 	Oid file;
 
-	if (!TransactionIdIsValid(arrived) || TransactionIdPrecedes(arrived, snapshot->xmin) ||
-		(rp_node_current() == NULL && !rp_catalog_has_row("rejoining")) || rp_is_shell(relid))
+	if (arrived == 0 || TransactionIdPrecedes((TransactionId) arrived, snapshot->xmin) ||
+		arrived < rp_versions_full_xid(snapshot->xmin) || !rp_extension_exists() ||
+		rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	then = rp_table_aside_in(relid, snapshot);
 	/* the replica may have been dropped and filled again; a cursor keeps a snapshot, too */
 	if (then == RP_NOT_ASIDE &&
-		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot(arrived, snapshot)))
+		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot((TransactionId) arrived, snapshot)))
 		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
 			   file != rp_table_file(relid, NULL);
 	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&

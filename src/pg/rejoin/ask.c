@@ -26,6 +26,7 @@
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 #include "support/small_file.h"
 #include "support/wait.h"

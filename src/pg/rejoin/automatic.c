@@ -24,7 +24,6 @@
 
 #include "link/dsn.h"
 #include "log/changelog.h"
-#include "node/blockers.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
 #include "node/local_node.h"
@@ -127,7 +126,6 @@ attempt(void)
 
 	if (!rp_job_reserve(&rp_shared->rejoin->job, 0))
 		return ERRCODE_OBJECT_IN_USE;
-	rp_blockers_rejoin_begin();
 	PG_TRY();
 	{
 		rp_rejoin_run(&(RpRejoinRequest) {.is_automatic = true});

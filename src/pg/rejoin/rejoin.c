@@ -19,7 +19,6 @@
 
 #include "log/changelog.h"
 #include "membership/setup.h"
-#include "node/blockers.h"
 #include "node/worker.h"
 #include "rejoin/steps.h"
 #include "support/directory.h"
@@ -49,7 +48,6 @@ void
 rp_rejoin_main(Datum dboid)
 {
 	rp_rejoin_worker_open(dboid, "rejoin");
-	rp_blockers_rejoin_begin();
 	rp_job_work(&rp_shared->rejoin->job, request_run, NULL);
 }
 

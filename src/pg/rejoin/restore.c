@@ -22,6 +22,7 @@
 #include "node/key_copy.h"
 #include "rejoin/restore.h"
 #include "support/catalog.h"
+#include "support/random.h"
 
 void
 rp_restore_prepare(void)

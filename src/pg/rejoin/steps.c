@@ -34,6 +34,7 @@
 #include "membership/members.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
+#include "node/blockers.h"
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/names.h"
@@ -343,6 +344,7 @@ rp_rejoin_run(const RpRejoinRequest *request)
 
 	outside = CurrentMemoryContext;
 	rejoin->request = *request;
+	rp_blockers_rejoin_begin();
 	transaction_begin();
 	(void) rp_write_refusal(); /* waits until the workers have checked the node */
 	rejoin->node = rp_node_find(MyDatabaseId);

@@ -25,6 +25,7 @@
 #include "rows/row_body.h"
 #include "rows/row_hash.h"
 #include "support/compat.h"
+#include "support/random.h"
 
 typedef enum ValueForm
 {
@@ -247,8 +248,9 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 	static bool seeded = false;
 	uint64 sum[2] = {0, 0};
 
-	if (!seeded && !(seeded = pg_strong_random(seed, sizeof(seed))))
-		ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not generate a random seed"));
+	if (!seeded)
+		rp_random(seed, sizeof(seed));
+	seeded = true;
 	if (map->hasher == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(map->memory);

@@ -288,7 +288,7 @@ has_group_roles(RpNode *node)
 
 	/* the new password of an ordinary role must not stay on this node */
 	if (!has_createrole_privilege(GetUserId()))
-		return rp_local_node_exists() || rp_catalog_has_row("rejoining");
+		return rp_local_node_exists_or_rejoins();
 	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
 		   rp_local_node_exists();
 }
@@ -565,7 +565,7 @@ is_node(const RpOutgoing *command)
 	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
 	 * extension
 	 */
-	if (!rp_local_node_exists() && !rp_catalog_has_row("rejoining"))
+	if (!rp_local_node_exists_or_rejoins())
 		return false;
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
 		return true;

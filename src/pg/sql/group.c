@@ -54,6 +54,7 @@
 #include "schema/key_index.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/random.h"
 #include "support/settings.h"
 
 /* Limit of an invite's lifetime. Any server that has an unused invite can join the group. */

@@ -55,7 +55,8 @@ void (*rp_ordinary_call_watch)(Oid owner) = NULL;
 
 bool rp_only_c_functions = false;
 
-static int ordinary = 0; /* functions of ordinary users that are being executed */
+static int ordinary = 0;           /* functions of ordinary users that are being executed */
+static Oid innermost = InvalidOid; /* the owner of the last of them */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -245,6 +246,7 @@ call_wrap(PG_FUNCTION_ARGS)
 {
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
+	Oid outer = innermost;
 	volatile Oid owner;
 	Oid role;
 	Oid caller;
@@ -268,14 +270,19 @@ call_wrap(PG_FUNCTION_ARGS)
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
 	ordinary += OidIsValid(owner);
+	if (OidIsValid(owner))
+		innermost = owner;
 	PG_TRY();
 	{
+		if (rp_owners_are_in_worker())
+			rp_leftovers_call(function, innermost);
 		result = OidIsValid(owner) ? ordinary_call(fcinfo, owner) : FunctionCallInvoke(fcinfo);
 	}
 	PG_FINALLY();
 	{
 		rp_function_call_end(caller);
 		ordinary -= OidIsValid(owner);
+		innermost = outer;
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
 			rp_ordinary_call_watch(InvalidOid);
 		if (OidIsValid(owner))
@@ -363,7 +370,6 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	/* call_wrap() does not see a built-in function, such as random() */
 	if (object < FirstNormalObjectId && func_volatile(object) == PROVOLATILE_VOLATILE)
 		rp_session_claim();
-	rp_leftovers_call(object);
 	if (compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("function %s cannot be called during replication", format_procedure(object)),

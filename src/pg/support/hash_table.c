@@ -10,14 +10,15 @@
 #include "common/hashfn.h"
 
 #include "support/hash_table.h"
+#include "support/random.h"
 
 uint64
 rp_hash_seed(void)
 {
 	static uint64 seed = 0;
 
-	if (unlikely(seed == 0) && !pg_strong_random(&seed, sizeof(seed)))
-		ereport(ERROR, errcode(ERRCODE_SYSTEM_ERROR), errmsg("could not generate a random seed"));
+	if (unlikely(seed == 0))
+		rp_random(&seed, sizeof(seed));
 	return seed;
 }
 

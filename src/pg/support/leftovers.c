@@ -14,7 +14,6 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
-#include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
@@ -28,10 +27,14 @@
 #include "utils/syscache.h"
 
 #include "support/leftovers.h"
+#include "support/random.h"
 
-static Oid holder = InvalidOid; /* the role to which the session belongs */
+#define DBLINK "$libdir/dblink"
 
-/* Functions of dblink, or NULL as long as it has not connected in this process. */
+static Oid holder = InvalidOid;        /* the role to which the session belongs */
+static Oid dblink_holder = InvalidOid; /* the role to which the connections of dblink belong */
+
+/* Functions of dblink, or NULL as long as it has not run in this process. */
 static PGFunction dblink_get_connections = NULL;
 static PGFunction dblink_disconnect = NULL;
 
@@ -42,35 +45,25 @@ rp_leftovers_close(void)
 	AtEOXact_LargeObject(true);
 }
 
-/* Several SQL functions have this symbol. */
 static bool
-is_dblink_connect(Oid function)
+is_of_dblink(Oid function)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	bool isnull;
-	bool found;
+	bool found = false;
 
 	if (!HeapTupleIsValid(tuple))
 		return false;
-	found =
-		((Form_pg_proc) GETSTRUCT(tuple))->prolang == ClanguageId &&
-		strcmp(TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull)),
-			   "dblink_connect") == 0;
+	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == ClanguageId)
+	{
+		char *library =
+			TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_probin, &isnull));
+
+		found = strcmp(library, DBLINK) == 0 || strcmp(library, "dblink") == 0;
+		pfree(library);
+	}
 	ReleaseSysCache(tuple);
 	return found;
-}
-
-void
-rp_leftovers_call(Oid function)
-{
-	const char *library = "$libdir/dblink";
-
-	if (function < FirstNormalObjectId || dblink_disconnect != NULL || !is_dblink_connect(function))
-		return;
-	dblink_get_connections =
-		(PGFunction) load_external_function(library, "dblink_get_connections", true, NULL);
-	dblink_disconnect =
-		(PGFunction) load_external_function(library, "dblink_disconnect", true, NULL);
 }
 
 /* Call a function without arguments. It returns 0 for NULL. */
@@ -120,13 +113,27 @@ dblink_disconnect_all(void)
 	unnamed_disconnect();
 }
 
+void
+rp_leftovers_call(Oid function, Oid caller)
+{
+	Oid role = OidIsValid(caller) ? caller : holder;
+
+	if ((role == dblink_holder && dblink_disconnect != NULL) || !is_of_dblink(function))
+		return;
+	dblink_disconnect_all();
+	dblink_holder = role;
+	dblink_get_connections =
+		(PGFunction) load_external_function(DBLINK, "dblink_get_connections", true, NULL);
+	dblink_disconnect =
+		(PGFunction) load_external_function(DBLINK, "dblink_disconnect", true, NULL);
+}
+
 static void
 random_reseed(void)
 {
 	int64 bits;
 
-	if (!pg_strong_random(&bits, sizeof(bits)))
-		elog(ERROR, "could not generate a random seed");
+	rp_random(&bits, sizeof(bits));
 	(void) DirectFunctionCall1(setseed, Float8GetDatum((double) bits / (double) PG_INT64_MIN));
 }
 

@@ -10,11 +10,13 @@
 /* Close all cursors and large objects. Call this after the code of a role. */
 void rp_leftovers_close(void);
 
-/* Note that a function is about to be called. It may open a connection. */
-void rp_leftovers_call(Oid function);
-
-/* Give the session to a role. If it had another one, reset plans, connections and random numbers.
+/*
+ * Before a function of dblink, close the connections that the code of another role has opened.
+ * `caller` owns the innermost running function of an ordinary role, or is InvalidOid.
  */
+void rp_leftovers_call(Oid function, Oid caller);
+
+/* Give the session to a role. After another one, reset plans, connections and random numbers. */
 void rp_leftovers_hand_over(Oid role);
 /* Let the next rp_leftovers_hand_over() reset the session, whatever its role is. */
 void rp_leftovers_disown(void);

@@ -22,6 +22,7 @@
 #include "support/code_role.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
+#include "support/random.h"
 #include "transfer/appended_rows.h"
 #include "transfer/changed_keys.h"
 #include "transfer/format.h"
