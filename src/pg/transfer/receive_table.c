@@ -47,6 +47,8 @@ static struct
 	const char *bytes; /* the unread rest of the current part */
 	size_t length;
 	bool ended;
+	const StringInfoData *line; /* being read; that takes time before an input function sees it */
+	uint64 sized_row; /* the last row whose size was reported */
 } source;
 
 /* Get the next part of the answer. */
@@ -63,17 +65,14 @@ source_next(void)
 	rp_owner_return(&before);
 }
 
-/* The line that COPY FROM is reading. It takes time before the first input function sees it. */
-static const StringInfoData *line = NULL;
-
 /* Callback of COPY FROM: return at least minread bytes, or all that are left. */
 static int
 source_read(void *buffer, int minread, int maxread)
 {
 	int given = 0;
 
-	if (line != NULL)
-		rp_time_limit_size(line->len);
+	if (source.line != NULL)
+		rp_time_limit_size(source.line->len);
 	while (given < minread && !source.ended)
 	{
 		size_t n = Min(source.length, (size_t) (maxread - given));
@@ -107,7 +106,6 @@ source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 	uint32 ncolumns;
 
 	memset(&source, 0, sizeof(source));
-	line = NULL;
 	source.join = join;
 	rp_join_ask(join, copy);
 	while (source.length == 0 && !source.ended)
@@ -153,11 +151,9 @@ typedef struct Input
 static void
 row_size_report(CopyFromState state)
 {
-	static uint64 row = 0;
-
-	if (row != state->cur_lineno)
+	if (source.sized_row != state->cur_lineno)
 		rp_time_limit_size_forget();
-	row = state->cur_lineno;
+	source.sized_row = state->cur_lineno;
 	rp_time_limit_size(state->attribute_buf.len);
 }
 
@@ -287,7 +283,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	inputs_prepare(state, binary);
 	inputs_wrap(state);
-	line = &state->line_buf;
+	source.line = &state->line_buf;
 	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
 	rows = rel->rd_rel->relkind == RELKIND_MATVIEW ? view_rows_store(state) : CopyFrom(state);
 	rp_time_limit_follow(NULL);
