@@ -31,9 +31,9 @@ $g->sync;
 $g->same('other', 'a column of a former key gets a type without equality');
 
 $g->sql('b', 'INSERT INTO m.t VALUES (1)');
-$g->ddl('SET ROLE mallory; ALTER TABLE m.t ADD CONSTRAINT t_x_not_null CHECK (false)');
+$g->ddl('SET ROLE mallory; ALTER TABLE m.t ADD CONSTRAINT t_x_replp2p_not_null CHECK (false)');
 $g->sql('b', 'DELETE FROM m.t');
-ok($g->eventually('b', q{SELECT convalidated FROM pg_constraint WHERE conname = 't_x_not_null'}), 'a constraint has the name of a stand-in for NOT NULL');
+ok($g->eventually('b', q{SELECT convalidated FROM pg_constraint WHERE conname = 't_x_replp2p_not_null'}), 'a constraint has the name of a stand-in for NOT NULL');
 
 $g->ddl(q{CREATE TABLE m.lists (k int[] PRIMARY KEY, r int[] REFERENCES m.lists);
 	SET session_replication_role = replica; INSERT INTO m.lists VALUES ('{1}', '{1}'), ('{2}', '{3,4}')});

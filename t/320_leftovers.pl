@@ -85,4 +85,17 @@ results(hers => q{set_config('app.state', 'closed', true), query_to_xml('TABLE p
 $g->sql('b', 'INSERT INTO jobs VALUES (1)');
 $g->sync;
 is($g->sql('a', 'SET enable_seqscan = off; SELECT count(*) FROM jobs WHERE id > 0'), 1, 'her custom settings do not reach an index');
+
+# The session of a peer evaluates functions of indexes when it plans the read of a placed table.
+foreach my $table (qw(opens looks))
+{
+	$g->ddl("CREATE FUNCTION $table() RETURNS int IMMUTABLE RETURN 0; CREATE TABLE $table (id int PRIMARY KEY); CREATE INDEX ON $table ((id + $table()))");
+	$g->sql('a', "SELECT replp2p.set_placement('$table', nodes => '{a}')");
+}
+$g->ddl('ALTER TABLE looks OWNER TO eve; ALTER FUNCTION looks OWNER TO eve');
+$g->eventually('b', 'SELECT count(*) = 2 FROM replp2p.aside_tables');
+my $on_a = sprintf q{RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN IF current_setting('port') = '%d' THEN}, $g->node('a')->port;
+$g->ddl("CREATE OR REPLACE FUNCTION opens() $on_a PERFORM public.dblink_connect(random()::text, \$d\$$dsn\$d\$); END IF; RETURN 0; END\$\$");
+$g->ddl("CREATE OR REPLACE FUNCTION looks() $on_a RAISE 'connected: %', public.dblink_get_connections() IS NOT NULL; END IF; RETURN 0; END\$\$");
+like(eval { $g->sql('b', 'SELECT FROM opens WHERE id > 0; SELECT FROM looks WHERE id > 0') } // $@, qr/connected: f/, 'she gets no connection there');
 done_testing();

@@ -44,4 +44,16 @@ foreach ([ 'rest', 10, 'CREATE TABLE ten PARTITION OF p FOR VALUES IN (10)' ], [
 	$g->sync;
 	is($g->sql($_, "SELECT u FROM p WHERE id = $id"), $id + 1, "$_ finds it after its next write") foreach qw(a b);
 }
+
+concurrently('INSERT INTO rest VALUES (30, 30, 1)', 'INSERT INTO rest VALUES (31, 30, 1)');
+$g->sync;
+like(eval { $g->sql('a', 'CREATE SCHEMA s CREATE TABLE thirty PARTITION OF p FOR VALUES IN (30)') } // $@,
+	qr/has displaced rows/, 'a node that has such a row refuses a new partition');
+
+$g->ddl('CREATE TABLE q (id int PRIMARY KEY, n int CONSTRAINT part_n_replp2p_not_null CHECK (n IS NOT NULL)) PARTITION BY LIST (id);
+	CREATE TABLE part PARTITION OF q DEFAULT');
+concurrently('INSERT INTO part VALUES (-1, 1)', 'ALTER TABLE part ADD CHECK (id > 0), VALIDATE CONSTRAINT part_n_replp2p_not_null');
+$g->sync;
+like(eval { $g->sql('b', 'ALTER TABLE part ALTER n DROP NOT NULL; INSERT INTO part VALUES (1, NULL)') } // $@,
+	qr/violates check/, 'a command for a partition removes no constraint of the parent');
 done_testing();

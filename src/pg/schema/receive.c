@@ -427,20 +427,19 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 	}
 }
 
-/* The names in a command depend on its settings. */
+/* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
 static RpUnseenRows
-unseen_rows_find(const RpSchemaLine *line)
+unseen_rows_find(const RpSchemaLine *line, const List *created)
 {
 	const Node *statement = line->raw->stmt;
-	RpUnseenRows unseen = {NIL};
+	RpUnseenRows unseen;
 	RpOwner before;
 	int level;
 
-	if (!IsA(statement, AlterTableStmt) && !IsA(statement, AlterDomainStmt) &&
-		!IsA(statement, CreateStmt))
-		return unseen;
+	if (!IsA(statement, AlterTableStmt) && !IsA(statement, AlterDomainStmt))
+		return rp_unseen_rows_find(statement, created);
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	unseen = rp_unseen_rows_find(statement);
+	unseen = rp_unseen_rows_find(statement, created);
 	rp_circumstances_end(level, &before);
 	return unseen;
 }
@@ -465,7 +464,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	{
 		rp_duplicates_displace(txn, line);
 		/* its other constraints would miss these rows */
-		unseen = unseen_rows_find(line);
+		unseen = unseen_rows_find(line, NIL);
 		if (IsA(line->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))
 			remedy = RELAX;
@@ -478,7 +477,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	unseen = unseen_rows_find(line);
+	unseen = unseen_rows_find(line, touched.created);
 	rp_unseen_rows_refuse(unseen.by_check);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())

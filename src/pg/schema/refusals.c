@@ -71,7 +71,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
-	unseen = rp_unseen_rows_find(statement);
+	unseen = rp_unseen_rows_find(statement, touched->created);
 	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
 	foreach(cell, touched->relations)
 	{

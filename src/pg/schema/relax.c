@@ -10,11 +10,11 @@
  *							 constraint arrives first, the row is stored anyway, as apply does not
  *							 check these constraints. A later change of a column's type would check
  *							 them again: they become NOT VALID, too. Up to PostgreSQL 17, the
- *							 foreign key of a partitioned table cannot be NOT VALID. It is dropped
- *							 before such a change, and set again without a check.
+ *							 foreign key of a partitioned table cannot be NOT VALID. It is added
+ *							 without a check, and dropped and added again for such a change.
  *	  SET NOT NULL			 On both nodes it becomes CHECK (column IS NOT NULL) NOT VALID. The
  *							 server relies on a NOT NULL column having no NULL, so none is ever
- *							 stored in one.
+ *							 stored in one. The same holds for a new column without a default.
  *
  * A CHECK is also added NOT VALID if it reads a table of which this node has no replica.
  * CHECK and NOT NULL are also relaxed if displaced rows may violate them (unseen_rows.c).
@@ -30,7 +30,6 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
-#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "commands/comment.h"
@@ -86,14 +85,15 @@ static List *keys_drop(Oid table);
 static void key_set(const Key *key);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
-static void alter(Oid relation, bool with_children, const char *change);
+static void alter(Oid relation, const char *change);
 static bool restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
 static char *
 not_null_name(const char *table, const char *column)
 {
-	return makeObjectName(table, column, "not_null");
+	/* migrations create and drop a CHECK whose name ends with only "not_null" */
+	return makeObjectName(table, column, "replp2p_not_null");
 }
 
 bool
@@ -104,23 +104,47 @@ rp_relax_helps(Node *statement, int sqlerrcode)
 			sqlerrcode == ERRCODE_NOT_NULL_VIOLATION || sqlerrcode == RP_ROWS_ARE_INCOMPLETE);
 }
 
+/* Keep the server from checking the rows for a new CHECK or foreign key. */
 static void
-validation_skip(Constraint *constraint)
+validation_skip(Constraint *constraint, Oid table)
 {
+	if (constraint->contype != CONSTR_CHECK && constraint->contype != CONSTR_FOREIGN)
+		return;
 	constraint->skip_validation = true;
-	constraint->initially_valid = false;
+	if (constraint->contype == CONSTR_CHECK || get_rel_relkind(table) != RELKIND_PARTITIONED_TABLE)
+		constraint->initially_valid = false;
 }
 
-static void
-column_checks_relax(ColumnDef *column)
+/* Return whether the existing rows get a value in a new column. */
+static bool
+column_is_filled(const ColumnDef *column)
 {
 	ListCell *cell;
 
 	foreach(cell, column->constraints)
 	{
-		if (lfirst_node(Constraint, cell)->contype == CONSTR_CHECK)
-			validation_skip(lfirst(cell));
+		ConstrType type = lfirst_node(Constraint, cell)->contype;
+
+		if (type == CONSTR_DEFAULT || type == CONSTR_IDENTITY)
+			return true;
 	}
+	return false;
+}
+
+/* Relax the constraints of a new column. Return whether it has lost NOT NULL. */
+static bool
+column_relax(ColumnDef *column, Oid table)
+{
+	int n = list_length(column->constraints);
+	ListCell *cell;
+
+	foreach(cell, column->constraints)
+	{
+		validation_skip(lfirst(cell), table);
+		if (lfirst_node(Constraint, cell)->contype == CONSTR_NOTNULL && !column_is_filled(column))
+			column->constraints = foreach_delete_current(column->constraints, cell);
+	}
+	return list_length(column->constraints) < n;
 }
 
 List *
@@ -139,11 +163,18 @@ rp_relax_command(AlterTableStmt *statement, Oid table)
 			lfirst(cell) = not_null_replace(statement, part->name);
 		else if (part->subtype == AT_AddConstraint && constraint->contype == CONSTR_NOTNULL)
 			lfirst(cell) = not_null_replace(statement, strVal(linitial(constraint->keys)));
-		else if (part->subtype == AT_AddConstraint &&
-				 (constraint->contype == CONSTR_CHECK || constraint->contype == CONSTR_FOREIGN))
-			validation_skip(constraint);
+		else if (part->subtype == AT_AddConstraint)
+			validation_skip(constraint, table);
 		else if (part->subtype == AT_AddColumn)
-			column_checks_relax(castNode(ColumnDef, part->def));
+		{
+			ColumnDef *column = castNode(ColumnDef, part->def);
+			bool exists =
+				part->missing_ok && get_attnum(table, column->colname) != InvalidAttrNumber;
+
+			if (!exists && column_relax(column, table))
+				statement->cmds =
+					lappend(statement->cmds, not_null_replace(statement, column->colname));
+		}
 		else if (part->subtype == AT_AlterColumnType)
 		{
 			constraints_relax(table);
@@ -182,7 +213,12 @@ stand_in_drop(Oid table, bool with_children, const char *column)
 			" JOIN pg_constraint o ON o.conname = r.constraint_name"
 			" JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]"
 			" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
-			" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))",
+			" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))"
+			/* one that another table has passed down belongs to that table */
+			" AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_constraint p ON p.conrelid = "
+			"inhparent"
+			"  WHERE p.conname = o.conname AND inhrelid IN (TABLE altered)"
+			"  AND inhparent NOT IN (TABLE altered))",
 			SPI_OK_SELECT, args, lengthof(args)),
 		caller);
 	rp_catalog_close(&catalog);
@@ -287,7 +323,7 @@ keys_drop(Oid table)
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, keys)
-		alter(((Key *) lfirst(cell))->table, false,
+		alter(((Key *) lfirst(cell))->table,
 			  psprintf("DROP CONSTRAINT %s", quote_identifier(((Key *) lfirst(cell))->name)));
 	return keys;
 }
@@ -336,7 +372,7 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 	rp_constraint_enforce(constraint);
 	constraint->conname = not_null_name(statement->relation->relname, column_name);
 	constraint->raw_expr = (Node *) test;
-	validation_skip(constraint);
+	constraint->skip_validation = true;
 	constraint->location = -1;
 	check->subtype = AT_AddConstraint;
 	check->def = (Node *) constraint;
@@ -404,19 +440,44 @@ note(Oid relation, const char *constraint, const char *column)
 	any = true;
 }
 
-/* Return the table from which a partition inherits NOT NULL for a column, or the table itself. */
-static Oid
-topmost_not_null(Oid table, const char *column)
+/* Return whether a column is NOT NULL in a table and in all its descendants. */
+static bool
+is_not_null_below(Oid table, const char *column)
 {
-	while (get_rel_relispartition(table))
-	{
-		Oid parent = get_partition_parent(table, true);
-		HeapTuple tuple = SearchSysCacheCopyAttName(parent, column);
+	RpArg args[] = {rp_arg_oid(table), rp_arg_name(column)};
 
-		if (tuple == NULL || !((Form_pg_attribute) GETSTRUCT(tuple))->attnotnull)
-			break;
+	return rp_catalog_execute(ALTERED " SELECT FROM pg_attribute WHERE attrelid IN (TABLE altered)"
+									  " AND attname = $2 HAVING bool_and(attnotnull)",
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/* Return the first parent of a table in which a column is NOT NULL, or InvalidOid. */
+static Oid
+not_null_parent(Oid table, const char *column)
+{
+	RpArg args[] = {rp_arg_oid(table), rp_arg_name(column)};
+	Oid parent = InvalidOid;
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT inhparent FROM pg_inherits JOIN pg_attribute ON attrelid = inhparent"
+					   " WHERE inhrelid = $1 AND attname = $2 AND attnotnull ORDER BY inhseqno",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		parent = DatumGetObjectId(rp_column(0, 1));
+	rp_catalog_close(&catalog);
+	return parent;
+}
+
+/* Return the topmost table whose NOT NULL must give way to a row of this one. */
+static Oid
+not_null_source(Oid table, const char *column, const RpSlotVersion *version, const P2pVector *deps)
+{
+	Oid parent;
+
+	while (
+		OidIsValid(parent = not_null_parent(table, column)) && is_not_null_below(parent, column) &&
+		(get_rel_relispartition(table) || rp_translate_may_be_null(parent, column, version, deps)))
 		table = parent;
-	}
 	return table;
 }
 
@@ -433,22 +494,22 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 		const char *name;
 
 		StartTransactionCommand();
+		PushActiveSnapshot(GetTransactionSnapshot());
 		if (ConditionalLockRelationOid(relation, AccessExclusiveLock) &&
 			(name = get_attname(relation, column, true)) != NULL &&
-			rp_translate_may_be_null(relation, name, version, deps))
+			rp_translate_may_be_null(relation, name, version, deps) &&
+			is_not_null_below(relation, name))
 		{
-			Oid top = topmost_not_null(relation, name);
+			Oid top = not_null_source(relation, name, version, deps);
 			char *constraint = not_null_name(get_rel_name(top), name);
 
-			PushActiveSnapshot(GetTransactionSnapshot());
-			alter(top, top != relation,
-				  psprintf("ALTER %1$s DROP NOT NULL,"
-						   " ADD CONSTRAINT %2$s CHECK (%1$s IS NOT NULL) NOT VALID",
-						   quote_identifier(name), quote_identifier(constraint)));
-			PopActiveSnapshot();
+			alter(top, psprintf("ALTER %1$s DROP NOT NULL,"
+								" ADD CONSTRAINT %2$s CHECK (%1$s IS NOT NULL) NOT VALID",
+								quote_identifier(name), quote_identifier(constraint)));
 			note(top, constraint, name);
 			relaxed = true;
 		}
+		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}
 	PG_CATCH();
@@ -487,10 +548,9 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" FROM replp2p.relaxed_constraints"
 		" JOIN pg_catalog.pg_constraint c ON c.conrelid = relation AND c.conname = constraint_name"
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
-		" WHERE contype <> 'c'"
-		" OR NOT EXISTS (SELECT FROM replp2p.displaced_rows d JOIN pg_catalog.pg_constraint o"
-		"  ON o.conrelid = d.relation AND o.conname = c.conname" /* or the copy in a child */
-		"  WHERE o.oid = c.oid OR o.coninhcount > 0)"
+		" WHERE contype <> 'c' OR conrelid NOT IN ("
+		"  WITH RECURSIVE above AS (SELECT relation::oid AS id FROM replp2p.displaced_rows"
+		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above)"
 		/* a slow constraint must not always delay the same other ones */
 		" ORDER BY pg_catalog.random()",
 		SPI_OK_SELECT, NULL, 0);
@@ -520,7 +580,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
  * up soon if a client has locked the table.
  */
 static void
-alter(Oid relation, bool with_children, const char *change)
+alter(Oid relation, const char *change)
 {
 	char *table = rp_pinned_name(relation);
 	Relation rel;
@@ -536,8 +596,7 @@ alter(Oid relation, bool with_children, const char *change)
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	rp_sql_command_run(
-		psprintf("ALTER TABLE %s%s %s", with_children ? "" : "ONLY ", table, change));
+	rp_sql_command_run(psprintf("ALTER TABLE %s %s", table, change));
 	rp_owner_end(&before);
 }
 
@@ -562,11 +621,10 @@ restore(Oid relation, const char *constraint, const char *column)
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-		alter(relation, true, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
+		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
 		if (column[0] != '\0')
-			alter(relation, true,
-				  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
-						   quote_identifier(constraint)));
+			alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s",
+									 quote_identifier(column), quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
 								  " WHERE relation = $1 AND constraint_name = $2",

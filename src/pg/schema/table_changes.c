@@ -415,6 +415,8 @@ column_added(Note *note, const RpColumn *column, bool keeps_key)
 							"and fill it. Replication then continues automatically."));
 	}
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
+	if (column->required && value == NULL)
+		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
 	value_send(note, column, known ? VALUE_KNOWN : VALUE_UNKNOWN, value);
 }
 

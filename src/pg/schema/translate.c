@@ -630,9 +630,14 @@ rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *
 {
 	if (stale)
 		changes_load();
-	for (int i = 0; i < nchanges; i++)
+	for (int i = nchanges - 1; i >= 0; i--)
 	{
-		if (changes[i].what.kind == RP_COLUMN_REQUIRED && changes[i].relation == relation &&
+		if (changes[i].relation != relation)
+			continue;
+		if (changes[i].what.kind == RP_COLUMN_RENAMED &&
+			strcmp(changes[i].what.new_name, column) == 0)
+			column = changes[i].what.column;
+		if (changes[i].what.kind == RP_COLUMN_REQUIRED &&
 			strcmp(changes[i].what.column, column) == 0 && !is_seen(&changes[i], version, deps))
 			return true;
 	}

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/objectaddress.h"
 #include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
@@ -95,25 +96,41 @@ displaced_below(Oid table, bool with_children)
 
 /* A new partition narrows the bound of the default partition. */
 static List *
-displaced_in_default(const RangeVar *parent)
+displaced_in_default(Oid parent)
 {
-	return displaced_below(get_default_partition_oid(RangeVarGetRelid(parent, NoLock, true)), true);
+	return displaced_below(get_default_partition_oid(parent), true);
+}
+
+/* CREATE SCHEMA and CREATE FOREIGN TABLE can create partitions, too. */
+static List *
+displaced_beside(const List *created)
+{
+	List *found = NIL;
+	const ListCell *cell;
+
+	foreach(cell, created)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (object->classId == RelationRelationId && object->objectSubId == 0 &&
+			get_rel_relispartition(object->objectId))
+			found = list_concat(found,
+								displaced_in_default(get_partition_parent(object->objectId, true)));
+	}
+	return found;
 }
 
 RpUnseenRows
-rp_unseen_rows_find(const Node *statement)
+rp_unseen_rows_find(const Node *statement, const List *created)
 {
 	const AlterDomainStmt *domain = (const AlterDomainStmt *) statement;
 	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
-	const CreateStmt *create = (const CreateStmt *) statement;
-	RpUnseenRows unseen = {NIL};
+	RpUnseenRows unseen = {.by_value = displaced_beside(created)};
 	ListCell *cell;
 
 	if (IsA(statement, AlterDomainStmt) && rp_domain_needs_rows(domain))
 		unseen.by_check = displaced_among(
 			rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName))));
-	if (IsA(statement, CreateStmt) && create->partbound != NULL)
-		unseen.by_value = displaced_in_default(linitial(create->inhRelations));
 	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
 	{
 		const AlterTableCmd *part = lfirst(cell);
@@ -124,7 +141,7 @@ rp_unseen_rows_find(const Node *statement)
 			Oid attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
 
 			unseen.by_value =
-				list_concat(displaced_below(attached, true), displaced_in_default(alter->relation));
+				list_concat(displaced_below(attached, true), displaced_in_default(table));
 		}
 		else if (part_sets_not_null(part))
 			unseen.by_value = displaced_below(table, alter->relation->inh);

@@ -16,8 +16,8 @@ typedef struct RpUnseenRows
 	List *by_value; /* by NOT NULL, or by a partition bound */
 } RpUnseenRows;
 
-/* Find these tables. Call this with the settings of the command. */
-RpUnseenRows rp_unseen_rows_find(const Node *statement);
+/* Find these tables, under the settings of the command. `created` is RpTouched.created. */
+RpUnseenRows rp_unseen_rows_find(const Node *statement, const List *created);
 /* ERROR unless the list is empty. */
 void rp_unseen_rows_refuse(const List *tables);
 /* In apply: ERROR if a displaced row of these tables violates NOT NULL or a partition bound. */

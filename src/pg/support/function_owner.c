@@ -274,7 +274,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		innermost = owner;
 	PG_TRY();
 	{
-		if (rp_owners_are_in_worker())
+		if (rp_owners_share_session())
 			rp_leftovers_call(function, innermost);
 		result = OidIsValid(owner) ? ordinary_call(fcinfo, owner) : FunctionCallInvoke(fcinfo);
 	}

@@ -200,6 +200,12 @@ rp_owners_serve_peer(void)
 }
 
 bool
+rp_owners_share_session(void)
+{
+	return rp_settings_are_pinned || serves_peer;
+}
+
+bool
 rp_client_is_definer(void)
 {
 	return is_for_client() && client_role() != GetOuterUserId();
@@ -585,7 +591,7 @@ identity_push(IdentityKind kind, Oid user, bool pins)
 static bool
 is_for_client(void)
 {
-	return OidIsValid(caller) || (!rp_settings_are_pinned && !serves_peer);
+	return OidIsValid(caller) || !rp_owners_share_session();
 }
 
 /* Return the role that has called our code. */
