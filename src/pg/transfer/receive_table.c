@@ -48,7 +48,7 @@ static struct
 	size_t length;
 	bool ended;
 	const StringInfoData *line; /* being read; that takes time before an input function sees it */
-	uint64 sized_row; /* the last row whose size was reported */
+	uint64 sized_row;           /* the last row whose size was reported */
 } source;
 
 /* Get the next part of the answer. */
