@@ -18,6 +18,8 @@ my @commands = (
 	'ADD FOREIGN KEY (u) REFERENCES public.referenced',
 	'ADD UNIQUE (u, k), ALTER n SET NOT NULL',
 	'ADD z int NOT NULL',
+	'ADD z int NOT NULL GENERATED ALWAYS AS (n + 1) STORED',
+	join(', ', map { 'ADD ' . 'z' x 60 . "$_ int NOT NULL" } 1, 2),
 	'ADD z int DEFAULT 7 REFERENCES public.referenced',
 	'ADD CONSTRAINT c CHECK (u > 0) NOT VALID; ALTER TABLE t VALIDATE CONSTRAINT c',
 	join('; ALTER TABLE t ', 'ADD CONSTRAINT t_n_not_null CHECK (n IS NOT NULL) NOT VALID', 'VALIDATE CONSTRAINT t_n_not_null',

@@ -49,6 +49,7 @@
 #include "schema/overlap.h"
 #include "schema/partitions.h"
 #include "schema/pending.h"
+#include "schema/proofs.h"
 #include "schema/receive.h"
 #include "schema/relax.h"
 #include "schema/retired_roles.h"
@@ -479,6 +480,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_schema_line_run(line, &touched);
 	unseen = unseen_rows_find(line, touched.created);
 	rp_unseen_rows_refuse(unseen.by_check);
+	rp_proofs_check_bounds(unseen.bounded);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

@@ -28,6 +28,7 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/search_path.h"
+#include "schema/proofs.h"
 #include "schema/refusals.h"
 #include "schema/stored_settings.h"
 #include "schema/unseen_rows.h"
@@ -73,6 +74,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 		likeness_check((const CreateStmt *) statement);
 	unseen = rp_unseen_rows_find(statement, touched->created);
 	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
+	rp_proofs_check_bounds(unseen.bounded);
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);

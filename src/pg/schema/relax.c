@@ -32,8 +32,10 @@
 #include "catalog/dependency.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "catalog/pg_inherits.h"
 #include "commands/comment.h"
 #include "commands/defrem.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "pgstat.h"
@@ -51,6 +53,7 @@
 
 #include "node/worker.h"
 #include "schema/command.h"
+#include "schema/proofs.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
 #include "support/attempt.h"
@@ -76,6 +79,12 @@ typedef struct Key
 	char *comment; /* or NULL */
 } Key;
 
+typedef struct Column
+{
+	Oid table;
+	const char *name;
+} Column;
+
 static bool any = true; /* a constraint may be relaxed; true until the table was read */
 
 static AlterTableCmd *not_null_replace(const AlterTableStmt *statement, const char *column_name);
@@ -93,7 +102,13 @@ static char *
 not_null_name(const char *table, const char *column)
 {
 	/* migrations create and drop a CHECK whose name ends with only "not_null" */
-	return makeObjectName(table, column, "replp2p_not_null");
+	char *name = psprintf("%s_%s_replp2p_not_null", table, column);
+
+	if (strlen(name) < NAMEDATALEN)
+		return name;
+	return makeObjectName(table, column,
+						  psprintf("%08x_not_null",
+								   hash_bytes((unsigned char *) name, strlen(name))));
 }
 
 bool
@@ -217,7 +232,7 @@ stand_in_drop(Oid table, bool with_children, const char *column)
 			/* one that another table has passed down belongs to that table */
 			" AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_constraint p ON p.conrelid = "
 			"inhparent"
-			"  WHERE p.conname = o.conname AND inhrelid IN (TABLE altered)"
+			"  WHERE p.conname = o.conname AND inhrelid IN ($1, o.conrelid)"
 			"  AND inhparent NOT IN (TABLE altered))",
 			SPI_OK_SELECT, args, lengthof(args)),
 		caller);
@@ -360,18 +375,19 @@ not_null_replace(const AlterTableStmt *statement, const char *column_name)
 {
 	AlterTableCmd *check = makeNode(AlterTableCmd);
 	Constraint *constraint = makeNode(Constraint);
-	NullTest *test = makeNode(NullTest);
+	A_Const *null = makeNode(A_Const);
 	ColumnRef *column = makeNode(ColumnRef);
 
 	column->fields = list_make1(makeString(pstrdup(column_name)));
 	column->location = -1;
-	test->arg = (Expr *) column;
-	test->nulltesttype = IS_NOT_NULL;
-	test->location = -1;
+	null->isnull = true;
+	null->location = -1;
 	constraint->contype = CONSTR_CHECK;
 	rp_constraint_enforce(constraint);
 	constraint->conname = not_null_name(statement->relation->relname, column_name);
-	constraint->raw_expr = (Node *) test;
+	/* IS NOT NULL would also refuse a composite value that has a NULL inside */
+	constraint->raw_expr =
+		(Node *) makeSimpleA_Expr(AEXPR_DISTINCT, "=", (Node *) column, (Node *) null, -1);
 	constraint->skip_validation = true;
 	constraint->location = -1;
 	check->subtype = AT_AddConstraint;
@@ -481,6 +497,20 @@ not_null_source(Oid table, const char *column, const RpSlotVersion *version, con
 	return table;
 }
 
+/* Replace NOT NULL of a Column by its stand-in. */
+static void
+not_null_relax(void *arg)
+{
+	const Column *column = arg;
+	char *constraint = not_null_name(get_rel_name(column->table), column->name);
+
+	alter(column->table,
+		  psprintf("ALTER %1$s DROP NOT NULL,"
+				   " ADD CONSTRAINT %2$s CHECK (%1$s IS DISTINCT FROM NULL) NOT VALID",
+				   quote_identifier(column->name), quote_identifier(constraint)));
+	note(column->table, constraint, column->name);
+}
+
 bool
 rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 				 const P2pVector *deps)
@@ -501,12 +531,10 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 			is_not_null_below(relation, name))
 		{
 			Oid top = not_null_source(relation, name, version, deps);
-			char *constraint = not_null_name(get_rel_name(top), name);
 
-			alter(top, psprintf("ALTER %1$s DROP NOT NULL,"
-								" ADD CONSTRAINT %2$s CHECK (%1$s IS NOT NULL) NOT VALID",
-								quote_identifier(name), quote_identifier(constraint)));
-			note(top, constraint, name);
+			/* a sibling can have another owner, or a key on the column */
+			if (top == relation || !rp_attempt_once(not_null_relax, &(Column) {top, name}))
+				not_null_relax(&(Column) {relation, name});
 			relaxed = true;
 		}
 		PopActiveSnapshot();
@@ -600,6 +628,17 @@ alter(Oid relation, const char *change)
 	rp_owner_end(&before);
 }
 
+static void
+not_null_restore(Oid relation, const char *constraint, const char *column)
+{
+	ListCell *cell;
+
+	alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
+							 quote_identifier(constraint)));
+	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
+		rp_proofs_check_not_null(lfirst_oid(cell), get_attnum(lfirst_oid(cell), column));
+}
+
 /*
  * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
  * Return false if the code that it calls took too long.
@@ -623,8 +662,7 @@ restore(Oid relation, const char *constraint, const char *column)
 		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
 		if (column[0] != '\0')
-			alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s",
-									 quote_identifier(column), quote_identifier(constraint)));
+			not_null_restore(relation, constraint, column);
 		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
 								  " WHERE relation = $1 AND constraint_name = $2",

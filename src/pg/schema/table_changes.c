@@ -48,6 +48,7 @@
 #include "rows/datum_text.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
+#include "schema/proofs.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
 #include "schema/rewrite.h"
@@ -201,7 +202,10 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
 						  rp_retype_text(note->command, &before, &old[o], &new[n].type), true);
 		if (!old[o].required && new[n].required)
+		{
+			rp_proofs_check_not_null(new->relation, new[n].number);
 			change_insert(note, RP_COLUMN_REQUIRED, &new[n], "", NULL, true);
+		}
 		o++;
 	}
 	for (; o < nold; o++)
@@ -381,6 +385,8 @@ column_added(Note *note, const RpColumn *column, bool keeps_key)
 	const char *given = value_given(note, column, &value);
 	bool known;
 
+	if (column->computed && column->required)
+		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
 	if (column->computed || column->number == 0)
 		return;
 	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0

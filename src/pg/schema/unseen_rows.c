@@ -86,24 +86,23 @@ displaced_among(const List *tables)
 }
 
 static List *
-displaced_below(Oid table, bool with_children)
+tables_below(Oid table, bool with_children)
 {
 	if (!OidIsValid(table))
 		return NIL;
-	return displaced_among(with_children ? find_all_inheritors(table, NoLock, NULL)
-										 : list_make1_oid(table));
+	return with_children ? find_all_inheritors(table, NoLock, NULL) : list_make1_oid(table);
 }
 
 /* A new partition narrows the bound of the default partition. */
 static List *
-displaced_in_default(Oid parent)
+default_partitions(Oid parent)
 {
-	return displaced_below(get_default_partition_oid(parent), true);
+	return tables_below(get_default_partition_oid(parent), true);
 }
 
 /* CREATE SCHEMA and CREATE FOREIGN TABLE can create partitions, too. */
 static List *
-displaced_beside(const List *created)
+defaults_beside(const List *created)
 {
 	List *found = NIL;
 	const ListCell *cell;
@@ -115,7 +114,7 @@ displaced_beside(const List *created)
 		if (object->classId == RelationRelationId && object->objectSubId == 0 &&
 			get_rel_relispartition(object->objectId))
 			found = list_concat(found,
-								displaced_in_default(get_partition_parent(object->objectId, true)));
+								default_partitions(get_partition_parent(object->objectId, true)));
 	}
 	return found;
 }
@@ -125,12 +124,12 @@ rp_unseen_rows_find(const Node *statement, const List *created)
 {
 	const AlterDomainStmt *domain = (const AlterDomainStmt *) statement;
 	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
-	RpUnseenRows unseen = {.by_value = displaced_beside(created)};
+	RpUnseenRows unseen = {.bounded = defaults_beside(created)};
 	ListCell *cell;
 
 	if (IsA(statement, AlterDomainStmt) && rp_domain_needs_rows(domain))
-		unseen.by_check = displaced_among(
-			rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName))));
+		unseen.by_check =
+			rp_domain_tables(rp_domain_find(makeTypeNameFromNameList(domain->typeName)));
 	foreach(cell, IsA(statement, AlterTableStmt) ? alter->cmds : NIL)
 	{
 		const AlterTableCmd *part = lfirst(cell);
@@ -140,14 +139,15 @@ rp_unseen_rows_find(const Node *statement, const List *created)
 		{
 			Oid attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
 
-			unseen.by_value =
-				list_concat(displaced_below(attached, true), displaced_in_default(table));
+			unseen.bounded = list_concat(tables_below(attached, true), default_partitions(table));
 		}
 		else if (part_sets_not_null(part))
-			unseen.by_value = displaced_below(table, alter->relation->inh);
+			unseen.by_value = tables_below(table, alter->relation->inh);
 		else if (OidIsValid(table) && part_validates_check(part, table))
-			unseen.by_check = displaced_below(table, alter->relation->inh);
+			unseen.by_check = tables_below(table, alter->relation->inh);
 	}
+	unseen.by_check = displaced_among(unseen.by_check);
+	unseen.by_value = displaced_among(list_concat(unseen.by_value, unseen.bounded));
 	return unseen;
 }
 

@@ -14,6 +14,7 @@ typedef struct RpUnseenRows
 {
 	List *by_check; /* by a CHECK, or by a domain */
 	List *by_value; /* by NOT NULL, or by a partition bound */
+	List *bounded;  /* all tables with a new bound, also without displaced rows: proofs.h */
 } RpUnseenRows;
 
 /* Find these tables, under the settings of the command. `created` is RpTouched.created. */

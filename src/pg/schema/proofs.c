@@ -1,0 +1,139 @@
+/*
+ * proofs.c
+ *	  Checks the rows where the server has taken a CHECK constraint as proof.
+ *
+ * The server does not scan a table for NOT NULL or a partition bound if a valid CHECK implies it.
+ * But apply also stores rows that violate a valid CHECK (relax.c). The server would read such a
+ * NULL as a value, and queries would not find a row outside of its bound.
+ *
+ * This file runs no query, because the planner and JIT trust the new constraint already.
+ *
+ * Called after the command, on its origin and on the other nodes.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/tableam.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "optimizer/optimizer.h"
+#include "utils/lsyscache.h"
+#include "utils/partcache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "schema/proofs.h"
+#include "support/code_role.h"
+#include "support/compat.h"
+#include "support/owner.h"
+
+/* Return whether a table has a valid CHECK on one of these columns, given as by pull_varattnos().
+ */
+static bool
+has_proof(Relation rel, const Bitmapset *columns)
+{
+	const TupleConstr *constraints = RelationGetDescr(rel)->constr;
+	Bitmapset *checked = NULL;
+
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+	{
+		if (constraints->check[i].ccvalid)
+			pull_varattnos(stringToNode(constraints->check[i].ccbin), 1, &checked);
+	}
+	return bms_overlap(checked, columns);
+}
+
+static bool
+has_null(Relation rel, AttrNumber column)
+{
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	SysScanDesc scan = systable_beginscan(rel, InvalidOid, false, snapshot, 0, NULL);
+	HeapTuple row;
+
+	while ((row = systable_getnext(scan)) != NULL &&
+		   !heap_attisnull(row, column, RelationGetDescr(rel)))
+		CHECK_FOR_INTERRUPTS();
+	systable_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	return row != NULL;
+}
+
+void
+rp_proofs_check_not_null(Oid table, AttrNumber column)
+{
+	Relation rel;
+	char generated;
+
+	if (get_rel_relkind(table) != RELKIND_RELATION)
+		return;
+	rel = table_open(table, AccessShareLock);
+	generated = get_attgenerated(table, column);
+	/* a virtual column is stored as NULL */
+	if ((generated == '\0' || generated == ATTRIBUTE_GENERATED_STORED) &&
+		has_proof(rel, bms_make_singleton(column - FirstLowInvalidHeapAttributeNumber)) &&
+		has_null(rel, column))
+		ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
+				errmsg("column \"%s\" of relation \"%s\" contains null values",
+					   get_attname(table, column, false), RelationGetRelationName(rel)),
+				errdetail("A row of another node violates a check constraint."),
+				errhint("Correct the row, and run the command again."));
+	table_close(rel, NoLock);
+}
+
+/* The caller has become the role for the code of the table. */
+static bool
+rows_are_in_bound(Relation rel)
+{
+	EState *estate = CreateExecutorState();
+	ExprContext *context = GetPerTupleExprContext(estate);
+	ExprState *bound = ExecPrepareCheck(RelationGetPartitionQual(rel), estate);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
+	TupleTableSlot *row = table_slot_create(rel, NULL);
+	bool fit = true;
+
+	context->ecxt_scantuple = row;
+	while (fit && table_scan_getnextslot(scan, ForwardScanDirection, row))
+	{
+		CHECK_FOR_INTERRUPTS();
+		rp_owner_next();
+		fit = ExecCheck(bound, context);
+		ResetExprContext(context);
+	}
+	ExecDropSingleTupleTableSlot(row);
+	table_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	FreeExecutorState(estate);
+	return fit;
+}
+
+static void
+bound_check(Oid partition)
+{
+	Relation rel = table_open(partition, AccessShareLock);
+	Bitmapset *columns = NULL;
+	RpOwner before;
+
+	rp_owner_begin(rp_code_role(partition, NULL), &before);
+	pull_varattnos((Node *) RelationGetPartitionQual(rel), 1, &columns);
+	if (has_proof(rel, columns) && !rows_are_in_bound(rel))
+		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+				errmsg("partition constraint of relation \"%s\" is violated by some row",
+					   RelationGetRelationName(rel)),
+				errdetail("A row of another node violates a check constraint."),
+				errhint("Correct the row, and run the command again."));
+	rp_owner_end(&before);
+	table_close(rel, NoLock);
+}
+
+void
+rp_proofs_check_bounds(const List *partitions)
+{
+	const ListCell *cell;
+
+	foreach(cell, partitions)
+	{
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			bound_check(lfirst_oid(cell));
+	}
+}

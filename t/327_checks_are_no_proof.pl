@@ -1,0 +1,28 @@
+# A row of another node can violate a valid CHECK. So that CHECK proves neither NOT NULL nor a partition bound.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE TABLE p (id int PRIMARY KEY, n int) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF p DEFAULT;
+CREATE TABLE t (LIKE p INCLUDING ALL)
+SQL
+
+$g->sql_all('SELECT replp2p.pause_apply()');
+$g->sql('b', 'INSERT INTO t VALUES (1); INSERT INTO rest VALUES (5)');
+$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE t ADD CHECK (n IS NOT NULL), ADD CHECK (id = 2); ALTER TABLE rest ADD CHECK (id <> 5)');
+$g->sql_all('SELECT replp2p.resume_apply()');
+$g->sync;
+
+my @commands = (
+	'ALTER TABLE t ALTER n SET NOT NULL',
+	'ALTER TABLE p ATTACH PARTITION t FOR VALUES IN (2)',
+	'CREATE TABLE five PARTITION OF p FOR VALUES IN (5)');
+like(eval { $g->sql('a', "BEGIN; $_; ROLLBACK") } // $@, qr/contains null values|violated by some row/, "refused: $_")
+  foreach @commands, 'ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)';
+
+$g->sql('a', 'UPDATE t SET id = 2, n = 1; DELETE FROM rest');
+$g->ddl($_) foreach @commands;
+$g->same('p', 'all nodes accept the commands after a correction');
+done_testing();
