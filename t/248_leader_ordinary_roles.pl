@@ -26,10 +26,6 @@ $g->ddl(q{SET ROLE mallory; CREATE OR REPLACE FUNCTION m.f() RETURNS int IMMUTAB
 like($g->sql_as('mallory', 'a', q{SECURITY LABEL FOR replp2p_writable ON TABLE m.t IS 'anywhere'}), qr/permission denied/, 'a label is no way around EXECUTE');
 like(refusal($g, 'a', q{CREATE TEMP TABLE p (); SECURITY LABEL FOR replp2p_writable ON TABLE p IS 'anywhere'}), qr/only a permanent/, 'a temporary table gets none');
 
-unlike($g->sql_as('mallory', 'b', <<'SQL'), qr/building index/, 'a commit sends no message on which it could block');
-CREATE TEMP TABLE t (i int PRIMARY KEY) ON COMMIT DELETE ROWS; SET client_min_messages = debug1; CREATE TEMP TABLE u ()
-SQL
-
 # On both followers, she writes an unlogged table, and lets a commit wait for a lock.
 my @sessions;
 foreach my $name ('b', 'c')

@@ -16,6 +16,7 @@
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
 #include "access/xact.h"
+#include "commands/tablecmds.h"
 #include "executor/executor.h"
 #include "guard/names.h"
 #include "guard/patroni.h"
@@ -341,6 +342,12 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 static void
 xact_event(XactEvent event, void *arg)
 {
+	/*
+	 * The server empties temporary tables after this callback, and their indexes can call
+	 * functions. No code of a user may run after the checks below, so do that now.
+	 */
+	if (event == XACT_EVENT_PRE_COMMIT)
+		PreCommit_on_commit_actions();
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_files_xact_event(event);
@@ -359,6 +366,9 @@ xact_event(XactEvent event, void *arg)
 	rp_deletes_xact_event(event);
 	/* last: it ignores cancellations */
 	rp_leader_xact_event_last(event);
+	/* without this flag, the server does not empty them again */
+	if (event == XACT_EVENT_PRE_COMMIT)
+		MyXactFlags &= ~XACT_FLAGS_ACCESSEDTEMPNAMESPACE;
 }
 
 static void
