@@ -56,4 +56,12 @@ concurrently('INSERT INTO part VALUES (-1, 1)', 'ALTER TABLE part ADD CHECK (id 
 $g->sync;
 like(eval { $g->sql('b', 'ALTER TABLE part ALTER n DROP NOT NULL; INSERT INTO part VALUES (1, NULL)') } // $@,
 	qr/violates check/, 'a command for a partition removes no constraint of the parent');
+
+$g->ddl('CREATE TABLE deep (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE middle PARTITION OF deep DEFAULT PARTITION BY LIST (id);
+	CREATE TABLE leaf PARTITION OF middle DEFAULT');
+$g->sql('b', 'INSERT INTO deep VALUES (1)');
+$g->sync;
+concurrently('INSERT INTO deep VALUES (5)', 'CREATE TABLE five PARTITION OF deep FOR VALUES IN (5)');
+$g->sync;
+is($g->sql($_, 'TABLE five'), 5, "$_ moves a row out of a partitioned default partition") foreach qw(a b);
 done_testing();

@@ -44,4 +44,16 @@ commit_start($writer, 'SET LOCAL synchronous_commit = local', 'INSERT INTO publi
 ok($g->eventually('a', q{SELECT wait_event = 'SyncRep' FROM pg_stat_activity WHERE usename = 'eve'}), 'its write waits for a majority');
 kill 'CONT', $capture;
 $writer->quit;
+
+like($g->sql_as('eve', 'a', q{BEGIN; CREATE TEMP TABLE u (); PREPARE TRANSACTION 'x'}), qr/temporary objects/, 'PREPARE ends before such code');
+
+$g->set('a', @$_) foreach [ autovacuum => 'on' ], [ autovacuum_naptime => '1s' ];
+$g->sql('a', <<'SQL');
+CREATE FUNCTION writes() RETURNS int LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.t VALUES (2) ON CONFLICT DO NOTHING; RETURN 1; END';
+CREATE FUNCTION hides(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.writes(); END';
+CREATE UNLOGGED TABLE sampled (i int); CREATE STATISTICS s ON hides(i) FROM sampled;
+INSERT INTO sampled SELECT generate_series(1, 200); INSERT INTO t SELECT generate_series(100, 300)
+SQL
+ok($g->wait_until(sub { $g->node('a')->log_contains('writes of autovacuum') }), 'code in autovacuum cannot write without a majority');
+ok($g->eventually('a', q{SELECT autoanalyze_count > 0 FROM pg_stat_user_tables WHERE relname = 't'}), 'other tables are analyzed');
 done_testing();

@@ -348,6 +348,10 @@ xact_event(XactEvent event, void *arg)
 	 */
 	if (event == XACT_EVENT_PRE_COMMIT)
 		PreCommit_on_commit_actions();
+	/* the server refuses this only after it has emptied them */
+	if (event == XACT_EVENT_PRE_PREPARE && (MyXactFlags & XACT_FLAGS_ACCESSEDTEMPNAMESPACE) != 0)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot PREPARE a transaction that has operated on temporary objects"));
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_files_xact_event(event);

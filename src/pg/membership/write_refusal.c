@@ -78,6 +78,11 @@ static const RpWriteRefusal of_start = {
 	"Its workers have not checked its key, its replication slot and its change log.",
 	"Use another node. If this continues, see replp2p.health() and the server log.", true};
 
+static const RpWriteRefusal of_autovacuum = {
+	"this node does not accept writes of autovacuum, because it is the leader",
+	"Autovacuum does not wait for a majority.",
+	"Remove the write from the function of the index or of the statistics.", false};
+
 static const RpWriteRefusal of_join = {
 	"this node does not accept writes, because it is joining its group",
 	"It gets the rows of the other nodes.",
@@ -141,6 +146,8 @@ leader_refusal(RpNode *node)
 		return NULL;
 	if (!p2p_duty_leads(gate.duty))
 		return &of_follower;
+	if (MyBackendType == B_AUTOVAC_WORKER)
+		return &of_autovacuum;
 	return rp_xact_tenure == gate.tenure || rp_xact_tenure == RP_NOT_BEGUN ? NULL
 																		   : &of_early_transaction;
 }

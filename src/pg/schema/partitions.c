@@ -193,6 +193,19 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	table_close(rel, NoLock);
 }
 
+/* The same for a table that may be partitioned itself. */
+static void
+leaves_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool is_true)
+{
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(table, AccessExclusiveLock, NULL))
+	{
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
+			rows_take(taken, lfirst_oid(cell), parent, condition, is_true);
+	}
+}
+
 RpTakenRows *
 rp_partition_rows_take(const RpSchemaLine *line)
 {
@@ -216,9 +229,9 @@ rp_partition_rows_take(const RpSchemaLine *line)
 	rp_circumstances_end(level, &before);
 	rest = get_default_partition_oid(taken->parent);
 	if (OidIsValid(rest) && condition != NIL)
-		rows_take(taken, rest, parent, condition, true);
+		leaves_take(taken, rest, parent, condition, true);
 	if (OidIsValid(attached) && condition != NIL)
-		rows_take(taken, attached, parent, condition, false);
+		leaves_take(taken, attached, parent, condition, false);
 	table_close(parent, NoLock);
 	CommandCounterIncrement();
 	return taken;

@@ -14,9 +14,11 @@
 
 #include "access/table.h"
 #include "access/tableam.h"
+#include "access/xact.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "optimizer/optimizer.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
 #include "utils/rel.h"
@@ -40,7 +42,9 @@ has_proof(Relation rel, const Bitmapset *columns)
 		if (constraints->check[i].ccvalid)
 			pull_varattnos(stringToNode(constraints->check[i].ccbin), 1, &checked);
 	}
-	return bms_overlap(checked, columns);
+	/* the server inlines a function of the whole row */
+	return bms_overlap(checked, columns) ||
+		   bms_is_member(-FirstLowInvalidHeapAttributeNumber, checked);
 }
 
 static bool
@@ -78,6 +82,29 @@ rp_proofs_check_not_null(Oid table, AttrNumber column)
 				errdetail("A row of another node violates a check constraint."),
 				errhint("Correct the row, and run the command again."));
 	table_close(rel, NoLock);
+}
+
+void
+rp_proofs_check_unlogged(const Node *statement, const List *relations)
+{
+	const ListCell *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? relations : NIL)
+	{
+		Oid table = lfirst_oid(cell);
+		Relation rel;
+
+		if (get_rel_relkind(table) != RELKIND_RELATION ||
+			get_rel_persistence(table) != RELPERSISTENCE_UNLOGGED)
+			continue;
+		rel = table_open(table, AccessShareLock);
+		for (int a = 0; a < RelationGetDescr(rel)->natts; a++)
+		{
+			if (TupleDescAttr(RelationGetDescr(rel), a)->attnotnull)
+				rp_proofs_check_not_null(table, a + 1);
+		}
+		table_close(rel, NoLock);
+	}
 }
 
 /* The caller has become the role for the code of the table. */
@@ -131,6 +158,10 @@ rp_proofs_check_bounds(const List *partitions)
 {
 	const ListCell *cell;
 
+	/* the server keeps the old bounds of the tables below a default partition */
+	foreach(cell, partitions)
+		CacheInvalidateRelcacheByRelid(lfirst_oid(cell));
+	CommandCounterIncrement();
 	foreach(cell, partitions)
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)

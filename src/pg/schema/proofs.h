@@ -12,6 +12,8 @@
 
 /* Call this after a column has become NOT NULL. ERROR if a row has a NULL there. */
 void rp_proofs_check_not_null(Oid table, AttrNumber column);
+/* The same for the unlogged ones of these relations, which table_changes.c does not compare. */
+void rp_proofs_check_unlogged(const Node *statement, const List *relations);
 /* Call this after the bounds of partitions (OIDs) have changed. ERROR if a row is outside. */
 void rp_proofs_check_bounds(const List *partitions);
 

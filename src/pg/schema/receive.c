@@ -481,6 +481,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	unseen = unseen_rows_find(line, touched.created);
 	rp_unseen_rows_refuse(unseen.by_check);
 	rp_proofs_check_bounds(unseen.bounded);
+	rp_proofs_check_unlogged(line->raw->stmt, touched.relations);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

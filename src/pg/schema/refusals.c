@@ -75,6 +75,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 	unseen = rp_unseen_rows_find(statement, touched->created);
 	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
 	rp_proofs_check_bounds(unseen.bounded);
+	rp_proofs_check_unlogged(statement, touched->relations);
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);
