@@ -196,7 +196,7 @@ Replp2p->set_clock('c', 0);
 stop_at('capture_before_sync', 'UPDATE toasted SET n = n + 1');
 foreach my $case (
 	[ 'two transactions', "UPDATE t SET v = 'first' WHERE id = 2", "UPDATE t SET v = 'second' WHERE id = 2" ],
-	[ 'a TOAST value that is not in the WAL', 'UPDATE toasted SET n = n + 1' ],
+	[ 'an unchanged TOAST value', 'UPDATE toasted SET n = n + 1' ],
 	[ 'a value sent as text', "INSERT INTO as_text VALUES (1, 't')" ],
 	[ 'a large row', "UPDATE t SET v = repeat('y', 5000) WHERE id = 3" ],
 	[ 'a change of catalogs', "BEGIN; CREATE TEMP TABLE mine (i int); UPDATE t SET v = 'with mine' WHERE id = 4; COMMIT" ],

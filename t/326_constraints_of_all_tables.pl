@@ -36,11 +36,8 @@ foreach my $kind (@tables)
 		my $schema = 's' . ++$n;
 
 		$g->ddl("CREATE SCHEMA $schema; SET search_path = $schema; $kind->[0]");
-		$g->sql_all('SELECT replp2p.pause_apply()');
-		$g->sql('b', "INSERT INTO $schema.$kind->[1] VALUES (1, 1, -1, NULL), (2, 1, -1, NULL)");
-		$g->sql('a', "SET replp2p.ddl_lock = off; SET search_path = $schema; ALTER TABLE t $command");
-		$g->sql_all('SELECT replp2p.resume_apply()');
-		$g->sync;
+		$g->ddl_at_once(b => "INSERT INTO $schema.$kind->[1] VALUES (1, 1, -1, NULL), (2, 1, -1, NULL)",
+			a => "SET search_path = $schema; ALTER TABLE t $command");
 		$g->same("$schema.t", "$schema.$kind->[1]: $command");
 	}
 }

@@ -10,12 +10,9 @@ CREATE TABLE t (LIKE p INCLUDING ALL); CREATE TABLE whole (LIKE p INCLUDING ALL)
 CREATE FUNCTION okay(whole) RETURNS bool IMMUTABLE RETURN $1.n IS NOT NULL
 SQL
 
-$g->sql_all('SELECT replp2p.pause_apply()');
-$g->sql('b', 'INSERT INTO t VALUES (1); INSERT INTO rest VALUES (5); INSERT INTO whole VALUES (1)');
-$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE whole ADD CHECK (okay(whole))');
-$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE t ADD CHECK (n IS NOT NULL), ADD CHECK (id = 2); ALTER TABLE rest ADD CHECK (id <> 5)');
-$g->sql_all('SELECT replp2p.resume_apply()');
-$g->sync;
+$g->ddl_at_once(b => 'INSERT INTO t VALUES (1); INSERT INTO rest VALUES (5); INSERT INTO whole VALUES (1)',
+	a => 'ALTER TABLE whole ADD CHECK (okay(whole))',
+	a => 'ALTER TABLE t ADD CHECK (n IS NOT NULL), ADD CHECK (id = 2); ALTER TABLE rest ADD CHECK (id <> 5)');
 
 my @commands = (
 	'ALTER TABLE t ALTER n SET NOT NULL',

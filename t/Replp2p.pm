@@ -244,8 +244,8 @@ sub ddl_alone
 	return $self->sql($name, "SET replp2p.replicate_ddl = off;\n$sql");
 }
 
-# Run commands on several nodes, none of which sees those of the others: name => SQL, ... Then wait for all nodes.
-sub ddl_at_once
+# Run pairs of a node and its SQL, so that none of them has seen another one. Do not wait for apply.
+sub write_at_once
 {
 	my ($self, @commands) = @_;
 
@@ -255,6 +255,14 @@ sub ddl_at_once
 		$self->sql($name, "SET replp2p.ddl_lock = off;\n$sql");
 	}
 	$self->sql_all('SELECT replp2p.resume_apply()');
+}
+
+# Run commands on several nodes, none of which sees those of the others: name => SQL, ... Then wait for all nodes.
+sub ddl_at_once
+{
+	my ($self, @commands) = @_;
+
+	$self->write_at_once(@commands);
 	$self->sync;
 }
 

@@ -38,6 +38,7 @@
 #include "guard/rewrite.h"
 #include "guard/sequences.h"
 #include "guard/temporary_casts.h"
+#include "guard/unchanged_values.h"
 #include "guard/writes.h"
 #include "hooks.h"
 #include "join/domains.h"
@@ -185,6 +186,7 @@ executor_start(QueryDesc *query, int eflags)
 	/* after the guards, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
 	rp_query_watch_started(query);
+	rp_unchanged_values_started(query, eflags);
 }
 
 /* The arguments of ExecutorRun. Newer servers do not have `once`. */

@@ -45,6 +45,7 @@
 
 #include "apply/key.h"
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
@@ -92,6 +93,10 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		return;
 	else if (txn->is_parallel || txn->supersedes)
 		rp_apply_alone(txn);
+	/* the local row may not have the values that the writer has left unchanged */
+	if ((op == P2P_OP_UPDATE || base != NULL) &&
+		memchr(open->unavailable, true, open->map->natts) != NULL)
+		rp_doubt(open->map->relid);
 	do
 	{
 		RpSlotVersion version;

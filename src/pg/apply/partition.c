@@ -17,28 +17,27 @@
 #include "catalog/partition.h"
 #include "executor/execPartition.h"
 #include "executor/executor.h"
-#include "optimizer/optimizer.h"
 #include "storage/lmgr.h"
-#include "utils/partcache.h"
 #include "utils/rel.h"
 
 #include "apply/partition.h"
 #include "support/code_role.h"
 #include "support/compat.h"
+#include "support/partition_bound.h"
 
-/*
- * Return whether a row that consists of its key has all columns by which the table is partitioned.
- */
+/* Return whether a row is known to be outside of its partition. It lacks the `missing` columns. */
 static bool
-key_decides(RpOpenRelation *open, TupleTableSlot *key)
+is_outside(RpOpenRelation *open, TupleTableSlot *row, const bool *missing)
 {
-	Bitmapset *columns = NULL;
+	Bitmapset *columns;
 	int column = -1;
 
-	pull_varattnos((Node *) RelationGetPartitionQual(open->rel), 1, &columns);
+	if (ExecPartitionCheck(open->result, row, open->estate, false))
+		return false;
+	columns = rp_bound_columns(open->rel);
 	while ((column = bms_next_member(columns, column)) >= 0)
 	{
-		if (slot_attisnull(key, column + FirstLowInvalidHeapAttributeNumber))
+		if (missing[column + FirstLowInvalidHeapAttributeNumber - 1])
 			return false;
 	}
 	return true;
@@ -98,10 +97,9 @@ rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartiti
 		return false;
 	found->old = has_old ? here : InvalidOid;
 	found->new = has_new ? here : InvalidOid;
-	if (has_old && !ExecPartitionCheck(open->result, open->old, open->estate, false) &&
-		key_decides(open, open->old))
+	if (has_old && is_outside(open, open->old, open->old->tts_isnull))
 		found->old = partition_find(open, open->old);
-	if (has_new && !ExecPartitionCheck(open->result, open->incoming, open->estate, false))
+	if (has_new && is_outside(open, open->incoming, open->unavailable))
 		found->new = partition_find(open, open->incoming);
 	return (has_old && found->old != here) || (has_new && found->new != here);
 }

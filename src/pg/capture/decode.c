@@ -36,7 +36,7 @@
  * the old values of the counters. Receivers need the difference between the old and the new value.
  *
  * An UPDATE that leaves a TOAST value unchanged has only a pointer to it. The value is taken from
- * the old row if the WAL contains it there. Otherwise it is read from the TOAST table
+ * the old row if the WAL contains it there. Otherwise it is read from a note or the TOAST table
  * (decode_toast.c). If that fails, it is sent as "unchanged".
  *
  * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
@@ -110,6 +110,8 @@ static void plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Re
 						  ReorderBufferChange *change);
 static void plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelations,
 							Relation relations[], ReorderBufferChange *change);
+static void plugin_message(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn,
+						   bool transactional, const char *prefix, Size size, const char *message);
 static void plugin_commit(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn);
 static bool plugin_filter_by_origin(LogicalDecodingContext *ctx, RepOriginId origin);
 
@@ -155,12 +157,14 @@ _PG_output_plugin_init(OutputPluginCallbacks *callbacks)
 	callbacks->begin_cb = plugin_begin;
 	callbacks->change_cb = plugin_change;
 	callbacks->truncate_cb = plugin_truncate;
+	callbacks->message_cb = plugin_message;
 	callbacks->commit_cb = plugin_commit;
 	callbacks->filter_by_origin_cb = plugin_filter_by_origin;
 	callbacks->stream_start_cb = plugin_stream_start;
 	callbacks->stream_stop_cb = plugin_stream_stop;
 	callbacks->stream_change_cb = plugin_stream_change;
 	callbacks->stream_truncate_cb = plugin_stream_truncate;
+	callbacks->stream_message_cb = plugin_message;
 	callbacks->stream_abort_cb = plugin_stream_abort;
 	callbacks->stream_commit_cb = plugin_stream_commit;
 
@@ -325,6 +329,15 @@ plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelatio
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(capture->change_memory);
+}
+
+/* The only messages are those of feed.c. */
+static void
+plugin_message(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn,
+			   bool transactional, const char *prefix, Size size, const char *message)
+{
+	Assert(size == sizeof(RpNotedValue));
+	rp_decode_toast_expect((const RpNotedValue *) message);
 }
 
 /* End the transaction, if it has replicated changes. */
@@ -657,7 +670,7 @@ resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 			continue;
 		}
 		capture->repeatable = false; /* the value may be gone the next time */
-		value = rp_decode_toast_fetch(value, patient);
+		value = rp_decode_toast_fetch(value, attno + 1, patient);
 		if (value != NULL)
 			entry->new_values[attno] = PointerGetDatum(value);
 		else

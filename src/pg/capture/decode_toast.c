@@ -2,9 +2,11 @@
  * decode_toast.c
  *	  Reads a TOAST value by its pointer while decoding.
  *
- * If an update leaves a TOAST value unchanged, the WAL contains only the pointer to it. Usually
- * the chunks are still in the TOAST table. Capture reads them there and sends the value, so that
- * receivers need not look for it.
+ * If an update leaves a TOAST value unchanged, its WAL record contains only the pointer to it. A
+ * client writes the value into a note before that record (guard/unchanged_values.c). Decoding keeps
+ * only the position of the note, so large values do not fill its memory.
+ *
+ * A subscription writes no notes. Then capture reads the chunks in the TOAST table.
  *
  * But decoding runs later than the update. By then the row may be deleted and vacuumed, or the
  * table rewritten, truncated or dropped. The server's own detoasting raises an error in these
@@ -33,6 +35,7 @@
 #include "access/toast_internals.h"
 #include "catalog/pg_index.h"
 #include "miscadmin.h"
+#include "replication/slot.h"
 #include "storage/bufmgr.h"
 #include "storage/latch.h"
 #include "storage/lmgr.h"
@@ -44,6 +47,7 @@
 #include "capture/decode_toast.h"
 #include "support/compat.h"
 #include "support/wait.h"
+#include "wal/wal_read.h"
 
 #define LOCK_TRIES 5
 #define LOCK_RETRY_MS 2
@@ -54,19 +58,38 @@ static Relation toast_index_open(Relation toast, bool patient);
 static bool chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t length);
 static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length);
 
-/* Return the value of an on-disk TOAST pointer, or NULL. See decode_toast.h. */
-struct varlena *
-rp_decode_toast_fetch(struct varlena *pointer, bool patient)
+/* The last note for each column. */
+static RpNotedValue noted[MaxHeapAttributeNumber];
+
+void
+rp_decode_toast_expect(const RpNotedValue *value)
 {
-	struct varatt_external external;
+	noted[value->id.column - 1] = *value;
+}
+
+static struct varlena *
+note_read(XLogRecPtr lsn)
+{
+	XLogReaderState *reader = rp_wal_reader_open(lsn);
+	struct varlena *value;
+	RpWalNote note;
+
+	if (!rp_wal_record_read(reader, CurrentMemoryContext) || !rp_wal_note_parse(reader, &note) ||
+		note.kind != RP_WAL_NOTE_VALUE)
+		elog(ERROR, "the WAL has no TOAST value at %X/%X", LSN_FORMAT_ARGS(lsn));
+	value = memcpy(palloc(note.length), note.bytes, note.length);
+	XLogReaderFree(reader);
+	return value;
+}
+
+/* Return a value as its TOAST table stores it, or NULL. */
+static struct varlena *
+table_read(struct varatt_external external, bool patient)
+{
 	Relation toast;
 	Relation index = NULL;
 	struct varlena *value = NULL;
-	size_t length;
-
-	Assert(VARATT_IS_EXTERNAL_ONDISK(pointer));
-	VARATT_EXTERNAL_GET_POINTER(external, pointer);
-	length = VARATT_EXTERNAL_GET_EXTSIZE(external);
+	size_t length = VARATT_EXTERNAL_GET_EXTSIZE(external);
 
 	if (!lock_if_free(external.va_toastrelid, patient))
 		return NULL;
@@ -91,7 +114,24 @@ rp_decode_toast_fetch(struct varlena *pointer, bool patient)
 	if (RelationIsValid(toast))
 		RelationClose(toast);
 	UnlockRelationOid(external.va_toastrelid, AccessShareLock);
+	return value;
+}
 
+struct varlena *
+rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool patient)
+{
+	const RpNotedValue *last = &noted[column - 1];
+	struct varatt_external external;
+	struct varlena *value;
+
+	Assert(VARATT_IS_EXTERNAL_ONDISK(pointer));
+	VARATT_EXTERNAL_GET_POINTER(external, pointer);
+	/* the WAL of an earlier transaction's note may be removed */
+	if (last->id.toast_table == external.va_toastrelid && last->id.value == external.va_valueid &&
+		last->lsn >= MyReplicationSlot->data.restart_lsn)
+		value = note_read(last->lsn);
+	else
+		value = table_read(external, patient);
 	if (value != NULL && VARATT_IS_COMPRESSED(value))
 		value = detoast_attr(value);
 	return value;

@@ -7,13 +7,27 @@
 
 #include "postgres.h"
 
+#include "access/attnum.h"
+
+#include "wal/wal_note.h"
+
+/* Where the WAL has a value. feed.c gives this to decoding as a message. */
+typedef struct RpNotedValue
+{
+	RpToastId id;
+	XLogRecPtr lsn; /* the start of the note */
+} RpNotedValue;
+
+/* Remember a note for the update that follows it. */
+void rp_decode_toast_expect(const RpNotedValue *value);
+
 /*
  * Read a TOAST value by its on-disk pointer, even if no visible row refers to the value any more.
  * The result is decompressed, and is allocated in CurrentMemoryContext.
  *
- * Returns NULL if a chunk of the value is gone, or if the TOAST table or its index is locked. If
- * `patient` is true, a lock that is not free is retried for a few milliseconds.
+ * Returns NULL if the value has no note, and its chunks are gone or locked. If `patient` is true, a
+ * lock that is not free is retried for a few milliseconds.
  */
-struct varlena *rp_decode_toast_fetch(struct varlena *pointer, bool patient);
+struct varlena *rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool patient);
 
 #endif /* RP_CAPTURE_DECODE_TOAST_H */

@@ -10,7 +10,7 @@
  * one, we tell it that the insertion has failed. A row that is confirmed later counts as skipped.
  *
  * Logical messages. Decoding reads thousands of spilled changes back at once, whatever their size.
- * The plugin has no use for messages, so decoding gets none.
+ * So it gets no message of a user. Our own ones contain only the position of a TOAST value.
  *
  * Cache invalidations. Decoding keeps those of a transaction in one array of at most 1 GB, even
  * those of aborted subtransactions. We replace a long array by a short one that resets all caches.
@@ -33,6 +33,7 @@
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
+#include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/skipped.h"
 #include "support/compat.h"
@@ -179,16 +180,40 @@ invalidations_shorten(ReorderBufferTXN *txn)
 	txn->ninvalidations = n;
 }
 
+/* Let the plugin see the position of the current note, in order with its transaction's changes. */
+static void
+value_note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
+{
+	RpNotedValue value = {note->toast, decoding->reader->ReadRecPtr};
+	TransactionId xid = XLogRecGetXid(decoding->reader);
+	MemoryContext memory = decoding->reorder->context;
+	ReorderBufferChange *change;
+
+	if (!SnapBuildProcessChange(decoding->snapshot_builder, xid, value.lsn))
+		return;
+	change = rp_reorder_change_make(decoding->reorder);
+	change->action = REORDER_BUFFER_CHANGE_MESSAGE;
+	change->data.msg.prefix = MemoryContextStrdup(memory, "");
+	change->data.msg.message_size = sizeof(value);
+	change->data.msg.message =
+		memcpy(MemoryContextAlloc(memory, sizeof(value)), &value, sizeof(value));
+	/* as for a TOAST chunk, no run may end between this change and its update */
+	ReorderBufferQueueChange(decoding->reorder, xid, value.lsn, change, true);
+}
+
 /* Feed any other record. */
 static void
 other_feed(LogicalDecodingContext *decoding)
 {
 	XLogReaderState *reader = decoding->reader;
+	RpWalNote note;
 
 	/* decoding ignores the messages of other databases */
 	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
 		((xl_logical_message *) XLogRecGetData(reader))->dbId = InvalidOid;
 	LogicalDecodingProcessRecord(decoding, reader);
+	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE)
+		value_note_feed(decoding, &note);
 	if (XLogRecGetRmid(reader) == RM_XACT_ID &&
 		(XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == XLOG_XACT_INVALIDATIONS)
 		invalidations_shorten(top_transaction(decoding));

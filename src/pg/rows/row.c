@@ -180,8 +180,7 @@ rp_row_glance(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
  * Build in `store` the row to write: the incoming values, and for other columns those of base (the
  * local row), or defaults if base is NULL.
  *
- * An unchanged TOAST value that was no longer available at the origin keeps its local value. The
- * origin has changed or deleted it in a later transaction, whose greater version will arrive.
+ * An unchanged TOAST value that was not sent keeps its local value (capture/decode_toast.c).
  */
 void
 rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
@@ -235,6 +234,16 @@ void
 rp_row_prepare(RpOpenRelation *open)
 {
 	nulls_check(open);
+	/* queries would not find such a row; apply/partition.c has routed only the row as it was sent
+	 */
+	if (open->rel->rd_rel->relispartition &&
+		!ExecPartitionCheck(open->result, open->store, open->estate, false))
+		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+				errmsg("a row of table \"%s\" would violate its partition bound",
+					   RelationGetRelationName(open->rel)),
+				errdetail("A conflict function or a merge may have changed the partition key."),
+				errhint("Correct the function on this node, or call replp2p.skip_failed() and "
+						"write the row again."));
 	indexed_values_compress(open);
 }
 

@@ -204,6 +204,25 @@ rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns *now
 	*now = before->n == 0 ? *before : columns_read(command, GetCurrentCommandId(false), true);
 }
 
+List *
+rp_columns_nullable(Oid relation, CommandId before)
+{
+	List *numbers = NIL;
+	ListCell *cell;
+
+	rp_columns_snapshot_push(before);
+	foreach(cell, rows_find(AttributeRelationId, AttributeRelidNumIndexId,
+							Anum_pg_attribute_attrelid, relation))
+	{
+		Form_pg_attribute att = (Form_pg_attribute) GETSTRUCT((HeapTuple) lfirst(cell));
+
+		if (att->attnum > 0 && !att->attnotnull)
+			numbers = lappend_int(numbers, att->attnum);
+	}
+	PopActiveSnapshot();
+	return numbers;
+}
+
 void
 rp_columns_snapshot_push(CommandId before)
 {

@@ -74,6 +74,8 @@ void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns
  * is less than `before`. The caller must pop the snapshot.
  */
 void rp_columns_snapshot_push(CommandId before);
+/* Return the numbers of the columns that could be NULL before that command of this transaction. */
+List *rp_columns_nullable(Oid relation, CommandId before);
 
 /*
  * Return whether a table had a key before a command, and the key still consists of the same

@@ -15,6 +15,10 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/objectaddress.h"
+#include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "optimizer/optimizer.h"
@@ -24,13 +28,14 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "schema/columns.h"
 #include "schema/proofs.h"
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/partition_bound.h"
 
-/* Return whether a table has a valid CHECK on one of these columns, given as by pull_varattnos().
- */
+/* Return whether a valid CHECK uses one of these columns, as pull_varattnos() numbers them. */
 static bool
 has_proof(Relation rel, const Bitmapset *columns)
 {
@@ -62,47 +67,39 @@ has_null(Relation rel, AttrNumber column)
 	return row != NULL;
 }
 
-void
-rp_proofs_check_not_null(Oid table, AttrNumber column)
+static void
+not_null_check(Relation rel, AttrNumber column)
 {
-	Relation rel;
-	char generated;
+	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column - 1);
 
-	if (get_rel_relkind(table) != RELKIND_RELATION)
-		return;
-	rel = table_open(table, AccessShareLock);
-	generated = get_attgenerated(table, column);
 	/* a virtual column is stored as NULL */
-	if ((generated == '\0' || generated == ATTRIBUTE_GENERATED_STORED) &&
+	if (att->attnotnull &&
+		(!att->attgenerated || att->attgenerated == ATTRIBUTE_GENERATED_STORED) &&
 		has_proof(rel, bms_make_singleton(column - FirstLowInvalidHeapAttributeNumber)) &&
 		has_null(rel, column))
 		ereport(ERROR, errcode(ERRCODE_NOT_NULL_VIOLATION),
 				errmsg("column \"%s\" of relation \"%s\" contains null values",
-					   get_attname(table, column, false), RelationGetRelationName(rel)),
+					   NameStr(att->attname), RelationGetRelationName(rel)),
 				errdetail("A row of another node violates a check constraint."),
 				errhint("Correct the row, and run the command again."));
-	table_close(rel, NoLock);
 }
 
 void
-rp_proofs_check_unlogged(const Node *statement, const List *relations)
+rp_proofs_check_not_null(const List *relations, CommandId before)
 {
-	const ListCell *cell;
+	const ListCell *table;
+	const ListCell *column;
 
-	foreach(cell, IsA(statement, AlterTableStmt) ? relations : NIL)
+	CommandCounterIncrement();
+	foreach(table, relations)
 	{
-		Oid table = lfirst_oid(cell);
 		Relation rel;
 
-		if (get_rel_relkind(table) != RELKIND_RELATION ||
-			get_rel_persistence(table) != RELPERSISTENCE_UNLOGGED)
+		if (get_rel_relkind(lfirst_oid(table)) != RELKIND_RELATION)
 			continue;
-		rel = table_open(table, AccessShareLock);
-		for (int a = 0; a < RelationGetDescr(rel)->natts; a++)
-		{
-			if (TupleDescAttr(RelationGetDescr(rel), a)->attnotnull)
-				rp_proofs_check_not_null(table, a + 1);
-		}
+		rel = table_open(lfirst_oid(table), AccessShareLock);
+		foreach(column, rp_columns_nullable(lfirst_oid(table), before))
+			not_null_check(rel, lfirst_int(column));
 		table_close(rel, NoLock);
 	}
 }
@@ -138,12 +135,10 @@ static void
 bound_check(Oid partition)
 {
 	Relation rel = table_open(partition, AccessShareLock);
-	Bitmapset *columns = NULL;
 	RpOwner before;
 
 	rp_owner_begin(rp_code_role(partition, NULL), &before);
-	pull_varattnos((Node *) RelationGetPartitionQual(rel), 1, &columns);
-	if (has_proof(rel, columns) && !rows_are_in_bound(rel))
+	if (has_proof(rel, rp_bound_columns(rel)) && !rows_are_in_bound(rel))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("partition constraint of relation \"%s\" is violated by some row",
 					   RelationGetRelationName(rel)),
@@ -151,6 +146,46 @@ bound_check(Oid partition)
 				errhint("Correct the row, and run the command again."));
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
+}
+
+/* A new partition narrows the bound of the default partition. */
+static List *
+default_partitions(Oid partition)
+{
+	Oid rest = get_default_partition_oid(get_partition_parent(partition, true));
+
+	return OidIsValid(rest) ? find_all_inheritors(rest, NoLock, NULL) : NIL;
+}
+
+List *
+rp_narrowed_partitions(const Node *statement, const List *created)
+{
+	List *found = NIL;
+	const ListCell *cell;
+
+	CommandCounterIncrement();
+	/* CREATE SCHEMA and CREATE FOREIGN TABLE can create partitions, too */
+	foreach(cell, created)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (object->classId == RelationRelationId && object->objectSubId == 0 &&
+			get_rel_relispartition(object->objectId))
+			found = list_concat(found, default_partitions(object->objectId));
+	}
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+		Oid attached;
+
+		if (part->subtype != AT_AttachPartition)
+			continue;
+		attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
+		if (get_rel_relispartition(attached))
+			found = list_concat(find_all_inheritors(attached, NoLock, NULL),
+								default_partitions(attached));
+	}
+	return found;
 }
 
 void

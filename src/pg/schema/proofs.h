@@ -7,13 +7,15 @@
 
 #include "postgres.h"
 
-#include "access/attnum.h"
 #include "nodes/pg_list.h"
 
-/* Call this after a column has become NOT NULL. ERROR if a row has a NULL there. */
-void rp_proofs_check_not_null(Oid table, AttrNumber column);
-/* The same for the unlogged ones of these relations, which table_changes.c does not compare. */
-void rp_proofs_check_unlogged(const Node *statement, const List *relations);
+/* ERROR if a column of these relations has become NOT NULL since `before`, and has a NULL. */
+void rp_proofs_check_not_null(const List *relations, CommandId before);
+/*
+ * Return the OIDs of the partitions whose bounds a command has narrowed. Call this under its
+ * settings. `created` is RpTouched.created.
+ */
+List *rp_narrowed_partitions(const Node *statement, const List *created);
 /* Call this after the bounds of partitions (OIDs) have changed. ERROR if a row is outside. */
 void rp_proofs_check_bounds(const List *partitions);
 

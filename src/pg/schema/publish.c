@@ -511,7 +511,7 @@ command_send(RpOutgoing *command)
 					errmsg("another session has changed the schema at the same time"),
 					errhint("Run the command again."));
 		author_check(command);
-		rp_refuse_command(command->statement, touched);
+		rp_refuse_command(command->statement, touched, command->before);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
 		rp_circumstances_check_text(command->settings, command->text, command->statement);

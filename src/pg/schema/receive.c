@@ -430,18 +430,18 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 
 /* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
 static RpUnseenRows
-unseen_rows_find(const RpSchemaLine *line, const List *created)
+unseen_rows_find(const RpSchemaLine *line, const List *created, List **narrowed)
 {
 	const Node *statement = line->raw->stmt;
-	RpUnseenRows unseen;
+	bool has_names = IsA(statement, AlterTableStmt) || IsA(statement, AlterDomainStmt);
 	RpOwner before;
-	int level;
+	int level = has_names ? rp_circumstances_begin(&line->circumstances, NULL, &before) : 0;
+	RpUnseenRows unseen;
 
-	if (!IsA(statement, AlterTableStmt) && !IsA(statement, AlterDomainStmt))
-		return rp_unseen_rows_find(statement, created);
-	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	unseen = rp_unseen_rows_find(statement, created);
-	rp_circumstances_end(level, &before);
+	*narrowed = rp_narrowed_partitions(statement, created);
+	unseen = rp_unseen_rows_find(statement, *narrowed);
+	if (has_names)
+		rp_circumstances_end(level, &before);
 	return unseen;
 }
 
@@ -453,6 +453,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
 	List *volatile_columns;
+	List *narrowed;
 	RpTouched touched;
 	RpUnseenRows unseen;
 	RpTakenRows *taken = NULL;
@@ -465,7 +466,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	{
 		rp_duplicates_displace(txn, line);
 		/* its other constraints would miss these rows */
-		unseen = unseen_rows_find(line, NIL);
+		unseen = unseen_rows_find(line, NIL, &narrowed);
 		if (IsA(line->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))
 			remedy = RELAX;
@@ -478,10 +479,11 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	unseen = unseen_rows_find(line, touched.created);
+	unseen = unseen_rows_find(line, touched.created, &narrowed);
 	rp_unseen_rows_refuse(unseen.by_check);
-	rp_proofs_check_bounds(unseen.bounded);
-	rp_proofs_check_unlogged(line->raw->stmt, touched.relations);
+	rp_proofs_check_bounds(narrowed);
+	if (IsA(line->raw->stmt, AlterTableStmt))
+		rp_proofs_check_not_null(touched.relations, done.before);
 	rp_rewrite_refuse_local_rows(touched.unlogged);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

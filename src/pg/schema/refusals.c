@@ -30,9 +30,11 @@
 #include "rows/search_path.h"
 #include "schema/proofs.h"
 #include "schema/refusals.h"
+#include "schema/rewrite.h"
 #include "schema/stored_settings.h"
 #include "schema/unseen_rows.h"
 #include "support/catalog.h"
+#include "support/partition_bound.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
 
@@ -43,10 +45,56 @@ static void table_check(Oid relation, bool new_columns, bool new_index);
 static bool brings_expressions(const Node *statement);
 static Oid unreadable_part(Oid type);
 
-void
-rp_refuse_command(const Node *statement, const RpTouched *touched)
+/* A merged value can be outside of the bound of its partition. */
+static void
+merges_check(Oid partition)
 {
-	RpUnseenRows unseen;
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg args[] = {rp_arg_oid(partition)};
+	RpCatalog catalog;
+	List *columns;
+	ListCell *cell;
+
+	if (!rp_table_has_other_versions(partition))
+		return;
+	rp_catalog_open(&catalog);
+	columns = rp_column_oids(
+		rp_catalog_run("SELECT attnum::oid FROM replp2p.tables t, pg_attribute"
+					   " WHERE t.relation = $1 AND attrelid = $1 AND t.merges ? attname",
+					   SPI_OK_SELECT, args, lengthof(args)),
+		caller);
+	rp_catalog_close(&catalog);
+	foreach(cell, columns)
+	{
+		if (rp_bound_has_column(partition, lfirst_oid(cell)))
+			ereport(
+				ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg(
+					"column \"%s\" of table \"%s\" has a merge, so it cannot be in a partition key",
+					get_attname(partition, lfirst_oid(cell), false), get_rel_name(partition)),
+				errhint("Set its merge to none with replp2p.set_column_merge() first."));
+	}
+}
+
+/* Check the new constraints and bounds against rows that the server has not checked. */
+static void
+constraints_check(const Node *statement, const RpTouched *touched, CommandId before)
+{
+	List *narrowed = rp_narrowed_partitions(statement, touched->created);
+	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
+	ListCell *cell;
+
+	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
+	rp_proofs_check_bounds(narrowed);
+	if (IsA(statement, AlterTableStmt))
+		rp_proofs_check_not_null(touched->relations, before);
+	foreach(cell, narrowed)
+		merges_check(lfirst_oid(cell));
+}
+
+void
+rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId before)
+{
 	ListCell *cell;
 
 	rp_stored_settings_check(unconstify(Node *, statement));
@@ -72,10 +120,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched)
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
-	unseen = rp_unseen_rows_find(statement, touched->created);
-	rp_unseen_rows_refuse(list_concat(unseen.by_check, unseen.by_value));
-	rp_proofs_check_bounds(unseen.bounded);
-	rp_proofs_check_unlogged(statement, touched->relations);
+	constraints_check(statement, touched, before);
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);

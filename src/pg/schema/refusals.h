@@ -14,9 +14,10 @@
 
 /*
  * Raise an ERROR if the other nodes could not reproduce the result of a schema change. Call this
- * after the command has run here, and before it is sent.
+ * after the command has run here, and before it is sent. `before` is the command id at which it
+ * began.
  */
-void rp_refuse_command(const Node *statement, const RpTouched *touched);
+void rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId before);
 
 /*
  * Raise an ERROR if a column of a replicated table has a type whose values other nodes could not

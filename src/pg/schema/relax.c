@@ -230,8 +230,8 @@ stand_in_drop(Oid table, bool with_children, const char *column)
 			" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
 			" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))"
 			/* one that another table has passed down belongs to that table */
-			" AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_constraint p ON p.conrelid = "
-			"inhparent"
+			" AND NOT EXISTS (SELECT FROM pg_inherits"
+			"  JOIN pg_constraint p ON p.conrelid = inhparent"
 			"  WHERE p.conname = o.conname AND inhrelid IN ($1, o.conrelid)"
 			"  AND inhparent NOT IN (TABLE altered))",
 			SPI_OK_SELECT, args, lengthof(args)),
@@ -631,12 +631,11 @@ alter(Oid relation, const char *change)
 static void
 not_null_restore(Oid relation, const char *constraint, const char *column)
 {
-	ListCell *cell;
+	CommandId before = GetCurrentCommandId(false);
 
 	alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
 							 quote_identifier(constraint)));
-	foreach(cell, find_all_inheritors(relation, NoLock, NULL))
-		rp_proofs_check_not_null(lfirst_oid(cell), get_attnum(lfirst_oid(cell), column));
+	rp_proofs_check_not_null(find_all_inheritors(relation, NoLock, NULL), before);
 }
 
 /*

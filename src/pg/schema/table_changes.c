@@ -48,7 +48,6 @@
 #include "rows/datum_text.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
-#include "schema/proofs.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
 #include "schema/rewrite.h"
@@ -202,10 +201,7 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 			change_insert(note, RP_COLUMN_RETYPED, &new[n], "",
 						  rp_retype_text(note->command, &before, &old[o], &new[n].type), true);
 		if (!old[o].required && new[n].required)
-		{
-			rp_proofs_check_not_null(new->relation, new[n].number);
 			change_insert(note, RP_COLUMN_REQUIRED, &new[n], "", NULL, true);
-		}
 		o++;
 	}
 	for (; o < nold; o++)

@@ -11,8 +11,6 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
-#include "catalog/objectaddress.h"
-#include "catalog/partition.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_inherits.h"
 #include "executor/executor.h"
@@ -93,38 +91,12 @@ tables_below(Oid table, bool with_children)
 	return with_children ? find_all_inheritors(table, NoLock, NULL) : list_make1_oid(table);
 }
 
-/* A new partition narrows the bound of the default partition. */
-static List *
-default_partitions(Oid parent)
-{
-	return tables_below(get_default_partition_oid(parent), true);
-}
-
-/* CREATE SCHEMA and CREATE FOREIGN TABLE can create partitions, too. */
-static List *
-defaults_beside(const List *created)
-{
-	List *found = NIL;
-	const ListCell *cell;
-
-	foreach(cell, created)
-	{
-		const ObjectAddress *object = lfirst(cell);
-
-		if (object->classId == RelationRelationId && object->objectSubId == 0 &&
-			get_rel_relispartition(object->objectId))
-			found = list_concat(found,
-								default_partitions(get_partition_parent(object->objectId, true)));
-	}
-	return found;
-}
-
 RpUnseenRows
-rp_unseen_rows_find(const Node *statement, const List *created)
+rp_unseen_rows_find(const Node *statement, const List *narrowed)
 {
 	const AlterDomainStmt *domain = (const AlterDomainStmt *) statement;
 	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
-	RpUnseenRows unseen = {.bounded = defaults_beside(created)};
+	RpUnseenRows unseen = {0};
 	ListCell *cell;
 
 	if (IsA(statement, AlterDomainStmt) && rp_domain_needs_rows(domain))
@@ -135,19 +107,13 @@ rp_unseen_rows_find(const Node *statement, const List *created)
 		const AlterTableCmd *part = lfirst(cell);
 		Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
 
-		if (part->subtype == AT_AttachPartition)
-		{
-			Oid attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
-
-			unseen.bounded = list_concat(tables_below(attached, true), default_partitions(table));
-		}
-		else if (part_sets_not_null(part))
+		if (part_sets_not_null(part))
 			unseen.by_value = tables_below(table, alter->relation->inh);
 		else if (OidIsValid(table) && part_validates_check(part, table))
 			unseen.by_check = tables_below(table, alter->relation->inh);
 	}
 	unseen.by_check = displaced_among(unseen.by_check);
-	unseen.by_value = displaced_among(list_concat(unseen.by_value, unseen.bounded));
+	unseen.by_value = displaced_among(list_concat(unseen.by_value, narrowed));
 	return unseen;
 }
 

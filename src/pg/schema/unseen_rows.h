@@ -14,11 +14,10 @@ typedef struct RpUnseenRows
 {
 	List *by_check; /* by a CHECK, or by a domain */
 	List *by_value; /* by NOT NULL, or by a partition bound */
-	List *bounded;  /* all tables with a new bound, also without displaced rows: proofs.h */
 } RpUnseenRows;
 
-/* Find these tables, under the settings of the command. `created` is RpTouched.created. */
-RpUnseenRows rp_unseen_rows_find(const Node *statement, const List *created);
+/* Find these tables, under the settings of the command. `narrowed`: see proofs.h. */
+RpUnseenRows rp_unseen_rows_find(const Node *statement, const List *narrowed);
 /* ERROR unless the list is empty. */
 void rp_unseen_rows_refuse(const List *tables);
 /* In apply: ERROR if a displaced row of these tables violates NOT NULL or a partition bound. */

@@ -48,6 +48,7 @@
 #include "rows/tables.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/partition_bound.h"
 #include "support/row_builder.h"
 #include "versions/xid_versions.h"
 
@@ -227,6 +228,8 @@ column_required(Relation rel, const char *column, RpMergeKind merge)
 		why = "Only smallint, integer, bigint and numeric columns can be merged.";
 	if (bms_is_member(attno, rp_relation_key(rel)))
 		why = "It is part of the key.";
+	else if (rp_bound_has_column(RelationGetRelid(rel), attno))
+		why = "It is part of the partition key.";
 	else if (att->attgenerated != '\0')
 		why = "It is generated: every node computes it.";
 	else if (why == NULL && !att->attnotnull)

@@ -162,7 +162,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 		RpWalNote note;
 
 		if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_BATCH)
-			take(note.batch, note.length, arg);
+			take(note.bytes, note.length, arg);
 		if (++records % RECORDS_PER_CHECK == 0)
 			(void) rp_worker_check(node, RP_WORKER_GOSSIP);
 	}

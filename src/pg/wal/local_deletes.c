@@ -71,19 +71,18 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
-#include "optimizer/optimizer.h"
 #include "port/pg_bitutils.h"
 #include "replication/logicalworker.h"
 #include "replication/origin.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
-#include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "support/partition_bound.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
@@ -228,22 +227,7 @@ rp_deletes_pending(RpNode *node, Oid table)
 	return rp_deletes_since(node, table, rp_captured_lsn(node));
 }
 
-/* Does an update of these columns change a partition key of rel, so that the row may move? */
-static bool
-update_may_move(Relation rel, const Bitmapset *updated)
-{
-	Bitmapset *columns = NULL;
-	bool moves;
-
-	if (!rel->rd_rel->relispartition)
-		return false;
-	pull_varattnos((Node *) RelationGetPartitionQual(rel), 1, &columns);
-	moves = bms_overlap(columns, updated);
-	bms_free(columns);
-	return moves;
-}
-
-/* May an update of these columns change the replica identity of a row? */
+/* May an update of these columns change the replica identity or the partition of a row? */
 static bool
 update_may_change_key(ResultRelInfo *target, EState *estate)
 {
@@ -259,7 +243,7 @@ update_may_change_key(ResultRelInfo *target, EState *estate)
 		(target->ri_TrigDesc != NULL && target->ri_TrigDesc->trig_update_before_row))
 		return true;
 	key = RelationGetIndexAttrBitmap(rel, INDEX_ATTR_BITMAP_IDENTITY_KEY);
-	changes = bms_overlap(key, updated) || update_may_move(rel, updated);
+	changes = bms_overlap(key, updated) || bms_overlap(rp_bound_columns(rel), updated);
 	bms_free(key);
 	return changes;
 }

@@ -14,21 +14,24 @@
  *			 log. If the commit is durable, the batch is, too, and can be put back into the log
  *			 (gossip/pull_refill.c).
  *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
+ *	  VALUE	 Written by a client before an update (guard/unchanged_values.c).
  *
  * The record is an XLOG_NOOP. Recovery ignores it, and output plugins do not see it. It contains
  *
  *	  4 bytes	 magic, also the version of this format
  *	  4 bytes	 oid of the database
  *	  1 byte	 kind (RpWalNoteKind, ONLY APPEND)
- *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log
+ *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log.
+ *				 VALUE: RpToastId and the value
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
  * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot write such records.
  *
- * Written by apply, joins and leader/commit.c, read by capture and gossip.
+ * Written by apply, joins and clients, read by capture and gossip.
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "access/xlog.h"
 #include "access/xloginsert.h"
 #include "access/xlogrecord.h"
@@ -37,6 +40,7 @@
 
 #include "node/progress.h"
 #include "node/worker.h"
+#include "support/compat.h"
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */
@@ -50,7 +54,8 @@ typedef struct NoteHeader
 
 #define HEADER_SIZE (offsetof(NoteHeader, kind) + sizeof(uint8))
 
-static void note_insert(RpWalNoteKind kind, const void *bytes, uint32 length);
+static void note_insert(RpWalNoteKind kind, const void *fixed, uint32 size, const void *bytes,
+						uint32 length);
 
 /*
  * Raise the node's floor to at least stamp. The note is inserted before shared memory is changed,
@@ -75,13 +80,20 @@ rp_floor_raise(RpNode *node, P2pStamp stamp)
 void
 rp_wal_note_floor(P2pStamp floor)
 {
-	note_insert(RP_WAL_NOTE_FLOOR, &floor, sizeof(floor));
+	note_insert(RP_WAL_NOTE_FLOOR, &floor, sizeof(floor), NULL, 0);
 }
 
 void
 rp_wal_note_tenure(uint64 tenure)
 {
-	note_insert(RP_WAL_NOTE_TENURE, &tenure, sizeof(tenure));
+	note_insert(RP_WAL_NOTE_TENURE, &tenure, sizeof(tenure), NULL, 0);
+}
+
+void
+rp_wal_note_value(const RpToastId *id, const struct varlena *value)
+{
+	(void) GetCurrentTransactionId();
+	note_insert(RP_WAL_NOTE_VALUE, id, sizeof(*id), value, VARSIZE(value));
 }
 
 /* Insert a BATCH note. */
@@ -89,19 +101,22 @@ void
 rp_wal_note_batch(const void *batch, uint32 length)
 {
 	Assert(length > 0 && length <= RP_WAL_NOTE_MAX_BATCH);
-	note_insert(RP_WAL_NOTE_BATCH, batch, length);
+	note_insert(RP_WAL_NOTE_BATCH, NULL, 0, batch, length);
 }
 
 /* Insert one note. It is marked as unimportant, so that it alone does not cause a checkpoint. */
 static void
-note_insert(RpWalNoteKind kind, const void *bytes, uint32 length)
+note_insert(RpWalNoteKind kind, const void *fixed, uint32 size, const void *bytes, uint32 length)
 {
 	NoteHeader header = {MAGIC, MyDatabaseId, (uint8) kind};
 
 	XLogBeginInsert();
 	XLogSetRecordFlags(XLOG_MARK_UNIMPORTANT);
 	XLogRegisterData((char *) &header, HEADER_SIZE);
-	XLogRegisterData(unconstify(char *, (const char *) bytes), (int) length);
+	if (size > 0)
+		XLogRegisterData(unconstify(char *, (const char *) fixed), (int) size);
+	if (length > 0)
+		XLogRegisterData(unconstify(char *, (const char *) bytes), (int) length);
 	(void) XLogInsert(RM_XLOG_ID, XLOG_NOOP);
 }
 
@@ -135,8 +150,15 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			memcpy(&note->tenure, data, sizeof(note->tenure));
 			return true;
 		case RP_WAL_NOTE_BATCH:
-			note->batch = data;
+			note->bytes = data;
 			note->length = length;
+			return true;
+		case RP_WAL_NOTE_VALUE:
+			if (length <= sizeof(note->toast))
+				return false;
+			memcpy(&note->toast, data, sizeof(note->toast));
+			note->bytes = data + sizeof(note->toast);
+			note->length = length - sizeof(note->toast);
 			return true;
 	}
 	return false; /* written by a later release */

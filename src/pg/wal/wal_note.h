@@ -21,17 +21,28 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_BATCH = 2,
 	/* A client of the leader is about to commit. */
 	RP_WAL_NOTE_TENURE = 3,
+	/* A client is about to update a row, and leaves this TOAST value unchanged. */
+	RP_WAL_NOTE_VALUE = 4,
 } RpWalNoteKind;
+
+/* Identifies a TOAST value. It is stored in the WAL. */
+typedef struct RpToastId
+{
+	Oid toast_table;
+	Oid value;
+	int32 column; /* the attribute number in the row that points to it */
+} RpToastId;
 
 /* A note that rp_wal_note_parse() has read from the WAL. */
 typedef struct RpWalNote
 {
 	RpWalNoteKind kind;
-	P2pStamp floor; /* FLOOR only: the new floor */
-	uint64 tenure;  /* TENURE only */
-	/* BATCH only: the batch as stored in a log; the WAL reader owns the bytes */
-	const void *batch;
-	uint32 length; /* BATCH only: length of the batch in bytes */
+	P2pStamp floor;  /* FLOOR only: the new floor */
+	uint64 tenure;   /* TENURE only */
+	RpToastId toast; /* VALUE only */
+	/* BATCH: as stored in a log. VALUE: a varlena, not aligned. The WAL reader owns the bytes. */
+	const void *bytes;
+	uint32 length;
 } RpWalNote;
 
 /* Maximum size in bytes of a batch that is written into the WAL as a note. */
@@ -64,12 +75,14 @@ void rp_wal_note_floor(P2pStamp floor);
  */
 void rp_wal_note_batch(const void *batch, uint32 length);
 /*
- * Parse the reader's current WAL record into *note. Returns false if the record is not a FLOOR or
- * BATCH note of this database.
+ * Parse the reader's current WAL record into *note. Returns false if the record is not a note
+ * of this database.
  */
 bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
 
 /* Note that the current transaction needs a majority. Call before its commit, at the top level. */
 void rp_wal_note_tenure(uint64 tenure);
+/* Insert a note with a value, which may be compressed. The transaction gets an xid. */
+void rp_wal_note_value(const RpToastId *id, const struct varlena *value);
 
 #endif /* RP_WALNOTE_H */
