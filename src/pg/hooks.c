@@ -349,7 +349,10 @@ xact_event(XactEvent event, void *arg)
 	 * functions. No code of a user may run after the checks below, so do that now.
 	 */
 	if (event == XACT_EVENT_PRE_COMMIT)
+	{
 		PreCommit_on_commit_actions();
+		rp_publish_raises(); /* it writes, so it precedes the checks, too */
+	}
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && (MyXactFlags & XACT_FLAGS_ACCESSEDTEMPNAMESPACE) != 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

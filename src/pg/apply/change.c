@@ -102,7 +102,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		old_key_accept(open, new_values != NULL);
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
 	if (tag != P2P_TAG_VALUES &&
-		rp_partitions_differ(open, old_values != NULL, new_values != NULL, &partitions))
+		rp_partitions_differ(txn, open, old_values != NULL, new_values != NULL, &partitions))
 	{
 		rp_owner_end(&before);
 		ResetPerTupleExprContext(open->estate);
@@ -202,6 +202,9 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions
 					errdetail("The row was written before its node had these partitions."),
 					errhint("Call replp2p.skip_failed() for the change, and write the row again."));
 	}
+	/* the origin moves only the rows that exist, so it may keep a row with this key */
+	if (from != NULL && from->relid != map->relid)
+		rp_doubt(from->relid);
 	if (from != NULL)
 		rp_apply_change(txn, from, P2P_TAG_DELETE, old_values, NULL);
 	txn->second_half = divides;

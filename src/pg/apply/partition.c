@@ -8,6 +8,9 @@
  * it: the server reads only the partition that can have this value. So the row goes to that
  * partition, as it does on its origin when the schema change arrives there (schema/partitions.c).
  *
+ * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
+ * other partitions, and its keys name other rows there. Such a row fails (rows/row.c).
+ *
  * Called by change.c.
  */
 #include "postgres.h"
@@ -21,6 +24,7 @@
 #include "utils/rel.h"
 
 #include "apply/partition.h"
+#include "schema/translate.h"
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/partition_bound.h"
@@ -89,11 +93,13 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 }
 
 bool
-rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found)
+rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool has_old,
+					 bool has_new, RpPartitions *found)
 {
 	Oid here = open->map->relid;
 
-	if (!open->rel->rd_rel->relispartition)
+	if (!open->rel->rd_rel->relispartition ||
+		rp_translate_was_attached(here, &txn->slot_version, txn->deps))
 		return false;
 	found->old = has_old ? here : InvalidOid;
 	found->new = has_new ? here : InvalidOid;

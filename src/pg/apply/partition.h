@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "rows/relation.h"
+#include "rows/transaction.h"
 
 /* The partitions to which a change belongs. */
 typedef struct RpPartitions
@@ -21,6 +22,7 @@ typedef struct RpPartitions
  * another partition than the open table. has_old and has_new say which rows the change has. If the
  * result is true, *found has the right partitions. The check is cheap if the result is false.
  */
-bool rp_partitions_differ(RpOpenRelation *open, bool has_old, bool has_new, RpPartitions *found);
+bool rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool has_old,
+						  bool has_new, RpPartitions *found);
 
 #endif /* RP_APPLY_PARTITION_H */

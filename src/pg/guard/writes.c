@@ -35,6 +35,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "guard/output_settings.h"
 #include "guard/writes.h"
 #include "join/guard.h"
 #include "leader/statement.h"
@@ -215,6 +216,7 @@ target_check(Oid relid)
 {
 	rp_own_table_check(relid);
 	aside_check(relid);
+	rp_output_settings_check(relid);
 }
 
 /*

@@ -241,9 +241,9 @@ rp_row_prepare(RpOpenRelation *open)
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("a row of table \"%s\" would violate its partition bound",
 					   RelationGetRelationName(open->rel)),
-				errdetail("A conflict function or a merge may have changed the partition key."),
-				errhint("Correct the function on this node, or call replp2p.skip_failed() and "
-						"write the row again."));
+				errdetail("The table was attached meanwhile, or a merge has changed the row."),
+				errhint("Call replp2p.skip_failed(), and correct the row on its origin. If a "
+						"conflict function has made the row, correct that function instead."));
 	indexed_values_compress(open);
 }
 

@@ -14,7 +14,9 @@
 #include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/partition.h"
 #include "catalog/pg_index.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
 #include "utils/fmgroids.h"
@@ -221,6 +223,21 @@ rp_columns_nullable(Oid relation, CommandId before)
 	}
 	PopActiveSnapshot();
 	return numbers;
+}
+
+bool
+rp_was_outside_of_tree(Oid table, Oid parent)
+{
+	Oid root = llast_oid(lcons_oid(parent, get_partition_ancestors(parent)));
+	List *rows;
+
+	rp_columns_snapshot_push(FirstCommandId);
+	while ((rows = rows_find(InheritsRelationId, InheritsRelidSeqnoIndexId,
+							 Anum_pg_inherits_inhrelid, table)) != NIL)
+		table = ((Form_pg_inherits) GETSTRUCT((HeapTuple) linitial(rows)))->inhparent;
+	rows = rows_find(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, root);
+	PopActiveSnapshot();
+	return rows != NIL && table != root;
 }
 
 void

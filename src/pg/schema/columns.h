@@ -22,6 +22,7 @@ typedef struct RpTableCommand
 	List *relations;      /* OIDs of the relations that the command touched */
 	List *schemas;        /* OIDs of the schemas that the command touched */
 	TimestampTz began_at; /* now() of the command */
+	List *narrowed;       /* see rp_narrowed_partitions() */
 } RpTableCommand;
 
 /* A type with its modifier, such as numeric(10,2). */
@@ -76,6 +77,11 @@ void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns
 void rp_columns_snapshot_push(CommandId before);
 /* Return the numbers of the columns that could be NULL before that command of this transaction. */
 List *rp_columns_nullable(Oid relation, CommandId before);
+/*
+ * Return whether the tree of the partitioned table `parent` existed before this transaction, and
+ * `table` was not in it.
+ */
+bool rp_was_outside_of_tree(Oid table, Oid parent);
 
 /*
  * Return whether a table had a key before a command, and the key still consists of the same

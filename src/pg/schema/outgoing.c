@@ -21,6 +21,7 @@
 #include "schema/definitions.h"
 #include "schema/generations.h"
 #include "schema/outgoing.h"
+#include "schema/proofs.h"
 #include "schema/refusals.h"
 #include "schema/schema_renames.h"
 #include "schema/table_changes.h"
@@ -91,6 +92,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
 	RawStmt raw = {T_RawStmt, command->statement};
 	RpSchemaLine line = {.raw = &raw, .generations = command->generations};
+	List *narrowed = rp_narrowed_partitions(command->statement, touched->created);
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;
@@ -105,9 +107,10 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	rp_catalog_open(&catalog);
 	text_settings_pin();
 	{
-		RpTableCommand done = {
-			command->statement, command->role,    command->settings, command->before,
-			touched->relations, touched->schemas, began_at};
+		RpTableCommand done = {command->statement, command->role,
+							   command->settings,  command->before,
+							   touched->relations, touched->schemas,
+							   began_at,           narrowed};
 		Datum added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 		RpArg args[] = {
 			rp_arg_int4(number),

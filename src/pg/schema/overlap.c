@@ -311,29 +311,44 @@ run_again(void *line)
 	rp_schema_line_run(line, &touched);
 }
 
+/* Return whether a command stays in effect although a later one cannot run after it. */
 static bool
-is_denial(int sqlerrcode)
+prevails(const RpSchemaLine *line, const RpSchemaLine *later)
 {
-	return sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE;
+	const Node *statement = line->raw->stmt;
+
+	/* any command meanwhile may have revoked the grant option */
+	if (IsA(later->raw->stmt, GrantStmt) && ((const GrantStmt *) later->raw->stmt)->is_grant)
+		return true;
+	/* each role can alter itself, which must not undo an administrator's command */
+	if (IsA(statement, AlterRoleStmt))
+		return line->circumstances.power > RP_POWER_ORDINARY;
+	return rp_command_may_revoke(statement) || rp_command_changes_owner(statement) ||
+		   (later->share < line->share && later->circumstances.power == RP_POWER_ORDINARY);
 }
 
 void
-rp_overlap_resolve(const RpOverlap *overlap)
+rp_overlap_resolve(const RpSchemaLine *line, const RpOverlap *overlap)
 {
 	ListCell *cell;
 
 	Assert(!overlap->overruled);
 	foreach(cell, overlap->later)
 	{
-		RpSchemaLine *line = lfirst(cell);
+		RpSchemaLine *later = lfirst(cell);
 
-		if (!is_for_present_roles(line))
+		if (!is_for_present_roles(later))
 			continue;
-		/* the command may have revoked the grant option; then the GRANT fails on all nodes */
-		if (IsA(line->raw->stmt, GrantStmt) && ((GrantStmt *) line->raw->stmt)->is_grant)
-			(void) rp_attempt_if(run_again, line, is_denial);
-		else
-			run_again(line);
+		if (!prevails(line, later))
+			run_again(later);
+		/* it also fails, and is listed, on the nodes that have got both in the order of versions */
+		else if (!rp_attempt_once(run_again, later))
+			ereport(WARNING,
+					errmsg("a schema change has run here, but cannot run after an earlier one of "
+						   "another node"),
+					errdetail("The earlier one is: %s\nThe later one is: %s", line->command,
+							  later->command),
+					errhint("Call replp2p.verify(), and undo what remains of the later one."));
 	}
 }
 

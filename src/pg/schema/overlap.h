@@ -48,7 +48,7 @@ RpOverlap rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line);
  * Run the commands in overlap->later again, because they take precedence. Call this after running
  * the command for which rp_overlap_find() or rp_passed_find() returned *overlap.
  */
-void rp_overlap_resolve(const RpOverlap *overlap);
+void rp_overlap_resolve(const RpSchemaLine *line, const RpOverlap *overlap);
 
 /*
  * After a GRANT has run, revoke what a concurrent DROP OWNED revokes on the nodes where it comes

@@ -6,7 +6,7 @@
  * default partition. A node that gets the new partition first stores the row in it
  * (apply/partition.c). On a node that gets the row first, the server refuses to add the partition.
  * So this file moves such rows. It also moves rows out of a table that is being attached, if they
- * violate its partition bound.
+ * violate its bound, and the same transaction has detached the table or created the tree.
  *
  * The moved rows are written again under the xid of the command. So the table of the new partition
  * counts as rewritten (translate.c), and the rows count as older than all changes that arrive
@@ -34,6 +34,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "rows/tables.h"
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
@@ -45,6 +46,7 @@
 /* Rows that were deleted from one table. */
 typedef struct Rows
 {
+	Oid table;
 	const char *columns; /* those that have values of their own */
 	Oid array_type;
 	Datum array;
@@ -171,6 +173,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	bool isnull;
 	Datum array;
 
+	rows->table = table;
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
@@ -230,7 +233,8 @@ rp_partition_rows_take(const RpSchemaLine *line)
 	rest = get_default_partition_oid(taken->parent);
 	if (OidIsValid(rest) && condition != NIL)
 		leaves_take(taken, rest, parent, condition, true);
-	if (OidIsValid(attached) && condition != NIL)
+	if (OidIsValid(attached) && condition != NIL &&
+		!rp_was_outside_of_tree(attached, taken->parent))
 		leaves_take(taken, attached, parent, condition, false);
 	table_close(parent, NoLock);
 	CommandCounterIncrement();
@@ -268,6 +272,17 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 		partitions = rp_column_oids(SPI_processed, caller);
 		SPI_finish();
 		foreach(partition, partitions)
+		{
+			if (!rp_table_is_replicated(rows->table) &&
+				rp_table_is_replicated(lfirst_oid(partition)))
+				ereport(
+					ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+					errmsg("rows of table \"%s\" belong to a replicated partition, but exist on "
+						   "this node only",
+						   get_rel_name(rows->table)),
+					errhint(
+						"Move them to another table, and insert them again after this command."));
 			rp_table_rewritten_note(txn->node, &txn->slot_version, lfirst_oid(partition));
+		}
 	}
 }

@@ -600,7 +600,7 @@ retry_run(void *arg)
 				errhint("Compare the objects on all nodes, and make them the same here, with "
 						"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for "
 						"this command."));
-	rp_overlap_resolve(&overlap);
+	rp_overlap_resolve(&again->line, &overlap);
 }
 
 /* Retry a failed command, in a transaction of its own. */

@@ -45,6 +45,7 @@
 #include "utils/fmgroids.h"
 #include "utils/json.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -91,6 +92,20 @@ static bool send_all = false;         /* the next command is sent whatever it is
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 static size_t sent_bytes = 0; /* of the commands that roles without tables have sent in it */
 static int sent = 0;          /* rows that the current transaction has inserted */
+
+/*
+ * A sequence that setval() has raised in this transaction. Only the first call is sent at once,
+ * because the time of apply grows with the square of the commands for one sequence.
+ */
+typedef struct Raise
+{
+	Oid sequence;
+	int64 value;
+	RpShare share;         /* of the first caller */
+	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
+} Raise;
+
+static List *raises = NIL; /* Raise *, in TopTransactionContext */
 
 static void command_begin(RpOutgoing *command);
 static void command_end(RpOutgoing *command);
@@ -190,6 +205,8 @@ command_begin(RpOutgoing *command)
 		session_user_check(command);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
+		if (command->share == RP_SHARE_TABLES) /* it may alter one of these sequences */
+			rp_publish_raises();
 	}
 	command->schema_renames = rp_schema_renames_seen();
 	command->sent_before = sent;
@@ -616,6 +633,7 @@ rp_publish_xact_event(XactEvent event)
 	{
 		sent = 0;
 		sent_bytes = 0;
+		raises = NIL;
 		changes_catalogs = false;
 	}
 }
@@ -654,23 +672,22 @@ rp_publish_command(const char *text)
 	PG_END_TRY();
 }
 
-void
-rp_publish_sequence(Oid sequence, int64 value)
+static void
+raise_send(Raise *raise)
 {
+	Oid sequence = raise->sequence;
+	int64 value = raise->value;
 	RpOutgoing command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
 	ObjectAddress object = {RelationRelationId, sequence, 0};
 	RpTouched *touched = &command.touched;
 	StringInfoData definitions;
 	char *name;
 
-	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
-		return;
 	writes_required();
 	/* setval() needs fewer rights than the command that is sent */
 	command.role = rp_table_owner(sequence);
 	command.power = rp_role_power(command.role);
-	command.share =
-		rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	command.share = raise->share;
 	command.knows_share = true;
 	command.schema_renames = rp_schema_renames_seen();
 	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
@@ -686,4 +703,51 @@ rp_publish_sequence(Oid sequence, int64 value)
 	rp_outgoing_insert(&command,
 					   psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1),
 					   ++sent, send_all);
+	raise->sent_in = GetCurrentTransactionId();
+}
+
+void
+rp_publish_sequence(Oid sequence, int64 value)
+{
+	ObjectAddress object = {RelationRelationId, sequence, 0};
+	MemoryContext old;
+	Raise *raise;
+	RpShare share;
+	ListCell *cell;
+
+	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
+		return;
+	writes_required();
+	foreach(cell, raises)
+	{
+		raise = lfirst(cell);
+		if (raise->sequence != sequence)
+			continue;
+		raise->value =
+			TransactionIdIsCurrentTransactionId(raise->sent_in) ? value : Max(raise->value, value);
+		raise->sent_in = InvalidTransactionId;
+		return;
+	}
+	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	old = MemoryContextSwitchTo(TopTransactionContext);
+	raise = palloc_object(Raise);
+	*raise = (Raise) {sequence, value, share};
+	raises = lappend(raises, raise);
+	MemoryContextSwitchTo(old);
+	raise_send(raise);
+}
+
+void
+rp_publish_raises(void)
+{
+	ListCell *cell;
+
+	foreach(cell, raises)
+	{
+		Raise *raise = lfirst(cell);
+
+		if (!TransactionIdIsCurrentTransactionId(raise->sent_in) &&
+			get_rel_relkind(raise->sequence) == RELKIND_SEQUENCE)
+			raise_send(raise);
+	}
 }

@@ -30,6 +30,8 @@ void rp_publish_command(const char *text);
  * there already. Call this when setval() has raised the sequence on this node.
  */
 void rp_publish_sequence(Oid sequence, int64 value);
+/* Send what repeated calls of rp_publish_sequence() have left. Call this before a commit. */
+void rp_publish_raises(void);
 
 /* Run a statement, and send it to the other nodes if it is a schema change. */
 void rp_publish_utility(RpUtilityCall *call);

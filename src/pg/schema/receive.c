@@ -375,7 +375,7 @@ command_place(void *arg)
 		return;
 	rp_generations_check(attempt->line);
 	command_apply(attempt->txn, attempt->line, attempt->remedy);
-	rp_overlap_resolve(&overlap);
+	rp_overlap_resolve(attempt->line, &overlap);
 }
 
 /* Run a command. If it fails, remember that for the next attempt. */
@@ -453,7 +453,6 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
 	List *volatile_columns;
-	List *narrowed;
 	RpTouched touched;
 	RpUnseenRows unseen;
 	RpTakenRows *taken = NULL;
@@ -466,7 +465,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	{
 		rp_duplicates_displace(txn, line);
 		/* its other constraints would miss these rows */
-		unseen = unseen_rows_find(line, NIL, &narrowed);
+		unseen = unseen_rows_find(line, NIL, &done.narrowed);
 		if (IsA(line->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))
 			remedy = RELAX;
@@ -479,9 +478,9 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	unseen = unseen_rows_find(line, touched.created, &narrowed);
+	unseen = unseen_rows_find(line, touched.created, &done.narrowed);
 	rp_unseen_rows_refuse(unseen.by_check);
-	rp_proofs_check_bounds(narrowed);
+	rp_proofs_check_bounds(done.narrowed);
 	if (IsA(line->raw->stmt, AlterTableStmt))
 		rp_proofs_check_not_null(touched.relations, done.before);
 	rp_rewrite_refuse_local_rows(touched.unlogged);

@@ -30,6 +30,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
+#include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
@@ -96,6 +97,21 @@ static void table_dropped(Note *note, const RpColumn *old);
 static void change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
 						  const char *value, bool known);
 
+static void
+attached_note(Note *note)
+{
+	const ListCell *cell;
+
+	foreach(cell, note->command->narrowed)
+	{
+		RpColumn table = {.relation = lfirst_oid(cell)};
+
+		if (get_rel_relkind(table.relation) == RELKIND_RELATION &&
+			rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
+			change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
+	}
+}
+
 Datum
 rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotVersion *made,
 					  const Datum *given, List **volatile_columns)
@@ -111,6 +127,8 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 		values_reshaped(&note, note.reshaped);
 	if (IsA(command->statement, RenameStmt) || IsA(command->statement, AlterObjectSchemaStmt))
 		names_follow(&note);
+	if (IsA(command->statement, AlterTableStmt))
+		attached_note(&note);
 	*volatile_columns = note.volatile_columns;
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }

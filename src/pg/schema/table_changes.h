@@ -45,6 +45,8 @@
  * new name, as text[].
  */
 #define RP_FUNCTION_RENAMED 'f'
+/* The table has become a partition, and was outside of that tree (rp_was_outside_of_tree()). */
+#define RP_TABLE_ATTACHED 'p'
 
 /*
  * Record in replp2p.table_changes what a command has done to tables, by comparing them with their

@@ -625,6 +625,20 @@ rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, cons
 }
 
 bool
+rp_translate_was_attached(Oid relation, const RpSlotVersion *version, const P2pVector *deps)
+{
+	if (stale)
+		changes_load();
+	for (int i = 0; i < nchanges; i++)
+	{
+		if (changes[i].relation == relation && changes[i].what.kind == RP_TABLE_ATTACHED &&
+			!is_seen(&changes[i], version, deps))
+			return true;
+	}
+	return false;
+}
+
+bool
 rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
 						 const P2pVector *deps)
 {

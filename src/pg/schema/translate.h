@@ -47,6 +47,9 @@ RpRelationMap *rp_translate_map_to(const RpRelationMap *map, Oid partition,
 bool rp_translate_was_dropped(const char *subject, const RpSlotVersion *version,
 							  const P2pVector *deps);
 
+/* Return whether a transaction had not seen RP_TABLE_ATTACHED for a table. */
+bool rp_translate_was_attached(Oid relation, const RpSlotVersion *version, const P2pVector *deps);
+
 /*
  * Return whether a column was set NOT NULL by a schema change that a transaction had not seen.
  * version and deps describe the transaction. column is the column's name on this node.
