@@ -50,4 +50,10 @@ $g->sql('b', 'INSERT INTO deep VALUES (1)');
 $g->sync;
 $g->ddl_at_once(b => 'INSERT INTO deep VALUES (5)', a => 'CREATE TABLE five PARTITION OF deep FOR VALUES IN (5)');
 is($g->sql($_, 'TABLE five'), 5, "$_ moves a row out of a partitioned default partition") foreach qw(a b);
+foreach my $command ('DROP TABLE five', 'ALTER TABLE deep DETACH PARTITION six')
+{
+	$g->ddl('CREATE TABLE IF NOT EXISTS six PARTITION OF deep FOR VALUES IN (6); DELETE FROM deep; INSERT INTO deep VALUES (1)');
+	$g->ddl("$command; INSERT INTO deep VALUES (5), (6)");
+	$g->same('deep', "it takes the rows again after $command");
+}
 done_testing();

@@ -26,6 +26,7 @@
  *
  * Called by the gossip worker (pg/gossip/pull.c) and by the simulator.
  */
+#include "p2p_mix.h"
 #include "p2p_relay.h"
 
 #include <string.h>
@@ -34,16 +35,6 @@
 #define AVOID_LAST_US ((int64_t) 600 * 1000000)
 #define SLOW_AFTER_US ((int64_t) 60 * 1000000)
 #define REPLACED_US ((int64_t) 600 * 1000000)
-
-/* Hash a number, as splitmix64 does. */
-static uint64_t
-mix(uint64_t bits)
-{
-	bits += 0x9e3779b97f4a7c15U;
-	bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9U;
-	bits = (bits ^ (bits >> 27)) * 0x94d049bb133111ebU;
-	return bits ^ (bits >> 31);
-}
 
 /* Return the first 8 bytes of an id as a number that does not depend on the byte order. */
 static uint64_t
@@ -60,7 +51,7 @@ id_bits(const P2pId *id)
 static uint64_t
 place_key(const P2pOrigin *origin, const P2pOrigin *member)
 {
-	return mix(mix(id_bits(&origin->id)) + id_bits(&member->id));
+	return p2p_mix(p2p_mix(id_bits(&origin->id)) + id_bits(&member->id));
 }
 
 /* Is a before b in the order of an origin? */

@@ -59,6 +59,7 @@
 #include "subjects.h"
 #include "support/compat.h"
 #include "support/function_owner.h"
+#include "support/partition_bound.h"
 #include "support/pinned_name.h"
 #include "support/signals.h"
 #include "wal/local_deletes.h"
@@ -302,7 +303,7 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 static const object_access_hook_type access_watchers[] = {
 	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
 	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
-	rp_names_access,    rp_read_guard_access,
+	rp_names_access,    rp_read_guard_access,   rp_bounds_access,
 };
 
 static void

@@ -6,10 +6,13 @@
  * their results depend on a setting. Other nodes compute indexes, generated columns and partition
  * keys with its default (support/pinned_settings.c).
  *
+ * This prevents accidents. A statement can still change the setting while it runs.
+ *
  * Called by writes.c.
  */
 #include "postgres.h"
 
+#include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
@@ -76,7 +79,8 @@ rp_output_settings_check(Oid relid)
 		!rp_table_is_replicated(relid))
 		return;
 	rp_catalog_open(&catalog);
-	foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+	foreach(cell,
+			list_concat(find_all_inheritors(relid, NoLock, NULL), get_partition_ancestors(relid)))
 	{
 		RpArg table = rp_arg_oid(lfirst_oid(cell));
 		uint64 n = rp_statement_run(&casts, &table, 1);

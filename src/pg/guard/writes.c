@@ -212,11 +212,12 @@ aside_check(Oid relid)
 
 /* The checks that do not depend on the state of the node. */
 static void
-target_check(Oid relid)
+target_check(Oid relid, bool stores_rows)
 {
 	rp_own_table_check(relid);
 	aside_check(relid);
-	rp_output_settings_check(relid);
+	if (stores_rows)
+		rp_output_settings_check(relid);
 }
 
 /*
@@ -253,7 +254,8 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
-		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc),
+					 query->operation != CMD_DELETE || query->plannedstmt->hasModifyingCTE);
 	refusal = client_refusal();
 	if (refusal == NULL && !rp_in_worker)
 		return;
@@ -297,10 +299,10 @@ rp_write_guard_utility(RpUtilityCall *call)
 		ListCell *cell;
 
 		if (copies)
-			target_check(relid);
+			target_check(relid, true);
 		else
 			foreach(cell, ((TruncateStmt *) statement)->relations)
-				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true));
+				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true), false);
 		if (refused && copies)
 			tree_check(relid, refusal);
 		else if (refused)

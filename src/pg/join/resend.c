@@ -190,9 +190,27 @@ check_run(void *arg)
 		rp_references_check(check->row.table, &check->row.tid, check->is_old);
 }
 
-/* Write one row, or delete its key. */
+/* The row of an entry. */
+typedef struct Saved
+{
+	RpOpenRelation *open;
+	bytea *body;
+} Saved;
+
 static void
-row_write(Resend *resend, RpOpenRelation *open, bytea *body, bool is_delete, P2pUnit unit)
+row_decode(void *arg)
+{
+	const Saved *saved = arg;
+	RpOwner before;
+
+	rp_owner_begin(saved->open->map->role, &before);
+	rp_rowbody_decode(saved->open, saved->body, saved->open->store);
+	rp_owner_end(&before);
+}
+
+/* Write the row in open->store, or delete its key. */
+static void
+row_write(Resend *resend, RpOpenRelation *open, bool is_delete, P2pUnit unit)
 {
 	Oid relid = open->map->relid;
 	bool has_references = resend->is_partial && rp_has_references(open->rel);
@@ -201,7 +219,6 @@ row_write(Resend *resend, RpOpenRelation *open, bytea *body, bool is_delete, P2p
 	ListCell *cell;
 
 	rp_owner_begin(open->map->role, &before);
-	rp_rowbody_decode(open, body, open->store);
 	if (open->map->has_key)
 	{
 		key_search(resend, relid, rp_key_hash(open->map, open->store), HASH_ENTER)->unit = unit;
@@ -244,7 +261,10 @@ entry_publish(Resend *resend, RpOpenRelation *open, RpArg id)
 	unit = DatumGetInt32(rp_column(0, 3));
 	rp_catalog_close(&catalog);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
-	row_write(resend, open, body, is_delete, unit);
+	if (rp_attempt_once(row_decode, &(Saved) {open, body}))
+		row_write(resend, open, is_delete, unit);
+	else
+		unit_withhold(resend, unit, "one of these rows has a value that other nodes cannot read");
 }
 
 /* Publish the entries of one table. The deletes come first, since they free unique values. */

@@ -459,6 +459,19 @@ rp_claims_check(bool all)
 	rp_order_await();
 }
 
+bool
+rp_claims_are_queued(Oid relid)
+{
+	ListCell *cell;
+
+	foreach(cell, unchecked)
+	{
+		if (((Unchecked *) lfirst(cell))->relid == relid)
+			return ((Unchecked *) lfirst(cell))->n > 0;
+	}
+	return false;
+}
+
 void
 rp_claims_forget(void)
 {

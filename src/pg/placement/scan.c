@@ -549,7 +549,10 @@ row_next(ScanState *state)
 	bool found;
 
 	if (scan->pass == NULL)
+	{
 		pass_begin(scan);
+		rp_statement_fetched(state->ps.state);
+	}
 	found = pass_move(scan, state->ps.state->es_direction, &ctid);
 	MemoryContextSwitchTo(old);
 	return found ? row_load(scan, ctid) : ExecClearTuple(state->ss_ScanTupleSlot);

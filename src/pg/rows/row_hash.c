@@ -6,6 +6,9 @@
  * sum of the keyed hashes of its values; a NULL adds nothing. A value is hashed in the form in
  * which capture sends it: in binary if that means the same on every server, otherwise as text.
  *
+ * That sum is hashed again, because the hashes of rows are added up, too. Otherwise two rows could
+ * swap a value unnoticed.
+ *
  * Hashing calls only the output and send functions of types, which only a superuser can define.
  */
 #include "postgres.h"
@@ -19,6 +22,7 @@
 #include "utils/rel.h"
 
 #include "p2p_crypto.h"
+#include "p2p_mix.h"
 
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
@@ -314,7 +318,7 @@ rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZ
 	key_put(sum, key);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(hasher->values);
-	return all;
+	return p2p_mix(all);
 }
 
 uint64
@@ -326,5 +330,5 @@ rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_
 	values_sum(hasher, row, sum, &all);
 	key_put(sum, key);
 	/* the hashes of equal rows are added up: no multiple of a hash may be 0 */
-	return hasher->has_key ? all : all | 1;
+	return hasher->has_key ? p2p_mix(all) : p2p_mix(all) | 1;
 }

@@ -235,9 +235,8 @@ rp_was_outside_of_tree(Oid table, Oid parent)
 	while ((rows = rows_find(InheritsRelationId, InheritsRelidSeqnoIndexId,
 							 Anum_pg_inherits_inhrelid, table)) != NIL)
 		table = ((Form_pg_inherits) GETSTRUCT((HeapTuple) linitial(rows)))->inhparent;
-	rows = rows_find(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, root);
 	PopActiveSnapshot();
-	return rows != NIL && table != root;
+	return table != root;
 }
 
 void

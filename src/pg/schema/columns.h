@@ -77,10 +77,7 @@ void rp_columns_read(const RpTableCommand *command, RpColumns *before, RpColumns
 void rp_columns_snapshot_push(CommandId before);
 /* Return the numbers of the columns that could be NULL before that command of this transaction. */
 List *rp_columns_nullable(Oid relation, CommandId before);
-/*
- * Return whether the tree of the partitioned table `parent` existed before this transaction, and
- * `table` was not in it.
- */
+/* Return whether a table was outside of the partition tree of `parent` before this transaction. */
 bool rp_was_outside_of_tree(Oid table, Oid parent);
 
 /*

@@ -6,7 +6,7 @@
  * default partition. A node that gets the new partition first stores the row in it
  * (apply/partition.c). On a node that gets the row first, the server refuses to add the partition.
  * So this file moves such rows. It also moves rows out of a table that is being attached, if they
- * violate its bound, and the same transaction has detached the table or created the tree.
+ * violate its bound, and the same transaction has detached the table.
  *
  * The moved rows are written again under the xid of the command. So the table of the new partition
  * counts as rewritten (translate.c), and the rows count as older than all changes that arrive

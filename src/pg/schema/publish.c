@@ -100,6 +100,7 @@ static int sent = 0;          /* rows that the current transaction has inserted 
 typedef struct Raise
 {
 	Oid sequence;
+	Oid file; /* RESTART replaces it, and a rollback brings the former one back */
 	int64 value;
 	RpShare share;         /* of the first caller */
 	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
@@ -672,6 +673,13 @@ rp_publish_command(const char *text)
 	PG_END_TRY();
 }
 
+/* Return InvalidOid if the sequence is gone. */
+static Oid
+sequence_file(Oid sequence)
+{
+	return GetSysCacheOid1(RELOID, Anum_pg_class_relfilenode, ObjectIdGetDatum(sequence));
+}
+
 static void
 raise_send(Raise *raise)
 {
@@ -721,7 +729,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	foreach(cell, raises)
 	{
 		raise = lfirst(cell);
-		if (raise->sequence != sequence)
+		if (raise->sequence != sequence || raise->file != sequence_file(sequence))
 			continue;
 		raise->value =
 			TransactionIdIsCurrentTransactionId(raise->sent_in) ? value : Max(raise->value, value);
@@ -731,7 +739,7 @@ rp_publish_sequence(Oid sequence, int64 value)
 	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	raise = palloc_object(Raise);
-	*raise = (Raise) {sequence, value, share};
+	*raise = (Raise) {sequence, sequence_file(sequence), value, share};
 	raises = lappend(raises, raise);
 	MemoryContextSwitchTo(old);
 	raise_send(raise);
@@ -740,14 +748,17 @@ rp_publish_sequence(Oid sequence, int64 value)
 void
 rp_publish_raises(void)
 {
+	bool read_only = XactReadOnly;
 	ListCell *cell;
 
+	XactReadOnly = false; /* as it was for setval(); a rollback restores it */
 	foreach(cell, raises)
 	{
 		Raise *raise = lfirst(cell);
 
 		if (!TransactionIdIsCurrentTransactionId(raise->sent_in) &&
-			get_rel_relkind(raise->sequence) == RELKIND_SEQUENCE)
+			raise->file == sequence_file(raise->sequence))
 			raise_send(raise);
 	}
+	XactReadOnly = read_only;
 }

@@ -342,9 +342,11 @@ rp_grant_role_options_clear(GrantRoleStmt *statement)
 #if PG_VERSION_NUM >= 160000
 #define RP_CHECK_PERMS_ARGS List *range_table, List *permissions, bool ereport_on_violation
 #define RP_CHECK_PERMS_PASS range_table, permissions, ereport_on_violation
+#define rp_permissions_check(plan) ExecCheckPermissions((plan)->rtable, (plan)->permInfos, true)
 #else
 #define RP_CHECK_PERMS_ARGS List *range_table, bool ereport_on_violation
 #define RP_CHECK_PERMS_PASS range_table, ereport_on_violation
+#define rp_permissions_check(plan) ExecCheckRTPerms((plan)->rtable, true)
 #endif
 
 /*

@@ -1,14 +1,18 @@
 /*
  * partition_bound.c
- *	  The columns that decide whether a row belongs to a partition.
+ *	  The bounds of partitions: their columns, and the server's cache of them.
  */
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/partition.h"
+#include "catalog/pg_inherits.h"
 #include "optimizer/optimizer.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/partcache.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "support/code_role.h"
 #include "support/owner.h"
@@ -42,4 +46,32 @@ rp_bound_has_column(Oid table, AttrNumber column)
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
 	return has;
+}
+
+/* The server invalidates a default partition whose bound has changed, but not the tables below it.
+ */
+static void
+default_invalidate(Oid parent)
+{
+	Oid rest = get_default_partition_oid(parent);
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(rest) ? find_all_inheritors(rest, NoLock, NULL) : NIL)
+	{
+		HeapTuple class = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(lfirst_oid(cell)));
+
+		if (class != NULL) /* it is not locked */
+			CacheInvalidateRelcacheByTuple(class);
+	}
+}
+
+void
+rp_bounds_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+{
+	if (access == OAT_POST_ALTER && class_id == InheritsRelationId)
+		default_invalidate(((const ObjectAccessPostAlter *) arg)->auxiliary_id);
+	/* an index has no row type */
+	else if (access == OAT_DROP && class_id == RelationRelationId && sub_id == 0 &&
+			 get_rel_relispartition(object_id) && OidIsValid(get_rel_type_id(object_id)))
+		default_invalidate(get_partition_parent(object_id, true));
 }

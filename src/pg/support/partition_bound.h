@@ -1,6 +1,6 @@
 /*
  * partition_bound.h
- *	  The columns that decide whether a row belongs to a partition.
+ *	  The bounds of partitions: their columns, and the server's cache of them.
  */
 #ifndef RP_SUPPORT_PARTITION_BOUND_H
 #define RP_SUPPORT_PARTITION_BOUND_H
@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/sysattr.h"
+#include "catalog/objectaccess.h"
 #include "utils/relcache.h"
 
 /*
@@ -17,5 +18,7 @@
 Bitmapset *rp_bound_columns(Relation rel);
 /* Return whether a column is one of them. The functions run as the role for the table's code. */
 bool rp_bound_has_column(Oid table, AttrNumber column);
+/* Object access hook: keep the cached bounds right when a partition is dropped or detached. */
+void rp_bounds_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 
 #endif /* RP_SUPPORT_PARTITION_BOUND_H */

@@ -25,6 +25,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "node/fences.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
@@ -309,6 +310,7 @@ rp_join_table_clear(Oid relid)
 	if (!can_delete && heap_truncate_find_FKs(list_make1_oid(relid)) == NIL)
 	{
 		table_truncate(relid);
+		rp_fence_set(RP_FENCE_COPIED); /* an older snapshot would see no rows */
 		return;
 	}
 	if (!can_delete)
