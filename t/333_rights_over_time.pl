@@ -1,4 +1,4 @@
-# A role reads no hidden row by an unchecked key, a slow statement or an old snapshot.
+# A role reads no hidden row by an unchecked key, a slow statement or an old snapshot. A row does not use up a sequence.
 use strict;
 use warnings;
 use Test::More;
@@ -11,8 +11,12 @@ CREATE TABLE docs (id int PRIMARY KEY, body text); INSERT INTO docs VALUES (1, '
 CREATE VIEW hers WITH (security_barrier) AS SELECT body FROM docs JOIN projects USING (id) WHERE owner = current_user;
 CREATE TABLE sealed (id int); INSERT INTO sealed VALUES (1), (2);
 CREATE VIEW unsealed WITH (security_barrier) AS SELECT body FROM docs WHERE id NOT IN (TABLE sealed);
-GRANT SELECT, INSERT ON projects, hers, unsealed TO eve
+CREATE VIEW mine WITH (security_barrier) AS SELECT *, (SELECT body FROM docs d WHERE d.id = p.id) FROM projects p WHERE owner = current_user;
+CREATE TABLE numbered (id bigserial PRIMARY KEY); INSERT INTO numbered VALUES (9223372036854775700);
+GRANT SELECT, INSERT ON projects, hers, mine, unsealed TO eve
 SQL
+
+unlike($g->sql_as('postgres', 'b', 'INSERT INTO numbered SELECT FROM generate_series(1, 20)'), qr/ERROR/, 'a node has ids despite a huge one');
 
 sub session { return $g->node('b')->background_psql('postgres', on_error_stop => 0, extra_params => [ '-U', 'eve' ]) }
 
@@ -29,14 +33,17 @@ $g->ddl_alone('b', 'DROP PUBLICATION p');
 
 $g->sql('a', q{SELECT replp2p.set_placement('projects', nodes => '{a}')});
 $g->eventually('b', 'SELECT true FROM replp2p.aside_tables') or die 'no shell';
-like($g->sql_as('eve', 'b', <<'SQL'), qr/duplicate key/, 'a function sees no duplicate in a shell');
+like($g->sql_as('eve', 'b', sprintf(<<'SQL', $_)), qr/duplicate key/, "a function cannot read $_ after a duplicate in a shell") foreach qw(hers unsealed);
 CREATE FUNCTION pg_temp.peek(i int) RETURNS int LANGUAGE plpgsql AS
-	$$BEGIN IF i = 2 THEN RAISE 'saw %', (TABLE hers); END IF; RETURN i; END$$;
+	$$BEGIN IF i = 2 THEN RAISE 'saw %%', (TABLE %s); END IF; RETURN i; END$$;
 INSERT INTO projects SELECT pg_temp.peek(i), 'eve' FROM generate_series(-30, 2) i
 SQL
+like($g->sql_as('eve', 'b', q{INSERT INTO mine SELECT i, 'eve' FROM generate_series(-30, 1) i RETURNING body::int}),
+	qr/duplicate key/, 'nor can RETURNING');
 
 my $locker = session();
-foreach my $query ('SELECT owner FROM projects', 'SELECT owner FROM projects WHERE id = 1', 'SELECT count(*) FROM projects')
+foreach my $query ('SELECT owner FROM projects', 'SELECT owner FROM projects WHERE id = 1', 'SELECT count(*) FROM projects',
+	'SELECT id FROM projects WHERE pg_size_bytes(owner) = 1')
 {
 	$g->ddl('GRANT SELECT ON projects TO eve');
 	$locker->query_safe('SELECT pg_advisory_lock(1)');

@@ -79,8 +79,8 @@ rp_output_settings_check(Oid relid)
 		!rp_table_is_replicated(relid))
 		return;
 	rp_catalog_open(&catalog);
-	foreach(cell,
-			list_concat(find_all_inheritors(relid, NoLock, NULL), get_partition_ancestors(relid)))
+	foreach(cell, list_concat(find_all_inheritors(relid, NoLock, NULL),
+							  get_rel_relispartition(relid) ? get_partition_ancestors(relid) : NIL))
 	{
 		RpArg table = rp_arg_oid(lfirst_oid(cell));
 		uint64 n = rp_statement_run(&casts, &table, 1);

@@ -269,16 +269,16 @@ query_send(Aggregation *aggregation, Relation rel)
 			rp_statement_view(state->state,
 							  lsecond_oid(list_nth(aggregation->private, SCANNED - TEXT)) != 0);
 	request->view = aggregation->view;
+	request->reader = state->state->es_plannedstmt;
 	request->needed = rp_order_table_lsn(rp_shell_node(request->shell), RelationGetRelid(rel));
 	request->fetch.columns = rp_bytes_of(&columns);
 	request->fetch.max_rows = PG_UINT32_MAX;
-	if (!rp_request_query(request, strVal(linitial(aggregation->private)), aggregation->params,
-						  state->ps_ExprContext,
-						  list_nth(aggregation->private, COLLATIONS - TEXT)) ||
-		!rp_request_send(request, true))
-		return NULL;
-	rp_statement_fetched(state->state);
-	return request;
+	return rp_request_query(request, strVal(linitial(aggregation->private)), aggregation->params,
+							state->ps_ExprContext,
+							list_nth(aggregation->private, COLLATIONS - TEXT)) &&
+				   rp_request_send(request, true)
+			   ? request
+			   : NULL;
 }
 
 /* Read the next row of the holder. */

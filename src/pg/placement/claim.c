@@ -58,6 +58,7 @@ typedef struct Unchecked
 
 static List *unchecked = NIL; /* in TopTransactionContext */
 static int nunchecked = 0;    /* total number of keys in that list */
+static int suspensions = 0;   /* see rp_claims_suspend_batches() */
 
 /* Fetch the row of a key: the newest one, or the one that a view shows. */
 static HeapTuple
@@ -322,7 +323,7 @@ rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 		return true;
 	keys->nchecked = keys->cid == cid ? keys->nchecked : 0;
 	keys->cid = cid;
-	if (!on_conflict && keys->nchecked >= KEYS_AT_ONCE)
+	if (!on_conflict && suspensions == 0 && keys->nchecked >= KEYS_AT_ONCE)
 		return false;
 	keys->nchecked++;
 	rp_overlay_look(overlay, rel, key, NULL, &state);
@@ -459,17 +460,20 @@ rp_claims_check(bool all)
 	rp_order_await();
 }
 
-bool
-rp_claims_are_queued(Oid relid)
+static void
+suspension_end(void *arg)
 {
-	ListCell *cell;
+	suspensions--;
+}
 
-	foreach(cell, unchecked)
-	{
-		if (((Unchecked *) lfirst(cell))->relid == relid)
-			return ((Unchecked *) lfirst(cell))->n > 0;
-	}
-	return false;
+void
+rp_claims_suspend_batches(void)
+{
+	MemoryContextCallback *end = palloc0_object(MemoryContextCallback);
+
+	end->func = suspension_end;
+	MemoryContextRegisterResetCallback(CurrentMemoryContext, end);
+	suspensions++;
 }
 
 void

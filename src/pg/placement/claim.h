@@ -46,8 +46,8 @@ void rp_claim_later(Relation rel, TupleTableSlot *row);
  * rows of the queued keys must already be in the index.
  */
 void rp_claims_check(bool all);
-/* Return whether rp_claim_later() has queued keys of this shell. */
-bool rp_claims_are_queued(Oid relid);
+/* Let rp_claim_key() defer no check until CurrentMemoryContext is freed. */
+void rp_claims_suspend_batches(void);
 /* Empty the queue of rp_claim_later(). Call this when the transaction has ended. */
 void rp_claims_forget(void);
 

@@ -16,6 +16,7 @@
 #include "access/parallel.h"
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "executor/executor.h"
 #include "miscadmin.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -30,6 +31,7 @@
 #include "placement/definition.h"
 #include "placement/request.h"
 #include "support/catalog.h"
+#include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/wait.h"
@@ -432,6 +434,26 @@ name_check(const RpShell *shell)
 				errhint("Run the transaction again."));
 }
 
+/* An error can quote a row, too, but does not say how recent that is. Ask its holder. */
+static const RpReading *
+reading_ask(const RpRequest *failed, int slot)
+{
+	RpRequest *request = rp_request_make(failed->shell, P2P_FETCH_OPEN, NIL);
+
+	rp_request_send_to(request, slot);
+	return &request->reading;
+}
+
+/* ERROR unless the client may see an answer. A new snapshot can be newer than a REVOKE. */
+static void
+answer_check(RpNode *node, const RpRequest *request, const RpReading *reading, bool is_new)
+{
+	rp_order_await_schema(node, reading);
+	name_check(request->shell);
+	if (is_new && request->reader != NULL)
+		(void) rp_permissions_check(request->reader);
+}
+
 bool
 rp_request_send(RpRequest *request, bool may_be_unfit)
 {
@@ -465,13 +487,13 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 		if (result == P2P_FETCH_NO_REPLICA)
 			rp_pause(ASK_AGAIN_MS, RP_WAIT_RETRY);
 	}
+	if (result != P2P_FETCH_UNFIT)
+		answer_check(node, request,
+					 result == P2P_FETCH_ROWS ? &request->reading : reading_ask(request, slot),
+					 bound == NULL);
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);
-	if (result != P2P_FETCH_ROWS)
-		return false;
-	rp_order_await_schema(node, &request->reading);
-	name_check(shell);
-	return true;
+	return result == P2P_FETCH_ROWS;
 }
 
 void

@@ -317,6 +317,7 @@ request_make(ShellScan *scan, P2pFetchStep step)
 	if (scan->view == NULL)
 		scan->view = rp_statement_view(scan->state.ss.ps.state, scan->plan.is_alone);
 	request->view = scan->view;
+	request->reader = scan->state.ss.ps.state->es_plannedstmt;
 	return request;
 }
 
@@ -549,10 +550,7 @@ row_next(ScanState *state)
 	bool found;
 
 	if (scan->pass == NULL)
-	{
 		pass_begin(scan);
-		rp_statement_fetched(state->ps.state);
-	}
 	found = pass_move(scan, state->ps.state->es_direction, &ctid);
 	MemoryContextSwitchTo(old);
 	return found ? row_load(scan, ctid) : ExecClearTuple(state->ss_ScanTupleSlot);

@@ -47,6 +47,7 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "support/wait.h"
 
 /*
@@ -59,20 +60,14 @@
 typedef struct Statement
 {
 	const EState *estate;
-	List *scanned;        /* the OID of the table of each scan */
-	List *accesses;       /* RpAccess */
-	bool writes;          /* to a shell */
-	bool is_cursor;       /* its snapshots on holders are taken when it begins */
-	uint64 invalidations; /* that the process had read at the last check of privileges */
+	List *scanned;  /* the OID of the table of each scan */
+	List *accesses; /* RpAccess */
+	bool writes;    /* to a shell */
 	dlist_node link;
 	MemoryContextCallback freed;
 } Statement;
 
 static dlist_head statements = DLIST_STATIC_INIT(statements);
-
-/* SharedInvalidMessageCounter before the server has checked the privileges of the last statement.
- */
-static uint64 starting_invalidations;
 
 /* Whether this transaction has written rows that reach other nodes. */
 static bool has_written = false;
@@ -106,8 +101,7 @@ statement_of(const EState *estate)
 	if (statement != NULL)
 		return statement;
 	statement = MemoryContextAlloc(estate->es_query_cxt, sizeof(Statement));
-	*statement = (Statement) {estate, .invalidations = starting_invalidations,
-							  .freed = {.func = statement_freed, .arg = statement}};
+	*statement = (Statement) {estate, .freed = {.func = statement_freed, .arg = statement}};
 	MemoryContextRegisterResetCallback(estate->es_query_cxt, &statement->freed);
 	dlist_push_head(&statements, &statement->link);
 	return statement;
@@ -164,15 +158,6 @@ is_cursor(void)
 		   ActivePortal->name[0] != '\0';
 }
 
-static void
-privileges_check(Statement *statement)
-{
-	if (statement->invalidations == SharedInvalidMessageCounter)
-		return;
-	statement->invalidations = SharedInvalidMessageCounter;
-	(void) rp_permissions_check(statement->estate->es_plannedstmt);
-}
-
 void
 rp_statement_scans(EState *estate, Relation rel, bool is_written)
 {
@@ -186,27 +171,14 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 		if (is_written || rp_relation_is_locked(RelationGetRelid(rel), RowExclusiveLock))
 			arrival_report(RelationGetRelid(rel));
 	}
-	/* a function must not see a duplicate that the outer statement has stored */
-	if (rp_claims_are_queued(RelationGetRelid(rel)))
-		rp_claims_check(true);
 	if (is_cursor() && !rp_overlay_is_all(rp_overlay(rel, false)))
 	{
 		RpRequest *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
 
 		request->view = rp_view_of(estate->es_snapshot, true);
+		request->reader = estate->es_plannedstmt;
 		(void) rp_request_send(request, false);
-		privileges_check(statement);
 	}
-	statement->is_cursor = is_cursor();
-}
-
-void
-rp_statement_fetched(EState *estate)
-{
-	Statement *statement = statement_of(estate);
-
-	if (!statement->is_cursor)
-		privileges_check(statement);
 }
 
 RpView *
@@ -303,6 +275,10 @@ tables_prepare(QueryDesc *query)
 		write_note(relid);
 	}
 	writes = accesses != NIL;
+	/* the subquery of a view could show more about the row that has the key already */
+	if (writes && query->plannedstmt->subplans != NIL &&
+		(query->plannedstmt->hasReturning || query->plannedstmt->hasModifyingCTE))
+		rp_claims_suspend_batches();
 	for (Index i = 0;
 		 scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)
 	{
@@ -351,7 +327,9 @@ will_write(const QueryDesc *query, int eflags)
 void
 rp_shell_statement_starts(QueryDesc *query, int eflags)
 {
-	starting_invalidations = SharedInvalidMessageCounter;
+	/* a function must see neither a duplicate of the outer statement, nor what it has caused */
+	if (query->plannedstmt->relationOids != NIL && !rp_owner_is_catalog())
+		rp_claims_check(true);
 	if (will_write(query, eflags) && rp_shells_exist() && !RecoveryInProgress())
 		first_command_pass();
 }

@@ -33,11 +33,6 @@ void rp_statement_scans(EState *estate, Relation rel, bool is_written);
  */
 RpView *rp_statement_view(EState *estate, bool reads_once);
 /*
- * Call this after a holder's first answer to a scan. ERROR if the statement has lost a privilege
- * since it began: the rows can be newer than that REVOKE.
- */
-void rp_statement_fetched(EState *estate);
-/*
  * Wait until a shell whose rows have just been copied (rp_shell_is_filled()) has become a replica.
  * Returns at once for any other table. The caller holds a write lock on the table. ERROR with
  * SQLSTATE 40001 if the wait takes too long, or blocks another process.

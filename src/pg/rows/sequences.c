@@ -211,7 +211,9 @@ rows_skip(Oid relation, bool descending, int64 *from)
 	int64 none = descending ? PG_INT64_MAX : PG_INT64_MIN;
 	int64 last = none;
 
-	(void) columns_last(users_sql, relation, descending, PG_INT64_MIN, PG_INT64_MAX, &last);
+	/* any writer can store a bigint so far ahead that few values would be left after it */
+	(void) columns_last(users_sql, relation, descending, *from / 2 + PG_INT64_MIN / 2,
+						*from / 2 + PG_INT64_MAX / 2 + 1, &last);
 	if (last == none)
 		return;
 	if (descending && last <= *from && last > PG_INT64_MIN)
