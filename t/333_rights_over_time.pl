@@ -1,4 +1,4 @@
-# A role reads no hidden row by an unchecked key, a slow statement or an old snapshot. A row does not use up a sequence.
+# A role reads no hidden row by an unchecked key, a slow statement or an old snapshot.
 use strict;
 use warnings;
 use Test::More;
@@ -12,11 +12,10 @@ CREATE VIEW hers WITH (security_barrier) AS SELECT body FROM docs JOIN projects 
 CREATE TABLE sealed (id int); INSERT INTO sealed VALUES (1), (2);
 CREATE VIEW unsealed WITH (security_barrier) AS SELECT body FROM docs WHERE id NOT IN (TABLE sealed);
 CREATE VIEW mine WITH (security_barrier) AS SELECT *, (SELECT body FROM docs d WHERE d.id = p.id) FROM projects p WHERE owner = current_user;
-CREATE TABLE numbered (id bigserial PRIMARY KEY); INSERT INTO numbered VALUES (9223372036854775700);
-GRANT SELECT, INSERT ON projects, hers, mine, unsealed TO eve
+CREATE VIEW guesses AS SELECT * FROM projects WHERE (id, owner::text) NOT IN (TABLE docs) WITH CHECK OPTION;
+CREATE FUNCTION harmless() RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM docs);
+GRANT SELECT, INSERT ON projects, hers, mine, guesses, unsealed TO eve
 SQL
-
-unlike($g->sql_as('postgres', 'b', 'INSERT INTO numbered SELECT FROM generate_series(1, 20)'), qr/ERROR/, 'a node has ids despite a huge one');
 
 sub session { return $g->node('b')->background_psql('postgres', on_error_stop => 0, extra_params => [ '-U', 'eve' ]) }
 
@@ -40,14 +39,23 @@ INSERT INTO projects SELECT pg_temp.peek(i), 'eve' FROM generate_series(-30, 2) 
 SQL
 like($g->sql_as('eve', 'b', q{INSERT INTO mine SELECT i, 'eve' FROM generate_series(-30, 1) i RETURNING body::int}),
 	qr/duplicate key/, 'nor can RETURNING');
+like($g->sql_as('eve', 'b', q{INSERT INTO guesses SELECT i, 'SECRET' FROM generate_series(-30, 1) i}), qr/duplicate key/, 'nor can a check option');
+like($g->sql_as('eve', 'b', 'INSERT INTO projects SELECT CASE i WHEN 2 THEN harmless() ELSE i END FROM generate_series(-30, 2) i'),
+	qr/duplicate key(?!.*already exists)/s, 'the error shows no key by the rights of a function');
 
+$eve->{stderr} = '';
+$eve->query_safe(<<'SQL');
+SET default_transaction_isolation = 'repeatable read';
+CREATE FUNCTION pg_temp.delay() RETURNS void LANGUAGE plpgsql AS
+	'BEGIN PERFORM (SELECT id FROM projects) FROM pg_advisory_xact_lock(1); EXCEPTION WHEN insufficient_privilege THEN END'
+SQL
 my $locker = session();
 foreach my $query ('SELECT owner FROM projects', 'SELECT owner FROM projects WHERE id = 1', 'SELECT count(*) FROM projects',
 	'SELECT id FROM projects WHERE pg_size_bytes(owner) = 1')
 {
 	$g->ddl('GRANT SELECT ON projects TO eve');
 	$locker->query_safe('SELECT pg_advisory_lock(1)');
-	$eve->query_until(qr/go\n/, "\\echo go\nSELECT ($query) FROM pg_advisory_xact_lock(1);\n");
+	$eve->query_until(qr/go\n/, "\\echo go\nSELECT ($query) FROM pg_temp.delay();\n");
 	$g->eventually('b', q{SELECT true FROM pg_stat_activity WHERE usename = 'eve' AND wait_event = 'advisory'}) or die 'no wait';
 	$g->ddl('REVOKE SELECT ON projects FROM eve');
 	$locker->query_safe('SELECT pg_advisory_unlock(1)');

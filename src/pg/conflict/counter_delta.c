@@ -16,6 +16,7 @@
 #include "catalog/pg_type.h"
 #include "executor/tuptable.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/numeric.h"
@@ -49,8 +50,20 @@ rp_counter_add(Datum sum, const bytea *delta)
 	Datum amount = PointerGetDatum(after);
 
 	if (before < (const char *) delta + VARSIZE(delta))
+	{
+		/* without a concurrent write, the value is the writer's, also in its scale */
+		if (datum_image_eq(sum, PointerGetDatum(before), false, -1))
+			return amount;
 		amount = DirectFunctionCall2(numeric_sub, amount, PointerGetDatum(before));
+	}
 	return DirectFunctionCall2(numeric_add, sum, amount);
+}
+
+/* No amount leads away from NaN or infinity. An update of such a value sets the counter. */
+static bool
+is_finite(Numeric value)
+{
+	return !numeric_is_nan(value) && !numeric_is_inf(value);
 }
 
 /* Compute the deltas of a version (see key_set.h). */
@@ -75,7 +88,8 @@ rp_counter_deltas(const RpTableHandlers *handlers, const P2pKeyVersion *version,
 			!column_numeric(row, merge->attno, &value))
 			continue;
 		if (version->op == P2P_OP_UPDATE &&
-			(old == NULL || !column_numeric(old, merge->attno, &before)))
+			(old == NULL || !column_numeric(old, merge->attno, &before) ||
+			 !is_finite(DatumGetNumeric(before))))
 			continue;
 		payload->attnos[payload->ndeltas] = merge->attno;
 		payload->deltas[payload->ndeltas++] =

@@ -269,7 +269,7 @@ query_send(Aggregation *aggregation, Relation rel)
 			rp_statement_view(state->state,
 							  lsecond_oid(list_nth(aggregation->private, SCANNED - TEXT)) != 0);
 	request->view = aggregation->view;
-	request->reader = state->state->es_plannedstmt;
+	request->reader = rp_statement_reader(state->state);
 	request->needed = rp_order_table_lsn(rp_shell_node(request->shell), RelationGetRelid(rel));
 	request->fetch.columns = rp_bytes_of(&columns);
 	request->fetch.max_rows = PG_UINT32_MAX;

@@ -23,6 +23,7 @@
 
 #include "access/heapam.h"
 #include "access/xact.h"
+#include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/datum.h"
@@ -49,6 +50,7 @@ typedef struct Unchecked
 	Oid relid;
 	CommandId cid; /* of the last statement */
 	int nchecked;  /* number of its keys that were checked immediately */
+	Oid writer;    /* of the first key */
 	int n;
 	int room;
 	Datum *keys;
@@ -365,6 +367,8 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
 	Datum *key;
 
 	aborted_keys_forget(keys);
+	if (keys->n == 0)
+		keys->writer = GetUserId();
 	if (keys->memory == NULL)
 		keys->memory =
 			AllocSetContextCreate(TopTransactionContext, "replp2p keys", ALLOCSET_DEFAULT_SIZES);
@@ -397,7 +401,7 @@ rp_claim_later(Relation rel, TupleTableSlot *row)
  * transaction has a base row for the key.
  */
 static void
-duplicate_check(Relation rel, Datum *key)
+duplicate_check(Relation rel, Datum *key, Oid writer)
 {
 	bool nulls[INDEX_MAX_KEYS] = {0};
 	RpKeyState state;
@@ -408,7 +412,8 @@ duplicate_check(Relation rel, Datum *key)
 	if (state.was_fetched)
 		return;
 	index = index_open(rp_shell(rel)->key.index, AccessShareLock);
-	described = BuildIndexValueDescription(index, key, nulls);
+	/* the server shows the key if the current user may read it */
+	described = writer == GetUserId() ? BuildIndexValueDescription(index, key, nulls) : NULL;
 	ereport(ERROR, errcode(ERRCODE_UNIQUE_VIOLATION),
 			errmsg("duplicate key value violates unique constraint \"%s\"",
 				   RelationGetRelationName(index)),
@@ -432,7 +437,7 @@ keys_check(Unchecked *keys)
 		for (int i = first; i < first + n; i++)
 		{
 			if (found[i] != NULL)
-				duplicate_check(rel, keys->keys + i * shell->key.n);
+				duplicate_check(rel, keys->keys + i * shell->key.n, keys->writer);
 		}
 	}
 	table_close(rel, NoLock);

@@ -18,6 +18,7 @@
 #include "access/xlog.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "storage/sinval.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/plancache.h"
@@ -444,14 +445,22 @@ reading_ask(const RpRequest *failed, int slot)
 	return &request->reading;
 }
 
-/* ERROR unless the client may see an answer. A new snapshot can be newer than a REVOKE. */
+/* ERROR unless the client may see an answer. It can be newer than a REVOKE. */
 static void
-answer_check(RpNode *node, const RpRequest *request, const RpReading *reading, bool is_new)
+answer_check(RpNode *node, const RpRequest *request, const RpReading *reading)
 {
+	static const PlannedStmt *checked = NULL;
+	static uint64 invalidations;
+
 	rp_order_await_schema(node, reading);
 	name_check(request->shell);
-	if (is_new && request->reader != NULL)
-		(void) rp_permissions_check(request->reader);
+	if (request->reader == NULL ||
+		(request->reader == checked && invalidations == SharedInvalidMessageCounter))
+		return;
+	checked = NULL;
+	invalidations = SharedInvalidMessageCounter;
+	(void) rp_permissions_check(request->reader);
+	checked = request->reader;
 }
 
 bool
@@ -489,8 +498,7 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 	}
 	if (result != P2P_FETCH_UNFIT)
 		answer_check(node, request,
-					 result == P2P_FETCH_ROWS ? &request->reading : reading_ask(request, slot),
-					 bound == NULL);
+					 result == P2P_FETCH_ROWS ? &request->reading : reading_ask(request, slot));
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);
 	return result == P2P_FETCH_ROWS;

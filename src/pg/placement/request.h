@@ -31,7 +31,7 @@ typedef struct RpRequest
 	P2pFetch fetch;    /* the caller sets max_rows, query, collations and values */
 	XLogRecPtr needed; /* the answer must include the local commits up to this LSN (order.h) */
 	RpView *view; /* the snapshots to read in; NULL if any sufficiently recent snapshot will do */
-	const PlannedStmt *reader; /* whose privileges must still hold for a new snapshot; or NULL */
+	const PlannedStmt *reader; /* whose privileges must still hold; or NULL */
 
 	RpReading reading; /* which commits the answer reflects */
 	StringInfoData answer;

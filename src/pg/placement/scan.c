@@ -317,7 +317,7 @@ request_make(ShellScan *scan, P2pFetchStep step)
 	if (scan->view == NULL)
 		scan->view = rp_statement_view(scan->state.ss.ps.state, scan->plan.is_alone);
 	request->view = scan->view;
-	request->reader = scan->state.ss.ps.state->es_plannedstmt;
+	request->reader = rp_statement_reader(scan->state.ss.ps.state);
 	return request;
 }
 

@@ -63,6 +63,7 @@ typedef struct Statement
 	List *scanned;  /* the OID of the table of each scan */
 	List *accesses; /* RpAccess */
 	bool writes;    /* to a shell */
+	bool is_cursor;
 	dlist_node link;
 	MemoryContextCallback freed;
 } Statement;
@@ -171,7 +172,8 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 		if (is_written || rp_relation_is_locked(RelationGetRelid(rel), RowExclusiveLock))
 			arrival_report(RelationGetRelid(rel));
 	}
-	if (is_cursor() && !rp_overlay_is_all(rp_overlay(rel, false)))
+	statement->is_cursor = is_cursor();
+	if (statement->is_cursor && !rp_overlay_is_all(rp_overlay(rel, false)))
 	{
 		RpRequest *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
 
@@ -179,6 +181,12 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 		request->reader = estate->es_plannedstmt;
 		(void) rp_request_send(request, false);
 	}
+}
+
+const PlannedStmt *
+rp_statement_reader(EState *estate)
+{
+	return statement_of(estate)->is_cursor ? NULL : estate->es_plannedstmt;
 }
 
 RpView *
@@ -255,6 +263,24 @@ first_command_pass(void)
 	CommandCounterIncrement();
 }
 
+/* Return whether a statement may evaluate expressions for a row after it has stored it. */
+static bool
+reads_stored_rows(const QueryDesc *query)
+{
+	const ListCell *target;
+	const ListCell *option;
+
+	foreach(target, query->estate->es_opened_result_relations)
+	{
+		foreach(option, ((ResultRelInfo *) lfirst(target))->ri_WithCheckOptions)
+		{
+			if (lfirst_node(WithCheckOption, option)->kind == WCO_VIEW_CHECK)
+				return true;
+		}
+	}
+	return query->plannedstmt->hasReturning || query->plannedstmt->hasModifyingCTE;
+}
+
 /* Prepare the tables that a started statement writes to, locks, or looks up by ctid. */
 static void
 tables_prepare(QueryDesc *query)
@@ -276,8 +302,7 @@ tables_prepare(QueryDesc *query)
 	}
 	writes = accesses != NIL;
 	/* the subquery of a view could show more about the row that has the key already */
-	if (writes && query->plannedstmt->subplans != NIL &&
-		(query->plannedstmt->hasReturning || query->plannedstmt->hasModifyingCTE))
+	if (writes && query->plannedstmt->subplans != NIL && reads_stored_rows(query))
 		rp_claims_suspend_batches();
 	for (Index i = 0;
 		 scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)

@@ -32,6 +32,8 @@ void rp_statement_scans(EState *estate, Relation rel, bool is_written);
  * view because it sends only one request.
  */
 RpView *rp_statement_view(EState *estate, bool reads_once);
+/* Return RpRequest.reader for a scan. NULL for a cursor, which was checked when it was opened. */
+const PlannedStmt *rp_statement_reader(EState *estate);
 /*
  * Wait until a shell whose rows have just been copied (rp_shell_is_filled()) has become a replica.
  * Returns at once for any other table. The caller holds a write lock on the table. ERROR with

@@ -435,11 +435,14 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	}
 	else
 	{
+		int64 after = from;
+
 		if (after_rows && is_pool(&now))
-			pool_skip(relation, &to, &from);
+			pool_skip(relation, &to, &after);
 		else if (after_rows)
-			rows_skip(relation, now.increment < 0, &from);
-		has_next = p2p_sequence_next(&to, from, &next);
+			rows_skip(relation, now.increment < 0, &after);
+		/* a row at the very end must not leave this node with the values of its sponsor */
+		has_next = p2p_sequence_next(&to, after, &next) || p2p_sequence_next(&to, from, &next);
 	}
 	if (now.start != to.start || now.increment != to.increment || now.min != to.min ||
 		now.max != to.max || (has_next && next != from))

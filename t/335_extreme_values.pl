@@ -1,0 +1,30 @@
+# An extreme value of one writer spoils neither a sequence nor a counter.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE TABLE big (id bigserial PRIMARY KEY); INSERT INTO big VALUES (9223372036854775700);
+CREATE TABLE small (id serial PRIMARY KEY); INSERT INTO small VALUES (DEFAULT), (2147483647);
+CREATE TABLE counted (id int PRIMARY KEY, n numeric NOT NULL); INSERT INTO counted VALUES (1, 10)
+SQL
+
+foreach my $table (qw(big small))
+{
+	$g->ddl_at_once(map { $_ => "DELETE FROM $table; INSERT INTO $table SELECT FROM generate_series(1, 20)" } qw(a b));
+	is($g->sql('a', "SELECT count(*) FROM $table"), 40, "a node that has joined has ids of its own for $table");
+}
+
+$g->ddl(q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
+foreach my $value ('1.000', 'NaN', 'Infinity', '9e131071')
+{
+	$g->ddl("UPDATE counted SET n = '$value'; UPDATE counted SET n = -n; UPDATE counted SET n = 10");
+	is($g->sql('b', 'SELECT n FROM counted'), 10, "a counter follows its node after $value");
+}
+$g->ddl_at_once(a => q{UPDATE counted SET n = 'NaN'; UPDATE counted SET n = 20}, b => 'UPDATE counted SET n = n + 1');
+is($g->sql($_, 'SELECT n FROM counted'), 21, "$_ adds a later amount to a correction") foreach qw(a b);
+$g->ddl(q{UPDATE counted SET n = 'NaN'});
+$g->ddl_at_once(a => 'UPDATE counted SET n = 1', b => 'UPDATE counted SET n = 2');
+is($g->sql($_, 'SELECT n FROM counted'), 2, "$_ has the later of two corrections") foreach qw(a b);
+done_testing();
