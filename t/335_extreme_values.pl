@@ -1,4 +1,4 @@
-# An extreme value of one writer spoils neither a sequence nor a counter.
+# An extreme value of one writer spoils no sequence, counter or other row.
 use strict;
 use warnings;
 use Test::More;
@@ -27,4 +27,16 @@ is($g->sql($_, 'SELECT n FROM counted'), 21, "$_ adds a later amount to a correc
 $g->ddl(q{UPDATE counted SET n = 'NaN'});
 $g->ddl_at_once(a => 'UPDATE counted SET n = 1', b => 'UPDATE counted SET n = 2');
 is($g->sql($_, 'SELECT n FROM counted'), 2, "$_ has the later of two corrections") foreach qw(a b);
+
+# The server does not apply the type modifiers in a column definition list.
+$g->ddl(<<'SQL');
+CREATE TYPE word AS (s varchar(2));
+CREATE TABLE odd (id numeric(9, 0) PRIMARY KEY, s varchar(2), at time(0));
+INSERT INTO odd VALUES (1);
+INSERT INTO odd SELECT * FROM unnest(ARRAY[ROW(1.1, 'long'::varchar, time '0:0:0.1')]) t (id numeric(9, 0), s varchar(2), at time(0));
+CREATE TABLE nested AS SELECT *, ARRAY[ROW(s)::word] FROM odd
+SQL
+$g->add_cluster('c');
+$g->join('c', 'a');
+$g->same($_, "apply and a join keep values that exceed their type modifier in $_") foreach qw(odd nested);
 done_testing();

@@ -399,7 +399,7 @@ column_typed(const P2pValue *value, RpImageColumn *out)
 {
 	out->isnull = value->kind == P2P_VALUE_NULL;
 	if (!out->isnull)
-		out->value = rp_value_decode(value, getBaseType(out->type), -1);
+		out->value = rp_value_decode(value, getBaseType(out->type));
 }
 
 /* Take a value as it was sent: as text if it is valid text, or else as bytea. */

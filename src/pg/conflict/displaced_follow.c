@@ -49,6 +49,7 @@
 #include "conflict/displaced.h"
 #include "conflict/displaced_follow.h"
 #include "conflict/displaced_notes.h"
+#include "conflict/doubts.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
 #include "membership/origins.h"
@@ -262,6 +263,29 @@ tables_walk(bool *settled)
 	return changed;
 }
 
+/* A row stays displaced if its values do not fit a later index. That must hold up no other row. */
+static void
+return_try(Walk *walk)
+{
+	PG_TRY();
+	{
+		row_return(walk);
+	}
+	PG_CATCH();
+	{
+		int category = ERRCODE_TO_CATEGORY(geterrcode());
+
+		if (category != ERRCODE_DATA_EXCEPTION && category != ERRCODE_PROGRAM_LIMIT_EXCEEDED)
+			PG_RE_THROW();
+		follow_failed(walk->context);
+		StartTransactionCommand();
+		rp_doubt(walk->relid); /* other nodes may lack that index */
+		CommitTransactionCommand();
+		MemoryContextSwitchTo(walk->context);
+	}
+	PG_END_TRY();
+}
+
 /* Walk the displaced rows of one table. If that fails, the other tables are still walked. */
 static bool
 table_walk(Oid relid, bool *settled)
@@ -273,7 +297,7 @@ table_walk(Oid relid, bool *settled)
 	PG_TRY();
 	{
 		while (walk_continue(&walk))
-			row_return(&walk);
+			return_try(&walk);
 		if (!walk.busy)
 			table_end(&walk);
 	}

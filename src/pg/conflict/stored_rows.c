@@ -5,7 +5,7 @@
  * Displaced rows, and the keys of the rows that displace them, are stored as bytes that name their
  * columns (rows/row_body.c). Without this conversion, a displaced row would return without the
  * value of a renamed column, or could not return, because the type of a column does not accept the
- * text any more.
+ * text any more. And the server forgets at VACUUM FULL which value a new column has in old rows.
  *
  * Called by schema/table_changes.c, on the node that changes the schema and on all others.
  */
@@ -59,7 +59,8 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 		SPITupleTable *found = SPI_tuptable;
 		/* ALTER TYPE has no lock */
 		Relation rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;
-		Form_pg_attribute att = n > 0 && change != NULL ? column_copy(rel, new_name) : NULL;
+		Form_pg_attribute att =
+			n > 0 && (change != NULL || column == NULL) ? column_copy(rel, new_name) : NULL;
 
 		for (uint64 i = 0; i < n; i++)
 		{
@@ -70,8 +71,10 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 			RpOwner before;
 
 			rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
-			args[1].value = PointerGetDatum(
-				rp_rowbody_alter(DatumGetByteaPP(image), column, new_name, change, att));
+			args[1].value =
+				PointerGetDatum(column == NULL ? rp_rowbody_add(DatumGetByteaPP(image), att, change)
+											   : rp_rowbody_alter(DatumGetByteaPP(image), column,
+																  new_name, change, att));
 			rp_owner_end(&before);
 			(void) rp_catalog_run(psprintf("UPDATE replp2p.%s SET %s = $2 WHERE ctid = $1",
 										   places[p].table, places[p].column),

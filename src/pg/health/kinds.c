@@ -466,9 +466,8 @@ static const RpKind kinds[] = {
 		 true},
 	[P2P_FOUND_DOUBTFUL] =
 		{"equality", WARN,
-		 "tables may differ, because rows were written during a schema change, or a row without a "
-		 "key was missing or lost a unique value, or a leader's change was skipped, or a "
-		 "subscription's update lacked a value: {1}{more}",
+		 "tables may differ, for example because rows were written during a schema change, or a "
+		 "row without a key was missing, or a leader's change was skipped: {1}{more}",
 		 "Call replp2p.verify() for these tables on this node."},
 	[P2P_FOUND_ASIDE] =
 		{"tables", CRITICAL,

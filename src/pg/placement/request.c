@@ -451,13 +451,15 @@ answer_check(RpNode *node, const RpRequest *request, const RpReading *reading)
 {
 	static const PlannedStmt *checked = NULL;
 	static uint64 invalidations;
+	static Oid user;
 
 	rp_order_await_schema(node, reading);
 	name_check(request->shell);
-	if (request->reader == NULL ||
-		(request->reader == checked && invalidations == SharedInvalidMessageCounter))
+	if (request->reader == NULL || (request->reader == checked && user == GetUserId() &&
+									invalidations == SharedInvalidMessageCounter))
 		return;
 	checked = NULL;
+	user = GetUserId();
 	invalidations = SharedInvalidMessageCounter;
 	(void) rp_permissions_check(request->reader);
 	checked = request->reader;

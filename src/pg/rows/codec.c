@@ -291,7 +291,7 @@ rp_codec_get(RpCodec *codec, P2pReader *r, bool *isnull)
 	if (codec->form == RP_CODEC_TEXT)
 		return text_parse(codec, pnstrdup(bytes, length));
 	/* no code of users: the type is built in */
-	value = rp_datum_receive(&codec->reader, &binary, codec->ioparam, -1);
+	value = rp_datum_receive(&codec->reader, &binary, codec->ioparam);
 	if (binary.cursor != binary.len)
 		rp_codec_refuse();
 	return value;

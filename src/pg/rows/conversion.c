@@ -731,9 +731,9 @@ value_read(const RpConversion *conversion, const P2pValue *value)
 		text = pnstrdup((const char *) value->data, value->length);
 		foreach(cell, conversion->shapes)
 			text = rp_shape_apply(lfirst(cell), text);
-		return rp_datum_parse(conversion->from, -1, unconstify(char *, text));
+		return rp_datum_parse(conversion->from, unconstify(char *, text));
 	}
-	return rp_value_receive(value, conversion->from, -1);
+	return rp_value_receive(value, conversion->from);
 }
 
 /* Read the text of an array of this type, which must have one element. */

@@ -43,28 +43,28 @@ odd_time_read(Oid type, StringInfoData sent, Datum *datum)
 }
 
 Datum
-rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam, int32 typmod)
+rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam)
 {
 	Datum datum;
 
 	/* ioparam is the type itself, except for an array */
 	if (receive->fn_oid == F_ARRAY_RECV || !odd_time_read(ioparam, *sent, &datum))
-		return ReceiveFunctionCall(receive, sent, ioparam, typmod);
+		return ReceiveFunctionCall(receive, sent, ioparam, -1);
 	sent->cursor = sent->len;
 	return datum;
 }
 
 Datum
-rp_value_receive(const P2pValue *value, Oid type, int32 typmod)
+rp_value_receive(const P2pValue *value, Oid type)
 {
 	StringInfoData sent;
 	FmgrInfo receive;
 	Oid function;
 	Oid ioparam;
 
-	getTypeBinaryInputInfo(getBaseTypeAndTypmod(type, &typmod), &function, &ioparam);
+	getTypeBinaryInputInfo(getBaseType(type), &function, &ioparam);
 	fmgr_info(function, &receive);
 	initStringInfo(&sent);
 	appendBinaryStringInfo(&sent, (const char *) value->data, value->length);
-	return rp_datum_receive(&receive, &sent, ioparam, typmod);
+	return rp_datum_receive(&receive, &sent, ioparam);
 }

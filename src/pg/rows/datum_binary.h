@@ -13,8 +13,8 @@
 #include "p2p_body.h"
 
 /* Like ReceiveFunctionCall(), but accept each time value that the server can store. */
-Datum rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam, int32 typmod);
+Datum rp_datum_receive(FmgrInfo *receive, StringInfo sent, Oid ioparam);
 /* Do that for a value that was sent in binary, with the function of its base type. */
-Datum rp_value_receive(const P2pValue *value, Oid type, int32 typmod);
+Datum rp_value_receive(const P2pValue *value, Oid type);
 
 #endif /* RP_ROWS_DATUM_BINARY_H */

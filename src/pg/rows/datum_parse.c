@@ -6,6 +6,9 @@
  * already, and a stored value need not pass again. For example, an assignment to one field of a
  * record leaves the others NULL. Besides, a key may be read in the session of an administrator.
  *
+ * Nor does any reader of sent values apply a type modifier. A writer can store a value that exceeds
+ * it, and a rounded key would be that of another row.
+ *
  * So this file is the reverse of datum_text.c. It lets the server split a container into texts, and
  * calls the input functions of base types only. Only a superuser can define those.
  */
@@ -77,7 +80,7 @@ record_parse(Oid type, char *string)
 
 		nulls[i] = field == NULL;
 		if (field != NULL)
-			values[i] = rp_datum_parse(att->atttypid, att->atttypmod, field);
+			values[i] = rp_datum_parse(att->atttypid, field);
 	}
 	record = heap_form_tuple(desc, values, nulls);
 	ReleaseTupleDesc(desc);
@@ -103,7 +106,7 @@ elements_split(Oid element, char *string)
 
 /* Return an array with the shape of `texts`, whose elements are containers. */
 static ArrayType *
-elements_parse(Oid element, int32 typmod, ArrayType *texts)
+elements_parse(Oid element, ArrayType *texts)
 {
 	int16 length;
 	bool by_value;
@@ -121,21 +124,20 @@ elements_parse(Oid element, int32 typmod, ArrayType *texts)
 		if (nulls[i])
 			continue;
 		scratch = rp_scratch_begin();
-		values[i] = rp_scratch_end_with(scratch, rp_datum_parse(element, typmod,
-																TextDatumGetCString(values[i])));
+		values[i] =
+			rp_scratch_end_with(scratch, rp_datum_parse(element, TextDatumGetCString(values[i])));
 	}
 	return construct_md_array(values, nulls, ARR_NDIM(texts), ARR_DIMS(texts), ARR_LBOUND(texts),
 							  element, length, by_value, alignment);
 }
 
 static Datum
-array_parse(Oid element, int32 typmod, char *string)
+array_parse(Oid element, char *string)
 {
-	Oid base = getBaseTypeAndTypmod(element, &typmod);
-	ArrayType *array =
-		is_container(base)
-			? elements_parse(base, typmod, elements_split(element, string))
-			: DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, typmod));
+	Oid base = getBaseType(element);
+	ArrayType *array = is_container(base)
+						   ? elements_parse(base, elements_split(element, string))
+						   : DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, -1));
 
 	ARR_ELEMTYPE(array) = element;
 	return PointerGetDatum(array);
@@ -169,7 +171,7 @@ range_parse(Oid type, const char *string)
 	{
 		bounds[i].infinite = fields[i] == NULL;
 		if (fields[i] != NULL)
-			bounds[i].val = rp_datum_parse(get_range_subtype(type), -1, fields[i]);
+			bounds[i].val = rp_datum_parse(get_range_subtype(type), fields[i]);
 	}
 	return rp_range_make(described, &bounds[0], &bounds[1]);
 }
@@ -204,18 +206,18 @@ multirange_parse(Oid type, const char *string)
 }
 
 Datum
-rp_datum_parse(Oid type, int32 typmod, char *string)
+rp_datum_parse(Oid type, char *string)
 {
 	Oid input;
 	Oid ioparam;
 
 	check_stack_depth();
 	CHECK_FOR_INTERRUPTS();
-	type = getBaseTypeAndTypmod(type, &typmod);
+	type = getBaseType(type);
 	if (!is_container(type))
 	{
 		getTypeInputInfo(type, &input, &ioparam);
-		return OidInputFunctionCall(input, string, ioparam, typmod);
+		return OidInputFunctionCall(input, string, ioparam, -1);
 	}
 	switch (get_typtype(type))
 	{
@@ -226,7 +228,7 @@ rp_datum_parse(Oid type, int32 typmod, char *string)
 		case TYPTYPE_MULTIRANGE:
 			return multirange_parse(type, string);
 		default:
-			return array_parse(get_element_type(type), typmod, string);
+			return array_parse(get_element_type(type), string);
 	}
 }
 
@@ -247,7 +249,7 @@ rp_input_may_check(Oid type)
 static Datum
 container_in(PG_FUNCTION_ARGS)
 {
-	return rp_datum_parse(PG_GETARG_OID(1), PG_GETARG_INT32(2), PG_GETARG_CSTRING(0));
+	return rp_datum_parse(PG_GETARG_OID(1), PG_GETARG_CSTRING(0));
 }
 
 Oid

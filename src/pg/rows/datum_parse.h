@@ -14,7 +14,7 @@
  * from rp_datum_text(), and be valid in the encoding of the database. ERROR if it does not fit the
  * type. The result is allocated in CurrentMemoryContext.
  */
-Datum rp_datum_parse(Oid type, int32 typmod, char *string);
+Datum rp_datum_parse(Oid type, char *string);
 
 /*
  * Prepare *input so that InputFunctionCall() reads values as rp_datum_parse() does. That is faster

@@ -184,8 +184,7 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 			column->attno = -1; /* computed here */
 			continue;
 		}
-		column->typmod = att->atttypmod;
-		type = getBaseTypeAndTypmod(att->atttypid, &column->typmod);
+		type = getBaseType(att->atttypid);
 		column->typioparam = rp_input_prepare(type, &column->input, map->memory);
 		column->has_receive = type_has_receive(type);
 		if (column->has_receive)

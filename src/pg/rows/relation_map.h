@@ -21,7 +21,6 @@ typedef struct RpColumnMap
 {
 	int attno; /* local attribute, 0-based; -1 if the column's values are ignored */
 	Oid typioparam;
-	int32 typmod;
 	bool has_receive;
 	FmgrInfo input;
 	FmgrInfo receive;

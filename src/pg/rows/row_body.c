@@ -24,6 +24,7 @@
 #include "mb/pg_wchar.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -48,7 +49,6 @@ static int attno_by_name(const void *a, const void *b, void *desc);
 static int value_compare(Form_pg_attribute att, Datum a, Datum b);
 static bytea *image_write(const P2pImage *image);
 static P2pImage image_read(bytea *bytes);
-static Datum value_decode(Form_pg_attribute att, const P2pValue *value);
 static Datum value_missing(RpOpenRelation *open, int attno, bool *isnull);
 static int column_find(TupleDesc desc, const char *name);
 
@@ -97,6 +97,31 @@ rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const c
 		n++;
 	}
 	image.relation.ncolumns = n;
+	return image_write(&image);
+}
+
+bytea *
+rp_rowbody_add(bytea *bytes, Form_pg_attribute att, const char *array)
+{
+	P2pImage image = image_read(bytes);
+	uint32 n = image.relation.ncolumns++;
+
+	if (image.key_only)
+		return bytes;
+	image.relation.columns =
+		memcpy(palloc0_array(P2pColumn, n + 1), image.relation.columns, n * sizeof(P2pColumn));
+	image.values = memcpy(palloc0_array(P2pValue, n + 1), image.values, n * sizeof(P2pValue));
+	strlcpy(image.relation.columns[n].name, NameStr(att->attname), P2P_NAME_SIZE);
+	rp_sent_type_set(&image.relation.columns[n], att->atttypid);
+	if (array != NULL)
+	{
+		ArrayType *one = DatumGetArrayTypeP(rp_fill_check(att, array));
+
+		value_encode(att, fetch_att(ARR_DATA_PTR(one), att->attbyval, att->attlen),
+					 &image.values[n]);
+	}
+	else
+		image.values[n].kind = P2P_VALUE_NULL;
 	return image_write(&image);
 }
 
@@ -305,7 +330,7 @@ rp_rowbody_decode(RpOpenRelation *open, bytea *bytes, TupleTableSlot *slot)
 		given[a] = true;
 		if (values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT)
 			continue;
-		slot->tts_values[a] = value_decode(TupleDescAttr(desc, a), &values[i]);
+		slot->tts_values[a] = rp_value_decode(&values[i], TupleDescAttr(desc, a)->atttypid);
 		slot->tts_isnull[a] = false;
 	}
 	for (int a = 0; a < desc->natts && !key_only; a++)
@@ -341,13 +366,6 @@ rp_rowbody_key_encode(Relation rel, const Bitmapset *key, TupleTableSlot *row)
 	return image_write(&(P2pImage) {relation, values, true});
 }
 
-/* Decode a value by the type that its column has on this node. */
-static Datum
-value_decode(Form_pg_attribute att, const P2pValue *value)
-{
-	return rp_value_decode(value, att->atttypid, att->atttypmod);
-}
-
 void
 rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *bytes,
 					  TupleTableSlot *slot)
@@ -367,7 +385,7 @@ rp_rowbody_key_decode(TupleDesc desc, Oid role, const Bitmapset *key, bytea *byt
 		if (a < 0 || !bms_is_member(a + 1, key) ||
 			(values[i].kind != P2P_VALUE_BINARY && values[i].kind != P2P_VALUE_TEXT))
 			continue;
-		slot->tts_values[a] = value_decode(TupleDescAttr(desc, a), &values[i]);
+		slot->tts_values[a] = rp_value_decode(&values[i], TupleDescAttr(desc, a)->atttypid);
 		slot->tts_isnull[a] = false;
 	}
 	ExecStoreVirtualTuple(slot);

@@ -66,6 +66,11 @@ RpKeyHash rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *
 bytea *rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
 						Form_pg_attribute att);
 /*
+ * The same for a new column. `array` is the text of an array with its value, or NULL for an SQL
+ * NULL. A key stays as it is.
+ */
+bytea *rp_rowbody_add(bytea *bytes, Form_pg_attribute att, const char *array);
+/*
  * Compare the keys of the rows a and b, which must differ, and return a number less than or greater
  * than 0. The order is the same on every node, but it is not the sort order of the keys' types.
  */

@@ -82,8 +82,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 				break;
 			case P2P_VALUE_TEXT:
 				slot->tts_values[column->attno] =
-					InputFunctionCall(&column->input, rp_value_text(value), column->typioparam,
-									  column->typmod);
+					InputFunctionCall(&column->input, rp_value_text(value), column->typioparam, -1);
 				slot->tts_isnull[column->attno] = false;
 				break;
 		}
@@ -154,10 +153,10 @@ rp_value_text(const P2pValue *value)
 }
 
 Datum
-rp_value_decode(const P2pValue *value, Oid type, int32 typmod)
+rp_value_decode(const P2pValue *value, Oid type)
 {
-	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, typmod, rp_value_text(value))
-										 : rp_value_receive(value, type, typmod);
+	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, rp_value_text(value))
+										 : rp_value_receive(value, type);
 }
 
 char *
@@ -206,7 +205,7 @@ value_receive(RpRelationMap *map, uint32 i, const P2pValue *value)
 	}
 	resetStringInfo(&received);
 	appendBinaryStringInfo(&received, (const char *) value->data, value->length);
-	datum = rp_datum_receive(&column->receive, &received, column->receive_ioparam, column->typmod);
+	datum = rp_datum_receive(&column->receive, &received, column->receive_ioparam);
 	if (received.cursor != received.len)
 		ereport(ERROR, errcode(ERRCODE_INVALID_BINARY_REPRESENTATION),
 				errmsg("value of column \"%s\" of table \"%s.%s\" does not fit its type here",

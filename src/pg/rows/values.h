@@ -29,7 +29,7 @@ bool rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
 char *rp_value_text(const P2pValue *value);
 
 /* Read a text or binary value of this type, into CurrentMemoryContext. ERROR if it does not fit. */
-Datum rp_value_decode(const P2pValue *value, Oid type, int32 typmod);
+Datum rp_value_decode(const P2pValue *value, Oid type);
 /*
  * Return a palloc'd copy of text that is valid in the encoding of the database. If text is invalid,
  * its non-ASCII bytes are replaced by question marks. Use this for text that may contain bytes from

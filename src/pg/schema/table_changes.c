@@ -669,6 +669,8 @@ change_insert(Note *note, char change, const RpColumn *column, const char *new_n
 	if (change == RP_COLUMN_RENAMED || change == RP_COLUMN_DROPPED || change == RP_COLUMN_RETYPED)
 		rp_stored_rows_alter(column->relation, column->name,
 							 change == RP_COLUMN_RETYPED ? column->name : new_name, value);
+	else if (change == RP_COLUMN_ADDED && known)
+		rp_stored_rows_alter(column->relation, NULL, column->name, value);
 	/* apply reads the table again (translate.c) */
 	CacheInvalidateRelcacheByRelid(rp_catalog_table("table_changes"));
 }

@@ -167,6 +167,7 @@ input_compress(PG_FUNCTION_ARGS)
 
 	row_size_report(input->state);
 	fcinfo->flinfo = &input->function;
+	fcinfo->args[2].value = Int32GetDatum(-1); /* no type modifier: see rows/datum_parse.c */
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
 	/* the indexes do not exist yet, and shorter values of all columns would cost too much */
@@ -212,7 +213,7 @@ inputs_wrap(CopyFromState state)
 			TupleDescAttr(RelationGetDescr(state->rel), lfirst_int(cell) - 1);
 		Input *input;
 
-		if (column->attlen != -1)
+		if (column->attlen != -1 && column->atttypmod < 0)
 			continue;
 		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
 		*input = (Input) {*function, column, state};
