@@ -39,4 +39,12 @@ SQL
 $g->add_cluster('c');
 $g->join('c', 'a');
 $g->same($_, "apply and a join keep values that exceed their type modifier in $_") foreach qw(odd nested);
+$g->ddl_at_once(b => q{UPDATE odd SET at = NULL}, a => 'ALTER TABLE odd ALTER id TYPE numeric(12, 2), ALTER s TYPE text');
+$g->same('odd', 'so does the conversion of a late row');
+
+my $alter = 'ALTER TABLE odd ALTER s TYPE varchar';
+$g->ddl("TRUNCATE odd; $alter(4)");
+$g->ddl_alone('b', "$alter(8)");
+$g->sql('b', q{INSERT INTO odd VALUES (1, 'too long')});
+ok($g->eventually('a', q{SELECT error_message ~ 'too long' FROM replp2p.failed_changes}), 'a modifier that the origin lacks is applied');
 done_testing();

@@ -10,7 +10,7 @@ $g->ddl_at_once(a => 'INSERT INTO t VALUES (1, 1)',
 	a => q{INSERT INTO t SELECT 2, 2, string_agg(md5(i::text), '') FROM generate_series(1, 200) i},
 	b => 'INSERT INTO t VALUES (11, 1), (12, 2)');
 $g->ddl(<<'SQL');
-ALTER TABLE t ADD paid bool, ADD k text NOT NULL DEFAULT 'old';
+SET client_encoding = LATIN1; ALTER TABLE t ADD paid bool, ADD k text NOT NULL DEFAULT chr(233);
 ALTER TABLE t ALTER paid SET DEFAULT true, ALTER k SET DEFAULT 'new';
 VACUUM FULL t; CREATE INDEX ON t (v)
 SQL
@@ -18,7 +18,7 @@ $g->sql('a', 'DELETE FROM t');
 foreach my $name (qw(a b))
 {
 	ok($g->eventually($name, 'SELECT id FROM t', 1), "$name goes on after a row that fits into no index");
-	is($g->sql($name, 'SELECT paid, k FROM t'), '|old', 'new columns have the values of old rows');
+	is($g->sql($name, 'SELECT paid, ascii(k) FROM t'), '|233', 'new columns have the values of old rows');
 	is($g->sql($name, 'SELECT key FROM replp2p.displaced'), '{"id": 2}', 'the other row is kept');
 }
 done_testing();

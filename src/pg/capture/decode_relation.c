@@ -360,7 +360,7 @@ columns_build(RpDecodeRelation *entry, Relation relation, Bitmapset *key)
 		if (att->attisdropped || att->attgenerated != '\0')
 			continue;
 		strlcpy(column->name, NameStr(att->attname), P2P_NAME_SIZE);
-		rp_sent_type_set(column, att->atttypid);
+		rp_sent_type_set(column, att->atttypid, att->atttypmod);
 		entry->columns[n].attno = i;
 		entry->columns[n].key = bms_is_member(i + 1, key);
 		entry->columns[n].counter = entry->full && rule_holds(entry->relid, i + 1);

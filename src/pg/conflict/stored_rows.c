@@ -13,6 +13,7 @@
 
 #include "access/table.h"
 #include "catalog/pg_type.h"
+#include "mb/pg_wchar.h"
 #include "storage/itemptr.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -22,6 +23,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/pinned_settings.h"
 
 /* The catalog columns that contain stored rows. */
 static const struct
@@ -71,6 +73,7 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 			RpOwner before;
 
 			rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+			rp_setting_lend("client_encoding", GetDatabaseEncodingName()); /* for send functions */
 			args[1].value =
 				PointerGetDatum(column == NULL ? rp_rowbody_add(DatumGetByteaPP(image), att, change)
 											   : rp_rowbody_alter(DatumGetByteaPP(image), column,

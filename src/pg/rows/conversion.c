@@ -125,6 +125,7 @@ typedef struct Target
 	Oid table;
 	const char *column;
 	Type type;
+	const char *sent_as; /* the name of the type in which values were sent, or NULL */
 } Target;
 
 static void type_change_read(const char *description, Oid table, TypeChange *change);
@@ -178,29 +179,42 @@ making_try(Making *making)
 	return making->made;
 }
 
+static bool
+is_sent_as(const Target *target, const Type *type)
+{
+	P2pColumn own;
+
+	rp_sent_type_set(&own, type->id, type->typmod);
+	return target->sent_as != NULL && strcmp(own.type, target->sent_as) == 0;
+}
+
 RpConversion *
 rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att)
 {
-	Target target = {att->attrelid, NameStr(att->attname), {att->atttypid, att->atttypmod}};
-	P2pColumn own;
+	Target target = {att->attrelid,
+					 NameStr(att->attname),
+					 {att->atttypid, att->atttypmod},
+					 sent->type};
+	int32 typmod = att->atttypmod;
 	RpConversion *conversion;
 	Oid from;
 
 	if (sent->type[0] == '\0') /* this node has described its own table (conflict/displaced.c) */
 		return NULL;
-	rp_sent_type_set(&own, att->atttypid);
-	if (changes == NIL && strcmp(own.type, sent->type) == 0)
+	if (changes == NIL && is_sent_as(&target, &target.type))
 		return NULL;
 	from = rp_sent_base_type(sent->type, att->attrelid);
-	if (changes == NIL && (!OidIsValid(from) || from == getBaseType(att->atttypid)))
+	if (changes == NIL &&
+		(!OidIsValid(from) || (from == getBaseTypeAndTypmod(att->atttypid, &typmod) && typmod < 0)))
 		return NULL;
 	conversion = making_try(&(Making) {changes, &target, .from = from});
 	if (changes == NIL)
 		conversion->hint =
 			psprintf("Column \"%s\" has type %s on the node that wrote the row, and type %s here. "
 					 "Give it the same type on all nodes.",
-					 conversion->column, format_type_be(conversion->from),
-					 format_type_be(att->atttypid));
+					 conversion->column,
+					 from == getBaseType(att->atttypid) ? sent->type : format_type_be(from),
+					 format_type_with_typemod(att->atttypid, att->atttypmod));
 	return conversion;
 }
 
@@ -237,6 +251,10 @@ conversion_make(Oid from, const List *changes, const Target *target)
 		TypeChange change;
 
 		type_change_read(lfirst(cell), target->table, &change);
+		/* ALTER TABLE does not apply the old modifier either, and a value can exceed it */
+		if (conversion->steps == NIL && change.types != NIL &&
+			is_sent_as(target, linitial(change.types)))
+			type.typmod = ((Type *) linitial(change.types))->typmod;
 		if (change.shape != NULL && conversion->computes)
 			conversion->reshaped_later = true;
 		else if (change.shape != NULL)

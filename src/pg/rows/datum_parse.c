@@ -7,7 +7,7 @@
  * record leaves the others NULL. Besides, a key may be read in the session of an administrator.
  *
  * Nor does any reader of sent values apply a type modifier. A writer can store a value that exceeds
- * it, and a rounded key would be that of another row.
+ * it, and a rounded key would be that of another row. If modifiers differ, conversion.c casts.
  *
  * So this file is the reverse of datum_text.c. It lets the server split a container into texts, and
  * calls the input functions of base types only. Only a superuser can define those.

@@ -112,7 +112,7 @@ rp_rowbody_add(bytea *bytes, Form_pg_attribute att, const char *array)
 		memcpy(palloc0_array(P2pColumn, n + 1), image.relation.columns, n * sizeof(P2pColumn));
 	image.values = memcpy(palloc0_array(P2pValue, n + 1), image.values, n * sizeof(P2pValue));
 	strlcpy(image.relation.columns[n].name, NameStr(att->attname), P2P_NAME_SIZE);
-	rp_sent_type_set(&image.relation.columns[n], att->atttypid);
+	rp_sent_type_set(&image.relation.columns[n], att->atttypid, att->atttypmod);
 	if (array != NULL)
 	{
 		ArrayType *one = DatumGetArrayTypeP(rp_fill_check(att, array));
@@ -143,7 +143,7 @@ value_convert(P2pColumn *column, P2pValue *value, const char *change, Form_pg_at
 		value_encode(att, converted, value);
 	else if (value->kind != P2P_VALUE_ABSENT)
 		value->kind = P2P_VALUE_NULL;
-	rp_sent_type_set(column, att->atttypid);
+	rp_sent_type_set(column, att->atttypid, att->atttypmod);
 }
 
 static bytea *
@@ -185,7 +185,7 @@ rp_rowbody_describe(Relation rel, const Bitmapset *key, P2pRelation *relation)
 		if (att->attisdropped || att->attgenerated)
 			continue;
 		strlcpy(column->name, NameStr(att->attname), P2P_NAME_SIZE);
-		rp_sent_type_set(column, att->atttypid);
+		rp_sent_type_set(column, att->atttypid, att->atttypmod);
 		column->flags = bms_is_member(a + 1, key) ? P2P_COLUMN_KEY : 0;
 		relation->ncolumns++;
 	}

@@ -90,9 +90,12 @@ rp_sent_base_type(const char *name, Oid table)
 }
 
 void
-rp_sent_type_set(P2pColumn *column, Oid type)
+rp_sent_type_set(P2pColumn *column, Oid type, int32 typmod)
 {
-	const char *name = format_type_be_qualified(getBaseType(type));
+	Oid base = getBaseTypeAndTypmod(type, &typmod);
+	const char *name = format_type_extended(base, typmod,
+											FORMAT_TYPE_FORCE_QUALIFY |
+												(typmod >= 0 ? FORMAT_TYPE_TYPEMOD_GIVEN : 0));
 
 	memset(column->type, 0, sizeof(column->type));
 	memcpy(column->type, name, pg_mbcliplen(name, strlen(name), P2P_TYPE_NAME_SIZE - 1));

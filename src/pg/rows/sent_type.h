@@ -21,7 +21,7 @@ Oid rp_sent_type(const char *name, Oid table);
 /* Return its base type, or InvalidOid. */
 Oid rp_sent_base_type(const char *name, Oid table);
 
-/* Store the name that other nodes are told for a type in column->type. */
-void rp_sent_type_set(P2pColumn *column, Oid type);
+/* Store the name that other nodes are told for a type and its modifier in column->type. */
+void rp_sent_type_set(P2pColumn *column, Oid type, int32 typmod);
 
 #endif /* RP_ROWS_SENT_TYPE_H */

@@ -39,6 +39,7 @@ text_settings_pin(void)
 		{"DateStyle", "ISO"},    {"IntervalStyle", "postgres"},
 		{"TimeZone", "UTC"},     {"extra_float_digits", "3"},
 		{"bytea_output", "hex"}, {"quote_all_identifiers", "off"},
+		{"lc_monetary", "C"},
 	};
 
 	for (size_t i = 0; i < lengthof(pinned); i++)

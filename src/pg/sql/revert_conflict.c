@@ -363,7 +363,8 @@ target_add(Write *write, const char *name, const char *value, bool is_key)
 	write->targets[write->n] = (Target) {att, is_key, pstrdup(quote_identifier(name))};
 	write->types[write->n] = att->atttypid;
 	write->nulls[write->n] = value == NULL ? 'n' : ' ';
-	write->values[write->n] = OidInputFunctionCall(input, unconstify(char *, value), param, -1);
+	write->values[write->n] =
+		OidInputFunctionCall(input, unconstify(char *, value), param, att->atttypmod);
 	write->n++;
 	return true;
 }
