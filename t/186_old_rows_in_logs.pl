@@ -58,7 +58,9 @@ $g->ddl('DROP TABLE gone');
 apply_starts('a key has become invalid');
 
 $g->ddl(q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
-$g->sql('a', 'INSERT INTO counted VALUES (1, 9e131071); UPDATE counted SET n = -n');
+$g->ddl('INSERT INTO counted VALUES (1, 9e131071)');
+$g->change_alone($_, 'counted', 'UPDATE counted SET n = 0') foreach 'b', 'c';    # with the writer's old value, they would compute no delta
+$g->sql('a', 'UPDATE counted SET n = -n');
 foreach my $name ('b', 'c')
 {
 	ok($g->eventually($name, q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'overflows'}), "a delta overflows on $name");
