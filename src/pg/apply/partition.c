@@ -97,15 +97,21 @@ rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool h
 					 bool has_new, RpPartitions *found)
 {
 	Oid here = open->map->relid;
+	bool old_moves;
+	bool new_moves;
 
-	if (!open->rel->rd_rel->relispartition ||
+	if (!open->rel->rd_rel->relispartition)
+		return false;
+	old_moves = has_old && is_outside(open, open->old, open->old->tts_isnull);
+	new_moves = has_new && is_outside(open, open->incoming, open->unavailable);
+	if ((!old_moves && !new_moves) ||
 		rp_translate_was_attached(here, &txn->slot_version, txn->deps))
 		return false;
 	found->old = has_old ? here : InvalidOid;
 	found->new = has_new ? here : InvalidOid;
-	if (has_old && is_outside(open, open->old, open->old->tts_isnull))
+	if (old_moves)
 		found->old = partition_find(open, open->old);
-	if (has_new && is_outside(open, open->incoming, open->unavailable))
+	if (new_moves)
 		found->new = partition_find(open, open->incoming);
 	return (has_old && found->old != here) || (has_new && found->new != here);
 }

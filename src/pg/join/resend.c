@@ -201,11 +201,8 @@ static void
 row_decode(void *arg)
 {
 	const Saved *saved = arg;
-	RpOwner before;
 
-	rp_owner_begin(saved->open->map->role, &before);
 	rp_rowbody_decode(saved->open, saved->body, saved->open->store);
-	rp_owner_end(&before);
 }
 
 /* Write the row in open->store, or delete its key. */

@@ -234,8 +234,7 @@ void
 rp_row_prepare(RpOpenRelation *open)
 {
 	nulls_check(open);
-	/* queries would not find such a row; apply/partition.c has routed only the row as it was sent
-	 */
+	/* queries would not find such a row; apply/partition.c has routed only the sent row */
 	if (open->rel->rd_rel->relispartition &&
 		!ExecPartitionCheck(open->result, open->store, open->estate, false))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),

@@ -48,8 +48,7 @@ rp_bound_has_column(Oid table, AttrNumber column)
 	return has;
 }
 
-/* The server invalidates a default partition whose bound has changed, but not the tables below it.
- */
+/* The server invalidates a default partition whose bound has changed, but not its partitions. */
 static void
 default_invalidate(Oid parent)
 {

@@ -25,7 +25,7 @@
  *				 VALUE: RpToastId and the value
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
- * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot write such records.
+ * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot forge such records.
  *
  * Written by apply, joins and clients, read by capture and gossip.
  */
