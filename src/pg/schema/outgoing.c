@@ -13,7 +13,6 @@
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/fmgrprotos.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 
 #include "rows/value_sender.h"
@@ -26,26 +25,8 @@
 #include "schema/schema_renames.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
+#include "support/pinned_settings.h"
 #include "support/texts.h"
-
-/*
- * Until the catalog is closed, write values and definitions as text that does not depend on the
- * user's settings. The apply worker has the same ones (support/owner.c).
- */
-static void
-text_settings_pin(void)
-{
-	static const char *const pinned[][2] = {
-		{"DateStyle", "ISO"},    {"IntervalStyle", "postgres"},
-		{"TimeZone", "UTC"},     {"extra_float_digits", "3"},
-		{"bytea_output", "hex"}, {"quote_all_identifiers", "off"},
-		{"lc_monetary", "C"},
-	};
-
-	for (size_t i = 0; i < lengthof(pinned); i++)
-		(void) set_config_option(pinned[i][0], pinned[i][1], PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
-}
 
 /* ERROR if other nodes would reject a text. The server does not check the options of a client. */
 static void
@@ -65,8 +46,23 @@ encoding_check(const RpArg *arg)
 					"Check the command, and the settings with which the client has connected."));
 }
 
-void
-rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_request)
+/* Return the definitions by which another node can tell that it has the result already. */
+static Datum
+definitions_of(const RpOutgoing *command)
+{
+	Node *statement = command->statement;
+	bool repeats = command->touched.repeats || IsA(statement, RenameStmt) ||
+				   IsA(statement, AlterObjectSchemaStmt) || IsA(statement, AlterEnumStmt);
+
+	if (command->definitions != NULL)
+		return DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions));
+	return rp_definitions(rp_texts_array(
+		repeats && !rp_command_has_hidden_result(statement) ? command->touched.keys : NIL));
+}
+
+/* Insert the row of a command. Returns false if this database is no node. */
+static bool
+row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 {
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
@@ -81,19 +77,52 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 					 "  WHERE $15 ? rolname AND rolname <> $3)"
 					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
 		SPI_OK_INSERT_RETURNING, .sees_latest = true};
-	RpTouched *touched = &command->touched;
-	char *role = GetUserNameFromId(command->role, false);
-	TimestampTz began_at = GetCurrentTransactionStartTimestamp();
-	Datum subjects = rp_texts_array(touched->subjects);
-	bool repeats = touched->repeats || IsA(command->statement, RenameStmt) ||
-				   IsA(command->statement, AlterObjectSchemaStmt) ||
-				   IsA(command->statement, AlterEnumStmt);
-	Datum keys = rp_texts_array(
-		repeats && !rp_command_has_hidden_result(command->statement) ? touched->keys : NIL);
-	const char *owner = OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : "";
+	const RpTouched *touched = &command->touched;
+	RpArg args[] = {
+		rp_arg_int4(line->number),
+		rp_arg_text(line->command),
+		rp_arg_name(line->circumstances.role),
+		{TEXTARRAYOID, command->settings, false},
+		rp_arg_time(GetCurrentTransactionStartTimestamp()),
+		{TEXTARRAYOID, rp_texts_array(touched->subjects), false},
+		{JSONBOID, definitions_of(command), false},
+		{TEXTARRAYOID, line->added_values, false},
+		rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
+		rp_arg_bool(line->on_request),
+		rp_arg_int4(command->power),
+		rp_arg_name(OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : ""),
+		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
+		rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
+					!touched->reaches_table),
+		{JSONBOID, line->generations, false},
+		{TEXTARRAYOID, command->stored_values, false},
+		rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
+		rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
+	};
+
+	for (size_t i = 0; i < lengthof(args); i++)
+		encoding_check(&args[i]);
+	return rp_statement_run(&insert, args, lengthof(args)) > 0;
+}
+
+void
+rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_request)
+{
+	const RpTouched *touched = &command->touched;
 	RawStmt raw = {T_RawStmt, command->statement};
-	RpSchemaLine line = {.raw = &raw, .generations = command->generations};
-	List *narrowed = rp_narrowed_partitions(command->statement, touched->created);
+	RpSchemaLine line = {.raw = &raw,
+						 .command = unconstify(char *, text),
+						 .number = number,
+						 .on_request = on_request,
+						 .generations = command->generations};
+	RpTableCommand done = {command->statement,
+						   command->role,
+						   command->settings,
+						   command->before,
+						   touched->relations,
+						   touched->schemas,
+						   GetCurrentTransactionStartTimestamp(),
+						   rp_narrowed_partitions(command->statement, touched->created)};
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;
@@ -101,53 +130,21 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	/* DROP ... IF EXISTS may name what does not exist */
 	if (!IsA(command->statement, DropStmt))
 		rp_refuse_temporary_names(text);
+	strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
 	if (line.generations == (Datum) 0)
-		line.generations = rp_generations_of(command->statement, role);
+		line.generations = rp_generations_of(command->statement, line.circumstances.role);
 	if (command->stored_values == (Datum) 0)
 		command->stored_values = rp_texts_array(NIL);
 	rp_catalog_open(&catalog);
-	text_settings_pin();
+	/* values and definitions must have the same text as in the apply worker */
+	rp_pinned_settings_lend();
+	rp_setting_lend("quote_all_identifiers", "off");
+	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
+	if (row_insert(command, &line))
 	{
-		RpTableCommand done = {command->statement, command->role,
-							   command->settings,  command->before,
-							   touched->relations, touched->schemas,
-							   began_at,           narrowed};
-		Datum added = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
-		RpArg args[] = {
-			rp_arg_int4(number),
-			rp_arg_text(text),
-			rp_arg_name(role),
-			{TEXTARRAYOID, command->settings, false},
-			rp_arg_time(began_at),
-			{TEXTARRAYOID, subjects, false},
-			{JSONBOID,
-			 command->definitions
-				 ? DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions))
-				 : rp_definitions(keys),
-			 false},
-			{TEXTARRAYOID, added, false},
-			rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
-			rp_arg_bool(on_request),
-			rp_arg_int4(command->power),
-			rp_arg_name(owner),
-			rp_arg_text(command->verifier != NULL ? command->verifier : ""),
-			rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
-						!touched->reaches_table),
-			{JSONBOID, line.generations, false},
-			{TEXTARRAYOID, command->stored_values, false},
-			rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
-			rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
-		};
-
-		for (size_t i = 0; i < lengthof(args); i++)
-			encoding_check(&args[i]);
-		if (rp_statement_run(&insert, args, lengthof(args)) > 0)
-		{
-			rp_schema_line_identify(&line, 0);
-			strlcpy(line.circumstances.role, role, NAMEDATALEN);
-			rp_generations_end(&line);
-			rp_generation_mark(&line);
-		}
+		rp_schema_line_identify(&line, 0);
+		rp_generations_end(&line);
+		rp_generation_mark(&line);
 	}
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
