@@ -48,6 +48,9 @@ stays_small('deferred conflicts', sub {
 		b => q{INSERT INTO d SELECT -i, i, repeat('x', 100000) FROM generate_series(1, 200) i});
 });
 stays_small('counters with many digits', sub { $g->sql('a', 'INSERT INTO c SELECT i, 1e131071 FROM generate_series(1, 1200) i') });
+stays_small('many truncates of many keys', sub {
+	$g->sql('a', 'BEGIN;' . ('TRUNCATE c;' x 200 . 'INSERT INTO c SELECT generate_series(1, 5000), 1;') x 2 . 'COMMIT');
+});
 stays_small('a long array', sub {
 	$g->ddl_at_once(map { $_ => q{INSERT INTO odd VALUES (1, NULL, array_fill(1, '{500000}'))} } $g->names);
 });

@@ -85,6 +85,7 @@ p2p_keyset_add(P2pKeySet *set, const P2pKeyVersion *version)
 	set->versions[place] = *version;
 	set->versions[place].covered = covered;
 	set->count++;
+	set->added++;
 	set->uncovered += !covered;
 	set->restarts += is_restart(version);
 	return true;

@@ -54,6 +54,7 @@ typedef struct P2pKeySet
 	uint32_t capacity;
 	uint32_t uncovered; /* number of versions that no other version has seen */
 	uint32_t restarts;  /* number of deletes and absolute values, where counters restart */
+	uint32_t added;     /* number of versions that were ever added; it may wrap around */
 } P2pKeySet;
 
 /* Empty the set, but keep its memory. */

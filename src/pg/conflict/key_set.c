@@ -26,7 +26,8 @@
  * bytes each), not with the number of writes.
  *
  * A truncate is a version of every key of its table. The table keeps its truncates in a set of
- * their own, and each new key set begins with them.
+ * their own, and each new key set begins with them. A truncate replaces the earlier deletes of its
+ * origin, since only the greatest delete counts. So memory does not grow with keys times truncates.
  *
  * The handler epochs of versions follow the handlers of the table: when these change, all epochs
  * are computed again. When the column merges change, the sets are built again from the logs. A new
@@ -222,6 +223,7 @@ truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVector *deps, boo
 	if (pending)
 		pending_note(&table->truncates, &version->version.dot);
 	set_put(&table->truncates, version, shared, rp_payload_plain(slot));
+	rp_version_set_drop_deletes(&table->truncates, version);
 	dlist_foreach(iter, &table->sets)
 	{
 		KeyEntry *entry = dlist_container(KeyEntry, in_table, iter.cur);
@@ -230,6 +232,7 @@ truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVector *deps, boo
 		if (pending)
 			pending_note(&entry->versions, &version->version.dot);
 		set_put(&entry->versions, version, shared, rp_payload_plain(slot));
+		rp_version_set_drop_deletes(&entry->versions, version);
 		set_prune(&entry->versions);
 		if (was_contested || (slot == RP_SELF && rp_version_set_is_contested(&entry->versions)))
 			entry_touch(entry);

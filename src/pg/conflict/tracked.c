@@ -75,7 +75,7 @@ static bool absence_matters(RpTrackedKey *t);
 static bool absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted);
 static bool obeys_counter(RpTrackedKey *t, const P2pKeyVersion *version);
 static bool image_is_here(RpTrackedKey *t);
-static bool set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count,
+static bool set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added,
 						  const P2pKeyVersion *newcomer);
 static void conflict_note(RpApplyTransaction *txn, RpTrackedKey *t, const RpImage *before,
 						  P2pOp op);
@@ -201,9 +201,8 @@ newcomer_find(RpTrackedKey *t, const P2pKeyVersion *version)
 bool
 rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t)
 {
-	const P2pKeyVersion *versions;
 	P2pKeyVersion newcomer = {0};
-	uint32 count;
+	P2pKeySet judged;
 	bool inserted;
 	bool stored;
 
@@ -212,11 +211,10 @@ rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t)
 	do
 	{
 		key_judge_versions(t);
-		versions = t->set->versions;
-		count = t->set->count;
+		judged = *t->set;
 		stored = key_store_row(txn, t, &inserted);
-	} while (stored && inserted && set_has_grown(txn, t, count, &newcomer));
-	t->moved = t->set->versions != versions || t->set->count != count;
+	} while (stored && inserted && set_has_grown(txn, t, judged.added, &newcomer));
+	t->moved = t->set->added != judged.added || t->set->count != judged.count;
 	if (t->moved && t->newcomer >= 0)
 		newcomer_find(t, &newcomer);
 	return stored;
@@ -397,11 +395,11 @@ key_store_row(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 /*
  * We have stored a row where there was none, or hold the key, so no client can have a live row with
  * this key now. But a client may have inserted and deleted one before, unseen. Wait until the set
- * has all such deletes. Returns whether the set has changed since it had count versions: then judge
- * the key again.
+ * has all such deletes. Returns whether the set has got more than `added` versions: then judge the
+ * key again. Its size does not show that, because a new version can replace others.
  */
 static bool
-set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count, const P2pKeyVersion *newcomer)
+set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added, const P2pKeyVersion *newcomer)
 {
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
@@ -411,7 +409,7 @@ set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 count, const P2pK
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (t->newcomer >= 0)
 		newcomer_find(t, newcomer); /* its place may have changed */
-	if (t->set->count == count)
+	if (t->set->added == added)
 		return false;
 	CommandCounterIncrement();
 

@@ -152,6 +152,38 @@ rp_version_set_prune(RpVersionSet *in)
 	p2p_keyset_recount(set);
 }
 
+static bool
+is_earlier_delete(const P2pKeyVersion *version, const P2pKeyVersion *last)
+{
+	return version->op == P2P_OP_DELETE &&
+		   p2p_origin_equal(&version->version.dot.origin, &last->version.dot.origin) &&
+		   !p2p_keyversion_in_past(last, version);
+}
+
+void
+rp_version_set_drop_deletes(RpVersionSet *in, const P2pKeyVersion *last)
+{
+	P2pKeySet *set = &in->set;
+	int64 keep = -1;
+	uint32 kept = 0;
+
+	for (uint32 i = 0; i < set->count; i++)
+	{
+		if (is_earlier_delete(&set->versions[i], last) &&
+			set->versions[i].version.dot.seq != last->version.dot.seq)
+			keep = i;
+	}
+	for (uint32 i = 0; i < set->count; i++)
+	{
+		if (is_earlier_delete(&set->versions[i], last) && i != keep)
+			version_release(&set->versions[i]);
+		else
+			set->versions[kept++] = set->versions[i];
+	}
+	set->count = kept;
+	p2p_keyset_recount(set);
+}
+
 /*
  * Remove the versions of one transaction. Then add the others again, which determines again which
  * of them are covered. This needs no memory, so it cannot fail.

@@ -62,6 +62,11 @@ bool rp_version_set_is_contested(const RpVersionSet *in);
  */
 void rp_version_set_prune(RpVersionSet *in);
 /*
+ * Remove the deletes of an origin that precede its delete `last`. The last one of an earlier
+ * transaction stays, because the transaction of `last` may be undone.
+ */
+void rp_version_set_drop_deletes(RpVersionSet *in, const P2pKeyVersion *last);
+/*
  * Remove the versions of the transaction dot from the set. Then compute again which of the
  * remaining versions are covered (p2p_keyset.h). Raises no error.
  */
