@@ -162,16 +162,6 @@ $g->sql('a', "INSERT INTO many1 VALUES (3)");
 all_same('the server has ended');
 is($g->sql('b', 'SELECT count(*) FROM t WHERE id >= 5000000'), 0, 'what had not committed is not there');
 
-# a client writes a row that fits into no batch, although it is small on the disk
-$g->sql('a', q{SELECT set_config(name, 'lz4', false) FROM pg_settings WHERE name = 'default_toast_compression' AND 'lz4' = ANY (enumvals);
-	INSERT INTO other VALUES (-1, repeat(repeat('x', 10000), 55000))});
-$g->sql('a', q{INSERT INTO other VALUES (-2, 'after it')});
-$g->sync;
-is($g->sql('b', 'SELECT string_agg(id::text, $$ $$) FROM other WHERE id < 0'), '-2', 'replication goes on after a row that is too large');
-like($g->findings('a', 'tables'), qr/too large: 1/, 'and health() says that it is missing');
-$g->sql('a', 'DELETE FROM other WHERE id < 0');
-all_same('without this row');
-
 eval { $_->quit } foreach ($s, $s2);
 $g->stop;
 done_testing();

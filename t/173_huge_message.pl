@@ -25,9 +25,9 @@ SQL
 	ok($g->eventually('b', 'SELECT count(*) = 5001 FROM t'), 'the rows before and after a message of 1 GB arrive');
 
 	# The update has stored a new TOAST value before it writes its huge record.
-	$g->ddl('CREATE TABLE big (id int PRIMARY KEY, v text); ALTER TABLE big ALTER v SET STORAGE EXTERNAL, REPLICA IDENTITY FULL');
+	$g->ddl('CREATE TABLE big (id int PRIMARY KEY DEFAULT 1, v text); ALTER TABLE big ALTER v SET STORAGE EXTERNAL, REPLICA IDENTITY FULL');
+	$g->sql('a', $g->copy_of('big', q{repeat(repeat('x', 1024), 1048574 + NEW.id) || repeat('x', 800)}));
 	$g->sql('a', <<'SQL');
-INSERT INTO big SELECT 1, repeat(repeat('x', 1024), n) || repeat('x', 800) FROM generate_series(1048575, 1048575) n;
 CHECKPOINT;
 BEGIN; SAVEPOINT s; UPDATE big SET id = 2, v = repeat('y', 10000); INSERT INTO t VALUES (-1); COMMIT;
 SQL

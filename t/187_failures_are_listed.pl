@@ -63,14 +63,17 @@ is($g->sql('b', q{SET ROLE pg_read_all_data; SELECT * FROM replp2p.conflicts WHE
 # The description and the item take 42 bytes, and 16 more are reserved. The other row causes a spool.
 $g->ddl('CREATE TABLE filler (v text); ALTER TABLE filler ALTER v SET STORAGE EXTERNAL');
 $g->sql_all(q{SELECT replp2p.exclude_table('filler')});
-$g->sql('a', q{BEGIN; INSERT INTO w VALUES (repeat('x', 512 * 1024 * 1024 - 59));
+my $copy = $g->copy_of('w', q{repeat('x', 512 * 1024 * 1024 - 59)});
+$g->sql('a', qq{BEGIN; $copy;
 	INSERT INTO filler VALUES (repeat('x', 70000000)); COMMIT; INSERT INTO w VALUES ('next')});
 ok($g->eventually('b', 'TABLE w', 'next'), 'a row that leaves no room for its BEGIN does not stop capture');
+like($g->findings('a', 'tables'), qr/too large: 1/, 'and health() says that it is missing');
 
 # prlimit stands for the memory of the machine.
 system_or_bail('prlimit', '--as=4000000000', "--pid=$_") foreach $g->node('a')->{_pid}, $g->pid('a', 'capture');
-$g->sql('a', q{CREATE DOMAIN price AS numeric; CREATE TABLE prices (p price[]);
-	INSERT INTO prices VALUES (array_fill(1e131071::price, ARRAY[1000000])), ('{1,NULL}')});
+$g->ddl('CREATE DOMAIN price AS numeric; CREATE TABLE prices (v price[])');
+$copy = $g->copy_of('prices', 'array_fill(1e131071::price, ARRAY[1000000])');
+$g->sql('a', "$copy; INSERT INTO prices VALUES ('{1,NULL}')");
 ok($g->eventually('b', 'TABLE prices', '{1,NULL}'), 'nor does an array whose text has 131 GB');
 
 $g->sql('b', 'SELECT replp2p.pause_apply()');

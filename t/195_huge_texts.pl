@@ -23,7 +23,8 @@ foreach my $i (1 .. 30)
 	$types .= "CREATE TYPE d$i AS (a numeric[], b d" . ($i - 1) . ');';
 	$value = "ROW(array_fill(1e131071, ARRAY[1000]), $value)::d$i";
 }
-$g->sql('a', "$types CREATE TABLE t (v d30); INSERT INTO t VALUES ($value); UPDATE w SET i = 2");
+$g->ddl("$types CREATE TABLE t (v d30)");
+$g->sql('a', $g->copy_of('t', $value) . '; UPDATE w SET i = 2');
 ok($g->eventually('b', 'TABLE w', '2'), 'nested arrays do not stop capture');
 ok(slurp_file($g->node($_)->logfile) !~ /Grand total/, "$_ has not run out of memory") foreach 'a', 'b';
 done_testing();

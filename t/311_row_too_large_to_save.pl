@@ -5,11 +5,12 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\nreplp2p.change_timeout = 0\n",
-	schema => 'CREATE TABLE other (id int PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY, v jsonb)');
+	schema => 'CREATE TABLE other (id int PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY DEFAULT 1, v jsonb)');
+my $copy = $g->copy_of('t', q{('[' || repeat('1e131000,', 8300) || '1]')::jsonb});
 
 $g->set('a', 'replp2p.allow_lost_writes', 'on');
 $g->lose_slot('a');
-$g->sql('a', q{INSERT INTO other VALUES (1); INSERT INTO t SELECT 1, ('[' || repeat('1e131000,', 8300) || '1]')::jsonb});
+$g->sql('a', "INSERT INTO other VALUES (1); $copy");
 $g->sql('a', 'SELECT replp2p.rejoin()');
 $g->eventually('a', 'SELECT last_error IS NOT NULL FROM replp2p.stat_join') or die 'the join does not fail';
 like($g->sql('a', 'SELECT last_error FROM replp2p.stat_join'), qr/save the local rows of table "public.t"/, 'the error names the table');

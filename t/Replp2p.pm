@@ -276,6 +276,17 @@ sub sql_as
 	return "$out\n$err";
 }
 
+# Return a COPY command that inserts one row, with the result of an expression in column v. Unlike INSERT, it does
+# not refuse a row that is too large.
+sub copy_of
+{
+	my ($self, $table, $value) = @_;
+	$self->ddl(qq{
+		CREATE FUNCTION ${table}_fill() RETURNS trigger LANGUAGE plpgsql AS \$\$BEGIN NEW.v = $value; RETURN NEW; END\$\$;
+		CREATE TRIGGER fill BEFORE INSERT ON $table FOR EACH ROW WHEN (NEW.v IS NULL) EXECUTE FUNCTION ${table}_fill()});
+	return "COPY $table (v) FROM PROGRAM 'echo' CSV";
+}
+
 # Wait until every node has applied everything that the named nodes (default: all) have committed.
 sub sync
 {

@@ -46,6 +46,8 @@
 #define P2P_BATCH_FIXED_SIZE 144
 #define P2P_BATCH_MAX_HEADER (P2P_BATCH_FIXED_SIZE + P2P_VECTOR_MAX_SIZE + 8 + P2P_SIGNATURE_SIZE)
 #define P2P_BATCH_MAX_BODY ((uint32_t) 512 * 1024 * 1024)
+/* A body always has room for a row of this size, after its earlier changes. */
+#define P2P_BATCH_MAX_ROW ((uint32_t) 475 * 1024 * 1024)
 
 /* The header of a batch in decoded form, with a pointer to the body. */
 typedef struct P2pBatch

@@ -36,9 +36,9 @@
 #include "guard/large_objects.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
+#include "guard/row_hook.h"
 #include "guard/sequences.h"
 #include "guard/temporary_casts.h"
-#include "guard/unchanged_values.h"
 #include "guard/writes.h"
 #include "hooks.h"
 #include "join/domains.h"
@@ -187,7 +187,7 @@ executor_start(QueryDesc *query, int eflags)
 	/* after the guards, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
 	rp_query_watch_started(query);
-	rp_unchanged_values_started(query, eflags);
+	rp_row_hook_started(query, eflags);
 }
 
 /* The arguments of ExecutorRun. Newer servers do not have `once`. */

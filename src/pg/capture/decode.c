@@ -42,8 +42,8 @@
  * Two kinds of changes are not replicated, but counted in RpNodeStats.skipped_changes. One is an
  * update or delete whose old row is needed, but is not in the WAL, or too large to be read there
  * (wal/wal_read.c). The other is a change whose row is too large for a batch, or has a value that
- * the output function of its type rejects. Any client can write such a row, and an ERROR would
- * recur at each restart.
+ * the output function of its type rejects. guard/row_size.c refuses most such rows, but not all,
+ * and an ERROR would recur at each restart.
  */
 #include "postgres.h"
 
@@ -76,6 +76,7 @@
 #include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 
 /* An item, and each value, need at most this many bytes besides the value itself. */
 #define ITEM_OVERHEAD 32
@@ -86,6 +87,11 @@
 #define CACHES_RESET_US INT64CONST(1000000)
 /* In large transactions, the death of the postmaster is checked after this many changes. */
 #define CHANGES_PER_CHECK 1024
+
+StaticAssertDecl(RP_MAX_BATCH_KB * 1024 * RP_PART_BATCHES + P2P_BATCH_MAX_ROW +
+						 TRANSACTION_OVERHEAD <
+					 P2P_BATCH_MAX_BODY,
+				 "a row must fit after an incomplete part");
 
 /* One row of a change, by attribute. */
 typedef struct Row

@@ -7,9 +7,10 @@
 
 #include "postgres.h"
 
-#include "executor/execdesc.h"
+#include "executor/tuptable.h"
+#include "utils/relcache.h"
 
-/* Call this after ExecutorStart(). */
-void rp_unchanged_values_started(QueryDesc *query, int eflags);
+/* Call this with the new row, just before the update. */
+void rp_unchanged_values_note(Relation rel, TupleTableSlot *row);
 
 #endif /* RP_GUARD_UNCHANGED_VALUES_H */

@@ -100,8 +100,8 @@ static const IntSetting int_settings[] = {
 	 "Maximum size of the tables that are read in one second when nodes are compared. 0 disables "
 	 "the limit.",
 	 &rp_verify_rate_mb, 0, INT_MAX, GUC_UNIT_MB},
-	{"replp2p.batch_max_size", "Size at which a batch is complete.", &rp_batch_max_kb, 1, 262144,
-	 GUC_UNIT_KB},
+	{"replp2p.batch_max_size", "Size at which a batch is complete.", &rp_batch_max_kb, 1,
+	 RP_MAX_BATCH_KB, GUC_UNIT_KB},
 	{"replp2p.batch_delay",
 	 "Maximum time to hold a batch open to collect more transactions. No effect below 500 "
 	 "transactions per second.",

@@ -23,6 +23,7 @@ extern int rp_gossip_interval_ms;
 extern int rp_poll_timeout_ms;
 /* Size at which a batch is complete. A batch can be larger (sighup, default 1024). */
 extern int rp_batch_max_kb;
+#define RP_MAX_BATCH_KB 8192
 /* Maximum time to hold a batch open for more transactions (sighup, default 10). */
 extern int rp_batch_delay_ms;
 /* Size of a node's change logs above which health() warns (sighup, default 4096). */

@@ -1,0 +1,15 @@
+/*
+ * row_hook.h
+ *	  Lets the guards see each row before a statement stores it.
+ */
+#ifndef RP_GUARD_ROW_HOOK_H
+#define RP_GUARD_ROW_HOOK_H
+
+#include "postgres.h"
+
+#include "executor/execdesc.h"
+
+/* Call this after ExecutorStart(). */
+void rp_row_hook_started(QueryDesc *query, int eflags);
+
+#endif /* RP_GUARD_ROW_HOOK_H */
