@@ -42,6 +42,12 @@ like($g->sql_as('eve', 'b', q{INSERT INTO mine SELECT i, 'eve' FROM generate_ser
 like($g->sql_as('eve', 'b', q{INSERT INTO guesses SELECT i, 'SECRET' FROM generate_series(-30, 1) i}), qr/duplicate key/, 'nor can a check option');
 like($g->sql_as('eve', 'b', 'INSERT INTO projects SELECT CASE i WHEN 2 THEN harmless() ELSE i END FROM generate_series(-30, 2) i'),
 	qr/duplicate key(?!.*already exists)/s, 'the error shows no key by the rights of a function');
+like($g->sql_as('eve', 'b', <<'SQL'), qr/duplicate key/, 'a command that is rolled back does not switch the check off');
+CREATE FUNCTION pg_temp.peek(i int) RETURNS int LANGUAGE plpgsql AS $$BEGIN
+	BEGIN GRANT SELECT ON projects TO eve; RAISE 'undo'; EXCEPTION WHEN others THEN END;
+	IF (SELECT count(*) FROM hers) > 0 THEN RAISE 'saw it'; END IF; RETURN i; END$$;
+INSERT INTO projects SELECT pg_temp.peek(i), 'eve' FROM generate_series(0, 2) i
+SQL
 
 $eve->{stderr} = '';
 $eve->query_safe(<<'SQL');

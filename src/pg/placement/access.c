@@ -17,6 +17,7 @@
 #include "access/heaptoast.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "lib/ilist.h"
 #include "storage/lmgr.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
@@ -35,7 +36,8 @@ struct RpAccess
 	Oid relid;
 	Relation rel; /* NULL: the access has ended */
 	RpAccessKind kind;
-	uint64 lapses; /* Uses.lapses when the access began */
+	int level; /* of the subtransaction in which it began */
+	dlist_node link;
 	MemoryContextCallback freed;
 };
 
@@ -44,9 +46,10 @@ typedef struct Uses
 {
 	Oid relid;
 	int count[RP_ACCESS_FILL + 1]; /* by kind */
-	uint64 lapses;                 /* how often its relcache entry may have lost our functions */
+	bool has_lapsed;               /* its relcache entry may have lost our functions */
 } Uses;
 
+static dlist_head accesses = DLIST_STATIC_INIT(accesses);
 static HTAB *used = NULL;
 static const TableAmRoutine *heap;
 static TableAmRoutine routine;
@@ -370,7 +373,7 @@ uses_restore(Uses *uses)
 	rel = IsTransactionState() ? RelationIdGetRelation(uses->relid) : NULL;
 	if (rel == NULL)
 	{
-		uses->lapses++;
+		uses->has_lapsed = true;
 		return;
 	}
 	rel->rd_tableam = &routine;
@@ -419,8 +422,10 @@ access_freed(void *arg)
 {
 	RpAccess *access = arg;
 
-	if (access->rel != NULL)
-		((Uses *) hash_search(used, &access->relid, HASH_FIND, NULL))->count[access->kind]--;
+	if (access->rel == NULL)
+		return;
+	dlist_delete(&access->link);
+	((Uses *) hash_search(used, &access->relid, HASH_FIND, NULL))->count[access->kind]--;
 	access->rel = NULL;
 }
 
@@ -439,10 +444,12 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 	if (rel->rd_tableam != heap && rel->rd_tableam != &routine)
 		rp_shell_refuse(rp_shell(rel), "use another access method than heap for");
 	uses = hash_search(used, &relid, HASH_ENTER, &found);
-	if (!found)
+	if (!found || !is_used(uses))
 		*uses = (Uses) {relid};
-	*access = (RpAccess) {relid, rel, kind, uses->lapses, {.func = access_freed, .arg = access}};
+	*access = (RpAccess) {relid, rel, kind, GetCurrentTransactionNestLevel(),
+						  .freed = {.func = access_freed, .arg = access}};
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &access->freed);
+	dlist_push_head(&accesses, &access->link);
 	uses->count[kind]++;
 	rel->rd_tableam = &routine;
 	return access;
@@ -456,10 +463,27 @@ rp_access_end(RpAccess *access)
 
 	Assert(rel != NULL && uses->count[access->kind] > 0);
 	/* the statement may have bypassed our functions */
-	if (uses->lapses != access->lapses)
+	if (uses->has_lapsed)
 		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");
 	access_freed(access);
 	if (!is_used(uses))
 		rel->rd_tableam = heap;
 	table_close(rel, NoLock);
+}
+
+void
+rp_accesses_guard(const Node *command)
+{
+	dlist_iter iter;
+
+	if (!IsA(command, GrantStmt) && !IsA(command, DropOwnedStmt) && !IsA(command, CreateTrigStmt))
+		return;
+	dlist_foreach(iter, &accesses)
+	{
+		const RpAccess *access = dlist_container(RpAccess, link, iter.cur);
+
+		if (access->level < GetCurrentTransactionNestLevel())
+			rp_shell_refuse(rp_shell(access->rel),
+							"run this command in a subtransaction of a statement for");
+	}
 }
