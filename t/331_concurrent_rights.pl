@@ -33,6 +33,13 @@ SQL
 is($g->sql($_, 'SELECT id FROM upper'), 170, "$_ moves a row if a transaction splits its partition") foreach qw(a b);
 is($g->sql('a', 'SELECT relation FROM replp2p.doubted_tables'), 'upper', 'a delete that has moved asks for verify()');
 
+$g->ddl('CREATE TABLE inbox PARTITION OF p DEFAULT; CREATE TABLE archive (LIKE p INCLUDING ALL); INSERT INTO archive VALUES (-1)');
+$g->write_at_once(b => 'INSERT INTO inbox VALUES (-1); DELETE FROM inbox', a => 'ALTER TABLE p ATTACH PARTITION archive FOR VALUES FROM (-9) TO (0)');
+ok($g->eventually('a', "SELECT true FROM replp2p.failed_changes, replp2p.skip_failed(id) WHERE operation ~* '$_'"),
+	"no $_ moves into a table that was attached with rows") foreach qw(insert delete);
+$g->ddl('DROP TABLE inbox');
+is($g->sql($_, 'SELECT id FROM archive'), -1, "that table is unchanged on $_") foreach qw(a b);
+
 $g->ddl('CREATE UNLOGGED TABLE rest PARTITION OF p DEFAULT');
 $g->write_at_once(b => 'INSERT INTO rest VALUES (250)', a => 'CREATE TABLE high PARTITION OF p FOR VALUES FROM (200) TO (300)');
 ok(fails('b', 'on this node only'), 'a row of one node does not enter a replicated partition');

@@ -9,7 +9,8 @@
  * partition, as it does on its origin when the schema change arrives there (schema/partitions.c).
  *
  * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
- * other partitions, and its keys name other rows there. Such a row fails (rows/row.c).
+ * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same
+ * reason, no row moves into a table that was attached with rows of its own.
  *
  * Called by change.c.
  */
@@ -21,9 +22,11 @@
 #include "executor/execPartition.h"
 #include "executor/executor.h"
 #include "storage/lmgr.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "apply/partition.h"
+#include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "support/code_role.h"
 #include "support/compat.h"
@@ -92,6 +95,23 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	return found;
 }
 
+/* Return the partition to which a row moves. ERROR if it may not go there. */
+static Oid
+target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row)
+{
+	Oid target = partition_find(open, row);
+
+	if (rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
+		ereport(
+			ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+			errmsg("cannot move a row of table \"%s\" to partition \"%s\"",
+				   RelationGetRelationName(open->rel), get_rel_name(target)),
+			errdetail(
+				"That partition was attached meanwhile, and the change could replace its rows."),
+			errhint("Call replp2p.skip_failed(). Then compare the partition by replp2p.verify()."));
+	return target;
+}
+
 bool
 rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool has_old,
 					 bool has_new, RpPartitions *found)
@@ -105,13 +125,13 @@ rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool h
 	old_moves = has_old && is_outside(open, open->old, open->old->tts_isnull);
 	new_moves = has_new && is_outside(open, open->incoming, open->unavailable);
 	if ((!old_moves && !new_moves) ||
-		rp_translate_was_attached(here, &txn->slot_version, txn->deps))
+		rp_translate_has_missed(here, RP_TABLE_ATTACHED, &txn->slot_version, txn->deps))
 		return false;
 	found->old = has_old ? here : InvalidOid;
 	found->new = has_new ? here : InvalidOid;
 	if (old_moves)
-		found->old = partition_find(open, open->old);
+		found->old = target_find(txn, open, open->old);
 	if (new_moves)
-		found->new = partition_find(open, open->incoming);
+		found->new = target_find(txn, open, open->incoming);
 	return (has_old && found->old != here) || (has_new && found->new != here);
 }

@@ -48,6 +48,7 @@
 #include "rows/conversion.h"
 #include "rows/datum_text.h"
 #include "rows/replicated.h"
+#include "rows/tables.h"
 #include "schema/command.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
@@ -105,10 +106,17 @@ attached_note(Note *note)
 	foreach(cell, note->command->narrowed)
 	{
 		RpColumn table = {.relation = lfirst_oid(cell)};
+		bool had_rows;
 
-		if (get_rel_relkind(table.relation) == RELKIND_RELATION &&
-			rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
-			change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
+		if (get_rel_relkind(table.relation) != RELKIND_RELATION ||
+			!rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
+			continue;
+		change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
+		rp_columns_snapshot_push(FirstCommandId);
+		had_rows = rp_table_has_rows(table.relation);
+		PopActiveSnapshot();
+		if (had_rows)
+			change_insert(note, RP_ROWS_ATTACHED, &table, "", NULL, true);
 	}
 }
 

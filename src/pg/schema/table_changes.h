@@ -47,6 +47,8 @@
 #define RP_FUNCTION_RENAMED 'f'
 /* The table has become a partition, and was outside of that tree (rp_was_outside_of_tree()). */
 #define RP_TABLE_ATTACHED 'p'
+/* It also had rows before the transaction that has attached it. */
+#define RP_ROWS_ATTACHED 'q'
 
 /*
  * Record in replp2p.table_changes what a command has done to tables, by comparing them with their

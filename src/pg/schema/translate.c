@@ -625,13 +625,14 @@ rp_translate_was_dropped(const char *subject, const RpSlotVersion *version, cons
 }
 
 bool
-rp_translate_was_attached(Oid relation, const RpSlotVersion *version, const P2pVector *deps)
+rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
+						const P2pVector *deps)
 {
 	if (stale)
 		changes_load();
 	for (int i = 0; i < nchanges; i++)
 	{
-		if (changes[i].relation == relation && changes[i].what.kind == RP_TABLE_ATTACHED &&
+		if (changes[i].relation == relation && changes[i].what.kind == kind &&
 			!is_seen(&changes[i], version, deps))
 			return true;
 	}

@@ -47,8 +47,9 @@ RpRelationMap *rp_translate_map_to(const RpRelationMap *map, Oid partition,
 bool rp_translate_was_dropped(const char *subject, const RpSlotVersion *version,
 							  const P2pVector *deps);
 
-/* Return whether a transaction had not seen RP_TABLE_ATTACHED for a table. */
-bool rp_translate_was_attached(Oid relation, const RpSlotVersion *version, const P2pVector *deps);
+/* Return whether a transaction had not seen a change of a table (table_changes.h). */
+bool rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
+							 const P2pVector *deps);
 
 /*
  * Return whether a column was set NOT NULL by a schema change that a transaction had not seen.
