@@ -42,6 +42,17 @@ $g->same($_, "apply and a join keep values that exceed their type modifier in $_
 $g->ddl_at_once(b => q{UPDATE odd SET at = NULL}, a => 'ALTER TABLE odd ALTER id TYPE numeric(12, 2), ALTER s TYPE text');
 $g->same('odd', 'so does the conversion of a late row');
 
+my $beyond = 'FROM unnest(ARRAY[ROW(1.1)]) t (x numeric(9, 0))';
+$g->ddl(q{CREATE DOMAIN whole numeric(9, 0); CREATE TABLE keyed (id whole PRIMARY KEY, v text); INSERT INTO keyed VALUES (1, 'victim')});
+$g->ddl_at_once(map { $_ => "INSERT INTO keyed SELECT x, '$_' $beyond" } qw(a b));
+$g->ddl(q{SELECT replp2p.revert_conflict(max(id)) FROM replp2p.conflicts});
+is($g->sql('a', 'SELECT v FROM keyed ORDER BY id'), "victim\na", 'revert_conflict() finds the row with such a key');
+$g->ddl_at_once(a => 'ALTER TABLE keyed ALTER id TYPE numeric', b => q{UPDATE keyed SET v = 'late' WHERE id > 1});
+$g->same('keyed', 'the modifier of a former domain is not applied');
+$g->ddl(q{CREATE TABLE stock (id int PRIMARY KEY, n numeric(9, 0) NOT NULL); SELECT replp2p.set_column_merge('stock', 'n', 'counter')});
+$g->ddl("INSERT INTO stock VALUES (1, 1); UPDATE stock SET n = x $beyond");
+$g->same('stock', 'nor is that of a counter');
+
 my $alter = 'ALTER TABLE odd ALTER s TYPE varchar';
 $g->ddl("TRUNCATE odd; $alter(4)");
 $g->ddl_alone('b', "$alter(8)");

@@ -167,6 +167,34 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 		t->row->values[attno - 1] = best->values[attno - 1];
 }
 
+/* Return the value of a counter as numeric, after a step that changes it. */
+static Datum
+counter_sum(RpTrackedKey *t, AttrNumber attno, const P2pKeySet *view, P2pCounterStep step)
+{
+	const P2pKeyVersion *newcomer = &view->versions[t->newcomer];
+	const RpImage *base = NULL;
+	Datum sum;
+
+	if (step == P2P_COUNTER_ADD)
+		base = t->here;
+	else if (newcomer->op != P2P_OP_DELETE)
+		base = rp_tracked_image(t, &t->set->versions[t->newcomer]);
+	sum = base == NULL || base->isnull[attno - 1]
+			  ? number_from_text("0")
+			  : value_to_numeric(t->open, attno, base->values[attno - 1]);
+	if (step == P2P_COUNTER_ADD)
+		return rp_counter_add(sum, delta_of(newcomer, attno));
+	/* counting restarts at the newcomer: add the deltas of all greater versions */
+	for (uint32 i = 0; i < view->count; i++)
+	{
+		const bytea *delta = delta_of(&view->versions[i], attno);
+
+		if (delta && p2p_keyversion_compare(&view->versions[i], newcomer) > 0)
+			sum = rp_counter_add(sum, delta);
+	}
+	return sum;
+}
+
 /*
  * Set a counter column of the row: take the value that is here now, and apply the newcomer to it,
  * which is the version that is being applied (t->newcomer).
@@ -178,7 +206,6 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 	P2pKeySet view = view_of_column(t, attno);
 	const P2pKeyVersion *newcomer = t->newcomer < 0 ? NULL : &view.versions[t->newcomer];
 	P2pCounterStep step = newcomer ? p2p_keyset_counter_step(&view, newcomer) : P2P_COUNTER_KEEP;
-	Datum sum = number_from_text("0");
 	Datum own = t->row->values[a];
 	bool own_null = t->row->isnull[a];
 
@@ -191,31 +218,12 @@ counter_merge(RpTrackedKey *t, AttrNumber attno)
 	}
 	else
 	{
-		if (step == P2P_COUNTER_ADD)
-		{
-			if (t->here && !t->here->isnull[a])
-				sum = value_to_numeric(t->open, attno, t->here->values[a]);
-			sum = rp_counter_add(sum, delta_of(newcomer, attno));
-		}
-		else
-		{
-			if (newcomer->op != P2P_OP_DELETE)
-			{
-				const RpImage *image = rp_tracked_image(t, &t->set->versions[t->newcomer]);
+		Datum sum = counter_sum(t, attno, &view, step);
 
-				if (!image->isnull[a])
-					sum = value_to_numeric(t->open, attno, image->values[a]);
-			}
-			/* counting restarts at the newcomer: add the deltas of all greater versions */
-			for (uint32 i = 0; i < view.count; i++)
-			{
-				const bytea *delta = delta_of(&view.versions[i], attno);
-
-				if (delta && p2p_keyversion_compare(&view.versions[i], newcomer) > 0)
-					sum = rp_counter_add(sum, delta);
-			}
-		}
-		t->row->values[a] = numeric_to_value(t->open, attno, sum);
+		/* the winner's own value stays as it is, even if it exceeds the type modifier */
+		if (own_null || TupleDescAttr(t->open->map->desc, a)->attlen != -1 ||
+			!datum_image_eq(own, sum, false, -1))
+			t->row->values[a] = numeric_to_value(t->open, attno, sum);
 		t->row->isnull[a] = false;
 	}
 	t->merged |=

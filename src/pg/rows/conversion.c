@@ -253,8 +253,9 @@ conversion_make(Oid from, const List *changes, const Target *target)
 		type_change_read(lfirst(cell), target->table, &change);
 		/* ALTER TABLE does not apply the old modifier either, and a value can exceed it */
 		if (conversion->steps == NIL && change.types != NIL &&
+			getBaseType(((Type *) linitial(change.types))->id) == from &&
 			is_sent_as(target, linitial(change.types)))
-			type.typmod = ((Type *) linitial(change.types))->typmod;
+			type = *(Type *) linitial(change.types);
 		if (change.shape != NULL && conversion->computes)
 			conversion->reshaped_later = true;
 		else if (change.shape != NULL)
@@ -411,8 +412,9 @@ input_make(const char *source, const char *column, Oid table)
 	if (*(char *) lsecond(texts) == '\0')
 		return fill_make(*(char *) lthird(texts) != '\0' ? lthird(texts) : NULL,
 						 list_copy_tail(texts, 3), &target);
-	input =
-		conversion_make(rp_sent_base_type(lthird(texts), table), list_copy_tail(texts, 3), &target);
+	target.sent_as = lthird(texts);
+	input = conversion_make(rp_sent_base_type(target.sent_as, table), list_copy_tail(texts, 3),
+							&target);
 	input->source = pg_strtoint32(lsecond(texts));
 	return input;
 }

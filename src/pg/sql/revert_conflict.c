@@ -37,6 +37,7 @@
 #include "utils/typcache.h"
 
 #include "membership/setup.h"
+#include "rows/datum_parse.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
 #include "rows/tables.h"
@@ -294,6 +295,7 @@ write_prepare(Write *write, const Loser *loser)
 {
 	static const char *const settings[][2] = {{"DateStyle", "ISO"},
 											  {"IntervalStyle", "postgres"},
+											  {"lc_monetary", "C"},
 											  {"xmloption", "content"},
 											  {"array_nulls", "on"}};
 	int level = NewGUCNestLevel();
@@ -365,6 +367,9 @@ target_add(Write *write, const char *name, const char *value, bool is_key)
 	write->nulls[write->n] = value == NULL ? 'n' : ' ';
 	write->values[write->n] =
 		OidInputFunctionCall(input, unconstify(char *, value), param, att->atttypmod);
+	/* a key that the type modifier has rounded would find another row */
+	if (is_key && value != NULL)
+		write->values[write->n] = rp_datum_parse(att->atttypid, unconstify(char *, value));
 	write->n++;
 	return true;
 }
