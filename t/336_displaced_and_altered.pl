@@ -21,4 +21,9 @@ foreach my $name (qw(a b))
 	is($g->sql($name, 'SELECT paid, ascii(k) FROM t'), '|233', 'new columns have the values of old rows');
 	is($g->sql($name, 'SELECT key FROM replp2p.displaced'), '{"id": 2}', 'the other row is kept');
 }
+
+$g->ddl('CREATE TABLE x (id int PRIMARY KEY, u int UNIQUE)');
+$g->ddl_at_once(a => 'INSERT INTO x VALUES (1, 1)', a => 'INSERT INTO x VALUES (0, 2)', b => 'INSERT INTO x VALUES (11, 1), (12, 2)');
+$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x');
+ok($g->eventually($_, 'SELECT id FROM x', 1), "$_ goes on after a row for which a unique expression fails") foreach qw(a b);
 done_testing();

@@ -94,11 +94,12 @@ typedef struct Pin
 typedef struct Walk
 {
 	Oid relid;
-	bool busy;     /* a local transaction was in the way */
-	bool changed;  /* a row came back */
-	bool keyless;  /* the table has no key now, and nothing was judged */
-	bool has_last; /* a row was judged */
-	bool returns;  /* that row comes back next */
+	bool busy;         /* a local transaction was in the way */
+	bool changed;      /* a row came back */
+	bool keyless;      /* the table has no key now, and nothing was judged */
+	bool has_last;     /* a row was judged */
+	bool has_advanced; /* it was judged in the current step */
+	bool returns;      /* that row comes back next */
 	RpDisplacedRow last;
 	HTAB *pins;            /* Pin */
 	MemoryContext context; /* outlives the transactions */
@@ -263,19 +264,27 @@ tables_walk(bool *settled)
 	return changed;
 }
 
-/* A row stays displaced if its values do not fit a later index. That must hold up no other row. */
-static void
-return_try(Walk *walk)
+/*
+ * Walk up to the next row that comes back, and put it back. Returns false at the end. A row stays
+ * displaced if its values do not fit a later index. That must hold up no other row.
+ */
+static bool
+walk_step(Walk *walk)
 {
+	volatile bool goes_on = true;
+
 	PG_TRY();
 	{
-		row_return(walk);
+		goes_on = walk_continue(walk);
+		if (goes_on)
+			row_return(walk);
 	}
 	PG_CATCH();
 	{
 		int category = ERRCODE_TO_CATEGORY(geterrcode());
 
-		if (category != ERRCODE_DATA_EXCEPTION && category != ERRCODE_PROGRAM_LIMIT_EXCEEDED)
+		if (!walk->has_advanced ||
+			(category != ERRCODE_DATA_EXCEPTION && category != ERRCODE_PROGRAM_LIMIT_EXCEEDED))
 			PG_RE_THROW();
 		follow_failed(walk->context);
 		StartTransactionCommand();
@@ -284,6 +293,7 @@ return_try(Walk *walk)
 		MemoryContextSwitchTo(walk->context);
 	}
 	PG_END_TRY();
+	return goes_on;
 }
 
 /* Walk the displaced rows of one table. If that fails, the other tables are still walked. */
@@ -296,8 +306,8 @@ table_walk(Oid relid, bool *settled)
 	rp_displaced_set_dirty(relid, false);
 	PG_TRY();
 	{
-		while (walk_continue(&walk))
-			return_try(&walk);
+		while (walk_step(&walk))
+			CHECK_FOR_INTERRUPTS();
 		if (!walk.busy)
 			table_end(&walk);
 	}
@@ -324,7 +334,7 @@ walk_continue(Walk *walk)
 	RpOpenRelation *open;
 	bool has_more;
 
-	walk->returns = false;
+	walk->returns = walk->has_advanced = false;
 	transaction_begin(&txn);
 	open = rp_displaced_open(walk->relid);
 	if (open == NULL)
@@ -347,7 +357,7 @@ walk_continue(Walk *walk)
 		{
 			CHECK_FOR_INTERRUPTS();
 			rp_owner_next();
-			walk->has_last = true;
+			walk->has_last = walk->has_advanced = true;
 			walk->last = *(RpDisplacedRow *) lfirst(cell);
 			row_judge(walk, &txn, open, &walk->last);
 			ResetPerTupleExprContext(open->estate);
