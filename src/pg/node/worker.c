@@ -34,6 +34,7 @@
 #include "node/leadership.h"
 #include "node/pollers.h"
 #include "node/worker.h"
+#include "support/attempt.h"
 #include "support/compat.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
@@ -275,7 +276,7 @@ rp_worker_run(const char *role, const char *main_name)
 	pfree(handle);
 }
 
-/* Install signal handlers. */
+/* Set up the handling of signals and errors. */
 static void
 process_begin(void)
 {
@@ -283,6 +284,7 @@ process_begin(void)
 	pqsignal(SIGTERM, die);
 	BackgroundWorkerUnblockSignals();
 	rp_in_worker = true;
+	rp_races_count_as_locks();
 }
 
 /* Call process_begin(), and return the node. Exit with code 0 if there is none. */

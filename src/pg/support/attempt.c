@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "miscadmin.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
@@ -125,4 +126,31 @@ bool
 rp_is_no_cancellation(int sqlerrcode)
 {
 	return sqlerrcode != ERRCODE_QUERY_CANCELED;
+}
+
+/* Error context callback. The server gives these two errors no code of their own. */
+static void
+race_classify(void *arg)
+{
+	MemoryContext old;
+	ErrorData *error;
+
+	if (geterrcode() != ERRCODE_INTERNAL_ERROR || CritSectionCount > 0)
+		return;
+	old = MemoryContextSwitchTo(TopMemoryContext);
+	error = CopyErrorData();
+	MemoryContextSwitchTo(old);
+	if (error->message != NULL && (strcmp(error->message, "tuple concurrently updated") == 0 ||
+								   strcmp(error->message, "tuple concurrently deleted") == 0))
+		(void) errcode(ERRCODE_LOCK_NOT_AVAILABLE);
+	FreeErrorData(error);
+}
+
+void
+rp_races_count_as_locks(void)
+{
+	static ErrorContextCallback callback = {.callback = race_classify};
+
+	Assert(error_context_stack == NULL);
+	error_context_stack = &callback;
 }

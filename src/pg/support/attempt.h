@@ -52,4 +52,10 @@ bool rp_is_no_cancellation(int sqlerrcode);
 /* Return whether a later attempt would probably raise the same ERROR. */
 bool rp_error_is_lasting(int sqlerrcode);
 
+/*
+ * From now on, an ERROR about a concurrent update of a catalog row has the code of a lock timeout.
+ * Every role can cause one, because GRANT takes no lock. Call this once, when a worker starts.
+ */
+void rp_races_count_as_locks(void);
+
 #endif /* RP_SUPPORT_ATTEMPT_H */
