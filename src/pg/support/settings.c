@@ -227,19 +227,10 @@ log_directory_check(char **value, void **extra, GucSource source)
 	return false;
 }
 
-/* Define all settings. Called once in each process. */
-void
-rp_settings_define(void)
+/* Define the settings for the contact with other members. */
+static void
+group_settings_define(void)
 {
-	for (size_t i = 0; i < lengthof(int_settings); i++)
-		settings_define_int(&int_settings[i]);
-
-	DefineCustomBoolVariable("replp2p.allow_different_owners",
-							 "Applies changes to a table whose owner has another name on the node "
-							 "that wrote them.",
-							 "Set this only if the same roles have different names on the nodes of "
-							 "the group.",
-							 &rp_allow_different_owners, false, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomStringVariable("replp2p.unreachable_peers",
 							   "Names of members with which this node does not communicate, for "
 							   "drills.",
@@ -253,6 +244,27 @@ rp_settings_define(void)
 		"list of names.",
 		"Commits wait only if synchronous_standby_names contains replp2p.", &rp_synchronous_nodes,
 		"1", PGC_SIGHUP, 0, synchronous_nodes_check, NULL, NULL);
+	DefineCustomEnumVariable("replp2p.topology",
+							 "From which members this node gets the changes of other nodes.",
+							 "Set the same value on all nodes.", &rp_topology, P2P_TOPOLOGY_MESH,
+							 topology_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomStringVariable("replp2p.location",
+							   "Name of the place where this server is, such as a data center.",
+							   "Between two locations, each change is sent only once.",
+							   &rp_location, "", PGC_SIGHUP, 0, location_check, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.minority_writes",
+		"Whether this node accepts writes while it has no contact with a majority of "
+		"the members.",
+		"With reject, at most one part of a group that is split accepts writes.",
+		&rp_minority_writes, RP_MINORITY_WRITES_ALLOW, minority_writes_values, PGC_SIGHUP, 0, NULL,
+		NULL, NULL);
+}
+
+/* Define the settings for change logs, and for nodes that are lost. */
+static void
+recovery_settings_define(void)
+{
 	DefineCustomStringVariable("replp2p.log_directory",
 							   "Directory for the change logs of nodes that are made from now on.",
 							   "The default is the data directory.", &rp_log_directory, "",
@@ -262,6 +274,35 @@ rp_settings_define(void)
 		"Allows writes on a node that was restored from an older backup.",
 		"No other node gets them, and they are lost when the node joins again.",
 		&rp_allow_lost_writes, false, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.log_limit_action",
+		"What this node does if a member is down, and the change logs exceed "
+		"replp2p.max_log_size because of it.",
+		"With drop_member, it evicts the member, which can join again with its rows.",
+		&rp_log_limit_action, RP_LOG_LIMIT_WARN, log_limit_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"replp2p.rejoin",
+		"Whether this node joins its group again without being told to, after it has lost its "
+		"state.",
+		"With failover, only a promoted standby does.", &rp_rejoin_mode, RP_REJOIN_FAILOVER,
+		rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"replp2p.replace_after",
+		"Time after which other nodes get the replicas of a member that cannot be reached.", NULL,
+		&rp_replace_after_s, rp_replace_after_s, 1, 31536000, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,
+		NULL);
+}
+
+/* Define the settings for schema changes and roles. */
+static void
+schema_settings_define(void)
+{
+	DefineCustomBoolVariable("replp2p.allow_different_owners",
+							 "Applies changes to a table whose owner has another name on the node "
+							 "that wrote them.",
+							 "Set this only if the same roles have different names on the nodes of "
+							 "the group.",
+							 &rp_allow_different_owners, false, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.replicate_ddl",
 							 "Sends schema changes that are made on this node to the other nodes.",
 							 NULL, &rp_replicate_ddl, true, PGC_SUSET, 0, NULL, NULL, NULL);
@@ -280,33 +321,6 @@ rp_settings_define(void)
 							 "Whether this node applies the schema changes of other nodes.",
 							 "They run as the role that has made them, also if it is a superuser.",
 							 &rp_apply_ddl, true, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable("replp2p.topology",
-							 "From which members this node gets the changes of other nodes.",
-							 "Set the same value on all nodes.", &rp_topology, P2P_TOPOLOGY_MESH,
-							 topology_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomStringVariable("replp2p.location",
-							   "Name of the place where this server is, such as a data center.",
-							   "Between two locations, each change is sent only once.",
-							   &rp_location, "", PGC_SIGHUP, 0, location_check, NULL, NULL);
-	DefineCustomEnumVariable(
-		"replp2p.minority_writes",
-		"Whether this node accepts writes while it has no contact with a majority of "
-		"the members.",
-		"With reject, at most one part of a group that is split accepts writes.",
-		&rp_minority_writes, RP_MINORITY_WRITES_ALLOW, minority_writes_values, PGC_SIGHUP, 0, NULL,
-		NULL, NULL);
-	DefineCustomEnumVariable(
-		"replp2p.log_limit_action",
-		"What this node does if a member is down, and the change logs exceed "
-		"replp2p.max_log_size because of it.",
-		"With drop_member, it evicts the member, which can join again with its rows.",
-		&rp_log_limit_action, RP_LOG_LIMIT_WARN, log_limit_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable(
-		"replp2p.rejoin",
-		"Whether this node joins its group again without being told to, after it has lost its "
-		"state.",
-		"With failover, only a promoted standby does.", &rp_rejoin_mode, RP_REJOIN_FAILOVER,
-		rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"replp2p.ddl_lock",
 		"Which other nodes a schema change locks out, so that only one node at a "
@@ -317,11 +331,18 @@ rp_settings_define(void)
 							"Maximum time that a schema change waits for those of other nodes.",
 							NULL, &rp_ddl_lock_timeout_ms, rp_ddl_lock_timeout_ms, 0, 3600000,
 							PGC_USERSET, GUC_UNIT_MS, NULL, NULL, NULL);
-	DefineCustomIntVariable(
-		"replp2p.replace_after",
-		"Time after which other nodes get the replicas of a member that cannot be reached.", NULL,
-		&rp_replace_after_s, rp_replace_after_s, 1, 31536000, PGC_SIGHUP, GUC_UNIT_S, NULL, NULL,
-		NULL);
+}
+
+/* Define all settings. Called once in each process. */
+void
+rp_settings_define(void)
+{
+	for (size_t i = 0; i < lengthof(int_settings); i++)
+		settings_define_int(&int_settings[i]);
+
+	group_settings_define();
+	recovery_settings_define();
+	schema_settings_define();
 #ifdef RP_CRASH_POINTS
 	DefineCustomStringVariable("replp2p.crash_point",
 							   "Place in the code where the next process dies, for tests.", NULL,
