@@ -215,14 +215,14 @@ void
 rp_check_schema(RpCheckup *checkup)
 {
 	find_schema_lock(checkup);
-	/* apply runs it itself, and everything else waits */
+	/* apply runs it itself, and everything else waits. Its query_start is a time of the origin */
 	find_long_commands(
 		checkup, P2P_FOUND_SLOW_COMMAND,
-		"SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - query_start) *"
+		"SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - state_change) *"
 		" 1000000)::bigint,"
 		" ': ' || left(query, 100), '' FROM pg_stat_activity WHERE backend_type = 'replp2p apply'"
 		" AND datname = current_database() AND state = 'active'"
-		" AND clock_timestamp() - query_start > interval '10 s'");
+		" AND clock_timestamp() - state_change > interval '10 s'");
 	find_failed_commands(checkup);
 	find_some(checkup, P2P_FOUND_RETIRED_ROLES,
 			  NAMES("SELECT rolname AS name FROM pg_catalog.pg_roles r WHERE " RP_IS_RETIRED_ROLE));
