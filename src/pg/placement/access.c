@@ -8,6 +8,11 @@
  * looks like a concurrent update. So it is the server that rechecks conditions, fires triggers,
  * resolves ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
  *
+ * A rebuild of the entry restores the heap's functions. Normally a callback follows, and installs
+ * ours again. But the end of a subtransaction can leave the entry invalid, and the server would
+ * rebuild it later without a callback. So such an entry is marked as valid until its last access
+ * ends, and its statements fail.
+ *
  * The access method in the catalog remains "heap", so dumps, VACUUM and other tools see an ordinary
  * table.
  */
@@ -22,6 +27,7 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/resowner.h"
 
 #include "node/worker.h"
 #include "placement/access.h"
@@ -36,7 +42,7 @@ struct RpAccess
 	Oid relid;
 	Relation rel; /* NULL: the access has ended */
 	RpAccessKind kind;
-	int level; /* of the subtransaction in which it began */
+	ResourceOwner owner; /* that keeps rel open */
 	dlist_node link;
 	MemoryContextCallback freed;
 };
@@ -46,7 +52,7 @@ typedef struct Uses
 {
 	Oid relid;
 	int count[RP_ACCESS_FILL + 1]; /* by kind */
-	bool has_lapsed;               /* its relcache entry may have lost our functions */
+	bool is_stale;                 /* its relcache entry only seems to be valid */
 } Uses;
 
 static dlist_head accesses = DLIST_STATIC_INIT(accesses);
@@ -368,14 +374,10 @@ uses_restore(Uses *uses)
 {
 	Relation rel;
 
-	if (uses == NULL || !is_used(uses))
+	if (uses == NULL || !is_used(uses) || !IsTransactionState())
 		return;
-	rel = IsTransactionState() ? RelationIdGetRelation(uses->relid) : NULL;
-	if (rel == NULL)
-	{
-		uses->has_lapsed = true;
-		return;
-	}
+	rel = RelationIdGetRelation(uses->relid);
+	Assert(rel != NULL); /* an access keeps it open */
 	rel->rd_tableam = &routine;
 	RelationClose(rel);
 }
@@ -397,6 +399,60 @@ relation_changed(Datum arg, Oid relid)
 		uses_restore(uses);
 }
 
+static Uses *
+uses_of(const RpAccess *access)
+{
+	return hash_search(used, &access->relid, HASH_FIND, NULL);
+}
+
+/* Also a memory context callback. After an ERROR, the resource owner closes the table. */
+static void
+access_forget(void *arg)
+{
+	RpAccess *access = arg;
+	Uses *uses = uses_of(access);
+
+	if (access->rel == NULL)
+		return;
+	access->rel = NULL;
+	dlist_delete(&access->link);
+	uses->count[access->kind]--;
+	if (uses->is_stale && !is_used(uses))
+	{
+		uses->is_stale = false;
+		RelationCacheInvalidateEntry(access->relid);
+	}
+}
+
+/* Resource owner callback. At the end of a subtransaction, its last phase follows the
+ * invalidations. */
+static void
+resources_released(ResourceReleasePhase phase, bool is_commit, bool is_top, void *arg)
+{
+	dlist_mutable_iter iter;
+
+	dlist_foreach_modify(iter, &accesses)
+	{
+		RpAccess *access = dlist_container(RpAccess, link, iter.cur);
+
+		if (access->owner == CurrentResourceOwner)
+			access_forget(access);
+		else if (phase == RESOURCE_RELEASE_AFTER_LOCKS && !IsTransactionState())
+		{
+			uses_of(access)->is_stale |= !access->rel->rd_isvalid;
+			access->rel->rd_isvalid = true;
+			access->rel->rd_tableam = &routine;
+		}
+	}
+}
+
+static void
+stale_refuse(const Uses *uses, Relation rel)
+{
+	if (uses->is_stale)
+		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");
+}
+
 static void
 routine_prepare(void)
 {
@@ -414,19 +470,7 @@ routine_prepare(void)
 	routine.index_validate_scan = shell_index_validate_scan;
 	used = rp_hash_make("replp2p used shells", TopMemoryContext, 16, sizeof(Oid), sizeof(Uses));
 	CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
-}
-
-/* Memory context callback. After an ERROR, the resource owner closes the table. */
-static void
-access_freed(void *arg)
-{
-	RpAccess *access = arg;
-
-	if (access->rel == NULL)
-		return;
-	dlist_delete(&access->link);
-	((Uses *) hash_search(used, &access->relid, HASH_FIND, NULL))->count[access->kind]--;
-	access->rel = NULL;
+	RegisterResourceReleaseCallback(resources_released, NULL);
 }
 
 RpAccess *
@@ -444,10 +488,11 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 	if (rel->rd_tableam != heap && rel->rd_tableam != &routine)
 		rp_shell_refuse(rp_shell(rel), "use another access method than heap for");
 	uses = hash_search(used, &relid, HASH_ENTER, &found);
-	if (!found || !is_used(uses))
+	if (!found)
 		*uses = (Uses) {relid};
-	*access = (RpAccess) {relid, rel, kind, GetCurrentTransactionNestLevel(),
-						  .freed = {.func = access_freed, .arg = access}};
+	stale_refuse(uses, rel);
+	*access = (RpAccess) {relid, rel, kind, CurrentResourceOwner,
+						  .freed = {.func = access_forget, .arg = access}};
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &access->freed);
 	dlist_push_head(&accesses, &access->link);
 	uses->count[kind]++;
@@ -459,31 +504,12 @@ void
 rp_access_end(RpAccess *access)
 {
 	Relation rel = access->rel;
-	const Uses *uses = hash_search(used, &access->relid, HASH_FIND, NULL);
+	const Uses *uses = uses_of(access);
 
 	Assert(rel != NULL && uses->count[access->kind] > 0);
-	/* the statement may have bypassed our functions */
-	if (uses->has_lapsed)
-		rp_shell_refuse(rp_shell(rel), "roll back a schema change during a statement for");
-	access_freed(access);
+	stale_refuse(uses, rel);
+	access_forget(access);
 	if (!is_used(uses))
 		rel->rd_tableam = heap;
 	table_close(rel, NoLock);
-}
-
-void
-rp_accesses_guard(const Node *command)
-{
-	dlist_iter iter;
-
-	if (!IsA(command, GrantStmt) && !IsA(command, DropOwnedStmt) && !IsA(command, CreateTrigStmt))
-		return;
-	dlist_foreach(iter, &accesses)
-	{
-		const RpAccess *access = dlist_container(RpAccess, link, iter.cur);
-
-		if (access->level < GetCurrentTransactionNestLevel())
-			rp_shell_refuse(rp_shell(access->rel),
-							"run this command in a subtransaction of a statement for");
-	}
 }

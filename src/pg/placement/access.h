@@ -7,7 +7,6 @@
 
 #include "postgres.h"
 
-#include "nodes/nodes.h"
 #include "utils/relcache.h"
 
 /* The purpose for which rp_access_begin() opens a shell. */
@@ -30,10 +29,5 @@ typedef struct RpAccess RpAccess;
 RpAccess *rp_access_begin(Oid relid, RpAccessKind kind);
 /* End an access, and close its table. The last access to a table restores the heap's functions. */
 void rp_access_end(RpAccess *access);
-/*
- * ERROR for a command by which a role can change a shell that it does not own, if a running
- * statement would survive its rollback. That rollback would restore the heap's functions.
- */
-void rp_accesses_guard(const Node *command);
 
 #endif /* RP_PLACEMENT_ACCESS_H */

@@ -500,7 +500,6 @@ rp_shell_utility(RpUtilityCall *call)
 		IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
 	List *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
 
-	rp_accesses_guard(command);
 	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
 	if (IsA(command, TruncateStmt))
