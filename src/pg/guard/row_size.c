@@ -6,7 +6,7 @@
  * transaction has committed by then (capture/decode.c).
  *
  * What counts is the size in which a value is sent. In jsonb, for example, a number of 8 bytes can
- * have a text of 128 kB. So the new values of a large row are encoded once here.
+ * have a text of 128 kB. If a row may be too large, its new values are encoded once here.
  *
  * Called by row_hook.c.
  */
@@ -14,8 +14,8 @@
 
 #include "access/detoast.h"
 #include "catalog/pg_type.h"
-#include "mb/pg_wchar.h"
 #include "utils/guc.h"
+#include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -28,16 +28,15 @@
 #include "support/compat.h"
 #include "support/pinned_settings.h"
 
-/* A row of this size fits even if it consists of such numbers. */
-#define SMALL_ROW_BYTES (16 * 1024)
+/* The longest text of a number, and the least space that it takes. */
+#define MAX_NUMBER_TEXT (131072 + 16383 + 2)
+#define MIN_NUMBER_BYTES 8
+/* A control character in a JSON string. */
+#define MAX_ESCAPE_BYTES 6
+/* The numbers of a smaller jsonb value are not counted. */
+#define SMALL_JSONB_BYTES 8192
 
-typedef size_t (*Measure)(Relation rel, Oid type, Datum value);
-
-static size_t
-uncompressed_size(Relation rel, Oid type, Datum value)
-{
-	return toast_raw_datum_size(value);
-}
+typedef uint64 (*Measure)(Relation rel, Oid type, Datum value);
 
 /* Return whether a value is in the TOAST table of rel already. */
 static bool
@@ -51,15 +50,48 @@ is_stored(Relation rel, Datum value)
 	return pointer.va_toastrelid == rel->rd_rel->reltoastrelid;
 }
 
-static size_t
+/* Return whether a value counts with its uncompressed size. */
+static bool
+is_taken_as_is(Relation rel, Oid type, Datum value)
+{
+	return type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID ||
+		   type == JSONOID || is_stored(rel, value);
+}
+
+static uint64
+numbers_count(Jsonb *document)
+{
+	JsonbIterator *iterator = JsonbIteratorInit(&document->root);
+	JsonbIteratorToken token;
+	JsonbValue value;
+	uint64 n = 0;
+
+	while ((token = JsonbIteratorNext(&iterator, &value, false)) != WJB_DONE)
+		n += (token == WJB_VALUE || token == WJB_ELEM) && value.type == jbvNumeric;
+	return n;
+}
+
+/* A cheap upper bound of sent_size(). Only the quotes of deeply nested values can exceed it. */
+static uint64
+size_bound(Relation rel, Oid type, Datum value)
+{
+	uint64 size = toast_raw_datum_size(value);
+
+	if (is_taken_as_is(rel, type, value))
+		return size;
+	if (type == JSONBOID && size > SMALL_JSONB_BYTES)
+		return size * MAX_ESCAPE_BYTES + numbers_count(DatumGetJsonbP(value)) * MAX_NUMBER_TEXT;
+	return size / MIN_NUMBER_BYTES * MAX_NUMBER_TEXT;
+}
+
+static uint64
 sent_size(Relation rel, Oid type, Datum value)
 {
 	Oid send;
 	bool is_varlena;
 
 	type = getBaseType(type);
-	if (type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID ||
-		type == JSONOID || is_stored(rel, value))
+	if (is_taken_as_is(rel, type, value))
 		return toast_raw_datum_size(value);
 	if (!rp_type_is_portable(type))
 		return strlen(rp_datum_text(type, value));
@@ -67,20 +99,20 @@ sent_size(Relation rel, Oid type, Datum value)
 	return VARSIZE(OidSendFunctionCall(send, value));
 }
 
-/* Return whether the values of variable length that a row sends have more than `limit` bytes. */
+/* Return whether the values of variable length that a row sends are too large. */
 static bool
-row_exceeds(Relation rel, const TupleTableSlot *row, Measure measure, size_t limit)
+row_exceeds(Relation rel, const TupleTableSlot *row, Measure measure)
 {
-	size_t size = 0;
+	uint64 size = 0;
 
-	for (int a = 0; a < RelationGetDescr(rel)->natts && size <= limit; a++)
+	for (int a = 0; a < RelationGetDescr(rel)->natts && size <= P2P_BATCH_MAX_ROW; a++)
 	{
 		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
 
 		if (att->attlen == -1 && !att->attgenerated && !att->attisdropped && !row->tts_isnull[a])
 			size += measure(rel, att->atttypid, row->tts_values[a]);
 	}
-	return size > limit;
+	return size > P2P_BATCH_MAX_ROW;
 }
 
 void
@@ -90,13 +122,10 @@ rp_row_size_check(Relation rel, TupleTableSlot *row)
 	bool exceeds;
 
 	slot_getallattrs(row);
-	if (!row_exceeds(rel, row, uncompressed_size, SMALL_ROW_BYTES) ||
-		!rp_table_is_replicated(RelationGetRelid(rel)))
+	if (!row_exceeds(rel, row, size_bound) || !rp_table_is_replicated(RelationGetRelid(rel)))
 		return;
-	/* send functions convert to the client's encoding, which may lack some characters */
-	level = NewGUCNestLevel();
-	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
-	exceeds = row_exceeds(rel, row, sent_size, P2P_BATCH_MAX_ROW);
+	level = rp_settings_pin_level(); /* as in capture */
+	exceeds = row_exceeds(rel, row, sent_size);
 	AtEOXact_GUC(false, level);
 	if (exceeds)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
