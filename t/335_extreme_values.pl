@@ -52,6 +52,8 @@ $g->same('keyed', 'the modifier of a former domain is not applied');
 $g->ddl(q{CREATE TABLE stock (id int PRIMARY KEY, n numeric(9, 0) NOT NULL); SELECT replp2p.set_column_merge('stock', 'n', 'counter')});
 $g->ddl("INSERT INTO stock VALUES (1, 1); UPDATE stock SET n = x $beyond");
 $g->same('stock', 'nor is that of a counter');
+$g->ddl_at_once(a => 'UPDATE stock SET n = x ' . $beyond =~ s/1\.1/1.4/r, b => 'UPDATE stock SET n = 2');
+is($g->sql($_, 'SELECT n FROM stock'), 2.3, "$_ does not round the sum") foreach qw(a b);
 
 my $alter = 'ALTER TABLE odd ALTER s TYPE varchar';
 $g->ddl("TRUNCATE odd; $alter(4)");

@@ -264,6 +264,15 @@ tables_walk(bool *settled)
 	return changed;
 }
 
+static bool
+is_about_values(int sqlerrcode)
+{
+	int category = ERRCODE_TO_CATEGORY(sqlerrcode);
+
+	return category == ERRCODE_DATA_EXCEPTION || category == ERRCODE_PROGRAM_LIMIT_EXCEEDED ||
+		   sqlerrcode == ERRCODE_CHECK_VIOLATION;
+}
+
 /*
  * Walk up to the next row that comes back, and put it back. Returns false at the end. A row stays
  * displaced if its values do not fit a later index. That must hold up no other row.
@@ -281,10 +290,7 @@ walk_step(Walk *walk)
 	}
 	PG_CATCH();
 	{
-		int category = ERRCODE_TO_CATEGORY(geterrcode());
-
-		if (!walk->has_advanced ||
-			(category != ERRCODE_DATA_EXCEPTION && category != ERRCODE_PROGRAM_LIMIT_EXCEEDED))
+		if (!walk->has_advanced || !is_about_values(geterrcode()))
 			PG_RE_THROW();
 		follow_failed(walk->context);
 		StartTransactionCommand();

@@ -315,17 +315,23 @@ value_to_numeric(RpOpenRelation *open, AttrNumber attno, Datum value)
 	return number_from_text(OidOutputFunctionCall(out, value));
 }
 
-/* Convert a sum to the type of the column; ERROR if it does not fit. */
+/* Convert a sum to the type of the column; ERROR if it is too large. */
 static Datum
 numeric_to_value(RpOpenRelation *open, AttrNumber attno, Datum number)
 {
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(open->rel), attno - 1);
 	Oid in;
 	Oid param;
+	Datum value;
 
 	getTypeInputInfo(att->atttypid, &in, &param);
-	return OidInputFunctionCall(in, DatumGetCString(DirectFunctionCall1(numeric_out, number)),
-								param, att->atttypmod);
+	value = OidInputFunctionCall(in, DatumGetCString(DirectFunctionCall1(numeric_out, number)),
+								 param, att->atttypmod);
+	/* rounding would make the sum depend on the order of its amounts */
+	if (att->attlen == -1 && getBaseType(att->atttypid) == NUMERICOID &&
+		DatumGetBool(DirectFunctionCall2(numeric_ne, value, number)))
+		return number;
+	return value;
 }
 
 static Datum
