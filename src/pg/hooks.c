@@ -177,6 +177,7 @@ executor_start(QueryDesc *query, int eflags)
 	/* first, because the lease of a leader can end while it sleeps */
 	rp_delay_statement(query, eflags);
 	rp_leader_statement();
+	rp_leader_guard_plan(query->plannedstmt);
 	rp_shell_statement_starts(query, eflags);
 	rp_function_statement_starts(query);
 	previous.start(query, eflags);

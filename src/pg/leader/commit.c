@@ -29,12 +29,14 @@
 #include "tcop/tcopprot.h"
 #include "utils/guc_tables.h"
 
+#include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "membership/write_refusal.h"
 #include "node/launcher.h"
 #include "node/sync_state.h"
+#include "node/worker.h"
 #include "support/signals.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
@@ -147,6 +149,11 @@ commit_begin(bool prepares)
 	/* it drops its temporary objects, and no signal would end its wait */
 	if (proc_exit_inprogress && rp_sync_is_wanted())
 		synchronous_commit = Min(synchronous_commit, SYNCHRONOUS_COMMIT_LOCAL_FLUSH);
+	if (!prepares && !rp_in_worker && rp_sync_is_wanted() && rp_xact_is_catalog_upkeep())
+	{
+		level_set("local");
+		return;
+	}
 	/* without WAL, it has written only temporary and unlogged tables */
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || (XactLastRecEnd == 0 && !prepares) ||
 		(node = rp_client_node()) == NULL || (gate = gate_pass()).duty == P2P_DUTY_FREE)

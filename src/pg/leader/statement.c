@@ -30,6 +30,7 @@
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "versions/xid_versions.h"
 
 #define START_PATIENCE_US (10 * USECS_PER_SEC)
@@ -174,18 +175,32 @@ snapshot_has_void_rows(void)
 	return rp_snapshot_precedes(rp_fence_xid(RP_FENCE_SOUND)) && is_client();
 }
 
-void
-rp_leader_guard_tables(const List *range_table)
+/* ERROR if a statement could read void rows. reads_any: also from other tables than these. */
+static void
+reads_guard(const List *range_table, bool reads_any)
 {
 	RpNode *node = rp_client_node();
 	bool is_hidden = was_hidden || snapshot_has_void_rows();
 	bool is_known = node != NULL ? node->status == RP_NODE_ACTIVE
 								 : !is_client() || !OidIsValid(rp_schema_oid());
 
-	if (likely(!is_hidden && is_known) || !has_users_table(range_table))
+	if (likely(!is_hidden && is_known) || !(reads_any || has_users_table(range_table)))
 		return;
 	if (is_hidden || may_have_void_rows() || snapshot_has_void_rows())
 		hidden_refuse();
+}
+
+void
+rp_leader_guard_tables(const List *range_table)
+{
+	reads_guard(range_table, false);
+}
+
+void
+rp_leader_guard_plan(const PlannedStmt *plan)
+{
+	if (plan->parallelModeNeeded && !rp_owner_is_catalog())
+		reads_guard(NIL, true);
 }
 
 bool

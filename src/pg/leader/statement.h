@@ -26,6 +26,8 @@ void rp_leader_statement(void);
 void rp_leader_utility(RpUtilityCall *call);
 /* ERROR if a client must not see these relations, because they may have void rows. */
 void rp_leader_guard_tables(const List *range_table);
+/* The same for a parallel plan. Its workers check nothing, and its functions can read any table. */
+void rp_leader_guard_plan(const PlannedStmt *plan);
 
 /* Return whether the transaction has begun while the group had no leader. */
 bool rp_xact_was_free(void);

@@ -83,7 +83,7 @@ helper_start(RpNode *node, const char *role, const char *main_name)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
-	if (!rp_worker_start(node->dboid, role, main_name, task.duties, &task.helper))
+	if (!rp_worker_start_urgent(node->dboid, role, main_name, task.duties, &task.helper))
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("no free slot for the %s worker", role),
 				errhint("Raise max_worker_processes and restart."));

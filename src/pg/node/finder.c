@@ -34,7 +34,8 @@ node_resume(Oid dboid)
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->resumed |= is_new;
 	LWLockRelease(&node->lock);
-	if (rp_is_successor(node) && !rp_worker_start(dboid, "failover", "rp_failover_main", 0, NULL))
+	if (rp_is_successor(node) &&
+		!rp_worker_start_urgent(dboid, "failover", "rp_failover_main", 0, NULL))
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("no free slot for the failover worker of database %u", dboid),
 				errhint("Raise max_worker_processes and restart."));

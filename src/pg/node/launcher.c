@@ -293,7 +293,7 @@ launcher_continue_rejoins(void)
 		if (launcher_find_database(dboid) != dboid)
 			rp_file_remove(InvalidOid, lfirst(cell));
 		else
-			(void) rp_worker_start(dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
+			(void) rp_worker_start_urgent(dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
 	}
 	list_free_deep(names);
 }
@@ -302,7 +302,8 @@ launcher_continue_rejoins(void)
 static void
 launcher_start_finder(void)
 {
-	if (!rp_worker_start(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0, NULL))
+	if (!rp_worker_start_urgent(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0,
+								NULL))
 		ereport(LOG, errmsg("no free slot for the finder worker"));
 }
 
@@ -351,8 +352,10 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 	}
 	node->workers[kind].is_renewed = renews;
 	node->workers[kind].renews = false; /* no worker runs that could write it */
-	started = rp_worker_start(node->dboid, rp_worker_name(kind), worker_mains[kind], connect_to,
-							  &state->handle);
+	started = (kind == RP_WORKER_HEALTH ? rp_worker_start
+										: rp_worker_start_urgent)(node->dboid, rp_worker_name(kind),
+																  worker_mains[kind], connect_to,
+																  &state->handle);
 	state->started_us = rp_monotonic_us();
 	if (!started)
 	{
@@ -506,7 +509,7 @@ sync_supervise(void)
 		return NEVER;
 	if (retry_us > rp_monotonic_us())
 		return retry_us;
-	if (!rp_worker_start(InvalidOid, "sync", "rp_sync_main", 0, &handle))
+	if (!rp_worker_start_urgent(InvalidOid, "sync", "rp_sync_main", 0, &handle))
 	{
 		handle = NULL;
 		retry_us = after_ms(BACKOFF_MAX_MS);

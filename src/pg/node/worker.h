@@ -18,6 +18,12 @@
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
 /*
+ * The same for a worker without which the node cannot go on. If necessary, this lets parallel
+ * queries fail to get a slot, because every role can fill all slots with them.
+ */
+bool rp_worker_start_urgent(Oid dboid, const char *role, const char *main_name, uint32 extra,
+							BackgroundWorkerHandle **handle);
+/*
  * Start a background worker for this database, and wait until it has exited. role and main_name are
  * as for rp_worker_start(). If this backend is interrupted or exits, it terminates the worker
  * first. Raise an ERROR if all max_worker_processes are in use.

@@ -165,7 +165,8 @@ rows_keep(RpNode *node, Oid relation)
 	ereport(WARNING,
 			errmsg("table \"%s\" has the rows that this node had before it joined the group again",
 				   get_rel_name(relation)),
-			errdetail("No other node had a replica. What was written since is lost."),
+			errdetail("No other node had a replica. What was written since is lost, and a former "
+					  "leader keeps its void commits in this table."),
 			errhint("Keep at least two replicas of a table: see replp2p.set_placement()."));
 }
 
