@@ -300,7 +300,7 @@ is($g->sql('b', 'SELECT (SELECT count(*) FROM front.secrets), (SELECT count(*) F
 	'nor do the rows of one table get into another one');
 is($g->sql('b', "SELECT proowner = 10 FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid WHERE tgname = 'audit'"), 't',
 	'nor can his code in it: a trigger of a superuser calls the same function as at the sponsor');
-is(noted($node_b), 'a check runs as mallory', 'queries in his conditions have his rights only');
+is(noted($node_b), '', 'the join evaluates none of his conditions');
 is($g->sql($_, $gained), '', "mallory has gained no rights on $_") foreach $g->names;
 is($g->sql('b', 'SELECT count(*) FROM m.hidden'), 100, 'a table with row-level security arrives whole');
 is($g->sql('b', <<'SQL'), '100|100|100|1', 'and so does everything else of his');

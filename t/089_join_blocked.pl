@@ -80,7 +80,7 @@ BEGIN
 	RETURN v;
 END $$;
 CREATE TABLE c.slow (id int PRIMARY KEY, n int GENERATED ALWAYS AS (c.f('generated column', id)) STORED,
-	filler text, CHECK (c.f('constraint', id) > 0)) WITH (fillfactor = 10, parallel_workers = 2);
+	filler text) WITH (fillfactor = 10, parallel_workers = 2);
 CREATE INDEX ON c.slow (c.f('index', id));
 SQL
 $g->sql('a', "INSERT INTO c.slow (id, filler) SELECT i, repeat('f', 700) FROM generate_series(1, 200) i");
@@ -94,12 +94,12 @@ sub work
 }
 
 my $sleep = 'PERFORM pg_sleep(1000);';
-work('constraint', $sleep);
+work('index', $sleep);
 $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 $g->sql('c', sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $invite));
 foreach my $case (
-	[ 'constraint', $sleep ], [ 'index', $sleep ], [ 'generated column', $sleep ],
-	[ 'constraint', "LOOP BEGIN $sleep EXCEPTION WHEN query_canceled THEN NULL; END; END LOOP;" ])
+	[ 'index', $sleep ], [ 'generated column', $sleep ],
+	[ 'generated column', "LOOP BEGIN $sleep EXCEPTION WHEN query_canceled THEN NULL; END; END LOOP;" ])
 {
 	my ($place, $body) = @$case;
 	work($place, $body);

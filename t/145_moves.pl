@@ -11,7 +11,7 @@ use Replp2p;
 my %options = (conf => "replp2p.dead_after = 3s\nreplp2p.blocker_timeout = 0\n");
 my $g = Replp2p->group(['a'], %options, schema => <<'SQL');
 CREATE ROLE app LOGIN; GRANT CREATE ON SCHEMA public TO app; SET ROLE app;
-CREATE FUNCTION slowly() RETURNS bool LANGUAGE plpgsql AS $$
+CREATE FUNCTION slowly(int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM pg_sleep(0.5) FROM pg_locks WHERE pid = pg_backend_pid() AND relation = 'public.big_1'::regclass AND mode = 'RowExclusiveLock'
 		AND current_setting('app.fast', true) IS NULL;
@@ -45,7 +45,7 @@ sub settled
 $g->sql('a', q{SELECT replp2p.set_placement('big', 1)});
 settled('big', 1, 'one node has the table');
 my $donor = $g->sql('a', 'SELECT node_name FROM replp2p.placements');
-app($donor, 'ALTER TABLE big ADD CONSTRAINT slow CHECK (slowly()) NOT VALID');
+app($donor, 'CREATE INDEX slow ON big (slowly(id))');
 $g->sql($donor, q{SELECT replp2p.set_placement('big', 2)});
 $g->eventually($donor, q{SELECT count(*) = 1 FROM replp2p.placements WHERE state = 'copying'});
 my $copier = $g->sql($donor, q{SELECT node_name FROM replp2p.placements WHERE state = 'copying'});

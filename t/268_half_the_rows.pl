@@ -20,7 +20,8 @@ CREATE FUNCTION m.peek() RETURNS bool LANGUAGE plpgsql AS $$BEGIN
 	BEGIN INSERT INTO m.loot SELECT body FROM public.open_docs WHERE id = 1; EXCEPTION WHEN OTHERS THEN END;
 	BEGIN INSERT INTO public.sessions VALUES ('boss'); EXCEPTION WHEN OTHERS THEN END;
 	RETURN true; END$$;
-CREATE TABLE m.t (id int PRIMARY KEY CHECK (id <> 3000 OR m.peek()));
+CREATE FUNCTION m.at_last(id int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN id <> 3000 OR m.peek(); END';
+CREATE TABLE m.t (id int PRIMARY KEY, b bool GENERATED ALWAYS AS (m.at_last(id)) STORED);
 INSERT INTO m.t SELECT generate_series(1, 3000);
 SQL
 $g->add_cluster('b');

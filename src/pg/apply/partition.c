@@ -57,8 +57,7 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	Oid top = llast_oid(get_partition_ancestors(open->map->relid));
 	EState *estate = CreateExecutorState();
 	ModifyTableState *state = makeNode(ModifyTableState);
-	ResultRelInfo *result = makeNode(ResultRelInfo);
-	RangeTblEntry *entry = makeNode(RangeTblEntry);
+	ResultRelInfo *result;
 	PartitionTupleRouting *routing;
 	TupleConversionMap *conversion;
 	Relation rel;
@@ -70,12 +69,7 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	rel = table_open(top, NoLock);
 	/* the keys and indexes of other partitions can belong to other roles */
 	rp_owner_begin(rp_code_role_of_tree(top), &before);
-	entry->rtekind = RTE_RELATION;
-	entry->relid = top;
-	entry->relkind = rel->rd_rel->relkind;
-	entry->rellockmode = RowExclusiveLock;
-	rp_range_table_init(estate, entry);
-	InitResultRelInfo(result, rel, 1, NULL, 0);
+	result = rp_result_relation_make(estate, rel);
 	state->ps.state = estate;
 	state->operation = CMD_INSERT;
 	state->resultRelInfo = result;

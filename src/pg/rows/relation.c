@@ -59,7 +59,6 @@ open_make(RpRelationMap *map, MemoryContext parent)
 	MemoryContext memory;
 	MemoryContext old;
 	RpOpenRelation *open;
-	RangeTblEntry *rte;
 	Relation rel;
 	RpOwner before;
 
@@ -81,14 +80,7 @@ open_make(RpRelationMap *map, MemoryContext parent)
 	open->memory = memory;
 	open->rel = rel;
 	open->estate = CreateExecutorState();
-	rte = makeNode(RangeTblEntry);
-	rte->rtekind = RTE_RELATION;
-	rte->relid = map->relid;
-	rte->relkind = rel->rd_rel->relkind;
-	rte->rellockmode = RowExclusiveLock;
-	rp_range_table_init(open->estate, rte);
-	open->result = makeNode(ResultRelInfo);
-	InitResultRelInfo(open->result, rel, 1, NULL, 0);
+	open->result = rp_result_relation_make(open->estate, rel);
 	open->estate->es_opened_result_relations =
 		lappend(open->estate->es_opened_result_relations, open->result);
 	open->estate->es_output_cid = GetCurrentCommandId(true);

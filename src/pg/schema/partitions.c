@@ -21,7 +21,9 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "executor/spi.h"
 #include "lib/stringinfo.h"
 #include "nodes/makefuncs.h"
@@ -209,6 +211,36 @@ leaves_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, boo
 	}
 }
 
+/* ERROR if a trigger in this tree could change or drop a row that moves. Other nodes fire none. */
+static void
+triggers_refuse(Oid root)
+{
+	ListCell *cell;
+
+	foreach(cell, find_all_inheritors(root, AccessShareLock, NULL))
+	{
+		Relation rel = table_open(lfirst_oid(cell), NoLock);
+
+		for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+		{
+			const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+			if (TRIGGER_TYPE_MATCHES(trigger->tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
+									 TRIGGER_TYPE_INSERT) &&
+				(trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
+				 trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA))
+				ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
+						errmsg("cannot move rows to a new partition, because trigger \"%s\" on "
+							   "table \"%s\" could change them",
+							   trigger->tgname, RelationGetRelationName(rel)),
+						errhint(
+							"Make it an ordinary trigger until the command is applied: run ALTER "
+							"TABLE ... ENABLE TRIGGER with replp2p.replicate_ddl = off."));
+		}
+		table_close(rel, NoLock);
+	}
+}
+
 RpTakenRows *
 rp_partition_rows_take(const RpSchemaLine *line)
 {
@@ -249,6 +281,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 	Oid role = rp_code_role_of_tree(taken->parent);
 	ListCell *cell;
 
+	triggers_refuse(taken->parent);
 	foreach(cell, taken->tables)
 	{
 		Rows *rows = lfirst(cell);

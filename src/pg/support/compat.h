@@ -510,13 +510,19 @@ rp_generated_is_stored(const Constraint *constraint)
  * Reading and writing tables
  */
 
-/* Initialize an executor's range table with one table. */
-static inline void
-rp_range_table_init(EState *estate, RangeTblEntry *rte)
+/* Make a table the only relation of an executor state, and return it as a target of writes. */
+static inline ResultRelInfo *
+rp_result_relation_make(EState *estate, Relation rel)
 {
-#if PG_VERSION_NUM >= 160000
-	List *permissions = NIL;
+	RangeTblEntry *rte = makeNode(RangeTblEntry);
+	ResultRelInfo *result = makeNode(ResultRelInfo);
+	List *permissions pg_attribute_unused() = NIL;
 
+	rte->rtekind = RTE_RELATION;
+	rte->relid = RelationGetRelid(rel);
+	rte->relkind = rel->rd_rel->relkind;
+	rte->rellockmode = RowExclusiveLock;
+#if PG_VERSION_NUM >= 160000
 	addRTEPermissionInfo(&permissions, rte);
 #if PG_VERSION_NUM >= 180000
 	ExecInitRangeTable(estate, list_make1(rte), permissions, bms_make_singleton(1));
@@ -526,6 +532,8 @@ rp_range_table_init(EState *estate, RangeTblEntry *rte)
 #else
 	ExecInitRangeTable(estate, list_make1(rte));
 #endif
+	InitResultRelInfo(result, rel, 1, NULL, 0);
+	return result;
 }
 
 /* Says which indexes need an entry for the new version of a row. rp_tuple_update() sets it. */

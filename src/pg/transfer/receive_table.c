@@ -3,11 +3,11 @@
  *	  Inserts the rows that a donor sends into a table.
  *
  * The donor sends the names of the columns, and then the rows in a format of the COPY command
- * (core/p2p_copy.h). The server's own COPY FROM parses and inserts them. It gets the bytes from a
- * callback in this file.
+ * (core/p2p_copy.h). The server's own COPY FROM parses them, and store_rows.c inserts them. The
+ * parser gets the bytes from a callback in this file.
  *
- * COPY FROM evaluates generated columns, constraints and index expressions.
- * It also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
+ * That evaluates generated columns, partition keys and index expressions. COPY FROM
+ * also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
  * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
  * (support/owner.h, slow_code.c). The callback leaves the owner's context, so that waiting for the
  * donor does not count toward the limit.
@@ -17,10 +17,8 @@
  */
 #include "postgres.h"
 
-#include "access/tableam.h"
 #include "commands/copy.h"
 #include "commands/copyfrom_internal.h"
-#include "executor/executor.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_relation.h"
@@ -33,12 +31,14 @@
 #include "node/join_progress.h"
 #include "node/worker.h"
 #include "rows/datum_parse.h"
+#include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/compression.h"
 #include "support/owner.h"
 #include "transfer/receive_table.h"
 #include "transfer/slow_code.h"
+#include "transfer/store_rows.h"
 
 /* The answer that COPY FROM reads. */
 static struct
@@ -240,26 +240,14 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 	strlcpy(copy->table, RelationGetRelationName(rel), sizeof(copy->table));
 }
 
-/* Like CopyFrom(), which refuses a materialized view. The caller builds its indexes again. */
+/* The constraints of our own tables reject malformed rows. Other kinds of tables need routing. */
 static uint64
-view_rows_store(CopyFromState state)
+rows_store(CopyFromState state)
 {
-	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(state->rel), &TTSOpsVirtual);
-	ExprContext *context = CreateStandaloneExprContext();
-	MemoryContext old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
-	uint64 n = 0;
-
-	for (; NextCopyFrom(state, context, row->tts_values, row->tts_isnull); n++)
-	{
-		CHECK_FOR_INTERRUPTS();
-		simple_table_tuple_insert(state->rel, ExecStoreVirtualTuple(row));
-		ExecClearTuple(row);
-		ResetExprContext(context);
-	}
-	MemoryContextSwitchTo(old);
-	FreeExprContext(context, true);
-	ExecDropSingleTupleTableSlot(row);
-	return n;
+	if (RelationGetNamespace(state->rel) == rp_schema_oid() ||
+		!RELKIND_HAS_TABLE_AM(state->rel->rd_rel->relkind))
+		return CopyFrom(state);
+	return rp_copied_rows_store(state);
 }
 
 /* Do the work of rp_join_copy_rows(). */
@@ -286,7 +274,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	inputs_wrap(state);
 	source.line = &state->line_buf;
 	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
-	rows = rel->rd_rel->relkind == RELKIND_MATVIEW ? view_rows_store(state) : CopyFrom(state);
+	rows = rows_store(state);
 	rp_time_limit_follow(NULL);
 	EndCopyFrom(state);
 	rp_owner_end(&before);
