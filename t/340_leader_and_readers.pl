@@ -6,7 +6,7 @@ use Replp2p;
 use Replp2p::Leader;
 
 my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => <<'SQL');
-CREATE TABLE t (id int PRIMARY KEY);
+CREATE TABLE t (id int PRIMARY KEY); CREATE SEQUENCE s;
 CREATE FUNCTION f() RETURNS int PARALLEL SAFE LANGUAGE plpgsql AS 'BEGIN RETURN (TABLE t); END'
 SQL
 my $parallel = 'SET max_parallel_workers = 1024; SET ' . (Replp2p::major() < 16 ? 'force_parallel_mode' : 'debug_parallel_query') . ' = on';
@@ -21,7 +21,8 @@ $g->eventually($_, "SELECT count(*) = $slots FROM pg_stat_activity WHERE wait_ev
 
 my $capture = capture_stop($g, 'a');
 my $writer = $g->psql('a', "INSERT INTO t VALUES (1);\n");
-$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'the commit does not wait';
+push @readers, $g->psql('a', "BEGIN; LOCK pg_settings; SELECT nextval('s'); COMMIT;\n");
+ok($g->eventually('a', q{SELECT count(*) = 2 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}), 'a lock on a system view spares no commit its wait');
 isolate($g, 'a');
 ok(leader_await($g, 'b', 'c'), 'a node takes over although queries have all its worker slots');
 kill 'CONT', $capture;

@@ -43,6 +43,7 @@
 #include "hooks.h"
 #include "join/domains.h"
 #include "join/guard.h"
+#include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
@@ -178,6 +179,7 @@ executor_start(QueryDesc *query, int eflags)
 	rp_delay_statement(query, eflags);
 	rp_leader_statement();
 	rp_leader_guard_plan(query->plannedstmt);
+	rp_catalog_upkeep_note(NULL);
 	rp_shell_statement_starts(query, eflags);
 	rp_function_statement_starts(query);
 	previous.start(query, eflags);

@@ -4,10 +4,10 @@
  *
  * VACUUM FULL and REINDEX keep their lock until the commit returns. Our workers need the catalogs
  * and our own tables, so they could never confirm that commit. But it has nothing to replicate.
- * Its locks show that: each replicated change needs a lock for writing on a table outside of the
- * system catalogs.
+ * Such a transaction has run no other statement, and has locked no table of users. The locks alone
+ * would prove nothing, because every role can lock pg_settings.
  *
- * Called by commit.c.
+ * Called by commit.c, statement.c and hooks.c.
  */
 #include "postgres.h"
 
@@ -20,6 +20,28 @@
 
 #include "leader/catalog_upkeep.h"
 #include "support/catalog.h"
+#include "support/compat.h"
+#include "support/owner.h"
+
+static bool has_run_other = false; /* statement in this transaction */
+
+void
+rp_catalog_upkeep_note(Node *utility)
+{
+	const char *index;
+
+	if (utility == NULL)
+		has_run_other |= !rp_owner_is_catalog();
+	else if (!IsA(utility, VacuumStmt) && !IsA(utility, ReindexStmt) &&
+			 rp_ordered_table(utility, &index) == NULL)
+		has_run_other = true;
+}
+
+void
+rp_catalog_upkeep_forget(void)
+{
+	has_run_other = false;
+}
 
 bool
 rp_xact_is_catalog_upkeep(void)
@@ -27,7 +49,7 @@ rp_xact_is_catalog_upkeep(void)
 	const LockData *locks;
 	bool locks_catalog = false;
 
-	if ((MyXactFlags & XACT_FLAGS_ACQUIREDACCESSEXCLUSIVELOCK) == 0)
+	if (has_run_other || (MyXactFlags & XACT_FLAGS_ACQUIREDACCESSEXCLUSIVELOCK) == 0)
 		return false;
 	locks = GetLockStatusData();
 	for (int i = 0; i < locks->nelements; i++)

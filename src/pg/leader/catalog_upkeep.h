@@ -7,6 +7,12 @@
 
 #include "postgres.h"
 
+#include "nodes/nodes.h"
+
+/* Call this before each statement. utility is NULL for a query. */
+void rp_catalog_upkeep_note(Node *utility);
+/* Call this at the end of each transaction. */
+void rp_catalog_upkeep_forget(void);
 /* Call this before a commit. If it returns true, that commit must wait for no other node. */
 bool rp_xact_is_catalog_upkeep(void);
 

@@ -201,6 +201,7 @@ static void
 commit_end(void)
 {
 	rp_leader_xact_forget();
+	rp_catalog_upkeep_forget();
 	if (node == NULL)
 		return;
 	node = NULL;

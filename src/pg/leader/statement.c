@@ -23,6 +23,7 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "leader/catalog_upkeep.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "node/fences.h"
@@ -131,7 +132,10 @@ rp_leader_utility(RpUtilityCall *call)
 
 	/* an aborted transaction has had its callback */
 	if (IsTransactionState())
+	{
 		rp_leader_statement();
+		rp_catalog_upkeep_note(call->planned->utilityStmt);
+	}
 	if (listens && was_hidden)
 		hidden_refuse();
 	if (listens)

@@ -5,7 +5,7 @@
  * COPY FROM would fire the triggers that are enabled for replicas, and these can change or drop a
  * row. It would also evaluate CHECK constraints, which a stored row need not satisfy: it can be
  * merged, or older than the constraint. So this file checks only what the server relies on, as
- * apply does: NOT NULL, the partition bound and the indexes.
+ * apply does: NOT NULL, the partition bound, and the indexes that are not deferrable.
  *
  * Called by receive_table.c, with the rights of the table's owner.
  */
