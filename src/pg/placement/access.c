@@ -424,8 +424,7 @@ access_forget(void *arg)
 	}
 }
 
-/* Resource owner callback. At the end of a subtransaction, its last phase follows the
- * invalidations. */
+/* Resource owner callback. Its last phase follows the invalidations of a subtransaction. */
 static void
 resources_released(ResourceReleasePhase phase, bool is_commit, bool is_top, void *arg)
 {
