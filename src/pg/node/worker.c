@@ -250,8 +250,7 @@ rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra
 	return started;
 }
 
-/* Terminate the worker of a parallel query, a different one at each call. False if there is none.
- */
+/* Terminate a parallel worker, a different one at each call. False if there is none. */
 static bool
 parallel_worker_terminate(const char *role)
 {

@@ -18,8 +18,8 @@
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
 /*
- * The same for a worker without which the node cannot go on. If necessary, this lets parallel
- * queries fail to get a slot, because every role can fill all slots with them.
+ * The same for a worker without which the node cannot go on. If necessary, this terminates parallel
+ * workers, because every role can fill all slots with them. Their commands then fail.
  */
 bool rp_worker_start_urgent(Oid dboid, const char *role, const char *main_name, uint32 extra,
 							BackgroundWorkerHandle **handle);
