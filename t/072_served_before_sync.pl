@@ -6,6 +6,7 @@
 #     same bytes, and changes flow in both directions.
 #   - This is also true if a had applied a transaction with a stamp far ahead in the meantime. The
 #     new stamps depend only on what precedes them in the WAL.
+#   - Nor does it matter whether an invalidation of caches reaches capture within the transaction.
 #   - A batch that could be different the second time is not served before it is durable.
 #   - Before capture exits on request, it makes everything durable that it has published.
 #   - All of this holds many times in a row, with random writes on both sides.
@@ -67,7 +68,7 @@ sub stop_before_sync
 
 	kill 'STOP', $pid if @sql > 1;
 	unlink $stopped;
-	$g->sql('a', $_) foreach @sql;
+	ref $_ ? $_->() : $g->sql('a', $_) foreach @sql;
 	kill 'CONT', $pid if @sql > 1;
 	die 'capture has not come by' unless $g->wait_until(sub { -e $stopped });
 	return $pid;
@@ -96,6 +97,38 @@ sub stop_served
 		return $pid if $has && $n > 1;
 		kill 'CONT', $pid;
 		$g->sql('a', 'SELECT replp2p.current_token()');
+	}
+	die 'no batch was served before it was durable';
+}
+
+# The same for a transaction that writes to t twice. In between, capture reads the definition of
+# another table, and so receives the invalidation of an ANALYZE that has run after the commit.
+sub stop_served_invalidated
+{
+	my $pid = $g->pid('a', 'capture');
+	my $described = "$data/stopped_at_capture_table_described";
+
+	append_to_file($described, '');
+	$g->set('a', 'replp2p.crash_point', 'stop:capture_table_described,stop:capture_after_append,own_tail_lost');
+	foreach my $try (1 .. 20)
+	{
+		my $id = ++$next_id;
+		my $syncs = $g->sql('a', 'SELECT log_syncs FROM replp2p.stat_capture');
+
+		$g->sql('a', 'ANALYZE once');
+		$g->sql('a', 'UPDATE t SET v = v WHERE id = 19');
+		$g->eventually('a', "SELECT log_syncs > $syncs FROM replp2p.stat_capture");
+		$g->sync;
+		unlink $described;
+		$g->sql('a', "BEGIN; UPDATE t SET v = 'one' WHERE id = 9; INSERT INTO once VALUES ($id, 'a'); UPDATE t SET v = 'two' WHERE id = 9; COMMIT");
+		$g->wait_until(sub { -e $described }) or die 'capture does not come by';
+		$g->sql('a', 'ANALYZE t');
+		unlink $stopped;
+		kill 'CONT', $pid;
+		$g->wait_until(sub { -e $stopped }) or die 'capture does not come by';
+		polls_answered();
+		return $pid if $g->sql('b', "SELECT count(*) FROM once WHERE id = $id");
+		kill 'CONT', $pid;
 	}
 	die 'no batch was served before it was durable';
 }
@@ -192,6 +225,9 @@ cmp_ok($g->sql('a', 'SELECT extract(epoch FROM last_stamp - now()) FROM replp2p.
 	'what a wrote then has a greater stamp');
 Replp2p->set_clock('c', 0);
 
+lose_tail(stop_served_invalidated());
+all_is_well('invalidated');
+
 # batches that may be different if they are made again
 stop_at('capture_before_sync', 'UPDATE toasted SET n = n + 1');
 foreach my $case (
@@ -201,6 +237,8 @@ foreach my $case (
 	[ 'a large row', "UPDATE t SET v = repeat('y', 5000) WHERE id = 3" ],
 	[ 'a change of catalogs', "BEGIN; CREATE TEMP TABLE mine (i int); UPDATE t SET v = 'with mine' WHERE id = 4; COMMIT" ],
 	[ 'catalogs that changed while it ran', "BEGIN; UPDATE t SET v = 'prepared' WHERE id = 7; PREPARE TRANSACTION 'p'; CREATE TABLE aside (i int); COMMIT PREPARED 'p'" ],
+	[ 'a role that another database has changed while it ran', "BEGIN; UPDATE t SET v = 'role' WHERE id = 7; PREPARE TRANSACTION 'p'",
+		sub { $g->node('a')->safe_psql('template1', 'CREATE ROLE elsewhere') }, "COMMIT PREPARED 'p'" ],
 	[ 'an origin of its own', "SELECT pg_replication_origin_create('strange'); SELECT pg_replication_origin_session_setup('strange'); UPDATE t SET v = 'strange' WHERE id = 5" ])
 {
 	my ($what, @sql) = @$case;

@@ -72,7 +72,8 @@
  *	 tables, keys,	 Come from the catalogs and our rules, read with the historic snapshot. Not
  *	 columns		 repeatable if the transaction has changed catalogs, if another transaction
  *					 has done so while it ran, or if the caches may still hold entries of an older
- *					 snapshot (decode.c: catalog_changes_check).
+ *					 snapshot (decode.c: catalog_changes_check). Each table is described once,
+ *					 whichever invalidations arrive meanwhile (decode_relation.c).
  *	 values			 Are produced by binary send functions of the server's own types. No setting
  *					 changes their result, since the client encoding is that of the database. Not
  *					 repeatable if a value is sent as text: that depends on settings and catalogs.

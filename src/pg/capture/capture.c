@@ -165,7 +165,6 @@ static void captured_below_prepare(RpCapture *capture);
 static XLogRecPtr insert_end(void);
 static void capture_read_wal(RpCapture *capture, XLogRecPtr limit);
 static void record_process(RpCapture *capture);
-static bool commit_parse(XLogReaderState *reader, RpCommitRecord *commit);
 static void commit_account(RpCapture *capture, XLogRecPtr end);
 static void commit_refill(RpCapture *capture, int slot);
 static void remote_versions_put(RpCapture *capture, int slot);
@@ -456,7 +455,8 @@ record_process(RpCapture *capture)
 	if (XLogRecGetRmid(reader) == RM_SEQ_ID &&
 		pg_atomic_exchange_u32(&capture->node->progress->marks_current, 0) != 0)
 		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
-	is_commit = commit_parse(reader, &capture->commit);
+	rp_commit_record_parse(reader, &capture->commit);
+	is_commit = capture->commit.known;
 	rp_capture_tenure_follow(capture);
 	rp_feed_record(capture);
 	/* The server may have decoded inside a transaction, which changes both of these. */
@@ -470,10 +470,10 @@ record_process(RpCapture *capture)
 		else
 			commit_account(capture, end);
 		capture->catalog_commits += capture->commit.changes_catalogs;
-		if (capture->commit.changes_catalogs)
-			capture->catalogs_lsn = end;
 		capture->commit.known = false;
 	}
+	if (capture->commit.changes_catalogs)
+		capture->catalogs_lsn = end;
 	if (!capture->caught_up)
 		return;
 	Assert(end >= capture->done_lsn);
@@ -481,40 +481,6 @@ record_process(RpCapture *capture)
 	if (is_commit &&
 		(capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
 		rp_capture_flush(capture);
-}
-
-/* Parse the current record into *commit; false: it is not a commit in this database. */
-static bool
-commit_parse(XLogReaderState *reader, RpCommitRecord *commit)
-{
-	xl_xact_parsed_commit parsed;
-	uint8 info = XLogRecGetInfo(reader) & XLOG_XACT_OPMASK;
-
-	commit->known = false;
-	if (XLogRecGetRmid(reader) != RM_XACT_ID ||
-		(info != XLOG_XACT_COMMIT && info != XLOG_XACT_COMMIT_PREPARED))
-		return false;
-	ParseCommitRecord(XLogRecGetInfo(reader), (xl_xact_commit *) XLogRecGetData(reader), &parsed);
-	if (parsed.dbId != MyDatabaseId)
-		return false;
-
-	commit->known = true;
-	commit->xid =
-		TransactionIdIsValid(parsed.twophase_xid) ? parsed.twophase_xid : XLogRecGetXid(reader);
-	commit->full_xid = rp_versions_full_xid(commit->xid);
-	commit->changes_catalogs = parsed.nmsgs > 0;
-	commit->nsubxacts = parsed.nsubxacts;
-	commit->subxacts = parsed.subxacts;
-	commit->commit_time = parsed.xact_time;
-	commit->origin = XLogRecGetOrigin(reader);
-	commit->origin_lsn = InvalidXLogRecPtr;
-	commit->origin_timestamp = 0;
-	if (parsed.xinfo & XACT_XINFO_HAS_ORIGIN)
-	{
-		commit->origin_lsn = parsed.origin_lsn;
-		commit->origin_timestamp = parsed.origin_timestamp;
-	}
-	return true;
 }
 
 /* Raise the floor to at least this stamp: capture's own, and the one in shared memory. */

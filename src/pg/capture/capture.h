@@ -26,6 +26,7 @@
 #include "utils/hsearch.h"
 #include "utils/resowner.h"
 
+#include "capture/commit_record.h"
 #include "log/changelog.h"
 #include "node/identity.h"
 #include "node/shmem.h"
@@ -44,23 +45,6 @@
 #define RP_PLAIN_MAX_BODY 4096
 /* A large transaction is split into parts of about this many times replp2p.batch_max_size. */
 #define RP_PART_BATCHES 4
-
-/* The commit record that is being decoded. */
-typedef struct RpCommitRecord
-{
-	bool known;        /* false: the current record is not a commit in this database */
-	TransactionId xid; /* top-level transaction */
-	uint64 full_xid;   /* xid with its epoch */
-	int nsubxacts;
-	const TransactionId *subxacts; /* points into the record, which the reader owns */
-	TimestampTz commit_time;
-	RepOriginId origin;
-	XLogRecPtr origin_lsn; /* in a commit of apply: the seq of the applied transaction */
-	/* in a commit of apply: the stamp of the applied transaction */
-	TimestampTz origin_timestamp;
-	bool changes_catalogs; /* the record has invalidation messages */
-	uint64 tenure;         /* 0 unless a client of the leader has committed: tenures.c */
-} RpCommitRecord;
 
 /* A range of bytes in an RpBody, as offsets. `end` is exclusive. */
 typedef struct RpBodyRange

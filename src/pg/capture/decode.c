@@ -75,6 +75,7 @@
 #include "rows/datum_text.h"
 #include "rows/value_sender.h"
 #include "support/compat.h"
+#include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -132,6 +133,7 @@ static void plugin_stream_abort(LogicalDecodingContext *ctx, ReorderBufferTXN *t
 static void plugin_stream_commit(LogicalDecodingContext *ctx, ReorderBufferTXN *txn,
 								 XLogRecPtr lsn);
 
+static bool is_older_than_catalogs(const RpCapture *capture, const ReorderBufferTXN *txn);
 static void commit_check(const RpCapture *capture, const ReorderBufferTXN *txn);
 static void catalog_changes_check(RpCapture *capture, const ReorderBufferTXN *txn);
 static void change_begin(RpCapture *capture);
@@ -211,12 +213,21 @@ static void
 plugin_begin(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 {
 	RpCapture *capture = ctx->output_plugin_private;
+	bool changes_catalogs = capture->commit.changes_catalogs || rbtxn_has_catalog_changes(txn);
 
 	commit_check(capture, txn);
 	catalog_changes_check(capture, txn);
-	if (capture->commit.changes_catalogs || rbtxn_has_catalog_changes(txn) ||
-		!rp_capture_is_small(txn))
+	if (changes_catalogs || !rp_capture_is_small(txn))
 		capture->repeatable = false;
+	if (!changes_catalogs && !is_older_than_catalogs(capture, txn))
+		rp_decode_relations_hold();
+}
+
+/* Return whether another transaction has changed catalogs since this one began. */
+static bool
+is_older_than_catalogs(const RpCapture *capture, const ReorderBufferTXN *txn)
+{
+	return txn->first_lsn < capture->catalogs_lsn;
 }
 
 /* Check that the transaction is the one of the current commit record. */
@@ -238,7 +249,7 @@ commit_check(const RpCapture *capture, const ReorderBufferTXN *txn)
 static void
 catalog_changes_check(RpCapture *capture, const ReorderBufferTXN *txn)
 {
-	bool older = txn->first_lsn < capture->catalogs_lsn;
+	bool older = is_older_than_catalogs(capture, txn);
 
 	if (capture->caches_doubtful && rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US)
 	{
@@ -354,6 +365,7 @@ plugin_commit(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, XLogRecPtr lsn
 
 	(void) txn;
 	(void) lsn;
+	rp_decode_relations_release();
 	if (capture->tx.open)
 		rp_transaction_commit(capture);
 }
@@ -643,6 +655,7 @@ relation_describe(RpCapture *capture, RpDecodeRelation *entry)
 		return;
 	entry->relno = rp_body_describe(capture, &entry->description, entry->description_size);
 	entry->body = capture->out->number;
+	RP_CRASH_POINT("capture_table_described");
 }
 
 /*

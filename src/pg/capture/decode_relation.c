@@ -19,6 +19,11 @@
  * also sends a relcache invalidation for the table in question. So the new rule takes effect at the
  * right place also within transactions that were running at that time.
  *
+ * Holding. Like any process, capture also receives the invalidations of the present, whenever it
+ * takes a lock. An entry that is built again is described again in the body. A batch would then
+ * depend on when it was decoded, and could not be repeated (batch.c). So entries stay as they are
+ * while a transaction is decoded during which no catalog has changed.
+ *
  * rows/replica_identity.c says which columns are the key, and which are sent in binary.
  *
  * Called by decode.c inside decoding callbacks. The invalidation callbacks may run at any time, so
@@ -62,6 +67,8 @@
 static HTAB *relations = NULL;                 /* RpDecodeRelation by relid */
 static RpDecodeRelation *last_relation = NULL; /* entry that was last returned */
 static bool building = false;                  /* an entry is being filled, and incomplete */
+static bool holding = false;                   /* see "Holding" above */
+static bool forget_is_due = false;             /* an invalidation has arrived while holding */
 
 /* Columns of table_handlers. */
 #define ANUM_HANDLER_SETTING 8
@@ -83,7 +90,7 @@ static int max_rules = 0;
 
 static void relation_forget(Datum arg, Oid relid);
 static void relations_forget(Datum arg, int cache, uint32 hash);
-static void relations_empty(void);
+static void relations_empty_if_full(void);
 static void relation_build(RpDecodeRelation *entry, Relation relation);
 static bool relation_is_replicated(RpDecodeRelation *entry, Relation relation);
 static bool rule_holds(Oid relid, AttrNumber counter);
@@ -119,8 +126,8 @@ rp_decode_relation(Relation relation)
 	if (entry != NULL && entry->relid == relid && entry->valid)
 		return entry;
 
-	if (hash_get_num_entries(relations) >= MAX_CACHED_RELATIONS)
-		relations_empty();
+	if (!holding)
+		relations_empty_if_full();
 	entry = hash_search(relations, &relid, HASH_ENTER, &found);
 	if (!found)
 	{
@@ -136,6 +143,23 @@ rp_decode_relation(Relation relation)
 	}
 	last_relation = entry;
 	return entry;
+}
+
+void
+rp_decode_relations_hold(void)
+{
+	Assert(!holding);
+	relations_empty_if_full();
+	holding = true;
+}
+
+void
+rp_decode_relations_release(void)
+{
+	holding = false;
+	if (forget_is_due)
+		relations_forget((Datum) 0, 0, 0);
+	forget_is_due = false;
 }
 
 /* Invalidate all entries if one is incomplete: it is marked as valid while it is being built. */
@@ -160,7 +184,7 @@ relation_forget(Datum arg, Oid relid)
 {
 	RpDecodeRelation *entry;
 
-	if (!OidIsValid(relid))
+	if (!OidIsValid(relid) || holding)
 	{
 		relations_forget(arg, 0, 0);
 		return;
@@ -182,19 +206,26 @@ relations_forget(Datum arg, int cache, uint32 hash)
 	(void) arg;
 	(void) cache;
 	(void) hash;
+	if (holding)
+	{
+		forget_is_due = true;
+		return;
+	}
 	hash_seq_init(&status, relations);
 	while ((entry = hash_seq_search(&status)) != NULL)
 		entry->valid = false;
 	rules_valid = false;
 }
 
-/* Remove all entries, and free their memory. */
+/* If the cache is full, remove all entries, and free their memory. */
 static void
-relations_empty(void)
+relations_empty_if_full(void)
 {
 	HASH_SEQ_STATUS status;
 	RpDecodeRelation *entry;
 
+	if (hash_get_num_entries(relations) < MAX_CACHED_RELATIONS)
+		return;
 	last_relation = NULL;
 	hash_seq_init(&status, relations);
 	while ((entry = hash_seq_search(&status)) != NULL)

@@ -86,6 +86,13 @@ void rp_decode_relations_init(void);
  */
 RpDecodeRelation *rp_decode_relation(Relation relation);
 /*
+ * Keep the entries as they are until rp_decode_relations_release(). Call this only before the
+ * changes of a transaction that all see the same catalogs.
+ */
+void rp_decode_relations_hold(void);
+/* Execute the invalidations that have arrived since rp_decode_relations_hold(), if any. */
+void rp_decode_relations_release(void);
+/*
  * Invalidate all cached tables if an ERROR has left an entry half built. Call this after a decoding
  * callback that may have ended with an ERROR.
  */
