@@ -57,6 +57,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
+#include "support/partition_bound.h"
 #include "support/pinned_name.h"
 #include "support/texts.h"
 
@@ -108,10 +109,12 @@ attached_note(Note *note)
 		RpColumn table = {.relation = lfirst_oid(cell)};
 		bool had_rows;
 
-		if (get_rel_relkind(table.relation) != RELKIND_RELATION ||
-			!rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
+		if (get_rel_relkind(table.relation) != RELKIND_RELATION)
 			continue;
-		change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
+		if (rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
+			change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
+		else if (!rp_partition_has_own_key(table.relation))
+			continue;
 		rp_columns_snapshot_push(FirstCommandId);
 		had_rows = rp_table_has_rows(table.relation);
 		PopActiveSnapshot();

@@ -4,8 +4,10 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "catalog/partition.h"
+#include "catalog/pg_index.h"
 #include "catalog/pg_inherits.h"
 #include "optimizer/optimizer.h"
 #include "utils/inval.h"
@@ -44,6 +46,26 @@ rp_bound_has_column(Oid table, AttrNumber column)
 	rp_owner_begin(rp_code_role(table, NULL), &before);
 	has = bms_is_member(WHOLE_ROW + column, rp_bound_columns(rel));
 	rp_owner_end(&before);
+	table_close(rel, NoLock);
+	return has;
+}
+
+bool
+rp_partition_has_own_key(Oid table)
+{
+	Relation rel = table_open(table, AccessShareLock);
+	int depth = list_length(get_partition_ancestors(table));
+	bool has = false;
+	ListCell *cell;
+
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+		Form_pg_index index = tuple != NULL ? (Form_pg_index) GETSTRUCT(tuple) : NULL;
+
+		has |= index != NULL && (index->indisunique || index->indisexclusion) &&
+			   list_length(get_partition_ancestors(lfirst_oid(cell))) < depth;
+	}
 	table_close(rel, NoLock);
 	return has;
 }
