@@ -153,7 +153,7 @@ cluster_check(Node *statement)
  */
 
 static void
-constraint_check(Constraint *constraint)
+constraint_check(Oid referencing, Constraint *constraint)
 {
 	Oid table;
 
@@ -163,6 +163,11 @@ constraint_check(Constraint *constraint)
 	if (pg_class_aclcheck(table, GetUserId(), ACL_REFERENCES) != ACLCHECK_OK &&
 		pg_attribute_aclcheck_all(table, GetUserId(), ACL_REFERENCES, ACLMASK_ANY) != ACLCHECK_OK)
 		refuse(ACLCHECK_NO_PRIV, table, constraint->pktable);
+	/* the role may be unable to create any other table */
+	if (get_rel_persistence(referencing) == RELPERSISTENCE_TEMP &&
+		get_rel_persistence(table) != RELPERSISTENCE_TEMP)
+		ereport(ERROR, errcode(ERRCODE_INVALID_TABLE_DEFINITION),
+				errmsg("constraints on temporary tables may reference only temporary tables"));
 }
 
 /* Return whether a table has a column which the statement cannot drop. */
@@ -192,7 +197,7 @@ column_check(const AlterTableStmt *statement, Oid table, const AlterTableCmd *pa
 	if (part->missing_ok && column_stays(statement, table, column->colname))
 		column->constraints = NIL;
 	foreach(cell, column->constraints)
-		constraint_check(lfirst_node(Constraint, cell));
+		constraint_check(table, lfirst_node(Constraint, cell));
 }
 
 /* The owner of a parent may detach a partition of another role, and attach an index of it. */
@@ -217,7 +222,7 @@ part_check(const AlterTableStmt *statement, Oid table, const AlterTableCmd *part
 			column_check(statement, table, part);
 			break;
 		case AT_AddConstraint:
-			constraint_check(castNode(Constraint, part->def));
+			constraint_check(table, castNode(Constraint, part->def));
 			break;
 		case AT_AttachPartition:
 		case AT_DetachPartition:

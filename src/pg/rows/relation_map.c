@@ -13,10 +13,13 @@
  *
  * A map for writing is trusted only after its table is locked. The transaction that held the lock
  * before us may have altered the table, and its invalidations arrive with the lock. So the map is
- * right until the transaction ends. A map for reading takes no lock: a log describes many tables,
- * and a client that has locked one of them must not block the reading of the others. The map
- * describes the table as it was when the map was built, which is enough for decoding values. Code
- * that opens a table by such a map must lock the table before it looks up the map.
+ * right until the transaction ends. That holds even if it becomes stale while it is built under the
+ * lock. The build is not repeated then, because every role can send invalidations without end.
+ *
+ * A map for reading takes no lock: a log describes many tables, and a client that has locked one of
+ * them must not block the reading of the others. The map describes the table as it was when the map
+ * was built, which is enough for decoding values. Code that opens a table by such a map must lock
+ * the table before it looks up the map.
  */
 #include "postgres.h"
 
@@ -42,12 +45,6 @@
 #include "support/published.h"
 #include "support/settings.h"
 
-/*
- * A map is built again if the table has changed meanwhile. This limits the retries. Other sessions
- * do not change a table that often in a row, but a function of the owner can, if a default calls it
- * during each build.
- */
-#define MAX_BUILDS 10
 /*
  * A hostile member can describe a table in endless ways, and each description has a map of some kB.
  * So apply keeps this many maps, and builds at most this many for writing in one transaction. If
@@ -83,12 +80,12 @@ static void maps_invalidate(Datum arg, int cache, uint32 hash);
 static void parts_invalidate(Datum arg, int cache, uint32 hash);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
+static bool map_lock(RpRelationMap *map, LOCKMODE lock, bool may_wait);
 static bool map_fits(const RpRelationMap *map, const P2pRelation *remote);
 static void map_retire(RpRelationMap *map);
 static void maps_forget(void);
 static void built_count(const P2pRelation *remote);
 static void built_reset(XactEvent event, void *arg);
-static void change_refuse(const RpRelationMap *map);
 static RpRelationMap *map_create(const P2pRelation *remote, bool for_reading);
 
 /* Create the cache of maps, and register for invalidations. */
@@ -178,37 +175,11 @@ RpRelationMap *
 rp_relation_map(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock,
 				bool may_wait)
 {
-	RpRelationMap *map = NULL;
-	int builds = 0;
+	RpRelationMap *map = map_find(remote, translation, lock, may_wait);
 
-	do
-	{
-		if (++builds > MAX_BUILDS)
-			change_refuse(map);
-		map = map_find(remote, translation, lock, may_wait);
-		if (!OidIsValid(map->relid))
-			break;
-		/* the transaction that held the lock before us may have altered the table */
-		if (may_wait)
-			LockRelationOid(map->relid, lock);
-		else if (!ConditionalLockRelationOid(map->relid, lock))
-			rp_relation_busy(map);
-	} while (map->stale);
 	if (map->owner_differs && !rp_allow_different_owners)
 		rp_owner_refuse(map->remote.schema, map->remote.name, map->owner, map->remote.owner);
 	return map;
-}
-
-/* Raise an ERROR: the map is stale whenever it has been built. */
-static void
-change_refuse(const RpRelationMap *map)
-{
-	ereport(ERROR, errcode(ERRCODE_INVALID_TABLE_DEFINITION),
-			errmsg("table \"%s.%s\" changes while its definition is read", map->remote.schema,
-				   map->remote.name),
-			errhint("Look at the functions that the defaults of its columns call on this node. "
-					"They must not change tables or roles. The change is then applied "
-					"automatically."));
 }
 
 /* Return the map of a remote description, for decoding values. */
@@ -228,7 +199,7 @@ rp_relation_map_for_reading(const P2pRelation *remote, const RpTranslation *tran
 
 /*
  * Return the map of a description; build it if there is none or it is stale. With NoLock it is for
- * reading, else it is built under this lock.
+ * reading, else its table is locked.
  */
 static RpRelationMap *
 map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
@@ -246,7 +217,8 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	entry = hash_search(maps, &key, HASH_ENTER, &found);
 	if (!found)
 		entry->map = NULL;
-	if (entry->map != NULL && !entry->map->stale && map_fits(entry->map, remote))
+	if (entry->map != NULL && !entry->map->stale && map_fits(entry->map, remote) &&
+		(lock == NoLock || map_lock(entry->map, lock, may_wait)))
 		return entry->map;
 	if (entry->map != NULL)
 		map_retire(entry->map);
@@ -257,6 +229,17 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	entry->map = map_create(remote, lock == NoLock);
 	rp_map_build(entry->map, translation, lock, may_wait);
 	return entry->map;
+}
+
+/* Lock the table of a map. Return false if the previous holder of the lock may have altered it. */
+static bool
+map_lock(RpRelationMap *map, LOCKMODE lock, bool may_wait)
+{
+	if (may_wait)
+		LockRelationOid(map->relid, lock);
+	else if (!ConditionalLockRelationOid(map->relid, lock))
+		rp_relation_busy(map);
+	return !map->stale;
 }
 
 /*

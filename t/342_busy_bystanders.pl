@@ -1,0 +1,37 @@
+# A role that may change no table holds up no row, neither by cache invalidations nor by a command that the server refuses.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+# reading the definition of this table takes long enough for an invalidation to arrive meanwhile
+my $columns = join ', ', map { "c$_ " . ($_ % 2 ? 'positive' : 'mood') } 1 .. 1200;
+my $g = Replp2p->group([qw(a b)], schema => <<"SQL");
+CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE mood AS ENUM ('fine');
+CREATE TABLE wide (id int PRIMARY KEY, $columns);
+CREATE ROLE nobody LOGIN; GRANT REFERENCES ON wide TO nobody;
+SQL
+
+my $holder = $g->node('b')->background_psql('postgres');
+$holder->query_safe('BEGIN; LOCK wide IN ROW EXCLUSIVE MODE');
+like($g->sql_as('nobody', 'b', q{SET lock_timeout = '1s'; CREATE TEMP TABLE x (id int REFERENCES wide)}),
+	qr/may reference only temporary tables/, 'a foreign key of a temporary table is refused before it waits for a lock');
+$holder->quit;
+unlike($g->sql_as('nobody', 'b', 'CREATE TEMP TABLE x (id int PRIMARY KEY, up int REFERENCES x)'), qr/ERROR/,
+	'it can still reference a temporary table');
+
+my @floods = map { $g->psql('b', <<'SQL') } 1 .. 2;
+SET SESSION AUTHORIZATION nobody; SET synchronous_commit = off;
+CREATE TEMP TABLE x (i int CONSTRAINT p CHECK (i > 0));
+DO $$BEGIN LOOP ALTER TABLE x RENAME CONSTRAINT p TO q; COMMIT; ALTER TABLE x RENAME CONSTRAINT q TO p; COMMIT; END LOOP; END$$;
+SQL
+$g->eventually('b', q{SELECT count(*) = 2 FROM pg_stat_activity WHERE query ~ '^DO'}) or die 'the sessions do not run';
+foreach my $id (1 .. 5)
+{
+	$g->sql('a', "INSERT INTO wide (id) VALUES ($id)");
+	ok($g->eventually('b', 'SELECT max(id) FROM wide', $id), "row $id arrives") or last;
+}
+unlike(PostgreSQL::Test::Utils::slurp_file($g->node('b')->logfile), qr/replp2p apply ERROR/, 'no change has failed');
+ok($g->halt(@floods), 'the sessions have run all the time');
+$g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ '^DO'});
+done_testing();
