@@ -538,20 +538,12 @@ commit_refill(RpCapture *capture, int slot)
 		rp_capture_refill_note(capture, commit);
 }
 
-/*
- * Return whether the last group note describes this commit. The note may be forged: code of a
- * table's owner that runs in apply can write such a message before a commit that has no group note.
- */
+/* Return whether the last group note describes this commit. An xid alone can come round again. */
 static bool
 is_group(const RpGroupNote *group, const RpCommitRecord *commit)
 {
-	bool fits = group->n > 0 && group->xid == commit->xid &&
-				group->first_seq + group->n - 1 == commit->origin_lsn &&
-				group->members[group->n - 1].stamp == commit->origin_timestamp;
-
-	for (int i = 0; i < commit->nsubxacts && fits; i++)
-		fits = rp_group_note_find(group, commit->subxacts[i]) >= 0;
-	return fits;
+	return group->n > 0 && group->xid == commit->xid &&
+		   group->first_seq + group->n - 1 == commit->origin_lsn;
 }
 
 /* Put the version entries of a remote commit, which contains one transaction or a group of them. */
@@ -573,7 +565,8 @@ remote_versions_put(RpCapture *capture, int slot)
 	{
 		int member = rp_group_note_find(group, commit->subxacts[i]);
 
-		Assert(member >= 0);
+		if (member < 0)
+			elog(ERROR, "subtransaction %u belongs to no member of its group", commit->subxacts[i]);
 		entry.seq = group->first_seq + member;
 		entry.stamp = group->members[member].stamp;
 		rp_versions_put(commit->full_xid + (int32) (commit->subxacts[i] - commit->xid), &entry);

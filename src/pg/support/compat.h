@@ -31,7 +31,6 @@
 #include "optimizer/pathnode.h"
 #include "optimizer/plancat.h"
 #include "replication/logical.h"
-#include "replication/message.h"
 #include "replication/origin.h"
 #include "replication/reorderbuffer.h"
 #include "replication/slot.h"
@@ -866,20 +865,6 @@ rp_ordered_table(Node *statement, const char **index)
 #define RP_WAL_LEVEL WAL_LEVEL_LOGICAL
 #define RP_WAL_LEVEL_NAME "logical"
 #endif
-
-/*
- * Write a logical message to the WAL with LogLogicalMessage(), and return the end of the record.
- * The WAL is not flushed. PostgreSQL 17 added an argument that requests a flush.
- */
-static inline XLogRecPtr
-rp_wal_message(const char *prefix, const char *bytes, size_t size, bool transactional)
-{
-#if PG_VERSION_NUM >= 170000
-	return LogLogicalMessage(prefix, bytes, size, transactional, false);
-#else
-	return LogLogicalMessage(prefix, bytes, size, transactional);
-#endif
-}
 
 /* Raise an ERROR if the server's configuration does not allow logical decoding. */
 static inline void

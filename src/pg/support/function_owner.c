@@ -269,6 +269,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
 	if ((is_held = rp_time_limit_is_set()))
 		rp_time_limit_hold(true);
+	rp_time_limit_call(true);
 	ordinary += OidIsValid(owner);
 	if (OidIsValid(owner))
 		innermost = owner;
@@ -281,6 +282,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_FINALLY();
 	{
 		rp_function_call_end(caller);
+		rp_time_limit_call(false);
 		ordinary -= OidIsValid(owner);
 		innermost = outer;
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)

@@ -62,11 +62,13 @@ static volatile uint32 piece = 0;
 static volatile uint32 size = 0;                       /* rp_time_limit_size() */
 static const volatile uint64 *volatile counter = NULL; /* counts pieces, too */
 static ErrorContextCallback *volatile context; /* error_context_stack when the limit was set */
+static volatile int lock_timeout_ms;           /* LockTimeout before the outermost limit */
 static volatile sig_atomic_t slow = false;     /* the watcher was told that the code is slow */
 static volatile sig_atomic_t exceeded = false;
 static volatile int catches = 0; /* cancellations since then that had no effect */
 static void (*volatile watcher)(RpSlowCode what) = NULL;
-static int holds = 0; /* rp_time_limit_hold() */
+static int holds = 0;          /* rp_time_limit_hold() */
+static volatile int calls = 0; /* rp_time_limit_call() */
 static volatile RpCommandRule command_rule = RP_COMMAND_IS_FREE;
 static volatile int64 command_limit_us = 0;
 static volatile int64 command_since_us = 0; /* its beginning, or its last progress */
@@ -88,6 +90,8 @@ rp_time_limit_begin(int new_limit_ms)
 		return outer;
 	piece++;
 	context = error_context_stack;
+	if (outer == RP_NO_TIME_LIMIT)
+		lock_timeout_ms = LockTimeout;
 	limit_ms = new_limit_ms;
 	if (new_limit_ms >= 0 &&
 		(tick_ms == 0 || (new_limit_ms > 0 && new_limit_ms < tick_ms * TICKS && tick_ms > 1)))
@@ -192,6 +196,13 @@ rp_time_limit_hold(bool hold)
 }
 
 void
+rp_time_limit_call(bool begins)
+{
+	calls += begins ? 1 : -1;
+	Assert(calls >= 0);
+}
+
+void
 rp_time_limit_size(size_t bytes)
 {
 	if (holds == 0 && bytes > size)
@@ -288,11 +299,14 @@ timer_ticked(void)
 {
 	static uint32 seen = 0;   /* the piece that was running at the last tick */
 	static uint64 seen_count; /* value of the counter at the last tick */
-	static int64 seen_us;     /* when that piece was first seen */
+	static int64 seen_us;     /* when that piece was first seen, plus its waits for others */
+	static int64 tick_us;     /* time of the last tick */
 	int64 now_us = rp_monotonic_us();
+	int64 passed_us = now_us - tick_us;
 	uint64 count = 0;
 	int64 extra_ms = (int64) (size / BYTES_PER_LIMIT) * limit_ms;
 
+	tick_us = now_us;
 	/* a process that exits loses MyProc, which the checks below read */
 	if (proc_exit_inprogress || (limit_ms < 0 && command_rule == RP_COMMAND_IS_FREE))
 	{
@@ -309,11 +323,16 @@ timer_ticked(void)
 		return;
 	if (counter != NULL)
 		count = *counter;
-	if (piece != seen || count != seen_count || waits_for_others())
+	if (piece != seen || count != seen_count)
 	{
 		seen = piece;
 		seen_count = count;
 		seen_us = now_us;
+		return;
+	}
+	if (waits_for_others())
+	{
+		seen_us = Min(seen_us + passed_us, now_us);
 		return;
 	}
 	if (!slow && now_us - seen_us >= SLOW_MS * INT64CONST(1000))
@@ -358,8 +377,9 @@ command_is_busy(void)
 	{
 		case PG_WAIT_LOCK:
 			return (event & 0xFFFF) != LOCKTAG_ADVISORY;
+		case PG_WAIT_EXTENSION:
+			return calls == 0; /* our code waits for capture; a function can wait for anything */
 		case PG_WAIT_LWLOCK:
-		case PG_WAIT_EXTENSION: /* code of ours waits for capture */
 		case PG_WAIT_IO:
 			return true;
 		default:
@@ -389,8 +409,8 @@ cancel(void)
 
 /*
  * Return whether the process waits for a lock on a table or row that it needs itself. A function
- * that waits has added its context to that of errors. Only code of an owner asks for advisory
- * locks.
+ * that waits has added its context to that of errors. A built-in function has not, so our
+ * lock_timeout must still be there to end its wait. Only code of an owner asks for advisory locks.
  */
 static bool
 waits_for_others(void)
@@ -398,5 +418,5 @@ waits_for_others(void)
 	uint32 event = MyProc->wait_event_info;
 
 	return (event & 0xFF000000) == PG_WAIT_LOCK && (event & 0xFFFF) != LOCKTAG_ADVISORY &&
-		   error_context_stack == context;
+		   error_context_stack == context && LockTimeout == lock_timeout_ms;
 }

@@ -11,7 +11,8 @@
  * rp_time_limit_stop() first, and then reports what took too long. If the owner's code catches the
  * cancellation and continues, it is cancelled repeatedly, and after a second the worker exits.
  *
- * Waiting for a lock does not count, unless a function of the owner waits for it.
+ * Waiting for a lock does not count, unless a function of the owner waits for it, or its code has
+ * changed lock_timeout.
  *
  * A cancel request from another process has its usual effect. If it arrives together with our own
  * request, the transaction fails once for both.
@@ -54,6 +55,11 @@ void rp_time_limit_restart(void);
  * time by calling our code. Calls nest. An ERROR does not unlock the limit.
  */
 void rp_time_limit_hold(bool hold);
+/*
+ * Declare that the call of a function begins or ends, also after an ERROR. Meanwhile, a wait in an
+ * extension does not count as progress of a command. Calls nest.
+ */
+void rp_time_limit_call(bool begins);
 /*
  * Report the size of a row or value that is about to be processed. The server itself needs time for
  * it, so the largest size extends the limits of rp_time_limit_begin(). That lasts until

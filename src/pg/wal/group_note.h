@@ -1,6 +1,6 @@
 /*
  * group_note.h
- *	  Group notes: WAL messages that list the origin transactions in one local commit.
+ *	  Group notes: WAL records that list the origin transactions in one local commit.
  */
 #ifndef RP_GROUPNOTE_H
 #define RP_GROUPNOTE_H
@@ -38,10 +38,7 @@ typedef struct RpGroupNote
 	RpGroupMember members[RP_GROUP_MAX];
 } RpGroupNote;
 
-/*
- * Write a group note into the WAL, as a logical message of the running transaction. note->xid is
- * not used.
- */
+/* Write a group note into the WAL, at the top level of a transaction. note->xid is not used. */
 void rp_group_note_write(const RpGroupNote *note);
 /*
  * Parse the reader's current WAL record into *note. Returns false, and leaves *note unchanged, if
