@@ -152,7 +152,7 @@ tables_truncate(List *rels, List *relids, bool restart_sequences)
 	else
 		rp_owner_begin_several(&before);
 	foreach(cell, rels)
-		rp_code_role_reindex(lfirst(cell));
+		rp_code_role_truncate(lfirst(cell));
 	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences);
 	rp_owner_end(&before);
 }

@@ -179,7 +179,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
-	rp_role_begin(rp_code_role(table, NULL), true, &before);
+	rp_owner_begin_statement(rp_code_role(table, NULL), &before);
 	rp_owner_statement(sql, table);
 	rp_tree_query_run(sql, list_make1(collations_keep(there, NULL)));
 	rp_owner_end(&before);
@@ -296,7 +296,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 		RpOwner before;
 
 		SPI_connect();
-		rp_role_begin(role, true, &before);
+		rp_owner_begin_statement(role, &before);
 		rp_owner_statement(sql, taken->parent);
 		if (SPI_execute_with_args(sql, 1, &rows->array_type, &rows->array, NULL, false, 0) !=
 			SPI_OK_SELECT)

@@ -94,7 +94,7 @@ static List *keys_drop(Oid table);
 static void key_set(const Key *key);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
-static void alter(Oid relation, const char *change);
+static void alter(Oid relation, const char *change, Oid referenced);
 static bool restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
@@ -339,7 +339,8 @@ keys_drop(Oid table)
 	rp_catalog_close(&catalog);
 	foreach(cell, keys)
 		alter(((Key *) lfirst(cell))->table,
-			  psprintf("DROP CONSTRAINT %s", quote_identifier(((Key *) lfirst(cell))->name)));
+			  psprintf("DROP CONSTRAINT %s", quote_identifier(((Key *) lfirst(cell))->name)),
+			  InvalidOid);
 	return keys;
 }
 
@@ -359,7 +360,7 @@ key_set(const Key *key)
 	planned->commandType = CMD_UTILITY;
 	planned->canSetTag = true;
 	planned->utilityStmt = (Node *) statement;
-	rp_role_begin(rp_table_owner(key->table), true, &before);
+	rp_owner_begin_statement(rp_table_owner(key->table), &before);
 	ProcessUtility(planned, key->command, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
 				   NULL);
 	rp_owner_end(&before);
@@ -507,7 +508,8 @@ not_null_relax(void *arg)
 	alter(column->table,
 		  psprintf("ALTER %1$s DROP NOT NULL,"
 				   " ADD CONSTRAINT %2$s CHECK (%1$s IS DISTINCT FROM NULL) NOT VALID",
-				   quote_identifier(column->name), quote_identifier(constraint)));
+				   quote_identifier(column->name), quote_identifier(constraint)),
+		  InvalidOid);
 	note(column->table, constraint, column->name);
 }
 
@@ -605,10 +607,11 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 
 /*
  * Run ALTER TABLE as the table's owner, since validating a constraint runs the owner's code. Gives
- * up soon if a client has locked the table.
+ * up soon if a client has locked the table. `referenced` is another table that the command reads,
+ * or InvalidOid.
  */
 static void
-alter(Oid relation, const char *change)
+alter(Oid relation, const char *change, Oid referenced)
 {
 	char *table = rp_pinned_name(relation);
 	Relation rel;
@@ -618,8 +621,10 @@ alter(Oid relation, const char *change)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not lock table %s", table));
 	rel = table_open(relation, NoLock);
-	rp_role_begin(rel->rd_rel->relowner, true, &before);
+	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(relation);
+	if (OidIsValid(referenced))
+		rp_code_role_plan(referenced);
 	table_close(rel, NoLock);
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
@@ -628,13 +633,24 @@ alter(Oid relation, const char *change)
 	rp_owner_end(&before);
 }
 
+/* Return the table to which a foreign key refers, or InvalidOid for another constraint. */
+static Oid
+referenced_by(Oid relation, const char *constraint)
+{
+	return GetSysCacheOid1(CONSTROID, Anum_pg_constraint_confrelid,
+						   ObjectIdGetDatum(
+							   get_relation_constraint_oid(relation, constraint, false)));
+}
+
 static void
 not_null_restore(Oid relation, const char *constraint, const char *column)
 {
 	CommandId before = GetCurrentCommandId(false);
 
-	alter(relation, psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
-							 quote_identifier(constraint)));
+	alter(relation,
+		  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT %s", quote_identifier(column),
+				   quote_identifier(constraint)),
+		  InvalidOid);
 	rp_proofs_check_not_null(find_all_inheritors(relation, NoLock, NULL), before);
 }
 
@@ -659,7 +675,8 @@ restore(Oid relation, const char *constraint, const char *column)
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
 		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)));
+		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
+			  referenced_by(relation, constraint));
 		if (column[0] != '\0')
 			not_null_restore(relation, constraint, column);
 		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);

@@ -156,6 +156,19 @@ rp_code_role_reindex(Relation rel)
 		rp_functions_lower(role);
 }
 
+void
+rp_code_role_truncate(Relation rel)
+{
+	rp_code_role_reindex(rel);
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (TRIGGER_FOR_TRUNCATE(trigger->tgtype) && trigger->tgqual != NULL)
+			rp_functions_lower(rp_code_role(RelationGetRelid(rel), NULL));
+	}
+}
+
 /*
  * Count the owner of a relation, type or operator. The latter two choose the function of a cast or
  * an operator. The search takes no locks, so an object can be gone, as after DROP INDEX

@@ -31,6 +31,8 @@ void rp_code_role_plan(Oid table);
 
 /* Like rp_code_role_plan(), before the server builds the indexes of one table again. */
 void rp_code_role_reindex(Relation rel);
+/* The same before a TRUNCATE, which also evaluates the conditions of triggers. */
+void rp_code_role_truncate(Relation rel);
 
 /*
  * Like rp_code_role(), for an analyzed expression that is no part of a table. The result has no

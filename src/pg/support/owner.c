@@ -70,6 +70,7 @@ typedef struct Identity
 	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
 	bool of_several;       /* rp_owner_begin_several() */
+	bool for_table;        /* rp_owner_begin_statement() */
 	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
 	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
@@ -140,7 +141,7 @@ rp_owner_lender(void)
 {
 	for (int i = nidentities - 1; i >= 0; i--)
 	{
-		if (identities[i].kind == OWNER && !identities[i].for_client)
+		if ((identities[i].kind == OWNER && !identities[i].for_client) || identities[i].for_table)
 			return RP_LENT_BY_TABLE;
 	}
 	return rp_owners_are_in_worker() ? RP_LENT_BY_COMMAND : RP_NOT_LENT;
@@ -429,6 +430,13 @@ rp_role_begin(Oid role, bool restricted, RpOwner *before)
 	before->changed = true;
 	identity_push(restricted ? ROLE : UNRESTRICTED_ROLE, role,
 				  !rp_settings_are_pinned || OidIsValid(caller));
+}
+
+void
+rp_owner_begin_statement(Oid owner, RpOwner *before)
+{
+	rp_role_begin(owner, true, before);
+	identities[nidentities - 1].for_table = true;
 }
 
 void

@@ -120,6 +120,12 @@ void rp_owner_begin_pinned(Oid owner, RpOwner *before);
  */
 void rp_owner_begin_as_is(Oid owner, RpOwner *before);
 /*
+ * Like rp_owner_begin(), for a statement of ours that may read or write the whole table. Only the
+ * functions that it calls have a time limit. Do not use rp_role_begin() for that: the owner has not
+ * sent this statement, so functions of other roles must not get its rights.
+ */
+void rp_owner_begin_statement(Oid owner, RpOwner *before);
+/*
  * Like rp_owner_begin(), for a command in which the server switches to the owner of each table
  * itself. session_user follows it whenever the server is about to call a function.
  */
@@ -219,10 +225,11 @@ bool rp_is_users_statement(const char *text, Oid table);
 void rp_owner_statement(const char *text, Oid table);
 
 /*
- * Switch to a role to run a command on its behalf, until rp_owner_end(). Unlike rp_owner_begin(),
- * this sets no time limit, since a command may have to read or write a whole table. The command
- * cannot switch back to the process's own user. If restricted is false, the command may also leave
- * objects in the session, such as temporary tables. Only the scripts of extensions need that.
+ * Switch to a role to run a command that it has sent, until rp_owner_end(). Unlike
+ * rp_owner_begin(), this sets no time limit, since a command may have to read or write a whole
+ * table. The command cannot switch back to the process's own user. If restricted is false, the
+ * command may also leave objects in the session, such as temporary tables. Only the scripts of
+ * extensions need that.
  */
 void rp_role_begin(Oid role, bool restricted, RpOwner *before);
 /*
