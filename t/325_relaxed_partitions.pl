@@ -23,7 +23,8 @@ is($g->sql('b', 'SELECT count(*) FROM replp2p.displaced'), 1, 'a displaced row w
 
 $g->ddl('ALTER TABLE loose ALTER n SET NOT NULL, ADD CONSTRAINT p_u_check CHECK (u > 0); ALTER TABLE p ATTACH PARTITION loose FOR VALUES IN (20, 21)');
 foreach ([ 'rest', 10, 'CREATE TABLE ten PARTITION OF p FOR VALUES IN (10)' ], [ 'loose', 20,
-	'BEGIN; ALTER TABLE p DETACH PARTITION loose; ALTER TABLE p ATTACH PARTITION loose FOR VALUES IN (21); COMMIT' ])
+	'BEGIN; ALTER TABLE p DETACH PARTITION loose; CREATE TABLE twenty PARTITION OF p FOR VALUES IN (20);
+	ALTER TABLE p ATTACH PARTITION loose FOR VALUES IN (21); COMMIT' ])
 {
 	my ($table, $id, $command) = @$_;
 

@@ -205,8 +205,6 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions
 	/* the origin moves only the rows that exist, so it may keep a row with this key */
 	if (from != NULL && from->relid != map->relid)
 		rp_doubt(from->relid);
-	if (to != NULL && partitions->loses_row)
-		rp_doubt(to->relid);
 	if (from != NULL)
 		rp_apply_change(txn, from, P2P_TAG_DELETE, old_values, NULL);
 	txn->second_half = divides;

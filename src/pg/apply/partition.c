@@ -10,10 +10,9 @@
  *
  * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
  * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same
- * reason, no row moves into a table whose older rows it could replace (RP_ROWS_ATTACHED).
- *
- * An update or delete names its row by the key. If the key lacks a column of the bound, such a
- *change cannot follow a row that has moved. The nodes may then differ.
+ * reason, no row moves into a table where it could replace an older row: one that was attached with
+ * rows, or one with a unique key that the other partitions lack. If that is the row's own key, a
+ * later delete could not follow the row either.
  *
  * Called by change.c.
  */
@@ -45,29 +44,16 @@ is_outside(RpOpenRelation *open, TupleTableSlot *row, const bool *missing)
 
 	if (ExecPartitionCheck(open->result, row, open->estate, false))
 		return false;
-	columns = missing != NULL ? rp_bound_columns(open->rel) : NULL;
+	columns = rp_bound_columns(open->rel);
 	while ((column = bms_next_member(columns, column)) >= 0)
 	{
-		if (missing[column + FirstLowInvalidHeapAttributeNumber - 1])
+		int attno = column + FirstLowInvalidHeapAttributeNumber - 1;
+
+		if ((missing != NULL && missing[attno]) ||
+			TupleDescAttr(open->map->desc, attno)->attgenerated)
 			return false;
 	}
 	return true;
-}
-
-/* Return whether the origin's updates and deletes have all columns of the table's bound. */
-static bool
-key_has_bound(RpOpenRelation *open)
-{
-	const RpRelationMap *map = open->map;
-	Bitmapset *columns = map->key_was_sent ? rp_bound_columns(open->rel) : NULL;
-
-	for (uint32 i = 0; i < map->remote.ncolumns; i++)
-	{
-		if ((map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0)
-			columns = bms_del_member(columns, map->columns[i].attno + 1 -
-												  FirstLowInvalidHeapAttributeNumber);
-	}
-	return bms_is_empty(columns);
 }
 
 /* Let the server choose the partition for a row. ERROR if there is none. */
@@ -115,12 +101,13 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 {
 	Oid target = partition_find(open, row);
 
-	if (rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
+	if (rp_partition_has_own_key(target) ||
+		rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("cannot move a row of table \"%s\" to partition \"%s\"",
 					   RelationGetRelationName(open->rel), get_rel_name(target)),
-				errdetail("That partition has got a new bound meanwhile, and the change could "
-						  "replace its older rows."),
+				errdetail("That partition was attached meanwhile, or has a unique key of its own. "
+						  "So the change could replace its rows."),
 				errhint(
 					"Call replp2p.skip_failed(). Then compare the partition by replp2p.verify()."));
 	return target;
@@ -148,6 +135,5 @@ rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool h
 		found->old = target_find(txn, open, open->old);
 	if (new_moves)
 		found->new = target_find(txn, open, open->incoming);
-	found->loses_row = new_moves && !key_has_bound(open);
 	return (has_old && found->old != here) || (has_new && found->new != here);
 }

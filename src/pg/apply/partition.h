@@ -13,9 +13,8 @@
 /* The partitions to which a change belongs. */
 typedef struct RpPartitions
 {
-	Oid old;        /* partition of the old row; InvalidOid if the change has no old row */
-	Oid new;        /* partition of the new row; InvalidOid if the change has no new row */
-	bool loses_row; /* the new row moves, and later changes of its origin will not find it */
+	Oid old; /* partition of the old row; InvalidOid if the change has no old row */
+	Oid new; /* partition of the new row; InvalidOid if the change has no new row */
 } RpPartitions;
 
 /*

@@ -122,7 +122,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 						   touched->relations,
 						   touched->schemas,
 						   GetCurrentTransactionStartTimestamp(),
-						   rp_narrowed_partitions(command->statement, touched->created)};
+						   rp_narrowed_partitions(touched->inheriting)};
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;

@@ -15,8 +15,6 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
-#include "catalog/namespace.h"
-#include "catalog/objectaddress.h"
 #include "catalog/partition.h"
 #include "catalog/pg_inherits.h"
 #include "executor/executor.h"
@@ -158,32 +156,20 @@ default_partitions(Oid partition)
 }
 
 List *
-rp_narrowed_partitions(const Node *statement, const List *created)
+rp_narrowed_partitions(const List *inheriting)
 {
 	List *found = NIL;
 	const ListCell *cell;
 
 	CommandCounterIncrement();
-	/* CREATE SCHEMA and CREATE FOREIGN TABLE can create partitions, too */
-	foreach(cell, created)
+	foreach(cell, inheriting)
 	{
-		const ObjectAddress *object = lfirst(cell);
+		Oid table = lfirst_oid(cell);
 
-		if (object->classId == RelationRelationId && object->objectSubId == 0 &&
-			get_rel_relispartition(object->objectId))
-			found = list_concat(found, default_partitions(object->objectId));
-	}
-	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
-	{
-		const AlterTableCmd *part = lfirst(cell);
-		Oid attached;
-
-		if (part->subtype != AT_AttachPartition)
-			continue;
-		attached = RangeVarGetRelid(castNode(PartitionCmd, part->def)->name, NoLock, true);
-		if (get_rel_relispartition(attached))
-			found = list_concat(find_all_inheritors(attached, NoLock, NULL),
-								default_partitions(attached));
+		/* an index has no row type */
+		if (get_rel_relispartition(table) && OidIsValid(get_rel_type_id(table)))
+			found = list_concat(list_concat(found, find_all_inheritors(table, NoLock, NULL)),
+								default_partitions(table));
 	}
 	return found;
 }

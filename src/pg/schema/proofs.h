@@ -12,10 +12,10 @@
 /* ERROR if a column of these relations has become NOT NULL since `before`, and has a NULL. */
 void rp_proofs_check_not_null(const List *relations, CommandId before);
 /*
- * Return the OIDs of the partitions whose bounds a command has narrowed. Call this under its
- * settings. `created` is RpTouched.created.
+ * Return the OIDs of the partitions whose bounds a command has set or narrowed. `inheriting` is
+ * RpTouched.inheriting: the names in the command may denote other tables by now.
  */
-List *rp_narrowed_partitions(const Node *statement, const List *created);
+List *rp_narrowed_partitions(const List *inheriting);
 /* Call this after the bounds of partitions (OIDs) have changed. ERROR if a row is outside. */
 void rp_proofs_check_bounds(const List *partitions);
 

@@ -430,16 +430,14 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 
 /* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
 static RpUnseenRows
-unseen_rows_find(const RpSchemaLine *line, const List *created, List **narrowed)
+unseen_rows_find(const RpSchemaLine *line, const List *narrowed)
 {
 	const Node *statement = line->raw->stmt;
 	bool has_names = IsA(statement, AlterTableStmt) || IsA(statement, AlterDomainStmt);
 	RpOwner before;
 	int level = has_names ? rp_circumstances_begin(&line->circumstances, NULL, &before) : 0;
-	RpUnseenRows unseen;
+	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
 
-	*narrowed = rp_narrowed_partitions(statement, created);
-	unseen = rp_unseen_rows_find(statement, *narrowed);
 	if (has_names)
 		rp_circumstances_end(level, &before);
 	return unseen;
@@ -465,7 +463,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	{
 		rp_duplicates_displace(txn, line);
 		/* its other constraints would miss these rows */
-		unseen = unseen_rows_find(line, NIL, &done.narrowed);
+		unseen = unseen_rows_find(line, NIL);
 		if (IsA(line->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))
 			remedy = RELAX;
@@ -478,7 +476,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 												 AccessExclusiveLock));
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
-	unseen = unseen_rows_find(line, touched.created, &done.narrowed);
+	done.narrowed = rp_narrowed_partitions(touched.inheriting);
+	unseen = unseen_rows_find(line, done.narrowed);
 	rp_unseen_rows_refuse(unseen.by_check);
 	rp_proofs_check_bounds(done.narrowed);
 	if (IsA(line->raw->stmt, AlterTableStmt))

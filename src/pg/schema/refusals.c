@@ -17,10 +17,12 @@
 #include "commands/defrem.h"
 #include "commands/prepare.h"
 #include "miscadmin.h"
+#include "parser/parse_coerce.h"
 #include "parser/scanner.h"
 #include "utils/builtins.h"
 #include "utils/formatting.h"
 #include "utils/lsyscache.h"
+#include "utils/partcache.h"
 #include "utils/rel.h"
 #include "utils/typcache.h"
 
@@ -34,6 +36,7 @@
 #include "schema/stored_settings.h"
 #include "schema/unseen_rows.h"
 #include "support/catalog.h"
+#include "support/code_role.h"
 #include "support/partition_bound.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
@@ -43,7 +46,8 @@ static void likeness_check(const CreateStmt *create);
 static bool brings_columns(const Node *statement);
 static void table_check(Oid relation, bool new_columns, bool new_index);
 static bool brings_expressions(const Node *statement);
-static Oid unreadable_part(Oid type);
+static bool lacks_input(Oid type);
+static Oid part_find(Oid type, bool (*matches)(Oid type));
 
 /* A merged value can be outside of the bound of its partition. */
 static void
@@ -80,7 +84,7 @@ merges_check(Oid partition)
 static void
 constraints_check(const Node *statement, const RpTouched *touched, CommandId before)
 {
-	List *narrowed = rp_narrowed_partitions(statement, touched->created);
+	List *narrowed = rp_narrowed_partitions(touched->inheriting);
 	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
 	ListCell *cell;
 
@@ -90,6 +94,21 @@ constraints_check(const Node *statement, const RpTouched *touched, CommandId bef
 		rp_proofs_check_not_null(touched->relations, before);
 	foreach(cell, narrowed)
 		merges_check(lfirst_oid(cell));
+}
+
+/* ERROR if a new object is a table whose rows would be in other partitions on other nodes. */
+static void
+hash_check(const ObjectAddress *created)
+{
+	if (created->classId == RelationRelationId && created->objectSubId == 0 &&
+		get_rel_relkind(created->objectId) == RELKIND_PARTITIONED_TABLE &&
+		rp_table_hashes_oids(created->objectId))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate the hash partitions of table \"%s\"",
+					   get_rel_name(created->objectId)),
+				errdetail("The hash of an enum value or an object depends on its OID, which "
+						  "differs between nodes."),
+				errhint("Partition the table by LIST, or by another column."));
 }
 
 void
@@ -121,6 +140,8 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	constraints_check(statement, touched, before);
+	foreach(cell, touched->created)
+		hash_check(lfirst(cell));
 	foreach(cell, touched->relations)
 	{
 		Oid relation = lfirst_oid(cell);
@@ -275,8 +296,8 @@ rp_refuse_columns(const char *table, TupleDesc columns)
 	for (int i = 0; i < columns->natts; i++)
 	{
 		Form_pg_attribute att = TupleDescAttr(columns, i);
-		Oid type =
-			att->attisdropped || att->attgenerated ? InvalidOid : unreadable_part(att->atttypid);
+		Oid type = att->attisdropped || att->attgenerated ? InvalidOid
+														  : part_find(att->atttypid, lacks_input);
 
 		if (OidIsValid(type))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -306,9 +327,34 @@ lacks_input(Oid type)
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-/* Return unreadable_part() of the attributes of a composite type. */
+/* Return whether the values of a type are OIDs, which differ between nodes. */
+static bool
+is_local_number(Oid type)
+{
+	return type_is_enum(type) || (type != OIDOID && IsBinaryCoercible(type, OIDOID));
+}
+
+bool
+rp_table_hashes_oids(Oid table)
+{
+	Relation rel = relation_open(table, AccessShareLock);
+	RpOwner before;
+	PartitionKey key;
+	bool found = false;
+
+	/* the server simplifies the expressions of the key */
+	rp_owner_begin(rp_code_role(table, NULL), &before);
+	key = RelationGetPartitionKey(rel);
+	rp_owner_end(&before);
+	for (int i = 0; key->strategy == PARTITION_STRATEGY_HASH && i < key->partnatts; i++)
+		found |= OidIsValid(part_find(key->parttypid[i], is_local_number));
+	relation_close(rel, AccessShareLock);
+	return found;
+}
+
+/* Return part_find() of the attributes of a composite type. */
 static Oid
-unreadable_attribute(Oid type)
+attribute_find(Oid type, bool (*matches)(Oid type))
 {
 	TupleDesc desc = lookup_rowtype_tupdesc_copy(type, -1);
 	Oid found = InvalidOid;
@@ -316,18 +362,18 @@ unreadable_attribute(Oid type)
 	for (int i = 0; i < desc->natts && !OidIsValid(found); i++)
 	{
 		if (!TupleDescAttr(desc, i)->attisdropped)
-			found = unreadable_part(TupleDescAttr(desc, i)->atttypid);
+			found = part_find(TupleDescAttr(desc, i)->atttypid, matches);
 	}
 	FreeTupleDesc(desc);
 	return found;
 }
 
 /*
- * Return the type itself, or one that its values contain, if its values cannot be sent; else
- * InvalidOid.
+ * Return the type itself, or one that its values contain, if it matches; else InvalidOid. Types
+ * whose binary form is the same on all nodes are not asked.
  */
 static Oid
-unreadable_part(Oid type)
+part_find(Oid type, bool (*matches)(Oid type))
 {
 	Oid inner;
 
@@ -338,10 +384,10 @@ unreadable_part(Oid type)
 	if (OidIsValid(inner = get_element_type(type)) ||
 		OidIsValid(inner = get_multirange_range(type)) ||
 		OidIsValid(inner = get_range_subtype(type)))
-		return unreadable_part(inner);
+		return part_find(inner, matches);
 	if (get_typtype(type) == TYPTYPE_COMPOSITE)
-		return unreadable_attribute(type);
-	return lacks_input(type) ? type : InvalidOid;
+		return attribute_find(type, matches);
+	return matches(type) ? type : InvalidOid;
 }
 
 /*

@@ -40,4 +40,8 @@ void rp_refuse_explained(const Node *statement);
  */
 void rp_refuse_temporary_names(const char *text);
 
+/* Return whether a partitioned table chooses its partitions by a hash that differs between nodes.
+ */
+bool rp_table_hashes_oids(Oid table);
+
 #endif /* RP_SCHEMA_REFUSALS_H */

@@ -57,7 +57,6 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/owner.h"
-#include "support/partition_bound.h"
 #include "support/pinned_name.h"
 #include "support/texts.h"
 
@@ -109,12 +108,10 @@ attached_note(Note *note)
 		RpColumn table = {.relation = lfirst_oid(cell)};
 		bool had_rows;
 
-		if (get_rel_relkind(table.relation) != RELKIND_RELATION)
+		if (get_rel_relkind(table.relation) != RELKIND_RELATION ||
+			!rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
 			continue;
-		if (rp_was_outside_of_tree(table.relation, get_partition_parent(table.relation, true)))
-			change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
-		else if (!rp_partition_has_own_key(table.relation))
-			continue;
+		change_insert(note, RP_TABLE_ATTACHED, &table, "", NULL, true);
 		rp_columns_snapshot_push(FirstCommandId);
 		had_rows = rp_table_has_rows(table.relation);
 		PopActiveSnapshot();

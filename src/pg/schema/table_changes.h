@@ -47,10 +47,7 @@
 #define RP_FUNCTION_RENAMED 'f'
 /* The table has become a partition, and was outside of that tree (rp_was_outside_of_tree()). */
 #define RP_TABLE_ATTACHED 'p'
-/*
- * The partition has a new bound, and older rows that a row of another partition could replace. They
- * were outside of the tree, or the partition has a key of its own (rp_partition_has_own_key()).
- */
+/* It also had rows before the transaction that has attached it. */
 #define RP_ROWS_ATTACHED 'q'
 
 /*

@@ -27,6 +27,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_extension.h"
+#include "catalog/pg_inherits.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_policy.h"
 #include "catalog/pg_proc.h"
@@ -379,6 +380,8 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 
 	if (object->classId == RelationRelationId)
 		touched->relations = list_append_unique_oid(touched->relations, object->objectId);
+	if (object->classId == InheritsRelationId)
+		touched->inheriting = lappend_oid(touched->inheriting, object->objectId);
 	if (object->classId == NamespaceRelationId && access == OAT_POST_ALTER)
 		touched->schemas = list_append_unique_oid(touched->schemas, object->objectId);
 	if (access == OAT_DROP)

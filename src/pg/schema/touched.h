@@ -19,6 +19,7 @@ typedef struct RpTouched
 	List *created;        /* those of them that are new or replaced */
 	List *replicated;     /* those of them that all nodes had before */
 	List *relations;      /* Oids of created, altered or dropped relations */
+	List *inheriting;     /* Oids of relations that have got or lost a parent */
 	List *targets;        /* ObjectAddress *: objects that the statement names */
 	List *schemas;        /* Oids of altered schemas */
 	/*

@@ -42,6 +42,7 @@
 #include "rows/replicated.h"
 #include "rows/search_path.h"
 #include "schema/key_index.h"
+#include "schema/refusals.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/directory.h"
@@ -395,6 +396,36 @@ names_check(Preflight *p, const char *from, const char *status, const char *what
 	" AND relation IN (SELECT oid FROM pg_catalog.pg_class WHERE relkind = 'r')"
 
 static void
+hashed_tables_check(Preflight *p)
+{
+	MemoryContext context = CurrentMemoryContext;
+	char *found = "0";
+	RpCatalog catalog;
+	List *tables;
+	ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	tables = rp_column_oids(
+		rp_catalog_run("SELECT c.oid FROM pg_partitioned_table JOIN pg_class c ON c.oid = partrelid"
+					   " WHERE partstrat = 'h' AND relpersistence <> 't'",
+					   SPI_OK_SELECT, NULL, 0),
+		context);
+	rp_catalog_close(&catalog);
+	foreach(cell, tables)
+	{
+		if (rp_table_hashes_oids(lfirst_oid(cell)))
+			found = psprintf("%s, %u", found, lfirst_oid(cell));
+	}
+	names_check(p,
+				psprintf("SELECT oid::regclass::text AS name FROM pg_class WHERE oid IN (%s)",
+						 found),
+				WARNING_STATUS,
+				"tables are partitioned by a hash that differs between nodes, so TRUNCATE or DROP "
+				"of a partition removes other rows on each",
+				"Partition them by LIST, or by a column that is no enum.");
+}
+
+static void
 check_tables(Preflight *p)
 {
 	StringInfoData keyless;
@@ -426,6 +457,7 @@ check_tables(Preflight *p)
 	names_check(p, "SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL",
 				WARNING_STATUS, "tables are not replicated, or only in part",
 				"See the column warning of replp2p.tables.");
+	hashed_tables_check(p);
 }
 
 /* FROM clause of the following checks: the indexes (i) of all replicated tables of users (c). */
