@@ -80,8 +80,7 @@
  *	 order, numbers	 The changes in WAL order, without aborted subtransactions. Not repeatable if
  *	 of tables		 the transaction was spooled: its chunks may describe tables that only aborted
  *					 subtransactions have changed, and whether it is spooled depends on all other
- *					 running transactions. Not repeatable either if it is so large that it might be
- *					 spooled the next time (memory.c: rp_capture_is_small).
+ *					 running transactions. Nothing is spooled the second time (memory.c).
  *	 parts			 A repeatable batch has at most RP_PLAIN_MAX_BODY bytes. No value of
  *					 replp2p.batch_max_size splits that.
  *	 compression	 None up to that size, so a new version of the compression library changes

@@ -68,7 +68,6 @@
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
-#include "capture/memory.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
 #include "node/names.h"
@@ -217,9 +216,9 @@ plugin_begin(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 
 	commit_check(capture, txn);
 	catalog_changes_check(capture, txn);
-	if (changes_catalogs || !rp_capture_is_small(txn))
+	if (changes_catalogs)
 		capture->repeatable = false;
-	if (!changes_catalogs && !is_older_than_catalogs(capture, txn))
+	else if (!is_older_than_catalogs(capture, txn))
 		rp_decode_relations_hold();
 }
 
@@ -618,6 +617,7 @@ item_discard(RpCapture *capture, const RpDecodeRelation *entry, size_t start)
 		PG_RE_THROW();
 	FlushErrorState();
 	capture->out->writer.length = start;
+	capture->repeatable = false; /* the error can depend on max_stack_depth */
 	rp_skipped_count(capture->node);
 	skip_report(entry, psprintf("Its row cannot be encoded: %s.%s%s", error->message,
 								error->detail != NULL ? " " : "",

@@ -1,44 +1,45 @@
 /*
  * memory.c
- *	  How much memory the server's decoding may use before it hands over a running transaction.
+ *	  How much memory the server's decoding may use, and what it does with the rest.
+ *
+ * When the changes of running transactions exceed the limit, the server hands over those of one
+ * transaction, and capture spools them (spool.c). That need not be a large one: the server passes
+ * over a transaction that is in the middle of a row.
+ *
+ * A spooled transaction gives other bytes than one that is decoded as a whole. So nothing is
+ *spooled after a start, until capture has reproduced all batches that peers may have. Meanwhile the
+ *server writes the excess to files of its own, which changes no byte of a batch.
  */
 #include "postgres.h"
 
-#include "access/twophase.h"
-#include "miscadmin.h"
 #include "replication/reorderbuffer.h"
 #include "utils/guc.h"
 
 #include "capture/memory.h"
 
-/*
- * Limits of the memory for decoded changes of running transactions. When it is exceeded, the server
- * hands over the changes of the largest transaction, and capture spools them (spool.c).
- *
- * After a start, the limit is RP_START_DECODING_MEMORY until capture has reproduced all batches
- * that peers may have. A spooled transaction can give other bytes than before, so this must not
- * happen to a transaction that was published before it was durable. Such transactions are smaller
- * than START_DECODING_BYTES / MAX_RUNNING (rp_capture_is_small). When the limit is exceeded, the
- * largest of at most MAX_RUNNING transactions has at least that size. MAX_RUNNING is four times the
- * number of transactions that can run at once, because a crash leaves unfinished transactions in
- * the WAL.
- */
 #define DECODING_MEMORY "8MB"
-#define START_DECODING_BYTES ((Size) 64 * 1024 * 1024)
-#define MAX_RUNNING ((Size) 4 * (MaxBackends + max_prepared_xacts))
+/* Higher, because the server's files are slower than a spool. */
+#define START_DECODING_MEMORY "64MB"
 
-/* End the start phase: lower the memory limit of decoding to its normal value. */
+void
+rp_capture_starting(RpCapture *capture)
+{
+	SetConfigOption("logical_decoding_work_mem", START_DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
+	capture->decoding->streaming = false;
+}
+
 void
 rp_capture_started(RpCapture *capture)
 {
+	dlist_iter running;
+
+	/*
+	 * The server has not tracked which transactions are in the middle of a row. It clears this flag
+	 * after the next complete one.
+	 */
+	dlist_foreach(running, &capture->decoding->reorder->toplevel_by_lsn)
+		dlist_container(ReorderBufferTXN, node, running.cur)->txn_flags |= RBTXN_HAS_PARTIAL_CHANGE;
+	capture->decoding->streaming = true;
 	capture->started = true;
 	SetConfigOption("logical_decoding_work_mem", DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
-}
-
-/* Is a transaction so small that it is not spooled, even if it is decoded again after a start? */
-bool
-rp_capture_is_small(const ReorderBufferTXN *txn)
-{
-	return !rbtxn_is_serialized(txn) && !rbtxn_is_streamed(txn) &&
-		   txn->total_size < START_DECODING_BYTES / MAX_RUNNING;
 }

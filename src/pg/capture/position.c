@@ -120,8 +120,6 @@ rp_capture_open(RpCapture *capture)
 	rp_capture_members_refresh(capture);
 	rp_decoding_requirements_check();
 	plugin_allow();
-	SetConfigOption("logical_decoding_work_mem", RP_START_DECODING_MEMORY, PGC_SUSET,
-					PGC_S_OVERRIDE);
 	rp_spools_open(capture);
 	rp_decode_relations_init();
 	rp_decode_attach(capture);
@@ -145,6 +143,7 @@ rp_capture_open(RpCapture *capture)
 														 .segment_open = wal_segment_open,
 														 .segment_close = wal_segment_close),
 											  NULL, NULL, NULL);
+	rp_capture_starting(capture);
 	XLogBeginRead(capture->decoding->reader, MyReplicationSlot->data.restart_lsn);
 	CurrentResourceOwner = capture->owner;
 }

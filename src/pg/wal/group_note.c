@@ -6,9 +6,9 @@
  * The version of a row is found by its xmin, so each origin transaction needs an xid of its own.
  * It therefore runs in a subtransaction. The commit record lists the xids of the subtransactions,
  * but has only one origin_lsn and one origin_timestamp. Capture must give each subtransaction its
- * own seq and stamp, also after a crash, and from the WAL alone. So apply writes a note
- *(wal_note.c) right before the commit record. A logical message would not do, because code of users
- *can write one in the same transaction. The note contains
+ * own seq and stamp, also after a crash, and from the WAL alone. So apply writes a note right
+ * before the commit record (wal_note.c). A logical message would not do, because code of users can
+ * write one in the same transaction. The note contains
  *
  *	  8 bytes	 seq of the first member; the others follow it without a gap
  *	  n times	 4 bytes xid of the subtransaction, 8 bytes stamp
