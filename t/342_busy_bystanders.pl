@@ -6,9 +6,12 @@ use Replp2p;
 
 # reading the definition of this table takes long enough for an invalidation to arrive meanwhile
 my $columns = join ', ', map { "c$_ " . ($_ % 2 ? 'positive' : 'mood') } 1 .. 1200;
-my $g = Replp2p->group([qw(a b)], schema => <<"SQL");
+# each part of a large transaction describes all these tables again; a test build allows 4000 descriptions
+my $partitions = join '', map { "CREATE TABLE part_$_ PARTITION OF parts FOR VALUES WITH (MODULUS 50, REMAINDER $_);" } 0 .. 49;
+my $g = Replp2p->group([qw(a b)], conf => "replp2p.batch_max_size = 16kB\n", schema => <<"SQL");
 CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE mood AS ENUM ('fine');
 CREATE TABLE wide (id int PRIMARY KEY, $columns);
+CREATE TABLE parts (id int PRIMARY KEY, v text) PARTITION BY HASH (id); $partitions
 CREATE ROLE nobody LOGIN; GRANT REFERENCES ON wide TO nobody;
 SQL
 
@@ -31,7 +34,9 @@ foreach my $id (1 .. 5)
 	$g->sql('a', "INSERT INTO wide (id) VALUES ($id)");
 	ok($g->eventually('b', 'SELECT max(id) FROM wide', $id), "row $id arrives") or last;
 }
-unlike(PostgreSQL::Test::Utils::slurp_file($g->node('b')->logfile), qr/replp2p apply ERROR/, 'no change has failed');
+$g->sql('a', q{INSERT INTO parts SELECT i, repeat('x', 500) FROM generate_series(1, 30000) i});
+ok($g->eventually('b', 'SELECT count(*) > 0 FROM parts'), 'a large transaction for many tables arrives');
+is(join('', PostgreSQL::Test::Utils::slurp_file($g->node('b')->logfile) =~ /replp2p apply (ERROR.*\n)/g), '', 'no change has failed');
 ok($g->halt(@floods), 'the sessions have run all the time');
 $g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ '^DO'});
 done_testing();

@@ -162,6 +162,7 @@ static void
 published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change)
 {
 	rp_apply_close_relations(txn); /* the change may alter one of the open tables */
+	rp_relation_maps_hold(false);
 	if (is_schema_change)
 	{
 		rp_schema_receive(txn, row);

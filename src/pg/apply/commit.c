@@ -320,6 +320,7 @@ items_apply(RpCommit *commit)
 	RpStream *stream = commit->origin->stream;
 	RpStreamItem item;
 
+	rp_relation_maps_hold(true);
 	if (!commit->grouped)
 		rp_failure_begin(txn, stream);
 	if (commit->early)

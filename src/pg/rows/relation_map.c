@@ -16,6 +16,9 @@
  * right until the transaction ends. That holds even if it becomes stale while it is built under the
  * lock. The build is not repeated then, because every role can send invalidations without end.
  *
+ * For the same reason, apply holds its maps. A large transaction looks them up again for each part,
+ * and all stale ones would stay in memory. The hold ends if the transaction changes the schema.
+ *
  * A map for reading takes no lock: a log describes many tables, and a client that has locked one of
  * them must not block the reading of the others. The map describes the table as it was when the map
  * was built, which is enough for decoding values. Code that opens a table by such a map must lock
@@ -70,22 +73,29 @@ typedef struct MapEntry
 {
 	MapKey key;
 	RpRelationMap *map; /* the newest one; NULL: none yet */
+	uint64 counted_in;  /* the last transaction that has counted this description */
+	uint64 held_in;     /* the last hold during which the table was locked for the map */
 } MapEntry;
 
 static HTAB *maps = NULL; /* of MapEntry; lives as long as the worker */
-static int built = 0;     /* maps for writing that this transaction has built */
+static int built = 0;     /* descriptions for which this transaction has built a map for writing */
+static uint64 transaction = 1; /* number of this transaction */
+static uint64 holds = 0;       /* number of the last hold */
+static bool holding = false;
 
 static void map_invalidate(Datum arg, Oid relid);
 static void maps_invalidate(Datum arg, int cache, uint32 hash);
 static void parts_invalidate(Datum arg, int cache, uint32 hash);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
-static bool map_lock(RpRelationMap *map, LOCKMODE lock, bool may_wait);
+static bool entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may_wait);
 static bool map_fits(const RpRelationMap *map, const P2pRelation *remote);
 static void map_retire(RpRelationMap *map);
 static void maps_forget(void);
-static void built_count(const P2pRelation *remote);
-static void built_reset(XactEvent event, void *arg);
+static void built_count(MapEntry *entry, const P2pRelation *remote);
+static void transaction_ended(XactEvent event, void *arg);
+static void subtransaction_ended(SubXactEvent event, SubTransactionId id, SubTransactionId parent,
+								 void *arg);
 static RpRelationMap *map_create(const P2pRelation *remote, bool for_reading);
 
 /* Create the cache of maps, and register for invalidations. */
@@ -103,7 +113,15 @@ rp_relation_maps_init(void)
 	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(TYPEOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0); /* of domains */
-	RegisterXactCallback(built_reset, NULL);
+	RegisterXactCallback(transaction_ended, NULL);
+	RegisterSubXactCallback(subtransaction_ended, NULL);
+}
+
+void
+rp_relation_maps_hold(bool hold)
+{
+	holds += hold && !holding;
+	holding = hold;
 }
 
 /* Mark the maps of relid (or of all tables) as stale. */
@@ -216,30 +234,41 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 		maps_forget();
 	entry = hash_search(maps, &key, HASH_ENTER, &found);
 	if (!found)
+		*entry = (MapEntry) {key};
+	if (!entry_serves(entry, remote, lock, may_wait))
+	{
+		if (entry->map != NULL)
+			map_retire(entry->map);
 		entry->map = NULL;
-	if (entry->map != NULL && !entry->map->stale && map_fits(entry->map, remote) &&
-		(lock == NoLock || map_lock(entry->map, lock, may_wait)))
-		return entry->map;
-	if (entry->map != NULL)
-		map_retire(entry->map);
-	entry->map = NULL;
-	if (lock != NoLock)
-		built_count(remote);
-	/* Enter the map first, so that invalidations reach it while it is built. */
-	entry->map = map_create(remote, lock == NoLock);
-	rp_map_build(entry->map, translation, lock, may_wait);
+		entry->held_in = 0;
+		if (lock != NoLock)
+			built_count(entry, remote);
+		/* Enter the map first, so that invalidations reach it while it is built. */
+		entry->map = map_create(remote, lock == NoLock);
+		rp_map_build(entry->map, translation, lock, may_wait);
+	}
+	if (holding && lock != NoLock && OidIsValid(entry->map->relid))
+		entry->held_in = holds;
 	return entry->map;
 }
 
-/* Lock the table of a map. Return false if the previous holder of the lock may have altered it. */
+/* Return whether the map of an entry can be used. If so, its table is locked. */
 static bool
-map_lock(RpRelationMap *map, LOCKMODE lock, bool may_wait)
+entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may_wait)
 {
+	RpRelationMap *map = entry->map;
+	bool is_held = holding && entry->held_in == holds;
+
+	if (map == NULL || (map->stale && !is_held) || !map_fits(map, remote))
+		return false;
+	if (lock == NoLock)
+		return true;
 	if (may_wait)
 		LockRelationOid(map->relid, lock);
 	else if (!ConditionalLockRelationOid(map->relid, lock))
 		rp_relation_busy(map);
-	return !map->stale;
+	/* the previous holder of the lock may have altered the table */
+	return !map->stale || is_held;
 }
 
 /*
@@ -279,10 +308,13 @@ maps_forget(void)
 	}
 }
 
-/* Count a map that is built; ERROR if the transaction needs too many. */
+/* Count the description of a map that is built; ERROR if the transaction needs too many. */
 static void
-built_count(const P2pRelation *remote)
+built_count(MapEntry *entry, const P2pRelation *remote)
 {
+	if (entry->counted_in == transaction)
+		return;
+	entry->counted_in = transaction;
 	if (++built > MAX_IN_TRANSACTION)
 		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
 				errmsg("a transaction has more than %d descriptions of tables", MAX_IN_TRANSACTION),
@@ -305,11 +337,20 @@ rp_map_has_column(const RpRelationMap *map, int attno)
 
 /* Transaction callback. */
 static void
-built_reset(XactEvent event, void *arg)
+transaction_ended(XactEvent event, void *arg)
 {
-	(void) arg;
-	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT)
-		built = 0;
+	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT)
+		return;
+	built = 0;
+	transaction++;
+	holding = false;
+}
+
+/* Subtransaction callback. An abort releases locks, so a new hold begins. */
+static void
+subtransaction_ended(SubXactEvent event, SubTransactionId id, SubTransactionId parent, void *arg)
+{
+	holds += event == SUBXACT_EVENT_ABORT_SUB;
 }
 
 /* Create an empty map with a copy of the description, in its own memory context. */

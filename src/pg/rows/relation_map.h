@@ -132,6 +132,11 @@ typedef struct RpRelationMap
 /* Create this process's cache of RpRelationMaps, unless it exists already. */
 void rp_relation_maps_init(void);
 /*
+ * While maps are held, one whose table is locked is not built again. The hold ends with the
+ * transaction. End it earlier (hold = false) before this process changes the schema.
+ */
+void rp_relation_maps_hold(bool hold);
+/*
  * Lock the local table that corresponds to the origin's description `remote` until the transaction
  * ends, and return its map. translation describes later schema changes, or is NULL if there were
  * none. The map's relid is InvalidOid if the table does not exist. Raises an ERROR if the tables do
