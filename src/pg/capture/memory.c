@@ -6,9 +6,9 @@
  * transaction, and capture spools them (spool.c). That need not be a large one: the server passes
  * over a transaction that is in the middle of a row.
  *
- * A spooled transaction gives other bytes than one that is decoded as a whole. So nothing is
- *spooled after a start, until capture has reproduced all batches that peers may have. Meanwhile the
- *server writes the excess to files of its own, which changes no byte of a batch.
+ * A spooled transaction gives other bytes than one that is decoded as a whole. So after a start,
+ * nothing is spooled until capture has reproduced all batches that peers may have. Meanwhile the
+ * server writes the excess to files of its own, which changes no byte of a batch.
  */
 #include "postgres.h"
 
