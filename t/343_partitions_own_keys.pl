@@ -50,6 +50,14 @@ $g->ddl_at_once(a => 'CREATE TABLE bag_unknown PARTITION OF bag FOR VALUES IN (N
 	b => 'INSERT INTO bag VALUES (1), (2); DELETE FROM bag WHERE id = 1');
 is($g->sql($_, 'SELECT id FROM bag'), 2, "$_ lets a delete follow a row that has moved by a NULL") foreach qw(a b);
 
+$g->ddl(<<'SQL');
+CREATE TABLE top (id int, day int, region int) PARTITION BY LIST (region);
+CREATE TABLE mid PARTITION OF top (PRIMARY KEY (id, day)) FOR VALUES IN (1) PARTITION BY LIST (day);
+CREATE TABLE mid_rest PARTITION OF mid DEFAULT;
+SQL
+$g->ddl_at_once(a => 'CREATE TABLE mid_5 PARTITION OF mid FOR VALUES IN (5)', b => 'INSERT INTO top VALUES (1, 5, 1)');
+is($g->sql('a', 'SELECT id FROM mid_5'), 1, 'a row moves between partitions that have the key of a common parent');
+
 SKIP:
 {
 	skip 'newer servers refuse this table', 1 if $g->sql('a', 'SHOW server_version_num') >= 160000;
@@ -61,8 +69,13 @@ SKIP:
 $g->ddl(q{CREATE TYPE mood AS ENUM ('fine')});
 like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', "CREATE TABLE hashed (k $_) PARTITION BY HASH (k)"), qr/cannot replicate the hash partitions/,
 	"a hash of $_ differs between nodes, and is refused") foreach 'mood', 'mood[]', 'regclass';
+like(eval { $g->sql('a', 'CREATE TABLE hashed (id int, k mood) PARTITION BY HASH (id, (ARRAY[k]))') } // $@,
+	qr/cannot replicate the hash/, 'also in an expression');
 $g->ddl_alone('a', 'CREATE TABLE hashed (k mood) PARTITION BY HASH (k)');
-like($g->sql('a', q{SELECT detail FROM replp2p.preflight() WHERE check_name = 'tables'}), qr/hash .*: public.hashed/, 'preflight() names such a table');
+$g->ddl(q{CREATE FUNCTION k() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+	CREATE TABLE computed (id int) PARTITION BY HASH ((id + k()));
+	CREATE OR REPLACE FUNCTION k() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END'});
+like($g->node('a')->safe_psql('postgres', q{SELECT detail FROM replp2p.preflight() WHERE check_name = 'tables'}), qr/hash .*: public.hashed/, 'preflight() names such a table, and calls no function of a key');
 
 $g->ddl('CREATE SCHEMA m; CREATE TABLE m.top (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE m.stage (LIKE m.top INCLUDING ALL);
 	CREATE ROLE mallory; GRANT USAGE ON SCHEMA m TO mallory; ALTER TABLE m.top OWNER TO mallory; ALTER TABLE m.stage OWNER TO mallory;

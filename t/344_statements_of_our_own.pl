@@ -57,6 +57,14 @@ ALTER TABLE m.keys DROP CONSTRAINT fails;
 SQL
 reads_nothing('key', 'a relaxed foreign key is validated');
 
+$g->ddl(<<'SQL');
+SET ROLE alice; CREATE FUNCTION al.own(int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+REVOKE ALL ON FUNCTION al.own FROM PUBLIC; CREATE UNIQUE INDEX ON al.refers (id) WHERE al.own(id);
+RESET ROLE; CREATE TRIGGER for_clients AFTER TRUNCATE ON m.keys WHEN (true) EXECUTE FUNCTION al.nothing();
+TRUNCATE al.refers, m.keys;
+SQL
+is($g->sql('b', 'SELECT count(*) FROM m.keys'), 0, 'a trigger that does not fire takes no right from the index of another owner');
+
 $g->ddl(q{SET ROLE mallory; ALTER DOMAIN m.d ADD CHECK (query_to_xml('TABLE al.secret', false, true, '')::text::int > 0)});
 $g->sql('a', 'TRUNCATE al.emptied');
 $g->eventually('b', 'SELECT count(*) > 0 FROM replp2p.failed_changes');

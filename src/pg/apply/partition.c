@@ -101,7 +101,7 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 {
 	Oid target = partition_find(open, row);
 
-	if (rp_partition_has_own_key(target) ||
+	if (rp_partition_has_own_key(target, open->map->relid) ||
 		rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("cannot move a row of table \"%s\" to partition \"%s\"",

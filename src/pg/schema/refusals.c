@@ -7,23 +7,26 @@
  * other nodes could not reproduce it. rewrite.c has the checks for commands that write all rows of
  * a table again.
  *
- * Called by publish.c.
+ * Called by publish.c, and by sql/preflight.c.
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/relation.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_partitioned_table.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "commands/prepare.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
 #include "parser/scanner.h"
 #include "utils/builtins.h"
 #include "utils/formatting.h"
 #include "utils/lsyscache.h"
-#include "utils/partcache.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 #include "utils/typcache.h"
 
 #include "rows/excluded.h"
@@ -36,7 +39,6 @@
 #include "schema/stored_settings.h"
 #include "schema/unseen_rows.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/partition_bound.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
@@ -101,7 +103,6 @@ static void
 hash_check(const ObjectAddress *created)
 {
 	if (created->classId == RelationRelationId && created->objectSubId == 0 &&
-		get_rel_relkind(created->objectId) == RELKIND_PARTITIONED_TABLE &&
 		rp_table_hashes_oids(created->objectId))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate the hash partitions of table \"%s\"",
@@ -334,22 +335,44 @@ is_local_number(Oid type)
 	return type_is_enum(type) || (type != OIDOID && IsBinaryCoercible(type, OIDOID));
 }
 
+/* Return the types in a row of pg_partitioned_table. The relcache would run its functions. */
+static List *
+key_types(HeapTuple row)
+{
+	Form_pg_partitioned_table key = (Form_pg_partitioned_table) GETSTRUCT(row);
+	bool isnull;
+	Datum expressions =
+		SysCacheGetAttr(PARTRELID, row, Anum_pg_partitioned_table_partexprs, &isnull);
+	List *types = NIL;
+	ListCell *cell;
+
+	foreach(cell, isnull ? NIL : (List *) stringToNode(TextDatumGetCString(expressions)))
+		types = lappend_oid(types, exprType(lfirst(cell)));
+	for (int i = 0; i < key->partnatts; i++)
+	{
+		if (key->partattrs.values[i] != 0)
+			types = lappend_oid(types, get_atttype(key->partrelid, key->partattrs.values[i]));
+	}
+	return types;
+}
+
 bool
 rp_table_hashes_oids(Oid table)
 {
-	Relation rel = relation_open(table, AccessShareLock);
-	RpOwner before;
-	PartitionKey key;
-	bool found = false;
+	HeapTuple row = SearchSysCacheCopy1(PARTRELID, ObjectIdGetDatum(table));
+	ListCell *cell;
 
-	/* the server simplifies the expressions of the key */
-	rp_owner_begin(rp_code_role(table, NULL), &before);
-	key = RelationGetPartitionKey(rel);
-	rp_owner_end(&before);
-	for (int i = 0; key->strategy == PARTITION_STRATEGY_HASH && i < key->partnatts; i++)
-		found |= OidIsValid(part_find(key->parttypid[i], is_local_number));
-	relation_close(rel, AccessShareLock);
-	return found;
+	if (row == NULL ||
+		((Form_pg_partitioned_table) GETSTRUCT(row))->partstrat != PARTITION_STRATEGY_HASH)
+		return false;
+	foreach(cell, key_types(row))
+	{
+		/* a table that is being dropped can lack its columns */
+		if (OidIsValid(lfirst_oid(cell)) &&
+			OidIsValid(part_find(lfirst_oid(cell), is_local_number)))
+			return true;
+	}
+	return false;
 }
 
 /* Return part_find() of the attributes of a composite type. */

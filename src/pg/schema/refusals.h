@@ -40,8 +40,7 @@ void rp_refuse_explained(const Node *statement);
  */
 void rp_refuse_temporary_names(const char *text);
 
-/* Return whether a partitioned table chooses its partitions by a hash that differs between nodes.
- */
+/* Return whether a table is partitioned by a hash that differs between nodes. */
 bool rp_table_hashes_oids(Oid table);
 
 #endif /* RP_SCHEMA_REFUSALS_H */

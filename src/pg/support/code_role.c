@@ -37,6 +37,7 @@
 #include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
+#include "commands/trigger.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/acl.h"
@@ -164,7 +165,9 @@ rp_code_role_truncate(Relation rel)
 	{
 		const Trigger *trigger = &rel->trigdesc->triggers[i];
 
-		if (TRIGGER_FOR_TRUNCATE(trigger->tgtype) && trigger->tgqual != NULL)
+		if (TRIGGER_FOR_TRUNCATE(trigger->tgtype) && trigger->tgqual != NULL &&
+			(trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
+			 trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA))
 			rp_functions_lower(rp_code_role(RelationGetRelid(rel), NULL));
 	}
 }

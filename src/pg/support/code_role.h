@@ -31,7 +31,7 @@ void rp_code_role_plan(Oid table);
 
 /* Like rp_code_role_plan(), before the server builds the indexes of one table again. */
 void rp_code_role_reindex(Relation rel);
-/* The same before a TRUNCATE, which also evaluates the conditions of triggers. */
+/* The same before a TRUNCATE in a worker, which also evaluates the conditions of triggers. */
 void rp_code_role_truncate(Relation rel);
 
 /*

@@ -51,10 +51,10 @@ rp_bound_has_column(Oid table, AttrNumber column)
 }
 
 bool
-rp_partition_has_own_key(Oid table)
+rp_partition_has_own_key(Oid table, Oid other)
 {
 	Relation rel = table_open(table, AccessShareLock);
-	int depth = list_length(get_partition_ancestors(table));
+	List *own = list_difference_oid(get_partition_ancestors(table), get_partition_ancestors(other));
 	bool has = false;
 	ListCell *cell;
 
@@ -64,7 +64,7 @@ rp_partition_has_own_key(Oid table)
 		Form_pg_index index = tuple != NULL ? (Form_pg_index) GETSTRUCT(tuple) : NULL;
 
 		has |= index != NULL && (index->indisunique || index->indisexclusion) &&
-			   list_length(get_partition_ancestors(lfirst_oid(cell))) < depth;
+			   list_length(get_partition_ancestors(lfirst_oid(cell))) <= list_length(own);
 	}
 	table_close(rel, NoLock);
 	return has;
