@@ -133,10 +133,8 @@ $g->sql('a', 'INSERT INTO m.restless VALUES (1)');
 others_flow('it changes its table');
 fails(qr/m.restless: .* cannot change the schema/, 'it changes its table: the change fails, and says why');
 $g->ddl_alone('b', 'ALTER FUNCTION m.grant_again OWNER TO CURRENT_USER; ALTER FUNCTION m.restless OWNER TO CURRENT_USER');
-fails(qr/m\.restless: table "m\.restless" changes while/, 'it changes its table: also in functions of a superuser');
-$g->ddl_alone('b', 'ALTER TABLE m.restless ALTER v SET DEFAULT 1');
+ok($g->eventually('b', 'SELECT v = 1 FROM m.restless'), 'it changes its table: a function of a superuser may, and the change is applied');
 all_flows();
-is($g->sql('b', 'SELECT v FROM m.restless'), 1, 'it changes its table: it is applied once the default is another one');
 
 #
 # A constraint that the server validates later, because a row violates it on this node. Its condition
