@@ -34,8 +34,10 @@
 #include "support/compat.h"
 #include "support/partition_bound.h"
 
-/* Return whether a row is known to be outside of its partition. It lacks the `missing` columns, if
- * any. */
+/*
+ * Return whether a row is known to be outside of its partition. It lacks the generated columns, and
+ * those in `missing`, which can be NULL.
+ */
 static bool
 is_outside(RpOpenRelation *open, TupleTableSlot *row, const bool *missing)
 {
