@@ -36,6 +36,18 @@ foreach my $id (1 .. 5)
 }
 $g->sql('a', q{INSERT INTO parts SELECT i, repeat('x', 500) FROM generate_series(1, 30000) i});
 ok($g->eventually('b', 'SELECT count(*) > 0 FROM parts'), 'a large transaction for many tables arrives');
+$g->sql('a', <<'SQL');
+BEGIN; CREATE TABLE last (id int PRIMARY KEY); CREATE UNLOGGED TABLE counted (maps bigint);
+CREATE FUNCTION maps_count() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+	INSERT INTO public.counted SELECT count(*) FROM pg_backend_memory_contexts WHERE name = 'replp2p relation map';
+	RETURN NULL;
+END$$;
+CREATE TRIGGER maps_count AFTER INSERT ON last FOR EACH ROW EXECUTE FUNCTION maps_count();
+ALTER TABLE last ENABLE REPLICA TRIGGER maps_count;
+INSERT INTO parts SELECT -i, repeat('x', 500) FROM generate_series(1, 10000) i; INSERT INTO last VALUES (1); COMMIT;
+SQL
+$g->sync;
+cmp_ok($g->sql('b', 'TABLE counted'), '<', 200, 'after a schema change, too, stale descriptions do not pile up in memory');
 is(join('', PostgreSQL::Test::Utils::slurp_file($g->node('b')->logfile) =~ /replp2p apply (ERROR.*\n)/g), '', 'no change has failed');
 ok($g->halt(@floods), 'the sessions have run all the time');
 $g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ '^DO'});

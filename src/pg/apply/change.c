@@ -168,15 +168,18 @@ published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema
 		rp_schema_receive(txn, row);
 		txn->schema_changed = txn->is_migration = true;
 		rp_column_values_expect();
-		return;
 	}
-
-	/*
-	 * Local handler changes that committed before our floor note need their versions first. Later
-	 * ones get greater stamps.
-	 */
-	rp_barrier(txn->node, 0);
-	rp_handlers_register(txn, row);
+	else
+	{
+		/*
+		 * Local handler changes that committed before our floor note need their versions first.
+		 * Later ones get greater stamps.
+		 */
+		rp_barrier(txn->node, 0);
+		rp_handlers_register(txn, row);
+	}
+	CommandCounterIncrement(); /* the maps that it concerns become stale */
+	rp_relation_maps_hold(true);
 }
 
 /* Apply a change to the partitions to which its rows belong now. */

@@ -17,7 +17,7 @@
  * lock. The build is not repeated then, because every role can send invalidations without end.
  *
  * For the same reason, apply holds its maps. A large transaction looks them up again for each part,
- * and all stale ones would stay in memory. The hold ends if the transaction changes the schema.
+ * and all stale ones would stay in memory. A new hold begins after each schema change.
  *
  * A map for reading takes no lock: a log describes many tables, and a client that has locked one of
  * them must not block the reading of the others. The map describes the table as it was when the map
