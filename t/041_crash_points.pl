@@ -158,7 +158,7 @@ sub crash
 		attempt($name, 'SELECT replp2p.resume_apply()') if $group;
 		return -e marker($name, $point);
 	});
-	$reached or die "nobody has come by $point on $name";
+	$reached or die "no process has reached $point on $name";
 	transfer_go_on() if $point =~ /early/;
 	$node->wait_for_log(qr/replp2p: crash point $point\n/, $offset);
 	$node->wait_for_log(qr/exited with exit code 2/, $offset);
@@ -205,7 +205,7 @@ foreach my $point (sort grep { !/^join_/ } keys %points)
 {
 	my ($part) = $point =~ /^([a-z]+)/;
 
-	die "who comes by $point?" unless $where{$part};
+	die "which process reaches $point?" unless $where{$part};
 	foreach my $name (sort keys %{ $where{$part} })
 	{
 		my $worker = $point eq 'log_after_trim' ? 'gossip' : $where{$part}{$name};

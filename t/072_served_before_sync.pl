@@ -55,7 +55,7 @@ sub stop_at
 
 	$stopped = "$data/stopped_at_$point";
 	$g->set('a', 'replp2p.crash_point', "stop:$point,own_tail_lost");
-	$g->wait_until(sub { $g->sql('a', $sql); -e $stopped }) or die 'capture does not come by';
+	$g->wait_until(sub { $g->sql('a', $sql); -e $stopped }) or die 'capture does not reach the crash point';
 	kill 'CONT', $g->pid('a', 'capture');
 	return $g->sql('a', 'SELECT replp2p.current_token()');
 }
@@ -70,7 +70,7 @@ sub stop_before_sync
 	unlink $stopped;
 	ref $_ ? $_->() : $g->sql('a', $_) foreach @sql;
 	kill 'CONT', $pid if @sql > 1;
-	die 'capture has not come by' unless $g->wait_until(sub { -e $stopped });
+	die 'capture has not reached the crash point' unless $g->wait_until(sub { -e $stopped });
 	return $pid;
 }
 
@@ -121,11 +121,11 @@ sub stop_served_invalidated
 		$g->sync;
 		unlink $described;
 		$g->sql('a', "BEGIN; UPDATE t SET v = 'one' WHERE id = 9; INSERT INTO once VALUES ($id, 'a'); UPDATE t SET v = 'two' WHERE id = 9; COMMIT");
-		$g->wait_until(sub { -e $described }) or die 'capture does not come by';
+		$g->wait_until(sub { -e $described }) or die 'capture does not reach the crash point';
 		$g->sql('a', 'ANALYZE t');
 		unlink $stopped;
 		kill 'CONT', $pid;
-		$g->wait_until(sub { -e $stopped }) or die 'capture does not come by';
+		$g->wait_until(sub { -e $stopped }) or die 'capture does not reach the crash point';
 		polls_answered();
 		return $pid if $g->sql('b', "SELECT count(*) FROM once WHERE id = $id");
 		kill 'CONT', $pid;

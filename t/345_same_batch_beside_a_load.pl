@@ -32,7 +32,7 @@ $load->query_safe('ROLLBACK');
 $load->quit;
 unlink $stopped;
 kill 'CONT', $pid;
-$g->wait_until(sub { -e $stopped }) or die 'capture does not come by';
+$g->wait_until(sub { -e $stopped }) or die 'capture does not reach the crash point';
 SKIP:
 {
 	skip 'capture has flushed its log before it read the transaction', 1 if $g->sql('a', q{SELECT stored_seq = durable_seq FROM replp2p.stat_log WHERE origin = 'a'}) eq 't';

@@ -39,6 +39,7 @@
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/replica_trigger.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"
 #include "wal/barrier.h"
@@ -172,9 +173,7 @@ triggers_refuse(List *rels)
 		{
 			const Trigger *trigger = &triggers->triggers[i];
 
-			if (!TRIGGER_FOR_TRUNCATE(trigger->tgtype) ||
-				(trigger->tgenabled != TRIGGER_FIRES_ALWAYS &&
-				 trigger->tgenabled != TRIGGER_FIRES_ON_REPLICA))
+			if (!TRIGGER_FOR_TRUNCATE(trigger->tgtype) || !rp_trigger_fires_on_replica(trigger))
 				continue;
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("cannot truncate tables of different owners while trigger \"%s\" on "

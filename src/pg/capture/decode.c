@@ -9,7 +9,7 @@
  * record, because the plugin does not support two-phase decoding. So capture->commit
  * describes the transaction whose changes arrive. There is one exception: when running
  * transactions need more memory than DECODING_MEMORY (memory.c), the server hands over changes
- * of the largest one before it commits, between stream_start and stream_stop. They go to its spool
+ * of one of them before it commits, between stream_start and stream_stop. They go to its spool
  * (spool.c).
  *
  * What callbacks may do. They run inside a transaction of the server that will be aborted, with a

@@ -50,6 +50,7 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
+#include "support/replica_trigger.h"
 #include "support/settings.h"
 
 /* Triggers fire when this many rows are waiting, or at the end of the transaction. */
@@ -124,11 +125,9 @@ rp_triggers_in(Relation rel)
 static bool
 is_replicated(const Trigger *trigger)
 {
-	return (trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
-			trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA) &&
-		   !trigger->tgisinternal && TRIGGER_FOR_ROW(trigger->tgtype) &&
-		   TRIGGER_FOR_AFTER(trigger->tgtype) && !TRIGGER_FOR_TRUNCATE(trigger->tgtype) &&
-		   !rp_is_repack_trigger(trigger);
+	return rp_trigger_fires_on_replica(trigger) && !trigger->tgisinternal &&
+		   TRIGGER_FOR_ROW(trigger->tgtype) && TRIGGER_FOR_AFTER(trigger->tgtype) &&
+		   !TRIGGER_FOR_TRUNCATE(trigger->tgtype) && !rp_is_repack_trigger(trigger);
 }
 
 static Event *

@@ -43,6 +43,7 @@
 #include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/replica_trigger.h"
 #include "support/tree_query.h"
 
 /* Rows that were deleted from one table. */
@@ -227,8 +228,7 @@ triggers_refuse(Oid root)
 
 			if (TRIGGER_TYPE_MATCHES(trigger->tgtype, TRIGGER_TYPE_ROW, TRIGGER_TYPE_BEFORE,
 									 TRIGGER_TYPE_INSERT) &&
-				(trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
-				 trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA))
+				rp_trigger_fires_on_replica(trigger))
 				ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 						errmsg("cannot move rows to a new partition, because trigger \"%s\" on "
 							   "table \"%s\" could change them",

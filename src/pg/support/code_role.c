@@ -48,6 +48,7 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/depend.h"
+#include "support/replica_trigger.h"
 
 /* A search of pg_depend for the types that a table uses. */
 typedef struct Search
@@ -166,8 +167,7 @@ rp_code_role_truncate(Relation rel)
 		const Trigger *trigger = &rel->trigdesc->triggers[i];
 
 		if (TRIGGER_FOR_TRUNCATE(trigger->tgtype) && trigger->tgqual != NULL &&
-			(trigger->tgenabled == TRIGGER_FIRES_ALWAYS ||
-			 trigger->tgenabled == TRIGGER_FIRES_ON_REPLICA))
+			rp_trigger_fires_on_replica(trigger))
 			rp_functions_lower(rp_code_role(RelationGetRelid(rel), NULL));
 	}
 }
