@@ -25,7 +25,6 @@
 #include "storage/lock.h"
 #include "utils/acl.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/syscache.h"
 
 #include "support/compat.h"
@@ -33,6 +32,7 @@
 #include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
+#include "support/session_user.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
 #include "support/usual_settings.h"
@@ -50,12 +50,6 @@ typedef enum IdentityKind
 	FUNCTION /* rp_function_begin(), rp_functions_begin() */
 } IdentityKind;
 
-typedef struct SessionUser
-{
-	Oid role;
-	bool is_superuser;
-} SessionUser;
-
 typedef struct Identity
 {
 	IdentityKind kind;
@@ -65,7 +59,7 @@ typedef struct Identity
 	int security_context;
 	Oid before_user; /* user, security context and session user before this identity */
 	int before_context;
-	SessionUser before_session;
+	RpSessionUser before_session;
 	int settings_level;    /* 0: closed */
 	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
@@ -79,15 +73,12 @@ typedef struct Identity
 
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
-static bool was_owner = false;       /* in this transaction */
-static SessionUser own_session;      /* valid while session_user is another role */
-static SessionUser lent_session;     /* that other role */
-static Oid caller = InvalidOid;      /* the user at the last rp_function_call_begin() */
-static int ncalls = 0;               /* such calls that have not ended */
-static bool serves_peer = false;     /* rp_owners_serve_peer() was called */
-static bool limited = false;         /* rp_owners_limit() was called */
-static bool keeps_session = false;   /* rp_owners_keep_session_user() was called */
-static bool session_is_kept = false; /* lent_session is left over from an earlier transaction */
+static bool was_owner = false;     /* in this transaction */
+static Oid caller = InvalidOid;    /* the user at the last rp_function_call_begin() */
+static int ncalls = 0;             /* such calls that have not ended */
+static bool serves_peer = false;   /* rp_owners_serve_peer() was called */
+static bool limited = false;       /* rp_owners_limit() was called */
+static bool keeps_session = false; /* rp_owners_keep_session_user() was called */
 
 static int first_role(void);
 static Identity *identity_add(IdentityKind kind, Oid user);
@@ -101,8 +92,6 @@ static void identity_open(Identity *identity);
 static void settings_open(Identity *identity);
 static void identity_close(Identity *identity);
 static void session_user_lend(Oid role);
-static void session_user_restore(SessionUser before);
-static void session_user_recheck(Oid owner);
 static void limit_begin(void);
 static void transaction_ended(XactEvent event, void *arg);
 static void subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction,
@@ -291,8 +280,7 @@ rp_function_begin(Oid role, RpOwner *before)
 	Identity *identity;
 	Oid session;
 
-	if (session_is_kept)
-		session_user_recheck(InvalidOid);
+	rp_session_user_recheck(InvalidOid);
 	session = session_user_for(role, is_inside);
 	/* after rp_role_begin(), it runs as any function of the command's role would */
 	before->changed = !is_inside || last->kind == OWNER || last->owner != role ||
@@ -322,7 +310,8 @@ session_user_for(Oid role, bool is_inside)
 	if (OidIsValid(rp_functions_lowered_to()))
 		session = rp_role_lesser(session, rp_functions_lowered_to());
 	/* outside of an identity, session_user can be left over from the last one */
-	if (session == role || superuser_arg(session) || (!is_inside && OidIsValid(lent_session.role)))
+	if (session == role || superuser_arg(session) ||
+		(!is_inside && OidIsValid(rp_session_user_lent().role)))
 		return role;
 	return rp_owner_lender() == RP_LENT_BY_TABLE ? rp_role_lesser(session, role) : session;
 }
@@ -420,7 +409,7 @@ rp_function_end(const RpOwner *before)
 	last = &identities[--nidentities];
 	Assert(last->kind == FUNCTION);
 	AtEOXact_GUC(false, last->settings_level);
-	session_user_restore(last->before_session);
+	rp_session_user_restore(last->before_session);
 	SetUserIdAndSecContext(last->before_user, last->before_context);
 }
 
@@ -466,35 +455,13 @@ rp_role_finish(void)
 	rp_leftovers_close();
 }
 
-/*
- * Prevent SET from changing the user of this process. The server allows SET SESSION AUTHORIZATION
- * to any role in a session that a superuser has begun.
- */
-static void
-session_role_fix(void)
-{
-	int n;
-	struct config_generic **all = rp_settings_list(&n);
-
-	for (int i = 0; i < n; i++)
-	{
-		if (strcmp(all[i]->name, "session_authorization") == 0 || strcmp(all[i]->name, "role") == 0)
-			all[i]->context = PGC_INTERNAL;
-	}
-}
-
 void
 rp_session_role_set(Oid role)
 {
-	session_role_fix();
 	rp_compiled_watch(rp_owner_running);
 	rp_compiled_discard();
 	rp_compiled_enter(role, false);
-	own_session.role = lent_session.role = InvalidOid;
-	if (OidIsValid(role))
-		SetSessionAuthorization(role, superuser_arg(role));
-	else
-		SetSessionAuthorization(BOOTSTRAP_SUPERUSERID, true);
+	rp_session_user_become(role);
 }
 
 void
@@ -559,11 +526,10 @@ identity_add(IdentityKind kind, Oid user)
 	/* a function keeps the settings of its caller */
 	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
-	if (session_is_kept)
-		session_user_recheck(kind == OWNER ? user : InvalidOid);
+	rp_session_user_recheck(kind == OWNER ? user : InvalidOid);
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
-	identity->before_session = lent_session;
+	identity->before_session = rp_session_user_lent();
 	GetUserIdAndSecContext(&identity->before_user, &identity->before_context);
 	identity->user = kind == ITSELF ? identity->before_user : user;
 	identity->security_context = identity->before_context | contexts[kind];
@@ -631,64 +597,17 @@ identity_pop(void)
 	identity_close(last);
 	nidentities--;
 	if (nidentities > 0 && identities[nidentities - 1].kind >= ROLE)
-		session_user_restore(last->before_session);
+		rp_session_user_restore(last->before_session);
 	if (nidentities > 0)
 		identity_open(&identities[nidentities - 1]);
 }
 
-/* Change session_user and is_superuser, and leave the current user as it is. */
-static void
-session_user_set(SessionUser to)
-{
-	Oid user;
-	int context;
-
-	GetUserIdAndSecContext(&user, &context);
-	SetUserIdAndSecContext(user, 0);
-	SetSessionAuthorization(to.role, to.is_superuser);
-	SetUserIdAndSecContext(user, context);
-}
-
-/*
- * In a worker, let session_user be a role, too. Policies and SECURITY DEFINER functions ask for it.
- * It stays until the next role or the end of the transaction, so a series of rows pays only once.
- * After rp_owners_keep_session_user(), it also outlasts a commit.
- */
+/* In a worker, let session_user be a role, too. */
 static void
 session_user_lend(Oid role)
 {
-	if (!rp_owners_are_in_worker() || GetSessionUserId() == role)
-		return;
-	/* the server remembers superuser_arg() for one role only, so ask about the lent role last */
-	if (!OidIsValid(own_session.role))
-		own_session =
-			(SessionUser) {GetSessionUserId(), GetSessionUserId() == BOOTSTRAP_SUPERUSERID ||
-												   superuser_arg(GetSessionUserId())};
-	lent_session = (SessionUser) {role, superuser_arg(role)};
-	session_user_set(lent_session);
-}
-
-/* Go back to an earlier value of lent_session. This reads no catalog, so an abort can call it. */
-static void
-session_user_restore(SessionUser before)
-{
-	if (before.role == lent_session.role)
-		return;
-	lent_session = before;
-	session_user_set(OidIsValid(before.role) ? before : own_session);
-}
-
-/*
- * Decide about a session_user that an earlier transaction has left, before the first identity of
- * this one. It stays only for code of the same owner, and only if is_superuser is still right. So
- * commands and our own statements do not see it; they may have to drop or rename that role.
- */
-static void
-session_user_recheck(Oid owner)
-{
-	session_is_kept = false;
-	if (owner != lent_session.role || superuser_arg(owner) != lent_session.is_superuser)
-		session_user_restore((SessionUser) {InvalidOid});
+	if (rp_owners_are_in_worker())
+		rp_session_user_lend(role);
 }
 
 /* Activate an identity, or reactivate a suspended one. */
@@ -758,12 +677,7 @@ transaction_ended(XactEvent event, void *arg)
 	if (nidentities > 0)
 		rp_compiled_discard();
 	nidentities = 0;
-	session_is_kept = keeps_session && event == XACT_EVENT_COMMIT && OidIsValid(lent_session.role);
-	if (!session_is_kept)
-	{
-		session_user_restore((SessionUser) {InvalidOid});
-		own_session.role = InvalidOid;
-	}
+	rp_session_user_end(keeps_session && event == XACT_EVENT_COMMIT);
 	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
@@ -793,7 +707,7 @@ subtransaction_ended(SubXactEvent event, SubTransactionId subtransaction, SubTra
 	if (nidentities < before)
 	{
 		rp_compiled_discard();
-		session_user_restore(identities[nidentities].before_session);
+		rp_session_user_restore(identities[nidentities].before_session);
 	}
 	is_owner = nidentities > 0 && identities[nidentities - 1].kind == OWNER;
 	if (is_owner && !rp_time_limit_is_set())

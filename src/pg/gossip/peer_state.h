@@ -1,0 +1,55 @@
+/*
+ * peer_state.h
+ *	  What the gossip worker remembers of each peer. Shared by peers.c and replies.c.
+ */
+#ifndef RP_GOSSIP_PEER_STATE_H
+#define RP_GOSSIP_PEER_STATE_H
+
+#include "postgres.h"
+
+#include "gossip/peers.h"
+#include "link/link.h"
+#include "link/link_set.h"
+
+#include "p2p_pace.h"
+
+/* The two links to one member, and when they are used next. */
+typedef struct RpPeer
+{
+	bool linked;
+	P2pOrigin origin;
+	char name[NAMEDATALEN];
+	char dsn[P2P_DSN_SIZE];
+	RpLink *control;
+	RpLink *poll;
+	bool heard;          /* the control link has had a valid answer */
+	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = it is not its turn */
+	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
+	int64 push_due_us;   /* 0 = the peer lacks nothing */
+	bool lacks;          /* its last answer shows that it lacks a state */
+	int64 poll_due_us;
+	int64 full_us;          /* when it last had more for this node than a reply can hold */
+	P2pPace pace;           /* for the PULLs */
+	TimestampTz sent_clock; /* own clock when the last GOSSIP was sent */
+	P2pGossip *theirs;      /* its last digest; states are not kept here */
+	int control_number;     /* in the current round of the link set */
+	int poll_number;
+} RpPeer;
+
+struct RpPeers
+{
+	MemoryContext context;
+	RpNode *node;
+	const RpIdentity *me;
+	RpPull *pull;
+	char application_name[NAMEDATALEN + 16];
+	bool plan_due;
+	char evicted_by[NAMEDATALEN]; /* the member that proved our eviction; '' = none */
+	int64 turn_us;                /* monotonic; when a turn or flow control is due */
+	bool more;                    /* a peer has more than its reply could hold */
+	int64 line_due_us;            /* monotonic; when replp2p.remote_bandwidth allows more */
+	RpLinkSet *set;
+	RpPeer peers[RP_MAX_MEMBERS];
+};
+
+#endif /* RP_GOSSIP_PEER_STATE_H */

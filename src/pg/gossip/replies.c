@@ -1,0 +1,274 @@
+/*
+ * replies.c
+ *	  What the gossip worker does with the replies of a peer.
+ *
+ * A reply also decides when the next request is due. A peer may send anything: the worst result is
+ * that it loses its link.
+ *
+ * Called by peers.c.
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "gossip/flow.h"
+#include "gossip/link_errors.h"
+#include "gossip/link_status.h"
+#include "gossip/peer_state.h"
+#include "gossip/replies.h"
+#include "membership/clones.h"
+#include "membership/detector.h"
+#include "membership/member_states.h"
+#include "membership/membership.h"
+#include "node/acks.h"
+#include "node/sync_state.h"
+#include "support/monotonic.h"
+#include "support/settings.h"
+
+#include "p2p_relay.h"
+
+/* States that a peer lacks are sent after this delay, so that several share a message. */
+#define PUSH_DELAY_US 100000
+/* After an empty answer that came too early, the next PULL waits this long. */
+#define EMPTY_DELAY_US 200000
+/*
+ * Burst size: the data that replp2p.remote_bandwidth allows in this time is read without a pause.
+ */
+#define LINE_BURST_US 100000
+
+static void eviction_hear(RpPeers *peers, int slot);
+static bool reply_is_error(const RpLink *link, P2pError *error);
+static void gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip);
+static int64 poll_delay(RpPeers *peers, RpPeer *peer, const RpPullTaken *taken);
+
+bool
+rp_control_reply_handle(RpPeers *peers, int slot)
+{
+	RpPeer *peer = &peers->peers[slot];
+	RpLink *link = peer->control;
+	P2pGossip *gossip = palloc(sizeof(P2pGossip));
+	P2pError refusal;
+	P2pReader r;
+
+	if (link->reply.data[0] == P2P_MSG_EVICTED)
+	{
+		eviction_hear(peers, slot);
+		rp_link_fail(link, "you were evicted from the group");
+		return false;
+	}
+	if (reply_is_error(link, &refusal))
+	{
+		rp_link_fail(link, refusal.text);
+		return false;
+	}
+	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
+	if (link->reply.data[0] != P2P_MSG_GOSSIP_REPLY || p2p_get_gossip(&r, gossip) != P2P_OK)
+	{
+		rp_link_fail(link, "malformed answer to GOSSIP");
+		return false;
+	}
+	rp_link_prosper(link);
+	gossip_reply_merge(peers, slot, gossip);
+	return true;
+}
+
+/*
+ * A member says that this node is evicted. Believe it only if it has signed that: the group relies
+ * on the same freeze (membership/evict.h). Otherwise one hostile member could stop this node, and
+ * nobody would know which one it was.
+ */
+static void
+eviction_hear(RpPeers *peers, int slot)
+{
+	const RpLink *link = peers->peers[slot].control;
+	uint8 key[P2P_PUBLIC_KEY_SIZE];
+	P2pReader r;
+
+	LWLockAcquire(&peers->node->lock, LW_SHARED);
+	memcpy(key, peers->node->members[slot].public_key, sizeof(key));
+	LWLockRelease(&peers->node->lock);
+	p2p_reader_init(&r, link->reply.data + 1, (size_t) link->reply.len - 1);
+	if (p2p_get_evicted(&r, &peers->me->group, &peers->me->self, key))
+		strlcpy(peers->evicted_by, peers->peers[slot].name, sizeof(peers->evicted_by));
+	else
+		rp_peer_fault(peers->node, slot, "was told without proof that it is evicted");
+}
+
+/* Return whether the reply is an ERROR. If so, read it, and clean its text. */
+static bool
+reply_is_error(const RpLink *link, P2pError *error)
+{
+	P2pError raw;
+	P2pReader r;
+
+	if (link->reply.data[0] != P2P_MSG_ERROR)
+		return false;
+	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
+	if (p2p_get_origin_error(&r, &raw) != P2P_OK)
+		raw = (P2pError) {P2P_ERROR_INTERNAL, "malformed error"};
+	*error = raw;
+	rp_text_clean(error->text, P2P_TEXT_SIZE, raw.text);
+	return true;
+}
+
+/* Take over the states that a peer has sent. */
+static void
+states_hear(RpPeers *peers, int slot, const P2pGossip *gossip)
+{
+	for (uint32 i = 0; i < gossip->nstates; i++)
+	{
+		bool newer;
+
+		if (!rp_state_hear(peers->node, &gossip->states[i], &newer))
+			rp_peer_fault(peers->node, slot, "refused an invalid state of a member");
+	}
+	(void) rp_renewals_hear(peers->node, gossip);
+}
+
+/* Take over the states, digest and clock that a peer has sent. */
+static void
+gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
+{
+	RpPeer *peer = &peers->peers[slot];
+	int64 now = rp_monotonic_us();
+
+	states_hear(peers, slot, gossip);
+	rp_rival_follow(peers->node, gossip);
+	(void) rp_doubts_hear(peers->node, &peer->origin.id, gossip);
+
+	rp_flow_hear(slot, gossip);
+	p2p_digest_take(peer->theirs, gossip);
+	peer->lacks = rp_states_any_newer(peers->node, peer->theirs, gossip->is_brief);
+	peer->push_due_us = 0;
+	rp_push_plan(peers, slot, now, gossip->is_brief);
+	if (!peer->heard)
+		peers->plan_due = true;
+	peer->heard = true;
+	rp_link_status_answered(peers->node, slot, peer->control, peer->sent_clock, gossip->clock);
+}
+
+void
+rp_push_plan(RpPeers *peers, int slot, int64 now, bool own_only)
+{
+	RpPeer *peer = &peers->peers[slot];
+	int64 delay_us = PUSH_DELAY_US;
+
+	if (rp_acks_wanted(peers->node, RP_ACK_STATE) &&
+		rp_states_any_newer(peers->node, peer->theirs, true))
+		delay_us = 0;
+	else if (!rp_states_any_newer(peers->node, peer->theirs, own_only))
+		return;
+	if (peer->push_due_us == 0 || peer->push_due_us > now + delay_us)
+		peer->push_due_us = now + delay_us;
+}
+
+/*
+ * Charge a reply of this length to replp2p.remote_bandwidth, and return the time until which the
+ * link must pause; 0 = no limit. All links to other locations share the limit.
+ */
+static int64
+line_take(RpPeers *peers, int slot, int64 now, int length)
+{
+	if (rp_remote_bandwidth_kb == 0 || !rp_pull_is_remote(peers->pull, slot))
+		return 0;
+	peers->line_due_us = Max(peers->line_due_us, now - LINE_BURST_US) +
+						 length * USECS_PER_SEC / 1024 / rp_remote_bandwidth_kb;
+	return peers->line_due_us;
+}
+
+/* Handle ACKS, a reply to PULL: the peer acknowledges what commits here wait for. */
+static void
+poll_acks_handle(RpPeers *peers, int slot)
+{
+	RpPeer *peer = &peers->peers[slot];
+	RpLink *link = peer->poll;
+	P2pAcks acks;
+	P2pReader r;
+
+	p2p_reader_init(&r, link->reply.data + 1, link->reply.len - 1);
+	if (p2p_get_acks(&r, &acks) != P2P_OK)
+	{
+		rp_link_fail(link, "malformed acknowledgement in an answer to PULL");
+		rp_peer_error(peers->node, slot, link->error);
+		peers->plan_due = true;
+		return;
+	}
+	/* an honest peer sends nothing twice */
+	peer->poll_due_us =
+		link->replied_us + (rp_acks_hear(peers->node, slot, &acks) ? 0 : EMPTY_DELAY_US);
+	if (link->state == RP_LINK_BUSY && !rp_pull_request_stands(peers->pull, slot))
+		rp_link_restart(link);
+}
+
+void
+rp_poll_reply_handle(RpPeers *peers, int slot)
+{
+	RpPeer *peer = &peers->peers[slot];
+	RpLink *link = peer->poll;
+	P2pError refusal;
+	char *error = "malformed answer to PULL";
+	RpPullTaken taken;
+	int64 line_due_us;
+
+	if (reply_is_error(link, &refusal))
+	{
+		rp_peer_error(peers->node, slot, refusal.text);
+		peers->plan_due = true;
+		if (!refusal.has_origin || !rp_pull_refused(peers->pull, slot, &refusal.origin))
+			rp_link_fail(link, refusal.text);
+		return;
+	}
+	if (link->reply.data[0] == P2P_MSG_ACKS)
+	{
+		poll_acks_handle(peers, slot);
+		return;
+	}
+	if (link->reply.data[0] != P2P_MSG_PULL_REPLY ||
+		!rp_pull_receive(peers->pull, slot, link->reply.data + 1, link->reply.len - 1, &taken,
+						 &error))
+	{
+		rp_link_fail(link, error);
+		rp_peer_error(peers->node, slot, link->error);
+		peers->plan_due = true;
+		return;
+	}
+	rp_link_prosper(link);
+	peers->more |= taken.full;
+	if (taken.full)
+		peer->full_us = link->replied_us;
+	line_due_us = line_take(peers, slot, link->replied_us, link->reply.len);
+	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
+	/*
+	 * Only the first reply to a request proves a false claim. So ask again if a later one is empty.
+	 */
+	if (link->state == RP_LINK_BUSY && (!rp_pull_request_stands(peers->pull, slot) ||
+										(taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
+		rp_link_restart(link);
+	else if (link->state == RP_LINK_BUSY && line_due_us > link->replied_us)
+		rp_link_pause(link, line_due_us);
+}
+
+/* Return how long after this answer the next PULL is due. */
+static int64
+poll_delay(RpPeers *peers, RpPeer *peer, const RpPullTaken *taken)
+{
+	const RpLink *link = peer->poll;
+	uint32 pullers = 0;
+
+	/*
+	 * An honest peer waits before it answers with nothing. Other peers must not cause a busy loop.
+	 */
+	if (taken->batches == 0)
+		return link->replied_us - link->sent_us <
+					   Min((int64) rp_poll_timeout_ms * 500, EMPTY_DELAY_US)
+				   ? EMPTY_DELAY_US
+				   : 0;
+	/* at most P2P_FANOUT nodes ask one peer for the same batches */
+	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS && pullers < P2P_FANOUT; slot++)
+		pullers += peers->peers[slot].linked ? 1 : 0;
+	p2p_pace_note(&peer->pace, link->replied_us, taken->transactions);
+	if (taken->full || rp_acks_any_wanted(peers->node) || rp_election_runs(peers->node))
+		return 0;
+	return p2p_pace_pull_delay(&peer->pace, link->replied_us, taken->transactions / taken->batches,
+							   pullers, (int64) rp_batch_delay_ms * 1000);
+}

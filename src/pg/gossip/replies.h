@@ -1,0 +1,25 @@
+/*
+ * replies.h
+ *	  What the gossip worker does with the replies of a peer.
+ */
+#ifndef RP_GOSSIP_REPLIES_H
+#define RP_GOSSIP_REPLIES_H
+
+#include "postgres.h"
+
+#include "gossip/peers.h"
+
+/*
+ * Handle the reply to GOSSIP that the control link to the member in `slot` has received. Returns
+ * false if the link has failed because of it; the link's error says why.
+ */
+bool rp_control_reply_handle(RpPeers *peers, int slot);
+/* Handle the reply to PULL that the poll link has received, and plan the next PULL. */
+void rp_poll_reply_handle(RpPeers *peers, int slot);
+/*
+ * Send GOSSIP soon if the peer lacks a state; own_only: that of this node. If members wait for the
+ * state of this node, it is sent at once. `now` is monotonic, in microseconds.
+ */
+void rp_push_plan(RpPeers *peers, int slot, int64 now, bool own_only);
+
+#endif /* RP_GOSSIP_REPLIES_H */
