@@ -1,7 +1,6 @@
-# A column that is renamed while ALTER TYPE converts displaced rows crashes no server.
+# ALTER TYPE converts displaced rows also if their column is renamed meanwhile.
 use strict;
 use warnings;
-use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
@@ -20,5 +19,8 @@ $two->query_until(qr/go/, "SET SESSION AUTHORIZATION mallory;\n\\echo go\nALTER 
 $g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~ '^ALTER TYPE' AND wait_event_type = 'Lock'}) or die;
 eval { $one->query('COMMIT'); $two->query('SELECT 1') };
 eval { $_->quit } for $one, $two;
-like(slurp_file($g->node('a')->logfile), qr/ERROR: +another session has changed the schema/, 'the command is refused');
+$g->sync;
+$g->sql('a', 'DELETE FROM m.u');
+ok($g->eventually($_, q{SELECT count(*) = 1 FROM m.u WHERE id = 1 AND other = 'y'}), "the displaced row returns with the new label on $_")
+  foreach qw(a b);
 done_testing();

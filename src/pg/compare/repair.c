@@ -20,6 +20,8 @@
  *		 has changed the key, the key is left for the next pass, with a later S. Otherwise both rows
  *		 come from the same transactions, and the donor's row is stored here.
  *
+ * A key is also left if this node has changed the table's columns or types, and the donor has not.
+ *
  * So no write is lost: a change that is not in the donor's row is after S, or arrives later and is
  * greater. The new row gets no version, which means that it is older than everything. That is
  * correct, since all transactions that wrote the key are stable. For the same reason, no key set,
@@ -75,6 +77,7 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/wait.h"
+#include "transfer/altered.h"
 #include "transfer/changed_keys.h"
 #include "wal/barrier.h"
 
@@ -326,6 +329,17 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 }
 
 /*
+ * Return whether the donor had seen all changes of the locked table's columns and types. forgotten:
+ * rp_forgotten_mark() before the request.
+ */
+static bool
+has_same_columns(const RpSentRows *sent, const char *forgotten)
+{
+	return !rp_table_is_altered_after(sent->comparison->relid, &sent->shown) &&
+		   strcmp(rp_forgotten_mark(), forgotten) == 0;
+}
+
+/*
  * Steps 2 and 3 for the keys of a batch. Returns false if the transaction must be aborted, and the
  * batch tried again.
  */
@@ -334,6 +348,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 {
 	Relation rel = table_open(repair->relid, AccessShareLock);
 	bool known = changes_read(repair, rel);
+	const char *forgotten = rp_forgotten_mark();
 	RpLook look = {.node = repair->node};
 	RpOpenRelation *open;
 	RpSentRows *sent;
@@ -364,7 +379,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 	map = rp_rows_map(sent, ExclusiveLock);
 	rp_barrier(repair->node, 0);
 	open = rp_relation_open(map);
-	if (!changes_read(repair, open->rel))
+	if (!changes_read(repair, open->rel) || !has_same_columns(sent, forgotten))
 	{
 		rp_relation_close(open);
 		return true;

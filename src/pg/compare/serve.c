@@ -30,6 +30,7 @@
 #include "support/hash_table.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "transfer/altered.h"
 #include "transfer/lists.h"
 #include "transfer/serve.h"
 #include "versions/xid_versions.h"
@@ -322,12 +323,14 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 		return;
 	}
 	rp_look_begin(&look, node, relid, compare->seed, joins ? NULL : &compare->covers);
+	rp_table_unaltered_required(relid, look.snapshot);
 	rp_answer_begin(&answer, node, reply);
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	look.pace = pace;
 	look.arg = &answer;
 	if (rp_look_limit(&look, &compare->piece))
 		answer_make(&answer, &look, compare);
+	rp_table_unaltered_required(relid, look.snapshot);
 	rp_look_end(&look);
 	rp_exchange_renew_transaction(); /* gives up the snapshot of the catalogs, too */
 	rp_answer_send_kept(&answer);

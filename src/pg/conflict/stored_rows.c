@@ -36,16 +36,14 @@ static const struct
 	{"sibling_rows", "key_image"},
 };
 
-/* Return a copy of a column, whose name may have been read before the table was locked. */
+/* Return a copy of a column. */
 static Form_pg_attribute
 column_copy(Relation rel, const char *name)
 {
 	AttrNumber number = get_attnum(RelationGetRelid(rel), name);
 
 	if (number <= 0)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-				errmsg("another session has changed the schema at the same time"),
-				errhint("Run the command again."));
+		elog(ERROR, "a locked table has lost its column \"%s\"", name);
 	return TupleDescAttr(CreateTupleDescCopyConstr(RelationGetDescr(rel)), number - 1);
 }
 
@@ -59,7 +57,6 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 										   places[p].column, places[p].table),
 								  SPI_OK_SELECT, table, 1);
 		SPITupleTable *found = SPI_tuptable;
-		/* ALTER TYPE has no lock */
 		Relation rel = n > 0 ? table_open(relation, AccessShareLock) : NULL;
 		Form_pg_attribute att =
 			n > 0 && (change != NULL || column == NULL) ? column_copy(rel, new_name) : NULL;

@@ -106,7 +106,7 @@
 #include "wal/barrier.h"
 #include "wal/wal_note.h"
 
-static void schema_copy(RpJoin *join);
+static const char *schema_copy(RpJoin *join);
 static void indexes_create(RpJoin *join, List *statements);
 static void copy_complete(RpJoin *join, List *statements);
 static void special_rows_clear(const char *schema, const char *table, Relation rel);
@@ -122,6 +122,7 @@ static void copy_commit(RpJoin *join);
 void
 rp_join_copy(RpJoin *join)
 {
+	const char *post_data;
 	List *statements;
 
 	if (rp_node_is_relay(join->node))
@@ -136,7 +137,7 @@ rp_join_copy(RpJoin *join)
 	}
 	rp_join_roles(join);
 	rp_join_owners_check(join);
-	schema_copy(join);
+	post_data = schema_copy(join);
 	rp_join_phase(join->node, "data", NULL);
 	do
 		rp_join_pieces_copy(join);
@@ -147,7 +148,7 @@ rp_join_copy(RpJoin *join)
 	rp_join_write_begin(join);
 	rp_join_progress_load(join->node);
 	MemoryContextSwitchTo(join->memory);
-	statements = rp_join_statements(rp_join_schema(join, P2P_COPY_POST_DATA));
+	statements = rp_join_statements(post_data);
 	rp_join_write_commit(join);
 	indexes_create(join, statements);
 	copy_complete(join, statements);
@@ -155,7 +156,8 @@ rp_join_copy(RpJoin *join)
 
 /*
  * Compute a hash of what a plan depends on: the sponsor's schema, the oids and keys of its tables,
- * and which of them are not copied.
+ * and which of them are not copied. The schema looks the same after a column was dropped and added
+ * again, so dropped columns count, too.
  */
 static void
 schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
@@ -168,9 +170,10 @@ schema_hash(const char *script, List *tables, uint8 hash[P2P_HASH_SIZE])
 	{
 		const RpJoinTable *table = lfirst(cell);
 
-		appendStringInfo(&list, "%s %u %s %d\n",
+		appendStringInfo(&list, "%s %u %s %d %s\n",
 						 quote_qualified_identifier(table->schema, table->name), table->donor_oid,
-						 table->key != NULL ? table->key : "", table->excluded || table->aside);
+						 table->key != NULL ? table->key : "", table->excluded || table->aside,
+						 table->dropped);
 	}
 	script = rp_dump_sorted(script);
 	p2p_hash(script, strlen(script), list.data, list.len, hash);
@@ -198,11 +201,16 @@ user_mappings_copy(RpJoin *join)
 	}
 }
 
-/* Create the sponsor's schema and a plan, unless both exist and still match the sponsor. */
-static void
+/*
+ * Create the sponsor's schema and a plan, unless both exist and still match the sponsor. Returns
+ * the post-data section. The sponsor can dump it only until its schema changes, so it is not
+ * requested hours later.
+ */
+static const char *
 schema_copy(RpJoin *join)
 {
-	char *script;
+	const char *script;
+	const char *post_data;
 	List *tables;
 	RpJoinRows *orders;
 	uint8 hash[P2P_HASH_SIZE];
@@ -210,6 +218,7 @@ schema_copy(RpJoin *join)
 
 	rp_join_phase(join->node, "schema", NULL);
 	script = rp_join_schema(join, P2P_COPY_PRE_DATA);
+	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
 	tables = rp_join_tables(join);
 	schema_hash(script, tables, hash);
 
@@ -225,7 +234,7 @@ schema_copy(RpJoin *join)
 		ereport(LOG, errmsg("the schema has changed: restarting the join from the beginning"));
 	rp_join_write_commit(join);
 	if (fits)
-		return;
+		return post_data;
 
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
@@ -235,6 +244,7 @@ schema_copy(RpJoin *join)
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_write_commit(join);
+	return post_data;
 }
 
 /* Show in stat_join how many indexes are to be created, and how many exist. */

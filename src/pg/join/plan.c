@@ -79,6 +79,7 @@ table_read(const RpJoinRows *rows, int i, RpJoinTable *table)
 	table->bytes = rp_join_number(rows, i, RP_LIST_TABLE_BYTES);
 	table->aside = rp_join_bool(rows, i, RP_LIST_TABLE_IS_ASIDE);
 	table->placed = rp_join_bool(rows, i, RP_LIST_TABLE_IS_PLACED);
+	table->dropped = rp_join_text(rows, i, RP_LIST_TABLE_DROPPED);
 }
 
 /*

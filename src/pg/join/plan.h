@@ -43,6 +43,7 @@ typedef struct RpJoinTable
 	bool excluded;       /* excluded from replication on both nodes; no rows are copied */
 	bool aside;          /* set aside: the sponsor does not have all rows, so none are copied */
 	bool placed;         /* only some nodes have a replica of the table */
+	const char *dropped; /* see RP_LIST_TABLE_DROPPED */
 	const RpJoin *other; /* the donor, if that is not the sponsor; otherwise NULL */
 } RpJoinTable;
 

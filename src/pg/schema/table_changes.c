@@ -35,6 +35,7 @@
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "storage/bufmgr.h"
+#include "storage/lmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -56,6 +57,7 @@
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/depend.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/texts.h"
@@ -323,21 +325,14 @@ type_is_used(Oid type)
 	return rp_statement_run(&users, args, lengthof(args)) > 0;
 }
 
-/* Record the columns of tables whose values contain one of these types. */
-static void
-values_reshaped(Note *note, const List *reshaped)
+/*
+ * Find the columns of tables whose values contain one of these types, an oid[]. Returns the number
+ * of rows: the table's oid, schema and name, and the column's name and type.
+ */
+static uint64
+holders_find(Datum types)
 {
-	ArrayBuildState *types = initArrayResult(OIDOID, CurrentMemoryContext, false);
-	RpArg args[1] = {{OIDARRAYOID}};
-	ListCell *cell;
-	RpColumn *columns;
-	uint64 n;
-
-	foreach(cell, reshaped)
-		(void) accumArrayResult(types, ObjectIdGetDatum(((RpReshaped *) lfirst(cell))->type), false,
-								OIDOID, CurrentMemoryContext);
-	args[0].value = makeArrayResult(types, CurrentMemoryContext);
-	n = rp_catalog_run(
+	static RpStatement holders = {
 		"WITH RECURSIVE holder AS (SELECT pg_catalog.unnest($1) AS type UNION"
 		"  SELECT CASE WHEN d.objsubid > 0 THEN c.reltype ELSE d.objid END FROM holder"
 		"  JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass"
@@ -354,7 +349,52 @@ values_reshaped(Note *note, const List *reshaped)
 		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
 		" WHERE a.attnum > 0 AND NOT a.attisdropped"
 		" AND " RP_IS_USER_TABLE " ORDER BY c.oid, a.attnum",
-		SPI_OK_SELECT, args, lengthof(args));
+		SPI_OK_SELECT, .sees_latest = true};
+	RpArg args[] = {{OIDARRAYOID, types, false}};
+
+	return rp_statement_run(&holders, args, lengthof(args));
+}
+
+/*
+ * Like holders_find(), but lock the tables against writes, which the server does not do. Otherwise
+ * a transaction could write a row in the old form, and commit after the change.
+ */
+static uint64
+holders_lock(Datum types)
+{
+	RpWalk locked = {0};
+	bool are_locked;
+	uint64 n;
+
+	do
+	{
+		n = holders_find(types); /* a table can change while we wait for its lock */
+		are_locked = true;
+		for (uint64 i = 0; i < n; i++)
+		{
+			if (!rp_walk_add(&locked, RelationRelationId, DatumGetObjectId(rp_column(i, 1))))
+				continue;
+			LockRelationOid(DatumGetObjectId(rp_column(i, 1)), ShareLock);
+			are_locked = false;
+		}
+	} while (!are_locked);
+	rp_walk_end(&locked);
+	return n;
+}
+
+/* Record the columns of tables whose values contain one of these types. */
+static void
+values_reshaped(Note *note, const List *reshaped)
+{
+	ArrayBuildState *types = initArrayResult(OIDOID, CurrentMemoryContext, false);
+	ListCell *cell;
+	RpColumn *columns;
+	uint64 n;
+
+	foreach(cell, reshaped)
+		(void) accumArrayResult(types, ObjectIdGetDatum(((RpReshaped *) lfirst(cell))->type), false,
+								OIDOID, CurrentMemoryContext);
+	n = holders_lock(makeArrayResult(types, CurrentMemoryContext));
 	columns = palloc0_array(RpColumn, n + 1);
 	for (uint64 i = 0; i < n; i++)
 	{

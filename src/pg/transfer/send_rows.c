@@ -29,7 +29,6 @@
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
-#include "transfer/appended_rows.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -46,6 +45,8 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
+#include "transfer/altered.h"
+#include "transfer/appended_rows.h"
 #include "transfer/changed_keys.h"
 #include "transfer/format.h"
 #include "transfer/lists.h"
@@ -92,6 +93,7 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 		return;
 	}
 	rel = table_lock(copy);
+	rp_table_unaltered_required(RelationGetRelid(rel), GetActiveSnapshot());
 	if (copy->what == P2P_COPY_CHANGED_KEYS || copy->what == P2P_COPY_INSERTED_KEYS)
 		changed_keys_send(answer, copy, upto, rel);
 	else if (copy->what == P2P_COPY_CHANGED_ROWS || copy->what == P2P_COPY_KEYED_ROWS)
@@ -100,6 +102,7 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 		rp_appended_rows_send(answer, rel, &copy->after, upto);
 	else
 		scanned_rows_send(answer, copy, rel);
+	rp_table_unaltered_required(RelationGetRelid(rel), GetActiveSnapshot());
 	table_close(rel, NoLock);
 }
 
@@ -218,7 +221,8 @@ changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 {
 	RpRowFormat *format = rp_format_begin(answer, RelationGetDescr(rel), key_columns(rel));
 
-	if (!(copy->what == P2P_COPY_INSERTED_KEYS ? rp_inserted_keys_visit : rp_changed_keys_visit)(
+	if (rp_table_is_altered_after(RelationGetRelid(rel), &copy->after) ||
+		!(copy->what == P2P_COPY_INSERTED_KEYS ? rp_inserted_keys_visit : rp_changed_keys_visit)(
 			answer->node, RelationGetRelid(rel), &copy->after, upto, answer, key_send, format))
 		rp_format_null_row(format);
 	rp_format_end(format);
@@ -418,6 +422,7 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 	rel = table_open(relid, AccessShareLock);
 	if (rel->rd_rel->relkind != RELKIND_RELATION)
 		table_refuse(copy);
+	rp_table_unaltered_required(relid, GetActiveSnapshot());
 	query = psprintf("SELECT %s FROM ONLY %s %s", column_list(rel),
 					 quote_qualified_identifier(get_namespace_name(RelationGetNamespace(rel)),
 												RelationGetRelationName(rel)),
@@ -436,6 +441,7 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not finish SPI");
 	rp_owner_end(&before);
+	rp_table_unaltered_required(relid, GetActiveSnapshot());
 	table_close(rel, NoLock);
 }
 

@@ -52,6 +52,7 @@
 #include "support/crashpoint.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
+#include "transfer/changed_catalogs.h"
 #include "transfer/changed_tables.h"
 #include "transfer/dump.h"
 #include "transfer/lists.h"
@@ -331,8 +332,13 @@ transaction_end(RpNode *node)
 static void
 schema_send(RpCopyAnswer *answer, const char *section)
 {
+	/* unlike the snapshot of the copy, this one lacks the commits that wait for other nodes */
+	Snapshot present = RegisterSnapshot(GetLatestSnapshot());
 	char *script = rp_dump_section(answer, section, transaction.snapshot);
 
+	rp_catalogs_unchanged_required(GetActiveSnapshot());
+	rp_catalogs_unchanged_required(present);
+	UnregisterSnapshot(present);
 	rp_answer_put(answer, script, strlen(script));
 	pfree(script);
 }
