@@ -79,4 +79,16 @@ $client->query_safe('ROLLBACK');
 $client->quit;
 goes_on('after very many cache invalidations');
 is($g->pid('a', 'capture'), $pid, 'capture has never failed');
+# Decoding must still know in which command each catalog row has changed, before and after the subtransactions.
+$g->sql('a', <<'SQL');
+BEGIN; CREATE TABLE grown (id int PRIMARY KEY); INSERT INTO grown VALUES (1);
+SAVEPOINT kept; ALTER TABLE grown ADD a int; INSERT INTO grown VALUES (2, 2);
+SAVEPOINT outside; SAVEPOINT inside; ALTER TABLE grown DROP a; RELEASE inside; ALTER TABLE grown ADD x int; ROLLBACK TO outside;
+DO $$BEGIN FOR i IN 1..300 LOOP
+	BEGIN ALTER TABLE grown RENAME a TO y; PERFORM 1 / (i - i); EXCEPTION WHEN division_by_zero THEN NULL; END;
+END LOOP; END$$;
+INSERT INTO grown VALUES (3, 3); ALTER TABLE grown RENAME a TO b; INSERT INTO grown VALUES (4, 4); COMMIT;
+SQL
+goes_on('after subtransactions that have changed catalogs and aborted');
+is($g->sql('b', 'SELECT count(*), sum(b) FROM grown'), '4|9', 'the rows around them arrive');
 done_testing();

@@ -18,6 +18,9 @@
  * A subtransaction that aborts during a run (spool.c). Decoding then discards the rest of the run,
  * including the snapshots that show other sessions' schema changes. We give it the newest again.
  *
+ * Many subtransactions that abort. Recent minor versions then search all catalog rows that the
+ * transaction has changed, each time. We remove those of the subtransaction, and hide the rest.
+ *
  * Called by capture.c and decode.c.
  */
 #include "postgres.h"
@@ -53,21 +56,27 @@ typedef enum HeapEvent
 
 static List *interrupted = NIL; /* xids, as integers: rp_feed_run_interrupted() */
 
+/* Return a transaction or subtransaction, or NULL if decoding does not know it. */
+static ReorderBufferTXN *
+transaction_find(ReorderBuffer *reorder, TransactionId xid)
+{
+	if (!TransactionIdIsValid(xid))
+		return NULL;
+	/* the server exports no lookup, but remembers the result of the last one */
+	(void) ReorderBufferXidHasCatalogChanges(reorder, xid);
+	Assert(reorder->by_txn_last_xid == xid);
+	return reorder->by_txn_last_txn;
+}
+
 /* Return the top-level transaction of the current record, or NULL if decoding does not know it. */
 static ReorderBufferTXN *
 top_transaction(LogicalDecodingContext *decoding)
 {
 	TransactionId xid = XLogRecGetTopXid(decoding->reader);
-	ReorderBufferTXN *txn;
+	ReorderBufferTXN *txn =
+		transaction_find(decoding->reorder,
+						 TransactionIdIsValid(xid) ? xid : XLogRecGetXid(decoding->reader));
 
-	if (!TransactionIdIsValid(xid))
-		xid = XLogRecGetXid(decoding->reader);
-	if (!TransactionIdIsValid(xid))
-		return NULL;
-	/* the server exports no lookup, but remembers the result of the last one */
-	(void) ReorderBufferXidHasCatalogChanges(decoding->reorder, xid);
-	Assert(decoding->reorder->by_txn_last_xid == xid);
-	txn = decoding->reorder->by_txn_last_txn;
 	return txn != NULL && txn->toptxn != NULL ? txn->toptxn : txn;
 }
 
@@ -201,6 +210,68 @@ value_note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
 	ReorderBufferQueueChange(decoding->reorder, xid, value.lsn, change, true);
 }
 
+/* Return the first of the transactions that the current record aborts, or NULL if none is known. */
+static const ReorderBufferTXN *
+first_aborted(LogicalDecodingContext *decoding)
+{
+	XLogReaderState *reader = decoding->reader;
+	const ReorderBufferTXN *first = transaction_find(decoding->reorder, XLogRecGetXid(reader));
+	xl_xact_parsed_abort parsed;
+
+	ParseAbortRecord(XLogRecGetInfo(reader), (xl_xact_abort *) XLogRecGetData(reader), &parsed);
+	for (int i = 0; i < parsed.nsubxacts; i++)
+	{
+		const ReorderBufferTXN *child = transaction_find(decoding->reorder, parsed.subxacts[i]);
+
+		if (child != NULL && (first == NULL || child->first_lsn < first->first_lsn))
+			first = child;
+	}
+	return first;
+}
+
+/* Remove the command ids of the catalog rows that a transaction has changed from a position on. */
+static void
+tuplecids_remove(ReorderBuffer *reorder, ReorderBufferTXN *top, XLogRecPtr from)
+{
+	while (!dlist_is_empty(&top->tuplecids))
+	{
+		ReorderBufferChange *last = dlist_tail_element(ReorderBufferChange, node, &top->tuplecids);
+
+		if (last->lsn < from)
+			return;
+		dlist_delete(&last->node);
+		top->ntuplecids--;
+		rp_reorder_change_free(reorder, last);
+	}
+}
+
+/* Feed an abort. While a subtransaction ran, only it and its children could change catalog rows. */
+static void
+abort_feed(LogicalDecodingContext *decoding)
+{
+	const ReorderBufferTXN *first = first_aborted(decoding);
+	ReorderBufferTXN *top = first != NULL ? first->toptxn : NULL;
+	dlist_head hidden;
+
+	if (top == NULL || top->xid == XLogRecGetXid(decoding->reader))
+	{
+		LogicalDecodingProcessRecord(decoding, decoding->reader);
+		return;
+	}
+	tuplecids_remove(decoding->reorder, top, first->first_lsn);
+	hidden = top->tuplecids;
+	dlist_init(&top->tuplecids);
+	LogicalDecodingProcessRecord(decoding, decoding->reader);
+	top->tuplecids = hidden;
+}
+
+static bool
+is_xact_record(XLogReaderState *reader, uint8 operation)
+{
+	return XLogRecGetRmid(reader) == RM_XACT_ID &&
+		   (XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == operation;
+}
+
 /* Feed any other record. */
 static void
 other_feed(LogicalDecodingContext *decoding)
@@ -214,8 +285,7 @@ other_feed(LogicalDecodingContext *decoding)
 	LogicalDecodingProcessRecord(decoding, reader);
 	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE)
 		value_note_feed(decoding, &note);
-	if (XLogRecGetRmid(reader) == RM_XACT_ID &&
-		(XLogRecGetInfo(reader) & XLOG_XACT_OPMASK) == XLOG_XACT_INVALIDATIONS)
+	if (is_xact_record(reader, XLOG_XACT_INVALIDATIONS))
 		invalidations_shorten(top_transaction(decoding));
 }
 
@@ -253,6 +323,8 @@ rp_feed_record(RpCapture *capture)
 
 	if (event != NO_CHANGE && rp_block_database(XLogRecGetBlock(reader, 0)) == MyDatabaseId)
 		change_feed(capture, event);
+	else if (is_xact_record(reader, XLOG_XACT_ABORT))
+		abort_feed(capture->decoding);
 	else
 		other_feed(capture->decoding);
 	snapshots_restore(capture->decoding);

@@ -216,11 +216,13 @@ rp_qualified_name(const char *name)
 #define rp_decoding_snapshot(builder) SnapBuildGetOrBuildSnapshot(builder, InvalidTransactionId)
 #endif
 
-/* Allocate a change for the server's decoding. */
+/* Allocate and free a change for the server's decoding. */
 #if PG_VERSION_NUM >= 180000
 #define rp_reorder_change_make(buffer) ReorderBufferAllocChange(buffer)
+#define rp_reorder_change_free(buffer, change) ReorderBufferFreeChange(buffer, change, false)
 #else
 #define rp_reorder_change_make(buffer) ReorderBufferGetChange(buffer)
+#define rp_reorder_change_free(buffer, change) ReorderBufferReturnChange(buffer, change, false)
 #endif
 
 /*
