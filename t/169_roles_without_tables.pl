@@ -60,6 +60,8 @@ my $serializable = q{BEGIN ISOLATION LEVEL SERIALIZABLE; ALTER %s SET transactio
 
 like($g->sql_as('keeper', 'a', sprintf($serializable, $_)), qr/0A000: cannot replicate a stored value/, "transaction_isolation is refused: $_")
   foreach 'ROLE keeper', 'FUNCTION kept';
+like($g->sql_as('keeper', 'a', "ALTER ROLE keeper SET default_text_search_config = '$_'"), qr/0A000: cannot replicate text search/, "and so is configuration $_")
+  foreach 'pg_temp_99.x', 'postgres.pg_catalog.english';
 
 #
 # Temporary objects

@@ -10,6 +10,9 @@
  * priority. So the hook raises the priority of all settings that users may change. The first
  * message restores the priorities, since the session must follow a reload of the configuration.
  *
+ * The server still checks each stored value. For default_text_search_config, that ends the login if
+ * the role may not use the schema. So that setting is also closed to stored values meanwhile.
+ *
  * A client can pretend to be a peer. That gives it nothing: it may change all these settings
  * anyway.
  */
@@ -72,6 +75,8 @@ rp_role_settings_hold(Port *port, int status)
 			continue;
 		held[nheld++] = (Held) {setting, setting->source, setting->reset_source};
 		setting->source = setting->reset_source = PGC_S_CLIENT;
+		if (strcmp(setting->name, "default_text_search_config") == 0)
+			setting->context = PGC_BACKEND;
 	}
 }
 
@@ -82,6 +87,7 @@ rp_role_settings_release(void)
 		return;
 	for (int i = 0; i < nheld; i++)
 	{
+		held[i].setting->context = PGC_USERSET;
 		if (held[i].setting->source != PGC_S_CLIENT)
 			continue;
 		held[i].setting->source = held[i].source;

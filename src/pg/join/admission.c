@@ -20,8 +20,8 @@
  * A node does not leave the group while a node that it has admitted still copies from it. Otherwise
  * the leaving node would wait for the joining one, and refuse it the snapshot that it needs.
  *
- * Locks: the table members in SHARE ROW EXCLUSIVE mode for the whole transaction, so that this node
- * cannot admit two nodes with the same name at once.
+ * Locks: RP_LOCK_MEMBERS until the commit, so that this node cannot admit two nodes with the same
+ * name at once.
  */
 #include "postgres.h"
 
@@ -46,9 +46,9 @@
 #include "node/progress.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/own_lock.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"
-#include "support/own_lock.h"
 
 /* How long to wait until capture has processed an admission. */
 #define ADMISSION_TIMEOUT_MS 60000
@@ -88,8 +88,13 @@ request_carry_out(Request *request, bool check_only)
 	Refusal refusal;
 
 	rp_catalog_open(&catalog);
-	rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
+	/* a stranger must not get the lock: it could keep it by not reading a message of the server */
 	refusal = request_judge(request);
+	if (refusal.code == 0)
+	{
+		rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
+		refusal = request_judge(request);
+	}
 	if (refusal.code == 0 && check_only && request->admitted)
 		copied_note(request);
 	else if (refusal.code == 0 && !check_only && !request->admitted)

@@ -15,11 +15,14 @@
  * - A connection is closed at once if the role is a superuser there, or if it leads through a
  *   pooler (dsn_text.c).
  * - Nothing that the peer sends is trusted. Its texts are cleaned before they reach a log or a
- *   view, and a result of an unexpected form is a failure.
+ *   view, and a result of an unexpected form is a failure. So are too many bytes without a reply
+ *   that is authentic, because libpq keeps them in memory.
  *
  * Used by the gossip worker (gossip/peers.c) and by peer_call.c.
  */
 #include "postgres.h"
+
+#include <sys/ioctl.h>
 
 #include "catalog/pg_type_d.h"
 #include "portability/instr_time.h"
@@ -39,6 +42,8 @@
 #define LAST_BACKOFF_MS 5000
 /* A reply buffer larger than this is freed before the next request. */
 #define REPLY_KEEP_BYTES (8 * 1024 * 1024)
+/* So many bytes can arrive before the handshake has ended, or in addition to a frame. */
+#define MAX_OVERHEAD_BYTES (1024 * 1024)
 
 #define EXCHANGE_SQL "CALL replp2p.exchange($1)"
 #define EXCHANGE_NAME "replp2p_exchange"
@@ -131,6 +136,7 @@ link_close(RpLink *link)
 	link->streams = false;
 	link->replied = false;
 	link->pause_us = 0;
+	link->unproven = 0;
 	link->state = RP_LINK_IDLE;
 	link->sockets++;
 }
@@ -207,10 +213,28 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 	return until <= now_us ? 0 : (long) ((until - now_us + 999) / 1000);
 }
 
+/*
+ * Count the bytes that libpq is about to read, and return whether they are too many. Most replies
+ * need only one read, so the first one costs no system call.
+ */
+static bool
+link_is_flooded(RpLink *link)
+{
+	int waiting = 0;
+
+	if (link->unproven > 0 && link->conn != NULL)
+		(void) ioctl(PQsocket(link->conn), FIONREAD, &waiting);
+	link->unproven += Max(waiting, 1);
+	return link->unproven >
+		   MAX_OVERHEAD_BYTES + (rp_link_is_open(link) ? P2P_MAX_MESSAGE + P2P_MAX_MESSAGE / 8 : 0);
+}
+
 /* Continue as far as possible without waiting. */
 RpLinkEvent
 rp_link_step(RpLink *link, bool socket_ready)
 {
+	if (socket_ready && link_is_flooded(link))
+		return link_fail(link, NULL, "too many bytes have arrived without a valid reply");
 	switch (link->state)
 	{
 		case RP_LINK_IDLE:
@@ -709,6 +733,7 @@ link_take_frame(RpLink *link, const void *bytes, size_t length)
 	if (plain_length == 0)
 		return link_fail(link, NULL, "the reply is empty");
 	link->reply.len = (int) plain_length;
+	link->unproven = 0;
 	if (link->streams)
 		link->replied = true;
 	else

@@ -93,6 +93,7 @@ typedef struct RpLink
 	int64 deadline_us; /* monotonic: when the current step times out */
 	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
 	int64 patience_us; /* timeout of a step that makes no progress */
+	uint64 unproven;   /* about how many bytes have arrived since the last valid reply */
 	int attempts;
 } RpLink;
 

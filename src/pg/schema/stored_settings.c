@@ -15,6 +15,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/varlena.h"
 
 #include "schema/stored_settings.h"
 #include "support/published.h"
@@ -93,6 +94,21 @@ rp_stored_value_put(VariableSetStmt *setting, const char *value)
 	setting->args = list_make1(constant);
 }
 
+/* ERROR if the name of a text search configuration is valid only in this database or session. */
+static void
+configuration_check(const char *value)
+{
+	List *names;
+
+	if (SplitIdentifierString(pstrdup(value), '.', &names) &&
+		(list_length(names) > 2 ||
+		 (list_length(names) == 2 && strncmp(linitial(names), "pg_t", strlen("pg_t")) == 0)))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate text search configuration \"%s\" as a stored value",
+					   value),
+				errhint("Name no database, and no temporary or TOAST schema."));
+}
+
 void
 rp_stored_settings_check(Node *statement)
 {
@@ -103,10 +119,12 @@ rp_stored_settings_check(Node *statement)
 
 	foreach(cell, rp_stored_settings(statement))
 	{
-		const VariableSetStmt *setting = lfirst(cell);
+		VariableSetStmt *setting = lfirst(cell);
 
 		if (setting->kind != VAR_SET_VALUE && setting->kind != VAR_SET_CURRENT)
 			continue;
+		if (pg_strcasecmp(setting->name, "default_text_search_config") == 0)
+			configuration_check(ExtractSetVariableArgs(setting));
 		for (size_t i = 0; i < lengthof(bound); i++)
 		{
 			if (pg_strcasecmp(setting->name, bound[i]) == 0)
