@@ -212,7 +212,7 @@ recorded_refusal(void)
 	static RpStatement query = {
 		"SELECT FROM replp2p.local_node WHERE system_identifier = $1 AND database_oid = $2"
 		" AND status <> 'creating'",
-		SPI_OK_SELECT, .sees_latest = true};
+		SPI_OK_SELECT};
 	RpArg args[] = {rp_arg_int8((int64) GetSystemIdentifier()), rp_arg_oid(MyDatabaseId)};
 
 	return rp_catalog_has_row("local_node") &&

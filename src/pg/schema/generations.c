@@ -89,7 +89,7 @@ rp_generations_of(Node *statement, const char *author)
 {
 	static RpStatement query = {
 		"SELECT jsonb_object_agg(key, " GENERATION("$2", "") ") FROM unnest($1) key", SPI_OK_SELECT,
-		.is_generic = true, .sees_latest = true};
+		.is_generic = true};
 	MemoryContext caller = CurrentMemoryContext;
 	List *names = lcons(pstrdup(author), names_of(rp_command_named_roles(statement), author));
 	RpArg args[] = {{TEXTARRAYOID, rp_texts_array(names), false}, databases_arg()};
@@ -108,7 +108,7 @@ char *
 rp_generation_subject(const char *role)
 {
 	static RpStatement query = {"SELECT " GENERATION("$2", "") " FROM (SELECT $1 AS key) k",
-								SPI_OK_SELECT, .sees_latest = true};
+								SPI_OK_SELECT};
 	RpArg args[] = {rp_arg_text(role), databases_arg()};
 
 	return psprintf("role %s, generation %d", role, integer_ask(&query, args, lengthof(args)));
@@ -147,7 +147,7 @@ rp_generations_end(const RpSchemaLine *line)
 		" (author_id, author_epoch, xid, number, role_name, generation, is_dropped)"
 		" SELECT $1, $2, $3, $4, key, value::int + 1, $7 FROM jsonb_each_text($5)"
 		" WHERE key = ANY ($6) AND NOT EXISTS (SELECT" ENDED " AND g.generation > value::int)",
-		SPI_OK_INSERT, .sees_latest = true};
+		SPI_OK_INSERT};
 	Node *statement = line->raw->stmt;
 	List *ended = rp_command_frees_role_name(statement)
 					  ? names_of(rp_command_roles(statement), line->circumstances.role)

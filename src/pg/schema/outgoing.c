@@ -76,7 +76,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 			"a.oid") ") FROM pg_authid a"
 					 "  WHERE $15 ? rolname AND rolname <> $3)"
 					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
-		SPI_OK_INSERT_RETURNING, .sees_latest = true};
+		SPI_OK_INSERT_RETURNING};
 	const RpTouched *touched = &command->touched;
 	RpArg args[] = {
 		rp_arg_int4(line->number),

@@ -43,7 +43,7 @@ int32
 rp_schema_renames_seen(void)
 {
 	static RpStatement last = {"SELECT coalesce(max(number), 0) FROM replp2p.renamed_schemas",
-							   SPI_OK_SELECT, .sees_latest = true};
+							   SPI_OK_SELECT};
 	RpCatalog catalog;
 	int32 seen;
 

@@ -349,7 +349,7 @@ holders_find(Datum types)
 		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
 		" WHERE a.attnum > 0 AND NOT a.attisdropped"
 		" AND " RP_IS_USER_TABLE " ORDER BY c.oid, a.attnum",
-		SPI_OK_SELECT, .sees_latest = true};
+		SPI_OK_SELECT};
 	RpArg args[] = {{OIDARRAYOID, types, false}};
 
 	return rp_statement_run(&holders, args, lengthof(args));

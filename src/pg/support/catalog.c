@@ -87,6 +87,26 @@ rp_catalog_close(RpCatalog *catalog)
 }
 
 /*
+ * Return whether a statement must not use the snapshot of its transaction. A client can keep an old
+ * one, but the server's commands work on the present catalogs. The session of a member has the
+ * snapshot that it has asked for.
+ */
+static bool
+needs_new_snapshot(void)
+{
+	return IsolationUsesXactSnapshot() && !rp_owners_share_session() && !IsInParallelMode();
+}
+
+/* Run a plan as under READ COMMITTED, if needs_new_snapshot(). Returns the result code of SPI. */
+static int
+plan_run(SPIPlanPtr plan, Datum *values, const char *nulls)
+{
+	return SPI_execute_snapshot(plan, values, nulls,
+								needs_new_snapshot() ? GetLatestSnapshot() : InvalidSnapshot,
+								InvalidSnapshot, false, true, 0);
+}
+
+/*
  * Run one statement; ERROR unless its result code is the expected one. A read-only one uses the
  * active snapshot.
  */
@@ -99,8 +119,16 @@ statement_run(const char *sql, int expected, const RpArg *args, int nargs, bool 
 
 	extension_required(sql);
 	args_split(args, nargs, types, values, nulls);
-	result_check(SPI_execute_with_args(sql, nargs, types, values, nulls, read_only, 0), expected,
-				 sql);
+	if (read_only || !needs_new_snapshot())
+		result_check(SPI_execute_with_args(sql, nargs, types, values, nulls, read_only, 0),
+					 expected, sql);
+	else
+	{
+		SPIPlanPtr plan = SPI_prepare(sql, nargs, types);
+
+		result_check(plan_run(plan, values, nulls), expected, sql);
+		(void) SPI_freeplan(plan);
+	}
 	return SPI_processed;
 }
 
@@ -136,11 +164,7 @@ rp_statement_run(RpStatement *statement, const RpArg *args, int nargs)
 		statement_prepare(statement, types, nargs);
 	Assert(SPI_getargcount(statement->plan) == nargs);
 	statement->uses++;
-	result_check(SPI_execute_snapshot(statement->plan, values, nulls,
-									  statement->sees_latest ? GetLatestSnapshot()
-															 : InvalidSnapshot,
-									  InvalidSnapshot, false, true, 0),
-				 statement->expected, statement->sql);
+	result_check(plan_run(statement->plan, values, nulls), statement->expected, statement->sql);
 	return SPI_processed;
 }
 

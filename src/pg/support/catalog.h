@@ -51,12 +51,11 @@ typedef struct RpArg
 typedef struct RpStatement
 {
 	const char *sql;
-	int expected;     /* the SPI_OK_* code that the statement must return */
-	bool is_generic;  /* always use the generic plan */
-	bool sees_latest; /* see all commits, whatever the isolation level of the transaction is */
-	SPIPlanPtr plan;  /* NULL = no plan yet */
-	int uses;         /* number of executions of the current plan */
-	int64 made_us;    /* monotonic time at which the plan was created */
+	int expected;    /* the SPI_OK_* code that the statement must return */
+	bool is_generic; /* always use the generic plan */
+	SPIPlanPtr plan; /* NULL = no plan yet */
+	int uses;        /* number of executions of the current plan */
+	int64 made_us;   /* monotonic time at which the plan was created */
 } RpStatement;
 
 /*
@@ -73,7 +72,8 @@ void rp_catalog_close(RpCatalog *catalog);
 /*
  * Run one SQL statement, and return the number of rows that it has processed. Its result rows are
  * in SPI_tuptable. Raises an ERROR unless SPI returns the code `expected` (SPI_OK_*). Call this
- * between rp_catalog_open() and rp_catalog_close().
+ * between rp_catalog_open() and rp_catalog_close(). In the session of a client, the statement sees
+ * all commits, whatever the isolation level is.
  */
 uint64 rp_catalog_run(const char *sql, int expected, const RpArg *args, int nargs);
 

@@ -16,6 +16,7 @@
 #include "storage/procarray.h"
 #include "utils/array.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
 #include "schema/table_changes.h"
 #include "support/catalog.h"
@@ -53,16 +54,16 @@ void
 rp_table_unaltered_required(Oid table, Snapshot snapshot)
 {
 	static const char kinds[] = {COLUMN_CHANGES, RP_TABLE_REWRITTEN, '\0'};
-	static RpStatement later = {"SELECT FROM replp2p.table_changes WHERE relation = $1"
-								" AND " IS_OF_KIND " AND position <> ALL ($3)",
-								SPI_OK_SELECT, .sees_latest = true};
+	static const char later[] = "SELECT FROM replp2p.table_changes WHERE relation = $1"
+								" AND " IS_OF_KIND " AND position <> ALL ($3)";
 	RpArg args[] = {rp_arg_oid(table), rp_arg_text(kinds), {INT8ARRAYOID}};
 	bool waits = false;
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	args[2].value = positions_seen(table, snapshot, &waits);
-	if (waits || rp_statement_run(&later, args, lengthof(args)) > 0)
+	if (waits ||
+		rp_catalog_run_in(GetLatestSnapshot(), later, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("table \"%s\" or one of its types was altered while its rows were read",
 					   get_rel_name(table)),
@@ -75,10 +76,9 @@ rp_table_is_altered_after(Oid table, const P2pVector *seen)
 {
 	static const char kinds[] = {COLUMN_CHANGES, RP_TABLE_RENAMED, RP_TABLE_DROPPED, '\0'};
 	/* the name can have denoted another table */
-	static RpStatement changes = {
+	static const char changes[] =
 		"SELECT node_id, epoch, seq FROM replp2p.table_changes"
-		" WHERE (relation = $1 OR (schema_name, table_name) = ($3, $4)) AND " IS_OF_KIND,
-		SPI_OK_SELECT, .sees_latest = true};
+		" WHERE (relation = $1 OR (schema_name, table_name) = ($3, $4)) AND " IS_OF_KIND;
 	RpArg args[] = {rp_arg_oid(table), rp_arg_text(kinds),
 					rp_arg_name(get_namespace_name(get_rel_namespace(table))),
 					rp_arg_name(get_rel_name(table))};
@@ -87,7 +87,7 @@ rp_table_is_altered_after(Oid table, const P2pVector *seen)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_statement_run(&changes, args, lengthof(args));
+	n = rp_catalog_run_in(GetLatestSnapshot(), changes, SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		P2pDot dot = {.seq = (uint64) rp_column_int8_or_zero(i, 3)};
