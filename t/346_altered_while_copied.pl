@@ -12,10 +12,12 @@ CREATE TYPE m.t1 AS ENUM ('x'); CREATE TYPE m.t2 AS ENUM ('x'); CREATE TYPE m.ga
 CREATE FUNCTION m.f(a m.t1, b text DEFAULT '') RETURNS int LANGUAGE sql AS 'SELECT 1';
 CREATE FUNCTION m.f(a m.t2, b text DEFAULT ('(1)'::m.gate)::text) RETURNS int SECURITY DEFINER LANGUAGE sql AS 'SELECT 2';
 CREATE TYPE m.state AS ENUM ('denied', 'approved'); CREATE TYPE m.pair AS (x text, y text);
+CREATE TYPE m.mood AS ENUM ('sad', 'glad'); CREATE TYPE m.spare AS (x int); ALTER TYPE m.spare DROP ATTRIBUTE x;
 RESET ROLE;
 -- large enough to be copied from other members
 CREATE TABLE requests (id int PRIMARY KEY, s m.state) WITH (fillfactor = 10); INSERT INTO requests SELECT i, 'denied' FROM generate_series(1, 4000) i;
 CREATE TABLE pairs (id int PRIMARY KEY, p m.pair) WITH (fillfactor = 10); INSERT INTO pairs SELECT i, '(x,y)' FROM generate_series(1, 4000) i;
+CREATE MATERIALIZED VIEW moods AS SELECT 'sad'::m.mood AS m;
 GRANT SELECT ON requests TO nobody;
 SQL
 my ($session, $gate) = map { $g->node('a')->background_psql('postgres') } 1, 2;
@@ -106,8 +108,11 @@ join_stopped('f', 'join_before_piece', $swap_labels);
 joined('f', 'labels are swapped before their rows are sent');
 
 $g->ddl(q{UPDATE pairs SET p = '(y,z)'});
-join_stopped('g', 'join_after_piece', 'ALTER TYPE m.pair DROP ATTRIBUTE z, ADD ATTRIBUTE z text', ends => 1);
+join_stopped('g', 'join_after_piece', 'ALTER TYPE m.pair DROP ATTRIBUTE z, ADD ATTRIBUTE z text; DROP TYPE m.spare; CREATE TYPE m.spare AS ()', ends => 1);
 joined('g', 'an attribute is replaced between two attempts');
+
+join_stopped('h', 'join_before_index', swap(q{ALTER TYPE m.mood RENAME VALUE '%s' TO '%s'}, qw(sad z glad)));
+like(joined('h', 'labels are swapped before a materialized view is sent'), qr/could not copy materialized view "moods"/, 'the view stays empty');
 
 $_->quit foreach $session, $gate;
 done_testing();

@@ -13,11 +13,12 @@
  * A role that owns nothing must not make a join fail. It can change only privileges, temporary
  * objects and its own role.
  *
- * Called by serve.c.
+ * Called by serve.c, and by send_rows.c for materialized views.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/relscan.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/transam.h"
@@ -41,12 +42,16 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
+#include "storage/procarray.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "support/catalog.h"
 #include "support/compat.h"
+#include "support/depend.h"
 #include "transfer/changed_catalogs.h"
 
 /* A catalog that the server reads when it describes an object as text. */
@@ -81,7 +86,8 @@ static const Catalog catalogs[] = {
 	{TypeRelationId, Anum_pg_type_typname, Anum_pg_type_typnamespace},
 };
 
-static void catalog_check(const Catalog *catalog, Snapshot snapshot);
+static void rows_check(Oid id, Oid index, AttrNumber column, Oid value, Snapshot snapshot);
+static void catalog_check(const Catalog *catalog, Oid index, ScanKey key, Snapshot snapshot);
 static bool is_replaced(TupleTableSlot *version, ItemPointer next);
 static bool is_dumped(const Catalog *catalog, TupleTableSlot *row, Snapshot snapshot);
 static Oid parent_schema(Oid parents, Oid parent, Snapshot snapshot);
@@ -89,21 +95,89 @@ static bool has_changed(const Catalog *catalog, Relation rel, TupleTableSlot *ro
 static bool are_equal(const Catalog *catalog, TupleTableSlot *a, TupleTableSlot *b);
 
 void
+rp_commands_visible_required(void)
+{
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT xmin FROM replp2p.schema_log WHERE definitions <> '{}'",
+					   SPI_OK_SELECT, NULL, 0);
+	for (uint64 i = 0; i < n; i++)
+	{
+		if (TransactionIdIsInProgress(DatumGetTransactionId(rp_column(i, 1))))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("cannot dump the schema while the commit of a schema change waits for "
+						   "other nodes"),
+					errhint("Cancel that wait, which pg_stat_activity shows as SyncRep. The join "
+							"then continues."));
+	}
+	rp_catalog_close(&catalog);
+}
+
+void
 rp_catalogs_unchanged_required(Snapshot snapshot)
 {
 	for (size_t i = 0; i < lengthof(catalogs); i++)
-		catalog_check(&catalogs[i], snapshot);
+		catalog_check(&catalogs[i], InvalidOid, NULL, snapshot);
 }
 
+void
+rp_row_type_unchanged_required(Oid relation, Snapshot snapshot)
+{
+	RpWalk walk = {0};
+	const ObjectAddress *object;
+	ListCell *cell;
+
+	(void) rp_walk_add(&walk, RelationRelationId, relation);
+	while ((object = rp_walk_next(&walk)) != NULL)
+	{
+		Oid id = object->objectId;
+
+		if (object->classId == RelationRelationId)
+		{
+			rows_check(RelationRelationId, ClassOidIndexId, Anum_pg_class_oid, id, snapshot);
+			rows_check(AttributeRelationId, AttributeRelidNumIndexId, Anum_pg_attribute_attrelid,
+					   id, snapshot);
+		}
+		else
+		{
+			rows_check(EnumRelationId, EnumTypIdLabelIndexId, Anum_pg_enum_enumtypid, id, snapshot);
+			(void) rp_walk_add(&walk, RelationRelationId, get_typ_typrelid(id));
+		}
+		foreach(cell, rp_dependencies(object->classId, id))
+		{
+			if (((Form_pg_depend) lfirst(cell))->refclassid == TypeRelationId)
+				(void) rp_walk_add(&walk, TypeRelationId,
+								   ((Form_pg_depend) lfirst(cell))->refobjid);
+		}
+	}
+	rp_walk_end(&walk);
+}
+
+/* Check the rows of a catalog that have an OID in the first column of an index. */
 static void
-catalog_check(const Catalog *catalog, Snapshot snapshot)
+rows_check(Oid id, Oid index, AttrNumber column, Oid value, Snapshot snapshot)
+{
+	const Catalog *catalog = catalogs;
+	ScanKeyData key;
+
+	while (catalog->id != id)
+		catalog++;
+	ScanKeyInit(&key, column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(value));
+	catalog_check(catalog, index, &key, snapshot);
+}
+
+/* Check the rows that match a key, or all rows if key is NULL. */
+static void
+catalog_check(const Catalog *catalog, Oid index, ScanKey key, Snapshot snapshot)
 {
 	Relation rel = table_open(catalog->id, AccessShareLock);
-	TupleTableSlot *row = table_slot_create(rel, NULL);
-	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
+	SysScanDesc scan = systable_beginscan(rel, index, key != NULL, snapshot, key != NULL, key);
+	TupleTableSlot *row = scan->slot;
 	ItemPointerData next;
 
-	while (table_scan_getnextslot(scan, ForwardScanDirection, row))
+	while (HeapTupleIsValid(systable_getnext(scan)))
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (!is_replaced(row, &next))
@@ -117,8 +191,7 @@ catalog_check(const Catalog *catalog, Snapshot snapshot)
 					errhint("The join is retried automatically. It needs a few seconds without "
 							"schema changes."));
 	}
-	table_endscan(scan);
-	ExecDropSingleTupleTableSlot(row);
+	systable_endscan(scan);
 	table_close(rel, AccessShareLock);
 }
 

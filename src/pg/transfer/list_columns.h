@@ -26,7 +26,7 @@ enum
 	RP_LIST_TABLE_BYTES,     /* size; NULL if the table has just been dropped */
 	RP_LIST_TABLE_IS_ASIDE,  /* the table's rows must come from another node */
 	RP_LIST_TABLE_IS_PLACED, /* the table is placed, which implies IS_ASIDE */
-	RP_LIST_TABLE_DROPPED,   /* the number of dropped columns in all tables and types */
+	RP_LIST_TABLE_DROPPED,   /* a hash of the dropped columns of all tables and types */
 };
 
 /*

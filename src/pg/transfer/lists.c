@@ -48,12 +48,13 @@
 /*
  * Columns: oid, whether it is excluded, schema, name, key columns, filenode, blocks, bytes; whether
  * it is set aside, so that its rows must come from another node, and whether that is because only
- * some nodes have its rows; the number of dropped columns in the database.
+ * some nodes have its rows; a hash of the dropped columns in the database.
  */
 static const char tables_sql[] =
 	"SELECT c.oid, " IS_EXCLUDED ", n.nspname, c.relname, k.columns, " SIZES ","
 	" placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid), placed,"
-	" (SELECT count(*) FROM pg_attribute JOIN pg_class r ON r.oid = attrelid"
+	" (SELECT sha256(concat(array_agg((attrelid, attnum) ORDER BY attrelid, attnum))::bytea)"
+	"  FROM pg_attribute JOIN pg_class r ON r.oid = attrelid"
 	"  WHERE attisdropped AND r.relpersistence <> 't')"
 	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
 	" LEFT JOIN LATERAL (SELECT string_agg(quote_ident(a.attname), ', '"

@@ -47,6 +47,7 @@
 #include "support/owner.h"
 #include "transfer/altered.h"
 #include "transfer/appended_rows.h"
+#include "transfer/changed_catalogs.h"
 #include "transfer/changed_keys.h"
 #include "transfer/format.h"
 #include "transfer/lists.h"
@@ -458,6 +459,8 @@ view_scan(void *arg)
 	ViewRequest *request = arg;
 
 	scanned_rows_send(request->answer, &request->copy, request->rel);
+	/* replp2p.table_changes has only tables */
+	rp_row_type_unchanged_required(RelationGetRelid(request->rel), GetActiveSnapshot());
 }
 
 /* Send the rows of a materialized view. If that fails, end them with bytes that COPY rejects. */

@@ -334,8 +334,10 @@ schema_send(RpCopyAnswer *answer, const char *section)
 {
 	/* unlike the snapshot of the copy, this one lacks the commits that wait for other nodes */
 	Snapshot present = RegisterSnapshot(GetLatestSnapshot());
-	char *script = rp_dump_section(answer, section, transaction.snapshot);
+	char *script;
 
+	rp_commands_visible_required();
+	script = rp_dump_section(answer, section, transaction.snapshot);
 	rp_catalogs_unchanged_required(GetActiveSnapshot());
 	rp_catalogs_unchanged_required(present);
 	UnregisterSnapshot(present);
