@@ -54,6 +54,7 @@
 #include "placement/restored.h"
 #include "placement/statement.h"
 #include "schema/lock.h"
+#include "schema/name_locks.h"
 #include "schema/publish.h"
 #include "schema/query_watch.h"
 #include "schema/touched.h"
@@ -373,6 +374,7 @@ xact_event(XactEvent event, void *arg)
 	rp_delay_xact_event(event);
 	/* counts a schema change before the next line lets another one begin */
 	rp_publish_xact_event(event);
+	rp_name_locks_xact_event(event);
 	rp_schema_lock_xact_event(event);
 	rp_drops_xact_event(event);
 	/* apply waits for this transaction from here on, so nothing may wait for apply */
@@ -389,6 +391,13 @@ subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent
 {
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
+}
+
+static void
+resources_released(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *arg)
+{
+	if (phase == RESOURCE_RELEASE_AFTER_LOCKS)
+		rp_name_locks_released();
 }
 
 /*
@@ -455,4 +464,5 @@ rp_hooks_install(void)
 	INSTALL(shmem_startup_hook, shmem_startup, previous.shmem_startup, NULL);
 	RegisterXactCallback(xact_event, NULL);
 	RegisterSubXactCallback(subxact_event, NULL);
+	RegisterResourceReleaseCallback(resources_released, NULL);
 }

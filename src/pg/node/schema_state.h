@@ -7,14 +7,29 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaddress.h"
+
 #include "node/shmem.h"
 #include "p2p_lock.h"
+
+/* A command fails if other sessions rename more objects than this while it runs. */
+#define RP_KEPT_RENAMES 1024
+
+/* The objects that local transactions have renamed (schema/name_locks.c). Never reset. */
+typedef struct RpRenames
+{
+	uint64 count;
+	uint64 settled; /* `count` when `committing` was last 0 */
+	int committing; /* transactions that have added to the list, and still have their locks */
+	ObjectAddress objects[RP_KEPT_RENAMES]; /* the latest ones, by number modulo the size */
+} RpRenames;
 
 /* The group's schema lock and the counters of schema changes, in shared memory. */
 typedef struct RpSchemaState
 {
 	LWLock lock;                  /* for all fields that are not atomic */
 	ConditionVariable changed_cv; /* group_lock has changed */
+	RpRenames renames;            /* Writers: backends that commit a rename. */
 
 	/* The schema lock of the group. Writers: backends that change the schema, or serve peers. */
 	P2pLock group_lock;

@@ -38,7 +38,6 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
-#include "schema/outgoing.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -64,7 +63,9 @@
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
 #include "schema/lock.h"
+#include "schema/name_locks.h"
 #include "schema/named_roles.h"
+#include "schema/outgoing.h"
 #include "schema/password.h"
 #include "schema/pending.h"
 #include "schema/publish.h"
@@ -197,6 +198,7 @@ command_begin(RpOutgoing *command)
 {
 	command->before = GetCurrentCommandId(false);
 	command->power = rp_role_power(command->role);
+	command->renames = command->node != NULL ? rp_renames_seen(command->node) : 0;
 	touched_begin(command);
 	if (concerns_others(command))
 	{
@@ -238,6 +240,9 @@ command_end(RpOutgoing *command)
 		outer_check(command);
 	if (rp_command_table_as(command->statement) != NULL)
 		rp_table_as_check(command->table_schema, command->touched.relations);
+	if (OidIsValid(command->table_schema) && sent > command->sent_before)
+		rp_used_names_lock(command->node, &command->touched, command->touched.objects,
+						   command->renames);
 	if (!command->published)
 		command_publish(command);
 	if (command->has_locked && sent == command->sent_before)
@@ -505,6 +510,7 @@ static void
 command_send(RpOutgoing *command)
 {
 	RpTouched *touched = &command->touched;
+	const List *objects = touched->objects;
 	bool is_void;
 	bool needs_snapshot = !ActiveSnapshotSet(); /* after CONCURRENTLY, which commits */
 
@@ -529,6 +535,10 @@ command_send(RpOutgoing *command)
 					errmsg("another session has changed the schema at the same time"),
 					errhint("Run the command again."));
 		author_check(command);
+		rp_renamed_lock(command->node, command->statement, objects);
+		/* a role without tables must delay nobody, and an ERROR cannot undo what has committed */
+		if (command->share == RP_SHARE_TABLES && !needs_snapshot)
+			rp_used_names_lock(command->node, touched, objects, command->renames);
 		rp_refuse_command(command->statement, touched, command->before);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);

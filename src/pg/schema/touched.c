@@ -48,6 +48,7 @@
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
+#include "support/depend.h"
 
 /* Where an object exists. */
 typedef enum Place
@@ -399,6 +400,8 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 			arg == NULL || (((ObjectAccessDrop *) arg)->dropflags & PERFORM_DELETION_INTERNAL) == 0;
 		place_count(touched, place_of(object));
 		name_add(touched, object);
+		touched->formerly_used =
+			list_concat(touched->formerly_used, rp_dependencies(object->classId, object->objectId));
 		return;
 	}
 	touched->repeats |= access == OAT_POST_CREATE &&

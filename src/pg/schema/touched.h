@@ -21,6 +21,7 @@ typedef struct RpTouched
 	List *relations;      /* Oids of created, altered or dropped relations */
 	List *inheriting;     /* Oids of relations that have got or lost a parent */
 	List *targets;        /* ObjectAddress *: objects that the statement names */
+	List *formerly_used;  /* Form_pg_depend: what the dropped objects have used */
 	List *schemas;        /* Oids of altered schemas */
 	/*
 	 * Identities (char *) of the touched objects and columns, by which other nodes detect

@@ -1,0 +1,217 @@
+/*
+ * name_locks.c
+ *	  Keeps the names in a command from changing their meaning until its transaction commits.
+ *
+ * A command looks its names up when it runs. Other nodes run its text in commit order. If another
+ * session renames a type or a label in between, the text fails there, or means something else. The
+ * server prevents that for tables, but not for all other objects.
+ *
+ * So a command that renames something locks it exclusively, and other commands lock what they use.
+ * That is known only after a command has run, so a rename may have committed before the lock.
+ * Shared memory has the latest renames. The command fails if it finds one of its objects there.
+ *
+ * A rename is in that list from its commit on. But other sessions may use the old name until the
+ * transaction has sent its invalidations. So it counts as seen only when its locks are released.
+ *
+ * Called by publish.c.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
+#include "catalog/pg_type.h"
+#include "storage/lmgr.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+#include "node/schema_state.h"
+#include "schema/name_locks.h"
+#include "support/depend.h"
+
+static List *renamed = NIL;          /* ObjectAddress *, by this transaction */
+static RpNode *renaming_node = NULL; /* the node in which it has done that */
+static bool is_committing = false;   /* this transaction counts in RpRenames.committing */
+
+static bool changes_names(const Node *statement);
+static void renamed_note(Oid class_id, Oid object_id);
+static bool is_unlocked(const ObjectAddress *object);
+static void dependencies_add(RpWalk *walk, const ObjectAddress *object, bool only_schema);
+static void use_lock(const ObjectAddress *object);
+static bool was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen);
+
+uint64
+rp_renames_seen(RpNode *node)
+{
+	uint64 seen;
+
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	seen = node->schema->renames.settled;
+	LWLockRelease(&node->schema->lock);
+	AcceptInvalidationMessages();
+	return seen;
+}
+
+void
+rp_renamed_lock(RpNode *node, const Node *statement, const List *objects)
+{
+	const ListCell *cell;
+
+	renaming_node = node;
+	foreach(cell, changes_names(statement) ? objects : NIL)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		/* the server has locked the objects of other kinds */
+		if (object->classId == TypeRelationId || object->classId == NamespaceRelationId)
+			LockDatabaseObject(object->classId, object->objectId, 0, AccessExclusiveLock);
+		if (object->classId != RelationRelationId)
+			renamed_note(object->classId, object->objectId);
+		else if (get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
+			renamed_note(TypeRelationId, get_rel_type_id(object->objectId));
+	}
+}
+
+/* Return whether a command changes the name of an object, or the text of its values. */
+static bool
+changes_names(const Node *statement)
+{
+	return IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt) ||
+		   (IsA(statement, AlterEnumStmt) && ((const AlterEnumStmt *) statement)->oldVal != NULL) ||
+		   (IsA(statement, AlterTableStmt) &&
+			((const AlterTableStmt *) statement)->objtype == OBJECT_TYPE);
+}
+
+static void
+renamed_note(Oid class_id, Oid object_id)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
+	ObjectAddress *object = palloc_object(ObjectAddress);
+
+	ObjectAddressSet(*object, class_id, object_id);
+	renamed = lappend(renamed, object);
+	MemoryContextSwitchTo(old);
+}
+
+void
+rp_used_names_lock(RpNode *node, const RpTouched *touched, const List *objects, uint64 seen)
+{
+	RpWalk walk = {0};
+	const ObjectAddress *object;
+	const ListCell *cell;
+
+	foreach(cell, list_concat_copy(objects, touched->targets))
+	{
+		ObjectAddress own = *(const ObjectAddress *) lfirst(cell);
+
+		own.objectId = rp_accessed_oid(&own);
+		dependencies_add(&walk, &own, false);
+		if (is_unlocked(&own) && !list_member_ptr(touched->created, lfirst(cell)))
+			(void) rp_walk_add(&walk, own.classId, own.objectId);
+	}
+	foreach(cell, touched->formerly_used)
+		(void) rp_walk_add(&walk, ((Form_pg_depend) lfirst(cell))->refclassid,
+						   ((Form_pg_depend) lfirst(cell))->refobjid);
+	while ((object = rp_walk_next(&walk)) != NULL)
+	{
+		use_lock(object);
+		if (was_renamed(node, object, seen))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("another session has changed the schema at the same time"),
+					errdetail("It may have renamed an object or a value that the command uses."),
+					errhint("Run the command again."));
+		/* a command that names a table does not name the types of its columns */
+		dependencies_add(&walk, object,
+						 object->classId == RelationRelationId &&
+							 get_rel_relkind(object->objectId) != RELKIND_COMPOSITE_TYPE);
+	}
+	rp_walk_end(&walk);
+}
+
+/* Return whether the server can alter an object without a lock on it, or on its relation. */
+static bool
+is_unlocked(const ObjectAddress *object)
+{
+	return object->classId == NamespaceRelationId ||
+		   (object->classId == TypeRelationId && !type_is_array(object->objectId) &&
+			!OidIsValid(get_typ_typrelid(object->objectId)));
+}
+
+static void
+dependencies_add(RpWalk *walk, const ObjectAddress *object, bool only_schema)
+{
+	ListCell *cell;
+
+	/* the attributes of a row type belong to its relation */
+	if (object->classId == TypeRelationId)
+		(void) rp_walk_add(walk, RelationRelationId, get_typ_typrelid(object->objectId));
+	foreach(cell, rp_dependencies(object->classId, object->objectId))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		if (!only_schema || row->refclassid == NamespaceRelationId)
+			(void) rp_walk_add(walk, row->refclassid, row->refobjid);
+	}
+}
+
+/* The server has locked the relations that a command names, but not those of row types. */
+static void
+use_lock(const ObjectAddress *object)
+{
+	if (object->classId == RelationRelationId)
+		return;
+	LockDatabaseObject(object->classId, object->objectId, 0, AccessShareLock);
+	if (object->classId == TypeRelationId && OidIsValid(get_typ_typrelid(object->objectId)))
+		LockRelationOid(get_typ_typrelid(object->objectId), AccessShareLock);
+}
+
+/* Also returns true if the list is too short to tell. */
+static bool
+was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen)
+{
+	const RpRenames *renames = &node->schema->renames;
+	bool found;
+
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	found = renames->count - seen > RP_KEPT_RENAMES;
+	for (uint64 i = seen; !found && i < renames->count; i++)
+		found = renames->objects[i % RP_KEPT_RENAMES].classId == object->classId &&
+				renames->objects[i % RP_KEPT_RENAMES].objectId == object->objectId;
+	LWLockRelease(&node->schema->lock);
+	return found;
+}
+
+void
+rp_name_locks_xact_event(XactEvent event)
+{
+	ListCell *cell;
+
+	if (event == XACT_EVENT_COMMIT && renamed != NIL)
+	{
+		RpRenames *renames = &renaming_node->schema->renames;
+
+		LWLockAcquire(&renaming_node->schema->lock, LW_EXCLUSIVE);
+		foreach(cell, renamed)
+			renames->objects[renames->count++ % RP_KEPT_RENAMES] = *(ObjectAddress *) lfirst(cell);
+		renames->committing++;
+		LWLockRelease(&renaming_node->schema->lock);
+		is_committing = true;
+	}
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+		renamed = NIL;
+}
+
+void
+rp_name_locks_released(void)
+{
+	RpRenames *renames;
+
+	if (!is_committing)
+		return;
+	is_committing = false;
+	renames = &renaming_node->schema->renames;
+	LWLockAcquire(&renaming_node->schema->lock, LW_EXCLUSIVE);
+	if (--renames->committing == 0)
+		renames->settled = renames->count;
+	LWLockRelease(&renaming_node->schema->lock);
+}

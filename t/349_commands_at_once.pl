@@ -1,0 +1,61 @@
+# Other nodes run commands in commit order. So no session can rename what the command of an open transaction has used.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE SCHEMA m; CREATE TYPE m.state AS ENUM ('denied', 'approved'); CREATE TYPE m.pair AS (x int, y int); CREATE TYPE m.other AS ENUM ('x');
+CREATE DOMAIN states AS m.state[]; CREATE VIEW m.v AS SELECT 1 AS i;
+CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE m.u (id int PRIMARY KEY, s m.state);
+CREATE FUNCTION f(m.other) RETURNS int RETURN 1; CREATE FUNCTION plain(int) RETURNS int RETURN 1;
+SQL
+my $admin = $g->sql('a', 'SELECT current_user');
+my ($one, $two) = map { $g->node('a')->background_psql('postgres', on_error_stop => 0) } 1, 2;
+my $relabel = q{ALTER TYPE m.state RENAME VALUE 'denied' TO 'refused'};
+my $rename = 'ALTER TYPE m.other RENAME TO another';
+
+sub beside
+{
+	my ($open, $command) = @_;
+
+	$one->query_safe("BEGIN; $open");
+	my $output = $g->sql_as($admin, 'a', "BEGIN; SET LOCAL lock_timeout = '100ms'; $command; ROLLBACK");
+	$one->query_safe('ROLLBACK');
+	return $output;
+}
+
+like(beside(@$_), qr/lock timeout/, "$_->[1] waits for $_->[0]")
+  foreach [ 'CREATE TABLE n (s m.state)', $relabel ], [ q{ALTER TABLE t ADD s states DEFAULT '{denied}'}, $relabel ],
+  [ q{CREATE TABLE n AS SELECT 'denied'::m.state AS s}, $relabel ], [ q{CREATE VIEW n AS SELECT id FROM m.u WHERE s = 'denied'}, $relabel ],
+  [ 'CREATE TABLE n (p m.pair[])', 'ALTER TYPE m.pair DROP ATTRIBUTE x' ], [ 'CREATE TABLE n (r m.v)', 'ALTER VIEW m.v RENAME TO w' ],
+  [ 'ALTER FUNCTION f(m.other) SECURITY DEFINER', $rename ], [ 'DROP FUNCTION f(m.other)', $rename ],
+  [ 'REVOKE ALL ON FUNCTION f(m.other) FROM PUBLIC', $rename ], [ q{ALTER TYPE m.other ADD VALUE 'y'}, $rename ],
+  [ 'CREATE VIEW n AS SELECT plain(1)', 'ALTER FUNCTION plain RENAME TO simple' ], [ 'CREATE INDEX ON m.u (s)', 'ALTER SCHEMA m RENAME TO x' ],
+  [ $relabel, 'CREATE TABLE n (s m.state)' ];
+unlike(beside(@$_), qr/ERROR/, "$_->[1] does not wait for $_->[0]")
+  foreach [ 'CREATE TABLE n (s m.state)', $rename ], [ 'CREATE TABLE n (s m.state)', 'CREATE TABLE o (s m.state)' ],
+  [ 'ALTER TABLE t RENAME TO n', 'ALTER TABLE m.u RENAME TO o' ];
+
+# Let a command wait for a transaction, which then commits. Returns the errors of the command.
+sub after
+{
+	my ($first, $command) = @_;
+
+	$one->query_safe("BEGIN; $first");
+	$two->{stderr} = '';
+	$two->query_until(qr/go/, "\\echo go\n$command;\n");
+	$g->eventually('a', q{SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND backend_type = 'client backend'}) or die;
+	$one->query_safe('COMMIT');
+	$two->query('SELECT');
+	return $two->{stderr};
+}
+
+like(after($relabel, q{CREATE VIEW n AS SELECT id FROM m.u WHERE s = 'denied'}), qr/another session has changed the schema/,
+	'a command fails if its label is renamed while it runs');
+unlike(after('ALTER TABLE t RENAME TO old; CREATE TABLE t (id int PRIMARY KEY)', 'ALTER TABLE t ADD v int'), qr/ERROR/,
+	'a command that has waited for a table goes on with the new one');
+$_->quit foreach $one, $two;
+$g->sync;
+is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
+done_testing();
