@@ -26,6 +26,7 @@
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "commands/trigger.h"
 #include "fmgr.h"
 #include "miscadmin.h"
@@ -240,6 +241,18 @@ ordinary_call(FunctionCallInfo fcinfo, Oid owner)
 	return result;
 }
 
+/*
+ * Return whether GiST calls a function as the subtype_diff of a range type. It holds the lock of a
+ * buffer then, so nothing could cancel the function, and an EXCEPTION clause would release the
+ * lock.
+ */
+static bool
+is_subtype_diff(FunctionCallInfo fcinfo)
+{
+	return InterruptHoldoffCount > 0 && rp_owners_are_in_worker() && PG_NARGS() == 2 &&
+		   function_read(fcinfo->flinfo->fn_oid).prorettype == FLOAT8OID;
+}
+
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -257,6 +270,9 @@ call_wrap(PG_FUNCTION_ARGS)
 
 	fcinfo->flinfo->fn_addr = wrapped;
 	owner = rp_function_ordinary_owner(function);
+	/* the result only chooses a page; the server takes the same for a type without that function */
+	if (OidIsValid(owner) && is_subtype_diff(fcinfo))
+		PG_RETURN_FLOAT8(1);
 	role = OidIsValid(owner) ? role_for(owner) : GetUserId();
 	/* no expression can call a trigger */
 	if (OidIsValid(lowered_to) && !function_read(function).prosecdef && !CALLED_AS_TRIGGER(fcinfo))
