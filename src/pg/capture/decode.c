@@ -771,7 +771,7 @@ put_value(RpCapture *capture, RpDecodeColumn *column, Datum datum)
 			value.length = VARSIZE_ANY_EXHDR(bytes);
 			break;
 		case RP_FORM_SEND:
-			bytes = SendFunctionCall(&column->function, datum);
+			bytes = rp_datum_bytes(&column->function, datum);
 			value.data = (const uint8_t *) VARDATA(bytes);
 			value.length = VARSIZE(bytes) - VARHDRSZ;
 			break;

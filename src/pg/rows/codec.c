@@ -166,7 +166,7 @@ rp_codec_put(RpCodec *codec, StringInfo out, Datum value, bool isnull)
 		return;
 	}
 	bytes = codec->form == RP_CODEC_STRING ? DatumGetByteaPP(value)
-										   : SendFunctionCall(&codec->writer, value);
+										   : rp_datum_bytes(&codec->writer, value);
 	bytes_put(out, VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes));
 }
 

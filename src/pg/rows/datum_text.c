@@ -12,18 +12,25 @@
  *
  * Arrays are taken apart, too: array_out() builds all texts before it checks their size, which can
  * be 300,000 times that of the stored value. The same holds for multiranges.
+ *
+ * A cast from "char" can put a zero byte into a text. Output functions stop there, so another node
+ * would read a different value, perhaps the key of another row. Such a value has no text: ERROR.
  */
 #include "postgres.h"
 
 #include <ctype.h>
 
+#include "access/detoast.h"
 #include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/multirangetypes.h"
@@ -74,9 +81,94 @@ is_taken_apart(Oid type)
 	}
 }
 
+pg_noreturn static void
+zero_byte_error(void)
+{
+	ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+			errmsg("a text with a zero byte cannot be replicated"),
+			errhint("Correct or delete the row on the node that has written it."));
+}
+
+static void
+jsonb_check(Datum value)
+{
+	JsonbIterator *iterator = JsonbIteratorInit(&DatumGetJsonbP(value)->root);
+	JsonbIteratorToken token;
+	JsonbValue part;
+
+	while ((token = JsonbIteratorNext(&iterator, &part, false)) != WJB_DONE)
+	{
+		if ((token == WJB_KEY || token == WJB_VALUE || token == WJB_ELEM) &&
+			part.type == jbvString &&
+			memchr(part.val.string.val, '\0', part.val.string.len) != NULL)
+			zero_byte_error();
+	}
+}
+
+/* Return whether an output function copies the bytes of a text. That of citext is textout(), too.
+ */
+static bool
+copies_text(Oid output)
+{
+	HeapTuple tuple;
+	bool isnull;
+	bool copies;
+
+	if (output < FirstNormalObjectId)
+		return output == F_TEXTOUT || output == F_VARCHAROUT || output == F_BPCHAROUT;
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(output));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", output);
+	copies =
+		strcmp(TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull)),
+			   "textout") == 0;
+	ReleaseSysCache(tuple);
+	return copies;
+}
+
+/* Call the output function of a type that is not taken apart. */
+static char *
+simple_text(FmgrInfo *output, Datum value)
+{
+	char *text;
+
+	if (output->fn_oid == F_JSONB_OUT)
+	{
+		value = PointerGetDatum(PG_DETOAST_DATUM(value));
+		jsonb_check(value);
+	}
+	text = OutputFunctionCall(output, value);
+	if (copies_text(output->fn_oid) && strlen(text) != toast_raw_datum_size(value) - VARHDRSZ)
+		zero_byte_error();
+	return text;
+}
+
+bytea *
+rp_datum_bytes(FmgrInfo *send, Datum value)
+{
+	if (send->fn_oid == F_JSONB_SEND || send->fn_oid == F_ARRAY_SEND)
+		value = PointerGetDatum(PG_DETOAST_DATUM(value));
+	if (send->fn_oid == F_JSONB_SEND)
+		jsonb_check(value);
+	else if (send->fn_oid == F_ARRAY_SEND && ARR_ELEMTYPE(DatumGetArrayTypeP(value)) == JSONBOID)
+	{
+		ArrayIterator elements = array_create_iterator(DatumGetArrayTypeP(value), 0, NULL);
+		Datum element;
+		bool isnull;
+
+		while (array_iterate(elements, &element, &isnull))
+		{
+			if (!isnull)
+				jsonb_check(element);
+		}
+	}
+	return SendFunctionCall(send, value);
+}
+
 static char *
 any_text(Oid type, Datum value, size_t *budget)
 {
+	FmgrInfo function;
 	Oid output;
 	bool is_varlena;
 
@@ -87,7 +179,8 @@ any_text(Oid type, Datum value, size_t *budget)
 	if (!is_taken_apart(type))
 	{
 		getTypeOutputInfo(type, &output, &is_varlena);
-		return OidOutputFunctionCall(output, value);
+		fmgr_info(output, &function);
+		return simple_text(&function, value);
 	}
 	switch (get_typtype(type))
 	{
@@ -158,7 +251,7 @@ rp_output_text(FmgrInfo *output, Datum value)
 			return rp_datum_text(MultirangeTypeGetOid((MultirangeType *) whole),
 								 PointerGetDatum(whole));
 	}
-	return OutputFunctionCall(output, value);
+	return simple_text(output, value);
 }
 
 /* Return the columns of a composite type. Takes no lock during decoding. */

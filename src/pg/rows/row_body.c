@@ -243,10 +243,12 @@ value_encode(Form_pg_attribute att, Datum datum, P2pValue *value)
 
 	if (rp_type_is_portable(base))
 	{
+		FmgrInfo send;
 		bytea *bytes;
 
 		getTypeBinaryOutputInfo(base, &function, &varlena);
-		bytes = OidSendFunctionCall(function, datum);
+		fmgr_info(function, &send);
+		bytes = rp_datum_bytes(&send, datum);
 		value->kind = P2P_VALUE_BINARY;
 		value->data = (const uint8_t *) VARDATA(bytes);
 		value->length = VARSIZE(bytes) - VARHDRSZ;

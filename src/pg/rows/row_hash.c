@@ -177,7 +177,7 @@ value_hash(HashedColumn *column, Datum value, uint8 hash[P2P_SHORT_HASH_SIZE])
 		}
 		case FORM_BINARY:
 		{
-			bytea *sent = SendFunctionCall(&column->output, value);
+			bytea *sent = rp_datum_bytes(&column->output, value);
 
 			bytes = VARDATA(sent);
 			length = VARSIZE(sent) - VARHDRSZ;

@@ -141,12 +141,17 @@ stored_size(const RpImageColumn *column)
 			   sizeof(JEntry) * ARR_NDIM(array) * ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array)));
 }
 
-/* Return whether the texts of a type are known to fit, if its stored values do. */
+/* Return whether a value is known to have a text that fits, if the stored value does. */
 static bool
-has_short_text(Oid type)
+has_short_text(const RpImageColumn *column)
 {
-	return type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID ||
-		   type == NUMERICOID;
+	Oid type = getBaseType(column->type);
+	const text *value;
+
+	if (type != TEXTOID && type != VARCHAROID && type != BPCHAROID)
+		return type == BYTEAOID || type == NUMERICOID;
+	value = DatumGetTextPP(column->value);
+	return memchr(VARDATA_ANY(value), '\0', VARSIZE_ANY_EXHDR(value)) == NULL;
 }
 
 /* Return whether a value fits into an image. If so, subtract its size from *room. */
@@ -163,7 +168,7 @@ column_fits(const RpImageColumn *column, Room *room)
 		return false;
 	left.stored -= size;
 	rp_time_limit_size(RP_MAX_IMAGE_BYTES - left.stored);
-	if (!has_short_text(getBaseType(column->type)))
+	if (!has_short_text(column))
 	{
 		RpScratch scratch = rp_scratch_begin();
 		bool fits = rp_attempt_if(text_measure, &left, is_over_limit) == NULL;

@@ -181,7 +181,7 @@ row_put(RpRowFormat *format, TupleTableSlot *slot)
 			null_put(format);
 		else if (format->binary)
 			binary_put(format->answer,
-					   SendFunctionCall(&column->output, slot->tts_values[column->index]));
+					   rp_datum_bytes(&column->output, slot->tts_values[column->index]));
 		else
 			text_put(format->answer,
 					 rp_output_text(&column->output, slot->tts_values[column->index]));
