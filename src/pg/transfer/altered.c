@@ -13,7 +13,6 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
-#include "storage/procarray.h"
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
@@ -21,6 +20,7 @@
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "transfer/altered.h"
+#include "transfer/snapshot.h"
 
 /* The kinds of changes after which the same row has another text. */
 #define COLUMN_CHANGES \
@@ -45,7 +45,7 @@ positions_seen(Oid table, Snapshot snapshot, bool *waits)
 	for (uint64 i = 0; i < n; i++)
 	{
 		(void) accumArrayResult(positions, rp_column(i, 1), false, INT8OID, CurrentMemoryContext);
-		*waits |= TransactionIdIsInProgress((TransactionId) DatumGetInt64(rp_column(i, 2)));
+		*waits |= rp_commit_is_waiting((TransactionId) DatumGetInt64(rp_column(i, 2)));
 	}
 	return makeArrayResult(positions, CurrentMemoryContext);
 }

@@ -42,7 +42,6 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
-#include "storage/procarray.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -53,6 +52,7 @@
 #include "support/compat.h"
 #include "support/depend.h"
 #include "transfer/changed_catalogs.h"
+#include "transfer/snapshot.h"
 
 /* A catalog that the server reads when it describes an object as text. */
 typedef struct Catalog
@@ -105,7 +105,7 @@ rp_commands_visible_required(void)
 					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
-		if (TransactionIdIsInProgress(DatumGetTransactionId(rp_column(i, 1))))
+		if (rp_commit_is_waiting(DatumGetTransactionId(rp_column(i, 1))))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("cannot dump the schema while the commit of a schema change waits for "
 						   "other nodes"),

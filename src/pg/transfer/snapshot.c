@@ -59,6 +59,7 @@
 #include "access/transam.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
+#include "storage/procarray.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
@@ -173,6 +174,14 @@ rp_snapshot_take(Snapshot (*take)(void))
 	snapshot->snapXactCompletionCount = 0; /* the server must not use it again as an ordinary one */
 	pfree(committed);
 	return snapshot;
+}
+
+bool
+rp_commit_is_waiting(TransactionId xid)
+{
+	/* a very old xid seems to be in the future, and the server takes those for running */
+	return TransactionIdPrecedes(xid, ReadNextTransactionId()) && TransactionIdIsInProgress(xid) &&
+		   TransactionIdDidCommit(xid);
 }
 
 /* ERROR if the stamps of this node are too far ahead of group time to copy from it. */

@@ -20,6 +20,8 @@
  * functions of scan.h.
  */
 Snapshot rp_snapshot_take(Snapshot (*take)(void));
+/* Return whether a transaction has committed, but waits for other nodes. xid can be of any age. */
+bool rp_commit_is_waiting(TransactionId xid);
 /*
  * Compute the vector of the transactions that `snapshot` sees, and a stamp that no visible row
  * exceeds. Returns both as one palloc'd string of hex digits. Returns NULL if no vector describes
