@@ -5,7 +5,7 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
-CREATE SCHEMA m; CREATE TYPE m.state AS ENUM ('denied', 'approved'); CREATE TYPE m.pair AS (x int, y int); CREATE TYPE m.other AS ENUM ('x');
+CREATE ROLE eve; CREATE SCHEMA m; GRANT USAGE ON SCHEMA m TO eve; CREATE TYPE m.state AS ENUM ('denied', 'approved'); CREATE TYPE m.pair AS (x int, y int); CREATE TYPE m.other AS ENUM ('x');
 CREATE DOMAIN states AS m.state[]; CREATE VIEW m.v AS SELECT 1 AS i;
 CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE m.u (id int PRIMARY KEY, s m.state);
 CREATE FUNCTION f(m.other) RETURNS int RETURN 1; CREATE FUNCTION plain(int) RETURNS int RETURN 1;
@@ -32,7 +32,7 @@ like(beside(@$_), qr/lock timeout/, "$_->[1] waits for $_->[0]")
   [ 'ALTER FUNCTION f(m.other) SECURITY DEFINER', $rename ], [ 'DROP FUNCTION f(m.other)', $rename ],
   [ 'REVOKE ALL ON FUNCTION f(m.other) FROM PUBLIC', $rename ], [ q{ALTER TYPE m.other ADD VALUE 'y'}, $rename ],
   [ 'CREATE VIEW n AS SELECT plain(1)', 'ALTER FUNCTION plain RENAME TO simple' ], [ 'CREATE INDEX ON m.u (s)', 'ALTER SCHEMA m RENAME TO x' ],
-  [ $relabel, 'CREATE TABLE n (s m.state)' ];
+  [ 'GRANT SELECT (id) ON t TO PUBLIC', 'ALTER TABLE t RENAME TO n' ], [ $relabel, 'CREATE TABLE n (s m.state)' ];
 unlike(beside(@$_), qr/ERROR/, "$_->[1] does not wait for $_->[0]")
   foreach [ 'CREATE TABLE n (s m.state)', $rename ], [ 'CREATE TABLE n (s m.state)', 'CREATE TABLE o (s m.state)' ],
   [ 'ALTER TABLE t RENAME TO n', 'ALTER TABLE m.u RENAME TO o' ];
@@ -55,7 +55,17 @@ like(after($relabel, q{CREATE VIEW n AS SELECT id FROM m.u WHERE s = 'denied'}),
 	'a command fails if its label is renamed while it runs');
 unlike(after('ALTER TABLE t RENAME TO old; CREATE TABLE t (id int PRIMARY KEY)', 'ALTER TABLE t ADD v int'), qr/ERROR/,
 	'a command that has waited for a table goes on with the new one');
+unlike(after('ALTER TYPE m.pair ADD ATTRIBUTE z int', 'ALTER TYPE m.pair ADD ATTRIBUTE w int'), qr/ERROR/, 'and so does one that has waited for a composite type');
+
+$one->query_safe('BEGIN; ALTER TABLE m.u ADD n int; GRANT SELECT ON ALL TABLES IN SCHEMA m TO PUBLIC; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO eve');
+is($g->sql('a', q{SELECT count(*) FROM pg_locks WHERE classid = 'pg_type'::regclass}), 0, 'a command does not lock the types that it does not name');
+$one->query_safe('REVOKE ALL ON FUNCTION plain FROM PUBLIC');
+$g->sql('a', 'CREATE VIEW m.secret AS SELECT 1; CREATE FUNCTION plain(text) RETURNS int RETURN 2');
+$one->query_safe('COMMIT');
 $_->quit foreach $one, $two;
 $g->sync;
+is($g->sql('b', q{SELECT has_table_privilege('eve', 'm.secret', 'SELECT'), has_table_privilege('eve', 'm.v', 'SELECT')}), 'f|t',
+	'GRANT gives away no table that is created before its commit');
+is($g->sql('b', q{SELECT has_function_privilege('public', 'plain(int)', 'EXECUTE')}), 'f', 'REVOKE finds its function beside a new one of that name');
 is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
 done_testing();

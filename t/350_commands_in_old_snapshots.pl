@@ -5,7 +5,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Leader;
 
-my $g = Replp2p->group([qw(a b)], conf => $LEADER_CONF, schema => <<'SQL');
+my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => <<'SQL');
 CREATE ROLE eve LOGIN; CREATE ROLE other; CREATE SCHEMA e AUTHORIZATION eve; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO eve, other;
 SET ROLE eve; CREATE TYPE e.pair AS (x text, y text);
 CREATE TABLE e.p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE e.x (id int PRIMARY KEY); CREATE TABLE e.y (id int PRIMARY KEY);

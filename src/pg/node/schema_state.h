@@ -7,21 +7,27 @@
 
 #include "postgres.h"
 
-#include "catalog/objectaddress.h"
-
 #include "node/shmem.h"
 #include "p2p_lock.h"
 
 /* A command fails if other sessions rename more objects than this while it runs. */
 #define RP_KEPT_RENAMES 1024
 
+typedef struct RpRename
+{
+	Oid class_id;
+	Oid object_id;
+	uint64 number; /* RpRenames.count after the last transaction that has renamed it */
+} RpRename;
+
 /* The objects that local transactions have renamed (schema/name_locks.c). Never reset. */
 typedef struct RpRenames
 {
-	uint64 count;
+	uint64 count;   /* of these transactions */
 	uint64 settled; /* `count` when `committing` was last 0 */
-	int committing; /* transactions that have added to the list, and still have their locks */
-	ObjectAddress objects[RP_KEPT_RENAMES]; /* the latest ones, by number modulo the size */
+	int committing; /* those that still have their locks */
+	uint64 lost;    /* the number of the last entry that was replaced by another object */
+	RpRename objects[RP_KEPT_RENAMES];
 } RpRenames;
 
 /* The group's schema lock and the counters of schema changes, in shared memory. */

@@ -28,6 +28,7 @@
 #include "schema/definitions.h"
 #include "schema/drop_owned.h"
 #include "schema/generations.h"
+#include "schema/granted.h"
 #include "schema/hindrances.h"
 #include "schema/line.h"
 #include "schema/named_roles.h"
@@ -334,6 +335,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+	rp_granted_narrow(line->raw->stmt, line->subjects);
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
 	watched = rp_touched_watch(touched);

@@ -36,7 +36,7 @@ static bool is_committing = false;   /* this transaction counts in RpRenames.com
 static bool changes_names(const Node *statement);
 static void renamed_note(Oid class_id, Oid object_id);
 static bool is_unlocked(const ObjectAddress *object);
-static void dependencies_add(RpWalk *walk, const ObjectAddress *object, bool only_schema);
+static void dependencies_add(RpWalk *walk, const ObjectAddress *object);
 static void use_lock(const ObjectAddress *object);
 static bool was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen);
 
@@ -53,22 +53,24 @@ rp_renames_seen(RpNode *node)
 }
 
 void
-rp_renamed_lock(RpNode *node, const Node *statement, const List *objects)
+rp_renamed_lock(const RpOutgoing *command, const List *objects)
 {
 	const ListCell *cell;
 
-	renaming_node = node;
-	foreach(cell, changes_names(statement) ? objects : NIL)
+	renaming_node = command->node;
+	foreach(cell, changes_names(command->statement) ? objects : NIL)
 	{
 		const ObjectAddress *object = lfirst(cell);
 
-		/* the server has locked the objects of other kinds */
-		if (object->classId == TypeRelationId || object->classId == NamespaceRelationId)
+		if (is_unlocked(object))
 			LockDatabaseObject(object->classId, object->objectId, 0, AccessExclusiveLock);
-		if (object->classId != RelationRelationId)
-			renamed_note(object->classId, object->objectId);
-		else if (get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
+		if (object->classId == RelationRelationId &&
+			get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
 			renamed_note(TypeRelationId, get_rel_type_id(object->objectId));
+		else if (object->classId == NamespaceRelationId ||
+				 (object->classId != RelationRelationId &&
+				  OidIsValid(rp_object_schema(object->classId, object->objectId))))
+			renamed_note(object->classId, object->objectId);
 	}
 }
 
@@ -93,21 +95,46 @@ renamed_note(Oid class_id, Oid object_id)
 	MemoryContextSwitchTo(old);
 }
 
-void
-rp_used_names_lock(RpNode *node, const RpTouched *touched, const List *objects, uint64 seen)
+/* Add what a command has named besides an object that it has created or altered. */
+static void
+touched_add(RpWalk *walk, const ObjectAddress *object, bool is_created)
 {
+	Oid id = rp_accessed_oid(object);
+	ListCell *cell;
+
+	if (!is_created && is_unlocked(object))
+		(void) rp_walk_add(walk, object->classId, id);
+	foreach(cell, rp_dependencies(object->classId, id))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		/* a command for a table names only the types of the columns that it changes */
+		if (object->classId != RelationRelationId || row->refclassid == NamespaceRelationId ||
+			(object->objectSubId == 0 ? is_created : row->objsubid == object->objectSubId))
+			(void) rp_walk_add(walk, row->refclassid, row->refobjid);
+	}
+}
+
+void
+rp_used_names_lock(const RpOutgoing *command, const List *objects)
+{
+	const GrantStmt *grant = (const GrantStmt *) command->statement;
+	const RpTouched *touched = &command->touched;
 	RpWalk walk = {0};
 	const ObjectAddress *object;
 	const ListCell *cell;
 
-	foreach(cell, list_concat_copy(objects, touched->targets))
+	/* it names no object, but can concern more than the lock table has room for (granted.c) */
+	if (IsA(grant, GrantStmt) && grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
+		return;
+	foreach(cell, objects)
+		touched_add(&walk, lfirst(cell), list_member_ptr(touched->created, lfirst(cell)));
+	foreach(cell, touched->targets)
 	{
-		ObjectAddress own = *(const ObjectAddress *) lfirst(cell);
-
-		own.objectId = rp_accessed_oid(&own);
-		dependencies_add(&walk, &own, false);
-		if (is_unlocked(&own) && !list_member_ptr(touched->created, lfirst(cell)))
-			(void) rp_walk_add(&walk, own.classId, own.objectId);
+		object = lfirst(cell);
+		if (IsA(grant, GrantStmt) && object->classId == RelationRelationId)
+			LockRelationOid(object->objectId, AccessShareLock);
+		touched_add(&walk, object, false);
 	}
 	foreach(cell, touched->formerly_used)
 		(void) rp_walk_add(&walk, ((Form_pg_depend) lfirst(cell))->refclassid,
@@ -115,15 +142,12 @@ rp_used_names_lock(RpNode *node, const RpTouched *touched, const List *objects, 
 	while ((object = rp_walk_next(&walk)) != NULL)
 	{
 		use_lock(object);
-		if (was_renamed(node, object, seen))
+		if (was_renamed(command->node, object, command->renames))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("another session has changed the schema at the same time"),
 					errdetail("It may have renamed an object or a value that the command uses."),
 					errhint("Run the command again."));
-		/* a command that names a table does not name the types of its columns */
-		dependencies_add(&walk, object,
-						 object->classId == RelationRelationId &&
-							 get_rel_relkind(object->objectId) != RELKIND_COMPOSITE_TYPE);
+		dependencies_add(&walk, object);
 	}
 	rp_walk_end(&walk);
 }
@@ -137,9 +161,12 @@ is_unlocked(const ObjectAddress *object)
 			!OidIsValid(get_typ_typrelid(object->objectId)));
 }
 
+/* Add what an object uses. A command that uses a table does not name the types of its columns. */
 static void
-dependencies_add(RpWalk *walk, const ObjectAddress *object, bool only_schema)
+dependencies_add(RpWalk *walk, const ObjectAddress *object)
 {
+	bool only_schema = object->classId == RelationRelationId &&
+					   get_rel_relkind(object->objectId) != RELKIND_COMPOSITE_TYPE;
 	ListCell *cell;
 
 	/* the attributes of a row type belong to its relation */
@@ -165,6 +192,12 @@ use_lock(const ObjectAddress *object)
 		LockRelationOid(get_typ_typrelid(object->objectId), AccessShareLock);
 }
 
+static bool
+is_rename_of(const RpRename *rename, const ObjectAddress *object)
+{
+	return rename->class_id == object->classId && rename->object_id == object->objectId;
+}
+
 /* Also returns true if the list is too short to tell. */
 static bool
 was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen)
@@ -173,12 +206,28 @@ was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen)
 	bool found;
 
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	found = renames->count - seen > RP_KEPT_RENAMES;
-	for (uint64 i = seen; !found && i < renames->count; i++)
-		found = renames->objects[i % RP_KEPT_RENAMES].classId == object->classId &&
-				renames->objects[i % RP_KEPT_RENAMES].objectId == object->objectId;
+	found = renames->lost > seen;
+	for (int i = 0; !found && renames->count > seen && i < RP_KEPT_RENAMES; i++)
+		found = renames->objects[i].number > seen && is_rename_of(&renames->objects[i], object);
 	LWLockRelease(&node->schema->lock);
 	return found;
+}
+
+/* Note a rename in the entry of its object, or else in the oldest one. The caller has the lock. */
+static void
+rename_add(RpRenames *renames, const ObjectAddress *object)
+{
+	RpRename *entry = renames->objects;
+
+	for (int i = 1; i < RP_KEPT_RENAMES && !is_rename_of(entry, object); i++)
+	{
+		if (is_rename_of(&renames->objects[i], object) ||
+			renames->objects[i].number < entry->number)
+			entry = &renames->objects[i];
+	}
+	if (!is_rename_of(entry, object))
+		renames->lost = entry->number;
+	*entry = (RpRename) {object->classId, object->objectId, renames->count};
 }
 
 void
@@ -191,8 +240,9 @@ rp_name_locks_xact_event(XactEvent event)
 		RpRenames *renames = &renaming_node->schema->renames;
 
 		LWLockAcquire(&renaming_node->schema->lock, LW_EXCLUSIVE);
+		renames->count++;
 		foreach(cell, renamed)
-			renames->objects[renames->count++ % RP_KEPT_RENAMES] = *(ObjectAddress *) lfirst(cell);
+			rename_add(renames, lfirst(cell));
 		renames->committing++;
 		LWLockRelease(&renaming_node->schema->lock);
 		is_committing = true;

@@ -10,23 +10,23 @@
 #include "access/xact.h"
 
 #include "node/shmem.h"
-#include "schema/touched.h"
+#include "schema/outgoing.h"
 
-/* Call this before a command looks up any name. Pass the result to rp_used_names_lock(). */
+/* Call this before a command looks up any name. The result is for RpOutgoing.renames. */
 uint64 rp_renames_seen(RpNode *node);
 
 /*
- * Call this after a command that is sent. If it has renamed one of `objects` (ObjectAddress *), or
- * their labels or attributes, wait for the transactions whose commands use them.
+ * Call this after a command that is sent. `objects` is RpTouched.objects before
+ * rp_touched_finish(). If the command has renamed one of them, or their labels or attributes, this
+ * waits for the transactions whose commands use it.
  */
-void rp_renamed_lock(RpNode *node, const Node *statement, const List *objects);
+void rp_renamed_lock(const RpOutgoing *command, const List *objects);
 
 /*
- * Lock what the objects of a command use, until the transaction ends. `objects` is
- * touched->objects before rp_touched_finish(). ERROR if another transaction has renamed any of it
- * since rp_renames_seen() has returned `seen`.
+ * Lock what the objects of a command use, until the transaction ends. ERROR if another transaction
+ * has renamed any of it since the command began.
  */
-void rp_used_names_lock(RpNode *node, const RpTouched *touched, const List *objects, uint64 seen);
+void rp_used_names_lock(const RpOutgoing *command, const List *objects);
 
 /* Transaction callback. */
 void rp_name_locks_xact_event(XactEvent event);

@@ -241,8 +241,7 @@ command_end(RpOutgoing *command)
 	if (rp_command_table_as(command->statement) != NULL)
 		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (OidIsValid(command->table_schema) && sent > command->sent_before)
-		rp_used_names_lock(command->node, &command->touched, command->touched.objects,
-						   command->renames);
+		rp_used_names_lock(command, command->touched.objects);
 	if (!command->published)
 		command_publish(command);
 	if (command->has_locked && sent == command->sent_before)
@@ -535,10 +534,10 @@ command_send(RpOutgoing *command)
 					errmsg("another session has changed the schema at the same time"),
 					errhint("Run the command again."));
 		author_check(command);
-		rp_renamed_lock(command->node, command->statement, objects);
+		rp_renamed_lock(command, objects);
 		/* a role without tables must delay nobody, and an ERROR cannot undo what has committed */
 		if (command->share == RP_SHARE_TABLES && !needs_snapshot)
-			rp_used_names_lock(command->node, touched, objects, command->renames);
+			rp_used_names_lock(command, objects);
 		rp_refuse_command(command->statement, touched, command->before);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);

@@ -249,40 +249,50 @@ dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement)
 		named_add(touched, statement->objectType, statement->object);
 }
 
+List *
+rp_schema_members(ObjectType type, Oid schema)
+{
+	bool are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
+	const char *kinds = type == OBJECT_TABLE       ? "rpvmf"
+						: type == OBJECT_SEQUENCE  ? "S"
+						: type == OBJECT_FUNCTION  ? "faw"
+						: type == OBJECT_PROCEDURE ? "p"
+												   : "fawp";
+	RpArg args[] = {rp_arg_oid(schema), rp_arg_text(kinds)};
+	MemoryContext caller = CurrentMemoryContext;
+	List *members = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(
+		are_relations
+			? "SELECT oid FROM pg_class WHERE relnamespace = $1 AND strpos($2, relkind::text) > 0"
+			: "SELECT oid FROM pg_proc WHERE pronamespace = $1 AND strpos($2, prokind::text) > 0",
+		SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n; i++)
+	{
+		MemoryContext old = MemoryContextSwitchTo(caller);
+		ObjectAddress *member = palloc_object(ObjectAddress);
+
+		ObjectAddressSet(*member, are_relations ? RelationRelationId : ProcedureRelationId,
+						 DatumGetObjectId(rp_column(i, 1)));
+		members = lappend(members, member);
+		MemoryContextSwitchTo(old);
+	}
+	rp_catalog_close(&catalog);
+	return members;
+}
+
 /* Add the functions, sequences or other relations of a schema. */
 static void
 members_add(RpTouched *touched, ObjectType type, Oid schema)
 {
-	bool are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
-	RpArg args[] = {rp_arg_oid(schema), rp_arg_bool(type == OBJECT_SEQUENCE)};
-	List *members = NIL;
-	RpCatalog catalog;
 	ListCell *cell;
-	uint64 n;
 
 	place_count(touched, isAnyTempNamespace(schema) ? TEMPORARY : EVERYWHERE);
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run(are_relations
-						   ? "SELECT oid FROM pg_class WHERE relnamespace = $1"
-							 " AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')"
-							 " AND (relkind = 'S') = $2"
-						   : "SELECT oid FROM pg_proc WHERE pronamespace = $1 AND $2 IS NOT NULL",
-					   SPI_OK_SELECT, args, lengthof(args));
-	for (uint64 i = 0; i < n; i++)
-	{
-		MemoryContext old = MemoryContextSwitchTo(touched->memory);
-
-		members = lappend_oid(members, DatumGetObjectId(rp_column(i, 1)));
-		MemoryContextSwitchTo(old);
-	}
-	rp_catalog_close(&catalog);
-	foreach(cell, members)
-	{
-		ObjectAddress object = {are_relations ? RelationRelationId : ProcedureRelationId,
-								lfirst_oid(cell), 0};
-
-		target_add(touched, &object);
-	}
+	foreach(cell, rp_schema_members(type, schema))
+		target_add(touched, lfirst(cell));
 }
 
 /* Add an object that the statement names. */
@@ -656,21 +666,31 @@ is_of_a_session(const ObjectAddress *object)
 	return rp_temporary_root(object, &root, &schema) == RP_IS_TEMPORARY;
 }
 
+char *
+rp_subject_of(const ObjectAddress *object)
+{
+	bool quote = quote_all_identifiers;
+	char *identity;
+
+	quote_all_identifiers = false; /* other nodes compare the names */
+	identity = getObjectIdentity(object, true);
+	quote_all_identifiers = quote;
+	return identity;
+}
+
 /* Add the names of an object to those that other nodes are told. */
 static void
 name_add(RpTouched *touched, const ObjectAddress *object)
 {
 	MemoryContext old = MemoryContextSwitchTo(touched->memory);
-	bool quote = quote_all_identifiers;
 	ObjectAddress whole = {object->classId, object->objectId, 0};
 	Place place = place_of(object);
 	char kind = '\0';
 	char *identity;
 
-	quote_all_identifiers = false; /* other nodes compare the names */
 	if (is_objectclass_supported(object->classId) && (place == EVERYWHERE || place == PART) &&
 		!is_of_a_session(object) && has_identity(object) &&
-		(identity = getObjectIdentity(object, true)) != NULL)
+		(identity = rp_subject_of(object)) != NULL)
 	{
 		touched->subjects = append_new(touched->subjects, identity);
 		switch (object->classId)
@@ -694,9 +714,8 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 		}
 		if (kind != '\0')
 			touched->keys =
-				append_new(touched->keys, psprintf("%c:%s", kind, getObjectIdentity(&whole, true)));
+				append_new(touched->keys, psprintf("%c:%s", kind, rp_subject_of(&whole)));
 	}
-	quote_all_identifiers = quote;
 	MemoryContextSwitchTo(old);
 }
 

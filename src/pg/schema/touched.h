@@ -9,7 +9,7 @@
 
 #include "catalog/objectaccess.h"
 #include "catalog/objectaddress.h"
-#include "nodes/pg_list.h"
+#include "nodes/parsenodes.h"
 
 /* The objects that one schema change has created, altered or dropped. */
 typedef struct RpTouched
@@ -86,6 +86,12 @@ bool rp_touched_is_here_only(Oid relation);
  * rp_touched_watch(), if any.
  */
 void rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
+
+/* Return what GRANT ... ON ALL ... IN SCHEMA concerns in one schema: ObjectAddress *. */
+List *rp_schema_members(ObjectType type, Oid schema);
+
+/* Return the name by which other nodes are told of an object, or NULL if it is gone. */
+char *rp_subject_of(const ObjectAddress *object);
 
 /* Return the subject that DROP OWNED has for each of its roles. */
 char *rp_privileges_subject(Oid role);

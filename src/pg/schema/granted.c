@@ -1,0 +1,121 @@
+/*
+ * granted.c
+ *	  Lets GRANT and REVOKE of another node concern the objects that they have concerned there.
+ *
+ * An object can be created after such a command has run, and arrive here before it. A GRANT for all
+ * tables of a schema would then give away a table that nobody has granted. And a REVOKE would fail
+ * for a function without an argument list, if there is another one of that name.
+ *
+ * Called by line.c.
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_collation.h"
+#include "catalog/pg_proc.h"
+#include "nodes/makefuncs.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+
+#include "schema/granted.h"
+#include "schema/touched.h"
+#include "support/texts.h"
+
+static void members_narrow(GrantStmt *grant, Datum subjects);
+static void overloads_narrow(ObjectWithArgs *function, Datum subjects);
+static bool is_subject(const ObjectAddress *object, Datum subjects);
+static Node *name_of(const ObjectAddress *object);
+
+void
+rp_granted_narrow(Node *statement, Datum subjects)
+{
+	GrantStmt *grant = (GrantStmt *) statement;
+	ListCell *cell;
+
+	if (!IsA(statement, GrantStmt))
+		return;
+	/* to revoke more does no harm */
+	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA && grant->is_grant)
+		members_narrow(grant, subjects);
+	foreach(cell, grant->objects)
+	{
+		if (IsA(lfirst(cell), ObjectWithArgs) &&
+			((ObjectWithArgs *) lfirst(cell))->args_unspecified)
+			overloads_narrow(lfirst(cell), subjects);
+	}
+}
+
+/* Name each object, if some are new. No subject names an excluded table, so these stay. */
+static void
+members_narrow(GrantStmt *grant, Datum subjects)
+{
+	List *names = NIL;
+	bool has_others = false;
+	ListCell *schema;
+	ListCell *cell;
+
+	foreach(schema, grant->objects)
+	{
+		foreach(cell, rp_schema_members(grant->objtype,
+										LookupExplicitNamespace(strVal(lfirst(schema)), false)))
+		{
+			const ObjectAddress *object = lfirst(cell);
+
+			if (is_subject(object, subjects) || !rp_touched_is_everywhere(object))
+				names = lappend(names, name_of(object));
+			else
+				has_others = true;
+		}
+	}
+	if (!has_others)
+		return;
+	grant->targtype = ACL_TARGET_OBJECT;
+	grant->objects = names;
+}
+
+/* Add the arguments to the name of a function. */
+static void
+overloads_narrow(ObjectWithArgs *function, Datum subjects)
+{
+	for (FuncCandidateList candidate =
+			 FuncnameGetCandidates(function->objname, -1, NIL, false, false, false, true);
+		 candidate != NULL; candidate = candidate->next)
+	{
+		ObjectAddress object = {ProcedureRelationId, candidate->oid, 0};
+
+		if (OidIsValid(candidate->oid) && is_subject(&object, subjects))
+			*function = *castNode(ObjectWithArgs, name_of(&object));
+	}
+}
+
+static bool
+is_subject(const ObjectAddress *object, Datum subjects)
+{
+	char *identity = rp_subject_of(object);
+
+	return identity != NULL &&
+		   DatumGetBool(OidFunctionCall2Coll(F_ARRAYCONTAINS, C_COLLATION_OID, subjects,
+											 rp_texts_array(list_make1(identity))));
+}
+
+/* Return the name of a relation or a function, as the parser would. */
+static Node *
+name_of(const ObjectAddress *object)
+{
+	Oid id = object->objectId;
+	ObjectWithArgs *function;
+	Oid *types;
+	int n;
+
+	if (object->classId == RelationRelationId)
+		return (Node *) makeRangeVar(get_namespace_name(get_rel_namespace(id)), get_rel_name(id),
+									 -1);
+	(void) get_func_signature(id, &types, &n);
+	function = makeNode(ObjectWithArgs);
+	function->objname = list_make2(makeString(get_namespace_name(get_func_namespace(id))),
+								   makeString(get_func_name(id)));
+	for (int i = 0; i < n; i++)
+		function->objargs = lappend(function->objargs, makeTypeNameFromOid(types[i], -1));
+	return (Node *) function;
+}

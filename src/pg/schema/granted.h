@@ -1,0 +1,19 @@
+/*
+ * granted.h
+ *	  Lets GRANT and REVOKE of another node concern the objects that they have concerned there.
+ */
+#ifndef RP_SCHEMA_GRANTED_H
+#define RP_SCHEMA_GRANTED_H
+
+#include "postgres.h"
+
+#include "nodes/nodes.h"
+
+/*
+ * Change the parse tree of a GRANT or REVOKE, if its names denote more objects here. `subjects` is
+ * the text[] of its origin. Call this with the role and the settings of the command. Does nothing
+ * for other statements.
+ */
+void rp_granted_narrow(Node *statement, Datum subjects);
+
+#endif /* RP_SCHEMA_GRANTED_H */
