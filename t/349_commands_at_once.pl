@@ -32,6 +32,7 @@ like(beside(@$_), qr/lock timeout/, "$_->[1] waits for $_->[0]")
   [ 'ALTER FUNCTION f(m.other) SECURITY DEFINER', $rename ], [ 'DROP FUNCTION f(m.other)', $rename ],
   [ 'REVOKE ALL ON FUNCTION f(m.other) FROM PUBLIC', $rename ], [ q{ALTER TYPE m.other ADD VALUE 'y'}, $rename ],
   [ 'CREATE VIEW n AS SELECT plain(1)', 'ALTER FUNCTION plain RENAME TO simple' ], [ 'CREATE INDEX ON m.u (s)', 'ALTER SCHEMA m RENAME TO x' ],
+  [ 'GRANT INSERT ON ALL TABLES IN SCHEMA m TO eve', 'ALTER SCHEMA m RENAME TO x' ],
   [ 'GRANT SELECT (id) ON t TO PUBLIC', 'ALTER TABLE t RENAME TO n' ], [ $relabel, 'CREATE TABLE n (s m.state)' ];
 unlike(beside(@$_), qr/ERROR/, "$_->[1] does not wait for $_->[0]")
   foreach [ 'CREATE TABLE n (s m.state)', $rename ], [ 'CREATE TABLE n (s m.state)', 'CREATE TABLE o (s m.state)' ],
@@ -67,5 +68,8 @@ $g->sync;
 is($g->sql('b', q{SELECT has_table_privilege('eve', 'm.secret', 'SELECT'), has_table_privilege('eve', 'm.v', 'SELECT')}), 'f|t',
 	'GRANT gives away no table that is created before its commit');
 is($g->sql('b', q{SELECT has_function_privilege('public', 'plain(int)', 'EXECUTE')}), 'f', 'REVOKE finds its function beside a new one of that name');
+$g->ddl('CREATE ROLE x; CREATE ROLE y; GRANT SELECT ON t TO x WITH GRANT OPTION; GRANT SELECT (id) ON t TO y WITH GRANT OPTION; GRANT x, y TO eve');
+like($g->sql_as($admin, 'a', 'SET ROLE eve; GRANT SELECT (id) ON t TO PUBLIC'), qr/several possible grantors/, 'nodes cannot choose different grantors');
+$g->ddl('SET ROLE x; GRANT SELECT (id) ON t TO PUBLIC');
 is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
 done_testing();

@@ -24,6 +24,8 @@ foreach my $case (@cases)
 	is($g->sql('b', "SELECT who FROM t$n"), 'victim', "a key of type $type does not arrive without its end");
 }
 is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), $n, 'the changes are reported');
+$g->ddl(q{CREATE TABLE pages (x xml); INSERT INTO pages VALUES (xmlparse(content 'ab' || zero() || 'cd')); INSERT INTO marks VALUES (0)});
+is($g->sql('b', 'SELECT count(*) FROM pages'), 0, 'nor does a part of an xml value arrive');
 like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', q{SELECT replp2p.verify('t1')}), qr/zero byte/, 'verify() does not take them for equal');
 
 $g->ddl('CREATE TABLE docs (id int PRIMARY KEY, v text, doc jsonb)');

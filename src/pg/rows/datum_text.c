@@ -20,7 +20,6 @@
 
 #include <ctype.h>
 
-#include "access/detoast.h"
 #include "access/htup_details.h"
 #include "access/transam.h"
 #include "catalog/pg_proc.h"
@@ -115,7 +114,8 @@ copies_text(Oid output)
 	bool copies;
 
 	if (output < FirstNormalObjectId)
-		return output == F_TEXTOUT || output == F_VARCHAROUT || output == F_BPCHAROUT;
+		return output == F_TEXTOUT || output == F_VARCHAROUT || output == F_BPCHAROUT ||
+			   output == F_XML_OUT;
 	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(output));
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for function %u", output);
@@ -130,17 +130,16 @@ copies_text(Oid output)
 static char *
 simple_text(FmgrInfo *output, Datum value)
 {
-	char *text;
+	bool is_text = copies_text(output->fn_oid);
 
-	if (output->fn_oid == F_JSONB_OUT)
-	{
+	if (is_text || output->fn_oid == F_JSONB_OUT)
 		value = PointerGetDatum(PG_DETOAST_DATUM(value));
+	if (output->fn_oid == F_JSONB_OUT)
 		jsonb_check(value);
-	}
-	text = OutputFunctionCall(output, value);
-	if (copies_text(output->fn_oid) && strlen(text) != toast_raw_datum_size(value) - VARHDRSZ)
+	else if (is_text && memchr(VARDATA(DatumGetPointer(value)), '\0',
+							   VARSIZE(DatumGetPointer(value)) - VARHDRSZ) != NULL)
 		zero_byte_error();
-	return text;
+	return OutputFunctionCall(output, value);
 }
 
 bytea *

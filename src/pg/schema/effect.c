@@ -13,6 +13,9 @@
  * another node even if it changes nothing here, because constraints are relaxed on single nodes
  * (relax.c).
  *
+ * Among several roles with a grant option, the server chooses the grantor by OID. Another node
+ * could choose another one, and keep the privilege after a REVOKE. So such a command is refused.
+ *
  * Called by publish.c.
  */
 #include "postgres.h"
@@ -24,7 +27,6 @@
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_database.h"
-#include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "utils/acl.h"
@@ -38,9 +40,9 @@
 #include "support/compat.h"
 
 static bool privileges_are_same(const ObjectAddress *object, CommandId before);
-static StringInfo privileges_read(const ObjectAddress *object, Snapshot snapshot);
-static void columns_append(StringInfo out, Oid relation, Snapshot snapshot);
-static void acl_append(StringInfo out, const Acl *acl);
+static List *granted_objects(const GrantStmt *grant, const RpTouched *touched);
+static List *privileges_read(const ObjectAddress *object, Oid *owner);
+static List *columns_read(Oid relation, Snapshot snapshot);
 
 RpEffect
 rp_effect_begin(void)
@@ -56,7 +58,6 @@ bool
 rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched)
 {
 	RpEffect now = rp_effect_begin();
-	ObjectAddress database = {DatabaseRelationId, MyDatabaseId, 0};
 	ListCell *cell;
 
 	if (now.transaction != effect->transaction || IsA(statement, AlterTableStmt))
@@ -65,14 +66,73 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 		return true;
 	if (!IsA(statement, GrantStmt))
 		return false;
-	if (((const GrantStmt *) statement)->objtype == OBJECT_DATABASE)
-		return privileges_are_same(&database, effect->command);
-	foreach(cell, touched->targets)
+	foreach(cell, granted_objects((const GrantStmt *) statement, touched))
 	{
 		if (!privileges_are_same(lfirst(cell), effect->command))
 			return false;
 	}
 	return true;
+}
+
+/* Return the roles other than `role` whose grant options it could have used on an object. */
+static List *
+grantors_find(Oid role, const ObjectAddress *object)
+{
+	Oid owner = InvalidOid;
+	const List *acls = privileges_read(object, &owner);
+	List *grantors = has_privs_of_role(role, owner) ? list_make1_oid(owner) : NIL;
+	const ListCell *cell;
+
+	foreach(cell, role != owner ? acls : NIL)
+	{
+		for (int i = 0; i < ACL_NUM((Acl *) lfirst(cell)); i++)
+		{
+			const AclItem *item = &ACL_DAT((Acl *) lfirst(cell))[i];
+
+			if (ACLITEM_GET_GOPTIONS(*item) != 0 && has_privs_of_role(role, item->ai_grantee))
+				grantors = list_append_unique_oid(grantors, item->ai_grantee);
+		}
+	}
+	return list_delete_oid(grantors, role);
+}
+
+void
+rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpTouched *touched)
+{
+	ListCell *cell;
+
+	if (!IsA(statement, GrantStmt) || superuser())
+		return;
+	PushCopiedSnapshot(GetLatestSnapshot());
+	GetActiveSnapshot()->curcid = effect->command;
+	foreach(cell, granted_objects((const GrantStmt *) statement, touched))
+	{
+		const List *grantors = grantors_find(GetUserId(), lfirst(cell));
+
+		if (list_length(grantors) > 1)
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate a change of privileges on %s with several possible "
+						   "grantors",
+						   getObjectDescription(lfirst(cell), false)),
+					errdetail("Other nodes could record role \"%s\" or role \"%s\".",
+							  GetUserNameFromId(linitial_oid(grantors), false),
+							  GetUserNameFromId(lsecond_oid(grantors), false)),
+					errhint("Choose one by SET ROLE."));
+	}
+	PopActiveSnapshot();
+}
+
+/* Return the objects of a GRANT or REVOKE: ObjectAddress *. */
+static List *
+granted_objects(const GrantStmt *grant, const RpTouched *touched)
+{
+	ObjectAddress *database;
+
+	if (grant->objtype != OBJECT_DATABASE)
+		return touched->targets;
+	database = palloc_object(ObjectAddress);
+	ObjectAddressSet(*database, DatabaseRelationId, MyDatabaseId);
+	return list_make1(database);
 }
 
 /*
@@ -82,25 +142,33 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 static bool
 privileges_are_same(const ObjectAddress *object, CommandId before)
 {
-	StringInfo after;
-	StringInfo earlier;
+	Oid owner;
+	const List *after;
+	const List *earlier;
+	bool are_same;
 
 	PushCopiedSnapshot(GetLatestSnapshot());
-	after = privileges_read(object, GetActiveSnapshot());
+	after = privileges_read(object, &owner);
 	GetActiveSnapshot()->curcid = before;
-	earlier = privileges_read(object, GetActiveSnapshot());
+	earlier = privileges_read(object, &owner);
 	PopActiveSnapshot();
-	return after->len == earlier->len && memcmp(after->data, earlier->data, after->len) == 0;
+	are_same = list_length(after) == list_length(earlier);
+	for (int i = 0; are_same && i < list_length(after); i++)
+		are_same = aclequal(list_nth(after, i), list_nth(earlier, i));
+	return are_same;
 }
 
-/* Return the privileges on an object and its columns, as bytes. */
-static StringInfo
-privileges_read(const ObjectAddress *object, Snapshot snapshot)
+/*
+ * Return the privileges on an object and on each of its columns, in the active snapshot: Acl *.
+ * Sets *owner, unless the object is gone.
+ */
+static List *
+privileges_read(const ObjectAddress *object, Oid *owner)
 {
 	Oid class_id = object->classId;
 	Relation catalog = table_open(class_id, AccessShareLock);
-	StringInfo out = makeStringInfo();
 	ObjectType type = get_object_type(class_id, object->objectId);
+	List *acls = NIL;
 	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple tuple;
@@ -109,29 +177,31 @@ privileges_read(const ObjectAddress *object, Snapshot snapshot)
 		type = OBJECT_TABLE;
 	ScanKeyInit(&key, get_object_attnum_oid(class_id), BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(object->objectId));
-	scan = systable_beginscan(catalog, get_object_oid_index(class_id), true, snapshot, 1, &key);
+	scan = systable_beginscan(catalog, get_object_oid_index(class_id), true, GetActiveSnapshot(), 1,
+							  &key);
 	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		bool isnull;
-		Datum owner =
-			rp_tuple_column(tuple, get_object_attnum_owner(class_id), catalog->rd_att, &isnull);
-		Datum acl =
-			rp_tuple_column(tuple, get_object_attnum_acl(class_id), catalog->rd_att, &isnull);
+		Datum acl;
 
-		acl_append(out, isnull ? acldefault(type, DatumGetObjectId(owner)) : DatumGetAclP(acl));
+		*owner = DatumGetObjectId(
+			rp_tuple_column(tuple, get_object_attnum_owner(class_id), catalog->rd_att, &isnull));
+		acl = rp_tuple_column(tuple, get_object_attnum_acl(class_id), catalog->rd_att, &isnull);
+		acls = list_make1(isnull ? acldefault(type, *owner) : DatumGetAclPCopy(acl));
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	if (class_id == RelationRelationId)
-		columns_append(out, object->objectId, snapshot);
-	return out;
+		acls = list_concat(acls, columns_read(object->objectId, GetActiveSnapshot()));
+	return acls;
 }
 
-/* Append the privileges on the columns of a relation. */
-static void
-columns_append(StringInfo out, Oid relation, Snapshot snapshot)
+/* Return the privileges on each column of a relation: Acl *. */
+static List *
+columns_read(Oid relation, Snapshot snapshot)
 {
 	Relation catalog = table_open(AttributeRelationId, AccessShareLock);
+	List *acls = NIL;
 	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple tuple;
@@ -144,19 +214,9 @@ columns_append(StringInfo out, Oid relation, Snapshot snapshot)
 		bool isnull;
 		Datum acl = rp_tuple_column(tuple, Anum_pg_attribute_attacl, catalog->rd_att, &isnull);
 
-		acl_append(out, isnull ? NULL : DatumGetAclP(acl));
+		acls = lappend(acls, isnull ? make_empty_acl() : DatumGetAclPCopy(acl));
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
-}
-
-/* Append a list of privileges. NULL: an empty one. */
-static void
-acl_append(StringInfo out, const Acl *acl)
-{
-	int n = acl != NULL ? ACL_NUM(acl) : 0;
-
-	appendStringInfo(out, "%d:", n);
-	if (n > 0)
-		appendBinaryStringInfo(out, (const char *) ACL_DAT(acl), n * (int) sizeof(AclItem));
+	return acls;
 }

@@ -12,7 +12,6 @@
 
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_collation.h"
 #include "catalog/pg_proc.h"
 #include "nodes/makefuncs.h"
 #include "utils/fmgroids.h"
@@ -22,19 +21,22 @@
 #include "schema/touched.h"
 #include "support/texts.h"
 
-static void members_narrow(GrantStmt *grant, Datum subjects);
-static void overloads_narrow(ObjectWithArgs *function, Datum subjects);
-static bool is_subject(const ObjectAddress *object, Datum subjects);
+static List *subjects_sort(Datum subjects);
+static void members_narrow(GrantStmt *grant, const List *subjects);
+static void overloads_narrow(ObjectWithArgs *function, const List *subjects);
+static bool is_subject(const ObjectAddress *object, const List *subjects);
 static Node *name_of(const ObjectAddress *object);
 
 void
-rp_granted_narrow(Node *statement, Datum subjects)
+rp_granted_narrow(Node *statement, Datum origin_subjects)
 {
 	GrantStmt *grant = (GrantStmt *) statement;
+	List *subjects;
 	ListCell *cell;
 
 	if (!IsA(statement, GrantStmt))
 		return;
+	subjects = subjects_sort(origin_subjects);
 	/* to revoke more does no harm */
 	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA && grant->is_grant)
 		members_narrow(grant, subjects);
@@ -46,16 +48,38 @@ rp_granted_narrow(Node *statement, Datum subjects)
 	}
 }
 
+static int
+texts_compare(const ListCell *a, const ListCell *b)
+{
+	return strcmp(lfirst(a), lfirst(b));
+}
+
+static int
+texts_search(const void *a, const void *b)
+{
+	return texts_compare(a, b);
+}
+
+/* Return a text[] as a sorted list of C strings. */
+static List *
+subjects_sort(Datum subjects)
+{
+	List *sorted = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, subjects));
+
+	list_sort(sorted, texts_compare);
+	return sorted;
+}
+
 /* Name each object, if some are new. No subject names an excluded table, so these stay. */
 static void
-members_narrow(GrantStmt *grant, Datum subjects)
+members_narrow(GrantStmt *grant, const List *subjects)
 {
 	List *names = NIL;
 	bool has_others = false;
 	ListCell *schema;
 	ListCell *cell;
 
-	foreach(schema, grant->objects)
+	foreach(schema, list_concat_unique(NIL, grant->objects))
 	{
 		foreach(cell, rp_schema_members(grant->objtype,
 										LookupExplicitNamespace(strVal(lfirst(schema)), false)))
@@ -70,13 +94,15 @@ members_narrow(GrantStmt *grant, Datum subjects)
 	}
 	if (!has_others)
 		return;
-	grant->targtype = ACL_TARGET_OBJECT;
+	/* the server accepts an empty list only of schemas */
+	if (names != NIL)
+		grant->targtype = ACL_TARGET_OBJECT;
 	grant->objects = names;
 }
 
 /* Add the arguments to the name of a function. */
 static void
-overloads_narrow(ObjectWithArgs *function, Datum subjects)
+overloads_narrow(ObjectWithArgs *function, const List *subjects)
 {
 	for (FuncCandidateList candidate =
 			 FuncnameGetCandidates(function->objname, -1, NIL, false, false, false, true);
@@ -90,13 +116,13 @@ overloads_narrow(ObjectWithArgs *function, Datum subjects)
 }
 
 static bool
-is_subject(const ObjectAddress *object, Datum subjects)
+is_subject(const ObjectAddress *object, const List *subjects)
 {
-	char *identity = rp_subject_of(object);
+	ListCell identity = {.ptr_value = rp_subject_of(object)};
 
-	return identity != NULL &&
-		   DatumGetBool(OidFunctionCall2Coll(F_ARRAYCONTAINS, C_COLLATION_OID, subjects,
-											 rp_texts_array(list_make1(identity))));
+	return identity.ptr_value != NULL && subjects != NIL &&
+		   bsearch(&identity, list_head(subjects), list_length(subjects), sizeof(ListCell),
+				   texts_search) != NULL;
 }
 
 /* Return the name of a relation or a function, as the parser would. */

@@ -115,27 +115,36 @@ touched_add(RpWalk *walk, const ObjectAddress *object, bool is_created)
 	}
 }
 
+/* The same, for an object that the statement names. The server locks none for GRANT. */
+static void
+target_add(RpWalk *walk, const ObjectAddress *object, const Node *statement)
+{
+	const GrantStmt *grant = (const GrantStmt *) statement;
+
+	/* it names only schemas, and can concern more than the lock table has room for */
+	if (IsA(grant, GrantStmt) && grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
+	{
+		(void) rp_walk_add(walk, NamespaceRelationId,
+						   rp_object_schema(object->classId, object->objectId));
+		return;
+	}
+	if (IsA(grant, GrantStmt) && object->classId == RelationRelationId)
+		LockRelationOid(object->objectId, AccessShareLock);
+	touched_add(walk, object, false);
+}
+
 void
 rp_used_names_lock(const RpOutgoing *command, const List *objects)
 {
-	const GrantStmt *grant = (const GrantStmt *) command->statement;
 	const RpTouched *touched = &command->touched;
 	RpWalk walk = {0};
 	const ObjectAddress *object;
 	const ListCell *cell;
 
-	/* it names no object, but can concern more than the lock table has room for (granted.c) */
-	if (IsA(grant, GrantStmt) && grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
-		return;
 	foreach(cell, objects)
 		touched_add(&walk, lfirst(cell), list_member_ptr(touched->created, lfirst(cell)));
 	foreach(cell, touched->targets)
-	{
-		object = lfirst(cell);
-		if (IsA(grant, GrantStmt) && object->classId == RelationRelationId)
-			LockRelationOid(object->objectId, AccessShareLock);
-		touched_add(&walk, object, false);
-	}
+		target_add(&walk, lfirst(cell), command->statement);
 	foreach(cell, touched->formerly_used)
 		(void) rp_walk_add(&walk, ((Form_pg_depend) lfirst(cell))->refclassid,
 						   ((Form_pg_depend) lfirst(cell))->refobjid);

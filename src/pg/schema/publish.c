@@ -534,6 +534,7 @@ command_send(RpOutgoing *command)
 					errmsg("another session has changed the schema at the same time"),
 					errhint("Run the command again."));
 		author_check(command);
+		rp_effect_check_grantor(&command->effect, command->statement, touched);
 		rp_renamed_lock(command, objects);
 		/* a role without tables must delay nobody, and an ERROR cannot undo what has committed */
 		if (command->share == RP_SHARE_TABLES && !needs_snapshot)
