@@ -499,6 +499,12 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 	return access;
 }
 
+Oid
+rp_access_table(const RpAccess *access)
+{
+	return access->relid;
+}
+
 void
 rp_access_end(RpAccess *access)
 {

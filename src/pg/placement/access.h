@@ -29,5 +29,7 @@ typedef struct RpAccess RpAccess;
 RpAccess *rp_access_begin(Oid relid, RpAccessKind kind);
 /* End an access, and close its table. The last access to a table restores the heap's functions. */
 void rp_access_end(RpAccess *access);
+/* Return the table of an access. */
+Oid rp_access_table(const RpAccess *access);
 
 #endif /* RP_PLACEMENT_ACCESS_H */

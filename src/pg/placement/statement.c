@@ -230,6 +230,29 @@ accesses_begin(List *accesses, Oid relid, bool with_partitions)
 	return accesses;
 }
 
+/*
+ * ERROR if a statement may have routed rows to a shell without an access. ATTACH PARTITION does not
+ * wait for statements, and no key of these rows was checked.
+ */
+static void
+routing_check(const List *accesses, Oid partition)
+{
+	const ListCell *cell;
+
+	if (!rp_is_shell(partition) || get_rel_relkind(partition) != RELKIND_RELATION ||
+		!rp_relation_is_locked(partition, RowExclusiveLock))
+		return;
+	foreach(cell, accesses)
+	{
+		if (rp_access_table(lfirst(cell)) == partition)
+			return;
+	}
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			errmsg("placed table \"%s\" was attached during this statement",
+				   get_rel_name(partition)),
+			errhint("Run the transaction again."));
+}
+
 static void
 accesses_end(const List *accesses)
 {
@@ -374,10 +397,14 @@ rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query))
 {
 	const Statement *statement = statement_find(query->estate);
 	bool writes = statement != NULL && statement->writes;
+	const ListCell *cell;
 
 	if (writes)
 		rp_claims_check(true);
 	finish(query);
+	foreach(cell, query->estate->es_tuple_routing_result_relations)
+		routing_check(statement != NULL ? statement->accesses : NIL,
+					  RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 	if (writes)
 		rp_claims_check(true);
 }
@@ -467,17 +494,29 @@ truncate_run(RpUtilityCall *call)
 	PG_END_TRY();
 }
 
-/* Prepare the table of a COPY ... FROM, and return the accesses. */
-static List *
-copy_prepare(const CopyStmt *copy)
+static void
+copy_from_run(RpUtilityCall *call)
 {
+	const CopyStmt *copy = castNode(CopyStmt, call->planned->utilityStmt);
 	Oid relid = RangeVarGetRelid(copy->relation, RowExclusiveLock, false);
+	List *accesses = NIL;
+	const ListCell *cell;
 
-	if (!rp_shells_exist())
-		return NIL;
-	write_note(relid);
-	first_command_pass();
-	return accesses_begin(NIL, relid, true);
+	if (rp_shells_exist())
+	{
+		write_note(relid);
+		first_command_pass();
+		accesses = accesses_begin(NIL, relid, true);
+	}
+	rp_utility_continue(call);
+	if (rp_shells_exist() && get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE)
+	{
+		foreach(cell, find_all_inheritors(relid, NoLock, NULL))
+			routing_check(accesses, lfirst_oid(cell));
+	}
+	if (accesses != NIL)
+		rp_claims_check(true);
+	accesses_end(accesses);
 }
 
 void
@@ -496,9 +535,6 @@ void
 rp_shell_utility(RpUtilityCall *call)
 {
 	Node *command = call->planned->utilityStmt;
-	bool copies_in =
-		IsA(command, CopyStmt) && ((CopyStmt *) command)->is_from && !RecoveryInProgress();
-	List *accesses = copies_in ? copy_prepare((CopyStmt *) command) : NIL;
 
 	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
 		rp_rows_required(command);
@@ -506,11 +542,10 @@ rp_shell_utility(RpUtilityCall *call)
 		truncate_run(call);
 	else if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
 		rp_copy_to_run(call);
+	else if (IsA(command, CopyStmt) && !RecoveryInProgress())
+		copy_from_run(call);
 	else
 		rp_utility_continue(call);
-	if (accesses != NIL)
-		rp_claims_check(true);
-	accesses_end(accesses);
 	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
 		rp_publications_check();
 	/* a transaction block would keep the updated rows of aside_tables locked */
