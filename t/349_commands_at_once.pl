@@ -63,13 +63,27 @@ is($g->sql('a', q{SELECT count(*) FROM pg_locks WHERE classid = 'pg_type'::regcl
 $one->query_safe('REVOKE ALL ON FUNCTION plain FROM PUBLIC');
 $g->sql('a', 'CREATE VIEW m.secret AS SELECT 1; CREATE FUNCTION plain(text) RETURNS int RETURN 2');
 $one->query_safe('COMMIT');
-$_->quit foreach $one, $two;
 $g->sync;
 is($g->sql('b', q{SELECT has_table_privilege('eve', 'm.secret', 'SELECT'), has_table_privilege('eve', 'm.v', 'SELECT')}), 'f|t',
 	'GRANT gives away no table that is created before its commit');
 is($g->sql('b', q{SELECT has_function_privilege('public', 'plain(int)', 'EXECUTE')}), 'f', 'REVOKE finds its function beside a new one of that name');
 $g->ddl('CREATE ROLE x; CREATE ROLE y; GRANT SELECT ON t TO x WITH GRANT OPTION; GRANT SELECT (id) ON t TO y WITH GRANT OPTION; GRANT x, y TO eve');
 like($g->sql_as($admin, 'a', 'SET ROLE eve; GRANT SELECT (id) ON t TO PUBLIC'), qr/several possible grantors/, 'nodes cannot choose different grantors');
-$g->ddl('SET ROLE x; GRANT SELECT (id) ON t TO PUBLIC');
+$g->ddl('GRANT CREATE ON DATABASE postgres TO eve');
+like($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA o GRANT SELECT (id) ON public.t TO PUBLIC'), qr/inside CREATE SCHEMA/, 'nor inside another command');
+$g->ddl('SET ROLE eve; CREATE SCHEMA e CREATE VIEW v AS SELECT 1 GRANT SELECT ON v TO x; SET ROLE x; GRANT SELECT (id) ON t TO PUBLIC');
+
+$g->ddl('CREATE ROLE z; GRANT CREATE ON SCHEMA e TO z; GRANT SELECT ON e.v TO z');
+$one->query_safe('BEGIN; SET LOCAL ROLE eve; REVOKE SELECT ON ALL TABLES IN SCHEMA e FROM z');
+$g->sql('a', 'SET ROLE z; CREATE VIEW e.new AS SELECT 1');
+$one->query_safe('COMMIT');
+$g->sync;
+is($g->sql('b', q{SELECT has_table_privilege('z', 'e.v', 'SELECT')}), 'f', "another role's new view does not make a REVOKE fail");
+
+# each update of the catalog row takes a command id
+my $version = q{SELECT cmin::text::int FROM pg_class WHERE oid = 'e.v'::regclass};
+$g->ddl('GRANT SELECT ON ' . join(', ', ('e.v') x 500) . ' TO y');
+cmp_ok($g->sql('b', $version), '<', 100, 'a name that is repeated costs other nodes one update');
+$_->quit foreach $one, $two;
 is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
 done_testing();

@@ -13,12 +13,15 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
+#include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "schema/granted.h"
 #include "schema/touched.h"
+#include "support/depend.h"
 #include "support/texts.h"
 
 static List *subjects_sort(Datum subjects);
@@ -37,8 +40,10 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 	if (!IsA(statement, GrantStmt))
 		return;
 	subjects = subjects_sort(origin_subjects);
-	/* to revoke more does no harm */
-	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA && grant->is_grant)
+	/* the time of the server grows with the square of the repetitions */
+	grant->objects = list_concat_unique(NIL, grant->objects);
+	grant->grantees = list_concat_unique(NIL, grant->grantees);
+	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
 		members_narrow(grant, subjects);
 	foreach(cell, grant->objects)
 	{
@@ -70,7 +75,19 @@ subjects_sort(Datum subjects)
 	return sorted;
 }
 
-/* Name each object, if some are new. No subject names an excluded table, so these stay. */
+/*
+ * Return whether a command for a whole schema concerns one of its objects. No subject names an
+ * excluded table. To revoke more does no harm, but can fail for the object of another role.
+ */
+static bool
+is_concerned(const GrantStmt *grant, const ObjectAddress *object, const List *subjects)
+{
+	return is_subject(object, subjects) || !rp_touched_is_everywhere(object) ||
+		   (!grant->is_grant &&
+			has_privs_of_role(GetUserId(), rp_object_owner(object->classId, object->objectId)));
+}
+
+/* Name each object, if the command does not concern all. */
 static void
 members_narrow(GrantStmt *grant, const List *subjects)
 {
@@ -79,14 +96,14 @@ members_narrow(GrantStmt *grant, const List *subjects)
 	ListCell *schema;
 	ListCell *cell;
 
-	foreach(schema, list_concat_unique(NIL, grant->objects))
+	foreach(schema, grant->objects)
 	{
 		foreach(cell, rp_schema_members(grant->objtype,
 										LookupExplicitNamespace(strVal(lfirst(schema)), false)))
 		{
 			const ObjectAddress *object = lfirst(cell);
 
-			if (is_subject(object, subjects) || !rp_touched_is_everywhere(object))
+			if (is_concerned(grant, object, subjects))
 				names = lappend(names, name_of(object));
 			else
 				has_others = true;

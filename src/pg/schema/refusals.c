@@ -112,6 +112,48 @@ hash_check(const ObjectAddress *created)
 				errhint("Partition the table by LIST, or by another column."));
 }
 
+/* Return whether a node of a parse tree is the name of one of these relations (OIDs). */
+static bool
+names_one_of(const Node *name, const List *relations)
+{
+	const RangeVar *relation = (const RangeVar *) name;
+	const ListCell *cell;
+
+	foreach(cell, IsA(name, RangeVar) ? relations : NIL)
+	{
+		Oid schema = get_rel_namespace(lfirst_oid(cell));
+
+		if (get_relname_relid(relation->relname, schema) == lfirst_oid(cell) &&
+			(relation->schemaname == NULL ||
+			 get_namespace_oid(relation->schemaname, true) == schema))
+			return true;
+	}
+	return false;
+}
+
+/* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT do not see it.
+ */
+static void
+inner_grants_check(const CreateSchemaStmt *create, const RpTouched *touched)
+{
+	const ListCell *element;
+	const ListCell *name;
+
+	foreach(element, create->schemaElts)
+	{
+		const GrantStmt *grant = lfirst(element);
+
+		foreach(name, IsA(grant, GrantStmt) ? grant->objects : NIL)
+		{
+			if (!names_one_of(lfirst(name), touched->relations))
+				ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("cannot replicate a GRANT inside CREATE SCHEMA for an object that "
+							   "the command does not create"),
+						errhint("Run GRANT as a command of its own."));
+		}
+	}
+}
+
 void
 rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId before)
 {
@@ -138,6 +180,8 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 				errmsg("cannot replicate a rule ON SELECT"),
 				errdetail("It can turn a table into a view while other nodes write to the table."),
 				errhint("Use CREATE OR REPLACE VIEW."));
+	if (IsA(statement, CreateSchemaStmt) && !superuser())
+		inner_grants_check((const CreateSchemaStmt *) statement, touched);
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	constraints_check(statement, touched, before);

@@ -131,6 +131,12 @@ rp_object_schema(Oid class_id, Oid object_id)
 	return object_column(class_id, object_id, get_object_attnum_namespace);
 }
 
+Oid
+rp_object_owner(Oid class_id, Oid object_id)
+{
+	return object_column(class_id, object_id, get_object_attnum_owner);
+}
+
 bool
 rp_depends_on_role(const ObjectAddress *object, Oid role)
 {
@@ -141,8 +147,7 @@ rp_depends_on_role(const ObjectAddress *object, Oid role)
 	(void) rp_walk_add(&walk, object->classId, object->objectId);
 	while (!depends && (object = rp_walk_next(&walk)) != NULL)
 	{
-		depends = has_privs_of_role(role, object_column(object->classId, object->objectId,
-														get_object_attnum_owner));
+		depends = has_privs_of_role(role, rp_object_owner(object->classId, object->objectId));
 		foreach(cell, rp_dependencies(object->classId, object->objectId))
 		{
 			const FormData_pg_depend *row = lfirst(cell);

@@ -50,6 +50,8 @@ void rp_walk_end(RpWalk *walk);
 Oid rp_accessed_oid(const ObjectAddress *object);
 /* Return the schema of an object, or InvalidOid if it has none or is gone. Takes no lock. */
 Oid rp_object_schema(Oid class_id, Oid object_id);
+/* The same, for its owner. */
+Oid rp_object_owner(Oid class_id, Oid object_id);
 /* Return whether a role has the rights of the owner of an object, or of one that it depends on. */
 bool rp_depends_on_role(const ObjectAddress *object, Oid role);
 
