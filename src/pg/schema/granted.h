@@ -11,8 +11,8 @@
 
 /*
  * Change the parse tree of a GRANT or REVOKE, if its names denote more objects here. `subjects` is
- * the text[] of its origin. Call this with the role and the settings of the command. Does nothing
- * for other statements.
+ * the text[] of its origin. Repeated names are removed. Call this with the role and the settings of
+ * the command. Does nothing for other statements.
  */
 void rp_granted_narrow(Node *statement, Datum subjects);
 
