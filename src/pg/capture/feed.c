@@ -160,7 +160,9 @@ change_feed(RpCapture *capture, HeapEvent event)
 	}
 	if (event == SPECULATION_SUCCEEDS && xid != awaited)
 	{
-		if (capture->caught_up)
+		/* a row of apply would not have been sent anyway */
+		if (capture->caught_up &&
+			!decoding->callbacks.filter_by_origin_cb(decoding, XLogRecGetOrigin(decoding->reader)))
 			abandoned_row_report(capture);
 		return;
 	}

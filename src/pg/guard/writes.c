@@ -46,6 +46,7 @@
 #include "placement/shell.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
+#include "schema/clustered.h"
 #include "schema/command.h"
 #include "support/catalog.h"
 #include "support/function_owner.h"
@@ -283,7 +284,8 @@ rp_write_guard_utility(RpUtilityCall *call)
 	Node *statement = call->planned->utilityStmt;
 	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
-	if (rp_in_worker && rp_ordinary_function_is_running() && rp_command_changes_schema(statement))
+	if (rp_in_worker && rp_ordinary_function_is_running() &&
+		(rp_command_changes_schema(statement) || rp_clustered_by(statement)))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code that runs for a change of another node cannot change the schema"),
 				errdetail("The other nodes would not get this command."),
