@@ -6,11 +6,12 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE EXTENSION citext; CREATE TYPE pair AS (x int, t varchar); CREATE DOMAIN word AS text;
+CREATE TYPE span AS RANGE (subtype = text, collation = "C");
 CREATE FUNCTION zero() RETURNS text RETURN 0::"char"::bpchar::text;
 CREATE TABLE marks (id int PRIMARY KEY, v text);
 SQL
 my @cases = ([ jsonb => q{jsonb_set('{}', ARRAY[%s], '1')} ], [ 'jsonb[]' => q{ARRAY[NULL, jsonb_set('{}', ARRAY[%s], '1')]} ],
-	[ pair => 'ROW(1, %s)' ], [ 'word[]' => 'ARRAY[%s]' ], [ citext => q{replace(%s, zero(), '2' || zero())::citext} ]);
+	[ span => q{span('a', %s)} ], [ pair => 'ROW(1, %s)' ], [ 'word[]' => 'ARRAY[%s]' ], [ citext => q{replace(%s, zero(), '2' || zero())::citext} ]);
 my $n = 0;
 
 foreach my $case (@cases)

@@ -77,6 +77,8 @@ is_taken_apart(Oid type)
 		type = kind == TYPTYPE_RANGE ? get_range_subtype(type) : get_element_type(type);
 		if (!OidIsValid(type))
 			return false;
+		if (kind == TYPTYPE_RANGE && get_typlen(type) == -1) /* a bound may have a zero byte */
+			return true;
 	}
 }
 
@@ -104,8 +106,7 @@ jsonb_check(Datum value)
 	}
 }
 
-/* Return whether an output function copies the bytes of a text. That of citext is textout(), too.
- */
+/* Return whether an output function copies the bytes of a text. citext uses textout(), too. */
 static bool
 copies_text(Oid output)
 {
