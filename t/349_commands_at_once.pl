@@ -58,6 +58,12 @@ unlike(after('ALTER TABLE t RENAME TO old; CREATE TABLE t (id int PRIMARY KEY)',
 	'a command that has waited for a table goes on with the new one');
 unlike(after('ALTER TYPE m.pair ADD ATTRIBUTE z int', 'ALTER TYPE m.pair ADD ATTRIBUTE w int'), qr/ERROR/, 'and so does one that has waited for a composite type');
 
+$g->ddl('CREATE TABLE m.twin (id int PRIMARY KEY); CREATE TABLE twin (id int PRIMARY KEY)');
+after('ALTER TABLE m.twin RENAME TO gone', 'SET search_path = m, public; GRANT SELECT (id) ON twin TO eve; RESET search_path');
+$g->sync;
+my $granted = q{SELECT attrelid::regclass FROM pg_attribute WHERE attacl::text ~ 'eve='};
+is($g->sql('b', $granted), $g->sql('a', $granted), 'a GRANT that has waited for a rename reaches the same table everywhere');
+
 $one->query_safe('BEGIN; ALTER TABLE m.u ADD n int; GRANT SELECT ON ALL TABLES IN SCHEMA m TO PUBLIC; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO eve');
 is($g->sql('a', q{SELECT count(*) FROM pg_locks WHERE classid = 'pg_type'::regclass}), 0, 'a command does not lock the types that it does not name');
 $one->query_safe('REVOKE ALL ON FUNCTION plain FROM PUBLIC');
@@ -69,8 +75,13 @@ is($g->sql('b', q{SELECT has_table_privilege('eve', 'm.secret', 'SELECT'), has_t
 is($g->sql('b', q{SELECT has_function_privilege('public', 'plain(int)', 'EXECUTE')}), 'f', 'REVOKE finds its function beside a new one of that name');
 $g->ddl('CREATE ROLE x; CREATE ROLE y; GRANT SELECT ON t TO x WITH GRANT OPTION; GRANT SELECT (id) ON t TO y WITH GRANT OPTION; GRANT x, y TO eve');
 like($g->sql_as($admin, 'a', 'SET ROLE eve; GRANT SELECT (id) ON t TO PUBLIC'), qr/several possible grantors/, 'nodes cannot choose different grantors');
+$g->ddl('CREATE ROLE heir; GRANT SELECT ON twin TO eve WITH GRANT OPTION; SET ROLE eve; GRANT SELECT ON twin TO heir WITH GRANT OPTION;
+	RESET ROLE; GRANT INSERT ON twin TO heir WITH GRANT OPTION; SET ROLE heir; GRANT SELECT, INSERT ON twin TO x, y WITH GRANT OPTION');
+unlike($g->sql_as($admin, 'a', 'SET ROLE eve; REVOKE SELECT ON twin FROM heir CASCADE'), qr/ERROR/, 'a grantee cannot prevent a REVOKE that way');
 $g->ddl('GRANT CREATE ON DATABASE postgres TO eve');
-like($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA o GRANT SELECT (id) ON public.t TO PUBLIC'), qr/inside CREATE SCHEMA/, 'nor inside another command');
+unlike($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA p GRANT USAGE ON SCHEMA p TO x GRANT SELECT ON ALL TABLES IN SCHEMA p TO x'), qr/ERROR/,
+	'CREATE SCHEMA can grant its own schema');
+like($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA o GRANT SELECT (id) ON public.t TO PUBLIC'), qr/inside CREATE SCHEMA/, 'but no other object');
 $g->ddl('SET ROLE eve; CREATE SCHEMA e CREATE VIEW v AS SELECT 1 GRANT SELECT ON v TO x; SET ROLE x; GRANT SELECT (id) ON t TO PUBLIC');
 
 $g->ddl('CREATE ROLE z; GRANT CREATE ON SCHEMA e TO z; GRANT SELECT ON e.v TO z');
@@ -79,6 +90,14 @@ $g->sql('a', 'SET ROLE z; CREATE VIEW e.new AS SELECT 1');
 $one->query_safe('COMMIT');
 $g->sync;
 is($g->sql('b', q{SELECT has_table_privilege('z', 'e.v', 'SELECT')}), 'f', "another role's new view does not make a REVOKE fail");
+
+$g->ddl('CREATE FUNCTION p.f(m.other) RETURNS int RETURN 1; REVOKE ALL ON FUNCTION p.f FROM PUBLIC;
+	GRANT EXECUTE ON FUNCTION p.f TO x WITH GRANT OPTION; GRANT USAGE ON SCHEMA m TO x; SET ROLE x; GRANT EXECUTE ON FUNCTION p.f TO z');
+$one->query_safe('BEGIN; SET LOCAL ROLE x; REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA p FROM z');
+$g->sql('a', $rename);
+$one->query_safe('COMMIT');
+$g->sync;
+is($g->sql('b', q{SELECT has_function_privilege('z', 'p.f(m.another)', 'EXECUTE')}), 'f', 'REVOKE finds a function whose argument type was renamed');
 
 # each update of the catalog row takes a command id
 my $version = q{SELECT cmin::text::int FROM pg_class WHERE oid = 'e.v'::regclass};

@@ -31,6 +31,7 @@
 #include "storage/proc.h"
 #include "utils/acl.h"
 #include "utils/array.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -74,9 +75,47 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 	return true;
 }
 
-/* Return the roles other than `role` whose grant options it could have used on an object. */
+/* Return the privileges that a GRANT or REVOKE names. It must have succeeded. */
+static AclMode
+named_privileges(const GrantStmt *grant)
+{
+	AclMode named = grant->privileges == NIL ? ACLITEM_ALL_PRIV_BITS : ACL_NO_RIGHTS;
+	const ListCell *cell;
+
+	foreach(cell, grant->privileges)
+	{
+		const char *name = lfirst_node(AccessPriv, cell)->priv_name;
+		const AclItem *item;
+
+		if (name == NULL)
+			return ACLITEM_ALL_PRIV_BITS;
+		item = DatumGetAclItemP(
+			DirectFunctionCall4(makeaclitem, 0, 0, CStringGetTextDatum(name), BoolGetDatum(false)));
+		named |= ACLITEM_GET_PRIVS(*item);
+	}
+	return named;
+}
+
+/* Return the grant options that a role has in an ACL, without those that it inherits. */
+static AclMode
+own_options(const Acl *acl, Oid role)
+{
+	AclMode options = ACL_NO_RIGHTS;
+
+	for (int i = 0; i < ACL_NUM(acl); i++)
+	{
+		if (ACL_DAT(acl)[i].ai_grantee == role)
+			options |= ACLITEM_GET_GOPTIONS(ACL_DAT(acl)[i]);
+	}
+	return options;
+}
+
+/*
+ * Return the roles that the server could prefer to `role` as the grantor of these privileges. They
+ * have a grant option that `role` lacks.
+ */
 static List *
-grantors_find(Oid role, const ObjectAddress *object)
+grantors_find(Oid role, const ObjectAddress *object, AclMode privileges)
 {
 	Oid owner = InvalidOid;
 	const List *acls = privileges_read(object, &owner);
@@ -85,15 +124,19 @@ grantors_find(Oid role, const ObjectAddress *object)
 
 	foreach(cell, role != owner ? acls : NIL)
 	{
-		for (int i = 0; i < ACL_NUM((Acl *) lfirst(cell)); i++)
-		{
-			const AclItem *item = &ACL_DAT((Acl *) lfirst(cell))[i];
+		const Acl *acl = lfirst(cell);
+		AclMode lacking = privileges & ~own_options(linitial(acls), role) & ~own_options(acl, role);
 
-			if (ACLITEM_GET_GOPTIONS(*item) != 0 && has_privs_of_role(role, item->ai_grantee))
+		for (int i = 0; i < ACL_NUM(acl); i++)
+		{
+			const AclItem *item = &ACL_DAT(acl)[i];
+
+			if ((ACLITEM_GET_GOPTIONS(*item) & lacking) != 0 &&
+				has_privs_of_role(role, item->ai_grantee))
 				grantors = list_append_unique_oid(grantors, item->ai_grantee);
 		}
 	}
-	return list_delete_oid(grantors, role);
+	return grantors;
 }
 
 void
@@ -107,7 +150,8 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 	GetActiveSnapshot()->curcid = effect->command;
 	foreach(cell, granted_objects((const GrantStmt *) statement, touched))
 	{
-		const List *grantors = grantors_find(GetUserId(), lfirst(cell));
+		const List *grantors = grantors_find(GetUserId(), lfirst(cell),
+											 named_privileges((const GrantStmt *) statement));
 
 		if (list_length(grantors) > 1)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

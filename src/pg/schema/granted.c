@@ -21,6 +21,7 @@
 
 #include "schema/granted.h"
 #include "schema/touched.h"
+#include "support/compat.h"
 #include "support/depend.h"
 #include "support/texts.h"
 
@@ -75,16 +76,24 @@ subjects_sort(Datum subjects)
 	return sorted;
 }
 
+/* Return whether a REVOKE of the current role surely does not fail for an object. */
+static bool
+is_revocable(const ObjectAddress *object)
+{
+	return has_privs_of_role(GetUserId(), rp_object_owner(object->classId, object->objectId)) ||
+		   (object->classId == ProcedureRelationId &&
+			rp_function_is_executable(object->objectId, GetUserId()));
+}
+
 /*
  * Return whether a command for a whole schema concerns one of its objects. No subject names an
- * excluded table. To revoke more does no harm, but can fail for the object of another role.
+ * excluded table, or a function whose argument type has been renamed. To revoke more does no harm.
  */
 static bool
 is_concerned(const GrantStmt *grant, const ObjectAddress *object, const List *subjects)
 {
 	return is_subject(object, subjects) || !rp_touched_is_everywhere(object) ||
-		   (!grant->is_grant &&
-			has_privs_of_role(GetUserId(), rp_object_owner(object->classId, object->objectId)));
+		   (!grant->is_grant && is_revocable(object));
 }
 
 /* Name each object, if the command does not concern all. */

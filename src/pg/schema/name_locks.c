@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
@@ -26,6 +27,7 @@
 #include "utils/memutils.h"
 
 #include "node/schema_state.h"
+#include "schema/command.h"
 #include "schema/name_locks.h"
 #include "support/depend.h"
 
@@ -40,16 +42,21 @@ static void dependencies_add(RpWalk *walk, const ObjectAddress *object);
 static void use_lock(const ObjectAddress *object);
 static bool was_renamed(RpNode *node, const ObjectAddress *object, uint64 seen);
 
-uint64
-rp_renames_seen(RpNode *node)
+void
+rp_name_locks_begin(RpOutgoing *command)
 {
-	uint64 seen;
+	Node *statement = command->statement;
+	ListCell *cell;
 
-	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	seen = node->schema->renames.settled;
-	LWLockRelease(&node->schema->lock);
+	if (command->node == NULL)
+		return;
+	/* the server locks the relations of all other commands while it looks them up */
+	foreach(cell, IsA(statement, GrantStmt) ? rp_command_relations(statement) : NIL)
+		(void) RangeVarGetRelid(lfirst(cell), AccessShareLock, true);
+	LWLockAcquire(&command->node->schema->lock, LW_SHARED);
+	command->renames = command->node->schema->renames.settled;
+	LWLockRelease(&command->node->schema->lock);
 	AcceptInvalidationMessages();
-	return seen;
 }
 
 void
@@ -115,7 +122,7 @@ touched_add(RpWalk *walk, const ObjectAddress *object, bool is_created)
 	}
 }
 
-/* The same, for an object that the statement names. The server locks none for GRANT. */
+/* The same, for an object that the statement names. */
 static void
 target_add(RpWalk *walk, const ObjectAddress *object, const Node *statement)
 {
@@ -128,8 +135,6 @@ target_add(RpWalk *walk, const ObjectAddress *object, const Node *statement)
 						   rp_object_schema(object->classId, object->objectId));
 		return;
 	}
-	if (IsA(grant, GrantStmt) && object->classId == RelationRelationId)
-		LockRelationOid(object->objectId, AccessShareLock);
 	touched_add(walk, object, false);
 }
 

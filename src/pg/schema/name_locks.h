@@ -12,8 +12,8 @@
 #include "node/shmem.h"
 #include "schema/outgoing.h"
 
-/* Call this before a command looks up any name. The result is for RpOutgoing.renames. */
-uint64 rp_renames_seen(RpNode *node);
+/* Call this before a command looks up any name. Sets command->renames. */
+void rp_name_locks_begin(RpOutgoing *command);
 
 /*
  * Call this after a command that is sent. `objects` is RpTouched.objects before

@@ -42,7 +42,7 @@ typedef struct RpOutgoing
 	Datum stored_values;  /* or 0: there are none */
 	Datum generations;    /* only of a command about roles, which can change them */
 	int32 schema_renames; /* that it has seen */
-	uint64 renames;       /* from rp_renames_seen() */
+	uint64 renames;       /* from rp_name_locks_begin() */
 	Oid table_schema;     /* in which CREATE TABLE AS has announced its table, or InvalidOid */
 } RpOutgoing;
 

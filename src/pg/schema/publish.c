@@ -198,7 +198,7 @@ command_begin(RpOutgoing *command)
 {
 	command->before = GetCurrentCommandId(false);
 	command->power = rp_role_power(command->role);
-	command->renames = command->node != NULL ? rp_renames_seen(command->node) : 0;
+	rp_name_locks_begin(command);
 	touched_begin(command);
 	if (concerns_others(command))
 	{

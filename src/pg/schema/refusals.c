@@ -131,8 +131,15 @@ names_one_of(const Node *name, const List *relations)
 	return false;
 }
 
-/* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT do not see it.
- */
+/* Return whether a name in a GRANT is that of the schema which the command creates. */
+static bool
+names_new_schema(const GrantStmt *grant, Node *name, const CreateSchemaStmt *create)
+{
+	return (grant->objtype == OBJECT_SCHEMA || grant->targtype == ACL_TARGET_ALL_IN_SCHEMA) &&
+		   create->schemaname != NULL && strcmp(strVal(name), create->schemaname) == 0;
+}
+
+/* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT miss it. */
 static void
 inner_grants_check(const CreateSchemaStmt *create, const RpTouched *touched)
 {
@@ -145,7 +152,8 @@ inner_grants_check(const CreateSchemaStmt *create, const RpTouched *touched)
 
 		foreach(name, IsA(grant, GrantStmt) ? grant->objects : NIL)
 		{
-			if (!names_one_of(lfirst(name), touched->relations))
+			if (!names_one_of(lfirst(name), touched->relations) &&
+				!names_new_schema(grant, lfirst(name), create))
 				ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot replicate a GRANT inside CREATE SCHEMA for an object that "
 							   "the command does not create"),
