@@ -39,6 +39,7 @@
 
 #include "schema/effect.h"
 #include "support/compat.h"
+#include "support/depend.h"
 
 static bool privileges_are_same(const ObjectAddress *object, CommandId before);
 static List *granted_objects(const GrantStmt *grant, const RpTouched *touched);
@@ -142,6 +143,7 @@ grantors_find(Oid role, const ObjectAddress *object, AclMode privileges)
 void
 rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpTouched *touched)
 {
+	RpWalk named = {0};
 	ListCell *cell;
 
 	if (!IsA(statement, GrantStmt) || superuser())
@@ -150,19 +152,28 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 	GetActiveSnapshot()->curcid = effect->command;
 	foreach(cell, granted_objects((const GrantStmt *) statement, touched))
 	{
-		const List *grantors = grantors_find(GetUserId(), lfirst(cell),
-											 named_privileges((const GrantStmt *) statement));
+		const ObjectAddress *object = lfirst(cell);
+		const List *grantors =
+			grantors_find(GetUserId(), object, named_privileges((const GrantStmt *) statement));
 
+		/* the second time, the server also considers the options that the command has granted */
+		if (!rp_walk_add(&named, object->classId, object->objectId) &&
+			rp_object_owner(object->classId, object->objectId) != GetUserId())
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate a change of privileges that names %s twice",
+						   getObjectDescription(object, false)),
+					errhint("Name each object once."));
 		if (list_length(grantors) > 1)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("cannot replicate a change of privileges on %s with several possible "
 						   "grantors",
-						   getObjectDescription(lfirst(cell), false)),
+						   getObjectDescription(object, false)),
 					errdetail("Other nodes could record role \"%s\" or role \"%s\".",
 							  GetUserNameFromId(linitial_oid(grantors), false),
 							  GetUserNameFromId(lsecond_oid(grantors), false)),
 					errhint("Choose one by SET ROLE."));
 	}
+	rp_walk_end(&named);
 	PopActiveSnapshot();
 }
 

@@ -87,7 +87,8 @@ is_revocable(const ObjectAddress *object)
 
 /*
  * Return whether a command for a whole schema concerns one of its objects. No subject names an
- * excluded table, or a function whose argument type has been renamed. To revoke more does no harm.
+ * excluded table, or a function whose argument type has been renamed. So a REVOKE also concerns
+ * objects that may be new: a privilege that is missing does less harm than one that stays.
  */
 static bool
 is_concerned(const GrantStmt *grant, const ObjectAddress *object, const List *subjects)

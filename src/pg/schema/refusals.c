@@ -22,6 +22,7 @@
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
 #include "parser/scanner.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/formatting.h"
 #include "utils/lsyscache.h"
@@ -135,8 +136,11 @@ names_one_of(const Node *name, const List *relations)
 static bool
 names_new_schema(const GrantStmt *grant, Node *name, const CreateSchemaStmt *create)
 {
+	const char *schema =
+		create->schemaname != NULL ? create->schemaname : get_rolespec_name(create->authrole);
+
 	return (grant->objtype == OBJECT_SCHEMA || grant->targtype == ACL_TARGET_ALL_IN_SCHEMA) &&
-		   create->schemaname != NULL && strcmp(strVal(name), create->schemaname) == 0;
+		   strcmp(strVal(name), schema) == 0;
 }
 
 /* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT miss it. */
