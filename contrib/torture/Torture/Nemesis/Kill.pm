@@ -24,7 +24,18 @@ sub fault
 	my @pids = sort $cluster->pids($kind);
 	# a server that is just starting has none: whatever comes next
 	return undef unless @pids;
+	return undef if $kind eq 'server' && !has_recovered($cluster);
 	return kill('KILL', Torture::Nemesis::one_of(@pids)) ? $kind : undef;
+}
+
+# If its checkpointer dies during crash recovery, PostgreSQL 15 starts again only 5 seconds later by the time of day.
+# The nemesis "clock" can turn these into minutes. The WAL writer starts after the recovery.
+sub has_recovered
+{
+	my ($cluster) = @_;
+	my %title = $cluster->processes;
+
+	return grep { /^postgres: walwriter/ } values %title;
 }
 
 sub postmaster
