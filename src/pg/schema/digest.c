@@ -9,6 +9,7 @@
 #include "utils/builtins.h"
 
 #include "schema/digest.h"
+#include "support/texts.h"
 
 void
 rp_definition_add(RpDefinition *definition, char *shape, char *rest)
@@ -29,12 +30,6 @@ rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object)
 						  SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2));
 }
 
-static int
-texts_compare(const ListCell *a, const ListCell *b)
-{
-	return strcmp(lfirst(a), lfirst(b));
-}
-
 /* Return a hash of texts that does not depend on their order, in hexadecimal digits. */
 static char *
 texts_hash(List *texts)
@@ -45,7 +40,7 @@ texts_hash(List *texts)
 	ListCell *cell;
 	Datum hash;
 
-	list_sort(texts, texts_compare);
+	list_sort(texts, rp_texts_compare);
 	initStringInfo(&all);
 	foreach(cell, texts)
 		appendBinaryStringInfo(&all, lfirst(cell), strlen(lfirst(cell)) + 1);

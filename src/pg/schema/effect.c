@@ -144,17 +144,18 @@ void
 rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpTouched *touched)
 {
 	RpWalk named = {0};
+	AclMode privileges;
 	ListCell *cell;
 
 	if (!IsA(statement, GrantStmt) || superuser())
 		return;
+	privileges = named_privileges((const GrantStmt *) statement);
 	PushCopiedSnapshot(GetLatestSnapshot());
 	GetActiveSnapshot()->curcid = effect->command;
 	foreach(cell, granted_objects((const GrantStmt *) statement, touched))
 	{
 		const ObjectAddress *object = lfirst(cell);
-		const List *grantors =
-			grantors_find(GetUserId(), object, named_privileges((const GrantStmt *) statement));
+		const List *grantors = grantors_find(GetUserId(), object, privileges);
 
 		/* the second time, the server also considers the options that the command has granted */
 		if (!rp_walk_add(&named, object->classId, object->objectId) &&

@@ -55,15 +55,9 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 }
 
 static int
-texts_compare(const ListCell *a, const ListCell *b)
-{
-	return strcmp(lfirst(a), lfirst(b));
-}
-
-static int
 texts_search(const void *a, const void *b)
 {
-	return texts_compare(a, b);
+	return rp_texts_compare(a, b);
 }
 
 /* Return a text[] as a sorted list of C strings. */
@@ -72,7 +66,7 @@ subjects_sort(Datum subjects)
 {
 	List *sorted = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, subjects));
 
-	list_sort(sorted, texts_compare);
+	list_sort(sorted, rp_texts_compare);
 	return sorted;
 }
 

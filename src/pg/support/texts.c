@@ -44,3 +44,9 @@ rp_texts_split(const char *array)
 		list = lappend(list, TextDatumGetCString(texts[i]));
 	return list;
 }
+
+int
+rp_texts_compare(const ListCell *a, const ListCell *b)
+{
+	return strcmp(lfirst(a), lfirst(b));
+}

@@ -18,5 +18,7 @@ char *rp_texts_join(const List *texts);
  * is malformed, or contains a NULL.
  */
 List *rp_texts_split(const char *array);
+/* Compare two C strings of a list by their bytes, for list_sort(). */
+int rp_texts_compare(const ListCell *a, const ListCell *b);
 
 #endif /* RP_SUPPORT_TEXTS_H */

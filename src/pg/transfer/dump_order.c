@@ -16,6 +16,7 @@
 #include "nodes/pg_list.h"
 #include "parser/scanner.h"
 
+#include "support/texts.h"
 #include "transfer/dump_order.h"
 
 /* pg_dump writes this line only if the table before has another access method. */
@@ -96,12 +97,6 @@ object_text(char *object, const char *method)
 	return text.data;
 }
 
-static int
-texts_compare(const ListCell *a, const ListCell *b)
-{
-	return strcmp(lfirst(a), lfirst(b));
-}
-
 /*
  * Return a script in which each line that continues a string or a quoted name begins with "|". So
  * no text of a user can look like a line of pg_dump.
@@ -166,7 +161,7 @@ rp_dump_sorted(const char *script)
 			appendStringInfo(object, "%.*s\n", length, line);
 		line += length;
 	}
-	list_sort(objects, texts_compare);
+	list_sort(objects, rp_texts_compare);
 	foreach(cell, objects)
 		appendStringInfoString(sorted, lfirst(cell));
 	list_free_deep(objects);
