@@ -1407,6 +1407,13 @@ LANGUAGE C VOLATILE STRICT PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_set_sequenc
 COMMENT ON FUNCTION replp2p.set_sequence(regclass, bigint, boolean) IS
 'do what setval() does, but continue with the next value that belongs to this node; the server calls it in place of setval()';
 
+-- A volatile condition would make COPY insert its rows one by one.
+CREATE FUNCTION replp2p.check_copied_row()
+RETURNS boolean
+LANGUAGE C STABLE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_check_copied_row';
+COMMENT ON FUNCTION replp2p.check_copied_row() IS
+'refuse a row that other nodes could not store; COPY calls it for each row';
+
 CREATE FUNCTION replp2p.get_sequences(
 	OUT relation regclass,
 	OUT divided boolean,
@@ -1915,6 +1922,7 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_sequences(),
 	replp2p.get_placements(),
 	replp2p.set_sequence(regclass, bigint, boolean),
+	replp2p.check_copied_row(),
 	replp2p.next_id(),
 	replp2p.current_token(),
 	replp2p.wait_for_token(text, interval),

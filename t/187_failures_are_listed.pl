@@ -50,7 +50,7 @@ $g->sql('a', 'INSERT INTO k VALUES (1, 99)');
 is_listed('took too long', 'an index reports a duplicate that no lookup finds');
 skip_it();
 
-$g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});
+$g->sql('a', 'CREATE TEMP TABLE x ();' . $g->unchecked_insert('app.t', q{VALUES ('secret', 'x')}, 'r'));
 is_listed('does not exist', 'a row names a temporary table');
 $g->sql('b', 'ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
 my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');

@@ -9,7 +9,7 @@ my $g = Replp2p->group([qw(a b)], conf => $FAILOVER_CONF, schema => 'CREATE TABL
 my $standby = standby_add($g, 'standby');
 
 sends_nothing($g);
-$g->sql('a', 'INSERT INTO t VALUES (1); INSERT INTO t VALUES (2, circle(point(0, 0), -1)); INSERT INTO t VALUES (3)');
+$g->sql('a', 'INSERT INTO t VALUES (1);' . $g->unchecked_insert('t', 'VALUES (2, circle(point(0, 0), -1))') . 'INSERT INTO t VALUES (3)');
 $g->node('a')->stop('immediate');
 takes_over($g, $standby);
 $g->sync;

@@ -18,10 +18,12 @@ CREATE TABLE docs (id int PRIMARY KEY, doc jsonb);
 SQL
 $g->sql('a', q{INSERT INTO big SELECT repeat(repeat('x', 10000), 9000); INSERT INTO t VALUES (1)});
 
-like($g->sql_as('postgres', 'a', $_), qr/too large to be replicated/, $_)
+like($g->sql_as('postgres', 'a', $_), qr/too large to be replicated/, s/\n.*//sr)
   foreach 'INSERT INTO t SELECT 2, v, v, v, v, v, v FROM big',
   'UPDATE t SET (a, b, c, d, e, f) = (v, v, v, v, v, v) FROM big',
   'MERGE INTO t USING big ON false WHEN NOT MATCHED THEN INSERT VALUES (3, v, v, v, v, v, v)',
+  'CREATE TABLE n (a, b, c, d, e, f) AS SELECT v, v, v, v, v, v FROM big',
+  "COPY docs FROM STDIN; -- long numbers\n1\t[" . '1e131071,' x 4200 . "1]\n\\.\n",
   'WITH w AS (INSERT INTO p SELECT 1, v, v, v, v, v FROM big) SELECT',
   q{INSERT INTO docs VALUES (1, ('[' || repeat('1e131071,', 4200) || '1]')::jsonb)};
 

@@ -276,8 +276,8 @@ sub sql_as
 	return "$out\n$err";
 }
 
-# Return a COPY command that inserts one row, with the result of an expression in column v. Unlike INSERT, it does
-# not refuse a row that is too large.
+# Return a COPY command that inserts one row, with the result of an expression in column v. A trigger sets it, so
+# a row that is too large is not refused.
 sub copy_of
 {
 	my ($self, $table, $value) = @_;
@@ -285,6 +285,19 @@ sub copy_of
 		CREATE FUNCTION ${table}_fill() RETURNS trigger LANGUAGE plpgsql AS \$\$BEGIN NEW.v = $value; RETURN NEW; END\$\$;
 		CREATE TRIGGER fill BEFORE INSERT ON $table FOR EACH ROW WHEN (NEW.v IS NULL) EXECUTE FUNCTION ${table}_fill()});
 	return "COPY $table (v) FROM PROGRAM 'echo' CSV";
+}
+
+# Return commands that do what "INSERT INTO $table $row" does for one row, but get past the check of its values.
+sub unchecked_insert
+{
+	my ($self, $table, $row, $any_column) = @_;
+
+	$any_column //= 'id';
+	return qq{SET replp2p.replicate_ddl = off; CREATE TEMP TABLE staged (LIKE $table); INSERT INTO staged $row;
+		CREATE FUNCTION pg_temp.staged() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN SELECT * INTO NEW FROM staged; RETURN NEW; END';
+		CREATE TRIGGER staged BEFORE INSERT ON $table FOR EACH ROW EXECUTE FUNCTION pg_temp.staged();
+		COPY $table ($any_column) FROM PROGRAM 'echo' CSV;
+		DROP TRIGGER staged ON $table; DROP FUNCTION pg_temp.staged; DROP TABLE staged; RESET replp2p.replicate_ddl;};
 }
 
 # Wait until every node has applied everything that the named nodes (default: all) have committed.

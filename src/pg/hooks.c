@@ -37,6 +37,7 @@
 #include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
+#include "guard/row_loads.h"
 #include "guard/sequences.h"
 #include "guard/temporary_casts.h"
 #include "guard/writes.h"
@@ -132,6 +133,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_temporary_casts_utility,
 	/* changes names in the statement, so the steps that read them come before it */
 	rp_lock_guard_utility,
+	/* adds a condition to COPY, which no other step needs to see */
+	rp_row_loads_utility,
 	/* stops the workers, so no step that can refuse the statement or wait for them may follow */
 	rp_drops_utility,
 	rp_deletes_utility,
@@ -212,6 +215,7 @@ previous_run(void *call)
 static void
 executor_run(RP_EXECUTOR_RUN_ARGS)
 {
+	rp_row_loads_run(query);
 	if (query->estate->es_opened_result_relations == NIL)
 		previous.run(RP_EXECUTOR_RUN_PASS);
 	else

@@ -5,10 +5,11 @@
  * The server has no hook for that. But the executor evaluates the check options of a table just
  * before it stores a row, after all triggers that can change the row. This file adds options that
  * are always true, and call the guards. They exist only in the state of the running statement.
- * Both guards concern large values, so a table without a TOAST table gets no option.
  *
- * COPY and subscriptions evaluate no options. Nor has a partition any if it is not in the plan of
- * the UPDATE or MERGE that inserts into it.
+ * If UPDATE or MERGE inserts a row into a partition, it opens that partition too late for us. So
+ * such a row is checked before it is routed, and before the triggers of that partition.
+ *
+ * For COPY and CREATE TABLE AS, see row_loads.c. Subscriptions are not checked.
  */
 #include "postgres.h"
 
@@ -19,8 +20,11 @@
 
 #include "guard/row_hook.h"
 #include "guard/row_size.h"
+#include "guard/row_values.h"
 #include "guard/unchanged_values.h"
 #include "node/shmem.h"
+#include "node/worker.h"
+#include "support/compat.h"
 
 /* An INSERT into a partitioned table. In the memory of its statement. */
 typedef struct Routing
@@ -31,16 +35,35 @@ typedef struct Routing
 	MemoryContextCallback end;
 } Routing;
 
+/* Takes the place of an expression whose row is routed next. In the memory of its statement. */
+typedef struct Detour
+{
+	ProjectionInfo ours; /* for a partition bound, only its ExprState is used */
+	RpRowTarget target;
+	ProjectionInfo *projection; /* that makes the row of an INSERT in MERGE */
+	ResultRelInfo *partition;   /* from which UPDATE can move the row */
+	ExprState *bound;           /* of that partition, after the first row */
+} Detour;
+
 static dlist_head routings = DLIST_STATIC_INIT(routings);
 
 static WithCheckOption insert_option = {.type = T_WithCheckOption, .kind = WCO_RLS_INSERT_CHECK};
 static WithCheckOption update_option = {.type = T_WithCheckOption, .kind = WCO_RLS_UPDATE_CHECK};
 
+void
+rp_row_check(RpRowTarget *target, TupleTableSlot *row)
+{
+	slot_getallattrs(row);
+	rp_row_size_check(target, row);
+	if (!rp_in_worker) /* it only moves or restores rows that exist already */
+		rp_row_values_check(target, row);
+}
+
 /* The functions of our options. The new row is the scan tuple. */
 static Datum
 before_insert(ExprState *state, ExprContext *context, bool *isnull)
 {
-	rp_row_size_check(state->evalfunc_private, context->ecxt_scantuple);
+	rp_row_check(state->evalfunc_private, context->ecxt_scantuple);
 	*isnull = false;
 	return BoolGetDatum(true);
 }
@@ -48,38 +71,47 @@ before_insert(ExprState *state, ExprContext *context, bool *isnull)
 static Datum
 before_update(ExprState *state, ExprContext *context, bool *isnull)
 {
-	rp_row_size_check(state->evalfunc_private, context->ecxt_scantuple);
-	rp_unchanged_values_note(state->evalfunc_private, context->ecxt_scantuple);
+	RpRowTarget *target = state->evalfunc_private;
+
+	rp_row_check(target, context->ecxt_scantuple);
+	if (OidIsValid(target->rel->rd_rel->reltoastrelid))
+		rp_unchanged_values_note(target->rel, context->ecxt_scantuple);
 	*isnull = false;
 	return BoolGetDatum(true);
 }
 
 static void
-option_add(ResultRelInfo *target, WithCheckOption *option, ExprStateEvalFunc function)
+option_add(ResultRelInfo *table, WithCheckOption *option, ExprStateEvalFunc function,
+		   RpRowTarget *target)
 {
 	ExprState *state = makeNode(ExprState);
 
 	state->flags = EEO_FLAG_IS_QUAL;
 	state->evalfunc = function;
-	state->evalfunc_private = target->ri_RelationDesc;
-	target->ri_WithCheckOptions = lappend(target->ri_WithCheckOptions, option);
-	target->ri_WithCheckOptionExprs = lappend(target->ri_WithCheckOptionExprs, state);
+	state->evalfunc_private = target;
+	table->ri_WithCheckOptions = lappend(table->ri_WithCheckOptions, option);
+	table->ri_WithCheckOptionExprs = lappend(table->ri_WithCheckOptionExprs, state);
 }
 
 /* Add our options to a table of a statement. They come after those of row security. */
 static void
-options_add(EState *estate, ResultRelInfo *target)
+options_add(EState *estate, ResultRelInfo *table)
 {
+	Relation rel = table->ri_RelationDesc;
+	RpRowTarget *target;
 	MemoryContext old;
 
-	if (!OidIsValid(target->ri_RelationDesc->rd_rel->reltoastrelid) ||
-		list_member_ptr(target->ri_WithCheckOptions, &insert_option))
+	if (rel->rd_rel->relkind != RELKIND_RELATION ||
+		list_member_ptr(table->ri_WithCheckOptions, &insert_option) ||
+		(!OidIsValid(rel->rd_rel->reltoastrelid) && !rp_row_values_need_check(rel->rd_att)))
 		return;
 	old = MemoryContextSwitchTo(estate->es_query_cxt);
+	target = palloc_object(RpRowTarget);
+	*target = rp_row_target(rel);
 	/* this list belongs to the plan */
-	target->ri_WithCheckOptions = list_copy(target->ri_WithCheckOptions);
-	option_add(target, &insert_option, before_insert);
-	option_add(target, &update_option, before_update);
+	table->ri_WithCheckOptions = list_copy(table->ri_WithCheckOptions);
+	option_add(table, &insert_option, before_insert, target);
+	option_add(table, &update_option, before_update, target);
 	MemoryContextSwitchTo(old);
 }
 
@@ -133,9 +165,77 @@ routing_begin(ModifyTableState *modify)
 	ExecSetExecProcNode(outerPlanState(modify), routing_next_row);
 }
 
+/* Evaluate the bound of a partition. A row that violates it moves to another one. */
+static Datum
+bound_evaluate(ExprState *state, ExprContext *context, bool *isnull)
+{
+	Detour *detour = state->evalfunc_private;
+	bool stays;
+
+	/* let the server prepare its own expression */
+	detour->partition->ri_PartitionCheckExpr = detour->bound;
+	stays =
+		ExecPartitionCheck(detour->partition, context->ecxt_scantuple, context->ecxt_estate, false);
+	detour->bound = detour->partition->ri_PartitionCheckExpr;
+	detour->partition->ri_PartitionCheckExpr = state;
+	if (!stays)
+		rp_row_check(&detour->target, context->ecxt_scantuple);
+	*isnull = false;
+	return BoolGetDatum(stays);
+}
+
+static Datum
+projection_evaluate(ExprState *state, ExprContext *context, bool *isnull)
+{
+	Detour *detour = state->evalfunc_private;
+
+	rp_row_check(&detour->target, ExecProject(detour->projection));
+	*isnull = false;
+	return (Datum) 0;
+}
+
+static Detour *
+detour_make(const ModifyTableState *modify, ExprStateEvalFunc function)
+{
+	Detour *detour = MemoryContextAllocZero(modify->ps.state->es_query_cxt, sizeof(Detour));
+
+	detour->ours.type = T_ProjectionInfo;
+	detour->ours.pi_state =
+		(ExprState) {.type = T_ExprState, .evalfunc = function, .evalfunc_private = detour};
+	detour->target = rp_row_target(modify->rootResultRelInfo->ri_RelationDesc);
+	return detour;
+}
+
+/* Check the rows that UPDATE or MERGE routes while it works on this partition. */
+static void
+detours_add(const ModifyTableState *modify, ResultRelInfo *partition)
+{
+	Detour *detour = detour_make(modify, bound_evaluate);
+	ListCell *cell;
+
+	detour->target.columns = RelationGetDescr(partition->ri_RelationDesc);
+	detour->partition = partition;
+	partition->ri_PartitionCheckExpr = &detour->ours.pi_state;
+	foreach(cell, rp_merge_actions_not_matched(partition))
+	{
+		MergeActionState *action = lfirst(cell);
+
+		if (action->mas_action->commandType != CMD_INSERT)
+			continue;
+		detour = detour_make(modify, projection_evaluate);
+		detour->projection = action->mas_proj;
+		detour->ours.pi_exprContext = action->mas_proj->pi_exprContext;
+		detour->ours.pi_state.resultslot = action->mas_proj->pi_state.resultslot;
+		action->mas_proj = &detour->ours;
+	}
+}
+
 static void
 modify_prepare(ModifyTableState *modify)
 {
+	bool is_partitioned =
+		modify->rootResultRelInfo->ri_RelationDesc->rd_rel->relkind == RELKIND_PARTITIONED_TABLE;
+
 	if (modify->operation == CMD_DELETE || rp_shared == NULL || rp_node_current() == NULL)
 		return;
 	if (modify->operation == CMD_INSERT && modify->mt_partition_tuple_routing != NULL)
@@ -143,7 +243,11 @@ modify_prepare(ModifyTableState *modify)
 	/* MERGE inserts there if the table has children */
 	options_add(modify->ps.state, modify->rootResultRelInfo);
 	for (int i = 0; i < modify->mt_nrels; i++)
+	{
 		options_add(modify->ps.state, &modify->resultRelInfo[i]);
+		if (is_partitioned && modify->operation != CMD_INSERT)
+			detours_add(modify, &modify->resultRelInfo[i]);
+	}
 }
 
 void

@@ -9,6 +9,11 @@
 
 #include "executor/execdesc.h"
 
+#include "guard/row_target.h"
+
+/* ERROR if other nodes could not get a new row. Allocates in CurrentMemoryContext. */
+void rp_row_check(RpRowTarget *target, TupleTableSlot *row);
+
 /* Call this after ExecutorStart(). */
 void rp_row_hook_started(QueryDesc *query, int eflags);
 

@@ -24,7 +24,6 @@
 #include "guard/row_size.h"
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
-#include "rows/tables.h"
 #include "support/compat.h"
 #include "support/pinned_settings.h"
 
@@ -36,26 +35,14 @@
 /* The numbers of a smaller jsonb value are not counted. */
 #define SMALL_JSONB_BYTES 8192
 
-typedef uint64 (*Measure)(Relation rel, Oid type, Datum value);
-
-/* Return whether a value is in the TOAST table of rel already. */
-static bool
-is_stored(Relation rel, Datum value)
-{
-	struct varatt_external pointer;
-
-	if (!VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(value)))
-		return false;
-	VARATT_EXTERNAL_GET_POINTER(pointer, DatumGetPointer(value));
-	return pointer.va_toastrelid == rel->rd_rel->reltoastrelid;
-}
+typedef uint64 (*Measure)(const RpRowTarget *target, Oid type, Datum value);
 
 /* Return whether a value counts with its uncompressed size. */
 static bool
-is_taken_as_is(Relation rel, Oid type, Datum value)
+is_taken_as_is(const RpRowTarget *target, Oid type, Datum value)
 {
 	return type == TEXTOID || type == VARCHAROID || type == BPCHAROID || type == BYTEAOID ||
-		   type == JSONOID || is_stored(rel, value);
+		   type == JSONOID || rp_row_target_has(target, value);
 }
 
 static uint64
@@ -73,11 +60,11 @@ numbers_count(Jsonb *document)
 
 /* A cheap upper bound of sent_size(). Only the quotes of deeply nested values can exceed it. */
 static uint64
-size_bound(Relation rel, Oid type, Datum value)
+size_bound(const RpRowTarget *target, Oid type, Datum value)
 {
 	uint64 size = toast_raw_datum_size(value);
 
-	if (is_taken_as_is(rel, type, value))
+	if (is_taken_as_is(target, type, value))
 		return size;
 	if (type == JSONBOID && size > SMALL_JSONB_BYTES)
 		return size * MAX_ESCAPE_BYTES + numbers_count(DatumGetJsonbP(value)) * MAX_NUMBER_TEXT;
@@ -85,13 +72,13 @@ size_bound(Relation rel, Oid type, Datum value)
 }
 
 static uint64
-sent_size(Relation rel, Oid type, Datum value)
+sent_size(const RpRowTarget *target, Oid type, Datum value)
 {
 	Oid send;
 	bool is_varlena;
 
 	type = getBaseType(type);
-	if (is_taken_as_is(rel, type, value))
+	if (is_taken_as_is(target, type, value))
 		return toast_raw_datum_size(value);
 	if (!rp_type_is_portable(type))
 		return strlen(rp_datum_text(type, value));
@@ -101,36 +88,35 @@ sent_size(Relation rel, Oid type, Datum value)
 
 /* Return whether the values of variable length that a row sends are too large. */
 static bool
-row_exceeds(Relation rel, const TupleTableSlot *row, Measure measure)
+row_exceeds(const RpRowTarget *target, const TupleTableSlot *row, Measure measure)
 {
 	uint64 size = 0;
 
-	for (int a = 0; a < RelationGetDescr(rel)->natts && size <= P2P_BATCH_MAX_ROW; a++)
+	for (int a = 0; a < target->columns->natts && size <= P2P_BATCH_MAX_ROW; a++)
 	{
-		Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), a);
+		Form_pg_attribute att = TupleDescAttr(target->columns, a);
 
 		if (att->attlen == -1 && !att->attgenerated && !att->attisdropped && !row->tts_isnull[a])
-			size += measure(rel, att->atttypid, row->tts_values[a]);
+			size += measure(target, att->atttypid, row->tts_values[a]);
 	}
 	return size > P2P_BATCH_MAX_ROW;
 }
 
 void
-rp_row_size_check(Relation rel, TupleTableSlot *row)
+rp_row_size_check(RpRowTarget *target, const TupleTableSlot *row)
 {
 	int level;
 	bool exceeds;
 
-	slot_getallattrs(row);
-	if (!row_exceeds(rel, row, size_bound) || !rp_table_is_replicated(RelationGetRelid(rel)))
+	if (!row_exceeds(target, row, size_bound) || !rp_row_target_is_replicated(target))
 		return;
 	level = rp_settings_pin_level(); /* as in capture */
-	exceeds = row_exceeds(rel, row, sent_size);
+	exceeds = row_exceeds(target, row, sent_size);
 	AtEOXact_GUC(false, level);
 	if (exceeds)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				errmsg("row of table \"%s\" is too large to be replicated",
-					   RelationGetRelationName(rel)),
+					   rp_row_target_name(target)),
 				errdetail("A row can have at most %u MB, without compression.",
 						  P2P_BATCH_MAX_ROW / (1024 * 1024)),
 				errhint("Store large values in several rows."));

@@ -8,12 +8,13 @@
 #include "postgres.h"
 
 #include "executor/tuptable.h"
-#include "utils/relcache.h"
+
+#include "guard/row_target.h"
 
 /*
- * ERROR (program_limit_exceeded) if rel is replicated, and this new row fits into no batch.
- * Allocates in CurrentMemoryContext.
+ * ERROR (program_limit_exceeded) if the target is replicated, and this new row fits into no batch.
+ * The row must be deformed. Allocates in CurrentMemoryContext.
  */
-void rp_row_size_check(Relation rel, TupleTableSlot *row);
+void rp_row_size_check(RpRowTarget *target, const TupleTableSlot *row);
 
 #endif /* RP_GUARD_ROW_SIZE_H */

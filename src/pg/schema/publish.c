@@ -668,6 +668,17 @@ rp_publish_current(RpTableCommand *command)
 	return current != NULL;
 }
 
+const char *
+rp_publish_filled_table(void)
+{
+	const RangeVar *name;
+
+	if (current == NULL || !OidIsValid(current->table_schema))
+		return NULL;
+	name = rp_command_table_as(current->statement)->into->rel;
+	return name->relpersistence == RELPERSISTENCE_PERMANENT ? name->relname : NULL;
+}
+
 void
 rp_publish_command(const char *text)
 {

@@ -19,6 +19,9 @@
  */
 bool rp_publish_current(RpTableCommand *command);
 
+/* If the running command is CREATE TABLE AS, and its rows are sent, return the table's name. */
+const char *rp_publish_filled_table(void);
+
 /*
  * Run one SQL command in this session, and send it to the other nodes even if commands of its kind
  * are not sent automatically.

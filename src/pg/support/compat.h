@@ -852,6 +852,14 @@ rp_ordered_table(Node *statement, const char **index)
 #endif
 }
 
+/* The WHEN NOT MATCHED actions of a ResultRelInfo in MERGE: MergeActionState *. */
+#if PG_VERSION_NUM >= 170000
+#define rp_merge_actions_not_matched(table) \
+	((table)->ri_MergeActions[MERGE_WHEN_NOT_MATCHED_BY_TARGET])
+#else
+#define rp_merge_actions_not_matched(table) ((table)->ri_notMatchedMergeAction)
+#endif
+
 /*
  * WAL, replication slots and origins
  */

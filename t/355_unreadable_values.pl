@@ -1,0 +1,86 @@
+# A client cannot store a value that other nodes could not read, or would read as another one.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE EXTENSION cube;
+CREATE ROLE writer LOGIN; CREATE ROLE keeper; CREATE SCHEMA hidden; CREATE TABLE hidden.t ();
+CREATE TYPE pair AS (gone int, x int, t varchar); ALTER TYPE pair DROP ATTRIBUTE gone;
+CREATE TYPE pause AS (i interval); CREATE TYPE mood AS ENUM ('fine'); CREATE DOMAIN word AS text;
+CREATE TYPE span AS RANGE (subtype = text, collation = "C");
+CREATE FUNCTION zero() RETURNS text RETURN 'id' || 0::"char"::bpchar::text;
+CREATE FUNCTION deep() RETURNS json LANGUAGE plpgsql
+	AS $$DECLARE j json := '1'; BEGIN FOR i IN 1 .. 30000 LOOP j := json_build_array(j); END LOOP; RETURN j; END$$;
+CREATE TABLE t (id int PRIMARY KEY, v text, at timestamp(0)[]); INSERT INTO t VALUES (1);
+CREATE TABLE p (LIKE t INCLUDING ALL) PARTITION BY LIST (id);
+CREATE TABLE one PARTITION OF p FOR VALUES IN (1); INSERT INTO p VALUES (1);
+CREATE TABLE rest (at timestamp(0)[], v text, id int PRIMARY KEY); ALTER TABLE p ATTACH PARTITION rest DEFAULT;
+CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE local (LIKE t);
+CREATE TABLE kept (r regclass); ALTER TABLE kept OWNER TO keeper;
+GRANT ALL ON ALL TABLES IN SCHEMA public TO writer; GRANT CREATE ON SCHEMA public TO writer;
+ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO writer;
+SQL
+my $refused = qr/cannot replicate the value in column/;
+my $last = '294276-12-31 23:59:59.9';
+my $hidden = $g->sql('a', q{SELECT 'hidden.t'::regclass::oid});
+
+my @bad = (
+	[ text => 'zero()' ], [ text => q{current_setting('app.x')} ], [ name => q{current_setting('app.x')} ],
+	[ citext => 'zero()' ], [ 'word[]' => 'ARRAY[NULL, zero()]' ], [ pair => 'ROW(1, zero())' ],
+	[ span => q{span('a', zero())} ], [ span_multirange => q{span_multirange(span('a', zero()))} ],
+	[ jsonb => q{jsonb_set('{}', ARRAY[zero()], '1')} ], [ jsonb => q{to_jsonb(current_setting('app.x'))} ],
+	[ hstore => q{hstore(zero(), 'x')} ], [ tsvector => 'array_to_tsvector(ARRAY[zero()])' ],
+	[ json => 'deep()' ], [ xml => 'xmlelement(name a, chr(1))' ], [ circle => 'circle(point(0, 0), -1)' ],
+	[ 'int2[]' => q{''::int2vector} ], [ 'timestamp(0)' => "'$last'" ], [ tsrange => "tsrange(NULL, '$last'::timestamp(0))" ],
+	[ timetz => q{timetz '1:00+0' AT TIME ZONE interval '20 hours'} ],
+	[ regclass => q{'mine'} ], [ 'regtype[]' => q{'{mine}'} ], [ regproc => q{'abs(int)'::regprocedure} ]);
+my @good = (
+	[ text => q{repeat('long', 9000)} ], [ citext => q{'Ab'} ], [ 'pair[]' => q{ARRAY[ROW(1, 'a "b"')::pair, NULL]} ],
+	[ 'int[]' => q{array_remove('[3:5]={1,NULL,2}'::int[], NULL)} ], [ 'int[]' => q{'{}'} ], [ int2vector => q{'1 2'} ],
+	[ span_multirange => q{'{(,a],[c,)}'} ], [ daterange => q{'empty'} ], [ tstzrange => q{'[-infinity,now]'} ],
+	[ jsonb => q{(repeat('[', 500) || repeat(']', 500))::jsonb} ], [ json => q{to_json(convert_from('\xe282ac', 'UTF8'))} ],
+	[ hstore => q{'a=>NULL'::hstore || 'b=>1'} ], [ ltree => q{'a.b'::ltree || 'c'} ], [ cube => 'cube(pi(), 4)' ],
+	[ tsvector => q{to_tsvector('two words')} ], [ tsquery => q{'a & (b & c)'} ], [ xml => q{'<?xml version="1.0"?><a/>'} ],
+	[ pause => q{ROW('-1 day +2 hours')} ], [ 'mood[]' => q{'{fine}'} ], [ box => q{'(NaN,0),(1,1)'} ], [ cidr => q{'10/8'} ],
+	[ regclass => q{'t'} ], [ regclass => $hidden ], [ regclass => 0 ], [ regconfig => q{'english'} ], [ jsonpath => q{'$.a ? (@ > 1)'} ]);
+
+$g->ddl('CREATE TABLE bad (' . join(', ', map { "c$_ $bad[$_][0]" } 0 .. $#bad) . ');'
+	  . 'CREATE TABLE good (' . join(', ', map { "c$_ $good[$_][0]" } 0 .. $#good) . ')');
+is($g->sql_as('writer', 'a', 'SET extra_float_digits = -5; SET IntervalStyle = sql_standard; SET client_encoding = LATIN1;
+	INSERT INTO good VALUES (' . join(', ', map { $_->[1] } @good) . '); SHOW extra_float_digits'),
+	"-5\n", 'ordinary values pass, whatever settings their client has');
+$g->sync;
+$g->same('good');
+
+foreach my $i (0 .. $#bad)
+{
+	local $ENV{PGOPTIONS} = "-c app.x=\xff";
+	my ($type, $value) = @{ $bad[$i] };
+	my $output = $g->sql_as('writer', 'a', "CREATE TEMP TABLE mine (); INSERT INTO bad (c$i) VALUES ($value)");
+
+	like($output, qr/$refused "c$i" of table "bad"/, "$type: $value");
+}
+like($g->sql_as('writer', 'a', "INSERT INTO kept VALUES ($hidden)"), $refused, 'a name that the owner of the table cannot look up');
+
+# Each way to store a row.
+like($g->sql_as('writer', 'a', $_), $refused, s/\n.*//sr)
+  foreach 'UPDATE v SET v = zero()', 'INSERT INTO p VALUES (2, zero())', 'UPDATE p SET id = 2, v = zero() WHERE id = 1',
+  'INSERT INTO p VALUES (1) ON CONFLICT (id) DO UPDATE SET v = zero()',
+  'MERGE INTO p USING t ON p.id = 1 WHEN MATCHED THEN UPDATE SET id = 2, v = zero()',
+  'MERGE INTO p USING t ON p.id = 1 AND t.id = 0 WHEN NOT MATCHED THEN INSERT VALUES (2, zero())',
+  'CREATE TABLE n AS SELECT zero()', 'PREPARE z AS SELECT zero(); EXPLAIN ANALYZE CREATE TABLE n AS EXECUTE z',
+  "COPY t (id, at) FROM STDIN;\n2\t{$last}\n\\.\n", "COPY p (id, at) FROM STDIN WHERE id > 0;\n2\t{$last}\n\\.\n";
+unlike($g->sql_as('writer', 'a', $_), qr/ERROR/, 'not refused: ' . s/\n.*//sr)
+  foreach 'INSERT INTO local VALUES (1, zero())', 'CREATE TEMP TABLE n AS SELECT zero()', 'CREATE UNLOGGED TABLE u AS SELECT zero()',
+  "COPY local (id, at) FROM STDIN;\n2\t{$last}\n\\.\n", "COPY t (id, at) FROM STDIN WHERE id > 8;\n8\t{$last}\n9\t{}\n\\.\n",
+  q{UPDATE p SET id = 3, v = 'moved' WHERE id = 1}, q{MERGE INTO p USING t ON false WHEN NOT MATCHED THEN INSERT VALUES (t.id, 'new')};
+like($g->sql_as('writer', 'a', 'SELECT replp2p.check_copied_row()'), qr/only COPY can call/, 'the function for COPY needs a row');
+
+Test::More->builder->is_passing or die 'replication may have stopped';
+$g->sync;
+$g->same('t');
+is($g->sql('b', 'SELECT id, v FROM p ORDER BY id'), "1|new\n3|moved\n9|new", 'rows reach their partitions');
+is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'capture has left nothing out');
+done_testing();
