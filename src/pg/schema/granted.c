@@ -25,7 +25,6 @@
 #include "support/depend.h"
 #include "support/texts.h"
 
-static List *subjects_sort(Datum subjects);
 static void members_narrow(GrantStmt *grant, const List *subjects);
 static void overloads_narrow(ObjectWithArgs *function, const List *subjects);
 static bool is_subject(const ObjectAddress *object, const List *subjects);
@@ -40,7 +39,7 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 
 	if (!IsA(statement, GrantStmt))
 		return;
-	subjects = subjects_sort(origin_subjects);
+	subjects = rp_texts_sorted(rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, origin_subjects)));
 	/* the time of the server grows with the square of the repetitions */
 	grant->objects = list_concat_unique(NIL, grant->objects);
 	grant->grantees = list_concat_unique(NIL, grant->grantees);
@@ -52,22 +51,6 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 			((ObjectWithArgs *) lfirst(cell))->args_unspecified)
 			overloads_narrow(lfirst(cell), subjects);
 	}
-}
-
-static int
-texts_search(const void *a, const void *b)
-{
-	return rp_texts_compare(a, b);
-}
-
-/* Return a text[] as a sorted list of C strings. */
-static List *
-subjects_sort(Datum subjects)
-{
-	List *sorted = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, subjects));
-
-	list_sort(sorted, rp_texts_compare);
-	return sorted;
 }
 
 /* Return whether a REVOKE of the current role surely does not fail for an object. */
@@ -139,11 +122,9 @@ overloads_narrow(ObjectWithArgs *function, const List *subjects)
 static bool
 is_subject(const ObjectAddress *object, const List *subjects)
 {
-	ListCell identity = {.ptr_value = rp_subject_of(object)};
+	const char *identity = rp_subject_of(object);
 
-	return identity.ptr_value != NULL && subjects != NIL &&
-		   bsearch(&identity, list_head(subjects), list_length(subjects), sizeof(ListCell),
-				   texts_search) != NULL;
+	return identity != NULL && rp_texts_contain(subjects, identity);
 }
 
 /* Return the name of a relation or a function, as the parser would. */

@@ -10,6 +10,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
@@ -25,6 +26,7 @@
 #include "utils/lsyscache.h"
 
 #include "rows/sequences.h"
+#include "schema/bindings.h"
 #include "schema/definitions.h"
 #include "schema/drop_owned.h"
 #include "schema/generations.h"
@@ -66,7 +68,8 @@ enum
 	LINE_GENERATIONS,
 	LINE_STORED_VALUES,
 	LINE_ROLE_SHARE,
-	LINE_SCHEMA_RENAMES
+	LINE_SCHEMA_RENAMES,
+	LINE_BINDINGS
 };
 
 static void missing_roles_remove(Node *statement);
@@ -77,7 +80,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_SCHEMA_RENAMES)
+	if (slot->tts_tupleDescriptor->natts < LINE_BINDINGS)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
@@ -107,6 +110,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
 	line->share = (RpShare) DatumGetInt32(rp_published_column(slot, LINE_ROLE_SHARE));
 	line->schema_renames = DatumGetInt32(rp_published_column(slot, LINE_SCHEMA_RENAMES));
+	line->bindings = rp_published_column(slot, LINE_BINDINGS);
 	rp_schema_line_parse(line);
 }
 
@@ -133,7 +137,7 @@ rp_schema_line_load(RpSchemaLine *line)
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
-				" generations, stored_values, role_share, schema_renames FROM "
+				" generations, stored_values, role_share, schema_renames, bindings FROM "
 				"replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -157,6 +161,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
 	line->share = (RpShare) DatumGetInt32(rp_column(0, 16));
 	line->schema_renames = DatumGetInt32(rp_column(0, 17));
+	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -330,6 +335,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	int level;
 	bool hides;
 	List *cleared = rp_hindrances_drop(line);
+	CommandId first = GetCurrentCommandId(false);
 
 	missing_roles_remove(line->raw->stmt);
 	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances));
@@ -356,6 +362,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	owner_check(line, touched);
 	rp_touched_check_constants(touched, line->raw->stmt);
 	rp_schema_renames_check(line, touched);
+	rp_bindings_check(line, touched, first);
 	rp_generation_mark(line);
 	rp_hindrances_terminate(cleared);
 }

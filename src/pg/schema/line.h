@@ -40,6 +40,7 @@ typedef struct RpSchemaLine
 	Datum stored_values;  /* text[]: of SET ... FROM CURRENT (stored_settings.c) */
 	RpShare share;        /* of its role, on the origin */
 	int32 schema_renames; /* that it has seen (schema_renames.c) */
+	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */
 	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */
@@ -79,7 +80,7 @@ void rp_schema_line_parse(RpSchemaLine *line);
 /*
  * Run the command in `line` in the current transaction, and record in *touched which objects it
  * touches. Raises an ERROR if the command replaces a function or view that has a different owner
- * here than on the origin.
+ * here than on the origin, or if its names denote other objects.
  */
 void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 

@@ -68,9 +68,9 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
 		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames, logical_time, named_powers)"
+		" schema_renames, bindings, logical_time, named_powers)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
-		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
 		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"
@@ -98,6 +98,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		{TEXTARRAYOID, command->stored_values, false},
 		rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
 		rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
+		{TEXTARRAYOID, rp_texts_array(command->bindings), false},
 	};
 
 	for (size_t i = 0; i < lengthof(args); i++)

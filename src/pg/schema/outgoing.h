@@ -24,7 +24,8 @@ typedef struct RpOutgoing
 	const char *verifier; /* of the password that it sets, or NULL */
 	CommandId before;     /* the transaction's command id when it began */
 	RpTouched touched;
-	bool idle; /* it changes nothing: if_exists.c */
+	List *bindings; /* see bindings.h */
+	bool idle;      /* it changes nothing: if_exists.c */
 	bool published;
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
 	int sent_at;           /* touched.naccesses at that time, or 0 */

@@ -55,6 +55,7 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/author.h"
+#include "schema/bindings.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "schema/copied_types.h"
@@ -521,6 +522,7 @@ command_send(RpOutgoing *command)
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_check_constants(touched, command->statement);
+	command->bindings = rp_bindings_find(command->statement, touched);
 	rp_touched_finish(touched);
 	/* it can overrule a command of another node that has not succeeded here yet */
 	if (is_void && (command->share == RP_SHARE_NONE || !rp_pending_has_failed(touched->subjects)))

@@ -43,6 +43,7 @@
 #include "utils/syscache.h"
 
 #include "rows/excluded.h"
+#include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/reach.h"
 #include "schema/temporary.h"
@@ -303,6 +304,7 @@ target_add(RpTouched *touched, const ObjectAddress *object)
 
 	*copy = *object;
 	touched->targets = lappend(touched->targets, copy);
+	touched->bindings = rp_binding_add(touched->bindings, object);
 	name_add(touched, object);
 }
 
@@ -410,6 +412,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 			arg == NULL || (((ObjectAccessDrop *) arg)->dropflags & PERFORM_DELETION_INTERNAL) == 0;
 		place_count(touched, place_of(object));
 		name_add(touched, object);
+		touched->bindings = rp_binding_add(touched->bindings, object);
 		touched->formerly_used =
 			list_concat(touched->formerly_used, rp_dependencies(object->classId, object->objectId));
 		return;

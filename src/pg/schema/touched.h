@@ -22,6 +22,7 @@ typedef struct RpTouched
 	List *inheriting;     /* Oids of relations that have got or lost a parent */
 	List *targets;        /* ObjectAddress *: objects that the statement names */
 	List *formerly_used;  /* Form_pg_depend: what the dropped objects have used */
+	List *bindings;       /* of targets and dropped objects, before the command (bindings.h) */
 	List *schemas;        /* Oids of altered schemas */
 	/*
 	 * Identities (char *) of the touched objects and columns, by which other nodes detect

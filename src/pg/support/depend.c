@@ -7,10 +7,12 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/xact.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_authid.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/datum.h"
 #include "utils/fmgroids.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -21,7 +23,7 @@
 
 /* Return the rows that have an object in this column and the next one. */
 static List *
-rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid object_id)
+rows_read(Oid catalog, Oid index, AttrNumber class_column, ObjectAddress object, CommandId since)
 {
 	Relation depend = table_open(catalog, AccessShareLock);
 	ScanKeyData keys[2];
@@ -29,12 +31,18 @@ rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid obj
 	HeapTuple tuple;
 	List *rows = NIL;
 
-	ScanKeyInit(&keys[0], class_column, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(class_id));
+	ScanKeyInit(&keys[0], class_column, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(object.classId));
 	ScanKeyInit(&keys[1], class_column + 1, BTEqualStrategyNumber, F_OIDEQ,
-				ObjectIdGetDatum(object_id));
+				ObjectIdGetDatum(object.objectId));
 	scan = systable_beginscan(depend, index, true, NULL, lengthof(keys), keys);
 	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
-		rows = lappend(rows, GETSTRUCT(heap_copytuple(tuple)));
+	{
+		if (since == InvalidCommandId ||
+			(TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(tuple->t_data)) &&
+			 HeapTupleHeaderGetCmin(tuple->t_data) >= since))
+			rows = lappend(rows, GETSTRUCT(heap_copytuple(tuple)));
+	}
 	systable_endscan(scan);
 	table_close(depend, AccessShareLock);
 	return rows;
@@ -43,22 +51,29 @@ rows_read(Oid catalog, Oid index, AttrNumber class_column, Oid class_id, Oid obj
 List *
 rp_dependencies(Oid class_id, Oid object_id)
 {
-	return rows_read(DependRelationId, DependDependerIndexId, Anum_pg_depend_classid, class_id,
-					 object_id);
+	return rp_dependencies_since(class_id, object_id, InvalidCommandId);
+}
+
+List *
+rp_dependencies_since(Oid class_id, Oid object_id, CommandId since)
+{
+	return rows_read(DependRelationId, DependDependerIndexId, Anum_pg_depend_classid,
+					 (ObjectAddress) {class_id, object_id}, since);
 }
 
 List *
 rp_dependents(Oid class_id, Oid object_id)
 {
-	return rows_read(DependRelationId, DependReferenceIndexId, Anum_pg_depend_refclassid, class_id,
-					 object_id);
+	return rows_read(DependRelationId, DependReferenceIndexId, Anum_pg_depend_refclassid,
+					 (ObjectAddress) {class_id, object_id}, InvalidCommandId);
 }
 
 List *
 rp_role_dependents(Oid role)
 {
 	return rows_read(SharedDependRelationId, SharedDependReferenceIndexId,
-					 Anum_pg_shdepend_refclassid, AuthIdRelationId, role);
+					 Anum_pg_shdepend_refclassid, (ObjectAddress) {AuthIdRelationId, role},
+					 InvalidCommandId);
 }
 
 bool
@@ -95,26 +110,35 @@ rp_walk_end(RpWalk *walk)
 	list_free(walk->waiting);
 }
 
-static Oid
+/* Return a copy of a column of an object's catalog row, or 0. */
+static Datum
 object_column(Oid class_id, Oid object_id, AttrNumber (*column_of)(Oid class_id))
 {
 	Relation catalog;
 	HeapTuple tuple;
 	bool is_null;
-	Oid value = InvalidOid;
+	Datum value = (Datum) 0;
 
 	if (!is_objectclass_supported(class_id) || column_of(class_id) == InvalidAttrNumber)
-		return InvalidOid;
+		return value;
 	catalog = table_open(class_id, AccessShareLock);
 	tuple = get_catalog_object_by_oid(catalog, get_object_attnum_oid(class_id), object_id);
 	if (HeapTupleIsValid(tuple))
 	{
-		value = DatumGetObjectId(
-			rp_tuple_column(tuple, column_of(class_id), RelationGetDescr(catalog), &is_null));
+		Form_pg_attribute column = TupleDescAttr(catalog->rd_att, column_of(class_id) - 1);
+
+		value = datumCopy(rp_tuple_column(tuple, column->attnum, catalog->rd_att, &is_null),
+						  column->attbyval, column->attlen);
 		heap_freetuple(tuple);
 	}
 	table_close(catalog, AccessShareLock);
 	return value;
+}
+
+const char *
+rp_object_name(Oid class_id, Oid object_id)
+{
+	return DatumGetCString(object_column(class_id, object_id, get_object_attnum_name));
 }
 
 Oid
@@ -128,13 +152,13 @@ rp_accessed_oid(const ObjectAddress *object)
 Oid
 rp_object_schema(Oid class_id, Oid object_id)
 {
-	return object_column(class_id, object_id, get_object_attnum_namespace);
+	return DatumGetObjectId(object_column(class_id, object_id, get_object_attnum_namespace));
 }
 
 Oid
 rp_object_owner(Oid class_id, Oid object_id)
 {
-	return object_column(class_id, object_id, get_object_attnum_owner);
+	return DatumGetObjectId(object_column(class_id, object_id, get_object_attnum_owner));
 }
 
 bool

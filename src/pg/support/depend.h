@@ -18,6 +18,8 @@
  * Form_pg_depend, in CurrentMemoryContext.
  */
 List *rp_dependencies(Oid class_id, Oid object_id);
+/* The same, but only those that this transaction has written since a command id, if it is valid. */
+List *rp_dependencies_since(Oid class_id, Oid object_id, CommandId since);
 /*
  * Return the rows of pg_depend that say what depends on an object. The result is a list of
  * Form_pg_depend, in CurrentMemoryContext.
@@ -52,6 +54,8 @@ Oid rp_accessed_oid(const ObjectAddress *object);
 Oid rp_object_schema(Oid class_id, Oid object_id);
 /* The same, for its owner. */
 Oid rp_object_owner(Oid class_id, Oid object_id);
+/* The same, for its unqualified name, or NULL. */
+const char *rp_object_name(Oid class_id, Oid object_id);
 /* Return whether a role has the rights of the owner of an object, or of one that it depends on. */
 bool rp_depends_on_role(const ObjectAddress *object, Oid role);
 

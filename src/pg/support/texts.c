@@ -50,3 +50,25 @@ rp_texts_compare(const ListCell *a, const ListCell *b)
 {
 	return strcmp(lfirst(a), lfirst(b));
 }
+
+List *
+rp_texts_sorted(const List *texts)
+{
+	List *sorted = list_copy(texts);
+
+	list_sort(sorted, rp_texts_compare);
+	return sorted;
+}
+
+static int
+text_search(const void *text, const void *cell)
+{
+	return strcmp(text, lfirst((const ListCell *) cell));
+}
+
+bool
+rp_texts_contain(const List *sorted, const char *text)
+{
+	return sorted != NIL && bsearch(text, list_head(sorted), list_length(sorted), sizeof(ListCell),
+									text_search) != NULL;
+}

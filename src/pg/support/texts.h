@@ -20,5 +20,9 @@ char *rp_texts_join(const List *texts);
 List *rp_texts_split(const char *array);
 /* Compare two C strings of a list by their bytes, for list_sort(). */
 int rp_texts_compare(const ListCell *a, const ListCell *b);
+/* Return a copy of a list of C strings, in that order. */
+List *rp_texts_sorted(const List *texts);
+/* Return whether a result of rp_texts_sorted() contains a text. */
+bool rp_texts_contain(const List *sorted, const char *text);
 
 #endif /* RP_SUPPORT_TEXTS_H */

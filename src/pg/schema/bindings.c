@@ -1,0 +1,263 @@
+/*
+ * bindings.c
+ *	  Checks that the names in a command denote the same objects as on its origin.
+ *
+ * A command travels as text, and each node looks its names up again. An object that was created,
+ * moved or dropped meanwhile can change the result: a table earlier in the search_path, or a
+ * function that fits better. No lock covers an object that does not exist yet.
+ *
+ * So the origin sends the bindings of the command: the objects that it has touched, and those that
+ * these use. Another node runs the command, and rolls it back in two cases:
+ *
+ *	  - It has touched an object in place of another one with the same name.
+ *	  - It names an object, and has recorded a use of it that the origin has not.
+ *
+ * All else may differ. For example, DROP can cascade to a view that only this node has, and a new
+ * partition gets the triggers that its parent has here.
+ *
+ * Called by touched.c, by publish.c on the origin, and by line.c on other nodes.
+ */
+#include "postgres.h"
+
+#include <ctype.h>
+
+#include "access/transam.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_operator.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
+#include "utils/formatting.h"
+#include "utils/lsyscache.h"
+
+#include "schema/bindings.h"
+#include "support/depend.h"
+#include "support/texts.h"
+
+static List *bindings_of_touched(const RpTouched *touched);
+static List *used_objects(const RpTouched *touched, CommandId since);
+static List *bindings_except(const List *bindings, const List *others);
+static void substitutes_check(const List *extra, const List *missing);
+static bool is_named(const ObjectAddress *object, const char *text);
+static void binding_refuse(const char *identity);
+
+/* Unlike getObjectIdentity(), this does not depend on the keywords of a server's version. */
+static void
+name_append(StringInfo out, Oid class_id, Oid object_id)
+{
+	const char *schema = get_namespace_name(rp_object_schema(class_id, object_id));
+	const char *name = rp_object_name(class_id, object_id);
+
+	if (schema != NULL && name != NULL)
+		appendStringInfo(out, "%s.%s", schema, name);
+}
+
+static void
+arguments_append(StringInfo out, const ObjectAddress *object)
+{
+	Oid operands[2];
+	Oid *types = operands;
+	int n = lengthof(operands);
+
+	if (object->classId == ProcedureRelationId)
+		(void) get_func_signature(object->objectId, &types, &n);
+	else
+		op_input_types(object->objectId, &operands[0], &operands[1]);
+	appendStringInfoChar(out, '(');
+	for (int i = 0; i < n; i++)
+	{
+		/* the name of an array type depends on the order in which types were created */
+		Oid element = get_element_type(types[i]);
+
+		appendStringInfoString(out, i > 0 ? "," : "");
+		name_append(out, TypeRelationId, OidIsValid(element) ? element : types[i]);
+		appendStringInfoString(out, OidIsValid(element) ? "[]" : "");
+	}
+	appendStringInfoChar(out, ')');
+}
+
+List *
+rp_binding_add(List *bindings, const ObjectAddress *object)
+{
+	Oid schema = rp_object_schema(object->classId, object->objectId);
+	const char *name = rp_object_name(object->classId, object->objectId);
+	StringInfoData identity;
+
+	/* a constraint is found through its table or domain */
+	if (!OidIsValid(schema) || name == NULL || isAnyTempNamespace(schema) ||
+		object->classId == ConstraintRelationId)
+		return bindings;
+	initStringInfo(&identity);
+	appendStringInfo(&identity, "%s ", get_object_class_descr(object->classId));
+	name_append(&identity, object->classId, object->objectId);
+	if (object->classId == ProcedureRelationId || object->classId == OperatorRelationId)
+		arguments_append(&identity, object);
+	return lappend(lappend(bindings, psprintf("%u %s", object->classId, name)), identity.data);
+}
+
+List *
+rp_bindings_find(const Node *statement, const RpTouched *touched)
+{
+	List *bindings;
+	ListCell *cell;
+
+	/* these name only schemas and roles */
+	if (IsA(statement, DropOwnedStmt) || IsA(statement, ReassignOwnedStmt) ||
+		(IsA(statement, GrantStmt) &&
+		 ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA))
+		return NIL;
+	bindings = bindings_of_touched(touched);
+	foreach(cell, used_objects(touched, InvalidCommandId))
+		bindings = rp_binding_add(bindings, lfirst(cell));
+	return bindings;
+}
+
+void
+rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId before)
+{
+	const List *there = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, line->bindings));
+	const char *text = asc_tolower(line->command, strlen(line->command));
+	List *here;
+	const List *known;
+	ListCell *cell;
+
+	if (there == NIL)
+		return;
+	here = bindings_of_touched(touched);
+	known = rp_texts_sorted(list_concat_copy(there, here));
+	foreach(cell, used_objects(touched, before))
+	{
+		const List *binding = rp_binding_add(NIL, lfirst(cell));
+
+		if (binding != NIL && !rp_texts_contain(known, lsecond(binding)) &&
+			is_named(lfirst(cell), text))
+			binding_refuse(lsecond(binding));
+	}
+	substitutes_check(bindings_except(here, there),
+					  bindings_except(there, rp_bindings_find(line->raw->stmt, touched)));
+}
+
+static List *
+bindings_of_touched(const RpTouched *touched)
+{
+	List *bindings = list_copy(touched->bindings);
+	RpWalk seen = {0};
+	const ListCell *cell;
+
+	foreach(cell, touched->objects)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (rp_walk_add(&seen, object->classId, object->objectId))
+			bindings = rp_binding_add(bindings, object);
+	}
+	rp_walk_end(&seen);
+	return bindings;
+}
+
+/* Return what the touched objects use: ObjectAddress *. `since`: see rp_dependencies_since(). */
+static List *
+used_objects(const RpTouched *touched, CommandId since)
+{
+	RpWalk users = {0};
+	RpWalk used = {0};
+	const ObjectAddress *user;
+	const ListCell *cell;
+
+	foreach(cell, list_concat_copy(touched->objects, touched->targets))
+		(void) rp_walk_add(&users, ((ObjectAddress *) lfirst(cell))->classId,
+						   rp_accessed_oid(lfirst(cell)));
+	while ((user = rp_walk_next(&users)) != NULL)
+	{
+		foreach(cell, rp_dependencies_since(user->classId, user->objectId, since))
+		{
+			const FormData_pg_depend *row = lfirst(cell);
+			bool is_array = row->refclassid == TypeRelationId && type_is_array(row->refobjid);
+
+			(void) rp_walk_add(&used, row->refclassid,
+							   is_array ? get_element_type(row->refobjid) : row->refobjid);
+		}
+	}
+	rp_walk_end(&users);
+	return used.waiting;
+}
+
+/* Return the bindings that are not among the others. */
+static List *
+bindings_except(const List *bindings, const List *others)
+{
+	const List *sorted = rp_texts_sorted(others);
+	List *rest = NIL;
+
+	for (int i = 0; i + 1 < list_length(bindings); i += 2)
+	{
+		if (!rp_texts_contain(sorted, list_nth(bindings, i + 1)))
+			rest = lappend(lappend(rest, list_nth(bindings, i)), list_nth(bindings, i + 1));
+	}
+	return rest;
+}
+
+/* ERROR if an object that only this node has touched has the name of one that it has not. */
+static void
+substitutes_check(const List *extra, const List *missing)
+{
+	missing = rp_texts_sorted(missing);
+	for (int i = 0; i < list_length(extra); i += 2)
+	{
+		if (rp_texts_contain(missing, list_nth(extra, i)))
+			binding_refuse(list_nth(extra, i + 1));
+	}
+}
+
+static bool
+is_letter(char c)
+{
+	return isalnum((unsigned char) c) || c == '_' || IS_HIGHBIT_SET(c);
+}
+
+/* Return whether a text in lower case may have a name as a word, also inside a literal. */
+static bool
+has_word(const char *text, const char *name)
+{
+	size_t length = strlen(name);
+	bool may_be_truncated = length + MAX_MULTIBYTE_CHAR_LEN >= NAMEDATALEN;
+
+	if (strpbrk(name, "\"'\\") != NULL || strstr(text, "u&") != NULL)
+		return true; /* it may be escaped */
+	name = asc_tolower(name, length);
+	for (const char *at = strstr(text, name); at != NULL; at = strstr(at + 1, name))
+	{
+		if ((at == text || !is_letter(at[-1])) && (may_be_truncated || !is_letter(at[length])))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return whether a command may have looked up an object of a user. LIKE and IN do not name their
+ * operators. The objects of the server and of extensions depend on their versions.
+ */
+static bool
+is_named(const ObjectAddress *object, const char *text)
+{
+	const char *name = rp_object_name(object->classId, object->objectId);
+
+	return name != NULL && object->objectId >= FirstNormalObjectId &&
+		   !OidIsValid(getExtensionOfObject(object->classId, object->objectId)) &&
+		   (object->classId == OperatorRelationId || has_word(text, name));
+}
+
+static void
+binding_refuse(const char *identity)
+{
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("a schema change would use %s here, but has not used it on its own node",
+				   identity),
+			errdetail("An object of that name was created, moved or dropped at the same time."),
+			errhint("Find out which object the command has used on its own node. Run it here for "
+					"that object, with replp2p.replicate_ddl set to \"off\". If it is still listed "
+					"then, call replp2p.skip_failed()."));
+}
