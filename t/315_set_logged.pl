@@ -11,11 +11,9 @@ SQL
 
 $g->sql('b', 'INSERT INTO cache VALUES (2)');
 $g->sql('a', 'ALTER TABLE cache SET LOGGED; INSERT INTO cache VALUES (3)');
-ok($g->eventually('b', q{SELECT error ~ 'rows that unlogged table' FROM replp2p.schema_changes WHERE state = 'blocked'}),
-	'the command is blocked on a node with rows') or die;
-$g->sql('b', $g->sql('b', q{SELECT substring(hint FROM 'DELETE FROM ONLY \S+') FROM replp2p.schema_changes WHERE state = 'blocked'}));
 $g->sync;
-is($g->sql($_, 'TABLE cache ORDER BY id'), "1\n3", "after the command of the hint, $_ has all replicated rows") foreach qw(a b);
+is($g->sql($_, 'TABLE cache ORDER BY id'), "1\n3", "$_ has only the replicated rows") foreach qw(a b);
+is($g->sql('b', q{SELECT lost_row FROM replp2p.conflicts WHERE conflict_type = 'emptied'}), '{"id": 2}', 'the local row is saved');
 $g->ddl('ALTER TABLE cache SET LOGGED');
 is($g->sql('b', 'TABLE ONLY cache'), 3, 'a table that is logged already may have rows');
 done_testing();

@@ -127,6 +127,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEW_CONNECTIONS =
 		110, /* 1: connections of other members, 2: those for ordinary roles */
 	P2P_FOUND_WRITES_DELAYED = 111, /* a: member; 1: its lag, 2: the delay, in microseconds */
+	P2P_FOUND_EMPTIED = 112,        /* a: hash of the tables; 1: tables */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

@@ -308,12 +308,16 @@ rp_check_conflicts(RpCheckup *checkup)
 	int64 unsent;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history WHERE unsent IS NOT NULL",
+	(void) rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
+						  " AND conflict_type <> 'emptied'",
 						  SPI_OK_SELECT, NULL, 0);
 	unsent = DatumGetInt64(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	if (unsent > 0)
 		rp_found(checkup, P2P_FOUND_UNSENT, (RpFacts) {.number1 = unsent});
+	find_some(checkup, P2P_FOUND_EMPTIED,
+			  NAMES("SELECT relation::regclass::text AS name FROM replp2p.conflict_history"
+					" WHERE unsent IS NOT NULL AND conflict_type = 'emptied' GROUP BY relation"));
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
 		rp_found(checkup, P2P_FOUND_CONFLICTS,
 				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});

@@ -70,6 +70,12 @@ static const RpKind kinds[] = {
 		 "have had: {1}",
 		 "See replp2p.conflicts there, with conflict_type = 'replaced'. replp2p.revert_conflict() "
 		 "writes one again. Then call replp2p.acknowledge_conflicts()."},
+	[P2P_FOUND_EMPTIED] =
+		{"conflicts", WARN,
+		 "unlogged tables that were emptied, because their rows prevented a schema change:"
+		 " {1}{more}",
+		 "See replp2p.conflicts there, with conflict_type = 'emptied'. replp2p.revert_conflict() "
+		 "inserts a row again. Then call replp2p.acknowledge_conflicts()."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",

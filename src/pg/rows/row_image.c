@@ -86,14 +86,29 @@ rp_image_json(const RpImageColumn *columns, int ncolumns)
 	return json_build(shown, ncolumns);
 }
 
-/* Create both forms of an image, unless the row is too large. */
-void
-rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
+Datum
+rp_image_exact(const RpImageColumn *columns, int ncolumns)
 {
 	Datum *texts = palloc(sizeof(Datum) * 2 * Max(ncolumns, 1));
 	bool *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
 	int dims[] = {ncolumns, 2};
 	int bounds[] = {1, 1};
+
+	for (int i = 0; i < ncolumns; i++)
+	{
+		texts[2 * i] = CStringGetTextDatum(columns[i].name);
+		nulls[2 * i + 1] = columns[i].isnull;
+		if (!columns[i].isnull)
+			texts[2 * i + 1] = value_text(&columns[i]);
+	}
+	return PointerGetDatum(
+		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
+}
+
+/* Create both forms of an image, unless the row is too large. */
+void
+rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
+{
 	Room room = FULL_ROOM;
 
 	memset(image, 0, sizeof(*image));
@@ -101,14 +116,9 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 	{
 		if (!column_fits(&columns[i], &room))
 			return;
-		texts[2 * i] = CStringGetTextDatum(columns[i].name);
-		nulls[2 * i + 1] = columns[i].isnull;
-		if (!columns[i].isnull)
-			texts[2 * i + 1] = value_text(&columns[i]);
 	}
+	image->exact = rp_image_exact(columns, ncolumns);
 	image->json = json_build(columns, ncolumns);
-	image->exact = PointerGetDatum(
-		construct_md_array(texts, nulls, 2, dims, bounds, TEXTOID, -1, false, TYPALIGN_INT));
 	image->present = true;
 }
 

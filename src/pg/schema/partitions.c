@@ -13,7 +13,7 @@
  * later. That differs from their real version only if two nodes have written the same key without
  * seeing each other.
  *
- * Called by receive.c and duplicates.c.
+ * Called by receive.c, duplicates.c and unlogged_rows.c.
  */
 #include "postgres.h"
 
@@ -64,8 +64,8 @@ struct RpTakenRows
 /* A new partition, as a command defines it. */
 typedef struct Addition
 {
-	const RangeVar *parent;
-	const RangeVar *attached; /* NULL: the partition is created */
+	RangeVar *parent;
+	RangeVar *attached; /* NULL: the partition is created */
 	PartitionBoundSpec *bound;
 } Addition;
 
@@ -104,6 +104,17 @@ rp_partitions_help(Node *statement, int sqlerrcode)
 	Addition addition;
 
 	return sqlerrcode == ERRCODE_CHECK_VIOLATION && addition_read(statement, &addition);
+}
+
+List *
+rp_partition_relations(Node *statement)
+{
+	Addition addition;
+
+	if (!addition_read(statement, &addition))
+		return NIL;
+	return addition.attached != NULL ? list_make2(addition.parent, addition.attached)
+									 : list_make1(addition.parent);
 }
 
 Oid

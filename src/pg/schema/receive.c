@@ -26,7 +26,8 @@
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
  * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
- * partition (partitions.c). Otherwise the changes of the origin wait until the command succeeds.
+ * partition (partitions.c). The last resort is to empty unlogged tables (unlogged_rows.c).
+ * Otherwise the changes of the origin wait until the command succeeds.
  * The view failed_changes shows the command, and skip_failed() skips it.
  *
  * Called by apply/change.c.
@@ -59,6 +60,7 @@
 #include "schema/stale_names.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
+#include "schema/unlogged_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
@@ -90,6 +92,7 @@ typedef struct Failed
 	char *hint;
 	bool quotes_rows; /* the message may contain values of rows */
 	Remedy remedy;    /* for the next attempt */
+	bool blames_rows; /* rows of unlogged tables can be the cause */
 	bool is_lock;     /* it could not get a lock */
 	int attempts;
 } Failed;
@@ -276,7 +279,11 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
+	{
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
+		failed->blames_rows =
+			line->kind == RP_COMMAND_STRICT && rp_unlogged_rows_may_cause(error->sqlerrcode);
+	}
 	if (failed->is_lock && line->share == RP_SHARE_TABLES)
 		rp_pending_yield();
 	failed->message = error->message ? pstrdup(rp_pending_message(error)) : NULL;
@@ -450,6 +457,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
+	const Failed *failed = failed_find(txn, line->number);
 	List *volatile_columns;
 	RpTouched touched;
 	RpUnseenRows unseen;
@@ -474,6 +482,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
+	else if (failed != NULL && failed->blames_rows)
+		rp_unlogged_rows_remove(line);
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
 	done.narrowed = rp_narrowed_partitions(touched.inheriting);

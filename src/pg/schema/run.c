@@ -319,7 +319,8 @@ index_enter(const char *text, IndexStmt *statement)
 /*
  * Return whether a separate process builds an index later. It does if the origin built the index
  * concurrently, if the build takes long, or if the index runs functions of a role that is not a
- * superuser. No row depends on an index that is not unique.
+ * superuser. No row depends on an index that is not unique. A unique one of an unlogged table is
+ * built at once, so that unlogged_rows.c can remove duplicates before a constraint needs it.
  */
 static bool
 is_built_later(const IndexStmt *statement)
@@ -330,7 +331,9 @@ is_built_later(const IndexStmt *statement)
 	ListCell *cell;
 
 	if (statement->concurrent)
-		return true;
+		return !statement->unique ||
+			   get_rel_persistence(RangeVarGetRelid(statement->relation, AccessShareLock, false)) !=
+				   RELPERSISTENCE_UNLOGGED;
 	if (statement->unique || statement->excludeOpNames != NIL)
 		return false;
 	table = relation_openrv(statement->relation, AccessShareLock);
@@ -423,8 +426,12 @@ statement_process(const char *text, RawStmt *raw)
 	verifier = rp_password_split(&query->utilityStmt);
 	if (IsA(query->utilityStmt, AlterTableStmt))
 		used_indexes_check((AlterTableStmt *) query->utilityStmt);
-	if (IsA(query->utilityStmt, IndexStmt) && is_built_later((IndexStmt *) query->utilityStmt))
-		return index_enter(text, (IndexStmt *) query->utilityStmt);
+	if (IsA(query->utilityStmt, IndexStmt))
+	{
+		if (is_built_later((IndexStmt *) query->utilityStmt))
+			return index_enter(text, (IndexStmt *) query->utilityStmt);
+		((IndexStmt *) query->utilityStmt)->concurrent = false;
+	}
 	view = filled_view(query->utilityStmt);
 	if (view != NULL)
 		view->skipData = true;
@@ -540,4 +547,14 @@ rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE
 
 	rp_circumstances_end(level, &before);
 	return table;
+}
+
+void
+rp_command_lock(Oid table)
+{
+	int level = NewGUCNestLevel();
+
+	rp_setting_lend("lock_timeout", LOCK_TIMEOUT);
+	LockRelationOid(table, AccessExclusiveLock);
+	AtEOXact_GUC(false, level);
 }

@@ -1,0 +1,253 @@
+/*
+ * unlogged_rows.c
+ *	  Rows of unlogged tables that prevent a command of another node.
+ *
+ * Each node has its own rows in such a table, so the origin could not check ours. Their writer may
+ * have no right on any replicated table, and must not block replication. Nor can the command be set
+ * aside, because later ones rely on it. So the table is emptied, as it would be by a crash. Its
+ * rows move to the conflict history, and health() reports them.
+ *
+ * An error does not tell which table has caused it. So the command first runs on trial, in
+ * subtransactions that are rolled back. Tables are emptied only if it fails with their rows, and
+ * succeeds without them. The role of the command must have the rights of their owner.
+ *
+ * Called by receive.c, if relaxing the constraints does not help.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_inherits.h"
+#include "storage/predicate.h"
+#include "utils/lsyscache.h"
+
+#include "conflict/history.h"
+#include "rows/tables.h"
+#include "schema/domain_rows.h"
+#include "schema/partitions.h"
+#include "schema/proofs.h"
+#include "schema/relax.h"
+#include "schema/rewrite.h"
+#include "schema/unlogged_rows.h"
+#include "support/attempt.h"
+#include "support/code_role.h"
+#include "support/compat.h"
+#include "support/scratch.h"
+
+/* After so many trials, all tables are emptied that may still be the cause. */
+#define MAX_TRIALS 32
+
+/* A run of a command that is rolled back. */
+typedef struct Trial
+{
+	RpSchemaLine line;
+	const List *emptied;
+	bool has_succeeded;
+} Trial;
+
+static List *suspects_lock(const RpSchemaLine *line);
+static List *suspects_narrow(const RpSchemaLine *line, List *tables);
+static ErrorData *trial_error(const RpSchemaLine *line, const List *emptied);
+static void rows_save(Oid table);
+static void tables_empty(const List *tables);
+
+void
+rp_unlogged_rows_remove(const RpSchemaLine *line)
+{
+	List *tables = suspects_lock(line);
+	ErrorData *error = tables != NIL ? trial_error(line, NIL) : NULL;
+	ListCell *cell;
+
+	if (error == NULL || !rp_unlogged_rows_may_cause(error->sqlerrcode))
+		return;
+	/* the other cause is the one to be reported or removed */
+	if ((error = trial_error(line, tables)) != NULL)
+		ReThrowError(error);
+	tables = suspects_narrow(line, tables);
+	foreach(cell, tables)
+		rows_save(lfirst_oid(cell));
+	tables_empty(tables);
+}
+
+/* Every role can cause the last three errors by a temporary object, and end them at any time. */
+bool
+rp_unlogged_rows_may_cause(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED ||
+		   (rp_error_is_lasting(sqlerrcode) &&
+			sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
+			sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED && sqlerrcode != ERRCODE_INTERNAL_ERROR);
+}
+
+/* Return the tables whose rows a command may read. */
+static List *
+tables_of(const RpSchemaLine *line)
+{
+	Node *statement = line->raw->stmt;
+	List *tables = NIL;
+	RpOwner before;
+	int level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+	ListCell *cell;
+
+	if (IsA(statement, AlterDomainStmt))
+		tables = rp_domain_tables(
+			rp_domain_find(makeTypeNameFromNameList(((AlterDomainStmt *) statement)->typeName)));
+	foreach(cell, list_concat(rp_partition_relations(statement), rp_command_relations(statement)))
+	{
+		Oid table = RangeVarGetRelid(lfirst(cell), NoLock, true);
+
+		if (OidIsValid(table))
+			tables = list_concat_unique_oid(tables, find_all_inheritors(table, NoLock, NULL));
+	}
+	rp_circumstances_end(level, &before);
+	return tables;
+}
+
+static bool
+may_be_emptied(Oid table, Oid role)
+{
+	return get_rel_relkind(table) == RELKIND_RELATION &&
+		   get_rel_persistence(table) == RELPERSISTENCE_UNLOGGED &&
+		   has_privs_of_role(role, rp_table_owner(table));
+}
+
+/* Lock the unlogged tables of a command, and return those that may have rows. */
+static List *
+suspects_lock(const RpSchemaLine *line)
+{
+	Oid role = rp_circumstances_role(&line->circumstances);
+	List *suspects = NIL;
+	ListCell *cell;
+
+	foreach(cell, tables_of(line))
+	{
+		Oid table = lfirst_oid(cell);
+
+		if (!may_be_emptied(table, role))
+			continue;
+		rp_command_lock(table);
+		if (may_be_emptied(table, role) && rp_table_has_pages(table))
+			suspects = lappend_oid(suspects, table);
+	}
+	return suspects;
+}
+
+/*
+ * Return the tables that must be emptied. It tries to spare halves of them, then quarters, and so
+ * on (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002).
+ */
+static List *
+suspects_narrow(const RpSchemaLine *line, List *tables)
+{
+	int trials = 0;
+
+	for (int size = list_length(tables) / 2; size > 0; size /= 2)
+	{
+		for (int first = 0; first < list_length(tables) && trials < MAX_TRIALS; trials++)
+		{
+			List *rest = list_concat(list_truncate(list_copy(tables), first),
+									 list_copy_tail(tables, first + size));
+
+			if (rest != NIL && trial_error(line, rest) == NULL)
+				tables = rest;
+			else
+				first += size;
+		}
+	}
+	return tables;
+}
+
+static void
+trial_run(void *arg)
+{
+	Trial *trial = arg;
+	RpTouched touched;
+	CommandId before;
+
+	tables_empty(trial->emptied);
+	before = GetCurrentCommandId(false);
+	trial->line.raw = copyObject(trial->line.raw);
+	rp_schema_line_run(&trial->line, &touched);
+	rp_proofs_check_bounds(rp_narrowed_partitions(touched.inheriting));
+	if (IsA(trial->line.raw->stmt, AlterTableStmt))
+		rp_proofs_check_not_null(touched.relations, before);
+	rp_rewrite_refuse_local_rows(touched.unlogged);
+	trial->has_succeeded = true;
+	elog(ERROR, "the trial of a schema change is rolled back");
+}
+
+/* Return the error of a command if these tables were empty, or NULL. Changes nothing. */
+static ErrorData *
+trial_error(const RpSchemaLine *line, const List *emptied)
+{
+	Trial trial = {*line, emptied};
+	ErrorData *error = rp_attempt_if(trial_run, &trial, rp_error_is_lasting);
+
+	/* such an error is caught only after the time limit */
+	if (!rp_error_is_lasting(error->sqlerrcode))
+		rp_time_limit_explain_command(error);
+	error->elevel = ERROR;
+	return trial.has_succeeded ? NULL : error;
+}
+
+static void
+rows_save(Oid table)
+{
+	Relation rel = table_open(table, NoLock);
+	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
+	TableScanDesc scan = rp_table_scan_begin(rel, snapshot);
+	TupleTableSlot *row = table_slot_create(rel, NULL);
+
+	while (table_scan_getnextslot(scan, ForwardScanDirection, row))
+	{
+		RpScratch scratch = rp_scratch_begin();
+
+		CHECK_FOR_INTERRUPTS();
+		rp_conflict_keep_emptied(rel, row);
+		rp_scratch_end(scratch);
+	}
+	ExecDropSingleTupleTableSlot(row);
+	table_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	table_close(rel, NoLock);
+}
+
+/*
+ * Give a table new files. An index build would still see deleted rows. TRUNCATE would fire
+ * triggers, and fail for a foreign key.
+ */
+static void
+table_empty(Oid table)
+{
+	Relation rel = table_open(table, NoLock);
+	RpOwner before;
+
+	CheckTableNotInUse(rel, "TRUNCATE");
+	CheckTableForSerializableConflictIn(rel);
+	rp_relation_new_file(rel);
+	if (OidIsValid(rel->rd_rel->reltoastrelid))
+	{
+		Relation toast = table_open(rel->rd_rel->reltoastrelid, AccessExclusiveLock);
+
+		rp_relation_new_file(toast);
+		table_close(toast, NoLock);
+	}
+	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
+	rp_code_role_reindex(rel);
+	rp_table_reindex(table);
+	rp_owner_end(&before);
+	table_close(rel, NoLock);
+}
+
+static void
+tables_empty(const List *tables)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+		table_empty(lfirst_oid(cell));
+	/* the command may rely on constraints that were relaxed for these rows */
+	foreach(cell, tables)
+		rp_relax_restore(lfirst_oid(cell));
+	CommandCounterIncrement();
+}

@@ -1,0 +1,21 @@
+/*
+ * unlogged_rows.h
+ *	  Rows of unlogged tables that prevent a command of another node.
+ */
+#ifndef RP_SCHEMA_UNLOGGED_ROWS_H
+#define RP_SCHEMA_UNLOGGED_ROWS_H
+
+#include "postgres.h"
+
+#include "schema/line.h"
+
+/* Return whether rp_unlogged_rows_remove() may help a command that has failed with this error. */
+bool rp_unlogged_rows_may_cause(int sqlerrcode);
+
+/*
+ * Empty the unlogged tables whose rows prevent the command in `line`, and save these rows in the
+ * conflict history. Raises the ERROR of the command if it also fails without them.
+ */
+void rp_unlogged_rows_remove(const RpSchemaLine *line);
+
+#endif /* RP_SCHEMA_UNLOGGED_ROWS_H */
