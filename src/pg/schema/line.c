@@ -27,6 +27,7 @@
 
 #include "rows/sequences.h"
 #include "schema/bindings.h"
+#include "schema/computed_bounds.h"
 #include "schema/definitions.h"
 #include "schema/drop_owned.h"
 #include "schema/generations.h"
@@ -191,6 +192,8 @@ rp_schema_line_parse(RpSchemaLine *line)
 		((RoleSpec *) lfirst(cell))->roletype = ROLESPEC_CURRENT_USER;
 	rp_password_put(statement, line->verifier);
 	rp_stored_values_put(statement, line->stored_values);
+	if (rp_computes_bounds(statement))
+		rp_computed_bounds_put(statement, line->stored_values);
 	if (!line->on_request)
 		rp_roles_localize(statement);
 	/* an index gets the name that it has on the other node */

@@ -37,7 +37,7 @@ typedef struct RpSchemaLine
 	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
 	bool spares_tables;
 	Datum generations;    /* jsonb: of the roles that it names (generations.c) */
-	Datum stored_values;  /* text[]: of SET ... FROM CURRENT (stored_settings.c) */
+	Datum stored_values;  /* text[]: see stored_settings.c and computed_bounds.c */
 	RpShare share;        /* of its role, on the origin */
 	int32 schema_renames; /* that it has seen (schema_renames.c) */
 	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */

@@ -7,7 +7,7 @@
  * between. Other nodes would then read a different command from the same text. So the text is
  * parsed again with both values, and the result is compared with the command that runs.
  *
- * Called by run.c.
+ * Called by run.c and publish.c.
  */
 #include "postgres.h"
 
@@ -73,4 +73,18 @@ rp_literals_were_standard(const char *text, const Node *statement)
 	if (strchr(text, '\\') == NULL && strstr(text, "&'") == NULL)
 		return now;
 	return !reading_fits(text, statement, now) && reading_fits(text, statement, !now) ? !now : now;
+}
+
+/* Only the query of a materialized view is analyzed before its command runs, and sent as text. */
+void
+rp_literals_check_cached(const char *text, const Node *statement)
+{
+	if (IsA(statement, CreateTableAsStmt) &&
+		((const CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW &&
+		!reading_fits(text, statement, rp_literals_were_standard(text, statement)))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command that other nodes would read differently"),
+				errdetail(
+					"The command was prepared earlier, and its text has another meaning now."),
+				errhint("Run DISCARD PLANS, and then the command again."));
 }

@@ -15,4 +15,10 @@
  */
 bool rp_literals_were_standard(const char *text, const Node *statement);
 
+/*
+ * ERROR if a statement from a cached plan was analyzed with other settings than the present ones,
+ * and its text has another meaning now. Call this before the statement runs.
+ */
+void rp_literals_check_cached(const char *text, const Node *statement);
+
 #endif /* RP_SCHEMA_LITERALS_H */

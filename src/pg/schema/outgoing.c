@@ -17,6 +17,7 @@
 
 #include "rows/value_sender.h"
 #include "schema/command.h"
+#include "schema/computed_bounds.h"
 #include "schema/definitions.h"
 #include "schema/generations.h"
 #include "schema/outgoing.h"
@@ -134,6 +135,8 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
 	if (line.generations == (Datum) 0)
 		line.generations = rp_generations_of(command->statement, line.circumstances.role);
+	if (rp_computes_bounds(command->statement))
+		command->stored_values = rp_computed_bounds(touched->inheriting);
 	if (command->stored_values == (Datum) 0)
 		command->stored_values = rp_texts_array(NIL);
 	rp_catalog_open(&catalog);

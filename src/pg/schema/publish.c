@@ -63,6 +63,7 @@
 #include "schema/generations.h"
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
+#include "schema/literals.h"
 #include "schema/lock.h"
 #include "schema/name_locks.h"
 #include "schema/named_roles.h"
@@ -172,6 +173,8 @@ rp_publish_utility(RpUtilityCall *call)
 	command.stored_values = rp_stored_values(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	command_begin(&command);
+	if (call->read_only_tree && concerns_others(&command))
+		rp_literals_check_cached(command.text, command.statement);
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	command.effect = rp_effect_begin();
