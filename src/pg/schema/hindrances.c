@@ -36,6 +36,7 @@
 #include "storage/procarray.h"
 #include "utils/acl.h"
 #include "utils/inval.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
@@ -434,6 +435,10 @@ users_of(const ObjectAddress *object)
 				users = lappend(users, address_make(row->classid, row->objid));
 		}
 	}
+	/* unlike a table, this relation depends on its type */
+	if (object->classId == RelationRelationId &&
+		get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
+		users = list_make1(address_make(TypeRelationId, get_rel_type_id(object->objectId)));
 	foreach(cell, rp_dependents(object->classId, object->objectId))
 	{
 		const FormData_pg_depend *row = lfirst(cell);

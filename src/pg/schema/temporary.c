@@ -11,10 +11,12 @@
  */
 #include "postgres.h"
 
+#include "catalog/catalog.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
@@ -50,6 +52,22 @@ rp_names_other_session(const ObjectAddress *object)
 		if (row->refclassid == NamespaceRelationId
 				? isAnyTempNamespace(row->refobjid) && !is_in_schema(row)
 				: isOtherTempNamespace(find(row->refclassid, row->refobjid).schema))
+			return true;
+	}
+	return false;
+}
+
+bool
+rp_names_toast(const ObjectAddress *object)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_dependencies(object->classId, rp_accessed_oid(object)))
+	{
+		Form_pg_depend row = lfirst(cell);
+
+		if (row->deptype == DEPENDENCY_NORMAL && row->refclassid == RelationRelationId &&
+			IsToastNamespace(get_rel_namespace(row->refobjid)))
 			return true;
 	}
 	return false;

@@ -36,5 +36,7 @@ RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, 
  * session. A constant can do that without any privilege.
  */
 bool rp_names_other_session(const ObjectAddress *object);
+/* Return whether a constant in a definition names a TOAST table or its index. */
+bool rp_names_toast(const ObjectAddress *object);
 
 #endif /* RP_SCHEMA_TEMPORARY_H */

@@ -472,6 +472,11 @@ rp_touched_check_constants(const RpTouched *touched, const Node *statement)
 		ObjectAddress root;
 		Oid schema;
 
+		if (rp_names_toast(lfirst(cell)))
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot store a definition that names a TOAST relation"),
+					errdetail("It would prevent commands of other nodes that rewrite the table."),
+					errhint("Give the name or OID as text, and cast that."));
 		if (rp_names_other_session(lfirst(cell)) &&
 			rp_temporary_root(lfirst(cell), &root, &schema) != RP_IS_TEMPORARY)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -59,8 +59,8 @@ void rp_touched_begin(RpTouched *touched, Node *statement);
 RpTouched *rp_touched_watch(RpTouched *touched);
 
 /*
- * ERROR if rp_names_other_session() is true for a touched object that is not temporary itself. Call
- * this before rp_touched_finish().
+ * ERROR if rp_names_other_session() is true for a touched object that is not temporary itself, or
+ * rp_names_toast() for any. Call this before rp_touched_finish().
  */
 void rp_touched_check_constants(const RpTouched *touched, const Node *statement);
 
