@@ -295,11 +295,8 @@ rp_command_drops(const Node *statement)
 		   IsA(statement, DropRoleStmt);
 }
 
-/*
- * Return whether the name of the object denotes no object, or a different one, after the command.
- */
-static bool
-takes_name(const Node *statement)
+bool
+rp_command_takes_name(const Node *statement)
 {
 	return rp_command_drops(statement) || IsA(statement, RenameStmt) ||
 		   IsA(statement, AlterObjectSchemaStmt);
@@ -320,7 +317,7 @@ rp_command_order_matters(const Node *a, const Node *b)
 {
 	if (rp_command_adds_values(a, b))
 		return false;
-	return nodeTag(a) == nodeTag(b) || takes_name(a) || takes_name(b) ||
+	return nodeTag(a) == nodeTag(b) || rp_command_takes_name(a) || rp_command_takes_name(b) ||
 		   (!rp_command_is_beside(a) && !rp_command_is_beside(b));
 }
 

@@ -51,6 +51,8 @@ bool rp_command_changes_owner(const Node *statement);
 
 /* Return whether the command is DROP of an object, DROP OWNED or DROP ROLE. */
 bool rp_command_drops(const Node *statement);
+/* Return whether the name of the object denotes no object, or another one, after the command. */
+bool rp_command_takes_name(const Node *statement);
 
 /* Return whether both commands add a value to an enum, and the values differ. */
 bool rp_command_adds_values(const Node *a, const Node *b);

@@ -52,7 +52,7 @@ rp_name_locks_begin(RpOutgoing *command)
 		return;
 	/* the server locks the relations of all other commands while it looks them up */
 	foreach(cell, IsA(statement, GrantStmt) ? rp_command_relations(statement) : NIL)
-		(void) RangeVarGetRelid(lfirst(cell), AccessShareLock, true);
+		(void) RangeVarGetRelid(lfirst(cell), AccessShareLock, false);
 	LWLockAcquire(&command->node->schema->lock, LW_SHARED);
 	command->renames = command->node->schema->renames.settled;
 	LWLockRelease(&command->node->schema->lock);

@@ -23,6 +23,7 @@ typedef struct RpOutgoing
 	int location;         /* of the text in the client's string */
 	const char *verifier; /* of the password that it sets, or NULL */
 	CommandId before;     /* the transaction's command id when it began */
+	List *looked_up;      /* from rp_lookup_relations(), before any other lookup */
 	RpTouched touched;
 	List *bindings; /* see bindings.h */
 	bool idle;      /* it changes nothing: if_exists.c */

@@ -42,6 +42,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/inval.h"
 #include "utils/json.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -65,6 +66,7 @@
 #include "schema/key_index.h"
 #include "schema/literals.h"
 #include "schema/lock.h"
+#include "schema/lookup_race.h"
 #include "schema/name_locks.h"
 #include "schema/named_roles.h"
 #include "schema/outgoing.h"
@@ -171,6 +173,7 @@ rp_publish_utility(RpUtilityCall *call)
 		rp_circumstances_settings(command.statement,
 								  rp_command_table_as(command.statement) ? NULL : command.text);
 	command.stored_values = rp_stored_values(command.statement);
+	command.looked_up = rp_lookup_relations(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	command_begin(&command);
 	if (call->read_only_tree && concerns_others(&command))
@@ -212,6 +215,8 @@ command_begin(RpOutgoing *command)
 		session_user_check(command);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
+		if (command->has_locked) /* the commands of other nodes have been applied meanwhile */
+			touched_begin(command);
 		if (command->share == RP_SHARE_TABLES) /* it may alter one of these sequences */
 			rp_publish_raises();
 	}
@@ -284,6 +289,7 @@ touched_begin(RpOutgoing *command)
 {
 	bool is_about_roles = rp_command_is_about_roles(command->statement);
 
+	AcceptInvalidationMessages(); /* a lookup without a lock does not */
 	rp_touched_begin(&command->touched,
 					 command->idle || is_about_roles ? NULL : command->statement);
 	command->touched.uses_temporary = rp_copies_temporary_type(command->statement);
@@ -515,6 +521,7 @@ command_send(RpOutgoing *command)
 	RpTouched *touched = &command->touched;
 	const List *objects = touched->objects;
 	bool is_void;
+	bool matters;
 	bool needs_snapshot = !ActiveSnapshotSet(); /* after CONCURRENTLY, which commits */
 
 	if (needs_snapshot)
@@ -527,17 +534,18 @@ command_send(RpOutgoing *command)
 	rp_touched_check_constants(touched, command->statement);
 	command->bindings = rp_bindings_find(command->statement, touched);
 	rp_touched_finish(touched);
-	/* it can overrule a command of another node that has not succeeded here yet */
-	if (is_void && (command->share == RP_SHARE_NONE || !rp_pending_has_failed(touched->subjects)))
-		touched->permanent = false;
-	if (touched->permanent || send_all)
+	if (!is_void && rp_lookup_has_raced(command) && is_node(command))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("another session has changed the schema at the same time"),
+				errhint("Run the command again."));
+	/* even a void command can overrule one of another node that has not succeeded here yet */
+	matters = send_all ||
+			  (touched->permanent && (!is_void || (command->share != RP_SHARE_NONE &&
+												   rp_pending_has_failed(touched->subjects))));
+	if (matters)
 		rp_roles_follow(command->statement);
-	if ((touched->permanent || send_all) && is_node(command))
+	if (matters && is_node(command))
 	{
-		if (command->idle && touched->permanent)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-					errmsg("another session has changed the schema at the same time"),
-					errhint("Run the command again."));
 		author_check(command);
 		rp_effect_check_grantor(&command->effect, command->statement, touched);
 		rp_renamed_lock(command, objects);

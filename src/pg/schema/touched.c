@@ -226,15 +226,16 @@ place_of_named(ObjectAddress object)
 	return place_of(&object) == TEMPORARY ? TEMPORARY : EVERYWHERE;
 }
 
-/* Add an object that is no relation and belongs to none, by its name in a statement. */
+/*
+ * Add an object that is no relation and belongs to none, by its name in a statement. ERROR if it
+ * is missing: it could appear before the server looks for it.
+ */
 static void
 named_add(RpTouched *touched, ObjectType type, Node *name)
 {
 	Relation none = NULL;
-	ObjectAddress object = get_object_address(type, name, &none, AccessShareLock, true);
+	ObjectAddress object = get_object_address(type, name, &none, AccessShareLock, false);
 
-	if (!OidIsValid(object.objectId))
-		return;
 	place_count(touched, place_of_named(object));
 	target_add(touched, &object);
 }
@@ -546,6 +547,7 @@ place_count(RpTouched *touched, Place place)
 	touched->permanent |= place == EVERYWHERE;
 	touched->local |= place == HERE || place == TEMPORARY;
 	touched->lasting_local |= place == HERE;
+	touched->parts |= place == PART;
 }
 
 /* Return where an object exists. */

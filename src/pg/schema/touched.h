@@ -38,7 +38,8 @@ typedef struct RpTouched
 	bool local;
 	/* the command touched a local object that outlives the session: an excluded table */
 	bool lasting_local;
-	bool names_local;    /* the text of the statement may name a local object */
+	bool parts;       /* the command touched a trigger, rule, policy or constraint of any table */
+	bool names_local; /* the text of the statement may name a local object */
 	bool uses_temporary; /* the command, or an object of it, needs a temporary object */
 	bool reaches_table;  /* a touched object is a table, or is used by a table */
 	Oid unlogged;        /* the table of an ALTER TABLE, if it was unlogged before */
