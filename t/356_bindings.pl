@@ -31,10 +31,21 @@ refused(q{CREATE VIEW alike AS SELECT v LIKE 'x' FROM t},
 	'CREATE FUNCTION yes(varchar, varchar) RETURNS bool RETURN true; CREATE OPERATOR ~~ (leftarg = varchar, rightarg = varchar, function = yes)',
 	'operator public.~~(pg_catalog.varchar,pg_catalog.varchar)');
 refused('GRANT SELECT ON secret TO PUBLIC', 'CREATE VIEW e.secret AS TABLE public.secret', 'relation e.secret');
+$g->ddl_at_once(b => 'ALTER FUNCTION lower(varchar) RENAME TO gone', a => 'CREATE VIEW masked AS SELECT lower(v) FROM t');
+like($g->sql('b', "SELECT error $unapplied"), qr/would not use function public.lower/, 'a built-in function does not stand in for a missing one');
+$g->sql('b', "SELECT replp2p.skip_failed(id) $unapplied");
 
 # Objects that a command does not name may differ.
-$g->ddl_at_once(b => 'CREATE TRIGGER fire BEFORE INSERT ON p FOR EACH ROW EXECUTE FUNCTION fire()', a => 'CREATE TABLE p1 PARTITION OF p DEFAULT');
+$g->ddl_at_once(b => 'CREATE TRIGGER fire BEFORE INSERT ON p FOR EACH ROW EXECUTE FUNCTION fire()', a => 'CREATE TABLE fire PARTITION OF p DEFAULT');
 is($g->sql('b', "SELECT count(*) $unapplied"), 0, 'a new partition gets a trigger that its origin did not have');
+$g->ddl('CREATE FUNCTION slug(text) RETURNS text IMMUTABLE RETURN $1; CREATE TABLE pages (slug varchar(9))');
+foreach my $node (qw(a b))
+{
+	$g->ddl_alone($node, 'CREATE INDEX own ON pages (slug(slug))');
+	$g->ddl('ALTER TABLE pages ALTER slug TYPE text');
+	is($g->sql('b', "SELECT count(*) $unapplied"), 0, "a command builds an index again that only $node has");
+	$g->ddl_alone($node, 'DROP INDEX own');
+}
 $g->ddl_alone('a', 'DROP VIEW e.secret');
 $g->ddl('DROP TABLE secret CASCADE');
 is($g->sql('b', q{SELECT count(*) FROM pg_class WHERE relname = 'secret'}), 0, 'DROP cascades to an object of the same name');

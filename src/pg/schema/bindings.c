@@ -10,7 +10,7 @@
  * these use. Another node runs the command, and rolls it back in two cases:
  *
  *	  - It has touched an object in place of another one with the same name.
- *	  - It names an object, and has recorded a use of it that the origin has not.
+ *	  - It names an object, and only one of the two nodes has recorded a use of it.
  *
  * All else may differ. For example, DROP can cascade to a view that only this node has, and a new
  * partition gets the triggers that its parent has here.
@@ -35,14 +35,19 @@
 
 #include "schema/bindings.h"
 #include "support/depend.h"
+#include "support/scratch.h"
 #include "support/texts.h"
 
+/* In place of a name: other nodes must use this function or operator, too. */
+#define REQUIRED "required"
+
 static List *bindings_of_touched(const RpTouched *touched);
-static List *used_objects(const RpTouched *touched, CommandId since);
+static List *bindings_of_all(const RpTouched *touched);
+static List *named_uses(const RpTouched *touched, const char *text, CommandId before);
 static List *bindings_except(const List *bindings, const List *others);
 static void substitutes_check(const List *extra, const List *missing);
 static bool is_named(const ObjectAddress *object, const char *text);
-static void binding_refuse(const char *identity);
+static void binding_refuse(const char *identity, bool is_used_here);
 
 /* Unlike getObjectIdentity(), this does not depend on the keywords of a server's version. */
 static void
@@ -53,6 +58,12 @@ name_append(StringInfo out, Oid class_id, Oid object_id)
 
 	if (schema != NULL && name != NULL)
 		appendStringInfo(out, "%s.%s", schema, name);
+}
+
+static bool
+has_arguments(const ObjectAddress *object)
+{
+	return object->classId == ProcedureRelationId || object->classId == OperatorRelationId;
 }
 
 static void
@@ -93,51 +104,68 @@ rp_binding_add(List *bindings, const ObjectAddress *object)
 	initStringInfo(&identity);
 	appendStringInfo(&identity, "%s ", get_object_class_descr(object->classId));
 	name_append(&identity, object->classId, object->objectId);
-	if (object->classId == ProcedureRelationId || object->classId == OperatorRelationId)
+	if (has_arguments(object))
 		arguments_append(&identity, object);
 	return lappend(lappend(bindings, psprintf("%u %s", object->classId, name)), identity.data);
 }
 
-List *
-rp_bindings_find(const Node *statement, const RpTouched *touched)
+Datum
+rp_bindings_find(const RpOutgoing *command)
 {
+	const Node *statement = command->statement;
 	List *bindings;
+	RpScratch scratch;
 	ListCell *cell;
 
 	/* these name only schemas and roles */
 	if (IsA(statement, DropOwnedStmt) || IsA(statement, ReassignOwnedStmt) ||
 		(IsA(statement, GrantStmt) &&
 		 ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA))
-		return NIL;
-	bindings = bindings_of_touched(touched);
-	foreach(cell, used_objects(touched, InvalidCommandId))
-		bindings = rp_binding_add(bindings, lfirst(cell));
-	return bindings;
+		return (Datum) 0;
+	scratch = rp_scratch_begin();
+	bindings = bindings_of_all(&command->touched);
+	/* a built-in one could take its place, and the server records no use of that */
+	foreach(cell, named_uses(&command->touched, command->text, command->before))
+	{
+		const List *binding = rp_binding_add(NIL, lfirst(cell));
+
+		if (binding != NIL && has_arguments(lfirst(cell)))
+			bindings = lappend(lappend(bindings, REQUIRED), lsecond(binding));
+	}
+	return rp_scratch_end_with(scratch, rp_texts_array(bindings));
 }
 
 void
 rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId before)
 {
 	const List *there = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, line->bindings));
-	const char *text = asc_tolower(line->command, strlen(line->command));
-	List *here;
+	const List *here;
 	const List *known;
+	const List *missing;
+	RpScratch scratch;
 	ListCell *cell;
 
 	if (there == NIL)
 		return;
+	scratch = rp_scratch_begin();
 	here = bindings_of_touched(touched);
 	known = rp_texts_sorted(list_concat_copy(there, here));
-	foreach(cell, used_objects(touched, before))
+	foreach(cell, named_uses(touched, line->command, before))
 	{
 		const List *binding = rp_binding_add(NIL, lfirst(cell));
 
-		if (binding != NIL && !rp_texts_contain(known, lsecond(binding)) &&
-			is_named(lfirst(cell), text))
-			binding_refuse(lsecond(binding));
+		if (binding != NIL && !rp_texts_contain(known, lsecond(binding)))
+			binding_refuse(lsecond(binding), true);
 	}
-	substitutes_check(bindings_except(here, there),
-					  bindings_except(there, rp_bindings_find(line->raw->stmt, touched)));
+	missing = bindings_except(there, bindings_of_all(touched));
+	substitutes_check(bindings_except(here, there), missing);
+	/* with IF NOT EXISTS, the command may have done nothing */
+	for (int i = 0; touched->objects != NIL && i < list_length(missing); i += 2)
+	{
+		if (strcmp(list_nth(missing, i), REQUIRED) == 0)
+			binding_refuse(list_nth(missing, i + 1), false);
+	}
+	rp_scratch_end(scratch);
 }
 
 static List *
@@ -158,31 +186,97 @@ bindings_of_touched(const RpTouched *touched)
 	return bindings;
 }
 
-/* Return what the touched objects use: ObjectAddress *. `since`: see rp_dependencies_since(). */
+/* Add the objects that some rows of pg_depend refer to. An array type counts as its element. */
+static void
+uses_add(RpWalk *used, const List *rows)
+{
+	const ListCell *cell;
+
+	foreach(cell, rows)
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+		bool is_array = row->refclassid == TypeRelationId && type_is_array(row->refobjid);
+
+		(void) rp_walk_add(used, row->refclassid,
+						   is_array ? get_element_type(row->refobjid) : row->refobjid);
+	}
+}
+
+/* Return each object that a command has named, created or altered once: ObjectAddress *. */
 static List *
-used_objects(const RpTouched *touched, CommandId since)
+users_of(const RpTouched *touched)
 {
 	RpWalk users = {0};
-	RpWalk used = {0};
-	const ObjectAddress *user;
 	const ListCell *cell;
 
 	foreach(cell, list_concat_copy(touched->objects, touched->targets))
 		(void) rp_walk_add(&users, ((ObjectAddress *) lfirst(cell))->classId,
 						   rp_accessed_oid(lfirst(cell)));
-	while ((user = rp_walk_next(&users)) != NULL)
-	{
-		foreach(cell, rp_dependencies_since(user->classId, user->objectId, since))
-		{
-			const FormData_pg_depend *row = lfirst(cell);
-			bool is_array = row->refclassid == TypeRelationId && type_is_array(row->refobjid);
+	return users.waiting;
+}
 
-			(void) rp_walk_add(&used, row->refclassid,
-							   is_array ? get_element_type(row->refobjid) : row->refobjid);
-		}
+/* Return the bindings of the touched objects, and of all that these use. */
+static List *
+bindings_of_all(const RpTouched *touched)
+{
+	List *bindings = bindings_of_touched(touched);
+	RpWalk used = {0};
+	const ListCell *cell;
+
+	foreach(cell, users_of(touched))
+	{
+		const ObjectAddress *user = lfirst(cell);
+
+		uses_add(&used, rp_dependencies(user->classId, user->objectId));
 	}
-	rp_walk_end(&users);
-	return used.waiting;
+	foreach(cell, used.waiting)
+		bindings = rp_binding_add(bindings, lfirst(cell));
+	return bindings;
+}
+
+/* Return whether these rows of pg_depend are of an object that a partition has from its parent. */
+static bool
+is_cloned(const List *rows)
+{
+	const ListCell *cell;
+
+	foreach(cell, rows)
+	{
+		if (((Form_pg_depend) lfirst(cell))->deptype == DEPENDENCY_PARTITION_PRI)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Return the objects that a command names, and of which it has recorded a use: ObjectAddress *. An
+ * index or trigger that the server only clones or builds again does not count.
+ */
+static List *
+named_uses(const RpTouched *touched, const char *text, CommandId before)
+{
+	RpWalk used = {0};
+	List *named = NIL;
+	const ListCell *cell;
+	int nformer;
+
+	uses_add(&used, touched->formerly_used);
+	nformer = list_length(used.waiting);
+	foreach(cell, users_of(touched))
+	{
+		const ObjectAddress *user = lfirst(cell);
+		const List *rows = rp_dependencies_since(user->classId, user->objectId, before);
+
+		if (!is_cloned(rows))
+			uses_add(&used, rows);
+	}
+	text = asc_tolower(text, strlen(text));
+	for_each_from(cell, used.waiting, nformer)
+	{
+		if (is_named(lfirst(cell), text))
+			named = lappend(named, lfirst(cell));
+	}
+	return named;
 }
 
 /* Return the bindings that are not among the others. */
@@ -208,7 +302,7 @@ substitutes_check(const List *extra, const List *missing)
 	for (int i = 0; i < list_length(extra); i += 2)
 	{
 		if (rp_texts_contain(missing, list_nth(extra, i)))
-			binding_refuse(list_nth(extra, i + 1));
+			binding_refuse(list_nth(extra, i + 1), true);
 	}
 }
 
@@ -251,11 +345,12 @@ is_named(const ObjectAddress *object, const char *text)
 }
 
 static void
-binding_refuse(const char *identity)
+binding_refuse(const char *identity, bool is_used_here)
 {
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("a schema change would use %s here, but has not used it on its own node",
-				   identity),
+			is_used_here
+				? errmsg("a schema change would use %s here, unlike on its own node", identity)
+				: errmsg("a schema change would not use %s here, unlike on its own node", identity),
 			errdetail("An object of that name was created, moved or dropped at the same time."),
 			errhint("Find out which object the command has used on its own node. Run it here for "
 					"that object, with replp2p.replicate_ddl set to \"off\". If it is still listed "

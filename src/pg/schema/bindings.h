@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "schema/line.h"
-#include "schema/touched.h"
+#include "schema/outgoing.h"
 
 /*
  * Append the binding of an object to a list, unless search_path plays no part in finding it. A
@@ -17,10 +17,10 @@
 List *rp_binding_add(List *bindings, const ObjectAddress *object);
 
 /*
- * Return the bindings of a command that has just run on its origin, or NIL if other nodes have
- * nothing to check. Call this before rp_touched_finish().
+ * Return the bindings of a command that has just run on its origin as a text[], or 0 if other
+ * nodes have nothing to check. Call this before rp_touched_finish().
  */
-List *rp_bindings_find(const Node *statement, const RpTouched *touched);
+Datum rp_bindings_find(const RpOutgoing *command);
 
 /*
  * ERROR (object_not_in_prerequisite_state) if a command of another node has just found other

@@ -99,7 +99,8 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		{TEXTARRAYOID, command->stored_values, false},
 		rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
 		rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
-		{TEXTARRAYOID, rp_texts_array(command->bindings), false},
+		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
+		 false},
 	};
 
 	for (size_t i = 0; i < lengthof(args); i++)

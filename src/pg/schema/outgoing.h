@@ -25,7 +25,7 @@ typedef struct RpOutgoing
 	CommandId before;     /* the transaction's command id when it began */
 	List *looked_up;      /* from rp_lookup_relations(), before any other lookup */
 	RpTouched touched;
-	List *bindings; /* see bindings.h */
+	Datum bindings; /* from rp_bindings_find() */
 	bool idle;      /* it changes nothing: if_exists.c */
 	bool published;
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */

@@ -532,7 +532,7 @@ command_send(RpOutgoing *command)
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	rp_touched_check_constants(touched, command->statement);
-	command->bindings = rp_bindings_find(command->statement, touched);
+	command->bindings = rp_bindings_find(command);
 	rp_touched_finish(touched);
 	if (!is_void && rp_lookup_has_raced(command) && is_node(command))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
