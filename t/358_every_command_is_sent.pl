@@ -58,6 +58,10 @@ CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (coalesce(current_setting('app.te
 ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM ('d' || pg_backend_pid(), now(), -1) TO ('e', MINVALUE, MINVALUE);
 SQL
 is($g->sql('b', $bounds), $g->sql('a', $bounds), 'only the origin computes the bounds of partitions');
+my $parent = 'CREATE SCHEMA z CREATE TABLE p (k text[]) PARTITION BY LIST (k)';
+my $partition = 'CREATE TABLE IF NOT EXISTS p1 PARTITION OF p FOR VALUES IN (ARRAY[NULL])';
+like($g->sql_as('postgres', 'a', $_), qr/cannot replicate the computed bound/, 'a bound is refused if other nodes could not read it')
+  foreach "SET array_nulls = off; $parent $partition", "$parent $partition $partition";
 
 my $toast = $g->sql('b', q{SELECT reltoastrelid FROM pg_class WHERE relname = 'm'});
 like($g->sql_as('keeper', 'b', "CREATE TEMP VIEW x AS SELECT '$toast'::regclass"), qr/names a TOAST/, 'no constant can make a REFRESH fail');

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_class.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
@@ -66,7 +67,7 @@ rp_computes_bounds(Node *statement)
 }
 
 Datum
-rp_computed_bounds(const List *relations)
+rp_computed_bounds(Node *statement, const List *relations)
 {
 	int level = NewGUCNestLevel();
 	List *texts = NIL;
@@ -88,6 +89,13 @@ rp_computed_bounds(const List *relations)
 							TextDatumGetCString(DirectFunctionCall2(pg_get_expr, bound, relation)));
 	}
 	AtEOXact_GUC(false, level);
+	if (list_length(texts) != list_length(bounds_of(statement)) ||
+		(!Array_nulls && strstr(rp_texts_join(texts), "NULL") != NULL))
+		ereport(
+			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot replicate the computed bound of a partition"),
+			errhint(
+				"Create each partition by a command of its own, with array_nulls set to \"on\"."));
 	return rp_texts_array(texts);
 }
 

@@ -137,7 +137,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 	if (line.generations == (Datum) 0)
 		line.generations = rp_generations_of(command->statement, line.circumstances.role);
 	if (rp_computes_bounds(command->statement))
-		command->stored_values = rp_computed_bounds(touched->inheriting);
+		command->stored_values = rp_computed_bounds(command->statement, touched->inheriting);
 	if (command->stored_values == (Datum) 0)
 		command->stored_values = rp_texts_array(NIL);
 	rp_catalog_open(&catalog);
