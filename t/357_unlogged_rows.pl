@@ -36,6 +36,10 @@ foreach my $case (
 	['CREATE UNIQUE INDEX CONCURRENTLY i ON u (id); ALTER TABLE u ADD UNIQUE USING INDEX i'],
 	['ALTER TABLE u ADD CHECK (1 / (id - 1) > 0)'], [q{ALTER DOMAIN word ADD CHECK (VALUE <> 'x')}],
 	['ALTER TABLE u ALTER n SET NOT NULL; ALTER TABLE u ALTER n ADD GENERATED ALWAYS AS IDENTITY'],
+	[ 'ALTER TYPE c ALTER ATTRIBUTE v TYPE nothing CASCADE',
+		q{CREATE DOMAIN nothing text CHECK (false); CREATE TYPE c AS (id int, v word, n int); ALTER TABLE u OF c} ],
+	[ 'ALTER TABLE p DETACH PARTITION p1',
+		'ALTER TABLE p ADD PRIMARY KEY (id); CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1); ALTER TABLE u ADD FOREIGN KEY (id) REFERENCES p' ],
 	['ALTER TABLE p ATTACH PARTITION u FOR VALUES IN (2)'],
 	[ 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ])
 {
@@ -64,7 +68,8 @@ is($g->sql('b', "SELECT length(v) FROM s$n.u"), 17000000, 'the large one is kept
 # No table is emptied without need.
 #
 
-$g->sql('a', prepare() . q{ALTER TABLE u ADD CHECK (v <> 'x'); ALTER TABLE u ALTER id TYPE bigint});
+$g->sql('a', prepare() . q{BEGIN; ALTER TABLE u ADD CHECK (v <> 'x'), ALTER id SET NOT NULL;
+	ALTER TABLE u ALTER id ADD GENERATED ALWAYS AS IDENTITY; COMMIT; ALTER TABLE u ALTER id TYPE bigint});
 goes_on();
 is(rows_of('u'), '2|0', 'rows stay if the constraint can be relaxed');
 

@@ -628,13 +628,13 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 }
 
 void
-rp_relax_restore(Oid table)
+rp_relax_restore(const List *tables)
 {
 	ListCell *cell;
 
 	foreach(cell, relaxed_find(CurrentMemoryContext))
 	{
-		if (((Relaxed *) lfirst(cell))->table == table)
+		if (list_member_oid(tables, ((Relaxed *) lfirst(cell))->table))
 			(void) rp_attempt_once(validate, lfirst(cell));
 	}
 }

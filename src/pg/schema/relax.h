@@ -58,7 +58,7 @@ bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *vers
  */
 void rp_relax_upkeep(bool older_rows_may_arrive);
 
-/* Try to validate the relaxed constraints of an unlogged table, in the current transaction. */
-void rp_relax_restore(Oid table);
+/* Try to validate the relaxed constraints of unlogged tables (OIDs), in the current transaction. */
+void rp_relax_restore(const List *tables);
 
 #endif /* RP_SCHEMA_RELAX_H */

@@ -16,6 +16,7 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "catalog/heap.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_inherits.h"
 #include "storage/predicate.h"
@@ -32,6 +33,7 @@
 #include "support/attempt.h"
 #include "support/code_role.h"
 #include "support/compat.h"
+#include "support/depend.h"
 #include "support/scratch.h"
 
 /* After so many trials, all tables are emptied that may still be the cause. */
@@ -55,9 +57,11 @@ void
 rp_unlogged_rows_remove(const RpSchemaLine *line)
 {
 	List *tables = suspects_lock(line);
-	ErrorData *error = tables != NIL ? trial_error(line, NIL) : NULL;
+	ErrorData *error;
 	ListCell *cell;
 
+	rp_relax_restore(tables);
+	error = tables != NIL ? trial_error(line, NIL) : NULL;
 	if (error == NULL || !rp_unlogged_rows_may_cause(error->sqlerrcode))
 		return;
 	/* the other cause is the one to be reported or removed */
@@ -79,7 +83,26 @@ rp_unlogged_rows_may_cause(int sqlerrcode)
 			sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED && sqlerrcode != ERRCODE_INTERNAL_ERROR);
 }
 
-/* Return the tables whose rows a command may read. */
+/* Return a table with its descendants. For a composite type, return those of its typed tables. */
+static List *
+tables_below(Oid relation)
+{
+	List *tables = NIL;
+	ListCell *cell;
+
+	if (get_rel_relkind(relation) != RELKIND_COMPOSITE_TYPE)
+		return find_all_inheritors(relation, NoLock, NULL);
+	foreach(cell, rp_dependents(TypeRelationId, get_rel_type_id(relation)))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		if (row->classid == RelationRelationId && row->objsubid == 0)
+			tables = list_concat(tables, find_all_inheritors(row->objid, NoLock, NULL));
+	}
+	return tables;
+}
+
+/* Return the tables whose rows a command may read, also to check their foreign keys. */
 static List *
 tables_of(const RpSchemaLine *line)
 {
@@ -97,10 +120,10 @@ tables_of(const RpSchemaLine *line)
 		Oid table = RangeVarGetRelid(lfirst(cell), NoLock, true);
 
 		if (OidIsValid(table))
-			tables = list_concat_unique_oid(tables, find_all_inheritors(table, NoLock, NULL));
+			tables = list_concat_unique_oid(tables, tables_below(table));
 	}
 	rp_circumstances_end(level, &before);
-	return tables;
+	return list_concat(tables, heap_truncate_find_FKs(tables));
 }
 
 static bool
@@ -247,7 +270,6 @@ tables_empty(const List *tables)
 	foreach(cell, tables)
 		table_empty(lfirst_oid(cell));
 	/* the command may rely on constraints that were relaxed for these rows */
-	foreach(cell, tables)
-		rp_relax_restore(lfirst_oid(cell));
+	rp_relax_restore(tables);
 	CommandCounterIncrement();
 }

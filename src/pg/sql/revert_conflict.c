@@ -256,7 +256,8 @@ images_read(Loser *loser, Datum row, bool no_row, Datum key, bool no_key)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the history does not contain the losing row of conflict " INT64_FORMAT,
 					   loser->id),
-				errdetail("Rows larger than %zu MB are not kept in the history.",
+				errdetail("The history keeps no row with an invalid value, and in general none "
+						  "that is larger than %zu MB.",
 						  RP_MAX_IMAGE_BYTES >> 20),
 				errhint("Change the row with an ordinary statement."));
 }
