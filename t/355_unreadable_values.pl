@@ -5,8 +5,9 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
-CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE EXTENSION cube;
+CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE EXTENSION cube; CREATE EXTENSION seg;
 CREATE ROLE writer LOGIN; CREATE ROLE keeper; CREATE SCHEMA hidden; CREATE TABLE hidden.t ();
+CREATE FUNCTION hidden.f() RETURNS int RETURN 1; CREATE FUNCTION hidden.f(int) RETURNS int RETURN 1;
 CREATE TYPE pair AS (gone int, x int, t varchar); ALTER TYPE pair DROP ATTRIBUTE gone;
 CREATE TYPE pause AS (i interval); CREATE TYPE mood AS ENUM ('fine'); CREATE DOMAIN word AS text;
 CREATE TYPE span AS RANGE (subtype = text, collation = "C");
@@ -35,13 +36,15 @@ my @bad = (
 	[ json => 'deep()' ], [ xml => 'xmlelement(name a, chr(1))' ], [ circle => 'circle(point(0, 0), -1)' ],
 	[ 'int2[]' => q{''::int2vector} ], [ 'timestamp(0)' => "'$last'" ], [ tsrange => "tsrange(NULL, '$last'::timestamp(0))" ],
 	[ timetz => q{timetz '1:00+0' AT TIME ZONE interval '20 hours'} ],
+	[ regproc => $g->sql('a', q{SELECT 'hidden.f()'::regprocedure::oid}) ], [ seg => q{'1.2345678'} ],
 	[ regclass => q{'mine'} ], [ 'regtype[]' => q{'{mine}'} ], [ regproc => q{'abs(int)'::regprocedure} ]);
 my @good = (
+	[ cube => 'cube(pi(), 4)' ], [ seg => q{seg '1.2345678'::text::seg} ],
 	[ text => q{repeat('long', 9000)} ], [ citext => q{'Ab'} ], [ 'pair[]' => q{ARRAY[ROW(1, 'a "b"')::pair, NULL]} ],
 	[ 'int[]' => q{array_remove('[3:5]={1,NULL,2}'::int[], NULL)} ], [ 'int[]' => q{'{}'} ], [ int2vector => q{'1 2'} ],
 	[ span_multirange => q{'{(,a],[c,)}'} ], [ daterange => q{'empty'} ], [ tstzrange => q{'[-infinity,now]'} ],
 	[ jsonb => q{(repeat('[', 500) || repeat(']', 500))::jsonb} ], [ json => q{to_json(convert_from('\xe282ac', 'UTF8'))} ],
-	[ hstore => q{'a=>NULL'::hstore || 'b=>1'} ], [ ltree => q{'a.b'::ltree || 'c'} ], [ cube => 'cube(pi(), 4)' ],
+	[ hstore => q{'a=>NULL'::hstore || 'b=>1'} ], [ ltree => q{'a.b'::ltree || 'c'} ],
 	[ tsvector => q{to_tsvector('two words')} ], [ tsquery => q{'a & (b & c)'} ], [ xml => q{'<?xml version="1.0"?><a/>'} ],
 	[ pause => q{ROW('-1 day +2 hours')} ], [ 'mood[]' => q{'{fine}'} ], [ box => q{'(NaN,0),(1,1)'} ], [ cidr => q{'10/8'} ],
 	[ regclass => q{'t'} ], [ regclass => $hidden ], [ regclass => 0 ], [ regconfig => q{'english'} ], [ jsonpath => q{'$.a ? (@ > 1)'} ]);

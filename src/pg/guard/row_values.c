@@ -29,6 +29,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/date.h"
+#include "utils/float.h"
 #include "utils/lsyscache.h"
 #include "utils/multirangetypes.h"
 #include "utils/timestamp.h"
@@ -294,7 +295,9 @@ scalar_check(Check *check, Oid type, Datum value)
 		refuse(check, "It names an object that other nodes do not have.");
 	if (OidIsValid(schema) && !rp_schema_is_usable(schema, check->target->owner))
 		refuse(check, "It names an object in a schema that the owner of the table cannot use.");
-	if (!OidIsValid(schema) || rp_schema_is_usable(schema, GetUserId()))
+	/* a name that the client may not look up is good, unless it can be ambiguous */
+	if (!OidIsValid(schema) || rp_schema_is_usable(schema, GetUserId()) || type == REGPROCOID ||
+		type == REGOPEROID)
 		round_trip_check(check, type, value);
 }
 
@@ -348,6 +351,18 @@ survives(Oid type, Datum value, bool is_binary)
 	return reserve[0];
 }
 
+/*
+ * Return whether a round trip needs the settings of a worker. Setting them takes much longer than
+ * the trip itself. The text of an extension's type is exact if its numbers and times are.
+ */
+static bool
+needs_settings(Oid type, bool is_binary)
+{
+	if (is_binary)
+		return pg_get_client_encoding() != GetDatabaseEncoding();
+	return type < FirstNormalObjectId || extra_float_digits <= 0 || DateStyle != USE_ISO_DATES;
+}
+
 static void
 round_trip_check(Check *check, Oid type, Datum value)
 {
@@ -355,8 +370,7 @@ round_trip_check(Check *check, Oid type, Datum value)
 	bool is_binary = rp_type_is_portable(getBaseType(check->column->atttypid));
 	volatile bool is_same = false;
 
-	if (check->settings_level == 0 &&
-		(!is_binary || pg_get_client_encoding() != GetDatabaseEncoding()))
+	if (check->settings_level == 0 && needs_settings(type, is_binary))
 	{
 		check->settings_level = rp_settings_pin_level();
 		rp_setting_lend("client_min_messages", "error");
@@ -390,6 +404,7 @@ refuse(const Check *check, const char *detail)
 			errmsg("cannot replicate the value in column \"%s\" of table \"%s\"",
 				   NameStr(check->column->attname), rp_row_target_name(check->target)),
 			errdetail_internal("%s", detail),
-			errhint("Store a value that type %s accepts as input on every node.",
+			errhint("Store a value that every node can read from its text. If the text only rounds "
+					"it, cast it to text and back to %s.",
 					format_type_be(check->column->atttypid)));
 }
