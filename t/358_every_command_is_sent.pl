@@ -21,7 +21,8 @@ sub after
 
 	$open->query_safe("BEGIN; $first");
 	my $client = $g->client('a', '', 'psql', '-X', '-c', "SET replp2p.ddl_lock_timeout = '10min'", '-c', $command);
-	$g->eventually('a', "SELECT wait_event_type IN ('Lock', 'Extension') FROM pg_stat_activity WHERE application_name = '$client->{application}'") or die;
+	$g->eventually('a', "SELECT wait_event_type IN ('Lock', 'Extension') FROM pg_stat_activity WHERE application_name = '$client->{application}'")
+	  or die "$command does not wait";
 	$open->query_safe('COMMIT');
 	$open->quit;
 	$client->{handle}->finish;
@@ -29,6 +30,11 @@ sub after
 	return $client->{output};
 }
 
+# A node asks for the schema lock only when its link is open.
+foreach my $node (qw(a b))
+{
+	$g->wait_until(sub { $g->sql_as('postgres', $node, 'SET replp2p.ddl_lock = "all"; BEGIN; CREATE TABLE n (); ROLLBACK') !~ /ERROR/ }) or die;
+}
 after(b => 'CREATE TABLE n (id int PRIMARY KEY)', 'ALTER TABLE n ENABLE ROW LEVEL SECURITY');
 is($g->sql('b', q{SELECT relrowsecurity FROM pg_class WHERE relname = 'n'}), 't', 'a table arrives while its command waits for the schema lock');
 like(after(a => 'CREATE POLICY few ON t USING (true)', 'DROP POLICY IF EXISTS few ON t'), $raced, 'a policy appears after IF EXISTS has missed it');
