@@ -50,6 +50,7 @@
 #include "schema/definitions.h"
 #include "schema/digest.h"
 #include "schema/generations.h"
+#include "schema/hindrances.h"
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
@@ -68,6 +69,9 @@
 
 /* SQL: the format in the conflict history of a command that only the former member has run. */
 #define UNSENT_COMMAND "'the group lacks, as role %I: %s'"
+
+/* How often a command is tried if temporary objects may be in its way. */
+#define ATTEMPTS 3
 
 #define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
 
@@ -284,11 +288,17 @@ failure_report(const RpSchemaLine *line, ErrorData *error, const char *differenc
 static void
 line_try(void *line)
 {
-	const ErrorData *error = rp_attempt_if(line_run, line, rp_error_is_lasting);
+	const ErrorData *error;
+	int attempts = 0;
 
-	if (error != NULL)
-		ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
-				errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
+	do
+		error = rp_attempt_if(line_run, line, rp_error_is_lasting);
+	while (error != NULL && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
+	if (error == NULL)
+		return;
+	rp_generations_keep(line);
+	ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
+			errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
 }
 
 /*

@@ -139,6 +139,29 @@ rp_generation_mark(const RpSchemaLine *line)
 				 generation > 0 ? psprintf("%d", generation) : NULL);
 }
 
+/* Return the names of the roles that a command drops or renames. */
+static List *
+names_freed(const RpSchemaLine *line)
+{
+	return rp_command_frees_role_name(line->raw->stmt)
+			   ? names_of(rp_command_roles(line->raw->stmt), line->circumstances.role)
+			   : NIL;
+}
+
+void
+rp_generations_keep(const RpSchemaLine *line)
+{
+	ListCell *cell;
+
+	foreach(cell, names_freed(line))
+	{
+		Oid role = get_role_oid(lfirst(cell), true);
+
+		if (OidIsValid(role) && rp_role_is_adopted(role) && rp_generation_marked(lfirst(cell)) == 0)
+			rp_role_mark(rp_node_current(), role, RP_GENERATION_SETTING, "0");
+	}
+}
+
 void
 rp_generations_end(const RpSchemaLine *line)
 {
@@ -149,9 +172,7 @@ rp_generations_end(const RpSchemaLine *line)
 		" WHERE key = ANY ($6) AND NOT EXISTS (SELECT" ENDED " AND g.generation > value::int)",
 		SPI_OK_INSERT};
 	Node *statement = line->raw->stmt;
-	List *ended = rp_command_frees_role_name(statement)
-					  ? names_of(rp_command_roles(statement), line->circumstances.role)
-					  : NIL;
+	List *ended = names_freed(line);
 	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line),
 					{JSONBOID, line->generations, false},
 					{TEXTARRAYOID, rp_texts_array(ended), false},

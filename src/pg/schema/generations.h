@@ -48,4 +48,10 @@ bool rp_generations_match(const RpSchemaLine *line);
 /* Raise an ERROR with a hint unless rp_generations_match(). */
 void rp_generations_check(const RpSchemaLine *line);
 
+/*
+ * Call this if a command has failed, and is not retried. A role that it was to drop or rename then
+ * keeps its generation, so it does not pass for its successor.
+ */
+void rp_generations_keep(const RpSchemaLine *line);
+
 #endif /* RP_SCHEMA_GENERATIONS_H */

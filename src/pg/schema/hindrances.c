@@ -6,11 +6,13 @@
  * then refuses to drop or alter that table or type. But the command has committed on its own node,
  * and rows wait for it. So the temporary objects must go, as queries must on a hot standby.
  *
- * The locks of the failed attempt show which objects the command has worked on. Only REASSIGN
- * OWNED and ALTER DOMAIN need more. The next attempt first drops the temporary objects that depend
- * on these. That includes objects that a crash has left behind without a session. There can be more
- * of them than the lock table has room for, so only some stay locked. They can depend on each other
- * in a chain or cycle that is too long for the server's recursion, so they are dropped one by one.
+ * The locks of the failed attempt show which objects the command has worked on. Only DROP OWNED,
+ * REASSIGN OWNED and ALTER DOMAIN need more.
+ *
+ * The next attempt first drops the temporary objects that depend on these. That includes objects
+ * that a crash has left behind without a session. There can be more of them than the lock table has
+ * room for, so only some stay locked. They can depend on each other in a chain or cycle that is too
+ * long for the server's recursion, so they are dropped one by one.
  *
  * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
  * terminated before the commit. Otherwise a statement for a temporary table could reach a
@@ -168,9 +170,10 @@ is_in_reach(const RpSchemaLine *line, const ObjectAddress *object)
 	return rp_depends_on_role(object, rp_circumstances_role(&line->circumstances));
 }
 
-/* Drop the temporary objects that REASSIGN OWNED would change. It locks only the relations. */
+/* Drop the temporary objects that DROP OWNED or REASSIGN OWNED would change. They lock only some.
+ */
 static void
-reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
+owned_drop(Clearing *clearing, const RpSchemaLine *line)
 {
 	Oid author = rp_circumstances_role(&line->circumstances);
 	const ListCell *named;
@@ -180,12 +183,16 @@ reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 	{
 		Oid role = lfirst_oid(named);
 
-		foreach(cell, has_privs_of_role(author, role) ? rp_role_dependents(role) : NIL)
+		if (!has_privs_of_role(author, role))
+			continue;
+		LockSharedObject(AuthIdRelationId, role, 0, AccessExclusiveLock); /* keeps new ones away */
+		foreach(cell, rp_role_dependents(role))
 		{
 			const FormData_pg_shdepend *row = lfirst(cell);
 			const ObjectAddress *object = address_make(row->classid, row->objid);
 
-			if (row->dbid == MyDatabaseId && row->deptype == SHARED_DEPENDENCY_OWNER &&
+			if (row->dbid == MyDatabaseId &&
+				(row->deptype == SHARED_DEPENDENCY_OWNER || IsA(line->raw->stmt, DropOwnedStmt)) &&
 				is_temporary(object))
 				users_drop(clearing, object);
 		}
@@ -218,8 +225,7 @@ rp_hindrances_drop(const RpSchemaLine *line)
 		return NIL;
 	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
 									sizeof(ObjectAddress), sizeof(ObjectAddress));
-	if (IsA(line->raw->stmt, ReassignOwnedStmt))
-		reassigned_drop(&clearing, line);
+	owned_drop(&clearing, line);
 	if (IsA(line->raw->stmt, AlterDomainStmt))
 		domain_users_drop(&clearing, line);
 	foreach(cell, failure->locks)
@@ -256,6 +262,7 @@ is_hindered(const RpSchemaLine *line, const Failure *failure)
 		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
 		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
 		failure->sqlerrcode == ERRCODE_STATEMENT_TOO_COMPLEX ||
+		IsA(line->raw->stmt, DropOwnedStmt) ||
 		(IsA(line->raw->stmt, ReassignOwnedStmt) &&
 		 failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return true;

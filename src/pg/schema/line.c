@@ -330,27 +330,40 @@ owner_check(const RpSchemaLine *line, const RpTouched *touched)
 						"node only. The command is then run automatically."));
 }
 
-void
-rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
+/* The part of rp_schema_line_run() that temporary objects can make fail. */
+static void
+command_watch(RpSchemaLine *line, RpTouched *touched)
 {
-	RpTouched *watched;
 	RpOwner before;
 	int level;
 	bool hides;
-	List *cleared = rp_hindrances_drop(line);
-	CommandId first = GetCurrentCommandId(false);
 
-	missing_roles_remove(line->raw->stmt);
 	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_granted_narrow(line->raw->stmt, line->subjects);
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
-	watched = rp_touched_watch(touched);
+	(void) rp_touched_watch(touched);
+	line->to_build = rp_command_run(line->command, line->raw, &line->circumstances);
+	if (hides)
+		rp_drop_owned_unhide();
+}
+
+void
+rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
+{
+	RpTouched *watched;
+	List *cleared;
+	CommandId first;
+
+	missing_roles_remove(line->raw->stmt);
+	cleared = rp_hindrances_drop(line);
+	first = GetCurrentCommandId(false);
+	watched = rp_touched_watch(NULL);
 	PG_TRY();
 	{
-		line->to_build = rp_command_run(line->command, line->raw, &line->circumstances);
+		command_watch(line, touched);
 	}
 	PG_CATCH();
 	{
@@ -360,8 +373,6 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	}
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
-	if (hides)
-		rp_drop_owned_unhide();
 	owner_check(line, touched);
 	rp_touched_check_constants(touched, line->raw->stmt);
 	rp_schema_renames_check(line, touched);

@@ -32,6 +32,7 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/depend.h"
+#include "support/settings.h"
 
 /*
  * Statements that remove the memberships and settings of the role $1. It is no longer adopted then.
@@ -117,7 +118,8 @@ membership_ends(Oid membership, const RpSchemaLine *line)
 
 /*
  * Return whether something depends on a role that will not go away. hindrances.c removes temporary
- * objects of this database. Another node on this server may still have to apply a REASSIGN OWNED.
+ * objects of this database, if it may terminate sessions. Another node on this server may still
+ * have to apply a REASSIGN OWNED.
  */
 static bool
 is_held(Oid role, const RpSchemaLine *line)
@@ -138,7 +140,7 @@ is_held(Oid role, const RpSchemaLine *line)
 			return false;
 		if (row->classid == AuthMemRelationId && membership_ends(row->objid, line))
 			continue;
-		held = held || row->dbid != MyDatabaseId ||
+		held = held || row->dbid != MyDatabaseId || rp_blocker_timeout_ms == 0 ||
 			   rp_temporary_root(&object, &root, &schema) == RP_NOT_TEMPORARY;
 	}
 	return held;

@@ -1,0 +1,68 @@
+# Temporary objects block no DROP OWNED, stop no rejoin, and give no dropped role the rights of its successor.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n", schema => 'CREATE TABLE t (id int PRIMARY KEY)');
+$g->ddl('CREATE ROLE nobody LOGIN; CREATE ROLE bob LOGIN; CREATE ROLE carl LOGIN; CREATE ROLE keeper; CREATE ROLE old; CREATE ROLE admin IN ROLE old;
+	CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f OWNER TO keeper; CREATE TABLE o (); ALTER TABLE o OWNER TO old');
+
+# Run statements on a, and return the client when it has reached pg_sleep().
+sub sleeper
+{
+	my ($role, @statements) = @_;
+	my $client = $g->client('a', '', 'psql', '-XAtq', '-U', $role, map { ('-c', $_) } @statements, 'SELECT pg_sleep(1000)');
+
+	$g->eventually('a', "SELECT wait_event = 'PgSleep' FROM pg_stat_activity WHERE application_name = '$client->{application}'") or die;
+	return $client;
+}
+
+sub clients_end
+{
+	$g->sql('a', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = '$_->{application}'") foreach @_;
+	$_->{handle}->finish foreach @_;
+}
+
+sub rejoin_after
+{
+	$g->sql('a', 'SELECT replp2p.pause_apply()');
+	$g->sql('b', $_[0]);
+	$g->lose_slot('a');
+	$g->sql('a', 'SELECT replp2p.rejoin()');
+}
+
+my @clients = map { sleeper('nobody', <<'SQL') } 1, 2;
+DO $$BEGIN
+FOR i IN 1 .. 1000 LOOP EXECUTE format('CREATE TEMP TABLE k%s (); GRANT SELECT ON k%1$s TO old', i); COMMIT; END LOOP;
+LOOP
+	BEGIN DROP TABLE IF EXISTS x; CREATE TEMP TABLE x (); GRANT SELECT ON x TO old; EXCEPTION WHEN others THEN END;
+	COMMIT; PERFORM pg_sleep(0.005);
+END LOOP; END$$
+SQL
+$g->sql('b', 'SET ROLE admin; DROP OWNED BY old; RESET ROLE; INSERT INTO t VALUES (1)');
+ok($g->eventually('a', 'SELECT count(*) = 1 FROM t'), 'DROP OWNED succeeds while tables with privileges come and go');
+clients_end(@clients);
+$g->sync;
+
+my $renew = 'DROP ROLE %1$s; CREATE ROLE %1$s; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO %1$s';
+@clients = (sleeper('bob', 'CREATE TEMP TABLE x ()'), sleeper('nobody', 'CREATE TEMP VIEW x AS SELECT f()'));
+rejoin_after(sprintf($renew, 'bob') . '; SET ROLE keeper; DROP FUNCTION f');
+ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'temporary objects give way to missed commands') or die;
+clients_end(@clients);
+
+$g->set('a', 'replp2p.blocker_timeout', 0);
+@clients = sleeper('carl', 'CREATE TEMP TABLE x ()');
+rejoin_after(sprintf($renew, 'carl'));
+my $retired = q{FROM pg_roles WHERE rolname ^@ 'carl_dropped'};
+$g->eventually('a', 'SELECT replp2p.is_ready()') or die;
+is($g->sql('a', "SELECT has_function_privilege(oid, 'pg_read_file(text)', 'EXECUTE') $retired"), 'f',
+	'a role that cannot be dropped gets nothing of its successor');
+clients_end(@clients);
+
+$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE taken');
+my $former = $g->sql('a', q{SELECT 'nobody'::regrole::oid});
+rejoin_after('ALTER ROLE nobody RENAME TO taken; CREATE ROLE nobody; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO nobody');
+$g->eventually('a', q{SELECT last_error ~ 'schema' FROM replp2p.stat_join}) or die;
+is($g->sql('a', "SELECT has_function_privilege($former, 'pg_read_file(text)', 'EXECUTE')"), 'f', 'nor does one that cannot be renamed');
+done_testing();
