@@ -80,6 +80,8 @@ unlike($g->sql_as('writer', 'a', $_), qr/ERROR/, 'not refused: ' . s/\n.*//sr)
   "COPY local (id, at) FROM STDIN;\n2\t{$last}\n\\.\n", "COPY t (id, at) FROM STDIN WHERE id > 8;\n8\t{$last}\n9\t{}\n\\.\n",
   q{UPDATE p SET id = 3, v = 'moved' WHERE id = 1}, q{MERGE INTO p USING t ON false WHEN NOT MATCHED THEN INSERT VALUES (t.id, 'new')};
 like($g->sql_as('writer', 'a', 'SELECT replp2p.check_copied_row()'), qr/only COPY can call/, 'the function for COPY needs a row');
+unlike($g->sql_as('postgres', 'a', q{CREATE TABLE own (c circle); INSERT INTO own VALUES ('<(0,0),1>');
+	SELECT replp2p.exclude_table('own'); INSERT INTO own VALUES (circle(point(0, 0), -1))}), qr/ERROR/, 'a table that has just been excluded');
 
 Test::More->builder->is_passing or die 'replication may have stopped';
 $g->sync;

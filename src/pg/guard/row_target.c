@@ -5,11 +5,13 @@
 #include "postgres.h"
 
 #include "access/detoast.h"
-#include "utils/lsyscache.h"
+#include "storage/sinval.h"
 
 #include "guard/row_target.h"
 #include "rows/tables.h"
 #include "support/compat.h"
+
+#define REMEMBERED_TABLES 17
 
 RpRowTarget
 rp_row_target(Relation rel)
@@ -24,6 +26,25 @@ rp_row_target_name(const RpRowTarget *target)
 	return target->rel != NULL ? RelationGetRelationName(target->rel) : target->new_name;
 }
 
+/*
+ * A lookup costs half as much as a small INSERT. So remember replicated tables until the next
+ * invalidation arrives. A stale entry can only cause a needless check.
+ */
+static bool
+table_is_replicated(Oid table)
+{
+	static Oid tables[REMEMBERED_TABLES];
+	static uint64 invalidations[REMEMBERED_TABLES];
+	Oid i = table % REMEMBERED_TABLES;
+
+	if (tables[i] != table || invalidations[i] != SharedInvalidMessageCounter)
+	{
+		invalidations[i] = SharedInvalidMessageCounter;
+		tables[i] = rp_table_is_replicated(table) ? table : InvalidOid;
+	}
+	return tables[i] == table;
+}
+
 bool
 rp_row_target_is_replicated(RpRowTarget *target)
 {
@@ -31,7 +52,7 @@ rp_row_target_is_replicated(RpRowTarget *target)
 
 	if (!target->is_looked_up)
 		target->is_replicated =
-			rel == NULL || rp_table_is_replicated(RelationGetRelid(rel)) ||
+			rel == NULL || table_is_replicated(RelationGetRelid(rel)) ||
 			(rel->rd_rel->relkind == RELKIND_PARTITIONED_TABLE && !RelationUsesLocalBuffers(rel));
 	target->is_looked_up = true;
 	return target->is_replicated;
