@@ -36,7 +36,8 @@ my @clients = map { sleeper('nobody', <<'SQL') } 1, 2;
 DO $$BEGIN
 FOR i IN 1 .. 1000 LOOP EXECUTE format('CREATE TEMP TABLE k%s (); GRANT SELECT ON k%1$s TO old', i); COMMIT; END LOOP;
 LOOP
-	BEGIN DROP TABLE IF EXISTS x; CREATE TEMP TABLE x (); GRANT SELECT ON x TO old; EXCEPTION WHEN others THEN END;
+	BEGIN DROP TABLE IF EXISTS x; EXCEPTION WHEN others THEN END; COMMIT;
+	BEGIN CREATE TEMP TABLE x (); GRANT SELECT ON x TO old; EXCEPTION WHEN others THEN END;
 	COMMIT; PERFORM pg_sleep(0.005);
 END LOOP; END$$
 SQL
@@ -44,6 +45,15 @@ $g->sql('b', 'SET ROLE admin; DROP OWNED BY old; RESET ROLE; INSERT INTO t VALUE
 ok($g->eventually('a', 'SELECT count(*) = 1 FROM t'), 'DROP OWNED succeeds while tables with privileges come and go');
 clients_end(@clients);
 $g->sync;
+
+$g->ddl('CREATE TABLE o (); ALTER TABLE o OWNER TO old');
+@clients = (sleeper('bob', 'CREATE TEMP TABLE x (); GRANT SELECT ON x TO old'), sleeper('nobody', 'BEGIN; PREPARE p AS TABLE o'));
+$g->sql('b', 'SET ROLE old; DROP OWNED BY old');
+$g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'blocked'}) or die;
+clients_end(pop @clients);
+$g->sync;
+is($g->sql('a', q{SELECT count(*) FROM pg_class WHERE relname = 'x' AND relowner = 'bob'::regrole}), 1, 'it drops no such table');
+clients_end(@clients);
 
 my $renew = 'DROP ROLE %1$s; CREATE ROLE %1$s; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO %1$s';
 @clients = (sleeper('bob', 'CREATE TEMP TABLE x ()'), sleeper('nobody', 'CREATE TEMP VIEW x AS SELECT f()'));

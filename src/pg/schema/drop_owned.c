@@ -11,13 +11,18 @@
  * may not reassign. Unless the author is a superuser, they keep their owner, except for this
  * database.
  *
+ * The server revokes without a lock, and fails if a temporary object is dropped meanwhile. So a
+ * second attempt leaves the privileges on these objects.
+ *
  * The server finds all these in pg_shdepend. Their rows there have refclassid = 0 while the
  * command runs, which no other transaction sees.
  */
 #include "postgres.h"
 
+#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 #include "utils/memutils.h"
 
@@ -26,7 +31,8 @@
 #include "support/catalog.h"
 
 #define PRIVILEGES \
-	" WHERE deptype = 'a' AND refobjid = $1 AND dbid = $2 AND classid = 'pg_class'::regclass"
+	" WHERE deptype = 'a' AND refclassid <> 0 AND refobjid = $1 AND dbid = $2" \
+	" AND classid = 'pg_class'::regclass"
 
 typedef struct Revoke
 {
@@ -80,6 +86,22 @@ role_hide(Oid author, Oid role)
 }
 
 static void
+temporary_objects_hide(Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(MyDatabaseId)};
+
+	LockSharedObject(AuthIdRelationId, role, 0, AccessExclusiveLock); /* keeps new ones away */
+	(void) rp_catalog_execute(
+		"UPDATE pg_shdepend s SET refclassid = 0 WHERE deptype = 'a' AND refobjid = $1"
+		" AND dbid = $2 AND coalesce("
+		"  (SELECT relnamespace FROM pg_class WHERE (tableoid, oid) = (classid, objid)),"
+		"  (SELECT pronamespace FROM pg_proc WHERE (tableoid, oid) = (classid, objid)),"
+		"  (SELECT typnamespace FROM pg_type WHERE (tableoid, oid) = (classid, objid)))"
+		" IN (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_')",
+		SPI_OK_UPDATE, args, lengthof(args));
+}
+
+static void
 shared_objects_hide(Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(MyDatabaseId)};
@@ -112,13 +134,18 @@ rp_owned_by(const Node *statement, Oid author)
 }
 
 bool
-rp_drop_owned_hide(const Node *statement, Oid author)
+rp_drop_owned_hide(const Node *statement, Oid author, bool has_failed)
 {
-	List *roles = superuser_arg(author) ? NIL : rp_owned_by(statement, author);
+	List *roles = superuser_arg(author) && !has_failed ? NIL : rp_owned_by(statement, author);
 	ListCell *cell;
 
 	foreach(cell, roles)
 	{
+		if (IsA(statement, DropOwnedStmt) && has_failed &&
+			has_privs_of_role(author, lfirst_oid(cell)))
+			temporary_objects_hide(lfirst_oid(cell));
+		if (superuser_arg(author))
+			continue;
 		if (IsA(statement, DropOwnedStmt))
 			role_hide(author, lfirst_oid(cell));
 		else

@@ -14,10 +14,11 @@ void rp_drop_owned_revoke(Oid author, Oid role, const ObjectAddress *object);
 
 /*
  * Before a command of another node: hide from DROP OWNED the privileges that its author may not
- * revoke, and from REASSIGN OWNED the objects of this server. If this returns true, call
+ * revoke, and from REASSIGN OWNED the objects of this server. If the command has failed before,
+ * also hide the privileges on temporary objects. If this returns true, call
  * rp_drop_owned_unhide() afterwards.
  */
-bool rp_drop_owned_hide(const Node *statement, Oid author);
+bool rp_drop_owned_hide(const Node *statement, Oid author, bool has_failed);
 void rp_drop_owned_unhide(void);
 
 /*

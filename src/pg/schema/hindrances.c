@@ -6,13 +6,11 @@
  * then refuses to drop or alter that table or type. But the command has committed on its own node,
  * and rows wait for it. So the temporary objects must go, as queries must on a hot standby.
  *
- * The locks of the failed attempt show which objects the command has worked on. Only DROP OWNED,
- * REASSIGN OWNED and ALTER DOMAIN need more.
- *
- * The next attempt first drops the temporary objects that depend on these. That includes objects
- * that a crash has left behind without a session. There can be more of them than the lock table has
- * room for, so only some stay locked. They can depend on each other in a chain or cycle that is too
- * long for the server's recursion, so they are dropped one by one.
+ * The locks of the failed attempt show which objects the command has worked on. Only REASSIGN
+ * OWNED and ALTER DOMAIN need more. The next attempt first drops the temporary objects that depend
+ * on these. That includes objects that a crash has left behind without a session. There can be more
+ * of them than the lock table has room for, so only some stay locked. They can depend on each other
+ * in a chain or cycle that is too long for the server's recursion, so they are dropped one by one.
  *
  * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
  * terminated before the commit. Otherwise a statement for a temporary table could reach a
@@ -151,6 +149,12 @@ failure_forget(Failure *failure)
 }
 
 bool
+rp_hindrances_are_noted(const RpSchemaLine *line)
+{
+	return failure_find(line) != NULL;
+}
+
+bool
 rp_hindrances_are_suspected(const RpSchemaLine *line)
 {
 	const Failure *failure = failure_find(line);
@@ -170,10 +174,9 @@ is_in_reach(const RpSchemaLine *line, const ObjectAddress *object)
 	return rp_depends_on_role(object, rp_circumstances_role(&line->circumstances));
 }
 
-/* Drop the temporary objects that DROP OWNED or REASSIGN OWNED would change. They lock only some.
- */
+/* Drop the temporary objects that REASSIGN OWNED would change. It locks only the relations. */
 static void
-owned_drop(Clearing *clearing, const RpSchemaLine *line)
+reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
 {
 	Oid author = rp_circumstances_role(&line->circumstances);
 	const ListCell *named;
@@ -183,16 +186,12 @@ owned_drop(Clearing *clearing, const RpSchemaLine *line)
 	{
 		Oid role = lfirst_oid(named);
 
-		if (!has_privs_of_role(author, role))
-			continue;
-		LockSharedObject(AuthIdRelationId, role, 0, AccessExclusiveLock); /* keeps new ones away */
-		foreach(cell, rp_role_dependents(role))
+		foreach(cell, has_privs_of_role(author, role) ? rp_role_dependents(role) : NIL)
 		{
 			const FormData_pg_shdepend *row = lfirst(cell);
 			const ObjectAddress *object = address_make(row->classid, row->objid);
 
-			if (row->dbid == MyDatabaseId &&
-				(row->deptype == SHARED_DEPENDENCY_OWNER || IsA(line->raw->stmt, DropOwnedStmt)) &&
+			if (row->dbid == MyDatabaseId && row->deptype == SHARED_DEPENDENCY_OWNER &&
 				is_temporary(object))
 				users_drop(clearing, object);
 		}
@@ -225,7 +224,8 @@ rp_hindrances_drop(const RpSchemaLine *line)
 		return NIL;
 	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
 									sizeof(ObjectAddress), sizeof(ObjectAddress));
-	owned_drop(&clearing, line);
+	if (IsA(line->raw->stmt, ReassignOwnedStmt))
+		reassigned_drop(&clearing, line);
 	if (IsA(line->raw->stmt, AlterDomainStmt))
 		domain_users_drop(&clearing, line);
 	foreach(cell, failure->locks)
@@ -262,7 +262,6 @@ is_hindered(const RpSchemaLine *line, const Failure *failure)
 		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
 		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
 		failure->sqlerrcode == ERRCODE_STATEMENT_TOO_COMPLEX ||
-		IsA(line->raw->stmt, DropOwnedStmt) ||
 		(IsA(line->raw->stmt, ReassignOwnedStmt) &&
 		 failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
 		return true;

@@ -338,7 +338,8 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	int level;
 	bool hides;
 
-	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances));
+	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances),
+							   rp_hindrances_are_noted(line));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_granted_narrow(line->raw->stmt, line->subjects);
