@@ -8,6 +8,7 @@ my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE EXTENSION cube; CREATE EXTENSION seg;
 CREATE ROLE writer LOGIN; CREATE ROLE keeper; CREATE SCHEMA hidden; CREATE TABLE hidden.t ();
 CREATE FUNCTION hidden.f() RETURNS int RETURN 1; CREATE FUNCTION hidden.f(int) RETURNS int RETURN 1;
+CREATE FUNCTION hidden.g() RETURNS int RETURN 1; CREATE FUNCTION h(hidden.t) RETURNS int RETURN 1;
 CREATE TYPE pair AS (gone int, x int, t varchar); ALTER TYPE pair DROP ATTRIBUTE gone;
 CREATE TYPE pause AS (i interval); CREATE TYPE mood AS ENUM ('fine'); CREATE DOMAIN word AS text;
 CREATE TYPE span AS RANGE (subtype = text, collation = "C");
@@ -19,13 +20,13 @@ CREATE TABLE p (LIKE t INCLUDING ALL) PARTITION BY LIST (id);
 CREATE TABLE one PARTITION OF p FOR VALUES IN (1); INSERT INTO p VALUES (1);
 CREATE TABLE rest (at timestamp(0)[], v text, id int PRIMARY KEY); ALTER TABLE p ATTACH PARTITION rest DEFAULT;
 CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE local (LIKE t);
-CREATE TABLE kept (r regclass); ALTER TABLE kept OWNER TO keeper;
+CREATE TABLE kept (r regclass, p regprocedure); ALTER TABLE kept OWNER TO keeper;
 GRANT ALL ON ALL TABLES IN SCHEMA public TO writer; GRANT CREATE ON SCHEMA public TO writer;
 ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO writer;
 SQL
 my $refused = qr/cannot replicate the value in column/;
 my $last = '294276-12-31 23:59:59.9';
-my $hidden = $g->sql('a', q{SELECT 'hidden.t'::regclass::oid});
+my ($hidden, $function, $of_hidden) = split /\|/, $g->sql('a', q{SELECT 'hidden.t'::regclass::oid, 'hidden.g'::regproc::oid, 'h'::regproc::oid});
 
 my @bad = (
 	[ text => 'zero()' ], [ text => q{current_setting('app.x')} ], [ name => q{current_setting('app.x')} ],
@@ -39,7 +40,7 @@ my @bad = (
 	[ regproc => $g->sql('a', q{SELECT 'hidden.f()'::regprocedure::oid}) ], [ seg => q{'1.2345678'} ],
 	[ regclass => q{'mine'} ], [ 'regtype[]' => q{'{mine}'} ], [ regproc => q{'abs(int)'::regprocedure} ]);
 my @good = (
-	[ cube => 'cube(pi(), 4)' ], [ seg => q{seg '1.2345678'::text::seg} ],
+	[ cube => 'cube(pi(), 4)' ], [ seg => q{seg '1.2345678'::text::seg} ], [ regproc => $function ], [ regprocedure => $of_hidden ],
 	[ text => q{repeat('long', 9000)} ], [ citext => q{'Ab'} ], [ 'pair[]' => q{ARRAY[ROW(1, 'a "b"')::pair, NULL]} ],
 	[ 'int[]' => q{array_remove('[3:5]={1,NULL,2}'::int[], NULL)} ], [ 'int[]' => q{'{}'} ], [ int2vector => q{'1 2'} ],
 	[ span_multirange => q{'{(,a],[c,)}'} ], [ daterange => q{'empty'} ], [ tstzrange => q{'[-infinity,now]'} ],
@@ -65,7 +66,8 @@ foreach my $i (0 .. $#bad)
 
 	like($output, qr/$refused "c$i" of table "bad"/, "$type: $value");
 }
-like($g->sql_as('writer', 'a', "INSERT INTO kept VALUES ($hidden)"), $refused, 'a name that the owner of the table cannot look up');
+like($g->sql_as('writer', 'a', "INSERT INTO kept VALUES ($_)"), $refused, 'a name that the owner of the table cannot look up')
+  foreach $hidden, "NULL, $of_hidden";
 
 # Each way to store a row.
 like($g->sql_as('writer', 'a', $_), $refused, s/\n.*//sr)

@@ -16,14 +16,6 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
-#include "catalog/catalog.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_collation.h"
-#include "catalog/pg_namespace.h"
-#include "catalog/pg_operator.h"
-#include "catalog/pg_proc.h"
-#include "catalog/pg_ts_config.h"
-#include "catalog/pg_ts_dict.h"
 #include "catalog/pg_type.h"
 #include "mb/pg_wchar.h"
 #include "utils/array.h"
@@ -34,13 +26,13 @@
 #include "utils/multirangetypes.h"
 #include "utils/timestamp.h"
 
+#include "guard/object_names.h"
 #include "guard/row_values.h"
 #include "rows/datum_parse.h"
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
 #include "support/attempt.h"
 #include "support/compat.h"
-#include "support/depend.h"
 #include "support/pinned_settings.h"
 #include "support/scratch.h"
 
@@ -264,40 +256,15 @@ multirange_check(Check *check, Oid type, Datum value)
 		range_check(check, range->type_id, ranges[i]);
 }
 
-/* If a value is sent as the name of an object, return the schema of that object. */
-static Oid
-schema_named_by(Oid type, Datum value)
-{
-	static const Oid catalogs[][2] = {
-		{REGCLASSOID, RelationRelationId},      {REGTYPEOID, TypeRelationId},
-		{REGPROCOID, ProcedureRelationId},      {REGPROCEDUREOID, ProcedureRelationId},
-		{REGOPEROID, OperatorRelationId},       {REGOPERATOROID, OperatorRelationId},
-		{REGCONFIGOID, TSConfigRelationId},     {REGDICTIONARYOID, TSDictionaryRelationId},
-		{REGCOLLATIONOID, CollationRelationId},
-	};
-
-	for (size_t i = 0; i < lengthof(catalogs); i++)
-	{
-		if (catalogs[i][0] == type)
-			return rp_object_schema(catalogs[i][1], DatumGetObjectId(value));
-	}
-	return InvalidOid;
-}
-
-/* Check a value without parts. Unlike other texts, a name depends on who reads it, and where. */
+/* Check a value without parts. A client may store a name that it cannot look up itself. */
 static void
 scalar_check(Check *check, Oid type, Datum value)
 {
-	Oid schema = schema_named_by(type, value);
+	const char *obstacle = rp_object_name_obstacle(type, value, check->target->owner);
 
-	if ((type == REGNAMESPACEOID && isAnyTempNamespace(DatumGetObjectId(value))) ||
-		(OidIsValid(schema) && (isAnyTempNamespace(schema) || IsToastNamespace(schema))))
-		refuse(check, "It names an object that other nodes do not have.");
-	if (OidIsValid(schema) && !rp_schema_is_usable(schema, check->target->owner))
-		refuse(check, "It names an object in a schema that the owner of the table cannot use.");
-	/* a name that the client may not look up is good, unless it can be ambiguous */
-	if (!OidIsValid(schema) || rp_schema_is_usable(schema, GetUserId()) || type == REGPROCOID ||
-		type == REGOPEROID)
+	if (obstacle != NULL)
+		refuse(check, obstacle);
+	if (rp_object_name_obstacle(type, value, GetUserId()) == NULL)
 		round_trip_check(check, type, value);
 }
 
