@@ -110,9 +110,14 @@ List *
 rp_partition_relations(Node *statement)
 {
 	Addition addition;
+	List *inner = NIL;
+	ListCell *cell;
 
+	foreach(cell,
+			IsA(statement, CreateSchemaStmt) ? ((CreateSchemaStmt *) statement)->schemaElts : NIL)
+		inner = list_concat(inner, rp_partition_relations(lfirst(cell)));
 	if (!addition_read(statement, &addition))
-		return NIL;
+		return inner;
 	return addition.attached != NULL ? list_make2(addition.parent, addition.attached)
 									 : list_make1(addition.parent);
 }

@@ -93,6 +93,7 @@ typedef struct Failed
 	bool quotes_rows; /* the message may contain values of rows */
 	Remedy remedy;    /* for the next attempt */
 	bool blames_rows; /* rows of unlogged tables can be the cause */
+	bool was_relaxed; /* it has also failed with RELAX */
 	bool is_lock;     /* it could not get a lock */
 	int attempts;
 } Failed;
@@ -280,9 +281,9 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
 	{
+		failed->was_relaxed |= failed->remedy == RELAX;
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
-		failed->blames_rows =
-			line->kind == RP_COMMAND_STRICT && rp_unlogged_rows_may_cause(error->sqlerrcode);
+		failed->blames_rows = line->kind == RP_COMMAND_STRICT;
 	}
 	if (failed->is_lock && line->share == RP_SHARE_TABLES)
 		rp_pending_yield();
@@ -483,7 +484,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
 	else if (failed != NULL && failed->blames_rows)
-		rp_unlogged_rows_remove(line);
+		rp_unlogged_rows_remove(line, failed->was_relaxed);
 	rp_roles_retire(line);
 	rp_schema_line_run(line, &touched);
 	done.narrowed = rp_narrowed_partitions(touched.inheriting);

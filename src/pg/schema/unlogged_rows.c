@@ -25,6 +25,7 @@
 #include "conflict/history.h"
 #include "rows/tables.h"
 #include "schema/domain_rows.h"
+#include "schema/hindrances.h"
 #include "schema/partitions.h"
 #include "schema/proofs.h"
 #include "schema/relax.h"
@@ -35,6 +36,7 @@
 #include "support/compat.h"
 #include "support/depend.h"
 #include "support/scratch.h"
+#include "support/settings.h"
 
 /* After so many trials, all tables are emptied that may still be the cause. */
 #define MAX_TRIALS 32
@@ -54,33 +56,30 @@ static void rows_save(Oid table);
 static void tables_empty(const List *tables);
 
 void
-rp_unlogged_rows_remove(const RpSchemaLine *line)
+rp_unlogged_rows_remove(const RpSchemaLine *line, bool was_relaxed)
 {
 	List *tables = suspects_lock(line);
 	ErrorData *error;
 	ListCell *cell;
 
 	rp_relax_restore(tables);
-	error = tables != NIL ? trial_error(line, NIL) : NULL;
-	if (error == NULL || !rp_unlogged_rows_may_cause(error->sqlerrcode))
+	if (tables == NIL || (error = trial_error(line, NIL)) == NULL)
 		return;
+	/* the last attempt had another cause, so this remedy has not been tried */
+	if (!was_relaxed && !rp_partitions_help(line->raw->stmt, error->sqlerrcode) &&
+		rp_relax_helps(line->raw->stmt, error->sqlerrcode))
+		ReThrowError(error);
 	/* the other cause is the one to be reported or removed */
 	if ((error = trial_error(line, tables)) != NULL)
 		ReThrowError(error);
+	/* a temporary object may have been the cause. It is removed by now, unless that is forbidden */
+	if ((rp_blocker_timeout_ms == 0 && rp_hindrances_are_suspected(line)) ||
+		trial_error(line, NIL) == NULL)
+		return;
 	tables = suspects_narrow(line, tables);
 	foreach(cell, tables)
 		rows_save(lfirst_oid(cell));
 	tables_empty(tables);
-}
-
-/* Every role can cause the last three errors by a temporary object, and end them at any time. */
-bool
-rp_unlogged_rows_may_cause(int sqlerrcode)
-{
-	return sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED ||
-		   (rp_error_is_lasting(sqlerrcode) &&
-			sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
-			sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED && sqlerrcode != ERRCODE_INTERNAL_ERROR);
 }
 
 /* Return a table with its descendants. For a composite type, return those of its typed tables. */

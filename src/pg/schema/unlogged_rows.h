@@ -9,13 +9,11 @@
 
 #include "schema/line.h"
 
-/* Return whether rp_unlogged_rows_remove() may help a command that has failed with this error. */
-bool rp_unlogged_rows_may_cause(int sqlerrcode);
-
 /*
  * Empty the unlogged tables whose rows prevent the command in `line`, and save these rows in the
- * conflict history. Raises the ERROR of the command if it also fails without them.
+ * conflict history. Raises the ERROR of the command if it also fails without them, or if relaxing
+ * its constraints may help and was not tried.
  */
-void rp_unlogged_rows_remove(const RpSchemaLine *line);
+void rp_unlogged_rows_remove(const RpSchemaLine *line, bool was_relaxed);
 
 #endif /* RP_SCHEMA_UNLOGGED_ROWS_H */
