@@ -42,8 +42,8 @@ $g->ddl('CREATE FUNCTION slug(text) RETURNS text IMMUTABLE RETURN $1; CREATE TAB
 foreach my $node (qw(a b))
 {
 	$g->ddl_alone($node, 'CREATE INDEX own ON pages (slug(slug))');
-	$g->ddl('ALTER TABLE pages ALTER slug TYPE text');
-	is($g->sql('b', "SELECT count(*) $unapplied"), 0, "a command builds an index again that only $node has");
+	$g->ddl("ALTER TABLE pages ALTER slug TYPE text; CREATE TABLE pages_$node (LIKE pages INCLUDING ALL, PRIMARY KEY (slug))");
+	is($g->sql('b', "SELECT count(*) $unapplied"), 0, "commands rebuild and copy an index that only $node has");
 	$g->ddl_alone($node, 'DROP INDEX own');
 }
 $g->ddl_alone('a', 'DROP VIEW e.secret');

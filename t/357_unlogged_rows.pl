@@ -40,6 +40,8 @@ foreach my $case (
 		q{CREATE DOMAIN nothing text CHECK (false); CREATE TYPE c AS (id int, v word, n int); ALTER TABLE u OF c} ],
 	[ 'ALTER TABLE p DETACH PARTITION p1',
 		'ALTER TABLE p ADD PRIMARY KEY (id); CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1); ALTER TABLE u ADD FOREIGN KEY (id) REFERENCES p' ],
+	[q{ALTER TABLE u ALTER id TYPE bigint USING id * numeric 'NaN'}],
+	[ 'CREATE SCHEMA z CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ],
 	['ALTER TABLE p ATTACH PARTITION u FOR VALUES IN (2)'],
 	[ 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ])
 {
@@ -72,6 +74,20 @@ $g->sql('a', prepare() . q{BEGIN; ALTER TABLE u ADD CHECK (v <> 'x'), ALTER id S
 	ALTER TABLE u ALTER id ADD GENERATED ALWAYS AS IDENTITY; COMMIT; ALTER TABLE u ALTER id TYPE bigint});
 goes_on();
 is(rows_of('u'), '2|0', 'rows stay if the constraint can be relaxed');
+
+$begin = prepare();
+$g->ddl("$begin ALTER TABLE u ALTER n SET NOT NULL; CREATE TABLE copy_a (LIKE u INCLUDING ALL)");
+$g->sql('b', "$begin CREATE TABLE copy_b (s serial, LIKE u); CREATE TEMP TABLE mine (LIKE u)");
+$g->sync;
+is($g->sql($_, q{SELECT attnotnull, relchecks FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE relname ^@ 'copy_' AND attname = 'n'}),
+	"t|0\nt|0", "$_: LIKE copies a NOT NULL that is relaxed") foreach qw(a b);
+
+$begin = prepare();
+my $client = $g->client('b', '', 'psql', '-X', '-c', "CREATE TEMP VIEW x AS TABLE s$n.u", '-c', 'SELECT pg_sleep(1000)');
+$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
+$g->ddl("$begin ALTER TABLE u ALTER id TYPE bigint");
+$client->{handle}->finish;
+is(rows_of('u'), '2|0', 'rows stay if a temporary view is the cause');
 
 $begin = prepare('CREATE UNLOGGED TABLE fine () INHERITS (u); CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
 $g->sql('b', "INSERT INTO s$n.fine VALUES (5, '5')");

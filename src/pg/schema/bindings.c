@@ -26,6 +26,7 @@
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_type.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
@@ -234,12 +235,17 @@ bindings_of_all(const RpTouched *touched)
 	return bindings;
 }
 
-/* Return whether these rows of pg_depend are of an object that a partition has from its parent. */
+/* Return whether an object may be a copy from a parent, or by LIKE. rows: its dependencies. */
 static bool
-is_cloned(const List *rows)
+is_cloned(const RpTouched *touched, const ObjectAddress *object, const List *rows)
 {
 	const ListCell *cell;
 
+	/* an index has no row type */
+	if (touched->models != NIL &&
+		(object->classId == StatisticExtRelationId ||
+		 (object->classId == RelationRelationId && !OidIsValid(get_rel_type_id(object->objectId)))))
+		return true;
 	foreach(cell, rows)
 	{
 		if (((Form_pg_depend) lfirst(cell))->deptype == DEPENDENCY_PARTITION_PRI)
@@ -267,7 +273,7 @@ named_uses(const RpTouched *touched, const char *text, CommandId before)
 		const ObjectAddress *user = lfirst(cell);
 		const List *rows = rp_dependencies_since(user->classId, user->objectId, before);
 
-		if (!is_cloned(rows))
+		if (!is_cloned(touched, user, rows))
 			uses_add(&used, rows);
 	}
 	text = asc_tolower(text, strlen(text));

@@ -617,3 +617,21 @@ rp_command_changes_schema(Node *statement)
 		statement = rp_command_explained(statement);
 	return statement != NULL && rp_command_kind(statement) != RP_COMMAND_OTHER;
 }
+
+List *
+rp_command_models(const Node *statement)
+{
+	List *models = NIL;
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, CreateStmt) ? ((const CreateStmt *) statement)->tableElts : NIL)
+	{
+		const TableLikeClause *like = lfirst(cell);
+		Oid model = IsA(like, TableLikeClause) ? RangeVarGetRelid(like->relation, NoLock, true)
+											   : InvalidOid;
+
+		if (OidIsValid(model))
+			models = lappend_oid(models, model);
+	}
+	return models;
+}

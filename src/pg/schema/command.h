@@ -107,4 +107,7 @@ RawStmt *rp_command_parse(const char *text);
 /* Return the utility statement that an EXPLAIN runs, or NULL. */
 Node *rp_command_explained(Node *statement);
 
+/* Return the OIDs of the relations that CREATE TABLE names after LIKE. Takes no lock. */
+List *rp_command_models(const Node *statement);
+
 #endif /* RP_SCHEMA_COMMAND_H */

@@ -498,6 +498,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 		rp_failed_objects_check(line, &touched);
 	rp_overlap_revoke(txn, line, touched.targets);
 	rp_relax_end(line->raw->stmt, &touched);
+	rp_relax_copy(&touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
 	if (remedy == MOVE)

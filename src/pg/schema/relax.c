@@ -639,6 +639,42 @@ rp_relax_restore(const List *tables)
 	}
 }
 
+/* Return the table that CREATE TABLE has created beside its sequences and indexes, or InvalidOid.
+ */
+static Oid
+created_table(const RpTouched *touched)
+{
+	const ListCell *cell;
+
+	foreach(cell, touched->created)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (object->classId == RelationRelationId && OidIsValid(get_rel_type_id(object->objectId)))
+			return object->objectId;
+	}
+	return InvalidOid;
+}
+
+void
+rp_relax_copy(const RpTouched *touched)
+{
+	Oid table = touched->models != NIL ? created_table(touched) : InvalidOid;
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(table) ? relaxed_find(CurrentMemoryContext) : NIL)
+	{
+		const Relaxed *relaxed = lfirst(cell);
+
+		if (relaxed->column[0] != '\0' && list_member_oid(touched->models, relaxed->table))
+			alter(table,
+				  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT IF EXISTS %s",
+						   quote_identifier(relaxed->column),
+						   quote_identifier(relaxed->constraint)),
+				  InvalidOid);
+	}
+}
+
 /*
  * Run ALTER TABLE as the table's owner, since validating a constraint runs the owner's code. Gives
  * up soon if a client has locked the table. `referenced` is another table that the command reads,

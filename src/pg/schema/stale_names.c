@@ -10,7 +10,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/namespace.h"
 #include "catalog/objectaddress.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
@@ -18,7 +17,6 @@
 
 #include "schema/command.h"
 #include "schema/reach.h"
-#include "schema/run.h"
 #include "schema/stale_names.h"
 #include "support/catalog.h"
 #include "support/texts.h"
@@ -38,28 +36,15 @@ adds_uses(const Node *statement)
  * Return the names of the relations that a CREATE TABLE names after LIKE. No dependency shows them.
  */
 static List *
-like_names(const RpSchemaLine *line)
+like_names(const RpTouched *touched)
 {
-	/* the server has expanded LIKE in line->raw */
-	Node *statement = rp_circumstances_parse(&line->circumstances, line->command)->stmt;
 	List *names = NIL;
 	ListCell *cell;
 
-	foreach(cell, IsA(statement, CreateStmt) ? ((CreateStmt *) statement)->tableElts : NIL)
-	{
-		ObjectAddress model = {RelationRelationId};
-		RpOwner before;
-		int level;
-
-		if (!IsA(lfirst(cell), TableLikeClause))
-			continue;
-		level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-		model.objectId =
-			RangeVarGetRelid(lfirst_node(TableLikeClause, cell)->relation, NoLock, true);
-		rp_circumstances_end(level, &before);
-		if (OidIsValid(model.objectId))
-			names = lappend(names, getObjectIdentity(&model, false));
-	}
+	foreach(cell, touched->models)
+		names = lappend(names,
+						getObjectIdentity(&(ObjectAddress) {RelationRelationId, lfirst_oid(cell)},
+										  false));
 	return names;
 }
 
@@ -85,7 +70,7 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 		args[0].value = line->subjects; /* IF NOT EXISTS has found the name free on its own node */
 	else
 		args[0].value =
-			rp_texts_array(list_concat(rp_used_names(touched->objects), like_names(line)));
+			rp_texts_array(list_concat(rp_used_names(touched->objects), like_names(touched)));
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(
 			"SELECT command FROM replp2p.schema_states s"

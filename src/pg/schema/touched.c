@@ -127,6 +127,10 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 		touched->subjects = lappend(touched->subjects,
 									rp_privileges_subject(get_rolespec_oid(lfirst(cell), false)));
 	former_name_add(touched, statement);
+	touched->models = rp_command_models(statement);
+	foreach(cell, touched->models)
+		touched->bindings = rp_binding_add(touched->bindings,
+										   &(ObjectAddress) {RelationRelationId, lfirst_oid(cell)});
 }
 
 char *

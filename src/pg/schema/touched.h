@@ -20,6 +20,7 @@ typedef struct RpTouched
 	List *replicated;     /* those of them that all nodes had before */
 	List *relations;      /* Oids of created, altered or dropped relations */
 	List *inheriting;     /* Oids of relations that have got or lost a parent */
+	List *models;         /* Oids of the relations that CREATE TABLE names after LIKE */
 	List *targets;        /* ObjectAddress *: objects that the statement names */
 	List *formerly_used;  /* Form_pg_depend: what the dropped objects have used */
 	List *bindings;       /* of targets and dropped objects, before the command (bindings.h) */
