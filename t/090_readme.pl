@@ -347,7 +347,7 @@ my @user = $settings =~ /^\| `(replp2p\.\w+)` .*\(any user\) \|$/mg;
 # without settings that exist only in test builds
 my @rows = map { [ split /\|/, $_, -1 ] } split /\n/, $node->safe_psql('app', <<'SQL');
 SELECT name, boot_val, unit, context FROM pg_settings
-WHERE name LIKE 'replp2p.%' AND name NOT IN ('replp2p.crash_point', 'replp2p.raw_stamps', 'replp2p.eager_workers')
+WHERE name LIKE 'replp2p.%' AND name NOT IN ('replp2p.crash_point', 'replp2p.raw_stamps', 'replp2p.unchecked_values', 'replp2p.eager_workers')
 SQL
 same_lists([ map { $_->[0] } @rows ], [ keys %defaults ], 'settings');
 foreach my $row (@rows)

@@ -7,7 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.blocker_timeout = 1s\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED . "replp2p.blocker_timeout = 1s\n", schema => <<'SQL');
 CREATE TABLE marker (id int PRIMARY KEY);
 CREATE TABLE users (id int PRIMARY KEY, name text UNIQUE);
 CREATE TABLE two (id int PRIMARY KEY, x text, y text, UNIQUE (x, y));
@@ -98,7 +98,7 @@ SQL
 $g->same($_, 'after a repair') foreach 'users', 'names';
 
 #
-# Values that the input function of their type rejects, from a writer that is not checked
+# Values that the input function of their type rejects
 #
 
 my $failed = 'FROM replp2p.failed_changes';
@@ -106,15 +106,13 @@ my $temporary = $g->node('a')->background_psql('postgres');
 my %rejected = (
 	'invalid text' => sub {
 		local $ENV{PGOPTIONS} = "-c app.x=\xff";
-		$g->sql_as('postgres', 'a', $g->unchecked_insert('doc', q{(id, v) VALUES (1, current_setting('app.x'))}));
+		$g->sql_as('writer', 'a', q{INSERT INTO doc (id, v) VALUES (1, current_setting('app.x'))});
 	},
 	'deep json' => sub {
-		$g->sql('a', q{CREATE FUNCTION pg_temp.deep() RETURNS json LANGUAGE plpgsql
-			AS $$DECLARE j json := '1'; BEGIN FOR i IN 1 .. 30000 LOOP j := json_build_array(j); END LOOP; RETURN j; END$$;}
-			  . $g->unchecked_insert('doc', '(id, j) VALUES (2, pg_temp.deep())'));
+		$g->sql_as('writer', 'a', q{DO $$DECLARE j json := '1'; BEGIN FOR i IN 1 .. 30000 LOOP j := json_build_array(j); END LOOP; INSERT INTO doc (id, j) VALUES (2, j); END$$});
 	},
-	'invalid xml' => sub { $g->sql('a', $g->unchecked_insert('doc', '(id, x) VALUES (3, xmlelement(name a, chr(1)))')) },
-	'a temporary table' => sub { $temporary->query_safe('CREATE TEMP TABLE mine ();' . $g->unchecked_insert('doc', q{(id, r) VALUES (4, 'mine')})) });
+	'invalid xml' => sub { $g->sql_as('writer', 'a', 'INSERT INTO doc (id, x) VALUES (3, xmlelement(name a, chr(1)))') },
+	'a temporary table' => sub { $temporary->query_safe(q{CREATE TEMP TABLE mine (); INSERT INTO doc (id, r) VALUES (4, 'mine')}) });
 
 foreach my $what (sort keys %rejected)
 {
@@ -126,8 +124,8 @@ foreach my $what (sort keys %rejected)
 }
 
 $g->set('b', 'replp2p.set_aside_after', '1s');
-$g->sql('a', $g->unchecked_insert('doc', '(id, j) SELECT 5, j FROM doc WHERE id = 2'));
-$g->sql('a', $g->unchecked_insert('doc', '(id, x) SELECT 6, x FROM doc WHERE id = 3'));
+$g->sql('a', 'INSERT INTO doc (id, j) SELECT 5, j FROM doc WHERE id = 2');
+$g->sql('a', 'INSERT INTO doc (id, x) SELECT 6, x FROM doc WHERE id = 3');
 goes_on('replp2p.set_aside_after lets the other tables go on');
 $temporary->quit;
 

@@ -6,7 +6,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED, schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY);
 CREATE TABLE vectors (id int PRIMARY KEY, v oidvector);
 CREATE TABLE pair (n int PRIMARY KEY, gone int, word text);
@@ -40,7 +40,7 @@ SKIP:
 	my $broken = q{trim_array('1 2'::oidvector, 2)};
 
 	skip 'this server can print the value', 3 if $g->node('a')->psql('postgres', "SELECT $broken") == 0;
-	$g->sql('a', $g->unchecked_insert('vectors', "VALUES (1, $broken)") . 'INSERT INTO t VALUES (1)');
+	$g->sql('a', "INSERT INTO vectors VALUES (1, $broken), (2, '1 2'); INSERT INTO t VALUES (1)");
 	ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'a value that the server cannot print stops no other row');
 	is($g->sql('a', q{SELECT status FROM replp2p.health() WHERE check_name = 'tables'}), 'WARNING', 'health() reports it');
 	like(slurp_file($g->node('a')->logfile), qr/a change of table "public.vectors" was not replicated/, 'and the log names the table');

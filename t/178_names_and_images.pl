@@ -5,7 +5,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED . "replp2p.dead_after = 1\n", schema => <<'SQL');
 CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 SET ROLE mallory;
 CREATE SCHEMA app; CREATE SCHEMA m;

@@ -5,7 +5,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.change_timeout = 1000\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED . "replp2p.change_timeout = 1000\n", schema => <<'SQL');
 CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 CREATE TABLE top (n int, v text) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF top DEFAULT;
 CREATE TABLE w (v text);
@@ -50,7 +50,7 @@ $g->sql('a', 'INSERT INTO k VALUES (1, 99)');
 is_listed('took too long', 'an index reports a duplicate that no lookup finds');
 skip_it();
 
-$g->sql('a', 'CREATE TEMP TABLE x ();' . $g->unchecked_insert('app.t', q{VALUES ('secret', 'x')}, 'r'));
+$g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});
 is_listed('does not exist', 'a row names a temporary table');
 $g->sql('b', 'ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');
 my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');

@@ -5,7 +5,7 @@ use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "max_prepared_transactions = 1\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED . "max_prepared_transactions = 1\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY);
 CREATE TABLE one (id int);
 CREATE TABLE other (id int);

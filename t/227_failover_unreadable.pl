@@ -5,7 +5,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Failover;
 
-my $g = Replp2p->group([qw(a b)], conf => $FAILOVER_CONF . "replp2p.change_timeout = 1000\n", schema => <<'SQL');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED . $FAILOVER_CONF . "replp2p.change_timeout = 1000\n", schema => <<'SQL');
 CREATE ROLE mallory LOGIN; CREATE SCHEMA m AUTHORIZATION mallory; CREATE TABLE other (id int PRIMARY KEY);
 CREATE TABLE m.t (id int PRIMARY KEY, u text UNIQUE, v regclass); GRANT INSERT ON m.t TO mallory;
 SQL

@@ -4,7 +4,7 @@ use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED, schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, n int UNIQUE, v text);
 CREATE TABLE bad (id int PRIMARY KEY, v oidvector);
 CREATE TABLE local (id serial PRIMARY KEY, v text); ALTER TABLE local ALTER v SET STORAGE EXTERNAL;

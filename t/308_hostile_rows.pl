@@ -4,7 +4,7 @@ use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED, schema => <<'SQL');
 CREATE TABLE deferred (id int PRIMARY KEY, u text UNIQUE DEFERRABLE, v int);
 CREATE DOMAIN moment AS timestamptz(0);
 CREATE TABLE times (id int PRIMARY KEY, u int UNIQUE, t timestamp(3), tz moment, z timetz);
@@ -62,7 +62,7 @@ both_have('TABLE booked', '0|(,)', 'one row displaces many that two constraints 
 # The server stores these values, but does not accept them as input.
 my $last = q{'294276-12-31 23:59:59.9999+0'};
 $g->ddl_at_once(
-	a => $g->unchecked_insert('times', "VALUES (1, 1, $last, $last, timetz '1:00+0' AT TIME ZONE interval '20 hours')"),
+	a => "INSERT INTO times VALUES (1, 1, $last, $last, timetz '1:00+0' AT TIME ZONE interval '20 hours')",
 	b => 'INSERT INTO times VALUES (2, 1)');
 $g->sql('b', 'DELETE FROM times');
 ok($g->eventually($_, 'SELECT t, z FROM times', '294277-01-01 00:00:00|21:00:00+20'), "$_: a displaced row with such times returns")

@@ -4,7 +4,7 @@ use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], conf => "replp2p.change_timeout = 0\n", schema => <<'SQL');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED . "replp2p.change_timeout = 0\n", schema => <<'SQL');
 CREATE TABLE u (id int PRIMARY KEY, u int UNIQUE, v text);
 CREATE TABLE d (id int PRIMARY KEY, u int UNIQUE DEFERRABLE, v text);
 CREATE TABLE x (id int PRIMARY KEY, r int4range, v text, EXCLUDE USING gist (r WITH &&));

@@ -13,7 +13,7 @@ my @types = sort keys %keys;
 
 sub for_all { my ($sql) = @_; return join('', map { $sql->("t$_", $types[$_], $keys{ $types[$_] }) } 0 .. $#types) }
 
-my $g = Replp2p->group([qw(a b)], conf => $FAILOVER_CONF, schema => <<'SQL' . for_all(sub { "CREATE TABLE $_[0] (k $_[1] PRIMARY KEY);" }) . 'RESET ROLE');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED . $FAILOVER_CONF, schema => <<'SQL' . for_all(sub { "CREATE TABLE $_[0] (k $_[1] PRIMARY KEY);" }) . 'RESET ROLE');
 CREATE ROLE mallory; GRANT CREATE ON SCHEMA public TO mallory;
 CREATE DOMAIN one_box AS box; CREATE DOMAIN boxes AS one_box[]; CREATE TABLE keyless (v boxes[]);
 CREATE TABLE other (id int PRIMARY KEY);

@@ -5,11 +5,11 @@ use Test::More;
 use Replp2p;
 use Replp2p::Failover;
 
-my $g = Replp2p->group([qw(a b)], conf => $FAILOVER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY, c circle)');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED . $FAILOVER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY, c circle)');
 my $standby = standby_add($g, 'standby');
 
 sends_nothing($g);
-$g->sql('a', 'INSERT INTO t VALUES (1);' . $g->unchecked_insert('t', 'VALUES (2, circle(point(0, 0), -1))') . 'INSERT INTO t VALUES (3)');
+$g->sql('a', 'INSERT INTO t VALUES (1); INSERT INTO t VALUES (2, circle(point(0, 0), -1)); INSERT INTO t VALUES (3)');
 $g->node('a')->stop('immediate');
 takes_over($g, $standby);
 $g->sync;

@@ -1,11 +1,10 @@
 # The text of a value ends at a zero byte. Other nodes must not take the rest for a value, which could be another role's key.
-# Clients are refused (355_unreadable_values.pl). This file is about writers that are not checked.
 use strict;
 use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+my $g = Replp2p->group([qw(a b)], conf => $Replp2p::UNCHECKED, schema => <<'SQL');
 CREATE EXTENSION citext; CREATE TYPE pair AS (x int, t varchar); CREATE DOMAIN word AS text;
 CREATE TYPE span AS RANGE (subtype = text, collation = "C");
 CREATE FUNCTION zero() RETURNS text RETURN 0::"char"::bpchar::text;
@@ -20,19 +19,17 @@ foreach my $case (@cases)
 	my ($type, $value) = @$case;
 
 	$n++;
-	$g->ddl(sprintf("CREATE TABLE t$n (id $type PRIMARY KEY, who text); INSERT INTO t$n VALUES ($value, 'victim')", q{'id'}));
-	$g->sql('a', $g->unchecked_insert("t$n", sprintf("VALUES ($value, 'other')", q{'id' || zero()})));
+	$g->ddl(sprintf("CREATE TABLE t$n (k $type PRIMARY KEY, who text); INSERT INTO t$n VALUES ($value, 'victim')", q{'id'}));
+	$g->sql('a', sprintf("INSERT INTO t$n VALUES ($value, 'other')", q{'id' || zero()}));
 	$g->ddl("INSERT INTO marks VALUES ($n)");
 	is($g->sql('b', "SELECT who FROM t$n"), 'victim', "a key of type $type does not arrive without its end");
 }
 is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), $n, 'the changes are reported');
-$g->ddl('CREATE TABLE pages (id xml)');
-$g->ddl($g->unchecked_insert('pages', q{VALUES (xmlparse(content 'ab' || zero() || 'cd'))}) . 'INSERT INTO marks VALUES (0)');
+$g->ddl(q{CREATE TABLE pages (x xml); INSERT INTO pages VALUES (xmlparse(content 'ab' || zero() || 'cd')); INSERT INTO marks VALUES (0)});
 is($g->sql('b', 'SELECT count(*) FROM pages'), 0, 'nor does a part of an xml value arrive');
 like($g->sql_as($g->sql('a', 'SELECT current_user'), 'a', q{SELECT replp2p.verify('t1')}), qr/zero byte/, 'verify() does not take them for equal');
 
 $g->ddl('CREATE TABLE docs (id int PRIMARY KEY, v text, doc jsonb)');
-$g->write_at_once(a => $g->unchecked_insert('docs', q{VALUES (1, zero(), jsonb_set('{}', ARRAY[zero()], '1'))}),
-	b => q{INSERT INTO docs VALUES (1, 'b')});
+$g->write_at_once(a => q{INSERT INTO docs VALUES (1, zero(), jsonb_set('{}', ARRAY[zero()], '1'))}, b => q{INSERT INTO docs VALUES (1, 'b')});
 ok($g->eventually('a', q{SELECT v = 'b' FROM docs}), 'such a row does not hold up a change of another node');
 done_testing();

@@ -22,6 +22,9 @@ use Test::More;
 # The database that is a node. A test can set another one before it makes clusters.
 our $DB = 'postgres';
 
+# Lets clients store values that other nodes cannot read, as a subscription can, or a client before create_group().
+our $UNCHECKED = "replp2p.unchecked_values = on\n";
+
 # The role by which peers connect. It can only call exchange().
 our $PEER = 'peer';
 
@@ -285,19 +288,6 @@ sub copy_of
 		CREATE FUNCTION ${table}_fill() RETURNS trigger LANGUAGE plpgsql AS \$\$BEGIN NEW.v = $value; RETURN NEW; END\$\$;
 		CREATE TRIGGER fill BEFORE INSERT ON $table FOR EACH ROW WHEN (NEW.v IS NULL) EXECUTE FUNCTION ${table}_fill()});
 	return "COPY $table (v) FROM PROGRAM 'echo' CSV";
-}
-
-# Return commands that do what "INSERT INTO $table $row" does for one row, but get past the check of its values.
-sub unchecked_insert
-{
-	my ($self, $table, $row, $any_column) = @_;
-
-	$any_column //= 'id';
-	return qq{SET replp2p.replicate_ddl = off; CREATE TEMP TABLE staged (LIKE $table); INSERT INTO staged $row;
-		CREATE FUNCTION pg_temp.staged() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN SELECT * INTO NEW FROM staged; RETURN NEW; END';
-		CREATE TRIGGER staged BEFORE INSERT ON $table FOR EACH ROW EXECUTE FUNCTION pg_temp.staged();
-		COPY $table ($any_column) FROM PROGRAM 'echo' CSV;
-		DROP TRIGGER staged ON $table; DROP FUNCTION pg_temp.staged; DROP TABLE staged; RESET replp2p.replicate_ddl;};
 }
 
 # Wait until every node has applied everything that the named nodes (default: all) have committed.

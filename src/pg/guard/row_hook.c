@@ -25,6 +25,7 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "support/compat.h"
+#include "support/settings.h"
 
 /* An INSERT into a partitioned table. In the memory of its statement. */
 typedef struct Routing
@@ -55,7 +56,8 @@ rp_row_check(RpRowTarget *target, TupleTableSlot *row)
 {
 	slot_getallattrs(row);
 	rp_row_size_check(target, row);
-	if (!rp_in_worker) /* it only moves or restores rows that exist already */
+	/* a worker only moves or restores rows that exist already */
+	if (!rp_in_worker && !rp_unchecked_values)
 		rp_row_values_check(target, row);
 }
 

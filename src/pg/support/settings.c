@@ -65,6 +65,7 @@ int rp_ddl_lock_timeout_ms = 10000;
 int rp_replace_after_s = 600;
 char *rp_crash_point = NULL;
 bool rp_raw_stamps = false;
+bool rp_unchecked_values = false;
 bool rp_eager_workers = false;
 
 #define RP_MAX_DATABASES_LIMIT 256
@@ -352,6 +353,10 @@ rp_settings_define(void)
 							 "Uses commit times as stamps, for a test that shows lost writes.",
 							 NULL, &rp_raw_stamps, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,
 							 NULL);
+	DefineCustomBoolVariable("replp2p.unchecked_values",
+							 "Lets clients store values that other nodes cannot read, for tests.",
+							 NULL, &rp_unchecked_values, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL,
+							 NULL, NULL);
 	DefineCustomBoolVariable("replp2p.eager_workers",
 							 "Uses parallel workers also where they gain nothing, for tests.", NULL,
 							 &rp_eager_workers, false, PGC_SIGHUP, GUC_NOT_IN_SAMPLE, NULL, NULL,

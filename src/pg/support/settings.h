@@ -111,6 +111,8 @@ extern int rp_replace_after_s;
 extern char *rp_crash_point;
 /* Use plain commit times as stamps, for a test. Only in builds with RP_CRASH_POINTS. */
 extern bool rp_raw_stamps;
+/* Skip guard/row_values.c, for tests. Only in builds with RP_CRASH_POINTS. */
+extern bool rp_unchecked_values;
 /* Use parallel workers for the smallest backlog. Only in builds with RP_CRASH_POINTS. */
 extern bool rp_eager_workers;
 
