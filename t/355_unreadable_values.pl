@@ -77,7 +77,7 @@ like($g->sql_as('writer', 'a', $_), $refused, s/\n.*//sr)
   'MERGE INTO p USING t ON p.id = 1 AND t.id = 0 WHEN NOT MATCHED THEN INSERT VALUES (2, zero())',
   'CREATE TABLE n AS SELECT zero()', 'PREPARE z AS SELECT zero(); EXPLAIN ANALYZE CREATE TABLE n AS EXECUTE z',
   "COPY t (id, at) FROM STDIN;\n2\t{$last}\n\\.\n", "COPY p (id, at) FROM STDIN WHERE id > 0;\n2\t{$last}\n\\.\n";
-unlike($g->sql_as('writer', 'a', $_), qr/ERROR/, 'not refused: ' . s/\n.*//sr)
+is($g->sql_as('writer', 'a', $_), "\n", 'not refused: ' . s/\n.*//sr)
   foreach 'INSERT INTO local VALUES (1, zero())', 'CREATE TEMP TABLE n AS SELECT zero()', 'CREATE UNLOGGED TABLE u AS SELECT zero()',
   "COPY local (id, at) FROM STDIN;\n2\t{$last}\n\\.\n", "COPY t (id, at) FROM STDIN WHERE id > 8;\n8\t{$last}\n9\t{}\n\\.\n",
   q{UPDATE p SET id = 3, v = 'moved' WHERE id = 1}, q{MERGE INTO p USING t ON false WHEN NOT MATCHED THEN INSERT VALUES (t.id, 'new')};

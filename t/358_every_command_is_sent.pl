@@ -41,8 +41,9 @@ like(after(a => 'CREATE POLICY few ON t USING (true)', 'DROP POLICY IF EXISTS fe
 like(after(a => 'ALTER TABLE t ADD CONSTRAINT c CHECK (x > 0)', 'ALTER TABLE t DROP CONSTRAINT IF EXISTS c'), $raced, 'so does a constraint');
 $g->sql_all(q{SELECT replp2p.exclude_table('own')});
 $g->sql('b', 'DROP TABLE own');
-like(after(a => 'DROP TABLE own; CREATE TABLE own (id int PRIMARY KEY)', 'ALTER TABLE own ENABLE ROW LEVEL SECURITY'), $raced,
-	'a replicated table takes the place of an excluded one');
+after(a => 'DROP TABLE own; CREATE TABLE own (id int PRIMARY KEY)', 'ALTER TABLE own ENABLE ROW LEVEL SECURITY');
+my $secured = q{SELECT relrowsecurity FROM pg_class WHERE relname = 'own'};
+is($g->sql('b', $secured), $g->sql('a', $secured), 'a replicated table takes the place of an excluded one');
 
 like($g->sql_as('keeper', 'b', <<'SQL'), qr/changes the schema in the middle/, 'a command cannot pass for one without an effect while it runs');
 CREATE FUNCTION pg_temp.f() RETURNS bool LANGUAGE plpgsql AS $$BEGIN

@@ -186,13 +186,13 @@ bound_evaluate(ExprState *state, ExprContext *context, bool *isnull)
 	return BoolGetDatum(stays);
 }
 
+/* A projection has no result but its slot. Since PostgreSQL 18, isnull is NULL. */
 static Datum
 projection_evaluate(ExprState *state, ExprContext *context, bool *isnull)
 {
 	Detour *detour = state->evalfunc_private;
 
 	rp_row_check(&detour->target, ExecProject(detour->projection));
-	*isnull = false;
 	return (Datum) 0;
 }
 
