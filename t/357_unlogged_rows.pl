@@ -42,6 +42,9 @@ foreach my $case (
 		'ALTER TABLE p ADD PRIMARY KEY (id); CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1); ALTER TABLE u ADD FOREIGN KEY (id) REFERENCES p' ],
 	[q{ALTER TABLE u ALTER id TYPE bigint USING id * numeric 'NaN'}],
 	[ 'CREATE SCHEMA z CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ],
+	[q{ALTER TABLE u ADD CHECK (v <> 'x')}], ['ALTER TABLE u ADD x int NOT NULL; CREATE TABLE copy (LIKE u)'],
+	[ 'ALTER TABLE p ALTER n SET NOT NULL; CREATE TABLE p2 (LIKE p); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2)',
+		'ALTER TABLE p ATTACH PARTITION u DEFAULT' ],
 	['ALTER TABLE p ATTACH PARTITION u FOR VALUES IN (2)'],
 	[ 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ])
 {
@@ -51,7 +54,7 @@ foreach my $case (
 }
 is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
 
-like($g->findings('b', 'conflicts'), qr/unlogged tables.*s1\.u/, 'health() names the tables');
+like($g->findings('b', 'conflicts'), qr/unlogged tables.*s1\d?\.u/, 'health() names the tables');
 is($g->sql_as('stranger', 'b', 'SELECT count(*) FROM replp2p.conflicts'), "0\n", 'only readers of a table see its rows');
 $g->sql_as('keeper', 'b', "SELECT replp2p.revert_conflict(min(id)) $saved 's1.u'::regclass");
 is($g->sql('b', 'SELECT id, v FROM s1.u'), '1|x', 'the owner can put a row back');
@@ -70,17 +73,9 @@ is($g->sql('b', "SELECT length(v) FROM s$n.u"), 17000000, 'the large one is kept
 # No table is emptied without need.
 #
 
-$g->sql('a', prepare() . q{BEGIN; ALTER TABLE u ADD CHECK (v <> 'x'), ALTER id SET NOT NULL;
-	ALTER TABLE u ALTER id ADD GENERATED ALWAYS AS IDENTITY; COMMIT; ALTER TABLE u ALTER id TYPE bigint});
+$g->sql('a', prepare() . 'ALTER TABLE u ALTER id TYPE bigint, ALTER id SET NOT NULL, ADD UNIQUE (v)');
 goes_on();
-is(rows_of('u'), '2|0', 'rows stay if the constraint can be relaxed');
-
-$begin = prepare();
-$g->ddl("$begin ALTER TABLE u ALTER n SET NOT NULL; CREATE TABLE copy_a (LIKE u INCLUDING ALL)");
-$g->sql('b', "$begin CREATE TABLE copy_b (s serial, LIKE u); CREATE TEMP TABLE mine (LIKE u)");
-$g->sync;
-is($g->sql($_, q{SELECT attnotnull, relchecks FROM pg_attribute JOIN pg_class ON oid = attrelid WHERE relname ^@ 'copy_' AND attname = 'n'}),
-	"t|0\nt|0", "$_: LIKE copies a NOT NULL that is relaxed") foreach qw(a b);
+is(rows_of('u'), '2|0', 'rows stay if they allow the command');
 
 $begin = prepare();
 my $client = $g->client('b', '', 'psql', '-X', '-c', "CREATE TEMP VIEW x AS TABLE s$n.u", '-c', 'SELECT pg_sleep(1000)');
@@ -88,6 +83,10 @@ $g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event
 $g->ddl("$begin ALTER TABLE u ALTER id TYPE bigint");
 $client->{handle}->finish;
 is(rows_of('u'), '2|0', 'rows stay if a temporary view is the cause');
+
+$begin = prepare('CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
+$g->ddl_at_once(b => "INSERT INTO s$n.sent VALUES (6)", a => "$begin ALTER TABLE u ADD CHECK (id < 6)");
+is(rows_of('u'), '2|0', 'rows stay if the constraint is relaxed for a replicated one');
 
 $begin = prepare('CREATE UNLOGGED TABLE fine () INHERITS (u); CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
 $g->sql('b', "INSERT INTO s$n.fine VALUES (5, '5')");

@@ -559,7 +559,6 @@ command_send(RpOutgoing *command)
 		if (command->share != RP_SHARE_TABLES)
 			rp_circumstances_try(command->settings, command->statement);
 		rp_outgoing_insert(command, command->text, ++sent, send_all);
-		rp_relax_copy(touched);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
 	if (needs_snapshot)

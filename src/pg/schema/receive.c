@@ -26,7 +26,7 @@
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
  * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
- * partition (partitions.c). The last resort is to empty unlogged tables (unlogged_rows.c).
+ * partition (partitions.c). Unlogged tables are emptied instead (unlogged_rows.c).
  * Otherwise the changes of the origin wait until the command succeeds.
  * The view failed_changes shows the command, and skip_failed() skips it.
  *
@@ -93,7 +93,6 @@ typedef struct Failed
 	bool quotes_rows; /* the message may contain values of rows */
 	Remedy remedy;    /* for the next attempt */
 	bool blames_rows; /* rows of unlogged tables can be the cause */
-	bool was_relaxed; /* it has also failed with RELAX */
 	bool is_lock;     /* it could not get a lock */
 	int attempts;
 } Failed;
@@ -281,7 +280,6 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
 	{
-		failed->was_relaxed |= failed->remedy == RELAX;
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
 		failed->blames_rows = line->kind == RP_COMMAND_STRICT;
 	}
@@ -451,6 +449,47 @@ unseen_rows_find(const RpSchemaLine *line, const List *narrowed)
 	return unseen;
 }
 
+/* Run a command, and check the rows that the server has not. Returns what remains to be checked. */
+static RpUnseenRows
+command_run_checked(RpSchemaLine *line, RpTouched *touched, List **narrowed)
+{
+	CommandId before = GetCurrentCommandId(false);
+	RpUnseenRows unseen;
+
+	rp_schema_line_run(line, touched);
+	*narrowed = rp_narrowed_partitions(touched->inheriting);
+	unseen = unseen_rows_find(line, *narrowed);
+	rp_unseen_rows_refuse(unseen.by_check);
+	rp_proofs_check_bounds(*narrowed);
+	if (IsA(line->raw->stmt, AlterTableStmt))
+		rp_proofs_check_not_null(touched->relations, before);
+	rp_rewrite_refuse_local_rows(touched->unlogged);
+	return unseen;
+}
+
+static void
+trial_run(RpSchemaLine *line)
+{
+	RpTouched touched;
+	List *narrowed;
+
+	(void) command_run_checked(line, &touched, &narrowed);
+}
+
+/* Empty the unlogged tables that prevent a command. Returns the remedy that it still needs. */
+static Remedy
+unlogged_rows_remove(const RpSchemaLine *line, Remedy remedy)
+{
+	ErrorData *other;
+
+	if (rp_unlogged_rows_remove(line, trial_run, &other) && remedy == RELAX)
+		return NO_REMEDY;
+	/* that cause is the one to be reported or removed */
+	if (other != NULL && remedy != RELAX)
+		ReThrowError(other);
+	return remedy;
+}
+
 /* Run the command, and record what it does to tables. */
 static void
 command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
@@ -479,26 +518,18 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	}
 	if (remedy == MOVE)
 		taken = rp_partition_rows_take(line);
+	if (failed != NULL && failed->blames_rows)
+		remedy = unlogged_rows_remove(line, remedy);
 	if (remedy == RELAX)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
-	else if (failed != NULL && failed->blames_rows)
-		rp_unlogged_rows_remove(line, failed->was_relaxed);
 	rp_roles_retire(line);
-	rp_schema_line_run(line, &touched);
-	done.narrowed = rp_narrowed_partitions(touched.inheriting);
-	unseen = unseen_rows_find(line, done.narrowed);
-	rp_unseen_rows_refuse(unseen.by_check);
-	rp_proofs_check_bounds(done.narrowed);
-	if (IsA(line->raw->stmt, AlterTableStmt))
-		rp_proofs_check_not_null(touched.relations, done.before);
-	rp_rewrite_refuse_local_rows(touched.unlogged);
+	unseen = command_run_checked(line, &touched, &done.narrowed);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);
 	rp_overlap_revoke(txn, line, touched.targets);
 	rp_relax_end(line->raw->stmt, &touched);
-	rp_relax_copy(&touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
 	if (remedy == MOVE)

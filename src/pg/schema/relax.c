@@ -85,14 +85,6 @@ typedef struct Column
 	const char *name;
 } Column;
 
-/* A constraint that is to be validated. */
-typedef struct Relaxed
-{
-	Oid table;
-	char constraint[NAMEDATALEN];
-	char column[NAMEDATALEN]; /* whose NOT NULL it stands in for, or "" */
-} Relaxed;
-
 static bool any = true; /* a constraint may be relaxed; true until the table was read */
 
 static AlterTableCmd *not_null_replace(const AlterTableStmt *statement, const char *column_name);
@@ -103,8 +95,7 @@ static void key_set(const Key *key);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
 static void alter(Oid relation, const char *change, Oid referenced);
-static void validate(void *arg);
-static bool restore(Relaxed *relaxed);
+static bool restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
 static char *
@@ -564,14 +555,21 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 	return relaxed;
 }
 
-/* Return the constraints that can be validated now: Relaxed *, in `memory`. */
-static List *
-relaxed_find(MemoryContext memory)
+void
+rp_relax_upkeep(bool older_rows_may_arrive)
 {
-	List *found = NIL;
+	static int64 next_us = 0;
+	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
+	Oid *relations;
+	char **names;
 	uint64 n;
 
+	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
+	if (!any || older_rows_may_arrive || rp_monotonic_us() < next_us)
+		return;
+	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
+	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	/* the column may have another name by now, and a user can choose the name of a stand-in */
 	n = rp_catalog_run(
@@ -586,92 +584,24 @@ relaxed_find(MemoryContext memory)
 		/* a slow constraint must not always delay the same other ones */
 		" ORDER BY pg_catalog.random()",
 		SPI_OK_SELECT, NULL, 0);
+	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));
+	names = MemoryContextAlloc(caller, sizeof(char *) * 2 * (n + 1));
 	for (uint64 i = 0; i < n; i++)
 	{
-		MemoryContext old = MemoryContextSwitchTo(memory);
-		Relaxed *relaxed = palloc_object(Relaxed);
-
-		relaxed->table = DatumGetObjectId(rp_column(i, 1));
-		rp_column_name(i, 2, relaxed->constraint);
-		rp_column_name(i, 3, relaxed->column);
-		found = lappend(found, relaxed);
-		MemoryContextSwitchTo(old);
+		relations[i] = DatumGetObjectId(rp_column(i, 1));
+		names[2 * i] = MemoryContextStrdup(caller, NameStr(*DatumGetName(rp_column(i, 2))));
+		names[2 * i + 1] = MemoryContextStrdup(caller, NameStr(*DatumGetName(rp_column(i, 3))));
 	}
 	rp_catalog_close(&catalog);
-	return found;
-}
-
-void
-rp_relax_upkeep(bool older_rows_may_arrive)
-{
-	static int64 next_us = 0;
-	MemoryContext caller = CurrentMemoryContext;
-	List *found;
-	ListCell *cell;
-
-	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
-	if (!any || older_rows_may_arrive || rp_monotonic_us() < next_us)
-		return;
-	next_us = rp_monotonic_us() + UPKEEP_INTERVAL_US;
-	StartTransactionCommand();
-	found = relaxed_find(caller);
-	any = found != NIL || rp_catalog_has_row("displaced_rows");
+	any = n > 0 || rp_catalog_has_row("displaced_rows");
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
-	foreach(cell, found)
+	for (uint64 i = 0; i < n; i++)
 	{
-		if (restore(lfirst(cell)))
+		if (restore(relations[i], names[2 * i], names[2 * i + 1]))
 			continue;
 		next_us = rp_monotonic_us() + rp_time_limit_retry_ms() * INT64CONST(1000);
 		break;
-	}
-}
-
-void
-rp_relax_restore(const List *tables)
-{
-	ListCell *cell;
-
-	foreach(cell, relaxed_find(CurrentMemoryContext))
-	{
-		if (list_member_oid(tables, ((Relaxed *) lfirst(cell))->table))
-			(void) rp_attempt_once(validate, lfirst(cell));
-	}
-}
-
-/* Return the table that CREATE TABLE has created beside its sequences and indexes, or InvalidOid.
- */
-static Oid
-created_table(const RpTouched *touched)
-{
-	const ListCell *cell;
-
-	foreach(cell, touched->created)
-	{
-		const ObjectAddress *object = lfirst(cell);
-
-		if (object->classId == RelationRelationId && OidIsValid(get_rel_type_id(object->objectId)))
-			return object->objectId;
-	}
-	return InvalidOid;
-}
-
-void
-rp_relax_copy(const RpTouched *touched)
-{
-	Oid table = touched->models != NIL ? created_table(touched) : InvalidOid;
-	ListCell *cell;
-
-	foreach(cell, OidIsValid(table) ? relaxed_find(CurrentMemoryContext) : NIL)
-	{
-		const Relaxed *relaxed = lfirst(cell);
-
-		if (relaxed->column[0] != '\0' && list_member_oid(touched->models, relaxed->table))
-			alter(table,
-				  psprintf("ALTER %s SET NOT NULL, DROP CONSTRAINT IF EXISTS %s",
-						   quote_identifier(relaxed->column),
-						   quote_identifier(relaxed->constraint)),
-				  InvalidOid);
 	}
 }
 
@@ -724,44 +654,35 @@ not_null_restore(Oid relation, const char *constraint, const char *column)
 	rp_proofs_check_not_null(find_all_inheritors(relation, NoLock, NULL), before);
 }
 
-/* Validate a Relaxed, and forget it. */
-static void
-validate(void *arg)
-{
-	const Relaxed *relaxed = arg;
-	RpArg args[] = {rp_arg_oid(relaxed->table), rp_arg_name(relaxed->constraint)};
-
-	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
-	alter(relaxed->table, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(relaxed->constraint)),
-		  referenced_by(relaxed->table, relaxed->constraint));
-	if (relaxed->column[0] != '\0')
-		not_null_restore(relaxed->table, relaxed->constraint, relaxed->column);
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
-	(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
-							  " WHERE relation = $1 AND constraint_name = $2",
-							  SPI_OK_DELETE, args, lengthof(args));
-}
-
 /*
  * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
  * Return false if the code that it calls took too long.
  */
 static bool
-restore(Relaxed *relaxed)
+restore(Oid relation, const char *constraint, const char *column)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	volatile bool overdue = false;
 
 	PG_TRY();
 	{
+		RpArg args[] = {rp_arg_oid(relation), rp_arg_name(constraint)};
+
 		SetCurrentStatementStartTimestamp();
 		StartTransactionCommand();
 		PushActiveSnapshot(GetTransactionSnapshot());
 		pgstat_report_activity(STATE_RUNNING, /* for health() */
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
-										get_rel_name(relaxed->table),
-										quote_identifier(relaxed->constraint)));
-		validate(relaxed);
+										get_rel_name(relation), quote_identifier(constraint)));
+		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
+			  referenced_by(relation, constraint));
+		if (column[0] != '\0')
+			not_null_restore(relation, constraint, column);
+		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
+		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
+								  " WHERE relation = $1 AND constraint_name = $2",
+								  SPI_OK_DELETE, args, lengthof(args));
 		PopActiveSnapshot();
 		CommitTransactionCommand();
 	}
@@ -781,7 +702,7 @@ restore(Relaxed *relaxed)
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("could not validate constraint \"%s\": its code took too long and was "
 					   "canceled",
-					   relaxed->constraint),
+					   constraint),
 				errdetail("It may take at most %d ms at a time (replp2p.change_timeout).",
 						  rp_change_timeout_ms));
 	return !overdue;

@@ -58,13 +58,4 @@ bool rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *vers
  */
 void rp_relax_upkeep(bool older_rows_may_arrive);
 
-/* Try to validate the relaxed constraints of unlogged tables (OIDs), in the current transaction. */
-void rp_relax_restore(const List *tables);
-
-/*
- * After CREATE TABLE with LIKE, set NOT NULL where it is relaxed in the model. On the origin, call
- * this after the command was sent: it sends further ones.
- */
-void rp_relax_copy(const RpTouched *touched);
-
 #endif /* RP_SCHEMA_RELAX_H */

@@ -7,11 +7,14 @@
  * aside, because later ones rely on it. So the table is emptied, as it would be by a crash. Its
  * rows move to the conflict history, and health() reports them.
  *
+ * Constraints are not relaxed for such rows. The schema would differ for as long as their writer
+ * likes, and later commands that rely on the constraint would fail.
+ *
  * An error does not tell which table has caused it. So the command first runs on trial, in
  * subtransactions that are rolled back. Tables are emptied only if it fails with their rows, and
  * succeeds without them. The role of the command must have the rights of their owner.
  *
- * Called by receive.c, if relaxing the constraints does not help.
+ * Called by receive.c.
  */
 #include "postgres.h"
 
@@ -27,9 +30,6 @@
 #include "schema/domain_rows.h"
 #include "schema/hindrances.h"
 #include "schema/partitions.h"
-#include "schema/proofs.h"
-#include "schema/relax.h"
-#include "schema/rewrite.h"
 #include "schema/unlogged_rows.h"
 #include "support/attempt.h"
 #include "support/code_role.h"
@@ -45,41 +45,37 @@
 typedef struct Trial
 {
 	RpSchemaLine line;
+	RpTrialRun run;
 	const List *emptied;
 	bool has_succeeded;
 } Trial;
 
 static List *suspects_lock(const RpSchemaLine *line);
-static List *suspects_narrow(const RpSchemaLine *line, List *tables);
-static ErrorData *trial_error(const RpSchemaLine *line, const List *emptied);
+static List *suspects_narrow(const Trial *command, List *tables);
+static ErrorData *trial_error(const Trial *command, const List *emptied);
 static void rows_save(Oid table);
 static void tables_empty(const List *tables);
 
-void
-rp_unlogged_rows_remove(const RpSchemaLine *line, bool was_relaxed)
+bool
+rp_unlogged_rows_remove(const RpSchemaLine *line, RpTrialRun run, ErrorData **other)
 {
+	const Trial command = {*line, run};
 	List *tables = suspects_lock(line);
-	ErrorData *error;
 	ListCell *cell;
 
-	rp_relax_restore(tables);
-	if (tables == NIL || (error = trial_error(line, NIL)) == NULL)
-		return;
-	/* the last attempt had another cause, so this remedy has not been tried */
-	if (!was_relaxed && !rp_partitions_help(line->raw->stmt, error->sqlerrcode) &&
-		rp_relax_helps(line->raw->stmt, error->sqlerrcode))
-		ReThrowError(error);
-	/* the other cause is the one to be reported or removed */
-	if ((error = trial_error(line, tables)) != NULL)
-		ReThrowError(error);
+	*other = NULL;
+	if (tables == NIL || trial_error(&command, NIL) == NULL ||
+		(*other = trial_error(&command, tables)) != NULL)
+		return false;
 	/* a temporary object may have been the cause. It is removed by now, unless that is forbidden */
 	if ((rp_blocker_timeout_ms == 0 && rp_hindrances_are_suspected(line)) ||
-		trial_error(line, NIL) == NULL)
-		return;
-	tables = suspects_narrow(line, tables);
+		trial_error(&command, NIL) == NULL)
+		return false;
+	tables = suspects_narrow(&command, tables);
 	foreach(cell, tables)
 		rows_save(lfirst_oid(cell));
 	tables_empty(tables);
+	return true;
 }
 
 /* Return a table with its descendants. For a composite type, return those of its typed tables. */
@@ -159,7 +155,7 @@ suspects_lock(const RpSchemaLine *line)
  * on (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002).
  */
 static List *
-suspects_narrow(const RpSchemaLine *line, List *tables)
+suspects_narrow(const Trial *command, List *tables)
 {
 	int trials = 0;
 
@@ -170,7 +166,7 @@ suspects_narrow(const RpSchemaLine *line, List *tables)
 			List *rest = list_concat(list_truncate(list_copy(tables), first),
 									 list_copy_tail(tables, first + size));
 
-			if (rest != NIL && trial_error(line, rest) == NULL)
+			if (rest != NIL && trial_error(command, rest) == NULL)
 				tables = rest;
 			else
 				first += size;
@@ -183,26 +179,19 @@ static void
 trial_run(void *arg)
 {
 	Trial *trial = arg;
-	RpTouched touched;
-	CommandId before;
 
 	tables_empty(trial->emptied);
-	before = GetCurrentCommandId(false);
 	trial->line.raw = copyObject(trial->line.raw);
-	rp_schema_line_run(&trial->line, &touched);
-	rp_proofs_check_bounds(rp_narrowed_partitions(touched.inheriting));
-	if (IsA(trial->line.raw->stmt, AlterTableStmt))
-		rp_proofs_check_not_null(touched.relations, before);
-	rp_rewrite_refuse_local_rows(touched.unlogged);
+	trial->run(&trial->line);
 	trial->has_succeeded = true;
 	elog(ERROR, "the trial of a schema change is rolled back");
 }
 
 /* Return the error of a command if these tables were empty, or NULL. Changes nothing. */
 static ErrorData *
-trial_error(const RpSchemaLine *line, const List *emptied)
+trial_error(const Trial *command, const List *emptied)
 {
-	Trial trial = {*line, emptied};
+	Trial trial = {command->line, command->run, emptied};
 	ErrorData *error = rp_attempt_if(trial_run, &trial, rp_error_is_lasting);
 
 	/* such an error is caught only after the time limit */
@@ -268,7 +257,5 @@ tables_empty(const List *tables)
 
 	foreach(cell, tables)
 		table_empty(lfirst_oid(cell));
-	/* the command may rely on constraints that were relaxed for these rows */
-	rp_relax_restore(tables);
 	CommandCounterIncrement();
 }

@@ -9,11 +9,14 @@
 
 #include "schema/line.h"
 
+/* Runs a command, and raises an ERROR if rows prevent it. A rollback must undo all that it does. */
+typedef void (*RpTrialRun)(RpSchemaLine *line);
+
 /*
  * Empty the unlogged tables whose rows prevent the command in `line`, and save these rows in the
- * conflict history. Raises the ERROR of the command if it also fails without them, or if relaxing
- * its constraints may help and was not tried.
+ * conflict history. Returns whether it has done so. Sets *other to the error of the command if it
+ * also fails without these rows, and otherwise to NULL.
  */
-void rp_unlogged_rows_remove(const RpSchemaLine *line, bool was_relaxed);
+bool rp_unlogged_rows_remove(const RpSchemaLine *line, RpTrialRun run, ErrorData **other);
 
 #endif /* RP_SCHEMA_UNLOGGED_ROWS_H */
