@@ -61,4 +61,8 @@ ok($g->eventually('b', "SELECT error ~ 'would use relation e.u here' $unapplied"
 $g->ddl_alone('b', 'ALTER TABLE public.u ADD n int');
 $g->sync;
 is($g->sql('b', q{SELECT attrelid::regclass FROM pg_attribute WHERE attname = 'n'}), 'u', 'with a qualified name, it counts as done');
+
+$g->ddl_alone('b', 'CREATE FUNCTION slug(varchar) RETURNS text IMMUTABLE RETURN $1');
+$g->sql('a', 'CREATE TABLE apart (LIKE t, EXCLUDE (slug(v) WITH =))');
+ok($g->eventually('b', "SELECT error ~ 'would use function public.slug' $unapplied"), 'a constraint beside LIKE is checked');
 done_testing();

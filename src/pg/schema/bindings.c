@@ -241,10 +241,11 @@ is_cloned(const RpTouched *touched, const ObjectAddress *object, const List *row
 {
 	const ListCell *cell;
 
-	/* an index has no row type */
+	/* an index has no row type. That of a constraint can come from the command itself */
 	if (touched->models != NIL &&
 		(object->classId == StatisticExtRelationId ||
-		 (object->classId == RelationRelationId && !OidIsValid(get_rel_type_id(object->objectId)))))
+		 (object->classId == RelationRelationId && !OidIsValid(get_rel_type_id(object->objectId)) &&
+		  !OidIsValid(get_index_constraint(object->objectId)))))
 		return true;
 	foreach(cell, rows)
 	{
