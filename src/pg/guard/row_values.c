@@ -371,7 +371,6 @@ refuse(const Check *check, const char *detail)
 			errmsg("cannot replicate the value in column \"%s\" of table \"%s\"",
 				   NameStr(check->column->attname), rp_row_target_name(check->target)),
 			errdetail_internal("%s", detail),
-			errhint("Store a value that every node can read from its text. If the text only rounds "
-					"it, cast it to text and back to %s.",
-					format_type_be(check->column->atttypid)));
+			errhint("Correct the value. If it only has more digits than its text shows, cast it to "
+					"text and back."));
 }

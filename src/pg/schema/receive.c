@@ -26,9 +26,9 @@
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
  * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
- * partition (partitions.c). Unlogged tables are emptied instead (unlogged_rows.c).
- * Otherwise the changes of the origin wait until the command succeeds.
- * The view failed_changes shows the command, and skip_failed() skips it.
+ * partition (partitions.c). Unlogged tables are emptied instead (unlogged_rows.c). Otherwise the
+ * changes of the origin wait until the command succeeds. The view failed_changes shows the command,
+ * and skip_failed() skips it.
  *
  * Called by apply/change.c.
  */
