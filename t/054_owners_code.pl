@@ -423,6 +423,7 @@ $g->sql_all('DROP TABLE m.forged');
 # Text that is invalid in the encoding of the database. A superuser of a can store it by a cast.
 #
 
+$g->set('a', 'replp2p.unchecked_values', 'on');
 $g->sql('a', 'CREATE CAST (bytea AS text) WITHOUT FUNCTION; CREATE CAST (bytea AS xml) WITHOUT FUNCTION');
 $g->sql('a', 'ALTER TABLE texts ADD converted xml');
 $g->sql('b', 'ALTER TABLE texts ADD converted text');
