@@ -2,7 +2,7 @@
  * object_names.c
  *	  Values that are sent as the name of an object, such as regclass.
  *
- * Unlike other texts, a name depends on who reads it, and where. Other nodes look it up as the
+ * The meaning of a name depends on the role and on the node. Other nodes look it up as the
  * owner of the table. A round trip in the session of the writer does not show whether they can.
  *
  * Called by row_values.c.

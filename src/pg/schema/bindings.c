@@ -43,7 +43,7 @@
 #define REQUIRED "required"
 
 static List *bindings_of_touched(const RpTouched *touched);
-static List *bindings_of_all(const RpTouched *touched);
+static List *bindings_of_used(const RpTouched *touched);
 static List *named_uses(const RpTouched *touched, const char *text, CommandId before);
 static List *bindings_except(const List *bindings, const List *others);
 static void substitutes_check(const List *extra, const List *missing);
@@ -124,7 +124,8 @@ rp_bindings_find(const RpOutgoing *command)
 		 ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA))
 		return (Datum) 0;
 	scratch = rp_scratch_begin();
-	bindings = bindings_of_all(&command->touched);
+	bindings =
+		list_concat(bindings_of_touched(&command->touched), bindings_of_used(&command->touched));
 	/* a built-in one could take its place, and the server records no use of that */
 	foreach(cell, named_uses(&command->touched, command->text, command->before))
 	{
@@ -158,7 +159,7 @@ rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId 
 		if (binding != NIL && !rp_texts_contain(known, lsecond(binding)))
 			binding_refuse(lsecond(binding), true);
 	}
-	missing = bindings_except(there, bindings_of_all(touched));
+	missing = bindings_except(there, list_concat_copy(here, bindings_of_used(touched)));
 	substitutes_check(bindings_except(here, there), missing);
 	/* with IF NOT EXISTS, the command may have done nothing */
 	for (int i = 0; touched->objects != NIL && i < list_length(missing); i += 2)
@@ -216,11 +217,11 @@ users_of(const RpTouched *touched)
 	return users.waiting;
 }
 
-/* Return the bindings of the touched objects, and of all that these use. */
+/* Return the bindings of all that the touched objects use. */
 static List *
-bindings_of_all(const RpTouched *touched)
+bindings_of_used(const RpTouched *touched)
 {
-	List *bindings = bindings_of_touched(touched);
+	List *bindings = NIL;
 	RpWalk used = {0};
 	const ListCell *cell;
 

@@ -34,6 +34,7 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/search_path.h"
+#include "schema/command.h"
 #include "schema/proofs.h"
 #include "schema/refusals.h"
 #include "schema/rewrite.h"
@@ -269,20 +270,17 @@ likeness_check(const CreateStmt *create)
 {
 	ListCell *cell;
 
-	foreach(cell, create->tableElts)
+	foreach(cell, rp_command_models((const Node *) create))
 	{
-		const TableLikeClause *like = lfirst(cell);
-		Oid model = IsA(like, TableLikeClause) ? RangeVarGetRelid(like->relation, NoLock, true)
-											   : InvalidOid;
+		const char *name = get_rel_name(lfirst_oid(cell));
 
-		if (OidIsValid(model) && rp_touched_is_here_only(model))
+		if (rp_touched_is_here_only(lfirst_oid(cell)))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("cannot replicate a table that is defined like \"%s\"",
-						   like->relation->relname),
+					errmsg("cannot replicate a table that is defined like \"%s\"", name),
 					errdetail(LOCAL_DETAIL),
 					errhint("Use CREATE TABLE ... AS TABLE %s WITH NO DATA, and add constraints "
 							"and defaults.",
-							quote_identifier(like->relation->relname)));
+							quote_identifier(name)));
 	}
 }
 
