@@ -77,6 +77,11 @@ $g->sql('a', prepare() . 'ALTER TABLE u ALTER id TYPE bigint, ALTER id SET NOT N
 goes_on();
 is(rows_of('u'), '2|0', 'rows stay if they allow the command');
 
+$begin = prepare(join '', map { "CREATE UNLOGGED TABLE p$_ PARTITION OF p FOR VALUES IN ($_);" } 1 .. 24);
+$g->sql('b', "INSERT INTO s$n.p (id, n) SELECT i, i % 2 FROM generate_series(1, 24) i");
+$g->ddl("$begin ALTER TABLE p ADD CHECK (n = 0)");
+is($g->sql('b', "SELECT count(*) FROM s$n.p"), 12, 'rows stay although many other partitions must be emptied');
+
 $begin = prepare();
 my $client = $g->client('b', '', 'psql', '-X', '-c', "CREATE TEMP VIEW x AS TABLE s$n.u", '-c', 'SELECT pg_sleep(1000)');
 $g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});

@@ -38,9 +38,6 @@
 #include "support/scratch.h"
 #include "support/settings.h"
 
-/* After so many trials, all tables are emptied that may still be the cause. */
-#define MAX_TRIALS 32
-
 /* A run of a command that is rolled back. */
 typedef struct Trial
 {
@@ -152,16 +149,17 @@ suspects_lock(const RpSchemaLine *line)
 
 /*
  * Return the tables that must be emptied. It tries to spare halves of them, then quarters, and so
- * on (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002).
+ * on (Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). That takes
+ * about two trials for each table at worst. A lower limit would empty tables without need.
  */
 static List *
 suspects_narrow(const Trial *command, List *tables)
 {
-	int trials = 0;
-
 	for (int size = list_length(tables) / 2; size > 0; size /= 2)
 	{
-		for (int first = 0; first < list_length(tables) && trials < MAX_TRIALS; trials++)
+		int first = 0;
+
+		while (first < list_length(tables))
 		{
 			List *rest = list_concat(list_truncate(list_copy(tables), first),
 									 list_copy_tail(tables, first + size));
