@@ -25,6 +25,7 @@
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/formatting.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -42,6 +43,7 @@
 #include "schema/unseen_rows.h"
 #include "support/catalog.h"
 #include "support/partition_bound.h"
+#include "support/pinned_settings.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
 
@@ -114,57 +116,43 @@ hash_check(const ObjectAddress *created)
 				errhint("Partition the table by LIST, or by another column."));
 }
 
-/* Return whether a node of a parse tree is the name of one of these relations (OIDs). */
+/* Return whether a name in a GRANT denotes a schema, or a relation in it. */
 static bool
-names_one_of(const Node *name, const List *relations)
+names_part_of(const GrantStmt *grant, Node *name, const char *schema)
 {
-	const RangeVar *relation = (const RangeVar *) name;
-	const ListCell *cell;
-
-	foreach(cell, IsA(name, RangeVar) ? relations : NIL)
-	{
-		Oid schema = get_rel_namespace(lfirst_oid(cell));
-
-		if (get_relname_relid(relation->relname, schema) == lfirst_oid(cell) &&
-			(relation->schemaname == NULL ||
-			 get_namespace_oid(relation->schemaname, true) == schema))
-			return true;
-	}
-	return false;
-}
-
-/* Return whether a name in a GRANT is that of the schema which the command creates. */
-static bool
-names_new_schema(const GrantStmt *grant, Node *name, const CreateSchemaStmt *create)
-{
-	const char *schema =
-		create->schemaname != NULL ? create->schemaname : get_rolespec_name(create->authrole);
-
+	if (IsA(name, RangeVar))
+		return get_rel_namespace(RangeVarGetRelid((RangeVar *) name, NoLock, true)) ==
+			   get_namespace_oid(schema, false);
 	return (grant->objtype == OBJECT_SCHEMA || grant->targtype == ACL_TARGET_ALL_IN_SCHEMA) &&
 		   strcmp(strVal(name), schema) == 0;
 }
 
 /* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT miss it. */
 static void
-inner_grants_check(const CreateSchemaStmt *create, const RpTouched *touched)
+inner_grants_check(const CreateSchemaStmt *create)
 {
+	const char *schema =
+		create->schemaname != NULL ? create->schemaname : get_rolespec_name(create->authrole);
+	int level = NewGUCNestLevel();
 	const ListCell *element;
 	const ListCell *name;
 
+	/* as in the command itself, catalogs and temporary tables come first */
+	rp_setting_lend("search_path", quote_identifier(schema));
 	foreach(element, create->schemaElts)
 	{
 		const GrantStmt *grant = lfirst(element);
 
 		foreach(name, IsA(grant, GrantStmt) ? grant->objects : NIL)
 		{
-			if (!names_one_of(lfirst(name), touched->relations) &&
-				!names_new_schema(grant, lfirst(name), create))
+			if (!names_part_of(grant, lfirst(name), schema))
 				ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot replicate a GRANT inside CREATE SCHEMA for an object that "
 							   "the command does not create"),
 						errhint("Run GRANT as a command of its own."));
 		}
 	}
+	AtEOXact_GUC(false, level);
 }
 
 void
@@ -194,7 +182,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 				errdetail("It can turn a table into a view while other nodes write to the table."),
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateSchemaStmt) && !superuser())
-		inner_grants_check((const CreateSchemaStmt *) statement, touched);
+		inner_grants_check((const CreateSchemaStmt *) statement);
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	constraints_check(statement, touched, before);
