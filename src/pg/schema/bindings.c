@@ -30,7 +30,6 @@
 #include "catalog/pg_type.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "utils/fmgroids.h"
 #include "utils/formatting.h"
 #include "utils/lsyscache.h"
 
@@ -140,7 +139,7 @@ rp_bindings_find(const RpOutgoing *command)
 void
 rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId before)
 {
-	const List *there = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, line->bindings));
+	const List *there = rp_texts_list(line->bindings);
 	const List *here;
 	const List *known;
 	const List *missing;

@@ -13,7 +13,6 @@
 #include "catalog/pg_class.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -102,7 +101,7 @@ rp_computed_bounds(Node *statement, const List *relations)
 void
 rp_computed_bounds_put(Node *statement, Datum values)
 {
-	const List *texts = rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, values));
+	const List *texts = rp_texts_list(values);
 	const List *bounds = bounds_of(statement);
 	int level = NewGUCNestLevel();
 

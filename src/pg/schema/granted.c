@@ -16,7 +16,6 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
-#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "schema/granted.h"
@@ -39,7 +38,7 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 
 	if (!IsA(statement, GrantStmt))
 		return;
-	subjects = rp_texts_sorted(rp_texts_split(OidOutputFunctionCall(F_ARRAY_OUT, origin_subjects)));
+	subjects = rp_texts_sorted(rp_texts_list(origin_subjects));
 	/* the time of the server grows with the square of the repetitions */
 	grant->objects = list_concat_unique(NIL, grant->objects);
 	grant->grantees = list_concat_unique(NIL, grant->grantees);

@@ -32,13 +32,17 @@ rp_texts_join(const List *texts)
 List *
 rp_texts_split(const char *array)
 {
-	Datum value = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array), ObjectIdGetDatum(TEXTOID),
-								   Int32GetDatum(-1));
+	return rp_texts_list(OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, array), TEXTOID, -1));
+}
+
+List *
+rp_texts_list(Datum array)
+{
 	List *list = NIL;
 	Datum *texts;
 	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(value), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL,
+	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL,
 					  &n);
 	for (int i = 0; i < n; i++)
 		list = lappend(list, TextDatumGetCString(texts[i]));

@@ -11,6 +11,8 @@
 
 /* Return a text[] built from a list of C strings. */
 Datum rp_texts_array(const List *texts);
+/* Return the elements of a text[] as a list of C strings. Raises an ERROR for a NULL. */
+List *rp_texts_list(Datum array);
 /* Return a list of C strings as the text of an array, such as {a,b}, palloc'd. */
 char *rp_texts_join(const List *texts);
 /*
