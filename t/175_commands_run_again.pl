@@ -12,7 +12,7 @@ GRANT CONNECT ON DATABASE postgres TO limited, former;
 CREATE SCHEMA other; GRANT USAGE ON SCHEMA other TO keeper; CREATE SCHEMA e AUTHORIZATION eve;
 CREATE TABLE other.u (id int PRIMARY KEY);
 CREATE VIEW v AS SELECT 1 AS x; CREATE VIEW other.w AS SELECT 1 AS x; CREATE VIEW other.gone AS SELECT 1 AS id;
-ALTER VIEW v OWNER TO keeper; ALTER VIEW other.w OWNER TO keeper; ALTER VIEW other.gone OWNER TO keeper;
+ALTER VIEW v OWNER TO keeper; ALTER VIEW other.w OWNER TO keeper;
 SQL
 my $failed = q{FROM replp2p.schema_changes WHERE state = 'failed'};
 my $holder = $g->node('b')->background_psql('postgres', extra_params => [ '-U', 'keeper' ]);
@@ -28,12 +28,12 @@ ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'her GRANT succeeds late'
 is(may(q{'keeper', 'secret', 'SELECT'}), 'f f', 'a GRANT for a schema does not reach a later table');
 is(may(q{'former', 'other.u', 'DELETE'}), 'f f', 'DROP OWNED stays in force');
 
-$holder->query_safe('BEGIN; SELECT FROM other.gone');
-$g->sql_as('keeper', 'a', 'DROP VIEW other.gone');
+$g->ddl_alone('b', 'CREATE VIEW obstacle AS TABLE other.gone');
+$g->sql('a', 'DROP VIEW other.gone');
 $g->sql('a', 'CREATE TABLE IF NOT EXISTS other.gone (id int PRIMARY KEY); INSERT INTO other.gone VALUES (7)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'blocked' AND command ~ 'IF NOT EXISTS'}),
-	'IF NOT EXISTS waits for a DROP that a reader delays');
-$holder->query_safe('ROLLBACK');
+	'IF NOT EXISTS waits for a DROP that has failed');
+$g->ddl_alone('b', 'DROP VIEW obstacle');
 $g->sync;
 is($g->sql('b', 'TABLE other.gone'), 7, 'and then creates its table');
 

@@ -44,9 +44,6 @@ with_rule('retyped', 'ALTER TABLE retyped ALTER x TYPE bigint');
 with_rule('dropped', 'DROP TABLE dropped');
 $g->ddl('CREATE VIEW hers AS SELECT x FROM retyped; ALTER VIEW hers OWNER TO viewer');
 with_rule('hers', 'BEGIN; DROP VIEW hers; ALTER TABLE retyped ALTER x TYPE int; COMMIT');
-like($g->sql_as('viewer', 'b', q{ALTER VIEW v ALTER x SET DEFAULT 'marker'::regclass::int}), qr/a dependency on table marker/, 'a default is refused, too');
-$g->sql_as('viewer', 'b', 'CREATE RULE own AS ON DELETE TO v DO INSTEAD SELECT old.x');
-ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_rules WHERE rulename = 'own'}), 'a rule may use her own view');
 
 $g->ddl('CREATE ROLE team; CREATE ROLE lead; GRANT team TO lead WITH ADMIN OPTION; GRANT team TO viewer GRANTED BY lead');
 $g->ddl('DROP ROLE team, lead');

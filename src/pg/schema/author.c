@@ -8,13 +8,14 @@
  * work on every node:
  *
  *	  commands about roles		 roles.c checks these
- *	  GRANT, REVOKE, CREATE TRIGGER, and commands for user mappings
+ *	  GRANT, REVOKE, CREATE TRIGGER on a table, and commands for user mappings
  *								 Somebody has given the role a privilege for these. The role and its
  *								 grantees must belong to the group
  *
- * A role that owns only views and functions can change them. It does not take the schema lock
- * either, and it cannot send a command whose failure would block rows. Nor can it add a dependency
- * on another object: a concurrent DROP or ALTER of that object would fail here.
+ * A role that owns only views and functions can also change their properties, and refresh them. It
+ * does not take the schema lock either. It cannot change which objects exist, their names, or what
+ * they depend on. If such a command failed on a node, or met a concurrent one, the next command for
+ * a table could fail there.
  *
  * Each command carries the share of its author. On other nodes, a command of a role without tables
  * waits for no lock (line.c), and its failure delays no command of another role (pending.c).
@@ -47,7 +48,6 @@
 #include "schema/command.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/depend.h"
 #include "support/role_power.h"
 #include "support/settings.h"
 
@@ -63,7 +63,8 @@
 static RpShare owned_share(Oid role);
 static RpShare object_share(Oid class_id, Oid object);
 static bool object_counts(Oid class_id, Oid object);
-static bool needs_privilege(const Node *statement);
+static bool sets_properties(const Node *statement);
+static bool needs_privilege(const Node *statement, const RpTouched *touched);
 static void role_check(Oid role);
 
 RpShare
@@ -172,14 +173,16 @@ object_counts(Oid class_id, Oid object)
 }
 
 void
-rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
+rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touched)
 {
+	bool blocks = rp_command_kind(statement) == RP_COMMAND_STRICT && touched->reaches_table;
 	ListCell *cell;
 
-	if (share == RP_SHARE_TABLES || (share == RP_SHARE_LOOSE && !blocks) ||
+	if (share == RP_SHARE_TABLES ||
+		(share == RP_SHARE_LOOSE && !blocks && sets_properties(statement)) ||
 		(rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)))
 		return;
-	if (!needs_privilege(statement))
+	if (!needs_privilege(statement, touched))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied to replicate this command"),
 				errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
@@ -194,56 +197,46 @@ rp_author_check(Oid role, RpShare share, Node *statement, bool blocks)
 	}
 }
 
-/* Return the relation to which a rule, default or trigger belongs, or InvalidOid. */
-static Oid
-relation_of(const List *dependencies)
+/* Return whether a command for a view or function changes no name and no dependency. */
+static bool
+sets_properties(const Node *statement)
 {
 	const ListCell *cell;
 
-	foreach(cell, dependencies)
+	switch (nodeTag(statement))
 	{
-		const FormData_pg_depend *row = lfirst(cell);
+		case T_AlterTableStmt:
+			foreach(cell, ((const AlterTableStmt *) statement)->cmds)
+			{
+				AlterTableType part = lfirst_node(AlterTableCmd, cell)->subtype;
 
-		if (row->deptype != DEPENDENCY_NORMAL && row->refclassid == RelationRelationId)
-			return row->refobjid;
-	}
-	return InvalidOid;
-}
-
-void
-rp_author_check_created(Oid role, const ObjectAddress *object)
-{
-	List *dependencies = rp_dependencies(object->classId, rp_accessed_oid(object));
-	Oid relation = relation_of(dependencies);
-	const ListCell *cell;
-
-	/* somebody has given the role a privilege for these */
-	if (object->classId == UserMappingRelationId ||
-		(object_share(RelationRelationId, relation) == RP_SHARE_TABLES &&
-		 pg_class_aclcheck(relation, role, ACL_TRIGGER) == ACLCHECK_OK))
-		return;
-	foreach(cell, dependencies)
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-		ObjectAddress used = {row->refclassid, row->refobjid, 0};
-
-		if (row->deptype == DEPENDENCY_NORMAL && used.objectId >= FirstNormalObjectId &&
-			(used.classId != RelationRelationId || used.objectId != relation))
-			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-					errmsg("permission denied to replicate a dependency on %s",
-						   getObjectDescription(&used, false)),
-					errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
-					errhint(NO_TABLES_HINT));
+				if (part != AT_SetRelOptions && part != AT_ResetRelOptions &&
+					part != AT_ChangeOwner && part != AT_ClusterOn)
+					return false;
+			}
+			return true;
+		case T_AlterDefaultPrivilegesStmt:
+		case T_AlterFunctionStmt:
+		case T_AlterOwnerStmt:
+		case T_CommentStmt:
+		case T_GrantStmt:
+		case T_RefreshMatViewStmt:
+			return true;
+		default:
+			return false;
 	}
 }
 
 /* Return whether the command requires a privilege on an object, but not its ownership. */
 static bool
-needs_privilege(const Node *statement)
+needs_privilege(const Node *statement, const RpTouched *touched)
 {
-	return IsA(statement, GrantStmt) || IsA(statement, CreateTrigStmt) ||
-		   IsA(statement, CreateUserMappingStmt) || IsA(statement, AlterUserMappingStmt) ||
-		   IsA(statement, DropUserMappingStmt);
+	if (IsA(statement, CreateTrigStmt))
+		return touched->relations != NIL &&
+			   object_share(RelationRelationId, linitial_oid(touched->relations)) ==
+				   RP_SHARE_TABLES;
+	return IsA(statement, GrantStmt) || IsA(statement, CreateUserMappingStmt) ||
+		   IsA(statement, AlterUserMappingStmt) || IsA(statement, DropUserMappingStmt);
 }
 
 /*

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "catalog/objectaddress.h"
+#include "schema/touched.h"
 
 /*
  * Which kinds of permanent objects a role owns in this database, or can create. The numbers are
@@ -25,16 +25,10 @@ RpShare rp_author_share(Oid role);
 
 /*
  * Raise an ERROR if a role that owns no tables may not send this schema change, because the command
- * could disturb other nodes. share is the result of rp_author_share(role). Pass blocks = true if a
- * failure of the command on another node would make later rows wait.
+ * could disturb other nodes. share is the result of rp_author_share(role). Call this after
+ * rp_touched_finish().
  */
-void rp_author_check(Oid role, RpShare share, Node *statement, bool blocks);
-
-/*
- * Raise an ERROR if a role without tables has created an object that depends on more than its own
- * relation. object is as the object access hook has named it.
- */
-void rp_author_check_created(Oid role, const ObjectAddress *object);
+void rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touched);
 
 /*
  * Raise an ERROR if a command is too large for its role. size is that of its text and settings, and

@@ -20,6 +20,7 @@
 #include "parser/parser.h"
 
 #include "schema/command.h"
+#include "support/compat.h"
 
 static RpCommandKind kind_of_object(ObjectType type);
 static RpCommandKind loose_if_sent(ObjectType type);
@@ -634,4 +635,20 @@ rp_command_models(const Node *statement)
 			models = lappend_oid(models, model);
 	}
 	return models;
+}
+
+List *
+rp_command_redefined_columns(const Node *statement)
+{
+	List *names = NIL;
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part->subtype == AT_AlterColumnType || rp_part_sets_expression(part))
+			names = lappend(names, makeString(part->name));
+	}
+	return names;
 }

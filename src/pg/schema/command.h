@@ -110,4 +110,7 @@ Node *rp_command_explained(Node *statement);
 /* Return the OIDs of the relations that CREATE TABLE names after LIKE. Takes no lock. */
 List *rp_command_models(const Node *statement);
 
+/* Return the names (String *) of the columns that get a new type or generation expression. */
+List *rp_command_redefined_columns(const Node *statement);
+
 #endif /* RP_SCHEMA_COMMAND_H */

@@ -228,6 +228,7 @@ command_begin(RpOutgoing *command)
 static void
 outer_check(RpOutgoing *command)
 {
+	rp_touched_check_constants(&command->touched, command->statement);
 	rp_touched_finish(&command->touched);
 	if (command->touched.naccesses > command->sent_at && command->touched.permanent)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -500,18 +501,11 @@ size_check(const RpOutgoing *command)
 static void
 author_check(RpOutgoing *command)
 {
-	const RpTouched *touched = &command->touched;
-	const ListCell *cell;
-
 	if (!command->knows_share)
 		command->share = rp_author_share(command->role);
 	command->knows_share = true;
-	rp_author_check(command->role, command->share, command->statement,
-					rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
-						touched->reaches_table);
+	rp_author_check(command->role, command->share, command->statement, &command->touched);
 	size_check(command);
-	foreach(cell, command->share != RP_SHARE_TABLES ? touched->created : NIL)
-		rp_author_check_created(command->role, lfirst(cell));
 }
 
 /* The work of command_publish(). */

@@ -4,7 +4,7 @@
  *
  * Commands refer to objects by name. If DROP FUNCTION f has failed here, a later policy would call
  * the former f. So such a command fails, too, and is retried after the earlier one (pending.c).
- * For the names of roles, see generations.c.
+ * For the names of roles, see generations.c. A role without tables changes no name (author.c).
  *
  * Called by receive.c and pending.c, in the apply worker.
  */
@@ -61,7 +61,8 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 {
 	RpArg args[] = {{TEXTARRAYOID},
 					rp_arg_int8(line->stamp),
-					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX)};
+					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX),
+					rp_arg_int4(RP_SHARE_TABLES)};
 	RpCatalog catalog;
 
 	if (line->kind != RP_COMMAND_STRICT && !adds_uses(line->raw->stmt))
@@ -76,7 +77,7 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 			"SELECT command FROM replp2p.schema_states s"
 			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
 			" WHERE state = 'failed' AND (spares_tables OR definitions <> '{}') AND subjects && $1"
-			" AND (s.stamp, position) < ($2, $3)"
+			" AND (s.stamp, position) < ($2, $3) AND role_share = $4"
 			" ORDER BY s.stamp, position LIMIT 1",
 			SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -21,6 +21,8 @@
 #include "schema/temporary.h"
 #include "support/depend.h"
 
+#define CONSTANT_HINT "Give the name or OID as text, and cast that."
+
 /* What a search has found. Unless the kind is RP_NOT_TEMPORARY, root is an object in schema. */
 typedef struct Found
 {
@@ -40,8 +42,9 @@ is_in_schema(const FormData_pg_depend *row)
 		   rp_object_schema(row->classid, row->objid) == row->refobjid;
 }
 
-bool
-rp_names_other_session(const ObjectAddress *object)
+/* Return whether a definition names a temporary schema, or an object of another session. */
+static bool
+names_other_session(const ObjectAddress *object)
 {
 	ListCell *cell;
 
@@ -57,8 +60,9 @@ rp_names_other_session(const ObjectAddress *object)
 	return false;
 }
 
-bool
-rp_names_toast(const ObjectAddress *object)
+/* Return whether an object names a relation of some kind, and is no part of it. */
+static bool
+names_relation(const ObjectAddress *object, bool (*is_of_kind)(Oid relation))
 {
 	ListCell *cell;
 
@@ -67,10 +71,67 @@ rp_names_toast(const ObjectAddress *object)
 		Form_pg_depend row = lfirst(cell);
 
 		if (row->deptype == DEPENDENCY_NORMAL && row->refclassid == RelationRelationId &&
-			IsToastNamespace(get_rel_namespace(row->refobjid)))
+			is_of_kind(row->refobjid))
 			return true;
 	}
 	return false;
+}
+
+static bool
+is_toast(Oid relation)
+{
+	return IsToastNamespace(get_rel_namespace(relation));
+}
+
+static bool
+is_invalid_index(Oid relation)
+{
+	return get_rel_relkind(relation) == RELKIND_INDEX && !get_index_isvalid(relation);
+}
+
+void
+rp_temporary_check_constants(const ObjectAddress *object)
+{
+	if (names_relation(object, is_toast))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot store a definition that names a TOAST relation"),
+				errdetail("It would prevent commands of other nodes that rewrite the table."),
+				errhint(CONSTANT_HINT));
+	if (names_relation(object, is_invalid_index) && rp_is_of_a_session(object))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot store a temporary definition that names an invalid index"),
+				errdetail("It would prevent this node from building the index."),
+				errhint(CONSTANT_HINT));
+	if (names_other_session(object) && !rp_is_of_a_session(object))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a definition that names temporary objects of a session"),
+				errdetail("The end of that session would drop it on one node."),
+				errhint(CONSTANT_HINT));
+}
+
+void
+rp_temporary_check_rebuilt(const ObjectAddress *column)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_dependents(column->classId, column->objectId))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+		ObjectAddress user = {row->classid, row->objid, 0};
+
+		if (row->refobjsubid == column->objectSubId && rp_is_of_a_session(&user))
+			ereport(ERROR, errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+					errmsg("cannot alter %s because a temporary object depends on it",
+						   getObjectDescription(column, false)),
+					errdetail("The object is %s.", getObjectIdentity(&user, false)),
+					errhint("Run the command again when the session has dropped the object."));
+	}
+}
+
+bool
+rp_is_of_a_session(const ObjectAddress *object)
+{
+	return find(object->classId, rp_accessed_oid(object)).kind == RP_IS_TEMPORARY;
 }
 
 RpTemporary

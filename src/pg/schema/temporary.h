@@ -31,12 +31,19 @@ RpTemporary rp_temporary(const ObjectAddress *object);
  */
 RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, Oid *schema);
 
+/* Return whether an object is temporary, or belongs to a temporary one, in any session. */
+bool rp_is_of_a_session(const ObjectAddress *object);
+
 /*
- * Return whether a definition names a temporary schema, or an object that ends with another
- * session. A constant can do that without any privilege.
+ * ERROR if a definition names an object that the server drops on this node only. A constant can do
+ * that without any privilege.
  */
-bool rp_names_other_session(const ObjectAddress *object);
-/* Return whether a constant in a definition names a TOAST table or its index. */
-bool rp_names_toast(const ObjectAddress *object);
+void rp_temporary_check_constants(const ObjectAddress *object);
+
+/*
+ * ERROR if a temporary object uses a column whose type or expression has just changed. The server
+ * would create that object again as the role of the command, and evaluate its literals.
+ */
+void rp_temporary_check_rebuilt(const ObjectAddress *column);
 
 #endif /* RP_SCHEMA_TEMPORARY_H */

@@ -127,6 +127,7 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 		touched->subjects = lappend(touched->subjects,
 									rp_privileges_subject(get_rolespec_oid(lfirst(cell), false)));
 	former_name_add(touched, statement);
+	touched->redefined = rp_command_redefined_columns(statement);
 	touched->models = rp_command_models(statement);
 	foreach(cell, touched->models)
 		touched->bindings = rp_binding_add(touched->bindings,
@@ -371,6 +372,18 @@ rp_touched_watch(RpTouched *touched)
 	return before;
 }
 
+/* Return whether an object is a column of a lasting relation, and gets a new type or expression. */
+static bool
+is_redefined(const RpTouched *touched, const ObjectAddress *object)
+{
+	char *name = object->classId == RelationRelationId && touched->redefined != NIL
+					 ? get_attname(object->objectId, (AttrNumber) object->objectSubId, true)
+					 : NULL;
+
+	return name != NULL && list_member(touched->redefined, makeString(name)) &&
+		   !rp_is_of_a_session(object);
+}
+
 void
 rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
@@ -385,6 +398,8 @@ rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 		ObjectAddress object = {class_id, object_id, sub_id};
 
 		watched->naccesses++;
+		if (access == OAT_POST_ALTER && is_redefined(watched, &object))
+			rp_temporary_check_rebuilt(&object);
 		object_add(watched, access, &object, arg);
 		MemoryContextSwitchTo(old);
 	}
@@ -473,23 +488,7 @@ rp_touched_check_constants(const RpTouched *touched, const Node *statement)
 	if (IsA(statement, ReassignOwnedStmt))
 		return; /* it reaches the objects of all sessions, and changes no definition */
 	foreach(cell, touched->objects)
-	{
-		ObjectAddress root;
-		Oid schema;
-
-		if (rp_names_toast(lfirst(cell)))
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("cannot store a definition that names a TOAST relation"),
-					errdetail("It would prevent commands of other nodes that rewrite the table."),
-					errhint("Give the name or OID as text, and cast that."));
-		if (rp_names_other_session(lfirst(cell)) &&
-			rp_temporary_root(lfirst(cell), &root, &schema) != RP_IS_TEMPORARY)
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg(
-						"cannot replicate a definition that names temporary objects of a session"),
-					errdetail("The end of that session would drop it on one node."),
-					errhint("Give the name or OID as text, and cast that."));
-	}
+		rp_temporary_check_constants(lfirst(cell));
 }
 
 void
@@ -670,16 +669,6 @@ has_identity(const ObjectAddress *object)
 	return true;
 }
 
-/* Return whether an object belongs to a temporary one of any session. Every role can name those. */
-static bool
-is_of_a_session(const ObjectAddress *object)
-{
-	ObjectAddress root;
-	Oid schema;
-
-	return rp_temporary_root(object, &root, &schema) == RP_IS_TEMPORARY;
-}
-
 char *
 rp_subject_of(const ObjectAddress *object)
 {
@@ -703,7 +692,7 @@ name_add(RpTouched *touched, const ObjectAddress *object)
 	char *identity;
 
 	if (is_objectclass_supported(object->classId) && (place == EVERYWHERE || place == PART) &&
-		!is_of_a_session(object) && has_identity(object) &&
+		!rp_is_of_a_session(object) && has_identity(object) &&
 		(identity = rp_subject_of(object)) != NULL)
 	{
 		touched->subjects = append_new(touched->subjects, identity);

@@ -21,6 +21,7 @@ typedef struct RpTouched
 	List *relations;      /* Oids of created, altered or dropped relations */
 	List *inheriting;     /* Oids of relations that have got or lost a parent */
 	List *models;         /* Oids of the relations that CREATE TABLE names after LIKE */
+	List *redefined;      /* String *: columns that get a new type or expression */
 	List *targets;        /* ObjectAddress *: objects that the statement names */
 	List *formerly_used;  /* Form_pg_depend: what the dropped objects have used */
 	List *bindings;       /* of targets and dropped objects, before the command (bindings.h) */
@@ -60,10 +61,7 @@ void rp_touched_begin(RpTouched *touched, Node *statement);
  */
 RpTouched *rp_touched_watch(RpTouched *touched);
 
-/*
- * ERROR if rp_names_other_session() is true for a touched object that is not temporary itself, or
- * rp_names_toast() for any. Call this before rp_touched_finish().
- */
+/* Call rp_temporary_check_constants() for each touched object, before rp_touched_finish(). */
 void rp_touched_check_constants(const RpTouched *touched, const Node *statement);
 
 /*
