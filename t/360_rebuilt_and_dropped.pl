@@ -73,6 +73,17 @@ like($g->sql_as('nobody', 'b', "CREATE TEMP VIEW x AS SELECT '$_'::regclass"), q
 $reader->quit;
 
 #
+# A table that is an internal part of itself.
+#
+
+$g->ddl('CREATE TABLE model (id int)');
+my $looped = session_with('b', q{CREATE TEMP TABLE p (a model) PARTITION BY LIST ((p IS NULL AND 'p'::regclass > 0))});
+like($g->sql_as($admin, 'b', q{SELECT count(*) || ' results' FROM replp2p.verify()}), qr/^\d+ results/, 'schemas can be compared');
+$g->sql('a', 'DROP TABLE model');
+goes_on('the table is dropped if it prevents a command');
+eval { $looped->quit };
+
+#
 # The owner of only views and functions.
 #
 

@@ -83,6 +83,7 @@ group_reduce(Reduced *reduced, const char *text)
 	char junction;
 
 	check_stack_depth();
+	CHECK_FOR_INTERRUPTS();
 	(void) group_end(text, &junction);
 	while (*text != '\0' && *text != ')')
 	{

@@ -348,6 +348,9 @@ dependencies_read(Reading *reading)
 		if (depend->objid < FirstNormalObjectId || depend->objsubid != 0 ||
 			(depend->deptype != DEPENDENCY_EXTENSION && depend->deptype != DEPENDENCY_INTERNAL))
 			continue;
+		/* a table is a part of itself if its partition key names it */
+		if (depend->classid == depend->refclassid && depend->objid == depend->refobjid)
+			continue;
 		object = object_enter(reading, &(ObjectAddress) {depend->classid, depend->objid, 0});
 		if (object->dependency == DEPENDENCY_EXTENSION)
 			continue;
@@ -517,6 +520,7 @@ object_counts(Reading *reading, const ObjectAddress *address)
 	Oid schema = whole.classId == NamespaceRelationId ? whole.objectId : InvalidOid;
 	const char *name;
 
+	check_stack_depth();
 	if (whole.objectId < FirstNormalObjectId)
 		return schema == PG_PUBLIC_NAMESPACE;
 	/* of the internal objects, the rule of a view and relations have definitions of their own */

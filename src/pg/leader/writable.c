@@ -87,6 +87,7 @@ rp_is_writable_anywhere(Oid table)
 {
 	List *ancestors = get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL;
 
+	check_stack_depth();
 	return has_label(table, PROVIDER) || has_label(table, RP_LABEL_PROVIDER) ||
 		   (ancestors != NIL && rp_is_writable_anywhere(linitial_oid(ancestors)));
 }

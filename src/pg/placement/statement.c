@@ -213,6 +213,7 @@ accesses_begin(List *accesses, Oid relid, bool with_partitions)
 	Relation rel;
 	PartitionDesc partitions;
 
+	check_stack_depth();
 	if (rp_may_be_shell(relid))
 	{
 		LockRelationOid(relid, RowExclusiveLock);
@@ -565,6 +566,7 @@ is_subscribed(Oid relid)
 	bool has_one = subscriptions->n_members > 0;
 
 	ReleaseSysCacheList(subscriptions);
+	check_stack_depth();
 	return has_one ||
 		   (get_rel_relispartition(relid) && is_subscribed(get_partition_parent(relid, true)));
 }

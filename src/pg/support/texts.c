@@ -32,7 +32,8 @@ rp_texts_join(const List *texts)
 List *
 rp_texts_split(const char *array)
 {
-	return rp_texts_list(OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, array), TEXTOID, -1));
+	return rp_texts_list(OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(array),
+										  ObjectIdGetDatum(TEXTOID), Int32GetDatum(-1)));
 }
 
 List *
