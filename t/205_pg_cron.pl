@@ -26,7 +26,7 @@ ok($g->eventually('b', 'SELECT count(*) = 1 FROM runs'), 'the job runs, and its 
 $g->add_cluster('c', conf => $conf);
 $g->join('c', 'a');
 is($g->sql($_, 'SELECT jobid FROM cron.job UNION SELECT jobid FROM cron.job_run_details'), '', "$_ neither has the job nor has run it") foreach 'b', 'c';
-like($g->findings('c', 'tables'), qr/pg_cron/, 'a new node is told to exclude the tables, too');
+is($g->sql('c', 'SELECT count(*) FROM replp2p.excluded_tables'), 2, 'a new node excludes the tables, too');
 ok($ledger->advances, 'clients write on both nodes');
 $ledger->stop;
 $ledger->kept($g, 'with pg_cron');

@@ -44,7 +44,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_LEFT_MEMBERS = 9,
 	P2P_COPY_HANDLERS = 10,
 	P2P_COPY_SEQUENCES = 11,
-	P2P_COPY_SPECIAL_TABLES = 12, /* tables of extensions that are copied as a whole */
+	P2P_COPY_SPECIAL_TABLES = 12, /* tables of replp2p that are copied as a whole */
 	/* The answer has rows or keys of the table that the request names. */
 	P2P_COPY_ROWS = 13,     /* rows from first_block up to, not including, end_block */
 	P2P_COPY_NEW_ROWS = 14, /* rows written by since_xid or a later transaction */
@@ -72,7 +72,8 @@ typedef enum P2pCopyWhat
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
 	/* The answer is a list. */
 	P2P_COPY_USER_MAPPINGS = 30,
-	P2P_COPY_LAST = P2P_COPY_USER_MAPPINGS
+	P2P_COPY_EXTENSION_FACTS = 31, /* join/extensions.c */
+	P2P_COPY_LAST = P2P_COPY_EXTENSION_FACTS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -11,7 +11,7 @@
  *	  patching		 One for each table that was copied from another member (patch.c).
  *	  renewing		 One for each table that has pieces from earlier snapshots (renew.c).
  *	  indexes		 One for each index, or constraint that consists of an index.
- *	  completing	 The last one copies the configuration tables of extensions, some tables of
+ *	  completing	 The last one copies the tables of extensions, some tables of
  *					 replp2p, and the state of sequences. It executes the rest of the post-data
  *					 section, such as foreign keys and triggers. It records the conflict handlers,
  *					 the members, and the vector of the snapshot: which transactions of each
@@ -73,6 +73,7 @@
 #include "join/bindings.h"
 #include "join/copy.h"
 #include "join/differences.h"
+#include "join/extensions.h"
 #include "join/guard.h"
 #include "join/other_donors.h"
 #include "join/patch.h"
@@ -228,6 +229,7 @@ schema_copy(RpJoin *join)
 	{
 		rp_join_plan_renew(join, tables);
 		rp_join_donors_resume(join);
+		rp_join_extensions_compare(join);
 		user_mappings_copy(join);
 	}
 	else if (rp_join_plan_drop())
@@ -238,7 +240,9 @@ schema_copy(RpJoin *join)
 
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
+	rp_join_extension_rows_check(tables);
 	rp_join_execute(rp_join_statements(script), orders);
+	rp_join_extensions_compare(join);
 	rp_join_bindings_check(rp_join_bindings(join));
 	user_mappings_copy(join);
 	rp_join_donors_assign(join, tables);
@@ -333,6 +337,8 @@ copy_complete(RpJoin *join, List *statements)
 		rp_join_write_begin(join);
 		rp_join_guard_snapshots();
 	}
+	if (!join->differences && !rp_node_is_relay(join->node))
+		rp_join_extension_rows_copy(join);
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
@@ -361,7 +367,7 @@ is_about_group(const char *schema, const char *table)
 		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0);
 }
 
-/* Delete the rows of a configuration table that are about to be copied. */
+/* Delete the rows of a table of replp2p that are about to be copied. */
 static void
 special_rows_clear(const char *schema, const char *table, Relation rel)
 {
@@ -373,8 +379,8 @@ special_rows_clear(const char *schema, const char *table, Relation rel)
 }
 
 /*
- * Copy the tables that are not in the plan: the configuration tables of extensions, and tables of
- * replp2p with the history of members, handlers and schema changes, displaced rows and siblings.
+ * Copy the tables of replp2p with the history of members, handlers and schema changes, displaced
+ * rows and siblings.
  */
 static void
 special_tables_copy(RpJoin *join)
@@ -395,7 +401,7 @@ special_tables_copy(RpJoin *join)
 		if (!OidIsValid(relation))
 			ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 					errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
-					errhint("Use the same versions of extensions on both servers."));
+					errhint("Use the same version of replp2p on both servers."));
 		rel = table_open(relation, RowExclusiveLock);
 		if (join->differences)
 			special_rows_clear(schema, table, rel);

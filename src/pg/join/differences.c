@@ -353,21 +353,6 @@ table_pass(Work *work, RpOther *sponsor, RpRangesVisit visit)
 	return differing;
 }
 
-/* Copy all rows of a table without a key. */
-static void
-table_replace(RpJoin *join, Oid relid)
-{
-	P2pCopy *copy = palloc(sizeof(P2pCopy));
-	Relation rel;
-
-	rp_join_table_clear(relid);
-	rel = table_open(relid, RowExclusiveLock);
-	rp_join_request(copy, P2P_COPY_ROWS, rel);
-	copy->end_block = P2P_COPY_TO_END;
-	(void) rp_join_copy_rows(join, copy, rel);
-	table_close(rel, NoLock);
-}
-
 /* Record for stat_join how many rows were different. In a write. */
 static void
 rows_record(const Work *work)
@@ -394,7 +379,7 @@ rows_replace(const RpSince *since, Work *work)
 	{
 		ereport(LOG, errmsg("reading all rows of table \"%s.%s\"", table->schema, table->name));
 		if (table->key == NULL)
-			table_replace(join, work->relid);
+			rp_join_table_replace(join, work->relid);
 		else if (table_pass(work, &sponsor, rows_delete) > 0)
 			(void) table_pass(work, &sponsor, rows_insert);
 	}

@@ -80,6 +80,8 @@ table_read(const RpJoinRows *rows, int i, RpJoinTable *table)
 	table->aside = rp_join_bool(rows, i, RP_LIST_TABLE_IS_ASIDE);
 	table->placed = rp_join_bool(rows, i, RP_LIST_TABLE_IS_PLACED);
 	table->dropped = rp_join_text(rows, i, RP_LIST_TABLE_DROPPED);
+	table->of_extension = rp_join_bool(rows, i, RP_LIST_TABLE_IS_OF_EXTENSION);
+	table->key_is_primary = rp_join_bool(rows, i, RP_LIST_TABLE_KEY_IS_PRIMARY);
 }
 
 /*
@@ -122,12 +124,16 @@ rp_join_plan_fits(const uint8 hash[P2P_HASH_SIZE])
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-/* Return the local table that corresponds to a table of the donor. */
-static Oid
-table_here(const RpJoinTable *table)
+Oid
+rp_join_table_here(const RpJoinTable *table)
 {
 	Oid relation = rp_table_of(table->schema, table->name);
 
+	if (!OidIsValid(relation) && table->of_extension)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("table \"%s.%s\" of the sponsor does not exist here", table->schema,
+					   table->name),
+				errhint("Use the same versions of extensions on both servers."));
 	if (!OidIsValid(relation))
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("table \"%s.%s\" is missing in the dump of the sponsor's schema",
@@ -139,6 +145,7 @@ table_here(const RpJoinTable *table)
 
 /*
  * Add a table and its pieces to the plan. The last piece has no end, since the table may grow.
+ * Only a primary key can be compared before its index exists.
  * Needs an open catalog.
  */
 static void
@@ -147,7 +154,7 @@ table_plan(const RpJoinTable *table, Oid relation)
 	RpArg names[] = {rp_arg_oid(relation),
 					 rp_arg_oid(table->donor_oid),
 					 rp_arg_oid(table->donor_file),
-					 rp_arg_text(table->key),
+					 rp_arg_text(table->key_is_primary ? table->key : NULL),
 					 rp_arg_bytes(table->other ? &table->other->donor_id : NULL, P2P_ID_SIZE),
 					 rp_arg_text(table->other ? table->other->vector_text : NULL)};
 	int64 npieces = Max((table->blocks + PIECE_BLOCKS - 1) / PIECE_BLOCKS, 1);
@@ -171,8 +178,9 @@ table_exclude(Oid relation)
 {
 	RpArg args[] = {rp_arg_oid(relation)};
 
-	rp_catalog_run("INSERT INTO replp2p.excluded_tables VALUES ($1)", SPI_OK_INSERT, args,
-				   lengthof(args));
+	rp_catalog_run("INSERT INTO replp2p.excluded_tables SELECT $1"
+				   " EXCEPT SELECT relation::oid FROM replp2p.excluded_tables",
+				   SPI_OK_INSERT, args, lengthof(args));
 }
 
 /*
@@ -230,7 +238,6 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 	ListCell *cell;
 
 	Assert(rp_join_is_writing());
-	(void) join;
 	list_sort(tables, compare_sizes);
 	rp_catalog_open(&catalog);
 	objects_note();
@@ -241,11 +248,11 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 		const RpJoinTable *table = lfirst(cell);
 
 		if (table->excluded)
-			table_exclude(table_here(table));
+			table_exclude(rp_join_table_here(table));
 		else if (table->aside)
-			table_set_aside(table_here(table), table->placed);
-		else
-			table_plan(table, table_here(table));
+			table_set_aside(rp_join_table_here(table), table->placed);
+		else if (!table->of_extension || join->differences)
+			table_plan(table, rp_join_table_here(table));
 	}
 	rp_catalog_run("INSERT INTO replp2p.join_steps VALUES ($1)", SPI_OK_INSERT, args,
 				   lengthof(args));
@@ -300,13 +307,14 @@ rp_join_plan_renew(RpJoin *join, List *tables)
 	{
 		const RpJoinTable *table = lfirst(cell);
 
-		if (!table->excluded && !table->aside && !file_is_same(table, table_here(table)))
+		if (!table->excluded && !table->aside && !table->of_extension &&
+			!file_is_same(table, rp_join_table_here(table)))
 		{
-			RpArg file[] = {rp_arg_oid(table_here(table)), rp_arg_oid(table->donor_file)};
+			RpArg file[] = {rp_arg_oid(rp_join_table_here(table)), rp_arg_oid(table->donor_file)};
 
 			rp_catalog_run("UPDATE replp2p.join_tables SET donor_file = $2 WHERE relation = $1",
 						   SPI_OK_UPDATE, file, lengthof(file));
-			table_copy_again(table_here(table));
+			table_copy_again(rp_join_table_here(table));
 		}
 	}
 	n = rp_catalog_run("SELECT DISTINCT relation FROM replp2p.join_pieces"

@@ -40,6 +40,8 @@ typedef struct RpJoinTable
 	int64 blocks;
 	int64 bytes;         /* with TOAST */
 	const char *key;     /* quoted columns of a unique key that is never NULL; or NULL */
+	bool key_is_primary; /* then its index compares values as their columns do */
+	bool of_extension;   /* a member of an extension; see extensions.c */
 	bool excluded;       /* excluded from replication on both nodes; no rows are copied */
 	bool aside;          /* set aside: the sponsor does not have all rows, so none are copied */
 	bool placed;         /* only some nodes have a replica of the table */
@@ -86,6 +88,8 @@ typedef struct RpJoinForeign
 
 /* Return the sponsor's tables as a list of RpJoinTable *, and lock them on the sponsor. */
 List *rp_join_tables(RpJoin *join);
+/* Return the local table that corresponds to a table of the donor. ERROR if there is none. */
+Oid rp_join_table_here(const RpJoinTable *table);
 
 /*
  * Return whether the plan of an earlier attempt to join can be continued. The plan must be for the

@@ -1,6 +1,6 @@
 /*
  * privileges.c
- *	  When and in whose name a join executes GRANT and REVOKE.
+ *	  When a join executes GRANT and REVOKE.
  *
  * pg_dump sets all privileges at the end of the pre-data section. But the server calls functions of
  * users before that, when it simplifies a generated column or a partition key. These functions must
@@ -16,21 +16,13 @@
  * The statements about one object keep their order. None runs twice, since that would change the
  * order of the privileges, and differences.c compares the output of pg_dump.
  *
- * Called by schema.c and roles.c.
+ * Called by schema.c.
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "catalog/namespace.h"
-#include "catalog/objectaddress.h"
-#include "miscadmin.h"
-#include "nodes/makefuncs.h"
-#include "utils/acl.h"
-
+#include "join/grantors.h"
 #include "join/privileges.h"
 #include "join/schema.h"
-#include "support/compat.h"
-#include "support/owner.h"
 
 static Node *
 tree_at(const RpPrivileges *privileges, int position)
@@ -64,15 +56,7 @@ object_name(const Node *object)
 static bool
 object_exists(const GrantStmt *grant)
 {
-	Node *object = linitial(grant->objects);
-	Relation rel;
-
-	if (IsA(object, RangeVar))
-		return OidIsValid(RangeVarGetRelid((RangeVar *) object, NoLock, true));
-	if (IsA(object, List))
-		object = (Node *) makeTypeNameFromNameList((List *) object);
-	return OidIsValid(
-		get_object_address(grant->objtype, object, &rel, AccessShareLock, true).objectId);
+	return OidIsValid(rp_join_granted_object(grant, true).objectId);
 }
 
 /* Return whether a GRANT or REVOKE has become possible just before this position. */
@@ -122,78 +106,4 @@ rp_join_privileges_next(RpPrivileges *privileges, int position)
 	if (!IsA(tree_at(privileges, position), GrantStmt))
 		next = lappend(next, list_nth(privileges->statements, position));
 	return next;
-}
-
-/* Add the schema of a qualified name to a list, unless the role may use it. */
-static List *
-schema_note(List *closed, const List *name, Oid role)
-{
-	if (list_length(name) < 2 ||
-		rp_schema_is_usable(get_namespace_oid(strVal(linitial(name)), false), role))
-		return closed;
-	return list_append_unique(closed, linitial(name));
-}
-
-/* Return the schemas (String) that a GRANT or REVOKE names, and that a role may not use. */
-static List *
-schemas_closed(const GrantStmt *grant, Oid role)
-{
-	Node *object = linitial(grant->objects);
-	const RangeVar *relation = (RangeVar *) object;
-	List *closed = NIL;
-	ListCell *cell;
-
-	if (IsA(object, RangeVar) && relation->schemaname != NULL)
-		return schema_note(
-			NIL, list_make2(makeString(relation->schemaname), makeString(relation->relname)), role);
-	if (IsA(object, ObjectWithArgs))
-	{
-		foreach(cell, ((ObjectWithArgs *) object)->objargs)
-			closed = schema_note(closed, lfirst_node(TypeName, cell)->names, role);
-	}
-	if (IsA(object_name(object), List))
-		closed = schema_note(closed, (List *) object_name(object), role);
-	return closed;
-}
-
-/* Grant or revoke the use of schemas. */
-static void
-usage_set(List *schemas, Oid role, bool is_grant)
-{
-	GrantStmt *grant = makeNode(GrantStmt);
-	AccessPriv *usage = makeNode(AccessPriv);
-	RoleSpec *grantee = makeNode(RoleSpec);
-
-	if (schemas == NIL)
-		return;
-	usage->priv_name = "usage";
-	grantee->roletype = ROLESPEC_CSTRING;
-	grantee->rolename = GetUserNameFromId(role, false);
-	grant->is_grant = is_grant;
-	grant->targtype = ACL_TARGET_OBJECT;
-	grant->objtype = OBJECT_SCHEMA;
-	grant->objects = schemas;
-	grant->privileges = list_make1(usage);
-	grant->grantees = list_make1(grantee);
-	ExecuteGrantStmt(grant);
-	CommandCounterIncrement();
-}
-
-/*
- * The server looks up the objects and records the grantor as the same role. But a member of the
- * grantor may have issued the command, with its own right to use the schema. So the grantor gets
- * that right for this statement, which runs no code of users.
- */
-void
-rp_join_grant_as(const GrantStmt *grant, Oid grantor)
-{
-	List *closed = schemas_closed(grant, grantor);
-	RpOwner before;
-
-	usage_set(closed, grantor, true);
-	rp_role_begin(grantor, true, &before);
-	ExecuteGrantStmt(copyObjectImpl(grant));
-	rp_owner_end(&before);
-	CommandCounterIncrement();
-	usage_set(closed, grantor, false);
 }

@@ -1,6 +1,6 @@
 /*
  * privileges.h
- *	  When and in whose name a join executes GRANT and REVOKE.
+ *	  When a join executes GRANT and REVOKE.
  */
 #ifndef RP_JOIN_PRIVILEGES_H
 #define RP_JOIN_PRIVILEGES_H
@@ -25,11 +25,5 @@ void rp_join_privileges_begin(RpPrivileges *privileges, const List *statements);
  * Call this for each position in turn.
  */
 List *rp_join_privileges_next(RpPrivileges *privileges, int position);
-
-/*
- * Execute GRANT or REVOKE in the name of a role. The role needs no right to look up the objects.
- * The caller must be a superuser.
- */
-void rp_join_grant_as(const GrantStmt *grant, Oid grantor);
 
 #endif /* RP_JOIN_PRIVILEGES_H */

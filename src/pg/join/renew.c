@@ -13,7 +13,7 @@
  *
  * All other copied rows no longer exist at the donor. So the donor sends the keys of the old rows,
  * and the new rows as a whole. The join worker keeps only the copied rows that have the key of an
- * old row, and then inserts the new rows. This needs a key that is unique and never NULL.
+ * old row, and then inserts the new rows. This needs a primary key.
  *
  * The method does not use the change logs. So it also finds new rows that have no entry there, such
  * as displaced rows that have returned. A frozen row keeps its original xmin. If that xmin seems to

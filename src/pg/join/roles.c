@@ -37,8 +37,8 @@
 #include "utils/guc.h"
 #include "utils/syscache.h"
 
+#include "join/grantors.h"
 #include "join/guard.h"
-#include "join/privileges.h"
 #include "join/roles.h"
 #include "join/write.h"
 #include "membership/adopted_roles.h"
@@ -152,7 +152,7 @@ grant_run(void *arg)
 
 /*
  * Run a command in the name of its grantor, so that the privilege ends with that role's grant
- * option. The role may have had the option by a membership that it lacks here.
+ * option. This server can lack the role.
  */
 static void
 grant_try(const Command *command)

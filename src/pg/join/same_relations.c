@@ -44,11 +44,14 @@ relations_compare(PGconn *conn)
 	PG_TRY();
 	{
 		if (result == NULL || PQresultStatus(result) != PGRES_TUPLES_OK)
-			ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
-					errmsg("could not read the list of the sponsor's tables"),
-					errdetail_internal("%s", result != NULL ? PQresultErrorMessage(result)
-															: PQerrorMessage(conn)),
-					errhint("Try again. If it fails again, see the log of the sponsor's server."));
+			ereport(
+				ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg("could not read the list of the sponsor's tables"),
+				errdetail_internal("%s", result != NULL ? PQresultErrorMessage(result)
+														: PQerrorMessage(conn)),
+				errhint(
+					"The role for peers must be able to read pg_class, pg_namespace and pg_depend "
+					"there. If it is, try again, and see the log of the sponsor's server."));
 		for (int i = 0; i < PQntuples(result); i++)
 			same = same_add(same, PQgetvalue(result, i, 0), PQgetvalue(result, i, 1));
 	}

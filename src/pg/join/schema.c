@@ -34,11 +34,8 @@
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_extension.h"
 #include "catalog/pg_inherits.h"
-#include "commands/extension.h"
 #include "executor/spi.h"
-#include "join/authors.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -53,8 +50,11 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "join/authors.h"
 #include "join/column_order.h"
 #include "join/domains.h"
+#include "join/extensions.h"
+#include "join/grantors.h"
 #include "join/privileges.h"
 #include "join/progress.h"
 #include "join/schema.h"
@@ -209,24 +209,25 @@ grantor_follow(Node *statement, const char **grantor)
 }
 
 /*
- * Add a statement to a script. An extension gets its owner right after it is created, before code
- * of users can call its functions.
+ * Return where a statement belongs in a script; next is the position after its predecessor. A
+ * second CREATE EXTENSION begins the statements that set owners (transfer/undumped.c). They follow
+ * the first one, before code of users can call the extension's functions.
  */
-static List *
-statement_add(List *statements, RpJoinStatement *statement)
+static int
+statement_position(const List *statements, const Node *statement, int next)
 {
-	ListCell *cell;
+	const ListCell *cell;
 
-	foreach(cell, statement->extension_owner != NULL ? statements : NIL)
+	foreach(cell, IsA(statement, CreateExtensionStmt) ? statements : NIL)
 	{
 		const Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
 
 		if (IsA(tree, CreateExtensionStmt) &&
 			strcmp(((CreateExtensionStmt *) tree)->extname,
-				   ((CreateExtensionStmt *) statement->tree)->extname) == 0)
-			return list_insert_nth(statements, foreach_current_index(cell) + 1, statement);
+				   ((CreateExtensionStmt *) statement)->extname) == 0)
+			return foreach_current_index(cell) + 1;
 	}
-	return lappend(statements, statement);
+	return next;
 }
 
 List *
@@ -234,6 +235,7 @@ rp_join_statements(const char *script)
 {
 	List *statements = NIL;
 	const char *grantor = NULL;
+	int position = 0;
 	ListCell *cell;
 
 	foreach(cell, raw_parser(script, RAW_PARSE_DEFAULT))
@@ -252,7 +254,8 @@ rp_join_statements(const char *script)
 		statement->index_on = statement_index_on(raw->stmt);
 		statement->unchecked = statement_unchecked(raw->stmt);
 		statement->tree = raw->stmt;
-		statements = statement_add(statements, statement);
+		position = statement_position(statements, raw->stmt, position);
+		statements = list_insert_nth(statements, position++, statement);
 	}
 	return statements;
 }
@@ -416,51 +419,6 @@ unchecked_run(const char *text, Node *tree)
 		rp_join_condition_validate((AlterDomainStmt *) tree);
 }
 
-/*
- * Give a role the objects of an extension with superuser = false. On the sponsor, its script has
- * run as that role. Its SECURITY DEFINER functions must not belong to a superuser here.
- */
-static void
-members_give(Oid extension, Oid role)
-{
-	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
-	char *commands = rp_catalog_text(
-		"SELECT coalesce(string_agg(format('ALTER %s %s OWNER TO %s;', type, identity,"
-		"  $2::regrole), ''), '')"
-		" FROM pg_extension e JOIN pg_available_extension_versions v"
-		"  ON (v.name, v.version) = (extname, extversion) AND NOT v.superuser"
-		" JOIN pg_depend d ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e'),"
-		"  pg_identify_object(classid, objid, 0)"
-		/* the kinds that have an owner, without the parts that follow another object */
-		" WHERE e.oid = $1 AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = classid"
-		"  AND attname ~ 'owner$')"
-		" AND NOT EXISTS (SELECT FROM pg_depend p WHERE (p.classid, p.objid) = (d.classid, d.objid)"
-		"  AND (p.deptype = 'i' AND p.objsubid = 0 OR p.deptype = 'a' AND type = 'sequence'))",
-		args, lengthof(args));
-
-	rp_sql_command_run(commands);
-}
-
-/*
- * Give an extension to a role, so that its commands for the extension work here, too. The server
- * has no command for this. The role cannot create the extension itself, because it may have lost
- * that privilege. The objects of a trusted extension belong to a superuser on all nodes.
- */
-static void
-extension_owner_set(const char *name, Oid role)
-{
-	Oid extension = get_extension_oid(name, true);
-	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
-
-	if (!OidIsValid(extension))
-		return; /* it was created after the snapshot of the copy */
-	(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1", SPI_OK_UPDATE,
-							  args, lengthof(args));
-	changeDependencyOnOwner(ExtensionRelationId, extension, role);
-	CommandCounterIncrement();
-	members_give(extension, role);
-}
-
 /* Execute a statement that builds an index of a relation. */
 static void
 build_run(const char *text, const RangeVar *relation)
@@ -533,8 +491,8 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));
 		else if (statement->extension_owner != NULL)
-			extension_owner_set(castNode(CreateExtensionStmt, statement->tree)->extname,
-								get_role_oid(statement->extension_owner, false));
+			rp_join_extension_give(castNode(CreateExtensionStmt, statement->tree)->extname,
+								   get_role_oid(statement->extension_owner, false));
 		else if (statement->unchecked != NULL)
 			unchecked_run(statement->text, statement->unchecked);
 		else if (IsA(statement->tree, IndexStmt))

@@ -41,13 +41,13 @@
 #include "membership/adopted_roles.h"
 #include "node/names.h"
 #include "rows/repack.h"
-#include "rows/search_path.h"
 #include "schema/temporary.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "support/wait.h"
 #include "transfer/dump.h"
+#include "transfer/undumped.h"
 
 extern char **environ;
 
@@ -74,40 +74,6 @@ static char *dump_wait(Dump *dump);
 static void pipes_close(int *ends);
 static void dump_cleanup(int code, Datum arg);
 static void restrict_remove(char *script);
-
-/*
- * Return statements that name the owners of extensions, as far as these are ordinary roles. pg_dump
- * omits them. See join/schema.c: extension_owner_set().
- */
-static char *
-extension_owners(void)
-{
-	return rp_catalog_text(
-		"SELECT coalesce(string_agg(format(E'\\nSET SESSION AUTHORIZATION %I;"
-		" CREATE EXTENSION IF NOT EXISTS %I; RESET SESSION AUTHORIZATION;', rolname, extname),"
-		" '' ORDER BY extname), '')"
-		" FROM pg_extension JOIN pg_roles r ON r.oid = extowner WHERE NOT rolsuper"
-		" AND extname <> 'replp2p'",
-		NULL, 0);
-}
-
-/*
- * Return statements that enable row-level security. pg_dump does that in the post-data section, but
- * a joining node runs code of users as soon as it has rows.
- */
-static char *
-row_security(void)
-{
-	return rp_catalog_text(
-		"SELECT coalesce(string_agg(format(E'\\nALTER TABLE %I.%I ENABLE ROW LEVEL SECURITY;',"
-		" nspname, relname), '' ORDER BY nspname, relname), '')"
-		" FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
-		" WHERE relrowsecurity AND nspname !~ '^pg_'"
-		" AND nspname NOT IN ('information_schema', 'replp2p')"
-		" AND NOT EXISTS (SELECT FROM pg_depend"
-		"  WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')",
-		NULL, 0);
-}
 
 /* ERROR if a cast is temporary. It must be older than the extension (guard/temporary_casts.c). */
 static void
@@ -138,10 +104,6 @@ casts_check(void)
 	rp_catalog_close(&catalog);
 }
 
-/*
- * pg_dump also omits what was changed in the functions of an extension. Indexes may need their
- * search_path (rows/search_path.c).
- */
 char *
 rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 {
@@ -166,10 +128,9 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 				errmsg("pg_dump failed on this node: %s", failure),
 				errhint("The join is retried automatically."));
 	restrict_remove(script);
-	if (strcmp(section, "pre-data") == 0)
-		script = psprintf("%s%s%s%s", script, row_security(), rp_search_path_commands(),
-						  extension_owners());
-	return script;
+	return psprintf("%s%s", script,
+					strcmp(section, "pre-data") == 0 ? rp_undumped_pre_data()
+													 : rp_undumped_post_data());
 }
 
 /* This runs pg_dump in the same way as for a join, but only for our own, small schema. */

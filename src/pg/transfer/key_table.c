@@ -26,6 +26,7 @@
 #include "utils/snapmgr.h"
 
 #include "node/fences.h"
+#include "rows/key_scan.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
@@ -241,6 +242,65 @@ rp_key_table_delete(Relation rel, bool listed)
 								listed ? "" : "NOT", keys_equal()));
 }
 
+/* Deletes rows through the index of the key. */
+typedef struct Lookup
+{
+	RpTableKey key;
+	IndexScanDesc scan;
+	TupleTableSlot *found;
+	uint64 ndeleted;
+} Lookup;
+
+/* Callback of rp_key_table_visit(). */
+static void
+lookup_delete(TupleTableSlot *key, void *arg)
+{
+	Lookup *lookup = arg;
+	Datum values[INDEX_MAX_KEYS];
+
+	for (int k = 0; k < lookup->key.n; k++)
+		values[k] = key->tts_values[lookup->key.columns[k] - 1];
+	rp_owner_next();
+	rp_key_scan_restart(lookup->scan, &lookup->key, values);
+	while (index_getnext_slot(lookup->scan, ForwardScanDirection, lookup->found))
+	{
+		simple_table_tuple_delete(lookup->scan->heapRelation, &lookup->found->tts_tid,
+								  SnapshotSelf);
+		lookup->ndeleted++;
+	}
+}
+
+/*
+ * Delete the rows whose keys are in the temporary table, and return their number. The index of a
+ * replica identity can have another collation or operator class than its columns.
+ */
+static uint64
+listed_rows_delete(Relation rel)
+{
+	Lookup lookup = {0};
+	TupleTableSlot *key;
+	Relation index;
+	RpOwner before;
+
+	/* in a first join, the table has no index yet */
+	if (rel->rd_rel->relreplident != REPLICA_IDENTITY_INDEX)
+		return rp_key_table_delete(rel, true);
+	rp_table_key(rel, &lookup.key);
+	index = index_open(lookup.key.index, AccessShareLock);
+	key = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsVirtual);
+	lookup.found = table_slot_create(rel, NULL);
+	lookup.scan = rp_index_scan_begin(rel, index, SnapshotSelf, lookup.key.n);
+	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	rp_key_table_visit(key, lookup_delete, &lookup);
+	rp_owner_end(&before);
+	index_endscan(lookup.scan);
+	ExecDropSingleTupleTableSlot(lookup.found);
+	ExecDropSingleTupleTableSlot(key);
+	index_close(index, NoLock);
+	CommandCounterIncrement();
+	return lookup.ndeleted;
+}
+
 void
 rp_join_rows_clear(Relation rel, const char *condition)
 {
@@ -323,6 +383,20 @@ rp_join_table_clear(Oid relid)
 }
 
 void
+rp_join_table_replace(RpJoin *join, Oid relid)
+{
+	P2pCopy *copy = palloc(sizeof(P2pCopy));
+	Relation rel;
+
+	rp_join_table_clear(relid);
+	rel = table_open(relid, RowExclusiveLock);
+	rp_join_request(copy, P2P_COPY_ROWS, rel);
+	copy->end_block = P2P_COPY_TO_END;
+	(void) rp_join_copy_rows(join, copy, rel);
+	table_close(rel, NoLock);
+}
+
+void
 rp_key_table_drop(void)
 {
 	statement_run("DROP TABLE pg_temp." KEYS, SPI_OK_UTILITY);
@@ -342,7 +416,7 @@ rp_join_rows_replace(RpJoin *join, const P2pVector *after, const char *key, Rela
 		return false;
 	if (nkeys > 0)
 	{
-		uint64 ndeleted = rp_key_table_delete(rel, true);
+		uint64 ndeleted = listed_rows_delete(rel);
 		uint64 ncopied;
 
 		copy->what = P2P_COPY_CHANGED_ROWS;

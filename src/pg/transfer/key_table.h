@@ -30,6 +30,7 @@ int64 rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, 
 /*
  * Delete the rows of rel whose keys are in the temporary table from rp_key_table_fill(). If
  * `listed` is false, delete all other rows instead. Returns the number of deleted rows.
+ * Values are compared as in a primary key.
  */
 uint64 rp_key_table_delete(Relation rel, bool listed);
 /* Call `visit` for each key in the temporary table, stored in `row`, a virtual slot of rel. */
@@ -47,6 +48,8 @@ void rp_join_rows_clear(Relation rel, const char *condition);
 bool rp_join_can_delete(Relation rel);
 /* Remove all rows of a table, even if it has no key. The caller must not have the table open. */
 void rp_join_table_clear(Oid relid);
+/* The same, and then copy all rows of the donor. */
+void rp_join_table_replace(RpJoin *join, Oid relid);
 
 /*
  * Bring rel up to date with the donor's snapshot: replace the rows whose keys have changed after

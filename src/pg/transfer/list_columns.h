@@ -27,12 +27,11 @@ enum
 	RP_LIST_TABLE_IS_ASIDE,  /* the table's rows must come from another node */
 	RP_LIST_TABLE_IS_PLACED, /* the table is placed, which implies IS_ASIDE */
 	RP_LIST_TABLE_DROPPED,   /* a hash of the dropped columns of all tables and types */
+	RP_LIST_TABLE_IS_OF_EXTENSION,
+	RP_LIST_TABLE_KEY_IS_PRIMARY, /* also true if there is no key */
 };
 
-/*
- * Columns of P2P_COPY_SPECIAL_TABLES: the configuration tables of extensions, and the tables of
- * replp2p that a joining node needs.
- */
+/* Columns of P2P_COPY_SPECIAL_TABLES: the tables of replp2p that a joining node needs. */
 enum
 {
 	RP_LIST_SPECIAL_SCHEMA,
@@ -127,6 +126,14 @@ enum
 	RP_LIST_ORDER_SCHEMA,
 	RP_LIST_ORDER_TABLE,
 	RP_LIST_ORDER_COLUMN,
+};
+
+/* Columns of P2P_COPY_EXTENSION_FACTS: the properties of members on which rights depend. */
+enum
+{
+	RP_LIST_FACT_EXTENSION,
+	RP_LIST_FACT_VERSION,
+	RP_LIST_FACT_TEXT, /* names the property and the member; empty in one row of each extension */
 };
 
 /* Columns of P2P_COPY_USER_MAPPINGS. */

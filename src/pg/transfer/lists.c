@@ -26,11 +26,10 @@
 #include "support/catalog.h"
 #include "support/role_power.h"
 #include "transfer/lists.h"
+#include "transfer/undumped.h"
 
-/* Permanent tables that neither an extension nor replp2p has created. */
-#define USER_TABLE \
-	RP_IS_USER_TABLE \
-	" AND NOT EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass" \
+#define IS_OF_EXTENSION \
+	"EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass" \
 	"  AND d.objid = c.oid AND d.deptype = 'e')"
 
 #define IS_EXCLUDED "EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid)"
@@ -45,17 +44,14 @@
 	"pg_relation_filenode(c.oid), pg_relation_size(c.oid) / current_setting('block_size')::int," \
 	" pg_table_size(c.oid)"
 
-/*
- * Columns: oid, whether it is excluded, schema, name, key columns, filenode, blocks, bytes; whether
- * it is set aside, so that its rows must come from another node, and whether that is because only
- * some nodes have its rows; a hash of the dropped columns in the database.
- */
 static const char tables_sql[] =
 	"SELECT c.oid, " IS_EXCLUDED ", n.nspname, c.relname, k.columns, " SIZES ","
 	" placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid), placed,"
 	" (SELECT sha256(concat(array_agg((attrelid, attnum) ORDER BY attrelid, attnum))::bytea)"
 	"  FROM pg_attribute JOIN pg_class r ON r.oid = attrelid"
-	"  WHERE attisdropped AND r.relpersistence <> 't')"
+	"  WHERE attisdropped AND r.relpersistence <> 't'), " IS_OF_EXTENSION ","
+	" NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid"
+	"  AND indisreplident AND NOT indisprimary)"
 	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
 	" LEFT JOIN LATERAL (SELECT string_agg(quote_ident(a.attname), ', '"
 	" ORDER BY u.place) AS columns"
@@ -64,7 +60,7 @@ static const char tables_sql[] =
 	" CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_seclabel l WHERE l.objoid = c.oid"
 	" AND l.classoid = 'pg_class'::regclass"
 	"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'replicas=%') AS placed) p"
-	" WHERE " USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
+	" WHERE " RP_IS_USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
 	" ORDER BY n.nspname, c.relname";
 
 /*
@@ -86,10 +82,10 @@ static const char shared_tables_sql[] =
 	"   format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attgenerated), ','"
 	" ORDER BY a.attname) AS shape"
 	"  FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s"
-	" WHERE " USER_TABLE " AND NOT " IS_EXCLUDED " AND pg_table_size(c.oid) >= 1024 * 1024"
+	" WHERE " RP_IS_USER_TABLE " AND NOT " IS_OF_EXTENSION " AND NOT " IS_EXCLUDED
+	" AND pg_table_size(c.oid) >= 1024 * 1024"
 	" AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain"
-	" AND ((c.relreplident = 'd' AND i.indisprimary)"
-	" OR (c.relreplident = 'i' AND i.indisreplident))"
+	" AND i.indisprimary AND (c.relreplident = 'd' OR i.indisreplident)"
 	" AND NOT EXISTS (SELECT FROM pg_index o WHERE o.indrelid = c.oid"
 	" AND o.indexrelid <> i.indexrelid"
 	"  AND (o.indisunique OR o.indisexclusion))"
@@ -127,31 +123,23 @@ static const char sequences_sql[] = "SELECT c.oid, n.nspname, c.relname FROM pg_
 									" JOIN pg_namespace n ON n.oid = c.relnamespace"
 									" WHERE " RP_IS_USER_SEQUENCE;
 
-/*
- * The configuration tables of extensions, whose rows pg_dump would also copy, and those tables of
- * replp2p that a joining node needs. Columns: schema, name, oid, condition.
- */
+/* The tables of replp2p that a joining node needs. Columns: schema, name, oid, condition. */
 static const char special_tables_sql[] =
 	"SELECT n.nspname, c.relname, c.oid, CASE WHEN d.ours"
 	"  THEN 'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'"
 	" WHEN c.oid = 'replp2p.table_changes'::regclass THEN 'WHERE change <> ''w'''"
 	" WHEN c.oid = 'replp2p.schema_states'::regclass THEN 'WHERE state <> ''ignored'''"
-	"  ELSE coalesce(x.condition, '') END"
+	"  ELSE '' END"
 	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-	" LEFT JOIN LATERAL (SELECT e.extcondition[array_position(e.extconfig, c.oid)] AS condition"
-	"  FROM pg_extension e WHERE c.oid = ANY (e.extconfig)) x ON true"
 	" CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
 	"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
 	"  'replp2p.sequence_marks'::regclass,"
 	"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
-	" WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384"
-	" AND (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
+	" WHERE (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
 	"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass,"
 	"  'replp2p.schema_log'::regclass, 'replp2p.role_generations'::regclass,"
 	"  'replp2p.forgotten_seqs'::regclass, 'replp2p.renamed_schemas'::regclass)"
-	"  OR d.ours"
-	"  OR (n.nspname <> 'replp2p' AND x.condition IS NOT NULL))"
-	" AND NOT " IS_EXCLUDED " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
+	"  OR d.ours) AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
 	" ORDER BY n.nspname, c.relname";
 
 /* Columns: the row of schema_log as json, and the columns that identify it. In causal order. */
@@ -204,25 +192,13 @@ const char *const rp_copy_bindings =
 	"  OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
 
 /*
- * The privileges on this database, and the chains of grant options by which they have come from its
- * owner.
- */
-#define PRIVILEGES \
-	"privileges AS (SELECT a.*, datdba FROM pg_database, aclexplode(datacl) a" \
-	"  WHERE datname = current_database())," \
-	" chains AS (SELECT *, 0 AS links FROM privileges WHERE grantor = datdba" \
-	"  UNION SELECT p.*, links + 1 FROM chains c JOIN privileges p" \
-	"   ON (p.grantor, p.privilege_type) = (c.grantee, c.privilege_type)" \
-	"  WHERE c.is_grantable AND links < (SELECT count(*) FROM privileges WHERE is_grantable))"
-
-/*
  * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
  * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only
- * named. A grantor gets its ADMIN or GRANT OPTION first. MD5 passwords are left out, and so are
+ * named. A grantor gets its ADMIN OPTION first. MD5 passwords are left out, and so are
  * settings that are specific to this server, or are in the array $1.
  */
 static const char roles_sql[] = RP_WITH_NEEDED_ROLES
-	", ours AS (" ADOPTED_ROLES "), " PRIVILEGES " SELECT command, verifier, adopted FROM ("
+	", ours AS (" ADOPTED_ROLES ") SELECT command, verifier, adopted FROM ("
 	" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT'"
 	"   || ' %sLOGIN %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname,"
 	"   CASE WHEN NOT rolsuper THEN 'NO' END, CASE WHEN NOT rolcreatedb THEN 'NO' END,"
@@ -257,9 +233,8 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
 	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,"
 	"   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END), '', false,"
-	"  (SELECT min(links) FROM chains c WHERE (c.grantor, c.grantee, c.privilege_type) ="
-	"   (p.grantor, p.grantee, p.privilege_type)) FROM privileges p"
-	"  WHERE grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%'"
+	"  NULL FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
+	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
 	" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
 	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
 	" ELSE ' IN DATABASE d' END END,"
@@ -386,6 +361,8 @@ list_sql(P2pCopyWhat what)
 						 " FROM pg_shdepend WHERE deptype = 'o' AND dbid = " RP_THIS_DATABASE ")";
 		case P2P_COPY_USER_MAPPINGS:
 			return "SELECT srvname, usename, coalesce(umoptions, '{}') FROM pg_user_mappings";
+		case P2P_COPY_EXTENSION_FACTS:
+			return rp_extension_facts;
 		case P2P_COPY_BINDINGS:
 			return psprintf("SELECT hash FROM (%s) b", rp_copy_bindings);
 		default:
@@ -496,7 +473,7 @@ rp_copy_replicated_table(const char *schema, const char *table, bool *excluded)
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT c.oid, " IS_EXCLUDED
 					   " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-					   " WHERE n.nspname = $1 AND c.relname = $2 AND " USER_TABLE,
+					   " WHERE n.nspname = $1 AND c.relname = $2 AND " RP_IS_USER_TABLE,
 					   SPI_OK_SELECT, args, lengthof(args)) == 1)
 	{
 		*excluded = DatumGetBool(rp_column(0, 2));

@@ -42,8 +42,8 @@ Oid rp_copy_replicated_table(const char *schema, const char *table, bool *exclud
 /* Return the column numbers of a table's key, or NIL if it has none. */
 List *rp_copy_key(Oid relid);
 /*
- * Look up schema.table among the "special" tables, which are copied with a query. These are the
- * configuration tables of extensions and some tables of replp2p. Returns false if the table is not
+ * Look up schema.table among the "special" tables, which are copied with a query. These are
+ * some tables of replp2p. Returns false if the table is not
  * among them. Otherwise sets *relid, and sets *condition to the SQL clause that selects the rows to
  * copy, or to "".
  */

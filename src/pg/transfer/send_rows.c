@@ -402,7 +402,7 @@ query_reads(SPIPlanPtr plan, Oid relid)
 	return first->rtekind == RTE_RELATION && first->relid == relid;
 }
 
-/* Send the rows of a configuration table that meet its condition. */
+/* Send the rows of a table of replp2p that meet its condition. */
 static void
 special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 {

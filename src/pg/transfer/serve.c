@@ -122,6 +122,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_BINDINGS:
 		case P2P_COPY_OWNERS:
 		case P2P_COPY_USER_MAPPINGS:
+		case P2P_COPY_EXTENSION_FACTS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;

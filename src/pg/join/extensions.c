@@ -1,0 +1,186 @@
+/*
+ * extensions.c
+ *	  Makes the members of other extensions equal to those of the sponsor, or refuses the join.
+ *
+ * A join runs the script of each extension, unless this database has the extension already. The
+ * sponsor's schema then sets owners, privileges and row security (transfer/undumped.c).
+ *
+ * Writes to the tables of an extension are replicated. So the rows of the sponsor replace those of
+ * the script. That happens in the last transaction, because a join that is undone must leave an
+ * older extension its rows. For differences.c, these tables are like all others.
+ *
+ * Called by copy.c and schema.c.
+ */
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_extension.h"
+#include "catalog/pg_type.h"
+#include "commands/extension.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "join/extensions.h"
+#include "join/plan.h"
+#include "node/worker.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/sql_command.h"
+#include "support/texts.h"
+#include "transfer/key_table.h"
+#include "transfer/list_columns.h"
+#include "transfer/undumped.h"
+
+/*
+ * Give a role the objects of an extension with superuser = false. On the sponsor, its script has
+ * run as that role. Its SECURITY DEFINER functions must not belong to a superuser here.
+ */
+static void
+members_give(Oid extension, Oid role)
+{
+	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
+	char *commands = rp_catalog_text(
+		"SELECT coalesce(string_agg(format('ALTER %s %s OWNER TO %s;', " RP_KIND_IN_ALTER
+		", identity,"
+		"  $2::regrole), ''), '')"
+		" FROM pg_extension e JOIN pg_available_extension_versions v"
+		"  ON (v.name, v.version) = (extname, extversion) AND NOT v.superuser"
+		" JOIN pg_depend d ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e'),"
+		"  pg_identify_object(classid, objid, 0)"
+		" WHERE e.oid = $1 AND " RP_HAS_OWN_OWNER,
+		args, lengthof(args));
+
+	rp_sql_command_run(commands);
+}
+
+/*
+ * Give an extension to a role, so that its commands for the extension work here, too. The server
+ * has no command for this. The role cannot create the extension itself, because it may have lost
+ * that privilege. The objects of a trusted extension belong to a superuser on all nodes.
+ */
+void
+rp_join_extension_give(const char *name, Oid role)
+{
+	Oid extension = get_extension_oid(name, true);
+	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
+
+	if (!OidIsValid(extension))
+		return; /* it was created after the snapshot of the copy */
+	(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1", SPI_OK_UPDATE,
+							  args, lengthof(args));
+	changeDependencyOnOwner(ExtensionRelationId, extension, role);
+	CommandCounterIncrement();
+	members_give(extension, role);
+}
+
+/* Return a column of a list as an array. */
+static RpArg
+column_arg(const RpJoinRows *rows, int column)
+{
+	List *texts = NIL;
+
+	for (int i = 0; i < rows->nrows; i++)
+		texts = lappend(texts, pstrdup(rp_join_text(rows, i, column)));
+	return (RpArg) {TEXTARRAYOID, rp_texts_array(texts)};
+}
+
+void
+rp_join_extensions_compare(RpJoin *join)
+{
+	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_EXTENSION_FACTS);
+	RpArg args[] = {column_arg(rows, RP_LIST_FACT_EXTENSION),
+					column_arg(rows, RP_LIST_FACT_VERSION), column_arg(rows, RP_LIST_FACT_TEXT)};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run(
+			psprintf("WITH here (name, version, fact) AS (%s),"
+					 " there (name, version, fact) AS (SELECT * FROM unnest($1, $2, $3))"
+					 " SELECT name, fact, there.name IS NULL FROM here NATURAL FULL JOIN there"
+					 /* missing policies are created later */
+					 " WHERE (there.name IS NULL OR here.name IS NULL AND NOT fact ^@ 'policy ')"
+					 " AND (name, version, '') IN (TABLE here INTERSECT TABLE there) ORDER BY 1, 2",
+					 rp_extension_facts),
+			SPI_OK_SELECT, args, lengthof(args)) > 0)
+		ereport(
+			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot copy a change of extension \"%s\"",
+				   TextDatumGetCString(rp_column(0, 1))),
+			errdetail("Only %s has %s.",
+					  DatumGetBool(rp_column(0, 3)) ? "this node" : "the sponsor",
+					  TextDatumGetCString(rp_column(0, 2))),
+			errhint(
+				"Undo the change until the join is complete, and call replp2p.wait_for_ready(). "
+				"Or give up this join, create the extension here, make the same change, and join "
+				"again."));
+	rp_catalog_close(&catalog);
+}
+
+/* Return whether a table has rows that no script of an extension is known to have written. */
+static bool
+has_own_rows(Oid table)
+{
+	Relation rel = table_open(table, AccessShareLock);
+	TableScanDesc scan = rp_table_scan_begin(rel, GetActiveSnapshot());
+	TupleTableSlot *row = table_slot_create(rel, NULL);
+	MemoryContext caller = CurrentMemoryContext;
+	bool found = false;
+	bool isnull;
+	RpCatalog catalog;
+	List *scripts;
+
+	rp_catalog_open(&catalog);
+	scripts = rp_column_oids(rp_catalog_run("SELECT xmin FROM pg_extension"
+											" UNION SELECT xmin FROM pg_depend WHERE deptype = 'e'",
+											SPI_OK_SELECT, NULL, 0),
+							 caller);
+	rp_catalog_close(&catalog);
+	while (!found && table_scan_getnextslot(scan, ForwardScanDirection, row))
+		found =
+			!list_member_oid(scripts,
+							 DatumGetTransactionId(
+								 slot_getsysattr(row, MinTransactionIdAttributeNumber, &isnull)));
+	ExecDropSingleTupleTableSlot(row);
+	table_endscan(scan);
+	table_close(rel, NoLock);
+	return found;
+}
+
+void
+rp_join_extension_rows_check(const List *tables)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		const RpJoinTable *table = lfirst(cell);
+		Oid here = table->of_extension && !table->excluded ? rp_table_of(table->schema, table->name)
+														   : InvalidOid;
+
+		if (get_rel_relkind(here) == RELKIND_RELATION && has_own_rows(here))
+			ereport(
+				ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+				errmsg("table \"%s.%s\" has rows here, which those of the sponsor would replace",
+					   table->schema, table->name),
+				errhint(
+					"Save the rows that you need. Then drop the table's extension here, with "
+					"replp2p.replicate_ddl set to \"off\", and call replp2p.wait_for_ready()."));
+	}
+}
+
+void
+rp_join_extension_rows_copy(RpJoin *join)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_join_tables(join))
+	{
+		const RpJoinTable *table = lfirst(cell);
+
+		rp_worker_check(join->node, RP_WORKER_JOIN);
+		if (table->of_extension && !table->excluded && !table->aside)
+			rp_join_table_replace(join, rp_join_table_here(table));
+	}
+}

@@ -1,0 +1,22 @@
+/*
+ * grantors.h
+ *	  Stores a privilege that another role than the owner has granted at the sponsor.
+ */
+#ifndef RP_JOIN_GRANTORS_H
+#define RP_JOIN_GRANTORS_H
+
+#include "postgres.h"
+
+#include "catalog/objectaddress.h"
+#include "nodes/parsenodes.h"
+
+/* Return the first object of a GRANT or REVOKE. With missing_ok, its OID can be invalid. */
+ObjectAddress rp_join_granted_object(const GrantStmt *grant, bool missing_ok);
+
+/*
+ * Execute GRANT or REVOKE in the name of a role, and check no right. As in the output of pg_dump,
+ * it must name one object, one grantee, and at most one column for each privilege.
+ */
+void rp_join_grant_as(const GrantStmt *grant, Oid grantor);
+
+#endif /* RP_JOIN_GRANTORS_H */

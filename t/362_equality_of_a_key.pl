@@ -1,0 +1,26 @@
+# A key is compared as its index does, which can differ from its column. The test changes a row while a replica moves.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE EXTENSION citext; CREATE TABLE t (k citext NOT NULL, v int); INSERT INTO t VALUES ('a', 1), ('A', 100);
+CREATE UNIQUE INDEX i ON t (k text_ops); ALTER TABLE t REPLICA IDENTITY USING INDEX i;
+CREATE FUNCTION waits(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN 1; END';
+CREATE INDEX ON t (waits(v));
+SQL
+my $is_shell = 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE emptied';
+my $holder = $g->node('b')->background_psql('postgres');
+
+$g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) or die;
+$g->sql('a', q{SELECT replp2p.set_placement('t', nodes => '{a}')});
+$g->eventually('b', $is_shell) or die;
+$holder->query_safe('SELECT pg_advisory_lock(1)');
+$g->sql('a', q{SELECT replp2p.set_placement('t', nodes => '{b}')});
+$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
+$g->sql('a', 'UPDATE t SET v = v + 1 WHERE v < 100') foreach 1, 2;
+$holder->quit;
+$g->eventually('a', $is_shell) or die;
+is($g->sql('b', 'TABLE t ORDER BY v'), "a|3\nA|100", 'the new replica has both rows');
+done_testing();
