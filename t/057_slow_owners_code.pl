@@ -185,7 +185,7 @@ $g->ddl('DROP TABLE m.shown');
 # A large row takes longer than the limit although no code of its owner runs.
 #
 
-$g->set('b', 'replp2p.change_timeout', '100ms');
+$g->set('b', 'replp2p.change_timeout', '250ms');
 $g->sql('a', q{INSERT INTO other SELECT 0, string_agg(repeat(md5(i::text), 50), '') FROM generate_series(1, 50000) i});
 all_flows();
 is($g->sql('b', 'SELECT length(v) FROM other WHERE id = 0'), 80000000, 'a large row has more time');

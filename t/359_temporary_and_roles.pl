@@ -6,7 +6,7 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n", schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 $g->ddl('CREATE ROLE nobody LOGIN; CREATE ROLE bob LOGIN; CREATE ROLE carl LOGIN; CREATE ROLE keeper; CREATE ROLE old; CREATE ROLE admin IN ROLE old;
-	CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f OWNER TO keeper; CREATE TABLE o (); ALTER TABLE o OWNER TO old');
+	CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f OWNER TO keeper; CREATE TABLE o (); ALTER TABLE o OWNER TO old; GRANT CREATE ON SCHEMA public TO keeper');
 
 # Run statements on a, and return the client when it has reached pg_sleep().
 sub sleeper
