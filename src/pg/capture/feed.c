@@ -21,6 +21,10 @@
  * Many subtransactions that abort. Recent minor versions then search all catalog rows that the
  * transaction has changed, each time. We remove those of the subtransaction, and hide the rest.
  *
+ * Many catalog changes beside an old transaction. Decoding sorts all their xids at each further
+ *one. We cannot leave any out, not even those of other databases: all slots of a server share the
+ * snapshots on disk. So health() only names this cause.
+ *
  * Called by capture.c and decode.c.
  */
 #include "postgres.h"
@@ -39,6 +43,7 @@
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/skipped.h"
+#include "node/progress.h"
 #include "support/compat.h"
 
 /* This many invalidations of a transaction take 1 MB. */
@@ -317,6 +322,19 @@ snapshots_restore(LogicalDecodingContext *decoding)
 	}
 }
 
+static void
+snapshot_size_publish(const RpCapture *capture)
+{
+	SnapBuild *builder = capture->decoding->snapshot_builder;
+	pg_atomic_uint32 *shown = &capture->node->progress->snapshot_xids;
+	uint32 n = SnapBuildCurrentState(builder) == SNAPBUILD_CONSISTENT
+				   ? rp_decoding_snapshot(builder)->xcnt
+				   : 0;
+
+	if (pg_atomic_read_u32(shown) != n)
+		pg_atomic_write_u32(shown, n);
+}
+
 void
 rp_feed_record(RpCapture *capture)
 {
@@ -330,4 +348,6 @@ rp_feed_record(RpCapture *capture)
 	else
 		other_feed(capture->decoding);
 	snapshots_restore(capture->decoding);
+	if (is_xact_record(reader, XLOG_XACT_COMMIT))
+		snapshot_size_publish(capture);
 }

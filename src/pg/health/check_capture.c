@@ -21,6 +21,8 @@
 /* Time for which a commit waits for capture, from which it is reported. */
 #define LATE_WARNING_US (10 * USECS_PER_SEC)
 #define LATE_CRITICAL_US (USECS_PER_MINUTE)
+/* Size of a catalog snapshot, from which it is named as a cause. */
+#define MANY_XIDS 5000
 /* Amount of WAL that capture has yet to confirm, from which it is reported. */
 #define WAL_WARNING_BYTES ((uint64) 1024 * 1024 * 1024)
 
@@ -54,6 +56,22 @@ find_lost_slot(RpCheckup *checkup)
 	return true;
 }
 
+/* Return a hint if catalog changes slow decoding down (capture/feed.c), or NULL. */
+static const char *
+catalog_changes_hint(RpNode *node)
+{
+	uint32 n = pg_atomic_read_u32(&node->progress->snapshot_xids);
+
+	if (n < MANY_XIDS)
+		return NULL;
+	return psprintf(
+		"%u transactions have changed catalogs beside an older, open one. That makes "
+		"decoding slow. Find the oldest backend_xid in pg_stat_activity, in any database, "
+		"and let that transaction end. Capture must still read the WAL until then. "
+		"See also replp2p.stat_capture.",
+		n);
+}
+
 /* Is the replication slot usable, and does capture keep up with the WAL? */
 void
 rp_check_capture(RpCheckup *checkup)
@@ -81,6 +99,7 @@ rp_check_capture(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_CAPTURE_LATE,
 				 (RpFacts) {.number1 = late,
 							.since = view->now - late,
+							.hint = catalog_changes_hint(checkup->node),
 							.severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL
 																 : P2P_SEVERITY_WARNING});
 	if (!view->capture.ready &&

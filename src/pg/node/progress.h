@@ -138,6 +138,8 @@ typedef struct RpProgress
 	 * (rows/sequence_marks.c). Writers: that worker sets it, and capture clears it.
 	 */
 	pg_atomic_uint32 marks_current;
+	/* The number of xids in the newest catalog snapshot of decoding. Writer: capture. */
+	pg_atomic_uint32 snapshot_xids;
 
 	RpOriginProgress origins[RP_MAX_MEMBERS];
 } RpProgress;
