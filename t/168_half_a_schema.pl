@@ -114,13 +114,11 @@ INSERT INTO m.indexed VALUES (1);
 CREATE INDEX ON m.indexed (m.try('body FROM public.mail WHERE id = ' || id));
 SQL
 
-# The join creates a later version of citext, in which a function of a superuser has this name.
+# The join creates a later version of citext.
 prepare('mallory', <<'SQL');
 CREATE EXTENSION citext SCHEMA m VERSION '1.4';
 SELECT set_config('search_path', 'public;ALTER/**/ROLE/**/mallory/**/SUPERUSER', false);
-CREATE FUNCTION m.citext_hash_extended(m.citext, bigint) RETURNS bigint IMMUTABLE LANGUAGE sql
-	SET search_path FROM CURRENT AS 'SELECT 1';
-CREATE TABLE m.hashes (id int PRIMARY KEY, h bigint DEFAULT m.citext_hash_extended('x', 1));
+CREATE FUNCTION m.hidden() RETURNS int RETURN 1;
 SQL
 
 # The script of this extension runs as her, so its objects are hers.
@@ -134,9 +132,8 @@ CREATE TYPE plain_pair AS (a int); CREATE DOMAIN plain_int AS int; CREATE TYPE p
 SQL
 prepare('mallory', 'CREATE EXTENSION plain SCHEMA m');
 
-my $add = 'ALTER EXTENSION citext ADD FUNCTION m.citext_hash_extended(m.citext, bigint)';
+my $add = 'ALTER EXTENSION citext ADD FUNCTION m.hidden()';
 like($g->sql_as('mallory', 'a', $add), qr/42501: only a superuser/, 'she cannot hide an object from a join');
-$g->sql('a', $add);
 $g->sql('a', <<'SQL');
 SELECT set_config('search_path', 'Public,"it''s",$user,a;b', false);
 ALTER FUNCTION public.hstore(text, text) SET search_path FROM CURRENT;
@@ -170,8 +167,6 @@ is(said('secret'), '', 'it reads no rows that a policy hides');
 is($g->sql_as('mallory', 'b', 'SELECT body FROM mail') =~ s/\s+//gr, 'hers', 'the policy works afterwards');
 
 is($g->sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'mallory'}), 'f', 'a search_path is not executed');
-is($g->sql('b', q{SELECT proconfig FROM pg_proc WHERE proname = 'citext_hash_extended'}), '',
-	'a role does not choose the search_path of a function of a superuser');
 is($g->sql('b', q{SELECT proconfig[1] FROM pg_proc WHERE oid = 'hstore(text, text)'::regprocedure}),
 	q{search_path=public, "it's", "$user", "a;b"}, 'the search_path that a superuser has chosen arrives');
 

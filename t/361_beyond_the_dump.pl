@@ -12,7 +12,7 @@ append_to_file("$extension--1.sql", <<'SQL');
 CREATE TABLE config (id serial PRIMARY KEY, v text); SELECT pg_extension_config_dump('config', 'WHERE id > 2');
 INSERT INTO config (v) VALUES ('one'), ('two'); CREATE POLICY shipped ON config USING (true);
 CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1);
-CREATE TABLE own (id int PRIMARY KEY);
+CREATE TABLE own (id int PRIMARY KEY); CREATE TABLE placed (id int PRIMARY KEY);
 CREATE FUNCTION who() RETURNS name SECURITY DEFINER RETURN current_user;
 CREATE FUNCTION who_else() RETURNS name SECURITY DEFINER RETURN current_user;
 SQL
@@ -28,6 +28,10 @@ CREATE FUNCTION is_open(text) RETURNS bool RETURN $1 <> 'secret';
 ALTER TABLE config OWNER TO low, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; GRANT SELECT ON config TO eve;
 ALTER POLICY shipped ON config USING (id <> 2); CREATE POLICY added ON config AS RESTRICTIVE FOR SELECT TO eve, bob USING (is_open(v));
 ALTER FUNCTION who OWNER TO low;
+CREATE ROLE demoted SUPERUSER; SET ROLE demoted; CREATE EXTENSION dblink; RESET ROLE; ALTER ROLE demoted NOSUPERUSER;
+CREATE FUNCTION looks_up(int) RETURNS bigint IMMUTABLE RETURN 1 / (SELECT count(*) FROM plain WHERE id = $1);
+CREATE TABLE indexed (id int PRIMARY KEY); CREATE INDEX ON indexed (looks_up(id)); INSERT INTO indexed VALUES (2);
+SELECT replp2p.set_placement('placed', nodes => '{a}'); REVOKE EXECUTE ON FUNCTION information_schema._pg_char_max_length FROM PUBLIC;
 CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int); CREATE SEQUENCE s;
 REVOKE SELECT ON information_schema.tables FROM PUBLIC; GRANT SELECT ON information_schema.tables TO bob; REVOKE USAGE ON TYPE t FROM PUBLIC;
 
@@ -42,13 +46,15 @@ SQL
 $g->add_cluster('b');
 $g->join('b', 'a');
 is($g->sql_as('eve', 'b', $_), $g->sql_as('eve', 'a', $_), "the same result: $_")
-  foreach 'TABLE config ORDER BY id', 'SELECT who()', 'SELECT FROM information_schema.tables', 'CREATE TEMP TABLE x (c t)';
+  foreach 'TABLE config ORDER BY id', 'SELECT who()', 'SELECT FROM information_schema.tables', 'CREATE TEMP TABLE x (c t)',
+  'SELECT information_schema._pg_char_max_length(1, 1)';
 is($g->sql('b', $_), $g->sql('a', $_), "the same result: $_")
-  foreach 'TABLE plain', 'TABLE config ORDER BY id', 'TABLE pg_policies ORDER BY 1, 2, 3', 'SELECT relation FROM replp2p.excluded_tables',
+  foreach 'TABLE plain', 'TABLE config ORDER BY id', 'TABLE pg_policies ORDER BY 1, 2, 3', 'SELECT relation::regclass FROM replp2p.excluded_tables',
   q{SELECT relname, relforcerowsecurity, unnest(relacl)::text FROM pg_class WHERE relname IN ('t', 'u', 's', 'config', 'tables') ORDER BY 1, 3},
+  q{SELECT objname FROM pg_seclabels},
   q{SELECT attacl FROM pg_attribute WHERE attrelid = 't'::regclass AND attnum = 1},
   q{SELECT pg_describe_object(classid, objid, objsubid), refobjid::regrole::text, deptype FROM pg_shdepend
-	WHERE dbid <> 0 AND deptype <> 'i' ORDER BY 1, 2, 3};
+	WHERE dbid <> 0 AND deptype <> 'i' AND classid <> 'pg_foreign_data_wrapper'::regclass ORDER BY 1, 2, 3};
 unlike($g->sql_as($admin, 'b', 'SELECT * FROM replp2p.verify()'), qr/ERROR|differ/, 'verify() compares the tables of an extension');
 
 $g->lose_slot('b', 'INSERT INTO plain VALUES (3); INSERT INTO own VALUES (1)');
@@ -62,7 +68,7 @@ is($g->sql('b', 'TABLE own'), 1, 'and keeps those of an excluded one');
 # The join refuses what it cannot copy.
 #
 
-$g->ddl('ALTER FUNCTION who_else SECURITY INVOKER');
+$g->ddl('DROP TABLE indexed; ALTER FUNCTION who_else SECURITY INVOKER');
 $g->add_cluster('c');
 $g->sql('c', 'CREATE EXTENSION with_members');
 $g->sql('c', 'INSERT INTO plain VALUES (7)');
@@ -74,4 +80,14 @@ $g->sql('b', q{SELECT replp2p.evict_node('c')});
 $g->sql('c', 'CREATE EXTENSION with_members; ALTER FUNCTION who_else SECURITY INVOKER');
 $g->join('c', 'b');
 is($g->sql_as('eve', 'c', 'SELECT who(), who_else(), v FROM config'), "low|eve|changed\n", 'it succeeds if the extension is prepared');
+
+# The name of a member must not give its owner another object of the new node.
+$g->ddl('ALTER FUNCTION who_else SECURITY DEFINER; ALTER FUNCTION who RENAME TO probe');
+$g->add_cluster('d');
+$g->sql('d', 'CREATE FUNCTION probe() RETURNS int RETURN 1');
+like(eval { $g->join('d', 'a') } // $@, qr/probe\(\) is no member/, 'an object outside of the extension keeps its owner');
+$g->ddl(q{ALTER FUNCTION probe RENAME TO who; CREATE EXTENSION hstore VERSION '1.4';
+	CREATE FUNCTION hstore_hash_extended(hstore, int8) RETURNS int8 RETURN 1;
+	ALTER FUNCTION hstore_hash_extended OWNER TO eve; ALTER EXTENSION hstore ADD FUNCTION hstore_hash_extended});
+like(eval { $g->ready('d') } // $@, qr/"hstore" has another version/, 'so does a member of another version');
 done_testing();

@@ -22,7 +22,7 @@
  * transaction has changed, each time. We remove those of the subtransaction, and hide the rest.
  *
  * Many catalog changes beside an old transaction. Decoding sorts all their xids at each further
- *one. We cannot leave any out, not even those of other databases: all slots of a server share the
+ * one. We cannot leave any out, not even those of other databases: all slots of a server share the
  * snapshots on disk. So health() only names this cause.
  *
  * Called by capture.c and decode.c.

@@ -247,6 +247,7 @@ schema_copy(RpJoin *join)
 	user_mappings_copy(join);
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
+	rp_join_extension_rows_copy(join, true);
 	rp_join_write_commit(join);
 	return post_data;
 }
@@ -338,7 +339,7 @@ copy_complete(RpJoin *join, List *statements)
 		rp_join_guard_snapshots();
 	}
 	if (!join->differences && !rp_node_is_relay(join->node))
-		rp_join_extension_rows_copy(join);
+		rp_join_extension_rows_copy(join, false);
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))

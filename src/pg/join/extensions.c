@@ -7,7 +7,8 @@
  *
  * Writes to the tables of an extension are replicated. So the rows of the sponsor replace those of
  * the script. That happens in the last transaction, because a join that is undone must leave an
- * older extension its rows. For differences.c, these tables are like all others.
+ * older extension its rows. A new one gets them before, too: an index can need them, as it does a
+ * coordinate system of PostGIS. For differences.c, these tables are like all others.
  *
  * Called by copy.c and schema.c.
  */
@@ -16,6 +17,7 @@
 #include "access/table.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_type.h"
 #include "commands/extension.h"
@@ -27,33 +29,10 @@
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/sql_command.h"
 #include "support/texts.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 #include "transfer/undumped.h"
-
-/*
- * Give a role the objects of an extension with superuser = false. On the sponsor, its script has
- * run as that role. Its SECURITY DEFINER functions must not belong to a superuser here.
- */
-static void
-members_give(Oid extension, Oid role)
-{
-	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
-	char *commands = rp_catalog_text(
-		"SELECT coalesce(string_agg(format('ALTER %s %s OWNER TO %s;', " RP_KIND_IN_ALTER
-		", identity,"
-		"  $2::regrole), ''), '')"
-		" FROM pg_extension e JOIN pg_available_extension_versions v"
-		"  ON (v.name, v.version) = (extname, extversion) AND NOT v.superuser"
-		" JOIN pg_depend d ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e'),"
-		"  pg_identify_object(classid, objid, 0)"
-		" WHERE e.oid = $1 AND " RP_HAS_OWN_OWNER,
-		args, lengthof(args));
-
-	rp_sql_command_run(commands);
-}
 
 /*
  * Give an extension to a role, so that its commands for the extension work here, too. The server
@@ -72,7 +51,52 @@ rp_join_extension_give(const char *name, Oid role)
 							  args, lengthof(args));
 	changeDependencyOnOwner(ExtensionRelationId, extension, role);
 	CommandCounterIncrement();
-	members_give(extension, role);
+}
+
+/* Return the object of an ALTER ... OWNER. */
+static ObjectAddress
+owned_object(const Node *statement)
+{
+	const AlterOwnerStmt *alter = (const AlterOwnerStmt *) statement;
+	Relation none;
+
+	if (IsA(statement, AlterTableStmt))
+		return (ObjectAddress) {RelationRelationId,
+								RangeVarGetRelid(((const AlterTableStmt *) statement)->relation,
+												 NoLock, false)};
+	return get_object_address(alter->objectType,
+							  alter->objectType == OBJECT_TYPE
+								  ? (Node *) makeTypeNameFromNameList((List *) alter->object)
+								  : alter->object,
+							  &none, AccessShareLock, false);
+}
+
+/* The owner of a member can choose its name, for example that of a C function in a later version.
+ */
+void
+rp_join_member_check(const Node *statement, const CreateExtensionStmt *extension)
+{
+	const char *version = defGetString(linitial(extension->options));
+	RpArg args[] = {rp_arg_name(extension->extname), rp_arg_text(version)};
+	ObjectAddress object;
+
+	if (rp_catalog_execute("SELECT FROM pg_extension WHERE extname = $1 AND extversion = $2",
+						   SPI_OK_SELECT, args, lengthof(args)) == 0)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("extension \"%s\" has another version here than %s", extension->extname,
+					   version),
+				errdetail("The versions must be equal if ordinary roles own members."),
+				errhint(
+					"Update the extension at the sponsor, or install its version here. Then call "
+					"replp2p.wait_for_ready()."));
+	object = owned_object(statement);
+	if (getExtensionOfObject(object.classId, object.objectId) !=
+		get_extension_oid(extension->extname, false))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("%s is no member of extension \"%s\" here",
+					   getObjectDescription(&object, false), extension->extname),
+				errhint("The member was added or renamed at the sponsor. Undo that, and call "
+						"replp2p.wait_for_ready()."));
 }
 
 /* Return a column of a list as an array. */
@@ -170,8 +194,19 @@ rp_join_extension_rows_check(const List *tables)
 	}
 }
 
+/* Return whether this transaction has created a table, and no policy of it is still to come. */
+static bool
+may_be_filled_early(Oid table)
+{
+	Relation rel = table_open(table, AccessShareLock);
+	bool may = rel->rd_createSubid != InvalidSubTransactionId && !rel->rd_rel->relrowsecurity;
+
+	table_close(rel, NoLock);
+	return may;
+}
+
 void
-rp_join_extension_rows_copy(RpJoin *join)
+rp_join_extension_rows_copy(RpJoin *join, bool is_early)
 {
 	const ListCell *cell;
 
@@ -180,7 +215,8 @@ rp_join_extension_rows_copy(RpJoin *join)
 		const RpJoinTable *table = lfirst(cell);
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
-		if (table->of_extension && !table->excluded && !table->aside)
+		if (table->of_extension && !table->excluded && !table->aside &&
+			(!is_early || may_be_filled_early(rp_join_table_here(table))))
 			rp_join_table_replace(join, rp_join_table_here(table));
 	}
 }

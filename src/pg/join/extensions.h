@@ -7,14 +7,20 @@
 
 #include "postgres.h"
 
-#include "nodes/pg_list.h"
+#include "nodes/parsenodes.h"
 
 #include "transfer/donor_session.h"
 
 /* Call all these functions between rp_join_write_begin() and rp_join_write_commit(). */
 
-/* Give an extension to a role, and also its members if it has superuser = false. */
+/* Give an extension to a role, without its members. */
 void rp_join_extension_give(const char *name, Oid role);
+
+/*
+ * ERROR unless the object of an ALTER ... OWNER is a member of an extension, and that has the
+ * version which the CREATE EXTENSION names as its only option.
+ */
+void rp_join_member_check(const Node *statement, const CreateExtensionStmt *extension);
 
 /*
  * ERROR if an extension has the same version as at the sponsor, but its members differ in what the
@@ -28,7 +34,10 @@ void rp_join_extensions_compare(RpJoin *join);
  */
 void rp_join_extension_rows_check(const List *tables);
 
-/* Replace the rows of the replicated tables of extensions by those of the sponsor. */
-void rp_join_extension_rows_copy(RpJoin *join);
+/*
+ * Replace the rows of the replicated tables of extensions by those of the sponsor. is_early is true
+ * in the transaction that creates the schema.
+ */
+void rp_join_extension_rows_copy(RpJoin *join, bool is_early);
 
 #endif /* RP_JOIN_EXTENSIONS_H */

@@ -230,11 +230,24 @@ statement_position(const List *statements, const Node *statement, int next)
 	return next;
 }
 
+/* Return whether a statement is CREATE EXTENSION ... VERSION. Only owners of members follow that.
+ */
+static bool
+names_version(const Node *statement)
+{
+	const List *options = IsA(statement, CreateExtensionStmt)
+							  ? ((const CreateExtensionStmt *) statement)->options
+							  : NIL;
+
+	return options != NIL && strcmp(linitial_node(DefElem, options)->defname, "new_version") == 0;
+}
+
 List *
 rp_join_statements(const char *script)
 {
 	List *statements = NIL;
 	const char *grantor = NULL;
+	const CreateExtensionStmt *versioned = NULL;
 	int position = 0;
 	ListCell *cell;
 
@@ -250,6 +263,9 @@ rp_join_statements(const char *script)
 		statement = palloc(sizeof(RpJoinStatement));
 		statement->grantor = IsA(raw->stmt, GrantStmt) ? grantor : NULL;
 		statement->extension_owner = IsA(raw->stmt, CreateExtensionStmt) ? grantor : NULL;
+		statement->member_of = IsA(raw->stmt, CreateExtensionStmt) ? NULL : versioned;
+		if (names_version(raw->stmt))
+			versioned = (CreateExtensionStmt *) raw->stmt;
 		statement->text = text;
 		statement->index_on = statement_index_on(raw->stmt);
 		statement->unchecked = statement_unchecked(raw->stmt);
@@ -482,6 +498,8 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 	PG_TRY();
 	{
 		rp_join_conditions_set(statement_conditions(statement));
+		if (statement->member_of != NULL)
+			rp_join_member_check(statement->tree, statement->member_of);
 		if (OidIsValid(author))
 		{
 			rp_functions_begin(&before);

@@ -7,8 +7,7 @@
 
 #include "postgres.h"
 
-#include "nodes/nodes.h"
-#include "nodes/pg_list.h"
+#include "nodes/parsenodes.h"
 
 #include "transfer/donor_session.h"
 
@@ -27,6 +26,7 @@ typedef struct RpJoinStatement
 	const char *grantor; /* role that runs a GRANT or REVOKE; NULL means the object's owner */
 	/* if not NULL, a CREATE EXTENSION only gives the existing extension to this role */
 	const char *extension_owner;
+	const CreateExtensionStmt *member_of; /* if the statement sets the owner of a member; or NULL */
 } RpJoinStatement;
 
 /*
