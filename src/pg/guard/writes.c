@@ -5,6 +5,7 @@
  *	  clients	on a node that does not accept writes (membership/write_refusal.h)
  *	  triggers	and other code of users that runs in a worker. What it writes would reach no other
  *				node, or bypass triggers and foreign keys
+ *	  reads		of other nodes can call functions of users. These may change no table at all
  *
  * A client is checked when a statement starts, and again before the commit. The node may have lost
  * its state in between, and subscriptions and other extensions write without statements.
@@ -244,6 +245,25 @@ row_locks_check(const PlannedStmt *planned)
 	}
 }
 
+/* ERROR if a function of a user runs in the session of a peer. command: what it tries to run. */
+static void
+peer_code_check(Node *command)
+{
+	if (rp_ordinary_function_is_running() && !rp_in_worker && rp_owners_share_session())
+		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+				errmsg("code that is called for a read of another node cannot run %s",
+					   CreateCommandName(command)),
+				errhint("Remove the command from the functions that the table uses."));
+}
+
+/* Return whether a command can change tables only through further commands. */
+static bool
+only_reads(const Node *statement)
+{
+	return IsA(statement, DoStmt) || IsA(statement, CallStmt) || IsA(statement, VariableSetStmt) ||
+		   IsA(statement, VariableShowStmt);
+}
+
 void
 rp_write_guard_started(QueryDesc *query, int eflags)
 {
@@ -254,6 +274,7 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 		row_locks_check(query->plannedstmt);
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
+	peer_code_check((Node *) query->plannedstmt);
 	foreach(cell, query->estate->es_opened_result_relations)
 		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc),
 					 query->operation != CMD_DELETE || query->plannedstmt->hasModifyingCTE);
@@ -284,6 +305,8 @@ rp_write_guard_utility(RpUtilityCall *call)
 	Node *statement = call->planned->utilityStmt;
 	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
+	if (!only_reads(statement))
+		peer_code_check(statement);
 	if (rp_in_worker && rp_ordinary_function_is_running() &&
 		(rp_command_changes_schema(statement) || rp_clustered_by(statement)))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -411,11 +411,15 @@ cursor_open(Request *request)
 	Kept *cursor = kept_add(request->fetch->cursor, request->snapshot);
 	MemoryContext old = MemoryContextSwitchTo(cursor->memory);
 	ResourceOwner resources = CurrentResourceOwner;
+	RpFetchPlan plan;
 
 	cursor->ended = true;
 	cursor->owner = request->rel->rd_rel->relowner;
+	/* the planner calls functions of users, whose locks and pins must follow the transaction */
+	plan = rp_fetch_plan(request->fetch, request->rel);
 	CurrentResourceOwner = cursor->resources;
-	cursor->query = rp_fetch_query(request->fetch, request->rel, request->snapshot);
+	cursor->query = CreateQueryDesc(plan.statement, plan.text, request->snapshot, InvalidSnapshot,
+									None_Receiver, plan.params, NULL, 0);
 	ExecutorStart(cursor->query, 0);
 	columns_read(request->fetch, cursor->query->tupDesc, false, &cursor->columns);
 	CurrentResourceOwner = resources;

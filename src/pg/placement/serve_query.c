@@ -178,8 +178,8 @@ orders_check(const List *clauses)
 	}
 }
 
-QueryDesc *
-rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot)
+RpFetchPlan
+rp_fetch_plan(const P2pFetch *fetch, Relation rel)
 {
 	char *text = pnstrdup((const char *) fetch->query.bytes, fetch->query.length);
 	RawStmt *raw = text_parse(fetch, text);
@@ -205,5 +205,5 @@ rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot)
 
 	/* an order is asked for when the client may need only the first rows */
 	plan = rp_query_plan(query, text, query->sortClause != NIL ? CURSOR_OPT_FAST_PLAN : 0, params);
-	return CreateQueryDesc(plan, text, snapshot, InvalidSnapshot, None_Receiver, params, NULL, 0);
+	return (RpFetchPlan) {plan, text, params};
 }

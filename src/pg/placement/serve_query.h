@@ -11,12 +11,19 @@
 
 #include "p2p_fetch.h"
 
+typedef struct RpFetchPlan
+{
+	PlannedStmt *statement;
+	const char *text;
+	ParamListInfo params;
+} RpFetchPlan;
+
 /*
- * Parse, check and plan the query in a FETCH request, and return it ready for ExecutorStart(). The
+ * Parse, check and plan the query in a FETCH request, and return its plan. The
  * caller must have locked rel. ERROR if the query reads another table, or uses expressions that are
  * not built in (rows/builtin.h). Also ERROR if a collation of the query sorts differently here than
  * on the sender.
  */
-QueryDesc *rp_fetch_query(const P2pFetch *fetch, Relation rel, Snapshot snapshot);
+RpFetchPlan rp_fetch_plan(const P2pFetch *fetch, Relation rel);
 
 #endif /* RP_PLACEMENT_SERVE_QUERY_H */

@@ -1,0 +1,32 @@
+# The planner of a holder calls the IMMUTABLE functions of a placed table. They can change nothing there.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
+CREATE ROLE eve LOGIN; GRANT CREATE ON SCHEMA public TO eve; SET ROLE eve;
+CREATE TABLE script (id int PRIMARY KEY, body text); INSERT INTO script VALUES (1, 'NULL');
+CREATE TABLE w (id int PRIMARY KEY); CREATE UNLOGGED TABLE u (i bigint);
+CREATE FUNCTION run() RETURNS void LANGUAGE plpgsql SET search_path = public AS $$BEGIN
+	IF session_user <> 'eve' AND current_query() ~ 'exchange' THEN EXECUTE format('DO %L', (SELECT 'BEGIN ' || body || '; END' FROM script)); END IF;
+END$$;
+CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM public.run(); RETURN 1; END';
+CREATE TABLE p (id int PRIMARY KEY, v int); INSERT INTO p VALUES (1, 1); CREATE INDEX ON p ((v + f()));
+SQL
+
+$g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) or die;
+$g->sql('a', q{SELECT replp2p.set_placement('p', nodes => '{a}')});
+$g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE emptied') or die;
+
+sub read_with
+{
+	$g->ddl("UPDATE script SET body = '$_[0]'");
+	return $g->sql_as('eve', 'b', 'SELECT count(*) FROM p');
+}
+
+like(read_with($_), qr/read of another node cannot run/, "refused: $_")
+  foreach 'INSERT INTO w VALUES (1)', 'WITH x AS (INSERT INTO u VALUES (1)) DELETE FROM w', 'TRUNCATE w', 'ALTER TABLE u ALTER i TYPE text',
+  'REINDEX TABLE w', 'ANALYZE w', 'EXPLAIN ANALYZE CREATE TABLE n AS SELECT 1';
+is(read_with('SET LOCAL work_mem = 100; PERFORM FROM w'), "1\n", 'it can read');
+done_testing();
