@@ -21,7 +21,12 @@ my $g = Replp2p->group(['a']);
 my $admin = $g->sql('a', 'SELECT current_user');
 
 $g->sql('a', <<'SQL');
-CREATE ROLE eve LOGIN; CREATE ROLE bob; CREATE ROLE low; CREATE EXTENSION with_members;
+CREATE ROLE eve LOGIN; CREATE ROLE bob; CREATE ROLE low;
+ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO low; CREATE EXTENSION with_members; ALTER DEFAULT PRIVILEGES REVOKE INSERT ON TABLES FROM low;
+ALTER FUNCTION who_else OWNER TO pg_monitor; CREATE ROLE dba SUPERUSER; SET ROLE dba; CREATE EXTENSION tcn; RESET ROLE;
+GRANT CREATE ON SCHEMA public TO eve; SET ROLE eve; CREATE TYPE span AS RANGE (subtype = int); RESET ROLE;
+REVOKE USAGE ON LANGUAGE sql FROM PUBLIC; GRANT SELECT (table_name) ON information_schema.tables TO low;
+CREATE TABLE keyed (id int PRIMARY KEY, v int); CREATE MATERIALIZED VIEW late AS SELECT * FROM keyed GROUP BY id; REVOKE ALL ON TYPE late FROM PUBLIC;
 UPDATE config SET v = 'changed' WHERE id = 1; INSERT INTO config VALUES (9, 'secret'); UPDATE plain SET id = 2;
 SELECT replp2p.exclude_table('own');
 CREATE FUNCTION is_open(text) RETURNS bool RETURN $1 <> 'secret';
@@ -47,7 +52,8 @@ $g->add_cluster('b');
 $g->join('b', 'a');
 is($g->sql_as('eve', 'b', $_), $g->sql_as('eve', 'a', $_), "the same result: $_")
   foreach 'TABLE config ORDER BY id', 'SELECT who()', 'SELECT FROM information_schema.tables', 'CREATE TEMP TABLE x (c t)',
-  'SELECT information_schema._pg_char_max_length(1, 1)';
+  'SELECT information_schema._pg_char_max_length(1, 1)', 'SELECT who_else()', 'CREATE FUNCTION pg_temp.f() RETURNS int RETURN 1',
+  'CREATE TEMP TABLE x (c late)';
 is($g->sql('b', $_), $g->sql('a', $_), "the same result: $_")
   foreach 'TABLE plain', 'TABLE config ORDER BY id', 'TABLE pg_policies ORDER BY 1, 2, 3', 'SELECT relation::regclass FROM replp2p.excluded_tables',
   q{SELECT relname, relforcerowsecurity, unnest(relacl)::text FROM pg_class WHERE relname IN ('t', 'u', 's', 'config', 'tables') ORDER BY 1, 3},
@@ -85,9 +91,9 @@ is($g->sql_as('eve', 'c', 'SELECT who(), who_else(), v FROM config'), "low|eve|c
 $g->ddl('ALTER FUNCTION who_else SECURITY DEFINER; ALTER FUNCTION who RENAME TO probe');
 $g->add_cluster('d');
 $g->sql('d', 'CREATE FUNCTION probe() RETURNS int RETURN 1');
-like(eval { $g->join('d', 'a') } // $@, qr/probe\(\) is no member/, 'an object outside of the extension keeps its owner');
+like(eval { $g->join('d', 'a') } // $@, qr/cannot give function .*probe/, 'an object outside of the extension keeps its owner');
 $g->ddl(q{ALTER FUNCTION probe RENAME TO who; CREATE EXTENSION hstore VERSION '1.4';
 	CREATE FUNCTION hstore_hash_extended(hstore, int8) RETURNS int8 RETURN 1;
 	ALTER FUNCTION hstore_hash_extended OWNER TO eve; ALTER EXTENSION hstore ADD FUNCTION hstore_hash_extended});
-like(eval { $g->ready('d') } // $@, qr/"hstore" has another version/, 'so does a member of another version');
+like(eval { $g->ready('d') } // $@, qr/version 1.4 of extension hstore/, 'so does a member of another version');
 done_testing();

@@ -81,6 +81,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/renew.h"
+#include "join/rights.h"
 #include "join/roles.h"
 #include "join/schema.h"
 #include "join/views.h"
@@ -107,9 +108,9 @@
 #include "wal/barrier.h"
 #include "wal/wal_note.h"
 
-static const char *schema_copy(RpJoin *join);
+static const char *schema_copy(RpJoin *join, const RpJoinRows *rights);
 static void indexes_create(RpJoin *join, List *statements);
-static void copy_complete(RpJoin *join, List *statements);
+static void copy_complete(RpJoin *join, List *statements, const RpJoinRows *rights);
 static void special_rows_clear(const char *schema, const char *table, Relation rel);
 static void special_tables_copy(RpJoin *join);
 static void table_changes_take_over(void);
@@ -123,22 +124,25 @@ static void copy_commit(RpJoin *join);
 void
 rp_join_copy(RpJoin *join)
 {
+	const RpJoinRows *rights;
 	const char *post_data;
 	List *statements;
 
 	if (rp_node_is_relay(join->node))
 	{
-		copy_complete(join, NIL);
+		copy_complete(join, NIL, NULL);
 		return;
 	}
+	/* before the dump, which fails if names have changed since the snapshot */
+	rights = rp_join_list(join, P2P_COPY_RIGHTS);
 	if (join->differences)
 	{
-		copy_complete(join, rp_join_differences_copy(join));
+		copy_complete(join, rp_join_differences_copy(join), rights);
 		return;
 	}
 	rp_join_roles(join);
 	rp_join_owners_check(join);
-	post_data = schema_copy(join);
+	post_data = schema_copy(join, rights);
 	rp_join_phase(join->node, "data", NULL);
 	do
 		rp_join_pieces_copy(join);
@@ -152,7 +156,7 @@ rp_join_copy(RpJoin *join)
 	statements = rp_join_statements(post_data);
 	rp_join_write_commit(join);
 	indexes_create(join, statements);
-	copy_complete(join, statements);
+	copy_complete(join, statements, rights);
 }
 
 /*
@@ -208,7 +212,7 @@ user_mappings_copy(RpJoin *join)
  * requested hours later.
  */
 static const char *
-schema_copy(RpJoin *join)
+schema_copy(RpJoin *join, const RpJoinRows *rights)
 {
 	const char *script;
 	const char *post_data;
@@ -229,6 +233,7 @@ schema_copy(RpJoin *join)
 	{
 		rp_join_plan_renew(join, tables);
 		rp_join_donors_resume(join);
+		rp_join_rights_take(rights);
 		rp_join_extensions_compare(join);
 		user_mappings_copy(join);
 	}
@@ -241,7 +246,8 @@ schema_copy(RpJoin *join)
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
 	rp_join_extension_rows_check(tables);
-	rp_join_execute(rp_join_statements(script), orders);
+	rp_join_execute(rp_join_statements(script), orders, rights);
+	rp_join_rights_take(rights);
 	rp_join_extensions_compare(join);
 	rp_join_bindings_check(rp_join_bindings(join));
 	user_mappings_copy(join);
@@ -301,7 +307,7 @@ indexes_create(RpJoin *join, List *statements)
 		rp_join_write_begin(join);
 		if (!rp_join_step_is_done(statement->text))
 		{
-			rp_join_execute(list_make1(statement), NULL);
+			rp_join_execute(list_make1(statement), NULL, NULL);
 			rp_join_bindings_check(bindings);
 			rp_join_step_done(statement->text);
 			RP_CRASH_POINT("join_before_index");
@@ -330,7 +336,7 @@ statements_left(List *statements)
 
 /* Do everything that belongs to the last transaction, and commit it. */
 static void
-copy_complete(RpJoin *join, List *statements)
+copy_complete(RpJoin *join, List *statements, const RpJoinRows *rights)
 {
 	rp_join_phase(join->node, "completing", NULL);
 	if (!join->differences)
@@ -344,7 +350,9 @@ copy_complete(RpJoin *join, List *statements)
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
-	rp_join_execute(statements_left(statements), NULL);
+	rp_join_execute(statements_left(statements), NULL, NULL);
+	if (rights != NULL)
+		rp_join_rights_take(rights);
 	if (statements != NIL)
 		rp_join_bindings_check(rp_join_bindings(join));
 	rp_join_views_copy(join, statements);

@@ -3,24 +3,19 @@
  *	  Makes the members of other extensions equal to those of the sponsor, or refuses the join.
  *
  * A join runs the script of each extension, unless this database has the extension already. The
- * sponsor's schema then sets owners, privileges and row security (transfer/undumped.c).
+ * sponsor's schema then sets row security (transfer/undumped.c), and rights.c the owners and
+ *privileges.
  *
  * Writes to the tables of an extension are replicated. So the rows of the sponsor replace those of
  * the script. That happens in the last transaction, because a join that is undone must leave an
  * older extension its rows. A new one gets them before, too: an index can need them, as it does a
  * coordinate system of PostGIS. For differences.c, these tables are like all others.
  *
- * Called by copy.c and schema.c.
+ * Called by copy.c.
  */
 #include "postgres.h"
 
 #include "access/table.h"
-#include "access/xact.h"
-#include "catalog/dependency.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_extension.h"
-#include "catalog/pg_type.h"
-#include "commands/extension.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -29,93 +24,17 @@
 #include "node/worker.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/texts.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 #include "transfer/undumped.h"
-
-/*
- * Give an extension to a role, so that its commands for the extension work here, too. The server
- * has no command for this. The role cannot create the extension itself, because it may have lost
- * that privilege. The objects of a trusted extension belong to a superuser on all nodes.
- */
-void
-rp_join_extension_give(const char *name, Oid role)
-{
-	Oid extension = get_extension_oid(name, true);
-	RpArg args[] = {rp_arg_oid(extension), rp_arg_oid(role)};
-
-	if (!OidIsValid(extension))
-		return; /* it was created after the snapshot of the copy */
-	(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1", SPI_OK_UPDATE,
-							  args, lengthof(args));
-	changeDependencyOnOwner(ExtensionRelationId, extension, role);
-	CommandCounterIncrement();
-}
-
-/* Return the object of an ALTER ... OWNER. */
-static ObjectAddress
-owned_object(const Node *statement)
-{
-	const AlterOwnerStmt *alter = (const AlterOwnerStmt *) statement;
-	Relation none;
-
-	if (IsA(statement, AlterTableStmt))
-		return (ObjectAddress) {RelationRelationId,
-								RangeVarGetRelid(((const AlterTableStmt *) statement)->relation,
-												 NoLock, false)};
-	return get_object_address(alter->objectType,
-							  alter->objectType == OBJECT_TYPE
-								  ? (Node *) makeTypeNameFromNameList((List *) alter->object)
-								  : alter->object,
-							  &none, AccessShareLock, false);
-}
-
-/* The owner of a member can choose its name, for example that of a C function in a later version.
- */
-void
-rp_join_member_check(const Node *statement, const CreateExtensionStmt *extension)
-{
-	const char *version = defGetString(linitial(extension->options));
-	RpArg args[] = {rp_arg_name(extension->extname), rp_arg_text(version)};
-	ObjectAddress object;
-
-	if (rp_catalog_execute("SELECT FROM pg_extension WHERE extname = $1 AND extversion = $2",
-						   SPI_OK_SELECT, args, lengthof(args)) == 0)
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("extension \"%s\" has another version here than %s", extension->extname,
-					   version),
-				errdetail("The versions must be equal if ordinary roles own members."),
-				errhint(
-					"Update the extension at the sponsor, or install its version here. Then call "
-					"replp2p.wait_for_ready()."));
-	object = owned_object(statement);
-	if (getExtensionOfObject(object.classId, object.objectId) !=
-		get_extension_oid(extension->extname, false))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("%s is no member of extension \"%s\" here",
-					   getObjectDescription(&object, false), extension->extname),
-				errhint("The member was added or renamed at the sponsor. Undo that, and call "
-						"replp2p.wait_for_ready()."));
-}
-
-/* Return a column of a list as an array. */
-static RpArg
-column_arg(const RpJoinRows *rows, int column)
-{
-	List *texts = NIL;
-
-	for (int i = 0; i < rows->nrows; i++)
-		texts = lappend(texts, pstrdup(rp_join_text(rows, i, column)));
-	return (RpArg) {TEXTARRAYOID, rp_texts_array(texts)};
-}
 
 void
 rp_join_extensions_compare(RpJoin *join)
 {
 	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_EXTENSION_FACTS);
-	RpArg args[] = {column_arg(rows, RP_LIST_FACT_EXTENSION),
-					column_arg(rows, RP_LIST_FACT_VERSION), column_arg(rows, RP_LIST_FACT_TEXT)};
+	RpArg args[] = {rp_join_column(rows, RP_LIST_FACT_EXTENSION),
+					rp_join_column(rows, RP_LIST_FACT_VERSION),
+					rp_join_column(rows, RP_LIST_FACT_TEXT)};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

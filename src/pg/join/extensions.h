@@ -7,20 +7,11 @@
 
 #include "postgres.h"
 
-#include "nodes/parsenodes.h"
+#include "nodes/pg_list.h"
 
 #include "transfer/donor_session.h"
 
 /* Call all these functions between rp_join_write_begin() and rp_join_write_commit(). */
-
-/* Give an extension to a role, without its members. */
-void rp_join_extension_give(const char *name, Oid role);
-
-/*
- * ERROR unless the object of an ALTER ... OWNER is a member of an extension, and that has the
- * version which the CREATE EXTENSION names as its only option.
- */
-void rp_join_member_check(const Node *statement, const CreateExtensionStmt *extension);
 
 /*
  * ERROR if an extension has the same version as at the sponsor, but its members differ in what the

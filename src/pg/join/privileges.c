@@ -20,7 +20,7 @@
  */
 #include "postgres.h"
 
-#include "join/grantors.h"
+#include "join/acl.h"
 #include "join/privileges.h"
 #include "join/schema.h"
 

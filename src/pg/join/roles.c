@@ -37,7 +37,7 @@
 #include "utils/guc.h"
 #include "utils/syscache.h"
 
-#include "join/grantors.h"
+#include "join/acl.h"
 #include "join/guard.h"
 #include "join/roles.h"
 #include "join/write.h"

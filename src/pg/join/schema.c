@@ -50,13 +50,13 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "join/acl.h"
 #include "join/authors.h"
 #include "join/column_order.h"
 #include "join/domains.h"
-#include "join/extensions.h"
-#include "join/grantors.h"
 #include "join/privileges.h"
 #include "join/progress.h"
+#include "join/rights.h"
 #include "join/schema.h"
 #include "join/write.h"
 #include "rows/search_path.h"
@@ -208,47 +208,11 @@ grantor_follow(Node *statement, const char **grantor)
 	return true;
 }
 
-/*
- * Return where a statement belongs in a script; next is the position after its predecessor. A
- * second CREATE EXTENSION begins the statements that set owners (transfer/undumped.c). They follow
- * the first one, before code of users can call the extension's functions.
- */
-static int
-statement_position(const List *statements, const Node *statement, int next)
-{
-	const ListCell *cell;
-
-	foreach(cell, IsA(statement, CreateExtensionStmt) ? statements : NIL)
-	{
-		const Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
-
-		if (IsA(tree, CreateExtensionStmt) &&
-			strcmp(((CreateExtensionStmt *) tree)->extname,
-				   ((CreateExtensionStmt *) statement)->extname) == 0)
-			return foreach_current_index(cell) + 1;
-	}
-	return next;
-}
-
-/* Return whether a statement is CREATE EXTENSION ... VERSION. Only owners of members follow that.
- */
-static bool
-names_version(const Node *statement)
-{
-	const List *options = IsA(statement, CreateExtensionStmt)
-							  ? ((const CreateExtensionStmt *) statement)->options
-							  : NIL;
-
-	return options != NIL && strcmp(linitial_node(DefElem, options)->defname, "new_version") == 0;
-}
-
 List *
 rp_join_statements(const char *script)
 {
 	List *statements = NIL;
 	const char *grantor = NULL;
-	const CreateExtensionStmt *versioned = NULL;
-	int position = 0;
 	ListCell *cell;
 
 	foreach(cell, raw_parser(script, RAW_PARSE_DEFAULT))
@@ -262,16 +226,11 @@ rp_join_statements(const char *script)
 			continue;
 		statement = palloc(sizeof(RpJoinStatement));
 		statement->grantor = IsA(raw->stmt, GrantStmt) ? grantor : NULL;
-		statement->extension_owner = IsA(raw->stmt, CreateExtensionStmt) ? grantor : NULL;
-		statement->member_of = IsA(raw->stmt, CreateExtensionStmt) ? NULL : versioned;
-		if (names_version(raw->stmt))
-			versioned = (CreateExtensionStmt *) raw->stmt;
 		statement->text = text;
 		statement->index_on = statement_index_on(raw->stmt);
 		statement->unchecked = statement_unchecked(raw->stmt);
 		statement->tree = raw->stmt;
-		position = statement_position(statements, raw->stmt, position);
-		statements = list_insert_nth(statements, position++, statement);
+		statements = lappend(statements, statement);
 	}
 	return statements;
 }
@@ -498,8 +457,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 	PG_TRY();
 	{
 		rp_join_conditions_set(statement_conditions(statement));
-		if (statement->member_of != NULL)
-			rp_join_member_check(statement->tree, statement->member_of);
 		if (OidIsValid(author))
 		{
 			rp_functions_begin(&before);
@@ -508,9 +465,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 		if (statement->grantor != NULL)
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));
-		else if (statement->extension_owner != NULL)
-			rp_join_extension_give(castNode(CreateExtensionStmt, statement->tree)->extname,
-								   get_role_oid(statement->extension_owner, false));
 		else if (statement->unchecked != NULL)
 			unchecked_run(statement->text, statement->unchecked);
 		else if (IsA(statement->tree, IndexStmt))
@@ -545,33 +499,59 @@ schema_error_place(void *arg)
 	errcontext("copying the schema of the sponsor");
 }
 
-void
-rp_join_execute(const List *statements, const RpJoinRows *orders)
+/* Return the position of the first statement that follows all extensions. */
+static int
+extensions_end(const List *statements)
 {
-	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
+	int end = 0;
+	const ListCell *cell;
+
+	foreach(cell, statements)
+	{
+		if (IsA(((RpJoinStatement *) lfirst(cell))->tree, CreateExtensionStmt))
+			end = foreach_current_index(cell) + 1;
+	}
+	return end;
+}
+
+static void
+statements_run(const List *statements, const RpJoinRows *orders, const RpJoinRows *rights)
+{
+	int rights_at = rights != NULL ? extensions_end(statements) : -1;
 	RpPrivileges privileges;
 	ListCell *cell;
+
+	rp_join_privileges_begin(&privileges, statements);
+	for (int i = 0; i < list_length(statements); i++)
+	{
+		foreach(cell, rp_join_privileges_next(&privileges, i))
+		{
+			const RpJoinStatement *statement = lfirst(cell);
+
+			/* after the GRANTs for extensions, and before code of users can run */
+			if (i == rights_at && !IsA(statement->tree, GrantStmt))
+				rp_join_rights_take(rights);
+			statement_run(statement,
+						  IsA(statement->tree, GrantStmt) ? InvalidOid
+														  : rp_join_author(statements, i),
+						  orders);
+		}
+	}
+}
+
+void
+rp_join_execute(const List *statements, const RpJoinRows *orders, const RpJoinRows *rights)
+{
+	ErrorContextCallback callback = {error_context_stack, schema_error_place, NULL};
 
 	Assert(rp_join_is_writing());
 	error_context_stack = &callback;
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
-	rp_join_privileges_begin(&privileges, statements);
 	PG_TRY();
 	{
 		is_executing = true;
-		for (int i = 0; i < list_length(statements); i++)
-		{
-			foreach(cell, rp_join_privileges_next(&privileges, i))
-			{
-				const RpJoinStatement *statement = lfirst(cell);
-
-				statement_run(statement,
-							  IsA(statement->tree, GrantStmt) ? InvalidOid
-															  : rp_join_author(statements, i),
-							  orders);
-			}
-		}
+		statements_run(statements, orders, rights);
 		rp_join_conditions_set(RP_CONDITIONS_ON);
 	}
 	PG_FINALLY();

@@ -7,7 +7,8 @@
 
 #include "postgres.h"
 
-#include "nodes/parsenodes.h"
+#include "nodes/nodes.h"
+#include "nodes/pg_list.h"
 
 #include "transfer/donor_session.h"
 
@@ -24,9 +25,6 @@ typedef struct RpJoinStatement
 	 */
 	Node *unchecked;
 	const char *grantor; /* role that runs a GRANT or REVOKE; NULL means the object's owner */
-	/* if not NULL, a CREATE EXTENSION only gives the existing extension to this role */
-	const char *extension_owner;
-	const CreateExtensionStmt *member_of; /* if the statement sets the owner of a member; or NULL */
 } RpJoinStatement;
 
 /*
@@ -36,11 +34,11 @@ typedef struct RpJoinStatement
 List *rp_join_statements(const char *script);
 
 /*
- * Execute statements from rp_join_statements(). orders is the sponsor's answer to
- * P2P_COPY_COLUMN_ORDERS, or NULL if the statements create no tables. Call this between
- * rp_join_write_begin() and rp_join_write_commit().
+ * Execute statements from rp_join_statements(). For the pre-data section, orders and rights are the
+ * sponsor's answers to P2P_COPY_COLUMN_ORDERS and P2P_COPY_RIGHTS. Otherwise both are NULL. Call
+ * this between rp_join_write_begin() and rp_join_write_commit().
  */
-void rp_join_execute(const List *statements, const RpJoinRows *orders);
+void rp_join_execute(const List *statements, const RpJoinRows *orders, const RpJoinRows *rights);
 
 /* Return whether this process is inside rp_join_execute(). */
 bool rp_join_is_executing(void);

@@ -18,6 +18,7 @@
 #include "access/htup_details.h"
 #include "access/tableam.h"
 #include "access/xlogdefs.h"
+#include "catalog/dependency.h"
 #include "catalog/index.h"
 #include "catalog/pg_authid.h"
 #include "commands/defrem.h"
@@ -228,6 +229,21 @@ rp_qualified_name(const char *name)
 /*
  * Rights
  */
+
+/* Since PostgreSQL 17, pg_shdepend records the roles in pg_init_privs. Each ACL may be NULL. */
+static inline void
+rp_initial_acl_dependencies_update(const ObjectAddress *object, const Acl *old, const Acl *new)
+{
+#if PG_VERSION_NUM >= 170000
+	Oid *old_roles;
+	Oid *new_roles;
+	int nold = aclmembers(old, &old_roles);
+	int nnew = aclmembers(new, &new_roles);
+
+	updateInitAclDependencies(object->classId, object->objectId, object->objectSubId, nold,
+							  old_roles, nnew, new_roles);
+#endif
+}
 
 /* Return whether the current user may vacuum a relation. If not, emit the server's warning. */
 static inline bool

@@ -21,6 +21,7 @@
 #include "node/identity.h"
 #include "node/worker.h"
 #include "support/catalog.h"
+#include "support/texts.h"
 #include "transfer/donor_session.h"
 #include "transfer/list_columns.h"
 #include "transfer/snapshot.h"
@@ -390,4 +391,14 @@ rp_join_answer_skip(RpJoin *join)
 
 	while (rp_join_answer_next(join, &bytes, &length))
 		;
+}
+
+RpArg
+rp_join_column(const RpJoinRows *rows, int column)
+{
+	List *texts = NIL;
+
+	for (int i = 0; i < rows->nrows; i++)
+		texts = lappend(texts, pstrdup(rp_join_text(rows, i, column)));
+	return (RpArg) {TEXTARRAYOID, rp_texts_array(texts)};
 }

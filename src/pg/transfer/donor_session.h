@@ -14,6 +14,7 @@
 #include "link/peer_call.h"
 #include "node/join_progress.h"
 #include "node/shmem.h"
+#include "support/catalog.h"
 
 /*
  * The state of an attempt to join, including the session with one donor. The join worker has one
@@ -140,5 +141,8 @@ bool rp_join_bool(const RpJoinRows *rows, int row, int column);
 pg_noreturn void rp_join_donor_error(const RpJoin *join, const char *error);
 /* Parse a node id that a donor has sent as text into *id. ERROR if it is NULL or malformed. */
 void rp_join_id(const char *text, P2pId *id);
+
+/* Return a column of a list as a text[], for a query. ERROR if a value is NULL. */
+RpArg rp_join_column(const RpJoinRows *rows, int column);
 
 #endif /* RP_TRANSFER_DONOR_SESSION_H */

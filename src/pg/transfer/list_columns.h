@@ -136,6 +136,18 @@ enum
 	RP_LIST_FACT_TEXT, /* names the property and the member; empty in one row of each extension */
 };
 
+/* Columns of P2P_COPY_RIGHTS. The local classid, objid and objsubid follow. */
+enum
+{
+	RP_LIST_RIGHTS_OBJECT,  /* kind and name */
+	RP_LIST_RIGHTS_ORIGIN,  /* what has created it */
+	RP_LIST_RIGHTS_VERSION, /* of its extension, or empty */
+	RP_LIST_RIGHTS_OWNER,
+	RP_LIST_RIGHTS_IS_SUPERUSER, /* the owner: "true" or "false" */
+	RP_LIST_RIGHTS_ACL,     /* JSON: [[grantee, grantor, privilege, grantable], ...]; or empty */
+	RP_LIST_RIGHTS_INITIAL, /* the same for pg_init_privs */
+};
+
 /* Columns of P2P_COPY_USER_MAPPINGS. */
 enum
 {

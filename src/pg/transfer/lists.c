@@ -26,6 +26,7 @@
 #include "support/catalog.h"
 #include "support/role_power.h"
 #include "transfer/lists.h"
+#include "transfer/rights.h"
 #include "transfer/undumped.h"
 
 #define IS_OF_EXTENSION \
@@ -363,6 +364,8 @@ list_sql(P2pCopyWhat what)
 			return "SELECT srvname, usename, coalesce(umoptions, '{}') FROM pg_user_mappings";
 		case P2P_COPY_EXTENSION_FACTS:
 			return rp_extension_facts;
+		case P2P_COPY_RIGHTS:
+			return rp_rights_sql;
 		case P2P_COPY_BINDINGS:
 			return psprintf("SELECT hash FROM (%s) b", rp_copy_bindings);
 		default:

@@ -123,6 +123,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_OWNERS:
 		case P2P_COPY_USER_MAPPINGS:
 		case P2P_COPY_EXTENSION_FACTS:
+		case P2P_COPY_RIGHTS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;

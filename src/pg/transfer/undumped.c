@@ -2,8 +2,8 @@
  * undumped.c
  *	  Describes the parts of a schema that pg_dump omits, but on which rights depend.
  *
- * Of an extension's members, pg_dump shows only the privileges. It shows none of row types and of
- * information_schema. Commands for all these are replicated, so a new node needs their results.
+ * pg_dump omits what was changed in the members of an extension. Such commands are replicated, so a
+ * new node needs their results. For owners and privileges, see rights.c.
  *
  * The statements describe a state, and not what has changed since CREATE EXTENSION. So they are the
  * same on all nodes, and join/differences.c can compare them. Other changes of members cannot be
@@ -35,70 +35,11 @@ static const char forced_sql[] =
 				 " FROM members JOIN pg_class c ON (c.tableoid, c.oid) = (classid, objid)"
 				 " WHERE relforcerowsecurity";
 
-/* Initially, PUBLIC has at most the privilege "usual", and no other role but the owner has any. */
-static const char privileges_sql[] =
-	"WITH objects (name, acl, owner, usual) AS ("
-	"  SELECT 'TYPE ' || t.oid::regtype, typacl, typowner, 'USAGE' FROM pg_type t"
-	"   JOIN pg_class c ON c.oid = typrelid WHERE relkind <> 'c' AND relpersistence <> 't'"
-	"   AND typacl IS NOT NULL AND relnamespace <> 'replp2p'::regnamespace"
-	"  UNION ALL SELECT 'TABLE ' || oid::regclass, relacl, relowner, 'SELECT' FROM pg_class"
-	"   WHERE relnamespace = to_regnamespace('information_schema') AND oid < 16384"
-	"  UNION ALL SELECT 'FUNCTION ' || oid::regprocedure, proacl, proowner, 'EXECUTE' FROM pg_proc"
-	"   WHERE pronamespace = to_regnamespace('information_schema') AND oid < 16384"
-	"  UNION ALL SELECT 'SCHEMA ' || nspname, nspacl, nspowner, 'USAGE' FROM pg_namespace"
-	"   WHERE nspname = 'information_schema')"
-	" SELECT format('REVOKE %s ON %s FROM PUBLIC;', usual, name) FROM objects"
-	"  WHERE NOT acl @> makeaclitem(0, owner, usual, false)"
-	" UNION ALL SELECT format('SET SESSION AUTHORIZATION %s; GRANT %s ON %s TO %s%s;"
-	" RESET SESSION AUTHORIZATION;', coalesce(nullif(grantor, owner)::regrole::text, 'DEFAULT'),"
-	"   privilege_type, name, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'),"
-	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)"
-	"  FROM objects, aclexplode(acl)"
-	"  WHERE grantee <> owner AND (grantee, grantor, privilege_type) <> (0, owner, usual)";
-
 /* Where a table is placed, and whether each node may write to it. */
 static const char labels_sql[] = WITH_MEMBERS
 	" SELECT format('SECURITY LABEL FOR %I ON TABLE %s IS %L;', provider, objid::regclass, label)"
 	" FROM members JOIN pg_seclabel ON (classoid, objoid, objsubid) = (classid, objid, 0)"
 	" WHERE classid = 'pg_class'::regclass AND provider ^@ 'replp2p'";
-
-/*
- * The owners of an extension and its members, as far as these are ordinary roles. The statements
- * begin with a second CREATE EXTENSION, which tells join/schema.c when to run them. It names the
- * version if members follow.
- */
-static const char owners_sql[] = WITH_MEMBERS
-	", owned AS (SELECT extname, string_agg(command, '' ORDER BY command COLLATE \"C\") AS commands"
-	"  FROM members d JOIN pg_shdepend s USING (classid, objid)"
-	"  JOIN pg_database b ON b.oid = dbid JOIN pg_roles r ON r.oid = refobjid,"
-	"  pg_identify_object(classid, objid, 0), format(E'\\nALTER %s %s OWNER TO %I;',"
-	"   replace(type, ' object', ''), identity, rolname) command"
-	"  WHERE datname = current_database() AND deptype = 'o' AND NOT rolsuper"
-	/* no command gives these to an ordinary role, and parts follow the owner of their object */
-	"  AND type NOT IN ('foreign-data wrapper', 'event trigger', 'user mapping', 'default acl')"
-	"  AND NOT EXISTS (SELECT FROM pg_depend p WHERE (p.classid, p.objid) = (d.classid, d.objid)"
-	"   AND (p.deptype = 'i' AND p.objsubid = 0 AND p.refobjid <> p.objid"
-	"    OR p.deptype = 'a' AND type = 'sequence')) GROUP BY 1)"
-	" SELECT format('SET SESSION AUTHORIZATION %s; CREATE EXTENSION IF NOT EXISTS %I%s;"
-	" RESET SESSION AUTHORIZATION;%s',"
-	"  CASE WHEN rolsuper THEN 'DEFAULT' ELSE quote_ident(rolname) END, extname,"
-	"  CASE WHEN commands IS NOT NULL THEN format(' VERSION %L', extversion) END, commands)"
-	" FROM pg_extension JOIN pg_roles r ON r.oid = extowner LEFT JOIN owned USING (extname)"
-	" WHERE extname <> 'replp2p' AND (NOT rolsuper OR commands IS NOT NULL)";
-
-/*
- * What a script has granted as a role that is no superuser. A join runs it as a superuser. pg_dump
- * shows privileges relative to these, so it would describe the new node differently.
- */
-static const char initial_privileges_sql[] = WITH_MEMBERS
-	" SELECT format('UPDATE pg_catalog.pg_init_privs i SET initprivs = %L"
-	" FROM pg_catalog.pg_get_object_address(%L, %L, %L) a"
-	" WHERE (classoid, objoid, i.objsubid) = (classid, objid, a.objsubid);',"
-	"  initprivs, type, object_names, object_args)"
-	" FROM members JOIN pg_init_privs ON (classoid, objoid) = (classid, objid),"
-	"  pg_identify_object_as_address(classid, objid, objsubid)"
-	" WHERE EXISTS (SELECT FROM aclexplode(initprivs) JOIN pg_roles r ON r.oid = grantor"
-	"  WHERE NOT rolsuper)";
 
 /* The script of the extension may have created a policy of the same name. */
 static const char policies_sql[] = WITH_MEMBERS
@@ -146,14 +87,12 @@ statements(const char *query)
 char *
 rp_undumped_pre_data(void)
 {
-	/* the owners must be last */
-	return psprintf("%s%s%s%s%s%s", statements(labels_sql), statements(row_security_sql),
-					statements(forced_sql), statements(privileges_sql), rp_search_path_commands(),
-					statements(owners_sql));
+	return psprintf("%s%s%s%s", statements(labels_sql), statements(row_security_sql),
+					statements(forced_sql), rp_search_path_commands());
 }
 
 char *
 rp_undumped_post_data(void)
 {
-	return psprintf("%s%s", statements(policies_sql), statements(initial_privileges_sql));
+	return statements(policies_sql);
 }

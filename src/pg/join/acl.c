@@ -1,12 +1,13 @@
 /*
- * grantors.c
- *	  Stores a privilege that another role than the owner has granted at the sponsor.
+ * acl.c
+ *	  Stores privileges of the sponsor directly in the catalogs.
  *
- * GRANT cannot restore all of these. The grantor may get its grant option only later in the script,
- * or may have lost it: REVOKE on a table does not cascade to columns. Nor need it have the right to
- * use the schema. Any holder of a grant option can cause that. So this file changes the ACL itself.
+ * GRANT cannot restore all that another role than the owner has granted. The grantor may get its
+ * grant option only later in the script, or may have lost it: REVOKE on a table does not cascade to
+ * columns. Nor need it have the right to use the schema. Any holder of a grant option can cause
+ *that.
  *
- * Called by schema.c and roles.c.
+ * Called by schema.c, roles.c and rights.c.
  */
 #include "postgres.h"
 
@@ -21,18 +22,27 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "join/grantors.h"
+#include "join/acl.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/depend.h"
 
-/* Where the ACL of an object is, as parts of SQL. $1 and $2 are its OID and its column's number. */
+/* Where the ACL of an object is, as parts of SQL. For the parameters, see ACL_ARGS. */
 typedef struct Place
 {
 	const char *catalog;
 	const char *column;
 	const char *condition;
 } Place;
+
+#define ACL_ARGS(object, acl) \
+	rp_arg_oid((object)->objectId), rp_arg_int4((object)->objectSubId), \
+		rp_arg_oid((object)->classId), \
+	{ \
+		ACLITEMARRAYOID, PointerGetDatum(acl), (acl) == NULL \
+	}
+
+#define IS_INITIAL "(objoid, objsubid, classoid, privtype) = ($1, $2, $3, 'e')"
 
 ObjectAddress
 rp_join_granted_object(const GrantStmt *grant, bool missing_ok)
@@ -58,9 +68,64 @@ place_of(const ObjectAddress *object)
 					"oid = $1"};
 }
 
+/* Lock and return an ACL, or NULL. */
+static Acl *
+acl_lock(Place place, const ObjectAddress *object)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Acl *acl = NULL;
+	RpArg args[] = {ACL_ARGS(object, acl)};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run(psprintf("SELECT %1$s FROM %2$s WHERE %3$s AND %1$s IS NOT NULL FOR UPDATE",
+								place.column, place.catalog, place.condition),
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
+	{
+		MemoryContextSwitchTo(caller);
+		acl = DatumGetAclPCopy(rp_column(0, 1));
+	}
+	rp_catalog_close(&catalog);
+	return acl;
+}
+
+void
+rp_join_acl_store(const ObjectAddress *object, const Acl *acl)
+{
+	Place place = place_of(object);
+	RpArg args[] = {ACL_ARGS(object, acl)};
+	Oid *old_roles;
+	Oid *new_roles;
+	int nold = aclmembers(acl_lock(place, object), &old_roles);
+	int nnew = aclmembers(acl, &new_roles);
+
+	(void) rp_catalog_execute(psprintf("UPDATE %s SET %s = $4 WHERE %s", place.catalog,
+									   place.column, place.condition),
+							  SPI_OK_UPDATE, args, lengthof(args));
+	updateAclDependencies(object->classId, object->objectId, object->objectSubId,
+						  rp_object_owner(object->classId, object->objectId), nold, old_roles, nnew,
+						  new_roles);
+	CommandCounterIncrement();
+}
+
+void
+rp_join_initial_acl_store(const ObjectAddress *object, const Acl *acl)
+{
+	const Acl *old = acl_lock((Place) {"pg_init_privs", "initprivs", IS_INITIAL}, object);
+	RpArg args[] = {ACL_ARGS(object, acl)};
+
+	(void) rp_catalog_execute("DELETE FROM pg_init_privs WHERE " IS_INITIAL, SPI_OK_DELETE, args,
+							  lengthof(args));
+	if (acl != NULL)
+		(void) rp_catalog_execute("INSERT INTO pg_init_privs VALUES ($1, $3, $2, 'e', $4)",
+								  SPI_OK_INSERT, args, lengthof(args));
+	rp_initial_acl_dependencies_update(object, old, acl);
+	CommandCounterIncrement();
+}
+
 /* Return the ACL that a null value stands for. */
 static Acl *
-initial_acl(const ObjectAddress *object, ObjectType type, Oid owner)
+default_acl(const ObjectAddress *object, ObjectType type, Oid owner)
 {
 	if (object->objectSubId != 0)
 		type = OBJECT_COLUMN;
@@ -69,7 +134,7 @@ initial_acl(const ObjectAddress *object, ObjectType type, Oid owner)
 
 /* Return the bits of a privilege. name is NULL for ALL. */
 static AclMode
-privilege_bits(const char *name, const ObjectAddress *object, const Acl *initial)
+privilege_bits(const char *name, const ObjectAddress *object, const Acl *usual)
 {
 	if (name != NULL)
 		return ACLITEM_GET_PRIVS(
@@ -77,7 +142,7 @@ privilege_bits(const char *name, const ObjectAddress *object, const Acl *initial
 												  CStringGetTextDatum(name), BoolGetDatum(false))));
 	/* the last item is that of the owner */
 	return object->objectSubId != 0 ? ACL_ALL_RIGHTS_COLUMN
-									: ACLITEM_GET_PRIVS(ACL_DAT(initial)[ACL_NUM(initial) - 1]);
+									: ACLITEM_GET_PRIVS(ACL_DAT(usual)[ACL_NUM(usual) - 1]);
 }
 
 static Acl *
@@ -94,47 +159,16 @@ acl_changed(const Acl *acl, const GrantStmt *grant, Oid grantor, AclMode bits, O
 						   : aclupdate(acl, &item, ACL_MODECHG_DEL, owner, grant->behavior);
 }
 
-static void
-dependencies_update(const ObjectAddress *object, Oid owner, const Acl *old, const Acl *new)
-{
-	Oid *old_roles;
-	Oid *new_roles;
-	int nold = aclmembers(old, &old_roles);
-	int nnew = aclmembers(new, &new_roles);
-
-	updateAclDependencies(object->classId, object->objectId, object->objectSubId, owner, nold,
-						  old_roles, nnew, new_roles);
-}
-
 /* Grant or revoke one privilege on an object or column. name is NULL for ALL. */
 static void
 privilege_store(const GrantStmt *grant, Oid grantor, const ObjectAddress *object, const char *name)
 {
-	Place place = place_of(object);
 	Oid owner = rp_object_owner(object->classId, object->objectId);
-	const Acl *initial = initial_acl(object, grant->objtype, owner);
-	RpArg args[] = {rp_arg_oid(object->objectId),
-					rp_arg_int4(object->objectSubId),
-					{ACLITEMARRAYOID, PointerGetDatum(initial)}};
-	RpCatalog catalog;
-	const Acl *old;
-	const Acl *new;
+	const Acl *usual = default_acl(object, grant->objtype, owner);
+	const Acl *old = acl_lock(place_of(object), object);
 
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(psprintf("SELECT coalesce(%s, $3) FROM %s WHERE %s FOR UPDATE", place.column,
-								place.catalog, place.condition),
-					   SPI_OK_SELECT, args, lengthof(args)) != 1)
-		elog(ERROR, "could not find object %u in %s", object->objectId, place.catalog);
-	old = DatumGetAclPCopy(rp_column(0, 1));
-	new = acl_changed(old, grant, grantor, privilege_bits(name, object, initial), owner);
-	args[2].value = PointerGetDatum(new);
-	args[2].isnull = object->objectSubId != 0 && ACL_NUM(new) == 0;
-	(void) rp_catalog_run(psprintf("UPDATE %s SET %s = $3 WHERE %s", place.catalog, place.column,
-								   place.condition),
-						  SPI_OK_UPDATE, args, lengthof(args));
-	dependencies_update(object, owner, old, new);
-	rp_catalog_close(&catalog);
-	CommandCounterIncrement();
+	rp_join_acl_store(object, acl_changed(old != NULL ? old : usual, grant, grantor,
+										  privilege_bits(name, object, usual), owner));
 }
 
 static int

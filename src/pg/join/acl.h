@@ -1,14 +1,20 @@
 /*
- * grantors.h
- *	  Stores a privilege that another role than the owner has granted at the sponsor.
+ * acl.h
+ *	  Stores privileges of the sponsor directly in the catalogs.
  */
-#ifndef RP_JOIN_GRANTORS_H
-#define RP_JOIN_GRANTORS_H
+#ifndef RP_JOIN_ACL_H
+#define RP_JOIN_ACL_H
 
 #include "postgres.h"
 
 #include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
+#include "utils/acl.h"
+
+/* Replace the ACL of an object or column. NULL stands for the default privileges. */
+void rp_join_acl_store(const ObjectAddress *object, const Acl *acl);
+/* Replace what the script of an extension has granted, in pg_init_privs. acl may be NULL. */
+void rp_join_initial_acl_store(const ObjectAddress *object, const Acl *acl);
 
 /* Return the first object of a GRANT or REVOKE. With missing_ok, its OID can be invalid. */
 ObjectAddress rp_join_granted_object(const GrantStmt *grant, bool missing_ok);
@@ -19,4 +25,4 @@ ObjectAddress rp_join_granted_object(const GrantStmt *grant, bool missing_ok);
  */
 void rp_join_grant_as(const GrantStmt *grant, Oid grantor);
 
-#endif /* RP_JOIN_GRANTORS_H */
+#endif /* RP_JOIN_ACL_H */

@@ -1,0 +1,199 @@
+/*
+ * rights.c
+ *	  Gives the objects that pg_dump does not create the owners and privileges of the sponsor.
+ *
+ * Both nodes list these objects (transfer/rights.c). An object is changed only if both lists have
+ * it with the same name and origin. No name of the sponsor is looked up: the owner of an
+ * extension's member can choose it, for example that of a C function in a later version.
+ *
+ * The initial privileges of members are copied, too. pg_dump shows privileges relative to these,
+ * and differences.c compares its output.
+ *
+ * Called by schema.c and copy.c.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_authid.h"
+#include "catalog/pg_extension.h"
+#include "catalog/pg_foreign_data_wrapper.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+
+#include "join/acl.h"
+#include "join/rights.h"
+#include "support/catalog.h"
+#include "support/depend.h"
+#include "transfer/list_columns.h"
+#include "transfer/rights.h"
+
+/* The privileges that all supported major versions have. */
+#define COMMON_PRIVILEGES ((ACL_ALTER_SYSTEM << 1) - 1)
+
+/* An object of the sponsor that is different here. */
+typedef struct Pair
+{
+	int row;            /* in the sponsor's list */
+	ObjectAddress here; /* invalid if this node lacks it */
+} Pair;
+
+/* Return the objects that meet a condition on "here" and "there", as Pair *. Parts come last. */
+static List *
+pairs_find(const RpJoinRows *rights, const char *condition)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg args[RP_LIST_RIGHTS_INITIAL + 1];
+	List *pairs = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	for (size_t i = 0; i < lengthof(args); i++)
+		args[i] = rp_join_column(rights, (int) i);
+	n = rp_catalog_run(
+		psprintf(
+			"WITH here AS MATERIALIZED (%s)"
+			" SELECT n::int - 1, coalesce(classid, 0), coalesce(objid, 0), coalesce(objsubid, 0)"
+			" FROM unnest($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY"
+			"  there (object, origin, version, owner_name, rolsuper, acl, initial, n)"
+			" FULL JOIN here USING (object, origin) WHERE coalesce(n, 0) > 0 AND %s"
+			" ORDER BY origin = 'part' OR object ^@ 'sequence ', n",
+			rp_rights_sql, condition),
+		SPI_OK_SELECT, args, lengthof(args));
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < n; i++)
+	{
+		Pair *pair = palloc_object(Pair);
+
+		pair->row = DatumGetInt32(rp_column(i, 1));
+		ObjectAddressSubSet(pair->here, DatumGetObjectId(rp_column(i, 2)),
+							DatumGetObjectId(rp_column(i, 3)), DatumGetInt32(rp_column(i, 4)));
+		pairs = lappend(pairs, pair);
+	}
+	rp_catalog_close(&catalog);
+	return pairs;
+}
+
+/* ERROR if an ordinary role owns a member that is not known to be the same here. */
+static void
+members_check(const RpJoinRows *rights)
+{
+	const List *pairs = pairs_find(rights, "origin ^@ 'extension ' AND NOT there.rolsuper::bool"
+										   " AND here.version IS DISTINCT FROM there.version");
+	int row;
+
+	if (pairs == NIL)
+		return;
+	row = ((const Pair *) linitial(pairs))->row;
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("cannot give %s to role \"%s\"",
+				   rp_join_text(rights, row, RP_LIST_RIGHTS_OBJECT),
+				   rp_join_text(rights, row, RP_LIST_RIGHTS_OWNER)),
+			errdetail("Only at the sponsor, it belongs to version %s of %s.",
+					  rp_join_text(rights, row, RP_LIST_RIGHTS_VERSION),
+					  rp_join_text(rights, row, RP_LIST_RIGHTS_ORIGIN)),
+			errhint(
+				"Use the same version on both servers. If the object was added or renamed at the "
+				"sponsor, undo that. Then call replp2p.wait_for_ready()."));
+}
+
+/* Return the role that is to own an object here. That of a superuser stays with a superuser. */
+static Oid
+owner_here(const RpJoinRows *rights, int row)
+{
+	bool is_superuser = strcmp(rp_join_text(rights, row, RP_LIST_RIGHTS_IS_SUPERUSER), "true") == 0;
+	Oid role = get_role_oid(rp_join_text(rights, row, RP_LIST_RIGHTS_OWNER), is_superuser);
+
+	return is_superuser && !superuser_arg(role) ? BOOTSTRAP_SUPERUSERID : role;
+}
+
+static void
+owner_set(const ObjectAddress *object, Oid role)
+{
+	RpArg args[] = {rp_arg_oid(object->objectId), rp_arg_oid(role)};
+
+	/* a part follows its object, and no command gives a wrapper to an ordinary role */
+	if (rp_object_owner(object->classId, object->objectId) == role ||
+		(object->classId == ForeignDataWrapperRelationId && !superuser_arg(role)))
+		return;
+	if (object->classId == ExtensionRelationId)
+	{
+		/* the server has no command for this */
+		(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1",
+								  SPI_OK_UPDATE, args, lengthof(args));
+		changeDependencyOnOwner(ExtensionRelationId, object->objectId, role);
+	}
+	else
+		(void) rp_catalog_execute(psprintf("ALTER %s %s OWNER TO %s",
+										   object->classId == ForeignDataWrapperRelationId
+											   ? "FOREIGN DATA WRAPPER"
+											   : getObjectTypeDescription(object, false),
+										   getObjectIdentity(object, false),
+										   quote_identifier(GetUserNameFromId(role, false))),
+								  SPI_OK_UTILITY, NULL, 0);
+	CommandCounterIncrement();
+}
+
+/* Return the ACL of a text in the list, or NULL. It leaves out roles that this server lacks. */
+static Acl *
+acl_read(const char *text, const ObjectAddress *object)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg args[] = {rp_arg_text(text), rp_arg_oid(BOOTSTRAP_SUPERUSERID),
+					rp_arg_oid(rp_object_owner(object->classId, object->objectId))};
+	Acl *acl = make_empty_acl();
+	RpCatalog catalog;
+	uint64 n;
+
+	if (text[0] == '\0')
+		return NULL;
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("WITH roles AS (SELECT rolname, oid FROM pg_authid"
+					   "  UNION ALL VALUES ('public', 0), ('pg_first', $2), ('pg_owner', $3))"
+					   " SELECT makeaclitem(a.oid, b.oid, i ->> 2, (i -> 3)::bool)"
+					   " FROM jsonb_array_elements($1::jsonb) i"
+					   " JOIN roles a ON a.rolname = i ->> 0 JOIN roles b ON b.rolname = i ->> 1"
+					   " ORDER BY b.oid <> $3, a.oid <> $3",
+					   SPI_OK_SELECT, args, lengthof(args));
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < n; i++)
+	{
+		AclItem item = *DatumGetAclItemP(rp_column(i, 1));
+
+		/* the list omits the owner's MAINTAIN */
+		if (item.ai_grantee == item.ai_grantor && (item.ai_privs & ACL_TRUNCATE) != 0)
+			item.ai_privs |= ACL_ALL_RIGHTS_RELATION & ~COMMON_PRIVILEGES;
+		acl = aclupdate(acl, &item, ACL_MODECHG_ADD, item.ai_grantor, DROP_RESTRICT);
+	}
+	rp_catalog_close(&catalog);
+	return acl;
+}
+
+void
+rp_join_rights_take(const RpJoinRows *rights)
+{
+	const ListCell *cell;
+
+	members_check(rights);
+	foreach(cell, pairs_find(rights, "origin <> 'row type' AND objsubid = 0"
+									 " AND here.owner_name <> there.owner_name"))
+	{
+		const Pair *pair = lfirst(cell);
+
+		owner_set(&pair->here, owner_here(rights, pair->row));
+	}
+	/* another version can grant other privileges on purpose */
+	foreach(cell, pairs_find(rights, "here.version = there.version"
+									 " AND (here.acl, here.initial) <> (there.acl, there.initial)"))
+	{
+		const Pair *pair = lfirst(cell);
+		const ObjectAddress *object = &pair->here;
+
+		rp_join_acl_store(object,
+						  acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_ACL), object));
+		rp_join_initial_acl_store(object,
+								  acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_INITIAL),
+										   object));
+	}
+}

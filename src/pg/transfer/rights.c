@@ -1,0 +1,86 @@
+/*
+ * rights.c
+ *	  Lists the owners and privileges of the objects that pg_dump does not create by name.
+ *
+ * These are extensions and their members, what the server creates with a table or range type, its
+ * languages, and information_schema. pg_dump shows no owner of these, and at most some privileges.
+ *
+ * A joining node runs the same query, and pairs the objects of both results (join/rights.c).
+ */
+#include "postgres.h"
+
+#include "catalog/pg_authid.h"
+
+#include "transfer/rights.h"
+
+/* Roles of users cannot have these names. The first superuser can have another one on each server.
+ */
+#define ROLE_NAME(role) \
+	"CASE " role " WHEN 0 THEN 'public' WHEN owner THEN 'pg_owner'" \
+	" WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first' ELSE pg_get_userbyid(" role \
+												 ") END"
+
+/* An ACL as JSON. That of a new table is the same in all major versions. */
+#define ACL_TEXT(acl) \
+	"CASE WHEN " acl " IS NULL THEN '' ELSE (SELECT coalesce(jsonb_agg(i ORDER BY i), '[]')::text" \
+	" FROM aclexplode(nullif(" acl ", '{}')), jsonb_build_array(" ROLE_NAME( \
+		"grantee") ", " ROLE_NAME("grantor") "," \
+											 " privilege_type, is_grantable) i WHERE grantee <> " \
+											 "grantor OR privilege_type <> 'MAINTAIN') END"
+
+#define OBJECTS(catalog, owner, acl) \
+	" UNION ALL SELECT tableoid, oid, 0, " owner ", " acl " FROM " catalog
+
+/* clang-format off */
+const char *const rp_rights_sql =
+	"WITH objects (classid, objid, objsubid, owner, acl) AS ("
+	"  SELECT c.tableoid, c.oid, attnum::int, relowner, attacl FROM pg_class c JOIN pg_attribute"
+	"   ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND relkind NOT IN ('S', 'c')"
+	OBJECTS("pg_class", "relowner", "relacl")
+	OBJECTS("pg_collation", "collowner", "NULL")
+	OBJECTS("pg_conversion", "conowner", "NULL")
+	OBJECTS("pg_extension", "extowner", "NULL")
+	OBJECTS("pg_foreign_data_wrapper", "fdwowner", "fdwacl")
+	OBJECTS("pg_foreign_server", "srvowner", "srvacl")
+	OBJECTS("pg_language", "lanowner", "lanacl")
+	OBJECTS("pg_namespace", "nspowner", "nspacl")
+	OBJECTS("pg_opclass", "opcowner", "NULL")
+	OBJECTS("pg_operator", "oprowner", "NULL")
+	OBJECTS("pg_opfamily", "opfowner", "NULL")
+	OBJECTS("pg_proc", "proowner", "proacl")
+	OBJECTS("pg_ts_config", "cfgowner", "NULL")
+	OBJECTS("pg_ts_dict", "dictowner", "NULL")
+	OBJECTS("pg_type WHERE typarray <> 0", "typowner", "typacl") "),"
+	/* an object has the first origin that fits */
+	" origins (turn, classid, objid, origin, version) AS ("
+	"  SELECT 1, 'pg_type'::regclass::oid, reltype, 'row type', '' FROM pg_class"
+	"   WHERE relkind <> 'c'"
+	"  UNION ALL SELECT 2, classid, objid, 'part', '' FROM pg_depend"
+	"   WHERE deptype = 'i' AND classid IN ('pg_type'::regclass, 'pg_proc'::regclass)"
+	"  UNION ALL SELECT 3, classid, objid, 'extension ' || extname, extversion FROM pg_extension e"
+	"   JOIN pg_depend ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e')"
+	"  UNION ALL SELECT 4, tableoid, oid, 'extension', '' FROM pg_extension"
+	"   WHERE extname <> 'replp2p'"
+	"  UNION ALL SELECT 4, tableoid, oid, 'server', '' FROM pg_language WHERE oid < 16384"
+	"  UNION ALL SELECT 4, tableoid, oid, 'server', '' FROM pg_namespace"
+	"   WHERE nspname = 'information_schema'"
+	"  UNION ALL SELECT 4, classid, objid, 'server', '' FROM pg_depend"
+	"   WHERE objid < 16384 AND refobjid = to_regnamespace('information_schema')),"
+	" omitted AS (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_' OR nspname = 'replp2p'),"
+	/* the server must not describe a temporary object, which can be dropped meanwhile */
+	" listed AS MATERIALIZED (SELECT * FROM objects JOIN (SELECT DISTINCT ON (classid, objid) *"
+	"   FROM origins ORDER BY classid, objid, turn) o USING (classid, objid)"
+	"  WHERE origin <> 'extension replp2p' AND (classid, objid) NOT IN ("
+	"   SELECT tableoid, oid FROM pg_type WHERE typnamespace IN (TABLE omitted)"
+	"   UNION ALL SELECT tableoid, oid FROM pg_proc WHERE pronamespace IN (TABLE omitted)))"
+	/* unlike the identity, the address does not depend on the keywords of a server's version */
+	" SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}')) AS object, origin, version,"
+	"  CASE owner WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first'"
+	"   ELSE rolname::text END AS owner_name, rolsuper::text,"
+	"  " ACL_TEXT("acl") " AS acl, " ACL_TEXT("initprivs") " AS initial,"
+	"  classid, objid, l.objsubid"
+	" FROM listed l JOIN pg_roles r ON r.oid = owner"
+	" LEFT JOIN pg_init_privs p ON (classoid, objoid, p.objsubid, privtype)"
+	"  = (classid, objid, l.objsubid, 'e'),"
+	" pg_identify_object_as_address(classid, objid, l.objsubid)";
+/* clang-format on */
