@@ -3,8 +3,7 @@
  *	  Makes the members of other extensions equal to those of the sponsor, or refuses the join.
  *
  * A join runs the script of each extension, unless this database has the extension already. The
- * sponsor's schema then sets row security (transfer/undumped.c), and rights.c the owners and
- *privileges.
+ * sponsor's schema then sets row security (transfer/undumped.c). For owners, see rights.c.
  *
  * Writes to the tables of an extension are replicated. So the rows of the sponsor replace those of
  * the script. That happens in the last transaction, because a join that is undone must leave an

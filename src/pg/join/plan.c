@@ -397,8 +397,9 @@ rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 	rp_catalog_open(&catalog);
 	taken = rp_catalog_run(
 				"SELECT piece, relation, first_block, end_block, bytes FROM replp2p.join_pieces p"
-				" JOIN replp2p.join_tables USING (relation)"
-				" WHERE copied_from IS NULL AND donor_id IS NOT DISTINCT FROM $1"
+				/* for a join, the planner would expect few rows, and compare each pair */
+				" WHERE copied_from IS NULL AND $1 IS NOT DISTINCT FROM"
+				"  (SELECT donor_id FROM replp2p.join_tables t WHERE t.relation = p.relation)"
 				" ORDER BY piece LIMIT 1 FOR UPDATE OF p SKIP LOCKED",
 				SPI_OK_SELECT, args, lengthof(args)) > 0;
 	if (taken)
