@@ -108,9 +108,16 @@
 #include "wal/barrier.h"
 #include "wal/wal_note.h"
 
-static const char *schema_copy(RpJoin *join, const RpJoinRows *rights);
+/* What the sponsor says at the beginning, and the last transaction needs. */
+typedef struct Described
+{
+	const RpJoinRows *rights; /* NULL on a relay */
+	List *tables;             /* RpJoinTable *; NIL unless everything is copied */
+} Described;
+
+static const char *schema_copy(RpJoin *join, Described *described);
 static void indexes_create(RpJoin *join, List *statements);
-static void copy_complete(RpJoin *join, List *statements, const RpJoinRows *rights);
+static void copy_complete(RpJoin *join, List *statements, const Described *described);
 static void special_rows_clear(const char *schema, const char *table, Relation rel);
 static void special_tables_copy(RpJoin *join);
 static void table_changes_take_over(void);
@@ -124,25 +131,25 @@ static void copy_commit(RpJoin *join);
 void
 rp_join_copy(RpJoin *join)
 {
-	const RpJoinRows *rights;
+	Described described = {0};
 	const char *post_data;
 	List *statements;
 
 	if (rp_node_is_relay(join->node))
 	{
-		copy_complete(join, NIL, NULL);
+		copy_complete(join, NIL, &described);
 		return;
 	}
 	/* before the dump, which fails if names have changed since the snapshot */
-	rights = rp_join_list(join, P2P_COPY_RIGHTS);
+	described.rights = rp_join_list(join, P2P_COPY_RIGHTS);
 	if (join->differences)
 	{
-		copy_complete(join, rp_join_differences_copy(join), rights);
+		copy_complete(join, rp_join_differences_copy(join), &described);
 		return;
 	}
 	rp_join_roles(join);
 	rp_join_owners_check(join);
-	post_data = schema_copy(join, rights);
+	post_data = schema_copy(join, &described);
 	rp_join_phase(join->node, "data", NULL);
 	do
 		rp_join_pieces_copy(join);
@@ -156,7 +163,7 @@ rp_join_copy(RpJoin *join)
 	statements = rp_join_statements(post_data);
 	rp_join_write_commit(join);
 	indexes_create(join, statements);
-	copy_complete(join, statements, rights);
+	copy_complete(join, statements, &described);
 }
 
 /*
@@ -212,7 +219,7 @@ user_mappings_copy(RpJoin *join)
  * requested hours later.
  */
 static const char *
-schema_copy(RpJoin *join, const RpJoinRows *rights)
+schema_copy(RpJoin *join, Described *described)
 {
 	const char *script;
 	const char *post_data;
@@ -224,7 +231,7 @@ schema_copy(RpJoin *join, const RpJoinRows *rights)
 	rp_join_phase(join->node, "schema", NULL);
 	script = rp_join_schema(join, P2P_COPY_PRE_DATA);
 	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
-	tables = rp_join_tables(join);
+	tables = described->tables = rp_join_tables(join);
 	schema_hash(script, tables, hash);
 
 	rp_join_write_begin(join);
@@ -233,7 +240,7 @@ schema_copy(RpJoin *join, const RpJoinRows *rights)
 	{
 		rp_join_plan_renew(join, tables);
 		rp_join_donors_resume(join);
-		rp_join_rights_take(rights);
+		rp_join_rights_take(described->rights);
 		rp_join_extensions_compare(join);
 		user_mappings_copy(join);
 	}
@@ -246,14 +253,14 @@ schema_copy(RpJoin *join, const RpJoinRows *rights)
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
 	rp_join_extension_rows_check(tables);
-	rp_join_execute(rp_join_statements(script), orders, rights);
-	rp_join_rights_take(rights);
+	rp_join_execute(rp_join_statements(script), orders, described->rights);
+	rp_join_rights_take(described->rights);
 	rp_join_extensions_compare(join);
 	rp_join_bindings_check(rp_join_bindings(join));
 	user_mappings_copy(join);
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
-	rp_join_extension_rows_copy(join, true);
+	rp_join_extension_rows_copy(join, tables, true);
 	rp_join_write_commit(join);
 	return post_data;
 }
@@ -336,7 +343,7 @@ statements_left(List *statements)
 
 /* Do everything that belongs to the last transaction, and commit it. */
 static void
-copy_complete(RpJoin *join, List *statements, const RpJoinRows *rights)
+copy_complete(RpJoin *join, List *statements, const Described *described)
 {
 	rp_join_phase(join->node, "completing", NULL);
 	if (!join->differences)
@@ -344,15 +351,14 @@ copy_complete(RpJoin *join, List *statements, const RpJoinRows *rights)
 		rp_join_write_begin(join);
 		rp_join_guard_snapshots();
 	}
-	if (!join->differences && !rp_node_is_relay(join->node))
-		rp_join_extension_rows_copy(join, false);
+	rp_join_extension_rows_copy(join, described->tables, false);
 	special_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
 		sequences_copy(join);
 	rp_join_execute(statements_left(statements), NULL, NULL);
-	if (rights != NULL)
-		rp_join_rights_take(rights);
+	if (described->rights != NULL)
+		rp_join_rights_take(described->rights);
 	if (statements != NIL)
 		rp_join_bindings_check(rp_join_bindings(join));
 	rp_join_views_copy(join, statements);

@@ -124,11 +124,11 @@ may_be_filled_early(Oid table)
 }
 
 void
-rp_join_extension_rows_copy(RpJoin *join, bool is_early)
+rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool is_early)
 {
 	const ListCell *cell;
 
-	foreach(cell, rp_join_tables(join))
+	foreach(cell, tables)
 	{
 		const RpJoinTable *table = lfirst(cell);
 

@@ -29,6 +29,6 @@ void rp_join_extension_rows_check(const List *tables);
  * Replace the rows of the replicated tables of extensions by those of the sponsor. is_early is true
  * in the transaction that creates the schema.
  */
-void rp_join_extension_rows_copy(RpJoin *join, bool is_early);
+void rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool is_early);
 
 #endif /* RP_JOIN_EXTENSIONS_H */
