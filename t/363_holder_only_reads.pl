@@ -13,11 +13,13 @@ CREATE FUNCTION run() RETURNS void LANGUAGE plpgsql SET search_path = public AS 
 END$$;
 CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM public.run(); RETURN 1; END';
 CREATE TABLE p (id int PRIMARY KEY, v int); INSERT INTO p VALUES (1, 1); CREATE INDEX ON p ((v + f()));
+CREATE DOMAIN d AS int; CREATE TABLE big (id int PRIMARY KEY, v int, k int); INSERT INTO big SELECT i, i, i FROM generate_series(1, 20000) i;
+CREATE INDEX ON big USING brin (k) WITH (pages_per_range = 1) WHERE id::d > 0 OR v > 0; ANALYZE big;
 SQL
 
 $g->eventually('a', q{SELECT bool_and(state = 'active') FROM replp2p.stat_members}) or die;
-$g->sql('a', q{SELECT replp2p.set_placement('p', nodes => '{a}')});
-$g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE emptied') or die;
+$g->sql('a', "SELECT replp2p.set_placement('$_', nodes => '{a}')") foreach 'p', 'big';
+$g->eventually('b', 'SELECT count(*) = 2 FROM replp2p.aside_tables WHERE emptied') or die;
 
 sub read_with
 {
@@ -27,6 +29,9 @@ sub read_with
 
 like(read_with($_), qr/read of another node cannot run/, "refused: $_")
   foreach 'INSERT INTO w VALUES (1)', 'WITH x AS (INSERT INTO u VALUES (1)) DELETE FROM w', 'TRUNCATE w', 'ALTER TABLE u ALTER i TYPE text',
-  'REINDEX TABLE w', 'ANALYZE w', 'EXPLAIN ANALYZE CREATE TABLE n AS SELECT 1';
+  'PERFORM FROM w FOR UPDATE', 'REINDEX TABLE w', 'ANALYZE w', 'EXPLAIN ANALYZE CREATE TABLE n AS SELECT 1';
 is(read_with('SET LOCAL work_mem = 100; PERFORM FROM w'), "1\n", 'it can read');
+
+$g->ddl('ALTER DOMAIN d ADD CHECK (false) NOT VALID');
+is($g->sql_as('eve', 'b', 'SELECT count(*) FROM big WHERE v > 0 AND k BETWEEN 100 AND 102'), "3\n", 'the executor runs no code of an index');
 done_testing();

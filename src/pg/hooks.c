@@ -53,6 +53,7 @@
 #include "placement/placement_sql.h"
 #include "placement/plan.h"
 #include "placement/restored.h"
+#include "placement/serve_query.h"
 #include "placement/statement.h"
 #include "schema/lock.h"
 #include "schema/name_locks.h"
@@ -292,6 +293,7 @@ plan_relation(RP_PLAN_RELATION_ARGS)
 		previous.plan_relation(RP_PLAN_RELATION_PASS);
 	rp_join_guard_planned(root->simple_rte_array[rel->relid]);
 	rp_shell_size_set(root, rel);
+	rp_fetch_indexes_limit(rel);
 }
 
 static void

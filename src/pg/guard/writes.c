@@ -249,7 +249,7 @@ row_locks_check(const PlannedStmt *planned)
 static void
 peer_code_check(Node *command)
 {
-	if (rp_ordinary_function_is_running() && !rp_in_worker && rp_owners_share_session())
+	if (rp_session_is_of_peer() && rp_ordinary_code_is_running())
 		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				errmsg("code that is called for a read of another node cannot run %s",
 					   CreateCommandName(command)),
@@ -271,7 +271,10 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 	ListCell *cell;
 
 	if (query->plannedstmt->rowMarks != NIL && (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0)
+	{
+		peer_code_check((Node *) query->plannedstmt);
 		row_locks_check(query->plannedstmt);
+	}
 	if (query->estate->es_opened_result_relations == NIL || (eflags & EXEC_FLAG_EXPLAIN_ONLY) != 0)
 		return;
 	peer_code_check((Node *) query->plannedstmt);
@@ -307,7 +310,7 @@ rp_write_guard_utility(RpUtilityCall *call)
 
 	if (!only_reads(statement))
 		peer_code_check(statement);
-	if (rp_in_worker && rp_ordinary_function_is_running() &&
+	if (rp_in_worker && rp_ordinary_code_is_running() &&
 		(rp_command_changes_schema(statement) || rp_clustered_by(statement)))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code that runs for a change of another node cannot change the schema"),

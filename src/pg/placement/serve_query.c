@@ -207,3 +207,15 @@ rp_fetch_plan(const P2pFetch *fetch, Relation rel)
 	plan = rp_query_plan(query, text, query->sortClause != NIL ? CURSOR_OPT_FAST_PLAN : 0, params);
 	return (RpFetchPlan) {plan, text, params};
 }
+
+void
+rp_fetch_indexes_limit(RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_session_is_of_peer() ? rel->indexlist : NIL)
+	{
+		if (has_other_node((Node *) lfirst_node(IndexOptInfo, cell)->indpred, NULL))
+			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
+	}
+}

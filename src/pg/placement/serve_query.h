@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "executor/execdesc.h"
+#include "nodes/pathnodes.h"
 
 #include "p2p_fetch.h"
 
@@ -25,5 +26,11 @@ typedef struct RpFetchPlan
  * on the sender.
  */
 RpFetchPlan rp_fetch_plan(const P2pFetch *fetch, Relation rel);
+
+/*
+ * Planner hook: in the session of a peer, hide each index whose predicate is not built in. A bitmap
+ * scan would evaluate it, and the executor of a holder must run no code of users.
+ */
+void rp_fetch_indexes_limit(RelOptInfo *rel);
 
 #endif /* RP_PLACEMENT_SERVE_QUERY_H */

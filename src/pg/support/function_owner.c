@@ -23,20 +23,24 @@
 #include "access/htup_details.h"
 #include "access/parallel.h"
 #include "access/transam.h"
+#include "access/xact.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "commands/extension.h"
 #include "commands/trigger.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/proc.h"
+#include "tcop/pquery.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/regproc.h"
+#include "utils/resowner.h"
 #include "utils/syscache.h"
 
 #include "support/attempt.h"
@@ -260,6 +264,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
 	Oid outer = innermost;
+	ResourceOwner resources = CurrentResourceOwner;
 	volatile Oid owner;
 	Oid role;
 	Oid caller;
@@ -289,6 +294,9 @@ call_wrap(PG_FUNCTION_ARGS)
 	ordinary += OidIsValid(owner);
 	if (OidIsValid(owner))
 		innermost = owner;
+	/* a subtransaction must release the function's pins before it drops its new files */
+	if (resources == TopTransactionResourceOwner)
+		CurrentResourceOwner = CurTransactionResourceOwner;
 	PG_TRY();
 	{
 		if (rp_owners_share_session())
@@ -297,6 +305,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	}
 	PG_FINALLY();
 	{
+		CurrentResourceOwner = resources;
 		rp_function_call_end(caller);
 		rp_time_limit_call(false);
 		ordinary -= OidIsValid(owner);
@@ -395,9 +404,16 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 }
 
 bool
-rp_ordinary_function_is_running(void)
+rp_ordinary_code_is_running(void)
 {
-	return ordinary > 0;
+	if (ordinary > 0)
+		return true;
+	if (rp_owner_lender() == RP_NOT_LENT || creating_extension)
+		return false;
+	/* cursor_to_xml() can run a cursor after the function that has opened it */
+	if (ActivePortal != NULL && ActivePortal->visible && ActivePortal->name[0] != '\0')
+		return true;
+	return rp_owner_lender() == RP_LENT_BY_TABLE && rp_function_is_running() && !superuser();
 }
 
 void

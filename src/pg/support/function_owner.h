@@ -17,10 +17,11 @@
  */
 Oid rp_function_ordinary_owner(Oid function);
 /*
- * Return whether a function that a non-superuser owns is running now. Only calls that this
- * extension has caused count, not calls from a client's own statements.
+ * Return whether an ordinary role has chosen the present statement: by a function of its own, by a
+ * cursor, or by another function that its table calls. Only calls that this extension has caused
+ * count, not calls from a client's own statements.
  */
-bool rp_ordinary_function_is_running(void);
+bool rp_ordinary_code_is_running(void);
 /* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
 bool rp_function_runs_queries(Oid function);
 

@@ -190,6 +190,12 @@ rp_owners_serve_peer(void)
 }
 
 bool
+rp_session_is_of_peer(void)
+{
+	return serves_peer;
+}
+
+bool
 rp_owners_share_session(void)
 {
 	return rp_settings_are_pinned || serves_peer;

@@ -93,6 +93,8 @@ typedef struct RpOwner
 
 /* Declare that this session belongs to another member, which has proven that. It is no client. */
 void rp_owners_serve_peer(void);
+/* Return whether that was declared. */
+bool rp_session_is_of_peer(void);
 /* Return whether the session belongs to no client: this is a worker, or it serves a member. */
 bool rp_owners_share_session(void);
 /*
