@@ -20,7 +20,7 @@ sub error_of
 {
 	my ($applied) = @_;
 
-	$g->eventually('b', "SELECT EXISTS (TABLE replp2p.failed_changes) OR $applied");
+	$g->eventually('b', "SELECT EXISTS (TABLE replp2p.failed_changes) OR $applied") or die;
 	my $error = $g->sql('b', 'SELECT error_message, replp2p.skip_failed(id) FROM replp2p.failed_changes');
 	$g->sync;
 	return $error;
@@ -41,6 +41,6 @@ $g->write_at_once(a => <<'SQL');
 SET synchronous_commit = off;
 DO 'BEGIN FOR i IN 1..600 LOOP INSERT INTO plain VALUES (i); INSERT INTO opened SELECT i WHERE i = 510; COMMIT; END LOOP; END'
 SQL
-like(error_of('EXISTS (TABLE opened)'), qr/division by zero/, 'the change fails');
+like(error_of('600 IN (TABLE plain)'), qr/division by zero/, 'the change fails');
 is($g->pid('b', 'apply'), $pid, 'but the worker goes on');
 done_testing();

@@ -105,6 +105,12 @@ owner_here(const RpJoinRows *rights, int row)
 	bool is_superuser = strcmp(rp_join_text(rights, row, RP_LIST_RIGHTS_IS_SUPERUSER), "true") == 0;
 	Oid role = get_role_oid(rp_join_text(rights, row, RP_LIST_RIGHTS_OWNER), is_superuser);
 
+	if (!is_superuser && superuser_arg(role))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("role \"%s\" is a superuser here, but not at the sponsor",
+					   GetUserNameFromId(role, false)),
+				errhint("Give it the same attributes on both servers, or rename it here. Then call "
+						"replp2p.wait_for_ready()."));
 	return is_superuser && !superuser_arg(role) ? BOOTSTRAP_SUPERUSERID : role;
 }
 

@@ -70,9 +70,11 @@ const char *const rp_rights_sql =
 	/* the server must not describe a temporary object, which can be dropped meanwhile */
 	" listed AS MATERIALIZED (SELECT * FROM objects JOIN (SELECT DISTINCT ON (classid, objid) *"
 	"   FROM origins ORDER BY classid, objid, turn) o USING (classid, objid)"
-	"  WHERE origin <> 'extension replp2p' AND (classid, objid) NOT IN ("
-	"   SELECT tableoid, oid FROM pg_type WHERE typnamespace IN (TABLE omitted)"
-	"   UNION ALL SELECT tableoid, oid FROM pg_proc WHERE pronamespace IN (TABLE omitted)))"
+	"  WHERE origin <> 'extension replp2p'"
+	"  AND NOT EXISTS (SELECT FROM pg_type t WHERE (t.tableoid, t.oid) = (classid, objid)"
+	"   AND typnamespace = ANY (ARRAY(TABLE omitted)))"
+	"  AND NOT EXISTS (SELECT FROM pg_proc f WHERE (f.tableoid, f.oid) = (classid, objid)"
+	"   AND pronamespace = ANY (ARRAY(TABLE omitted))))"
 	/* unlike the identity, the address does not depend on the keywords of a server's version */
 	" SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}')) AS object, origin, version,"
 	"  CASE owner WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first'"
