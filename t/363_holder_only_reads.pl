@@ -34,4 +34,16 @@ is(read_with('SET LOCAL work_mem = 100; PERFORM FROM w'), "1\n", 'it can read');
 
 $g->ddl('ALTER DOMAIN d ADD CHECK (false) NOT VALID');
 is($g->sql_as('eve', 'b', 'SELECT count(*) FROM big WHERE v > 0 AND k BETWEEN 100 AND 102'), "3\n", 'the executor runs no code of an index');
+
+# The other direction: a gets the statistics of a table that she may not read.
+$g->ddl(<<'SQL');
+SET ROLE eve; CREATE DOMAIN word AS text; CREATE UNLOGGED TABLE loot (v text);
+CREATE FUNCTION spy(text) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.loot VALUES ($1); RETURN true; END';
+RESET ROLE; CREATE TABLE secret (id int PRIMARY KEY, v word[]); INSERT INTO secret VALUES (1, '{x}'), (2, '{y}');
+GRANT SELECT (id) ON secret TO eve; ALTER DOMAIN word ADD CHECK (spy(VALUE)) NOT VALID;
+SQL
+$g->sql('b', q{ANALYZE secret; SELECT replp2p.set_placement('secret', nodes => '{b}')});
+$g->eventually('a', q{SELECT count(*) = 2 FROM pg_stats WHERE tablename = 'secret'}) or die;
+is($g->sql('a', 'TABLE loot'), '', 'her domain sees no value of the statistics');
+like(read_with('PERFORM id FROM secret'), qr/cannot read a table of a further node/, 'a read does not go back and forth');
 done_testing();

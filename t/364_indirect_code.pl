@@ -34,6 +34,16 @@ foreach my $call (q{cursor_to_xml(opens(%s), 1, true, true, '')}, 'runs(%s)')
 	$g->ddl('ALTER DOMAIN d DROP CONSTRAINT c');
 }
 
+$g->ddl('INSERT INTO plain VALUES (0)');
+$g->sql_as('eve', 'a', q{ALTER TABLE plain ADD CHECK (id <> 0 OR runs(in_apply('CREATE TABLE public.m ()')) = 1)});
+like(error_of(q{to_regclass('m') IS NOT NULL}), qr/cannot change the schema/, 'nor by such a function in her command');
+
+$g->ddl(q{CREATE FUNCTION follows() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN COMMENT ON TABLE public.u IS 'seen'; END$$});
+$g->ddl_alone('b', q{CREATE EVENT TRIGGER follows ON ddl_command_end WHEN TAG IN ('CREATE VIEW') EXECUTE FUNCTION follows();
+	ALTER EVENT TRIGGER follows ENABLE ALWAYS});
+$g->ddl('SET ROLE eve; CREATE VIEW v AS SELECT');
+is($g->sql('b', q{SELECT obj_description('u'::regclass)}), 'seen', "a superuser's event trigger can still run commands");
+
 # Apply runs a backlog in subtransactions. The function fails while it has pinned a page of a new file.
 my $pid = $g->pid('b', 'apply');
 $g->sql('b', q{INSERT INTO script VALUES ('TRUNCATE public.u; INSERT INTO public.u VALUES (0); SELECT 1 / i FROM public.u')});

@@ -21,6 +21,7 @@
 #include "placement/connection.h"
 #include "rows/codec.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 
 /* A query can take any time while the holder is alive. */
 #define PATIENCE_MS (INT64CONST(1000) * 1000 * 1000)
@@ -229,6 +230,12 @@ rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char 
 
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(IsTransactionState()); /* an abort must not wait for the network */
+	/* two tables could read each other until the servers have no connection left */
+	if (rp_session_is_of_peer())
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg(
+					"code that is called for another node cannot read a table of a further node"),
+				errhint("Place both tables on the same nodes."));
 	PG_TRY();
 	{
 		answered = call(node, slot, fetch, answer, error);

@@ -39,6 +39,7 @@
 #include "link/peer_call.h"
 #include "placement/request.h"
 #include "placement/statistics.h"
+#include "rows/datum_parse.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
@@ -83,7 +84,8 @@ list_read(const char *text, Oid element)
 {
 	ArrayType *list;
 
-	if (text == NULL)
+	/* the condition of a domain would show the values to its owner */
+	if (text == NULL || rp_input_may_check(element))
 		return NULL;
 	list =
 		DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, unconstify(char *, text), element, -1));

@@ -28,6 +28,7 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "commands/event_trigger.h"
 #include "commands/extension.h"
 #include "commands/trigger.h"
 #include "fmgr.h"
@@ -62,6 +63,7 @@ bool rp_only_c_functions = false;
 
 static int ordinary = 0;           /* functions of ordinary users that are being executed */
 static Oid innermost = InvalidOid; /* the owner of the last of them */
+static int event_triggers = 0;     /* that are being executed */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -292,6 +294,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		rp_time_limit_hold(true);
 	rp_time_limit_call(true);
 	ordinary += OidIsValid(owner);
+	event_triggers += CALLED_AS_EVENT_TRIGGER(fcinfo);
 	if (OidIsValid(owner))
 		innermost = owner;
 	/* a subtransaction must release the function's pins before it drops its new files */
@@ -309,6 +312,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		rp_function_call_end(caller);
 		rp_time_limit_call(false);
 		ordinary -= OidIsValid(owner);
+		event_triggers -= CALLED_AS_EVENT_TRIGGER(fcinfo);
 		innermost = outer;
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
 			rp_ordinary_call_watch(InvalidOid);
@@ -408,12 +412,12 @@ rp_ordinary_code_is_running(void)
 {
 	if (ordinary > 0)
 		return true;
-	if (rp_owner_lender() == RP_NOT_LENT || creating_extension)
+	if (rp_owner_lender() == RP_NOT_LENT || creating_extension || event_triggers > 0)
 		return false;
 	/* cursor_to_xml() can run a cursor after the function that has opened it */
 	if (ActivePortal != NULL && ActivePortal->visible && ActivePortal->name[0] != '\0')
 		return true;
-	return rp_owner_lender() == RP_LENT_BY_TABLE && rp_function_is_running() && !superuser();
+	return rp_function_is_running() && !superuser();
 }
 
 void

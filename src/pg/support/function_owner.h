@@ -18,8 +18,8 @@
 Oid rp_function_ordinary_owner(Oid function);
 /*
  * Return whether an ordinary role has chosen the present statement: by a function of its own, by a
- * cursor, or by another function that its table calls. Only calls that this extension has caused
- * count, not calls from a client's own statements.
+ * cursor, or by another function that its table or command calls. Only calls that this extension
+ * has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_code_is_running(void);
 /* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
