@@ -266,7 +266,7 @@ SQL
 $g->sync;
 ok($g->eventually('c', qq{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%$_%'}), "a trigger that apply fires gets the error \"$_\"")
   foreach 'cannot change the schema', 'because this node has no replica';
-$g->sql('a', 'ALTER FUNCTION label OWNER TO CURRENT_USER; INSERT INTO hers VALUES (2)');
+$g->sql('a', 'ALTER FUNCTION label OWNER TO CURRENT_USER; ALTER FUNCTION label SECURITY DEFINER; INSERT INTO hers VALUES (2)');
 ok($g->eventually('c', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail LIKE '%only replp2p.set_placement%'}),
 	'nor can it set a label in a function of a superuser');
 like($g->sql_as('eve', 'c', 'CREATE TEMP TABLE mine (id int, n int) PARTITION BY RANGE (id); ALTER TABLE mine ATTACH PARTITION fed DEFAULT'),
