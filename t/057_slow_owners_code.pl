@@ -132,8 +132,9 @@ $g->sql('c', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO m.restless VALUES (1)');
 others_flow('it changes its table');
 fails(qr/m.restless: .* cannot change the schema/, 'it changes its table: the change fails, and says why');
-$g->ddl_alone('b', 'ALTER FUNCTION m.grant_again OWNER TO CURRENT_USER; ALTER FUNCTION m.restless OWNER TO CURRENT_USER');
-ok($g->eventually('b', 'SELECT v = 1 FROM m.restless'), 'it changes its table: a function of a superuser may, and the change is applied');
+$g->ddl_alone('b', 'ALTER FUNCTION m.grant_again OWNER TO CURRENT_USER; ALTER FUNCTION m.restless OWNER TO CURRENT_USER;
+	ALTER FUNCTION m.grant_again SECURITY DEFINER');
+ok($g->eventually('b', 'SELECT v = 1 FROM m.restless'), 'it changes its table: a function that runs as a superuser may, and the change is applied');
 all_flows();
 
 #
