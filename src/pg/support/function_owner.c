@@ -63,7 +63,7 @@ bool rp_only_c_functions = false;
 
 static int ordinary = 0;           /* functions of ordinary users that are being executed */
 static Oid innermost = InvalidOid; /* the owner of the last of them */
-static int event_triggers = 0;     /* that are being executed */
+static int nevent_triggers = 0;    /* that are being executed */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -294,7 +294,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		rp_time_limit_hold(true);
 	rp_time_limit_call(true);
 	ordinary += OidIsValid(owner);
-	event_triggers += CALLED_AS_EVENT_TRIGGER(fcinfo);
+	nevent_triggers += CALLED_AS_EVENT_TRIGGER(fcinfo);
 	if (OidIsValid(owner))
 		innermost = owner;
 	/* a subtransaction must release the function's pins before it drops its new files */
@@ -312,7 +312,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		rp_function_call_end(caller);
 		rp_time_limit_call(false);
 		ordinary -= OidIsValid(owner);
-		event_triggers -= CALLED_AS_EVENT_TRIGGER(fcinfo);
+		nevent_triggers -= CALLED_AS_EVENT_TRIGGER(fcinfo);
 		innermost = outer;
 		if (ordinary == 0 && rp_ordinary_call_watch != NULL)
 			rp_ordinary_call_watch(InvalidOid);
@@ -412,7 +412,7 @@ rp_ordinary_code_is_running(void)
 {
 	if (ordinary > 0)
 		return true;
-	if (rp_owner_lender() == RP_NOT_LENT || creating_extension || event_triggers > 0)
+	if (rp_owner_lender() == RP_NOT_LENT || creating_extension || nevent_triggers > 0)
 		return false;
 	/* cursor_to_xml() can run a cursor after the function that has opened it */
 	if (ActivePortal != NULL && ActivePortal->visible && ActivePortal->name[0] != '\0')
