@@ -44,11 +44,11 @@ is_in_schema(const FormData_pg_depend *row)
 
 /* Return whether a definition names a temporary schema, or an object of another session. */
 static bool
-names_other_session(const ObjectAddress *object)
+names_other_session(const List *uses)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_dependencies(object->classId, rp_accessed_oid(object)))
+	foreach(cell, uses)
 	{
 		Form_pg_depend row = lfirst(cell);
 
@@ -62,11 +62,11 @@ names_other_session(const ObjectAddress *object)
 
 /* Return whether an object names a relation of some kind, and is no part of it. */
 static bool
-names_relation(const ObjectAddress *object, bool (*is_of_kind)(Oid relation))
+names_relation(const List *uses, bool (*is_of_kind)(Oid relation))
 {
 	ListCell *cell;
 
-	foreach(cell, rp_dependencies(object->classId, rp_accessed_oid(object)))
+	foreach(cell, uses)
 	{
 		Form_pg_depend row = lfirst(cell);
 
@@ -92,17 +92,19 @@ is_invalid_index(Oid relation)
 void
 rp_temporary_check_constants(const ObjectAddress *object)
 {
-	if (names_relation(object, is_toast))
+	const List *uses = rp_dependencies(object->classId, rp_accessed_oid(object));
+
+	if (names_relation(uses, is_toast))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot store a definition that names a TOAST relation"),
 				errdetail("It would prevent commands of other nodes that rewrite the table."),
 				errhint(CONSTANT_HINT));
-	if (names_relation(object, is_invalid_index) && rp_is_of_a_session(object))
+	if (names_relation(uses, is_invalid_index) && rp_is_of_a_session(object))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot store a temporary definition that names an invalid index"),
 				errdetail("It would prevent this node from building the index."),
 				errhint(CONSTANT_HINT));
-	if (names_other_session(object) && !rp_is_of_a_session(object))
+	if (names_other_session(uses) && !rp_is_of_a_session(object))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate a definition that names temporary objects of a session"),
 				errdetail("The end of that session would drop it on one node."),

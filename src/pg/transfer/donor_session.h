@@ -142,7 +142,7 @@ pg_noreturn void rp_join_donor_error(const RpJoin *join, const char *error);
 /* Parse a node id that a donor has sent as text into *id. ERROR if it is NULL or malformed. */
 void rp_join_id(const char *text, P2pId *id);
 
-/* Return a column of a list as a text[], for a query. ERROR if a value is NULL. */
+/* Return a column of a list as a text[]. Needs a transaction. ERROR if a value is NULL. */
 RpArg rp_join_column(const RpJoinRows *rows, int column);
 
 #endif /* RP_TRANSFER_DONOR_SESSION_H */

@@ -13,25 +13,24 @@
 
 #include "transfer/rights.h"
 
-/* Roles of users cannot have these names. The first superuser can have another one on each server.
- */
+/* clang-format off */
+
+/* No user can have these names. The first superuser can have another one on each server. */
 #define ROLE_NAME(role) \
 	"CASE " role " WHEN 0 THEN 'public' WHEN owner THEN 'pg_owner'" \
-	" WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first' ELSE pg_get_userbyid(" role \
-												 ") END"
+	" WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first'" \
+	" ELSE pg_get_userbyid(" role ") END"
 
 /* An ACL as JSON. That of a new table is the same in all major versions. */
 #define ACL_TEXT(acl) \
 	"CASE WHEN " acl " IS NULL THEN '' ELSE (SELECT coalesce(jsonb_agg(i ORDER BY i), '[]')::text" \
-	" FROM aclexplode(nullif(" acl ", '{}')), jsonb_build_array(" ROLE_NAME( \
-		"grantee") ", " ROLE_NAME("grantor") "," \
-											 " privilege_type, is_grantable) i WHERE grantee <> " \
-											 "grantor OR privilege_type <> 'MAINTAIN') END"
+	" FROM aclexplode(nullif(" acl ", '{}'))," \
+	" jsonb_build_array(" ROLE_NAME("grantee") ", " ROLE_NAME("grantor") "," \
+	" privilege_type, is_grantable) i WHERE grantee <> grantor OR privilege_type <> 'MAINTAIN') END"
 
 #define OBJECTS(catalog, owner, acl) \
 	" UNION ALL SELECT tableoid, oid, 0, " owner ", " acl " FROM " catalog
 
-/* clang-format off */
 const char *const rp_rights_sql =
 	"WITH objects (classid, objid, objsubid, owner, acl) AS ("
 	"  SELECT c.tableoid, c.oid, attnum::int, relowner, attacl FROM pg_class c JOIN pg_attribute"
