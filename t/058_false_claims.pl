@@ -32,6 +32,7 @@ my ($out, $err) = ('', '');
 IPC::Run::run([ $peer, $g->dsn_of('a'), $group, $id, $key ], '<', \"connect\nhello\nboast $origin{h} $origin{b}\n",
 	'>', \$out, '2>', \$err) or die "peer: $err";
 like($out, qr/^gossip /m, 'a has heard what h claims') or diag($out);
+ok($g->eventually('a', "SELECT ($links = 'h') > 0"), 'a asks h, and counts that it delivers nothing');
 
 foreach my $row (1 .. 3)
 {
@@ -39,8 +40,7 @@ foreach my $row (1 .. 3)
 	ok($g->eventually('a', "SELECT count(*) = $row FROM t"), "a gets row $row of b")
 		or diag($g->sql('a', 'SELECT origin, source, state FROM replp2p.stat_lag'), $g->sql('a', 'TABLE replp2p.stat_links'));
 }
-cmp_ok($g->sql('a', "$links = 'h'"), '>', 0, 'a has counted that h delivered nothing');
-is($g->sql('a', "$links = 'c'"), 0, 'and nothing of the kind about c');
+is($g->sql('a', "$links = 'c'"), 0, 'a has counted nothing of the kind about c');
 like($g->findings('a', 'members'), qr/node "h" does not follow the protocol: this node did not get transactions of node "b"/,
 	'health() names h');
 
