@@ -54,7 +54,8 @@ check-long: lint-deps
 
 check-tools:
 	@major=$$(contrib/dev/pg-major) && contrib/dev/install-deps patroni etcd-server python3-etcd pgbackrest pgbouncer haproxy \
-		postgresql-$$major-repack postgresql-$$major-partman postgresql-$$major-cron
+		postgresql-$$major-repack postgresql-$$major-partman postgresql-$$major-cron postgresql-$$major-postgis-3 \
+		postgresql-$$major-postgis-3-scripts
 	@contrib/dev/check --tools
 
 check-apps:

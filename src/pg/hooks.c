@@ -59,6 +59,7 @@
 #include "schema/name_locks.h"
 #include "schema/publish.h"
 #include "schema/query_watch.h"
+#include "schema/script_settings.h"
 #include "schema/touched.h"
 #include "subjects.h"
 #include "support/compat.h"
@@ -132,6 +133,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
 	rp_temporary_casts_utility,
+	/* acts only in workers, around the script of an extension */
+	rp_script_settings_utility,
 	/* changes names in the statement, so the steps that read them come before it */
 	rp_lock_guard_utility,
 	/* adds a condition to COPY, which no other step needs to see */

@@ -25,6 +25,7 @@
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
+#include "schema/script_settings.h"
 #include "support/compat.h"
 #include "support/settings.h"
 
@@ -48,6 +49,7 @@ _PG_init(void)
 	rp_hooks_install();
 	rp_launcher_register();
 	rp_standby_register();
+	rp_script_settings_install();
 	rp_keyless_install();
 	rp_scan_install();
 	rp_aggregate_install();

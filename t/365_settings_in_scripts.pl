@@ -1,0 +1,52 @@
+# The script of an extension can add its schema to the search_path of clients, also if a worker runs it.
+use strict;
+use warnings;
+use PostgreSQL::Test::Utils;
+use Test::More;
+use Replp2p;
+
+my $extension = qx{pg_config --sharedir} =~ s/\n//r . '/extension/extends_path';
+unlink glob("$extension*");
+append_to_file("$extension.control", "default_version = '1'\n");
+append_to_file("$extension--1.sql", <<'SQL');
+DO $$ BEGIN
+	EXECUTE format('ALTER DATABASE %I SET search_path = %s, added; SET search_path = %2$s, added',
+		current_database(), reset_val) FROM pg_settings WHERE name = 'search_path';
+END $$;
+SQL
+
+my $stored = 'SELECT unnest(setconfig) FROM pg_db_role_setting';
+my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
+CREATE FUNCTION paths(int) RETURNS text IMMUTABLE RETURN (SELECT setting || ' / ' || reset_val FROM pg_settings WHERE name = 'search_path');
+CREATE TABLE seen (id int PRIMARY KEY, path text GENERATED ALWAYS AS (paths(id)) STORED);
+SQL
+my $pinned = 'pg_catalog, pg_temp / pg_catalog, pg_temp';
+
+$g->set('b', 'search_path', 'public');
+$g->ddl('CREATE EXTENSION extends_path; INSERT INTO seen VALUES (1)');
+is($g->sql('b', $stored), 'search_path=public, added', 'in apply, the script extends the path of that server');
+is($g->sql('b', 'SELECT path FROM seen'), $pinned, 'the worker keeps its own path');
+
+$g->add_cluster('c');
+$g->sql('a', 'ALTER DATABASE postgres SET search_path = public, other');
+$g->join('c', 'a');
+is($g->sql('c', $stored), 'search_path=public, other, added', 'in a join, it extends the path of the sponsor\'s database');
+is($g->sql('c', 'SELECT path FROM seen'), $pinned, 'the join keeps its own path');
+
+$g->ddl('DROP EXTENSION extends_path');
+$g->ddl_alone('b', 'CREATE ROLE eve; ALTER DATABASE postgres OWNER TO eve; SET ROLE eve; ALTER DATABASE postgres SET search_path = public, pg_catalog');
+$g->sql('a', 'CREATE EXTENSION extends_path; INSERT INTO seen VALUES (2)');
+ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail ~ 'cannot change the search_path'}),
+	'a path that an ordinary role has chosen does not reach the script');
+is($g->sql('b', $stored), 'search_path=public, pg_catalog', 'and is not replaced');
+$g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO CURRENT_USER');
+$g->sync;
+is($g->sql('b', $stored), 'search_path=public, pg_catalog, added', 'the hint helps');
+is($g->sql('b', 'SELECT DISTINCT path FROM seen'), $pinned, 'the failure has left no setting behind');
+
+$g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO eve');
+$g->add_cluster('d');
+like(eval { $g->join('d', 'b') } // $@, qr/cannot change the search_path/, 'nor does such a path reach the script in a join');
+$g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO CURRENT_USER');
+ok(eval { $g->ready('d'); 1 }, 'the hint helps there, too') or diag($@);
+done_testing();
