@@ -122,6 +122,16 @@ CREATE TABLE replp2p.join_objects (
 	PRIMARY KEY (class, object)
 );
 
+-- Older objects and columns that a join has altered, as they were. For acl, see support/acl.h.
+CREATE TABLE replp2p.join_altered (
+	class oid NOT NULL,
+	object oid NOT NULL,
+	attnum int NOT NULL,
+	owner oid NOT NULL,
+	acl text NOT NULL,
+	PRIMARY KEY (class, object, attnum)
+);
+
 -- Tables that are not replicated. Read by decoding under its historic snapshot.
 CREATE TABLE replp2p.excluded_tables (
 	relation oid PRIMARY KEY
@@ -602,6 +612,7 @@ COMMENT ON TABLE replp2p.join_tables IS 'the tables that a join is copying, whic
 COMMENT ON TABLE replp2p.join_pieces IS 'parts of tables that a join copies or has copied; internal, see the view stat_join';
 COMMENT ON TABLE replp2p.join_steps IS 'hashes of the schema and the index definitions that a join has created; internal';
 COMMENT ON TABLE replp2p.join_objects IS 'objects that a join has created, to drop them if it is abandoned; internal';
+COMMENT ON TABLE replp2p.join_altered IS 'privileges that a join has changed, to restore them if it is abandoned; internal';
 COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; internal, see the view tables';
 COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
@@ -1881,6 +1892,7 @@ ALTER TABLE replp2p.join_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_pieces ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_steps ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_objects ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.join_altered ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.excluded_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;

@@ -1,4 +1,5 @@
-# A key is compared as its index does, which can differ from its column. The test changes a row while a replica moves.
+# A key is compared as its index does, which can differ from its column. The test changes a row while a replica moves,
+# and between two attempts of a join.
 use strict;
 use warnings;
 use Test::More;
@@ -23,4 +24,15 @@ $g->sql('a', 'UPDATE t SET v = v + 1 WHERE v < 100') foreach 1, 2;
 $holder->quit;
 $g->eventually('a', $is_shell) or die;
 is($g->sql('b', 'TABLE t ORDER BY v'), "a|3\nA|100", 'the new replica has both rows');
+
+$g->ddl(q{CREATE TABLE u (LIKE t); INSERT INTO u VALUES ('a', 1), ('A', 100); INSERT INTO u SELECT i, i FROM generate_series(101, 999) i;
+	CREATE UNIQUE INDEX j ON u (k text_ops); ALTER TABLE u REPLICA IDENTITY USING INDEX j; CREATE INDEX ON u (waits(v))});
+$holder = $g->add_cluster('c')->background_psql('postgres');
+$holder->query_safe('SELECT pg_advisory_lock(1)');
+$g->sql('c', sprintf(q{SELECT replp2p.join_group('c', '%s', '%s')}, $g->dsn_of('c'), $g->sql('a', 'SELECT replp2p.create_invite()')));
+$g->eventually('c', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
+$g->ddl('UPDATE u SET v = v + 1 WHERE v < 100');
+$g->node('c')->restart;
+$g->ready('c');
+is($g->sql('c', 'TABLE u ORDER BY v LIMIT 2'), "a|2\nA|100", 'so has the new node');
 done_testing();

@@ -7,42 +7,22 @@
  * columns. Nor need it have the right to use the schema. Any holder of a grant option can cause
  * such a state.
  *
- * Called by schema.c, roles.c and rights.c.
+ * Called by schema.c, privileges.c and roles.c.
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
-#include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
+#include "support/acl.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/acl.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/depend.h"
-
-/* Where the ACL of an object is, as parts of SQL. For the parameters, see ACL_ARGS. */
-typedef struct Place
-{
-	const char *catalog;
-	const char *column;
-	const char *condition;
-} Place;
-
-#define ACL_ARGS(object, acl) \
-	rp_arg_oid((object)->objectId), rp_arg_int4((object)->objectSubId), \
-		rp_arg_oid((object)->classId), \
-	{ \
-		ACLITEMARRAYOID, PointerGetDatum(acl), (acl) == NULL \
-	}
-
-#define IS_INITIAL "(objoid, objsubid, classoid, privtype) = ($1, $2, $3, 'e')"
 
 ObjectAddress
 rp_join_granted_object(const GrantStmt *grant, bool missing_ok)
@@ -56,71 +36,6 @@ rp_join_granted_object(const GrantStmt *grant, bool missing_ok)
 	if (IsA(name, List))
 		name = (Node *) makeTypeNameFromNameList((List *) name);
 	return get_object_address(grant->objtype, name, &none, AccessShareLock, missing_ok);
-}
-
-static Place
-place_of(const ObjectAddress *object)
-{
-	if (object->objectSubId != 0)
-		return (Place) {"pg_attribute", "attacl", "attrelid = $1 AND attnum = $2"};
-	return (Place) {get_rel_name(object->classId),
-					get_attname(object->classId, get_object_attnum_acl(object->classId), false),
-					"oid = $1"};
-}
-
-/* Lock and return an ACL, or NULL. */
-static Acl *
-acl_lock(Place place, const ObjectAddress *object)
-{
-	MemoryContext caller = CurrentMemoryContext;
-	Acl *acl = NULL;
-	RpArg args[] = {ACL_ARGS(object, acl)};
-	RpCatalog catalog;
-
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(psprintf("SELECT %1$s FROM %2$s WHERE %3$s AND %1$s IS NOT NULL FOR UPDATE",
-								place.column, place.catalog, place.condition),
-					   SPI_OK_SELECT, args, lengthof(args)) > 0)
-	{
-		MemoryContextSwitchTo(caller);
-		acl = DatumGetAclPCopy(rp_column(0, 1));
-	}
-	rp_catalog_close(&catalog);
-	return acl;
-}
-
-void
-rp_join_acl_store(const ObjectAddress *object, const Acl *acl)
-{
-	Place place = place_of(object);
-	RpArg args[] = {ACL_ARGS(object, acl)};
-	Oid *old_roles;
-	Oid *new_roles;
-	int nold = aclmembers(acl_lock(place, object), &old_roles);
-	int nnew = aclmembers(acl, &new_roles);
-
-	(void) rp_catalog_execute(psprintf("UPDATE %s SET %s = $4 WHERE %s", place.catalog,
-									   place.column, place.condition),
-							  SPI_OK_UPDATE, args, lengthof(args));
-	updateAclDependencies(object->classId, object->objectId, object->objectSubId,
-						  rp_object_owner(object->classId, object->objectId), nold, old_roles, nnew,
-						  new_roles);
-	CommandCounterIncrement();
-}
-
-void
-rp_join_initial_acl_store(const ObjectAddress *object, const Acl *acl)
-{
-	const Acl *old = acl_lock((Place) {"pg_init_privs", "initprivs", IS_INITIAL}, object);
-	RpArg args[] = {ACL_ARGS(object, acl)};
-
-	(void) rp_catalog_execute("DELETE FROM pg_init_privs WHERE " IS_INITIAL, SPI_OK_DELETE, args,
-							  lengthof(args));
-	if (acl != NULL)
-		(void) rp_catalog_execute("INSERT INTO pg_init_privs VALUES ($1, $3, $2, 'e', $4)",
-								  SPI_OK_INSERT, args, lengthof(args));
-	rp_initial_acl_dependencies_update(object, old, acl);
-	CommandCounterIncrement();
 }
 
 /* Return the ACL that a null value stands for. */
@@ -165,10 +80,10 @@ privilege_store(const GrantStmt *grant, Oid grantor, const ObjectAddress *object
 {
 	Oid owner = rp_object_owner(object->classId, object->objectId);
 	const Acl *usual = default_acl(object, grant->objtype, owner);
-	const Acl *old = acl_lock(place_of(object), object);
+	const Acl *old = rp_acl_lock(object);
 
-	rp_join_acl_store(object, acl_changed(old != NULL ? old : usual, grant, grantor,
-										  privilege_bits(name, object, usual), owner));
+	rp_acl_store(object, acl_changed(old != NULL ? old : usual, grant, grantor,
+									 privilege_bits(name, object, usual), owner));
 }
 
 static int

@@ -9,12 +9,6 @@
 
 #include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
-#include "utils/acl.h"
-
-/* Replace the ACL of an object or column. NULL stands for the default privileges. */
-void rp_join_acl_store(const ObjectAddress *object, const Acl *acl);
-/* Replace what the script of an extension has granted, in pg_init_privs. acl may be NULL. */
-void rp_join_initial_acl_store(const ObjectAddress *object, const Acl *acl);
 
 /* Return the first object of a GRANT or REVOKE. With missing_ok, its OID can be invalid. */
 ObjectAddress rp_join_granted_object(const GrantStmt *grant, bool missing_ok);

@@ -226,6 +226,7 @@ schema_copy(RpJoin *join, Described *described)
 	List *tables;
 	RpJoinRows *orders;
 	uint8 hash[P2P_HASH_SIZE];
+	Snapshot before;
 	bool fits;
 
 	rp_join_phase(join->node, "schema", NULL);
@@ -252,12 +253,15 @@ schema_copy(RpJoin *join, Described *described)
 
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
+	before = RegisterSnapshot(GetLatestSnapshot());
 	rp_join_extension_rows_check(tables);
 	rp_join_execute(rp_join_statements(script), orders, described->rights);
 	rp_join_rights_take(described->rights);
 	rp_join_extensions_compare(join);
 	rp_join_bindings_check(rp_join_bindings(join));
 	user_mappings_copy(join);
+	rp_join_undo_note(before);
+	UnregisterSnapshot(before);
 	rp_join_donors_assign(join, tables);
 	rp_join_plan_make(join, hash, tables);
 	rp_join_extension_rows_copy(join, tables, true);

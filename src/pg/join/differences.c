@@ -121,6 +121,22 @@ line_counts(const char *line, size_t length, bool *counts)
 	return true;
 }
 
+/*
+ * Return the part of a line that must be equal. The last column has no comma. The comment before
+ * privileges names the owner, who can be the first superuser of each server.
+ */
+static char *
+line_trimmed(const char *line, size_t length)
+{
+	char *text = pnstrdup(line, length - (line[length - 1] == ','));
+	char *owner = strstr(text, "; Owner: ");
+
+	if (owner != NULL && strncmp(text, RP_DUMP_OBJECT, strlen(RP_DUMP_OBJECT)) == 0 &&
+		strstr(text, "; Type: ACL; ") != NULL)
+		*owner = '\0';
+	return text;
+}
+
 /* Return the next line that must be compared, and advance *script past it. NULL: there is none. */
 static char *
 line_next(const char **script, bool *counts)
@@ -132,8 +148,7 @@ line_next(const char **script, bool *counts)
 
 		*script += length + (line[length] == '\n');
 		if (line_counts(line, length, counts))
-			/* the last column has no comma */
-			return pnstrdup(line, length - (line[length - 1] == ','));
+			return line_trimmed(line, length);
 	}
 	return NULL;
 }

@@ -2,12 +2,12 @@
  * plan.c
  *	  The plan of a join: the tables and pieces to copy, and which of them are already copied.
  *
- * The plan consists of four tables in schema replp2p:
+ * The plan consists of these tables in schema replp2p:
  *
  *	  join_tables   the tables that are copied in pieces, with their oid and filenode at the donor
  *	  join_pieces   ranges of blocks of these tables; copied_from is the snapshot, NULL = not copied
  *	  join_steps    hashes of the schema, and of the statements that have created an index
- *	  join_objects  the objects that the join has created, so that they can be dropped
+ *	  join_objects  what the join has created, and join_altered: see membership/join_undo.c
  *
  * Plan and copied tables always agree, because the same transaction changes both. A process takes a
  * piece by locking its row in join_pieces. If the process dies, the piece is free again.
@@ -193,33 +193,6 @@ table_set_aside(Oid relation, bool placed)
 	rp_aside_add(relation, placed ? RP_ASIDE_PLACED : RP_ASIDE_BY_REQUEST);
 }
 
-/*
- * Record the objects that this transaction has created. Needs an open catalog. Most are in
- * pg_depend. Objects that depend only on built-in objects are not, so they are looked up in their
- * own catalogs.
- */
-static void
-objects_note(void)
-{
-	static const char *const catalogs[] = {"pg_namespace",   "pg_foreign_data_wrapper",
-										   "pg_cast",        "pg_transform",
-										   "pg_am",          "pg_language",
-										   "pg_default_acl", "pg_event_trigger",
-										   "pg_extension"};
-	StringInfoData query;
-
-	initStringInfo(&query);
-	appendStringInfoString(
-		&query, "INSERT INTO replp2p.join_objects SELECT classid, objid FROM pg_catalog.pg_depend"
-				" WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND objid >= 16384");
-	for (size_t i = 0; i < lengthof(catalogs); i++)
-		appendStringInfo(&query,
-						 " UNION SELECT tableoid, oid FROM pg_catalog.%s"
-						 " WHERE xmin = pg_catalog.pg_current_xact_id()::xid AND oid >= 16384",
-						 catalogs[i]);
-	rp_catalog_run(query.data, SPI_OK_INSERT, NULL, 0);
-}
-
 /* Compare tables by size. The larger ones come first, and so are copied first. */
 static int
 compare_sizes(const ListCell *a, const ListCell *b)
@@ -240,7 +213,6 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 	Assert(rp_join_is_writing());
 	list_sort(tables, compare_sizes);
 	rp_catalog_open(&catalog);
-	objects_note();
 	rp_aside_remove(InvalidOid);
 	rp_shells_changed(InvalidOid);
 	foreach(cell, tables)

@@ -19,28 +19,28 @@
 #include "catalog/pg_extension.h"
 #include "catalog/pg_foreign_data_wrapper.h"
 #include "miscadmin.h"
+#include "support/acl.h"
 #include "utils/builtins.h"
 
-#include "join/acl.h"
 #include "join/rights.h"
 #include "support/catalog.h"
 #include "support/depend.h"
 #include "transfer/list_columns.h"
 #include "transfer/rights.h"
 
-/* The privileges that all supported major versions have. */
-#define COMMON_PRIVILEGES ((ACL_ALTER_SYSTEM << 1) - 1)
-
 /* An object of the sponsor that is different here. */
 typedef struct Pair
 {
 	int row;            /* in the sponsor's list */
 	ObjectAddress here; /* invalid if this node lacks it */
+	bool is_unknown;    /* an ordinary role owns this member, and it may be another one here */
+	bool has_other_owner;
+	bool has_other_acl;
 } Pair;
 
-/* Return the objects that meet a condition on "here" and "there", as Pair *. Parts come last. */
+/* Return the objects that differ, as Pair *. Parts come last. */
 static List *
-pairs_find(const RpJoinRows *rights, const char *condition)
+pairs_find(const RpJoinRows *rights)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpArg args[RP_LIST_RIGHTS_INITIAL + 1];
@@ -54,12 +54,21 @@ pairs_find(const RpJoinRows *rights, const char *condition)
 	n = rp_catalog_run(
 		psprintf(
 			"WITH here AS MATERIALIZED (%s)"
-			" SELECT n::int - 1, coalesce(classid, 0), coalesce(objid, 0), coalesce(objsubid, 0)"
+			" SELECT n::int - 1, coalesce(classid, 0), coalesce(objid, 0), coalesce(objsubid, 0),"
+			"  is_unknown, other_owner IS TRUE, other_acl IS TRUE"
 			" FROM unnest($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY"
 			"  there (object, origin, version, owner_name, rolsuper, acl, initial, n)"
-			" FULL JOIN here USING (object, origin) WHERE coalesce(n, 0) > 0 AND %s"
+			" FULL JOIN here USING (object, origin), LATERAL (SELECT"
+			"  origin ^@ 'extension ' AND NOT there.rolsuper::bool"
+			"   AND here.version IS DISTINCT FROM there.version,"
+			"  origin <> 'row type' AND objsubid = 0 AND here.owner_name <> there.owner_name,"
+			/* another version can grant other privileges on purpose */
+			"  here.version = there.version"
+			"   AND (here.acl, here.initial) <> (there.acl, there.initial))"
+			"  d (is_unknown, other_owner, other_acl)"
+			" WHERE coalesce(n > 0 AND (is_unknown OR other_owner OR other_acl), false)"
 			" ORDER BY origin = 'part' OR object ^@ 'sequence ', n",
-			rp_rights_sql, condition),
+			rp_rights_sql),
 		SPI_OK_SELECT, args, lengthof(args));
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
@@ -69,23 +78,18 @@ pairs_find(const RpJoinRows *rights, const char *condition)
 		pair->row = DatumGetInt32(rp_column(i, 1));
 		ObjectAddressSubSet(pair->here, DatumGetObjectId(rp_column(i, 2)),
 							DatumGetObjectId(rp_column(i, 3)), DatumGetInt32(rp_column(i, 4)));
+		pair->is_unknown = DatumGetBool(rp_column(i, 5));
+		pair->has_other_owner = DatumGetBool(rp_column(i, 6));
+		pair->has_other_acl = DatumGetBool(rp_column(i, 7));
 		pairs = lappend(pairs, pair);
 	}
 	rp_catalog_close(&catalog);
 	return pairs;
 }
 
-/* ERROR if an ordinary role owns a member that is not known to be the same here. */
 static void
-members_check(const RpJoinRows *rights)
+member_refuse(const RpJoinRows *rights, int row)
 {
-	const List *pairs = pairs_find(rights, "origin ^@ 'extension ' AND NOT there.rolsuper::bool"
-										   " AND here.version IS DISTINCT FROM there.version");
-	int row;
-
-	if (pairs == NIL)
-		return;
-	row = ((const Pair *) linitial(pairs))->row;
 	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			errmsg("cannot give %s to role \"%s\"",
 				   rp_join_text(rights, row, RP_LIST_RIGHTS_OBJECT),
@@ -141,65 +145,40 @@ owner_set(const ObjectAddress *object, Oid role)
 	CommandCounterIncrement();
 }
 
-/* Return the ACL of a text in the list, or NULL. It leaves out roles that this server lacks. */
-static Acl *
-acl_read(const char *text, const ObjectAddress *object)
-{
-	MemoryContext caller = CurrentMemoryContext;
-	RpArg args[] = {rp_arg_text(text), rp_arg_oid(BOOTSTRAP_SUPERUSERID),
-					rp_arg_oid(rp_object_owner(object->classId, object->objectId))};
-	Acl *acl = make_empty_acl();
-	RpCatalog catalog;
-	uint64 n;
-
-	if (text[0] == '\0')
-		return NULL;
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run("WITH roles AS (SELECT rolname, oid FROM pg_authid"
-					   "  UNION ALL VALUES ('public', 0), ('pg_first', $2), ('pg_owner', $3))"
-					   " SELECT makeaclitem(a.oid, b.oid, i ->> 2, (i -> 3)::bool)"
-					   " FROM jsonb_array_elements($1::jsonb) i"
-					   " JOIN roles a ON a.rolname = i ->> 0 JOIN roles b ON b.rolname = i ->> 1"
-					   " ORDER BY b.oid <> $3, a.oid <> $3",
-					   SPI_OK_SELECT, args, lengthof(args));
-	MemoryContextSwitchTo(caller);
-	for (uint64 i = 0; i < n; i++)
-	{
-		AclItem item = *DatumGetAclItemP(rp_column(i, 1));
-
-		/* the list omits the owner's MAINTAIN */
-		if (item.ai_grantee == item.ai_grantor && (item.ai_privs & ACL_TRUNCATE) != 0)
-			item.ai_privs |= ACL_ALL_RIGHTS_RELATION & ~COMMON_PRIVILEGES;
-		acl = aclupdate(acl, &item, ACL_MODECHG_ADD, item.ai_grantor, DROP_RESTRICT);
-	}
-	rp_catalog_close(&catalog);
-	return acl;
-}
-
 void
 rp_join_rights_take(const RpJoinRows *rights)
 {
+	const List *pairs = pairs_find(rights);
+	bool has_new_owners = false;
 	const ListCell *cell;
 
-	members_check(rights);
-	foreach(cell, pairs_find(rights, "origin <> 'row type' AND objsubid = 0"
-									 " AND here.owner_name <> there.owner_name"))
+	foreach(cell, pairs)
 	{
 		const Pair *pair = lfirst(cell);
 
-		owner_set(&pair->here, owner_here(rights, pair->row));
+		if (pair->is_unknown)
+			member_refuse(rights, pair->row);
 	}
-	/* another version can grant other privileges on purpose */
-	foreach(cell, pairs_find(rights, "here.version = there.version"
-									 " AND (here.acl, here.initial) <> (there.acl, there.initial)"))
+	foreach(cell, pairs)
+	{
+		const Pair *pair = lfirst(cell);
+
+		if (pair->has_other_owner)
+			owner_set(&pair->here, owner_here(rights, pair->row));
+		has_new_owners |= pair->has_other_owner;
+	}
+	/* a new owner changes the ACL */
+	foreach(cell, has_new_owners ? pairs_find(rights) : pairs)
 	{
 		const Pair *pair = lfirst(cell);
 		const ObjectAddress *object = &pair->here;
 
-		rp_join_acl_store(object,
-						  acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_ACL), object));
-		rp_join_initial_acl_store(object,
-								  acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_INITIAL),
-										   object));
+		if (!pair->has_other_acl)
+			continue;
+		rp_acl_store(object,
+					 rp_acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_ACL), object));
+		rp_initial_acl_store(object,
+							 rp_acl_read(rp_join_text(rights, pair->row, RP_LIST_RIGHTS_INITIAL),
+										 object));
 	}
 }

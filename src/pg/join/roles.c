@@ -11,8 +11,9 @@
  * lists the existing roles that are not adopted.
  *
  * A database that was a node before first runs the commands that it has missed (replay.c), so that
- * each finds the roles of its time. The sponsor may have forgotten some. So the database then
- * builds the same list for itself, and undoes the commands that the sponsor's list lacks.
+ * each finds the roles of its time. The sponsor may have forgotten some. A new database can have
+ * the roles of an earlier attempt. So each database builds the same list for itself, and undoes the
+ * commands that the sponsor's list lacks.
  *
  * If the group has given the name of a role to another one meanwhile, the role here must not get
  * the rights of its successor. The missed commands drop or rename it.
@@ -413,8 +414,7 @@ rp_join_roles(RpJoin *join)
 	rp_join_write_begin(join);
 	rights = rp_join_rights();
 	former_roles_retire(join, rows);
-	if (join->differences)
-		surplus_undo(join->node, rows);
+	surplus_undo(join->node, rows);
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *text = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);

@@ -1,14 +1,21 @@
 /*
  * join_undo.h
- *	  Drops what an unfinished join has created in this database.
+ *	  Undoes what an unfinished join has done to the schema of this database.
  */
 #ifndef RP_JOIN_UNDO_H
 #define RP_JOIN_UNDO_H
 
 #include "postgres.h"
 
+#include "utils/snapshot.h"
+
 /*
- * Drop all objects that an unfinished join has created, and delete the join's plan (join/plan.c).
+ * Record what this transaction has created or altered. before is a snapshot of this transaction
+ * that sees none of that.
+ */
+void rp_join_undo_note(Snapshot before);
+/*
+ * Undo what rp_join_undo_note() has recorded, and delete the join's plan (join/plan.c).
  * Return false if there was no plan. This waits for all processes that write for the join. Call in
  * a transaction, as a superuser.
  */

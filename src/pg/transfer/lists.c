@@ -227,7 +227,11 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	"  FROM pg_auth_members m WHERE member IN (TABLE ours)"
 	"   OR (roleid IN (TABLE ours) AND pg_get_userbyid(member) ~ '^pg_')"
 	" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
-	"  FROM pg_database JOIN needed ON datdba = role WHERE datname = current_database()"
+	"  FROM pg_database WHERE datname = current_database()"
+	"  AND (datdba IN (TABLE needed) OR pg_get_userbyid(datdba) ^@ 'pg_')"
+	/* the first superuser can have another name on each server */
+	" UNION ALL SELECT 3, 'ALTER DATABASE d OWNER TO CURRENT_USER', '', false, NULL"
+	"  FROM pg_database WHERE datname = current_database() AND datdba = 10"
 	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
 	"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
 	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s%s', privilege_type,"

@@ -10,46 +10,13 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
+#include "support/acl.h"
 
 #include "transfer/rights.h"
 
 /* clang-format off */
-
-/* No user can have these names. The first superuser can have another one on each server. */
-#define ROLE_NAME(role) \
-	"CASE " role " WHEN 0 THEN 'public' WHEN owner THEN 'pg_owner'" \
-	" WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first'" \
-	" ELSE pg_get_userbyid(" role ") END"
-
-/* An ACL as JSON. That of a new table is the same in all major versions. */
-#define ACL_TEXT(acl) \
-	"CASE WHEN " acl " IS NULL THEN '' ELSE (SELECT coalesce(jsonb_agg(i ORDER BY i), '[]')::text" \
-	" FROM aclexplode(nullif(" acl ", '{}'))," \
-	" jsonb_build_array(" ROLE_NAME("grantee") ", " ROLE_NAME("grantor") "," \
-	" privilege_type, is_grantable) i WHERE grantee <> grantor OR privilege_type <> 'MAINTAIN') END"
-
-#define OBJECTS(catalog, owner, acl) \
-	" UNION ALL SELECT tableoid, oid, 0, " owner ", " acl " FROM " catalog
-
 const char *const rp_rights_sql =
-	"WITH objects (classid, objid, objsubid, owner, acl) AS ("
-	"  SELECT c.tableoid, c.oid, attnum::int, relowner, attacl FROM pg_class c JOIN pg_attribute"
-	"   ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND relkind NOT IN ('S', 'c')"
-	OBJECTS("pg_class", "relowner", "relacl")
-	OBJECTS("pg_collation", "collowner", "NULL")
-	OBJECTS("pg_conversion", "conowner", "NULL")
-	OBJECTS("pg_extension", "extowner", "NULL")
-	OBJECTS("pg_foreign_data_wrapper", "fdwowner", "fdwacl")
-	OBJECTS("pg_foreign_server", "srvowner", "srvacl")
-	OBJECTS("pg_language", "lanowner", "lanacl")
-	OBJECTS("pg_namespace", "nspowner", "nspacl")
-	OBJECTS("pg_opclass", "opcowner", "NULL")
-	OBJECTS("pg_operator", "oprowner", "NULL")
-	OBJECTS("pg_opfamily", "opfowner", "NULL")
-	OBJECTS("pg_proc", "proowner", "proacl")
-	OBJECTS("pg_ts_config", "cfgowner", "NULL")
-	OBJECTS("pg_ts_dict", "dictowner", "NULL")
-	OBJECTS("pg_type WHERE typarray <> 0", "typowner", "typacl") "),"
+	RP_WITH_OWNED_OBJECTS ","
 	/* an object has the first origin that fits */
 	" origins (turn, classid, objid, origin, version) AS ("
 	"  SELECT 1, 'pg_type'::regclass::oid, reltype, 'row type', '' FROM pg_class"
@@ -78,7 +45,7 @@ const char *const rp_rights_sql =
 	" SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}')) AS object, origin, version,"
 	"  CASE owner WHEN " CppAsString2(BOOTSTRAP_SUPERUSERID) " THEN 'pg_first'"
 	"   ELSE rolname::text END AS owner_name, rolsuper::text,"
-	"  " ACL_TEXT("acl") " AS acl, " ACL_TEXT("initprivs") " AS initial,"
+	"  " RP_ACL_TEXT("acl") " AS acl, " RP_ACL_TEXT("initprivs") " AS initial,"
 	"  classid, objid, l.objsubid"
 	" FROM listed l JOIN pg_roles r ON r.oid = owner"
 	" LEFT JOIN pg_init_privs p ON (classoid, objoid, p.objsubid, privtype)"

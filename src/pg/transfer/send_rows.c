@@ -6,12 +6,10 @@
  * to another relation: a lock on a table does not prevent the renaming of its schema. A view in its
  * place would run its functions as a superuser, and another table would send rows to roles that may
  * not read them. So names are looked up in the snapshot, and the table is then locked, checked and
- * read by its oid. It must be replicated, or belong to an extension that has declared it as
- * configuration.
+ * read by its oid. It must be replicated, or be one of our own tables that a new node needs.
  *
- * The backend reads rows without the planner (format.c says why). Configuration tables are the
- * exception, because an extension can declare a condition for their rows in SQL. This query runs as
- * the owner of the table.
+ * The backend reads rows without the planner (format.c says why). Our own tables are the exception,
+ * because lists.c has a condition in SQL for their rows.
  */
 #include "postgres.h"
 
