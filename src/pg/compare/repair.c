@@ -100,6 +100,7 @@ typedef struct Repair
 	RpIdentity me;
 	RpOther donor;
 	Oid relid;
+	const char *name;     /* for errors, which can occur outside of a transaction */
 	MemoryContext memory; /* for the whole repair */
 	MemoryContext pass;   /* for one pass; holds the data of the fields below */
 	RpComparison *comparison;
@@ -149,13 +150,27 @@ pg_noreturn static void
 donor_error(const Repair *repair)
 {
 	ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
-			errmsg("could not read table \"%s\" from node \"%s\"", get_rel_name(repair->relid),
+			errmsg("could not read table \"%s\" from node \"%s\"", repair->name,
 				   repair->donor.name),
 			errdetail_internal("%s", repair->donor.error != NULL
 										 ? repair->donor.error
 										 : "It has sent an invalid answer."),
 			errhint("Call the function again when that node can be reached. "
 					"What was repaired stays."));
+}
+
+/* Rethrow the current ERROR. If it is a lock timeout, name the table. */
+pg_noreturn static void
+wait_error(const Repair *repair)
+{
+	if (geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE)
+		PG_RE_THROW();
+	MemoryContextSwitchTo(repair->memory);
+	FlushErrorState();
+	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+			errmsg("could not lock table \"%s\"", repair->name),
+			errhint(
+				"Look in pg_locks for the session that uses it. Then call the function again."));
 }
 
 typedef struct Changes
@@ -435,7 +450,7 @@ batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bo
 		if (!may_fail ||
 			(geterrcode() != ERRCODE_LOCK_NOT_AVAILABLE &&
 			 geterrcode() != ERRCODE_T_R_DEADLOCK_DETECTED && geterrcode() != RP_CAPTURE_IS_LATE))
-			PG_RE_THROW();
+			wait_error(repair);
 		*late = true;
 		MemoryContextSwitchTo(repair->pass);
 		(void) rp_time_limit_stop();
@@ -669,19 +684,36 @@ repair_begin(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_other_set(node, node->repair->slot, &repair->donor);
 	LWLockRelease(&node->lock);
+	transaction_begin(repair);
+	repair->name = get_rel_name(repair->relid);
+	if (repair->name == NULL)
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
+				errmsg("the table was dropped before its repair began"));
+	transaction_end(repair);
+	rp_launcher_wake(); /* it ends idle sessions that block this worker: node/blockers.c */
 	return repair;
 }
 
-/* Return whether no other transaction writes to the table now. */
-static bool
-is_unlocked(Repair *repair)
+/* Wait for the transactions that can write to the table now. This keeps no other one waiting. */
+static void
+writers_await(Repair *repair)
 {
-	bool unlocked;
+	LOCKTAG table;
 
+	SET_LOCKTAG_RELATION(table, MyDatabaseId, repair->relid);
 	transaction_begin(repair);
-	unlocked = ConditionalLockRelationOid(repair->relid, ExclusiveLock);
+	rp_waits_limit(LOCK_TRIES * BATCH_WAIT_MS, 0);
+	PG_TRY();
+	{
+		WaitForLockers(table, ExclusiveLock, false);
+	}
+	PG_CATCH();
+	{
+		wait_error(repair);
+	}
+	PG_END_TRY();
+	rp_waits_limit(0, 0);
 	transaction_end(repair);
-	return unlocked;
 }
 
 /*
@@ -699,15 +731,7 @@ aside_end(Repair *repair)
 	}
 	(void) rp_aside_set_copying(repair->relid, true);
 	transaction_end(repair);
-	for (int tries = 0; !is_unlocked(repair); tries++)
-	{
-		if (tries >= LOCK_TRIES)
-			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-					errmsg("could not lock table \"%s\"", get_rel_name(repair->relid)),
-					errhint("Look in pg_locks for the session that uses it. "
-							"Then call the function again."));
-		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);
-	}
+	writers_await(repair);
 	rp_barrier(repair->node, BARRIER_MS);
 	rp_vector_captured(repair->node, &repair->passed);
 	rp_vector_stable(repair->node, &repair->stable);
@@ -731,7 +755,7 @@ aside_forget(Repair *repair)
 {
 	if (!rp_vector_covers(repair->node, &repair->begun, &repair->passed))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("table \"%s\" is copied, but still set aside", get_rel_name(repair->relid)),
+				errmsg("table \"%s\" is copied, but still set aside", repair->name),
 				errdetail("Another node has not applied all changes that this node has passed "
 						  "over."),
 				errhint("See held_by in replp2p.stat_log. Call the function again when that node "

@@ -44,6 +44,7 @@ typedef struct Task
 	RpBackoff retry;
 	uint64 applied;    /* of an elected node, */
 	int64 advanced_us; /* and since when; 0 = it is not elected */
+	int64 needed_us;   /* since when this node cannot lead, and knows no leader; or 0 */
 } Task;
 
 static Task task = {PG_UINT32_MAX};
@@ -184,6 +185,27 @@ catch_up_watch(RpNode *node, uint64 applied)
 		lead_give_up(node);
 }
 
+/*
+ * A node cannot lead while it builds a unique index, and the build waits for all older snapshots.
+ * If no other node takes the lead, end the sessions for which it waits.
+ */
+static void
+builds_watch(RpNode *node)
+{
+	pid_t builders[RP_BLOCKING_MAX];
+
+	if (!node->leadership->lacks_rows || rp_blocker_timeout_ms == 0 ||
+		rp_leader_slot(node, rp_outcome(node)) >= 0)
+		task.needed_us = 0;
+	else if (task.needed_us == 0)
+		task.needed_us = rp_monotonic_us();
+	else if (rp_monotonic_us() - task.needed_us >= rp_blocker_timeout_ms * INT64CONST(1000))
+	{
+		for (int n = rp_blocked_workers(node->dboid, "schema", builders); n > 0; n--)
+			blockers_terminate(builders[n - 1]);
+	}
+}
+
 /* Return the number of transactions within the cuts that are applied. */
 static uint64
 cuts_applied(const P2pElector *e)
@@ -284,6 +306,7 @@ rp_task_continue(RpNode *node)
 		case P2P_DUTY_FOLLOWING:
 			if (is_elected)
 				rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_REPEAT_US / 1000);
+			builds_watch(node);
 			break;
 		case P2P_DUTY_VOID:
 			rejoin_start(node);

@@ -9,7 +9,7 @@
  * Once other nodes have applied the transaction, everything that they write depends on it. So an
  * idle session that holds a lock would eventually block all changes of all nodes. Such a session is
  * terminated after replp2p.blocker_timeout. A session that is working is only reported, in health()
- * and stat_lag. The same holds for a session that blocks the join of this node.
+ * and stat_lag. The same holds for a session that blocks the join of this node, or a repair.
  *
  * The timeout also applies to a session that has changed the schema and left its transaction open:
  * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
@@ -31,6 +31,7 @@
 #include "node/apply_status.h"
 #include "node/blockers.h"
 #include "node/copying.h"
+#include "node/repair_state.h"
 #include "node/schema_state.h"
 #include "support/blocking.h"
 #include "support/compat.h"
@@ -42,14 +43,15 @@
 #define FOUND_MS 1000
 /* Polling interval while a table is copied. It is shorter than apply's lock timeout. */
 #define COPY_MS 100
-/* Polling interval during a join. It is shorter than the lock timeout of a command. */
-#define JOIN_MS 300
+/* Polling interval during a join or repair. It is shorter than their lock timeouts. */
+#define WORKER_MS 300
 /* Maximum length of a chain of lock waiters that is followed. */
 #define MAX_QUEUE 64
 
 static int64 table_copies_watch(RpNode *node);
 static int64 apply_watch(RpNode *node);
-static int64 join_watch(pid_t worker);
+static int64 worker_watch(pid_t worker, const char *work);
+static int64 repair_watch(RpNode *node);
 static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
@@ -64,16 +66,17 @@ rp_blockers_watch(RpNode *node)
 	int64 next_us = table_copies_watch(node);
 	int64 apply_us = apply_watch(node);
 	int64 join_us = rp_node_status(node) == RP_NODE_JOINING
-						? join_watch(node->workers[RP_WORKER_JOIN].pid)
+						? worker_watch(node->workers[RP_WORKER_JOIN].pid, "join")
 						: PG_INT64_MAX;
+	int64 repair_us = repair_watch(node);
 
-	return Min(next_us, Min(apply_us, join_us));
+	return Min(Min(next_us, apply_us), Min(join_us, repair_us));
 }
 
 int64
 rp_blockers_watch_rejoin(void)
 {
-	return rp_shared->rejoin_pid != 0 ? join_watch(rp_shared->rejoin_pid) : PG_INT64_MAX;
+	return rp_shared->rejoin_pid != 0 ? worker_watch(rp_shared->rejoin_pid, "join") : PG_INT64_MAX;
 }
 
 static void
@@ -103,9 +106,9 @@ rp_blocker_of_join(RpNode *node)
 	return join != 0 ? last_blocker(join) : 0;
 }
 
-/* A join may retry its lock, so only the idle time of the session counts. */
+/* The worker may retry its lock, so only the idle time of the session counts. */
 static int64
-join_watch(pid_t worker)
+worker_watch(pid_t worker, const char *work)
 {
 	RpBlocker blocker = {worker != 0 ? last_blocker(worker) : 0};
 
@@ -114,12 +117,23 @@ join_watch(pid_t worker)
 	{
 		ereport(LOG,
 				errmsg("terminating session with PID %d, which is idle in a transaction and holds "
-					   "up a join",
-					   (int) blocker.pid),
+					   "up a %s",
+					   (int) blocker.pid, work),
 				errhint("replp2p.blocker_timeout sets after which time this happens."));
 		(void) kill(blocker.pid, SIGTERM);
 	}
-	return rp_monotonic_us() + JOIN_MS * INT64CONST(1000);
+	return rp_monotonic_us() + WORKER_MS * INT64CONST(1000);
+}
+
+static int64
+repair_watch(RpNode *node)
+{
+	pid_t pids[RP_BLOCKING_MAX];
+
+	if (!OidIsValid(rp_job_database(&node->repair->job)))
+		return PG_INT64_MAX;
+	return worker_watch(rp_blocked_workers(node->dboid, "repair", pids) > 0 ? pids[0] : 0,
+						"repair");
 }
 
 /*

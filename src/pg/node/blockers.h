@@ -9,7 +9,7 @@
 #include "node/shmem.h"
 
 /*
- * Find the session whose lock blocks apply or a join, and terminate it if it is idle and
+ * Find the session whose lock blocks apply, a join or a repair, and terminate it if it is idle and
  * replp2p.blocker_timeout has passed. Also terminate each process that copies a single table and
  * blocks a schema change. The launcher calls this.
  *

@@ -97,6 +97,7 @@ column_scan(Oid table, const char *column, bool descending, RpLimits limits, int
 		while (table_scan_getnextslot(scan, ForwardScanDirection, row))
 		{
 			CHECK_FOR_INTERRUPTS();
+			rp_owner_next();
 			if (!integer_read(row, number, limits, &value))
 				continue;
 			*last = !found ? value : descending ? Min(*last, value) : Max(*last, value);

@@ -98,18 +98,43 @@ is_blocked_by_me(pid_t waiting, int between)
 	return false;
 }
 
+/* Return the role of a process if it is one of our workers and waits for a lock; otherwise NULL. */
+static const char *
+waiting_role(const volatile PGPROC *proc)
+{
+	/* read without a lock: rp_blocking_pids() checks it again */
+	const char *type = proc->waitLock != NULL ? GetBackgroundWorkerTypeByPid(proc->pid) : NULL;
+
+	return type != NULL && strncmp(type, WORKER_PREFIX, strlen(WORKER_PREFIX)) == 0
+			   ? type + strlen(WORKER_PREFIX)
+			   : NULL;
+}
+
 bool
 rp_blocking_our_worker(void)
 {
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		/* read without a lock: rp_blocking_pids() checks it again */
 		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
-		const char *type = proc->waitLock != NULL ? GetBackgroundWorkerTypeByPid(proc->pid) : NULL;
 
-		if (type != NULL && strncmp(type, WORKER_PREFIX, strlen(WORKER_PREFIX)) == 0 &&
-			is_blocked_by_me(proc->pid, 1))
+		if (waiting_role(proc) != NULL && is_blocked_by_me(proc->pid, 1))
 			return true;
 	}
 	return false;
+}
+
+int
+rp_blocked_workers(Oid dboid, const char *role, pid_t *pids)
+{
+	int n = 0;
+
+	for (int i = 0; i < MaxBackends && n < RP_BLOCKING_MAX; i++)
+	{
+		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+		const char *found = proc->databaseId == dboid ? waiting_role(proc) : NULL;
+
+		if (found != NULL && strcmp(found, role) == 0)
+			pids[n++] = proc->pid;
+	}
+	return n;
 }

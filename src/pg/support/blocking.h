@@ -26,5 +26,10 @@ bool rp_blocking_schema_change(pid_t holder);
  * blocks a process that does.
  */
 bool rp_blocking_our_worker(void);
+/*
+ * Store in pids our workers of a database that wait for a lock, and return their number, at most
+ * RP_BLOCKING_MAX. role is as for rp_worker_start().
+ */
+int rp_blocked_workers(Oid dboid, const char *role, pid_t *pids);
 
 #endif /* RP_BLOCKING_H */
