@@ -132,6 +132,11 @@ CREATE TABLE replp2p.join_altered (
 	PRIMARY KEY (class, object, attnum)
 );
 
+-- Commands about roles and this database that an unfinished join has run: see join/roles.c.
+CREATE TABLE replp2p.join_commands (
+	hash bytea PRIMARY KEY
+);
+
 -- Tables that are not replicated. Read by decoding under its historic snapshot.
 CREATE TABLE replp2p.excluded_tables (
 	relation oid PRIMARY KEY
@@ -613,6 +618,7 @@ COMMENT ON TABLE replp2p.join_pieces IS 'parts of tables that a join copies or h
 COMMENT ON TABLE replp2p.join_steps IS 'hashes of the schema and the index definitions that a join has created; internal';
 COMMENT ON TABLE replp2p.join_objects IS 'objects that a join has created, to drop them if it is abandoned; internal';
 COMMENT ON TABLE replp2p.join_altered IS 'privileges that a join has changed, to restore them if it is abandoned; internal';
+COMMENT ON TABLE replp2p.join_commands IS 'hashes of the commands about roles that an unfinished join has run; internal';
 COMMENT ON TABLE replp2p.excluded_tables IS 'tables that are not replicated; internal, see the view tables';
 COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and column merges, replicated to every node; internal, see the view tables';
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
@@ -1893,6 +1899,7 @@ ALTER TABLE replp2p.join_pieces ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_steps ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_objects ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.join_altered ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.join_commands ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.excluded_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;

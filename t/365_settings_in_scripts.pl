@@ -13,7 +13,10 @@ DO $$ BEGIN
 	EXECUTE format('ALTER DATABASE %I SET search_path = %s, added; SET search_path = %2$s, added',
 		current_database(), reset_val) FROM pg_settings WHERE name = 'search_path';
 END $$;
+CREATE TABLE of_script AS SELECT current_setting('search_path') AS path;
 SQL
+append_to_file("$extension--1--2.sql", q{CREATE TABLE loaded (id int); COPY loaded FROM PROGRAM 'echo 1'});
+append_to_file("$extension--2--3.sql", 'CREATE TABLE emptied (id int); TRUNCATE emptied');
 
 my $stored = 'SELECT unnest(setconfig) FROM pg_db_role_setting';
 my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
@@ -28,25 +31,18 @@ is($g->sql('b', $stored), 'search_path=public, added', 'in apply, the script ext
 is($g->sql('b', 'SELECT path FROM seen'), $pinned, 'the worker keeps its own path');
 
 $g->add_cluster('c');
-$g->sql('a', 'ALTER DATABASE postgres SET search_path = public, other');
+$g->sql('a', 'ALTER DATABASE postgres SET search_path = public, "O, ther", added');
 $g->join('c', 'a');
-is($g->sql('c', $stored), 'search_path=public, other, added', 'in a join, it extends the path of the sponsor\'s database');
+is($g->sql('c', $stored), 'search_path=public, "O, ther", added', 'in a join, it keeps the path of the sponsor\'s database');
 is($g->sql('c', 'SELECT path FROM seen'), $pinned, 'the join keeps its own path');
 
 $g->ddl('DROP EXTENSION extends_path');
 $g->ddl_alone('b', 'CREATE ROLE eve; ALTER DATABASE postgres OWNER TO eve; SET ROLE eve; ALTER DATABASE postgres SET search_path = public, pg_catalog');
-$g->sql('a', 'CREATE EXTENSION extends_path; INSERT INTO seen VALUES (2)');
-ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail ~ 'cannot change the search_path'}),
-	'a path that an ordinary role has chosen does not reach the script');
-is($g->sql('b', $stored), 'search_path=public, pg_catalog', 'and is not replaced');
 $g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO CURRENT_USER');
-$g->sync;
-is($g->sql('b', $stored), 'search_path=public, pg_catalog, added', 'the hint helps');
-is($g->sql('b', 'SELECT DISTINCT path FROM seen'), $pinned, 'the failure has left no setting behind');
+$g->ddl('CREATE EXTENSION extends_path');
+is($g->sql('b', 'TABLE of_script'), 'public, added', 'a path that an ordinary role has stored does not reach the script');
+is($g->sql('b', $stored), 'search_path=public, pg_catalog, added', 'but is extended');
 
-$g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO eve');
-$g->add_cluster('d');
-like(eval { $g->join('d', 'b') } // $@, qr/cannot change the search_path/, 'nor does such a path reach the script in a join');
-$g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO CURRENT_USER');
-ok(eval { $g->ready('d'); 1 }, 'the hint helps there, too') or diag($@);
+$g->ddl("ALTER EXTENSION extends_path UPDATE TO '$_'") foreach 2, 3;
+is($g->sql('b', 'SELECT id FROM loaded, of_script'), 1, 'no write of a script to its own tables is sent as well');
 done_testing();

@@ -371,6 +371,7 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 	displaced_rows_take_over(join);
 	rp_numbers_use(true);
 	rp_join_plan_forget();
+	rp_join_roles_keep();
 	rp_sent_mark_begin();
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
 		rp_fence_set(RP_FENCE_SOUND);

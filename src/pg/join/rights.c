@@ -13,18 +13,12 @@
  */
 #include "postgres.h"
 
-#include "access/xact.h"
-#include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
-#include "catalog/pg_extension.h"
-#include "catalog/pg_foreign_data_wrapper.h"
 #include "miscadmin.h"
 #include "support/acl.h"
-#include "utils/builtins.h"
 
 #include "join/rights.h"
 #include "support/catalog.h"
-#include "support/depend.h"
 #include "transfer/list_columns.h"
 #include "transfer/rights.h"
 
@@ -118,33 +112,6 @@ owner_here(const RpJoinRows *rights, int row)
 	return is_superuser && !superuser_arg(role) ? BOOTSTRAP_SUPERUSERID : role;
 }
 
-static void
-owner_set(const ObjectAddress *object, Oid role)
-{
-	RpArg args[] = {rp_arg_oid(object->objectId), rp_arg_oid(role)};
-
-	/* a part follows its object, and no command gives a wrapper to an ordinary role */
-	if (rp_object_owner(object->classId, object->objectId) == role ||
-		(object->classId == ForeignDataWrapperRelationId && !superuser_arg(role)))
-		return;
-	if (object->classId == ExtensionRelationId)
-	{
-		/* the server has no command for this */
-		(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1",
-								  SPI_OK_UPDATE, args, lengthof(args));
-		changeDependencyOnOwner(ExtensionRelationId, object->objectId, role);
-	}
-	else
-		(void) rp_catalog_execute(psprintf("ALTER %s %s OWNER TO %s",
-										   object->classId == ForeignDataWrapperRelationId
-											   ? "FOREIGN DATA WRAPPER"
-											   : getObjectTypeDescription(object, false),
-										   getObjectIdentity(object, false),
-										   quote_identifier(GetUserNameFromId(role, false))),
-								  SPI_OK_UTILITY, NULL, 0);
-	CommandCounterIncrement();
-}
-
 void
 rp_join_rights_take(const RpJoinRows *rights)
 {
@@ -164,7 +131,7 @@ rp_join_rights_take(const RpJoinRows *rights)
 		const Pair *pair = lfirst(cell);
 
 		if (pair->has_other_owner)
-			owner_set(&pair->here, owner_here(rights, pair->row));
+			rp_object_owner_set(&pair->here, owner_here(rights, pair->row));
 		has_new_owners |= pair->has_other_owner;
 	}
 	/* a new owner changes the ACL */

@@ -13,7 +13,8 @@
  * A database that was a node before first runs the commands that it has missed (replay.c), so that
  * each finds the roles of its time. The sponsor may have forgotten some. A new database can have
  * the roles of an earlier attempt. So each database builds the same list for itself, and undoes the
- * commands that the sponsor's list lacks.
+ * commands that the sponsor's list lacks. A new database keeps its own privileges and settings, so
+ * replp2p.join_commands records which ones a join has added. It outlasts a join that is given up.
  *
  * If the group has given the name of a role to another one meanwhile, the role here must not get
  * the rights of its successor. The missed commands drop or rename it.
@@ -214,16 +215,49 @@ is_left_behind(RpNode *node, const RoleSpec *spec, const RpJoinRows *rows)
 		   !is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(spec->rolename)), true);
 }
 
+/* Return whether an earlier attempt of the join has added a command to this node's list. */
+static bool
+was_copied(const char *text)
+{
+	RpArg arg = rp_arg_bytes(text, strlen(text));
+
+	return rp_catalog_execute("SELECT FROM replp2p.join_commands WHERE hash = sha256($1)",
+							  SPI_OK_SELECT, &arg, 1) > 0;
+}
+
+static void
+copied_note(const char *text)
+{
+	RpArg arg = rp_arg_bytes(text, strlen(text));
+
+	(void) rp_catalog_execute("INSERT INTO replp2p.join_commands VALUES (sha256($1))"
+							  " ON CONFLICT DO NOTHING",
+							  SPI_OK_INSERT, &arg, 1);
+}
+
 /*
- * Forbid the login of a role that the sponsor does not have. Return false if the sponsor has the
- * role.
+ * Retire a role that the sponsor does not have, if the join has copied it. Otherwise let the
+ * command remove all its attributes: an open session could use them to allow its login again.
+ * Return whether the command is to run.
  */
 static bool
-login_forbid(AlterRoleStmt *alter, const RpJoinRows *rows)
+role_disable(const Command *command, const RpJoinRows *rows)
 {
+	static char *const attributes[] = {"canlogin", "superuser",     "createrole",
+									   "createdb", "isreplication", "bypassrls"};
+	AlterRoleStmt *alter = castNode(AlterRoleStmt, command->statement);
+
 	if (is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(alter->role->rolename)), false))
 		return false;
-	alter->options = list_make1(makeDefElem("canlogin", (Node *) makeBoolean(false), -1));
+	if (was_copied(command->text))
+	{
+		rp_role_retire(get_rolespec_oid(alter->role, false));
+		return false;
+	}
+	alter->options = NIL;
+	for (size_t i = 0; i < lengthof(attributes); i++)
+		alter->options =
+			lappend(alter->options, makeDefElem(attributes[i], (Node *) makeBoolean(false), -1));
 	ereport(WARNING,
 			errmsg("role \"%s\" can no longer log in, because the sponsor does not have it",
 				   alter->role->rolename),
@@ -242,8 +276,11 @@ is_predefined(const RoleSpec *spec)
  * undone.
  */
 static bool
-command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
+command_invert(const RpJoin *join, const Command *command, const RpJoinRows *rows)
 {
+	RpNode *node = join->node;
+	Node *statement = command->statement;
+	AlterDatabaseSetStmt *database = (AlterDatabaseSetStmt *) statement;
 	AlterRoleStmt *alter = (AlterRoleStmt *) statement;
 	AlterRoleSetStmt *set = (AlterRoleSetStmt *) statement;
 	GrantRoleStmt *membership = (GrantRoleStmt *) statement;
@@ -253,11 +290,15 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 	switch (nodeTag(statement))
 	{
 		case T_AlterRoleStmt:
-			return is_left_behind(node, alter->role, rows) && login_forbid(alter, rows);
+			return is_left_behind(node, alter->role, rows) && role_disable(command, rows);
 		case T_AlterRoleSetStmt:
 			set->setstmt->kind = VAR_RESET;
 			set->setstmt->args = NIL;
 			return is_left_behind(node, set->role, rows);
+		case T_AlterDatabaseSetStmt:
+			database->setstmt->kind = VAR_RESET;
+			database->setstmt->args = NIL;
+			return was_copied(command->text);
 		case T_GrantRoleStmt:
 			granted = get_role_oid(linitial_node(AccessPriv, membership->granted_roles)->priv_name,
 								   false);
@@ -277,7 +318,8 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 			/* the sponsor's list revokes only what the owner has granted to PUBLIC */
 			if (linitial_node(RoleSpec, privilege->grantees)->roletype == ROLESPEC_PUBLIC)
 				return has_grantor(statement);
-			return (is_predefined(linitial(privilege->grantees)) ||
+			return (was_copied(command->text) ||
+					(join->differences && is_predefined(linitial(privilege->grantees))) ||
 					is_left_behind(node, linitial(privilege->grantees), rows)) &&
 				   get_rolespec_oid(linitial(privilege->grantees), false) != rp_database_owner();
 		default:
@@ -285,31 +327,40 @@ command_invert(RpNode *node, Node *statement, const RpJoinRows *rows)
 	}
 }
 
-/*
- * Remove the privileges, memberships, settings and login rights that roles of the group have here,
- * but not on the sponsor.
- */
-static void
-surplus_undo(RpNode *node, const RpJoinRows *rows)
+/* Return the commands that this node would send as a sponsor, as String *, the last one first. */
+static List *
+own_commands(void)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	List *surplus = NIL;
+	List *commands = NIL;
 	RpCatalog catalog;
-	ListCell *cell;
 	uint64 n;
 
 	rp_catalog_open(&catalog);
 	n = rp_copy_roles();
 	MemoryContextSwitchTo(memory);
 	for (uint64 i = 0; i < n; i++)
-		surplus = lcons(TextDatumGetCString(rp_column(i, RP_LIST_ROLE_COMMAND + 1)), surplus);
+		commands = lcons(makeString(TextDatumGetCString(rp_column(i, RP_LIST_ROLE_COMMAND + 1))),
+						 commands);
 	rp_catalog_close(&catalog);
-	foreach(cell, surplus)
+	return commands;
+}
+
+/*
+ * Remove the privileges, memberships, settings and attributes that roles of the group have here,
+ * but not on the sponsor.
+ */
+static void
+surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
+{
+	const ListCell *cell;
+
+	foreach(cell, own)
 	{
-		Command command = {lfirst(cell), rp_command_parse(lfirst(cell))->stmt};
+		Command command = {strVal(lfirst(cell)), rp_command_parse(strVal(lfirst(cell)))->stmt};
 
 		rp_roles_localize(command.statement);
-		if (is_listed(rows, command.text, true) || !command_invert(node, command.statement, rows))
+		if (is_listed(rows, command.text, true) || !command_invert(join, &command, rows))
 			continue;
 		if (has_grantor(command.statement))
 			grant_run(command.statement);
@@ -407,6 +458,8 @@ rp_join_roles(RpJoin *join)
 	RpJoinRows *rows;
 	List *taken = NIL;
 	const char *rights;
+	const List *own;
+	const ListCell *cell;
 
 	if (!rp_replicate_roles || !rp_apply_ddl)
 		return;
@@ -414,7 +467,8 @@ rp_join_roles(RpJoin *join)
 	rp_join_write_begin(join);
 	rights = rp_join_rights();
 	former_roles_retire(join, rows);
-	surplus_undo(join->node, rows);
+	own = own_commands();
+	surplus_undo(join, own, rows);
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *text = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);
@@ -439,7 +493,16 @@ rp_join_roles(RpJoin *join)
 	}
 	if (join->differences)
 		rp_join_guard_rights(rights);
+	CommandCounterIncrement();
+	foreach(cell, join->differences ? NIL : list_difference(own_commands(), own))
+		copied_note(strVal(lfirst(cell)));
 	rp_join_write_commit(join);
+}
+
+void
+rp_join_roles_keep(void)
+{
+	(void) rp_catalog_execute("DELETE FROM replp2p.join_commands", SPI_OK_DELETE, NULL, 0);
 }
 
 void

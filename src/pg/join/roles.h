@@ -15,6 +15,8 @@
  * idempotent.
  */
 void rp_join_roles(RpJoin *join);
+/* Forget what a later attempt would have to take back. Call this in the last write of the copy. */
+void rp_join_roles_keep(void);
 
 /* Create the missing roles of the sponsor, except for some names: String *. In a write. */
 void rp_join_roles_add(RpJoin *join, const List *except);

@@ -3,9 +3,9 @@
  *	  Undoes what an unfinished join has done to the schema of this database.
  *
  * The objects that the join has created are dropped. Those that it has only altered get their
- * former privileges, and schemas their former owners. Examples are schema public and the system
- * catalogs. pg_dump describes only how these differ from a new database. So no later attempt would
- * take back a privilege that the group has revoked meanwhile.
+ * former owners and privileges. Examples are schema public and the system catalogs. pg_dump
+ * describes only how these differ from a new database. So no later attempt would take back a
+ * privilege that the group has revoked meanwhile.
  *
  * The join worker calls this before it starts over, and members.c calls it when the node leaves.
  */
@@ -13,8 +13,6 @@
 
 #include "access/xact.h"
 #include "catalog/dependency.h"
-#include "catalog/pg_namespace.h"
-#include "commands/schemacmds.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 
@@ -30,10 +28,19 @@ static const char altered_sql[] = RP_WITH_OWNED_OBJECTS
 	"  SELECT classid, objid, objsubid, owner, " RP_ACL_TEXT("acl")
 	"  FROM objects WHERE replaced_by <> 0) a (class, object, attnum, owner, acl)";
 
+/* A transaction that has rolled back leaves its xmax, too. */
+static const char unaltered_sql[] = RP_WITH_OWNED_OBJECTS
+	" DELETE FROM replp2p.join_altered a WHERE EXISTS (SELECT FROM objects"
+	"  WHERE (classid, objid, objsubid, owner) = (class, object, attnum, a.owner)"
+	"  AND a.acl = " RP_ACL_TEXT("acl") ")";
+
 static const char surviving_sql[] = RP_WITH_OWNED_OBJECTS
 	" SELECT class, object, attnum, coalesce(r.oid, " CppAsString2(BOOTSTRAP_SUPERUSERID) "), a.acl"
 	" FROM replp2p.join_altered a LEFT JOIN pg_authid r ON r.oid = a.owner"
-	" WHERE (class, object, attnum) IN (SELECT classid, objid, objsubid FROM objects)";
+	" WHERE (class, object, attnum) IN (SELECT classid, objid, objsubid FROM objects)"
+	/* parts follow the owner of their object */
+	" ORDER BY attnum, (class, object) IN (SELECT classid, objid FROM pg_depend"
+	"  WHERE deptype IN ('a', 'i')), object";
 /* clang-format on */
 
 /* Record the objects that have changed since a snapshot, as they were. Needs an open catalog. */
@@ -86,6 +93,7 @@ rp_join_undo_note(Snapshot before)
 	rp_catalog_open(&catalog);
 	altered_note(before);
 	created_note();
+	(void) rp_catalog_run(unaltered_sql, SPI_OK_DELETE, NULL, 0);
 	rp_catalog_close(&catalog);
 }
 
@@ -123,9 +131,8 @@ altered_restore(void)
 		ObjectAddress object = {DatumGetObjectId(rp_column(i, 1)),
 								DatumGetObjectId(rp_column(i, 2)), DatumGetInt32(rp_column(i, 3))};
 
-		if (object.classId == NamespaceRelationId)
-			AlterSchemaOwner_oid(object.objectId, DatumGetObjectId(rp_column(i, 4)));
-		CommandCounterIncrement();
+		if (object.objectSubId == 0)
+			rp_object_owner_set(&object, DatumGetObjectId(rp_column(i, 4)));
 		if (get_object_attnum_acl(object.classId) != InvalidAttrNumber)
 			rp_acl_store(&object, rp_acl_read(TextDatumGetCString(rp_column(i, 5)), &object));
 	}

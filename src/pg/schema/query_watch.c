@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "catalog/dependency.h"
+#include "catalog/namespace.h"
 #include "commands/extension.h"
 #include "replication/origin.h"
 #include "utils/rel.h"
@@ -22,24 +23,40 @@ typedef void (*QueryWatch)(QueryDesc *query);
 static QueryWatch query_watch = NULL;
 
 /*
- * A query starts while an extension is created or updated. The script's writes to the extension's
- * own tables get a replication origin that capture skips. Event triggers run for the commands of
- * the script, too, and what they write is sent.
+ * The script's writes to the extension's own tables get a replication origin that capture skips.
+ * Event triggers run for the commands of the script, too, and what they write is sent.
  */
+static void
+script_writes(Oid table)
+{
+	replorigin_session_origin =
+		creating_extension &&
+				getExtensionOfObject(RelationRelationId, table) == CurrentExtensionObject
+			? RP_COPY_ORIGIN
+			: InvalidRepOriginId;
+}
+
+/* A query starts while an extension is created or updated. */
 static void
 script_query_watch(QueryDesc *query)
 {
-	const ResultRelInfo *written;
+	const List *written = query->estate->es_opened_result_relations;
 
-	if (query->estate->es_opened_result_relations == NIL)
-		return;
-	written = linitial(query->estate->es_opened_result_relations);
-	replorigin_session_origin =
-		creating_extension && getExtensionOfObject(RelationRelationId,
-												   RelationGetRelid(written->ri_RelationDesc)) ==
-								  CurrentExtensionObject
-			? RP_COPY_ORIGIN
-			: InvalidRepOriginId;
+	if (written != NIL)
+		script_writes(RelationGetRelid(((ResultRelInfo *) linitial(written))->ri_RelationDesc));
+	else if (creating_extension && query->dest->mydest == DestIntoRel)
+		replorigin_session_origin = RP_COPY_ORIGIN; /* the new table becomes a member */
+}
+
+/* Likewise for a utility statement. Two of them write without a query. */
+static void
+script_utility_watch(Node *statement)
+{
+	if (IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from)
+		script_writes(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
+	else if (IsA(statement, TruncateStmt))
+		script_writes(
+			RangeVarGetRelid(linitial(((TruncateStmt *) statement)->relations), NoLock, true));
 }
 
 /*
@@ -73,6 +90,8 @@ rp_query_watch_run(const RpUtilityCall *call, bool is_sent)
 {
 	RepOriginId origin = replorigin_session_origin;
 
+	if (query_watch == script_query_watch)
+		script_utility_watch(call->planned->utilityStmt);
 	if (query_watch != NULL ||
 		(query_watch = query_watch_for(call->planned->utilityStmt, is_sent)) == NULL)
 	{

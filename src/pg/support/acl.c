@@ -1,12 +1,16 @@
 /*
  * acl.c
- *	  Reads and stores access control lists directly in the catalogs.
+ *	  Reads and stores the access control lists and owners of objects.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_extension.h"
+#include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "support/acl.h"
@@ -137,4 +141,31 @@ rp_acl_read(const char *text, const ObjectAddress *object)
 	}
 	rp_catalog_close(&catalog);
 	return acl;
+}
+
+void
+rp_object_owner_set(const ObjectAddress *object, Oid role)
+{
+	RpArg args[] = {rp_arg_oid(object->objectId), rp_arg_oid(role)};
+
+	/* a part follows its object, and no command gives a wrapper to an ordinary role */
+	if (rp_object_owner(object->classId, object->objectId) == role ||
+		(object->classId == ForeignDataWrapperRelationId && !superuser_arg(role)))
+		return;
+	if (object->classId == ExtensionRelationId)
+	{
+		/* the server has no command for this */
+		(void) rp_catalog_execute("UPDATE pg_extension SET extowner = $2 WHERE oid = $1",
+								  SPI_OK_UPDATE, args, lengthof(args));
+		changeDependencyOnOwner(ExtensionRelationId, object->objectId, role);
+	}
+	else
+		(void) rp_catalog_execute(psprintf("ALTER %s %s OWNER TO %s",
+										   object->classId == ForeignDataWrapperRelationId
+											   ? "FOREIGN DATA WRAPPER"
+											   : getObjectTypeDescription(object, false),
+										   getObjectIdentity(object, false),
+										   quote_identifier(GetUserNameFromId(role, false))),
+								  SPI_OK_UTILITY, NULL, 0);
+	CommandCounterIncrement();
 }

@@ -1,6 +1,6 @@
 /*
  * acl.h
- *	  Reads and stores access control lists directly in the catalogs.
+ *	  Reads and stores the access control lists and owners of objects.
  */
 #ifndef RP_SUPPORT_ACL_H
 #define RP_SUPPORT_ACL_H
@@ -64,5 +64,7 @@ Acl *rp_acl_lock(const ObjectAddress *object);
 void rp_acl_store(const ObjectAddress *object, const Acl *acl);
 /* Replace what the script of an extension has granted, in pg_init_privs. acl may be NULL. */
 void rp_initial_acl_store(const ObjectAddress *object, const Acl *acl);
+/* Give an object to a role. Checks no right. Call this for a table or type before its parts. */
+void rp_object_owner_set(const ObjectAddress *object, Oid role);
 
 #endif /* RP_SUPPORT_ACL_H */
