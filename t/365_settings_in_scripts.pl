@@ -40,7 +40,7 @@ $g->ddl('DROP EXTENSION extends_path');
 $g->ddl_alone('b', 'CREATE ROLE eve; ALTER DATABASE postgres OWNER TO eve; SET ROLE eve; ALTER DATABASE postgres SET search_path = public, pg_catalog');
 $g->ddl_alone('b', 'ALTER DATABASE postgres OWNER TO CURRENT_USER');
 $g->ddl('CREATE EXTENSION extends_path');
-is($g->sql('b', 'TABLE of_script'), 'public, added', 'a path that an ordinary role has stored does not reach the script');
+unlike($g->sql('b', 'TABLE of_script'), qr/public/, 'a path that an ordinary role has stored does not reach the script');
 is($g->sql('b', $stored), 'search_path=public, pg_catalog, added', 'but is extended');
 
 $g->ddl("ALTER EXTENSION extends_path UPDATE TO '$_'") foreach 2, 3;

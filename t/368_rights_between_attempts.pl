@@ -25,6 +25,8 @@ $g->add_cluster($_) foreach 'b', 'c';
 $g->sql('b', 'CREATE ROLE rewind; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO rewind');
 $g->sql('b', <<'SQL');
 CREATE ROLE bob LOGIN; ALTER DATABASE postgres SET work_mem = '5MB'; GRANT CREATE ON DATABASE postgres TO pg_monitor;
+CREATE ROLE dba LOGIN CREATEDB; CREATE ROLE staff ROLE dba;
+ALTER ROLE dba IN DATABASE postgres SET replp2p.adopted = on; ALTER ROLE staff IN DATABASE postgres SET replp2p.adopted = on;
 CREATE VIEW secret AS SELECT 1; GRANT SELECT ON secret TO bob; BEGIN; GRANT SELECT ON secret TO rewind; ROLLBACK;
 SQL
 $g->sql('c', 'DROP SCHEMA public; CREATE SCHEMA public; CREATE EXTENSION citext; CREATE MATERIALIZED VIEW kept AS SELECT 7::text::citext');
@@ -52,10 +54,11 @@ $g->ddl_alone('b', 'REVOKE SELECT ON secret FROM bob; DROP SCHEMA obstacle');
 $g->ready('b');
 is($g->sql('b', $_), $g->sql('a', $_), "the same result: $_")
   foreach $privileges, 'SELECT roleid::regrole::text, member::regrole::text FROM pg_auth_members ORDER BY 1, 2',
-  'SELECT usename, useconfig FROM pg_user ORDER BY 1', q{SELECT rolname FROM pg_roles WHERE rolsuper OR rolname = 'old_name'},
+  q{SELECT usename, useconfig FROM pg_user WHERE usename <> 'dba' ORDER BY 1}, q{SELECT rolname FROM pg_roles WHERE rolsuper OR rolname = 'old_name'},
   q{SELECT datdba::regrole, has_database_privilege('bob', oid, 'CREATE') FROM pg_database WHERE datname = 'postgres'};
 is($g->sql('b', q{SELECT has_function_privilege('rewind', 'pg_read_file(text)', 'EXECUTE')}), 't', 'a privilege of the new server stays');
 is($g->sql('b', q{SELECT setconfig, has_database_privilege('pg_monitor', setdatabase, 'CREATE') FROM pg_db_role_setting WHERE setrole = 0}),
 	'{work_mem=5MB}|t', 'the database keeps only its own settings and privileges');
 is($g->sql('b', q{SELECT has_table_privilege('bob', 'secret', 'SELECT')}), 'f', 'nothing is restored that the join has not changed');
+is($g->sql('b', q{SELECT usecreatedb FROM pg_user WHERE usename = 'dba'}), 't', 'a role from an earlier group is not locked out');
 done_testing();

@@ -201,6 +201,13 @@ is_listed(const RpJoinRows *rows, const char *text, bool whole)
 	return false;
 }
 
+static bool
+sponsor_has(const RpJoinRows *rows, const RoleSpec *role)
+{
+	return role->roletype == ROLESPEC_CSTRING &&
+		   is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(role->rolename)), false);
+}
+
 /*
  * Return whether a role of the group may be out of date here. Returns false if another node of this
  * server maintains the role. Also returns false if the sponsor has not adopted the role, since its
@@ -247,7 +254,7 @@ role_disable(const Command *command, const RpJoinRows *rows)
 									   "createdb", "isreplication", "bypassrls"};
 	AlterRoleStmt *alter = castNode(AlterRoleStmt, command->statement);
 
-	if (is_listed(rows, psprintf("ALTER ROLE %s", quote_identifier(alter->role->rolename)), false))
+	if (sponsor_has(rows, alter->role))
 		return false;
 	if (was_copied(command->text))
 	{
@@ -276,9 +283,8 @@ is_predefined(const RoleSpec *spec)
  * undone.
  */
 static bool
-command_invert(const RpJoin *join, const Command *command, const RpJoinRows *rows)
+command_invert(RpNode *node, const Command *command, const RpJoinRows *rows)
 {
-	RpNode *node = join->node;
 	Node *statement = command->statement;
 	AlterDatabaseSetStmt *database = (AlterDatabaseSetStmt *) statement;
 	AlterRoleStmt *alter = (AlterRoleStmt *) statement;
@@ -318,8 +324,7 @@ command_invert(const RpJoin *join, const Command *command, const RpJoinRows *row
 			/* the sponsor's list revokes only what the owner has granted to PUBLIC */
 			if (linitial_node(RoleSpec, privilege->grantees)->roletype == ROLESPEC_PUBLIC)
 				return has_grantor(statement);
-			return (was_copied(command->text) ||
-					(join->differences && is_predefined(linitial(privilege->grantees))) ||
+			return (was_copied(command->text) || is_predefined(linitial(privilege->grantees)) ||
 					is_left_behind(node, linitial(privilege->grantees), rows)) &&
 				   get_rolespec_oid(linitial(privilege->grantees), false) != rp_database_owner();
 		default:
@@ -347,6 +352,23 @@ own_commands(void)
 }
 
 /*
+ * Return whether a command of a new database concerns this group. Its roles may have been adopted
+ * for another one, and then must not lose their logins.
+ */
+static bool
+concerns_group(const Command *command, const RpJoinRows *rows)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_command_roles(command->statement))
+	{
+		if (sponsor_has(rows, lfirst(cell)))
+			return true;
+	}
+	return was_copied(command->text);
+}
+
+/*
  * Remove the privileges, memberships, settings and attributes that roles of the group have here,
  * but not on the sponsor.
  */
@@ -360,7 +382,9 @@ surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
 		Command command = {strVal(lfirst(cell)), rp_command_parse(strVal(lfirst(cell)))->stmt};
 
 		rp_roles_localize(command.statement);
-		if (is_listed(rows, command.text, true) || !command_invert(join, &command, rows))
+		if (is_listed(rows, command.text, true) ||
+			!(join->differences || concerns_group(&command, rows)) ||
+			!command_invert(join->node, &command, rows))
 			continue;
 		if (has_grantor(command.statement))
 			grant_run(command.statement);

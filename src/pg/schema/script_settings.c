@@ -6,14 +6,16 @@
  * DATABASE, and set it for the session. So the pinned path of a worker must not reach a script, and
  * the script's settings must not stay in the worker.
  *
- * A script runs as a superuser, and an ordinary role may have stored the path of the database. So
- * the script sees the path of the server. What it appends to that is appended to the stored path.
+ * A script runs as a superuser, and ordinary roles may control schemas in the path of clients. So
+ * it sees a placeholder, and the schemas of the extensions that it requires. The server puts these
+ * into the path of each script anyway. ALTER DATABASE then stores the real path in their place.
  */
 #include "postgres.h"
 
 #include "catalog/namespace.h"
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
+#include "commands/extension.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -25,8 +27,12 @@
 #include "support/catalog.h"
 #include "support/pinned_settings.h"
 
-static const char *path_at_start;     /* of the server */
-static const char *shown_path = NULL; /* the default of the running script */
+/* No user can create a schema of this name. */
+#define PLACEHOLDER "pg_path_of_clients"
+
+static const char *path_at_start; /* of the server */
+static bool is_running = false;   /* CREATE or ALTER EXTENSION, in a worker */
+static Oid shown_to = InvalidOid; /* the extension whose requirements are in the default path */
 
 void
 rp_script_settings_install(void)
@@ -59,9 +65,29 @@ server_path(void)
 }
 
 static void
+default_set(const char *path)
+{
+	SetConfigOption("search_path", path, PGC_SUSET, PGC_S_OVERRIDE);
+}
+
+static void
+requirements_show(Oid extension)
+{
+	RpArg arg = rp_arg_oid(extension);
+
+	shown_to = extension;
+	default_set(rp_catalog_text(
+		"SELECT concat_ws(', ', '" PLACEHOLDER "',"
+		"  string_agg(extnamespace::regnamespace::text, ', ' ORDER BY extname))"
+		" FROM pg_extension e JOIN pg_depend ON (refclassid, refobjid) = (e.tableoid, e.oid)"
+		" WHERE (classid, objid) = ('pg_extension'::regclass, $1)"
+		" AND extnamespace <> 'pg_catalog'::regnamespace",
+		&arg, 1));
+}
+
+static void
 script_run(const RpUtilityCall *call)
 {
-	const char *path = server_path();
 	int level = NewGUCNestLevel();
 
 	/* a value of the session does not follow the default */
@@ -69,14 +95,15 @@ script_run(const RpUtilityCall *call)
 							 GUC_ACTION_SAVE, true, 0, false);
 	PG_TRY();
 	{
-		shown_path = path;
-		SetConfigOption("search_path", path, PGC_SUSET, PGC_S_OVERRIDE);
+		is_running = true;
+		shown_to = InvalidOid;
+		default_set(PLACEHOLDER);
 		rp_utility_continue(call);
 	}
 	PG_FINALLY();
 	{
-		shown_path = NULL;
-		SetConfigOption("search_path", RP_PINNED_SEARCH_PATH, PGC_SUSET, PGC_S_OVERRIDE);
+		is_running = false;
+		default_set(RP_PINNED_SEARCH_PATH);
 	}
 	PG_END_TRY();
 	AtEOXact_GUC(false, level);
@@ -95,19 +122,26 @@ path_split(const char *path)
 	return schemas;
 }
 
-/* If a SET clause extends the shown path, let it extend that of the database instead. */
+/* If a SET clause contains the default path of the script, replace that by the path of clients. */
 static void
-path_rebase(VariableSetStmt *set)
+placeholder_replace(VariableSetStmt *set)
 {
-	List *shown = path_split(shown_path);
+	List *shown = path_split(GetConfigOptionResetString("search_path"));
 	List *wanted = path_split(ExtractSetVariableArgs(set));
-	List *added = list_copy_tail(wanted, list_length(shown));
+	List *schemas = NIL;
 	StringInfo path = makeStringInfo();
 	ListCell *cell;
 
-	if (!equal(list_truncate(wanted, list_length(shown)), shown))
+	if (!list_member(wanted, linitial(shown)))
 		return;
-	foreach(cell, list_union(path_split(stored_path(MyDatabaseId, shown_path)), added))
+	foreach(cell, wanted)
+	{
+		if (equal(lfirst(cell), linitial(shown)))
+			schemas = list_union(schemas, path_split(stored_path(MyDatabaseId, server_path())));
+		else if (!list_member(shown, lfirst(cell)))
+			schemas = list_append_unique(schemas, lfirst(cell));
+	}
+	foreach(cell, schemas)
 		appendStringInfo(path, "%s%s", path->len > 0 ? ", " : "",
 						 quote_identifier(strVal(lfirst(cell))));
 	rp_stored_value_put(set, path->data);
@@ -128,12 +162,15 @@ rp_script_settings_utility(RpUtilityCall *call)
 {
 	const Node *statement = call->planned->utilityStmt;
 
-	if (shown_path != NULL && stores_path(statement))
+	if (is_running && stores_path(statement))
 	{
 		call->planned = copyObject(call->planned);
-		path_rebase(castNode(AlterDatabaseSetStmt, call->planned->utilityStmt)->setstmt);
+		placeholder_replace(castNode(AlterDatabaseSetStmt, call->planned->utilityStmt)->setstmt);
 	}
-	if (rp_settings_are_pinned && shown_path == NULL &&
+	/* with CASCADE, one command runs several scripts */
+	if (is_running && creating_extension && shown_to != CurrentExtensionObject)
+		requirements_show(CurrentExtensionObject);
+	if (rp_settings_are_pinned && !is_running &&
 		(IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)))
 		script_run(call);
 	else
