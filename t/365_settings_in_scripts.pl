@@ -13,7 +13,7 @@ DO $$ BEGIN
 	EXECUTE format('ALTER DATABASE %I SET search_path = %s, added; SET search_path = %2$s, added',
 		current_database(), reset_val) FROM pg_settings WHERE name = 'search_path';
 END $$;
-CREATE TABLE of_script AS SELECT current_setting('search_path') AS path;
+CREATE TABLE @extschema@.of_script AS SELECT current_setting('search_path') AS path;
 SQL
 append_to_file("$extension--1--2.sql", q{CREATE TABLE loaded (id int); COPY loaded FROM PROGRAM 'echo 1'});
 append_to_file("$extension--2--3.sql", 'CREATE TABLE emptied (id int); TRUNCATE emptied');

@@ -46,7 +46,7 @@
  * for the exclusive lock, because a client may hold a conflicting lock for a long time.
  *
  * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
- * for settling, and by join/copy.c for those of the donor.
+ * for settling, and by join/own_tables.c for those of the donor.
  */
 #include "postgres.h"
 

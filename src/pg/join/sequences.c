@@ -1,0 +1,98 @@
+/*
+ * sequences.c
+ *	  Lets the sequences of a joining node continue after those of the sponsor.
+ *
+ * Called by copy.c, in the last transaction of the copy.
+ */
+#include "postgres.h"
+
+#include "common/int.h"
+#include "utils/builtins.h"
+
+#include "join/sequences.h"
+#include "node/worker.h"
+#include "rows/sequences.h"
+#include "support/catalog.h"
+#include "transfer/list_columns.h"
+
+/* The state of a local sequence before a join that copies only differences. */
+typedef struct Reached
+{
+	Oid relation;
+	int64 last;
+	bool called;
+} Reached;
+
+/* Return the local state of each of the sponsor's sequences; InvalidOid if it is missing here. */
+static Reached *
+sequences_reached(const RpJoinRows *rows)
+{
+	Reached *reached = palloc0_array(Reached, rows->nrows + 1);
+
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		reached[i].relation = rp_table_of(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
+										  rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME));
+		if (OidIsValid(reached[i].relation))
+			rp_sequence_state(reached[i].relation, &reached[i].last, &reached[i].called);
+	}
+	return reached;
+}
+
+/*
+ * Let a sequence continue after the value that it had reached here. Rows with such values may have
+ * been replaced, and exist only in the conflict history. New rows must not get the same values.
+ */
+static void
+sequence_go_on(const Reached *reached)
+{
+	int64 used = reached->last;
+	P2pSequence sequence;
+	int64 last;
+	bool called;
+
+	if (!rp_sequence_read(reached->relation, &sequence))
+		return;
+	/* when the node left its group, the sequence was restarted with its next value */
+	if (!reached->called && pg_sub_s64_overflow(used, sequence.increment, &used))
+		return;
+	if (used < sequence.min || used > sequence.max ||
+		(!reached->called && reached->last == sequence.start))
+		return;
+	rp_sequence_state(reached->relation, &last, &called);
+	/* a node that has its own share of the values needs to skip only those */
+	if (sequence.increment > 1 || (sequence.increment > 0 ? used >= last : used <= last))
+		(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(reached->relation),
+								   Int64GetDatum(used));
+}
+
+void
+rp_join_sequences_copy(RpJoin *join)
+{
+	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SEQUENCES);
+	Reached *reached = join->differences ? sequences_reached(rows) : NULL;
+	RpCatalog catalog;
+
+	if (join->differences)
+		rp_sequences_restore(); /* so that the sponsor's values fit */
+	rp_catalog_open(&catalog);
+	for (int i = 0; i < rows->nrows; i++)
+	{
+		RpArg args[] = {
+			rp_arg_text(quote_qualified_identifier(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
+												   rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME))),
+			rp_arg_text(rp_join_text(rows, i, RP_LIST_SEQUENCE_LAST_VALUE)),
+			rp_arg_bool(rp_join_bool(rows, i, RP_LIST_SEQUENCE_IS_CALLED)),
+		};
+
+		rp_worker_check(join->node, RP_WORKER_JOIN);
+		rp_catalog_run(
+			"SELECT setval(seqrelid, CASE WHEN seqincrement > 0 THEN greatest($2::bigint, seqmin)"
+			" ELSE least($2::bigint, seqmax) END, $3)"
+			" FROM pg_sequence WHERE seqrelid = $1::regclass",
+			SPI_OK_SELECT, args, lengthof(args));
+		if (reached != NULL && OidIsValid(reached[i].relation))
+			sequence_go_on(&reached[i]);
+	}
+	rp_catalog_close(&catalog);
+}
