@@ -395,9 +395,11 @@ rp_join_unsent_commands_save(RpJoin *join)
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
 	if (rp_catalog_execute(of_owners_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+	{
 		state_forget();
-	if (rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args)) > 0)
 		help_expect();
+	}
+	(void) rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args));
 	rp_join_write_commit(join);
 }
 

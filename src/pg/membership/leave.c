@@ -206,7 +206,8 @@ rp_leave_writer(TimestampTz began_before)
 		" WHERE l.locktype = 'relation' AND l.database = $2 AND l.relation >= 16384 AND l.granted"
 		" AND l.mode IN ('RowExclusiveLock', 'ShareRowExclusiveLock', 'ExclusiveLock',"
 		" 'AccessExclusiveLock')"
-		" AND (l.pid IS NULL OR (a.backend_type = 'client backend' AND a.xact_start <= $1))"
+		/* a prepared transaction has no start, nor has a session without track_activities */
+		" AND (a.backend_type ^@ 'replp2p ' OR a.xact_start > $1) IS NOT TRUE"
 		" ORDER BY a.xact_start NULLS FIRST",
 		SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n && pid == 0; i++)

@@ -40,6 +40,7 @@ typedef struct RpOutgoing
 	RpPower power; /* the command can take it away */
 	RpShare share; /* it can drop its last object */
 	bool knows_share;
+	bool node_sends; /* when the command began; otherwise it is not checked, and cannot be sent */
 	Datum settings;
 	Datum stored_values;  /* or 0: there are none */
 	Datum generations;    /* only of a command about roles, which can change them */

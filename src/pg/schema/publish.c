@@ -118,6 +118,7 @@ static void command_end(RpOutgoing *command);
 static void mark_publish(RpNode *node, Oid index);
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(RpOutgoing *command);
+static bool node_sends(RpNode *node);
 static bool client_replicates(void);
 static bool is_sent(Node *statement, RpNode **node);
 static bool concerns_others(const RpOutgoing *command);
@@ -203,6 +204,7 @@ rp_publish_utility(RpUtilityCall *call)
 static void
 command_begin(RpOutgoing *command)
 {
+	command->node_sends = node_sends(command->node);
 	command->before = GetCurrentCommandId(false);
 	command->power = rp_role_power(command->role);
 	rp_name_locks_begin(command);
@@ -301,29 +303,42 @@ touched_begin(RpOutgoing *command)
 		rp_generations_of(command->statement, GetUserNameFromId(command->role, false));
 }
 
-/* Return whether this is a client of an active node, and its schema changes are sent. */
+/* Return whether a node is in a state in which its commands reach the others. It may be NULL. */
 static bool
-client_replicates(void)
-{
-	RpNode *node = rp_shared == NULL || rp_in_worker ? NULL : rp_node_current();
-
-	return node != NULL && rp_replicate_ddl && rp_node_status(node) == RP_NODE_ACTIVE &&
-		   rp_local_node_exists();
-}
-
-/*
- * Return whether this database keeps the roles of the group. A joining node may need local roles.
- */
-static bool
-has_group_roles(RpNode *node)
+node_sends(RpNode *node)
 {
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
-	/* the new password of an ordinary role must not stay on this node */
-	if (!has_createrole_privilege(GetUserId()))
-		return rp_local_node_exists_or_rejoins();
-	return status != RP_NODE_JOINING && status != RP_NODE_CATCHUP && status != RP_NODE_EVICTED &&
-		   rp_local_node_exists();
+	/* shared memory learns later that the node has left */
+	return status == RP_NODE_ACTIVE || (status == RP_NODE_LEAVING && rp_local_node_exists());
+}
+
+/* Return whether this is a client, and its schema changes are sent. */
+static bool
+client_replicates(void)
+{
+	return rp_shared != NULL && !rp_in_worker && rp_replicate_ddl &&
+		   node_sends(rp_node_current()) && rp_local_node_exists();
+}
+
+/* Return whether a command about roles is for the group. A joining node may need local ones. */
+static bool
+has_group_roles(RpNode *node, Node *statement)
+{
+	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
+
+	if (!rp_local_node_exists_or_rejoins())
+		return false;
+	/* a new password must not stay on this node, and the group may have revoked CREATEROLE */
+	if (!superuser() || (status != RP_NODE_JOINING && status != RP_NODE_CATCHUP &&
+						 status != RP_NODE_EVICTED && rp_local_node_exists()))
+		return true;
+	if (!IsA(statement, CreateRoleStmt))
+		ereport(WARNING,
+				errmsg("this command acts only on this server, because the node is not ready"),
+				errhint(
+					"A join can undo it. If it is meant for the group, run it on another node."));
+	return false;
 }
 
 /* Return whether other nodes may have to be told of the statement. */
@@ -340,7 +355,7 @@ is_sent(Node *statement, RpNode **node)
 	(void) rp_write_refusal(); /* waits until the workers have checked the node */
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)
-		return rp_replicate_roles && has_group_roles(*node);
+		return rp_replicate_roles && has_group_roles(*node, statement);
 	if (*node == NULL)
 		return rp_write_refusal_now() != NULL;
 	switch (rp_node_status(*node))
@@ -360,14 +375,14 @@ is_sent(Node *statement, RpNode **node)
 	return false;
 }
 
-/* Return whether the command can be about replicated objects of an active node. */
+/* Return whether the command can be about replicated objects. */
 static bool
 concerns_others(const RpOutgoing *command)
 {
 	Node *statement = command->statement;
 	const RangeVar *created = NULL;
 
-	if (command->node == NULL || rp_node_status(command->node) != RP_NODE_ACTIVE || command->idle ||
+	if (!command->node_sends || command->idle ||
 		(command->touched.local && !command->touched.permanent))
 		return false;
 	if (IsA(statement, CreateStmt))
@@ -594,15 +609,13 @@ outer_publish(RpOutgoing *command)
 static bool
 is_node(const RpOutgoing *command)
 {
-	RpNodeStatus status = command->node ? rp_node_status(command->node) : RP_NODE_NONE;
-
 	/*
 	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
 	 * extension
 	 */
 	if (!rp_local_node_exists_or_rejoins())
 		return false;
-	if (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING)
+	if (command->node_sends && node_sends(command->node))
 		return true;
 	/* a new group has no peers yet, also before its status is in shared memory */
 	if (rp_local_node_status() == RP_NODE_CREATING)

@@ -6,6 +6,9 @@
  * can execute code of its owner. So the temporary table belongs to this owner, too, and is filled
  * and read with the owner's rights. A query only finds the rows. They are deleted without the
  * executor, so no trigger or rule fires, as none does for the rows that are copied.
+ *
+ * The table lasts for one transaction, but is in no temporary schema. Any role can leave more
+ * objects in such a schema than its next user can drop.
  */
 #include "postgres.h"
 
@@ -16,6 +19,7 @@
 #include "access/xact.h"
 #include "catalog/heap.h"
 #include "catalog/namespace.h"
+#include "commands/tablecmds.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
@@ -38,7 +42,15 @@
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 
-#define KEYS "replp2p_keys"
+/* Return the name of the table of keys, without its schema. */
+static char *
+keys_name(void)
+{
+	return psprintf("keys_%d", MyProcPid);
+}
+
+/* That table in a format, with keys_name() as the argument. */
+#define KEYS RP_SCHEMA ".%s"
 
 /* Execute a statement as a superuser. */
 static uint64
@@ -113,7 +125,8 @@ quoted_name(Relation rel)
 static Relation
 keys_open(LOCKMODE lock)
 {
-	return table_open(RangeVarGetRelid(makeRangeVar("pg_temp", KEYS, -1), NoLock, false), lock);
+	return table_open(RangeVarGetRelid(makeRangeVar(RP_SCHEMA, keys_name(), -1), NoLock, false),
+					  lock);
 }
 
 int64
@@ -123,17 +136,17 @@ rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *k
 	Relation keys;
 	int64 n;
 
-	statement_run(psprintf("CREATE TEMPORARY TABLE " KEYS
-						   " ON COMMIT DROP AS SELECT %s FROM %s WITH NO DATA",
-						   key, quoted_name(rel)),
+	statement_run(psprintf("CREATE UNLOGGED TABLE " KEYS " AS SELECT %s FROM %s WITH NO DATA",
+						   keys_name(), key, quoted_name(rel)),
 				  SPI_OK_UTILITY);
-	statement_run(psprintf("ALTER TABLE pg_temp." KEYS " OWNER TO %s",
+	statement_run(psprintf("ALTER TABLE " KEYS " OWNER TO %s", keys_name(),
 						   quote_identifier(GetUserNameFromId(owner, false))),
 				  SPI_OK_UTILITY);
 	keys = keys_open(RowExclusiveLock);
+	register_on_commit_action(RelationGetRelid(keys), ONCOMMIT_DROP);
 	n = rp_join_copy_rows(join, copy, keys);
 	table_close(keys, NoLock);
-	statement_run("ANALYZE pg_temp." KEYS, SPI_OK_UTILITY);
+	statement_run(psprintf("ANALYZE " KEYS, keys_name()), SPI_OK_UTILITY);
 	return n;
 }
 
@@ -174,7 +187,8 @@ rp_key_table_fill_logged(RpJoin *join, const P2pCopy *copy, Relation rel, const 
 		rp_join_answer_skip(join);
 		return -1;
 	}
-	if (statement_run("SELECT FROM pg_temp." KEYS " k WHERE NOT (ROW(k.*) IS NOT NULL) LIMIT 1",
+	if (statement_run(psprintf("SELECT FROM " KEYS " k WHERE NOT (ROW(k.*) IS NOT NULL) LIMIT 1",
+							   keys_name()),
 					  SPI_OK_SELECT) == 0)
 		return filling.nkeys;
 	rp_key_table_drop();
@@ -238,8 +252,8 @@ uint64
 rp_key_table_delete(Relation rel, bool listed)
 {
 	return rows_delete(rel, "t",
-					   psprintf("WHERE %s EXISTS (SELECT FROM pg_temp." KEYS " k WHERE %s)",
-								listed ? "" : "NOT", keys_equal()));
+					   psprintf("WHERE %s EXISTS (SELECT FROM " KEYS " k WHERE %s)",
+								listed ? "" : "NOT", keys_name(), keys_equal()));
 }
 
 /* Deletes rows through the index of the key. */
@@ -399,7 +413,7 @@ rp_join_table_replace(RpJoin *join, Oid relid)
 void
 rp_key_table_drop(void)
 {
-	statement_run("DROP TABLE pg_temp." KEYS, SPI_OK_UTILITY);
+	statement_run(psprintf("DROP TABLE " KEYS, keys_name()), SPI_OK_UTILITY);
 }
 
 bool

@@ -244,7 +244,7 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 static uint64
 rows_store(CopyFromState state)
 {
-	if (RelationGetNamespace(state->rel) == rp_schema_oid() ||
+	if ((RelationGetNamespace(state->rel) == rp_schema_oid() && RelationIsPermanent(state->rel)) ||
 		!RELKIND_HAS_TABLE_AM(state->rel->rd_rel->relkind))
 		return CopyFrom(state);
 	return rp_copied_rows_store(state);
