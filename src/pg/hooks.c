@@ -55,6 +55,7 @@
 #include "placement/restored.h"
 #include "placement/serve_query.h"
 #include "placement/statement.h"
+#include "schema/early_commands.h"
 #include "schema/lock.h"
 #include "schema/name_locks.h"
 #include "schema/publish.h"
@@ -373,6 +374,7 @@ xact_event(XactEvent event, void *arg)
 				errmsg("cannot PREPARE a transaction that has operated on temporary objects"));
 	/* first: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
+	rp_early_commands_xact_event(event);
 	rp_files_xact_event(event);
 	rp_read_only_report_xact_event(event);
 	rp_writable_xact_event(event);

@@ -60,6 +60,7 @@
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "schema/copied_types.h"
+#include "schema/early_commands.h"
 #include "schema/effect.h"
 #include "schema/generations.h"
 #include "schema/if_exists.h"
@@ -113,6 +114,7 @@ typedef struct Raise
 
 static List *raises = NIL; /* Raise *, in TopTransactionContext */
 
+static void statement_publish(RpUtilityCall *call);
 static void command_begin(RpOutgoing *command);
 static void command_end(RpOutgoing *command);
 static void mark_publish(RpNode *node, Oid index);
@@ -120,6 +122,8 @@ static void statement_run(const RpUtilityCall *call);
 static void touched_begin(RpOutgoing *command);
 static bool node_sends(RpNode *node);
 static bool client_replicates(void);
+static bool is_replicated(Node *statement);
+static bool is_before_group(void);
 static bool is_sent(Node *statement, RpNode **node);
 static bool concerns_others(const RpOutgoing *command);
 static bool needs_lock(Node *statement);
@@ -135,9 +139,8 @@ static bool is_node(const RpOutgoing *command);
 void
 rp_publish_utility(RpUtilityCall *call)
 {
-	RpOutgoing command = {0};
-	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
+	bool is_early;
 
 	changes_catalogs |=
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
@@ -146,7 +149,27 @@ rp_publish_utility(RpUtilityCall *call)
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
 		client_replicates())
 		rp_refuse_explained(rp_command_explained(statement));
-	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_sent(statement, &command.node))
+	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_replicated(statement))
+	{
+		statement_run(call);
+		return;
+	}
+	is_early = is_before_group();
+	statement_publish(call);
+	if (is_early) /* not before, because CONCURRENTLY commits */
+		rp_early_command_note();
+}
+
+/* Run a statement of a kind that is replicated, and send it if the state of the node allows that.
+ */
+static void
+statement_publish(RpUtilityCall *call)
+{
+	RpOutgoing command = {0};
+	RpTouched *watched;
+	Node *statement = call->planned->utilityStmt;
+
+	if (!is_sent(statement, &command.node))
 	{
 		statement_run(call);
 		return;
@@ -341,18 +364,39 @@ has_group_roles(RpNode *node, Node *statement)
 	return false;
 }
 
-/* Return whether other nodes may have to be told of the statement. */
+/* Return whether an active node would send the statement, if it touches a permanent object. */
+static bool
+is_replicated(Node *statement)
+{
+	if (rp_shared == NULL || creating_extension || IsParallelWorker())
+		return false;
+	if (send_all)
+		return !is_ours(statement);
+	return (rp_command_kind(statement) != RP_COMMAND_OTHER ||
+			rp_command_table_as(statement) != NULL || rp_clustered_by(statement)) &&
+		   !rp_in_worker && rp_replicate_ddl && !is_ours(statement) &&
+		   !rp_is_repack_command(statement);
+}
+
+/*
+ * Return whether this database is no node, or a new group that is not active yet. This first waits
+ * until the workers have checked the node.
+ */
+static bool
+is_before_group(void)
+{
+	RpNode *node;
+
+	if (rp_write_refusal() != NULL)
+		return false;
+	node = rp_node_current();
+	return node == NULL || !(node_sends(node) || rp_node_status(node) == RP_NODE_EVICTED);
+}
+
+/* Return whether other nodes may have to be told of the statement in the node's present state. */
 static bool
 is_sent(Node *statement, RpNode **node)
 {
-	if (!send_all && rp_command_kind(statement) == RP_COMMAND_OTHER &&
-		rp_command_table_as(statement) == NULL && !rp_clustered_by(statement))
-		return false;
-	if (rp_shared == NULL || (rp_in_worker && !send_all) || creating_extension ||
-		IsParallelWorker() || (!rp_replicate_ddl && !send_all) || is_ours(statement) ||
-		(!send_all && rp_is_repack_command(statement)))
-		return false;
-	(void) rp_write_refusal(); /* waits until the workers have checked the node */
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)
 		return rp_replicate_roles && has_group_roles(*node, statement);

@@ -18,7 +18,10 @@ typedef enum RpOwnLock
 {
 	/* Exclusive: to create the node. Shared: to find out whether there is one. */
 	RP_LOCK_NODE = 1,
-	/* Exclusive: to admit a member, or give numbers away. Shared: to change a member's status. */
+	/*
+	 * Exclusive: to admit a member, or give numbers away. Shared: to change a member's status, or
+	 * to commit a command that is older than the group.
+	 */
 	RP_LOCK_MEMBERS,
 	/* Exclusive: to divide all sequences. Shared: to divide one (membership/numbers.c). */
 	RP_LOCK_NUMBERS,
