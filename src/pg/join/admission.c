@@ -44,6 +44,7 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "node/progress.h"
+#include "schema/early_commands.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/own_lock.h"
@@ -92,6 +93,7 @@ request_carry_out(Request *request, bool check_only)
 	refusal = request_judge(request);
 	if (refusal.code == 0)
 	{
+		rp_early_commands_await();
 		rp_own_lock(RP_LOCK_MEMBERS, RP_EXCLUSIVE);
 		refusal = request_judge(request);
 	}

@@ -24,24 +24,32 @@ rp_early_command_note(void)
 	has_early = true;
 }
 
-/* Return whether this node has no peer. The answer stays valid until the commit. */
 static bool
 is_alone(void)
 {
-	rp_own_lock(RP_LOCK_MEMBERS, RP_SHARED);
 	return rp_catalog_execute("SELECT FROM replp2p.members WHERE slot > 0", SPI_OK_SELECT, NULL,
 							  0) == 0;
+}
+
+/* A client can keep the lock by not reading an error. So a node with peers never waits for it. */
+void
+rp_early_commands_await(void)
+{
+	if (is_alone())
+		rp_own_lock(RP_LOCK_FIRST_PEER, RP_EXCLUSIVE);
 }
 
 void
 rp_early_commands_xact_event(XactEvent event)
 {
-	bool is_due = has_early && (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE);
+	bool is_due = has_early && TransactionIdIsValid(GetTopTransactionIdIfAny()) &&
+				  (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE);
 	RpNode *node = is_due ? rp_node_current() : NULL;
 
 	has_early = false;
 	if (node == NULL || rp_node_status(node) == RP_NODE_NONE || !rp_local_node_exists())
 		return;
+	rp_own_lock(RP_LOCK_FIRST_PEER, RP_SHARED);
 	if (event == XACT_EVENT_PRE_PREPARE || !is_alone())
 		ereport(
 			ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),

@@ -13,5 +13,7 @@
 void rp_early_command_note(void);
 /* ERROR before the commit of such a transaction, if the node has peers by now. */
 void rp_early_commands_xact_event(XactEvent event);
+/* Wait for such commits, and let later ones wait. Call this in the transaction of an admission. */
+void rp_early_commands_await(void);
 
 #endif /* RP_SCHEMA_EARLY_COMMANDS_H */

@@ -155,8 +155,10 @@ rp_publish_utility(RpUtilityCall *call)
 		return;
 	}
 	is_early = is_before_group();
+	if (is_early)
+		rp_early_command_note();
 	statement_publish(call);
-	if (is_early) /* not before, because CONCURRENTLY commits */
+	if (is_early) /* CONCURRENTLY ends in another transaction */
 		rp_early_command_note();
 }
 

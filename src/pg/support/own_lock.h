@@ -18,10 +18,7 @@ typedef enum RpOwnLock
 {
 	/* Exclusive: to create the node. Shared: to find out whether there is one. */
 	RP_LOCK_NODE = 1,
-	/*
-	 * Exclusive: to admit a member, or give numbers away. Shared: to change a member's status, or
-	 * to commit a command that is older than the group.
-	 */
+	/* Exclusive: to admit a member, or give numbers away. Shared: to change a member's status. */
 	RP_LOCK_MEMBERS,
 	/* Exclusive: to divide all sequences. Shared: to divide one (membership/numbers.c). */
 	RP_LOCK_NUMBERS,
@@ -30,7 +27,9 @@ typedef enum RpOwnLock
 	/* Exclusive: to drop what a join has created. Shared: each transaction of the join. */
 	RP_LOCK_JOIN,
 	/* Exclusive: to give a number to the rename of a schema. */
-	RP_LOCK_RENAMES
+	RP_LOCK_RENAMES,
+	/* Exclusive: to admit the first peer. Shared: to commit a command that it must copy. */
+	RP_LOCK_FIRST_PEER
 } RpOwnLock;
 
 /* The two modes. A standby allows the shared one. */
