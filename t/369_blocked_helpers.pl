@@ -38,11 +38,12 @@ $g->set('b', 'replp2p.blocker_timeout', '2s');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 $g->sql($_, q{SELECT replp2p.sync_table('t', 'a')}) foreach 'b', 'c';
 
+$g->set($_, 'replp2p.blocker_timeout', '8s') foreach 'b', 'c';
 leader_set($g, 'a');
 all_follow($g);
 hold($_, 'SELECT 1') foreach 'b', 'c';
 $g->sql('a', 'CREATE UNIQUE INDEX CONCURRENTLY ON t (v)');
-ok($g->eventually($_, q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'virtualxid' AND waitstart < now() - interval '4 s'}),
+ok($g->eventually($_, q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'virtualxid' AND waitstart < now() - interval '10 s'}),
 	"while the group has a leader, the index on $_ waits for the snapshot") foreach 'b', 'c';
 $g->node('a')->stop;
 ok(leader_await($g, 'b', 'c'), 'the snapshots prevent no election');

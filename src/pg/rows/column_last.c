@@ -75,6 +75,7 @@ column_query(Oid table, const char *column, bool descending, RpLimits limits, in
 static bool
 column_scan(Oid table, const char *column, bool descending, RpLimits limits, int64 *last)
 {
+	int limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
 	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	bool found = false;
 	ListCell *cell;
@@ -97,7 +98,6 @@ column_scan(Oid table, const char *column, bool descending, RpLimits limits, int
 		while (table_scan_getnextslot(scan, ForwardScanDirection, row))
 		{
 			CHECK_FOR_INTERRUPTS();
-			rp_owner_next();
 			if (!integer_read(row, number, limits, &value))
 				continue;
 			*last = !found ? value : descending ? Min(*last, value) : Max(*last, value);
@@ -108,6 +108,7 @@ column_scan(Oid table, const char *column, bool descending, RpLimits limits, int
 		table_close(rel, NoLock);
 	}
 	UnregisterSnapshot(snapshot);
+	rp_time_limit_end(limit);
 	return found;
 }
 

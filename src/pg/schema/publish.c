@@ -162,8 +162,7 @@ rp_publish_utility(RpUtilityCall *call)
 		rp_early_command_note();
 }
 
-/* Run a statement of a kind that is replicated, and send it if the state of the node allows that.
- */
+/* Run a statement of a kind that is replicated, and send it if the node's state allows that. */
 static void
 statement_publish(RpUtilityCall *call)
 {
