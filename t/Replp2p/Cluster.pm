@@ -22,6 +22,10 @@ use Time::HiRes qw(sleep time);
 # role and database, and after the server has read its configuration again.
 my $CHANGES_NEW_SESSIONS = qr/\bpg_reload_conf\b|\bALTER\s+(?:ROLE|USER|DATABASE)\b/i;
 
+# These functions read cached catalog rows without a lock. A commit is visible a moment before it
+# invalidates the caches. So a kept session could return an old answer after it has seen the commit.
+my $READS_CACHES = qr/\b(?:has_\w+_privilege|pg_has_role|to_reg\w+)\(/i;
+
 my $clusters = 0;
 
 # The nth cluster of each test is a copy of the nth template. So the clusters of one test have
@@ -55,7 +59,7 @@ sub init
 sub safe_psql
 {
 	my ($self, $db, $sql, %params) = @_;
-	return $self->SUPER::safe_psql($db, $sql, %params) if %params || $sql =~ $CHANGES_NEW_SESSIONS;
+	return $self->SUPER::safe_psql($db, $sql, %params) if %params || $sql =~ $CHANGES_NEW_SESSIONS || $sql =~ $READS_CACHES;
 
 	my $psql = $self->_session($db);
 	my $output = $psql->run($sql);
