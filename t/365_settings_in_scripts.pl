@@ -17,6 +17,13 @@ CREATE TABLE @extschema@.of_script AS SELECT current_setting('search_path') AS p
 SQL
 append_to_file("$extension--1--2.sql", q{CREATE TABLE loaded (id int); COPY loaded FROM PROGRAM 'echo 1'});
 append_to_file("$extension--2--3.sql", 'CREATE TABLE emptied (id int); TRUNCATE emptied');
+append_to_file("$extension--3--mixed.sql", 'TRUNCATE emptied, seen');
+append_to_file("$extension--3--4.sql", 'CREATE TEMP TABLE scratch (); CREATE TABLE late (id int); TRUNCATE scratch, late; DROP TABLE scratch');
+append_to_file("$extension--4--5.sql", <<'SQL');
+DO $$ BEGIN
+	EXECUTE 'CREATE FUNCTION with_path() RETURNS int SET search_path = ' || reset_val || ' RETURN 1' FROM pg_settings WHERE name = 'search_path';
+END $$;
+SQL
 
 my $stored = 'SELECT unnest(setconfig) FROM pg_db_role_setting';
 my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
@@ -45,4 +52,15 @@ is($g->sql('b', $stored), 'search_path=public, pg_catalog, added', 'but is exten
 
 $g->ddl("ALTER EXTENSION extends_path UPDATE TO '$_'") foreach 2, 3;
 is($g->sql('b', 'SELECT id FROM loaded, of_script'), 1, 'no write of a script to its own tables is sent as well');
+
+like(eval { $g->sql('a', q{ALTER EXTENSION extends_path UPDATE TO 'mixed'}) } // $@, qr/cannot replicate a TRUNCATE of both/,
+	'one statement cannot be sent in part');
+ok(eval { $g->ddl(q{ALTER EXTENSION extends_path UPDATE TO '4'}); 1 }, 'a temporary table does not count');
+
+my $update = q{ALTER EXTENSION extends_path UPDATE TO '5'};
+$g->sql('a', $update);
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes f WHERE f::text ~ 'stores the default search_path'}),
+	'the default path of a worker is stored nowhere else');
+$g->ddl_alone('b', $update);
+ok($g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.failed_changes'), 'the hint helps');
 done_testing();

@@ -652,3 +652,9 @@ rp_command_redefined_columns(const Node *statement)
 	}
 	return names;
 }
+
+bool
+rp_command_runs_script(const Node *statement)
+{
+	return IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt);
+}

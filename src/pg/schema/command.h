@@ -84,6 +84,9 @@ bool rp_command_is_about_database(const Node *statement);
  */
 bool rp_command_is_about_roles(const Node *statement);
 
+/* Return whether the command can run the script of an extension. */
+bool rp_command_runs_script(const Node *statement);
+
 /* Return whether replicate_ddl() may send a statement that is not sent automatically. */
 bool rp_command_may_be_requested(Node *statement);
 

@@ -10,10 +10,12 @@
 #include "catalog/namespace.h"
 #include "commands/extension.h"
 #include "replication/origin.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 #include "node/names.h"
 #include "node/shmem.h"
+#include "schema/command.h"
 #include "schema/query_watch.h"
 #include "schema/rewrite.h"
 
@@ -22,6 +24,13 @@ typedef void (*QueryWatch)(QueryDesc *query);
 
 static QueryWatch query_watch = NULL;
 
+static bool
+is_of_script(Oid table)
+{
+	return creating_extension &&
+		   getExtensionOfObject(RelationRelationId, table) == CurrentExtensionObject;
+}
+
 /*
  * The script's writes to the extension's own tables get a replication origin that capture skips.
  * Event triggers run for the commands of the script, too, and what they write is sent.
@@ -29,11 +38,29 @@ static QueryWatch query_watch = NULL;
 static void
 script_writes(Oid table)
 {
-	replorigin_session_origin =
-		creating_extension &&
-				getExtensionOfObject(RelationRelationId, table) == CurrentExtensionObject
-			? RP_COPY_ORIGIN
-			: InvalidRepOriginId;
+	replorigin_session_origin = is_of_script(table) ? RP_COPY_ORIGIN : InvalidRepOriginId;
+}
+
+/* One WAL record names all permanent tables of a TRUNCATE, so they have one origin. */
+static void
+script_truncates(const TruncateStmt *truncate)
+{
+	Oid last = InvalidOid;
+	ListCell *cell;
+
+	foreach(cell, truncate->relations)
+	{
+		Oid table = RangeVarGetRelid(lfirst(cell), NoLock, true);
+
+		if (!OidIsValid(table) || get_rel_persistence(table) != RELPERSISTENCE_PERMANENT)
+			continue;
+		if (OidIsValid(last) && is_of_script(last) != is_of_script(table))
+			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+					errmsg("cannot replicate a TRUNCATE of both an extension's tables and others"),
+					errhint("Split this statement of the extension's script into two."));
+		last = table;
+	}
+	script_writes(last);
 }
 
 /* A query starts while an extension is created or updated. */
@@ -55,8 +82,7 @@ script_utility_watch(Node *statement)
 	if (IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from)
 		script_writes(RangeVarGetRelid(((CopyStmt *) statement)->relation, NoLock, true));
 	else if (IsA(statement, TruncateStmt))
-		script_writes(
-			RangeVarGetRelid(linitial(((TruncateStmt *) statement)->relations), NoLock, true));
+		script_truncates((TruncateStmt *) statement);
 }
 
 /*
@@ -78,8 +104,8 @@ query_watch_for(const Node *statement, bool is_sent)
 {
 	if (IsA(statement, AlterTableStmt))
 		return is_sent ? alter_query_watch : NULL;
-	return (IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)) &&
-				   replorigin_session_origin == InvalidRepOriginId && rp_node_current() != NULL
+	return rp_command_runs_script(statement) && replorigin_session_origin == InvalidRepOriginId &&
+				   rp_node_current() != NULL
 			   ? script_query_watch
 			   : NULL;
 }

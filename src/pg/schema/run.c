@@ -458,7 +458,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
 	Oid role = rp_circumstances_role(circumstances);
-	bool is_script = IsA(raw->stmt, CreateExtensionStmt) || IsA(raw->stmt, AlterExtensionStmt);
+	bool is_script = rp_command_runs_script(raw->stmt);
 	Oid to_build = InvalidOid;
 	int settings_level;
 	RpOwner before;

@@ -22,6 +22,7 @@
 #include "utils/memutils.h"
 #include "utils/varlena.h"
 
+#include "schema/command.h"
 #include "schema/script_settings.h"
 #include "schema/stored_settings.h"
 #include "support/catalog.h"
@@ -122,7 +123,7 @@ path_split(const char *path)
 	return schemas;
 }
 
-/* If a SET clause contains the default path of the script, replace that by the path of clients. */
+/* Replace the default path of the script in a SET clause by the path of clients. */
 static void
 placeholder_replace(VariableSetStmt *set)
 {
@@ -132,13 +133,13 @@ placeholder_replace(VariableSetStmt *set)
 	StringInfo path = makeStringInfo();
 	ListCell *cell;
 
-	if (!list_member(wanted, linitial(shown)))
-		return;
 	foreach(cell, wanted)
 	{
-		if (equal(lfirst(cell), linitial(shown)))
+		if (strcmp(strVal(lfirst(cell)), PLACEHOLDER) == 0)
 			schemas = list_union(schemas, path_split(stored_path(MyDatabaseId, server_path())));
-		else if (!list_member(shown, lfirst(cell)))
+		else if (list_member(shown, lfirst(cell)))
+			shown = list_delete(shown, lfirst(cell)); /* the script has added a second one */
+		else
 			schemas = list_append_unique(schemas, lfirst(cell));
 	}
 	foreach(cell, schemas)
@@ -148,30 +149,51 @@ placeholder_replace(VariableSetStmt *set)
 }
 
 static bool
-stores_path(const Node *statement)
+stores_placeholder(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_stored_settings(statement))
+	{
+		VariableSetStmt *set = lfirst(cell);
+
+		if ((set->kind == VAR_SET_VALUE || set->kind == VAR_SET_CURRENT) &&
+			pg_strcasecmp(set->name, "search_path") == 0 &&
+			list_member(path_split(ExtractSetVariableArgs(set)), makeString(PLACEHOLDER)))
+			return true;
+	}
+	return false;
+}
+
+/* ERROR unless a statement sets a setting of this database. Its owner may have chosen the path. */
+static void
+destination_check(const Node *statement)
 {
 	const AlterDatabaseSetStmt *alter = (const AlterDatabaseSetStmt *) statement;
 
-	return IsA(alter, AlterDatabaseSetStmt) && alter->setstmt->kind == VAR_SET_VALUE &&
-		   pg_strcasecmp(alter->setstmt->name, "search_path") == 0 &&
-		   get_database_oid(alter->dbname, true) == MyDatabaseId;
+	if (!IsA(alter, AlterDatabaseSetStmt) || get_database_oid(alter->dbname, true) != MyDatabaseId)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("the script of an extension stores the default search_path for a role, a "
+					   "function or another database"),
+				errhint("Create or update the extension on this node yourself, after SET "
+						"replp2p.replicate_ddl = off."));
 }
 
 void
 rp_script_settings_utility(RpUtilityCall *call)
 {
-	const Node *statement = call->planned->utilityStmt;
+	Node *statement = call->planned->utilityStmt;
 
-	if (is_running && stores_path(statement))
+	if (is_running && stores_placeholder(statement))
 	{
+		destination_check(statement);
 		call->planned = copyObject(call->planned);
 		placeholder_replace(castNode(AlterDatabaseSetStmt, call->planned->utilityStmt)->setstmt);
 	}
 	/* with CASCADE, one command runs several scripts */
 	if (is_running && creating_extension && shown_to != CurrentExtensionObject)
 		requirements_show(CurrentExtensionObject);
-	if (rp_settings_are_pinned && !is_running &&
-		(IsA(statement, CreateExtensionStmt) || IsA(statement, AlterExtensionStmt)))
+	if (rp_settings_are_pinned && !is_running && rp_command_runs_script(statement))
 		script_run(call);
 	else
 		rp_utility_continue(call);

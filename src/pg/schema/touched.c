@@ -105,8 +105,7 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	 * The server does not report what the script of an extension does, or which indexes use an
 	 * operator family. And a role could own different objects if the command ran later.
 	 */
-	touched->reaches_table |= IsA(statement, CreateExtensionStmt) ||
-							  IsA(statement, AlterExtensionStmt) ||
+	touched->reaches_table |= rp_command_runs_script(statement) ||
 							  IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) ||
 							  IsA(statement, ReassignOwnedStmt);
 	touched->named = touched->subjects;
