@@ -60,6 +60,7 @@
 #include "schema/name_locks.h"
 #include "schema/publish.h"
 #include "schema/query_watch.h"
+#include "schema/raises.h"
 #include "schema/script_settings.h"
 #include "schema/touched.h"
 #include "subjects.h"
@@ -366,7 +367,7 @@ xact_event(XactEvent event, void *arg)
 	if (event == XACT_EVENT_PRE_COMMIT)
 	{
 		PreCommit_on_commit_actions();
-		rp_publish_raises(); /* it writes, so it precedes the checks, too */
+		rp_raises_send(); /* it writes, so it precedes the checks, too */
 	}
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && (MyXactFlags & XACT_FLAGS_ACCESSEDTEMPNAMESPACE) != 0)

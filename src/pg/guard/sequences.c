@@ -60,6 +60,7 @@
 #include "placement/provider.h"
 #include "rows/sequences.h"
 #include "schema/publish.h"
+#include "schema/raises.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/row_builder.h"
@@ -517,8 +518,8 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 	}
 	(void) OidFunctionCall3(F_SETVAL_REGCLASS_INT8_BOOL, ObjectIdGetDatum(relation),
 							Int64GetDatum(next), BoolGetDatum(is_called));
-	if (raises)
-		rp_publish_sequence(relation, used);
+	if (raises && rp_publish_is_on())
+		rp_raise_note(relation, used);
 	PG_RETURN_INT64(value);
 }
 

@@ -302,3 +302,12 @@ rp_write_refuse(const RpWriteRefusal *refusal)
 			errmsg_internal("%s", refusal->message), errdetail_internal("%s", detail),
 			errhint("%s", refusal->hint));
 }
+
+void
+rp_write_require(void)
+{
+	const RpWriteRefusal *refusal = rp_write_refusal();
+
+	if (refusal != NULL)
+		rp_write_refuse(refusal);
+}

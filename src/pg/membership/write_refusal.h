@@ -30,6 +30,8 @@ const RpWriteRefusal *rp_write_refusal_now(void);
 
 /* Like rp_write_refusal_now(), but wait some seconds for a node that is just starting. */
 const RpWriteRefusal *rp_write_refusal(void);
+/* ERROR if rp_write_refusal() has a reason. */
+void rp_write_require(void);
 /* ERROR if the node refuses writes because it joins, or has not started. */
 void rp_write_refuse_if_unready(void);
 

@@ -29,6 +29,8 @@
 #include "support/pinned_settings.h"
 #include "support/texts.h"
 
+static int inserted = 0; /* rows, in the current transaction */
+
 /* ERROR if other nodes would reject a text. The server does not check the options of a client. */
 static void
 encoding_check(const RpArg *arg)
@@ -109,13 +111,13 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 }
 
 void
-rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_request)
+rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 {
 	const RpTouched *touched = &command->touched;
 	RawStmt raw = {T_RawStmt, command->statement};
 	RpSchemaLine line = {.raw = &raw,
 						 .command = unconstify(char *, text),
-						 .number = number,
+						 .number = ++inserted,
 						 .on_request = on_request,
 						 .generations = command->generations};
 	RpTableCommand done = {command->statement,
@@ -155,4 +157,16 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_re
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
+}
+
+int
+rp_outgoing_count(void)
+{
+	return inserted;
+}
+
+void
+rp_outgoing_reset(void)
+{
+	inserted = 0;
 }

@@ -49,10 +49,11 @@ typedef struct RpOutgoing
 	Oid table_schema;     /* in which CREATE TABLE AS has announced its table, or InvalidOid */
 } RpOutgoing;
 
-/*
- * Insert the row of a command. number counts the rows of the transaction from 1. on_request says
- * that replicate_ddl() has sent it.
- */
-void rp_outgoing_insert(RpOutgoing *command, const char *text, int number, bool on_request);
+/* Insert the row of a command. on_request says that replicate_ddl() has sent it. */
+void rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request);
+/* Return how many rows this transaction has inserted, including those that were rolled back. */
+int rp_outgoing_count(void);
+/* Call this at the end of a transaction. */
+void rp_outgoing_reset(void);
 
 #endif /* RP_SCHEMA_OUTGOING_H */

@@ -38,14 +38,13 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "replication/origin.h"
+#include "schema/raises.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
-#include "utils/json.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -97,22 +96,6 @@ static RpOutgoing *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 static size_t sent_bytes = 0; /* of the commands that roles without tables have sent in it */
-static int sent = 0;          /* rows that the current transaction has inserted */
-
-/*
- * A sequence that setval() has raised in this transaction. Only the first call is sent at once,
- * because the time of apply grows with the square of the commands for one sequence.
- */
-typedef struct Raise
-{
-	Oid sequence;
-	Oid file; /* RESTART replaces it, and a rollback brings the former one back */
-	int64 value;
-	RpShare share;         /* of the first caller */
-	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
-} Raise;
-
-static List *raises = NIL; /* Raise *, in TopTransactionContext */
 
 static void statement_publish(RpUtilityCall *call);
 static void command_begin(RpOutgoing *command);
@@ -121,14 +104,12 @@ static void mark_publish(RpNode *node, Oid index);
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(RpOutgoing *command);
 static bool node_sends(RpNode *node);
-static bool client_replicates(void);
 static bool is_replicated(Node *statement);
 static bool is_before_group(void);
 static bool is_sent(Node *statement, RpNode **node);
 static bool concerns_others(const RpOutgoing *command);
 static bool needs_lock(Node *statement);
 static bool is_ours(Node *statement);
-static void writes_required(void);
 static void session_user_check(const RpOutgoing *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
 static void command_publish(RpOutgoing *command);
@@ -144,10 +125,10 @@ rp_publish_utility(RpUtilityCall *call)
 
 	changes_catalogs |=
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
-	if (IsA(statement, ReindexStmt) && client_replicates())
+	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
-		client_replicates())
+		rp_publish_is_on())
 		rp_refuse_explained(rp_command_explained(statement));
 	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_replicated(statement))
 	{
@@ -237,17 +218,17 @@ command_begin(RpOutgoing *command)
 	{
 		command->share = rp_author_share(command->role);
 		command->knows_share = true;
-		writes_required();
+		rp_write_require();
 		session_user_check(command);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
 		if (command->has_locked) /* the commands of other nodes have been applied meanwhile */
 			touched_begin(command);
 		if (command->share == RP_SHARE_TABLES) /* it may alter one of these sequences */
-			rp_publish_raises();
+			rp_raises_send();
 	}
 	command->schema_renames = rp_schema_renames_seen();
-	command->sent_before = sent;
+	command->sent_before = rp_outgoing_count();
 }
 
 /* ERROR unless a command has ended as it was when outer_publish() checked it. */
@@ -276,11 +257,11 @@ command_end(RpOutgoing *command)
 		outer_check(command);
 	if (rp_command_table_as(command->statement) != NULL)
 		rp_table_as_check(command->table_schema, command->touched.relations);
-	if (OidIsValid(command->table_schema) && sent > command->sent_before)
+	if (OidIsValid(command->table_schema) && rp_outgoing_count() > command->sent_before)
 		rp_used_names_lock(command, command->touched.objects);
 	if (!command->published)
 		command_publish(command);
-	if (command->has_locked && sent == command->sent_before)
+	if (command->has_locked && rp_outgoing_count() == command->sent_before)
 		rp_schema_unlock();
 }
 
@@ -337,9 +318,8 @@ node_sends(RpNode *node)
 	return status == RP_NODE_ACTIVE || (status == RP_NODE_LEAVING && rp_local_node_exists());
 }
 
-/* Return whether this is a client, and its schema changes are sent. */
-static bool
-client_replicates(void)
+bool
+rp_publish_is_on(void)
 {
 	return rp_shared != NULL && !rp_in_worker && rp_replicate_ddl &&
 		   node_sends(rp_node_current()) && rp_local_node_exists();
@@ -481,16 +461,6 @@ is_ours(Node *statement)
 	}
 }
 
-/* ERROR if clients cannot write on this node now. */
-static void
-writes_required(void)
-{
-	const RpWriteRefusal *refusal = rp_write_refusal();
-
-	if (refusal != NULL)
-		rp_write_refuse(refusal);
-}
-
 /*
  * ERROR if SESSION_USER differs from the role of the command, which is the only role that other
  * nodes are told.
@@ -612,7 +582,7 @@ command_send(RpOutgoing *command)
 		rp_circumstances_check_text(command->settings, command->text, command->statement);
 		if (command->share != RP_SHARE_TABLES)
 			rp_circumstances_try(command->settings, command->statement);
-		rp_outgoing_insert(command, command->text, ++sent, send_all);
+		rp_outgoing_insert(command, command->text, send_all);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
 	if (needs_snapshot)
@@ -641,12 +611,12 @@ command_publish(RpOutgoing *command)
 static void
 outer_publish(RpOutgoing *command)
 {
-	int before = sent;
+	int before = rp_outgoing_count();
 
 	command->sent_in = GetCurrentTransactionId();
 	command->sent_at = command->touched.naccesses;
 	command_publish(command);
-	if (sent == before)
+	if (rp_outgoing_count() == before)
 		command->sent_in = InvalidTransactionId;
 }
 
@@ -681,7 +651,7 @@ table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 	/* in a read-only transaction, the server refuses the command itself */
 	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
 	if (OidIsValid(command->table_schema) && is_node(command))
-		rp_outgoing_insert(command, rp_table_as_command(create), ++sent, send_all);
+		rp_outgoing_insert(command, rp_table_as_command(create), send_all);
 }
 
 /*
@@ -691,13 +661,13 @@ table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 void
 rp_publish_xact_event(XactEvent event)
 {
-	RpNode *node = sent > 0 || changes_catalogs ? rp_node_current() : NULL;
+	RpNode *node = rp_outgoing_count() > 0 || changes_catalogs ? rp_node_current() : NULL;
 
-	if (event == XACT_EVENT_PRE_PREPARE && sent > 0)
+	if (event == XACT_EVENT_PRE_PREPARE && rp_outgoing_count() > 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot PREPARE a transaction that has changed the schema"),
 				errhint("Use COMMIT, or change the schema in a transaction of its own."));
-	if (event == XACT_EVENT_COMMIT && sent > 0 && node != NULL)
+	if (event == XACT_EVENT_COMMIT && rp_outgoing_count() > 0 && node != NULL)
 	{
 		pg_atomic_fetch_add_u64(&node->schema->schema_changes, 1);
 		/* apply stores the seq of the change, which a joining node needs */
@@ -707,9 +677,9 @@ rp_publish_xact_event(XactEvent event)
 		pg_atomic_fetch_add_u64(&node->schema->catalog_changes, 1);
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
-		sent = 0;
+		rp_outgoing_reset();
 		sent_bytes = 0;
-		raises = NIL;
+		rp_raises_reset();
 		changes_catalogs = false;
 	}
 }
@@ -757,94 +727,4 @@ rp_publish_command(const char *text)
 		send_all = false;
 	}
 	PG_END_TRY();
-}
-
-/* Return InvalidOid if the sequence is gone. */
-static Oid
-sequence_file(Oid sequence)
-{
-	return GetSysCacheOid1(RELOID, Anum_pg_class_relfilenode, ObjectIdGetDatum(sequence));
-}
-
-static void
-raise_send(Raise *raise)
-{
-	Oid sequence = raise->sequence;
-	int64 value = raise->value;
-	RpOutgoing command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
-	ObjectAddress object = {RelationRelationId, sequence, 0};
-	RpTouched *touched = &command.touched;
-	StringInfoData definitions;
-	char *name;
-
-	writes_required();
-	/* setval() needs fewer rights than the command that is sent */
-	command.role = rp_table_owner(sequence);
-	command.power = rp_role_power(command.role);
-	command.share = raise->share;
-	command.knows_share = true;
-	command.schema_renames = rp_schema_renames_seen();
-	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
-	name = getObjectIdentity(&object, false);
-	touched->memory = CurrentMemoryContext;
-	touched->index = "";
-	touched->subjects = list_make1(name);
-	initStringInfo(&definitions);
-	appendStringInfoChar(&definitions, '{');
-	escape_json(&definitions, psprintf("s:%s " INT64_FORMAT, name, value));
-	appendStringInfoString(&definitions, ": \"reached\"}");
-	command.definitions = definitions.data;
-	rp_outgoing_insert(&command,
-					   psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1),
-					   ++sent, send_all);
-	raise->sent_in = GetCurrentTransactionId();
-}
-
-void
-rp_publish_sequence(Oid sequence, int64 value)
-{
-	ObjectAddress object = {RelationRelationId, sequence, 0};
-	MemoryContext old;
-	Raise *raise;
-	RpShare share;
-	ListCell *cell;
-
-	if (!client_replicates() || value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
-		return;
-	writes_required();
-	foreach(cell, raises)
-	{
-		raise = lfirst(cell);
-		if (raise->sequence != sequence || raise->file != sequence_file(sequence))
-			continue;
-		raise->value =
-			TransactionIdIsCurrentTransactionId(raise->sent_in) ? value : Max(raise->value, value);
-		raise->sent_in = InvalidTransactionId;
-		return;
-	}
-	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
-	old = MemoryContextSwitchTo(TopTransactionContext);
-	raise = palloc_object(Raise);
-	*raise = (Raise) {sequence, sequence_file(sequence), value, share};
-	raises = lappend(raises, raise);
-	MemoryContextSwitchTo(old);
-	raise_send(raise);
-}
-
-void
-rp_publish_raises(void)
-{
-	bool read_only = XactReadOnly;
-	ListCell *cell;
-
-	XactReadOnly = false; /* as it was for setval(); a rollback restores it */
-	foreach(cell, raises)
-	{
-		Raise *raise = lfirst(cell);
-
-		if (!TransactionIdIsCurrentTransactionId(raise->sent_in) &&
-			raise->file == sequence_file(raise->sequence))
-			raise_send(raise);
-	}
-	XactReadOnly = read_only;
 }

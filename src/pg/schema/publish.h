@@ -28,13 +28,8 @@ const char *rp_publish_filled_table(void);
  */
 void rp_publish_command(const char *text);
 
-/*
- * Send a command that advances a sequence past `value` on the other nodes, unless it is further
- * there already. Call this when setval() has raised the sequence on this node.
- */
-void rp_publish_sequence(Oid sequence, int64 value);
-/* Send what repeated calls of rp_publish_sequence() have left. Call this before a commit. */
-void rp_publish_raises(void);
+/* Return whether this is a client, and its schema changes are sent. */
+bool rp_publish_is_on(void);
 
 /* Run a statement, and send it to the other nodes if it is a schema change. */
 void rp_publish_utility(RpUtilityCall *call);

@@ -1,0 +1,133 @@
+/*
+ * raises.c
+ *	  Tells the other nodes that setval() has raised a sequence.
+ *
+ * They get ALTER SEQUENCE ... RESTART, as if the owner had run it. Called by guard/sequences.c.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "utils/json.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "membership/write_refusal.h"
+#include "schema/outgoing.h"
+#include "schema/raises.h"
+#include "schema/schema_renames.h"
+#include "support/catalog.h"
+#include "support/compat.h"
+#include "support/texts.h"
+
+/*
+ * A sequence that setval() has raised in this transaction. Only the first call is sent at once,
+ * because the time of apply grows with the square of the commands for one sequence.
+ */
+typedef struct Raise
+{
+	Oid sequence;
+	Oid file; /* RESTART replaces it, and a rollback brings the former one back */
+	int64 value;
+	RpShare share;         /* of the first caller */
+	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
+} Raise;
+
+static List *raises = NIL; /* Raise *, in TopTransactionContext */
+
+/* Return InvalidOid if the sequence is gone. */
+static Oid
+sequence_file(Oid sequence)
+{
+	return GetSysCacheOid1(RELOID, Anum_pg_class_relfilenode, ObjectIdGetDatum(sequence));
+}
+
+static void
+raise_send(Raise *raise)
+{
+	Oid sequence = raise->sequence;
+	int64 value = raise->value;
+	RpOutgoing command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
+	ObjectAddress object = {RelationRelationId, sequence, 0};
+	RpTouched *touched = &command.touched;
+	StringInfoData definitions;
+	char *name;
+
+	rp_write_require();
+	/* setval() needs fewer rights than the command that is sent */
+	command.role = rp_table_owner(sequence);
+	command.power = rp_role_power(command.role);
+	command.share = raise->share;
+	command.knows_share = true;
+	command.schema_renames = rp_schema_renames_seen();
+	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
+	name = getObjectIdentity(&object, false);
+	touched->memory = CurrentMemoryContext;
+	touched->index = "";
+	touched->subjects = list_make1(name);
+	initStringInfo(&definitions);
+	appendStringInfoChar(&definitions, '{');
+	escape_json(&definitions, psprintf("s:%s " INT64_FORMAT, name, value));
+	appendStringInfoString(&definitions, ": \"reached\"}");
+	command.definitions = definitions.data;
+	rp_outgoing_insert(&command,
+					   psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1),
+					   false);
+	raise->sent_in = GetCurrentTransactionId();
+}
+
+void
+rp_raise_note(Oid sequence, int64 value)
+{
+	ObjectAddress object = {RelationRelationId, sequence, 0};
+	MemoryContext old;
+	Raise *raise;
+	RpShare share;
+	ListCell *cell;
+
+	if (value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
+		return;
+	rp_write_require();
+	foreach(cell, raises)
+	{
+		raise = lfirst(cell);
+		if (raise->sequence != sequence || raise->file != sequence_file(sequence))
+			continue;
+		raise->value =
+			TransactionIdIsCurrentTransactionId(raise->sent_in) ? value : Max(raise->value, value);
+		raise->sent_in = InvalidTransactionId;
+		return;
+	}
+	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	old = MemoryContextSwitchTo(TopTransactionContext);
+	raise = palloc_object(Raise);
+	*raise = (Raise) {sequence, sequence_file(sequence), value, share};
+	raises = lappend(raises, raise);
+	MemoryContextSwitchTo(old);
+	raise_send(raise);
+}
+
+void
+rp_raises_send(void)
+{
+	bool read_only = XactReadOnly;
+	ListCell *cell;
+
+	XactReadOnly = false; /* as it was for setval(); a rollback restores it */
+	foreach(cell, raises)
+	{
+		Raise *raise = lfirst(cell);
+
+		if (!TransactionIdIsCurrentTransactionId(raise->sent_in) &&
+			raise->file == sequence_file(raise->sequence))
+			raise_send(raise);
+	}
+	XactReadOnly = read_only;
+}
+
+void
+rp_raises_reset(void)
+{
+	raises = NIL;
+}

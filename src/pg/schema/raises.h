@@ -1,0 +1,20 @@
+/*
+ * raises.h
+ *	  Tells the other nodes that setval() has raised a sequence.
+ */
+#ifndef RP_SCHEMA_RAISES_H
+#define RP_SCHEMA_RAISES_H
+
+#include "postgres.h"
+
+/*
+ * Send a command that advances a sequence past `value` on the other nodes, unless it is further
+ * there already. Call this when setval() has raised the sequence on this node.
+ */
+void rp_raise_note(Oid sequence, int64 value);
+/* Send what repeated calls of rp_raise_note() have left. Call this before a commit. */
+void rp_raises_send(void);
+/* Call this at the end of a transaction. */
+void rp_raises_reset(void);
+
+#endif /* RP_SCHEMA_RAISES_H */
