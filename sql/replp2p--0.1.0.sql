@@ -193,7 +193,7 @@ CREATE TABLE replp2p.schema_log (
 	index_name name NOT NULL,				-- of CREATE INDEX; else ''
 	on_request boolean NOT NULL,			-- by replicate_ddl()
 	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
-	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has created or replaced; else ''
+	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of a raised sequence; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
 	spares_tables boolean NOT NULL DEFAULT false,	-- no table uses its type, schema or the like (src/pg/schema/reach.c)
 	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)

@@ -76,7 +76,6 @@ $g->sql('a', q{SELECT replp2p.replicate_ddl('ALTER ROLE bob PASSWORD ''secret'''
 $g->sync;
 is($g->sql('b', q{SELECT query FROM pg_stat_activity WHERE backend_type = 'replp2p apply'}), '', 'pg_stat_activity does not keep the last command');
 
-# setval() needs fewer rights than the command that carries it to other nodes.
 as('bob', "SELECT setval('s', 500000)");
 $g->sync;
 ok($g->eventually('b', 'SELECT last_value >= 500000 FROM s'), 'bob may set a sequence that he does not own');

@@ -54,14 +54,7 @@ $holder->query_safe('ROLLBACK');
 ok($g->eventually('b', "SELECT count(*) = 0 $failed AND command ~ 'other.late' AND error !~ 'a later schema change'"), 'her command is retried');
 is(may(q{'former', 'other.late', 'DELETE'}), 'f f', 'a GRANT for the same object does not run again either');
 
-$g->ddl('CREATE SEQUENCE counter; GRANT ALL ON counter TO keeper');
-$g->set('b', 'replp2p.blocker_timeout', 0);
-$holder->query_safe(q{BEGIN; SELECT nextval('counter')});
-$g->sql_as('keeper', 'a', q{SELECT setval('counter', 5000)});
-$g->sql('a', 'INSERT INTO other.u VALUES (1)');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM other.u'), 'her setval() waits for her lock without delaying rows');
 $holder->quit;
-ok($g->eventually('b', q{SELECT last_value >= 5000 FROM counter}), 'and takes effect afterwards');
 
 $g->ddl('GRANT SELECT ON secret TO former');
 $g->ddl_at_once(a => 'DROP OWNED BY former', b => 'GRANT UPDATE ON other.u TO former, limited');

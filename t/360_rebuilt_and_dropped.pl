@@ -103,11 +103,11 @@ unlike($g->sql_as('viewer', 'a', $_), qr/ERROR/, "allowed: $_")
   'REFRESH MATERIALIZED VIEW m';
 
 #
-# A setval() of a role without tables fails on a node where that role holds a lock.
+# A setval() of a role without tables fails on a node where the sequence is being altered.
 #
 
 $g->ddl('CREATE SEQUENCE s; GRANT UPDATE ON s TO nobody');
-my $holder = session_with('b', q{BEGIN; SELECT nextval('s')});
+my $holder = session_with('b', 'RESET SESSION AUTHORIZATION; RESET ROLE; SET replp2p.replicate_ddl = off; BEGIN; ALTER SEQUENCE s CACHE 2');
 $g->sql_as('nobody', 'a', q{SELECT setval('s', 1000000)});
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed'}), 'setval() is set aside');
 $g->sql('a', q{CREATE TABLE numbered (id bigint PRIMARY KEY DEFAULT nextval('s'))});

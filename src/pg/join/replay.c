@@ -547,7 +547,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	{
 		RpSchemaLine *line = lfirst(cell);
 
-		if (!line_is_due(line, scope))
+		if (!line_is_due(line, scope) || rp_schema_line_raises_sequence(line))
 			continue;
 		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();

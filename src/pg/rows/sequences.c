@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "access/generic_xlog.h"
 #include "access/htup_details.h"
 #include "access/relation.h"
 #include "access/tableam.h"
@@ -31,6 +32,7 @@
 #include "nodes/parsenodes.h"
 #include "parser/parse_node.h"
 #include "rows/column_last.h"
+#include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -598,6 +600,57 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 	else
 		*called = false;
 	return true;
+}
+
+/*
+ * Like setval(), but never go back. The server has no such function. The comparison needs the lock
+ * of the page, because other sessions can call nextval() meanwhile.
+ */
+static void
+state_advance(Oid relation, int64 last, bool called)
+{
+	Relation rel = relation_open(relation, RowExclusiveLock);
+	GenericXLogState *record = GenericXLogStart(rel);
+	Buffer buffer = ReadBuffer(rel, 0);
+	HeapTupleData tuple;
+	Form_pg_sequence_data state;
+	Page page;
+
+	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
+	/* recovery has other bytes in this page, because nextval() logs values in advance */
+	page = GenericXLogRegisterBuffer(record, buffer, GENERIC_XLOG_FULL_IMAGE);
+	tuple.t_data = (HeapTupleHeader) PageGetItem(page, PageGetItemId(page, FirstOffsetNumber));
+	state = (Form_pg_sequence_data) GETSTRUCT(&tuple);
+	if (last > state->last_value || (last == state->last_value && called))
+	{
+		state->last_value = last;
+		state->is_called = called;
+		state->log_cnt = 0;
+		(void) GenericXLogFinish(record);
+	}
+	else
+		GenericXLogAbort(record);
+	UnlockReleaseBuffer(buffer);
+	relation_close(rel, NoLock);
+}
+
+void
+rp_sequence_raise(Oid relation, int64 value)
+{
+	P2pSequence now;
+	bool called = false;
+
+	if (!rp_sequence_read(relation, &now) || now.increment < 0)
+		return;
+	if (p2p_sequence_is_range(&now))
+	{
+		if (rp_pool_set(relation, true, &value, &called))
+			state_advance(relation, value, called);
+	}
+	else if (p2p_sequence_next(&now, value, &value))
+		state_advance(relation, value, false);
+	else
+		state_advance(relation, now.max, true);
 }
 
 /* Callback of rp_attempt_if(). */

@@ -101,6 +101,11 @@ bool rp_sequence_pass(Oid relation, int64 value);
  */
 bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
 /*
+ * Let an ascending sequence skip the values below `value`. A pool is treated as by rp_pool_set().
+ * Checks no right, and a rollback does not undo it. Needs only the lock that nextval() takes.
+ */
+void rp_sequence_raise(Oid relation, int64 value);
+/*
  * Undo rp_sequences_divide() for every sequence, which restores the user's own definitions. Waits
  * at most a second for the lock on each sequence, and skips the sequence with a warning after that.
  */

@@ -173,11 +173,22 @@ object_counts(Oid class_id, Oid object)
 }
 
 void
+rp_author_check_predefined(Oid role)
+{
+	if (rp_role_is_predefined(role))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot replicate a command of predefined role \"%s\"",
+					   GetUserNameFromId(role, false)),
+				errhint("Run the command as a member of that role, without SET ROLE."));
+}
+
+void
 rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touched)
 {
 	bool blocks = rp_command_kind(statement) == RP_COMMAND_STRICT && touched->reaches_table;
 	ListCell *cell;
 
+	rp_author_check_predefined(role);
 	if (share == RP_SHARE_TABLES ||
 		(share == RP_SHARE_LOOSE && !blocks && sets_properties(statement)) ||
 		(rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)))

@@ -36,4 +36,7 @@ void rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *
  */
 void rp_author_check_size(Oid role, RpShare share, size_t size, size_t total);
 
+/* The part of rp_author_check() that refuses predefined roles, as other nodes would. */
+void rp_author_check_predefined(Oid role);
+
 #endif /* RP_SCHEMA_AUTHOR_H */

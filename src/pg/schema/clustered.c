@@ -5,7 +5,8 @@
  * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for
  * the next time. The physical order of rows is local to each node, but the mark is part of the
  * schema. So after the command, publish.c sends ALTER TABLE t CLUSTER ON i in the name of the
- * table's owner. That command does not run here: from PostgreSQL 17 on, CLUSTER needs fewer rights.
+ * table's owner, or of the caller. That command does not run here: from PostgreSQL 17 on, CLUSTER
+ * needs fewer rights.
  *
  * Called by publish.c.
  */
@@ -16,12 +17,15 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_inherits.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "schema/clustered.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/role_power.h"
 
 bool
 rp_clustered_by(Node *statement)
@@ -63,4 +67,26 @@ rp_clustered_command(Oid index)
 		return NULL;
 	return psprintf("ALTER TABLE %s CLUSTER ON %s", rp_relation_name(table),
 					quote_identifier(get_rel_name(index)));
+}
+
+static bool
+can_mark(Oid role, Oid index)
+{
+	return !rp_role_is_predefined(role) && has_privs_of_role(role, rp_table_owner(index)) &&
+		   rp_schema_is_usable(get_rel_namespace(index), role);
+}
+
+Oid
+rp_clustered_author(Oid index)
+{
+	Oid owner = rp_table_owner(index);
+
+	if (can_mark(owner, index))
+		return owner;
+	if (!can_mark(GetUserId(), index))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot replicate that index \"%s\" is the one for CLUSTER",
+					   get_rel_name(index)),
+				errhint("Let a superuser run this first: %s.", rp_clustered_command(index)));
+	return GetUserId();
 }

@@ -24,4 +24,7 @@ List *rp_clustered_candidates(Node *statement);
  */
 char *rp_clustered_command(Oid index);
 
+/* Return a role that can run that command: the owner or the caller. ERROR if neither can. */
+Oid rp_clustered_author(Oid index);
+
 #endif /* RP_SCHEMA_CLUSTERED_H */

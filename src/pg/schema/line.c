@@ -25,7 +25,6 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
-#include "rows/sequences.h"
 #include "schema/bindings.h"
 #include "schema/computed_bounds.h"
 #include "schema/definitions.h"
@@ -36,6 +35,7 @@
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/password.h"
+#include "schema/raises.h"
 #include "schema/roles.h"
 #include "schema/schema_renames.h"
 #include "schema/stored_settings.h"
@@ -382,29 +382,6 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	rp_hindrances_terminate(cleared);
 }
 
-/*
- * Return true if the next value of a sequence is at least the value that the command sets, or if
- * the sequence no longer exists.
- */
-static bool
-sequence_is_further(const AlterSeqStmt *statement)
-{
-	Oid sequence = RangeVarGetRelid(statement->sequence, NoLock, true);
-	int64 value = defGetInt64(linitial(statement->options));
-	int64 last;
-	bool called;
-	P2pSequence definition;
-
-	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
-		return true;
-	/* the command searches for stored values in this node's range, which can lie below the value */
-	if (rp_sequence_read(sequence, &definition) && p2p_sequence_is_range(&definition))
-		return false;
-	/* not by a query: another relation could take its name, and run code with our rights */
-	rp_sequence_state(sequence, &last, &called);
-	return last >= value || (called && last == value - 1);
-}
-
 bool
 rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 {
@@ -425,10 +402,9 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 {
 	Oid to_build = line->to_build;
 
-	if (rp_schema_line_raises_sequence(line) &&
-		sequence_is_further((AlterSeqStmt *) line->raw->stmt))
-		return;
-	if (!rp_schema_line_has_result(line))
+	if (rp_schema_line_raises_sequence(line))
+		rp_raise_apply(line);
+	else if (!rp_schema_line_has_result(line))
 		run(arg);
 	else if (!rp_attempt(run, arg))
 		line->to_build = to_build;

@@ -31,7 +31,7 @@ typedef struct RpSchemaLine
 	/* name that CREATE INDEX gave the index on the origin; "" = none */
 	char index_name[NAMEDATALEN];
 	bool on_request; /* the command was sent by replicate_ddl() */
-	/* owner of the function or view that the command has created or replaced; "" = none */
+	/* owner of the function or view that it has defined, or of a raised sequence; "" = none */
 	char owner[NAMEDATALEN];
 	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
 	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
@@ -97,7 +97,7 @@ bool rp_schema_line_has_result(const RpSchemaLine *line);
 /*
  * Run the command in `line` by calling run(arg). If this node already has the result of the
  * command, an ERROR is ignored: somebody has made the change by hand, and the command counts as
- * done. A command that only raises a sequence is skipped if the local sequence is further already.
+ * done. A raise of a sequence is applied without calling run().
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
@@ -107,11 +107,7 @@ void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *a
  */
 void rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
-/*
- * Return whether the command in `line` replicates a call of setval(), and so only advances a
- * sequence. rp_schema_line_complete() skips the command if the local sequence is further already.
- * So the greatest value wins in any order.
- */
+/* Return whether the command in `line` replicates a call of setval(): see raises.c. */
 bool rp_schema_line_raises_sequence(const RpSchemaLine *line);
 
 /* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_LINE_WHERE. */

@@ -9,7 +9,9 @@
 
 #include "nodes/nodes.h"
 
-/* Load the modules whose settings the statement stores for a role or a function. */
-void rp_module_settings_load(Node *statement);
+/* Load the modules whose settings a statement of an ordinary role stores or resets. */
+void rp_module_settings_load(Node *statement, Oid author);
+/* Do that only for ALTER ROLE ... RESET ALL. */
+void rp_module_settings_load_stored(const Node *statement, Oid author);
 
 #endif /* RP_SCHEMA_MODULE_SETTINGS_H */

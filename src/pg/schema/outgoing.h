@@ -34,7 +34,7 @@ typedef struct RpOutgoing
 	bool has_locked;   /* it has taken the schema lock */
 	int sent_before;   /* rows that the transaction had inserted */
 	char *definitions; /* jsonb as text, or NULL: as the objects are now */
-	Oid owner;         /* of the function or view that it has created or replaced, or InvalidOid */
+	Oid owner;         /* as in RpSchemaLine, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
 	RpPower power; /* the command can take it away */

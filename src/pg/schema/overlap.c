@@ -50,6 +50,7 @@
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
 #include "schema/passed.h"
+#include "schema/raises.h"
 #include "schema/translate.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -308,7 +309,10 @@ run_again(void *line)
 {
 	RpTouched touched;
 
-	rp_schema_line_run(line, &touched);
+	if (rp_schema_line_raises_sequence(line))
+		rp_raise_apply(line);
+	else
+		rp_schema_line_run(line, &touched);
 }
 
 /* Return whether a command stays in effect although a later one cannot run after it. */

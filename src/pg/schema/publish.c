@@ -67,6 +67,7 @@
 #include "schema/literals.h"
 #include "schema/lock.h"
 #include "schema/lookup_race.h"
+#include "schema/module_settings.h"
 #include "schema/name_locks.h"
 #include "schema/named_roles.h"
 #include "schema/outgoing.h"
@@ -220,6 +221,9 @@ command_begin(RpOutgoing *command)
 		command->knows_share = true;
 		rp_write_require();
 		session_user_check(command);
+		if (command->share == RP_SHARE_TABLES) /* CONCURRENTLY commits before author_check() */
+			rp_author_check_predefined(command->role);
+		rp_module_settings_load_stored(command->statement, command->role);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
 		if (command->has_locked) /* the commands of other nodes have been applied meanwhile */
@@ -275,7 +279,7 @@ mark_publish(RpNode *node, Oid index)
 	if (command.text == NULL)
 		return;
 	command.statement = rp_command_parse(command.text)->stmt;
-	command.role = rp_table_owner(index);
+	command.role = rp_clustered_author(index);
 	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
 	command_begin(&command);
 	watched = rp_touched_watch(&command.touched);

@@ -1,19 +1,29 @@
 /*
  * raises.c
- *	  Tells the other nodes that setval() has raised a sequence.
+ *	  Lets all nodes skip the values that setval() has skipped on one.
  *
- * They get ALTER SEQUENCE ... RESTART, as if the owner had run it. Called by guard/sequences.c.
+ * Such a raise travels as a schema change of the caller, with the text ALTER SEQUENCE ... RESTART.
+ * But other nodes do not run that command, which would need the rights of the owner and a strong
+ * lock. They only move the sequence forward. So the greatest value wins in any order.
+ *
+ * Called by guard/sequences.c on the origin, and by line.c on other nodes.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "commands/defrem.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/fmgrprotos.h"
 #include "utils/json.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
+#include "rows/sequences.h"
 #include "schema/outgoing.h"
 #include "schema/raises.h"
 #include "schema/schema_renames.h"
@@ -30,7 +40,8 @@ typedef struct Raise
 	Oid sequence;
 	Oid file; /* RESTART replaces it, and a rollback brings the former one back */
 	int64 value;
-	RpShare share;         /* of the first caller */
+	Oid role; /* the first caller */
+	RpShare share;
 	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
 } Raise;
 
@@ -55,13 +66,15 @@ raise_send(Raise *raise)
 	char *name;
 
 	rp_write_require();
-	/* setval() needs fewer rights than the command that is sent */
-	command.role = rp_table_owner(sequence);
+	command.role = raise->role;
+	command.owner = rp_table_owner(sequence);
+	/* it counts even if other nodes lack the role, or have dropped it */
+	command.generations = DirectFunctionCall1(jsonb_in, CStringGetDatum("{}"));
 	command.power = rp_role_power(command.role);
 	command.share = raise->share;
 	command.knows_share = true;
 	command.schema_renames = rp_schema_renames_seen();
-	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
+	command.settings = rp_texts_array(NIL);
 	name = getObjectIdentity(&object, false);
 	touched->memory = CurrentMemoryContext;
 	touched->index = "";
@@ -102,7 +115,7 @@ rp_raise_note(Oid sequence, int64 value)
 	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	raise = palloc_object(Raise);
-	*raise = (Raise) {sequence, sequence_file(sequence), value, share};
+	*raise = (Raise) {sequence, sequence_file(sequence), value, GetUserId(), share};
 	raises = lappend(raises, raise);
 	MemoryContextSwitchTo(old);
 	raise_send(raise);
@@ -130,4 +143,30 @@ void
 rp_raises_reset(void)
 {
 	raises = NIL;
+}
+
+/* ERROR if the name of a raise may denote the sequence of somebody else here. */
+static void
+sequence_check(const RpSchemaLine *line, Oid sequence)
+{
+	const char *owner = GetUserNameFromId(rp_table_owner(sequence), false);
+	RpTouched touched = {.subjects = list_make1(rp_relation_name(sequence))};
+
+	if (strcmp(owner, line->owner) != 0 &&
+		pg_class_aclcheck(sequence, rp_circumstances_role(&line->circumstances), ACL_UPDATE) !=
+			ACLCHECK_OK)
+		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_SEQUENCE, get_rel_name(sequence));
+	rp_schema_renames_check(line, &touched);
+}
+
+void
+rp_raise_apply(const RpSchemaLine *line)
+{
+	const AlterSeqStmt *statement = castNode(AlterSeqStmt, line->raw->stmt);
+	Oid sequence = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
+
+	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
+		return; /* a concurrent command has dropped it */
+	sequence_check(line, sequence);
+	rp_sequence_raise(sequence, defGetInt64(linitial(statement->options)));
 }

@@ -1,11 +1,13 @@
 /*
  * raises.h
- *	  Tells the other nodes that setval() has raised a sequence.
+ *	  Lets all nodes skip the values that setval() has skipped on one.
  */
 #ifndef RP_SCHEMA_RAISES_H
 #define RP_SCHEMA_RAISES_H
 
 #include "postgres.h"
+
+#include "schema/line.h"
 
 /*
  * Send a command that advances a sequence past `value` on the other nodes, unless it is further
@@ -16,5 +18,11 @@ void rp_raise_note(Oid sequence, int64 value);
 void rp_raises_send(void);
 /* Call this at the end of a transaction. */
 void rp_raises_reset(void);
+
+/*
+ * Apply a raise of another node. Raises an ERROR if the sequence has another owner here, unless the
+ * caller may set it, too. Needs an active snapshot.
+ */
+void rp_raise_apply(const RpSchemaLine *line);
 
 #endif /* RP_SCHEMA_RAISES_H */

@@ -5,7 +5,8 @@
  * The server validates a value before it stores it. For "role", that fails in the restricted
  * context in which commands run here (run.c). So these commands run without the restriction, and in
  * a way that calls no code of a user: without event triggers, and separately from the rest of
- * CREATE FUNCTION. The same holds for a RESET of "session_authorization".
+ * CREATE FUNCTION. The same holds for a RESET of "session_authorization", and for RESET ALL
+ * of a role, which validates each stored setting.
  *
  * A stored value gives no right. The server checks the membership when it uses the value.
  *
@@ -103,8 +104,9 @@ setting_store(void *statement)
 bool
 rp_role_setting_run(Node *statement)
 {
-	bool has_role = IsA(statement, AlterRoleSetStmt)
-						? is_role(((AlterRoleSetStmt *) statement)->setstmt)
+	const AlterRoleSetStmt *alter = (AlterRoleSetStmt *) statement;
+	bool has_role = IsA(alter, AlterRoleSetStmt)
+						? alter->setstmt->kind == VAR_RESET_ALL || is_role(alter->setstmt)
 						: IsA(statement, AlterFunctionStmt) &&
 							  have_role(((AlterFunctionStmt *) statement)->actions);
 

@@ -127,7 +127,7 @@ rp_circumstances_role(const RpCircumstances *circumstances)
 				errhint("Create the role on this node, with replp2p.replicate_roles set to "
 						"\"off\". The schema change is then applied automatically."));
 	/* the server's own roles exist everywhere, and nobody uses one as a personal role */
-	if (role < FirstNormalObjectId && role != BOOTSTRAP_SUPERUSERID)
+	if (rp_role_is_predefined(role))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("schema changes of predefined role \"%s\" are not accepted",
 					   circumstances->role),
@@ -465,8 +465,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 
 	Assert(IsTransactionState());
 	Assert(rp_command_running == NULL);
-	if (!superuser_arg(role))
-		rp_module_settings_load(raw->stmt);
+	rp_module_settings_load(raw->stmt, role);
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();

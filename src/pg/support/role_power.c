@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "catalog/pg_authid.h"
 #include "utils/inval.h"
 #include "utils/snapmgr.h"
@@ -67,4 +68,10 @@ rp_role_power(Oid role)
 	last_role = role_changes == before ? role : InvalidOid;
 	last_power = power;
 	return power;
+}
+
+bool
+rp_role_is_predefined(Oid role)
+{
+	return role < FirstNormalObjectId && role != BOOTSTRAP_SUPERUSERID;
 }

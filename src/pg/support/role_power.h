@@ -29,4 +29,7 @@ RpPower rp_role_power(Oid role);
 	"  ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files'))" \
 	" AND pg_has_role(" role ", mighty.oid, 'MEMBER'))"
 
+/* Return whether the server defines a role, such as pg_monitor. The first superuser is none. */
+bool rp_role_is_predefined(Oid role);
+
 #endif /* RP_SUPPORT_ROLE_POWER_H */
