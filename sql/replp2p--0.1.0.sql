@@ -598,6 +598,11 @@ CREATE TABLE replp2p.void_rows (
 	since timestamptz PRIMARY KEY
 );
 
+-- Has a row from when a join gives this database newer rights until its tables have the rows of the group.
+CREATE TABLE replp2p.outdated_rows (
+	since timestamptz PRIMARY KEY
+);
+
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.
 CREATE TABLE replp2p.awaited_members (
 	public_key bytea PRIMARY KEY,
@@ -639,6 +644,7 @@ COMMENT ON TABLE replp2p.aside_tables IS 'tables that set_aside() has taken out 
 COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group again; internal';
 COMMENT ON TABLE replp2p.sent_mark IS 'a point up to which another member has the writes of this node; internal';
 COMMENT ON TABLE replp2p.void_rows IS 'has a row while the tables of a former leader must stay hidden; internal';
+COMMENT ON TABLE replp2p.outdated_rows IS 'has a row while only superusers may use the tables; internal';
 COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
 COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin() since restore_group(); internal';
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
@@ -1930,6 +1936,7 @@ ALTER TABLE replp2p.aside_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.rejoining ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_mark ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.void_rows ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.outdated_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
 

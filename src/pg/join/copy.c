@@ -351,6 +351,7 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 	rp_join_plan_forget();
 	rp_join_roles_keep();
 	rp_sent_mark_begin();
+	(void) rp_catalog_execute("DELETE FROM replp2p.outdated_rows", SPI_OK_DELETE, NULL, 0);
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
 		rp_fence_set(RP_FENCE_SOUND);
 	copy_commit(join);

@@ -15,7 +15,8 @@
  *
  * A snapshot from before the last transaction is refused afterwards, too.
  *
- * A row with the OID 0 keeps all but superusers out of all relations (rp_join_guard_all).
+ * A row in replp2p.outdated_rows keeps all but superusers out of all relations. It says that the
+ * rights here are newer than the rows. So it outlasts a join that is given up or begun again.
  *
  * Triggers, rules and keys are created last. So ordinary roles can write to no other relation
  * either. guard/reads.c and guard/writes.c have the rules for their code in our workers.
@@ -25,7 +26,7 @@
  * the trigger of another role would call that function. This also holds for functions that the join
  * itself calls as their owners, for example in a CHECK constraint.
  *
- * The hooks return immediately if the node of this database is not joining. Just after the start of
+ * The hooks return immediately if the node of this database is active. Just after the start of
  * the server, the status of the node is not known yet, and the hooks read join_tables to be safe.
  */
 #include "postgres.h"
@@ -63,6 +64,26 @@
 
 static bool passes_next = false; /* rp_join_guard_pass_next() */
 
+static bool
+is_client(void)
+{
+	/* the leader of a parallel worker may be one of our workers */
+	return rp_shared != NULL && !rp_in_worker && OidIsValid(MyDatabaseId) &&
+		   !(IsParallelWorker() && GetAuthenticatedUserId() == BOOTSTRAP_SUPERUSERID);
+}
+
+/* Return whether this is a client, and rp_join_guard_all() is in effect. */
+static bool
+rows_are_outdated(void)
+{
+	volatile RpNode *node;
+
+	if (!is_client())
+		return false;
+	node = rp_node_current();
+	return (node == NULL || node->status != RP_NODE_ACTIVE) && rp_catalog_has_row("outdated_rows");
+}
+
 /*
  * Return whether this database may be joining. This needs no lock, because the status changes to
  * joining before the first table is copied.
@@ -72,10 +93,7 @@ may_be_joining(void)
 {
 	volatile RpNode *node;
 
-	if (rp_shared == NULL || rp_in_worker || !OidIsValid(MyDatabaseId))
-		return false;
-	/* its leader may be one of our workers */
-	if (IsParallelWorker() && GetAuthenticatedUserId() == BOOTSTRAP_SUPERUSERID)
+	if (!is_client())
 		return false;
 	node = rp_node_current();
 	if (node == NULL)
@@ -142,13 +160,17 @@ table_check(Oid relation)
 	if (relation < FirstNormalObjectId && relation != StatisticRelationId &&
 		relation != StatisticExtDataRelationId)
 		return;
-	if (is_being_copied(InvalidOid) && !superuser_arg(GetSessionUserId()) &&
+	if (rows_are_outdated() && !superuser_arg(GetSessionUserId()) &&
 		get_rel_namespace(relation) != rp_schema_oid())
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("cannot use \"%s\" while this node catches up with schema changes",
-					   get_rel_name(relation)),
-				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
-	if (table_is_guarded(relation))
+		ereport(
+			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("cannot use \"%s\" while this node catches up with schema changes",
+				   get_rel_name(relation)),
+			errdetail("Its rows are older than its privileges."),
+			errhint(
+				"Wait with replp2p.wait_for_ready(); see replp2p.stat_join. If the join was given "
+				"up, a superuser can show the old rows by DELETE FROM replp2p.outdated_rows."));
+	if (may_be_joining() && table_is_guarded(relation))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("table \"%s\" is being copied from another node", get_rel_name(relation)),
 				errhint("Wait with replp2p.wait_for_ready(); see replp2p.stat_join."));
@@ -165,8 +187,7 @@ schema_is_incomplete(void)
 static bool
 schema_is_being_copied(void)
 {
-	return worker_is_joining() || schema_is_incomplete() ||
-		   (may_be_joining() && is_being_copied(InvalidOid));
+	return worker_is_joining() || schema_is_incomplete() || rows_are_outdated();
 }
 
 /* ERROR if an ordinary user changes the schema while it is being copied. */
@@ -212,7 +233,7 @@ rp_join_forbids_writes(void)
 void
 rp_join_guard_snapshots(void)
 {
-	if (rp_catalog_has_row("join_tables"))
+	if (rp_catalog_has_row("join_tables") || rp_catalog_has_row("outdated_rows"))
 		rp_fence_set(RP_FENCE_COPIED);
 }
 
@@ -246,7 +267,7 @@ rp_join_guard_tables(List *range_table)
 void
 rp_join_guard_planned(const RangeTblEntry *entry)
 {
-	if (entry->rtekind == RTE_RELATION && may_be_joining())
+	if (entry->rtekind == RTE_RELATION)
 		table_check(entry->relid);
 }
 
@@ -255,7 +276,7 @@ rp_join_guard_utility(RpUtilityCall *call)
 {
 	ListCell *cell;
 
-	if (IsA(call->planned->utilityStmt, TruncateStmt) && may_be_joining())
+	if (IsA(call->planned->utilityStmt, TruncateStmt) && (may_be_joining() || rows_are_outdated()))
 	{
 		foreach(cell, ((TruncateStmt *) call->planned->utilityStmt)->relations)
 			table_check(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true));
@@ -286,7 +307,10 @@ rp_join_guard_table(Oid relid)
 void
 rp_join_guard_all(void)
 {
-	rp_join_guard_table(InvalidOid);
+	if (!rp_catalog_has_row("outdated_rows"))
+		(void) rp_catalog_execute(
+			"INSERT INTO replp2p.outdated_rows VALUES (clock_timestamp()) ON CONFLICT DO NOTHING",
+			SPI_OK_INSERT, NULL, 0);
 }
 
 char *

@@ -276,7 +276,10 @@ rp_setup_insert(const RpNewNode *node)
 	if (!node->differences || !rp_catalog_has_row("rejoining"))
 		rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
 	if (node->status == RP_NODE_CREATING)
+	{
 		rp_catalog_run("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0);
+		rp_catalog_run("DELETE FROM replp2p.outdated_rows", SPI_OK_DELETE, NULL, 0);
+	}
 	if (node->status != RP_NODE_CREATING || !rp_catalog_has_row("rejoining"))
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
 	for (size_t i = 0; i < lengthof(former); i++)

@@ -38,10 +38,41 @@ typedef struct Attempt
 	RpBackoff wait;        /* delay_ms is the lock_timeout */
 } Attempt;
 
+/* SQL: the indexes of table $1, its TOAST table, and the index of that. */
+#define PARTS \
+	"SELECT unnest(ARRAY[indexrelid, indrelid]) FROM pg_index, pg_class c" \
+	" WHERE c.oid = $1 AND indrelid IN (c.oid, reltoastrelid)"
+
+/*
+ * Lock the parts of a table, as TRUNCATE would. The table is locked already, so others wait for us.
+ * Therefore all these waits together end at a monotonic time.
+ */
+static void
+parts_lock(Oid table, int64 until_us)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpArg arg = rp_arg_oid(table);
+	RpCatalog catalog;
+	List *parts;
+	ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	parts = rp_column_oids(rp_catalog_run(PARTS, SPI_OK_SELECT, &arg, 1), caller);
+	rp_catalog_close(&catalog);
+	foreach(cell, parts)
+	{
+		int left_ms = (int) ((until_us - rp_monotonic_us()) / 1000);
+
+		rp_setting_lend("lock_timeout", psprintf("%d", Max(left_ms, 1)));
+		LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+	}
+}
+
 static void
 lock_try(void *arg)
 {
 	const Attempt *attempt = arg;
+	int64 until_us = rp_monotonic_us() + attempt->wait.delay_ms * INT64CONST(1000);
 	int level = NewGUCNestLevel();
 	const ListCell *cell;
 
@@ -54,6 +85,8 @@ lock_try(void *arg)
 		WaitForLockers(above, ShareLock, false);
 	}
 	LockRelationOid(attempt->relid, attempt->mode);
+	if (attempt->mode == AccessExclusiveLock)
+		parts_lock(attempt->relid, until_us);
 	AtEOXact_GUC(false, level);
 }
 
@@ -113,6 +146,7 @@ rp_placement_is_blocked(RpNode *node, Oid relid, int *holder)
 		rp_catalog_run(
 			"SELECT coalesce(pid, 0) FROM pg_locks l LEFT JOIN pg_stat_activity a USING (pid)"
 			" WHERE l.locktype = 'relation' AND l.database = $2 AND l.granted AND (l.relation = $1"
+			"  OR l.relation IN (" PARTS ")"
 			"  OR l.mode ~ 'Exclusive' AND l.relation IN (SELECT pg_partition_ancestors($1)))"
 			" AND a.backend_type IS DISTINCT FROM 'replp2p placement'"
 			" ORDER BY a.xact_start NULLS FIRST LIMIT 1",

@@ -176,7 +176,7 @@ asking_begin(const Rejoin *rejoin)
 
 /*
  * Return whether a member has answered that this node was evicted. If so, wait until the gossip
- * worker has got the signed proof.
+ * worker has got the signed proof. A node that is still joining gets none, and has nothing to lose.
  */
 static bool
 eviction_await(RpNode *node, const RpAsking *asking)
@@ -185,7 +185,7 @@ eviction_await(RpNode *node, const RpAsking *asking)
 
 	if (!rp_asking_is_evicted(asking))
 		return false;
-	while (!has_lost_state(node))
+	while (!has_lost_state(node) && rp_node_status(node) != RP_NODE_JOINING)
 	{
 		if (rp_monotonic_us() >= until_us)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

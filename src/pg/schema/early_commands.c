@@ -56,5 +56,6 @@ rp_early_commands_xact_event(XactEvent event)
 			errmsg(
 				"a schema change of this transaction began before this database was in its group"),
 			errdetail("Other nodes would not get it."),
-			errhint("Wait with replp2p.wait_for_ready(), and run the transaction again."));
+			errhint("Wait with replp2p.wait_for_ready(), and run the transaction again. After "
+					"CREATE INDEX CONCURRENTLY, first drop the invalid index."));
 }
