@@ -34,6 +34,7 @@
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
+#include "guard/public_only.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
@@ -221,6 +222,7 @@ previous_run(void *call)
 static void
 executor_run(RP_EXECUTOR_RUN_ARGS)
 {
+	rp_public_only_guard(query->plannedstmt->rtable);
 	rp_row_loads_run(query);
 	if (query->estate->es_opened_result_relations == NIL)
 		previous.run(RP_EXECUTOR_RUN_PASS);
@@ -264,6 +266,7 @@ executor_check_perms(RP_CHECK_PERMS_ARGS)
 {
 	rp_leader_guard_tables(range_table);
 	rp_join_guard_tables(range_table);
+	rp_public_only_guard(range_table);
 	return previous.check_perms == NULL || previous.check_perms(RP_CHECK_PERMS_PASS);
 }
 

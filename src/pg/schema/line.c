@@ -35,7 +35,7 @@
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/password.h"
-#include "schema/raises.h"
+#include "schema/raise_apply.h"
 #include "schema/roles.h"
 #include "schema/schema_renames.h"
 #include "schema/stored_settings.h"

@@ -50,7 +50,7 @@
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
 #include "schema/passed.h"
-#include "schema/raises.h"
+#include "schema/raise_apply.h"
 #include "schema/translate.h"
 #include "support/attempt.h"
 #include "support/compat.h"

@@ -3,27 +3,21 @@
  *	  Lets all nodes skip the values that setval() has skipped on one.
  *
  * Such a raise travels as a schema change of the caller, with the text ALTER SEQUENCE ... RESTART.
- * But other nodes do not run that command, which would need the rights of the owner and a strong
- * lock. They only move the sequence forward. So the greatest value wins in any order.
+ * Other nodes pass it to raise_apply.c.
  *
- * Called by guard/sequences.c on the origin, and by line.c on other nodes.
+ * Called by guard/sequences.c.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "commands/defrem.h"
 #include "miscadmin.h"
-#include "utils/acl.h"
 #include "utils/fmgrprotos.h"
 #include "utils/json.h"
-#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
-#include "rows/sequences.h"
 #include "schema/outgoing.h"
 #include "schema/raises.h"
 #include "schema/schema_renames.h"
@@ -143,30 +137,4 @@ void
 rp_raises_reset(void)
 {
 	raises = NIL;
-}
-
-/* ERROR if the name of a raise may denote the sequence of somebody else here. */
-static void
-sequence_check(const RpSchemaLine *line, Oid sequence)
-{
-	const char *owner = GetUserNameFromId(rp_table_owner(sequence), false);
-	RpTouched touched = {.subjects = list_make1(rp_relation_name(sequence))};
-
-	if (strcmp(owner, line->owner) != 0 &&
-		pg_class_aclcheck(sequence, rp_circumstances_role(&line->circumstances), ACL_UPDATE) !=
-			ACLCHECK_OK)
-		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_SEQUENCE, get_rel_name(sequence));
-	rp_schema_renames_check(line, &touched);
-}
-
-void
-rp_raise_apply(const RpSchemaLine *line)
-{
-	const AlterSeqStmt *statement = castNode(AlterSeqStmt, line->raw->stmt);
-	Oid sequence = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
-
-	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
-		return; /* a concurrent command has dropped it */
-	sequence_check(line, sequence);
-	rp_sequence_raise(sequence, defGetInt64(linitial(statement->options)));
 }

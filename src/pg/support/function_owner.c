@@ -269,7 +269,8 @@ call_wrap(PG_FUNCTION_ARGS)
 	ResourceOwner resources = CurrentResourceOwner;
 	volatile Oid owner;
 	Oid role;
-	Oid caller;
+	RpCall caller;
+	bool is_definer = function_read(function).prosecdef;
 	bool is_limited;
 	bool is_held;
 	RpOwner before = {false};
@@ -282,11 +283,11 @@ call_wrap(PG_FUNCTION_ARGS)
 		PG_RETURN_FLOAT8(1);
 	role = OidIsValid(owner) ? role_for(owner) : GetUserId();
 	/* no expression can call a trigger */
-	if (OidIsValid(lowered_to) && !function_read(function).prosecdef && !CALLED_AS_TRIGGER(fcinfo))
+	if (OidIsValid(lowered_to) && !is_definer && !CALLED_AS_TRIGGER(fcinfo))
 		role = rp_role_lesser(role, lowered_to);
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
-	caller = rp_function_call_begin();
+	caller = rp_function_call_begin(is_definer);
 	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
 	if (is_limited)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);

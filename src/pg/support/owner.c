@@ -8,8 +8,8 @@
  *
  * The identities that the process has taken on form a stack. Only the top identity is in effect.
  * The levels of settings of the identities below it are closed meanwhile, so their changes of
- * settings are lost. The stack follows aborts through callbacks, since an ERROR skips
- * rp_owner_end().
+ * settings are lost. But a function that is still running keeps its settings. The stack follows
+ * aborts through callbacks, since an ERROR skips rp_owner_end().
  *
  * Row-level security does not apply to the owner, even if the table has FORCE ROW LEVEL SECURITY: a
  * row that a policy hides must still be replicated, and found by fk_violations().
@@ -55,6 +55,7 @@ typedef struct Identity
 	IdentityKind kind;
 	Oid owner;                       /* of kind OWNER, or the role */
 	SubTransactionId subtransaction; /* in which it began */
+	int began_in;                    /* ncalls at that time */
 	Oid user; /* in effect; a function may have changed it: SECURITY DEFINER */
 	int security_context;
 	Oid before_user; /* user, security context and session user before this identity */
@@ -76,6 +77,7 @@ static int nidentities = 0;
 static bool was_owner = false;     /* in this transaction */
 static Oid caller = InvalidOid;    /* the user at the last rp_function_call_begin() */
 static int ncalls = 0;             /* such calls that have not ended */
+static int definer_in = 0;         /* ncalls in the innermost SECURITY DEFINER function */
 static bool serves_peer = false;   /* rp_owners_serve_peer() was called */
 static bool limited = false;       /* rp_owners_limit() was called */
 static bool keeps_session = false; /* rp_owners_keep_session_user() was called */
@@ -334,21 +336,24 @@ rp_session_claim(void)
 																					: GetUserId());
 }
 
-Oid
-rp_function_call_begin(void)
+RpCall
+rp_function_call_begin(bool is_definer)
 {
-	Oid previous = caller;
+	RpCall previous = {caller, definer_in};
 
 	rp_session_claim();
 	caller = GetUserId();
 	ncalls++;
+	if (is_definer)
+		definer_in = ncalls;
 	return previous;
 }
 
 void
-rp_function_call_end(Oid previous)
+rp_function_call_end(RpCall previous)
 {
-	caller = previous;
+	caller = previous.caller;
+	definer_in = previous.definer_in;
 	ncalls--;
 }
 
@@ -405,6 +410,20 @@ rp_functions_lowered_to(void)
 	return role;
 }
 
+/*
+ * Return whether a SECURITY DEFINER function has called the running code, without our code in
+ * between. We have not lent the rights of that function, and it may rely on what its helpers set.
+ */
+static bool
+is_inside_definer(void)
+{
+	int i = nidentities - 1;
+
+	while (i >= 0 && identities[i].kind == FUNCTION)
+		i--;
+	return definer_in > (i >= 0 ? identities[i].began_in : 0);
+}
+
 void
 rp_function_end(const RpOwner *before)
 {
@@ -414,7 +433,7 @@ rp_function_end(const RpOwner *before)
 		return;
 	last = &identities[--nidentities];
 	Assert(last->kind == FUNCTION);
-	AtEOXact_GUC(false, last->settings_level);
+	AtEOXact_GUC(is_inside_definer(), last->settings_level);
 	rp_session_user_restore(last->before_session);
 	SetUserIdAndSecContext(last->before_user, last->before_context);
 }
@@ -534,7 +553,7 @@ identity_add(IdentityKind kind, Oid user)
 		identity_close(&identities[nidentities - 1]);
 	rp_session_user_recheck(kind == OWNER ? user : InvalidOid);
 	identity = &identities[nidentities++];
-	*identity = (Identity) {kind, user, GetCurrentSubTransactionId()};
+	*identity = (Identity) {kind, user, GetCurrentSubTransactionId(), ncalls};
 	identity->before_session = rp_session_user_lent();
 	GetUserIdAndSecContext(&identity->before_user, &identity->before_context);
 	identity->user = kind == ITSELF ? identity->before_user : user;
@@ -645,7 +664,8 @@ settings_open(Identity *identity)
 
 /*
  * Deactivate an identity. Its level of settings must stay open if further levels were opened after
- * it, for example by a subtransaction or by a function with a SET clause.
+ * it, for example by a subtransaction or by a function with a SET clause. It also stays open for a
+ * running function, which would otherwise get the settings of its caller back.
  */
 static void
 identity_close(Identity *identity)
@@ -653,7 +673,7 @@ identity_close(Identity *identity)
 	rp_compiled_discard();
 	if (identity->kind == OWNER && limited)
 		rp_time_limit_end(RP_NO_TIME_LIMIT);
-	if (identity->settings_level != 0)
+	if (identity->settings_level != 0 && identity->began_in == ncalls)
 	{
 		int level = NewGUCNestLevel();
 		bool last = level == identity->settings_level + 1;

@@ -72,7 +72,7 @@
 
 /*
  * An OID that no role has. Code that runs under this OID has only the privileges of PUBLIC, and can
- * own nothing.
+ * own nothing. guard/public_only.c restricts its queries further.
  */
 #define RP_PUBLIC_ONLY ((Oid) (FirstNormalObjectId - 1))
 
@@ -150,17 +150,26 @@ void rp_owner_end(const RpOwner *before);
 /*
  * Switch to a role for one call of a user's function, until rp_function_end(). The function runs as
  * a security-restricted operation, and is subject to row security. It sees the settings of its
- * caller, and its changes of settings are undone. For a SECURITY DEFINER function, the server has
- * switched to the role already. Used by function_owner.c.
+ * caller, and its changes of settings are undone, unless a SECURITY DEFINER function has called it.
+ * For a SECURITY DEFINER function, the server has switched to the role already. Used by
+ * function_owner.c.
  */
 void rp_function_begin(Oid role, RpOwner *before);
+
+/* What rp_function_call_end() restores. */
+typedef struct RpCall
+{
+	Oid caller;
+	int definer_in;
+} RpCall;
+
 /*
  * Declare that a function is being called. The current user so becomes the client of our code. Pass
  * the result to rp_function_call_end() after the call, even after an ERROR.
  */
-Oid rp_function_call_begin(void);
+RpCall rp_function_call_begin(bool is_definer);
 /* Undo rp_function_call_begin(). */
-void rp_function_call_end(Oid previous);
+void rp_function_call_end(RpCall previous);
 /* Return whether such a call has begun, and not ended. */
 bool rp_function_is_running(void);
 /* Restore the user and the settings that were in effect before rp_function_begin(). */
