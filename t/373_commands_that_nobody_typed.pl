@@ -56,12 +56,23 @@ $g->sql('a', 'CLUSTER closed.t USING t_pkey');
 nothing_fails('CLUSTER needs no right of the owner');
 
 like($g->sql_as('eve', 'a', 'SET ROLE pg_monitor; GRANT SELECT ON busy TO owner'), qr/predefined role "pg_monitor"/, 'a predefined role sends no command');
-like($g->sql_as('eve', 'a', 'SET ROLE pg_monitor; CREATE TEMP VIEW v AS SELECT 7; TABLE v'), qr/^7$/, 'but can have temporary objects');
+is(eval { $g->sql('a', <<'SQL') }, 7, 'but can have temporary objects');
+SET ROLE pg_database_owner; CREATE TEMP TABLE x (id int PRIMARY KEY); CLUSTER x USING x_pkey; CREATE TEMP VIEW v AS SELECT 7; TABLE v
+SQL
 
-$g->ddl_alone('b', 'DROP SEQUENCE replaced; CREATE SEQUENCE replaced');
+is(eval { $g->sql('a', <<'SQL') }, 2000000, 'the caller of setval() can be gone at the commit');
+BEGIN; SAVEPOINT s; CREATE ROLE brief SUPERUSER; SET ROLE brief; SELECT setval('busy', 2000000); ROLLBACK TO s; COMMIT
+SQL
+$g->sql('a', q{SET replp2p.replicate_roles = off; CREATE ROLE only_here IN ROLE eve; SET ROLE only_here; SELECT setval('busy', 3000000)});
+nothing_fails('or exist on one node only');
+
+$g->ddl_alone('b', 'DROP SEQUENCE replaced; CREATE SEQUENCE replaced; ALTER SEQUENCE replaced OWNER TO owner');
 $g->sql_as('eve', 'a', q{SELECT setval('replaced', 5000)});
 $g->sync;
 is($g->sql('b', q{SELECT last_value < 5000, role FROM replaced, replp2p.schema_changes WHERE state = 'failed'}), 't|eve',
-	'setval() does not reach the sequence of another role');
+	'setval() does not reach another sequence of that name');
 like(eval { $g->sql('a', 'SET ROLE pg_database_owner; CREATE TABLE made AS SELECT 1 AS id') } // $@, qr/predefined role/, 'a predefined role creates no table');
+$g->ddl('CREATE TABLE owned (id int PRIMARY KEY); ALTER TABLE owned OWNER TO pg_database_owner');
+eval { $g->sql('a', 'SET ROLE pg_database_owner; CREATE INDEX CONCURRENTLY half ON owned (id)') };
+is($g->sql('a', q{SELECT to_regclass('half')}), '', 'and leaves no index on one node');
 done_testing();

@@ -7,6 +7,9 @@
  * such a role, this file reads the rows itself. It also does that in a SECURITY DEFINER function,
  * whose author does not expect setval() to run code.
  *
+ * A worker cannot ask a replica, so it sees no rows of a shell. The values that members have
+ * generated for these are known from their marks (sequence_marks.c).
+ *
  * Called by sequences.c.
  */
 #include "postgres.h"
@@ -22,6 +25,7 @@
 #include "utils/snapmgr.h"
 
 #include "rows/column_last.h"
+#include "rows/excluded.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
@@ -36,15 +40,54 @@ static bool integer_read(TupleTableSlot *row, AttrNumber column, RpLimits limits
 
 bool rp_column_last_scans = false;
 
+/* Return whether a table or one of its children is a shell that this process cannot read. */
+static bool
+has_shell(Oid table)
+{
+	ListCell *cell;
+
+	foreach(cell,
+			rp_owners_are_in_worker() ? find_all_inheritors(table, AccessShareLock, NULL) : NIL)
+	{
+		if (rp_table_is_elsewhere(lfirst_oid(cell)))
+			return true;
+	}
+	return false;
+}
+
+/* Like rp_column_last(), for each partition separately. */
+static bool
+partitions_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *last)
+{
+	bool found = false;
+	int64 value;
+	ListCell *cell;
+
+	foreach(cell, find_inheritance_children(table, NoLock))
+	{
+		if (!rp_column_last(lfirst_oid(cell), column, descending, limits, &value))
+			continue;
+		*last = !found ? value : descending ? Min(*last, value) : Max(*last, value);
+		found = true;
+	}
+	return found;
+}
+
 bool
 rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value)
 {
-	Oid owner = rp_table_owner(table);
+	Oid owner;
 	RpOwner before;
 	bool found;
 
+	LockRelationOid(table, AccessShareLock);
+	owner = rp_table_owner(table);
 	if (!OidIsValid(owner))
 		return false;
+	if (has_shell(table))
+		return get_rel_relkind(table) == RELKIND_PARTITIONED_TABLE
+				   ? partitions_last(table, column, descending, limits, value)
+				   : column_scan(table, column, descending, limits, value);
 	rp_owner_begin(rp_owner_or_client(owner), &before);
 	found = rp_table_is_readable(table) && !(rp_column_last_scans || rp_client_is_definer())
 				? column_query(table, column, descending, limits, value)
@@ -80,7 +123,6 @@ column_scan(Oid table, const char *column, bool descending, RpLimits limits, int
 	bool found = false;
 	ListCell *cell;
 
-	LockRelationOid(table, AccessShareLock);
 	foreach(cell, find_all_inheritors(table, AccessShareLock, NULL))
 	{
 		AttrNumber number = get_attnum(lfirst_oid(cell), column);

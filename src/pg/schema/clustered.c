@@ -46,6 +46,7 @@ rp_clustered_candidates(Node *statement)
 
 	/* without the index, the command will fail. Nobody can alter a system or TOAST table */
 	if (!OidIsValid(index) || IsCatalogRelationOid(table) ||
+		get_rel_persistence(table) == RELPERSISTENCE_TEMP ||
 		IsToastNamespace(get_rel_namespace(table)))
 		return NIL;
 	/* for a partitioned table, CLUSTER marks the indexes of the partitions */

@@ -221,7 +221,7 @@ command_begin(RpOutgoing *command)
 		command->knows_share = true;
 		rp_write_require();
 		session_user_check(command);
-		if (command->share == RP_SHARE_TABLES) /* CONCURRENTLY commits before author_check() */
+		if (command->touched.permanent) /* CONCURRENTLY commits before author_check() */
 			rp_author_check_predefined(command->role);
 		rp_module_settings_load_stored(command->statement, command->role);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
@@ -654,8 +654,10 @@ table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 	command->touched.reaches_table = true;
 	/* in a read-only transaction, the server refuses the command itself */
 	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
-	if (OidIsValid(command->table_schema) && is_node(command))
-		rp_outgoing_insert(command, rp_table_as_command(create), send_all);
+	if (!OidIsValid(command->table_schema) || !is_node(command))
+		return;
+	rp_author_check_predefined(command->role);
+	rp_outgoing_insert(command, rp_table_as_command(create), send_all);
 }
 
 /*

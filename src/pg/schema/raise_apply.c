@@ -22,16 +22,24 @@
 #include "schema/schema_renames.h"
 #include "support/catalog.h"
 
-/* ERROR if the name of a raise may denote the sequence of somebody else here. */
+/* Return whether the caller may set a sequence. For a caller unknown here, compare the owners. */
+static bool
+is_allowed(const RpSchemaLine *line, Oid sequence)
+{
+	Oid caller = get_role_oid(line->circumstances.role, true);
+
+	if (OidIsValid(caller) && rp_role_power(caller) == line->circumstances.power)
+		return pg_class_aclcheck(sequence, caller, ACL_UPDATE) == ACLCHECK_OK;
+	return strcmp(GetUserNameFromId(rp_table_owner(sequence), false), line->owner) == 0;
+}
+
+/* ERROR if the name of a raise may denote another sequence here. */
 static void
 sequence_check(const RpSchemaLine *line, Oid sequence)
 {
-	const char *owner = GetUserNameFromId(rp_table_owner(sequence), false);
 	RpTouched touched = {.subjects = list_make1(rp_relation_name(sequence))};
 
-	if (strcmp(owner, line->owner) != 0 &&
-		pg_class_aclcheck(sequence, rp_circumstances_role(&line->circumstances), ACL_UPDATE) !=
-			ACLCHECK_OK)
+	if (!is_allowed(line, sequence))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_SEQUENCE, get_rel_name(sequence));
 	rp_schema_renames_check(line, &touched);
 }
@@ -43,7 +51,7 @@ rp_raise_apply(const RpSchemaLine *line)
 	Oid sequence = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
 
 	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
-		return; /* a concurrent command has dropped it */
+		return; /* a concurrent command has dropped or renamed it */
 	sequence_check(line, sequence);
 	rp_sequence_raise(sequence, defGetInt64(linitial(statement->options)));
 }

@@ -9,10 +9,7 @@
 
 #include "schema/line.h"
 
-/*
- * Apply a raise of another node. Raises an ERROR if the sequence has another owner here, unless the
- * caller may set it, too. Needs an active snapshot.
- */
+/* Apply a raise. ERROR if its caller may not set the sequence here. Needs an active snapshot. */
 void rp_raise_apply(const RpSchemaLine *line);
 
 #endif /* RP_SCHEMA_RAISE_APPLY_H */

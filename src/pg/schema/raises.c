@@ -60,8 +60,8 @@ raise_send(Raise *raise)
 	char *name;
 
 	rp_write_require();
-	command.role = raise->role;
 	command.owner = rp_table_owner(sequence);
+	command.role = GetUserNameFromId(raise->role, true) != NULL ? raise->role : command.owner;
 	/* it counts even if other nodes lack the role, or have dropped it */
 	command.generations = DirectFunctionCall1(jsonb_in, CStringGetDatum("{}"));
 	command.power = rp_role_power(command.role);
