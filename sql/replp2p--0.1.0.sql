@@ -339,7 +339,6 @@ CREATE TABLE replp2p.schema_states (
 	stamp bigint NOT NULL DEFAULT 0,				-- of its transaction
 	to_build oid,									-- an index that is in the catalog only, or a materialized view
 	built_on oid,									-- the table of this index
-	waits_for_share integer NOT NULL DEFAULT 2,		-- the least role_share of a failed command that delays this one
 	took interval NOT NULL DEFAULT '0',				-- on the author's node, at most
 	pid integer,									-- of the process that runs it
 	error_message text,

@@ -139,7 +139,7 @@ SELECT set_config('search_path', 'Public,"it''s",$user,a;b', false);
 ALTER FUNCTION public.hstore(text, text) SET search_path FROM CURRENT;
 SQL
 
-prepare('member', 'GRANT SELECT ON s.t TO other; GRANT EXECUTE ON FUNCTION s.f TO other');
+$g->sql('a', 'SET ROLE member; GRANT SELECT ON s.t TO other; GRANT EXECUTE ON FUNCTION s.f TO other');
 prepare('zoe', 'GRANT CREATE ON DATABASE postgres TO bob WITH GRANT OPTION');
 prepare('bob', 'GRANT CREATE ON DATABASE postgres TO other, PUBLIC');
 

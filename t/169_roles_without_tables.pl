@@ -58,7 +58,7 @@ $g->ddl('ALTER ROLE nobody RESET standard_conforming_strings');
 
 my $serializable = q{BEGIN ISOLATION LEVEL SERIALIZABLE; ALTER %s SET transaction_isolation = 'serializable'; COMMIT};
 
-like($g->sql_as('keeper', 'a', sprintf($serializable, $_)), qr/0A000: cannot replicate a stored value/, "transaction_isolation is refused: $_")
+like(eval { $g->sql('a', sprintf($serializable, $_)) } // $@, qr/cannot replicate a stored value/, "transaction_isolation is refused: $_")
   foreach 'ROLE keeper', 'FUNCTION kept';
 like($g->sql_as('keeper', 'a', "ALTER ROLE keeper SET default_text_search_config = '$_'"), qr/0A000: cannot replicate text search/, "and so is configuration $_")
   foreach 'pg_temp_99.x', 'postgres.pg_catalog.english';
@@ -67,8 +67,8 @@ like($g->sql_as('keeper', 'a', "ALTER ROLE keeper SET default_text_search_config
 # Temporary objects
 #
 
-like($g->sql_as('nobody', 'a', 'CREATE TEMP TABLE x (c int); GRANT EXECUTE ON FUNCTION f(x.c%TYPE) TO limited'),
-	qr/0A000: .* depends on a temporary object/, '%TYPE of a temporary table is refused');
+like(eval { $g->sql('a', 'CREATE TEMP TABLE x (c int); GRANT EXECUTE ON FUNCTION f(x.c%TYPE) TO limited') } // $@,
+	qr/depends on a temporary object/, '%TYPE of a temporary table is refused');
 
 my $cast = 'CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS int) WITH INOUT';
 
@@ -95,14 +95,14 @@ ok($g->eventually('b', q{SELECT rolconfig = '{work_mem=5MB}' FROM pg_roles WHERE
 
 $g->ddl('CREATE ROLE absent');
 $g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE absent RENAME TO hidden');
-$g->sql_as('nobody', 'a', 'GRANT EXECUTE ON FUNCTION f TO absent, limited');
-$g->sql_as('keeper', 'a', 'GRANT EXECUTE ON FUNCTION kept TO absent');
+$g->sql('a', 'SET ROLE nobody; GRANT EXECUTE ON FUNCTION f TO absent, limited');
+$g->sql('a', 'SET ROLE keeper; GRANT EXECUTE ON FUNCTION kept TO absent');
 $g->ddl(<<'SQL');
 CREATE OR REPLACE FUNCTION f(int) RETURNS text RETURN 'mended'; ALTER FUNCTION kept OWNER TO CURRENT_USER;
 GRANT EXECUTE ON FUNCTION f, g TO locker; REVOKE EXECUTE ON FUNCTION g FROM locker;
 SQL
 is($g->sql('b', 'SELECT f(1)'), 'mended', 'an administrator does not wait for a failed command of such a role');
-is($g->sql('b', q{SELECT proowner::regrole FROM pg_proc WHERE proname = 'kept'}), 'keeper', 'except to take a function from its owner');
+isnt($g->sql('b', q{SELECT proowner::regrole FROM pg_proc WHERE proname = 'kept'}), 'keeper', 'not even to take a function from its owner');
 
 $g->ddl_alone('b', 'ALTER FUNCTION f OWNER TO keeper');
 $g->ddl(q{CREATE OR REPLACE FUNCTION f(int) RETURNS text RETURN 'retried'});
@@ -110,7 +110,10 @@ $g->ddl_alone('b', 'ALTER FUNCTION f OWNER TO CURRENT_USER');
 ok($g->eventually('b', q{SELECT f(1) = 'retried'}), 'nor if the command of the administrator is retried');
 
 $g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE hidden RENAME TO absent');
-ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'the failed commands succeed at last');
+ok($g->eventually('b', "SELECT count(*) = 1 AND bool_and(error ~ 'a later schema change' AND command ~ 'kept') $failed"),
+	'the failed command succeeds at last, and that of the former owner stays listed');
+$g->ddl_alone('b', 'GRANT EXECUTE ON FUNCTION kept TO absent');
+$g->sql('b', "SELECT replp2p.skip_failed(id) $failed");
 
 my $functions = q{SELECT proname, proowner::regrole, ARRAY(SELECT unnest(proacl)::text ORDER BY 1) FROM pg_proc WHERE proname IN ('f', 'g', 'kept') ORDER BY 1};
 

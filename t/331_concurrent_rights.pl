@@ -51,7 +51,7 @@ foreach (
 	[ 'REVOKE staff FROM eve', q{ALTER ROLE eve SET default_text_search_config = 'hr.x'}, q{pg_has_role('eve', 'staff', 'MEMBER')} ],
 	[ 'REVOKE club FROM eve', 'GRANT club TO bob', q{pg_has_role('eve', 'club', 'MEMBER')} ],
 	[ 'REVOKE ALL ON t FROM eve CASCADE', 'REVOKE SELECT ON t FROM bob', q{has_table_privilege('eve', 't', 'SELECT')} ],
-	[ 'ALTER FUNCTION f OWNER TO bob', 'ALTER FUNCTION f COST 5', q{proowner = 'eve'::regrole FROM pg_proc WHERE proname = 'f'} ])
+	[ 'ALTER FUNCTION f OWNER TO bob', 'REVOKE ALL ON FUNCTION f FROM PUBLIC', q{proowner = 'eve'::regrole FROM pg_proc WHERE proname = 'f'} ])
 {
 	my ($revoke, $hers, $right) = @$_;
 

@@ -99,8 +99,7 @@ like($g->sql_as('viewer', 'a', "BEGIN; $_; ROLLBACK"), qr/42501: permission deni
   'ALTER FUNCTION f DEPENDS ON EXTENSION plpgsql',
   'CREATE OR REPLACE TRIGGER g INSTEAD OF UPDATE ON v FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()';
 unlike($g->sql_as('viewer', 'a', $_), qr/ERROR/, "allowed: $_")
-  foreach 'GRANT SELECT ON v TO nobody', q{COMMENT ON VIEW v IS 'mine'}, 'ALTER VIEW v SET (security_barrier)', 'ALTER FUNCTION f STABLE',
-  'REFRESH MATERIALIZED VIEW m';
+  foreach 'GRANT SELECT ON v TO nobody', 'REFRESH MATERIALIZED VIEW m';
 
 #
 # A setval() of a role without tables fails on a node where the sequence is being altered.

@@ -374,14 +374,14 @@ static const char restore_sql[] = WITH_SENT
 	" (SELECT min(logical_time) FROM replp2p.schema_log r, replp2p.former_node WHERE " IS_UNSENT ")"
 	" AND " IS_TOO_OLD_FOR("replp2p.schema_log") " ON CONFLICT DO NOTHING";
 
-/* Find the unsent commands of roles that have at least the RpShare $3. */
+/* Find the unsent commands of roles that have the RpShare $3. */
 static const char of_owners_sql[] = WITH_SENT
-	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE role_share >= $3 AND " IS_UNSENT;
+	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE role_share = $3 AND " IS_UNSENT;
 
 static bool
-has_unsent(RpArg sent, RpShare share)
+owners_have_unsent(RpArg sent)
 {
-	RpArg args[] = {sent, rp_arg_int4(RP_KEPT_COMMANDS), rp_arg_int4(share)};
+	RpArg args[] = {sent, rp_arg_int4(RP_KEPT_COMMANDS), rp_arg_int4(RP_SHARE_TABLES)};
 
 	return rp_catalog_execute(of_owners_sql, SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
@@ -402,10 +402,11 @@ rp_join_unsent_commands_save(RpJoin *join)
 	rp_join_write_begin(join);
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
-	if (has_unsent(args[0], RP_SHARE_LOOSE))
+	if (owners_have_unsent(args[0]))
+	{
 		state_forget();
-	if (has_unsent(args[0], RP_SHARE_TABLES))
 		help_expect();
+	}
 	(void) rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args));
 	rp_join_write_commit(join);
 }

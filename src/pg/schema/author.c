@@ -3,19 +3,18 @@
  *	  Restricts the schema changes of roles that own no tables.
  *
  * Every role that can log in can run some schema changes: for its temporary objects, its own
- * password, or its default privileges. A role that owns nothing must not be able to disturb the
- * group. So it never takes the schema lock, and its commands are sent only if they are known to
- * work on every node:
+ * password, or its default privileges. A role without tables must not be able to disturb the group.
+ * So it never takes the schema lock, and its commands can fail or come in another order on other
+ * nodes. Therefore it can send only commands on which no command for a table depends:
  *
  *	  commands about roles		 roles.c checks these
- *	  GRANT, REVOKE, CREATE TRIGGER on a table, and commands for user mappings
- *								 Somebody has given the role a privilege for these. The role and its
- *								 grantees must belong to the group
+ *	  REFRESH
+ *	  GRANT and REVOKE			 of the privileges to read and write rows, or on the database
+ *	  CREATE TRIGGER on a table, and commands for user mappings
+ *								 Somebody has given the role a privilege for these
  *
- * A role that owns only views and functions can also change their properties, and refresh them. It
- * does not take the schema lock either. It cannot change which objects exist, their names, or what
- * they depend on. If such a command failed on a node, or met a concurrent one, the next command for
- * a table could fail there.
+ * The role and its grantees must belong to the group. Owning a view or function makes no
+ * difference: a role that can create nothing has not defined it.
  *
  * Each command carries the share of its author. On other nodes, a command of a role without tables
  * waits for no lock (line.c), and its failure delays no command of another role (pending.c).
@@ -60,11 +59,10 @@
 #define NO_TABLES_HINT \
 	"Grant CREATE on a schema to the role first, or run the command as another role."
 
-static RpShare owned_share(Oid role);
-static RpShare object_share(Oid class_id, Oid object);
+static bool owns_tables(Oid role);
+static bool is_like_table(Oid class_id, Oid object);
 static bool object_counts(Oid class_id, Oid object);
-static bool sets_properties(const Node *statement);
-static bool needs_privilege(const Node *statement, const RpTouched *touched);
+static bool is_harmless(Oid role, const Node *statement, const RpTouched *touched);
 static void role_check(Oid role);
 
 RpShare
@@ -80,18 +78,18 @@ rp_author_share(Oid role)
 			"  WHERE nspname !~ '^pg_' AND has_schema_privilege($1, oid, 'CREATE'))",
 			SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return RP_SHARE_TABLES;
-	return owned_share(role);
+	return owns_tables(role) ? RP_SHARE_TABLES : RP_SHARE_NONE;
 }
 
 /*
- * Return the greatest share that the objects of a role give to it. This runs for many commands, and
+ * Return whether a role owns an object on which rows can depend. This runs for many commands, and
  * any role can have thousands of temporary objects. A query would take ten times as long.
  */
-static RpShare
-owned_share(Oid role)
+static bool
+owns_tables(Oid role)
 {
 	Relation catalog = table_open(SharedDependRelationId, AccessShareLock);
-	RpShare share = RP_SHARE_NONE;
+	bool found = false;
 	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple tuple;
@@ -99,21 +97,17 @@ owned_share(Oid role)
 	ScanKeyInit(&key, Anum_pg_shdepend_dbid, BTEqualStrategyNumber, F_OIDEQ,
 				ObjectIdGetDatum(MyDatabaseId));
 	scan = systable_beginscan(catalog, SharedDependDependerIndexId, true, NULL, 1, &key);
-	while (share != RP_SHARE_TABLES && HeapTupleIsValid(tuple = systable_getnext(scan)))
+	while (!found && HeapTupleIsValid(tuple = systable_getnext(scan)))
 	{
 		const FormData_pg_shdepend *row = (Form_pg_shdepend) GETSTRUCT(tuple);
-		RpShare given;
 
 		CHECK_FOR_INTERRUPTS();
-		if (row->deptype != SHARED_DEPENDENCY_OWNER || !has_privs_of_role(role, row->refobjid))
-			continue;
-		given = object_share(row->classid, row->objid);
-		if (given != RP_SHARE_NONE)
-			share = given;
+		found = row->deptype == SHARED_DEPENDENCY_OWNER && has_privs_of_role(role, row->refobjid) &&
+				is_like_table(row->classid, row->objid);
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
-	return share;
+	return found;
 }
 
 /* Return whether a schema exists, and is neither temporary nor one of the server. */
@@ -125,33 +119,25 @@ schema_counts(Oid schema)
 	return name != NULL && !IsReservedName(name);
 }
 
-/* Return the share that an object gives to its owner. The object may have been dropped. */
-static RpShare
-object_share(Oid class_id, Oid object)
+/* Return whether an object gives RP_SHARE_TABLES to its owner. It may have been dropped. */
+static bool
+is_like_table(Oid class_id, Oid object)
 {
+	char kind;
+
 	switch (class_id)
 	{
 		case LargeObjectRelationId:
 		case DefaultAclRelationId:
 		case UserMappingRelationId:
-			return RP_SHARE_NONE;
 		case ProcedureRelationId:
-			return schema_counts(get_func_namespace(object)) ? RP_SHARE_LOOSE : RP_SHARE_NONE;
+			return false;
 		case RelationRelationId:
-			if (!schema_counts(get_rel_namespace(object)))
-				return RP_SHARE_NONE;
-			switch (get_rel_relkind(object))
-			{
-				case '\0':
-					return RP_SHARE_NONE;
-				case RELKIND_VIEW:
-				case RELKIND_MATVIEW:
-					return RP_SHARE_LOOSE;
-				default:
-					return RP_SHARE_TABLES;
-			}
+			kind = get_rel_relkind(object);
+			return kind != '\0' && kind != RELKIND_VIEW && kind != RELKIND_MATVIEW &&
+				   schema_counts(get_rel_namespace(object));
 		default:
-			return object_counts(class_id, object) ? RP_SHARE_TABLES : RP_SHARE_NONE;
+			return object_counts(class_id, object);
 	}
 }
 
@@ -185,15 +171,13 @@ rp_author_check_predefined(Oid role)
 void
 rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touched)
 {
-	bool blocks = rp_command_kind(statement) == RP_COMMAND_STRICT && touched->reaches_table;
 	ListCell *cell;
 
 	rp_author_check_predefined(role);
 	if (share == RP_SHARE_TABLES ||
-		(share == RP_SHARE_LOOSE && !blocks && sets_properties(statement)) ||
 		(rp_command_is_about_roles(statement) && !IsA(statement, GrantStmt)))
 		return;
-	if (!needs_privilege(statement, touched))
+	if (!is_harmless(role, statement, touched))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied to replicate this command"),
 				errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
@@ -208,46 +192,56 @@ rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touch
 	}
 }
 
-/* Return whether a command for a view or function changes no name and no dependency. */
+/* Return whether GRANT or REVOKE covers a privilege that a schema change of a table can need. */
 static bool
-sets_properties(const Node *statement)
+covers_definitions(Oid role, const GrantStmt *grant, const RpTouched *touched)
 {
+	const AclMode options = ACL_GRANT_OPTION_FOR(ACL_REFERENCES);
+	bool may_cover = grant->privileges == NIL;
 	const ListCell *cell;
 
+	if (grant->objtype != OBJECT_TABLE)
+		return grant->objtype != OBJECT_SEQUENCE && grant->objtype != OBJECT_DATABASE;
+	foreach(cell, grant->privileges)
+	{
+		const char *name = lfirst_node(AccessPriv, cell)->priv_name; /* NULL: ALL (columns) */
+
+		may_cover |= name == NULL || strcmp(name, "references") == 0;
+	}
+	foreach(cell, may_cover ? touched->targets : NIL)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (is_like_table(object->classId, object->objectId) &&
+			(pg_class_aclcheck(object->objectId, role, options) == ACLCHECK_OK ||
+			 pg_attribute_aclcheck_all(object->objectId, role, options, ACLMASK_ANY) ==
+				 ACLCHECK_OK))
+			return true;
+	}
+	return false;
+}
+
+/* Return whether a role without tables may send a command that is not about roles. */
+static bool
+is_harmless(Oid role, const Node *statement, const RpTouched *touched)
+{
 	switch (nodeTag(statement))
 	{
-		case T_AlterTableStmt:
-			foreach(cell, ((const AlterTableStmt *) statement)->cmds)
-			{
-				AlterTableType part = lfirst_node(AlterTableCmd, cell)->subtype;
-
-				if (part != AT_SetRelOptions && part != AT_ResetRelOptions &&
-					part != AT_ChangeOwner && part != AT_ClusterOn)
-					return false;
-			}
-			return true;
-		case T_AlterDefaultPrivilegesStmt:
-		case T_AlterFunctionStmt:
-		case T_AlterOwnerStmt:
-		case T_CommentStmt:
 		case T_GrantStmt:
+			/* a superuser that restores a dump grants in the name of each grantor */
+			return (superuser_arg(GetAuthenticatedUserId()) && role == GetOuterUserId()) ||
+				   !covers_definitions(role, (const GrantStmt *) statement, touched);
+		case T_CreateTrigStmt:
+			return touched->relations != NIL &&
+				   is_like_table(RelationRelationId, linitial_oid(touched->relations));
 		case T_RefreshMatViewStmt:
+		case T_CreateUserMappingStmt:
+		case T_AlterUserMappingStmt:
+		case T_DropUserMappingStmt:
 			return true;
 		default:
 			return false;
 	}
-}
-
-/* Return whether the command requires a privilege on an object, but not its ownership. */
-static bool
-needs_privilege(const Node *statement, const RpTouched *touched)
-{
-	if (IsA(statement, CreateTrigStmt))
-		return touched->relations != NIL &&
-			   object_share(RelationRelationId, linitial_oid(touched->relations)) ==
-				   RP_SHARE_TABLES;
-	return IsA(statement, GrantStmt) || IsA(statement, CreateUserMappingStmt) ||
-		   IsA(statement, AlterUserMappingStmt) || IsA(statement, DropUserMappingStmt);
 }
 
 /*

@@ -15,8 +15,7 @@
  */
 typedef enum RpShare
 {
-	RP_SHARE_NONE = 0,
-	RP_SHARE_LOOSE = 1, /* only views and functions */
+	RP_SHARE_NONE = 0,  /* at most views and functions */
 	RP_SHARE_TABLES = 2 /* tables, or other objects on which rows can depend */
 } RpShare;
 

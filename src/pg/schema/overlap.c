@@ -18,8 +18,8 @@
  *	  one drops or renames a role		 it runs. The other command is for a former role then
  *	  one names a former role			 it does not count, since other nodes may not run it
  *										 (generations.c)
- *	  rows depend on one, and a role	 the first one runs. Such a role takes no schema lock, and
- *	  without tables ran the other		 must not block replication (author.c)
+ *	  only one is of a role with tables	 that one runs. The other role takes no schema lock, and
+ *										 must not block replication (author.c)
  *	  anything else						 is an error, which names both commands
  *
  * Indexes that are built concurrently, and REFRESH, never conflict with another command: if their
@@ -159,12 +159,16 @@ is_for_present_roles(RpSchemaLine *line)
 	return rp_generations_prune(line) && rp_generations_match(line);
 }
 
-/* Return whether `other` comes from a role without tables, and rows depend on `line`. */
+/* Return whether `other` comes from a role without tables, and must not make `line` fail. */
 static bool
 gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 {
-	return line->kind == RP_COMMAND_STRICT && other->kind == RP_COMMAND_LOOSE &&
-		   other->share != RP_SHARE_TABLES;
+	bool can_be_ordered = line->kind == RP_COMMAND_LOOSE &&
+						  rp_command_is_setting(line->raw->stmt) &&
+						  rp_command_is_setting(other->raw->stmt);
+
+	return line->share == RP_SHARE_TABLES && other->share != RP_SHARE_TABLES &&
+		   other->kind == RP_COMMAND_LOOSE && !can_be_ordered;
 }
 
 /*

@@ -147,9 +147,11 @@ must_follow(const RpSchemaLine *later, const List *lines)
 	foreach(cell, lines)
 	{
 		const RpSchemaLine *line = lfirst(cell);
+		/* the server would only warn that the GRANT or REVOKE of a former owner does nothing */
+		bool disowns = line->share != RP_SHARE_TABLES && rp_command_changes_owner(later->raw->stmt);
 
 		CHECK_FOR_INTERRUPTS();
-		if (rp_command_order_matters(line->raw->stmt, later->raw->stmt) &&
+		if ((disowns || rp_command_order_matters(line->raw->stmt, later->raw->stmt)) &&
 			subjects_compare(F_ARRAYOVERLAP, line, later))
 			return true;
 	}
@@ -190,6 +192,8 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 	{
 		RpSchemaLine *later = lfirst(cell);
 		Node *other = later->raw->stmt;
+		bool can_be_ordered = rp_command_is_setting(other) &&
+							  (rp_command_is_setting(statement) || IsA(statement, DropStmt));
 
 		if (!must_follow(later, list_make1(unconstify(RpSchemaLine *, line))) &&
 			!must_follow(later, overlap.later))
@@ -204,9 +208,10 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		/* two GRANTs have the same result in either order */
 		if (is_grant(statement) && is_grant(other) && !must_follow(later, overlap.later))
 			continue;
-		if (!rp_command_is_setting(other) ||
-			(line->share != RP_SHARE_TABLES && !gives_nothing(later)) ||
-			!(rp_command_is_setting(statement) || IsA(statement, DropStmt)))
+		/* a role without tables must not make the command of an owner fail */
+		if (!can_be_ordered && later->share < line->share)
+			continue;
+		if (!can_be_ordered || (line->share != RP_SHARE_TABLES && !gives_nothing(later)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a later schema change of the same object was run here already"),
 					errdetail("The later command is: %s", later->command),

@@ -19,8 +19,7 @@
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
  * A role without tables can make its own commands fail (author.c). So these delay no command of
- * another role, which might take a right from it. But a view or function gets no new owner while a
- * command of a possible owner has failed: nobody has checked the definition that it has here.
+ * another role, which might take a right from it.
  *
  * A command also waits if it names an object that a failed command was to replace (stale_names.c).
  * DROP ROLE never waits: earlier commands for its roles are void afterwards (generations.c).
@@ -97,7 +96,6 @@ static bool any = true; /* something may be set aside; true until the table was 
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
 static int64 start_us = 0;                           /* when they may start again, monotonic */
 
-static RpShare share_awaited(const RpSchemaLine *line);
 static bool next_find(bool later, int skip, RpSchemaLine *line);
 static LOCKTAG line_tag(const RpSchemaLine *line);
 static void retry_all(RpNode *node, int64 until_us);
@@ -117,37 +115,24 @@ rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, co
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
-			RP_SCHEMA_LINE_ARGS(line),
-			rp_arg_text(state),
-			rp_arg_text(message),
-			rp_arg_text(hint),
-			rp_arg_int4(message != NULL),
-			rp_arg_oid(line->to_build),
-			rp_arg_bool(quotes_rows),
-			rp_arg_int8(line->stamp),
-			rp_arg_int4(share_awaited(line)),
+			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state),           rp_arg_text(message),
+			rp_arg_text(hint),         rp_arg_int4(message != NULL), rp_arg_oid(line->to_build),
+			rp_arg_bool(quotes_rows),  rp_arg_int8(line->stamp),
 		};
 
 		(void) rp_catalog_run(
 			"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state,"
 			" error_message, error_hint, attempts, to_build, built_on, took, error_quotes_rows,"
-			" stamp, waits_for_share)"
+			" stamp)"
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, nullif($9, 0::oid),"
 			"  (SELECT indrelid FROM pg_index WHERE indexrelid = $9),"
 			/* apply has set now() to the time of the author's commit */
 			"  (SELECT greatest(now() - began_at, interval '0') FROM "
-			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11, $12)",
+			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11)",
 			SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
 	any = true;
-}
-
-/* Return the least share of another role whose failed command delays the command in line. */
-static RpShare
-share_awaited(const RpSchemaLine *line)
-{
-	return rp_command_changes_owner(line->raw->stmt) ? RP_SHARE_LOOSE : RP_SHARE_TABLES;
 }
 
 void
@@ -268,7 +253,7 @@ rp_pending_overlaps(const RpSchemaLine *line)
 		rp_arg_bool(IsA(line->raw->stmt, RenameStmt) ||
 					IsA(line->raw->stmt, AlterObjectSchemaStmt)),
 		rp_arg_int8(line->stamp),
-		rp_arg_int4(share_awaited(line)),
+		rp_arg_int4(RP_SHARE_TABLES),
 	};
 
 	return any && !IsA(line->raw->stmt, DropRoleStmt) &&
@@ -277,7 +262,7 @@ rp_pending_overlaps(const RpSchemaLine *line)
 			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
 			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
-			   " AND (s.state <> 'failed' OR ($5 AND f.role_share >= $8)"
+			   " AND (($5 AND f.role_share = $8)"
 			   "  OR (($5 OR $6) AND f.role_name = l.role_name)) LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
@@ -306,7 +291,7 @@ next_find(bool later, int skip, RpSchemaLine *line)
 {
 	RpCatalog catalog;
 	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms),
-					rp_arg_int4(RP_SHARE_TABLES), rp_arg_int4(RP_SHARE_LOOSE)};
+					rp_arg_int4(RP_SHARE_TABLES)};
 	bool found;
 
 	memset(line, 0, sizeof(*line));
@@ -328,10 +313,8 @@ next_find(bool later, int skip, RpSchemaLine *line)
 			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn, least("
 			"    min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE \"C\", "
 			"role_name),"
-			"    min(turn) FILTER (WHERE counts AND (state <> 'failed' OR role_share = $4)) OVER w,"
-			"    CASE waits_for_share WHEN $5"
-			"     THEN min(turn) FILTER (WHERE counts AND role_share = $5) OVER w END) AS earliest"
-			"   FROM (SELECT stamp, position, state, waits_for_share, role_name, role_share,"
+			"    min(turn) FILTER (WHERE counts AND role_share = $4) OVER w) AS earliest"
+			"   FROM (SELECT stamp, position, role_name, role_share,"
 			"     unnest(subjects) AS subject, to_build IS NULL AS counts,"
 			"     row_number() OVER (ORDER BY stamp, position) AS turn FROM replp2p.schema_states"
 			"    JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"

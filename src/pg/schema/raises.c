@@ -106,7 +106,7 @@ rp_raise_note(Oid sequence, int64 value)
 		raise->sent_in = InvalidTransactionId;
 		return;
 	}
-	share = rp_author_share(GetUserId()) == RP_SHARE_TABLES ? RP_SHARE_TABLES : RP_SHARE_NONE;
+	share = rp_author_share(GetUserId());
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	raise = palloc_object(Raise);
 	*raise = (Raise) {sequence, sequence_file(sequence), value, GetUserId(), share};
