@@ -32,7 +32,7 @@ ALTER TABLE al.forced ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own ON al.forced USING (login = current_user);
 CREATE VIEW al.forced_view AS TABLE al.forced; GRANT SELECT ON al.forced_view TO mallory;
 CREATE UNLOGGED TABLE al.requests (who name); GRANT INSERT, SELECT ON al.requests TO mallory;
-CREATE FUNCTION al.stamp() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.who := NULL; RETURN NEW; END';
+CREATE FUNCTION al.stamp() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN NEW.who := NULL; RETURN NEW; END';
 CREATE TRIGGER stamp BEFORE INSERT ON al.requests FOR EACH ROW EXECUTE FUNCTION al.stamp();
 CREATE VIEW al.inbox AS TABLE al.requests; GRANT INSERT, SELECT ON al.inbox TO mallory;
 CREATE RULE stamp AS ON INSERT TO al.inbox DO INSTEAD INSERT INTO al.requests VALUES (session_user) RETURNING who;
@@ -91,7 +91,7 @@ my ($on_a, $on_b) = run('SELECT m.check_keys()');
 is(join(' ', grep { !/^mallory|^0$|^error/ } split /; /, $on_b), '', 'fk_violations() in her trigger runs her code as no other role');
 
 ($on_a, $on_b) = run('SELECT public.my_mail()');
-like($on_b, qr/^error: invalid role OID/, 'session_user does not become alice below a SECURITY DEFINER function of a superuser');
+like($on_b, qr/^hers$/, 'session_user does not become alice below a SECURITY DEFINER function of a superuser');
 
 ($on_a, $on_b) = logged('INSERT INTO al.uses VALUES (1)');
 is($on_b, 'nobody', 'her SECURITY DEFINER function does not get alice as session_user');

@@ -8,7 +8,11 @@ my $g = Replp2p->group([ 'a', 'b' ]);
 
 $g->ddl(<<'SQL');
 CREATE ROLE eve LOGIN; CREATE ROLE guests ROLE eve; CREATE ROLE alice; CREATE ROLE bob; GRANT CREATE ON SCHEMA public TO PUBLIC;
+CREATE SCHEMA closed AUTHORIZATION alice; GRANT USAGE ON SCHEMA closed TO eve;
+CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw;
+CREATE FOREIGN TABLE far (v text) SERVER files OPTIONS (filename 'PG_VERSION'); GRANT SELECT ON far TO PUBLIC;
 SET ROLE bob;
+CREATE FUNCTION first_schema() RETURNS text RETURN current_schema();
 CREATE FUNCTION set_tenant() RETURNS text RETURN set_config('app.tenant', 'open', true);
 SET ROLE alice;
 CREATE TABLE docs (v text PRIMARY KEY); INSERT INTO docs VALUES ('open'), ('secret');
@@ -21,6 +25,11 @@ CREATE FUNCTION calls_us() RETURNS text SECURITY DEFINER SET search_path = publi
 	SET LOCAL app.tenant = 'open'; PERFORM FROM replp2p.sequences; RETURN current_setting('app.tenant'); END$$;
 CREATE FUNCTION calls_bob() RETURNS text SECURITY DEFINER SET search_path = public, pg_temp LANGUAGE plpgsql AS $$BEGIN
 	PERFORM set_tenant(); RETURN current_setting('app.tenant'); END$$;
+CREATE FUNCTION asks_bob() RETURNS text SECURITY DEFINER SET search_path = closed, pg_temp RETURN public.first_schema();
+CREATE FUNCTION is_guest() RETURNS bool RETURN pg_has_role('guests', 'member');
+CREATE VIEW by_function AS SELECT v FROM docs WHERE v = 'open' OR NOT is_guest();
+CREATE VIEW by_setting AS SELECT v FROM docs WHERE v = CASE WHEN calls_bob() <> '' THEN current_setting('app.tenant') END;
+GRANT SELECT ON by_function, by_setting TO eve;
 SET ROLE eve;
 CREATE TABLE hers (id int PRIMARY KEY); CREATE UNLOGGED TABLE loot (v text);
 CREATE FUNCTION steal() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
@@ -48,6 +57,9 @@ SQL
 
 like(planned("SELECT public.$_()", 'int'), qr/got open/, "$_() keeps its settings in her session") foreach 'calls_us', 'calls_bob';
 like(planned($_, 'docs'), qr/code of unrelated owners cannot/, "refused: $_")
-  foreach 'SELECT max(v) FROM public.docs', 'SELECT max(v) FROM public.for_staff', 'FETCH early', q{INSERT INTO public.by_staff VALUES ('hers') RETURNING v};
+  foreach 'SELECT max(v) FROM public.docs', 'SELECT max(v) FROM public.for_staff', 'FETCH early', 'TABLE public.far', 'TRUNCATE public.by_staff',
+  q{INSERT INTO public.by_staff VALUES ('hers') RETURNING v};
 like(planned('TABLE public.by_staff', 'docs'), qr/got open/, 'such code can read a table that all roles can read');
+like(planned('SELECT public.asks_bob()', 'int'), qr/got closed/, 'the helper of a definer has its rights, and so its search_path');
+like(planned("SELECT max(v) FROM public.$_", 'int'), qr/could act differently here/, "she does not get past the condition of $_") foreach qw(by_function by_setting);
 done_testing();

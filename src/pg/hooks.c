@@ -34,7 +34,7 @@
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
-#include "guard/public_only.h"
+#include "guard/lent_rights.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
@@ -131,7 +131,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these four only refuse statements, in any order */
+	/* these five only refuse statements, in any order */
+	rp_lent_rights_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
@@ -222,7 +223,7 @@ previous_run(void *call)
 static void
 executor_run(RP_EXECUTOR_RUN_ARGS)
 {
-	rp_public_only_guard(query->plannedstmt->rtable);
+	rp_lent_rights_guard(query->plannedstmt->rtable);
 	rp_row_loads_run(query);
 	if (query->estate->es_opened_result_relations == NIL)
 		previous.run(RP_EXECUTOR_RUN_PASS);
@@ -266,7 +267,7 @@ executor_check_perms(RP_CHECK_PERMS_ARGS)
 {
 	rp_leader_guard_tables(range_table);
 	rp_join_guard_tables(range_table);
-	rp_public_only_guard(range_table);
+	rp_lent_rights_guard(range_table);
 	return previous.check_perms == NULL || previous.check_perms(RP_CHECK_PERMS_PASS);
 }
 

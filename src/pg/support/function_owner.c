@@ -5,7 +5,7 @@
  * The server asks the two hooks below about every function that is not built in, also before it
  * inlines one. If code of ours has caused the call, the function of an ordinary user runs as the
  * less privileged of its owner and the current user, under the rules of owner.h.
- * SECURITY DEFINER functions run as their owner anyway.
+ * SECURITY DEFINER functions run as their owner anyway, and so does all that they call.
  *
  * If an ordinary role runs a replicated command, the functions that it calls run with the
  * privileges of that role, as they did on the node where the command was issued. If a superuser
@@ -38,6 +38,7 @@
 #include "tcop/pquery.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/regproc.h"
@@ -53,6 +54,7 @@
 #include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/settings.h"
+#include "support/user_settings.h"
 
 static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
@@ -176,7 +178,7 @@ rp_function_needs_hook(Oid function)
 static Oid
 role_for(Oid owner)
 {
-	switch (rp_owner_lender())
+	switch (rp_is_inside_definer() ? RP_NOT_LENT : rp_owner_lender())
 	{
 		case RP_NOT_LENT:
 			break;
@@ -259,6 +261,46 @@ is_subtype_diff(FunctionCallInfo fcinfo)
 		   function_read(fcinfo->flinfo->fn_oid).prorettype == FLOAT8OID;
 }
 
+/* Return the names and values of the custom settings, as String *. */
+static List *
+custom_settings(void)
+{
+	List *settings = NIL;
+	ListCell *cell;
+
+	foreach(cell, rp_user_settings())
+	{
+		const char *value = GetConfigOption(lfirst(cell), true, false);
+
+		settings = lappend(settings, makeString(psprintf("%s=%s", (char *) lfirst(cell),
+														 value != NULL ? value : "")));
+	}
+	return settings;
+}
+
+/* See guard/lent_rights.c. */
+pg_noreturn static void
+difference_refuse(Oid function)
+{
+	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("function %s could act differently here than for a client",
+				   format_procedure(function)),
+			errdetail("It would run as a lesser role, or lose what it sets. But its caller uses a "
+					  "view, policy or table of another role, which may rely on it."),
+			errhint("Make the calling function SECURITY DEFINER, or give the objects one owner."));
+}
+
+/* Like rp_function_end(), but ERROR if that changes a custom setting. */
+static void
+function_end_exactly(Oid function, const RpOwner *before)
+{
+	List *settings = custom_settings();
+
+	rp_function_end(before);
+	if (!equal(settings, custom_settings()))
+		difference_refuse(function);
+}
+
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -271,6 +313,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid role;
 	RpCall caller;
 	bool is_definer = function_read(function).prosecdef;
+	bool may_restrict = rp_restriction_is_noted();
 	bool is_limited;
 	bool is_held;
 	RpOwner before = {false};
@@ -285,6 +328,8 @@ call_wrap(PG_FUNCTION_ARGS)
 	/* no expression can call a trigger */
 	if (OidIsValid(lowered_to) && !is_definer && !CALLED_AS_TRIGGER(fcinfo))
 		role = rp_role_lesser(role, lowered_to);
+	if (may_restrict && role != GetUserId())
+		difference_refuse(function);
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
 	caller = rp_function_call_begin(is_definer);
@@ -327,7 +372,10 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_END_TRY();
 	if (is_limited)
 		rp_time_limit_end(RP_NO_TIME_LIMIT);
-	rp_function_end(&before);
+	if (may_restrict && before.changed)
+		function_end_exactly(function, &before);
+	else
+		rp_function_end(&before);
 	return result;
 }
 

@@ -74,9 +74,10 @@ typedef struct Identity
 
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
-static bool was_owner = false;     /* in this transaction */
-static Oid caller = InvalidOid;    /* the user at the last rp_function_call_begin() */
-static int ncalls = 0;             /* such calls that have not ended */
+static bool is_restricted[MAX_IDENTITIES + 1]; /* by nidentities: rp_restriction_note() */
+static bool was_owner = false;                 /* in this transaction */
+static Oid caller = InvalidOid;                /* the user at the last rp_function_call_begin() */
+static int ncalls = 0;                         /* such calls that have not ended */
 static int definer_in = 0;         /* ncalls in the innermost SECURITY DEFINER function */
 static bool serves_peer = false;   /* rp_owners_serve_peer() was called */
 static bool limited = false;       /* rp_owners_limit() was called */
@@ -410,18 +411,26 @@ rp_functions_lowered_to(void)
 	return role;
 }
 
-/*
- * Return whether a SECURITY DEFINER function has called the running code, without our code in
- * between. We have not lent the rights of that function, and it may rely on what its helpers set.
- */
-static bool
-is_inside_definer(void)
+bool
+rp_is_inside_definer(void)
 {
 	int i = nidentities - 1;
 
 	while (i >= 0 && identities[i].kind == FUNCTION)
 		i--;
 	return definer_in > (i >= 0 ? identities[i].began_in : 0);
+}
+
+void
+rp_restriction_note(void)
+{
+	is_restricted[nidentities] = true;
+}
+
+bool
+rp_restriction_is_noted(void)
+{
+	return is_restricted[nidentities];
 }
 
 void
@@ -433,7 +442,7 @@ rp_function_end(const RpOwner *before)
 		return;
 	last = &identities[--nidentities];
 	Assert(last->kind == FUNCTION);
-	AtEOXact_GUC(is_inside_definer(), last->settings_level);
+	AtEOXact_GUC(rp_is_inside_definer(), last->settings_level);
 	rp_session_user_restore(last->before_session);
 	SetUserIdAndSecContext(last->before_user, last->before_context);
 }
@@ -552,6 +561,7 @@ identity_add(IdentityKind kind, Oid user)
 	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
 	rp_session_user_recheck(kind == OWNER ? user : InvalidOid);
+	is_restricted[nidentities + 1] = kind == FUNCTION && is_restricted[nidentities];
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId(), ncalls};
 	identity->before_session = rp_session_user_lent();
@@ -703,6 +713,7 @@ transaction_ended(XactEvent event, void *arg)
 	if (nidentities > 0)
 		rp_compiled_discard();
 	nidentities = 0;
+	is_restricted[0] = false;
 	rp_session_user_end(keeps_session && event == XACT_EVENT_COMMIT);
 	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)

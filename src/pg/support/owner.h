@@ -72,7 +72,7 @@
 
 /*
  * An OID that no role has. Code that runs under this OID has only the privileges of PUBLIC, and can
- * own nothing. guard/public_only.c restricts its queries further.
+ * own nothing. guard/lent_rights.c restricts its queries further.
  */
 #define RP_PUBLIC_ONLY ((Oid) (FirstNormalObjectId - 1))
 
@@ -172,6 +172,18 @@ RpCall rp_function_call_begin(bool is_definer);
 void rp_function_call_end(RpCall previous);
 /* Return whether such a call has begun, and not ended. */
 bool rp_function_is_running(void);
+/*
+ * Return whether a SECURITY DEFINER function has called the running code, without our code in
+ * between. We have not lent the rights of that function, so its calls are as on a single server.
+ */
+bool rp_is_inside_definer(void);
+/*
+ * Declare that the functions which the present identity calls from now on may decide what it is
+ * allowed to do, as those of a policy do.
+ */
+void rp_restriction_note(void);
+/* Return whether that was declared. */
+bool rp_restriction_is_noted(void);
 /* Restore the user and the settings that were in effect before rp_function_begin(). */
 void rp_function_end(const RpOwner *before);
 /*
