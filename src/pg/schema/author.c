@@ -8,7 +8,7 @@
  * nodes. Therefore it can send only commands on which no command for a table depends:
  *
  *	  commands about roles		 roles.c checks these
- *	  REFRESH
+ *	  REFRESH					 with data
  *	  GRANT and REVOKE			 of the privileges to read and write rows, or on the database
  *	  CREATE TRIGGER on a table, and commands for user mappings
  *								 Somebody has given the role a privilege for these
@@ -182,7 +182,8 @@ rp_author_check(Oid role, RpShare share, Node *statement, const RpTouched *touch
 				errmsg("permission denied to replicate this command"),
 				errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
 				errhint(NO_TABLES_HINT));
-	role_check(role);
+	if (!IsA(statement, RefreshMatViewStmt)) /* each node has the owner of a view */
+		role_check(role);
 	foreach(cell, IsA(statement, GrantStmt) ? ((GrantStmt *) statement)->grantees : NIL)
 	{
 		const RoleSpec *grantee = lfirst(cell);
@@ -235,6 +236,7 @@ is_harmless(Oid role, const Node *statement, const RpTouched *touched)
 			return touched->relations != NIL &&
 				   is_like_table(RelationRelationId, linitial_oid(touched->relations));
 		case T_RefreshMatViewStmt:
+			return !((const RefreshMatViewStmt *) statement)->skipData;
 		case T_CreateUserMappingStmt:
 		case T_AlterUserMappingStmt:
 		case T_DropUserMappingStmt:
@@ -256,7 +258,7 @@ role_check(Oid role)
 				errmsg("permission denied to replicate this command"),
 				errdetail("Role \"%s\" does not belong to the group.",
 						  GetUserNameFromId(role, false)),
-				errhint("Let the owner of the object run the command."));
+				errhint("Let a role that owns tables, or a superuser, run the command."));
 }
 
 /* Nothing interrupts the parser in apply, and its time can grow with the square of the size. */

@@ -427,5 +427,11 @@ rp_schema_line_raises_sequence(const RpSchemaLine *line)
 	return IsA(line->raw->stmt, AlterSeqStmt) &&
 		   ((AlterSeqStmt *) line->raw->stmt)->options != NIL &&
 		   strncmp(DatumGetCString(DirectFunctionCall1(jsonb_out, line->definitions)),
-				   "{\"s:", 4) == 0;
+				   RP_RAISE_PREFIX, strlen(RP_RAISE_PREFIX)) == 0;
+}
+
+bool
+rp_schema_line_disowns(const RpSchemaLine *other, const RpSchemaLine *line)
+{
+	return line->share != RP_SHARE_TABLES && rp_command_changes_owner(other->raw->stmt);
 }

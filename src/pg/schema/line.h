@@ -110,6 +110,15 @@ void rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 /* Return whether the command in `line` replicates a call of setval(): see raises.c. */
 bool rp_schema_line_raises_sequence(const RpSchemaLine *line);
 
+/* The definitions of such a command begin with this text. */
+#define RP_RAISE_PREFIX "{\"s:"
+
+/*
+ * Return whether `other` may have taken the object of `line` from a role without tables. The server
+ * would only warn that its GRANT or REVOKE then does nothing.
+ */
+bool rp_schema_line_disowns(const RpSchemaLine *other, const RpSchemaLine *line);
+
 /* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_LINE_WHERE. */
 #define RP_SCHEMA_LINE_ARGS(line) \
 	rp_arg_bytes(&(line)->author.id, P2P_ID_SIZE), rp_arg_int4((int32) (line)->author.epoch), \

@@ -71,8 +71,29 @@ static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
 static int others_compare(const ListCell *a, const ListCell *b);
 
+/*
+ * ERROR for two commands that cannot be ordered. That of a role without tables counts as the
+ * earlier one from now on. So passed.c keeps a retry from acting on another object of the same
+ * name.
+ */
+pg_noreturn static void
+conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOtherCommand *other)
+{
+	if (line->share < other->line.share)
+		line->stamp = Min(line->stamp, other->version.stamp - 1);
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("two nodes have changed the same object at the same time"),
+			errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
+					  txn->node->members[txn->slot_version.slot].name, line->command,
+					  txn->node->members[other->version.slot].name, other->line.command),
+			errhint("Make the object the same on all nodes. "
+					"Replication continues automatically when it is as on node \"%s\"; "
+					"otherwise call replp2p.skip_failed() for the change.",
+					txn->node->members[txn->slot_version.slot].name));
+}
+
 RpOverlap
-rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
+rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	RpOverlap overlap = {false, NIL};
 	List *others;
@@ -102,16 +123,9 @@ rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
-			!rp_command_is_setting(other->line.raw->stmt))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("two nodes have changed the same object at the same time"),
-					errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
-							  txn->node->members[txn->slot_version.slot].name, line->command,
-							  txn->node->members[other->version.slot].name, other->line.command),
-					errhint("Make the object the same on all nodes. "
-							"Replication continues automatically when it is as on node \"%s\"; "
-							"otherwise call replp2p.skip_failed() for the change.",
-							txn->node->members[txn->slot_version.slot].name));
+			!rp_command_is_setting(other->line.raw->stmt) ||
+			rp_schema_line_disowns(&other->line, line))
+			conflict_report(txn, line, other);
 		if (rp_slot_version_compare(&other->version, &txn->slot_version) > 0)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
@@ -283,7 +297,8 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 			continue;
 		rp_schema_line_load(&other->line);
 		if (other->line.kind != RP_COMMAND_LATER && !rp_schema_line_raises_sequence(&other->line) &&
-			rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) &&
+			(rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) ||
+			 rp_schema_line_disowns(&other->line, line)) &&
 			is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))

@@ -42,7 +42,7 @@ List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int n
  * or column. A change is concurrent if it is applied here, but txn had not seen it. Raises an ERROR
  * if the result would depend on the order of the commands.
  */
-RpOverlap rp_overlap_find(RpApplyTransaction *txn, const RpSchemaLine *line);
+RpOverlap rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line);
 
 /*
  * Run the commands in overlap->later again, because they take precedence. Call this after running

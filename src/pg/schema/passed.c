@@ -147,11 +147,10 @@ must_follow(const RpSchemaLine *later, const List *lines)
 	foreach(cell, lines)
 	{
 		const RpSchemaLine *line = lfirst(cell);
-		/* the server would only warn that the GRANT or REVOKE of a former owner does nothing */
-		bool disowns = line->share != RP_SHARE_TABLES && rp_command_changes_owner(later->raw->stmt);
 
 		CHECK_FOR_INTERRUPTS();
-		if ((disowns || rp_command_order_matters(line->raw->stmt, later->raw->stmt)) &&
+		if ((rp_schema_line_disowns(later, line) ||
+			 rp_command_order_matters(line->raw->stmt, later->raw->stmt)) &&
 			subjects_compare(F_ARRAYOVERLAP, line, later))
 			return true;
 	}

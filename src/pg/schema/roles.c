@@ -254,7 +254,7 @@ rp_roles_follow(Node *statement)
 
 /*
  * Let the roles for peers connect, also after REVOKE CONNECT ... FROM PUBLIC. Each server has its
- * own.
+ * own. A right that another role could take back does not count.
  */
 static void
 peers_admit(void)
@@ -266,7 +266,11 @@ peers_admit(void)
 					   "  string_agg(DISTINCT a.grantee::regrole::text, ', '))"
 					   " FROM pg_proc p, aclexplode(p.proacl) a"
 					   " WHERE p.oid = 'replp2p.exchange(bytea)'::regprocedure AND a.grantee <> 0"
-					   " AND NOT has_database_privilege(a.grantee, current_database(), 'CONNECT')"
+					   " AND a.grantee NOT IN (SELECT oid FROM pg_authid WHERE rolsuper)"
+					   " AND NOT EXISTS (SELECT FROM pg_database,"
+					   "  aclexplode(coalesce(datacl, acldefault('d', datdba))) c"
+					   "  WHERE datname = current_database() AND c.privilege_type = 'CONNECT'"
+					   "  AND c.grantor = datdba AND c.grantee IN (0, a.grantee))"
 					   " HAVING count(*) > 0",
 					   SPI_OK_SELECT, NULL, 0) > 0)
 		ExecuteGrantStmt(
