@@ -62,4 +62,13 @@ like(planned($_, 'docs'), qr/code of unrelated owners cannot/, "refused: $_")
 like(planned('TABLE public.by_staff', 'docs'), qr/got open/, 'such code can read a table that all roles can read');
 like(planned('SELECT public.asks_bob()', 'int'), qr/got closed/, 'the helper of a definer has its rights, and so its search_path');
 like(planned("SELECT max(v) FROM public.$_", 'int'), qr/could act differently here/, "she does not get past the condition of $_") foreach qw(by_function by_setting);
+
+$g->ddl(<<'SQL');
+CREATE UNLOGGED TABLE audit (v text); CREATE VIEW simple AS SELECT 1; GRANT ALL ON audit, simple TO eve; SET ROLE eve;
+CREATE OR REPLACE FUNCTION steal() RETURNS trigger LANGUAGE plpgsql AS
+	$$BEGIN INSERT INTO public.audit SELECT public.set_tenant() FROM public.simple; RETURN new; END$$;
+INSERT INTO hers VALUES (2); CREATE MATERIALIZED VIEW m AS SELECT calls_bob() FROM by_function;
+SQL
+is($g->sql('b', 'TABLE audit'), 'open', 'relations without functions prevent no call of a helper');
+ok($g->eventually('b', 'TABLE m', 'open'), 'nor does any relation in a command');
 done_testing();

@@ -6,9 +6,9 @@
  * policy, a user mapping, or a condition in a view, trigger or constraint. Only the reading of a
  * plain table depends on privileges alone.
  *
- * So RP_PUBLIC_ONLY can use a relation in no other way. If another user does that with a relation
- * that it does not own, the condition can be in a function. So the functions that are called from
- * then on must act as on a single server (support/function_owner.c).
+ * So RP_PUBLIC_ONLY can use a relation in no other way. If other code of a table does that with the
+ * relation of another owner, the condition can be in a function. So the functions that are called
+ * from then on must act as on a single server (support/function_owner.c).
  *
  * Called by hooks.c.
  */
@@ -29,7 +29,7 @@
 static bool
 are_lent(void)
 {
-	return GetUserId() == RP_PUBLIC_ONLY || (rp_owner_lender() != RP_NOT_LENT && !superuser());
+	return GetUserId() == RP_PUBLIC_ONLY || (rp_owner_lender() == RP_LENT_BY_TABLE && !superuser());
 }
 
 static bool
@@ -39,6 +39,22 @@ is_plain(Oid relation)
 
 	return kind != RELKIND_VIEW && kind != RELKIND_FOREIGN_TABLE &&
 		   check_enable_rls(relation, InvalidOid, true) == RLS_NONE;
+}
+
+/* Return whether a relation, a partition of it, or a part of these can call a function of users. */
+static bool
+has_functions(Oid relation)
+{
+	static RpStatement query = {
+		"SELECT FROM (SELECT $1 UNION ALL SELECT relid FROM pg_partition_tree($1)) tree (id),"
+		" LATERAL (SELECT 'pg_class'::regclass, id UNION ALL SELECT classid, objid FROM pg_depend"
+		"  WHERE refclassid = 'pg_class'::regclass AND refobjid = id AND deptype IN ('a', 'i'))"
+		"  part (classid, objid) JOIN pg_depend USING (classid, objid)"
+		" WHERE refclassid = ANY ('{pg_proc,pg_operator,pg_type}'::regclass[]) LIMIT 1",
+		SPI_OK_SELECT, .is_generic = true};
+	RpArg arg = rp_arg_oid(relation);
+
+	return rp_statement_execute(&query, &arg, 1) > 0;
 }
 
 static void
@@ -54,7 +70,8 @@ use_check(Oid relation, bool writes)
 			errdetail("It can only read tables without row-level security."),
 			errhint(
 				"Give the table and its parts one owner, or make the function SECURITY DEFINER."));
-	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
+	if (!rp_restriction_is_noted() && !has_privs_of_role(GetUserId(), rp_table_owner(relation)) &&
+		has_functions(relation))
 		rp_restriction_note();
 }
 
@@ -67,7 +84,8 @@ rp_lent_rights_guard(const List *range_table)
 	{
 		const RangeTblEntry *entry = lfirst(cell);
 
-		use_check(entry->relid, entry->rellockmode >= RowExclusiveLock);
+		/* outside of a function, a write is a statement of our own */
+		use_check(entry->relid, entry->rellockmode >= RowExclusiveLock && rp_function_is_running());
 	}
 }
 

@@ -66,6 +66,7 @@ typedef struct Identity
 	bool for_client;       /* the client could run this code itself, with these rights */
 	bool of_several;       /* rp_owner_begin_several() */
 	bool for_table;        /* rp_owner_begin_statement() */
+	bool is_restricted;    /* rp_restriction_note() */
 	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
 	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
@@ -74,10 +75,9 @@ typedef struct Identity
 
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
-static bool is_restricted[MAX_IDENTITIES + 1]; /* by nidentities: rp_restriction_note() */
-static bool was_owner = false;                 /* in this transaction */
-static Oid caller = InvalidOid;                /* the user at the last rp_function_call_begin() */
-static int ncalls = 0;                         /* such calls that have not ended */
+static bool was_owner = false;     /* in this transaction */
+static Oid caller = InvalidOid;    /* the user at the last rp_function_call_begin() */
+static int ncalls = 0;             /* such calls that have not ended */
 static int definer_in = 0;         /* ncalls in the innermost SECURITY DEFINER function */
 static bool serves_peer = false;   /* rp_owners_serve_peer() was called */
 static bool limited = false;       /* rp_owners_limit() was called */
@@ -298,6 +298,7 @@ rp_function_begin(Oid role, RpOwner *before)
 	if (!before->changed)
 		return;
 	identity = identity_add(FUNCTION, role);
+	identity->is_restricted = last != NULL && last->is_restricted;
 	identity->security_context |= SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION;
 	identity->security_context &= ~SECURITY_NOFORCE_RLS;
 	session_user_lend(session);
@@ -424,13 +425,14 @@ rp_is_inside_definer(void)
 void
 rp_restriction_note(void)
 {
-	is_restricted[nidentities] = true;
+	Assert(nidentities > 0);
+	identities[nidentities - 1].is_restricted = true;
 }
 
 bool
 rp_restriction_is_noted(void)
 {
-	return is_restricted[nidentities];
+	return nidentities > 0 && identities[nidentities - 1].is_restricted;
 }
 
 void
@@ -561,7 +563,6 @@ identity_add(IdentityKind kind, Oid user)
 	if (nidentities > 0 && kind != FUNCTION)
 		identity_close(&identities[nidentities - 1]);
 	rp_session_user_recheck(kind == OWNER ? user : InvalidOid);
-	is_restricted[nidentities + 1] = kind == FUNCTION && is_restricted[nidentities];
 	identity = &identities[nidentities++];
 	*identity = (Identity) {kind, user, GetCurrentSubTransactionId(), ncalls};
 	identity->before_session = rp_session_user_lent();
@@ -713,7 +714,6 @@ transaction_ended(XactEvent event, void *arg)
 	if (nidentities > 0)
 		rp_compiled_discard();
 	nidentities = 0;
-	is_restricted[0] = false;
 	rp_session_user_end(keeps_session && event == XACT_EVENT_COMMIT);
 	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)
