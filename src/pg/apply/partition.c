@@ -28,6 +28,8 @@
 #include "utils/rel.h"
 
 #include "apply/partition.h"
+#include "conflict/doubts.h"
+#include "rows/placement_label.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "support/code_role.h"
@@ -112,6 +114,8 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 						  "So the change could replace its rows."),
 				errhint(
 					"Call replp2p.skip_failed(). Then compare the partition by replp2p.verify()."));
+	if (rp_table_is_placed(open->map->relid)) /* nodes without a replica have ignored the change */
+		rp_doubt(target);
 	return target;
 }
 

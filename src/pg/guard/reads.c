@@ -77,7 +77,9 @@ shell_check(Oid table)
 					errmsg("code for changes of other nodes cannot use table \"%s\", because "
 						   "this node has no replica of it",
 						   get_rel_name(lfirst_oid(cell))),
-					errhint("Give this node a replica, or let the code run only for clients."));
+					errhint("Give this node a replica, or let the code run only for clients. If "
+							"replication is blocked, change the code on this node, with "
+							"replp2p.replicate_ddl set to \"off\"."));
 	}
 }
 

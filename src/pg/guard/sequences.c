@@ -26,6 +26,7 @@
 #include <ctype.h>
 
 #include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/objectaccess.h"
 #include "catalog/pg_authid.h"
@@ -326,21 +327,28 @@ rp_sequences_alter_utility(RpUtilityCall *call)
 	rp_utility_continue(call);
 }
 
-/*
- * Return whether a command adds a column. The server fills it from its new sequence before the
- * command ends.
- */
+/* Return whether a command is ALTER TABLE, and has a part of this kind. */
 static bool
-adds_column(const Node *statement)
+has_part(const Node *statement, AlterTableType kind)
 {
 	ListCell *cell;
 
 	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
 	{
-		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AddColumn)
+		if (lfirst_node(AlterTableCmd, cell)->subtype == kind)
 			return true;
 	}
 	return false;
+}
+
+/* Note the sequences that SET LOGGED has changed. The server does not report them. */
+static void
+logged_note(Oid relation)
+{
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(relation) ? lcons_oid(relation, getOwnedSequences(relation)) : NIL)
+		rp_sequences_access(OAT_POST_ALTER, RelationRelationId, lfirst_oid(cell), 0, NULL);
 }
 
 void
@@ -352,9 +360,12 @@ rp_sequences_utility(RpUtilityCall *call)
 	bool may_drop =
 		(IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) && rp_extension_exists();
 
+	/* the server fills a column from its new sequence before the command ends */
 	if (is_complete)
-		adding = adds_column(statement);
+		adding = has_part(statement, AT_AddColumn);
 	rp_utility_continue(call);
+	if (has_part(statement, AT_SetLogged))
+		logged_note(RangeVarGetRelid(((AlterTableStmt *) statement)->relation, NoLock, true));
 	/* rows that the script of an extension inserts have the same ids on all nodes */
 	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
 		!creating_extension)

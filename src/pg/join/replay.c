@@ -39,6 +39,7 @@
 #include "executor/spi.h"
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 
 #include "join/guard.h"
@@ -165,6 +166,7 @@ line_run(void *arg)
 {
 	RpSchemaLine *line = arg;
 	RpTouched touched;
+	int level;
 
 	rp_generations_note(line);
 	if (!rp_generations_prune(line))
@@ -177,7 +179,10 @@ line_run(void *arg)
 	}
 	rp_roles_retire(line);
 	rp_join_guard_pass_next();
+	level = NewGUCNestLevel();
+	rp_setting_lend("row_security", "on"); /* as in apply */
 	rp_schema_line_run(line, &touched);
+	AtEOXact_GUC(false, level);
 	if (get_rel_relkind(line->to_build) == RELKIND_INDEX)
 		index_complete(line->to_build);
 }

@@ -36,6 +36,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "conflict/doubts.h"
+#include "rows/placement_label.h"
 #include "rows/tables.h"
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
@@ -331,6 +333,8 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 						   get_rel_name(rows->table)),
 					errhint(
 						"Move them to another table, and insert them again after this command."));
+			if (rp_table_is_placed(rows->table)) /* other nodes have had nothing to move */
+				rp_doubt(lfirst_oid(partition));
 			rp_table_rewritten_note(txn->node, &txn->slot_version, lfirst_oid(partition));
 		}
 	}
