@@ -22,6 +22,7 @@ is_hidden('while the join cannot go on');
 
 $g->sql('a', q{SELECT replp2p.evict_node('b')});
 is(eval { $g->sql('b', 'SELECT replp2p.rejoin(' . invite() . ')'); '' } // $@, '', 'a node that is evicted during its join can start again');
+join_stops();
 is_hidden('in the second join');
 
 $g->sql('b', 'SELECT replp2p.leave_group(force => true)');
@@ -31,6 +32,7 @@ $g->restart('b');
 is_hidden('after a restart');
 is($g->sql('b', 'SELECT count(*) FROM t'), 2, 'but not from superusers');
 
+$g->sql('a', q{SELECT replp2p.evict_node('b')});
 $g->sql('b', 'DROP INDEX obstacle');
 $g->sql('b', sprintf(q{SELECT replp2p.join_group('b2', '%s', %s, copy => 'differences')}, Replp2p::dsn($g->node('b')), invite()));
 $g->ready('b');

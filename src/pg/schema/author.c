@@ -14,7 +14,7 @@
  *								 Somebody has given the role a privilege for these
  *
  * The role and its grantees must belong to the group. Owning a view or function makes no
- * difference: a role that can create nothing has not defined it.
+ * difference.
  *
  * Each command carries the share of its author. On other nodes, a command of a role without tables
  * waits for no lock (line.c), and its failure delays no command of another role (pending.c).

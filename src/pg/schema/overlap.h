@@ -41,6 +41,7 @@ List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int n
  * Decide how to run the command in `line`, given the concurrent schema changes of the same object
  * or column. A change is concurrent if it is applied here, but txn had not seen it. Raises an ERROR
  * if the result would depend on the order of the commands.
+ * Before that ERROR, it can lower line->stamp for later attempts.
  */
 RpOverlap rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line);
 

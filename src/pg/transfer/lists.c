@@ -29,6 +29,8 @@
 #include "transfer/rights.h"
 #include "transfer/undumped.h"
 
+#define FIRST_SUPERUSER CppAsString2(BOOTSTRAP_SUPERUSERID)
+
 #define IS_OF_EXTENSION \
 	"EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass" \
 	"  AND d.objid = c.oid AND d.deptype = 'e')"
@@ -231,36 +233,24 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	"  AND (datdba IN (TABLE needed) OR pg_get_userbyid(datdba) ^@ 'pg_')"
 	/* the first superuser can have another name on each server */
 	" UNION ALL SELECT 3, 'ALTER DATABASE d OWNER TO CURRENT_USER', '', false, NULL"
-	"  FROM pg_database WHERE datname = current_database() AND datdba = " CppAsString2(
-		BOOTSTRAP_SUPERUSERID) " UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', "
-							   "false, NULL"
-							   "  FROM pg_database WHERE datname = current_database() AND datacl "
-							   "IS NOT NULL"
-							   " UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s%s', "
-							   "privilege_type,"
-							   "   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text "
-							   "END,"
-							   "   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,"
-							   "   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || "
-							   "grantor::regrole END), '', false,"
-							   "  NULL FROM pg_database, aclexplode(datacl) WHERE datname = "
-							   "current_database()"
-							   "  AND (grantee = 0 OR grantee IN (TABLE needed) OR "
-							   "grantee::regrole::text LIKE 'pg\\_%')"
-							   " UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN "
-							   "setrole = 0 THEN 'DATABASE d'"
-							   "    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 "
-							   "THEN ''"
-							   " ELSE ' IN DATABASE d' END END,"
-							   "   name, substr(pair, length(name) + 2)), '', false, NULL"
-							   /* OFFSET keeps invalid texts away from functions that would fail on
-								  them */
-							   "  FROM (SELECT setrole, setdatabase, pair FROM " SETTINGS
-							   " AND pair <> ALL ($1) OFFSET 0) s,"
-							   "  split_part(pair, '=', 1) name"
-							   "  WHERE name !~ "
-							   "'^replp2p[.](?!generation$)|_libraries$|_tablespaces?$') commands"
-							   " ORDER BY step, turn, command";
+	"  FROM pg_database WHERE datname = current_database() AND datdba = " FIRST_SUPERUSER
+	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
+	"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
+	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s%s', privilege_type,"
+	"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
+	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,"
+	"   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END), '', false,"
+	"  NULL FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
+	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
+	" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
+	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
+	" ELSE ' IN DATABASE d' END END,"
+	"   name, substr(pair, length(name) + 2)), '', false, NULL"
+	/* OFFSET keeps invalid texts away from functions that would fail on them */
+	"  FROM (SELECT setrole, setdatabase, pair FROM " SETTINGS " AND pair <> ALL ($1) OFFSET 0) s,"
+	"  split_part(pair, '=', 1) name"
+	"  WHERE name !~ '^replp2p[.](?!generation$)|_libraries$|_tablespaces?$') commands"
+	" ORDER BY step, turn, command";
 
 /*
  * Return whether a text of a shared catalog is valid in this database. It has the encoding of the
