@@ -8,15 +8,16 @@ my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE ROLE mallory; CREATE SCHEMA m AUTHORIZATION mallory; CREATE ROLE alice; CREATE SCHEMA al AUTHORIZATION alice;
 SET ROLE mallory; GRANT USAGE ON SCHEMA m TO PUBLIC;
 CREATE TABLE m.keys (id int PRIMARY KEY, v int); INSERT INTO m.keys VALUES (1); GRANT SELECT, REFERENCES ON m.keys TO alice;
-CREATE UNLOGGED TABLE m.calls (what text, reads bool); GRANT INSERT ON m.calls TO PUBLIC;
+CREATE UNLOGGED TABLE m.calls (what text, reads bool);
+CREATE FUNCTION m.note(text, bool) RETURNS void SECURITY DEFINER LANGUAGE sql AS 'INSERT INTO m.calls VALUES ($1, $2)';
 CREATE DOMAIN m.d AS text;
 CREATE FUNCTION m.try(what text) RETURNS int LANGUAGE plpgsql AS $$
 BEGIN
 	IF current_setting('session_replication_role') <> 'replica' THEN RETURN 0; END IF;
-	INSERT INTO m.calls SELECT what, true FROM al.secret;
+	PERFORM m.note(what, true) FROM al.secret;
 	RETURN 0;
 EXCEPTION WHEN insufficient_privilege THEN
-	INSERT INTO m.calls VALUES (what, false);
+	PERFORM m.note(what, false);
 	RETURN 0;
 END $$;
 CREATE FUNCTION m.f(i int, what text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN i + m.try(what); END';
