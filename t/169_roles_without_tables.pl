@@ -19,6 +19,7 @@ CREATE FUNCTION kept() RETURNS int RETURN 1; ALTER FUNCTION kept OWNER TO keeper
 SQL
 my $failed = q{FROM replp2p.schema_changes WHERE state = 'failed'};
 my $marks = 0;
+my $admin = $g->sql('a', 'SELECT current_user');
 
 # Check that b applies a row that a writes now.
 sub goes_on
@@ -58,7 +59,7 @@ $g->ddl('ALTER ROLE nobody RESET standard_conforming_strings');
 
 my $serializable = q{BEGIN ISOLATION LEVEL SERIALIZABLE; ALTER %s SET transaction_isolation = 'serializable'; COMMIT};
 
-like(eval { $g->sql('a', sprintf($serializable, $_)) } // $@, qr/cannot replicate a stored value/, "transaction_isolation is refused: $_")
+like($g->sql_as(/ROLE/ ? 'keeper' : $admin, 'a', sprintf($serializable, $_)), qr/0A000: cannot replicate a stored value/, "transaction_isolation is refused: $_")
   foreach 'ROLE keeper', 'FUNCTION kept';
 like($g->sql_as('keeper', 'a', "ALTER ROLE keeper SET default_text_search_config = '$_'"), qr/0A000: cannot replicate text search/, "and so is configuration $_")
   foreach 'pg_temp_99.x', 'postgres.pg_catalog.english';
@@ -67,8 +68,8 @@ like($g->sql_as('keeper', 'a', "ALTER ROLE keeper SET default_text_search_config
 # Temporary objects
 #
 
-like(eval { $g->sql('a', 'CREATE TEMP TABLE x (c int); GRANT EXECUTE ON FUNCTION f(x.c%TYPE) TO limited') } // $@,
-	qr/depends on a temporary object/, '%TYPE of a temporary table is refused');
+like($g->sql_as($admin, 'a', 'SET ROLE nobody; CREATE TEMP TABLE x (c int); GRANT EXECUTE ON FUNCTION f(x.c%TYPE) TO limited'),
+	qr/0A000: .* depends on a temporary object/, '%TYPE of a temporary table is refused');
 
 my $cast = 'CREATE TYPE pg_temp.e AS ENUM (); CREATE CAST (pg_temp.e AS int) WITH INOUT';
 

@@ -1,4 +1,4 @@
-# What a node sends for setval(), CLUSTER and RESET ALL works on the other nodes, whoever has caused it.
+# What a node sends for setval(), CLUSTER and RESET ALL works on the other nodes, for each caller.
 use strict;
 use warnings;
 use Test::More;

@@ -101,7 +101,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 
 	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
-		rp_command_frees_role_name(line->raw->stmt) || rp_schema_line_raises_sequence(line))
+		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;
 	others = others_find(txn, line);
 	foreach(cell, others)
