@@ -201,6 +201,7 @@ CREATE TABLE replp2p.schema_log (
 	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
 	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
+	is_raise boolean NOT NULL DEFAULT false,	-- it replicates setval() (src/pg/schema/raises.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
 	named_powers jsonb,						-- like role_power, for the other roles that it names
 	PRIMARY KEY (author_id, author_epoch, xid, number)

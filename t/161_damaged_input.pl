@@ -226,6 +226,7 @@ my %odd_fields = (
 		'{"r:a.b.c.d": ""}', '{"t:(": ""}', '{"f:x(": null}', '{"n:\"": null}', '{"?:x": null}' ],
 	index_name => [ 'alive', '"' ],
 	on_request => ['t'],
+	is_raise => ['t'],
 	role_power => [ -1, 0, 2147483647 ],
 	owner_name => [ 'none', 'alice' ],
 	verifier => [ 'x', 'SCRAM-SHA-256$0:$:' ],

@@ -10,7 +10,7 @@ sub nothing_fails
 {
 	$g->sync;
 	is(join('', $g->sql_all(q{SELECT command, error FROM replp2p.schema_changes WHERE state <> 'applied'})), '', $_[0]);
-	$g->sql_all('SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+	$g->sql_all('SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = $$failed$$');
 }
 
 $g->ddl(<<'SQL');

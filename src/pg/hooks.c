@@ -35,6 +35,7 @@
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
 #include "guard/lent_rights.h"
+#include "guard/memberships.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
@@ -131,8 +132,9 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these five only refuse statements, in any order */
+	/* these six only refuse statements, in any order */
 	rp_lent_rights_utility,
+	rp_memberships_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,

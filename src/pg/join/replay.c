@@ -502,8 +502,8 @@ equal_scope(const List *lines)
 
 	/* the join copies all sequences */
 	foreach(cell, lines)
-		is_behind |= line_scope(lfirst(cell)) > SCOPE_CONTENTS &&
-					 !rp_schema_line_raises_sequence(lfirst(cell));
+		is_behind |=
+			line_scope(lfirst(cell)) > SCOPE_CONTENTS && !((RpSchemaLine *) lfirst(cell))->is_raise;
 	if (!is_behind || !rp_catalog_has_row("former_node"))
 		return SCOPE_CONTENTS;
 	return rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
@@ -553,7 +553,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	{
 		RpSchemaLine *line = lfirst(cell);
 
-		if (!line_is_due(line, scope) || rp_schema_line_raises_sequence(line))
+		if (!line_is_due(line, scope) || line->is_raise)
 			continue;
 		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();

@@ -53,16 +53,22 @@ rp_role_is_for_peers(Oid role)
 }
 
 bool
+rp_role_is_marked(const RpNode *node, Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(node->dboid)};
+
+	return rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"),
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+bool
 rp_role_is_adopted_beside(RpNode *node, Oid role)
 {
 	ListCell *cell;
 
 	foreach(cell, nodes_beside(node))
 	{
-		RpArg args[] = {rp_arg_oid(role), rp_arg_oid(((RpNode *) lfirst(cell))->dboid)};
-
-		if (rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"),
-							   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		if (rp_role_is_marked(lfirst(cell), role))
 			return true;
 	}
 	return false;

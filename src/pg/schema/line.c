@@ -21,7 +21,6 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
-#include "utils/fmgrprotos.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
@@ -35,7 +34,6 @@
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/password.h"
-#include "schema/raise_apply.h"
 #include "schema/roles.h"
 #include "schema/schema_renames.h"
 #include "schema/stored_settings.h"
@@ -70,7 +68,8 @@ enum
 	LINE_STORED_VALUES,
 	LINE_ROLE_SHARE,
 	LINE_SCHEMA_RENAMES,
-	LINE_BINDINGS
+	LINE_BINDINGS,
+	LINE_IS_RAISE
 };
 
 static void missing_roles_remove(Node *statement);
@@ -81,7 +80,7 @@ static void tablespaces_prepare(Node *statement);
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_BINDINGS)
+	if (slot->tts_tupleDescriptor->natts < LINE_IS_RAISE)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
@@ -112,6 +111,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->share = (RpShare) DatumGetInt32(rp_published_column(slot, LINE_ROLE_SHARE));
 	line->schema_renames = DatumGetInt32(rp_published_column(slot, LINE_SCHEMA_RENAMES));
 	line->bindings = rp_published_column(slot, LINE_BINDINGS);
+	line->is_raise = DatumGetBool(rp_published_column(slot, LINE_IS_RAISE));
 	rp_schema_line_parse(line);
 }
 
@@ -138,7 +138,7 @@ rp_schema_line_load(RpSchemaLine *line)
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
-				" generations, stored_values, role_share, schema_renames, bindings FROM "
+				" generations, stored_values, role_share, schema_renames, bindings, is_raise FROM "
 				"replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -163,6 +163,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->share = (RpShare) DatumGetInt32(rp_column(0, 16));
 	line->schema_renames = DatumGetInt32(rp_column(0, 17));
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
+	line->is_raise = DatumGetBool(rp_column(0, 19));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -181,7 +182,7 @@ rp_schema_line_parse(RpSchemaLine *line)
 		line->kind = RP_COMMAND_LOOSE;
 	if (line->kind == RP_COMMAND_STRICT && line->spares_tables)
 		line->kind = RP_COMMAND_LOOSE;
-	if (line->kind == RP_COMMAND_OTHER)
+	if (line->kind == RP_COMMAND_OTHER || (line->is_raise && !IsA(statement, AlterSeqStmt)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("a node has sent a schema change of an unknown kind"),
 				errdetail("The command is: %s", line->command),
@@ -402,9 +403,7 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 {
 	Oid to_build = line->to_build;
 
-	if (rp_schema_line_raises_sequence(line))
-		rp_raise_apply(line);
-	else if (!rp_schema_line_has_result(line))
+	if (!rp_schema_line_has_result(line))
 		run(arg);
 	else if (!rp_attempt(run, arg))
 		line->to_build = to_build;
@@ -422,12 +421,13 @@ rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 }
 
 bool
-rp_schema_line_raises_sequence(const RpSchemaLine *line)
+rp_schema_line_depends_on(const RpSchemaLine *line, const RpSchemaLine *other)
 {
-	return IsA(line->raw->stmt, AlterSeqStmt) &&
-		   ((AlterSeqStmt *) line->raw->stmt)->options != NIL &&
-		   strncmp(DatumGetCString(DirectFunctionCall1(jsonb_out, line->definitions)),
-				   RP_RAISE_PREFIX, strlen(RP_RAISE_PREFIX)) == 0;
+	const Node *first = other->raw->stmt;
+
+	if (line->is_raise) /* it only needs its name to denote the same sequence */
+		return rp_command_takes_name(first) || IsA(first, CreateStmt) || IsA(first, CreateSeqStmt);
+	return rp_command_order_matters(line->raw->stmt, first) || rp_schema_line_disowns(other, line);
 }
 
 bool

@@ -41,6 +41,7 @@ typedef struct RpSchemaLine
 	RpShare share;        /* of its role, on the origin */
 	int32 schema_renames; /* that it has seen (schema_renames.c) */
 	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */
+	bool is_raise;        /* it replicates setval(): call rp_raise_apply() instead of running it */
 	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */
@@ -97,7 +98,7 @@ bool rp_schema_line_has_result(const RpSchemaLine *line);
 /*
  * Run the command in `line` by calling run(arg). If this node already has the result of the
  * command, an ERROR is ignored: somebody has made the change by hand, and the command counts as
- * done. A raise of a sequence is applied without calling run().
+ * done.
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
@@ -107,11 +108,8 @@ void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *a
  */
 void rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
-/* Return whether the command in `line` replicates a call of setval(): see raises.c. */
-bool rp_schema_line_raises_sequence(const RpSchemaLine *line);
-
-/* The definitions of such a command begin with this text. */
-#define RP_RAISE_PREFIX "{\"s:"
+/* Return whether `line` can have another result because `other` has run first, for one object. */
+bool rp_schema_line_depends_on(const RpSchemaLine *line, const RpSchemaLine *other);
 
 /*
  * Return whether `other` may have taken the object of `line` from a role without tables. The server

@@ -12,7 +12,6 @@
 #include "executor/spi.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
-#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 
 #include "rows/value_sender.h"
@@ -57,8 +56,6 @@ definitions_of(const RpOutgoing *command)
 	bool repeats = command->touched.repeats || IsA(statement, RenameStmt) ||
 				   IsA(statement, AlterObjectSchemaStmt) || IsA(statement, AlterEnumStmt);
 
-	if (command->definitions != NULL)
-		return DirectFunctionCall1(jsonb_in, CStringGetDatum(command->definitions));
 	return rp_definitions(rp_texts_array(
 		repeats && !rp_command_has_hidden_result(statement) ? command->touched.keys : NIL));
 }
@@ -71,10 +68,10 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
 		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames, bindings, logical_time, named_powers)"
+		" schema_renames, bindings, is_raise, logical_time, named_powers)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
-		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
+		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"
 					 "  WHERE $15 ? rolname AND rolname <> $3)"
@@ -103,6 +100,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
+		rp_arg_bool(command->is_raise),
 	};
 
 	for (size_t i = 0; i < lengthof(args); i++)

@@ -31,10 +31,10 @@ typedef struct RpOutgoing
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
 	int sent_at;           /* touched.naccesses at that time, or 0 */
 	RpEffect effect;
-	bool has_locked;   /* it has taken the schema lock */
-	int sent_before;   /* rows that the transaction had inserted */
-	char *definitions; /* jsonb as text, or NULL: as the objects are now */
-	Oid owner;         /* as in RpSchemaLine, or InvalidOid */
+	bool has_locked; /* it has taken the schema lock */
+	int sent_before; /* rows that the transaction had inserted */
+	bool is_raise;   /* as in RpSchemaLine */
+	Oid owner;       /* as in RpSchemaLine, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
 	RpPower power; /* the command can take it away */

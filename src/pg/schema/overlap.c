@@ -13,6 +13,7 @@
  *										 first, it runs again after the lesser one
  *	  GRANT, and DROP OWNED of a grantee the privilege is gone
  *	  both are setval()					 the greatest value wins
+ *	  setval(), and a rename			 setval() fails where it comes second
  *	  both add a value to an enum		 it has both, perhaps in another order on each node: a
  *										 warning
  *	  one drops or renames a role		 it runs. The other command is for a former role then
@@ -72,15 +73,17 @@ static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
 static int others_compare(const ListCell *a, const ListCell *b);
 
 /*
- * ERROR for two commands that cannot be ordered. That of a role without tables counts as the
- * earlier one from now on. So passed.c keeps a retry from acting on another object of the same
- * name.
+ * ERROR for two commands that cannot be ordered. A raise, or the command of a role without tables,
+ * counts as the earlier one from now on. So passed.c keeps a retry from acting on another object of
+ * the same name.
  */
 pg_noreturn static void
 conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOtherCommand *other)
 {
-	if (line->share < other->line.share)
+	if (line->is_raise || line->share < other->line.share)
 		line->stamp = Min(line->stamp, other->version.stamp - 1);
+	if (line->is_raise)
+		rp_raise_refuse(line);
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("two nodes have changed the same object at the same time"),
 			errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
@@ -120,6 +123,8 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
+		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
+			return (RpOverlap) {.overruled = true};
 		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
@@ -296,10 +301,8 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		if (p2p_vector_covers_dot(txn->deps, &dot))
 			continue;
 		rp_schema_line_load(&other->line);
-		if (other->line.kind != RP_COMMAND_LATER && !rp_schema_line_raises_sequence(&other->line) &&
-			(rp_command_order_matters(line->raw->stmt, other->line.raw->stmt) ||
-			 rp_schema_line_disowns(&other->line, line)) &&
-			is_for_present_roles(&other->line))
+		if (other->line.kind != RP_COMMAND_LATER && !other->line.is_raise &&
+			rp_schema_line_depends_on(line, &other->line) && is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,
@@ -328,10 +331,7 @@ run_again(void *line)
 {
 	RpTouched touched;
 
-	if (rp_schema_line_raises_sequence(line))
-		rp_raise_apply(line);
-	else
-		rp_schema_line_run(line, &touched);
+	rp_schema_line_run(line, &touched);
 }
 
 /* Return whether a command stays in effect although a later one cannot run after it. */

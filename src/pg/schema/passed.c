@@ -34,6 +34,7 @@
 #include "schema/command.h"
 #include "schema/named_roles.h"
 #include "schema/passed.h"
+#include "schema/raise_apply.h"
 
 /* SQL condition: a command that may run again touches an object of row l of schema_log. */
 #define HAS_PASSED(condition) \
@@ -149,9 +150,7 @@ must_follow(const RpSchemaLine *later, const List *lines)
 		const RpSchemaLine *line = lfirst(cell);
 
 		CHECK_FOR_INTERRUPTS();
-		if ((rp_schema_line_disowns(later, line) ||
-			 rp_command_order_matters(line->raw->stmt, later->raw->stmt)) &&
-			subjects_compare(F_ARRAYOVERLAP, line, later))
+		if (rp_schema_line_depends_on(line, later) && subjects_compare(F_ARRAYOVERLAP, line, later))
 			return true;
 	}
 	return false;
@@ -200,6 +199,8 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if ((rp_command_drops(other) && subjects_compare(F_ARRAYCONTAINS, later, line)) ||
 			(!rp_command_is_setting(statement) && rp_schema_line_is_same(later, line)))
 			return (RpOverlap) {.overruled = true};
+		if (line->is_raise)
+			rp_raise_refuse(line);
 		/* a role must not keep its name by changing its password or a setting */
 		if (rp_command_frees_role_name(statement) &&
 			(IsA(other, AlterRoleStmt) || IsA(other, AlterRoleSetStmt)))

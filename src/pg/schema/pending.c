@@ -53,6 +53,7 @@
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
+#include "schema/raise_apply.h"
 #include "schema/retired_roles.h"
 #include "schema/run.h"
 #include "schema/stale_names.h"
@@ -572,6 +573,11 @@ retry_run(void *arg)
 	overlap = rp_passed_find(again->node, &again->line);
 	if (overlap.overruled)
 		return;
+	if (again->line.is_raise)
+	{
+		rp_raise_apply(&again->line);
+		return;
+	}
 	rp_generations_check(&again->line);
 	rp_roles_retire(&again->line);
 	rp_schema_line_run(&again->line, &touched);

@@ -6,7 +6,7 @@
  * strong lock. So this file only moves the sequence forward, and the greatest value wins in any
  * order.
  *
- * Called by line.c and overlap.c.
+ * Called by receive.c and pending.c, after overlap.c or passed.c has checked the name.
  */
 #include "postgres.h"
 
@@ -44,6 +44,25 @@ sequence_check(const RpSchemaLine *line, Oid sequence)
 	rp_schema_renames_check(line, &touched);
 }
 
+/* Return the first value that a raise leaves free. */
+static int64
+next_value(const RpSchemaLine *line)
+{
+	return defGetInt64(linitial(castNode(AlterSeqStmt, line->raw->stmt)->options));
+}
+
+void
+rp_raise_refuse(const RpSchemaLine *line)
+{
+	ereport(
+		ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+		errmsg("cannot apply setval(), because its sequence was renamed or dropped"),
+		errhint(
+			"If the sequence still exists and is below %lld here, call setval() with that value. "
+			"Then call replp2p.skip_failed() for this command.",
+			(long long) next_value(line)));
+}
+
 void
 rp_raise_apply(const RpSchemaLine *line)
 {
@@ -51,7 +70,7 @@ rp_raise_apply(const RpSchemaLine *line)
 	Oid sequence = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
 
 	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
-		return; /* a concurrent command has dropped or renamed it */
+		rp_raise_refuse(line);
 	sequence_check(line, sequence);
-	rp_sequence_raise(sequence, defGetInt64(linitial(statement->options)));
+	rp_sequence_raise(sequence, next_value(line));
 }

@@ -8,8 +8,15 @@
 #include "postgres.h"
 
 #include "schema/line.h"
+#include "support/compat.h"
 
-/* Apply a raise. ERROR if its caller may not set the sequence here. Needs an active snapshot. */
+/*
+ * Apply a raise. ERROR if the sequence is missing, or the caller may not set it here. Needs an
+ * active snapshot.
+ */
 void rp_raise_apply(const RpSchemaLine *line);
+
+/* Raise the ERROR for a raise whose name no longer denotes its sequence. */
+pg_noreturn void rp_raise_refuse(const RpSchemaLine *line);
 
 #endif /* RP_SCHEMA_RAISE_APPLY_H */

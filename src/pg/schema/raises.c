@@ -13,7 +13,6 @@
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "utils/fmgrprotos.h"
-#include "utils/json.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
@@ -56,10 +55,10 @@ raise_send(Raise *raise)
 	RpOutgoing command = {.node = rp_node_current(), .statement = (Node *) makeNode(AlterSeqStmt)};
 	ObjectAddress object = {RelationRelationId, sequence, 0};
 	RpTouched *touched = &command.touched;
-	StringInfoData definitions;
 	char *name;
 
 	rp_write_require();
+	command.is_raise = true;
 	command.owner = rp_table_owner(sequence);
 	command.role = GetUserNameFromId(raise->role, true) != NULL ? raise->role : command.owner;
 	/* it counts even if other nodes lack the role, or have dropped it */
@@ -73,11 +72,6 @@ raise_send(Raise *raise)
 	touched->memory = CurrentMemoryContext;
 	touched->index = "";
 	touched->subjects = list_make1(name);
-	initStringInfo(&definitions);
-	appendStringInfoChar(&definitions, '{');
-	escape_json(&definitions, psprintf("s:%s " INT64_FORMAT, name, value));
-	appendStringInfoString(&definitions, ": \"reached\"}");
-	command.definitions = definitions.data;
 	rp_outgoing_insert(&command,
 					   psprintf("ALTER SEQUENCE %s RESTART WITH " INT64_FORMAT, name, value + 1),
 					   false);

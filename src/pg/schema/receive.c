@@ -51,6 +51,7 @@
 #include "schema/partitions.h"
 #include "schema/pending.h"
 #include "schema/proofs.h"
+#include "schema/raise_apply.h"
 #include "schema/receive.h"
 #include "schema/relax.h"
 #include "schema/retired_roles.h"
@@ -380,7 +381,10 @@ command_place(void *arg)
 	if (overlap.overruled)
 		return;
 	rp_generations_check(attempt->line);
-	command_apply(attempt->txn, attempt->line, attempt->remedy);
+	if (attempt->line->is_raise)
+		rp_raise_apply(attempt->line);
+	else
+		command_apply(attempt->txn, attempt->line, attempt->remedy);
 	rp_overlap_resolve(attempt->line, &overlap);
 }
 

@@ -77,8 +77,7 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 			"SELECT command FROM replp2p.schema_states s"
 			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
 			" WHERE state = 'failed' AND (spares_tables OR definitions <> '{}') AND subjects && $1"
-			" AND (s.stamp, position) < ($2, $3) AND role_share = $4"
-			" AND NOT definitions::text ^@ '" RP_RAISE_PREFIX "'"
+			" AND (s.stamp, position) < ($2, $3) AND role_share = $4 AND NOT is_raise"
 			" ORDER BY s.stamp, position LIMIT 1",
 			SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

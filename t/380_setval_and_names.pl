@@ -1,0 +1,40 @@
+# setval() is never lost in silence, and never reaches a later sequence of the same name.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ]);
+$g->ddl('CREATE ROLE app; CREATE SCHEMA attic; ALTER DEFAULT PRIVILEGES GRANT UPDATE ON SEQUENCES TO app');
+
+# Run a command on b, while a sets the sequence of table t.
+sub race
+{
+	$g->ddl('DROP TABLE IF EXISTS t, attic.t; DROP SEQUENCE IF EXISTS t_id_seq; CREATE TABLE t (id serial PRIMARY KEY)');
+	$g->sql_all('SELECT replp2p.pause_apply()');
+	$g->sql('b', $_[1]);
+	$g->sql('a', "SET ROLE $_[0]; SELECT setval('t_id_seq', 5000)");
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	$g->sync;
+}
+
+my $raised = 'SELECT count(*) FROM pg_sequences WHERE last_value >= 5000';
+my $listed = q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed'};
+for my $case (
+	[ app => 'ALTER SEQUENCE t_id_seq RENAME TO renamed' ],
+	[ app => 'ALTER TABLE t SET SCHEMA attic' ],
+	[ NONE => 'ALTER SEQUENCE t_id_seq RENAME TO renamed; CREATE SEQUENCE t_id_seq' ],
+	[ app => 'ALTER TABLE t SET SCHEMA attic; CREATE TABLE t (id serial PRIMARY KEY)' ])
+{
+	race(@$case);
+	is($g->sql('b', $listed), 1, "setval() is listed as failed after: $case->[1]") or next;
+	$g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states WHERE attempts > 1}, 't', 'the retry fails, too, with a hint');
+	is($g->sql('b', $raised), 0, 'no other sequence is raised');
+	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = $$failed$$');
+}
+
+race(app => 'DROP TABLE t; CREATE TABLE t (id serial PRIMARY KEY)');
+is($g->sql('b', "SELECT ($listed), ($raised)"), '0|0', 'a concurrent DROP overrules setval()');
+race(app => q{ALTER TABLE t RENAME TO u; ALTER SEQUENCE t_id_seq CACHE 2; SELECT setval('t_id_seq', 3000)});
+is($g->sql('b', "SELECT ($listed), nextval('t_id_seq') > 5000"), '0|t', 'commands that keep the name do not');
+done_testing();
