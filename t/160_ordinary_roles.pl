@@ -88,10 +88,12 @@ is($g->sql('b', 'SELECT count(*) FROM payment'), 0, 'no row has got past');
 $g->ddl(<<'SQL');
 DROP MATERIALIZED VIEW m.v; DROP TABLE m.t; CREATE TABLE m.t (id int PRIMARY KEY); ALTER TABLE m.t OWNER TO mallory;
 CREATE TABLE al.secret (); ALTER TABLE al.secret OWNER TO alice;
+CREATE FUNCTION can_read(name text) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS
+	$$BEGIN EXECUTE 'TABLE ' || name; RETURN true; EXCEPTION WHEN insufficient_privilege THEN RETURN false; END$$;
 CREATE FUNCTION say(what text) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	IF current_setting('application_name') ~ '^replp2p' THEN
-		RAISE LOG 'rights in %: alice %, mallory %.', what, has_table_privilege('al.secret', 'SELECT'), has_table_privilege('m.t', 'SELECT');
+		RAISE LOG 'rights in %: alice %, mallory %.', what, public.can_read('al.secret'), public.can_read('m.t');
 	END IF;
 	RETURN true;
 END $$;

@@ -132,8 +132,7 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these six only refuse statements, in any order */
-	rp_lent_rights_utility,
+	/* these five only refuse statements, in any order */
 	rp_memberships_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
@@ -204,6 +203,7 @@ executor_start(QueryDesc *query, int eflags)
 	/* after the guards, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
 	rp_query_watch_started(query);
+	rp_lent_rights_started(query);
 	rp_row_hook_started(query, eflags);
 }
 
@@ -225,7 +225,7 @@ previous_run(void *call)
 static void
 executor_run(RP_EXECUTOR_RUN_ARGS)
 {
-	rp_lent_rights_guard(query->plannedstmt->rtable);
+	rp_lent_rights_run(query);
 	rp_row_loads_run(query);
 	if (query->estate->es_opened_result_relations == NIL)
 		previous.run(RP_EXECUTOR_RUN_PASS);
@@ -324,7 +324,7 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 static const object_access_hook_type access_watchers[] = {
 	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
 	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
-	rp_names_access,    rp_read_guard_access,   rp_bounds_access,
+	rp_names_access,    rp_read_guard_access,   rp_bounds_access,    rp_lent_rights_access,
 };
 
 static void

@@ -1,36 +1,38 @@
 /*
  * lent_rights.c
- *	  Keeps code from escaping a restriction because we run it as a lesser role.
+ *	  Keeps code from escaping a restriction because we run it as RP_PUBLIC_ONLY.
  *
- * A lesser role has fewer memberships. But a membership can also take rights away: by a restrictive
- * policy, a user mapping, or a condition in a view, trigger or constraint. Only the reading of a
- * plain table depends on privileges alone.
+ * That role has no memberships. But a membership can also take rights away, by a condition such as
+ * NOT pg_has_role('guests', 'member'). Such a condition can be in any expression or function. So we
+ * do not look for conditions. Instead, each question about the current user is an error:
  *
- * So RP_PUBLIC_ONLY can use a relation in no other way. If other code of a table does that with the
- * relation of another owner, the condition can be in a function. So the functions that are called
- * from then on must act as on a single server (support/function_owner.c).
+ *	  current_user, session_user	 the server finds no name for the role
+ *	  pg_has_role() and the like	 support/role_inquiry.c
+ *	  policies and user mappings	 the server chooses them by role. So this role can use a
+ *									 relation only by reading a plain table
+ *
+ * Any other lesser role is one whose objects the caller owns, so the caller can run code as that
+ * role anyway.
  *
  * Called by hooks.c.
  */
 #include "postgres.h"
 
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
-#include "nodes/parsenodes.h"
-#include "utils/acl.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rls.h"
 
 #include "guard/lent_rights.h"
-#include "support/catalog.h"
 #include "support/owner.h"
+#include "support/role_inquiry.h"
 
-static bool
-are_lent(void)
-{
-	return GetUserId() == RP_PUBLIC_ONLY || (rp_owner_lender() == RP_LENT_BY_TABLE && !superuser());
-}
+#define ONE_OWNER_HINT \
+	"Give the table and its parts one owner, or make the function SECURITY DEFINER."
+
+/* Identifies the memory of a query that RP_PUBLIC_ONLY has started. It is compared by address. */
+static const char started_mark[] = "with the privileges of PUBLIC";
 
 static bool
 is_plain(Oid relation)
@@ -41,61 +43,54 @@ is_plain(Oid relation)
 		   check_enable_rls(relation, InvalidOid, true) == RLS_NONE;
 }
 
-/* Return whether a relation, a partition of it, or a part of these can call a function of users. */
-static bool
-has_functions(Oid relation)
-{
-	static RpStatement query = {
-		"SELECT FROM (SELECT $1 UNION ALL SELECT relid FROM pg_partition_tree($1)) tree (id),"
-		" LATERAL (SELECT 'pg_class'::regclass, id UNION ALL SELECT classid, objid FROM pg_depend"
-		"  WHERE refclassid = 'pg_class'::regclass AND refobjid = id AND deptype IN ('a', 'i'))"
-		"  part (classid, objid) JOIN pg_depend USING (classid, objid)"
-		" WHERE refclassid = ANY ('{pg_proc,pg_operator,pg_type}'::regclass[]) LIMIT 1",
-		SPI_OK_SELECT, .is_generic = true};
-	RpArg arg = rp_arg_oid(relation);
-
-	return rp_statement_execute(&query, &arg, 1) > 0;
-}
-
-static void
-use_check(Oid relation, bool writes)
-{
-	if (relation < FirstNormalObjectId || (!writes && is_plain(relation)))
-		return;
-	if (GetUserId() == RP_PUBLIC_ONLY)
-		ereport(
-			ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			errmsg("code of unrelated owners cannot use \"%s\" in this way",
-				   get_rel_name(relation)),
-			errdetail("It can only read tables without row-level security."),
-			errhint(
-				"Give the table and its parts one owner, or make the function SECURITY DEFINER."));
-	if (!rp_restriction_is_noted() && !has_privs_of_role(GetUserId(), rp_table_owner(relation)) &&
-		has_functions(relation))
-		rp_restriction_note();
-}
-
 void
 rp_lent_rights_guard(const List *range_table)
 {
 	const ListCell *cell;
 
-	foreach(cell, are_lent() ? range_table : NIL)
+	foreach(cell, GetUserId() == RP_PUBLIC_ONLY ? range_table : NIL)
 	{
 		const RangeTblEntry *entry = lfirst(cell);
-
 		/* outside of a function, a write is a statement of our own */
-		use_check(entry->relid, entry->rellockmode >= RowExclusiveLock && rp_function_is_running());
+		bool writes = entry->rellockmode >= RowExclusiveLock && rp_function_is_running();
+
+		if (entry->relid >= FirstNormalObjectId && (writes || !is_plain(entry->relid)))
+			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+					errmsg("code of unrelated owners cannot use \"%s\" in this way",
+						   get_rel_name(entry->relid)),
+					errdetail("It can only read tables without row-level security."),
+					errhint(ONE_OWNER_HINT));
 	}
 }
 
 void
-rp_lent_rights_utility(RpUtilityCall *call)
+rp_lent_rights_started(QueryDesc *query)
 {
-	const TruncateStmt *truncate = (const TruncateStmt *) call->planned->utilityStmt;
-	const ListCell *cell;
+	if (GetUserId() == RP_PUBLIC_ONLY)
+		MemoryContextSetIdentifier(query->estate->es_query_cxt, started_mark);
+}
 
-	foreach(cell, IsA(truncate, TruncateStmt) && are_lent() ? truncate->relations : NIL)
-		use_check(RangeVarGetRelid(lfirst(cell), NoLock, true), true);
-	rp_utility_continue(call);
+void
+rp_lent_rights_run(const QueryDesc *query)
+{
+	if (GetUserId() == RP_PUBLIC_ONLY && query->estate->es_query_cxt->ident != started_mark)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("code of unrelated owners cannot use a cursor of another role"),
+				errhint(ONE_OWNER_HINT));
+}
+
+void
+rp_lent_rights_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
+{
+	if (access != OAT_FUNCTION_EXECUTE || !rp_is_role_inquiry(object) || rp_owner_is_catalog())
+		return;
+	if (GetUserId() == RP_PUBLIC_ONLY)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("code of unrelated owners cannot call %s() for the current user",
+					   get_func_name(object)),
+				errdetail("It runs as no role, with the privileges of PUBLIC."),
+				errhint(ONE_OWNER_HINT));
+	rp_role_inquiry_note();
+	if (rp_public_only_is_on_stack())
+		rp_role_inquiries_discard();
 }

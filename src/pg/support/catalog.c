@@ -94,7 +94,14 @@ rp_catalog_close(RpCatalog *catalog)
 static bool
 needs_new_snapshot(void)
 {
-	return IsolationUsesXactSnapshot() && !rp_owners_share_session() && !IsInParallelMode();
+	return IsolationUsesXactSnapshot() && !rp_owners_share_session();
+}
+
+/* Return a snapshot of this moment. Parallel mode forbids GetLatestSnapshot(). */
+static Snapshot
+new_snapshot(void)
+{
+	return IsInParallelMode() ? GetCatalogSnapshot(InvalidOid) : GetLatestSnapshot();
 }
 
 /* Run a plan as under READ COMMITTED, if needs_new_snapshot(). Returns the result code of SPI. */
@@ -102,7 +109,7 @@ static int
 plan_run(SPIPlanPtr plan, Datum *values, const char *nulls)
 {
 	return SPI_execute_snapshot(plan, values, nulls,
-								needs_new_snapshot() ? GetLatestSnapshot() : InvalidSnapshot,
+								needs_new_snapshot() ? new_snapshot() : InvalidSnapshot,
 								InvalidSnapshot, false, true, 0);
 }
 

@@ -51,10 +51,10 @@
 #include "support/compat.h"
 #include "support/compiled.h"
 #include "support/function_owner.h"
+#include "support/function_settings.h"
 #include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/settings.h"
-#include "support/user_settings.h"
 
 static FormData_pg_proc function_read(Oid function);
 static Datum call_wrap(PG_FUNCTION_ARGS);
@@ -261,46 +261,6 @@ is_subtype_diff(FunctionCallInfo fcinfo)
 		   function_read(fcinfo->flinfo->fn_oid).prorettype == FLOAT8OID;
 }
 
-/* Return the names and values of the custom settings, as String *. */
-static List *
-custom_settings(void)
-{
-	List *settings = NIL;
-	ListCell *cell;
-
-	foreach(cell, rp_user_settings())
-	{
-		const char *value = GetConfigOption(lfirst(cell), true, false);
-
-		settings = lappend(settings, makeString(psprintf("%s=%s", (char *) lfirst(cell),
-														 value != NULL ? value : "")));
-	}
-	return settings;
-}
-
-/* See guard/lent_rights.c. */
-pg_noreturn static void
-difference_refuse(Oid function)
-{
-	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			errmsg("function %s could act differently here than for a client",
-				   format_procedure(function)),
-			errdetail("It would run as a lesser role, or lose what it sets. But its caller uses a "
-					  "view, policy or table of another role, which may rely on it."),
-			errhint("Make the calling function SECURITY DEFINER, or give the objects one owner."));
-}
-
-/* Like rp_function_end(), but ERROR if that changes a custom setting. */
-static void
-function_end_exactly(Oid function, const RpOwner *before)
-{
-	List *settings = custom_settings();
-
-	rp_function_end(before);
-	if (!equal(settings, custom_settings()))
-		difference_refuse(function);
-}
-
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -312,8 +272,9 @@ call_wrap(PG_FUNCTION_ARGS)
 	volatile Oid owner;
 	Oid role;
 	RpCall caller;
-	bool is_definer = function_read(function).prosecdef;
-	bool may_restrict = rp_restriction_is_noted();
+	FormData_pg_proc form = function_read(function);
+	bool is_definer = form.prosecdef;
+	RpSettingsRule rule = rp_function_settings_rule(fcinfo, form.proowner, is_definer);
 	bool is_limited;
 	bool is_held;
 	RpOwner before = {false};
@@ -328,8 +289,6 @@ call_wrap(PG_FUNCTION_ARGS)
 	/* no expression can call a trigger */
 	if (OidIsValid(lowered_to) && !is_definer && !CALLED_AS_TRIGGER(fcinfo))
 		role = rp_role_lesser(role, lowered_to);
-	if (may_restrict && role != GetUserId())
-		difference_refuse(function);
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
 	caller = rp_function_call_begin(is_definer);
@@ -372,10 +331,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	PG_END_TRY();
 	if (is_limited)
 		rp_time_limit_end(RP_NO_TIME_LIMIT);
-	if (may_restrict && before.changed)
-		function_end_exactly(function, &before);
-	else
-		rp_function_end(&before);
+	rp_function_settings_end(rule, function, &before);
 	return result;
 }
 

@@ -32,6 +32,7 @@
 #include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
+#include "support/role_inquiry.h"
 #include "support/session_user.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
@@ -66,7 +67,6 @@ typedef struct Identity
 	bool for_client;       /* the client could run this code itself, with these rights */
 	bool of_several;       /* rp_owner_begin_several() */
 	bool for_table;        /* rp_owner_begin_statement() */
-	bool is_restricted;    /* rp_restriction_note() */
 	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
 	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
@@ -298,7 +298,6 @@ rp_function_begin(Oid role, RpOwner *before)
 	if (!before->changed)
 		return;
 	identity = identity_add(FUNCTION, role);
-	identity->is_restricted = last != NULL && last->is_restricted;
 	identity->security_context |= SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION;
 	identity->security_context &= ~SECURITY_NOFORCE_RLS;
 	session_user_lend(session);
@@ -422,21 +421,39 @@ rp_is_inside_definer(void)
 	return definer_in > (i >= 0 ? identities[i].began_in : 0);
 }
 
-void
-rp_restriction_note(void)
+Oid
+rp_enclosing_user(void)
 {
-	Assert(nidentities > 0);
-	identities[nidentities - 1].is_restricted = true;
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	if (ncalls > (last != NULL ? last->began_in : 0))
+		return caller;
+	if (last != NULL)
+		return last->user;
+	/* the command of a superuser may have switched to the owner of any view */
+	return superuser_arg(GetOuterUserId()) ? InvalidOid : GetOuterUserId();
 }
 
 bool
-rp_restriction_is_noted(void)
+rp_public_only_is_on_stack(void)
 {
-	return nidentities > 0 && identities[nidentities - 1].is_restricted;
+	for (int i = 0; i < nidentities; i++)
+	{
+		if (identities[i].owner == RP_PUBLIC_ONLY)
+			return true;
+	}
+	return false;
 }
 
-void
-rp_function_end(const RpOwner *before)
+int
+rp_function_settings_level(void)
+{
+	Assert(nidentities > 0 && identities[nidentities - 1].kind == FUNCTION);
+	return identities[nidentities - 1].settings_level;
+}
+
+static void
+function_end(const RpOwner *before, bool keeps_settings)
 {
 	const Identity *last;
 
@@ -444,9 +461,21 @@ rp_function_end(const RpOwner *before)
 		return;
 	last = &identities[--nidentities];
 	Assert(last->kind == FUNCTION);
-	AtEOXact_GUC(rp_is_inside_definer(), last->settings_level);
+	AtEOXact_GUC(keeps_settings, last->settings_level);
 	rp_session_user_restore(last->before_session);
 	SetUserIdAndSecContext(last->before_user, last->before_context);
+}
+
+void
+rp_function_end(const RpOwner *before)
+{
+	function_end(before, false);
+}
+
+void
+rp_function_end_keeping(const RpOwner *before)
+{
+	function_end(before, true);
 }
 
 void
@@ -576,6 +605,8 @@ identity_add(IdentityKind kind, Oid user)
 	/* within one statement, the functions of several roles share the caches on any server */
 	if (kind >= ROLE && (kind != FUNCTION || nidentities == 1))
 		rp_compiled_enter(user, nidentities > 1 || OidIsValid(caller));
+	if (user == RP_PUBLIC_ONLY)
+		rp_role_inquiries_discard();
 	/* unrelated owners share this role */
 	if (user == RP_PUBLIC_ONLY && ncalls == 0)
 		rp_leftovers_disown();

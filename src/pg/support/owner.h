@@ -150,8 +150,7 @@ void rp_owner_end(const RpOwner *before);
 /*
  * Switch to a role for one call of a user's function, until rp_function_end(). The function runs as
  * a security-restricted operation, and is subject to row security. It sees the settings of its
- * caller, and its changes of settings are undone, unless a SECURITY DEFINER function has called it.
- * For a SECURITY DEFINER function, the server has switched to the role already. Used by
+ * caller. For a SECURITY DEFINER function, the server has switched to the role already. Used by
  * function_owner.c.
  */
 void rp_function_begin(Oid role, RpOwner *before);
@@ -178,12 +177,16 @@ bool rp_function_is_running(void);
  */
 bool rp_is_inside_definer(void);
 /*
- * Declare that the functions which the present identity calls from now on may decide what it is
- * allowed to do, as those of a policy do.
+ * Return the user of the running function, or else of the running command. The server may have
+ * switched to another one since, as for SECURITY DEFINER. Returns InvalidOid if it is unknown.
  */
-void rp_restriction_note(void);
-/* Return whether that was declared. */
-bool rp_restriction_is_noted(void);
+Oid rp_enclosing_user(void);
+/* Return whether code runs as RP_PUBLIC_ONLY, now or when the present calls have returned. */
+bool rp_public_only_is_on_stack(void);
+/* Return the level of settings that the last rp_function_begin() has opened. */
+int rp_function_settings_level(void);
+/* Like rp_function_end(), but keep what the function has set. */
+void rp_function_end_keeping(const RpOwner *before);
 /* Restore the user and the settings that were in effect before rp_function_begin(). */
 void rp_function_end(const RpOwner *before);
 /*
