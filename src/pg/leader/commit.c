@@ -209,6 +209,7 @@ commit_end(void)
 	if (messages_before != 0)
 		client_min_messages = messages_before;
 	messages_before = 0;
+	rp_stuck_client_commit(false);
 	is_shielded = false;
 	rp_session()->is_committing = false;
 	if (was_terminated)
@@ -235,6 +236,8 @@ rp_leader_xact_event_last(XactEvent event)
 		rp_wal_note_tenure(tenure);
 		shield_raise();
 	}
+	if (event == XACT_EVENT_PRE_COMMIT && node != NULL && SyncRepConfig != NULL)
+		rp_stuck_client_commit(true);
 	if (event == XACT_EVENT_COMMIT && tenure != 0)
 		chosen_await();
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)

@@ -54,6 +54,8 @@
 #define SMALL_COMMAND (16 * 1024)
 #define SMALL_TRANSACTION (256 * 1024)
 #define LARGE_COMMAND (256 * 1024 * 1024)
+/* Limit for the rows that such a role has in schema_log. Twice RP_KEPT_COMMANDS. */
+#define MAX_LOGGED 2000
 
 #define NO_TABLES_DETAIL "Role \"%s\" owns no table in this database, and can create none."
 #define NO_TABLES_HINT \
@@ -275,4 +277,24 @@ rp_author_check_size(Oid role, RpShare share, size_t size, size_t total)
 									   SMALL_COMMAND, SMALL_TRANSACTION)
 						   : 0,
 				errhint("Use shorter commands, each in a transaction of its own."));
+}
+
+/* Apply compares the commands of an object with each other. It never repeats setval() or REFRESH.
+ */
+void
+rp_author_check_backlog(Oid role, RpShare share, const Node *statement)
+{
+	RpArg args[] = {rp_arg_name(GetUserNameFromId(role, false)), rp_arg_int4(share),
+					rp_arg_int4(MAX_LOGGED - 1)};
+
+	if (share == RP_SHARE_TABLES || IsA(statement, RefreshMatViewStmt))
+		return;
+	if (rp_catalog_execute("SELECT FROM replp2p.schema_log WHERE role_name = $1 AND role_share = $2"
+						   " AND NOT is_raise OFFSET $3 LIMIT 1",
+						   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("too many commands of this role have not been applied on all nodes"),
+				errdetail(NO_TABLES_DETAIL, GetUserNameFromId(role, false)),
+				errhint("Try again later. replp2p.health() shows nodes that are behind, and "
+						"commands that have failed."));
 }

@@ -38,4 +38,7 @@ void rp_author_check_size(Oid role, RpShare share, size_t size, size_t total);
 /* The part of rp_author_check() that refuses predefined roles, as other nodes would. */
 void rp_author_check_predefined(Oid role);
 
+/* Raise an ERROR if a role without tables has too many commands that this node must still keep. */
+void rp_author_check_backlog(Oid role, RpShare share, const Node *statement);
+
 #endif /* RP_SCHEMA_AUTHOR_H */

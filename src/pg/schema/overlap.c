@@ -64,6 +64,11 @@
 #include "wal/barrier.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
+/*
+ * Each command is compared with all concurrent ones, and these may run again. So the time grows
+ * with the square of their number. Beyond this limit, roles without tables must wait for pending.c.
+ */
+#define MAX_CONCURRENT 4
 
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
@@ -281,16 +286,22 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 static List *
 others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	/* A command that is set aside runs later, if at all. Unlike <>, < and > can use the index. */
+	/*
+	 * A command that is set aside runs later, if at all. No command depends on a raise, and a raise
+	 * only on those that change names. Unlike <>, < and > can use the index.
+	 */
 	static RpStatement overlapping = {
 		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
 		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
+		" AND NOT is_raise AND role_share >= $3"
 		" AND coalesce(state, '') NOT IN ('failed', 'ignored')",
 		SPI_OK_SELECT, .is_generic = true};
 	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
-					rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
+					rp_arg_bytes(&line->author.id, P2P_ID_SIZE),
+					rp_arg_int4(line->is_raise ? RP_SHARE_TABLES : RP_SHARE_NONE)};
 	List *others = NIL;
+	int without_tables = 0;
 	ListCell *cell;
 
 	foreach(cell, rp_overlap_read(txn->node, &overlapping, args, lengthof(args)))
@@ -301,8 +312,13 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		if (p2p_vector_covers_dot(txn->deps, &dot))
 			continue;
 		rp_schema_line_load(&other->line);
-		if (other->line.kind != RP_COMMAND_LATER && !other->line.is_raise &&
-			rp_schema_line_depends_on(line, &other->line) && is_for_present_roles(&other->line))
+		if (line->share != RP_SHARE_TABLES && other->line.share != RP_SHARE_TABLES &&
+			++without_tables > MAX_CONCURRENT)
+			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+					errmsg("too many concurrent commands for the same object"),
+					errhint("The command is retried automatically."));
+		if (other->line.kind != RP_COMMAND_LATER && rp_schema_line_depends_on(line, &other->line) &&
+			is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,

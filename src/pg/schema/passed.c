@@ -17,7 +17,7 @@
  * too. Otherwise a GRANT for two tables would undo a later REVOKE for one of them.
  *
  * A role without tables can choose when its command succeeds. So only commands that give
- * nothing run again after one of its commands.
+ * nothing run again after one of its commands, and only a few: rows wait meanwhile.
  *
  * The command with the greater version counts as the later one, as for concurrent commands
  * (overlap.c). The version index forgets versions, but a role can be missing for months. So before
@@ -35,6 +35,9 @@
 #include "schema/named_roles.h"
 #include "schema/passed.h"
 #include "schema/raise_apply.h"
+
+/* How many commands may run again after one of a role without tables. */
+#define MAX_REPEATED 32
 
 /* SQL condition: a command that may run again touches an object of row l of schema_log. */
 #define HAS_PASSED(condition) \
@@ -98,8 +101,8 @@ rp_passed_forget(void)
 }
 
 /*
- * Return the noted commands that are later than the command in line, in order: RpSchemaLine *. In
- * its own transaction, only a command of a role without tables can be passed.
+ * Return the noted commands that are later than the command in line, in order: RpSchemaLine *, not
+ * loaded yet. In its own transaction, only a command of a role without tables can be passed.
  */
 static List *
 later_find(const RpSchemaLine *line)
@@ -108,7 +111,6 @@ later_find(const RpSchemaLine *line)
 	RpArg args[] = {rp_arg_int8(line->stamp),
 					rp_arg_int4(line->share != RP_SHARE_TABLES ? line->number : PG_INT32_MAX)};
 	List *found = NIL;
-	ListCell *cell;
 	RpCatalog catalog;
 	uint64 n;
 
@@ -127,8 +129,6 @@ later_find(const RpSchemaLine *line)
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
-	foreach(cell, found)
-		rp_schema_line_load(lfirst(cell));
 	return found;
 }
 
@@ -189,10 +189,13 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 	foreach(cell, later_find(line))
 	{
 		RpSchemaLine *later = lfirst(cell);
-		Node *other = later->raw->stmt;
-		bool can_be_ordered = rp_command_is_setting(other) &&
-							  (rp_command_is_setting(statement) || IsA(statement, DropStmt));
+		Node *other;
+		bool can_be_ordered;
 
+		rp_schema_line_load(later);
+		other = later->raw->stmt;
+		can_be_ordered = rp_command_is_setting(other) &&
+						 (rp_command_is_setting(statement) || IsA(statement, DropStmt));
 		if (!must_follow(later, list_make1(unconstify(RpSchemaLine *, line))) &&
 			!must_follow(later, overlap.later))
 			continue;
@@ -211,7 +214,9 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		/* a role without tables must not make the command of an owner fail */
 		if (!can_be_ordered && later->share < line->share)
 			continue;
-		if (!can_be_ordered || (line->share != RP_SHARE_TABLES && !gives_nothing(later)))
+		if (!can_be_ordered ||
+			(line->share != RP_SHARE_TABLES &&
+			 (!gives_nothing(later) || list_length(overlap.later) == MAX_REPEATED)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a later schema change of the same object was run here already"),
 					errdetail("The later command is: %s", later->command),

@@ -223,6 +223,9 @@ command_begin(RpOutgoing *command)
 		session_user_check(command);
 		if (command->touched.permanent) /* CONCURRENTLY commits before author_check() */
 			rp_author_check_predefined(command->role);
+		/* it would first lock the tables of other roles, to remove policies */
+		if (IsA(command->statement, DropOwnedStmt))
+			rp_author_check(command->role, command->share, command->statement, &command->touched);
 		rp_module_settings_load_stored(command->statement, command->role);
 		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
 			command->has_locked = rp_schema_lock(command->node);
@@ -540,6 +543,7 @@ author_check(RpOutgoing *command)
 	command->knows_share = true;
 	rp_author_check(command->role, command->share, command->statement, &command->touched);
 	size_check(command);
+	rp_author_check_backlog(command->role, command->share, command->statement);
 }
 
 /* The work of command_publish(). */

@@ -6,12 +6,16 @@
  * meanwhile. So a client that does not read can keep its locks, or its commit, for ever. Apply and
  * the leader rely on SIGTERM to end such a session. So we close its connection, and the write
  * fails. The server treats a client that does not read its rows in the same way.
+ *
+ * A synchronous commit can send a warning before it becomes visible, and apply may wait for that.
+ * So its connection is closed even without SIGTERM.
  */
 #include "postgres.h"
 
 #include <sys/socket.h>
 
 #include "miscadmin.h"
+#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/timeout.h"
@@ -20,7 +24,7 @@
 
 #include "support/signals.h"
 
-/* A session that is to end checks at this interval whether its client keeps it. */
+/* A session that is to end, or commits, checks at this interval whether its client keeps it. */
 #define LOOK_MS 1000
 
 static struct sigaction on_termination;
@@ -83,10 +87,27 @@ rp_stuck_client_watch(void)
 	looking = RegisterTimeout(USER_TIMEOUT, rp_stuck_client_disconnect);
 }
 
+static void
+looking_begin(void)
+{
+	if (looking != MAX_TIMEOUTS)
+		enable_timeout_every(looking, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LOOK_MS),
+							 LOOK_MS);
+}
+
 void
 rp_stuck_client_message(const ErrorData *error)
 {
-	if (looking != MAX_TIMEOUTS && (error->elevel == FATAL || ProcDiePending))
-		enable_timeout_every(looking, TimestampTzPlusMilliseconds(GetCurrentTimestamp(), LOOK_MS),
-							 LOOK_MS);
+	if (error->elevel == FATAL || ProcDiePending)
+		looking_begin();
+}
+
+void
+rp_stuck_client_commit(bool begins)
+{
+	if (begins)
+		looking_begin();
+	else if (looking != MAX_TIMEOUTS && get_timeout_active(looking) && !ProcDiePending &&
+			 !proc_exit_inprogress)
+		disable_timeout(looking, false);
 }

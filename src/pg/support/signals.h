@@ -24,5 +24,7 @@ void rp_stuck_client_disconnect(void);
 void rp_stuck_client_watch(void);
 /* Log hook: do the same if a message that is sent after the SIGTERM gets stuck. */
 void rp_stuck_client_message(const ErrorData *error);
+/* Call this when a synchronous commit begins, and when it has ended. */
+void rp_stuck_client_commit(bool begins);
 
 #endif /* RP_SUPPORT_SIGNALS_H */
