@@ -13,6 +13,7 @@ CREATE EXTENSION file_fdw; CREATE SERVER files FOREIGN DATA WRAPPER file_fdw;
 CREATE FOREIGN TABLE far (v text) SERVER files OPTIONS (filename 'PG_VERSION'); GRANT SELECT ON far TO PUBLIC;
 SET ROLE bob;
 CREATE FUNCTION first_schema() RETURNS text RETURN current_schema();
+CREATE FUNCTION tuned() RETURNS text RETURN set_config('work_mem', '9MB', true);
 CREATE FUNCTION set_tenant() RETURNS text RETURN set_config('app.tenant', 'open', true);
 SET ROLE alice;
 CREATE TABLE docs (v text PRIMARY KEY); INSERT INTO docs VALUES ('open'), ('secret');
@@ -29,7 +30,7 @@ CREATE FUNCTION enter() RETURNS text SECURITY DEFINER RETURN set_tenant();
 CREATE FUNCTION asks_bob() RETURNS text SECURITY DEFINER SET search_path = closed, pg_temp RETURN public.first_schema();
 CREATE FUNCTION is_guest() RETURNS bool RETURN pg_has_role('guests', 'member');
 CREATE VIEW by_function AS SELECT v FROM docs WHERE v = 'open' OR NOT is_guest();
-CREATE VIEW by_setting AS SELECT v FROM docs WHERE v = CASE WHEN enter() <> '' THEN current_setting('app.tenant') END;
+CREATE VIEW by_setting AS SELECT v FROM docs WHERE v = CASE WHEN enter() <> '' THEN current_setting('app.tenant', true) END;
 CREATE FUNCTION is_guest_forever() RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN pg_has_role('guests', 'member'); END$$;
 CREATE FUNCTION set_name() RETURNS text SECURITY DEFINER RETURN set_config('application_name', 'open', true);
 CREATE VIEW by_constant AS SELECT v FROM docs WHERE v = 'open' OR NOT is_guest_forever();
@@ -85,6 +86,19 @@ like(planned(q{SELECT public.get('secret')}, 'docs'), $asks, 'nor past a domain'
 like(planned('FETCH c', 'docs', q{DECLARE c CURSOR FOR SELECT get('secret')}), qr/cannot use a cursor/, 'not even in an older cursor');
 like(planned('SELECT max(v) FROM public.by_constant', 'int', 'SELECT is_guest_forever()'), $asks, 'or if she has compiled the condition before');
 like(planned('SELECT public.compile() AND public.ask()', 'docs'), $asks, 'or does so in between');
+like(planned('SELECT pg_temp.twice()', 'docs', <<'SQL'), qr/cannot run DO/, 'DO cannot revive a compiled cast');
+CREATE FUNCTION pg_temp.once(t text) RETURNS text LANGUAGE plpgsql AS $$DECLARE s public.staff = t; BEGIN RETURN public.get(s); END$$;
+CREATE FUNCTION pg_temp.twice() RETURNS text LANGUAGE plpgsql AS $$BEGIN
+	DO $d$DECLARE s public.staff; BEGIN FOR s IN SELECT text 'open' LOOP END LOOP; EXCEPTION WHEN OTHERS THEN END$d$; RETURN pg_temp.once('secret'); END$$;
+SELECT pg_temp.once('open')
+SQL
+like(planned('SELECT pg_temp.second()', 'docs', <<'SQL'), qr/cannot use a cursor/, 'her definer cannot prepare a cursor either');
+CREATE FUNCTION pg_temp.first(c refcursor) RETURNS void SECURITY DEFINER LANGUAGE plpgsql AS $$BEGIN MOVE c; END$$;
+CREATE FUNCTION pg_temp.second() RETURNS text LANGUAGE plpgsql AS $$DECLARE c refcursor; v text; BEGIN
+	OPEN c FOR SELECT public.get((x::public.staff[])[1]) FROM unnest(ARRAY['{open}', '{secret}']) x; PERFORM pg_temp.first(c); FETCH c INTO v; RETURN v; END$$
+SQL
+like(planned('TRUNCATE public.by_staff', 'docs'), qr/cannot run TRUNCATE/, 'such code empties no table');
+like(planned('SELECT public.tuned()', 'int'), qr/got 9MB/, 'a helper can tune the server');
 like(planned(q{SELECT pg_has_role('eve', 'guests', 'member')}, 'docs'), qr/got t/, 'such code can ask about a role by name');
 like(planned("SELECT max(v) FROM public.$_", 'int'), qr/cannot change setting/, "$_ does not filter by her setting") foreach qw(by_setting by_name);
 
@@ -99,6 +113,6 @@ SQL
 is($g->sql('b', 'TABLE audit'), 'noted', 'a helper that neither asks nor sets anything works everywhere');
 ok($g->eventually('b', "TABLE $_", 'open'), "in a command, a setting lasts as on the origin: $_") foreach qw(nested direct);
 $g->ddl('REFRESH MATERIALIZED VIEW direct');
-ok($g->eventually('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state IN ('waiting', 'running') AND error IS NULL}, 0), 'a superuser refreshes her view');
+ok($g->eventually('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state <> 'applied'}, 0), 'a superuser refreshes her view');
 is($g->sql('b', 'TABLE direct'), 'open', 'which shows her no more');
 done_testing();

@@ -1,4 +1,4 @@
-# setval() is never lost in silence, and never reaches a later sequence of the same name.
+# setval() is never lost in silence because another node renames the sequence.
 use strict;
 use warnings;
 use Test::More;
@@ -28,13 +28,27 @@ for my $case (
 {
 	race(@$case);
 	is($g->sql('b', $listed), 1, "setval() is listed as failed after: $case->[1]") or next;
-	$g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states WHERE attempts > 1}, 't', 'the retry fails, too, with a hint');
+	ok($g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states WHERE attempts > 1}, 't'), 'the retry fails, too, with a hint');
 	is($g->sql('b', $raised), 0, 'no other sequence is raised');
 	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = $$failed$$');
 }
 
-race(app => 'DROP TABLE t; CREATE TABLE t (id serial PRIMARY KEY)');
-is($g->sql('b', "SELECT ($listed), ($raised)"), '0|0', 'a concurrent DROP overrules setval()');
+race(app => 'DROP TABLE t');
+is($g->sql('b', $listed), 0, 'a concurrent DROP overrules setval()');
 race(app => q{ALTER TABLE t RENAME TO u; ALTER SEQUENCE t_id_seq CACHE 2; SELECT setval('t_id_seq', 3000)});
 is($g->sql('b', "SELECT ($listed), nextval('t_id_seq') > 5000"), '0|t', 'commands that keep the name do not');
+
+for my $migration ('CREATE SEQUENCE s', 'DROP SEQUENCE s; CREATE SEQUENCE s')
+{
+	$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('s', 5000)");
+	is($g->sql('b', "SELECT ($listed), nextval('s') > 5000"), '0|t', "nor does a migration that both nodes run: $migration");
+}
+
+my $renewal = 'DROP VIEW v; CREATE VIEW v AS SELECT 2';
+my $views = q{SELECT count(*) FROM pg_views WHERE viewname = 'v'};
+$g->ddl('CREATE VIEW v AS SELECT 1');
+$g->ddl_at_once(a => $renewal, b => $renewal);
+is(join(' ', $g->sql_all($views)), '1 1', 'such a migration does not drop a new view either');
+$g->ddl_at_once(a => "$renewal; DROP VIEW v", b => $renewal);
+is(join(' ', $g->sql_all($views)), '0 0', 'but a second DROP does');
 done_testing();

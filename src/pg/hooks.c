@@ -132,7 +132,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these five only refuse statements, in any order */
+	/* these six only refuse statements, in any order */
+	rp_lent_rights_utility,
 	rp_memberships_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,

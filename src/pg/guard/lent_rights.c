@@ -73,9 +73,9 @@ rp_lent_rights_started(QueryDesc *query)
 void
 rp_lent_rights_run(const QueryDesc *query)
 {
-	if (GetUserId() == RP_PUBLIC_ONLY && query->estate->es_query_cxt->ident != started_mark)
+	if ((GetUserId() == RP_PUBLIC_ONLY) != (query->estate->es_query_cxt->ident == started_mark))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("code of unrelated owners cannot use a cursor of another role"),
+				errmsg("code of unrelated owners cannot use a cursor together with another role"),
 				errhint(ONE_OWNER_HINT));
 }
 
@@ -93,4 +93,19 @@ rp_lent_rights_access(ObjectAccessType access, Oid class_id, Oid object, int sub
 	rp_role_inquiry_note();
 	if (rp_public_only_is_on_stack())
 		rp_role_inquiries_discard();
+}
+
+/* PL/pgSQL would not prepare a discarded cast again for functions, once a DO block has done so. */
+void
+rp_lent_rights_utility(RpUtilityCall *call)
+{
+	const Node *statement = call->planned->utilityStmt;
+
+	if ((IsA(statement, DoStmt) && rp_public_only_is_on_stack()) ||
+		(IsA(statement, TruncateStmt) && GetUserId() == RP_PUBLIC_ONLY))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("code of unrelated owners cannot run %s",
+					   IsA(statement, DoStmt) ? "DO" : "TRUNCATE"),
+				errhint("Give the table and its parts one owner."));
+	rp_utility_continue(call);
 }

@@ -163,6 +163,7 @@ command_run(RpSchemaLine *line)
 	if (!OidIsValid(line->built_on))
 	{
 		rp_time_limit_command(RP_COMMAND_MUST_END, line->patience_ms);
+		rp_session_refreshes(line->to_build);
 		view_refresh(line);
 		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		return;

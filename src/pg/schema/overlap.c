@@ -40,6 +40,7 @@
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 
 #include "conflict/displaced.h"
 #include "node/progress.h"
@@ -100,6 +101,41 @@ conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOther
 					txn->node->members[txn->slot_version.slot].name));
 }
 
+/* Return how often a node is known to have run the same command as `other`, and not before it. */
+static uint64
+repetitions(const P2pOrigin *node, const RpSchemaLine *other)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(other), rp_arg_bytes(&node->id, P2P_ID_SIZE)};
+
+	return rp_catalog_execute("SELECT FROM (SELECT * FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
+							  ") o"
+							  " JOIN replp2p.schema_log l USING (command, subjects)"
+							  " WHERE l.author_id = $5 AND l.logical_time >= o.logical_time",
+							  SPI_OK_SELECT, args, lengthof(args));
+}
+
+/*
+ * Return whether a DROP has run here already, as a command of another node. That node may have
+ * created the object again, and the same CREATE does not run twice.
+ */
+static bool
+is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
+{
+	List *others = IsA(line->raw->stmt, DropStmt) ? others_find(txn, line) : NIL;
+	ListCell *cell;
+
+	list_sort(others, others_compare);
+	foreach(cell, others)
+	{
+		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
+
+		if (rp_schema_line_is_same(other, line) &&
+			datum_image_eq(other->subjects, line->subjects, false, -1))
+			return repetitions(&line->author, other) <= repetitions(&other->author, other);
+	}
+	return false;
+}
+
 RpOverlap
 rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
@@ -107,7 +143,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	List *others;
 	ListCell *cell;
 
-	overlap.overruled = is_dropped(txn, line);
+	overlap.overruled = is_dropped(txn, line) || is_same_drop(txn, line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;
@@ -129,7 +165,9 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 		RpOtherCommand *other = lfirst(cell);
 
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
-			return (RpOverlap) {.overruled = true};
+			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
+		if (line->is_raise && repetitions(&line->author, &other->line) > 0)
+			continue;
 		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||

@@ -56,20 +56,28 @@ rp_raise_refuse(const RpSchemaLine *line)
 {
 	ereport(
 		ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-		errmsg("cannot apply setval(), because its sequence was renamed or dropped"),
+		errmsg("cannot apply setval(), because its sequence was renamed or is missing"),
 		errhint(
 			"If the sequence still exists and is below %lld here, call setval() with that value. "
 			"Then call replp2p.skip_failed() for this command.",
 			(long long) next_value(line)));
 }
 
+Oid
+rp_raise_sequence(const RpSchemaLine *line)
+{
+	const AlterSeqStmt *statement = castNode(AlterSeqStmt, line->raw->stmt);
+	Oid relation = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
+
+	return get_rel_relkind(relation) == RELKIND_SEQUENCE ? relation : InvalidOid;
+}
+
 void
 rp_raise_apply(const RpSchemaLine *line)
 {
-	const AlterSeqStmt *statement = castNode(AlterSeqStmt, line->raw->stmt);
-	Oid sequence = RangeVarGetRelid(statement->sequence, RowExclusiveLock, true);
+	Oid sequence = rp_raise_sequence(line);
 
-	if (get_rel_relkind(sequence) != RELKIND_SEQUENCE)
+	if (!OidIsValid(sequence))
 		rp_raise_refuse(line);
 	sequence_check(line, sequence);
 	rp_sequence_raise(sequence, next_value(line));

@@ -10,6 +10,9 @@
 #include "schema/line.h"
 #include "support/compat.h"
 
+/* Find and lock the sequence that a raise names. Returns InvalidOid if there is none. */
+Oid rp_raise_sequence(const RpSchemaLine *line);
+
 /*
  * Apply a raise. ERROR if the sequence is missing, or the caller may not set it here. Needs an
  * active snapshot.

@@ -5,10 +5,10 @@
  * If they last, the function can steer code to which we have lent more rights. If they are undone,
  * the caller can replace a value on which the function's owner relies, for example in a view. So:
  *
- *	  keep		 if we have lent the caller nothing. It is an ordinary role in a command, or a
- *				 SECURITY DEFINER function
+ *	  keep		 if we have lent the caller nothing. It is an ordinary role in a command, a
+ *				 SECURITY DEFINER function, or a function that runs as RP_PUBLIC_ONLY
  *	  undo		 if the caller has the rights of the function's owner anyway, or we fire a trigger
- *	  refuse	 otherwise
+ *	  refuse	 otherwise, if applications use the setting as a variable. Others are undone
  *
  * Called by function_owner.c.
  */
@@ -22,12 +22,6 @@
 
 #include "support/compat.h"
 #include "support/function_settings.h"
-
-static bool
-is_ordinary(Oid role)
-{
-	return OidIsValid(role) && !superuser_arg(role);
-}
 
 /* Return whether a command calls its functions as on its origin, and undoes their settings later.
  */
@@ -44,15 +38,20 @@ rp_function_settings_rule(FunctionCallInfo fcinfo, Oid owner, bool is_definer)
 	Oid enclosing = rp_enclosing_user();
 	Oid caller = is_definer ? enclosing : GetUserId();
 
-	if (rp_is_inside_definer() ||
-		(is_as_on_origin() && is_ordinary(enclosing) && is_ordinary(caller)))
+	if (rp_is_inside_definer() || (caller == RP_PUBLIC_ONLY && rp_function_is_running()) ||
+		(is_as_on_origin() && !superuser_arg(enclosing) && !superuser_arg(caller)))
 		return RP_SETTINGS_KEEP;
-	if (!OidIsValid(caller))
-		return RP_SETTINGS_REFUSE;
 	if (has_privs_of_role(caller, owner) ||
 		(CALLED_AS_TRIGGER(fcinfo) && !rp_function_is_running()))
 		return RP_SETTINGS_UNDO;
 	return RP_SETTINGS_REFUSE;
+}
+
+static bool
+is_variable(const struct config_generic *setting)
+{
+	return (setting->flags & GUC_CUSTOM_PLACEHOLDER) != 0 ||
+		   strcmp(setting->name, "application_name") == 0;
 }
 
 static const char *
@@ -63,7 +62,7 @@ value_of(const char *name)
 	return value != NULL ? value : "";
 }
 
-/* Like rp_function_end(), but ERROR if that changes the value of a setting. */
+/* Like rp_function_end(), but ERROR if that changes the value of a variable. */
 static void
 end_unchanged(Oid function, const RpOwner *before)
 {
@@ -77,7 +76,7 @@ end_unchanged(Oid function, const RpOwner *before)
 
 	for (int i = 0; i < n; i++)
 	{
-		if (all[i]->stack == NULL || all[i]->stack->nest_level < level)
+		if (all[i]->stack == NULL || all[i]->stack->nest_level < level || !is_variable(all[i]))
 			continue;
 		names = lappend(names, unconstify(char *, all[i]->name));
 		values = lappend(values, pstrdup(value_of(all[i]->name)));

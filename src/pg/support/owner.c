@@ -75,13 +75,14 @@ typedef struct Identity
 
 static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
-static bool was_owner = false;     /* in this transaction */
-static Oid caller = InvalidOid;    /* the user at the last rp_function_call_begin() */
-static int ncalls = 0;             /* such calls that have not ended */
-static int definer_in = 0;         /* ncalls in the innermost SECURITY DEFINER function */
-static bool serves_peer = false;   /* rp_owners_serve_peer() was called */
-static bool limited = false;       /* rp_owners_limit() was called */
-static bool keeps_session = false; /* rp_owners_keep_session_user() was called */
+static bool was_owner = false;      /* in this transaction */
+static Oid caller = InvalidOid;     /* the user at the last rp_function_call_begin() */
+static Oid refreshing = InvalidOid; /* rp_session_refreshes() */
+static int ncalls = 0;              /* such calls that have not ended */
+static int definer_in = 0;          /* ncalls in the innermost SECURITY DEFINER function */
+static bool serves_peer = false;    /* rp_owners_serve_peer() was called */
+static bool limited = false;        /* rp_owners_limit() was called */
+static bool keeps_session = false;  /* rp_owners_keep_session_user() was called */
 
 static int first_role(void);
 static Identity *identity_add(IdentityKind kind, Oid user);
@@ -430,8 +431,9 @@ rp_enclosing_user(void)
 		return caller;
 	if (last != NULL)
 		return last->user;
-	/* the command of a superuser may have switched to the owner of any view */
-	return superuser_arg(GetOuterUserId()) ? InvalidOid : GetOuterUserId();
+	return OidIsValid(refreshing) && InSecurityRestrictedOperation()
+			   ? GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(refreshing))
+			   : GetOuterUserId();
 }
 
 bool
@@ -527,6 +529,13 @@ rp_session_role_set(Oid role)
 	rp_compiled_discard();
 	rp_compiled_enter(role, false);
 	rp_session_user_become(role);
+	refreshing = InvalidOid;
+}
+
+void
+rp_session_refreshes(Oid view)
+{
+	refreshing = view;
 }
 
 void

@@ -178,7 +178,7 @@ bool rp_function_is_running(void);
 bool rp_is_inside_definer(void);
 /*
  * Return the user of the running function, or else of the running command. The server may have
- * switched to another one since, as for SECURITY DEFINER. Returns InvalidOid if it is unknown.
+ * switched to another one since, as for SECURITY DEFINER.
  */
 Oid rp_enclosing_user(void);
 /* Return whether code runs as RP_PUBLIC_ONLY, now or when the present calls have returned. */
@@ -276,6 +276,8 @@ void rp_role_finish(void);
  * process's own user. Must be called in a transaction.
  */
 void rp_session_role_set(Oid role);
+/* Declare that the command of that role fills a materialized view, as the owner of the view. */
+void rp_session_refreshes(Oid view);
 
 /*
  * Switch from a table's owner back to the process's own user and settings, until rp_owner_return().

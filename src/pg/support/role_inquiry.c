@@ -10,12 +10,16 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "utils/fmgrtab.h"
+#include "utils/inval.h"
 #include "utils/plancache.h"
+#include "utils/syscache.h"
 
 #include "support/role_inquiry.h"
 
-static bool any_noted = false;
+static bool any_noted = false;   /* since the last discard, or in this transaction */
+static TimestampTz noted_in = 0; /* the start of the last transaction with such a call */
 
 #define HAS_PREFIX(text, prefix) (strncmp(text, prefix, sizeof(prefix) - 1) == 0)
 
@@ -40,12 +44,15 @@ void
 rp_role_inquiry_note(void)
 {
 	any_noted = true;
+	noted_in = GetCurrentTransactionStartTimestamp();
 }
 
 void
 rp_role_inquiries_discard(void)
 {
-	if (any_noted)
-		ResetPlanCache();
-	any_noted = false;
+	if (!any_noted)
+		return;
+	ResetPlanCache();
+	CallSyscacheCallbacks(CONSTROID, 0); /* the conditions of domains */
+	any_noted = noted_in == GetCurrentTransactionStartTimestamp();
 }
