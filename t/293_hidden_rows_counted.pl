@@ -33,4 +33,17 @@ SQL
 }
 like($g->sql_as('mallory', 'a', 'EXPLAIN SELECT id FROM w WHERE id > 5 AND pin > 5 ORDER BY pin LIMIT 1'), qr/WHERE(?!.*pin).*\bid\b/,
 	'a holder filters and sorts such rows only by indexed columns');
+unlike($g->sql_as('mallory', 'a', 'SET enable_sort = off; EXPLAIN SELECT id FROM u ORDER BY pin LIMIT 1'), qr/ORDER BY|ERROR/,
+	'also if it can compute the policy: she can make it refuse her query');
+
+# The snapshots of failed cursors are freed, and new ones get their addresses.
+my $alice = $g->node('a')->background_psql('postgres', on_error_stop => 0);
+$alice->query('SET ROLE alice; BEGIN;' . join('', map { "DECLARE c$_ CURSOR FOR SELECT 1 / (pin - 4711) FROM u;" } 1 .. 8)
+	  . join('', map { "SAVEPOINT s; FETCH c$_; ROLLBACK TO s; RELEASE s;" } 1 .. 8));
+$g->ddl(q{UPDATE u SET who = 'nobody'});
+is(scalar $alice->query(join('', map { "DECLARE d$_ CURSOR FOR SELECT count(*) FROM u; FETCH d$_;" } 1 .. 12)), join("\n", (0) x 12),
+	'a new cursor does not read in the snapshot of a failed one');
+$alice->{stderr} = '';
+is($alice->query_safe('COMMIT; SELECT 1'), 1, 'and the commit finds no snapshot left');
+$alice->quit;
 done_testing();

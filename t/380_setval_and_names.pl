@@ -28,7 +28,7 @@ for my $case (
 {
 	race(@$case);
 	is($g->sql('b', $listed), 1, "setval() is listed as failed after: $case->[1]") or next;
-	ok($g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states WHERE attempts > 1}, 't'), 'the retry fails, too, with a hint');
+	ok($g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states WHERE state = 'failed' AND attempts > 1}, 't'), 'the retry fails, too, with a hint');
 	is($g->sql('b', $raised), 0, 'no other sequence is raised');
 	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = $$failed$$');
 }
@@ -49,6 +49,6 @@ my $views = q{SELECT count(*) FROM pg_views WHERE viewname = 'v'};
 $g->ddl('CREATE VIEW v AS SELECT 1');
 $g->ddl_at_once(a => $renewal, b => $renewal);
 is(join(' ', $g->sql_all($views)), '1 1', 'such a migration does not drop a new view either');
-$g->ddl_at_once(a => "$renewal; DROP VIEW v", b => $renewal);
+$g->ddl_at_once(a => "$renewal; DROP VIEW v", b => join('', map { "CREATE VIEW other$_ AS SELECT 1;" } 1 .. 4) . $renewal);
 is(join(' ', $g->sql_all($views)), '0 0', 'but a second DROP does');
 done_testing();

@@ -8,8 +8,9 @@
  * policy applies, a holder gets only leakproof conditions, and no limit.
  *
  * A client can count the rows that a holder returns, by EXPLAIN ANALYZE. If these include rows that
- * are hidden from it, the holder filters and sorts only by indexed columns. An index scan on a
- * single server tells as much about these.
+ * are hidden from it, the holder filters only by indexed columns. An index scan on a single server
+ * tells as much about these. A client can also make a scan fetch all rows (scan.c). So wherever
+ * rows can be hidden, a scan sorts only by indexed columns.
  */
 #include "postgres.h"
 
@@ -242,7 +243,8 @@ order_deparse(RpDeparse *deparse, PlannerInfo *root, RelOptInfo *rel, const Path
 	char *text;
 
 	if (member == NULL || !bms_equal(member->em_relids, rel->relids) ||
-		(fetches_hidden_rows(deparse, root) && !is_indexed(rel, member->em_expr)))
+		((root->qual_security_level > 0 || is_behind_barrier(root)) &&
+		 !is_indexed(rel, member->em_expr)))
 		return false;
 	plan->order_computes |= !IsA(without_relabel((Node *) member->em_expr), Var);
 	if (plan->order_computes && !complete)

@@ -22,6 +22,7 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 #include "utils/plancache.h"
+#include "utils/snapmgr.h"
 
 #include "p2p_answer.h"
 
@@ -54,7 +55,9 @@ typedef struct Remote
 
 struct RpView
 {
-	Snapshot local; /* NULL: that of the transaction */
+	Snapshot
+		local; /* NULL: that of the transaction. Registered, so no other one gets its address */
+	bool is_listed; /* in views */
 	int users;
 	List *remotes;
 	MemoryContext memory; /* contains this struct */
@@ -65,6 +68,21 @@ static dlist_head views = DLIST_STATIC_INIT(views);
 
 /* The holder that answered most recently. This session has a connection to it. */
 static int last_slot = RP_SELF;
+
+static void
+view_unlist(RpView *view)
+{
+	dlist_delete(&view->link);
+	view->is_listed = false;
+	UnregisterSnapshotFromOwner(view->local, TopTransactionResourceOwner);
+}
+
+void
+rp_views_forget(void)
+{
+	while (!dlist_is_empty(&views))
+		view_unlist(dlist_head_element(RpView, link, &views));
+}
 
 /* Memory context callback: a user of a view has ended. */
 static void
@@ -78,7 +96,8 @@ view_release(void *arg)
 		return;
 	foreach(cell, view->remotes)
 		rp_handle_drop(&((Remote *) lfirst(cell))->handle);
-	dlist_delete(&view->link);
+	if (view->is_listed)
+		view_unlist(view);
 	MemoryContextDelete(view->memory);
 }
 
@@ -105,7 +124,9 @@ rp_view_of(Snapshot snapshot, bool make)
 			AllocSetContextCreate(TopMemoryContext, "replp2p view", ALLOCSET_SMALL_SIZES);
 
 		view = MemoryContextAlloc(memory, sizeof(RpView));
-		*view = (RpView) {.local = local, .memory = memory};
+		*view = (RpView) {.local = RegisterSnapshotOnOwner(local, TopTransactionResourceOwner),
+						  .is_listed = true,
+						  .memory = memory};
 		dlist_push_head(&views, &view->link);
 	}
 	view->users++;

@@ -90,6 +90,8 @@ int rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, 
  * the result is NULL.
  */
 RpView *rp_view_of(Snapshot snapshot, bool make);
+/* Release the local snapshots of all views. Call this when the transaction ends. */
+void rp_views_forget(void);
 
 /*
  * Return the local node, for a statement that uses a shell. ERROR if the state of the node or the

@@ -608,6 +608,7 @@ rp_shell_xact_event(XactEvent event)
 		rp_order_commit_end(event == XACT_EVENT_COMMIT ? XactLastCommitEnd : InvalidXLogRecPtr);
 		rp_overlays_forget();
 		rp_claims_forget();
+		rp_views_forget();
 		rp_handles_release(true);
 		has_written = false;
 	}

@@ -40,7 +40,6 @@
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/datum.h"
 
 #include "conflict/displaced.h"
 #include "node/progress.h"
@@ -101,9 +100,9 @@ conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOther
 					txn->node->members[txn->slot_version.slot].name));
 }
 
-/* Return how often a node is known to have run the same command as `other`, and not before it. */
-static uint64
-repetitions(const P2pOrigin *node, const RpSchemaLine *other)
+/* Return whether a node is known to have run the same command as `other`, and not before it. */
+static bool
+has_run_too(const P2pOrigin *node, const RpSchemaLine *other)
 {
 	RpArg args[] = {RP_SCHEMA_LINE_ARGS(other), rp_arg_bytes(&node->id, P2P_ID_SIZE)};
 
@@ -111,7 +110,20 @@ repetitions(const P2pOrigin *node, const RpSchemaLine *other)
 							  ") o"
 							  " JOIN replp2p.schema_log l USING (command, subjects)"
 							  " WHERE l.author_id = $5 AND l.logical_time >= o.logical_time",
-							  SPI_OK_SELECT, args, lengthof(args));
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/* Return whether two DROP commands have met their objects in the same state. */
+static bool
+have_same_predecessor(const RpSchemaLine *a, const RpSchemaLine *b)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(a), RP_SCHEMA_LINE_ARGS(b)};
+
+	return rp_catalog_execute(
+			   "SELECT subjects, predecessor FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
+			   " INTERSECT SELECT subjects, predecessor FROM replp2p.schema_log"
+			   " WHERE (author_id, author_epoch, xid, number) = ($5, $6, $7, $8)",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 /*
@@ -124,14 +136,12 @@ is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
 	List *others = IsA(line->raw->stmt, DropStmt) ? others_find(txn, line) : NIL;
 	ListCell *cell;
 
-	list_sort(others, others_compare);
 	foreach(cell, others)
 	{
 		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
 
-		if (rp_schema_line_is_same(other, line) &&
-			datum_image_eq(other->subjects, line->subjects, false, -1))
-			return repetitions(&line->author, other) <= repetitions(&other->author, other);
+		if (rp_schema_line_is_same(other, line) && have_same_predecessor(other, line))
+			return true;
 	}
 	return false;
 }
@@ -166,7 +176,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
-		if (line->is_raise && repetitions(&line->author, &other->line) > 0)
+		if (line->is_raise && has_run_too(&line->author, &other->line))
 			continue;
 		if (gives_way(&other->line, line))
 			continue;
