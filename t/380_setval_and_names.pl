@@ -38,17 +38,9 @@ is($g->sql('b', $listed), 0, 'a concurrent DROP overrules setval()');
 race(app => q{ALTER TABLE t RENAME TO u; ALTER SEQUENCE t_id_seq CACHE 2; SELECT setval('t_id_seq', 3000)});
 is($g->sql('b', "SELECT ($listed), nextval('t_id_seq') > 5000"), '0|t', 'commands that keep the name do not');
 
-for my $migration ('CREATE SEQUENCE s', 'DROP SEQUENCE s; CREATE SEQUENCE s')
+for my $migration ('CREATE TABLE m (id serial PRIMARY KEY)', 'DROP TABLE m; CREATE TABLE m (id serial PRIMARY KEY)')
 {
-	$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('s', 5000)");
-	is($g->sql('b', "SELECT ($listed), nextval('s') > 5000"), '0|t', "nor does a migration that both nodes run: $migration");
+	$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('m_id_seq', 5000)");
+	is($g->sql('b', "SELECT ($listed), nextval('m_id_seq') > 5000"), '0|t', "nor does a migration that both nodes run: $migration");
 }
-
-my $renewal = 'DROP VIEW v; CREATE VIEW v AS SELECT 2';
-my $views = q{SELECT count(*) FROM pg_views WHERE viewname = 'v'};
-$g->ddl('CREATE VIEW v AS SELECT 1');
-$g->ddl_at_once(a => $renewal, b => $renewal);
-is(join(' ', $g->sql_all($views)), '1 1', 'such a migration does not drop a new view either');
-$g->ddl_at_once(a => "$renewal; DROP VIEW v", b => join('', map { "CREATE VIEW other$_ AS SELECT 1;" } 1 .. 4) . $renewal);
-is(join(' ', $g->sql_all($views)), '0 0', 'but a second DROP does');
 done_testing();

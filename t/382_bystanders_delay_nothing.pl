@@ -12,7 +12,7 @@ sub flood
 }
 
 $g->ddl_at_once(a => flood(100 .. 109), b => flood(200 .. 209));
-ok($g->node($_)->log_contains('retried while others are applied: too many concurrent'), "node $_ does not order all her commands before it applies rows") for 'a', 'b';
+ok($g->node($_)->log_contains('retried while others are applied: role "eve" has too many concurrent'), "node $_ does not order all her commands before it applies rows") for 'a', 'b';
 ok($g->eventually($_, q{SELECT count(*) FROM replp2p.schema_changes WHERE state <> 'applied'}, 0), "node $_ runs them later") for 'a', 'b';
 like(join(' ', $g->sql_all(q{SELECT useconfig FROM pg_user WHERE usename = 'eve'})), qr/^(\{work_mem=[12]09\}) \1$/, 'with the same result');
 $g->ddl_at_once(a => flood(300), b => flood(400 .. 440));

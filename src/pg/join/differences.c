@@ -44,6 +44,7 @@
 #include "join/appended.h"
 #include "join/differences.h"
 #include "join/guard.h"
+#include "join/passed_on.h"
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/replay.h"
@@ -221,6 +222,21 @@ labels_take(RpJoin *join, const char *before, const char *after)
 	rp_join_write_commit(join);
 }
 
+/* Return whether privileges were changed to those in this pre-data section of the sponsor. */
+static bool
+privileges_take(RpJoin *join, const char *before)
+{
+	bool changed;
+
+	rp_join_write_begin(join);
+	changed = rp_apply_ddl && rp_catalog_has_row("former_node") &&
+			  rp_join_passed_on_take(rp_dump_section(NULL, "pre-data",
+													 ExportSnapshot(GetActiveSnapshot())),
+									 before);
+	rp_join_write_commit(join);
+	return changed;
+}
+
 /* Bring the schema here to that of the sponsor; ERROR if it remains different. Returns its hash. */
 static void
 schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
@@ -238,6 +254,8 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);
 	}
+	if (difference != NULL && privileges_take(join, before))
+		difference = schema_difference(join, before, after);
 	if (difference != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this database has another schema than the sponsor"),

@@ -279,8 +279,7 @@ rp_author_check_size(Oid role, RpShare share, size_t size, size_t total)
 				errhint("Use shorter commands, each in a transaction of its own."));
 }
 
-/* Apply compares the commands of an object with each other. It never repeats setval() or REFRESH.
- */
+/* Apply compares the commands of an object with each other. */
 void
 rp_author_check_backlog(Oid role, RpShare share, const Node *statement)
 {
@@ -290,7 +289,7 @@ rp_author_check_backlog(Oid role, RpShare share, const Node *statement)
 	if (share == RP_SHARE_TABLES || IsA(statement, RefreshMatViewStmt))
 		return;
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_log WHERE role_name = $1 AND role_share = $2"
-						   " AND NOT is_raise OFFSET $3 LIMIT 1",
+						   " AND " RP_MAY_RUN_AGAIN " OFFSET $3 LIMIT 1",
 						   SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				errmsg("too many commands of this role have not been applied on all nodes"),

@@ -38,6 +38,9 @@ void rp_author_check_size(Oid role, RpShare share, size_t size, size_t total);
 /* The part of rp_author_check() that refuses predefined roles, as other nodes would. */
 void rp_author_check_predefined(Oid role);
 
+/* SQL for a row of schema_log: false for setval() and a plain REFRESH, which nothing repeats. */
+#define RP_MAY_RUN_AGAIN "(NOT is_raise AND command !~* '^[[:space:]]*refresh')"
+
 /* Raise an ERROR if a role without tables has too many commands that this node must still keep. */
 void rp_author_check_backlog(Oid role, RpShare share, const Node *statement);
 

@@ -66,7 +66,7 @@
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
 /*
  * Each command is compared with all concurrent ones, and these may run again. So the time grows
- * with the square of their number. Beyond this limit, roles without tables must wait for pending.c.
+ * with the square of their number. This limits that number for each role without tables.
  */
 #define MAX_CONCURRENT 4
 
@@ -74,7 +74,7 @@ static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *obje
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
-static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
+static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
 static int others_compare(const ListCell *a, const ListCell *b);
 
 /*
@@ -113,37 +113,27 @@ has_run_too(const P2pOrigin *node, const RpSchemaLine *other)
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-/* Return whether two DROP commands have met their objects in the same state. */
-static bool
-have_same_predecessor(const RpSchemaLine *a, const RpSchemaLine *b)
+/* Report the roles whose commands others_find() has left out: String *. */
+static void
+busy_roles_report(const RpSchemaLine *line, const List *roles)
 {
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(a), RP_SCHEMA_LINE_ARGS(b)};
+	const ListCell *cell;
 
-	return rp_catalog_execute(
-			   "SELECT subjects, predecessor FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-			   " INTERSECT SELECT subjects, predecessor FROM replp2p.schema_log"
-			   " WHERE (author_id, author_epoch, xid, number) = ($5, $6, $7, $8)",
-			   SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
-
-/*
- * Return whether a DROP has run here already, as a command of another node. That node may have
- * created the object again, and the same CREATE does not run twice.
- */
-static bool
-is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
-{
-	List *others = IsA(line->raw->stmt, DropStmt) ? others_find(txn, line) : NIL;
-	ListCell *cell;
-
-	foreach(cell, others)
+	foreach(cell, roles)
 	{
-		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
+		bool is_author = strcmp(strVal(lfirst(cell)), line->circumstances.role) == 0 &&
+						 line->share != RP_SHARE_TABLES;
 
-		if (rp_schema_line_is_same(other, line) && have_same_predecessor(other, line))
-			return true;
+		ereport(
+			is_author ? ERROR : WARNING, errcode(ERRCODE_OBJECT_IN_USE),
+			errmsg("role \"%s\" has too many concurrent commands for the same object",
+				   strVal(lfirst(cell))),
+			is_author
+				? errhint("The command is retried automatically.")
+				: errhint(
+					  "They do not run again after this one: %s\nCompare the object on all nodes.",
+					  line->command));
 	}
-	return false;
 }
 
 RpOverlap
@@ -151,13 +141,14 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	RpOverlap overlap = {false, NIL};
 	List *others;
+	List *busy;
 	ListCell *cell;
 
-	overlap.overruled = is_dropped(txn, line) || is_same_drop(txn, line);
+	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;
-	others = others_find(txn, line);
+	others = others_find(txn, line, &busy);
 	foreach(cell, others)
 	{
 		/*
@@ -187,6 +178,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 		if (rp_slot_version_compare(&other->version, &txn->slot_version) > 0)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
+	busy_roles_report(line, busy);
 	return overlap;
 }
 
@@ -197,6 +189,7 @@ rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List 
 	RpSchemaLine of_role = *line;
 	ListCell *cell;
 	ListCell *drop;
+	List *busy; /* none of these can run DROP OWNED */
 
 	foreach(cell, IsA(grant, GrantStmt) && grant->is_grant ? grant->grantees : NIL)
 	{
@@ -209,7 +202,7 @@ rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List 
 																  : line->circumstances.role,
 							false);
 		of_role.subjects = rp_texts_array(list_make1(rp_privileges_subject(role)));
-		foreach(drop, others_find(txn, &of_role))
+		foreach(drop, others_find(txn, &of_role, &busy))
 			privileges_drop(&((RpOtherCommand *) lfirst(drop))->line, role, objects);
 	}
 }
@@ -319,6 +312,8 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 		other = palloc0_object(RpOtherCommand);
 		rp_schema_line_identify(&other->line, i);
 		other->version = version;
+		rp_column_name(i, 6, other->line.circumstances.role);
+		other->line.share = (RpShare) DatumGetInt32(rp_column(i, 7));
 		if (rp_member_by_origin(node, &other->line.author) == version.slot)
 			found = lappend(found, other);
 		MemoryContextSwitchTo(old);
@@ -332,24 +327,24 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
  * RpOtherCommand *.
  */
 static List *
-others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
+concurrent_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	/*
-	 * A command that is set aside runs later, if at all. No command depends on a raise, and a raise
-	 * only on those that change names. Unlike <>, < and > can use the index.
+	 * A command that is set aside runs later, if at all. A raise depends only on commands that
+	 * change names. Unlike <>, < and > can use the index.
 	 */
 	static RpStatement overlapping = {
-		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
+		"SELECT author_id, author_epoch, xid, number, l.xmin, role_name, role_share"
+		" FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
 		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
-		" AND NOT is_raise AND role_share >= $3"
+		" AND " RP_MAY_RUN_AGAIN " AND role_share >= $3"
 		" AND coalesce(state, '') NOT IN ('failed', 'ignored')",
 		SPI_OK_SELECT, .is_generic = true};
 	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
 					rp_arg_bytes(&line->author.id, P2P_ID_SIZE),
 					rp_arg_int4(line->is_raise ? RP_SHARE_TABLES : RP_SHARE_NONE)};
 	List *others = NIL;
-	int without_tables = 0;
 	ListCell *cell;
 
 	foreach(cell, rp_overlap_read(txn->node, &overlapping, args, lengthof(args)))
@@ -357,14 +352,48 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 		RpOtherCommand *other = lfirst(cell);
 		P2pDot dot = {other->line.author, other->version.seq};
 
-		if (p2p_vector_covers_dot(txn->deps, &dot))
+		if (!p2p_vector_covers_dot(txn->deps, &dot))
+			others = lappend(others, other);
+	}
+	return others;
+}
+
+/* Return whether a role without tables has too many of these commands: RpOtherCommand *. */
+static bool
+is_busy(const char *role, const List *commands)
+{
+	int n = 0;
+	const ListCell *cell;
+
+	foreach(cell, commands)
+		n += strcmp(((RpOtherCommand *) lfirst(cell))->line.circumstances.role, role) == 0;
+	return n > MAX_CONCURRENT;
+}
+
+/*
+ * Return the concurrent commands whose order matters for the command in line: RpOtherCommand *.
+ * Those of busy roles are left out, and *busy gets the names of these roles.
+ */
+static List *
+others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy)
+{
+	List *concurrent = concurrent_find(txn, line);
+	List *others = NIL;
+	ListCell *cell;
+
+	*busy = NIL;
+	foreach(cell, concurrent)
+	{
+		RpOtherCommand *other = lfirst(cell);
+		String *role = makeString(other->line.circumstances.role);
+
+		if (other->line.share != RP_SHARE_TABLES &&
+			(list_member(*busy, role) || is_busy(strVal(role), concurrent)))
+		{
+			*busy = list_append_unique(*busy, role);
 			continue;
+		}
 		rp_schema_line_load(&other->line);
-		if (line->share != RP_SHARE_TABLES && other->line.share != RP_SHARE_TABLES &&
-			++without_tables > MAX_CONCURRENT)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-					errmsg("too many concurrent commands for the same object"),
-					errhint("The command is retried automatically."));
 		if (other->line.kind != RP_COMMAND_LATER && rp_schema_line_depends_on(line, &other->line) &&
 			is_for_present_roles(&other->line))
 			others = lappend(others, other);

@@ -26,14 +26,14 @@ typedef struct RpOverlap
  */
 typedef struct RpOtherCommand
 {
-	RpSchemaLine line; /* only author, xid and number are set, until rp_schema_line_load() */
+	RpSchemaLine line; /* only its key, role and share are set, until rp_schema_line_load() */
 	RpSlotVersion version;
 } RpOtherCommand;
 
 /*
  * Run a query on replp2p.schema_log, and return the commands that it finds as a list of
  * RpOtherCommand *. Commands whose version is no longer known are omitted. The query must return
- * the columns author_id, author_epoch, xid, number and xmin.
+ * the columns author_id, author_epoch, xid, number, xmin, role_name and role_share.
  */
 List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
 

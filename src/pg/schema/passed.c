@@ -63,7 +63,8 @@ static uint64
 passers_note(RpNode *node)
 {
 	static RpStatement passers = {
-		"SELECT author_id, author_epoch, xid, number, xmin FROM replp2p.schema_log l"
+		"SELECT author_id, author_epoch, xid, number, xmin, role_name, role_share"
+		" FROM replp2p.schema_log l"
 		" WHERE " HAS_PASSED("")
 		" AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
 		"  WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
@@ -179,6 +180,16 @@ gives_nothing(const RpSchemaLine *line)
 		   IsA(statement, AlterRoleSetStmt);
 }
 
+/* Return whether a command of a role without tables is not repeated after another such role's
+ * REVOKE. */
+static bool
+yields_to(const RpSchemaLine *later, const RpSchemaLine *line)
+{
+	return later->share != RP_SHARE_TABLES && line->share != RP_SHARE_TABLES &&
+		   IsA(line->raw->stmt, GrantStmt) && !is_grant(line->raw->stmt) &&
+		   strcmp(later->circumstances.role, line->circumstances.role) != 0;
+}
+
 RpOverlap
 rp_passed_find(RpNode *node, const RpSchemaLine *line)
 {
@@ -212,7 +223,7 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if (is_grant(statement) && is_grant(other) && !must_follow(later, overlap.later))
 			continue;
 		/* a role without tables must not make the command of an owner fail */
-		if (!can_be_ordered && later->share < line->share)
+		if ((!can_be_ordered && later->share < line->share) || yields_to(later, line))
 			continue;
 		if (!can_be_ordered ||
 			(line->share != RP_SHARE_TABLES &&

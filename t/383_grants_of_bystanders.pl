@@ -1,0 +1,41 @@
+# The GRANTs of a role without tables undo no REVOKE, are not repeated without limit, and stop no rejoin().
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\n");
+$g->ddl(<<'SQL');
+CREATE ROLE eve LOGIN; CREATE ROLE bob; CREATE ROLE carl; CREATE TABLE t (id serial PRIMARY KEY, v int);
+CREATE VIEW w AS SELECT 1; ALTER VIEW w OWNER TO bob; GRANT SELECT ON t, t_id_seq, w TO eve WITH GRANT OPTION;
+SQL
+
+my $eve = $g->node('b')->background_psql('postgres');
+$eve->query_safe('SET ROLE eve; BEGIN; GRANT SELECT ON w TO carl');
+$g->ddl('SET ROLE bob; REVOKE ALL ON w FROM eve CASCADE');
+$eve->query_safe('COMMIT');
+$eve->quit;
+ok($g->eventually('b', q{SELECT has_table_privilege('eve', 'w', 'SELECT'), has_table_privilege('carl', 'w', 'SELECT')}, 'f|f'),
+	'a REVOKE that has met her lock takes effect afterwards');
+$g->sync;
+$g->sql_all(q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+
+$g->ddl_at_once(a => 'GRANT UPDATE ON t TO bob', b => 'SET ROLE eve;' . 'GRANT SELECT ON t TO carl; REVOKE SELECT ON t FROM carl;' x 5);
+ok($g->node('b')->log_contains('WARNING:  role "eve" has too many concurrent commands'), q{many of her commands do not run again after an owner's});
+
+my $privileges = q{SELECT string_agg(i::text, ' ' ORDER BY i::text) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid, unnest(relacl || attacl) i WHERE relnamespace = 2200};
+$g->ddl('SET ROLE eve; GRANT SELECT (v) ON t TO bob');
+$g->lose_slot('a', 'SET ROLE eve; GRANT SELECT (id) ON t TO carl; GRANT SELECT ON t_id_seq TO carl; SET ROLE bob; REVOKE ALL ON w FROM bob');
+$g->node('a')->stop;
+$g->sql('b', q{SELECT replp2p.evict_node('a')});
+$g->sql_as('eve', 'b', 'GRANT SELECT ON t TO carl WITH GRANT OPTION;' . join('', map { "ALTER ROLE eve SET work_mem = $_;" } 100 .. 160));
+$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_log WHERE command ~ 'carl WITH'}) or die 'not forgotten';
+$g->node('a')->start;
+$g->sql('a', "SELECT replp2p.rejoin('" . $g->sql('b', 'SELECT replp2p.create_invite()') . "')");
+is(eval { $g->ready('a'); $g->sql('a', $privileges) } // $@, $g->sql('b', $privileges), 'rejoin() overcomes their unsent and forgotten commands');
+
+$g->sync;
+$g->lose_slot('a', 'REVOKE UPDATE ON t FROM bob');
+$g->sql('a', 'SELECT replp2p.rejoin()');
+ok($g->eventually('a', q{SELECT last_error ~ 'another schema' FROM replp2p.stat_join}), 'but it does not undo the REVOKE of an owner');
+done_testing();
