@@ -43,4 +43,12 @@ for my $migration ('CREATE TABLE m (id serial PRIMARY KEY)', 'DROP TABLE m; CREA
 	$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('m_id_seq', 5000)");
 	is($g->sql('b', "SELECT ($listed), nextval('m_id_seq') > 5000"), '0|t', "nor does a migration that both nodes run: $migration");
 }
+
+my $renewal = 'DROP POLICY p ON m; CREATE POLICY p ON m AS RESTRICTIVE USING (false)';
+my $policies = q{SELECT count(*) FROM pg_policies WHERE tablename = 'm'};
+$g->ddl('CREATE POLICY p ON m USING (true)');
+$g->ddl_at_once(a => $renewal, b => $renewal);
+is(join(' ', $g->sql_all($policies)), '1 1', 'such a migration does not drop a new policy either');
+$g->ddl_at_once(a => "$renewal; DROP POLICY p ON m", b => join('', map { "CREATE VIEW other$_ AS SELECT 1;" } 1 .. 4) . $renewal);
+is(join(' ', $g->sql_all($policies)), '0 0', 'but a second DROP does');
 done_testing();

@@ -77,22 +77,36 @@ comparable(const List *statements, Oid relation)
 	return pairs;
 }
 
+/* Return those pairs whose grantors have tables. */
+static List *
+of_owners(const List *pairs)
+{
+	List *grantors = NIL;
+	List *owners = NIL;
+	List *found = NIL;
+	const ListCell *cell;
+
+	foreach(cell, pairs)
+	{
+		Oid grantor = linitial_oid(linitial(lfirst(cell)));
+
+		if (!list_member_oid(grantors, grantor) && rp_author_share(grantor) == RP_SHARE_TABLES)
+			owners = lappend_oid(owners, grantor);
+		grantors = list_append_unique_oid(grantors, grantor);
+		if (list_member_oid(owners, grantor))
+			found = lappend(found, lfirst(cell));
+	}
+	return found;
+}
+
 /* Return whether the privileges differ, and only in what roles without tables have granted. */
 static bool
 must_be_taken(const Grants *grants)
 {
 	List *here = comparable(grants->here, grants->relation);
 	List *there = comparable(grants->there, grants->relation);
-	ListCell *cell;
 
-	if (equal(here, there))
-		return false;
-	foreach(cell, list_concat(list_difference(here, there), list_difference(there, here)))
-	{
-		if (rp_author_share(linitial_oid(linitial(lfirst(cell)))) == RP_SHARE_TABLES)
-			return false;
-	}
-	return true;
+	return !equal(here, there) && equal(of_owners(here), of_owners(there));
 }
 
 /* Undo the local statements, and run those of the sponsor. So the order is the same, too. */

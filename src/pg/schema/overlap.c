@@ -113,6 +113,40 @@ has_run_too(const P2pOrigin *node, const RpSchemaLine *other)
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/* Return whether two DROP commands have met their objects in the same state. */
+static bool
+have_same_predecessor(const RpSchemaLine *a, const RpSchemaLine *b)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(a), RP_SCHEMA_LINE_ARGS(b)};
+
+	return rp_catalog_execute(
+			   "SELECT subjects, predecessor FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
+			   " INTERSECT SELECT subjects, predecessor FROM replp2p.schema_log"
+			   " WHERE (author_id, author_epoch, xid, number) = ($5, $6, $7, $8)",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/*
+ * Return whether a DROP has run here already, as a command of another node. That node may have
+ * created the object again, and the same CREATE does not run twice.
+ */
+static bool
+is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
+{
+	List *busy; /* none of these can run DROP */
+	List *others = IsA(line->raw->stmt, DropStmt) ? others_find(txn, line, &busy) : NIL;
+	ListCell *cell;
+
+	foreach(cell, others)
+	{
+		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
+
+		if (rp_schema_line_is_same(other, line) && have_same_predecessor(other, line))
+			return true;
+	}
+	return false;
+}
+
 /* Report the roles whose commands others_find() has left out: String *. */
 static void
 busy_roles_report(const RpSchemaLine *line, const List *roles)
@@ -144,7 +178,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	List *busy;
 	ListCell *cell;
 
-	overlap.overruled = is_dropped(txn, line);
+	overlap.overruled = is_dropped(txn, line) || is_same_drop(txn, line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;

@@ -29,6 +29,7 @@
 
 #include "catalog/pg_collation.h"
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/fmgroids.h"
 
 #include "schema/command.h"
@@ -180,14 +181,30 @@ gives_nothing(const RpSchemaLine *line)
 		   IsA(statement, AlterRoleSetStmt);
 }
 
-/* Return whether a command of a role without tables is not repeated after another such role's
- * REVOKE. */
+/*
+ * Return whether `line` revokes something from the author of `later`, and neither role has tables.
+ * The author must not keep a privilege by passing it on.
+ */
 static bool
 yields_to(const RpSchemaLine *later, const RpSchemaLine *line)
 {
-	return later->share != RP_SHARE_TABLES && line->share != RP_SHARE_TABLES &&
-		   IsA(line->raw->stmt, GrantStmt) && !is_grant(line->raw->stmt) &&
-		   strcmp(later->circumstances.role, line->circumstances.role) != 0;
+	const GrantStmt *revoke = (const GrantStmt *) line->raw->stmt;
+	Oid author = get_role_oid(later->circumstances.role, true);
+	const ListCell *cell;
+
+	if (later->share == RP_SHARE_TABLES || line->share == RP_SHARE_TABLES ||
+		!IsA(revoke, GrantStmt) || revoke->is_grant || !OidIsValid(author) ||
+		has_privs_of_role(author, rp_circumstances_role(&line->circumstances)))
+		return false;
+	foreach(cell, revoke->grantees)
+	{
+		const RoleSpec *grantee = lfirst(cell);
+
+		if (grantee->roletype == ROLESPEC_CSTRING &&
+			has_privs_of_role(author, get_rolespec_oid(grantee, true)))
+			return true;
+	}
+	return false;
 }
 
 RpOverlap
