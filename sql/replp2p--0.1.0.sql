@@ -193,7 +193,7 @@ CREATE TABLE replp2p.schema_log (
 	index_name name NOT NULL,				-- of CREATE INDEX; else ''
 	on_request boolean NOT NULL,			-- by replicate_ddl()
 	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
-	owner_name name NOT NULL DEFAULT '',	-- of its object, for some commands (src/pg/schema/line.h); else ''
+	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of a raised sequence; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
 	spares_tables boolean NOT NULL DEFAULT false,	-- no table uses its type, schema or the like (src/pg/schema/reach.c)
 	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)
@@ -203,7 +203,7 @@ CREATE TABLE replp2p.schema_log (
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
 	is_raise boolean NOT NULL DEFAULT false,	-- it replicates setval() (src/pg/schema/raises.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
-	predecessor timestamptz,				-- of a DROP: began_at of the last command that it has seen for its objects
+	predecessor timestamptz,				-- of a DROP: began_at of the last command of an owner for its objects
 	named_powers jsonb,						-- like role_power, for the other roles that it names
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );

@@ -1,4 +1,4 @@
-# setval() is never lost in silence because another node renames the sequence.
+# setval() is never lost in silence because another node renames the sequence. Nor is the result of a migration that two nodes run at once.
 use strict;
 use warnings;
 use Test::More;
@@ -43,6 +43,11 @@ for my $migration ('CREATE TABLE m (id serial PRIMARY KEY)', 'DROP TABLE m; CREA
 	$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('m_id_seq', 5000)");
 	is($g->sql('b', "SELECT ($listed), nextval('m_id_seq') > 5000"), '0|t', "nor does a migration that both nodes run: $migration");
 }
+is(join(' ', $g->sql_all('SELECT relation FROM replp2p.doubted_tables')), 'm m', 'rows of the new table may be missing, which both nodes record');
+
+$g->ddl('CREATE VIEW v AS SELECT 1; GRANT SELECT ON v TO app WITH GRANT OPTION');
+$g->ddl_at_once(b => 'SET ROLE app; GRANT SELECT ON v TO PUBLIC', map { $_ => 'DROP VIEW v; CREATE VIEW v AS SELECT 2' } 'a', 'b');
+is(join(' ', $g->sql_all(q{SELECT to_regclass('v')})), 'v v', q{a new view stays, despite a bystander's GRANT});
 
 my $renewal = 'DROP POLICY p ON m; CREATE POLICY p ON m AS RESTRICTIVE USING (false)';
 my $policies = q{SELECT count(*) FROM pg_policies WHERE tablename = 'm'};

@@ -19,7 +19,6 @@ ok($g->eventually('b', q{SELECT has_table_privilege('eve', 'w', 'SELECT'), has_t
 $g->sync;
 $g->sql_all(q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
 
-my $failed = q{SELECT role FROM replp2p.schema_changes WHERE state = 'failed' AND error !~ 'lock timeout'};
 $g->ddl('CREATE ROLE deputy IN ROLE bob; CREATE VIEW x AS SELECT 1; ALTER VIEW x OWNER TO bob; GRANT SELECT ON x TO eve, carl');
 $eve->query_safe('SET client_min_messages = error; BEGIN; GRANT SELECT ON x TO carl');
 $g->ddl('SET ROLE bob; REVOKE SELECT ON x FROM carl');
@@ -27,14 +26,7 @@ $eve->query_safe('SET ROLE deputy; GRANT SELECT, INSERT ON x TO carl; COMMIT');
 $eve->quit;
 $g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state = 'failed' AND error ~ 'lock timeout'}) or die;
 is($g->sql('b', q{SELECT has_table_privilege('carl', 'x', 'SELECT')}), 't', 'but it does not undo the later GRANT of another role');
-
-$g->ddl(<<'SQL');
-DROP VIEW x; CREATE ROLE owner; CREATE ROLE app IN ROLE owner; CREATE TABLE s (id int PRIMARY KEY); ALTER TABLE s OWNER TO owner;
-GRANT SELECT, INSERT ON s TO eve WITH GRANT OPTION
-SQL
-$g->ddl_at_once(a => 'SET ROLE app; REVOKE SELECT ON s FROM eve CASCADE', b => 'SET ROLE eve; GRANT SELECT ON s TO app WITH GRANT OPTION');
-is($g->sql('b', $failed), 'app', 'a REVOKE to which she gives another grantor is listed');
-$g->ddl('DROP TABLE s');
+$g->ddl('DROP VIEW x');
 
 $g->ddl_at_once(a => 'GRANT UPDATE ON t TO bob', b => 'SET ROLE eve;' . 'GRANT SELECT ON t TO carl; REVOKE SELECT ON t FROM carl;' x 5);
 ok($g->node('b')->log_contains('WARNING:  role "eve" has too many concurrent commands'), q{many of her commands do not run again after an owner's});

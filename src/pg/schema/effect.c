@@ -178,52 +178,6 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 	PopActiveSnapshot();
 }
 
-/* Return whether a role can use a grant option for these privileges that is not the owner's. */
-static bool
-has_other_option(Oid role, Oid owner, const List *acls, AclMode privileges)
-{
-	const ListCell *cell;
-
-	foreach(cell, acls)
-	{
-		const Acl *acl = lfirst(cell);
-
-		for (int i = 0; i < ACL_NUM(acl); i++)
-		{
-			const AclItem *item = &ACL_DAT(acl)[i];
-
-			if ((ACLITEM_GET_GOPTIONS(*item) & privileges) != 0 && item->ai_grantee != owner &&
-				has_privs_of_role(role, item->ai_grantee))
-				return true;
-		}
-	}
-	return false;
-}
-
-bool
-rp_revokes_as_owner(const Node *statement, const RpTouched *touched, Oid role, CommandId before)
-{
-	const GrantStmt *revoke = (const GrantStmt *) statement;
-	bool as_owner = true;
-	const ListCell *cell;
-
-	if (!IsA(revoke, GrantStmt) || revoke->is_grant)
-		return false;
-	PushCopiedSnapshot(GetLatestSnapshot());
-	GetActiveSnapshot()->curcid = before;
-	foreach(cell, superuser_arg(role) ? NIL : granted_objects(revoke, touched))
-	{
-		Oid owner = InvalidOid;
-		const List *acls = privileges_read(lfirst(cell), &owner);
-
-		as_owner &=
-			role == owner || (has_privs_of_role(role, owner) &&
-							  !has_other_option(role, owner, acls, named_privileges(revoke)));
-	}
-	PopActiveSnapshot();
-	return as_owner;
-}
-
 /* Return the objects of a GRANT or REVOKE: ObjectAddress *. */
 static List *
 granted_objects(const GrantStmt *grant, const RpTouched *touched)

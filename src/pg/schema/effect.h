@@ -33,11 +33,4 @@ bool rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTo
 void rp_effect_check_grantor(const RpEffect *effect, const Node *statement,
 							 const RpTouched *touched);
 
-/*
- * Return whether a statement is a REVOKE for which the server has certainly acted as the owner of
- * each object. Call this after `role` has run it. before is the command ID at its start.
- */
-bool rp_revokes_as_owner(const Node *statement, const RpTouched *touched, Oid role,
-						 CommandId before);
-
 #endif /* RP_SCHEMA_EFFECT_H */

@@ -28,7 +28,6 @@
 #include "schema/computed_bounds.h"
 #include "schema/definitions.h"
 #include "schema/drop_owned.h"
-#include "schema/effect.h"
 #include "schema/generations.h"
 #include "schema/granted.h"
 #include "schema/hindrances.h"
@@ -332,23 +331,6 @@ owner_check(const RpSchemaLine *line, const RpTouched *touched)
 						"node only. The command is then run automatically."));
 }
 
-/* ERROR if a REVOKE has acted as the owner only on its origin. The server would silently do less.
- */
-static void
-grantor_check(const RpSchemaLine *line, const RpTouched *touched, CommandId before)
-{
-	if (line->owner[0] != '\0' &&
-		!rp_revokes_as_owner(line->raw->stmt, touched, rp_circumstances_role(&line->circumstances),
-							 before))
-		ereport(
-			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("REVOKE may not act as the owner here, unlike on its own node"),
-			errdetail("Role \"%s\" has got a grant option, or is no longer an owner.",
-					  line->circumstances.role),
-			errhint(
-				"Run the command on this node as a superuser. Then call replp2p.skip_failed()."));
-}
-
 /* The part of rp_schema_line_run() that temporary objects can make fail. */
 static void
 command_watch(RpSchemaLine *line, RpTouched *touched)
@@ -379,7 +361,6 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 
 	missing_roles_remove(line->raw->stmt);
 	cleared = rp_hindrances_drop(line);
-	CommandCounterIncrement();
 	first = GetCurrentCommandId(false);
 	watched = rp_touched_watch(NULL);
 	PG_TRY();
@@ -394,10 +375,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	}
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
-	if (IsA(line->raw->stmt, GrantStmt))
-		grantor_check(line, touched, first);
-	else
-		owner_check(line, touched);
+	owner_check(line, touched);
 	rp_touched_check_constants(touched, line->raw->stmt);
 	rp_schema_renames_check(line, touched);
 	rp_bindings_check(line, touched, first);

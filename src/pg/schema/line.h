@@ -31,10 +31,7 @@ typedef struct RpSchemaLine
 	/* name that CREATE INDEX gave the index on the origin; "" = none */
 	char index_name[NAMEDATALEN];
 	bool on_request; /* the command was sent by replicate_ddl() */
-	/*
-	 * owner of the function or view that it has defined, or of a raised sequence; the role of a
-	 * REVOKE that has acted as the owner; "" = none
-	 */
+	/* owner of the function or view that it has defined, or of a raised sequence; "" = none */
 	char owner[NAMEDATALEN];
 	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
 	/* no table uses the command's objects, so no row can depend on the command (reach.c) */

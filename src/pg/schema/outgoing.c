@@ -73,6 +73,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
 		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
 		" (SELECT began_at FROM replp2p.schema_log WHERE $21 AND subjects && $6"
+		"  AND role_share = $17"
 		"  ORDER BY logical_time DESC, began_at DESC LIMIT 1),"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"

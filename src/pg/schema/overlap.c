@@ -42,6 +42,7 @@
 #include "utils/builtins.h"
 
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "rows/key_hash.h"
@@ -107,8 +108,7 @@ has_run_too(const P2pOrigin *node, const RpSchemaLine *other)
 	RpArg args[] = {RP_SCHEMA_LINE_ARGS(other), rp_arg_bytes(&node->id, P2P_ID_SIZE)};
 
 	return rp_catalog_execute("SELECT FROM (SELECT * FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-							  ") o"
-							  " JOIN replp2p.schema_log l USING (command, subjects)"
+							  ") o JOIN replp2p.schema_log l USING (command, subjects)"
 							  " WHERE l.author_id = $5 AND l.logical_time >= o.logical_time",
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
@@ -147,6 +147,22 @@ is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
 	return false;
 }
 
+/* Both nodes may have dropped a table and created it again. Each discards the other's first rows.
+ */
+static void
+recreated_doubt(const RpSchemaLine *line)
+{
+	RpArg args[] = {{TEXTARRAYOID, line->subjects, false}};
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT oid FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p'"
+					   " AND oid::regclass::text = ANY ($1)",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		rp_doubt(DatumGetObjectId(rp_column(0, 1)));
+	rp_catalog_close(&catalog);
+}
+
 /* Report the roles whose commands others_find() has left out: String *. */
 static void
 busy_roles_report(const RpSchemaLine *line, const List *roles)
@@ -155,18 +171,15 @@ busy_roles_report(const RpSchemaLine *line, const List *roles)
 
 	foreach(cell, roles)
 	{
-		bool is_author = strcmp(strVal(lfirst(cell)), line->circumstances.role) == 0 &&
-						 line->share != RP_SHARE_TABLES;
+		const char *role = strVal(lfirst(cell));
+		bool is_author =
+			strcmp(role, line->circumstances.role) == 0 && line->share != RP_SHARE_TABLES;
 
-		ereport(
-			is_author ? ERROR : WARNING, errcode(ERRCODE_OBJECT_IN_USE),
-			errmsg("role \"%s\" has too many concurrent commands for the same object",
-				   strVal(lfirst(cell))),
-			is_author
-				? errhint("The command is retried automatically.")
-				: errhint(
-					  "They do not run again after this one: %s\nCompare the object on all nodes.",
-					  line->command));
+		ereport(is_author ? ERROR : WARNING, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("role \"%s\" has too many concurrent commands for the same object", role),
+				errdetail("They do not run again after this one: %s", line->command),
+				is_author ? errhint("The command is retried automatically.")
+						  : errhint("Compare the object on all nodes."));
 	}
 }
 
@@ -179,6 +192,8 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	ListCell *cell;
 
 	overlap.overruled = is_dropped(txn, line) || is_same_drop(txn, line);
+	if (overlap.overruled && IsA(line->raw->stmt, CreateStmt))
+		recreated_doubt(line);
 	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;

@@ -580,9 +580,6 @@ command_send(RpOutgoing *command)
 	{
 		author_check(command);
 		rp_effect_check_grantor(&command->effect, command->statement, touched);
-		if (rp_revokes_as_owner(command->statement, touched, command->role,
-								command->effect.command))
-			command->owner = command->role;
 		rp_renamed_lock(command, objects);
 		/* a role without tables must delay nobody, and an ERROR cannot undo what has committed */
 		if (command->share == RP_SHARE_TABLES && !needs_snapshot)

@@ -23,8 +23,7 @@
 #include "support/compat.h"
 #include "support/function_settings.h"
 
-/* Return whether a command calls its functions as on its origin, and undoes their settings later.
- */
+/* Return whether a command calls functions as on its origin, and undoes their settings later. */
 static bool
 is_as_on_origin(void)
 {
