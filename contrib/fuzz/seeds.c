@@ -340,9 +340,21 @@ seed_requests(void)
 								 .keys = bytes,
 								 .nkeys = 2,
 								 .places = bytes};
-	static P2pFetch fetch = {P2P_FETCH_QUERY, 1,          2,       3,          {bytes, 8},
-							 "public",        "t",        "owner", {bytes, 3}, {bytes, 4},
-							 {bytes, 5},      {bytes, 6}, {0}};
+	static P2pFetch fetch = {.step = P2P_FETCH_QUERY,
+							 .snapshot = 1,
+							 .cursor = 2,
+							 .max_rows = 3,
+							 .client = 4,
+							 .max_queries = 5,
+							 .temp_kb = 6,
+							 .kept = {bytes, 8},
+							 .schema = "public",
+							 .table = "t",
+							 .owner = "owner",
+							 .columns = {bytes, 3},
+							 .query = {bytes, 4},
+							 .collations = {bytes, 5},
+							 .values = {bytes, 6}};
 	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);
