@@ -1,4 +1,4 @@
-# setval() is never lost in silence because another node renames the sequence. Nor is the result of a migration that two nodes run at once.
+# setval() is never lost in silence because another node renames the sequence. An object survives one DROP and CREATE that two nodes run at once.
 use strict;
 use warnings;
 use Test::More;
@@ -11,11 +11,7 @@ $g->ddl('CREATE ROLE app; CREATE SCHEMA attic; ALTER DEFAULT PRIVILEGES GRANT UP
 sub race
 {
 	$g->ddl('DROP TABLE IF EXISTS t, attic.t; DROP SEQUENCE IF EXISTS t_id_seq; CREATE TABLE t (id serial PRIMARY KEY)');
-	$g->sql_all('SELECT replp2p.pause_apply()');
-	$g->sql('b', $_[1]);
-	$g->sql('a', "SET ROLE $_[0]; SELECT setval('t_id_seq', 5000)");
-	$g->sql_all('SELECT replp2p.resume_apply()');
-	$g->sync;
+	$g->ddl_at_once(b => $_[1], a => "SET ROLE $_[0]; SELECT setval('t_id_seq', 5000)");
 }
 
 my $raised = 'SELECT count(*) FROM pg_sequences WHERE last_value >= 5000';

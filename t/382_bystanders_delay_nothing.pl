@@ -1,4 +1,4 @@
-# A role without tables delays no rows: by concurrent commands, by a refused command, or by a commit whose warning it does not read.
+# A role without tables cannot stall rows without limit: by concurrent commands, by a refused command, or by a commit whose warning it does not read.
 use strict;
 use warnings;
 use Test::More;

@@ -1,4 +1,4 @@
-# The GRANTs of a role without tables undo no REVOKE, are not repeated without limit, and stop no rejoin().
+# The GRANTs of a role without tables, beside a REVOKE, an owner's command, and rejoin(). security.md lists the cases that remain.
 use strict;
 use warnings;
 use Test::More;

@@ -229,13 +229,10 @@ privileges_take(RpJoin *join, const char *before)
 	bool changed;
 
 	rp_join_write_begin(join);
-	changed =
-		rp_apply_ddl &&
-		rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
-						   SPI_OK_SELECT, NULL, 0) > 0 &&
-		rp_join_passed_on_take(rp_dump_section(NULL, "pre-data",
-											   ExportSnapshot(GetActiveSnapshot())),
-							   before);
+	changed = rp_apply_ddl && rp_join_commands_are_known() &&
+			  rp_join_passed_on_take(rp_dump_section(NULL, "pre-data",
+													 ExportSnapshot(GetActiveSnapshot())),
+									 before);
 	rp_join_write_commit(join);
 	return changed;
 }

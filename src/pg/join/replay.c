@@ -493,6 +493,13 @@ line_scope(const RpSchemaLine *line)
 	}
 }
 
+bool
+rp_join_commands_are_known(void)
+{
+	return rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
+							  SPI_OK_SELECT, NULL, 0) > 0;
+}
+
 /* Return which of these commands must run although the dumps are equal. */
 static Scope
 equal_scope(const List *lines)
@@ -506,10 +513,7 @@ equal_scope(const List *lines)
 			line_scope(lfirst(cell)) > SCOPE_CONTENTS && !((RpSchemaLine *) lfirst(cell))->is_raise;
 	if (!is_behind || !rp_catalog_has_row("former_node"))
 		return SCOPE_CONTENTS;
-	return rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
-							  SPI_OK_SELECT, NULL, 0) > 0
-			   ? SCOPE_ALL
-			   : SCOPE_RIGHTS;
+	return rp_join_commands_are_known() ? SCOPE_ALL : SCOPE_RIGHTS;
 }
 
 /* Return whether a missed command must run. Call this once for each. */

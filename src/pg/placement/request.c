@@ -56,8 +56,8 @@ typedef struct Remote
 
 struct RpView
 {
-	Snapshot
-		local; /* NULL: that of the transaction. Registered, so no other one gets its address */
+	/* NULL: that of the transaction. It is registered, so no other one gets its address */
+	Snapshot local;
 	bool is_listed; /* in views */
 	int users;
 	List *remotes;

@@ -147,8 +147,7 @@ is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
 	return false;
 }
 
-/* Both nodes may have dropped a table and created it again. Each discards the other's first rows.
- */
+/* If two nodes drop a table and create it again, each discards the other's first rows. */
 static void
 recreated_doubt(const RpSchemaLine *line)
 {

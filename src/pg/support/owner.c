@@ -77,9 +77,9 @@ static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
 static bool was_owner = false;      /* in this transaction */
 static Oid caller = InvalidOid;     /* the user at the last rp_function_call_begin() */
-static Oid refreshing = InvalidOid; /* rp_session_refreshes() */
 static int ncalls = 0;              /* such calls that have not ended */
 static int definer_in = 0;          /* ncalls in the innermost SECURITY DEFINER function */
+static Oid refreshing = InvalidOid; /* rp_session_refreshes() */
 static bool serves_peer = false;    /* rp_owners_serve_peer() was called */
 static bool limited = false;        /* rp_owners_limit() was called */
 static bool keeps_session = false;  /* rp_owners_keep_session_user() was called */
