@@ -47,9 +47,24 @@ column_copy(Relation rel, const char *name)
 	return TupleDescAttr(CreateTupleDescCopyConstr(RelationGetDescr(rel)), number - 1);
 }
 
+/* Rename or drop a column in what the view displaced shows. */
+static void
+shown_rows_alter(Oid relation, const char *column, const char *new_name)
+{
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(column), rp_arg_text(new_name)};
+
+	(void) rp_catalog_run("UPDATE replp2p.displaced_rows"
+						  " SET row_data = ((row_data - $2)"
+						  "  || jsonb_build_object($3, row_data -> $2)) - ''"
+						  " WHERE relation = $1 AND row_data ? $2",
+						  SPI_OK_UPDATE, args, lengthof(args));
+}
+
 void
 rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, const char *change)
 {
+	if (column != NULL && strcmp(column, new_name) != 0)
+		shown_rows_alter(relation, column, new_name);
 	for (size_t p = 0; p < lengthof(places); p++)
 	{
 		RpArg table[] = {rp_arg_oid(relation)};
