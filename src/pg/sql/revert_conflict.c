@@ -21,7 +21,9 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
 #include "access/table.h"
+#include "catalog/pg_am.h"
 #include "catalog/pg_attribute.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
@@ -34,10 +36,12 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
+#include "utils/ruleutils.h"
 #include "utils/typcache.h"
 
 #include "membership/setup.h"
 #include "rows/datum_parse.h"
+#include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
 #include "rows/tables.h"
@@ -392,6 +396,34 @@ write_run(const Write *write, const char *sql, int expected)
 	return SPI_processed;
 }
 
+/*
+ * Return the operator by which the table's key compares a column, and set *collation. The default
+ * operator of the type can regard two keys as equal.
+ */
+static Oid
+key_equality(const Write *write, const Target *target, Oid *collation)
+{
+	Oid key = rp_relation_key_index(write->rel);
+	Relation index = OidIsValid(key) ? index_open(key, AccessShareLock) : NULL;
+	Oid equal = lookup_type_cache(target->att->atttypid, TYPECACHE_EQ_OPR)->eq_opr;
+
+	*collation = InvalidOid;
+	if (index == NULL)
+		return equal;
+	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
+	{
+		if (index->rd_rel->relam != BTREE_AM_OID ||
+			index->rd_index->indkey.values[k] != target->att->attnum)
+			continue;
+		equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
+									index->rd_opcintype[k], BTEqualStrategyNumber);
+		if (index->rd_indcollation[k] != target->att->attcollation)
+			*collation = index->rd_indcollation[k];
+	}
+	index_close(index, AccessShareLock);
+	return equal;
+}
+
 /* Append the WHERE clause that finds the row by its key. */
 static void
 put_where_key(StringInfo sql, const Write *write)
@@ -402,10 +434,12 @@ put_where_key(StringInfo sql, const Write *write)
 	{
 		const Target *target = &write->targets[i];
 		Oid type = target->att->atttypid;
-		Oid equal = lookup_type_cache(type, TYPECACHE_EQ_OPR)->eq_opr;
+		Oid collation;
+		Oid equal;
 
 		if (!target->is_key)
 			continue;
+		equal = key_equality(write, target, &collation);
 		if (!OidIsValid(equal))
 			ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
 					errmsg("type %s of key column %s has no equality operator",
@@ -413,6 +447,8 @@ put_where_key(StringInfo sql, const Write *write)
 					errhint("Change the row with an ordinary statement."));
 		appendStringInfoString(sql, word);
 		generate_operator_clause(sql, target->name, type, equal, psprintf("$%d", i + 1), type);
+		if (OidIsValid(collation))
+			appendStringInfo(sql, " COLLATE %s", generate_collation_name(collation));
 		word = " AND ";
 	}
 }
