@@ -36,7 +36,9 @@ CREATE FUNCTION set_name() RETURNS text SECURITY DEFINER RETURN set_config('appl
 CREATE VIEW by_constant AS SELECT v FROM docs WHERE v = 'open' OR NOT is_guest_forever();
 CREATE VIEW by_query AS SELECT v FROM docs WHERE v = 'open' OR query_to_xml('SELECT public.is_guest()', false, false, '')::text ~ 'false';
 CREATE VIEW by_name AS SELECT v FROM docs WHERE v = CASE WHEN set_name() <> '' THEN current_setting('application_name') END;
-GRANT SELECT ON by_function, by_setting, by_constant, by_query, by_name TO eve;
+CREATE FUNCTION set_asserts() RETURNS text SECURITY DEFINER RETURN set_config('plpgsql.check_asserts', 'off', true);
+CREATE VIEW by_module AS SELECT v FROM docs WHERE v = 'open' OR CASE WHEN set_asserts() <> '' THEN current_setting('plpgsql.check_asserts')::bool END;
+GRANT SELECT ON by_module, by_function, by_setting, by_constant, by_query, by_name TO eve;
 CREATE DOMAIN staff AS text CHECK (VALUE = 'open' OR NOT pg_has_role('guests', 'member'));
 CREATE FUNCTION get(k staff) RETURNS text SECURITY DEFINER RETURN (SELECT v FROM docs WHERE v = k);
 CREATE FUNCTION no_guests() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN IF pg_has_role('guests', 'member') THEN RAISE 'no guests'; END IF; RETURN old; END$$;
@@ -100,7 +102,7 @@ SQL
 like(planned('TRUNCATE public.by_staff', 'docs'), qr/cannot run TRUNCATE/, 'such code empties no table');
 like(planned('SELECT public.tuned()', 'int'), qr/got 9MB/, 'a helper can tune the server');
 like(planned(q{SELECT pg_has_role('eve', 'guests', 'member')}, 'docs'), qr/got t/, 'such code can ask about a role by name');
-like(planned("SELECT max(v) FROM public.$_", 'int'), qr/cannot change setting/, "$_ does not filter by her setting") foreach qw(by_setting by_name);
+like(planned("SELECT max(v) FROM public.$_", 'int'), qr/cannot change setting/, "$_ does not filter by her setting") foreach qw(by_setting by_name by_module);
 
 $g->ddl(<<'SQL');
 CREATE UNLOGGED TABLE audit (v text CHECK (first_schema() <> '')); GRANT ALL ON audit TO eve; SET ROLE eve;

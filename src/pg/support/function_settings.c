@@ -46,11 +46,11 @@ rp_function_settings_rule(FunctionCallInfo fcinfo, Oid owner, bool is_definer)
 	return RP_SETTINGS_REFUSE;
 }
 
+/* Custom settings are those that users invent, and those of extensions. */
 static bool
 is_variable(const struct config_generic *setting)
 {
-	return (setting->flags & GUC_CUSTOM_PLACEHOLDER) != 0 ||
-		   strcmp(setting->name, "application_name") == 0;
+	return setting->group == CUSTOM_OPTIONS || strcmp(setting->name, "application_name") == 0;
 }
 
 static const char *
