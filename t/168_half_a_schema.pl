@@ -140,7 +140,7 @@ ALTER FUNCTION public.hstore(text, text) SET search_path FROM CURRENT;
 SQL
 
 $g->sql('a', 'SET ROLE member; GRANT SELECT ON s.t TO other; GRANT EXECUTE ON FUNCTION s.f TO other');
-prepare('zoe', 'GRANT CREATE ON DATABASE postgres TO bob WITH GRANT OPTION');
+$g->sql('a', 'SET ROLE zoe; GRANT CREATE ON DATABASE postgres TO bob WITH GRANT OPTION');
 prepare('bob', 'GRANT CREATE ON DATABASE postgres TO other, PUBLIC');
 
 $g->add_cluster('b');

@@ -31,13 +31,24 @@ $g->ddl('DROP VIEW x');
 $g->ddl_at_once(a => 'GRANT UPDATE ON t TO bob', b => 'SET ROLE eve;' . 'GRANT SELECT ON t TO carl; REVOKE SELECT ON t FROM carl;' x 5);
 ok($g->node('b')->log_contains('WARNING:  role "eve" has too many concurrent commands'), q{many of her commands do not run again after an owner's});
 
+# With her grant option, a member of the owner would no longer revoke in the owner's name.
+$g->ddl('CREATE ROLE maker LOGIN IN ROLE eve; CREATE SCHEMA AUTHORIZATION maker; ALTER ROLE deputy LOGIN;
+	GRANT SELECT ON w TO eve WITH GRANT OPTION; GRANT TEMP ON DATABASE postgres TO eve WITH GRANT OPTION');
+foreach my $role (qw(eve maker))
+{
+	like($g->sql_as($role, 'b', "GRANT $_ TO deputy WITH GRANT OPTION"), qr/42501: .*grant option/, "$role cannot pass on the option for $_")
+	  foreach 'SELECT ON w', 'SELECT ON t_id_seq', 'TEMP ON DATABASE postgres';
+}
+unlike($g->sql_as('deputy', 'b', 'GRANT SELECT ON w TO carl WITH GRANT OPTION'), qr/ERROR|WARNING/, 'a member of the owner can');
+$g->sync;
+
 my $privileges = q{SELECT string_agg(i::text, ' ' ORDER BY i::text) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid, unnest(relacl || attacl) i WHERE relnamespace = 2200};
 $g->ddl('SET ROLE eve; GRANT SELECT (v) ON t TO bob');
 $g->lose_slot('a', 'SET ROLE eve; GRANT SELECT (id) ON t TO carl; GRANT SELECT ON t_id_seq TO carl; SET ROLE bob; REVOKE ALL ON w FROM bob');
 $g->node('a')->stop;
 $g->sql('b', q{SELECT replp2p.evict_node('a')});
-$g->sql_as('eve', 'b', 'GRANT SELECT ON t TO carl WITH GRANT OPTION;' . join('', map { "ALTER ROLE eve SET work_mem = $_;" } 100 .. 160));
-$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_log WHERE command ~ 'carl WITH'}) or die 'not forgotten';
+$g->sql_as('eve', 'b', 'GRANT SELECT ON TABLE t TO carl;' . join('', map { "ALTER ROLE eve SET work_mem = $_;" } 100 .. 160));
+$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_log WHERE command ~ 'ON TABLE t'}) or die 'not forgotten';
 $g->node('a')->start;
 $g->sql('a', "SELECT replp2p.rejoin('" . $g->sql('b', 'SELECT replp2p.create_invite()') . "')");
 is(eval { $g->ready('a'); $g->sql('a', $privileges) } // $@, $g->sql('b', $privileges), 'rejoin() overcomes their unsent and forgotten commands');

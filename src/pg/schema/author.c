@@ -160,6 +160,12 @@ object_counts(Oid class_id, Oid object)
 	return counts;
 }
 
+bool
+rp_author_is_impersonated(Oid role)
+{
+	return superuser_arg(GetAuthenticatedUserId()) && role == GetOuterUserId();
+}
+
 void
 rp_author_check_predefined(Oid role)
 {
@@ -231,8 +237,7 @@ is_harmless(Oid role, const Node *statement, const RpTouched *touched)
 	switch (nodeTag(statement))
 	{
 		case T_GrantStmt:
-			/* a superuser that restores a dump grants in the name of each grantor */
-			return (superuser_arg(GetAuthenticatedUserId()) && role == GetOuterUserId()) ||
+			return rp_author_is_impersonated(role) ||
 				   !covers_definitions(role, (const GrantStmt *) statement, touched);
 		case T_CreateTrigStmt:
 			return touched->relations != NIL &&

@@ -22,6 +22,9 @@ typedef enum RpShare
 /* Return which kinds of permanent objects the role owns in this database, or can create. */
 RpShare rp_author_share(Oid role);
 
+/* Return whether a superuser acts as this role, as pg_restore does for each grantor. */
+bool rp_author_is_impersonated(Oid role);
+
 /*
  * Raise an ERROR if a role that owns no tables may not send this schema change, because the command
  * could disturb other nodes. share is the result of rp_author_share(role). Call this after
