@@ -13,6 +13,7 @@
 #include "access/xact.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_collation.h"
 #include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "commands/tablespace.h"
@@ -21,6 +22,7 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/datum.h"
+#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
@@ -122,6 +124,26 @@ rp_schema_line_identify(RpSchemaLine *line, uint64 row)
 	line->author.epoch = (uint32) DatumGetInt32(rp_column(row, 2));
 	line->xid = DatumGetInt64(rp_column(row, 3));
 	line->number = DatumGetInt32(rp_column(row, 4));
+}
+
+List *
+rp_schema_lines_find(const char *query, const RpArg *args, int nargs)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *found = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(query, SPI_OK_SELECT, args, nargs);
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < n; i++)
+	{
+		found = lappend(found, palloc0_object(RpSchemaLine));
+		rp_schema_line_identify(llast(found), i);
+	}
+	rp_catalog_close(&catalog);
+	return found;
 }
 
 void
@@ -390,6 +412,13 @@ rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 		   strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
 		   datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1) &&
 		   datum_image_eq(a->stored_values, b->stored_values, false, -1);
+}
+
+bool
+rp_schema_line_covers(const RpSchemaLine *a, const RpSchemaLine *b)
+{
+	return DatumGetBool(
+		OidFunctionCall2Coll(F_ARRAYCONTAINS, C_COLLATION_OID, a->subjects, b->subjects));
 }
 
 bool

@@ -65,6 +65,9 @@ void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
  */
 void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
 
+/* Run such a query, and return its commands: RpSchemaLine *, not loaded yet. */
+List *rp_schema_lines_find(const char *query, const RpArg *args, int nargs);
+
 /*
  * Fill *line from the local table replp2p.schema_log, and parse its command. The caller must have
  * set line->author, line->xid and line->number. Raises an ERROR if the row is missing.
@@ -87,6 +90,9 @@ void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 
 /* Return whether two schema changes have the same command text, password, role and settings. */
 bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
+
+/* Return whether `a` has touched all objects that `b` has touched. */
+bool rp_schema_line_covers(const RpSchemaLine *a, const RpSchemaLine *b);
 
 /*
  * Return whether this node already has the result of the command in `line`. Each object that the

@@ -6,7 +6,7 @@
  * the remaining pairs, each node may get the two commands in a different order, and all nodes must
  * reach the same result:
  *
- *	  both are the same command			 in text, role and settings: it does not run twice
+ *	  both are the same command			 in text, role and settings: it runs once (twins.c)
  *	  one drops the table or column		 it is gone. The other command does not run where the drop
  *										 came first
  *	  both set something				 the one with the greater version wins. Where it came
@@ -54,6 +54,7 @@
 #include "schema/passed.h"
 #include "schema/raise_apply.h"
 #include "schema/translate.h"
+#include "schema/twins.h"
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -101,52 +102,6 @@ conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOther
 					txn->node->members[txn->slot_version.slot].name));
 }
 
-/* Return whether a node is known to have run the same command as `other`, and not before it. */
-static bool
-has_run_too(const P2pOrigin *node, const RpSchemaLine *other)
-{
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(other), rp_arg_bytes(&node->id, P2P_ID_SIZE)};
-
-	return rp_catalog_execute("SELECT FROM (SELECT * FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-							  ") o JOIN replp2p.schema_log l USING (command, subjects)"
-							  " WHERE l.author_id = $5 AND l.logical_time >= o.logical_time",
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
-
-/* Return whether two DROP commands have met their objects in the same state. */
-static bool
-have_same_predecessor(const RpSchemaLine *a, const RpSchemaLine *b)
-{
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(a), RP_SCHEMA_LINE_ARGS(b)};
-
-	return rp_catalog_execute(
-			   "SELECT subjects, predecessor FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-			   " INTERSECT SELECT subjects, predecessor FROM replp2p.schema_log"
-			   " WHERE (author_id, author_epoch, xid, number) = ($5, $6, $7, $8)",
-			   SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
-
-/*
- * Return whether a DROP has run here already, as a command of another node. That node may have
- * created the object again, and the same CREATE does not run twice.
- */
-static bool
-is_same_drop(RpApplyTransaction *txn, const RpSchemaLine *line)
-{
-	List *busy; /* none of these can run DROP */
-	List *others = IsA(line->raw->stmt, DropStmt) ? others_find(txn, line, &busy) : NIL;
-	ListCell *cell;
-
-	foreach(cell, others)
-	{
-		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
-
-		if (rp_schema_line_is_same(other, line) && have_same_predecessor(other, line))
-			return true;
-	}
-	return false;
-}
-
 /* If two nodes drop a table and create it again, each discards the other's first rows. */
 static void
 recreated_doubt(const RpSchemaLine *line)
@@ -190,33 +145,23 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	List *busy;
 	ListCell *cell;
 
-	overlap.overruled = is_dropped(txn, line) || is_same_drop(txn, line);
+	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled && IsA(line->raw->stmt, CreateStmt))
 		recreated_doubt(line);
-	if (overlap.overruled || rp_command_drops(line->raw->stmt) ||
+	if (overlap.overruled || IsA(line->raw->stmt, DropOwnedStmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;
 	others = others_find(txn, line, &busy);
-	foreach(cell, others)
-	{
-		/*
-		 * a user may run the same command on each node; but a command that only sets a property
-		 * runs again, because the property may have been changed since
-		 */
-		overlap.overruled |= !rp_command_is_setting(line->raw->stmt) &&
-							 rp_schema_line_is_same(&((RpOtherCommand *) lfirst(cell))->line, line);
-	}
-	if (overlap.overruled)
+	if (rp_twins_decide(line, others, &overlap) || IsA(line->raw->stmt, DropStmt))
 		return overlap;
-	list_sort(others, others_compare);
 	foreach(cell, others)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
+		if (!rp_schema_line_depends_on(line, &other->line))
+			continue;
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
-		if (line->is_raise && has_run_too(&line->author, &other->line))
-			continue;
 		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
@@ -419,7 +364,7 @@ is_busy(const char *role, const List *commands)
 }
 
 /*
- * Return the concurrent commands whose order matters for the command in line: RpOtherCommand *.
+ * Return the concurrent commands for the objects of `line`, sorted by version: RpOtherCommand *.
  * Those of busy roles are left out, and *busy gets the names of these roles.
  */
 static List *
@@ -442,8 +387,7 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy)
 			continue;
 		}
 		rp_schema_line_load(&other->line);
-		if (other->line.kind != RP_COMMAND_LATER && rp_schema_line_depends_on(line, &other->line) &&
-			is_for_present_roles(&other->line))
+		if (other->line.kind != RP_COMMAND_LATER && is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,
@@ -453,7 +397,8 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy)
 					errhint("The type may have its values in another order on each node. "
 							"ORDER BY depends on that."));
 	}
-	return others;
+	list_sort(others, others_compare);
+	return rp_twins_remove_seen(line, others, concurrent);
 }
 
 /* Sort by version, ascending; commands of one transaction in their order. */

@@ -109,36 +109,20 @@ rp_passed_forget(void)
 static List *
 later_find(const RpSchemaLine *line)
 {
-	MemoryContext caller = CurrentMemoryContext;
 	RpArg args[] = {rp_arg_int8(line->stamp),
 					rp_arg_int4(line->share != RP_SHARE_TABLES ? line->number : PG_INT32_MAX)};
-	List *found = NIL;
-	RpCatalog catalog;
-	uint64 n;
 
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run(
+	return rp_schema_lines_find(
 		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
 		" WHERE state = 'applied' AND (stamp, number) > ($1, $2) ORDER BY stamp, number",
-		SPI_OK_SELECT, args, lengthof(args));
-	for (uint64 i = 0; i < n; i++)
-	{
-		RpSchemaLine *later = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
-		MemoryContext old = MemoryContextSwitchTo(caller);
-
-		rp_schema_line_identify(later, i);
-		found = lappend(found, later);
-		MemoryContextSwitchTo(old);
-	}
-	rp_catalog_close(&catalog);
-	return found;
+		args, lengthof(args));
 }
 
-/* Apply an operator for arrays, given by its function, to the subjects of two commands. */
 static bool
-subjects_compare(Oid function, const RpSchemaLine *a, const RpSchemaLine *b)
+subjects_overlap(const RpSchemaLine *a, const RpSchemaLine *b)
 {
-	return DatumGetBool(OidFunctionCall2Coll(function, C_COLLATION_OID, a->subjects, b->subjects));
+	return DatumGetBool(
+		OidFunctionCall2Coll(F_ARRAYOVERLAP, C_COLLATION_OID, a->subjects, b->subjects));
 }
 
 /* Return whether the result depends on the order of a command and any of these: RpSchemaLine *. */
@@ -152,7 +136,7 @@ must_follow(const RpSchemaLine *later, const List *lines)
 		const RpSchemaLine *line = lfirst(cell);
 
 		CHECK_FOR_INTERRUPTS();
-		if (rp_schema_line_depends_on(line, later) && subjects_compare(F_ARRAYOVERLAP, line, later))
+		if (rp_schema_line_depends_on(line, later) && subjects_overlap(line, later))
 			return true;
 	}
 	return false;
@@ -227,7 +211,7 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		if (!must_follow(later, list_make1(unconstify(RpSchemaLine *, line))) &&
 			!must_follow(later, overlap.later))
 			continue;
-		if ((rp_command_drops(other) && subjects_compare(F_ARRAYCONTAINS, later, line)) ||
+		if ((rp_command_drops(other) && rp_schema_line_covers(later, line)) ||
 			(!rp_command_is_setting(statement) && rp_schema_line_is_same(later, line)))
 			return (RpOverlap) {.overruled = true};
 		if (line->is_raise)

@@ -156,26 +156,12 @@ rp_pending_drop(const RpSchemaLine *line)
 static List *
 failed_lines(void)
 {
-	MemoryContext caller = CurrentMemoryContext;
-	List *failed = NIL;
+	List *failed = rp_schema_lines_find(
+		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
+		" WHERE state = 'failed'",
+		NULL, 0);
 	ListCell *cell;
-	RpCatalog catalog;
-	uint64 n;
 
-	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
-					   " WHERE state = 'failed'",
-					   SPI_OK_SELECT, NULL, 0);
-	for (uint64 i = 0; i < n; i++)
-	{
-		RpSchemaLine *other = MemoryContextAllocZero(caller, sizeof(RpSchemaLine));
-		MemoryContext old = MemoryContextSwitchTo(caller);
-
-		rp_schema_line_identify(other, i);
-		failed = lappend(failed, other);
-		MemoryContextSwitchTo(old);
-	}
-	rp_catalog_close(&catalog);
 	foreach(cell, failed)
 		rp_schema_line_load(lfirst(cell));
 	return failed;
