@@ -38,6 +38,7 @@
 #include "guard/memberships.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
+#include "guard/role_size.h"
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
 #include "guard/sequences.h"
@@ -132,9 +133,10 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these six only refuse statements, in any order */
+	/* these seven only refuse statements, in any order */
 	rp_lent_rights_utility,
 	rp_memberships_utility,
+	rp_role_size_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,

@@ -296,9 +296,10 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 {
 	uint8 *bytes = palloc(P2P_COMPARE_MAX_SIZE);
 	const char *name = get_rel_name(comparison->relid); /* no lock is held between two scans */
+	const char *schema = get_namespace_name(get_rel_namespace(comparison->relid));
 	P2pWriter w;
 
-	if (name == NULL && request->what != P2P_COMPARE_SCHEMA)
+	if ((name == NULL || schema == NULL) && request->what != P2P_COMPARE_SCHEMA)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("the table was dropped during the comparison"));
 	if (!session_open(comparison, other))
@@ -306,10 +307,9 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 	memcpy(request->seed, comparison->seed, sizeof(request->seed));
 	if (request->what != P2P_COMPARE_FETCH) /* which can ask for keys of several pieces */
 		request->piece = comparison->piece;
-	if (name != NULL)
+	if (name != NULL && schema != NULL)
 	{
-		strlcpy(request->schema, get_namespace_name(get_rel_namespace(comparison->relid)),
-				sizeof(request->schema));
+		strlcpy(request->schema, schema, sizeof(request->schema));
 		strlcpy(request->table, name, sizeof(request->table));
 	}
 	p2p_writer_init(&w, bytes, P2P_COMPARE_MAX_SIZE);

@@ -47,26 +47,43 @@ static const struct
 	{"violated_keys", CONSTRAINT_EXISTS},
 };
 
-static bool relations_changed = true;
+static bool is_due = true;
 
 /* Relation cache callback. The drop of a column or constraint changes its table, too. */
 static void
 relation_changed(Datum arg, Oid relid)
 {
-	relations_changed = true;
+	is_due = true;
 }
 
 bool
 rp_dropped_may_exist(void)
 {
 	static bool registered = false;
-	bool changed = relations_changed;
+	bool was_due = is_due;
 
 	if (!registered)
 		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
 	registered = true;
-	relations_changed = false;
-	return changed;
+	is_due = false;
+	return was_due;
+}
+
+/* The open transaction of a client can have locked a row, for example in verify(). */
+static void
+rows_delete(const char *table, const char *object)
+{
+	/* relation 0: the row waits for a table that this node does not have yet */
+	const char *rows =
+		psprintf("SELECT ctid FROM replp2p.%s WHERE relation::oid <> 0 AND NOT EXISTS (%s)", table,
+				 object);
+	uint64 n = rp_catalog_execute(rows, SPI_OK_SELECT, NULL, 0);
+
+	if (n > 0 && rp_catalog_execute(psprintf("DELETE FROM replp2p.%s"
+											 " WHERE ctid = ANY (ARRAY(%s FOR UPDATE SKIP LOCKED))",
+											 table, rows),
+									SPI_OK_DELETE, NULL, 0) < n)
+		is_due = true;
 }
 
 void
@@ -74,11 +91,7 @@ rp_dropped_forget(void)
 {
 	for (size_t i = 0; i < lengthof(references); i++)
 	{
-		/* relation 0: the row waits for a table that this node does not have yet */
 		if (rp_catalog_has_row(references[i].table))
-			(void) rp_catalog_execute(psprintf("DELETE FROM replp2p.%s"
-											   " WHERE relation::oid <> 0 AND NOT EXISTS (%s)",
-											   references[i].table, references[i].object),
-									  SPI_OK_DELETE, NULL, 0);
+			rows_delete(references[i].table, references[i].object);
 	}
 }

@@ -16,6 +16,7 @@ bool rp_dropped_may_exist(void);
 
 /*
  * Delete the rows in the extension's tables that refer to a dropped table, constraint or trigger.
+ * A locked row stays, and rp_dropped_may_exist() then returns true.
  * Call in a transaction. The caller need not call rp_catalog_open().
  */
 void rp_dropped_forget(void);

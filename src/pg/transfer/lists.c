@@ -242,10 +242,12 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	"   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END), '', false,"
 	"  NULL FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
 	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
-	" UNION ALL SELECT 6, format('ALTER %s SET %I TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
+	" UNION ALL SELECT 6, format('ALTER %s SET %s TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
 	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
 	" ELSE ' IN DATABASE d' END END,"
-	"   name, substr(pair, length(name) + 2)), '', false, NULL"
+	/* the parser would truncate one long identifier */
+	"   (SELECT string_agg(quote_ident(part), '.') FROM string_to_table(name, '.') part),"
+	"   substr(pair, length(name) + 2)), '', false, NULL"
 	/* OFFSET keeps invalid texts away from functions that would fail on them */
 	"  FROM (SELECT setrole, setdatabase, pair FROM " SETTINGS " AND pair <> ALL ($1) OFFSET 0) s,"
 	"  split_part(pair, '=', 1) name"

@@ -1,0 +1,30 @@
+# What a reader leaves in shared catalogs, or locks in our tables, stops neither apply nor a join.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $long = 'app.' . 'x' x 50 . '.only_this_tenant_id';
+my $g = Replp2p->group([ 'a', 'b' ], schema => qq{
+	CREATE ROLE eve LOGIN; ALTER ROLE eve SET $long = 7;
+	CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE x (id int PRIMARY KEY); CREATE TABLE y (id int PRIMARY KEY); GRANT SELECT ON x TO eve});
+like($g->sql_as('eve', 'b', "SELECT current_setting('$long')"), qr/^7$/m, 'a join copies a setting with a long name');
+
+sub elsewhere { return $g->sql_as('eve', 'a', "\\c template1\n$_[0]") }
+my $text = 'x' x 40_000;
+unlike(elsewhere("ALTER ROLE eve SET default_text_search_config = '$text'"), qr/ERROR/, 'she can store a long setting');
+like(elsewhere("SELECT FROM set_config('search_path', '$text', false); ALTER ROLE eve SET search_path FROM CURRENT"), qr/54000/, 'but their sum is limited');
+like(elsewhere("ALTER ROLE eve IN DATABASE postgres SET default_text_search_config = '$text$text'"), qr/54000/, 'also for one database');
+like(elsewhere("ALTER ROLE eve PASSWORD '$text$text'"), qr/54000/, 'and so is a password');
+$g->sql('a', 'ALTER ROLE eve RESET ALL');
+
+$g->ddl_alone('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify TO eve');
+$g->sql('a', 'SELECT replp2p.verify()');
+my $eve = $g->node('a')->background_psql('postgres');
+my $verified = 'SELECT count(*) FROM replp2p.verified_tables';
+$eve->query_safe('SET ROLE eve; SET client_min_messages = error; BEGIN; SELECT replp2p.verify()');
+$g->ddl('DROP TABLE x, y');
+ok($g->eventually('a', $verified, 2), 'apply does not wait for the result of her verify()');
+$eve->quit;
+ok($g->eventually('a', $verified, 1), 'and deletes it later');
+done_testing();
