@@ -575,6 +575,14 @@ transaction_failed(int slot, bool overdue)
 		FreeErrorData(error);
 		return;
 	}
+	if (rp_overdue_is_misplaced())
+	{
+		origin->suspect_seq = commit.seq; /* it is retried at once */
+		FreeErrorData(error);
+		FlushErrorState();
+		rp_commit_undo(&commit);
+		return;
+	}
 	if (overdue)
 		rp_overdue_explain(error, origin->stream);
 	news = strncmp(applying->error.message, error->message, RP_ERROR_TEXT_SIZE - 1) != 0;

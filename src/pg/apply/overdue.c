@@ -36,6 +36,7 @@
 #include "apply/overdue.h"
 #include "node/apply_status.h"
 #include "rows/replicated.h"
+#include "rows/triggers.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/settings.h"
@@ -181,6 +182,8 @@ code_watch(RpSlowCode what)
 void
 rp_overdue_note(void)
 {
+	if (rp_overdue_is_misplaced())
+		return;
 	place_note();
 	node->applying->overdue.fails = last;
 }
@@ -231,4 +234,11 @@ rp_overdue_forget(void)
 {
 	node->applying->overdue.fails.change = 0;
 	has_ended = false;
+}
+
+bool
+rp_overdue_is_misplaced(void)
+{
+	return rp_triggers_are_firing() && commit->origin != NULL &&
+		   commit->origin->suspect_seq != commit->seq;
 }

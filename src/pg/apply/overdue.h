@@ -60,4 +60,10 @@ void rp_overdue_forget(void);
 /* The table of the change that backlog.c applies, or NULL. No stream shows such a change. */
 extern const P2pRelation *volatile rp_applying_table;
 
+/*
+ * Return whether the running code may belong to an earlier change, of another table. The present
+ * change must not be blamed then. This is never so in the transaction suspect_seq of an origin.
+ */
+bool rp_overdue_is_misplaced(void);
+
 #endif /* RP_APPLY_OVERDUE_H */

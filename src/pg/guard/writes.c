@@ -168,9 +168,9 @@ tree_check(Oid relid, const RpWriteRefusal *refusal)
 		table_check(lfirst_oid(cell), refusal);
 }
 
-/* Check all tables that a TRUNCATE empties. */
-static void
-truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
+/* Return the OIDs of all tables that a TRUNCATE empties. */
+static List *
+truncated_tables(const TruncateStmt *truncate)
 {
 	List *tables = NIL;
 	List *more;
@@ -188,8 +188,7 @@ truncate_check(const TruncateStmt *truncate, const RpWriteRefusal *refusal)
 	}
 	while (truncate->behavior == DROP_CASCADE && (more = heap_truncate_find_FKs(tables)) != NIL)
 		tables = list_concat(tables, more);
-	foreach(cell, tables)
-		table_check(lfirst_oid(cell), refusal);
+	return tables;
 }
 
 /* ERROR if a client writes to a table that is set aside, or to a table with such a partition. */
@@ -328,13 +327,14 @@ rp_write_guard_utility(RpUtilityCall *call)
 
 		if (copies)
 			target_check(relid, true);
-		else
-			foreach(cell, ((TruncateStmt *) statement)->relations)
-				target_check(RangeVarGetRelid(lfirst(cell), NoLock, true), false);
 		if (refused && copies)
 			tree_check(relid, refusal);
-		else if (refused)
-			truncate_check((TruncateStmt *) statement, refusal);
+		foreach(cell, copies ? NIL : truncated_tables((TruncateStmt *) statement))
+		{
+			target_check(lfirst_oid(cell), false);
+			if (refused)
+				table_check(lfirst_oid(cell), refusal);
+		}
 	}
 	rp_utility_continue(call);
 }

@@ -88,7 +88,8 @@ static List *repacked = NIL;       /* Event *, for the trigger of pg_repack; the
 static int change_start = 0;       /* index of the first event of the current change */
 static List *failures = NIL;       /* Failure * */
 static int64 *prevented_us = NULL; /* of rp_triggers_begin() */
-static List *pauses = NIL;         /* Pause *, in TopMemoryContext */
+static volatile bool is_firing = false;
+static List *pauses = NIL; /* Pause *, in TopMemoryContext */
 
 static bool is_replicated(const Trigger *trigger);
 static Event *event_make(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
@@ -205,16 +206,13 @@ rp_triggers_continue(void)
 	change_start = list_length(events);
 }
 
-void
-rp_triggers_fire(void)
+/* Fire the triggers of users for all queued rows. */
+static void
+events_fire(void)
 {
 	List *rows = events;
 	ListCell *cell;
 
-	if (repacked != NIL)
-		repacked_fire();
-	if (rows == NIL)
-		return;
 	events = NIL;
 	change_start = 0;
 	CommandCounterIncrement();
@@ -224,6 +222,23 @@ rp_triggers_fire(void)
 			event_fire(lfirst(cell), true);
 	}
 	list_free_deep(rows);
+}
+
+void
+rp_triggers_fire(void)
+{
+	is_firing = true;
+	if (repacked != NIL)
+		repacked_fire();
+	if (events != NIL)
+		events_fire();
+	is_firing = false;
+}
+
+bool
+rp_triggers_are_firing(void)
+{
+	return is_firing;
 }
 
 void
@@ -247,6 +262,7 @@ rp_triggers_begin(int64 *since_us)
 void
 rp_triggers_abort(void)
 {
+	is_firing = false;
 	prevented_us = NULL;
 	events = NIL; /* their memory is gone */
 	repacked = NIL;

@@ -47,6 +47,8 @@ void rp_triggers_continue(void);
  * table is altered.
  */
 void rp_triggers_fire(void);
+/* Return whether rp_triggers_fire() runs, or has failed. A signal handler may call this. */
+bool rp_triggers_are_firing(void);
 /*
  * Fire the triggers for all queued rows, and record in replp2p.failed_triggers which triggers have
  * failed since the last call. Call at the end of each transaction that writes rows.
