@@ -27,4 +27,21 @@ $g->ddl('DROP TABLE x, y');
 ok($g->eventually('a', $verified, 2), 'apply does not wait for the result of her verify()');
 $eve->quit;
 ok($g->eventually('a', $verified, 1), 'and deletes it later');
+
+$eve = $g->node('b')->background_psql('postgres', on_error_stop => 0);
+$eve->query_safe(q{SET ROLE eve; SET synchronous_commit = off; CREATE FUNCTION pg_temp.f0(t, t, replp2p.conflict) RETURNS int RETURN 1});
+$eve->query_until(qr/go/, <<'SQL');
+\echo go
+DO $$BEGIN FOR i IN 0 .. 1e6 LOOP EXECUTE format('ALTER FUNCTION pg_temp.f%s RENAME TO f%s', i, i + 1); COMMIT; PERFORM pg_sleep(0.001); END LOOP; END$$;
+SQL
+$g->ddl('BEGIN;' . 'ALTER TABLE t RENAME id TO k; ALTER TABLE t RENAME k TO id;' x 20 . 'COMMIT');
+is($g->sql('b', q{SELECT count(*) FROM replp2p.table_changes c WHERE c::text ~ 'pg_temp'}), 0, 'her renames do not count as those of another command');
+$g->sql('b', q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ^@ 'DO $$'});
+$eve->quit;
+
+# The lock stands for gigabytes of comments on temporary tables.
+my $holder = $g->node('a')->background_psql('postgres');
+$holder->query_safe('BEGIN; LOCK pg_description');
+ok(eval { $g->sql('a', "SET statement_timeout = '$PostgreSQL::Test::Utils::timeout_default s'; SELECT replp2p.preflight()") }, 'the check of pg_dump reads no comments');
+$holder->quit;
 done_testing();

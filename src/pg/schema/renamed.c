@@ -12,8 +12,10 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "catalog/pg_type.h"
 #include "utils/builtins.h"
+#include "utils/snapmgr.h"
 
 #include "conflict/handlers_follow.h"
 #include "schema/renamed.h"
@@ -115,11 +117,17 @@ renamed_find(const char *objects, const char *condition, Snapshot before)
 		return NIL;
 	args[0].value = rp_column(0, 1);
 	args[1].value = rp_column(0, 2);
-	n = rp_catalog_run(
+	/* a new snapshot would also show what other sessions have renamed */
+	CommandCounterIncrement();
+	PushCopiedSnapshot(before);
+	UpdateActiveSnapshotCommandId();
+	n = rp_catalog_run_in(
+		GetActiveSnapshot(),
 		psprintf("SELECT relid, former, name %s JOIN unnest($1, $2) f (object, former)"
 				 " USING (object) WHERE name <> former",
 				 from),
 		SPI_OK_SELECT, args, lengthof(args));
+	PopActiveSnapshot();
 	for (uint64 i = 0; i < n; i++)
 	{
 		RpRenamed *object = palloc_object(RpRenamed);

@@ -133,15 +133,18 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 													 : rp_undumped_post_data());
 }
 
-/* This runs pg_dump in the same way as for a join, but only for our own, small schema. */
+/*
+ * Each dump reads whole catalogs, which any role can make large. So ask for a schema that cannot
+ * exist. pg_dump reports that after it has connected, checked the version and taken its role.
+ */
 char *
 rp_dump_check(void)
 {
-	const char *const arguments[] = {"--section=post-data", "--schema=" RP_SCHEMA,
-									 "--lock-wait-timeout=5s", NULL};
+	const char *const arguments[] = {"--schema=pg_no_such_schema", NULL};
 	char *script;
+	char *failure = dump_run(NULL, arguments, &script);
 
-	return dump_run(NULL, arguments, &script);
+	return failure != NULL && strstr(failure, "no matching schemas") == NULL ? failure : NULL;
 }
 
 /* Return the path of the pg_dump that belongs to this server. */
