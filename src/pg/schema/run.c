@@ -27,8 +27,9 @@
 #include "access/xact.h"
 #include "catalog/indexing.h"
 #include "catalog/namespace.h"
-#include "catalog/pg_index.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_ts_config.h"
 #include "catalog/pg_type.h"
 #include "commands/tablecmds.h"
 #include "executor/spi.h"
@@ -39,6 +40,7 @@
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
+#include "tsearch/ts_cache.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -59,6 +61,7 @@
 #include "schema/run.h"
 #include "support/catalog.h"
 #include "support/compat.h"
+#include "support/depend.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/published.h"
@@ -82,6 +85,29 @@ static const char *const meaning[] = {
 	"default_toast_compression",
 	"createrole_self_grant", /* since PostgreSQL 16 */
 };
+
+/* Settings that change the results of functions, in a materialized view or a condition. */
+static const char *const evaluation[] = {"default_text_search_config", "lc_numeric", "lc_time"};
+
+static bool
+evaluates(Node *statement)
+{
+	return rp_command_computes(statement) || IsA(statement, RefreshMatViewStmt) ||
+		   (IsA(statement, CreateTableAsStmt) && rp_command_table_as(statement) == NULL);
+}
+
+/* Return whether other nodes can use this session's value of a setting. */
+static bool
+is_portable(const char *name)
+{
+	Oid configuration;
+
+	if (strcmp(name, "default_text_search_config") != 0)
+		return true;
+	configuration = getTSCurrentConfig(false);
+	return OidIsValid(configuration) &&
+		   !isAnyTempNamespace(rp_object_schema(TSConfigRelationId, configuration));
+}
 
 static void
 setting_add(ArrayBuildState *array, const char *name)
@@ -110,6 +136,11 @@ rp_circumstances_settings(Node *statement, const char *text)
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
 	AtEOXact_GUC(false, level);
+	for (size_t i = 0; evaluates(statement) && i < lengthof(evaluation); i++)
+	{
+		if (is_portable(evaluation[i]))
+			setting_add(array, evaluation[i]);
+	}
 	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)
 		setting_add(array, lfirst(cell));
 	return makeArrayResult(array, CurrentMemoryContext);
@@ -179,6 +210,11 @@ is_meaning(const char *name)
 	for (size_t i = 0; i < lengthof(meaning); i++)
 	{
 		if (strcmp(meaning[i], name) == 0)
+			return true;
+	}
+	for (size_t i = 0; i < lengthof(evaluation); i++)
+	{
+		if (strcmp(evaluation[i], name) == 0)
 			return true;
 	}
 	return false;

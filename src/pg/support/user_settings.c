@@ -58,10 +58,11 @@ rp_setting_lacks_locale(const char *name, const char *value)
 {
 	locale_t locale;
 
-	if (strcmp(name, "lc_monetary") != 0)
+	if (strncmp(name, "lc_", strlen("lc_")) != 0)
 		return false;
 	/* the header of the server's check_locale() needs those of ICU */
-	if ((locale = newlocale(LC_MONETARY_MASK, value, (locale_t) 0)) == (locale_t) 0)
+	if ((locale = newlocale(LC_MONETARY_MASK | LC_NUMERIC_MASK | LC_TIME_MASK, value,
+							(locale_t) 0)) == (locale_t) 0)
 		return true;
 	freelocale(locale);
 	return false;

@@ -19,7 +19,7 @@ List *rp_user_settings(void);
 bool rp_user_settings_are_changed(void);
 
 /*
- * Return whether a setting of another node is lc_monetary, and names a locale that this server
+ * Return whether a setting of another node such as lc_monetary names a locale that this server
  * lacks. The caller then keeps the present value. Few commands depend on this setting, and any role
  * can choose it, so it must not make a command fail.
  */
