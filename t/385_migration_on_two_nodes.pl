@@ -1,6 +1,7 @@
-# Two nodes run the same migration at once, or one runs only its beginning. The result is that of running it once.
+# Several nodes run the same migration at once, or one runs only its beginning. The result is that of running it once.
 use strict;
 use warnings;
+use List::Util qw(reduce);
 use Test::More;
 use Replp2p;
 
@@ -18,30 +19,46 @@ my %kinds = (
 		G => 'ALTER POLICY @ ON t TO app', X => 'ALTER POLICY @ ON t USING (id > 0)',
 		state => q{SELECT roles::text || qual FROM pg_policies WHERE policyname = '@'}});
 
+# Each case has the steps of each node, and an object of its own.
+sub migrations_test
+{
+	my ($kind, $label, @cases) = @_;
+	my $sql = sub { my ($name, @steps) = @_; join '', map { $kinds{$kind}{$_} =~ s/@/$label$name/r . ";\n" } @steps };
+	my $script = sub { my ($prefix, @steps) = @_; join '', map { $sql->("$prefix$_", split //, $steps[$_]) } 0 .. $#steps };
+	my @nodes = $g->names;
+
+	$g->ddl($script->('shared', ('C') x @cases));
+	$g->ddl($script->('once', map { 'C' . reduce { length $a > length $b ? $a : $b } @$_ } @cases));
+	$g->ddl_at_once(map { my $n = $_; ($nodes[$n] => $script->('shared', map { $_->[$n] } @cases)) } 0 .. $#nodes);
+	ok($g->eventually($_, q{SELECT command FROM replp2p.schema_changes WHERE state = 'failed'}, ''), "$_: no command for a $kind remains failed") foreach @nodes;
+	foreach my $i (0 .. $#cases)
+	{
+		is_deeply([ $g->sql_all($sql->("shared$i", 'state')) ], [ ($g->sql('a', $sql->("once$i", 'state'))) x @nodes ], "$kind: @{$cases[$i]}");
+	}
+}
+
 my @pairs = ([qw(DC dC)], [qw(DCG dCG)]);
 foreach my $migration (qw(DCD GDCX DCGDC))
 {
 	push @pairs, map { [ $migration, substr($migration, 0, $_) ] } 1 .. length $migration;
 }
 
-foreach my $kind (sort keys %kinds)
-{
-	my $sql = sub { my ($name, @steps) = @_; join '', map { $kinds{$kind}{$_} =~ s/@/$name/r . ";\n" } @steps };
-	my @cases = map { ([ @$_, $_->[0] ], [ reverse(@$_), $_->[0] ]) } @pairs;
-	my $script = sub { my ($prefix, $side) = @_; join '', map { $sql->("$prefix$_", split //, $cases[$_][$side]) } 0 .. $#cases };
-
-	$g->ddl(join '', map { $sql->("$kind$_", 'C') . $sql->("once$_", 'C') } 0 .. $#cases);
-	$g->ddl($script->('once', 2));
-	$g->ddl_at_once(a => $script->($kind, 0), b => $script->($kind, 1));
-	ok($g->eventually($_, q{SELECT command FROM replp2p.schema_changes WHERE state = 'failed'}, ''), "$_: no command for a $kind remains failed") foreach qw(a b);
-	foreach my $i (0 .. $#cases)
-	{
-		my $once = $g->sql('a', $sql->("once$i", 'state'));
-		is(join('|', $g->sql_all($sql->("$kind$i", 'state'))), "$once|$once", "$kind: $cases[$i][0] and $cases[$i][1]");
-	}
-}
+migrations_test($_, 'two', map { ($_, [ reverse @$_ ]) } @pairs) foreach sort keys %kinds;
 
 my $column = 'ALTER TABLE t ADD v int;';
 $g->ddl_at_once(a => $column, b => "$column ALTER TABLE t DROP v; $column");
 is(join(' ', $g->sql_all(q{SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'v'})), '1 1', 'one command does not stand for two');
+is(join(' ', $g->sql_all('SELECT count(*) FROM replp2p.doubted_tables')), '0 0', 'no rows are in doubt so far');
+
+my $retype = 'ALTER TABLE t ALTER v TYPE bigint USING v * 100';
+$g->ddl('INSERT INTO t VALUES (1, 1); CREATE INDEX i ON t (v)');
+$g->ddl_at_once(a => "DROP INDEX i; $retype", b => $retype);
+is(join(' ', $g->sql_all('SELECT v FROM t')), '100 100', 'a DROP on one node does not repeat a conversion');
+$g->ddl_at_once(map { $_ => "ALTER TABLE t DROP v; $column INSERT INTO t VALUES (ascii('$_'), 1)" } qw(a b));
+is(join(' ', $g->sql_all('SELECT relation FROM replp2p.doubted_tables')), 't t', 'the values of a column that both nodes replace are in doubt');
+
+$g->add_cluster('c');
+$g->join('c', 'a');
+my @triples = map { ($_, [ @$_[ 1, 2, 0 ] ], [ @$_[ 2, 0, 1 ] ]) } [qw(DCG DCG DCG)], [qw(DCGDC DCG D)], [qw(GDCX GD GDC)];
+migrations_test($_, 'three', @triples) foreach sort keys %kinds;
 done_testing();

@@ -18,7 +18,7 @@
  * A grant option of the role itself comes first, even for a member of the owner. So only owners can
  * give one: any other role could use it to change the choice on one node.
  *
- * Called by publish.c.
+ * Called by publish.c and granted.c.
  */
 #include "postgres.h"
 
@@ -193,6 +193,25 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 	}
 	rp_walk_end(&named);
 	PopActiveSnapshot();
+}
+
+List *
+rp_effect_contested(const GrantStmt *grant, const RpTouched *touched, Oid role)
+{
+	List *contested = NIL;
+	ListCell *cell;
+
+	PushActiveSnapshot(GetLatestSnapshot());
+	foreach(cell, superuser_arg(role) ? NIL : granted_objects(grant, touched))
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (has_privs_of_role(role, rp_object_owner(object->classId, object->objectId)) &&
+			list_length(grantors_find(role, object, named_privileges(grant))) > 1)
+			contested = lappend(contested, lfirst(cell));
+	}
+	PopActiveSnapshot();
+	return contested;
 }
 
 /* Return the objects of a GRANT or REVOKE: ObjectAddress *. */

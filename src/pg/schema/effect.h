@@ -36,4 +36,10 @@ bool rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTo
 void rp_effect_check_grantor(const RpEffect *effect, const Node *statement,
 							 const RpTouched *touched);
 
+/*
+ * Return the objects for which `role` has the rights of the owner, but the server could choose
+ * another grantor: ObjectAddress *. Call this before the command runs.
+ */
+List *rp_effect_contested(const GrantStmt *grant, const RpTouched *touched, Oid role);
+
 #endif /* RP_SCHEMA_EFFECT_H */

@@ -6,6 +6,9 @@
  * tables of a schema would then give away a table that nobody has granted. And a REVOKE would fail
  * for a function without an argument list, if there is another one of that name.
  *
+ * A concurrent membership can give the role of a REVOKE a second possible grantor. Its origin had
+ * only one (effect.c). So a member of the owner also revokes in the owner's name then.
+ *
  * Called by line.c.
  */
 #include "postgres.h"
@@ -13,11 +16,14 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
 
+#include "schema/effect.h"
 #include "schema/granted.h"
 #include "schema/touched.h"
 #include "support/compat.h"
@@ -49,6 +55,36 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 		if (IsA(lfirst(cell), ObjectWithArgs) &&
 			((ObjectWithArgs *) lfirst(cell))->args_unspecified)
 			overloads_narrow(lfirst(cell), subjects);
+	}
+}
+
+void
+rp_granted_revoke_as_owner(const Node *statement, const RpTouched *touched, Oid role)
+{
+	GrantStmt *revoke;
+	ListCell *cell;
+
+	if (!IsA(statement, GrantStmt) || ((const GrantStmt *) statement)->is_grant)
+		return;
+	revoke = (GrantStmt *) copyObject(statement);
+	revoke->targtype = ACL_TARGET_OBJECT;
+	revoke->grantor = NULL;
+	foreach(cell, revoke->grantees)
+	{
+		RoleSpec *grantee = lfirst(cell);
+
+		if (grantee->roletype == ROLESPEC_CSTRING || grantee->roletype == ROLESPEC_PUBLIC)
+			continue;
+		grantee->roletype = ROLESPEC_CSTRING;
+		grantee->rolename = GetUserNameFromId(role, false);
+	}
+	foreach(cell, rp_effect_contested(revoke, touched, role))
+	{
+		Assert(superuser()); /* for whom the server chooses the owner */
+		revoke->objects = list_make1(name_of(lfirst(cell)));
+		PushActiveSnapshot(GetTransactionSnapshot());
+		ExecuteGrantStmt(revoke);
+		PopActiveSnapshot();
 	}
 }
 
@@ -126,7 +162,7 @@ is_subject(const ObjectAddress *object, const List *subjects)
 	return identity != NULL && rp_texts_contain(subjects, identity);
 }
 
-/* Return the name of a relation or a function, as the parser would. */
+/* Return the name of an object, as the parser would in GRANT. */
 static Node *
 name_of(const ObjectAddress *object)
 {
@@ -138,6 +174,12 @@ name_of(const ObjectAddress *object)
 	if (object->classId == RelationRelationId)
 		return (Node *) makeRangeVar(get_namespace_name(get_rel_namespace(id)), get_rel_name(id),
 									 -1);
+	if (object->classId == TypeRelationId)
+		return (
+			Node *) list_make2(makeString(get_namespace_name(rp_object_schema(TypeRelationId, id))),
+							   makeString(pstrdup(rp_object_name(TypeRelationId, id))));
+	if (object->classId != ProcedureRelationId)
+		return (Node *) makeString(pstrdup(rp_object_name(object->classId, id)));
 	(void) get_func_signature(id, &types, &n);
 	function = makeNode(ObjectWithArgs);
 	function->objname = list_make2(makeString(get_namespace_name(get_func_namespace(id))),

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "nodes/nodes.h"
+#include "schema/touched.h"
 
 /*
  * Change the parse tree of a GRANT or REVOKE, if its names denote more objects here. `subjects` is
@@ -15,5 +15,11 @@
  * the command. Does nothing for other statements.
  */
 void rp_granted_narrow(Node *statement, Datum subjects);
+
+/*
+ * Before a REVOKE of `role` runs, do it in the owner's name where the server could choose another
+ * grantor. Call this as a superuser, after rp_touched_begin(). Does nothing for other statements.
+ */
+void rp_granted_revoke_as_owner(const Node *statement, const RpTouched *touched, Oid role);
 
 #endif /* RP_SCHEMA_GRANTED_H */

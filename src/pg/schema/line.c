@@ -160,8 +160,8 @@ rp_schema_line_load(RpSchemaLine *line)
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
-				" generations, stored_values, role_share, schema_renames, bindings, is_raise FROM "
-				"replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+				" generations, stored_values, role_share, schema_renames, bindings, is_raise,"
+				" occurrence FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
@@ -186,6 +186,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->schema_renames = DatumGetInt32(rp_column(0, 17));
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
 	line->is_raise = DatumGetBool(rp_column(0, 19));
+	line->occurrence = DatumGetInt32(rp_column(0, 20));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }
@@ -357,17 +358,18 @@ owner_check(const RpSchemaLine *line, const RpTouched *touched)
 static void
 command_watch(RpSchemaLine *line, RpTouched *touched)
 {
+	Oid role = rp_circumstances_role(&line->circumstances);
 	RpOwner before;
 	int level;
 	bool hides;
 
-	hides = rp_drop_owned_hide(line->raw->stmt, rp_circumstances_role(&line->circumstances),
-							   rp_hindrances_are_noted(line));
+	hides = rp_drop_owned_hide(line->raw->stmt, role, rp_hindrances_are_noted(line));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_granted_narrow(line->raw->stmt, line->subjects);
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
+	rp_granted_revoke_as_owner(line->raw->stmt, touched, role);
 	(void) rp_touched_watch(touched);
 	line->to_build = rp_command_run(line->command, line->raw, &line->circumstances);
 	if (hides)

@@ -64,8 +64,8 @@ definitions_of(const RpOutgoing *command)
 static bool
 is_counted(const RpOutgoing *command)
 {
-	return !command->is_raise && !IsA(command->statement, RefreshMatViewStmt) &&
-		   !IsA(command->statement, DropOwnedStmt);
+	return (command->share == RP_SHARE_TABLES || !command->knows_share) && !command->is_raise &&
+		   !IsA(command->statement, RefreshMatViewStmt) && !IsA(command->statement, DropOwnedStmt);
 }
 
 /* Insert the row of a command. Returns false if this database is no node. */
@@ -81,7 +81,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
 		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
 		" CASE WHEN $21 THEN (SELECT coalesce(max(occurrence), 0) + 1 FROM replp2p.schema_log"
-		"  WHERE occurrence > 0 AND command = $2 AND role_name = $3 AND subjects && $6) END,"
+		"  WHERE occurrence > 0 AND command = $2 AND role_name = $3 AND subjects && $6) ELSE 0 END,"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"
 					 "  WHERE $15 ? rolname AND rolname <> $3)"

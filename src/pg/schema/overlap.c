@@ -102,18 +102,42 @@ conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOther
 					txn->node->members[txn->slot_version.slot].name));
 }
 
-/* If two nodes drop a table and create it again, each discards the other's first rows. */
+/* Return whether a command frees the name of a table or column for another one. */
+static bool
+frees_name(const Node *statement)
+{
+	const ListCell *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_DropColumn)
+			return true;
+	}
+	return IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt);
+}
+
+/*
+ * Doubt the tables of a command. After two nodes have replaced a table or column, each takes the
+ * other's first rows for rows of the former one.
+ */
 static void
-recreated_doubt(const RpSchemaLine *line)
+tables_doubt(const RpSchemaLine *line)
 {
 	RpArg args[] = {{TEXTARRAYOID, line->subjects, false}};
+	List *tables = NIL;
 	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT oid FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p'"
-					   " AND oid::regclass::text = ANY ($1)",
-					   SPI_OK_SELECT, args, lengthof(args)) > 0)
-		rp_doubt(DatumGetObjectId(rp_column(0, 1)));
+	n = rp_catalog_run("SELECT DISTINCT oid FROM pg_class, unnest($1) subject"
+					   " WHERE relkind = 'r' AND relpersistence = 'p'"
+					   " AND starts_with(subject || '.', oid::regclass || '.')",
+					   SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n; i++)
+		tables = lappend_oid(tables, DatumGetObjectId(rp_column(i, 1)));
+	foreach(cell, tables)
+		rp_doubt(lfirst_oid(cell));
 	rp_catalog_close(&catalog);
 }
 
@@ -147,13 +171,17 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 
 	overlap.overruled = is_dropped(txn, line);
 	if (overlap.overruled && IsA(line->raw->stmt, CreateStmt))
-		recreated_doubt(line);
+		tables_doubt(line);
 	if (overlap.overruled || IsA(line->raw->stmt, DropOwnedStmt) ||
 		rp_command_frees_role_name(line->raw->stmt))
 		return overlap;
 	others = others_find(txn, line, &busy);
 	if (rp_twins_decide(line, others, &overlap) || IsA(line->raw->stmt, DropStmt))
+	{
+		if (frees_name(line->raw->stmt))
+			tables_doubt(line);
 		return overlap;
+	}
 	foreach(cell, others)
 	{
 		RpOtherCommand *other = lfirst(cell);

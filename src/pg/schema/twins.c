@@ -14,14 +14,9 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "tcop/utility.h"
 
 #include "schema/twins.h"
-
-/* SQL: the commands that have an occurrence, and are not set aside. */
-#define COUNTED_COMMANDS \
-	"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log" \
-	" LEFT JOIN replp2p.schema_states USING (author_id, author_epoch, xid, number)" \
-	" WHERE occurrence > 0 AND coalesce(state, '') NOT IN ('failed', 'ignored')"
 
 static bool
 has_same_key(const RpSchemaLine *a, const RpSchemaLine *b)
@@ -51,17 +46,11 @@ is_alike(const RpSchemaLine *a, const RpSchemaLine *b)
 			(rp_schema_line_covers(a, b) && rp_schema_line_covers(b, a)));
 }
 
-/* Return the commands for objects of `line` that have the text and occurrence of `other`. */
-static List *
-candidates_find(const RpSchemaLine *line, const RpSchemaLine *other)
+static bool
+are_twins(const RpSchemaLine *a, const RpSchemaLine *b)
 {
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(other), {TEXTARRAYOID, line->subjects, false}};
-
-	return rp_schema_lines_find(
-		COUNTED_COMMANDS " AND author_id <> $1 AND subjects && $5 AND (command, occurrence) ="
-						 " (SELECT command, occurrence FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-						 ")",
-		args, lengthof(args));
+	return a->occurrence > 0 && a->occurrence == b->occurrence &&
+		   !p2p_origin_equal(&a->author, &b->author) && is_alike(a, b);
 }
 
 /* Return whether `later` drops or renames all objects of `line`. */
@@ -71,122 +60,133 @@ takes_objects(const RpSchemaLine *later, const RpSchemaLine *line)
 	return rp_command_takes_name(later->raw->stmt) && rp_schema_line_covers(later, line);
 }
 
-/* Return those of some commands that the origin of `line` had seen, loaded: RpSchemaLine *. */
+/*
+ * Return the commands for the objects of `line` that its origin had seen, in their order:
+ * RpSchemaLine *. The list begins with the first command that may have a twin.
+ */
 static List *
-seen_among(List *commands, const RpSchemaLine *line, const List *concurrent)
+history_read(const RpSchemaLine *line, const List *concurrent)
 {
+	RpArg args[] = {{TEXTARRAYOID, line->subjects, false}};
+	List *history = rp_schema_lines_find(
+		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log"
+		" LEFT JOIN replp2p.schema_states USING (author_id, author_epoch, xid, number)"
+		" WHERE occurrence > 0 AND subjects && $1"
+		" AND coalesce(state, '') NOT IN ('failed', 'ignored')"
+		" AND logical_time >= (SELECT min(logical_time) FROM replp2p.schema_log"
+		"  WHERE occurrence > 0 AND subjects && $1"
+		"  GROUP BY command, occurrence HAVING count(*) > 1 ORDER BY 1 LIMIT 1)"
+		" ORDER BY logical_time",
+		args, lengthof(args));
 	ListCell *cell;
 
-	foreach(cell, commands)
+	foreach(cell, history)
 	{
 		if (has_same_key(lfirst(cell), line) || is_among(lfirst(cell), concurrent))
-			commands = foreach_delete_current(commands, cell);
+			history = foreach_delete_current(history, cell);
 		else
 			rp_schema_line_load(lfirst(cell));
 	}
-	return commands;
+	return history;
 }
 
-/* Return whether the origin of `line` had dropped or renamed the objects of an earlier command. */
+/*
+ * Return whether a history (RpSchemaLine *) has a twin that stands for a command. If these set a
+ * property, their versions matter. So both count as long as their object exists.
+ */
 static bool
-is_obsolete(const RpSchemaLine *earlier, const RpSchemaLine *line, const List *concurrent)
+stands_for(const List *history, const RpSchemaLine *other)
 {
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(earlier),
-					{TEXTARRAYOID, earlier->subjects, false},
-					rp_arg_int4(RP_SHARE_TABLES)};
-	List *later =
-		rp_schema_lines_find(COUNTED_COMMANDS
-							 " AND subjects @> $5 AND role_share = $6 AND logical_time >"
-							 " (SELECT logical_time FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE
-							 ")",
-							 args, lengthof(args));
-	ListCell *cell;
+	bool has_twin = false;
+	const ListCell *cell;
 
-	foreach(cell, seen_among(later, line, concurrent))
+	foreach(cell, history)
 	{
-		if (takes_objects(lfirst(cell), earlier))
+		has_twin = has_twin || are_twins(lfirst(cell), other);
+		if (has_twin &&
+			(!rp_command_is_setting(other->raw->stmt) || takes_objects(lfirst(cell), other)))
 			return true;
 	}
 	return false;
 }
 
-/*
- * Return whether the origin of `line` had seen a twin of a concurrent command. If these set a
- * property, their versions matter. So both count as long as their object exists.
- */
-static bool
-has_seen_twin(const RpSchemaLine *line, const RpSchemaLine *other, const List *concurrent)
+/* Remove the commands of the same node whose objects `later` has taken: RpOtherCommand *. */
+static List *
+obsolete_remove(List *commands, const RpSchemaLine *later)
 {
 	ListCell *cell;
 
-	foreach(cell, seen_among(candidates_find(line, other), line, concurrent))
+	foreach(cell, commands)
 	{
-		if (is_alike(lfirst(cell), other))
-			return !rp_command_is_setting(other->raw->stmt) ||
-				   is_obsolete(lfirst(cell), line, concurrent);
+		const RpSchemaLine *earlier = &((RpOtherCommand *) lfirst(cell))->line;
+
+		if (p2p_origin_equal(&earlier->author, &later->author) && takes_objects(later, earlier))
+			commands = foreach_delete_current(commands, cell);
 	}
-	return false;
+	return commands;
 }
 
 List *
 rp_twins_remove_seen(const RpSchemaLine *line, const List *others, const List *concurrent)
 {
+	const List *history = others != NIL ? history_read(line, concurrent) : NIL;
 	List *unseen = NIL;
+	List *unseen_lines = NIL;
 	const ListCell *cell;
-	ListCell *earlier;
 
 	foreach(cell, others)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
-		if (!has_seen_twin(line, &other->line, concurrent))
+		if (stands_for(history, &other->line))
+			unseen = obsolete_remove(unseen, &other->line);
+		else if (!stands_for(unseen_lines, &other->line))
 		{
 			unseen = lappend(unseen, other);
-			continue;
-		}
-		/* these were for former objects of the same names */
-		foreach(earlier, unseen)
-		{
-			if (takes_objects(&other->line, &((RpOtherCommand *) lfirst(earlier))->line))
-				unseen = foreach_delete_current(unseen, earlier);
+			unseen_lines = lappend(unseen_lines, &other->line);
 		}
 	}
 	return unseen;
 }
 
+/* Return whether `line` creates again what another command has dropped. */
+static bool
+replaces(const RpSchemaLine *line, const RpSchemaLine *drop)
+{
+	return IsA(drop->raw->stmt, DropStmt) && rp_schema_line_covers(drop, line) &&
+		   strncmp(CreateCommandName(line->raw->stmt), "CREATE ", strlen("CREATE ")) == 0;
+}
+
 bool
 rp_twins_decide(const RpSchemaLine *line, const List *others, RpOverlap *overlap)
 {
-	bool has_twin = false;
-	bool is_replaced = false; /* a DROP without a twin comes before the twin */
+	const RpSchemaLine *twin = NULL;
+	bool is_lost = false; /* a DROP without a twin comes before the twin */
 	bool is_taken = false;
-	bool is_only_set = true;
-	List *since = NIL; /* the commands after the twin */
+	List *since = NIL; /* the commands of its node after the twin */
 	const ListCell *cell;
 
 	foreach(cell, others)
 	{
 		RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
 
-		if (is_alike(other, line))
-			has_twin = true;
-		else if (!has_twin)
-			is_replaced |= IsA(other->raw->stmt, DropStmt);
-		else
+		if (twin == NULL)
 		{
-			is_taken |= takes_objects(other, line);
-			is_only_set &= rp_command_is_setting(other->raw->stmt);
+			is_lost |= replaces(line, other);
+			twin = is_alike(other, line) ? other : NULL;
+			continue;
+		}
+		is_taken |= takes_objects(other, line);
+		if (p2p_origin_equal(&other->author, &twin->author))
+		{
+			is_lost &= rp_command_is_setting(other->raw->stmt);
 			since = lappend(since, other);
 		}
 	}
 	/* a property is set again as long as its object exists, since it may have been changed */
-	if (!has_twin || (rp_command_is_setting(line->raw->stmt) && !is_taken))
+	if (twin == NULL || (rp_command_is_setting(line->raw->stmt) && !is_taken))
 		return false;
-	/* the origin has then dropped the old object in another way, and that has met the new one here
-	 */
-	if (is_replaced && is_only_set && !IsA(line->raw->stmt, DropStmt))
-		*overlap = (RpOverlap) {.later = since};
-	else
-		*overlap = (RpOverlap) {.overruled = true};
+	/* the origin has dropped the old object in another way, which has met the new one here */
+	*overlap = is_lost ? (RpOverlap) {.later = since} : (RpOverlap) {.overruled = true};
 	return true;
 }

@@ -10,9 +10,10 @@
 #include "schema/overlap.h"
 
 /*
- * Return `others` without the commands of which the origin of `line` had seen a twin. `concurrent`
- * has all commands for its objects that the origin had not seen. `others` has some of them, loaded
- * and sorted by version. All three lists are of RpOtherCommand *.
+ * Return `others` without the commands of which the origin of `line` had seen a twin. Of other
+ * twins, the first one stays. `concurrent` has all commands for its objects that the origin had not
+ * seen. `others` has some of them, loaded and sorted by version. All three lists are of
+ * RpOtherCommand *.
  */
 List *rp_twins_remove_seen(const RpSchemaLine *line, const List *others, const List *concurrent);
 
