@@ -22,6 +22,11 @@ like($g->sql_as('eve', 'b', "\\c template1\nGRANT TEMP ON DATABASE postgres TO d
 $g->ddl(q{SET default_text_search_config = german; CREATE MATERIALIZED VIEW words AS SELECT to_tsvector('die running dogs')});
 ok($g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'words'}), 'a view is filled');
 $g->same('words', 'with the text search configuration of its command');
+$g->ddl(<<'SQL');
+CREATE SCHEMA closed; CREATE TEXT SEARCH CONFIGURATION closed.c (COPY = simple); ALTER TABLE s.t OWNER TO owner;
+SET default_text_search_config = 'closed.c'; SELECT to_tsvector(''); SET ROLE owner; ALTER TABLE s.t ADD CONSTRAINT small CHECK (abs(id) < 9)
+SQL
+is($g->sql('b', q{SELECT count(*) FROM pg_constraint WHERE conname = 'small'}), 1, 'a configuration that its role cannot use blocks no command');
 
 $g->ddl(<<'SQL');
 CREATE TABLE acl (id int PRIMARY KEY); CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE raises (id int PRIMARY KEY, p int REFERENCES parent);

@@ -675,7 +675,7 @@ step_evaluate(Step *step, bool *isnull)
 
 			if (strcmp(name, RP_CHANGE_TIME) == 0)
 				rp_now_set(pg_strtoint64(value), statement);
-			else if (!rp_setting_lacks_locale(name, value))
+			else if (!rp_setting_is_unusable(name, value))
 				(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
 										 true, 0, false);
 		}

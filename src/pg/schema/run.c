@@ -29,7 +29,6 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_index.h"
-#include "catalog/pg_ts_config.h"
 #include "catalog/pg_type.h"
 #include "commands/tablecmds.h"
 #include "executor/spi.h"
@@ -40,7 +39,6 @@
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
-#include "tsearch/ts_cache.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -61,7 +59,6 @@
 #include "schema/run.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/depend.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/published.h"
@@ -96,19 +93,6 @@ evaluates(Node *statement)
 		   (IsA(statement, CreateTableAsStmt) && rp_command_table_as(statement) == NULL);
 }
 
-/* Return whether other nodes can use this session's value of a setting. */
-static bool
-is_portable(const char *name)
-{
-	Oid configuration;
-
-	if (strcmp(name, "default_text_search_config") != 0)
-		return true;
-	configuration = getTSCurrentConfig(false);
-	return OidIsValid(configuration) &&
-		   !isAnyTempNamespace(rp_object_schema(TSConfigRelationId, configuration));
-}
-
 static void
 setting_add(ArrayBuildState *array, const char *name)
 {
@@ -137,10 +121,7 @@ rp_circumstances_settings(Node *statement, const char *text)
 		setting_add(array, meaning[i]);
 	AtEOXact_GUC(false, level);
 	for (size_t i = 0; evaluates(statement) && i < lengthof(evaluation); i++)
-	{
-		if (is_portable(evaluation[i]))
-			setting_add(array, evaluation[i]);
-	}
+		setting_add(array, evaluation[i]);
 	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)
 		setting_add(array, lfirst(cell));
 	return makeArrayResult(array, CurrentMemoryContext);
@@ -254,7 +235,7 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 		/* an older server lacks it, and what it would do */
 		if (is_meaning(name) && GetConfigOption(name, true, false) == NULL)
 			continue;
-		if (rp_setting_lacks_locale(name, value))
+		if (rp_setting_is_unusable(name, value))
 			continue;
 		/* the server would read its file again */
 		if (strcmp(name, "timezone_abbreviations") == 0 &&

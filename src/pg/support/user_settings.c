@@ -6,7 +6,10 @@
 
 #include <locale.h>
 
+#include "catalog/pg_namespace.h"
+#include "utils/builtins.h"
 #include "utils/guc_tables.h"
+#include "utils/syscache.h"
 
 #include "support/compat.h"
 #include "support/user_settings.h"
@@ -53,11 +56,27 @@ rp_user_settings_are_changed(void)
 	return false;
 }
 
+/* Any other configuration can be renamed, or be in a schema that a role cannot use. */
+static bool
+is_built_in_configuration(const char *value)
+{
+	const char *prefix = "pg_catalog.";
+	NameData name;
+
+	if (strncmp(value, prefix, strlen(prefix)) != 0)
+		return false;
+	namestrcpy(&name, value + strlen(prefix));
+	return SearchSysCacheExists2(TSCONFIGNAMENSP, NameGetDatum(&name),
+								 ObjectIdGetDatum(PG_CATALOG_NAMESPACE));
+}
+
 bool
-rp_setting_lacks_locale(const char *name, const char *value)
+rp_setting_is_unusable(const char *name, const char *value)
 {
 	locale_t locale;
 
+	if (strcmp(name, "default_text_search_config") == 0)
+		return !is_built_in_configuration(value);
 	if (strncmp(name, "lc_", strlen("lc_")) != 0)
 		return false;
 	/* the header of the server's check_locale() needs those of ICU */

@@ -19,10 +19,10 @@ List *rp_user_settings(void);
 bool rp_user_settings_are_changed(void);
 
 /*
- * Return whether a setting of another node such as lc_monetary names a locale that this server
- * lacks. The caller then keeps the present value. Few commands depend on this setting, and any role
- * can choose it, so it must not make a command fail.
+ * Return whether a setting of another node names a locale that this server lacks, or a text search
+ * configuration that is not built in. The caller then keeps the present value. Few commands depend
+ * on these settings, and any role can choose them, so they must not make a command fail.
  */
-bool rp_setting_lacks_locale(const char *name, const char *value);
+bool rp_setting_is_unusable(const char *name, const char *value);
 
 #endif /* RP_SUPPORT_USER_SETTINGS_H */
