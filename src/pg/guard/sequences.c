@@ -484,7 +484,8 @@ is_raised(Oid relation, int64 value)
 	rp_catalog_open(&catalog);
 	last = pg_sequence_last_value(call);
 	rp_catalog_close(&catalog);
-	return value > (call->isnull ? sequence.min : DatumGetInt64(last));
+	/* an equal value can be left from a call that was rolled back, and so was not sent */
+	return value > sequence.min && (call->isnull || value >= DatumGetInt64(last));
 }
 
 /*
@@ -527,9 +528,10 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 		if (value_round(relation, used, &next))
 			is_called = false;
 	}
+	raises = raises && rp_publish_is_on() && rp_raise_prepare(relation);
 	(void) OidFunctionCall3(F_SETVAL_REGCLASS_INT8_BOOL, ObjectIdGetDatum(relation),
 							Int64GetDatum(next), BoolGetDatum(is_called));
-	if (raises && rp_publish_is_on())
+	if (raises)
 		rp_raise_note(relation, used);
 	PG_RETURN_INT64(value);
 }

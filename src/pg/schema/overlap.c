@@ -415,7 +415,10 @@ others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy)
 			continue;
 		}
 		rp_schema_line_load(&other->line);
-		if (other->line.kind != RP_COMMAND_LATER && is_for_present_roles(&other->line))
+		/* twins.c may have to repeat even the commands on which `line` does not depend */
+		if (other->line.kind != RP_COMMAND_LATER &&
+			(line->share == RP_SHARE_TABLES || rp_schema_line_depends_on(line, &other->line)) &&
+			is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,

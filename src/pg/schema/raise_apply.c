@@ -21,6 +21,11 @@
 #include "schema/raise_apply.h"
 #include "schema/schema_renames.h"
 #include "support/catalog.h"
+#include "support/monotonic.h"
+
+/* The searches of pool_raise() get a tenth of the time, and can use this much of it in advance. */
+#define TIME_FACTOR 10
+#define BURST_US INT64CONST(2000000)
 
 /* Return whether the caller may set a sequence. For a caller unknown here, compare the owners. */
 static bool
@@ -72,13 +77,44 @@ rp_raise_sequence(const RpSchemaLine *line)
 	return get_rel_relkind(relation) == RELKIND_SEQUENCE ? relation : InvalidOid;
 }
 
+/*
+ * Raise a pool for a role without tables. That can read whole tables, although it has cost its
+ * origin nothing. So if it has taken much time lately, ERROR: pending.c retries it while rows go
+ * on.
+ */
+static void
+pool_raise(Oid sequence, int64 value)
+{
+	static int64 paid_us = 0; /* when the searches so far are within their share */
+	int64 began_us = rp_monotonic_us();
+
+	if (paid_us - began_us > TIME_FACTOR * BURST_US)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
+				errmsg("setval() is postponed, because such calls have taken too much time"),
+				errhint("It is retried automatically."));
+	PG_TRY();
+	{
+		rp_sequence_raise(sequence, value);
+	}
+	PG_FINALLY();
+	{
+		paid_us = Max(paid_us, began_us) + TIME_FACTOR * (rp_monotonic_us() - began_us);
+	}
+	PG_END_TRY();
+}
+
 void
 rp_raise_apply(const RpSchemaLine *line)
 {
 	Oid sequence = rp_raise_sequence(line);
+	P2pSequence definition;
 
 	if (!OidIsValid(sequence))
 		rp_raise_refuse(line);
 	sequence_check(line, sequence);
-	rp_sequence_raise(sequence, next_value(line));
+	if (line->share != RP_SHARE_TABLES && rp_sequence_read(sequence, &definition) &&
+		p2p_sequence_is_range(&definition))
+		pool_raise(sequence, next_value(line));
+	else
+		rp_sequence_raise(sequence, next_value(line));
 }

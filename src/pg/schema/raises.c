@@ -78,18 +78,27 @@ raise_send(Raise *raise)
 	raise->sent_in = GetCurrentTransactionId();
 }
 
+bool
+rp_raise_prepare(Oid sequence)
+{
+	ObjectAddress object = {RelationRelationId, sequence, 0};
+
+	if (!rp_touched_is_everywhere(&object))
+		return false;
+	rp_write_require();
+	return true;
+}
+
 void
 rp_raise_note(Oid sequence, int64 value)
 {
-	ObjectAddress object = {RelationRelationId, sequence, 0};
 	MemoryContext old;
 	Raise *raise;
 	RpShare share;
 	ListCell *cell;
 
-	if (value == PG_INT64_MAX || !rp_touched_is_everywhere(&object))
+	if (value == PG_INT64_MAX)
 		return;
-	rp_write_require();
 	foreach(cell, raises)
 	{
 		raise = lfirst(cell);

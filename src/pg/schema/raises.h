@@ -8,6 +8,11 @@
 #include "postgres.h"
 
 /*
+ * Return whether other nodes have a sequence. If so, ERROR unless this node accepts writes. Call
+ * this before setval(), which no rollback undoes.
+ */
+bool rp_raise_prepare(Oid sequence);
+/*
  * Send a command that advances a sequence past `value` on the other nodes, unless it is further
  * there already. Call this when setval() has raised the sequence on this node.
  */
