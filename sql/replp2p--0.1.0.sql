@@ -203,12 +203,11 @@ CREATE TABLE replp2p.schema_log (
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
 	is_raise boolean NOT NULL DEFAULT false,	-- it replicates setval() (src/pg/schema/raises.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
-	occurrence integer NOT NULL DEFAULT 0,	-- of this command for its objects, from 1; 0: not counted (src/pg/schema/twins.c)
+	twin_id bigint NOT NULL DEFAULT 0,		-- random, or that of its twin on this node; 0: none (src/pg/schema/twins.c)
 	named_powers jsonb,						-- like role_power, for the other roles that it names
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);
-CREATE INDEX ON replp2p.schema_log USING hash (command) WHERE occurrence > 0;
 
 -- How often the group has dropped or renamed a role of each name (src/pg/schema/generations.c).
 -- Each node derives the rows from schema_log. A join copies them.

@@ -19,7 +19,8 @@ is($g->sql('b', q{SELECT has_table_privilege('eve', 's.t', 'SELECT'), has_type_p
 like($g->sql_as('eve', 'b', "\\c template1\nGRANT TEMP ON DATABASE postgres TO deputy WITH GRANT OPTION"), qr/42501: .*in this database/,
 	'she cannot grant from another database');
 
-$g->ddl(q{SET default_text_search_config = german; CREATE MATERIALIZED VIEW words AS SELECT to_tsvector('die running dogs')});
+$g->ddl(q{CREATE TEXT SEARCH CONFIGURATION mine (COPY = german); SET default_text_search_config = mine;
+	CREATE MATERIALIZED VIEW words AS SELECT to_tsvector('die running dogs')});
 ok($g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'words'}), 'a view is filled');
 $g->same('words', 'with the text search configuration of its command');
 $g->ddl(<<'SQL');

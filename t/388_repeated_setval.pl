@@ -19,10 +19,11 @@ CREATE STATISTICS large_s ON (v + slow()) FROM large;
 SQL
 $g->sql_as('eve', 'a', "SELECT setval('pool', 1001);" x 40);
 $g->ddl('INSERT INTO t DEFAULT VALUES');
-my $postponed = q{SELECT count(*) > 0 FROM replp2p.schema_changes WHERE state = 'failed'};
-is($g->sql('b', $postponed), 't', 'a row passes her many calls for a pool');
+my $postponed = q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed'};
+ok($g->node('b')->log_contains('setval\(\) is postponed'), 'rows do not wait for all her calls for a pool');
+cmp_ok($g->sql('b', $postponed), '<=', 1, 'these do not pile up');
 $g->ddl('DROP STATISTICS large_s');
-ok($g->eventually('b', $postponed, 'f'), 'they are applied later');
+ok($g->eventually('b', $postponed, 0), 'they are applied later');
 
 $g->ddl(q{SELECT replp2p.set_node_role('b', 'read_only')});
 my $before = $g->sql('b', 'SELECT last_value FROM t_id_seq');

@@ -573,6 +573,23 @@ rp_sequence_pass(Oid relation, int64 value)
 	return true;
 }
 
+/* Return whether a pool can continue at a value without a search. If so, round it into *next. */
+static bool
+range_accepts(Oid relation, const P2pSequence *range, bool forwards, int64 value, int64 *next)
+{
+	return value >= range->min && (!forwards || value >= value_next(relation, range)) &&
+		   p2p_sequence_next(range, value, next);
+}
+
+bool
+rp_sequence_raise_searches(Oid relation, int64 value)
+{
+	P2pSequence range;
+
+	return rp_sequence_read(relation, &range) && p2p_sequence_is_range(&range) && value >= 1 &&
+		   value <= range.type_max && !range_accepts(relation, &range, true, value, &value);
+}
+
 bool
 rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 {
@@ -585,8 +602,7 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 		*value > range.type_max)
 		return false;
 	from = value_next(relation, &range);
-	if (*value >= range.min && (!forwards || *value >= from) &&
-		p2p_sequence_next(&range, *value, &next))
+	if (range_accepts(relation, &range, forwards, *value, &next))
 	{
 		*value = next;
 		return true;

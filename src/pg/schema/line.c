@@ -161,7 +161,7 @@ rp_schema_line_load(RpSchemaLine *line)
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
 				" generations, stored_values, role_share, schema_renames, bindings, is_raise,"
-				" occurrence FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+				" twin_id FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
@@ -186,7 +186,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->schema_renames = DatumGetInt32(rp_column(0, 17));
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
 	line->is_raise = DatumGetBool(rp_column(0, 19));
-	line->occurrence = DatumGetInt32(rp_column(0, 20));
+	line->twin_id = DatumGetInt64(rp_column(0, 20));
 	rp_catalog_close(&catalog);
 	rp_schema_line_parse(line);
 }

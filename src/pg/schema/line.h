@@ -42,7 +42,7 @@ typedef struct RpSchemaLine
 	int32 schema_renames; /* that it has seen (schema_renames.c) */
 	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */
 	bool is_raise;        /* it replicates setval(): call rp_raise_apply() instead of running it */
-	int32 occurrence;     /* see twins.c; only rp_schema_line_load() sets it */
+	int64 twin_id;        /* see twins.c; in a command that arrives, 0 until it is paired */
 	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */

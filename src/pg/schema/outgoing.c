@@ -60,9 +60,9 @@ definitions_of(const RpOutgoing *command)
 		repeats && !rp_command_has_hidden_result(statement) ? command->touched.keys : NIL));
 }
 
-/* Return whether a command gets an occurrence (twins.c). The others are frequent, or always run. */
+/* Return whether a command gets a twin_id (twins.c). The others are frequent, or always run. */
 static bool
-is_counted(const RpOutgoing *command)
+can_be_paired(const RpOutgoing *command)
 {
 	return (command->share == RP_SHARE_TABLES || !command->knows_share) && !command->is_raise &&
 		   !IsA(command->statement, RefreshMatViewStmt) && !IsA(command->statement, DropOwnedStmt);
@@ -76,12 +76,11 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
 		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
-		" schema_renames, bindings, is_raise, logical_time, occurrence, named_powers)"
+		" schema_renames, bindings, is_raise, logical_time, twin_id, named_powers)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
 		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
-		" CASE WHEN $21 THEN (SELECT coalesce(max(occurrence), 0) + 1 FROM replp2p.schema_log"
-		"  WHERE occurrence > 0 AND command = $2 AND role_name = $3 AND subjects && $6) ELSE 0 END,"
+		" CASE WHEN $21 THEN uuid_hash_extended(gen_random_uuid(), 0) ELSE 0 END,"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"
 					 "  WHERE $15 ? rolname AND rolname <> $3)"
@@ -111,7 +110,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
 		rp_arg_bool(command->is_raise),
-		rp_arg_bool(is_counted(command)),
+		rp_arg_bool(can_be_paired(command)),
 	};
 
 	for (size_t i = 0; i < lengthof(args); i++)

@@ -168,20 +168,22 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	List *others;
 	List *busy;
 	ListCell *cell;
+	bool has_twin;
 
-	overlap.overruled = is_dropped(txn, line);
-	if (overlap.overruled && IsA(line->raw->stmt, CreateStmt))
-		tables_doubt(line);
-	if (overlap.overruled || IsA(line->raw->stmt, DropOwnedStmt) ||
-		rp_command_frees_role_name(line->raw->stmt))
-		return overlap;
+	if (IsA(line->raw->stmt, DropOwnedStmt) || rp_command_frees_role_name(line->raw->stmt))
+		return (RpOverlap) {.overruled = is_dropped(txn, line)};
 	others = others_find(txn, line, &busy);
-	if (rp_twins_decide(line, others, &overlap) || IsA(line->raw->stmt, DropStmt))
+	has_twin = rp_twins_decide(line, others, &overlap);
+	if (is_dropped(txn, line))
 	{
-		if (frees_name(line->raw->stmt))
+		if (IsA(line->raw->stmt, CreateStmt))
 			tables_doubt(line);
-		return overlap;
+		return (RpOverlap) {.overruled = true};
 	}
+	if (has_twin && frees_name(line->raw->stmt))
+		tables_doubt(line);
+	if (has_twin || IsA(line->raw->stmt, DropStmt))
+		return overlap;
 	foreach(cell, others)
 	{
 		RpOtherCommand *other = lfirst(cell);
@@ -504,6 +506,25 @@ may_be_unseen(RpNode *node, const RpSlotVersion *version)
 	return version->seq > stable;
 }
 
+/* Return whether a twin can be concurrent with a future command. twins.c then needs the history. */
+static bool
+twins_are_unstable(RpNode *node)
+{
+	static RpStatement twins = {
+		"SELECT author_id, author_epoch, xid, number, xmin, role_name, role_share"
+		" FROM replp2p.schema_log WHERE twin_id = ANY (ARRAY(SELECT twin_id FROM replp2p.schema_log"
+		"  WHERE twin_id <> 0 GROUP BY 1 HAVING count(*) > 1))",
+		SPI_OK_SELECT};
+	ListCell *cell;
+
+	foreach(cell, rp_overlap_read(node, &twins, NULL, 0))
+	{
+		if (may_be_unseen(node, &((RpOtherCommand *) lfirst(cell))->version))
+			return true;
+	}
+	return false;
+}
+
 /* Delete the commands that nothing needs any more, except for the latest. */
 static void
 commands_forget(RpNode *node)
@@ -559,7 +580,7 @@ rp_overlap_upkeep(RpNode *node)
 	replorigin_session_origin = RP_COPY_ORIGIN;
 	PG_TRY();
 	{
-		if (rp_catalog_has_rows(RP_SCHEMA_LOG, RP_KEPT_COMMANDS + 1))
+		if (rp_catalog_has_rows(RP_SCHEMA_LOG, RP_KEPT_COMMANDS + 1) && !twins_are_unstable(node))
 			commands_forget(node);
 		CommitTransactionCommand();
 	}

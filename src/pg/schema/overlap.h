@@ -28,6 +28,7 @@ typedef struct RpOtherCommand
 {
 	RpSchemaLine line; /* only its key, role and share are set, until rp_schema_line_load() */
 	RpSlotVersion version;
+	bool is_paired; /* with an earlier command than the one that arrives (twins.c) */
 } RpOtherCommand;
 
 /*

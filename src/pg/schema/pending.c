@@ -248,7 +248,7 @@ rp_pending_overlaps(const RpSchemaLine *line)
 			   "SELECT FROM replp2p.schema_log l, replp2p.schema_states s"
 			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
-			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7"
+			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7 AND NOT (f.is_raise AND l.is_raise)"
 			   " AND (($5 AND f.role_share = $8)"
 			   "  OR (($5 OR $6) AND f.role_name = l.role_name)) LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;

@@ -12,6 +12,7 @@
 
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -26,6 +27,7 @@
 /* The searches of pool_raise() get a tenth of the time, and can use this much of it in advance. */
 #define TIME_FACTOR 10
 #define BURST_US INT64CONST(2000000)
+#define POSTPONED "setval() is postponed, because such calls have taken too much time"
 
 /* Return whether the caller may set a sequence. For a caller unknown here, compare the owners. */
 static bool
@@ -89,8 +91,7 @@ pool_raise(Oid sequence, int64 value)
 	int64 began_us = rp_monotonic_us();
 
 	if (paid_us - began_us > TIME_FACTOR * BURST_US)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
-				errmsg("setval() is postponed, because such calls have taken too much time"),
+		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE), errmsg(POSTPONED),
 				errhint("It is retried automatically."));
 	PG_TRY();
 	{
@@ -107,14 +108,28 @@ void
 rp_raise_apply(const RpSchemaLine *line)
 {
 	Oid sequence = rp_raise_sequence(line);
-	P2pSequence definition;
 
 	if (!OidIsValid(sequence))
 		rp_raise_refuse(line);
 	sequence_check(line, sequence);
-	if (line->share != RP_SHARE_TABLES && rp_sequence_read(sequence, &definition) &&
-		p2p_sequence_is_range(&definition))
+	if (line->share != RP_SHARE_TABLES && rp_sequence_raise_searches(sequence, next_value(line)))
 		pool_raise(sequence, next_value(line));
 	else
 		rp_sequence_raise(sequence, next_value(line));
+}
+
+void
+rp_raise_merge(const RpSchemaLine *line)
+{
+	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
+					rp_arg_name(line->circumstances.role),
+					rp_arg_text(POSTPONED)};
+
+	(void) rp_catalog_execute(
+		"DELETE FROM replp2p.schema_states WHERE position IN (SELECT position"
+		" FROM replp2p.schema_states JOIN replp2p.schema_log"
+		" USING (author_id, author_epoch, xid, number)"
+		" WHERE state = 'failed' AND subjects = $1 AND role_name = $2 AND error_message = $3"
+		" ORDER BY position DESC OFFSET 1)",
+		SPI_OK_DELETE, args, lengthof(args));
 }

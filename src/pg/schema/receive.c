@@ -61,6 +61,7 @@
 #include "schema/stale_names.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
+#include "schema/twins.h"
 #include "schema/unlogged_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
@@ -208,6 +209,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		if (OidIsValid(line.to_build))
 			rp_pending_add(&line, "waiting", false, NULL, NULL);
 	}
+	rp_twins_store(&line);
 	RP_CRASH_POINT("schema_after_command");
 }
 
@@ -369,6 +371,8 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 				   txn->node->members[txn->slot_version.slot].name, failed->message),
 			errdetail("The command is: %s", line->command), errhint("%s", failed->hint));
 	rp_pending_add(line, "failed", failed->quotes_rows, failed->message, failed->hint);
+	if (line->is_raise)
+		rp_raise_merge(line);
 }
 
 /* Callback of rp_schema_line_complete(): run a command unless another one overrules it. */

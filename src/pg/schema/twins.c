@@ -3,13 +3,14 @@
  *	  Recognizes a command that several nodes have run independently, such as a step of a migration.
  *
  * Such commands are twins, and each node runs only the first one that it gets. The text alone does
- * not identify a twin, since a migration can drop and create one object several times. So each
- * command carries its occurrence: how often its origin has had that command for these objects.
+ * not identify a twin, since a migration can drop and create one object several times. So a
+ * command that arrives is paired with the first equal one that its origin had not seen, and takes
+ * the twin_id of that one in this node's schema_log.
  *
  * A node that has seen a command counts as having seen its twins. So these are not concurrent with
  * its later commands, and one command never stands for two of another node.
  *
- * Called by overlap.c.
+ * Called by overlap.c and receive.c.
  */
 #include "postgres.h"
 
@@ -46,13 +47,6 @@ is_alike(const RpSchemaLine *a, const RpSchemaLine *b)
 			(rp_schema_line_covers(a, b) && rp_schema_line_covers(b, a)));
 }
 
-static bool
-are_twins(const RpSchemaLine *a, const RpSchemaLine *b)
-{
-	return a->occurrence > 0 && a->occurrence == b->occurrence &&
-		   !p2p_origin_equal(&a->author, &b->author) && is_alike(a, b);
-}
-
 /* Return whether `later` drops or renames all objects of `line`. */
 static bool
 takes_objects(const RpSchemaLine *later, const RpSchemaLine *line)
@@ -62,7 +56,7 @@ takes_objects(const RpSchemaLine *later, const RpSchemaLine *line)
 
 /*
  * Return the commands for the objects of `line` that its origin had seen, in their order:
- * RpSchemaLine *. The list begins with the first command that may have a twin.
+ * RpSchemaLine *. The list begins with the first command that has a twin.
  */
 static List *
 history_read(const RpSchemaLine *line, const List *concurrent)
@@ -71,11 +65,11 @@ history_read(const RpSchemaLine *line, const List *concurrent)
 	List *history = rp_schema_lines_find(
 		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log"
 		" LEFT JOIN replp2p.schema_states USING (author_id, author_epoch, xid, number)"
-		" WHERE occurrence > 0 AND subjects && $1"
+		" WHERE twin_id <> 0 AND subjects && $1"
 		" AND coalesce(state, '') NOT IN ('failed', 'ignored')"
 		" AND logical_time >= (SELECT min(logical_time) FROM replp2p.schema_log"
-		"  WHERE occurrence > 0 AND subjects && $1"
-		"  GROUP BY command, occurrence HAVING count(*) > 1 ORDER BY 1 LIMIT 1)"
+		"  WHERE twin_id <> 0 AND subjects && $1"
+		"  GROUP BY twin_id HAVING count(*) > 1 ORDER BY 1 LIMIT 1)"
 		" ORDER BY logical_time",
 		args, lengthof(args));
 	ListCell *cell;
@@ -90,6 +84,20 @@ history_read(const RpSchemaLine *line, const List *concurrent)
 	return history;
 }
 
+/* Return where a history (RpSchemaLine *) has a twin of a command, or else its length. */
+static int
+twin_position(const List *history, const RpSchemaLine *other)
+{
+	const ListCell *cell;
+
+	foreach(cell, other->twin_id != 0 ? history : NIL)
+	{
+		if (((RpSchemaLine *) lfirst(cell))->twin_id == other->twin_id)
+			return foreach_current_index(cell);
+	}
+	return list_length(history);
+}
+
 /*
  * Return whether a history (RpSchemaLine *) has a twin that stands for a command. If these set a
  * property, their versions matter. So both count as long as their object exists.
@@ -97,14 +105,11 @@ history_read(const RpSchemaLine *line, const List *concurrent)
 static bool
 stands_for(const List *history, const RpSchemaLine *other)
 {
-	bool has_twin = false;
 	const ListCell *cell;
 
-	foreach(cell, history)
+	for_each_from(cell, history, twin_position(history, other))
 	{
-		has_twin = has_twin || are_twins(lfirst(cell), other);
-		if (has_twin &&
-			(!rp_command_is_setting(other->raw->stmt) || takes_objects(lfirst(cell), other)))
+		if (!rp_command_is_setting(other->raw->stmt) || takes_objects(lfirst(cell), other))
 			return true;
 	}
 	return false;
@@ -138,6 +143,7 @@ rp_twins_remove_seen(const RpSchemaLine *line, const List *others, const List *c
 	{
 		RpOtherCommand *other = lfirst(cell);
 
+		other->is_paired = twin_position(history, &other->line) < list_length(history);
 		if (stands_for(history, &other->line))
 			unseen = obsolete_remove(unseen, &other->line);
 		else if (!stands_for(unseen_lines, &other->line))
@@ -158,7 +164,7 @@ replaces(const RpSchemaLine *line, const RpSchemaLine *drop)
 }
 
 bool
-rp_twins_decide(const RpSchemaLine *line, const List *others, RpOverlap *overlap)
+rp_twins_decide(RpSchemaLine *line, const List *others, RpOverlap *overlap)
 {
 	const RpSchemaLine *twin = NULL;
 	bool is_lost = false; /* a DROP without a twin comes before the twin */
@@ -173,7 +179,8 @@ rp_twins_decide(const RpSchemaLine *line, const List *others, RpOverlap *overlap
 		if (twin == NULL)
 		{
 			is_lost |= replaces(line, other);
-			twin = is_alike(other, line) ? other : NULL;
+			if (!((RpOtherCommand *) lfirst(cell))->is_paired && is_alike(other, line))
+				twin = other;
 			continue;
 		}
 		is_taken |= takes_objects(other, line);
@@ -183,10 +190,21 @@ rp_twins_decide(const RpSchemaLine *line, const List *others, RpOverlap *overlap
 			since = lappend(since, other);
 		}
 	}
+	line->twin_id = twin != NULL ? twin->twin_id : 0;
 	/* a property is set again as long as its object exists, since it may have been changed */
 	if (twin == NULL || (rp_command_is_setting(line->raw->stmt) && !is_taken))
 		return false;
 	/* the origin has dropped the old object in another way, which has met the new one here */
 	*overlap = is_lost ? (RpOverlap) {.later = since} : (RpOverlap) {.overruled = true};
 	return true;
+}
+
+void
+rp_twins_store(const RpSchemaLine *line)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_int8(line->twin_id)};
+
+	if (line->twin_id != 0)
+		(void) rp_catalog_execute("UPDATE replp2p.schema_log SET twin_id = $5" RP_SCHEMA_LINE_WHERE,
+								  SPI_OK_UPDATE, args, lengthof(args));
 }

@@ -19,8 +19,14 @@ List *rp_twins_remove_seen(const RpSchemaLine *line, const List *others, const L
 
 /*
  * Return whether a twin decides how the command in `line` runs, and set *overlap if so. `others` is
- * a result of rp_twins_remove_seen().
+ * a result of rp_twins_remove_seen(). Always sets line->twin_id.
  */
-bool rp_twins_decide(const RpSchemaLine *line, const List *others, RpOverlap *overlap);
+bool rp_twins_decide(RpSchemaLine *line, const List *others, RpOverlap *overlap);
+
+/*
+ * Record the twin of a command that has arrived. Call this outside of the command's
+ * subtransactions, because xmin of its row gives its version.
+ */
+void rp_twins_store(const RpSchemaLine *line);
 
 #endif /* RP_SCHEMA_TWINS_H */

@@ -6,10 +6,12 @@
 
 #include <locale.h>
 
+#include "catalog/namespace.h"
 #include "catalog/pg_namespace.h"
-#include "utils/builtins.h"
+#include "miscadmin.h"
 #include "utils/guc_tables.h"
 #include "utils/syscache.h"
+#include "utils/varlena.h"
 
 #include "support/compat.h"
 #include "support/user_settings.h"
@@ -56,18 +58,22 @@ rp_user_settings_are_changed(void)
 	return false;
 }
 
-/* Any other configuration can be renamed, or be in a schema that a role cannot use. */
+/* Like the check of default_text_search_config, but without an ERROR and without search_path. */
 static bool
-is_built_in_configuration(const char *value)
+configuration_is_usable(const char *value)
 {
-	const char *prefix = "pg_catalog.";
-	NameData name;
+	List *names;
+	Oid schema;
 
-	if (strncmp(value, prefix, strlen(prefix)) != 0)
+	if (!SplitIdentifierString(pstrdup(value), '.', &names) || names == NIL ||
+		list_length(names) > 2)
 		return false;
-	namestrcpy(&name, value + strlen(prefix));
-	return SearchSysCacheExists2(TSCONFIGNAMENSP, NameGetDatum(&name),
-								 ObjectIdGetDatum(PG_CATALOG_NAMESPACE));
+	schema =
+		list_length(names) == 1 ? PG_CATALOG_NAMESPACE : get_namespace_oid(linitial(names), true);
+	return OidIsValid(schema) && !isAnyTempNamespace(schema) &&
+		   rp_schema_is_usable(schema, GetUserId()) &&
+		   SearchSysCacheExists2(TSCONFIGNAMENSP, CStringGetDatum(llast(names)),
+								 ObjectIdGetDatum(schema));
 }
 
 bool
@@ -76,7 +82,7 @@ rp_setting_is_unusable(const char *name, const char *value)
 	locale_t locale;
 
 	if (strcmp(name, "default_text_search_config") == 0)
-		return !is_built_in_configuration(value);
+		return !configuration_is_usable(value);
 	if (strncmp(name, "lc_", strlen("lc_")) != 0)
 		return false;
 	/* the header of the server's check_locale() needs those of ICU */

@@ -20,8 +20,9 @@ bool rp_user_settings_are_changed(void);
 
 /*
  * Return whether a setting of another node names a locale that this server lacks, or a text search
- * configuration that is not built in. The caller then keeps the present value. Few commands depend
- * on these settings, and any role can choose them, so they must not make a command fail.
+ * configuration that the current role cannot use. The caller then keeps the present value. Few
+ * commands depend on these settings, and any role can choose them, so they must not make a command
+ * fail.
  */
 bool rp_setting_is_unusable(const char *name, const char *value);
 
