@@ -50,6 +50,9 @@ $g->ddl_at_once(a => $column, b => "$column ALTER TABLE t DROP v; $column");
 is(join(' ', $g->sql_all(q{SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'v'})), '1 1', 'one command does not stand for two');
 is(join(' ', $g->sql_all('SELECT count(*) FROM replp2p.doubted_tables')), '0 0', 'no rows are in doubt so far');
 
+my $checked = q{ALTER TABLE t ADD q text CHECK (length(q) > 0); ALTER TABLE t ALTER q SET DEFAULT 'x'};
+ok(eval { $g->ddl_at_once(a => $checked, b => "SET lc_time = 'POSIX'; $checked"); 1 }, 'servers may have different locales');
+
 my $retype = 'ALTER TABLE t ALTER v TYPE bigint USING v * 100';
 $g->ddl('INSERT INTO t VALUES (1, 1); CREATE INDEX i ON t (v)');
 $g->ddl_at_once(a => "DROP INDEX i; $retype", b => $retype);

@@ -11,7 +11,8 @@
 
 /*
  * Step of the ProcessUtility hook: raise an ERROR if an ordinary role changes a membership between
- * roles of a group, in a database that would not send the command.
+ * roles of a group, or passes on a privilege on a node's database, in a database that would not
+ * send the command.
  */
 void rp_memberships_utility(RpUtilityCall *call);
 

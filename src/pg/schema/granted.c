@@ -175,9 +175,12 @@ name_of(const ObjectAddress *object)
 		return (Node *) makeRangeVar(get_namespace_name(get_rel_namespace(id)), get_rel_name(id),
 									 -1);
 	if (object->classId == TypeRelationId)
-		return (
-			Node *) list_make2(makeString(get_namespace_name(rp_object_schema(TypeRelationId, id))),
-							   makeString(pstrdup(rp_object_name(TypeRelationId, id))));
+	{
+		char *schema = get_namespace_name(rp_object_schema(TypeRelationId, id));
+		char *name = pstrdup(rp_object_name(TypeRelationId, id));
+
+		return (Node *) list_make2(makeString(schema), makeString(name));
+	}
 	if (object->classId != ProcedureRelationId)
 		return (Node *) makeString(pstrdup(rp_object_name(object->classId, id)));
 	(void) get_func_signature(id, &types, &n);

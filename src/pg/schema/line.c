@@ -411,8 +411,7 @@ bool
 rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 {
 	return strcmp(a->command, b->command) == 0 && strcmp(a->verifier, b->verifier) == 0 &&
-		   strcmp(a->circumstances.role, b->circumstances.role) == 0 &&
-		   datum_image_eq(a->circumstances.settings, b->circumstances.settings, false, -1) &&
+		   rp_circumstances_are_same(&a->circumstances, &b->circumstances) &&
 		   datum_image_eq(a->stored_values, b->stored_values, false, -1);
 }
 

@@ -42,6 +42,7 @@
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/guc.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -184,6 +185,43 @@ settings_of(const RpCircumstances *circumstances)
 	return settings;
 }
 
+static bool
+is_for_evaluation(const char *name)
+{
+	for (size_t i = 0; i < lengthof(evaluation); i++)
+	{
+		if (strcmp(evaluation[i], name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Return the settings that tell two commands with one text apart: String *. */
+static List *
+distinctive_settings(const RpCircumstances *circumstances)
+{
+	List *texts = NIL;
+	ListCell *cell;
+
+	foreach(cell, settings_of(circumstances))
+	{
+		const Setting *setting = lfirst(cell);
+
+		/* initdb chooses these for each server */
+		if (!is_for_evaluation(setting->name))
+			texts = lappend(texts, makeString(psprintf("%s=%s", setting->name, setting->value)));
+	}
+	return texts;
+}
+
+bool
+rp_circumstances_are_same(const RpCircumstances *a, const RpCircumstances *b)
+{
+	return strcmp(a->role, b->role) == 0 &&
+		   (datum_image_eq(a->settings, b->settings, false, -1) ||
+			equal(distinctive_settings(a), distinctive_settings(b)));
+}
+
 /* Return whether the meaning of any command can depend on this setting. */
 static bool
 is_meaning(const char *name)
@@ -193,12 +231,7 @@ is_meaning(const char *name)
 		if (strcmp(meaning[i], name) == 0)
 			return true;
 	}
-	for (size_t i = 0; i < lengthof(evaluation); i++)
-	{
-		if (strcmp(evaluation[i], name) == 0)
-			return true;
-	}
-	return false;
+	return is_for_evaluation(name);
 }
 
 /*

@@ -35,6 +35,9 @@ typedef struct RpCircumstances
 	Datum settings;       /* text[]: name, value, name, value ... */
 } RpCircumstances;
 
+/* Return whether one text is the same command under both circumstances. The time is ignored. */
+bool rp_circumstances_are_same(const RpCircumstances *a, const RpCircumstances *b);
+
 /* The least lock_timeout. rp_command_run() keeps this value, and replaces any other. */
 #define RP_NO_WAIT_MS 1
 
