@@ -114,6 +114,9 @@ rp_peers_refresh(RpPeers *peers)
 			close_peer(peers, slot);
 		if (want && !peer->linked)
 			open_peer(peers, slot, &wanted);
+		/* a former worker may have left that flag; only this process sets it */
+		if (!want && peers->node->contacts->members[slot].connected)
+			rp_link_status_down(peers->node, slot, false);
 	}
 }
 
