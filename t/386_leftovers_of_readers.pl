@@ -13,7 +13,7 @@ like($g->sql_as('eve', 'b', "SELECT current_setting('$long')"), qr/^7$/m, 'a joi
 sub elsewhere { return $g->sql_as('eve', 'a', "\\c template1\n$_[0]") }
 my $text = 'x' x 40_000;
 unlike(elsewhere("ALTER ROLE eve SET default_text_search_config = '$text'"), qr/ERROR/, 'she can store a long setting');
-like(elsewhere("SELECT FROM set_config('search_path', repeat('x,', 15000) || 'x', false); ALTER ROLE eve SET search_path FROM CURRENT"), qr/54000/, 'but their sum is limited');
+like(elsewhere("SELECT FROM set_config('search_path', repeat('x,', 14000) || 'x', false); ALTER ROLE eve SET search_path FROM CURRENT"), qr/54000/, 'but their sum is limited');
 like(elsewhere("ALTER ROLE eve IN DATABASE postgres SET default_text_search_config = '$text$text'"), qr/54000/, 'also for one database');
 like(elsewhere("ALTER ROLE eve PASSWORD '$text$text'"), qr/54000/, 'and so is a password');
 $g->sql('a', 'ALTER ROLE eve RESET ALL');
