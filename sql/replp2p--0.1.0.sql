@@ -323,6 +323,7 @@ CREATE TABLE replp2p.failed_transactions (
 	error_detail text,
 	error_hint text,
 	sqlstate text NOT NULL,
+	blames_server boolean NOT NULL DEFAULT false,	-- a change of any table could have met this error
 	attempts bigint NOT NULL,
 	first_attempt timestamptz NOT NULL DEFAULT clock_timestamp(),
 	last_attempt timestamptz NOT NULL DEFAULT clock_timestamp()

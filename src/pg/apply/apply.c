@@ -112,7 +112,7 @@ static void commit_follow(void);
 static void attempt_failed(void);
 static bool transaction_blocked(int slot);
 static void transaction_postponed(int slot);
-static void transaction_failed(int slot, bool overdue);
+static bool transaction_failed(int slot, bool overdue);
 static void state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp);
 static void deps_note(int slot, uint64 seq, const P2pVector *deps);
 static void evicted_settle(void);
@@ -370,8 +370,8 @@ apply_next(int slot)
 			done = Max(commit.n, 1);
 			attempt_failed();
 		}
-		else
-			transaction_failed(slot, overdue);
+		else if (transaction_failed(slot, overdue))
+			done = 1;
 	}
 	PG_END_TRY();
 	Assert(!IsTransactionOrTransactionBlock());
@@ -542,11 +542,24 @@ transaction_postponed(int slot)
 	origin->retry.due_us = 0;
 }
 
+/* Roll back a transaction that an earlier change has made fail. Its retry fails at that change. */
+static void
+transaction_locate(RpApplyOrigin *origin, bool overdue)
+{
+	if (rp_overdue_is_late())
+		rp_overdue_note_late(overdue);
+	else
+		origin->suspect_seq = commit.seq;
+	FlushErrorState();
+	rp_commit_undo(&commit);
+}
+
 /*
  * Roll back a transaction that failed, and schedule its retry. The error is logged once, until its
- * text changes; deadlocks and serialization failures are not logged.
+ * text changes; deadlocks and serialization failures are not logged. Return whether to retry it at
+ * once.
  */
-static void
+static bool
 transaction_failed(int slot, bool overdue)
 {
 	RpOriginStatus *applying = &node->applying->origins[slot];
@@ -567,21 +580,19 @@ transaction_failed(int slot, bool overdue)
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && transaction_blocked(slot))
 	{
 		FreeErrorData(error);
-		return;
+		return false;
 	}
 	if (error->sqlerrcode == RP_CAPTURE_IS_LATE)
 	{
 		transaction_postponed(slot);
 		FreeErrorData(error);
-		return;
+		return false;
 	}
-	if (rp_overdue_is_misplaced())
+	if (rp_overdue_is_misplaced() || rp_overdue_is_late())
 	{
-		origin->suspect_seq = commit.seq; /* it is retried at once */
+		transaction_locate(origin, overdue);
 		FreeErrorData(error);
-		FlushErrorState();
-		rp_commit_undo(&commit);
-		return;
+		return true;
 	}
 	if (overdue)
 		rp_overdue_explain(error, origin->stream);
@@ -597,7 +608,7 @@ transaction_failed(int slot, bool overdue)
 	if (relaxable && rp_relax_for_row(relation, column, &commit.txn.slot_version, &deps))
 	{
 		FreeErrorData(error);
-		return; /* it is retried at once */
+		return true;
 	}
 	if (news && relaxable)
 	{
@@ -621,6 +632,7 @@ transaction_failed(int slot, bool overdue)
 	applying->errors++;
 	LWLockRelease(&node->applying->lock);
 	FreeErrorData(error);
+	return false;
 }
 
 /*

@@ -6,7 +6,8 @@
  * and applies everything else.
  *
  * Setting a table aside helps only if the table is the cause. So it is not done for a schema
- * change, for a TRUNCATE of several tables, or if the server lacks a resource, such as disk space.
+ * change, for a TRUNCATE of tables of several owners, or if the server lacks a resource, such as
+ * disk space.
  *
  * Called by upkeep.c.
  */
@@ -56,10 +57,7 @@ some_origin_fails(const RpNode *node)
 	return false;
 }
 
-/*
- * Set the tables aside that have failed for long enough. 53400 is the code of
- * replp2p.change_timeout.
- */
+/* Set the tables aside that have failed for long enough. */
 static void
 tables_set_aside(RpNode *node)
 {
@@ -70,10 +68,11 @@ tables_set_aside(RpNode *node)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
 		"INSERT INTO replp2p.aside_tables (relation)"
-		" SELECT c.oid FROM replp2p.failed_transactions f JOIN pg_class c ON c.oid = f.relation"
-		" WHERE c.relkind = 'r' AND f.schema_name <> 'replp2p'"
-		" AND coalesce(f.more_tables, '{}') = '{}'"
-		" AND (f.sqlstate !~ '^(40|53|57|58|55P03)' OR f.sqlstate = '53400')"
+		" SELECT unnest(t.tables) FROM replp2p.failed_transactions f,"
+		" LATERAL (SELECT array_agg(oid) AS tables FROM pg_class"
+		"  WHERE oid = ANY (f.relation || f.more_relations) AND relkind = 'r'"
+		"  HAVING count(DISTINCT relowner) = 1 AND count(*) > cardinality(f.more_relations)) t"
+		" WHERE f.schema_name <> 'replp2p' AND NOT f.blames_server"
 		" AND f.first_attempt <= clock_timestamp() - $1 * interval '1 s'"
 		" EXCEPT SELECT relation::oid FROM replp2p.aside_tables RETURNING relation::text",
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));

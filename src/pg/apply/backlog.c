@@ -25,11 +25,11 @@
 #include "utils/memutils.h"
 
 #include "apply/backlog.h"
-#include "apply/ended.h"
 #include "apply/group.h"
 #include "apply/overdue.h"
 #include "apply/parallel.h"
 #include "apply/read_ahead.h"
+#include "node/ended.h"
 #include "node/progress.h"
 #include "support/compat.h"
 #include "support/settings.h"

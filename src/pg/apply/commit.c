@@ -69,7 +69,6 @@
 #include "apply/change.h"
 #include "apply/commit.h"
 #include "apply/early.h"
-#include "apply/ended.h"
 #include "apply/failed_changes.h"
 #include "apply/keyless.h"
 #include "apply/run.h"
@@ -79,6 +78,7 @@
 #include "membership/origins.h"
 #include "node/acks.h"
 #include "node/apply_status.h"
+#include "node/ended.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "rows/deferred.h"
@@ -130,6 +130,7 @@ rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
 	commit->superseded = 0;
 	commit->reads_ahead = false;
 	commit->txn.storing_run = false;
+	commit->txn.complete = false;
 }
 
 void

@@ -23,10 +23,10 @@
 #include "utils/snapmgr.h"
 
 #include "apply/change.h"
-#include "apply/ended.h"
 #include "apply/group.h"
 #include "apply/run.h"
 #include "apply/simple.h"
+#include "node/ended.h"
 #include "node/progress.h"
 #include "support/time_limit.h"
 #include "wal/barrier.h"

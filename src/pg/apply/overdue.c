@@ -17,9 +17,12 @@
  *
  * The note is in shared memory, because it must survive the worker.
  *
- * A change can also terminate the worker, or the whole server (ended.c). The next worker applies
- * that transaction row by row. If that worker exits during the same change, the third worker notes
- * the change.
+ * A change can also terminate the worker, or the whole server (node/ended.c). The next worker
+ * applies that transaction row by row. If that worker exits during the same change, the third
+ * worker notes the change.
+ *
+ * A deferred constraint is checked when the stream has passed the change of its row. So that change
+ * is noted for any error, and the next attempt raises the error there.
  *
  * A schema change may take longer, since it may have to read a whole table. If an operator
  * terminates the worker during a long schema change, that change is noted, too. Otherwise the next
@@ -31,10 +34,11 @@
 
 #include "storage/ipc.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 
-#include "apply/ended.h"
 #include "apply/overdue.h"
 #include "node/apply_status.h"
+#include "node/ended.h"
 #include "rows/replicated.h"
 #include "rows/triggers.h"
 #include "support/monotonic.h"
@@ -43,12 +47,13 @@
 
 const P2pRelation *volatile rp_applying_table = NULL;
 
-static RpNode *node;           /* the node that this worker serves */
-static const RpCommit *commit; /* the worker's current local transaction */
-static bool failing = false;   /* rp_overdue_fail() has raised an ERROR */
-static bool has_ended = false; /* the noted change has terminated workers, and was not slow */
-static bool recording = false; /* a failure is being recorded: its change is `last` */
-static RpOverdueChange last;   /* the change that is or was being applied; change 0: none */
+static RpNode *node;                 /* the node that this worker serves */
+static const RpCommit *commit;       /* the worker's current local transaction */
+static bool failing = false;         /* rp_overdue_fail() has raised an ERROR */
+static bool has_ended = false;       /* the noted change has terminated workers, and was not slow */
+static bool recording = false;       /* a failure is being recorded: its change is `last` */
+static RpOverdueChange last;         /* the change that is or was being applied; change 0: none */
+static ErrorData *late_error = NULL; /* of the noted change, if it was not slow */
 
 static void last_end_follow(void);
 static void place_note(void);
@@ -147,7 +152,8 @@ place_note(void)
 	}
 	else
 	{
-		last.change = 0; /* apply works on something other than a change */
+		/* apply checks deferred constraints, or works on something other than a change */
+		last = rp_overdue_is_late() ? *rp_applying : (RpOverdueChange) {0};
 		node->applying->overdue.table[0] = '\0';
 		return;
 	}
@@ -188,6 +194,24 @@ rp_overdue_note(void)
 	node->applying->overdue.fails = last;
 }
 
+bool
+rp_overdue_is_late(void)
+{
+	return commit->txn.complete && rp_applying->change != 0;
+}
+
+void
+rp_overdue_note_late(bool overdue)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+	rp_overdue_forget();
+	rp_overdue_note();
+	if (!overdue)
+		late_error = CopyErrorData();
+	MemoryContextSwitchTo(old);
+}
+
 uint64
 rp_overdue_change(int slot, uint64 seq)
 {
@@ -205,6 +229,8 @@ rp_overdue_any(int slot)
 void
 rp_overdue_fail(void)
 {
+	if (late_error != NULL)
+		ReThrowError(late_error);
 	failing = true;
 	ereport(ERROR, errcode(ERRCODE_QUERY_CANCELED),
 			errmsg("code of the table's owner was canceled before"));
@@ -234,6 +260,9 @@ rp_overdue_forget(void)
 {
 	node->applying->overdue.fails.change = 0;
 	has_ended = false;
+	if (late_error != NULL)
+		FreeErrorData(late_error);
+	late_error = NULL;
 }
 
 bool

@@ -28,6 +28,13 @@ bool rp_overdue_is_command(const RpStreamChange *change);
  * failure. Call this when a group or an early transaction fails, because they record no failures.
  */
 void rp_overdue_note(void);
+/* Return whether a deferred constraint is being checked for the row of an earlier change. */
+bool rp_overdue_is_late(void);
+/*
+ * Let that change fail with the current ERROR in the next attempt, which must follow at once.
+ * `overdue` is the result of rp_overdue_caught().
+ */
+void rp_overdue_note_late(bool overdue);
 /*
  * Return the number (from 1) of the change that must fail at once (rp_overdue_note) in transaction
  * seq of the origin in slot. Return 0 if there is no such change.

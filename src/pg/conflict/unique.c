@@ -52,6 +52,8 @@
 #include "conflict/merge_columns.h"
 #include "conflict/neighbours.h"
 #include "conflict/unique.h"
+#include "node/ended.h"
+#include "p2p_unique.h"
 #include "rows/deferred.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
@@ -61,7 +63,6 @@
 #include "support/scratch.h"
 #include "support/time_limit.h"
 #include "versions/key_index.h"
-#include "p2p_unique.h"
 
 /*
  * p2p_unique_judge() takes this many rows at a time. The row stands if it wins in every such call.
@@ -152,6 +153,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 		const RpUnchecked *row = lfirst(cell);
 		ItemPointerData tid;
 
+		rp_applying->change = row->change;
 		if (open != NULL && open->map->relid != row->table)
 		{
 			rp_relation_close(open);

@@ -78,18 +78,14 @@ static void
 database_check(const char *name)
 {
 	Oid database = get_database_oid(name, false);
+	RpNode *node = database != MyDatabaseId ? rp_node_find(database) : NULL;
 
-	for (int n = 0; database != MyDatabaseId && n < rp_shared->max_nodes; n++)
-	{
-		RpNode *node = rp_node_at(n);
-
-		if (node != NULL && node->dboid == database && rp_node_status(node) != RP_NODE_GONE &&
-			!has_privs_of_role(GetUserId(), rp_object_owner(DatabaseRelationId, database)))
-			ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-					errmsg("permission denied to change a replicated privilege in this database"),
-					errdetail("The command would act on this server only."),
-					errhint("Run it in database \"%s\".", name));
-	}
+	if (node != NULL && rp_node_status(node) != RP_NODE_GONE &&
+		!has_privs_of_role(GetUserId(), rp_object_owner(DatabaseRelationId, database)))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("permission denied to change a replicated privilege in this database"),
+				errdetail("The command would act on this server only."),
+				errhint("Run it in database \"%s\".", name));
 }
 
 void

@@ -78,11 +78,17 @@ settings_size(const AlterRoleSetStmt *alter)
 	return size;
 }
 
+/* A worker runs what another node has accepted. */
+static bool
+is_limited(void)
+{
+	return !rp_in_worker && !superuser();
+}
+
 static void
 size_check(Size size)
 {
-	/* a worker runs what another node has accepted */
-	if (size > MAX_SIZE && !superuser() && !rp_in_worker)
+	if (size > MAX_SIZE)
 		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				errmsg("the settings or the password of this role would be too large"),
 				errdetail("replp2p allows %d bytes.", MAX_SIZE), errhint("Use a shorter value."));
@@ -92,9 +98,9 @@ void
 rp_role_size_utility(RpUtilityCall *call)
 {
 	const Node *statement = call->planned->utilityStmt;
-	bool is_setting = IsA(statement, AlterRoleSetStmt);
+	bool is_setting = IsA(statement, AlterRoleSetStmt) && is_limited();
 
-	if (IsA(statement, AlterRoleStmt))
+	if (IsA(statement, AlterRoleStmt) && is_limited())
 		size_check(password_size((const AlterRoleStmt *) statement));
 	rp_utility_continue(call);
 	if (is_setting)

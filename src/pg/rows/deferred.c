@@ -22,6 +22,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "node/ended.h"
 #include "rows/deferred.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -47,7 +48,7 @@ rp_deferred_note(RpOpenRelation *open, List *indexes)
 		RpUnchecked *row = palloc_object(RpUnchecked);
 
 		*row = (RpUnchecked) {RelationGetRelid(open->rel), lfirst_oid(cell), open->store->tts_tid,
-							  open->map->role};
+							  open->map->role, rp_applying->change};
 		unchecked = lappend(unchecked, row);
 	}
 	MemoryContextSwitchTo(old);

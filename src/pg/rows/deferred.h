@@ -18,7 +18,8 @@ typedef struct RpUnchecked
 	Oid table;
 	Oid index;
 	ItemPointerData tid;
-	Oid owner; /* the role that runs the table's code */
+	Oid owner;     /* the role that runs the table's code */
+	uint64 change; /* that has written the row, as in rp_applying */
 } RpUnchecked;
 
 /*

@@ -24,6 +24,7 @@
 #include "utils/rel.h"
 
 #include "rows/equal_rows.h"
+#include "rows/key_scan.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "support/compat.h"
@@ -189,13 +190,10 @@ index_search(RpEqualRows *rows, Search *search, Relation index, int nkeys)
 	for (int k = 0; k < nkeys; k++)
 	{
 		int attno = index->rd_index->indkey.values[k] - 1;
-		Oid equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
-										index->rd_opcintype[k], BTEqualStrategyNumber);
-		int flags = open->old->tts_isnull[attno] ? SK_ISNULL | SK_SEARCHNULL : 0;
 
-		ScanKeyEntryInitialize(&keys[k], flags, k + 1, BTEqualStrategyNumber, InvalidOid,
-							   index->rd_indcollation[k], get_opcode(equal),
-							   open->old->tts_values[attno]);
+		rp_scan_key_equal(&keys[k], index, k, open->old->tts_values[attno]);
+		if (open->old->tts_isnull[attno])
+			keys[k].sk_flags = SK_ISNULL | SK_SEARCHNULL;
 	}
 	index_rescan(scan, keys, nkeys, NULL, 0);
 	/* entry by entry, because the entries of rows that we have deleted cost time, too */

@@ -39,11 +39,26 @@ rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values)
 	index_rescan(scan, key->equal, key->n, NULL, 0);
 }
 
-void
-rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value)
+Oid
+rp_index_equality(Relation index, int column)
 {
 	Oid type = index->rd_opcintype[column];
 	Oid equal = get_opfamily_member(index->rd_opfamily[column], type, type, BTEqualStrategyNumber);
+
+	if (!OidIsValid(equal))
+		ereport(
+			ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+			errmsg("column %d of index \"%s\" has no equality operator", column + 1,
+				   RelationGetRelationName(index)),
+			errhint(
+				"Add one to its operator class, or use another index as the replica identity."));
+	return equal;
+}
+
+void
+rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value)
+{
+	Oid equal = rp_index_equality(index, column);
 
 	ScanKeyEntryInitialize(key, 0, (AttrNumber) (column + 1), BTEqualStrategyNumber, InvalidOid,
 						   index->rd_indcollation[column], get_opcode(equal), value);

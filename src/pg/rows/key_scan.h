@@ -32,6 +32,8 @@ void rp_table_key(Relation rel, RpTableKey *key);
  */
 void rp_key_scan_restart(IndexScanDesc scan, RpTableKey *key, const Datum *values);
 
+/* Return the equality operator of a column (from 0) of a B-tree index. ERROR if it has none. */
+Oid rp_index_equality(Relation index, int column);
 /* Make *key search for `value` in a column (from 0) of a B-tree index. */
 void rp_scan_key_equal(ScanKey key, Relation index, int column, Datum value);
 

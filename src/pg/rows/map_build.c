@@ -36,6 +36,7 @@
 
 #include "rows/conversion.h"
 #include "rows/datum_parse.h"
+#include "rows/key_scan.h"
 #include "rows/keys.h"
 #include "rows/map_build.h"
 #include "rows/relation.h"
@@ -361,8 +362,7 @@ map_key(RpRelationMap *map, Relation rel, bool other_key)
 	map->nkeys = IndexRelationGetNumberOfKeyAttributes(index);
 	for (int k = 0; k < map->nkeys; k++)
 	{
-		Oid equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
-										index->rd_opcintype[k], BTEqualStrategyNumber);
+		Oid equal = rp_index_equality(index, k);
 
 		rp_key_column_set(map, k, RelationGetDescr(rel), index->rd_index->indkey.values[k] - 1,
 						  get_opcode(equal), index->rd_indcollation[k]);

@@ -121,8 +121,11 @@ rp_circumstances_settings(Node *statement, const char *text)
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
 	AtEOXact_GUC(false, level);
-	for (size_t i = 0; evaluates(statement) && i < lengthof(evaluation); i++)
-		setting_add(array, evaluation[i]);
+	if (evaluates(statement))
+	{
+		for (size_t i = 0; i < lengthof(evaluation); i++)
+			setting_add(array, evaluation[i]);
+	}
 	foreach(cell, rp_command_computes(statement) ? rp_user_settings() : NIL)
 		setting_add(array, lfirst(cell));
 	return makeArrayResult(array, CurrentMemoryContext);

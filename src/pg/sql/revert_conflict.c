@@ -41,6 +41,7 @@
 
 #include "membership/setup.h"
 #include "rows/datum_parse.h"
+#include "rows/key_scan.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
@@ -415,8 +416,7 @@ key_equality(const Write *write, const Target *target, Oid *collation)
 		if (index->rd_rel->relam != BTREE_AM_OID ||
 			index->rd_index->indkey.values[k] != target->att->attnum)
 			continue;
-		equal = get_opfamily_member(index->rd_opfamily[k], index->rd_opcintype[k],
-									index->rd_opcintype[k], BTEqualStrategyNumber);
+		equal = rp_index_equality(index, k);
 		if (index->rd_indcollation[k] != target->att->attcollation)
 			*collation = index->rd_indcollation[k];
 	}

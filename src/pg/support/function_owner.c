@@ -66,6 +66,7 @@ bool rp_only_c_functions = false;
 static int ordinary = 0;           /* functions of ordinary users that are being executed */
 static Oid innermost = InvalidOid; /* the owner of the last of them */
 static int nevent_triggers = 0;    /* that are being executed */
+static int raised_code = 0; /* of the last error that has left a function of an ordinary user */
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
@@ -243,10 +244,20 @@ ordinary_call(FunctionCallInfo fcinfo, Oid owner)
 	PG_CATCH();
 	{
 		forged_error_replace(memory);
+		raised_code = geterrcode();
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
 	return result;
+}
+
+int
+rp_function_error_take(void)
+{
+	int code = raised_code;
+
+	raised_code = 0;
+	return code;
 }
 
 /*

@@ -22,6 +22,8 @@ Oid rp_function_ordinary_owner(Oid function);
  * has caused count, not calls from a client's own statements.
  */
 bool rp_ordinary_code_is_running(void);
+/* Return and forget the code of the last error in a function of an ordinary user; 0: none. */
+int rp_function_error_take(void);
 /* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
 bool rp_function_runs_queries(Oid function);
 

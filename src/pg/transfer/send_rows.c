@@ -35,6 +35,7 @@
 #include "utils/snapmgr.h"
 
 #include "rows/excluded.h"
+#include "rows/key_scan.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "support/attempt.h"
@@ -235,19 +236,11 @@ scan_keys_fill(const KeyLookup *lookup, TupleTableSlot *key, ScanKeyData *scan_k
 
 	for (int k = 0; k < IndexRelationGetNumberOfKeyAttributes(index); k++)
 	{
-		Oid type = index->rd_opcintype[k];
-		Oid equal = get_opfamily_member(index->rd_opfamily[k], type, type, BTEqualStrategyNumber);
 		int column = index->rd_index->indkey.values[k] - 1;
 
-		if (!OidIsValid(equal))
-			ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
-					errmsg("column %d of index \"%s\" has no equality operator", k + 1,
-						   RelationGetRelationName(index)),
-					errhint("Add one to its operator class, or use another index as the replica "
-							"identity."));
-		ScanKeyEntryInitialize(&scan_keys[k], key->tts_isnull[column] ? SK_ISNULL : 0, k + 1,
-							   BTEqualStrategyNumber, InvalidOid, index->rd_indcollation[k],
-							   get_opcode(equal), key->tts_values[column]);
+		rp_scan_key_equal(&scan_keys[k], index, k, key->tts_values[column]);
+		if (key->tts_isnull[column])
+			scan_keys[k].sk_flags = SK_ISNULL;
 	}
 }
 

@@ -16,7 +16,7 @@
  * terminates two workers in a row, the next one refuses such calls for that owner. The work for
  * the table then fails, and health() reports it.
  *
- * Called by overdue.c, which lets the change fail if it has terminated two workers in a row.
+ * Called by apply/overdue.c, which lets the change fail if it has terminated two workers in a row.
  */
 #include "postgres.h"
 
@@ -26,8 +26,8 @@
 #include "miscadmin.h"
 #include "storage/fd.h"
 
-#include "apply/ended.h"
 #include "node/apply_status.h"
+#include "node/ended.h"
 #include "support/directory.h"
 #include "support/function_owner.h"
 #include "support/owner.h"

@@ -2,8 +2,8 @@
  * ended.h
  *	  Finds the change that repeatedly terminates the apply worker.
  */
-#ifndef RP_APPLY_ENDED_H
-#define RP_APPLY_ENDED_H
+#ifndef RP_NODE_ENDED_H
+#define RP_NODE_ENDED_H
 
 #include "postgres.h"
 
@@ -24,4 +24,4 @@ extern volatile RpOverdueChange *rp_applying;
  */
 RpOverdueChange rp_ended_open(Oid dboid, bool *again);
 
-#endif /* RP_APPLY_ENDED_H */
+#endif /* RP_NODE_ENDED_H */
