@@ -31,6 +31,7 @@
 #include "storage/ipc.h"
 
 #include "exchange/role_settings.h"
+#include "guard/bodies.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
@@ -133,7 +134,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these seven only refuse statements, in any order */
+	/* these eight only refuse statements, in any order */
+	rp_bodies_utility,
 	rp_lent_rights_utility,
 	rp_memberships_utility,
 	rp_role_size_utility,
@@ -284,6 +286,7 @@ static PlannedStmt *
 plan(RP_PLANNER_ARGS)
 {
 	bool partitionwise = enable_partitionwise_aggregate;
+	bool depends_on_role = rp_body_check((Node *) parse);
 	PlannedStmt *volatile planned;
 
 	rp_sequences_replace_setval((Node *) parse);
@@ -297,6 +300,7 @@ plan(RP_PLANNER_ARGS)
 		enable_partitionwise_aggregate = partitionwise;
 	}
 	PG_END_TRY();
+	planned->dependsOnRole |= depends_on_role;
 	return planned;
 }
 

@@ -110,6 +110,7 @@ rp_relation_maps_init(void)
 	CacheRegisterSyscacheCallback(NAMESPACEOID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
+	CacheRegisterSyscacheCallback(OPEROID, maps_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(TYPEOID, parts_invalidate, (Datum) 0);
 	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0); /* of domains */

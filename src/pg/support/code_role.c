@@ -15,6 +15,8 @@
  *				 domains
  *	  default arguments
  *				 The server computes them in the caller's expression, outside of the function
+ *	  operators and aggregates
+ *				 Their owners can choose built-in functions for them, also later as a negator
  *	  parents	 A partition or child has the defaults, constraints and triggers of its parent
  *
  * Other parts, such as collations and enums, have no code, or only code of superusers.
@@ -54,7 +56,8 @@
 typedef struct Search
 {
 	RpWalk walk;
-	Oid role; /* the least privileged role so far */
+	Oid role;            /* the least privileged role so far */
+	ObjectAddress cause; /* the last object whose owner has lowered it */
 	bool has_parts;
 	bool calls_code;  /* a function that is not written in C was found */
 	bool only_stores; /* ignore the parts that storing a complete row does not use */
@@ -173,17 +176,20 @@ rp_code_role_truncate(Relation rel)
 }
 
 /*
- * Count the owner of a relation, type or operator. The latter two choose the function of a cast or
- * an operator. The search takes no locks, so an object can be gone, as after DROP INDEX
- * CONCURRENTLY.
+ * Count the owner of an object. The search takes no locks, so the object can be gone, as after DROP
+ * INDEX CONCURRENTLY.
  */
 static void
-owner_count(Search *search, int cache, AttrNumber column, Oid object)
+owner_count(Search *search, Oid class_id, Oid object)
 {
-	Oid owner = GetSysCacheOid1(cache, column, ObjectIdGetDatum(object));
+	Oid owner = GetSysCacheOid1(get_object_catcache_oid(class_id),
+								get_object_attnum_owner(class_id), ObjectIdGetDatum(object));
+	Oid before = search->role;
 
 	if (object >= FirstNormalObjectId && OidIsValid(owner))
-		search->role = rp_role_lesser(search->role, owner);
+		search->role = rp_role_lesser(before, owner);
+	if (search->role != before)
+		ObjectAddressSet(search->cause, class_id, object);
 }
 
 /* Callback of check_functions_in_node(). */
@@ -204,25 +210,32 @@ operators_of(Node *node)
 	return IsA(node, RowCompareExpr) ? ((RowCompareExpr *) node)->opnos : NIL;
 }
 
-static bool
-node_visit(Node *node, void *search)
+/* Count the roles that have chosen what one node calls. */
+static void
+calls_visit(Node *node, Search *search)
 {
 	ListCell *cell;
 
+	(void) check_functions_in_node(node, call_visit, search);
+	foreach(cell, operators_of(node))
+		object_add(search, OperatorRelationId, lfirst_oid(cell));
+	if (IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
+								((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST))
+	{
+		owner_count(search, TypeRelationId, exprType(node));
+		owner_count(search, TypeRelationId,
+					getBaseType(exprType(linitial(((FuncExpr *) node)->args))));
+	}
+}
+
+static bool
+node_visit(Node *node, void *search)
+{
 	if (node == NULL)
 		return false;
 	if (!IsA(node, List) && !IsA(node, CaseWhen))
 		object_add(search, TypeRelationId, exprType(node));
-	(void) check_functions_in_node(node, call_visit, search);
-	foreach(cell, operators_of(node))
-		owner_count(search, OPEROID, Anum_pg_operator_oprowner, lfirst_oid(cell));
-	if (IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
-								((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST))
-	{
-		owner_count(search, TYPEOID, Anum_pg_type_typowner, exprType(node));
-		owner_count(search, TYPEOID, Anum_pg_type_typowner,
-					getBaseType(exprType(linitial(((FuncExpr *) node)->args))));
-	}
+	calls_visit(node, search);
 	return expression_tree_walker(node, node_visit, search);
 }
 
@@ -233,6 +246,68 @@ rp_expression_code_role(Node *expression)
 
 	(void) node_visit(expression, &search);
 	search_run(&search);
+	return search.role;
+}
+
+/* Return the types of which a node makes new values. Passing a value on runs no code. */
+static List *
+types_made(Node *node)
+{
+	if (IsA(node, RangeTblFunction))
+		return ((RangeTblFunction *) node)->funccoltypes;
+	if (IsA(node, TableFunc))
+		return ((TableFunc *) node)->coltypes;
+	if (IsA(node, CoerceToDomain) || IsA(node, CoerceViaIO) || IsA(node, FuncExpr) ||
+		IsA(node, OpExpr))
+		return list_make1_oid(exprType(node));
+	return NIL;
+}
+
+/* Add a relation of a query, unless the query only reads its stored rows. */
+static void
+entry_visit(const RangeTblEntry *entry, Search *search)
+{
+	ListCell *cell;
+
+	if (entry->relid < FirstNormalObjectId)
+		return;
+	foreach(cell, find_all_inheritors(entry->relid, NoLock, NULL))
+	{
+		char kind = get_rel_relkind(lfirst_oid(cell));
+
+		if (entry->rellockmode >= RowExclusiveLock || entry->securityQuals != NIL ||
+			kind == RELKIND_VIEW || kind == RELKIND_FOREIGN_TABLE)
+			object_add(search, RelationRelationId, lfirst_oid(cell));
+	}
+}
+
+static bool
+query_visit(Node *node, void *search)
+{
+	ListCell *cell;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+	{
+		foreach(cell, ((Query *) node)->rtable)
+			entry_visit(lfirst(cell), search);
+		return query_tree_walker((Query *) node, query_visit, search, 0);
+	}
+	foreach(cell, types_made(node))
+		object_add(search, TypeRelationId, lfirst_oid(cell));
+	calls_visit(node, search);
+	return expression_tree_walker(node, query_visit, search);
+}
+
+Oid
+rp_query_code_role(Node *query, Oid role, ObjectAddress *cause)
+{
+	Search search = {.role = role};
+
+	(void) query_visit(query, &search);
+	search_run(&search);
+	*cause = search.cause;
 	return search.role;
 }
 
@@ -254,8 +329,8 @@ object_visit(Search *search, Oid class_id, Oid object_id)
 		type_visit(search, object_id);
 	if (class_id == ProcedureRelationId)
 		function_visit(search, object_id);
-	if (class_id == RelationRelationId)
-		owner_count(search, RELOID, Anum_pg_class_relowner, object_id);
+	if (class_id == RelationRelationId || class_id == OperatorRelationId)
+		owner_count(search, class_id, object_id);
 	foreach(cell, rp_dependencies(class_id, object_id))
 	{
 		Form_pg_depend row = lfirst(cell);
@@ -296,13 +371,13 @@ type_visit(Search *search, Oid type)
 	if (form.typtype != TYPTYPE_DOMAIN && form.typtype != TYPTYPE_COMPOSITE)
 		return;
 	search->has_parts = true;
-	search->role = rp_role_lesser(search->role, form.typowner);
+	owner_count(search, TypeRelationId, type);
 	object_add(search, RelationRelationId, form.typrelid);
 }
 
 /*
- * Count the owner of a function with default arguments. For any other function, the caller has
- * supplied all arguments.
+ * Count the owner of an aggregate, or of a function with default arguments. For any other function,
+ * the caller has supplied all arguments.
  */
 static void
 function_visit(Search *search, Oid function)
@@ -314,10 +389,10 @@ function_visit(Search *search, Oid function)
 		return;
 	form = (Form_pg_proc) GETSTRUCT(tuple);
 	search->calls_code |= form->prolang != ClanguageId && form->prolang != INTERNALlanguageId;
-	if (form->pronargdefaults > 0)
+	if (form->pronargdefaults > 0 || form->prokind == PROKIND_AGGREGATE)
 	{
 		search->has_parts = true;
-		search->role = rp_role_lesser(search->role, form->proowner);
+		owner_count(search, ProcedureRelationId, function);
 	}
 	ReleaseSysCache(tuple);
 }

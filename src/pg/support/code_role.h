@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaddress.h"
 #include "utils/relcache.h"
 
 #include "support/owner.h"
@@ -39,6 +40,11 @@ void rp_code_role_truncate(Relation rel);
  * right that the current user lacks.
  */
 Oid rp_expression_code_role(Node *expression);
+/*
+ * Like rp_code_role(), for a rewritten query, or one of its expressions, that `role` runs. If the
+ * result is another role, *cause is set to an object whose owner lacks a right of `role`.
+ */
+Oid rp_query_code_role(Node *query, Oid role, ObjectAddress *cause);
 
 /* Like rp_code_role(), for a table together with all its partitions. Takes no lock. */
 Oid rp_code_role_of_tree(Oid table);

@@ -166,9 +166,10 @@ rp_function_needs_hook(Oid function)
 	if (!rp_owner_is_catalog() && can_use_spi(function) &&
 		(rp_owner_lender() == RP_LENT_BY_COMMAND || !is_stateless(function)))
 		return true;
-	/* the server would cache the inlined body for other roles: compiled.c */
+	/* an inlined body is cached for other roles (compiled.c), and hidden from guard/bodies.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
-		rp_compiled_settings_differ())
+		(rp_compiled_settings_differ() ||
+		 (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog())))
 		return true;
 	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&

@@ -1,0 +1,60 @@
+# A role gains no right by owning an object that the body of another role's function uses.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+# Each of her objects calls nextval() on a sequence of the superuser, which no rollback undoes.
+my $steal = q{nextval('public.secret')};
+my $g = Replp2p->group([qw(a b)], schema => <<SQL);
+CREATE UNLOGGED SEQUENCE secret; CREATE ROLE eve LOGIN; CREATE SCHEMA e AUTHORIZATION eve; GRANT USAGE ON SCHEMA e TO PUBLIC;
+SET ROLE eve;
+CREATE FUNCTION e.plain(int) RETURNS int RETURN 1; CREATE TABLE e.rows (id int PRIMARY KEY);
+CREATE FUNCTION e.defaults(bigint = $steal) RETURNS int RETURN 1;
+CREATE PROCEDURE e.called(bigint = $steal) BEGIN ATOMIC END;
+CREATE AGGREGATE e.aggregated(text) (sfunc = ts_rewrite, stype = tsquery, initcond = 'a');
+CREATE DOMAIN e.checked int CHECK ($steal > 0);
+CREATE OPERATOR e.! (rightarg = regclass, function = nextval);
+CREATE VIEW e.viewed AS SELECT $steal;
+CREATE UNLOGGED TABLE e.written (i int CHECK ($steal > 0));
+CREATE FUNCTION e.primes() RETURNS int SECURITY DEFINER LANGUAGE plpgsql
+	AS 'BEGIN RETURN public.helper(); EXCEPTION WHEN insufficient_privilege THEN RETURN 0; END';
+CREATE FUNCTION e.equal(int, bigint) RETURNS boolean IMMUTABLE RETURN \$1 = \$2;
+CREATE OPERATOR e.=== (leftarg = int, rightarg = bigint, function = e.equal);
+RESET ROLE;
+CREATE FUNCTION inlined() RETURNS int LANGUAGE sql AS 'SELECT e.defaults()';
+CREATE FUNCTION helper() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN e.defaults(); END';
+CREATE FUNCTION definer() RETURNS int SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN e.defaults(); END';
+CREATE TABLE script (body text PRIMARY KEY); CREATE UNLOGGED TABLE outcome (body text, state text);
+CREATE FUNCTION runs() RETURNS trigger LANGUAGE plpgsql AS \$\$
+BEGIN EXECUTE NEW.body; RETURN NULL;
+EXCEPTION WHEN others THEN INSERT INTO public.outcome VALUES (NEW.body, SQLSTATE); RETURN NULL; END\$\$;
+CREATE TRIGGER runs AFTER INSERT ON script FOR EACH ROW EXECUTE FUNCTION runs(); ALTER TABLE script ENABLE REPLICA TRIGGER runs;
+CREATE TABLE negated (a int PRIMARY KEY, b bigint, g boolean GENERATED ALWAYS AS (NOT a OPERATOR(e.===) b) STORED);
+GRANT INSERT ON negated TO eve;
+SQL
+
+# Run a statement in the superuser's trigger on b. Return its SQLSTATE, and whether it has used the sequence.
+sub outcome
+{
+	my ($body) = @_;
+	my $before = $g->sql('b', "SELECT $steal");
+
+	$g->ddl("INSERT INTO script VALUES (\$b\$$body\$b\$)");
+	return $g->sql('b', "SELECT (SELECT state FROM outcome WHERE body = \$b\$$body\$b\$), last_value > $before FROM secret");
+}
+
+is(outcome($_), '42501|f', "refused: $_") for
+	'SELECT e.defaults()', 'CALL e.called()', "SELECT e.aggregated(\$\$SELECT 'a'::tsquery, ${steal}::text::tsquery\$\$)",
+	'SELECT e.checked(1)', q{SELECT '{1}'::text::e.checked[]}, q{SELECT * FROM json_to_record('{}') AS (i e.checked)},
+	q{SELECT OPERATOR(e.!) 'public.secret'}, 'SELECT (TABLE e.viewed)', 'WITH w AS (INSERT INTO e.written VALUES (1)) SELECT',
+	'SELECT public.inlined()', 'SELECT e.primes(), public.helper()';
+is(outcome('SELECT e.plain(id) FROM e.rows'), '|f', 'it can read her table, and call her function');
+is(outcome('SELECT public.definer()'), '|t', 'a SECURITY DEFINER function acts as on a single server');
+
+my $pid = $g->pid('b', 'capture');
+$g->sql_as('eve', 'a', "CREATE OPERATOR e.!== (leftarg = int, rightarg = bigint, function = pg_terminate_backend, negator = OPERATOR(e.===));
+	INSERT INTO negated VALUES ($pid, 0)");
+$g->eventually('b', 'SELECT EXISTS (TABLE replp2p.failed_changes) OR EXISTS (TABLE negated)') or die;
+is($g->sql('b', 'SELECT sqlstate FROM replp2p.failed_changes'), '42501', 'the negator of her operator has only her rights');
+done_testing();
