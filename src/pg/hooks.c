@@ -332,6 +332,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
 	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
 	rp_names_access,    rp_read_guard_access,   rp_bounds_access,    rp_lent_rights_access,
+	rp_bodies_access,
 };
 
 static void

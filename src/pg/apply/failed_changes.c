@@ -730,6 +730,7 @@ void
 rp_failure_over(int slot)
 {
 	Assert(!IsTransactionOrTransactionBlock());
+	(void) rp_function_error_take(); /* it was caught */
 	failures[slot] = 0;
 	blocked[slot] = false;
 	if (skipped.n > 0 && skipped.slot == slot)

@@ -14,7 +14,7 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_authid.h"
+#include "catalog/namespace.h"
 #include "miscadmin.h"
 
 #include "guard/bodies.h"
@@ -23,10 +23,12 @@
 bool
 rp_body_check(Node *query)
 {
+	Oid author = rp_function_author();
 	ObjectAddress cause;
 
+	/* with lent rights, a function has at most those of its owner */
 	if (!rp_function_is_running() || rp_owner_is_catalog() ||
-		superuser_arg(rp_query_code_role(query, BOOTSTRAP_SUPERUSERID, &cause)))
+		rp_query_code_role(query, author, &cause) == author)
 		return false;
 	if (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_is_inside_definer() &&
 		rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
@@ -39,6 +41,21 @@ rp_body_check(Node *query)
 	return true;
 }
 
+static void
+write_check(Oid table)
+{
+	RangeTblEntry entry = {T_RangeTblEntry, .relid = table, .rellockmode = RowExclusiveLock};
+
+	(void) rp_body_check((Node *) &(Query) {T_Query, .rtable = list_make1(&entry)});
+}
+
+void
+rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
+{
+	if (access == OAT_TRUNCATE)
+		write_check(object);
+}
+
 void
 rp_bodies_utility(RpUtilityCall *call)
 {
@@ -46,5 +63,7 @@ rp_bodies_utility(RpUtilityCall *call)
 
 	if (IsA(statement, CallStmt))
 		(void) rp_body_check((Node *) ((CallStmt *) statement)->funcexpr);
+	if (IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from && rp_function_is_running())
+		write_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, AccessShareLock, false));
 	rp_utility_continue(call);
 }

@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaccess.h"
 #include "nodes/nodes.h"
 
 #include "support/utility_call.h"
@@ -16,7 +17,9 @@
  * before it is planned. Return whether another role must not use the same plan.
  */
 bool rp_body_check(Node *query);
-/* Do the same for CALL. This is a step of the utility hook. */
+/* Do the same for each table of a TRUNCATE. Called by the object access hook. */
+void rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
+/* Do the same for CALL and COPY FROM. This is a step of the utility hook. */
 void rp_bodies_utility(RpUtilityCall *call);
 
 #endif /* RP_GUARD_BODIES_H */

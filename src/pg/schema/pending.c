@@ -208,6 +208,29 @@ rp_pending_may_exist(void)
 	return any;
 }
 
+/* Forget the waiting commands that fill the same view in the same way. Their texts may differ. */
+static void
+refreshes_forget(const RpSchemaLine *line)
+{
+	RpArg args[] = {rp_arg_oid(line->to_build), rp_arg_name(line->circumstances.role)};
+	List *waiting = rp_schema_lines_find(
+		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states s"
+		" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+		" WHERE state = 'waiting' AND coalesce(to_build, 0::oid) = $1 AND role_name = $2"
+		" FOR UPDATE OF s",
+		args, lengthof(args));
+	ListCell *cell;
+
+	foreach(cell, waiting)
+	{
+		RpSchemaLine *earlier = lfirst(cell);
+
+		rp_schema_line_load(earlier);
+		if (equal(earlier->raw->stmt, line->raw->stmt) && rp_schema_line_covers(line, earlier))
+			rp_pending_done(earlier);
+	}
+}
+
 void
 rp_pending_refresh(RpSchemaLine *line)
 {
@@ -215,20 +238,13 @@ rp_pending_refresh(RpSchemaLine *line)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	if (any)
-		(void) rp_catalog_run(
-			"DELETE FROM replp2p.schema_states s USING replp2p.schema_log f, replp2p.schema_log l"
-			" WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
-			"  = (f.author_id, f.author_epoch, f.xid, f.number)"
-			" AND (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
-			" AND s.state = 'waiting' AND s.built_on IS NULL"
-			" AND (f.command, f.role_name, f.subjects) = (l.command, l.role_name, l.subjects)",
-			SPI_OK_DELETE, args, lengthof(args));
 	(void) rp_catalog_run("SELECT coalesce(to_regclass(subjects[1])::oid, 0::oid) FROM "
 						  "replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 						  SPI_OK_SELECT, args, lengthof(args));
 	line->to_build = DatumGetObjectId(rp_column(0, 1));
 	rp_catalog_close(&catalog);
+	if (any)
+		refreshes_forget(line);
 }
 
 bool

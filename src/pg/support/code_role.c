@@ -29,6 +29,7 @@
 #include "access/htup_details.h"
 #include "access/relation.h"
 #include "catalog/pg_attrdef.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_index.h"
@@ -263,7 +264,7 @@ types_made(Node *node)
 	return NIL;
 }
 
-/* Add a relation of a query, unless the query only reads its stored rows. */
+/* Add a relation of a query, unless the query reads stored rows, and the planner runs no code. */
 static void
 entry_visit(const RangeTblEntry *entry, Search *search)
 {
@@ -271,14 +272,25 @@ entry_visit(const RangeTblEntry *entry, Search *search)
 
 	if (entry->relid < FirstNormalObjectId)
 		return;
-	foreach(cell, find_all_inheritors(entry->relid, NoLock, NULL))
+	foreach(cell, find_all_inheritors(entry->relid, AccessShareLock, NULL))
 	{
 		char kind = get_rel_relkind(lfirst_oid(cell));
 
 		if (entry->rellockmode >= RowExclusiveLock || entry->securityQuals != NIL ||
-			kind == RELKIND_VIEW || kind == RELKIND_FOREIGN_TABLE)
+			kind == RELKIND_VIEW || kind == RELKIND_FOREIGN_TABLE ||
+			(has_expressions(lfirst_oid(cell)) && rp_storing_runs_code(lfirst_oid(cell))))
 			object_add(search, RelationRelationId, lfirst_oid(cell));
 	}
+}
+
+/* Return whether function_owner.c changes the role for all that a call evaluates. */
+static bool
+is_enclosed(const FuncExpr *call)
+{
+	HeapTuple row = SearchSysCacheCopy1(PROCOID, ObjectIdGetDatum(call->funcid));
+
+	return HeapTupleIsValid(row) && ((Form_pg_proc) GETSTRUCT(row))->pronargdefaults == 0 &&
+		   !superuser_arg(((Form_pg_proc) GETSTRUCT(row))->proowner);
 }
 
 static bool
@@ -294,9 +306,12 @@ query_visit(Node *node, void *search)
 			entry_visit(lfirst(cell), search);
 		return query_tree_walker((Query *) node, query_visit, search, 0);
 	}
-	foreach(cell, types_made(node))
-		object_add(search, TypeRelationId, lfirst_oid(cell));
-	calls_visit(node, search);
+	if (!IsA(node, FuncExpr) || !is_enclosed((FuncExpr *) node))
+	{
+		foreach(cell, types_made(node))
+			object_add(search, TypeRelationId, lfirst_oid(cell));
+		calls_visit(node, search);
+	}
 	return expression_tree_walker(node, query_visit, search);
 }
 
@@ -309,6 +324,16 @@ rp_query_code_role(Node *query, Oid role, ObjectAddress *cause)
 	search_run(&search);
 	*cause = search.cause;
 	return search.role;
+}
+
+bool
+rp_code_is_of_superusers(Oid class_id, Oid object)
+{
+	Search search = {.role = BOOTSTRAP_SUPERUSERID};
+
+	object_add(&search, class_id, object);
+	search_run(&search);
+	return superuser_arg(search.role);
 }
 
 /* Built-in objects use nothing of users. */
@@ -423,10 +448,11 @@ is_part(const FormData_pg_depend *row)
 		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }
 
-/* Return whether such a part is an index, a constraint or the expression of a generated column. */
+/* Return whether such a part is neither a trigger nor a default. */
 static bool
 is_part_of_storing(const FormData_pg_depend *row)
 {
 	return row->classid == RelationRelationId || row->classid == ConstraintRelationId ||
+		   row->classid == StatisticExtRelationId ||
 		   (row->classid == AttrDefaultRelationId && row->deptype == DEPENDENCY_INTERNAL);
 }

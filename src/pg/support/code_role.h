@@ -45,6 +45,8 @@ Oid rp_expression_code_role(Node *expression);
  * result is another role, *cause is set to an object whose owner lacks a right of `role`.
  */
 Oid rp_query_code_role(Node *query, Oid role, ObjectAddress *cause);
+/* Return whether a superuser's table could use an object without getting a lesser role. */
+bool rp_code_is_of_superusers(Oid class_id, Oid object);
 
 /* Like rp_code_role(), for a table together with all its partitions. Takes no lock. */
 Oid rp_code_role_of_tree(Oid table);

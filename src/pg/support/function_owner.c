@@ -52,6 +52,7 @@
 #include "support/compiled.h"
 #include "support/function_owner.h"
 #include "support/function_settings.h"
+#include "support/inlining.h"
 #include "support/leftovers.h"
 #include "support/owner.h"
 #include "support/settings.h"
@@ -169,7 +170,8 @@ rp_function_needs_hook(Oid function)
 	/* an inlined body is cached for other roles (compiled.c), and hidden from guard/bodies.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
 		(rp_compiled_settings_differ() ||
-		 (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog())))
+		 (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog() &&
+		  !rp_inlining_is_safe(function))))
 		return true;
 	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&
@@ -231,7 +233,7 @@ forged_error_replace(MemoryContext memory)
 }
 
 static Datum
-ordinary_call(FunctionCallInfo fcinfo, Oid owner)
+ordinary_call(FunctionCallInfo fcinfo, Oid owner, bool is_lowered)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	volatile Datum result;
@@ -240,12 +242,13 @@ ordinary_call(FunctionCallInfo fcinfo, Oid owner)
 		rp_ordinary_call_watch(owner);
 	PG_TRY();
 	{
-		result = FunctionCallInvoke(fcinfo);
+		result = is_lowered ? rp_leftovers_call_lesser(fcinfo) : FunctionCallInvoke(fcinfo);
 	}
 	PG_CATCH();
 	{
 		forged_error_replace(memory);
-		raised_code = geterrcode();
+		if (ordinary == 1)
+			raised_code = geterrcode();
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -273,6 +276,16 @@ is_subtype_diff(FunctionCallInfo fcinfo)
 		   function_read(fcinfo->flinfo->fn_oid).prorettype == FLOAT8OID;
 }
 
+/* Return the role whose rights a table has lent to the caller; RP_PUBLIC_ONLY if there is none. */
+static Oid
+lent_role(void)
+{
+	return rp_owners_share_session() && rp_owner_lender() == RP_LENT_BY_TABLE &&
+				   !rp_is_inside_definer()
+			   ? rp_enclosing_user()
+			   : RP_PUBLIC_ONLY;
+}
+
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -280,6 +293,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
 	Oid outer = innermost;
+	Oid lender = lent_role();
 	ResourceOwner resources = CurrentResourceOwner;
 	volatile Oid owner;
 	Oid role;
@@ -303,7 +317,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		role = rp_role_lesser(role, lowered_to);
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
-	caller = rp_function_call_begin(is_definer);
+	caller = rp_function_call_begin(form.proowner, is_definer);
 	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
 	if (is_limited)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);
@@ -321,7 +335,9 @@ call_wrap(PG_FUNCTION_ARGS)
 	{
 		if (rp_owners_share_session())
 			rp_leftovers_call(function, innermost);
-		result = OidIsValid(owner) ? ordinary_call(fcinfo, owner) : FunctionCallInvoke(fcinfo);
+		result = OidIsValid(owner)
+					 ? ordinary_call(fcinfo, owner, rp_role_lesser(lender, GetUserId()) != lender)
+					 : FunctionCallInvoke(fcinfo);
 	}
 	PG_FINALLY();
 	{

@@ -17,14 +17,17 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/be-fsstubs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/plancache.h"
 #include "utils/portal.h"
 #include "utils/syscache.h"
+#include "utils/tuplestore.h"
 
 #include "support/leftovers.h"
 #include "support/random.h"
@@ -43,6 +46,64 @@ rp_leftovers_close(void)
 {
 	PortalHashTableDeleteAll();
 	AtEOXact_LargeObject(true);
+}
+
+/* Return the cursors that a function could close: Portal. Only pg_cursor() can list them. */
+static List *
+cursors_find(void)
+{
+	ReturnSetInfo result = {T_ReturnSetInfo, .allowedModes = SFRM_Materialize};
+	FmgrInfo function;
+	MemoryContext caller = CurrentMemoryContext;
+	List *cursors = NIL;
+	EState *memory;
+	TupleTableSlot *row;
+
+	if (ThereAreNoReadyPortals())
+		return NIL;
+	memory = CreateExecutorState();
+	MemoryContextSwitchTo(memory->es_query_cxt);
+	result.econtext = GetPerTupleExprContext(memory);
+	fmgr_info(F_PG_CURSOR, &function);
+	(void) function.fn_addr(
+		&(FunctionCallInfoBaseData) {&function, .resultinfo = (Node *) &result});
+	row = MakeSingleTupleTableSlot(result.setDesc, &TTSOpsMinimalTuple);
+	MemoryContextSwitchTo(caller);
+	while (tuplestore_gettupleslot(result.setResult, true, false, row))
+	{
+		bool isnull;
+		Portal cursor = GetPortalByName(TextDatumGetCString(slot_getattr(row, 1, &isnull)));
+
+		if (cursor->status != PORTAL_ACTIVE && !cursor->portalPinned)
+			cursors = lappend(cursors, cursor);
+	}
+	tuplestore_end(result.setResult);
+	FreeExecutorState(memory);
+	return cursors;
+}
+
+Datum
+rp_leftovers_call_lesser(FunctionCallInfo fcinfo)
+{
+	List *of_caller = cursors_find();
+	volatile Datum result;
+	ListCell *cell;
+
+	foreach(cell, of_caller)
+		PinPortal(lfirst(cell));
+	PG_TRY();
+	{
+		result = FunctionCallInvoke(fcinfo);
+		foreach(cell, cursors_find())
+			PortalDrop(lfirst(cell), false);
+	}
+	PG_FINALLY();
+	{
+		foreach(cell, of_caller)
+			UnpinPortal(lfirst(cell));
+	}
+	PG_END_TRY();
+	return result;
 }
 
 static bool

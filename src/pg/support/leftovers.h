@@ -7,8 +7,15 @@
 
 #include "postgres.h"
 
+#include "fmgr.h"
+
 /* Close all cursors and large objects. Call this after the code of a role. */
 void rp_leftovers_close(void);
+/*
+ * Call a function that has fewer rights than its caller. It can neither leave a cursor, nor replace
+ * one, because the query of a cursor runs as the role that fetches.
+ */
+Datum rp_leftovers_call_lesser(FunctionCallInfo fcinfo);
 
 /*
  * Before a function of dblink, close the connections that the code of another role has opened.
