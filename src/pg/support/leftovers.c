@@ -56,12 +56,9 @@ cursors_find(void)
 	FmgrInfo function;
 	MemoryContext caller = CurrentMemoryContext;
 	List *cursors = NIL;
-	EState *memory;
+	EState *memory = CreateExecutorState();
 	TupleTableSlot *row;
 
-	if (ThereAreNoReadyPortals())
-		return NIL;
-	memory = CreateExecutorState();
 	MemoryContextSwitchTo(memory->es_query_cxt);
 	result.econtext = GetPerTupleExprContext(memory);
 	fmgr_info(F_PG_CURSOR, &function);
