@@ -12,6 +12,12 @@ CREATE MATERIALIZED VIEW v AS TABLE t WITH NO DATA; REFRESH MATERIALIZED VIEW v;
 SQL
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM former'), 'a view is refreshed although another one has its name now');
 
+$g->ddl(<<'SQL');
+BEGIN; CREATE MATERIALIZED VIEW w AS TABLE t WITH NO DATA; CREATE UNIQUE INDEX ON w (id);
+REFRESH MATERIALIZED VIEW w; REFRESH MATERIALIZED VIEW CONCURRENTLY w; REFRESH MATERIALIZED VIEW w; COMMIT
+SQL
+ok($g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'w'}), 'CONCURRENTLY does not become the first one');
+
 my $port = $g->node('b')->port;
 $g->ddl("CREATE MATERIALIZED VIEW fails AS SELECT 1 / (current_setting('port')::int - $port) WITH NO DATA");
 $g->ddl(join '', 'BEGIN;', (map { "REFRESH /* $_ */ MATERIALIZED VIEW fails;" } 1 .. 20), 'COMMIT');

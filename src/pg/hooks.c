@@ -312,6 +312,7 @@ plan_relation(RP_PLAN_RELATION_ARGS)
 	rp_join_guard_planned(root->simple_rte_array[rel->relid]);
 	rp_shell_size_set(root, rel);
 	rp_fetch_indexes_limit(rel);
+	rp_bodies_plan_relation(root, rel);
 }
 
 static void

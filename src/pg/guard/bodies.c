@@ -19,16 +19,15 @@
 
 #include "guard/bodies.h"
 #include "support/code_role.h"
+#include "support/leftovers.h"
 
 bool
 rp_body_check(Node *query)
 {
-	Oid author = rp_function_author();
+	Oid holder = rp_leftovers_holder();
 	ObjectAddress cause;
 
-	/* with lent rights, a function has at most those of its owner */
-	if (!rp_function_is_running() || rp_owner_is_catalog() ||
-		rp_query_code_role(query, author, &cause) == author)
+	if (!(rp_function_is_running() || rp_owner_runs_expression()) || rp_owner_is_catalog())
 		return false;
 	if (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_is_inside_definer() &&
 		rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
@@ -38,7 +37,23 @@ rp_body_check(Node *query)
 				errdetail("Its owner could run code with the rights of role \"%s\".",
 						  GetUserNameFromId(GetUserId(), false)),
 				errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
-	return true;
+	/* the plans of a nested call stay in the session of its caller */
+	return OidIsValid(holder) && holder != GetUserId() &&
+		   rp_query_code_role(query, holder, &cause) != holder;
+}
+
+void
+rp_bodies_plan_relation(PlannerInfo *root, const RelOptInfo *rel)
+{
+	const ListCell *cell;
+
+	foreach(cell, rel->indexlist)
+	{
+		List *predicate = lfirst_node(IndexOptInfo, cell)->indpred;
+
+		if (predicate != NIL)
+			root->glob->dependsOnRole |= rp_body_check((Node *) predicate);
+	}
 }
 
 static void

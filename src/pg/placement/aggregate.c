@@ -135,7 +135,7 @@ static char *
 query_deparse(RpDeparse *deparse, const List *results, const List *restrictions, const List *having)
 {
 	StringInfoData parts[4];
-	bool can = results != NIL;
+	bool can = results != NIL && list_length(results) <= MaxTupleAttributeNumber;
 	ListCell *cell;
 
 	for (size_t i = 0; i < lengthof(parts); i++)

@@ -208,7 +208,16 @@ rp_pending_may_exist(void)
 	return any;
 }
 
-/* Forget the waiting commands that fill the same view in the same way. Their texts may differ. */
+/* CONCURRENTLY needs a populated view, so it cannot replace a plain REFRESH. */
+static bool
+refresh_replaces(const Node *later, const Node *earlier)
+{
+	return IsA(later, RefreshMatViewStmt) && IsA(earlier, RefreshMatViewStmt) &&
+		   (!((const RefreshMatViewStmt *) later)->concurrent ||
+			((const RefreshMatViewStmt *) earlier)->concurrent);
+}
+
+/* Forget the waiting commands of the same view that a REFRESH makes needless. */
 static void
 refreshes_forget(const RpSchemaLine *line)
 {
@@ -226,7 +235,8 @@ refreshes_forget(const RpSchemaLine *line)
 		RpSchemaLine *earlier = lfirst(cell);
 
 		rp_schema_line_load(earlier);
-		if (equal(earlier->raw->stmt, line->raw->stmt) && rp_schema_line_covers(line, earlier))
+		if (refresh_replaces(line->raw->stmt, earlier->raw->stmt) &&
+			rp_schema_line_covers(line, earlier))
 			rp_pending_done(earlier);
 	}
 }

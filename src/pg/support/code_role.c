@@ -264,7 +264,7 @@ types_made(Node *node)
 	return NIL;
 }
 
-/* Add a relation of a query, unless the query reads stored rows, and the planner runs no code. */
+/* Count a relation of a query. The expressions of views and policies are in the query already. */
 static void
 entry_visit(const RangeTblEntry *entry, Search *search)
 {
@@ -272,15 +272,14 @@ entry_visit(const RangeTblEntry *entry, Search *search)
 
 	if (entry->relid < FirstNormalObjectId)
 		return;
-	foreach(cell, find_all_inheritors(entry->relid, AccessShareLock, NULL))
+	if (entry->rellockmode >= RowExclusiveLock)
 	{
-		char kind = get_rel_relkind(lfirst_oid(cell));
-
-		if (entry->rellockmode >= RowExclusiveLock || entry->securityQuals != NIL ||
-			kind == RELKIND_VIEW || kind == RELKIND_FOREIGN_TABLE ||
-			(has_expressions(lfirst_oid(cell)) && rp_storing_runs_code(lfirst_oid(cell))))
+		foreach(cell, find_all_inheritors(entry->relid, NoLock, NULL))
 			object_add(search, RelationRelationId, lfirst_oid(cell));
 	}
+	else if (entry->securityQuals != NIL || entry->relkind == RELKIND_VIEW ||
+			 entry->relkind == RELKIND_FOREIGN_TABLE)
+		owner_count(search, RelationRelationId, entry->relid);
 }
 
 /* Return whether function_owner.c changes the role for all that a call evaluates. */
@@ -448,11 +447,10 @@ is_part(const FormData_pg_depend *row)
 		   (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX);
 }
 
-/* Return whether such a part is neither a trigger nor a default. */
+/* Return whether such a part is an index, a constraint or the expression of a generated column. */
 static bool
 is_part_of_storing(const FormData_pg_depend *row)
 {
 	return row->classid == RelationRelationId || row->classid == ConstraintRelationId ||
-		   row->classid == StatisticExtRelationId ||
 		   (row->classid == AttrDefaultRelationId && row->deptype == DEPENDENCY_INTERNAL);
 }

@@ -317,7 +317,7 @@ call_wrap(PG_FUNCTION_ARGS)
 		role = rp_role_lesser(role, lowered_to);
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, &before);
-	caller = rp_function_call_begin(form.proowner, is_definer);
+	caller = rp_function_call_begin(is_definer);
 	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
 	if (is_limited)
 		(void) rp_time_limit_begin(rp_change_timeout_ms);

@@ -6,7 +6,7 @@
  * without it, the server also evaluates the arguments that a CASE in the body does not need.
  *
  * The types of the arguments are not known here. So each object counts that has one of the names in
- * the body, in any schema.
+ * the body.
  *
  * Called by function_owner.c.
  */
@@ -29,9 +29,9 @@
 #include "support/inlining.h"
 #include "support/scratch.h"
 
-/* Temporary objects do not count. Every role can create them, and no other session finds them. */
+/* Return whether an object of this name in one of these schemas has code of another role. */
 static bool
-catalog_has_foreign(Oid class_id, int by_name, const char *name)
+catalog_has_foreign(Oid class_id, int by_name, const char *name, const List *schemas)
 {
 	CatCList *rows = SearchSysCacheList1(by_name, CStringGetDatum(name));
 	bool found = false;
@@ -44,26 +44,29 @@ catalog_has_foreign(Oid class_id, int by_name, const char *name)
 		Datum schema =
 			SysCacheGetAttr(by_name, row, get_object_attnum_namespace(class_id), &isnull);
 
-		found = !isOtherTempNamespace(DatumGetObjectId(schema)) &&
+		found = list_member_oid(schemas, DatumGetObjectId(schema)) &&
 				!rp_code_is_of_superusers(class_id, DatumGetObjectId(oid));
 	}
 	ReleaseSysCacheList(rows);
 	return found;
 }
 
-/* A call can be a cast, and the name of a field can be a call. */
+/* A call can be a cast, and a field can be a call. Each name can also qualify the next one. */
 static bool
 names_are_foreign(const List *names)
 {
+	List *schemas = fetch_search_path(true);
 	const ListCell *cell;
 
 	foreach(cell, names)
 	{
-		if (IsA(lfirst(cell), String) &&
-			(catalog_has_foreign(ProcedureRelationId, PROCNAMEARGSNSP, strVal(lfirst(cell))) ||
-			 catalog_has_foreign(TypeRelationId, TYPENAMENSP, strVal(lfirst(cell))) ||
-			 catalog_has_foreign(OperatorRelationId, OPERNAMENSP, strVal(lfirst(cell)))))
+		const char *name = IsA(lfirst(cell), String) ? strVal(lfirst(cell)) : "";
+
+		if (catalog_has_foreign(ProcedureRelationId, PROCNAMEARGSNSP, name, schemas) ||
+			catalog_has_foreign(TypeRelationId, TYPENAMENSP, name, schemas) ||
+			catalog_has_foreign(OperatorRelationId, OPERNAMENSP, name, schemas))
 			return true;
+		schemas = lappend_oid(schemas, get_namespace_oid(name, true));
 	}
 	return false;
 }
@@ -96,9 +99,13 @@ names_of(Node *node)
 static bool
 is_foreign(Node *node, void *unused)
 {
-	return node != NULL && (IsA(node, RangeVar) || IsA(node, SubLink) || IsA(node, JoinExpr) ||
-							names_are_foreign(names_of(node)) ||
-							raw_expression_tree_walker(node, is_foreign, unused));
+	if (node == NULL)
+		return false;
+	if (IsA(node, SubLink) || (IsA(node, SelectStmt) && ((SelectStmt *) node)->fromClause != NIL) ||
+		IsA(node, RangeVar))
+		return true;
+	return names_are_foreign(names_of(node)) ||
+		   raw_expression_tree_walker(node, is_foreign, unused);
 }
 
 static bool

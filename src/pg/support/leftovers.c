@@ -48,7 +48,7 @@ rp_leftovers_close(void)
 	AtEOXact_LargeObject(true);
 }
 
-/* Return the cursors that a function could close: Portal. Only pg_cursor() can list them. */
+/* Return the cursors that a function could use: Portal. Only pg_cursor() can list them. */
 static List *
 cursors_find(void)
 {
@@ -71,7 +71,7 @@ cursors_find(void)
 		bool isnull;
 		Portal cursor = GetPortalByName(TextDatumGetCString(slot_getattr(row, 1, &isnull)));
 
-		if (cursor->status != PORTAL_ACTIVE && !cursor->portalPinned)
+		if (cursor->status != PORTAL_ACTIVE)
 			cursors = lappend(cursors, cursor);
 	}
 	tuplestore_end(result.setResult);
@@ -79,25 +79,44 @@ cursors_find(void)
 	return cursors;
 }
 
+static void
+cursors_drop(void)
+{
+	ListCell *cell;
+
+	foreach(cell, cursors_find())
+	{
+		Portal cursor = lfirst(cell);
+
+		if (cursor->portalPinned) /* by PL/Perl or PL/Python, which keep only its name */
+			UnpinPortal(cursor);
+		PortalDrop(cursor, false);
+	}
+}
+
 Datum
 rp_leftovers_call_lesser(FunctionCallInfo fcinfo)
 {
 	List *of_caller = cursors_find();
+	PortalStatus *states = palloc_array(PortalStatus, list_length(of_caller));
 	volatile Datum result;
 	ListCell *cell;
 
+	/* the server neither runs nor closes a portal that is active */
 	foreach(cell, of_caller)
-		PinPortal(lfirst(cell));
+	{
+		states[foreach_current_index(cell)] = ((Portal) lfirst(cell))->status;
+		((Portal) lfirst(cell))->status = PORTAL_ACTIVE;
+	}
 	PG_TRY();
 	{
 		result = FunctionCallInvoke(fcinfo);
-		foreach(cell, cursors_find())
-			PortalDrop(lfirst(cell), false);
+		cursors_drop();
 	}
 	PG_FINALLY();
 	{
 		foreach(cell, of_caller)
-			UnpinPortal(lfirst(cell));
+			((Portal) lfirst(cell))->status = states[foreach_current_index(cell)];
 	}
 	PG_END_TRY();
 	return result;
@@ -206,6 +225,12 @@ rp_leftovers_hand_over(Oid role)
 	dblink_disconnect_all();
 	random_reseed();
 	holder = role;
+}
+
+Oid
+rp_leftovers_holder(void)
+{
+	return holder;
 }
 
 void

@@ -77,7 +77,6 @@ static Identity identities[MAX_IDENTITIES];
 static int nidentities = 0;
 static bool was_owner = false;      /* in this transaction */
 static Oid caller = InvalidOid;     /* the user at the last rp_function_call_begin() */
-static Oid author = InvalidOid;     /* the owner of that function */
 static int ncalls = 0;              /* such calls that have not ended */
 static int definer_in = 0;          /* ncalls in the innermost SECURITY DEFINER function */
 static Oid refreshing = InvalidOid; /* rp_session_refreshes() */
@@ -172,6 +171,15 @@ rp_is_users_statement(const char *text, Oid table)
 		return InSecurityRestrictedOperation() || !superuser();
 	return (last->kind == OWNER || last->kind == ROLE || last->kind == FUNCTION) &&
 		   (text == NULL || text != last->statement || table != last->written);
+}
+
+bool
+rp_owner_runs_expression(void)
+{
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	return last != NULL && last->kind == OWNER && last->statement == NULL &&
+		   !OidIsValid(last->lowered_to) && rp_owners_are_in_worker();
 }
 
 bool
@@ -340,13 +348,12 @@ rp_session_claim(void)
 }
 
 RpCall
-rp_function_call_begin(Oid owner, bool is_definer)
+rp_function_call_begin(bool is_definer)
 {
-	RpCall previous = {caller, author, definer_in};
+	RpCall previous = {caller, definer_in};
 
 	rp_session_claim();
 	caller = GetUserId();
-	author = owner;
 	ncalls++;
 	if (is_definer)
 		definer_in = ncalls;
@@ -357,7 +364,6 @@ void
 rp_function_call_end(RpCall previous)
 {
 	caller = previous.caller;
-	author = previous.author;
 	definer_in = previous.definer_in;
 	ncalls--;
 }
@@ -366,12 +372,6 @@ bool
 rp_function_is_running(void)
 {
 	return ncalls > 0;
-}
-
-Oid
-rp_function_author(void)
-{
-	return author;
 }
 
 void

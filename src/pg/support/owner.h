@@ -159,21 +159,18 @@ void rp_function_begin(Oid role, RpOwner *before);
 typedef struct RpCall
 {
 	Oid caller;
-	Oid author;
 	int definer_in;
 } RpCall;
 
 /*
- * Declare that a function of `owner` is being called. The current user so becomes the client of our
- * code. Pass the result to rp_function_call_end() after the call, even after an ERROR.
+ * Declare that a function is being called. The current user so becomes the client of our code. Pass
+ * the result to rp_function_call_end() after the call, even after an ERROR.
  */
-RpCall rp_function_call_begin(Oid owner, bool is_definer);
+RpCall rp_function_call_begin(bool is_definer);
 /* Undo rp_function_call_begin(). */
 void rp_function_call_end(RpCall previous);
 /* Return whether such a call has begun, and not ended. */
 bool rp_function_is_running(void);
-/* Return the owner of the innermost such function. */
-Oid rp_function_author(void);
 /*
  * Return whether a SECURITY DEFINER function has called the running code, without our code in
  * between. We have not lent the rights of that function, so its calls are as on a single server.
@@ -237,6 +234,8 @@ RpLender rp_owner_lender(void);
 Oid rp_owner_running(void);
 /* Return whether this process is a worker of ours. */
 bool rp_owners_are_in_worker(void);
+/* Return whether a worker runs as a table's owner, and has announced no statement of its own. */
+bool rp_owner_runs_expression(void);
 /* Return whether our own statements run now, after rp_owner_leave_for_catalog(). */
 bool rp_owner_is_catalog(void);
 /*
