@@ -1,4 +1,4 @@
-# A reader of a placed table cannot make a row with more columns than the server can number.
+# A reader of a placed table cannot make a row with more columns than the server can number, nor needs much memory to plan.
 use strict;
 use warnings;
 use Test::More;
@@ -13,4 +13,11 @@ sub query { return 'SELECT cardinality(ARRAY[' . join(',', map { "sum(id + $_)" 
 ok($g->sql('b', 'EXPLAIN ' . query(1664)) =~ /Aggregate on a holder/, 'a holder computes as many aggregates as a row can have');
 ok($g->sql('b', 'EXPLAIN ' . query(1665)) !~ /Aggregate on a holder/, 'but no more');
 is($g->sql('b', 'SET jit = off;' . query($_)), $_, "$_ aggregates are computed") foreach 1664, 1665;
+
+foreach my $condition ('CASE' . ' WHEN id < id THEN true' x 3000 . ' END', join ' AND ', ('id >= id') x 3000)
+{
+	my @peaks = $g->sql('b', join '', 'SET jit = off;', map { "EXPLAIN SELECT FROM p WHERE $_; SELECT pg_read_file('/proc/self/status');" } 'true', $condition)
+	  =~ /VmHWM:\s*(\d+) kB/g;
+	cmp_ok(($peaks[1] // die) - $peaks[0], '<', 60_000, 'kB for ' . substr($condition, 0, 12));
+}
 done_testing();

@@ -175,20 +175,23 @@ aggregate_text(RpDeparse *deparse, Aggref *aggregate)
 static char *
 case_text(RpDeparse *deparse, CaseExpr *expression)
 {
-	char *text = expression->arg == NULL ? "CASE" : NULL;
+	StringInfoData cases;
 	ListCell *cell;
 
+	if (expression->arg != NULL)
+		return NULL;
+	initStringInfo(&cases);
 	foreach(cell, expression->args)
 	{
 		char *when = node_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->expr);
 		char *then = collated_text(deparse, (Node *) lfirst_node(CaseWhen, cell)->result,
 								   expression->casecollid);
 
-		if (text == NULL || when == NULL || then == NULL)
+		if (when == NULL || then == NULL)
 			return NULL;
-		text = psprintf("%s WHEN %s THEN %s", text, when, then);
+		appendStringInfo(&cases, " WHEN %s THEN %s", when, then);
 	}
-	return enclosed(psprintf("%s ELSE ", text),
+	return enclosed(psprintf("CASE%s ELSE ", cases.data),
 					collated_text(deparse, (Node *) expression->defresult, expression->casecollid),
 					" END");
 }
@@ -206,6 +209,7 @@ node_text(RpDeparse *deparse, Node *node)
 	BoolExpr *logic = (BoolExpr *) node;
 
 	check_stack_depth();
+	CHECK_FOR_INTERRUPTS();
 	if (list_member_ptr(deparse->params, node))
 		return param_text(deparse, node);
 	if (!rp_node_is_builtin(node))

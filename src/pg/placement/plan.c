@@ -201,9 +201,10 @@ conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *rest
 {
 	bool has_hidden = fetches_hidden_rows(deparse, root);
 	bool complete = root->qual_security_level == 0 && !has_hidden;
+	StringInfo all = makeStringInfo();
+	StringInfo leakproof = makeStringInfo();
 	ListCell *cell;
 
-	plan->conditions = plan->leakproof = "";
 	foreach(cell, restrictions)
 	{
 		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
@@ -216,12 +217,12 @@ conditions_deparse(RpDeparse *deparse, const PlannerInfo *root, const List *rest
 		text = complete || is_leakproof ? rp_deparse_condition(deparse, clause) : NULL;
 		complete &= text != NULL;
 		if (text != NULL)
-			plan->conditions =
-				psprintf("%s %s %s", plan->conditions, plan->conditions[0] ? "AND" : "WHERE", text);
+			appendStringInfo(all, " %s %s", all->len > 0 ? "AND" : "WHERE", text);
 		if (text != NULL && is_leakproof)
-			plan->leakproof =
-				psprintf("%s %s %s", plan->leakproof, plan->leakproof[0] ? "AND" : "WHERE", text);
+			appendStringInfo(leakproof, " %s %s", leakproof->len > 0 ? "AND" : "WHERE", text);
 	}
+	plan->conditions = all->data;
+	plan->leakproof = leakproof->data;
 	return complete && !root->hasPseudoConstantQuals;
 }
 

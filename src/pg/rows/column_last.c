@@ -80,6 +80,7 @@ rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, 
 	RpOwner before;
 	bool found;
 
+	check_stack_depth();
 	LockRelationOid(table, AccessShareLock);
 	owner = rp_table_owner(table);
 	if (!OidIsValid(owner))
