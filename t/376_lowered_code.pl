@@ -80,8 +80,6 @@ like(planned($_, 'docs'), qr/code of unrelated owners cannot/, "refused: $_")
 like(planned('TABLE public.by_staff', 'docs'), qr/got open/, 'such code can read a table that all roles can read');
 like(planned('SELECT public.asks_bob()', 'int'), qr/got closed/, 'the helper of a definer has its rights, and so its search_path');
 
-# She could not use these relations there at all if they belonged to alice.
-$g->ddl(join '', map { "ALTER TABLE $_ OWNER TO CURRENT_USER;" } qw(by_function by_constant by_query by_setting by_name by_module parent child));
 my $asks = qr/code of unrelated owners cannot call pg_has_role/;
 like(planned("SELECT max(v) FROM public.$_", 'int'), $asks, "she does not get past the condition of $_") foreach qw(by_function by_constant by_query);
 like(planned('SET CONSTRAINTS ALL IMMEDIATE', 'int', 'INSERT INTO child VALUES (2)'), $asks, 'nor past a deferred trigger');

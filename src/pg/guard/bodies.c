@@ -29,8 +29,7 @@ rp_body_check(Node *query)
 
 	if (!(rp_function_is_running() || rp_owner_runs_expression()) || rp_owner_is_catalog())
 		return false;
-	if (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_is_inside_definer() &&
-		rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
+	if (rp_body_has_lent_rights() && rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("code of a table cannot use %s during replication",
 					   getObjectDescription(&cause, false)),

@@ -10,7 +10,7 @@
 #include "nodes/pg_list.h"
 
 /*
- * Return the role for rp_functions_lower() during one of a list of RpJoinStatement *. Returns
+ * Return the role for rp_definition_begin() during one of a list of RpJoinStatement *. Returns
  * InvalidOid if the statement simplifies no expression.
  */
 Oid rp_join_author(const List *statements, int position);

@@ -458,10 +458,7 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 	{
 		rp_join_conditions_set(statement_conditions(statement));
 		if (OidIsValid(author))
-		{
-			rp_functions_begin(&before);
-			rp_functions_lower(author);
-		}
+			rp_definition_begin(author, &before);
 		if (statement->grantor != NULL)
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));

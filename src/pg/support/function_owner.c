@@ -170,8 +170,8 @@ rp_function_needs_hook(Oid function)
 	/* an inlined body is cached for other roles (compiled.c), and hidden from guard/bodies.c */
 	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
 		(rp_compiled_settings_differ() ||
-		 (rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog() &&
-		  !rp_inlining_is_safe(function))))
+		 (rp_owner_lender() == RP_LENT_BY_TABLE && rp_owners_share_session() &&
+		  !rp_owner_is_catalog() && !rp_inlining_is_safe(function))))
 		return true;
 	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&
@@ -276,16 +276,6 @@ is_subtype_diff(FunctionCallInfo fcinfo)
 		   function_read(fcinfo->flinfo->fn_oid).prorettype == FLOAT8OID;
 }
 
-/* Return the role whose rights a table has lent to the caller; RP_PUBLIC_ONLY if there is none. */
-static Oid
-lent_role(void)
-{
-	return rp_owners_share_session() && rp_owner_lender() == RP_LENT_BY_TABLE &&
-				   !rp_is_inside_definer()
-			   ? rp_enclosing_user()
-			   : RP_PUBLIC_ONLY;
-}
-
 /* Call the function. After an error, the abort of the transaction restores the user. */
 static Datum
 call_wrap(PG_FUNCTION_ARGS)
@@ -293,7 +283,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
 	Oid outer = innermost;
-	Oid lender = lent_role();
+	Oid lender = rp_body_has_lent_rights() ? rp_enclosing_user() : RP_PUBLIC_ONLY;
 	ResourceOwner resources = CurrentResourceOwner;
 	volatile Oid owner;
 	Oid role;

@@ -66,7 +66,7 @@ typedef struct Identity
 	bool pins;             /* pin the settings, because a user may have changed them */
 	bool for_client;       /* the client could run this code itself, with these rights */
 	bool of_several;       /* rp_owner_begin_several() */
-	bool for_table;        /* rp_owner_begin_statement() */
+	bool for_table;        /* rp_owner_begin_statement(), rp_definition_begin() */
 	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
 	int lowered_in;        /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
@@ -178,8 +178,8 @@ rp_owner_runs_expression(void)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
 
-	return last != NULL && last->kind == OWNER && last->statement == NULL &&
-		   !OidIsValid(last->lowered_to) && rp_owners_are_in_worker();
+	return last != NULL && last->kind == OWNER && last->owner == GetUserId() &&
+		   last->statement == NULL && !OidIsValid(last->lowered_to) && rp_owners_are_in_worker();
 }
 
 bool
@@ -393,6 +393,14 @@ rp_functions_begin(RpOwner *before)
 }
 
 void
+rp_definition_begin(Oid author, RpOwner *before)
+{
+	rp_functions_begin(before);
+	rp_functions_lower(author);
+	identities[nidentities - 1].for_table = true;
+}
+
+void
 rp_functions_lower(Oid role)
 {
 	Identity *last;
@@ -429,6 +437,13 @@ rp_is_inside_definer(void)
 	while (i >= 0 && identities[i].kind == FUNCTION)
 		i--;
 	return definer_in > (i >= 0 ? identities[i].began_in : 0);
+}
+
+bool
+rp_body_has_lent_rights(void)
+{
+	return rp_owners_share_session() && rp_owner_lender() == RP_LENT_BY_TABLE &&
+		   !rp_is_inside_definer() && !rp_owner_is_catalog();
 }
 
 Oid

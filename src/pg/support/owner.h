@@ -176,6 +176,8 @@ bool rp_function_is_running(void);
  * between. We have not lent the rights of that function, so its calls are as on a single server.
  */
 bool rp_is_inside_definer(void);
+/* Return whether a table has lent the present rights, and no client or definer has chosen to. */
+bool rp_body_has_lent_rights(void);
 /*
  * Return the user of the running function, or else of the running command. The server may have
  * switched to another one since, as for SECURITY DEFINER.
@@ -207,6 +209,11 @@ void rp_functions_begin(RpOwner *before);
  * Call this after a function of this file has switched the user. The matching end undoes it.
  */
 void rp_functions_lower(Oid role);
+/*
+ * Do both, for a statement that copies an object of `author`. That role has not sent the statement,
+ * so its functions run as code of a table.
+ */
+void rp_definition_begin(Oid author, RpOwner *before);
 /*
  * Return the role from rp_functions_lower(). Returns InvalidOid if there is none, and inside a
  * function that was called since.
