@@ -37,7 +37,17 @@ static void read_states(RpNodeView *view, const P2pVector *captured);
 static void read_reports_of_clones(RpNode *node, RpNodeView *view);
 static void hide_errors(RpNodeView *view);
 
-/* Return a copy of this database's node in CurrentMemoryContext, or NULL. */
+RpNodeView *
+rp_node_view_required(void)
+{
+	RpNodeView *view = rp_node_view();
+
+	if (view == NULL)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database is no longer a node"), errhint("See replp2p.health()."));
+	return view;
+}
+
 RpNodeView *
 rp_node_view(void)
 {

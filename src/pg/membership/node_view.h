@@ -68,6 +68,8 @@ typedef enum RpMemberState
  * if the database is not a node.
  */
 RpNodeView *rp_node_view(void);
+/* The same, but raise an ERROR instead. A node can go at any time, for example by rejoin(). */
+RpNodeView *rp_node_view_required(void);
 
 /* Return what the member in `slot` is doing, as seen from this node. */
 RpMemberState rp_view_member_state(const RpNodeView *view, int slot);

@@ -316,7 +316,7 @@ rp_set_placement(PG_FUNCTION_ARGS)
 		!rp_table_is_placed(relation))
 		table_required(relation);
 	foreach(cell, rp_verify_table(relation))
-		placement_set(rp_node_view(), lfirst_oid(cell), (uint32) replicas, allowed);
+		placement_set(rp_node_view_required(), lfirst_oid(cell), (uint32) replicas, allowed);
 	PG_RETURN_VOID();
 }
 
@@ -340,7 +340,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	node = rp_active_node_required("replp2p.drain_node()");
 	(void) rp_member_of_name(node, name);
 	rp_schema_lock(node);
-	view = rp_node_view();
+	view = rp_node_view_required();
 	foreach(cell, rp_placed_tables(view, false))
 	{
 		RpPlacedTable *table = lfirst(cell);

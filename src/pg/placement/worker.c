@@ -118,7 +118,7 @@ list_is_unchanged(const RpPlacedTable *table)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_placed_tables(rp_node_view(), false))
+	foreach(cell, rp_placed_tables(rp_node_view_required(), false))
 	{
 		const RpPlacedTable *found = lfirst(cell);
 
