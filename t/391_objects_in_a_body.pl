@@ -62,6 +62,11 @@ is(outcome($_), '42501|f', "refused: $_") for
 	'TABLE e.indexed', 'TRUNCATE e.written', q{COPY e.written FROM 'PG_VERSION'}, 'SELECT public.inlined()',
 	'SELECT FROM public.parsed()', 'SELECT e.primes(), public.helper()';
 is(outcome('SELECT e.plain(id) FROM e.rows NATURAL JOIN e.all_rows()'), '|f', 'it can read her table, and call her function');
+$g->sql_as('eve', 'a', <<'SQL');
+CREATE DOMAIN e.target e.checked[]; CREATE DOMAIN e.source int[];
+CREATE STATISTICS e.s ON (id + cardinality('{"{1}"}'::e.source[]::e.target[])) FROM e.rows;
+SQL
+is(outcome('TABLE e.rows'), '42501|f', 'what the planner evaluates for her table has only her rights');
 is(outcome('SELECT public.iif(n > 0, 1 / n, 0) FROM generate_series(0, 1) n'), '|f', 'a helper that uses nothing of hers is inlined');
 is(outcome(q{SELECT e.opens('c'); FETCH c}), '34000|f', 'her function leaves no cursor');
 is(outcome(q{DECLARE c CURSOR FOR SELECT; SELECT e.swaps('c'); FETCH c}), '24000|f', 'and replaces none');

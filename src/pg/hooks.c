@@ -288,8 +288,10 @@ plan(RP_PLANNER_ARGS)
 	bool partitionwise = enable_partitionwise_aggregate;
 	bool depends_on_role = rp_body_check((Node *) parse);
 	PlannedStmt *volatile planned;
+	RpOwner before;
 
 	rp_sequences_replace_setval((Node *) parse);
+	rp_body_plan_begin(parse, &before);
 	PG_TRY();
 	{
 		planned = previous.planner(RP_PLANNER_PASS);
@@ -300,6 +302,7 @@ plan(RP_PLANNER_ARGS)
 		enable_partitionwise_aggregate = partitionwise;
 	}
 	PG_END_TRY();
+	rp_function_end(&before);
 	planned->dependsOnRole |= depends_on_role;
 	return planned;
 }

@@ -10,6 +10,7 @@
 #include "catalog/objectaccess.h"
 #include "nodes/pathnodes.h"
 
+#include "support/owner.h"
 #include "support/utility_call.h"
 
 /*
@@ -23,5 +24,8 @@ void rp_bodies_plan_relation(PlannerInfo *root, const RelOptInfo *rel);
 void rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 /* Do the same for CALL and COPY FROM. This is a step of the utility hook. */
 void rp_bodies_utility(RpUtilityCall *call);
+
+/* Limit the rights of the planner for such a query, until rp_function_end(). */
+void rp_body_plan_begin(Query *query, RpOwner *before);
 
 #endif /* RP_GUARD_BODIES_H */

@@ -17,17 +17,15 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
-#include "executor/executor.h"
 #include "fmgr.h"
 #include "libpq/be-fsstubs.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/inval.h"
+#include "utils/memutils.h"
 #include "utils/plancache.h"
 #include "utils/portal.h"
 #include "utils/syscache.h"
-#include "utils/tuplestore.h"
 
 #include "support/leftovers.h"
 #include "support/random.h"
@@ -48,34 +46,39 @@ rp_leftovers_close(void)
 	AtEOXact_LargeObject(true);
 }
 
-/* Return the cursors that a function could use: Portal. Only pg_cursor() can list them. */
+static MemoryContext
+portals_memory(void)
+{
+	static MemoryContext found = NULL;
+
+	for (MemoryContext next = TopMemoryContext->firstchild; found == NULL; next = next->nextchild)
+	{
+		if (next == NULL)
+			elog(ERROR, "could not find the memory of portals");
+		if (strcmp(next->name, "TopPortalContext") == 0)
+			found = next;
+	}
+	return found;
+}
+
+/*
+ * Return the cursors that a function could use: Portal. Each has a memory context with its name.
+ * pg_cursor() would miss one that is being planned, or crash at it in older minor releases.
+ */
 static List *
 cursors_find(void)
 {
-	ReturnSetInfo result = {T_ReturnSetInfo, .allowedModes = SFRM_Materialize};
-	FmgrInfo function;
-	MemoryContext caller = CurrentMemoryContext;
 	List *cursors = NIL;
-	EState *memory = CreateExecutorState();
-	TupleTableSlot *row;
 
-	MemoryContextSwitchTo(memory->es_query_cxt);
-	result.econtext = GetPerTupleExprContext(memory);
-	fmgr_info(F_PG_CURSOR, &function);
-	(void) function.fn_addr(
-		&(FunctionCallInfoBaseData) {&function, .resultinfo = (Node *) &result});
-	row = MakeSingleTupleTableSlot(result.setDesc, &TTSOpsMinimalTuple);
-	MemoryContextSwitchTo(caller);
-	while (tuplestore_gettupleslot(result.setResult, true, false, row))
+	for (MemoryContext next = portals_memory()->firstchild; next != NULL; next = next->nextchild)
 	{
-		bool isnull;
-		Portal cursor = GetPortalByName(TextDatumGetCString(slot_getattr(row, 1, &isnull)));
+		Portal cursor = GetPortalByName(next->ident);
 
-		if (cursor->status != PORTAL_ACTIVE)
+		if (cursor == NULL || cursor->portalContext != next)
+			cursor = GetPortalByName(""); /* its context has another name */
+		if (cursor != NULL && cursor->portalContext == next && cursor->status != PORTAL_ACTIVE)
 			cursors = lappend(cursors, cursor);
 	}
-	tuplestore_end(result.setResult);
-	FreeExecutorState(memory);
 	return cursors;
 }
 

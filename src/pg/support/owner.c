@@ -178,6 +178,8 @@ rp_owner_runs_expression(void)
 {
 	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
 
+	if (nidentities > 1 && last->kind == FUNCTION)
+		last--; /* rp_functions_begin() */
 	return last != NULL && last->kind == OWNER && last->owner == GetUserId() &&
 		   last->statement == NULL && !OidIsValid(last->lowered_to) && rp_owners_are_in_worker();
 }
