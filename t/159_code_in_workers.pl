@@ -96,6 +96,10 @@ like($on_b, qr/^hers$/, 'session_user does not become alice below a SECURITY DEF
 ($on_a, $on_b) = logged('INSERT INTO al.uses VALUES (1)');
 is($on_b, 'nobody', 'her SECURITY DEFINER function does not get alice as session_user');
 
+($on_a, $on_b) = run('TABLE al.forced_view');
+like($on_b, qr/^error: .* cannot use view/, 'her code uses no view of a role that lacks her rights');
+$g->ddl('GRANT mallory TO alice');
+
 ($on_a, $on_b) = run(q{SELECT string_agg(body, ' ' ORDER BY body) FROM al.forced_view});
 is($on_b, $on_a, "FORCE ROW LEVEL SECURITY of alice's table holds for her");
 
@@ -106,6 +110,7 @@ $g->ddl('ALTER TABLE al.requests ENABLE ALWAYS TRIGGER stamp');
 like($on_b, qr/^error: .* cannot write to "inbox"/, 'nor past the rule of a view');
 ($on_a, $on_b) = run(q{INSERT INTO al.requests VALUES ('alice') RETURNING 'stored'});
 is($on_b, 'stored', 'she may write if the triggers fire');
+$g->ddl('REVOKE mallory FROM alice');
 
 # Apply runs small transactions that have queued up in one of its own.
 $g->node('b')->stop('fast');

@@ -198,8 +198,7 @@ void rp_function_end(const RpOwner *before);
  */
 void rp_owner_begin_session(Oid relation, RpOwner *before);
 
-/* Keep the current user and session user, and allow rp_functions_lower() until rp_function_end().
- */
+/* Keep the user and session user, and allow rp_functions_lower() until rp_function_end(). */
 void rp_functions_begin(RpOwner *before);
 /*
  * Keep the current user, but give functions no right that `role` lacks. This holds for the calls
