@@ -232,9 +232,11 @@ forged_error_replace(MemoryContext memory)
 		errcode(ERRCODE_RAISE_EXCEPTION);
 }
 
+/* lent: the role whose rights a table has lent to the caller, or else RP_PUBLIC_ONLY. */
 static Datum
-ordinary_call(FunctionCallInfo fcinfo, Oid owner, bool is_lowered)
+ordinary_call(FunctionCallInfo fcinfo, Oid owner, Oid lent)
 {
+	bool is_lowered = rp_role_lesser(lent, GetUserId()) != lent;
 	MemoryContext memory = CurrentMemoryContext;
 	volatile Datum result;
 
@@ -283,7 +285,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid function = fcinfo->flinfo->fn_oid;
 	Oid lowered_to = rp_functions_lowered_to();
 	Oid outer = innermost;
-	Oid lender = rp_body_has_lent_rights() ? rp_enclosing_user() : RP_PUBLIC_ONLY;
+	Oid lent = rp_body_has_lent_rights() ? rp_enclosing_user() : RP_PUBLIC_ONLY;
 	ResourceOwner resources = CurrentResourceOwner;
 	volatile Oid owner;
 	Oid role;
@@ -325,9 +327,8 @@ call_wrap(PG_FUNCTION_ARGS)
 	{
 		if (rp_owners_share_session())
 			rp_leftovers_call(function, innermost);
-		result = OidIsValid(owner)
-					 ? ordinary_call(fcinfo, owner, rp_role_lesser(lender, GetUserId()) != lender)
-					 : FunctionCallInvoke(fcinfo);
+		result =
+			OidIsValid(owner) ? ordinary_call(fcinfo, owner, lent) : FunctionCallInvoke(fcinfo);
 	}
 	PG_FINALLY();
 	{

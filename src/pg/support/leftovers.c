@@ -122,6 +122,8 @@ rp_leftovers_call_lesser(FunctionCallInfo fcinfo)
 			((Portal) lfirst(cell))->status = states[foreach_current_index(cell)];
 	}
 	PG_END_TRY();
+	pfree(states);
+	list_free(of_caller);
 	return result;
 }
 
