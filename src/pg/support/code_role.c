@@ -183,11 +183,10 @@ rp_code_role_truncate(Relation rel)
 static void
 owner_count(Search *search, Oid class_id, Oid object)
 {
-	Oid owner = GetSysCacheOid1(get_object_catcache_oid(class_id),
-								get_object_attnum_owner(class_id), ObjectIdGetDatum(object));
+	Oid owner = object >= FirstNormalObjectId ? rp_object_owner(class_id, object) : InvalidOid;
 	Oid before = search->role;
 
-	if (object >= FirstNormalObjectId && OidIsValid(owner))
+	if (OidIsValid(owner))
 		search->role = rp_role_lesser(before, owner);
 	if (search->role != before)
 		ObjectAddressSet(search->cause, class_id, object);

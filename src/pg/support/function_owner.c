@@ -148,6 +148,18 @@ is_stateless(Oid function)
 		   form.provolatile != PROVOLATILE_VOLATILE;
 }
 
+/* An inlined body is cached for other roles (compiled.c), and hidden from guard/bodies.c. */
+static bool
+forbids_inlining(Oid function)
+{
+	if (function < FirstNormalObjectId || function_read(function).prolang != SQLlanguageId)
+		return false;
+	if (rp_compiled_settings_differ())
+		return true;
+	return rp_owner_lender() == RP_LENT_BY_TABLE && rp_owners_share_session() &&
+		   !rp_owner_is_catalog() && !rp_inlining_is_safe(function);
+}
+
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -167,11 +179,7 @@ rp_function_needs_hook(Oid function)
 	if (!rp_owner_is_catalog() && can_use_spi(function) &&
 		(rp_owner_lender() == RP_LENT_BY_COMMAND || !is_stateless(function)))
 		return true;
-	/* an inlined body is cached for other roles (compiled.c), and hidden from guard/bodies.c */
-	if (function >= FirstNormalObjectId && function_read(function).prolang == SQLlanguageId &&
-		(rp_compiled_settings_differ() ||
-		 (rp_owner_lender() == RP_LENT_BY_TABLE && rp_owners_share_session() &&
-		  !rp_owner_is_catalog() && !rp_inlining_is_safe(function))))
+	if (forbids_inlining(function))
 		return true;
 	/* our own functions would restart the time limit */
 	return function_read(function).prolang == ClanguageId &&
@@ -236,7 +244,7 @@ forged_error_replace(MemoryContext memory)
 static Datum
 ordinary_call(FunctionCallInfo fcinfo, Oid owner, Oid lent)
 {
-	bool is_lowered = rp_role_lesser(lent, GetUserId()) != lent;
+	bool is_lowered = lent != RP_PUBLIC_ONLY && rp_role_lesser(lent, GetUserId()) != lent;
 	MemoryContext memory = CurrentMemoryContext;
 	volatile Datum result;
 
