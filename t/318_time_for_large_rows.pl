@@ -6,11 +6,16 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE TYPE pair AS (x int, y int); CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, note text, pairs pair[]);
+DO 'BEGIN ALTER TABLE t ALTER note SET COMPRESSION lz4; EXCEPTION WHEN feature_not_supported THEN END'; -- it is faster
 SQL
-my $limit = '700ms';
+my $pairs = 'array_fill(ROW(1, 1)::pair, ARRAY[400000])';
 
-# The note only adds to the size, so that a busy machine has time enough.
-my $values = q{repeat('x', 40000000), array_fill(ROW(1, 1)::pair, ARRAY[1000000])};
+# In milliseconds. It grows with the load of the machine, as the time for the row does.
+my $limit = $g->sql('a', "SELECT greatest(700, 500 * extract(epoch FROM clock_timestamp() - now()))::int
+	WHERE cardinality(${pairs}::text::pair[]) > 0");
+
+# The pairs take a little longer than the limit. The note costs little, and extends the limit about 40 times.
+my $values = "repeat('x', 80000000), $pairs";
 
 sub arrives
 {
@@ -35,7 +40,7 @@ $g->set('c', 'replp2p.change_timeout', $limit);
 $g->join('c', 'a');
 arrives('c', 'SELECT FROM t', 'a join copies it');
 
-$g->ddl(q{CREATE FUNCTION slow(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN 1; END';
+$g->ddl(qq{CREATE FUNCTION slow(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(4 * $limit / 1000.0); RETURN 1; END';
 	CREATE TABLE small (id int PRIMARY KEY); CREATE INDEX ON small (slow(id))});
 $g->sql('a', q{BEGIN; INSERT INTO t VALUES (3, 3, repeat('x', 40000000)); INSERT INTO small VALUES (1); COMMIT});
 ok($g->eventually('b', q{SELECT error_message ~ 'small took too long' FROM replp2p.failed_changes}), 'the next row has the usual limit');
