@@ -10,6 +10,9 @@
  * what a body uses, and the function is running when its names are looked up. So the query is
  * refused.
  *
+ * A variable or a literal checks a domain without a query (support/domain_watch.c). That is refused
+ * only if a condition could use the rights.
+ *
  * A body may read any table. But the planner evaluates parts of its indexes, constraints and
  * statistics. So it gets no right that the code of this table lacks.
  *
@@ -18,13 +21,18 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "storage/sinval.h"
 #include "utils/memutils.h"
+#include "utils/plancache.h"
 
 #include "guard/bodies.h"
 #include "support/code_role.h"
+#include "support/domain_watch.h"
+#include "support/function_owner.h"
 #include "support/hash_table.h"
 #include "support/leftovers.h"
 
@@ -99,6 +107,17 @@ rp_body_plan_begin(Query *query, RpOwner *before)
 	rp_functions_lower(role);
 }
 
+static void
+object_refuse(const ObjectAddress *object, Oid lender)
+{
+	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			errmsg("code of a table cannot use %s during replication",
+				   getObjectDescription(object, false)),
+			errdetail("Its owner could run code with the rights of role \"%s\".",
+					  GetUserNameFromId(lender, false)),
+			errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
+}
+
 bool
 rp_body_check(Node *query)
 {
@@ -108,12 +127,7 @@ rp_body_check(Node *query)
 	if (!is_in_body())
 		return false;
 	if (rp_body_has_lent_rights() && rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("code of a table cannot use %s during replication",
-					   getObjectDescription(&cause, false)),
-				errdetail("Its owner could run code with the rights of role \"%s\".",
-						  GetUserNameFromId(GetUserId(), false)),
-				errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
+		object_refuse(&cause, GetUserId());
 	/* the plans of a nested call stay in the session of its caller */
 	return OidIsValid(holder) && holder != GetUserId() &&
 		   rp_query_code_role(query, holder, &cause) != holder;
@@ -141,13 +155,70 @@ write_check(Oid table)
 	(void) rp_body_check((Node *) &(Query) {T_Query, .rtable = list_make1(&entry)});
 }
 
+/* Callback of check_functions_in_node(). */
+static bool
+call_lends_rights(Oid function, void *role)
+{
+	return rp_function_lends_rights(function, *(Oid *) role);
+}
+
+/* A value that a condition makes can have a domain of the lender, with any conditions. */
+static bool
+condition_lends_rights(Node *node, void *role)
+{
+	return node != NULL && (check_functions_in_node(node, call_lends_rights, role) ||
+							rp_node_checks_domains(node) ||
+							expression_tree_walker(node, condition_lends_rights, role));
+}
+
+/*
+ * PL/pgSQL shares prepared conditions among all functions. So they must be safe for the role of the
+ * outermost one, also while a lesser role prepares them.
+ */
+static void
+domain_visit(Oid domain, List *conditions)
+{
+	Oid lender = rp_function_is_running() ? rp_leftovers_holder() : GetUserId();
+	Oid role = RP_PUBLIC_ONLY; /* most conditions are safe for any role, which saves the search */
+
+	if (!is_in_body() || rp_owner_lender() != RP_LENT_BY_TABLE ||
+		(rp_is_inside_definer() && rp_role_lesser(lender, GetUserId()) == lender) ||
+		!condition_lends_rights((Node *) conditions, &role))
+		return;
+	role = rp_object_code_role(TypeRelationId, domain, lender);
+	if (role != lender && condition_lends_rights((Node *) conditions, &role))
+		object_refuse(&(ObjectAddress) {TypeRelationId, domain}, lender);
+}
+
 void
 rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
-	if (access == OAT_TRUNCATE)
+	if (access == OAT_FUNCTION_EXECUTE && rp_owners_share_session())
+		rp_domains_prepared(domain_visit);
+	else if (access == OAT_TRUNCATE)
 		write_check(object);
 	else if (access == OAT_POST_CREATE || access == OAT_POST_ALTER || access == OAT_DROP)
 		tree_roles_forget();
+}
+
+/*
+ * If a DO block prepares a discarded cast again, PL/pgSQL goes on using the old state of that cast
+ * in functions. domain_visit() would not see it. So discard the cast once more.
+ */
+static void
+block_run(RpUtilityCall *call)
+{
+	PG_TRY();
+	{
+		rp_utility_continue(call);
+	}
+	PG_CATCH();
+	{
+		ResetPlanCache();
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	ResetPlanCache();
 }
 
 void
@@ -159,5 +230,8 @@ rp_bodies_utility(RpUtilityCall *call)
 		(void) rp_body_check((Node *) ((CallStmt *) statement)->funcexpr);
 	if (IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from && rp_function_is_running())
 		write_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, AccessShareLock, false));
-	rp_utility_continue(call);
+	if (IsA(statement, DoStmt) && rp_owner_lender() == RP_LENT_BY_TABLE)
+		block_run(call);
+	else
+		rp_utility_continue(call);
 }

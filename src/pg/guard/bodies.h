@@ -20,7 +20,7 @@
 bool rp_body_check(Node *query);
 /* Do the same for the conditions of a table's partial indexes, which a read can evaluate. */
 void rp_bodies_plan_relation(PlannerInfo *root, const RelOptInfo *rel);
-/* Do the same for each table of a TRUNCATE. Called by the object access hook. */
+/* Do the same for each table of a TRUNCATE, and for domains. Called by the object access hook. */
 void rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 /* Do the same for CALL and COPY FROM. This is a step of the utility hook. */
 void rp_bodies_utility(RpUtilityCall *call);

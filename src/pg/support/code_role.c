@@ -263,6 +263,18 @@ types_made(Node *node)
 	return NIL;
 }
 
+bool
+rp_node_checks_domains(Node *node)
+{
+	Search search = {.role = BOOTSTRAP_SUPERUSERID};
+	const ListCell *cell;
+
+	foreach(cell, types_made(node))
+		object_add(&search, TypeRelationId, lfirst_oid(cell));
+	search_run(&search);
+	return search.has_parts;
+}
+
 /* Count a relation of a query. The expressions of views and policies are in the query already. */
 static void
 entry_visit(const RangeTblEntry *entry, Search *search)
@@ -324,14 +336,20 @@ rp_query_code_role(Node *query, Oid role, ObjectAddress *cause)
 	return search.role;
 }
 
-bool
-rp_code_is_of_superusers(Oid class_id, Oid object)
+Oid
+rp_object_code_role(Oid class_id, Oid object, Oid role)
 {
-	Search search = {.role = BOOTSTRAP_SUPERUSERID};
+	Search search = {.role = role};
 
 	object_add(&search, class_id, object);
 	search_run(&search);
-	return superuser_arg(search.role);
+	return search.role;
+}
+
+bool
+rp_code_is_of_superusers(Oid class_id, Oid object)
+{
+	return superuser_arg(rp_object_code_role(class_id, object, BOOTSTRAP_SUPERUSERID));
 }
 
 /* Built-in objects use nothing of users. */

@@ -45,6 +45,10 @@ Oid rp_expression_code_role(Node *expression);
  * result is another role, *cause is set to an object whose owner lacks a right of `role`.
  */
 Oid rp_query_code_role(Node *query, Oid role, ObjectAddress *cause);
+/* Return whether one node of an expression makes a value that can contain a domain. */
+bool rp_node_checks_domains(Node *node);
+/* Like rp_code_role(), for a type, function or operator that `role` uses. */
+Oid rp_object_code_role(Oid class_id, Oid object, Oid role);
 /* Return whether a superuser's table could use an object without getting a lesser role. */
 bool rp_code_is_of_superusers(Oid class_id, Oid object);
 

@@ -50,6 +50,7 @@
 #include "support/code_role.h"
 #include "support/compat.h"
 #include "support/compiled.h"
+#include "support/domain_watch.h"
 #include "support/function_owner.h"
 #include "support/function_settings.h"
 #include "support/inlining.h"
@@ -160,6 +161,22 @@ forbids_inlining(Oid function)
 		   !rp_owner_is_catalog() && !rp_inlining_is_safe(function);
 }
 
+/*
+ * Return the role whose rights a call must not exceed, or InvalidOid. The server does not tell
+ * which domain it simplifies, so each one counts that can call the function.
+ */
+static Oid
+call_lowered_to(Oid function)
+{
+	Oid lowered_to = rp_functions_lowered_to();
+	Oid role = OidIsValid(lowered_to) ? lowered_to : GetUserId();
+	const ListCell *cell;
+
+	foreach(cell, rp_body_has_lent_rights() ? rp_domains_simplified(function) : NIL)
+		role = rp_object_code_role(TypeRelationId, lfirst_oid(cell), role);
+	return role != GetUserId() ? role : lowered_to;
+}
+
 bool
 rp_function_needs_hook(Oid function)
 {
@@ -173,7 +190,7 @@ rp_function_needs_hook(Oid function)
 	if (OidIsValid(rp_function_ordinary_owner(function)))
 		return true;
 	if (function >= FirstNormalObjectId &&
-		(OidIsValid(rp_functions_lowered_to()) || rp_session_user_follows()))
+		(OidIsValid(call_lowered_to(function)) || rp_session_user_follows()))
 		return true;
 	/* it must claim the session, and its queries must not pass for ours: guard/reads.c */
 	if (!rp_owner_is_catalog() && can_use_spi(function) &&
@@ -291,7 +308,7 @@ static Datum
 call_wrap(PG_FUNCTION_ARGS)
 {
 	Oid function = fcinfo->flinfo->fn_oid;
-	Oid lowered_to = rp_functions_lowered_to();
+	Oid lowered_to = call_lowered_to(function);
 	Oid outer = innermost;
 	Oid lent = rp_body_has_lent_rights() ? rp_enclosing_user() : RP_PUBLIC_ONLY;
 	ResourceOwner resources = CurrentResourceOwner;
@@ -386,11 +403,25 @@ uses_rights(Oid function)
 			strcmp(name, "current_setting") == 0);
 }
 
+bool
+rp_function_lends_rights(Oid function, Oid role)
+{
+	FormData_pg_proc form = function_read(function);
+
+	if (!rp_function_is_executable(function, role))
+		return true;
+	if (function < FirstNormalObjectId)
+		return uses_rights(function);
+	if (form.prolang == ClanguageId || form.prolang == INTERNALlanguageId)
+		return form.provolatile != PROVOLATILE_IMMUTABLE;
+	return !form.prosecdef && rp_role_lesser(form.proowner, role) != form.proowner;
+}
+
 /* ERROR if a call would give `role` a right of the current user: see rp_functions_lower(). */
 static void
 lowered_call_check(Oid function, Oid role)
 {
-	if (rp_role_lesser(GetUserId(), role) == GetUserId())
+	if (!OidIsValid(role) || rp_role_lesser(GetUserId(), role) == GetUserId())
 		return;
 	if (!rp_function_is_executable(function, role))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(function));
@@ -425,8 +456,7 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	if (rp_time_limit_counts_progress() &&
 		(rp_function_runs_queries(object) || object == F_SET_CONFIG))
 		rp_time_limit_ignore_progress();
-	if (OidIsValid(rp_functions_lowered_to()))
-		lowered_call_check(object, rp_functions_lowered_to());
+	lowered_call_check(object, call_lowered_to(object));
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return;
 	rp_compiled_call(object, rp_function_is_running() || rp_owner_lender() == RP_LENT_BY_COMMAND);

@@ -1,0 +1,27 @@
+/*
+ * domain_watch.h
+ *	  Finds out whether the server prepares a call for the condition of a domain.
+ */
+#ifndef RP_SUPPORT_DOMAIN_WATCH_H
+#define RP_SUPPORT_DOMAIN_WATCH_H
+
+#include "postgres.h"
+
+#include "nodes/pg_list.h"
+
+/* conditions: Expr *, simplified, with those of the base domains. It may raise an ERROR. */
+typedef void (*RpDomainVisit)(Oid domain, List *conditions);
+
+/*
+ * Report each domain that the server has begun to prepare in CurrentMemoryContext since the last
+ * call. Call this for each OAT_FUNCTION_EXECUTE. Then no condition calls a function unreported.
+ */
+void rp_domains_prepared(RpDomainVisit visit);
+
+/*
+ * If the server is simplifying the conditions of some domain, return the OIDs of the permanent
+ * domains that can call this function. Otherwise return NIL.
+ */
+List *rp_domains_simplified(Oid function);
+
+#endif /* RP_SUPPORT_DOMAIN_WATCH_H */
