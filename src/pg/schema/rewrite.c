@@ -34,8 +34,8 @@
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")
 
-static void added_column_check(int level, const RpColumns *before, const RpColumns *now,
-							   const RpColumn *column);
+static void added_column_check(int level, const RpTableCommand *command, const RpColumns *before,
+							   const RpColumns *now, const RpColumn *column);
 static void conversion_check(int level, const RpTableCommand *command, const RpColumns *before,
 							 const RpColumn *column);
 
@@ -57,7 +57,7 @@ rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 	for (uint64 i = 0; i < now.n; i++)
 	{
 		if (now.columns[i].number > before.columns[before.n - 1].number)
-			added_column_check(level, &before, &now, &now.columns[i]);
+			added_column_check(level, command, &before, &now, &now.columns[i]);
 	}
 	rp_catalog_close(&catalog);
 	if (rp_table_has_other_versions(relid))
@@ -72,27 +72,58 @@ rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows)
 						"all members have confirmed that."));
 }
 
-bool
-rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own)
+/* Return whether a command has SET DEFAULT for a column. */
+static bool
+sets_default(const Node *statement, const char *column)
 {
-	Relation rel = table_open(relid, NoLock);
-	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), attnum - 1);
-	/* during the command, an identity column does not own its sequence yet */
-	Node *value = att->attgenerated || att->atthasmissing || att->attidentity
-					  ? NULL
-					  : build_column_default(rel, attnum);
-	bool fills = value != NULL || att->attidentity;
-	RpOwner before;
+	const ListCell *cell;
 
-	if (fills && each_its_own && !att->attidentity)
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
 	{
-		/* as the server does, after planning: that adds the default arguments of functions */
-		rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
-		fills = contain_mutable_functions((Node *) expression_planner((Expr *) value));
-		rp_owner_end(&before);
+		const AlterTableCmd *part = lfirst(cell);
+
+		if (part->subtype == AT_ColumnDefault && part->def != NULL &&
+			strcmp(part->name, column) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* As the server does, ask after planning: that adds the default arguments of functions. */
+static bool
+default_is_mutable(Relation rel, AttrNumber attnum)
+{
+	Expr *value = (Expr *) build_column_default(rel, attnum);
+	RpOwner before;
+	bool is_mutable;
+
+	if (value == NULL)
+		return false;
+	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	is_mutable = contain_mutable_functions((Node *) expression_planner(value));
+	rp_owner_end(&before);
+	return is_mutable;
+}
+
+RpAddedValues
+rp_added_values(const RpTableCommand *command, const RpColumn *column, bool is_rewritten)
+{
+	Relation rel = table_open(column->relation, NoLock);
+	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
+	/* the catalog no longer shows the default that the rows get */
+	bool is_replaced = is_rewritten && sets_default(command->statement, column->name);
+	RpAddedValues values = RP_ADDED_UNSTORED;
+
+	if (!att->attgenerated && !att->atthasmissing)
+	{
+		/* during the command, an identity column does not own its sequence yet */
+		if (att->attidentity || is_replaced || default_is_mutable(rel, column->number))
+			values = RP_ADDED_VARYING;
+		else if (is_rewritten && build_column_default(rel, column->number) != NULL)
+			values = RP_ADDED_CONSTANT;
 	}
 	table_close(rel, NoLock);
-	return fills;
+	return values;
 }
 
 /* Each node runs the rewrite, and would make these writes in addition to those that it is sent. */
@@ -176,12 +207,13 @@ rp_rewrite_refuse_stored(Oid relid, const char *column)
 
 /* Report an added column whose values differ for each row, and cannot be sent. */
 static void
-added_column_check(int level, const RpColumns *before, const RpColumns *now, const RpColumn *column)
+added_column_check(int level, const RpTableCommand *command, const RpColumns *before,
+				   const RpColumns *now, const RpColumn *column)
 {
 	bool is_aside = rp_table_aside(column->relation) != RP_NOT_ASIDE;
 
 	if ((rp_columns_keep_key(before, now) && !is_aside) ||
-		!rp_rewrite_fills_rows(column->relation, column->number, true))
+		rp_added_values(command, column, true) != RP_ADDED_VARYING)
 		return;
 	ereport(level, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			errmsg("cannot add column \"%s\" with a volatile default to replicated table \"%s\"%s",

@@ -18,12 +18,17 @@
  */
 void rp_rewrite_check(const RpTableCommand *command, Oid relid, bool has_rows);
 
-/*
- * Return whether the server has written the default of the new column attnum into each existing
- * row. If each_its_own is true, return true only if the value may also differ from row to row, or
- * from node to node.
- */
-bool rp_rewrite_fills_rows(Oid relid, AttrNumber attnum, bool each_its_own);
+/* What the existing rows of a table get in a new column. */
+typedef enum RpAddedValues
+{
+	RP_ADDED_UNSTORED, /* NULL, the value in RpColumn, or a generated one */
+	RP_ADDED_CONSTANT, /* the present default, which is immutable */
+	RP_ADDED_VARYING   /* a value that may differ from row to row, or from node to node */
+} RpAddedValues;
+
+/* Return that for a column that a command adds. is_rewritten: the command rewrites its table. */
+RpAddedValues rp_added_values(const RpTableCommand *command, const RpColumn *column,
+							  bool is_rewritten);
 
 /*
  * Refuse a write to the table relid, with an ERROR, if that table is replicated and this

@@ -34,6 +34,8 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "optimizer/optimizer.h"
+#include "rewrite/rewriteHandler.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
@@ -55,6 +57,7 @@
 #include "schema/retype.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
+#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/depend.h"
@@ -90,10 +93,11 @@ static RpReshaped *row_type_compare(const RpColumn *old, uint64 nold, const RpCo
 static bool type_is_used(Oid type);
 static void values_reshaped(Note *note, const List *reshaped);
 static void names_follow(Note *note);
-static void column_added(Note *note, const RpColumn *column, bool keeps_key);
+static void column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritten);
 static void values_follow(Note *note, const RpColumn *column);
 static void value_send(Note *note, const RpColumn *column, const char *state, const char *value);
 static bool value_of_rows(const RpColumn *column, bool compare, char **value);
+static bool value_of_default(const RpColumn *column, char **value);
 static const char *value_given(const Note *note, const RpColumn *column, char **value);
 static void value_take_over(const RpColumn *column, const char *value);
 static void table_dropped(Note *note, const RpColumn *old);
@@ -216,7 +220,8 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 		}
 		if (o == nold || old[o].number > new[n].number)
 		{
-			column_added(note, &new[n], rp_columns_keep_key(&before, &(RpColumns) {new, nnew}));
+			column_added(note, &new[n], rp_columns_keep_key(&before, &(RpColumns) {new, nnew}),
+						 old->file != new->file);
 			continue;
 		}
 		if (strcmp(old[o].name, new[n].name) != 0)
@@ -441,32 +446,33 @@ names_follow(Note *note)
  * got another one.
  */
 static void
-column_added(Note *note, const RpColumn *column, bool keeps_key)
+column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritten)
 {
 	char *value = column->value;
 	const char *given = value_given(note, column, &value);
+	RpAddedValues values;
 	bool known;
 
 	if (column->computed && column->required)
 		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
 	if (column->computed || column->number == 0)
 		return;
-	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0
-					  : value == NULL && keeps_key &&
-							rp_rewrite_fills_rows(column->relation, column->number, true))
+	values =
+		given == NULL ? rp_added_values(note->command, column, is_rewritten) : RP_ADDED_VARYING;
+	if (given != NULL ? strcmp(given, VALUE_FOLLOWS) == 0 : keeps_key && values == RP_ADDED_VARYING)
 	{
 		values_follow(note, column);
 		return;
 	}
-	known = given != NULL
-				? strcmp(given, VALUE_KNOWN) == 0
-				: value != NULL || !rp_rewrite_fills_rows(column->relation, column->number, false);
+	known = given != NULL ? strcmp(given, VALUE_KNOWN) == 0 : values == RP_ADDED_UNSTORED;
 	if (given != NULL && value != NULL &&
 		(column->value == NULL || strcmp(value, column->value) != 0))
 		value_take_over(column, value);
 	/* the command has rewritten the table */
 	if (!known)
 		known = value_of_rows(column, note->given != NULL, &value);
+	if (!known && values == RP_ADDED_CONSTANT && note->given == NULL)
+		known = value_of_default(column, &value);
 	if (!known && note->given != NULL)
 	{
 		Relation rel = table_open(column->relation, AccessShareLock);
@@ -514,6 +520,48 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 							value == NULL, TEXTOID, CurrentMemoryContext);
 }
 
+/* Return a value of a column as the text of an array. */
+static char *
+value_text(Form_pg_attribute att, Datum datum)
+{
+	FmgrInfo output;
+
+	fmgr_info(F_ARRAY_OUT, &output);
+	return rp_output_text(&output,
+						  PointerGetDatum(construct_array(&datum, 1, att->atttypid, att->attlen,
+														  att->attbyval, att->attalign)));
+}
+
+/* Set the value of an RpColumn to its default. */
+static void
+default_evaluate(void *arg)
+{
+	RpColumn *column = arg;
+	Relation rel = table_open(column->relation, NoLock);
+	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
+	RpOwner before;
+	Const *value;
+
+	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
+	value = (Const *) evaluate_expr(expression_planner(
+										(Expr *) build_column_default(rel, column->number)),
+									att->atttypid, att->atttypmod, att->attcollation);
+	column->value = value->constisnull ? NULL : value_text(att, value->constvalue);
+	rp_owner_end(&before);
+	table_close(rel, NoLock);
+}
+
+/* Compute the value that a row would have got. Return false if that fails, as in a domain. */
+static bool
+value_of_default(const RpColumn *column, char **value)
+{
+	RpColumn filled = *column;
+	bool known = rp_attempt_once(default_evaluate, &filled);
+
+	*value = known ? filled.value : NULL;
+	return known;
+}
+
 /* Run a query of ours on a table, as its owner. Returns whether SPI_tuptable has a row. */
 static bool
 query_finds_row(Oid table, const char *sql)
@@ -554,16 +602,9 @@ value_of_rows(const RpColumn *column, bool compare, char **value)
 	if (found &&
 		query_finds_row(column->relation, psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table)))
 	{
-		FmgrInfo output;
-
 		datum = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
 		MemoryContextSwitchTo(caller);
-		fmgr_info(F_ARRAY_OUT, &output);
-		*value = isnull ? NULL
-						: rp_output_text(&output,
-										 PointerGetDatum(construct_array(&datum, 1, att->atttypid,
-																		 att->attlen, att->attbyval,
-																		 att->attalign)));
+		*value = isnull ? NULL : value_text(att, datum);
 	}
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
