@@ -134,8 +134,9 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* these eight only refuse statements, in any order */
+	/* acts only in the body of a table's function */
 	rp_bodies_utility,
+	/* these seven only refuse statements, in any order */
 	rp_lent_rights_utility,
 	rp_memberships_utility,
 	rp_role_size_utility,

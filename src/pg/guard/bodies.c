@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -133,11 +134,21 @@ rp_body_check(Node *query)
 		   rp_query_code_role(query, holder, &cause) != holder;
 }
 
+static bool
+entry_check(RangeTblEntry *entry)
+{
+	return rp_body_check((Node *) &(Query) {T_Query, .rtable = list_make1(entry)});
+}
+
 void
 rp_bodies_plan_relation(PlannerInfo *root, const RelOptInfo *rel)
 {
+	RangeTblEntry *entry = root->simple_rte_array[rel->relid];
 	const ListCell *cell;
 
+	/* the query has not named it, if it is a child */
+	if (entry->relkind == RELKIND_FOREIGN_TABLE)
+		root->glob->dependsOnRole |= entry_check(entry);
 	foreach(cell, rel->indexlist)
 	{
 		List *predicate = lfirst_node(IndexOptInfo, cell)->indpred;
@@ -152,7 +163,7 @@ write_check(Oid table)
 {
 	RangeTblEntry entry = {T_RangeTblEntry, .relid = table, .rellockmode = RowExclusiveLock};
 
-	(void) rp_body_check((Node *) &(Query) {T_Query, .rtable = list_make1(&entry)});
+	(void) entry_check(&entry);
 }
 
 /* Callback of check_functions_in_node(). */
@@ -221,6 +232,17 @@ block_run(RpUtilityCall *call)
 	ResetPlanCache();
 }
 
+/* In a command such as REFRESH or ANALYZE, the server switches only current_user to the owner. */
+static void
+command_run(RpUtilityCall *call)
+{
+	RpOwner before;
+
+	rp_functions_begin_several(&before);
+	rp_utility_continue(call);
+	rp_function_end_keeping(&before);
+}
+
 void
 rp_bodies_utility(RpUtilityCall *call)
 {
@@ -232,6 +254,8 @@ rp_bodies_utility(RpUtilityCall *call)
 		write_check(RangeVarGetRelid(((CopyStmt *) statement)->relation, AccessShareLock, false));
 	if (IsA(statement, DoStmt) && rp_owner_lender() == RP_LENT_BY_TABLE)
 		block_run(call);
+	else if (!IsA(statement, CallStmt) && is_in_body() && rp_body_has_lent_rights())
+		command_run(call);
 	else
 		rp_utility_continue(call);
 }

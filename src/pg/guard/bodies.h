@@ -18,11 +18,14 @@
  * before it is planned. Return whether another role must not use the same plan.
  */
 bool rp_body_check(Node *query);
-/* Do the same for the conditions of a table's partial indexes, which a read can evaluate. */
+/* Do the same for what only the planner finds: foreign children, and partial indexes. */
 void rp_bodies_plan_relation(PlannerInfo *root, const RelOptInfo *rel);
 /* Do the same for each table of a TRUNCATE, and for domains. Called by the object access hook. */
 void rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
-/* Do the same for CALL and COPY FROM. This is a step of the utility hook. */
+/*
+ * Do the same for CALL and COPY FROM. In other commands, let session_user follow the current user.
+ * This is a step of the utility hook.
+ */
 void rp_bodies_utility(RpUtilityCall *call);
 
 /* Limit the rights of the planner for such a query, until rp_function_end(). */

@@ -177,17 +177,19 @@ rp_code_role_truncate(Relation rel)
 }
 
 /*
- * Count the owner of an object. The search takes no locks, so the object can be gone, as after DROP
- * INDEX CONCURRENTLY.
+ * Count the owner of an object. The search takes no locks, so the object can be gone. A relation,
+ * such as an index, is then no longer used. But a query may still use the function of an operator.
  */
 static void
 owner_count(Search *search, Oid class_id, Oid object)
 {
-	Oid owner = object >= FirstNormalObjectId ? rp_object_owner(class_id, object) : InvalidOid;
 	Oid before = search->role;
+	Oid owner = object >= FirstNormalObjectId ? rp_object_owner(class_id, object) : before;
 
 	if (OidIsValid(owner))
 		search->role = rp_role_lesser(before, owner);
+	else if (class_id != RelationRelationId)
+		search->role = RP_PUBLIC_ONLY;
 	if (search->role != before)
 		ObjectAddressSet(search->cause, class_id, object);
 }
@@ -406,7 +408,10 @@ type_visit(Search *search, Oid type)
 	FormData_pg_type form;
 
 	if (!HeapTupleIsValid(tuple))
+	{
+		owner_count(search, TypeRelationId, type);
 		return;
+	}
 	form = *(Form_pg_type) GETSTRUCT(tuple);
 	ReleaseSysCache(tuple);
 	if (form.typtype != TYPTYPE_DOMAIN && form.typtype != TYPTYPE_COMPOSITE)

@@ -72,18 +72,21 @@ static int raised_code = 0; /* of the last error that has left a function of an 
 
 static PGFunction wrapped = NULL; /* what call_wrap() is about to call */
 
-/* Return the fixed part of a function's row; zeros if there is none. */
+/*
+ * Return the fixed part of a function's row. ERROR if there is none: a call takes no lock, and the
+ * server would go on running the cached body of a function whose owner is no longer known.
+ */
 static FormData_pg_proc
 function_read(Oid function)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	FormData_pg_proc form = {0};
 
-	if (HeapTupleIsValid(tuple))
-	{
-		memcpy(&form, GETSTRUCT(tuple), offsetof(FormData_pg_proc, proargtypes));
-		ReleaseSysCache(tuple);
-	}
+	if (!HeapTupleIsValid(tuple))
+		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FUNCTION),
+				errmsg("function with OID %u was dropped while it was in use", function));
+	memcpy(&form, GETSTRUCT(tuple), offsetof(FormData_pg_proc, proargtypes));
+	ReleaseSysCache(tuple);
 	return form;
 }
 
@@ -92,7 +95,7 @@ rp_function_ordinary_owner(Oid function)
 {
 	Oid owner = function_read(function).proowner;
 
-	return OidIsValid(owner) && !superuser_arg(owner) ? owner : InvalidOid;
+	return superuser_arg(owner) ? InvalidOid : owner;
 }
 
 /* Return whether this is a parallel worker of the server that one of our workers has started. */

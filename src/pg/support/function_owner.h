@@ -11,10 +11,7 @@
 #include "executor/execdesc.h"
 #include "fmgr.h"
 
-/*
- * Return the owner of a function, or InvalidOid if the owner is a superuser or the function does
- * not exist.
- */
+/* Return the owner of a function, or InvalidOid for a superuser. ERROR if the function is gone. */
 Oid rp_function_ordinary_owner(Oid function);
 /*
  * Return whether an ordinary role has chosen the present statement: by a function of its own, by a

@@ -62,13 +62,13 @@ typedef struct Identity
 	Oid before_user; /* user, security context and session user before this identity */
 	int before_context;
 	RpSessionUser before_session;
-	int settings_level;    /* 0: closed */
-	bool pins;             /* pin the settings, because a user may have changed them */
-	bool for_client;       /* the client could run this code itself, with these rights */
-	bool of_several;       /* rp_owner_begin_several() */
-	bool for_table;        /* rp_owner_begin_statement(), rp_definition_begin() */
-	Oid lowered_to;        /* rp_functions_lower(), or InvalidOid */
-	int lowered_in;        /* ncalls at that time */
+	int settings_level; /* 0: closed */
+	bool pins;          /* pin the settings, because a user may have changed them */
+	bool for_client;    /* the client could run this code itself, with these rights */
+	Oid follows_up_to;  /* session_user follows the user, but has no right that this role lacks */
+	bool for_table;     /* rp_owner_begin_statement(), rp_definition_begin() */
+	Oid lowered_to;     /* rp_functions_lower(), or InvalidOid */
+	int lowered_in;     /* ncalls at that time */
 	const char *statement; /* rp_owner_statement() */
 	Oid written;           /* the table passed to rp_owner_statement() */
 } Identity;
@@ -258,20 +258,29 @@ void
 rp_owner_begin_several(RpOwner *before)
 {
 	rp_owner_begin_pinned(BOOTSTRAP_SUPERUSERID, before);
-	identities[nidentities - 1].of_several = true;
+	identities[nidentities - 1].follows_up_to = BOOTSTRAP_SUPERUSERID;
+}
+
+void
+rp_functions_begin_several(RpOwner *before)
+{
+	rp_functions_begin(before);
+	identities[nidentities - 1].follows_up_to = GetSessionUserId();
 }
 
 void
 rp_session_user_follow(void)
 {
 	if (rp_session_user_follows())
-		session_user_lend(GetUserId());
+		session_user_lend(rp_role_lesser(GetUserId(), identities[nidentities - 1].follows_up_to));
 }
 
 bool
 rp_session_user_follows(void)
 {
-	return nidentities > 0 && identities[nidentities - 1].of_several && ncalls == 0;
+	const Identity *last = nidentities > 0 ? &identities[nidentities - 1] : NULL;
+
+	return last != NULL && OidIsValid(last->follows_up_to) && last->began_in == ncalls;
 }
 
 void
@@ -345,8 +354,9 @@ rp_session_claim(void)
 	if (is_for_client() || (last != NULL && last->kind < ROLE))
 		return;
 	/* in a command, the server itself switches to the owner of each table */
-	rp_leftovers_hand_over(last != NULL && last->kind == OWNER && !last->of_several ? last->owner
-																					: GetUserId());
+	rp_leftovers_hand_over(last != NULL && last->kind == OWNER && !OidIsValid(last->follows_up_to)
+							   ? last->owner
+							   : GetUserId());
 }
 
 RpCall

@@ -132,6 +132,8 @@ void rp_owner_begin_statement(Oid owner, RpOwner *before);
  * itself. session_user follows it whenever the server is about to call a function.
  */
 void rp_owner_begin_several(RpOwner *before);
+/* The same inside a function, which keeps its user. Lasts until rp_function_end(). */
+void rp_functions_begin_several(RpOwner *before);
 /* Return whether that is so now. It is not inside such a function. */
 bool rp_session_user_follows(void);
 /* If it is, let session_user be the current user. */
