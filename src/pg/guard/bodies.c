@@ -43,6 +43,13 @@ typedef struct TreeRole
 	Oid role; /* from rp_code_role_of_tree() */
 } TreeRole;
 
+/* A condition that `author` has chosen runs as `lender`. */
+typedef struct Loan
+{
+	Oid lender;
+	Oid author;
+} Loan;
+
 /* It is valid until this process changes an object, or gets an invalidation message. */
 static HTAB *tree_roles = NULL;
 static uint64 tree_roles_at; /* SharedInvalidMessageCounter */
@@ -109,13 +116,13 @@ rp_body_plan_begin(Query *query, RpOwner *before)
 }
 
 static void
-object_refuse(const ObjectAddress *object, Oid lender)
+object_refuse(const ObjectAddress *object)
 {
 	ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			errmsg("code of a table cannot use %s during replication",
 				   getObjectDescription(object, false)),
 			errdetail("Its owner could run code with the rights of role \"%s\".",
-					  GetUserNameFromId(lender, false)),
+					  GetUserNameFromId(GetUserId(), false)),
 			errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
 }
 
@@ -128,7 +135,7 @@ rp_body_check(Node *query)
 	if (!is_in_body())
 		return false;
 	if (rp_body_has_lent_rights() && rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
-		object_refuse(&cause, GetUserId());
+		object_refuse(&cause);
 	/* the plans of a nested call stay in the session of its caller */
 	return OidIsValid(holder) && holder != GetUserId() &&
 		   rp_query_code_role(query, holder, &cause) != holder;
@@ -168,37 +175,47 @@ write_check(Oid table)
 
 /* Callback of check_functions_in_node(). */
 static bool
-call_lends_rights(Oid function, void *role)
+call_lends_rights(Oid function, void *arg)
 {
-	return rp_function_lends_rights(function, *(Oid *) role);
+	const Loan *loan = arg;
+
+	return rp_function_lends_rights(function, loan->lender, loan->author);
 }
 
 /* A value that a condition makes can have a domain of the lender, with any conditions. */
 static bool
-condition_lends_rights(Node *node, void *role)
+condition_lends_rights(Node *node, void *loan)
 {
-	return node != NULL && (check_functions_in_node(node, call_lends_rights, role) ||
+	return node != NULL && (check_functions_in_node(node, call_lends_rights, loan) ||
 							rp_node_checks_domains(node) ||
-							expression_tree_walker(node, condition_lends_rights, role));
+							expression_tree_walker(node, condition_lends_rights, loan));
 }
 
-/*
- * PL/pgSQL shares prepared conditions among all functions. So they must be safe for the role of the
- * outermost one, also while a lesser role prepares them.
- */
+static bool
+domain_lends_rights(Oid domain, List *conditions, Oid lender)
+{
+	Loan loan = {lender, RP_PUBLIC_ONLY};
+
+	/* most conditions are safe with any author, which saves the search */
+	if (!condition_lends_rights((Node *) conditions, &loan))
+		return false;
+	loan.author = rp_object_code_role(TypeRelationId, domain, lender);
+	return loan.author != lender && condition_lends_rights((Node *) conditions, &loan);
+}
+
 static void
 domain_visit(Oid domain, List *conditions)
 {
-	Oid lender = rp_function_is_running() ? rp_leftovers_holder() : GetUserId();
-	Oid role = RP_PUBLIC_ONLY; /* most conditions are safe for any role, which saves the search */
+	Oid holder = rp_leftovers_holder();
 
-	if (!is_in_body() || rp_owner_lender() != RP_LENT_BY_TABLE ||
-		(rp_is_inside_definer() && rp_role_lesser(lender, GetUserId()) == lender) ||
-		!condition_lends_rights((Node *) conditions, &role))
+	if (!is_in_body() || rp_owner_lender() != RP_LENT_BY_TABLE)
 		return;
-	role = rp_object_code_role(TypeRelationId, domain, lender);
-	if (role != lender && condition_lends_rights((Node *) conditions, &role))
-		object_refuse(&(ObjectAddress) {TypeRelationId, domain}, lender);
+	if (rp_body_has_lent_rights() && domain_lends_rights(domain, conditions, GetUserId()))
+		object_refuse(&(ObjectAddress) {TypeRelationId, domain});
+	/* PL/pgSQL would let the caller of a nested function use what that has prepared */
+	if (rp_function_is_running() && holder != GetUserId() &&
+		domain_lends_rights(domain, conditions, holder))
+		rp_domains_discard();
 }
 
 void

@@ -272,7 +272,11 @@ rp_node_checks_domains(Node *node)
 	const ListCell *cell;
 
 	foreach(cell, types_made(node))
+	{
+		/* an argument chooses the type, as for array_in() */
+		search.has_parts |= get_typtype(lfirst_oid(cell)) == TYPTYPE_PSEUDO;
 		object_add(&search, TypeRelationId, lfirst_oid(cell));
+	}
 	search_run(&search);
 	return search.has_parts;
 }

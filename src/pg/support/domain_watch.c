@@ -5,30 +5,29 @@
  * Variables, literals and input functions check a domain outside of any query, and no hook names
  * the domain. But all of them get its conditions from the type cache, which leaves two traces:
  *
- *	  once		 It simplifies the conditions in a memory context with a fixed name.
+ *	  once		 It simplifies the conditions in a memory context with a fixed name. Meanwhile, it
+ *				 pins the domain's row in the catalog cache.
  *	  each use	 It adds a DomainConstraintRef to the callbacks of the memory context in which the
  *				 conditions are then prepared.
  *
  * t/395_domains_in_a_body.pl fails if a version of the server does that in another way.
  *
- * Called by guard/bodies.c and function_owner.c.
+ * Called by guard/bodies.c, function_owner.c and role_inquiry.c.
  */
 #include "postgres.h"
 
-#include "access/transam.h"
+#include "access/htup_details.h"
 #include "access/xact.h"
-#include "catalog/namespace.h"
-#include "catalog/pg_constraint.h"
-#include "catalog/pg_operator.h"
-#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "nodes/execnodes.h"
 #include "nodes/memnodes.h"
+#include "utils/catcache.h"
 #include "utils/inval.h"
+#include "utils/memutils.h"
+#include "utils/plancache.h"
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
-#include "support/depend.h"
 #include "support/domain_watch.h"
 #include "support/scratch.h"
 
@@ -92,12 +91,16 @@ reference_report(const DomainConstraintRef *reference, RpDomainVisit visit)
 void
 rp_domains_prepared(RpDomainVisit visit)
 {
+	/* the list of PL/pgSQL can grow with each row of a transaction; it begins with the latest one
+	 */
+	bool only_latest = CurrentMemoryContext->parent == TopTransactionContext &&
+					   changed_in != GetCurrentTransactionStartTimestamp();
+
 	for (MemoryContextCallback *next = CurrentMemoryContext->reset_cbs; next; next = next->next)
 	{
 		DomainConstraintRef *reference = next->arg;
 
-		/* the list begins with the latest one, and can grow with each row of a transaction */
-		if (next->func == reported_callback && changed_in != GetCurrentTransactionStartTimestamp())
+		if (only_latest && next->func == reported_callback)
 			break;
 		if (!is_unreported(next))
 			continue;
@@ -118,35 +121,46 @@ is_simplifying(void)
 	return memory != NULL;
 }
 
-List *
-rp_domains_simplified(Oid function)
+/* Return the server's cache of pg_type by OID. */
+static CatCache *
+types_cache(void)
 {
-	RpWalk callers = {0};
-	const ObjectAddress *caller;
+	HeapTuple any = SearchSysCache1(TYPEOID, ObjectIdGetDatum(BOOLOID));
+	CatCache *cache = ((CatCTup *) ((char *) any - offsetof(CatCTup, tuple)))->my_cache;
+
+	ReleaseSysCache(any);
+	return cache;
+}
+
+List *
+rp_domains_simplified(void)
+{
 	List *domains = NIL;
-	const ListCell *cell;
+	CatCache *cache;
+	dlist_iter iter;
 
-	if (function < FirstNormalObjectId || !is_simplifying())
+	if (!is_simplifying())
 		return NIL;
-	(void) rp_walk_add(&callers, ProcedureRelationId, function);
-	while ((caller = rp_walk_next(&callers)) != NULL)
+	cache = types_cache();
+	for (int i = 0; i < cache->cc_nbuckets; i++)
 	{
-		foreach(cell, rp_dependents(caller->classId, caller->objectId))
+		dlist_foreach(iter, &cache->cc_bucket[i])
 		{
-			Form_pg_depend row = lfirst(cell);
-			Oid domain = row->classid == ConstraintRelationId
-							 ? GetSysCacheOid1(CONSTROID, Anum_pg_constraint_contypid,
-											   ObjectIdGetDatum(row->objid))
-							 : InvalidOid;
+			CatCTup *entry = dlist_container(CatCTup, cache_elem, iter.cur);
 
-			if (isAnyTempNamespace(rp_object_schema(row->classid, row->objid)))
-				continue;
-			if (row->classid == ProcedureRelationId || row->classid == OperatorRelationId)
-				(void) rp_walk_add(&callers, row->classid, row->objid);
-			if (OidIsValid(domain))
-				domains = lappend_oid(domains, domain);
+			if (entry->refcount > 0 &&
+				((Form_pg_type) GETSTRUCT(&entry->tuple))->typtype == TYPTYPE_DOMAIN)
+				domains = lappend_oid(domains, DatumGetObjectId(entry->keys[0]));
 		}
 	}
-	rp_walk_end(&callers);
+	if (domains == NIL)
+		elog(ERROR, "could not find the domain whose conditions are being loaded");
 	return domains;
+}
+
+void
+rp_domains_discard(void)
+{
+	ResetPlanCache();
+	CallSyscacheCallbacks(CONSTROID, 0);
 }

@@ -18,10 +18,10 @@ typedef void (*RpDomainVisit)(Oid domain, List *conditions);
  */
 void rp_domains_prepared(RpDomainVisit visit);
 
-/*
- * If the server is simplifying the conditions of some domain, return the OIDs of the permanent
- * domains that can call this function. Otherwise return NIL.
- */
-List *rp_domains_simplified(Oid function);
+/* Return the OIDs of the domains whose conditions the server is simplifying now. */
+List *rp_domains_simplified(void);
+
+/* Make the server prepare all conditions, casts and plans again before their next use. */
+void rp_domains_discard(void);
 
 #endif /* RP_SUPPORT_DOMAIN_WATCH_H */

@@ -164,10 +164,7 @@ forbids_inlining(Oid function)
 		   !rp_owner_is_catalog() && !rp_inlining_is_safe(function);
 }
 
-/*
- * Return the role whose rights a call must not exceed, or InvalidOid. The server does not tell
- * which domain it simplifies, so each one counts that can call the function.
- */
+/* Return the role whose rights a call must not exceed, or InvalidOid. */
 static Oid
 call_lowered_to(Oid function)
 {
@@ -175,7 +172,9 @@ call_lowered_to(Oid function)
 	Oid role = OidIsValid(lowered_to) ? lowered_to : GetUserId();
 	const ListCell *cell;
 
-	foreach(cell, rp_body_has_lent_rights() ? rp_domains_simplified(function) : NIL)
+	if (function < FirstNormalObjectId || !rp_body_has_lent_rights())
+		return lowered_to;
+	foreach(cell, rp_domains_simplified())
 		role = rp_object_code_role(TypeRelationId, lfirst_oid(cell), role);
 	return role != GetUserId() ? role : lowered_to;
 }
@@ -407,9 +406,10 @@ uses_rights(Oid function)
 }
 
 bool
-rp_function_lends_rights(Oid function, Oid role)
+rp_function_lends_rights(Oid function, Oid lender, Oid role)
 {
 	FormData_pg_proc form = function_read(function);
+	Oid user = rp_role_lesser(lender, form.proowner); /* of a definer, it is the session_user */
 
 	if (!rp_function_is_executable(function, role))
 		return true;
@@ -417,7 +417,7 @@ rp_function_lends_rights(Oid function, Oid role)
 		return uses_rights(function);
 	if (form.prolang == ClanguageId || form.prolang == INTERNALlanguageId)
 		return form.provolatile != PROVOLATILE_IMMUTABLE;
-	return !form.prosecdef && rp_role_lesser(form.proowner, role) != form.proowner;
+	return rp_role_lesser(user, role) != user;
 }
 
 /* ERROR if a call would give `role` a right of the current user: see rp_functions_lower(). */

@@ -23,8 +23,8 @@ bool rp_ordinary_code_is_running(void);
 int rp_function_error_take(void);
 /* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
 bool rp_function_runs_queries(Oid function);
-/* Return whether `role` could gain a right if code with lent rights called a function for it. */
-bool rp_function_lends_rights(Oid function, Oid role);
+/* Return whether `role` could gain a right if code that runs as `lender` called a function. */
+bool rp_function_lends_rights(Oid function, Oid lender, Oid role);
 
 /*
  * Let a query with lent rights start no parallel workers, whatever its code has set. They would

@@ -12,10 +12,8 @@
 
 #include "access/xact.h"
 #include "utils/fmgrtab.h"
-#include "utils/inval.h"
-#include "utils/plancache.h"
-#include "utils/syscache.h"
 
+#include "support/domain_watch.h"
 #include "support/role_inquiry.h"
 
 static bool any_noted = false;   /* since the last discard, or in this transaction */
@@ -52,7 +50,6 @@ rp_role_inquiries_discard(void)
 {
 	if (!any_noted)
 		return;
-	ResetPlanCache();
-	CallSyscacheCallbacks(CONSTROID, 0); /* the conditions of domains */
+	rp_domains_discard();
 	any_noted = noted_in == GetCurrentTransactionStartTimestamp();
 }
