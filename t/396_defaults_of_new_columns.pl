@@ -12,8 +12,8 @@ SQL
 
 $g->ddl('ALTER TABLE filled ADD r float8 DEFAULT random(), ALTER r SET DEFAULT 0');
 $g->same('filled');
-like($g->sql_as($g->sql('a', 'SELECT user'), 'a', 'ALTER TABLE keyless ADD r float8 DEFAULT random(), ALTER r SET DEFAULT 0'),
-	qr/ERROR.*volatile default/, 'without a key, a replaced default is refused');
+like($g->sql_as($g->sql('a', 'SELECT user'), 'a', "ALTER TABLE keyless $_"), qr/ERROR.*volatile default/, "refused without a key: $_")
+	for 'ADD r float8 DEFAULT random(), ALTER r SET DEFAULT 0', 'ADD pid int DEFAULT pg_backend_pid(), ALTER id TYPE bigint';
 
 $g->ddl_at_once(b => 'INSERT INTO empty VALUES (1)', a => 'ALTER TABLE empty ADD i int, ALTER i SET DEFAULT 5');
 is($g->sql($_, 'TABLE empty'), '1|', "the later default does not count on $_") for qw(a b);
@@ -24,4 +24,17 @@ is($g->sql('b', 'SELECT count(d) FROM unfit'), 0, 'the default of an empty table
 $g->ddl_at_once(b => 'INSERT INTO t VALUES (1, 1)', a => q{ALTER TABLE t ALTER n TYPE bigint, ADD i int NOT NULL DEFAULT 2 + 3, ADD d positive DEFAULT 6, ADD l text[] DEFAULT '{x}';
 	ALTER TABLE t ALTER i SET DEFAULT 9});
 is($g->sql($_, 'TABLE t'), '1|1|5|6|{x}', "$_ has the row") for qw(a b);
+
+$g->ddl(q{CREATE DOMAIN word text CHECK (VALUE <> ''); TRUNCATE empty});
+$g->ddl_at_once(b => 'INSERT INTO empty VALUES (1)', a => 'SET extra_float_digits = 0; ALTER TABLE empty ADD w word DEFAULT 1 / 3::float8');
+$g->same('empty');
+
+my $returns = 'CREATE OR REPLACE FUNCTION f() RETURNS int IMMUTABLE RETURN';
+$g->ddl("$returns 1");
+$g->ddl_alone('b', "$returns 2");
+$g->sql('a', 'ALTER TABLE keyless ADD n positive DEFAULT f(), ALTER id TYPE bigint');
+ok($g->eventually('b', q{SELECT error_message ~ 'another value' FROM replp2p.failed_changes}), 'a rewrite fails where its rows get another value');
+$g->ddl_alone('b', "$returns 1");
+$g->sync;
+$g->same('keyless');
 done_testing();

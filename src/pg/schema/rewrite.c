@@ -114,7 +114,8 @@ rp_added_values(const RpTableCommand *command, const RpColumn *column, bool is_r
 	bool is_replaced = is_rewritten && sets_default(command->statement, column->name);
 	RpAddedValues values = RP_ADDED_UNSTORED;
 
-	if (!att->attgenerated && !att->atthasmissing)
+	/* a rewrite stores each node's own missing value in the rows */
+	if (!att->attgenerated && (is_rewritten || !att->atthasmissing))
 	{
 		/* during the command, an identity column does not own its sequence yet */
 		if (att->attidentity || is_replaced || default_is_mutable(rel, column->number))

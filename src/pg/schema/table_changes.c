@@ -441,6 +441,34 @@ names_follow(Note *note)
 	}
 }
 
+/* ERROR unless the rows here have the value in an added column that the origin has sent. */
+static void
+rows_check(const RpColumn *column, bool known, const char *value)
+{
+	Relation rel = table_open(column->relation, AccessShareLock);
+	bool any = RelationGetNumberOfBlocks(rel) > 0;
+	char *here = NULL;
+
+	table_close(rel, NoLock);
+	if (any && !known)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("rows of table \"%s.%s\" have no common value for new column \"%s\"",
+					   column->schema, column->table, column->name),
+				errdetail("The table was empty on the node that added the column with a "
+						  "default that differs for each row."),
+				errhint("Add the column to the table on this node as the other node has it, "
+						"and fill it. Replication then continues automatically."));
+	if (any && value_of_rows(column, false, &here) &&
+		strcmp(here ? here : "", value ? value : "") != 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("rows of table \"%s.%s\" would get another value in new column \"%s\" here",
+					   column->schema, column->table, column->name),
+				errdetail("The command rewrites the table, and the default differs between nodes."),
+				errhint(
+					"Let the functions of the default return the same here as on the other node. "
+					"Replication then continues automatically."));
+}
+
 /*
  * Record an added column, with the value that existing rows have in it. It is not known if each row
  * got another one.
@@ -473,21 +501,8 @@ column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritt
 		known = value_of_rows(column, note->given != NULL, &value);
 	if (!known && values == RP_ADDED_CONSTANT && note->given == NULL)
 		known = value_of_default(column, &value);
-	if (!known && note->given != NULL)
-	{
-		Relation rel = table_open(column->relation, AccessShareLock);
-		bool any = RelationGetNumberOfBlocks(rel) > 0;
-
-		table_close(rel, NoLock);
-		if (any)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("rows of table \"%s.%s\" have no common value for new column \"%s\"",
-						   column->schema, column->table, column->name),
-					errdetail("The table was empty on the node that added the column with a "
-							  "default that differs for each row."),
-					errhint("Add the column to the table on this node as the other node has it, "
-							"and fill it. Replication then continues automatically."));
-	}
+	if (note->given != NULL && (is_rewritten || !known))
+		rows_check(column, known, value);
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
 	if (column->required && value == NULL)
 		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
@@ -539,13 +554,17 @@ default_evaluate(void *arg)
 	RpColumn *column = arg;
 	Relation rel = table_open(column->relation, NoLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
+	Oid role = rp_code_role(column->relation, NULL);
 	RpOwner before;
 	Const *value;
 
-	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
+	/* other nodes compute it with the settings of the command */
+	rp_owner_begin_as_is(role, &before);
 	value = (Const *) evaluate_expr(expression_planner(
 										(Expr *) build_column_default(rel, column->number)),
 									att->atttypid, att->atttypmod, att->attcollation);
+	rp_owner_end(&before);
+	rp_owner_begin(role, &before);
 	column->value = value->constisnull ? NULL : value_text(att, value->constvalue);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
