@@ -92,7 +92,7 @@ is($g->sql('b', q{SELECT count(*) FROM pg_index WHERE NOT indisvalid}), 0, 'and 
 my $long = $g->client('b', '', 'psql', '-XAtqc', 'SELECT pg_sleep(1000)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event = 'PgSleep'}), 'a long query runs');
 $g->sql('a', $_) foreach 'CREATE UNIQUE INDEX CONCURRENTLY t_u ON t (v)', 'ALTER TABLE t ADD CONSTRAINT t_unique UNIQUE USING INDEX t_u';
-ok($g->eventually('b', "SELECT count(*) = 1 $pending AND state = 'blocked' AND error = 'index \"t_u\" is not built yet'"), 'a constraint waits for its index');
+ok($g->eventually('b', "SELECT count(*) = 1 $pending AND state = 'blocked' AND error ^@ 'index \"t_u\" is not built yet'"), 'a constraint waits for its index');
 ok($g->eventually('b', q{SELECT phase LIKE 'waiting%' FROM pg_stat_progress_create_index}), 'which is being built');
 $g->sql('b', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'client backend' AND wait_event = 'PgSleep'});
 $long->{handle}->finish;

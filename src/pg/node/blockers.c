@@ -9,7 +9,8 @@
  * Once other nodes have applied the transaction, everything that they write depends on it. So an
  * idle session that holds a lock would eventually block all changes of all nodes. Such a session is
  * terminated after replp2p.blocker_timeout. A session that is working is only reported, in health()
- * and stat_lag. The same holds for a session that blocks the join of this node, or a repair.
+ * and stat_lag. The same holds for a session that blocks the join of this node, a repair, or the
+ * build of an index for which apply waits.
  *
  * The timeout also applies to a session that has changed the schema and left its transaction open:
  * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
@@ -24,6 +25,7 @@
 #include <signal.h>
 
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
 #include "storage/ipc.h"
 #include "utils/backend_status.h"
 #include "utils/builtins.h"
@@ -106,9 +108,12 @@ rp_blocker_of_join(RpNode *node)
 	return join != 0 ? last_blocker(join) : 0;
 }
 
-/* The worker may retry its lock, so only the idle time of the session counts. */
-static int64
-worker_watch(pid_t worker, const char *work)
+/*
+ * Terminate an idle session that blocks a worker. The worker may retry its lock, so only the idle
+ * time of the session counts. Returns the result of last_blocker().
+ */
+static pid_t
+worker_unblock(pid_t worker, const char *work)
 {
 	RpBlocker blocker = {worker != 0 ? last_blocker(worker) : 0};
 
@@ -122,7 +127,33 @@ worker_watch(pid_t worker, const char *work)
 				errhint("replp2p.blocker_timeout sets after which time this happens."));
 		(void) kill(blocker.pid, SIGTERM);
 	}
+	return blocker.pid;
+}
+
+static int64
+worker_watch(pid_t worker, const char *work)
+{
+	(void) worker_unblock(worker, work);
 	return rp_monotonic_us() + WORKER_MS * INT64CONST(1000);
+}
+
+/* All of these workers count, because the awaited command may wait for one to become free. */
+const char *
+rp_blockers_builds_wanted(void)
+{
+	pid_t workers[RP_BLOCKING_MAX];
+	const char *cause = "";
+
+	for (int n = rp_blocked_workers(MyDatabaseId, "schema", workers); n > 0; n--)
+	{
+		pid_t blocker = worker_unblock(workers[n - 1], "schema change");
+
+		if (blocker != 0)
+			cause = blocker < 0
+						? "; a build waits for a prepared transaction"
+						: psprintf("; a build waits for the session with PID %d", (int) blocker);
+	}
+	return cause;
 }
 
 static int64

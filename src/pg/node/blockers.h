@@ -36,4 +36,11 @@ bool rp_blockers_schema_lock(RpNode *node, RpBlocker *holder);
  */
 void rp_blockers_schema_lock_wanted(RpNode *node, int slot);
 
+/*
+ * Call this whenever apply must wait for an index or a REFRESH (schema/later.c). It terminates the
+ * sessions that hold these up and have been idle for replp2p.blocker_timeout. Returns a clause for
+ * the error message that names one such session, idle or not, or "".
+ */
+const char *rp_blockers_builds_wanted(void);
+
 #endif /* RP_NODE_BLOCKERS_H */

@@ -74,6 +74,7 @@ enum
 	LINE_IS_RAISE
 };
 
+static void line_parse(RpSchemaLine *line);
 static void missing_roles_remove(Node *statement);
 static void alter_prepare(AlterTableStmt *statement);
 static bool tablespace_exists(char **name);
@@ -114,7 +115,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->schema_renames = DatumGetInt32(rp_published_column(slot, LINE_SCHEMA_RENAMES));
 	line->bindings = rp_published_column(slot, LINE_BINDINGS);
 	line->is_raise = DatumGetBool(rp_published_column(slot, LINE_IS_RAISE));
-	rp_schema_line_parse(line);
+	line_parse(line);
 }
 
 void
@@ -188,12 +189,14 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->is_raise = DatumGetBool(rp_column(0, 19));
 	line->twin_id = DatumGetInt64(rp_column(0, 20));
 	rp_catalog_close(&catalog);
-	rp_schema_line_parse(line);
+	line_parse(line);
 }
 
-void
-rp_schema_line_parse(RpSchemaLine *line)
+/* Parse the command of an RpSchemaLine, and adapt it to this node. */
+static void
+command_parse(void *arg)
 {
+	RpSchemaLine *line = arg;
 	Node *statement;
 	ListCell *cell;
 
@@ -245,6 +248,25 @@ rp_schema_line_parse(RpSchemaLine *line)
 	if (IsA(statement, AlterTableStmt))
 		alter_prepare((AlterTableStmt *) statement);
 	tablespaces_prepare(statement);
+}
+
+/*
+ * Another major version of the server can accept a command that this one cannot read. A role
+ * without tables must not hold up rows by that. So its command fails only when it runs. Until then
+ * it passes for a GRANT, which makes no command of an owner fail.
+ */
+static void
+line_parse(RpSchemaLine *line)
+{
+	line->parse_error = NULL;
+	if (line->share == RP_SHARE_TABLES)
+		command_parse(line);
+	else if ((line->parse_error = rp_attempt_if(command_parse, line, rp_error_is_lasting)) != NULL)
+	{
+		line->raw = rp_command_parse("GRANT SELECT ON unreadable TO PUBLIC");
+		line->kind = RP_COMMAND_LOOSE;
+		line->is_raise = false;
+	}
 }
 
 /* Let REVOKE and DROP OWNED ignore the roles that this node lacks. These have nothing here. */
@@ -383,6 +405,8 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	List *cleared;
 	CommandId first;
 
+	if (line->parse_error != NULL)
+		ReThrowError(line->parse_error);
 	missing_roles_remove(line->raw->stmt);
 	cleared = rp_hindrances_drop(line);
 	first = GetCurrentCommandId(false);

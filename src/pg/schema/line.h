@@ -49,9 +49,10 @@ typedef struct RpSchemaLine
 	Oid to_build;      /* index or materialized view that is in the catalog, but not filled yet */
 	Oid built_on;      /* table of the index to_build */
 	int64 patience_ms; /* how long a REFRESH may take; 0: without limit */
-	/* rp_schema_line_parse() sets the next two fields. */
+	/* The next three fields are the result of parsing the command. */
 	RawStmt *raw;
 	RpCommandKind kind;
+	ErrorData *parse_error; /* if set, `raw` is a stand-in, and rp_schema_line_run() raises this */
 } RpSchemaLine;
 
 /*
@@ -74,13 +75,6 @@ List *rp_schema_lines_find(const char *query, const RpArg *args, int nargs);
  * set line->author, line->xid and line->number. Raises an ERROR if the row is missing.
  */
 void rp_schema_line_load(RpSchemaLine *line);
-
-/*
- * Parse line->command into line->raw, set line->kind, and adapt the parse tree to this node. Raises
- * an ERROR if commands of this kind are not replicated. rp_schema_line_read() and
- * rp_schema_line_load() call this function themselves.
- */
-void rp_schema_line_parse(RpSchemaLine *line);
 
 /*
  * Run the command in `line` in the current transaction, and record in *touched which objects it

@@ -76,7 +76,7 @@ stored_password(Node *statement)
 
 /*
  * Return a verifier without leading and repeated separators. Some server versions ignore these, and
- * others take the whole text for a password.
+ * others take the whole text for a password. ERROR if they enclose an empty field.
  */
 static char *
 separators_reduce(const char *verifier)
@@ -89,6 +89,10 @@ separators_reduce(const char *verifier)
 		if (strchr("$:", *next) == NULL || (n > 0 && strchr("$:", reduced[n - 1]) == NULL))
 			reduced[n++] = *next;
 	}
+	if (get_password_type(reduced) != PASSWORD_TYPE_SCRAM_SHA_256)
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("cannot replicate a SCRAM verifier with an empty field"),
+				errhint("Let the server make the verifier, or use \\password in psql."));
 	return reduced;
 }
 

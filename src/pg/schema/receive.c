@@ -40,6 +40,7 @@
 #include "utils/memutils.h"
 
 #include "membership/adopted_roles.h"
+#include "node/blockers.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "rows/placement_label.h"
@@ -138,6 +139,18 @@ is_placement(const Node *statement)
 		   strcmp(label->provider, RP_LABEL_PROVIDER) == 0;
 }
 
+/* Raise the ERROR of a command on which rows depend, and which must follow a pending one. */
+static void
+wait_report(const RpSchemaLine *line)
+{
+	const char *cause = rp_blockers_builds_wanted();
+
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("a schema change waits for an earlier one of the same object%s", cause),
+			errdetail("The command is: %s", line->command),
+			errhint("See replp2p.schema_changes. Replication continues automatically."));
+}
+
 void
 rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
@@ -185,10 +198,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	else if (rp_pending_overlaps(&line))
 	{
 		if (line.kind != RP_COMMAND_LOOSE)
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("a schema change waits for an earlier one of the same object"),
-					errdetail("The command is: %s", line.command),
-					errhint("See replp2p.schema_changes. Replication continues automatically."));
+			wait_report(&line);
 		/*
 		 * REVOKE must take effect although an earlier command fails. It runs again after that one
 		 */

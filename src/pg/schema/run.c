@@ -50,6 +50,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "node/blockers.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
 #include "schema/literals.h"
@@ -433,13 +434,16 @@ used_indexes_check(const AlterTableStmt *statement)
 		const char *name = used_index(statement, lfirst(cell));
 		Oid index =
 			name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
+		const char *cause;
 
 		/* a partitioned index is never built; it is invalid until all partitions have theirs */
-		if (get_rel_relkind(index) == RELKIND_INDEX && !get_index_isvalid(index))
-			ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-					errmsg("index \"%s\" is not built yet", name),
-					errhint("The command runs automatically when it is. "
-							"pg_stat_progress_create_index shows the progress."));
+		if (get_rel_relkind(index) != RELKIND_INDEX || get_index_isvalid(index))
+			continue;
+		cause = rp_blockers_builds_wanted();
+		ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+				errmsg("index \"%s\" is not built yet%s", name, cause),
+				errhint("The command runs automatically when it is. "
+						"pg_stat_progress_create_index shows the progress."));
 	}
 }
 

@@ -210,8 +210,8 @@ static const char roles_sql[] = RP_WITH_NEEDED_ROLES
 	"   CASE WHEN NOT rolbypassrls THEN 'NO' END,"
 	"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
 	"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
-	/* some server versions accept further separators in a verifier, and others do not */
-	"  CASE WHEN ltrim(rolpassword, '$') LIKE 'SCRAM-%' THEN"
+	/* some server versions accept further separators or empty fields in a verifier */
+	"  CASE WHEN rolpassword ~ '^[$]*SCRAM-SHA-256([$:]+[^$:]+){4}' THEN"
 	"   regexp_replace(ltrim(rolpassword, '$'), '([$:])[$:]+', '\\1', 'g')"
 	" ELSE '' END AS verifier, true AS adopted,"
 	"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"

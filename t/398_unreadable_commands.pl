@@ -1,0 +1,41 @@
+# A role without tables holds up no row by a command that another node cannot read, as between major versions.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $g = Replp2p->group([qw(a b)], schema => 'CREATE TABLE t (id serial PRIMARY KEY)');
+$g->ddl('CREATE ROLE eve LOGIN');
+$g->sql_as('eve', 'a', 'ALTER ROLE eve SET work_mem = 1000');
+
+# Send her command once more, with other values in some columns.
+sub resend
+{
+	my ($changes) = @_;
+
+	$g->sql('a', "INSERT INTO replp2p.schema_log SELECT r.* FROM replp2p.schema_log l,
+		jsonb_populate_record(l, jsonb_build_object('xid', txid_current(), $changes)) r WHERE l.command ~ '= 1000\$'");
+}
+
+foreach my $case ([ q{'command', 'ALTER ROLE eve SET work_mem = select'}, 'syntax error' ],
+	[ q{'command', 'ALTER ROLE eve PASSWORD NULL', 'verifier', 'SCRAM-SHA-256$'}, 'no SCRAM verifier' ])
+{
+	my ($changes, $error) = @$case;
+
+	resend($changes);
+	$g->ddl('INSERT INTO t DEFAULT VALUES; ALTER ROLE eve CONNECTION LIMIT 9; DROP OWNED BY eve');
+	like($g->sql('b', q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'}), qr/\A.*$error.*\z/, "only her command fails: $error");
+	$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+}
+
+# Version 18 stores this as a verifier, and older ones take it for a password.
+my $key = 'A' x 43 . '=';
+my $unsalted = "ALTER ROLE eve PASSWORD 'SCRAM-SHA-256\$4096:\$$key:$key'";
+$g->sql_as('eve', 'a', $unsalted);
+$g->sync;
+is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed'}), 0, 'a verifier without a salt is not sent');
+$g->node('a')->safe_psql('template1', $unsalted, extra_params => [ '-U', 'eve' ]);
+$g->add_cluster('c');
+$g->join('c', 'a');
+is($g->sql('c', 'SELECT count(*) FROM t'), 2, 'nor does it stop a join');
+done_testing();
