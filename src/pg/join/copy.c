@@ -204,6 +204,7 @@ schema_copy(RpJoin *join, Described *described)
 	const char *script;
 	const char *post_data;
 	List *tables;
+	List *bindings;
 	RpJoinRows *orders;
 	uint8 hash[P2P_HASH_SIZE];
 	Snapshot before;
@@ -231,6 +232,7 @@ schema_copy(RpJoin *join, Described *described)
 	if (fits)
 		return post_data;
 
+	bindings = rp_join_bindings(join);
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
 	before = RegisterSnapshot(GetLatestSnapshot());
@@ -238,7 +240,7 @@ schema_copy(RpJoin *join, Described *described)
 	rp_join_execute(rp_join_statements(script), orders, described->rights);
 	rp_join_rights_take(described->rights);
 	rp_join_extensions_compare(join);
-	rp_join_bindings_check(rp_join_bindings(join));
+	rp_join_bindings_check(bindings);
 	user_mappings_copy(join);
 	rp_join_undo_note(before);
 	UnregisterSnapshot(before);

@@ -55,11 +55,13 @@ extern char **environ;
 #define MAX_STDERR 2000 /* bytes of its standard error that are kept */
 #define READ_SIZE 65536
 #define PIPES 2
+#define LOCK_WAIT_S 60
 #define LOOK_MS 1000 /* between two checks while pg_dump is silent; below RP_ANSWER_PACE_MS */
 
 typedef struct Dump
 {
 	RpCopyAnswer *answer;        /* or NULL */
+	int patience_s;              /* how long it may wait for one lock */
 	pid_t pid;                   /* 0 = not running */
 	int pipes[PIPES];            /* our ends of its stdout and stderr; -1 = closed */
 	int inputs[PIPES];           /* the other ends, until pg_dump runs; -1 = closed */
@@ -67,7 +69,8 @@ typedef struct Dump
 	StringInfoData texts[PIPES]; /* what it has written to them */
 } Dump;
 
-static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script);
+static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, int patience_s,
+					  char **script);
 static void dump_start(Dump *dump, const char *path, const char *const *arguments);
 static char *dump_read(Dump *dump);
 static char *dump_wait(Dump *dump);
@@ -114,7 +117,6 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 									 "--no-publications",
 									 "--no-subscriptions",
 									 "--no-tablespaces",
-									 "--lock-wait-timeout=60s",
 									 "--exclude-schema=" RP_SCHEMA,
 									 NULL};
 	char *script;
@@ -122,7 +124,7 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 
 	casts_check();
 	rp_repack_absent_required(); /* its objects would stay on the new node */
-	failure = dump_run(answer, arguments, &script);
+	failure = dump_run(answer, arguments, LOCK_WAIT_S, &script);
 	if (failure != NULL)
 		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
 				errmsg("pg_dump failed on this node: %s", failure),
@@ -142,7 +144,7 @@ rp_dump_check(void)
 {
 	const char *const arguments[] = {"--schema=pg_no_such_schema", NULL};
 	char *script;
-	char *failure = dump_run(NULL, arguments, &script);
+	char *failure = dump_run(NULL, arguments, 1, &script);
 
 	return failure != NULL && strstr(failure, "no matching schemas") == NULL ? failure : NULL;
 }
@@ -160,9 +162,9 @@ dump_path(void)
 
 /* Run pg_dump. Returns NULL and its output in script, or the reason why it has failed. */
 static char *
-dump_run(RpCopyAnswer *answer, const char *const *arguments, char **script)
+dump_run(RpCopyAnswer *answer, const char *const *arguments, int patience_s, char **script)
 {
-	Dump dump = {.answer = answer, .pipes = {-1, -1}, .inputs = {-1, -1}};
+	Dump dump = {.answer = answer, .patience_s = patience_s, .pipes = {-1, -1}, .inputs = {-1, -1}};
 	char *path = dump_path();
 	char *failure = NULL;
 
@@ -219,6 +221,8 @@ dump_environment(void)
 	}
 	result[n++] = "LC_ALL=C";
 	result[n++] = "PGAPPNAME=" RP_DUMP_APPLICATION;
+	/* otherwise its backend would keep waiting for a lock after pg_dump was killed */
+	result[n++] = "PGOPTIONS=-c client_connection_check_interval=1s";
 	result[n++] = psprintf("PGCONNECT_TIMEOUT=%d", Max(rp_connect_timeout_s, 2));
 	result[n++] = psprintf("PGHOST=%s", server_host());
 	result[n++] = psprintf("PGPORT=%d", PostPortNumber);
@@ -329,19 +333,24 @@ pipe_read(Dump *dump, int which)
 }
 
 /*
- * Return a text that names a session which has locked pg_settings, or NULL. Every role may lock
- * that view, and pg_dump reads it without a time limit.
+ * Return a text that names a session for which pg_dump has waited too long, or NULL. Its own option
+ * for that covers only tables. But every role can lock the view pg_settings, for example.
  */
 static char *
-blocker_text(void)
+blocker_text(int patience_s)
 {
-	char *who = rp_catalog_text(
-		"SELECT coalesce(min(coalesce('process ' || pid, 'a prepared transaction')), '')"
-		" FROM pg_locks WHERE database = " RP_THIS_DATABASE
-		" AND relation = 'pg_settings'::regclass AND mode = 'AccessExclusiveLock'",
-		NULL, 0);
+	RpArg args[] = {rp_arg_oid(BOOTSTRAP_SUPERUSERID), rp_arg_int4(patience_s)};
+	char *who;
 
-	return who[0] == '\0' ? NULL : psprintf("%s has locked the view pg_settings", who);
+	rp_sessions_refresh();
+	who = rp_catalog_text(
+		"SELECT coalesce(min(coalesce('process ' || nullif(p, 0), 'a prepared transaction')), '')"
+		" FROM pg_stat_activity JOIN pg_locks USING (pid), unnest(pg_blocking_pids(pid)) p"
+		" WHERE application_name = '" RP_DUMP_APPLICATION "' AND usesysid = $1"
+		" AND datname = current_database()"
+		" AND NOT granted AND waitstart < clock_timestamp() - $2 * interval '1 s'",
+		args, lengthof(args));
+	return who[0] == '\0' ? NULL : psprintf("it waits for a lock of %s", who);
 }
 
 /* Read both pipes to their ends. Returns NULL, or the reason why pg_dump cannot continue. */
@@ -366,7 +375,7 @@ dump_read(Dump *dump)
 		FreeWaitEventSet(set);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
-		if (nevents == 0 && (blocker = blocker_text()) != NULL)
+		if (nevents == 0 && (blocker = blocker_text(dump->patience_s)) != NULL)
 			return blocker;
 		if (dump->answer != NULL)
 			rp_answer_continue(dump->answer);

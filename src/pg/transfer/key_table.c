@@ -129,11 +129,25 @@ keys_open(LOCKMODE lock)
 					  lock);
 }
 
+/* For another type, ANALYZE can call a function of its owner, such as the subtype_diff of a range.
+ */
+static bool
+has_only_builtin_types(Relation keys)
+{
+	for (int i = 0; i < RelationGetDescr(keys)->natts; i++)
+	{
+		if (TupleDescAttr(RelationGetDescr(keys), i)->atttypid >= FirstNormalObjectId)
+			return false;
+	}
+	return true;
+}
+
 int64
 rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *key)
 {
 	Oid owner = rel->rd_rel->relowner;
 	Relation keys;
+	bool can_analyze;
 	int64 n;
 
 	statement_run(psprintf("CREATE UNLOGGED TABLE " KEYS " AS SELECT %s FROM %s WITH NO DATA",
@@ -145,8 +159,10 @@ rp_key_table_fill(RpJoin *join, const P2pCopy *copy, Relation rel, const char *k
 	keys = keys_open(RowExclusiveLock);
 	register_on_commit_action(RelationGetRelid(keys), ONCOMMIT_DROP);
 	n = rp_join_copy_rows(join, copy, keys);
+	can_analyze = has_only_builtin_types(keys);
 	table_close(keys, NoLock);
-	statement_run(psprintf("ANALYZE " KEYS, keys_name()), SPI_OK_UTILITY);
+	if (can_analyze)
+		statement_run(psprintf("ANALYZE " KEYS, keys_name()), SPI_OK_UTILITY);
 	return n;
 }
 

@@ -56,6 +56,7 @@
 #include "transfer/changed_tables.h"
 #include "transfer/dump.h"
 #include "transfer/lists.h"
+#include "transfer/misread.h"
 #include "transfer/send_rows.h"
 #include "transfer/serve.h"
 #include "transfer/snapshot.h"
@@ -119,13 +120,17 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_SCHEMA_CHANGES:
 		case P2P_COPY_ROLES:
 		case P2P_COPY_COLUMN_ORDERS:
-		case P2P_COPY_BINDINGS:
 		case P2P_COPY_OWNERS:
 		case P2P_COPY_USER_MAPPINGS:
 		case P2P_COPY_EXTENSION_FACTS:
 		case P2P_COPY_RIGHTS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
+			break;
+		case P2P_COPY_BINDINGS: /* only a node that restores the dump asks for these */
+			transaction_check();
+			rp_misread_operators_check();
+			rp_copy_list(answer, copy, false);
 			break;
 		case P2P_COPY_CHANGED_TABLES:
 			transaction_check();
@@ -339,6 +344,7 @@ schema_send(RpCopyAnswer *answer, const char *section)
 	char *script;
 
 	rp_commands_visible_required();
+	rp_misread_fields_check();
 	script = rp_dump_section(answer, section, transaction.snapshot);
 	rp_catalogs_unchanged_required(GetActiveSnapshot());
 	rp_catalogs_unchanged_required(present);
