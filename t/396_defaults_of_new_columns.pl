@@ -29,6 +29,12 @@ $g->ddl(q{CREATE DOMAIN word text CHECK (VALUE <> ''); TRUNCATE empty});
 $g->ddl_at_once(b => 'INSERT INTO empty VALUES (1)', a => 'SET extra_float_digits = 0; ALTER TABLE empty ADD w word DEFAULT 1 / 3::float8');
 $g->same('empty');
 
+$g->ddl('CREATE TABLE bare (id int)');
+$g->ddl_at_once(b => 'INSERT INTO bare VALUES (1)', a => 'ALTER TABLE bare ADD at timestamptz, ALTER at SET DEFAULT now()');
+is($g->sql('a', 'TABLE bare'), '1|', 'a later default that varies does not count either');
+$g->ddl('CREATE ROLE blind; ALTER TABLE bare OWNER TO blind; REVOKE SELECT ON bare FROM blind; ALTER TABLE bare ADD p positive');
+$g->same('bare');
+
 my $returns = 'CREATE OR REPLACE FUNCTION f() RETURNS int IMMUTABLE RETURN';
 $g->ddl("$returns 1");
 $g->ddl_alone('b', "$returns 2");

@@ -111,11 +111,11 @@ rp_added_values(const RpTableCommand *command, const RpColumn *column, bool is_r
 	Relation rel = table_open(column->relation, NoLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
 	/* the catalog no longer shows the default that the rows get */
-	bool is_replaced = is_rewritten && sets_default(command->statement, column->name);
+	bool is_replaced = sets_default(command->statement, column->name);
 	RpAddedValues values = RP_ADDED_UNSTORED;
 
 	/* a rewrite stores each node's own missing value in the rows */
-	if (!att->attgenerated && (is_rewritten || !att->atthasmissing))
+	if (!att->attgenerated && (is_rewritten || !(att->atthasmissing || is_replaced)))
 	{
 		/* during the command, an identity column does not own its sequence yet */
 		if (att->attidentity || is_replaced || default_is_mutable(rel, column->number))

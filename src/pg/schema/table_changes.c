@@ -28,18 +28,21 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/heap.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
+#include "miscadmin.h"
 #include "optimizer/optimizer.h"
 #include "rewrite/rewriteHandler.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -60,9 +63,9 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/compat.h"
 #include "support/depend.h"
 #include "support/owner.h"
-#include "support/pinned_name.h"
 #include "support/texts.h"
 
 /* What a command says about the existing rows of an added column. */
@@ -463,7 +466,7 @@ rows_check(const RpColumn *column, bool known, const char *value)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("rows of table \"%s.%s\" would get another value in new column \"%s\" here",
 					   column->schema, column->table, column->name),
-				errdetail("The command rewrites the table, and the default differs between nodes."),
+				errdetail("Its default differs between the nodes."),
 				errhint(
 					"Let the functions of the default return the same here as on the other node. "
 					"Replication then continues automatically."));
@@ -501,7 +504,7 @@ column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritt
 		known = value_of_rows(column, note->given != NULL, &value);
 	if (!known && values == RP_ADDED_CONSTANT && note->given == NULL)
 		known = value_of_default(column, &value);
-	if (note->given != NULL && (is_rewritten || !known))
+	if (note->given != NULL && (is_rewritten || !known || (value == NULL && column->value != NULL)))
 		rows_check(column, known, value);
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
 	if (column->required && value == NULL)
@@ -539,12 +542,17 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 static char *
 value_text(Form_pg_attribute att, Datum datum)
 {
+	ArrayType *array =
+		construct_array(&datum, 1, att->atttypid, att->attlen, att->attbyval, att->attalign);
 	FmgrInfo output;
+	RpOwner before;
+	char *text;
 
+	rp_owner_begin(rp_code_role(att->attrelid, NULL), &before);
 	fmgr_info(F_ARRAY_OUT, &output);
-	return rp_output_text(&output,
-						  PointerGetDatum(construct_array(&datum, 1, att->atttypid, att->attlen,
-														  att->attbyval, att->attalign)));
+	text = rp_output_text(&output, PointerGetDatum(array));
+	rp_owner_end(&before);
+	return text;
 }
 
 /* Set the value of an RpColumn to its default. */
@@ -554,19 +562,16 @@ default_evaluate(void *arg)
 	RpColumn *column = arg;
 	Relation rel = table_open(column->relation, NoLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
-	Oid role = rp_code_role(column->relation, NULL);
 	RpOwner before;
 	Const *value;
 
 	/* other nodes compute it with the settings of the command */
-	rp_owner_begin_as_is(role, &before);
+	rp_owner_begin_as_is(rp_code_role(column->relation, NULL), &before);
 	value = (Const *) evaluate_expr(expression_planner(
 										(Expr *) build_column_default(rel, column->number)),
 									att->atttypid, att->atttypmod, att->attcollation);
 	rp_owner_end(&before);
-	rp_owner_begin(role, &before);
 	column->value = value->constisnull ? NULL : value_text(att, value->constvalue);
-	rp_owner_end(&before);
 	table_close(rel, NoLock);
 }
 
@@ -581,51 +586,50 @@ value_of_default(const RpColumn *column, char **value)
 	return known;
 }
 
-/* Run a query of ours on a table, as its owner. Returns whether SPI_tuptable has a row. */
+/* Return whether all remaining rows of a scan have a value in a column. */
 static bool
-query_finds_row(Oid table, const char *sql)
+rows_have(TableScanDesc scan, TupleTableSlot *row, Form_pg_attribute att, NullableDatum expected)
 {
-	rp_owner_statement(sql, table);
-	if (SPI_execute(sql, false, 0) != SPI_OK_SELECT)
-		elog(ERROR, "could not read the rows of a table");
-	rp_owner_statement(NULL, InvalidOid);
-	return SPI_processed > 0;
+	bool are_equal = true;
+
+	while (are_equal && table_scan_getnextslot(scan, ForwardScanDirection, row))
+	{
+		bool isnull;
+		Datum datum = slot_getattr(row, att->attnum, &isnull);
+
+		CHECK_FOR_INTERRUPTS();
+		are_equal = isnull == expected.isnull &&
+					(isnull || datum_image_eq(datum, expected.value, att->attbyval, att->attlen));
+	}
+	return are_equal;
 }
 
 /*
  * Read the value that the rows have in an added column, as the text of an array. Return false if
- * there are no rows. With compare, return false also if they have different values. As the table's
- * owner.
+ * there are no rows. With compare, return false also if they have different values.
  */
 static bool
 value_of_rows(const RpColumn *column, bool compare, char **value)
 {
 	Relation rel = table_open(column->relation, AccessShareLock);
 	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
-	const char *name = quote_identifier(column->name);
-	const char *table = rp_pinned_name(column->relation);
-	MemoryContext caller = CurrentMemoryContext;
-	bool found;
-	bool isnull;
-	Datum datum;
-	RpOwner before;
+	TupleTableSlot *first = table_slot_create(rel, NULL);
+	TupleTableSlot *other = table_slot_create(rel, NULL);
+	TableScanDesc scan = rp_table_scan_begin(rel, SnapshotSelf);
+	bool found = table_scan_getnextslot(scan, ForwardScanDirection, first);
+	NullableDatum common;
 
-	rp_owner_begin(rel->rd_rel->relowner, &before);
-	rp_code_role_plan(column->relation);
-	found = query_finds_row(
-		column->relation,
-		compare ? psprintf("SELECT FROM ONLY %1$s t, (SELECT %2$s FROM ONLY %1$s LIMIT 1) f"
-						   " HAVING every(record_image_eq(ROW(t.%2$s), ROW(f.%2$s)))",
-						   table, name)
-				: psprintf("SELECT FROM ONLY %s LIMIT 1", table));
-	if (found &&
-		query_finds_row(column->relation, psprintf("SELECT %s FROM ONLY %s LIMIT 1", name, table)))
+	if (found)
 	{
-		datum = SPI_getbinval(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1, &isnull);
-		MemoryContextSwitchTo(caller);
-		*value = isnull ? NULL : value_text(att, datum);
+		ExecMaterializeSlot(first);
+		common.value = slot_getattr(first, att->attnum, &common.isnull);
+		found = !compare || rows_have(scan, other, att, common);
+		if (found)
+			*value = common.isnull ? NULL : value_text(att, common.value);
 	}
-	rp_owner_end(&before);
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(first);
+	ExecDropSingleTupleTableSlot(other);
 	table_close(rel, NoLock);
 	return found;
 }
