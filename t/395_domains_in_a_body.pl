@@ -69,6 +69,11 @@ is(outcome(q{DO 'DECLARE v public.own; BEGIN END'}), '|t', 'its own domain has t
 is(outcome('SELECT public.definer()'), '|t', 'a SECURITY DEFINER function acts as on a single server');
 is(outcome(q{DO 'DECLARE v public.small := 1; BEGIN END'}), '|f', 'her domain does not affect another one with the same function');
 is(outcome('SELECT e.uses(), e.uses()'), '|f', 'her function can use any domain of hers');
+if ($g->sql('a', 'SHOW server_version_num') >= 170000)
+{
+	$g->ddl(q{SET ROLE eve; CREATE DOMAIN e.queried jsonb CHECK (JSON_VALUE(VALUE, '$' RETURNING own) IS NOT NULL)});
+	is(outcome(q{SELECT '{1}'::e.queried[]}), '42501|f', 'SQL/JSON makes a value of a domain, too');
+}
 
 $g->ddl(q{CREATE ROLE alice; ALTER TABLE script OWNER TO alice; GRANT INSERT ON outcome TO alice; DROP TRIGGER first ON script;
 	SET ROLE eve; CREATE DOMAIN e.compared int CHECK (e.equal(VALUE, 1))});

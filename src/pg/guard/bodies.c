@@ -203,19 +203,18 @@ domain_lends_rights(Oid domain, List *conditions, Oid lender)
 	return loan.author != lender && condition_lends_rights((Node *) conditions, &loan);
 }
 
-static void
+static bool
 domain_visit(Oid domain, List *conditions)
 {
 	Oid holder = rp_leftovers_holder();
 
 	if (!is_in_body() || rp_owner_lender() != RP_LENT_BY_TABLE)
-		return;
+		return true;
 	if (rp_body_has_lent_rights() && domain_lends_rights(domain, conditions, GetUserId()))
 		object_refuse(&(ObjectAddress) {TypeRelationId, domain});
 	/* PL/pgSQL would let the caller of a nested function use what that has prepared */
-	if (rp_function_is_running() && holder != GetUserId() &&
-		domain_lends_rights(domain, conditions, holder))
-		rp_domains_discard();
+	return !rp_function_is_running() || holder == GetUserId() ||
+		   !domain_lends_rights(domain, conditions, holder);
 }
 
 void

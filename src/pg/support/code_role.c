@@ -50,6 +50,7 @@
 
 #include "support/catalog.h"
 #include "support/code_role.h"
+#include "support/compat.h"
 #include "support/depend.h"
 #include "support/replica_trigger.h"
 
@@ -260,7 +261,7 @@ types_made(Node *node)
 	if (IsA(node, TableFunc))
 		return ((TableFunc *) node)->coltypes;
 	if (IsA(node, CoerceToDomain) || IsA(node, CoerceViaIO) || IsA(node, FuncExpr) ||
-		IsA(node, OpExpr))
+		IsA(node, OpExpr) || rp_is_json_query(node))
 		return list_make1_oid(exprType(node));
 	return NIL;
 }

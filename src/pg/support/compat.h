@@ -1203,6 +1203,13 @@ rp_transaction_timeout_disable(void)
 #endif
 }
 
+/* Whether a node is JSON_VALUE() or the like, whose RETURNING clause needs no node for its cast. */
+#if PG_VERSION_NUM >= 170000
+#define rp_is_json_query(node) IsA(node, JsonExpr)
+#else
+#define rp_is_json_query(node) false
+#endif
+
 /* The xmin of the pg_proc row from which a PLpgSQL_function was compiled, as an lvalue. */
 #if PG_VERSION_NUM >= 180000
 #define RP_PLPGSQL_XMIN(function) ((function)->cfunc.fn_xmin)

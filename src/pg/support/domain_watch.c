@@ -74,18 +74,33 @@ is_unreported(const MemoryContextCallback *callback)
 			((DomainConstraintRef *) callback->arg)->constraints == NIL);
 }
 
+/* PL/pgSQL keeps its prepared casts and simple expressions in such a memory context. */
+static bool
+is_of_transaction(void)
+{
+	return CurrentMemoryContext->parent == TopTransactionContext;
+}
+
 /* reference->constraints may not be set yet. The private cache entry begins with the same list. */
 static void
 reference_report(const DomainConstraintRef *reference, RpDomainVisit visit)
 {
 	RpScratch scratch = rp_scratch_begin();
 	List *conditions = NIL;
+	bool is_reusable;
 	const ListCell *cell;
 
 	foreach(cell, *(List **) reference->dcc)
 		conditions = lappend(conditions, lfirst_node(DomainConstraintState, cell)->check_expr);
-	visit(reference->tcache->type_id, conditions);
+	is_reusable = visit(reference->tcache->type_id, conditions);
 	rp_scratch_end(scratch);
+	if (is_reusable)
+		return;
+	/* the other references belong to casts and plans */
+	if (reference->need_exprstate && !is_of_transaction())
+		rp_domains_discard();
+	else
+		ResetPlanCache();
 }
 
 void
@@ -93,8 +108,7 @@ rp_domains_prepared(RpDomainVisit visit)
 {
 	/* the list of PL/pgSQL can grow with each row of a transaction; it begins with the latest one
 	 */
-	bool only_latest = CurrentMemoryContext->parent == TopTransactionContext &&
-					   changed_in != GetCurrentTransactionStartTimestamp();
+	bool only_latest = is_of_transaction() && changed_in != GetCurrentTransactionStartTimestamp();
 
 	for (MemoryContextCallback *next = CurrentMemoryContext->reset_cbs; next; next = next->next)
 	{

@@ -9,8 +9,11 @@
 
 #include "nodes/pg_list.h"
 
-/* conditions: Expr *, simplified, with those of the base domains. It may raise an ERROR. */
-typedef void (*RpDomainVisit)(Oid domain, List *conditions);
+/*
+ * conditions: Expr *, simplified, with those of the base domains. It may raise an ERROR. If it
+ * returns false, the server prepares the domain again for its next use.
+ */
+typedef bool (*RpDomainVisit)(Oid domain, List *conditions);
 
 /*
  * Report each domain that the server has begun to prepare in CurrentMemoryContext since the last
