@@ -27,45 +27,30 @@
  */
 #include "postgres.h"
 
-#include "access/table.h"
-#include "access/tableam.h"
 #include "access/xact.h"
-#include "catalog/heap.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
-#include "miscadmin.h"
-#include "optimizer/optimizer.h"
-#include "rewrite/rewriteHandler.h"
-#include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
-#include "utils/datum.h"
-#include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
-#include "utils/rel.h"
 #include "utils/snapmgr.h"
 
 #include "conflict/stored_rows.h"
 #include "node/progress.h"
-#include "rows/conversion.h"
-#include "rows/datum_text.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
+#include "schema/added_value.h"
 #include "schema/command.h"
 #include "schema/renamed.h"
 #include "schema/retype.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
-#include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
-#include "support/compat.h"
 #include "support/depend.h"
-#include "support/owner.h"
 #include "support/texts.h"
 
 /* What a command says about the existing rows of an added column. */
@@ -99,10 +84,7 @@ static void names_follow(Note *note);
 static void column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritten);
 static void values_follow(Note *note, const RpColumn *column);
 static void value_send(Note *note, const RpColumn *column, const char *state, const char *value);
-static bool value_of_rows(const RpColumn *column, bool compare, char **value);
-static bool value_of_default(const RpColumn *column, char **value);
 static const char *value_given(const Note *note, const RpColumn *column, char **value);
-static void value_take_over(const RpColumn *column, const char *value);
 static void table_dropped(Note *note, const RpColumn *old);
 static void change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
 						  const char *value, bool known);
@@ -444,34 +426,6 @@ names_follow(Note *note)
 	}
 }
 
-/* ERROR unless the rows here have the value in an added column that the origin has sent. */
-static void
-rows_check(const RpColumn *column, bool known, const char *value)
-{
-	Relation rel = table_open(column->relation, AccessShareLock);
-	bool any = RelationGetNumberOfBlocks(rel) > 0;
-	char *here = NULL;
-
-	table_close(rel, NoLock);
-	if (any && !known)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("rows of table \"%s.%s\" have no common value for new column \"%s\"",
-					   column->schema, column->table, column->name),
-				errdetail("The table was empty on the node that added the column with a "
-						  "default that differs for each row."),
-				errhint("Add the column to the table on this node as the other node has it, "
-						"and fill it. Replication then continues automatically."));
-	if (any && value_of_rows(column, false, &here) &&
-		strcmp(here ? here : "", value ? value : "") != 0)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("rows of table \"%s.%s\" would get another value in new column \"%s\" here",
-					   column->schema, column->table, column->name),
-				errdetail("Its default differs between the nodes."),
-				errhint(
-					"Let the functions of the default return the same here as on the other node. "
-					"Replication then continues automatically."));
-}
-
 /*
  * Record an added column, with the value that existing rows have in it. It is not known if each row
  * got another one.
@@ -498,14 +452,14 @@ column_added(Note *note, const RpColumn *column, bool keeps_key, bool is_rewritt
 	known = given != NULL ? strcmp(given, VALUE_KNOWN) == 0 : values == RP_ADDED_UNSTORED;
 	if (given != NULL && value != NULL &&
 		(column->value == NULL || strcmp(value, column->value) != 0))
-		value_take_over(column, value);
+		rp_added_value_take_over(column, value);
 	/* the command has rewritten the table */
 	if (!known)
-		known = value_of_rows(column, note->given != NULL, &value);
+		known = rp_added_value_read(column, note->given != NULL, &value);
 	if (!known && values == RP_ADDED_CONSTANT && note->given == NULL)
-		known = value_of_default(column, &value);
+		known = rp_added_value_compute(column, &value);
 	if (note->given != NULL && (is_rewritten || !known || (value == NULL && column->value != NULL)))
-		rows_check(column, known, value);
+		rp_added_value_check(column, known, value);
 	change_insert(note, RP_COLUMN_ADDED, column, "", value, known);
 	if (column->required && value == NULL)
 		change_insert(note, RP_COLUMN_REQUIRED, column, "", NULL, true);
@@ -538,102 +492,6 @@ value_send(Note *note, const RpColumn *column, const char *state, const char *va
 							value == NULL, TEXTOID, CurrentMemoryContext);
 }
 
-/* Return a value of a column as the text of an array. */
-static char *
-value_text(Form_pg_attribute att, Datum datum)
-{
-	ArrayType *array =
-		construct_array(&datum, 1, att->atttypid, att->attlen, att->attbyval, att->attalign);
-	FmgrInfo output;
-	RpOwner before;
-	char *text;
-
-	rp_owner_begin(rp_code_role(att->attrelid, NULL), &before);
-	fmgr_info(F_ARRAY_OUT, &output);
-	text = rp_output_text(&output, PointerGetDatum(array));
-	rp_owner_end(&before);
-	return text;
-}
-
-/* Set the value of an RpColumn to its default. */
-static void
-default_evaluate(void *arg)
-{
-	RpColumn *column = arg;
-	Relation rel = table_open(column->relation, NoLock);
-	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
-	RpOwner before;
-	Const *value;
-
-	/* other nodes compute it with the settings of the command */
-	rp_owner_begin_as_is(rp_code_role(column->relation, NULL), &before);
-	value = (Const *) evaluate_expr(expression_planner(
-										(Expr *) build_column_default(rel, column->number)),
-									att->atttypid, att->atttypmod, att->attcollation);
-	rp_owner_end(&before);
-	column->value = value->constisnull ? NULL : value_text(att, value->constvalue);
-	table_close(rel, NoLock);
-}
-
-/* Compute the value that a row would have got. Return false if that fails, as in a domain. */
-static bool
-value_of_default(const RpColumn *column, char **value)
-{
-	RpColumn filled = *column;
-	bool known = rp_attempt_once(default_evaluate, &filled);
-
-	*value = known ? filled.value : NULL;
-	return known;
-}
-
-/* Return whether all remaining rows of a scan have a value in a column. */
-static bool
-rows_have(TableScanDesc scan, TupleTableSlot *row, Form_pg_attribute att, NullableDatum expected)
-{
-	bool are_equal = true;
-
-	while (are_equal && table_scan_getnextslot(scan, ForwardScanDirection, row))
-	{
-		bool isnull;
-		Datum datum = slot_getattr(row, att->attnum, &isnull);
-
-		CHECK_FOR_INTERRUPTS();
-		are_equal = isnull == expected.isnull &&
-					(isnull || datum_image_eq(datum, expected.value, att->attbyval, att->attlen));
-	}
-	return are_equal;
-}
-
-/*
- * Read the value that the rows have in an added column, as the text of an array. Return false if
- * there are no rows. With compare, return false also if they have different values.
- */
-static bool
-value_of_rows(const RpColumn *column, bool compare, char **value)
-{
-	Relation rel = table_open(column->relation, AccessShareLock);
-	Form_pg_attribute att = TupleDescAttr(RelationGetDescr(rel), column->number - 1);
-	TupleTableSlot *first = table_slot_create(rel, NULL);
-	TupleTableSlot *other = table_slot_create(rel, NULL);
-	TableScanDesc scan = rp_table_scan_begin(rel, SnapshotSelf);
-	bool found = table_scan_getnextslot(scan, ForwardScanDirection, first);
-	NullableDatum common;
-
-	if (found)
-	{
-		ExecMaterializeSlot(first);
-		common.value = slot_getattr(first, att->attnum, &common.isnull);
-		found = !compare || rows_have(scan, other, att, common);
-		if (found)
-			*value = common.isnull ? NULL : value_text(att, common.value);
-	}
-	table_endscan(scan);
-	ExecDropSingleTupleTableSlot(first);
-	ExecDropSingleTupleTableSlot(other);
-	table_close(rel, NoLock);
-	return found;
-}
-
 /*
  * Find the value of an added column among those that another node has sent. Return its state, or
  * NULL.
@@ -660,24 +518,6 @@ value_given(const Note *note, const RpColumn *column, char **value)
 		return TextDatumGetCString(texts[i + 3]);
 	}
 	return NULL;
-}
-
-/*
- * Give the rows that exist here the value that they have on the other node. The server reads the
- * text by the functions of the type, which may check constraints of a domain: as the table's owner.
- */
-static void
-value_take_over(const RpColumn *column, const char *value)
-{
-	Relation rel = table_open(column->relation, AccessExclusiveLock);
-	RpOwner before;
-
-	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
-	(void) rp_fill_check(TupleDescAttr(RelationGetDescr(rel), column->number - 1), value);
-	table_close(rel, NoLock);
-	SetAttrMissing(column->relation, pstrdup(column->name), pstrdup(value));
-	rp_owner_end(&before);
-	CommandCounterIncrement();
 }
 
 static void

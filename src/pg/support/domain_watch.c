@@ -106,8 +106,7 @@ reference_report(const DomainConstraintRef *reference, RpDomainVisit visit)
 void
 rp_domains_prepared(RpDomainVisit visit)
 {
-	/* the list of PL/pgSQL can grow with each row of a transaction; it begins with the latest one
-	 */
+	/* the list of PL/pgSQL can grow with each row; it begins with the latest reference */
 	bool only_latest = is_of_transaction() && changed_in != GetCurrentTransactionStartTimestamp();
 
 	for (MemoryContextCallback *next = CurrentMemoryContext->reset_cbs; next; next = next->next)
