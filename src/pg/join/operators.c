@@ -64,19 +64,19 @@ rp_join_operators(const RpJoinRows *comparisons)
 
 	for (int i = 0; i < comparisons->nrows; i++)
 	{
-		const char *operator= rp_join_text(comparisons, i, RP_LIST_COMPARISON_OPERATOR);
+		const char *name = rp_join_text(comparisons, i, RP_LIST_COMPARISON_OPERATOR);
 
-		if (operator[0] != '\0' && !rp_texts_contain(operators, operator))
-			operators = rp_texts_sorted(lappend(operators, pstrdup(operator)));
+		if (name[0] != '\0' && !rp_texts_contain(operators, name))
+			operators = rp_texts_sorted(lappend(operators, pstrdup(name)));
 	}
 	return operators;
 }
 
 /* Add the alias of an operator. If its name is taken, rp_join_comparisons_check() fails later. */
 static void
-alias_add(Relation catalog, Oid operator)
+alias_add(Relation catalog, Oid opno)
 {
-	HeapTuple row = SearchSysCacheCopy1(OPEROID, ObjectIdGetDatum(operator));
+	HeapTuple row = SearchSysCacheCopy1(OPEROID, ObjectIdGetDatum(opno));
 	Form_pg_operator alias = (Form_pg_operator) GETSTRUCT(row);
 	Datum key[] = {NameGetDatum(&alias->oprname), ObjectIdGetDatum(alias->oprleft),
 				   ObjectIdGetDatum(alias->oprright), ObjectIdGetDatum(PG_CATALOG_NAMESPACE)};

@@ -147,15 +147,15 @@ type_is_added(Oid type)
  * plain comparison. So this operator cannot take over one of those.
  */
 static bool
-operator_is_restorable(Oid operator)
+operator_is_restorable(Oid opno)
 {
 	Oid left;
 	Oid right;
 
-	op_input_types(operator, & left, &right);
+	op_input_types(opno, &left, &right);
 	return (type_is_added(left) || type_is_added(right)) &&
-		   superuser_arg(rp_object_owner(OperatorRelationId, operator)) &&
-		   superuser_arg(rp_object_owner(ProcedureRelationId, get_opcode(operator)));
+		   superuser_arg(rp_object_owner(OperatorRelationId, opno)) &&
+		   superuser_arg(rp_object_owner(ProcedureRelationId, get_opcode(opno)));
 }
 
 static void
@@ -194,11 +194,10 @@ comparisons_add(Node *node, const Search *scan)
 
 	foreach(cell, clause.operators)
 	{
-		Oid operator= lfirst_oid(cell);
+		Oid opno = lfirst_oid(cell);
 		const char *type = getObjectTypeDescription(&scan->object, false);
 		const char *identity = getObjectIdentity(&scan->object, false);
-		const char *name =
-			rp_clause_finds(&clause, operator) ? "" : format_operator_qualified(operator);
+		const char *name = rp_clause_finds(&clause, opno) ? "" : format_operator_qualified(opno);
 		MemoryContext old = MemoryContextSwitchTo(scan->context);
 
 		scan->found->objects = lappend(scan->found->objects, psprintf("%s %s", type, identity));
