@@ -84,6 +84,21 @@ CREATE TABLE e.id2 PARTITION OF e.by_id FOR VALUES IN (2);
 SQL
 is(outcome(q{DO 'DECLARE v e.loading := 1; BEGIN END'}), '42501|0', 'her domain cannot have her partition key simplified');
 is(outcome(q{DO 'DECLARE v e.folded := 1; BEGIN END'}), '|0', 'she is session_user in a definer that is simplified in her domain');
+
+# These functions load the expressions of any table.
+as_eve(<<'SQL');
+CREATE TABLE e.hashed0 PARTITION OF e.hashed FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+CREATE INDEX summary ON e.spans USING brin ((id + e.leak(public.guarded())));
+SQL
+is_built('e.summary');
+$g->ddl_alone('b', 'SET ROLE eve; ALTER TABLE e.hashed RENAME id TO n');
+leaks();
+is(outcome("SELECT $_"), '42501|0', "a body cannot call $_")
+	for q{pg_get_partition_constraintdef('e.hashed0'::regclass)}, q{satisfies_hash_partition('e.hashed'::regclass, 1, 0, 1)},
+	q{FROM (SELECT brin_summarize_new_values('e.summary')) s}, q{brin_summarize_range('e.summary', 0)};
+$g->ddl('CREATE TABLE own (id int) PARTITION BY HASH (id); CREATE UNLOGGED TABLE own0 PARTITION OF own FOR VALUES WITH (MODULUS 1, REMAINDER 0)');
+is(outcome('INSERT INTO public.own0 VALUES (1)'), '|0', 'but the server can, for a bound');
+
 my $prunes = q{DO $$DECLARE p json; BEGIN EXECUTE 'EXPLAIN (FORMAT JSON) SELECT FROM %s = length(user)' INTO p; IF p::text ~ 'Subplans Removed": 2' THEN RAISE 'pruned'; END IF; END$$};
 is(outcome(sprintf $prunes, 'e.by_sum WHERE id + 1'), '|0', 'the executor does not load a key with an expression');
 is(outcome(sprintf $prunes, 'e.by_case WHERE id'), '|0', 'nor one that simplifies to a column');

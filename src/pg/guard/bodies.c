@@ -30,6 +30,8 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "storage/sinval.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/partcache.h"
 #include "utils/plancache.h"
@@ -131,6 +133,33 @@ object_refuse(const ObjectAddress *object)
 			errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
 }
 
+/*
+ * Callback of check_functions_in_node(). These functions load and simplify the expressions of any
+ * table, and no hook tells us which one.
+ */
+static bool
+loading_refuse(Oid function, void *arg)
+{
+	if (function == F_SATISFIES_HASH_PARTITION || function == F_PG_GET_PARTITION_CONSTRAINTDEF ||
+		function == F_BRIN_SUMMARIZE_NEW_VALUES || function == F_BRIN_SUMMARIZE_RANGE)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("code of a table cannot call %s() during replication",
+					   get_func_name(function)),
+				errdetail("It evaluates expressions that can belong to any role."),
+				errhint("If you trust the owner of that relation, make the calling function "
+						"SECURITY DEFINER."));
+	return false;
+}
+
+static bool
+calls_check(Node *node, void *arg)
+{
+	if (node != NULL && IsA(node, Query))
+		return query_tree_walker((Query *) node, calls_check, NULL, 0);
+	return node != NULL && (check_functions_in_node(node, loading_refuse, NULL) ||
+							expression_tree_walker(node, calls_check, NULL));
+}
+
 bool
 rp_body_check(Node *query)
 {
@@ -139,8 +168,12 @@ rp_body_check(Node *query)
 
 	if (!is_in_body())
 		return false;
-	if (rp_body_has_lent_rights() && rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
-		object_refuse(&cause);
+	if (rp_body_has_lent_rights())
+	{
+		if (rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
+			object_refuse(&cause);
+		(void) calls_check(query, NULL);
+	}
 	/* the plans of a nested call stay in the session of its caller */
 	return OidIsValid(holder) && holder != GetUserId() &&
 		   rp_query_code_role(query, holder, &cause) != holder;
@@ -178,12 +211,17 @@ condition_lends_rights(Node *node, void *loan)
 							expression_tree_walker(node, condition_lends_rights, loan));
 }
 
+/* The plans of a nested call stay in the session of its caller, who can have other rights. */
+static void
+plan_bind_to_role(PlannerInfo *root)
+{
+	root->glob->dependsOnRole |= rp_leftovers_holder() != GetUserId();
+}
+
 /* Return whether the author of a table's parts lacks a right of the body that plans a query. */
 static bool
-author_is_lesser(PlannerInfo *root, Oid table)
+author_is_lesser(Oid table)
 {
-	/* the plans of a nested call stay in the session of its caller */
-	root->glob->dependsOnRole |= rp_leftovers_holder() != GetUserId();
 	return rp_body_has_lent_rights() &&
 		   rp_role_lesser(GetUserId(), tree_role(table)) != GetUserId();
 }
@@ -213,8 +251,10 @@ indexes_limit(PlannerInfo *root, RelOptInfo *rel, Oid table)
 
 		if (index->indpred == NIL && index->indexprs == NIL)
 			continue;
-		root->glob->dependsOnRole |= rp_body_check((Node *) index->indpred);
-		if (author_is_lesser(root, table) && index_lends_rights(index, table))
+		if (index->indpred != NIL)
+			root->glob->dependsOnRole |= rp_body_check((Node *) index->indpred);
+		plan_bind_to_role(root);
+		if (author_is_lesser(table) && index_lends_rights(index, table))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 	}
 }
@@ -227,7 +267,10 @@ pruning_limit(PlannerInfo *root, Oid table)
 	bool has_expressions = get_partition_exprs(RelationGetPartitionKey(rel)) != NIL;
 
 	table_close(rel, NoLock);
-	if (has_expressions && author_is_lesser(root, table))
+	if (!has_expressions)
+		return;
+	plan_bind_to_role(root);
+	if (author_is_lesser(table))
 		rp_setting_lend("enable_partition_pruning", "off");
 }
 
