@@ -60,6 +60,7 @@
 #include "placement/restored.h"
 #include "placement/serve_query.h"
 #include "placement/statement.h"
+#include "rows/full_identity.h"
 #include "schema/early_commands.h"
 #include "schema/lock.h"
 #include "schema/name_locks.h"
@@ -423,7 +424,7 @@ subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent
 {
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
-	rp_keyless_subxact_event(event);
+	rp_identity_marks_subxact_event(event);
 }
 
 static void

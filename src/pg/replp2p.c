@@ -17,7 +17,6 @@
 
 #include "p2p_crypto.h"
 
-#include "guard/keyless.h"
 #include "hooks.h"
 #include "leader/writable.h"
 #include "node/launcher.h"
@@ -25,6 +24,7 @@
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
+#include "rows/full_identity.h"
 #include "schema/script_settings.h"
 #include "support/compat.h"
 #include "support/settings.h"
@@ -50,7 +50,7 @@ _PG_init(void)
 	rp_launcher_register();
 	rp_standby_register();
 	rp_script_settings_install();
-	rp_keyless_install();
+	rp_identity_marks_install();
 	rp_scan_install();
 	rp_aggregate_install();
 }

@@ -2,15 +2,8 @@
  * keyless.c
  *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
  *
- * Other nodes find such a row by all its values (apply/keyless.c). The server logs them if the
- * table has REPLICA IDENTITY FULL. The extension does not set that: the schema belongs to the user,
- * and the setting would stay when the table gets a key. Instead, the entry of the table in this
- * session's relation cache says FULL while a statement runs. The server reads only that entry.
- *
- * The server rebuilds the entry if another session changes something about the table, for example
- * by ANALYZE. It then calls our relcache callback, which marks the entry again. But the
- * abort of a subtransaction can leave the entry invalid. The server then rebuilds it later, without
- * a callback. So the statement fails.
+ * Other nodes find such a row by all its values (apply/keyless.c). So the tables of a statement are
+ * marked while it runs (rows/full_identity.c). If a mark is lost, the statement fails.
  *
  * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
  * its updates and deletes as skipped, and health() reports them.
@@ -20,41 +13,21 @@
 #include "postgres.h"
 
 #include "access/transam.h"
-#include "access/xact.h"
 #include "catalog/pg_publication.h"
 #include "executor/executor.h"
-#include "storage/ipc.h"
-#include "utils/inval.h"
 #include "utils/rel.h"
 
 #include "guard/keyless.h"
 #include "node/shmem.h"
 #include "rows/excluded.h"
+#include "rows/full_identity.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "support/compat.h"
 
-/* A table whose cache entry says FULL. */
-typedef struct Marked
-{
-	Relation rel;  /* open as long as it is in the list */
-	char identity; /* what the catalog says */
-	bool rebuilt;
-	bool is_lost; /* the entry can have been without the mark */
-	struct Marked *next;
-} Marked;
-
-/*
- * The marked tables of all running statements, the innermost first. Each is in the memory of its
- * statement.
- */
-static Marked *marked = NULL;
-
 static void targets_mark(QueryDesc *query);
 static void table_mark(EState *estate, Relation rel);
-static void marks_check(const Marked *outer);
-static void marks_remove(const Marked *outer);
-static void marks_renew(Datum arg, Oid relid);
+static void marks_check(const RpIdentityMark *outer);
 static bool lacks_key(Relation rel);
 static bool refuses_updates(Relation rel);
 static bool has_key(Relation rel);
@@ -62,15 +35,9 @@ static bool statement_changes(QueryDesc *query, ResultRelInfo *target);
 static bool plan_changes(Plan *plan, Index table);
 
 void
-rp_keyless_install(void)
-{
-	CacheRegisterRelcacheCallback(marks_renew, (Datum) 0);
-}
-
-void
 rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg)
 {
-	Marked *outer = marked;
+	const RpIdentityMark *outer = rp_identity_marks();
 
 	PG_TRY();
 	{
@@ -80,19 +47,11 @@ rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg)
 	}
 	PG_CATCH();
 	{
-		marks_remove(outer);
+		rp_identity_marks_remove(outer);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	marks_remove(outer);
-}
-
-/* An ERROR during a rebuild leaves the entry invalid, and no callback follows. */
-void
-rp_keyless_subxact_event(SubXactEvent event)
-{
-	if (event == SUBXACT_EVENT_ABORT_SUB)
-		marks_renew((Datum) 0, InvalidOid);
+	rp_identity_marks_remove(outer);
 }
 
 /* A function can have left the entry invalid. The server would drop a mark when it rebuilds it. */
@@ -133,18 +92,14 @@ rp_keyless_partition_mark(EState *estate, Relation partition)
 static void
 table_mark(EState *estate, Relation rel)
 {
-	Marked *mark = MemoryContextAlloc(estate->es_query_cxt, sizeof(Marked));
-
-	*mark = (Marked) {rel, rel->rd_rel->relreplident, .next = marked};
-	marked = mark;
-	rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+	rp_identity_mark(MemoryContextAlloc(estate->es_query_cxt, sizeof(RpIdentityMark)), rel);
 }
 
 /* ERROR if the innermost statement can have changed a row without logging its old values. */
 static void
-marks_check(const Marked *outer)
+marks_check(const RpIdentityMark *outer)
 {
-	for (const Marked *mark = marked; mark != outer; mark = mark->next)
+	for (const RpIdentityMark *mark = rp_identity_marks(); mark != outer; mark = mark->next)
 	{
 		if (mark->is_lost)
 			ereport(
@@ -155,35 +110,6 @@ marks_check(const Marked *outer)
 				errdetail("The table has no key, so other nodes could not find these rows."),
 				errhint(
 					"Run the schema change before or after the statement, or add a primary key."));
-	}
-}
-
-/* Remove the marks of the innermost statement. */
-static void
-marks_remove(const Marked *outer)
-{
-	for (; marked != outer; marked = marked->next)
-	{
-		marked->rel->rd_rel->relreplident = marked->identity;
-		/* the server chooses the index of the replica identity when it lists the indexes */
-		if (marked->rebuilt)
-			marked->rel->rd_indexvalid = false;
-	}
-	marks_renew((Datum) 0, InvalidOid);
-}
-
-/* Relation cache callback. Nobody can alter the replica identity of a table that is in use. */
-static void
-marks_renew(Datum arg, Oid relid)
-{
-	/* a FATAL error frees the marks without removing them */
-	if (proc_exit_inprogress)
-		return;
-	for (Marked *mark = marked; mark != NULL; mark = mark->next)
-	{
-		mark->is_lost |= !IsTransactionState() && !mark->rel->rd_isvalid;
-		mark->rebuilt |= mark->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
-		mark->rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
 	}
 }
 

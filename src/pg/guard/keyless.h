@@ -7,14 +7,7 @@
 
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "executor/execdesc.h"
-
-/*
- * Register the relcache callback that keeps rp_keyless_call() in effect when a table's relcache
- * entry is rebuilt. Called by _PG_init.
- */
-void rp_keyless_install(void);
 
 /*
  * Call function(arg), which runs a stage of the executor for `query`. During the call, target
@@ -28,8 +21,5 @@ void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
  * present rp_keyless_call() ends. A partition does not inherit the replica identity.
  */
 void rp_keyless_partition_mark(EState *estate, Relation partition);
-
-/* Notice the marks that an abort has made unreliable. Called by our subtransaction callback. */
-void rp_keyless_subxact_event(SubXactEvent event);
 
 #endif /* RP_GUARD_KEYLESS_H */

@@ -34,6 +34,7 @@
 #include "placement/claim.h"
 #include "placement/fetched.h"
 #include "placement/overlay.h"
+#include "rows/full_identity.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 
@@ -288,15 +289,15 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 #define WITH_OLD_ROW(rel, call) \
 	do \
 	{ \
-		char identity = (rel)->rd_rel->relreplident; \
-		(rel)->rd_rel->relreplident = REPLICA_IDENTITY_FULL; \
+		RpIdentityMark mark; \
+		rp_identity_mark(&mark, rel); \
 		PG_TRY(); \
 		{ \
 			call; \
 		} \
 		PG_FINALLY(); \
 		{ \
-			(rel)->rd_rel->relreplident = identity; \
+			rp_identity_marks_remove(mark.next); \
 		} \
 		PG_END_TRY(); \
 	} while (0)
