@@ -1,4 +1,4 @@
-# A value fits into a B-tree on all nodes if its writer has copied it in a compressed form.
+# A value fits into its index and its table on all nodes if its writer has copied it in a compressed form.
 use strict;
 use warnings;
 use Test::More;
@@ -8,7 +8,8 @@ my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE ROLE eve LOGIN;
 CREATE TABLE person (id int PRIMARY KEY, last text, first text); CREATE INDEX ON person (last, first);
 CREATE TABLE external (id int PRIMARY KEY, v text); ALTER TABLE external ALTER v SET STORAGE EXTERNAL; CREATE INDEX ON external (v);
-GRANT INSERT ON person, external TO eve;
+CREATE TABLE plain (id int PRIMARY KEY, v text, w text); ALTER TABLE plain ALTER v SET STORAGE PLAIN;
+GRANT INSERT ON person, external, plain TO eve;
 SQL
 
 # Neither an index nor these tables would compress the values.
@@ -16,9 +17,15 @@ unlike($g->sql_as('eve', 'a', <<'SQL'), qr/ERROR/, 'the origin takes the rows');
 CREATE TEMP TABLE short (v text, noise text); ALTER TABLE short ALTER noise SET STORAGE PLAIN;
 INSERT INTO short SELECT repeat('x', 490), string_agg(md5(i::text), '') FROM generate_series(1, 80) i;
 INSERT INTO person SELECT 1, * FROM short;
-CREATE TEMP TABLE long AS SELECT repeat('x', 100000); INSERT INTO external SELECT 1, * FROM long;
+CREATE TEMP TABLE long AS SELECT repeat('x', 100000);
+INSERT INTO plain SELECT 1, * FROM long; INSERT INTO plain VALUES (2, repeat('x', 8000), repeat('y', 8000));
+INSERT INTO external SELECT 1, * FROM long;
 SQL
 $g->eventually('b', 'SELECT EXISTS (TABLE external) OR EXISTS (TABLE replp2p.failed_changes)') or die;
 is($g->sql('b', 'SELECT error_message FROM replp2p.failed_changes'), '', 'no change fails');
-$g->same($_) for qw(person external);
+
+$g->add_cluster('c');
+is(eval { $g->join('c', 'a'); '' } // $@, '', 'a node can join');
+$g->same($_) for qw(person external plain);
+is($g->sql($_, 'SELECT pg_column_size(v) FROM plain WHERE id = 2'), 8004, "a value that fits stays plain on $_") for qw(b c);
 done_testing();

@@ -12,14 +12,12 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "access/heaptoast.h"
 #include "access/htup_details.h"
 #include "access/nbtree.h"
 #include "access/relscan.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
-#include "catalog/pg_am.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
 #include "miscadmin.h"
@@ -246,44 +244,8 @@ rp_row_prepare(RpOpenRelation *open)
 				errhint("Call replp2p.skip_failed(), and correct the row on its origin. If a "
 						"conflict function has made the row, correct that function instead."));
 	indexed_values_compress(open);
-}
-
-/* Return the column of `store` that is column k of an index, if it has a value of variable length.
- */
-static Form_pg_attribute
-long_column(const RpOpenRelation *open, const IndexInfo *info, int k)
-{
-	int a = info->ii_IndexAttrNumbers[k] - 1; /* -1 for an expression */
-
-	return a >= 0 && !open->store->tts_isnull[a] && TupleDescAttr(open->map->desc, a)->attlen == -1
-			   ? TupleDescAttr(open->map->desc, a)
-			   : NULL;
-}
-
-/* Compress the values in `store` for one index. */
-static void
-entry_compress(RpOpenRelation *open, const IndexInfo *info)
-{
-	Datum *values = open->store->tts_values;
-	Form_pg_attribute column;
-	Size size = 0;
-
-	for (int k = 0; k < info->ii_NumIndexAttrs; k++)
-	{
-		if ((column = long_column(open, info, k)) == NULL)
-			continue;
-		values[column->attnum - 1] =
-			rp_value_compress(column, values[column->attnum - 1], info->ii_NumIndexAttrs == 1);
-		size += VARSIZE_ANY(DatumGetPointer(values[column->attnum - 1]));
-	}
-	/* the entry may still not fit */
-	if (size <= TOAST_TUPLE_THRESHOLD || info->ii_Am != BTREE_AM_OID)
-		return;
-	for (int k = 0; k < info->ii_NumIndexAttrs; k++)
-	{
-		if ((column = long_column(open, info, k)) != NULL)
-			values[column->attnum - 1] = rp_value_shorten(column, values[column->attnum - 1]);
-	}
+	if (open->map->has_plain_values)
+		rp_plain_values_compress(open->store);
 }
 
 /* Compress the long values in `store` that must fit into an index. */
@@ -291,7 +253,11 @@ static void
 indexed_values_compress(RpOpenRelation *open)
 {
 	for (int i = 0; i < open->result->ri_NumIndices; i++)
-		entry_compress(open, open->result->ri_IndexRelationInfo[i]);
+	{
+		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
+
+		rp_indexed_values_compress(open->store, info->ii_IndexAttrNumbers, info->ii_NumIndexAttrs);
+	}
 }
 
 /*

@@ -1,32 +1,77 @@
 /*
  * compression.c
- *	  Compresses a long value so that it fits into an index, if any method achieves that.
+ *	  Compresses the values of another node so that they fit wherever they did on their origin.
  *
- * An index entry has a maximum size, which applies after compression. Values arrive uncompressed,
- * and the client on the origin has chosen the method: by default_toast_compression, or by copying a
- * value from another table. Each method compresses some values better than the other one. So the
- * local method can fail where that of the origin has succeeded.
+ * An index entry and a row have a maximum size, which applies after compression. Values arrive
+ * uncompressed, and the client on the origin has chosen their form: by default_toast_compression,
+ * or by copying a value from another table. Such a copy stays compressed even if it is short, or if
+ * its column has STORAGE PLAIN or EXTERNAL. Each method compresses some values better than the
+ * other one. So the server can fail here where it has succeeded on the origin.
  *
- * The choice is made for each value, because one table can need both methods. The table stores the
- * compressed value, too, so that an index can be built later.
+ * Values that may not fit therefore get the method of their column, and then the better one. The
+ * table stores the compressed values, too, so that an index can be built later.
+ *
+ * Called by rows/row.c and transfer/store_rows.c.
  */
 #include "postgres.h"
 
+#include "access/detoast.h"
 #include "access/heaptoast.h"
 #include "access/toast_compression.h"
 #include "access/toast_internals.h"
 #include "catalog/pg_type.h"
-#include "fmgr.h"
 #include "utils/lsyscache.h"
 
 #include "support/compression.h"
 
-/* Up to this size, a value fits into an entry of a B-tree that has no other column. */
-#define SMALL TOAST_TUPLE_THRESHOLD
-/* No entry of a B-tree is larger. */
-#define LARGEST (BLCKSZ / 3)
 /* No method compresses to less than this fraction. */
 #define BEST_RATIO 255
+/* What is left of a value in a row after the server has moved it to the TOAST table. */
+#define MOVED_BYTES MAXALIGN(TOAST_POINTER_SIZE)
+
+/* Values that share a limited space. */
+typedef struct Space
+{
+	TupleTableSlot *row;
+	const AttrNumber *columns;
+	int ncolumns;
+	int64 enough; /* values with so many bytes in all need nothing */
+	Size largest; /* no value fits that has more bytes */
+} Space;
+
+/* Return the place of value i, or NULL if it has no variable length. */
+static Datum *
+value_at(const Space *space, int i)
+{
+	int a = space->columns[i] - 1;
+
+	return a >= 0 && !space->row->tts_isnull[a] &&
+				   TupleDescAttr(space->row->tts_tupleDescriptor, a)->attlen == -1
+			   ? &space->row->tts_values[a]
+			   : NULL;
+}
+
+static Size
+size_of(Datum value)
+{
+	return VARSIZE_ANY(DatumGetPointer(value));
+}
+
+static bool
+values_fit(const Space *space)
+{
+	int64 size = 0;
+
+	for (int i = 0; i < space->ncolumns; i++)
+	{
+		const Datum *value = value_at(space, i);
+
+		if (value != NULL)
+			size += VARATT_IS_EXTERNAL(DatumGetPointer(*value)) ? toast_datum_size(*value)
+																: size_of(*value);
+	}
+	return size <= space->enough;
+}
 
 /* Return a compressed copy of a value, or the value itself if the method does not shorten it. */
 static Datum
@@ -37,66 +82,109 @@ compressed(Datum value, char method)
 	return DatumGetPointer(result) != NULL ? result : value;
 }
 
-static Size
-size_of(Datum value)
+/* Return a form of the value that is shorter, and can fit. Otherwise return the value itself. */
+static Datum
+shortened(Datum value, char method, Size largest)
 {
-	return VARSIZE_ANY(DatumGetPointer(value));
-}
-
-Datum
-rp_value_compress(const FormData_pg_attribute *column, Datum value, bool is_alone)
-{
-#ifdef USE_LZ4
-	/* an index compresses no value up to TOAST_INDEX_TARGET */
-	Size small = is_alone ? SMALL : TOAST_INDEX_TARGET;
-	int method = column->attcompression;
-	Datum lz4;
-	Datum own;
-	Datum other;
-
-	if (column->attlen != -1 || VARATT_IS_EXTENDED(DatumGetPointer(value)) ||
-		size_of(value) <= small || size_of(value) > BEST_RATIO * LARGEST ||
-		(column->attstorage != TYPSTORAGE_EXTENDED && column->attstorage != TYPSTORAGE_MAIN))
-		return value;
-	/* lz4 is fast, and its result shows whether pglz has a chance */
-	lz4 = compressed(value, TOAST_LZ4_COMPRESSION);
-	if (size_of(lz4) > 2 * LARGEST)
-		return value;
-	if (!CompressionMethodIsValid(method))
-		method = default_toast_compression;
-	own = method == TOAST_LZ4_COMPRESSION ? lz4 : compressed(value, TOAST_PGLZ_COMPRESSION);
-	if (size_of(own) <= small)
-		return own;
-	other = method == TOAST_LZ4_COMPRESSION ? compressed(value, TOAST_PGLZ_COMPRESSION) : lz4;
-	return size_of(other) < Min(size_of(own), LARGEST) ? other : own;
-#else
-	return value;
-#endif
-}
-
-Datum
-rp_value_shorten(const FormData_pg_attribute *column, Datum value)
-{
-	static const char methods[] = {
-#ifdef USE_LZ4
-		TOAST_LZ4_COMPRESSION,
-#endif
-		TOAST_PGLZ_COMPRESSION,
-	};
 	Datum whole;
+	Datum result;
 
-	if (VARATT_IS_EXTERNAL(DatumGetPointer(value)) || !TypeIsToastable(column->atttypid) ||
-		size_of(value) > BEST_RATIO * LARGEST)
+	if (VARATT_IS_EXTERNAL(DatumGetPointer(value)) || size_of(value) > BEST_RATIO * largest)
 		return value;
 	whole = PointerGetDatum(PG_DETOAST_DATUM(value));
-	for (size_t i = 0; i < lengthof(methods); i++)
-	{
-		Datum other = compressed(whole, methods[i]);
+#ifdef USE_LZ4
+	/* lz4 is fast, and its result shows whether pglz has a chance */
+	result = compressed(whole, TOAST_LZ4_COMPRESSION);
+	if (method != TOAST_LZ4_COMPRESSION && size_of(result) <= 2 * largest)
+		result = compressed(whole, method);
+#else
+	result = compressed(whole, TOAST_PGLZ_COMPRESSION);
+#endif
+	return size_of(result) < Min(size_of(value), largest) ? result : value;
+}
 
-		if (size_of(other) > 2 * LARGEST)
-			break; /* the slower method has no chance either */
-		if (size_of(other) < Min(size_of(value), LARGEST))
-			value = other;
+static char
+method_of(const FormData_pg_attribute *column, bool is_own)
+{
+	char own = CompressionMethodIsValid(column->attcompression) ? column->attcompression
+																: (char) default_toast_compression;
+
+	return (own == TOAST_LZ4_COMPRESSION) == is_own ? TOAST_LZ4_COMPRESSION
+													: TOAST_PGLZ_COMPRESSION;
+}
+
+/* Unless the values fit, try the method of each column, or the other one. Return whether they did.
+ */
+static bool
+values_try(const Space *space, bool with_own_method)
+{
+	if (values_fit(space))
+		return true;
+	for (int i = 0; i < space->ncolumns; i++)
+	{
+		Datum *value = value_at(space, i);
+		const FormData_pg_attribute *column;
+
+		if (value == NULL)
+			continue;
+		column = TupleDescAttr(space->row->tts_tupleDescriptor, space->columns[i] - 1);
+		if (TypeIsToastable(column->atttypid))
+			*value = shortened(*value, method_of(column, with_own_method), space->largest);
 	}
-	return value;
+	return false;
+}
+
+static void
+values_compress(const Space *space)
+{
+	if (!values_try(space, true))
+		(void) values_try(space, false);
+}
+
+/* An entry of a B-tree can have a third of a page. A quarter leaves room for short columns. */
+void
+rp_indexed_values_compress(TupleTableSlot *row, const AttrNumber *columns, int n)
+{
+	values_compress(&(Space) {row, columns, n, TOAST_TUPLE_THRESHOLD, BLCKSZ / 3});
+}
+
+static bool
+is_plain(const FormData_pg_attribute *column)
+{
+	return column->attlen == -1 && column->attstorage == TYPSTORAGE_PLAIN &&
+		   !column->attisdropped && TypeIsToastable(column->atttypid);
+}
+
+bool
+rp_has_plain_values(TupleDesc desc)
+{
+	for (int a = 0; a < desc->natts; a++)
+	{
+		if (is_plain(TupleDescAttr(desc, a)))
+			return true;
+	}
+	return false;
+}
+
+void
+rp_plain_values_compress(TupleTableSlot *row)
+{
+	TupleDesc desc = row->tts_tupleDescriptor;
+	AttrNumber columns[MaxHeapAttributeNumber];
+	Space space = {row, columns, 0, MaxHeapTupleSize, MaxHeapTupleSize};
+
+	space.enough -= MAXALIGN(SizeofHeapTupleHeader + BITMAPLEN(desc->natts));
+	for (int a = 0; a < desc->natts; a++)
+	{
+		const FormData_pg_attribute *column = TupleDescAttr(desc, a);
+
+		if (row->tts_isnull[a])
+			continue;
+		space.enough -= MAXIMUM_ALIGNOF;
+		if (column->attlen == -1 && column->attstorage == TYPSTORAGE_PLAIN)
+			columns[space.ncolumns++] = column->attnum;
+		else
+			space.enough -= column->attlen == -1 ? MOVED_BYTES : column->attlen;
+	}
+	values_compress(&space);
 }

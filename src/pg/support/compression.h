@@ -1,25 +1,23 @@
 /*
  * compression.h
- *	  Compresses a long value so that it fits into an index, if any method achieves that.
+ *	  Compresses the values of another node so that they fit wherever they did on their origin.
+ *
+ * These functions change a row that is stored as values, and not yet as a tuple. The compressed
+ * values are in CurrentMemoryContext.
  */
 #ifndef RP_COMPRESSION_H
 #define RP_COMPRESSION_H
 
 #include "postgres.h"
 
-#include "catalog/pg_attribute.h"
+#include "executor/tuptable.h"
 
-/*
- * Return the value to store in a column, in place of a value from another node, which must not be
- * NULL. The result is `value` itself, or a compressed copy in CurrentMemoryContext. is_alone says
- * that the value is the only one in its index entry.
- */
-Datum rp_value_compress(const FormData_pg_attribute *column, Datum value, bool is_alone);
-/*
- * Return the shortest form of a value of variable length, if that can fit into a B-tree. Neither a
- * small size nor the storage of its column prevents that: a writer can have had this form, by
- * copying the value from another table.
- */
-Datum rp_value_shorten(const FormData_pg_attribute *column, Datum value);
+/* Let these n columns fit into one entry of an index. Column 0 stands for an expression. */
+void rp_indexed_values_compress(TupleTableSlot *row, const AttrNumber *columns, int n);
+
+/* Return whether a column has STORAGE PLAIN, although its type can be compressed. */
+bool rp_has_plain_values(TupleDesc desc);
+/* Let a row with such columns fit into a page. */
+void rp_plain_values_compress(TupleTableSlot *row);
 
 #endif /* RP_COMPRESSION_H */

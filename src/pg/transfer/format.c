@@ -11,10 +11,12 @@
  */
 #include "postgres.h"
 
+#include "access/relation.h"
 #include "port/pg_bswap.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
@@ -84,10 +86,35 @@ column_prepare(RpRowFormat *format, FormatColumn *column, Form_pg_attribute att)
 	fmgr_info(function, &column->output);
 }
 
+/* Return the columns of a table that are in an index. The result of a query has none. */
+static Bitmapset *
+indexed_columns(TupleDesc desc)
+{
+	Oid table = desc->natts > 0 ? TupleDescAttr(desc, 0)->attrelid : InvalidOid;
+	Bitmapset *columns = NULL;
+	Relation rel;
+	const ListCell *cell;
+
+	if (!OidIsValid(table))
+		return NULL;
+	rel = relation_open(table, NoLock);
+	foreach(cell, RelationGetIndexList(rel))
+	{
+		HeapTuple row = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
+		Form_pg_index index = HeapTupleIsValid(row) ? (Form_pg_index) GETSTRUCT(row) : NULL;
+
+		for (int i = 0; index != NULL && i < index->indnatts; i++)
+			columns = bms_add_member(columns, index->indkey.values[i]);
+	}
+	relation_close(rel, NoLock);
+	return columns;
+}
+
 RpRowFormat *
 rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 {
 	RpRowFormat *format = palloc0(sizeof(RpRowFormat));
+	const Bitmapset *indexed = indexed_columns(desc);
 	uint8 binary;
 	ListCell *cell;
 
@@ -108,6 +135,7 @@ rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 		format->nneeded = Max(format->nneeded, lfirst_int(cell));
 		column_prepare(format, column, att);
 		rp_answer_put_value(answer, NameStr(att->attname));
+		rp_answer_put(answer, &(uint8) {bms_is_member(lfirst_int(cell), indexed)}, 1);
 	}
 	if (format->binary)
 	{

@@ -34,7 +34,6 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
-#include "support/compression.h"
 #include "support/owner.h"
 #include "transfer/receive_table.h"
 #include "transfer/slow_code.h"
@@ -47,6 +46,7 @@ static struct
 	const char *bytes; /* the unread rest of the current part */
 	size_t length;
 	bool ended;
+	List *indexed; /* positions of the columns that are in an index of the donor, from 0 */
 	const StringInfoData *line; /* being read; that takes time before an input function sees it */
 	uint64 sized_row;           /* the last row whose size was reported */
 } source;
@@ -114,7 +114,11 @@ source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 	if (p2p_get_columns(&r, binary, &ncolumns, &names) != P2P_OK)
 		columns_error();
 	for (uint32 i = 0; i < ncolumns; i++)
+	{
 		columns = lappend(columns, makeString(rp_peer_answer_value(&names)));
+		if (p2p_get_bool(&names))
+			source.indexed = lappend_int(source.indexed, (int) i);
+	}
 	if (names.bad)
 		columns_error();
 	source.bytes += source.length - p2p_reader_left(&r);
@@ -139,11 +143,10 @@ source_close(void)
 	}
 }
 
-/* The input function of a column, which input_compress() replaces. */
+/* The input function of a column, which input_call() replaces. */
 typedef struct Input
 {
 	FmgrInfo function;
-	const FormData_pg_attribute *column;
 	CopyFromState state;
 } Input;
 
@@ -157,9 +160,9 @@ row_size_report(CopyFromState state)
 	rp_time_limit_size(state->attribute_buf.len);
 }
 
-/* Call the input function of a column, and compress the result. */
+/* Call the input function of a column, without its type modifier. */
 static Datum
-input_compress(PG_FUNCTION_ARGS)
+input_call(PG_FUNCTION_ARGS)
 {
 	FmgrInfo *own = fcinfo->flinfo;
 	Input *input = own->fn_extra;
@@ -170,8 +173,7 @@ input_compress(PG_FUNCTION_ARGS)
 	fcinfo->args[2].value = Int32GetDatum(-1); /* no type modifier: see rows/datum_parse.c */
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
-	/* the indexes do not exist yet, and shorter values of all columns would cost too much */
-	return fcinfo->isnull ? value : rp_value_compress(input->column, value, true);
+	return value;
 }
 
 /* Let COPY FROM read values without the conditions of domains, as apply does. */
@@ -197,10 +199,7 @@ inputs_prepare(CopyFromState state, bool binary)
 	}
 }
 
-/*
- * Let COPY FROM compress long values so that they fit into indexes. This concerns all columns,
- * because a join creates the indexes later.
- */
+/* Let COPY FROM use input_call() for values that can be large, or have a type modifier. */
 static void
 inputs_wrap(CopyFromState state)
 {
@@ -216,8 +215,8 @@ inputs_wrap(CopyFromState state)
 		if (column->attlen != -1 && column->atttypmod < 0)
 			continue;
 		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
-		*input = (Input) {*function, column, state};
-		function->fn_addr = input_compress;
+		*input = (Input) {*function, state};
+		function->fn_addr = input_call;
 		function->fn_extra = input;
 	}
 }
@@ -247,7 +246,7 @@ rows_store(CopyFromState state)
 	if ((RelationGetNamespace(state->rel) == rp_schema_oid() && RelationIsPermanent(state->rel)) ||
 		!RELKIND_HAS_TABLE_AM(state->rel->rd_rel->relkind))
 		return CopyFrom(state);
-	return rp_copied_rows_store(state);
+	return rp_copied_rows_store(state, source.indexed);
 }
 
 /* Do the work of rp_join_copy_rows(). */
