@@ -93,11 +93,10 @@ SQL
 is_built('e.summary');
 $g->ddl_alone('b', 'SET ROLE eve; ALTER TABLE e.hashed RENAME id TO n');
 leaks();
+$g->ddl(q{CREATE FUNCTION bound_of(regclass) RETURNS text LANGUAGE sql AS 'SELECT pg_get_partition_constraintdef($1)'});
 is(outcome("SELECT $_"), '42501|0', "a body cannot call $_")
-	for q{pg_get_partition_constraintdef('e.hashed0'::regclass)}, q{satisfies_hash_partition('e.hashed'::regclass, 1, 0, 1)},
-	q{FROM (SELECT brin_summarize_new_values('e.summary')) s}, q{brin_summarize_range('e.summary', 0)};
-$g->ddl('CREATE TABLE own (id int) PARTITION BY HASH (id); CREATE UNLOGGED TABLE own0 PARTITION OF own FOR VALUES WITH (MODULUS 1, REMAINDER 0)');
-is(outcome('INSERT INTO public.own0 VALUES (1)'), '|0', 'but the server can, for a bound');
+	for q{public.bound_of(oid) FROM pg_class WHERE relname = 'hashed0'}, q{pg_index_column_has_property('e.spatial', 1, 'returnable')},
+	q{brin_summarize_new_values('e.summary')}, q{brin_summarize_range('e.summary', 0)};
 
 my $prunes = q{DO $$DECLARE p json; BEGIN EXECUTE 'EXPLAIN (FORMAT JSON) SELECT FROM %s = length(user)' INTO p; IF p::text ~ 'Subplans Removed": 2' THEN RAISE 'pruned'; END IF; END$$};
 is(outcome(sprintf $prunes, 'e.by_sum WHERE id + 1'), '|0', 'the executor does not load a key with an expression');

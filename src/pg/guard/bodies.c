@@ -133,33 +133,6 @@ object_refuse(const ObjectAddress *object)
 			errhint("If you trust that owner, make the calling function SECURITY DEFINER."));
 }
 
-/*
- * Callback of check_functions_in_node(). These functions load and simplify the expressions of any
- * table, and no hook tells us which one.
- */
-static bool
-loading_refuse(Oid function, void *arg)
-{
-	if (function == F_SATISFIES_HASH_PARTITION || function == F_PG_GET_PARTITION_CONSTRAINTDEF ||
-		function == F_BRIN_SUMMARIZE_NEW_VALUES || function == F_BRIN_SUMMARIZE_RANGE)
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("code of a table cannot call %s() during replication",
-					   get_func_name(function)),
-				errdetail("It evaluates expressions that can belong to any role."),
-				errhint("If you trust the owner of that relation, make the calling function "
-						"SECURITY DEFINER."));
-	return false;
-}
-
-static bool
-calls_check(Node *node, void *arg)
-{
-	if (node != NULL && IsA(node, Query))
-		return query_tree_walker((Query *) node, calls_check, NULL, 0);
-	return node != NULL && (check_functions_in_node(node, loading_refuse, NULL) ||
-							expression_tree_walker(node, calls_check, NULL));
-}
-
 bool
 rp_body_check(Node *query)
 {
@@ -168,12 +141,8 @@ rp_body_check(Node *query)
 
 	if (!is_in_body())
 		return false;
-	if (rp_body_has_lent_rights())
-	{
-		if (rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
-			object_refuse(&cause);
-		(void) calls_check(query, NULL);
-	}
+	if (rp_body_has_lent_rights() && rp_query_code_role(query, GetUserId(), &cause) != GetUserId())
+		object_refuse(&cause);
 	/* the plans of a nested call stay in the session of its caller */
 	return OidIsValid(holder) && holder != GetUserId() &&
 		   rp_query_code_role(query, holder, &cause) != holder;
@@ -315,11 +284,34 @@ domain_visit(Oid domain, List *conditions)
 		   !domain_lends_rights(domain, conditions, holder);
 }
 
+/* Return whether a function simplifies the expressions of a relation. No hook says which one. */
+static bool
+loads_expressions(Oid function)
+{
+	return function == F_PG_GET_PARTITION_CONSTRAINTDEF ||
+		   function == F_PG_INDEX_COLUMN_HAS_PROPERTY || function == F_BRIN_SUMMARIZE_NEW_VALUES ||
+		   function == F_BRIN_SUMMARIZE_RANGE;
+}
+
+static void
+call_check(Oid function)
+{
+	if (loads_expressions(function) && is_in_body() && rp_body_has_lent_rights())
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("code of a table cannot call %s() during replication",
+					   get_func_name(function)),
+				errdetail("It evaluates expressions that can belong to any role."),
+				errhint("If you trust the owner of that relation, make the calling function "
+						"SECURITY DEFINER."));
+	if (rp_owners_share_session())
+		rp_domains_prepared(domain_visit);
+}
+
 void
 rp_bodies_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
 {
-	if (access == OAT_FUNCTION_EXECUTE && rp_owners_share_session())
-		rp_domains_prepared(domain_visit);
+	if (access == OAT_FUNCTION_EXECUTE)
+		call_check(object);
 	else if (access == OAT_TRUNCATE)
 		write_check(object);
 	else if (access == OAT_POST_CREATE || access == OAT_POST_ALTER || access == OAT_DROP)
