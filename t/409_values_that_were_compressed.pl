@@ -12,6 +12,20 @@ CREATE TABLE plain (id int PRIMARY KEY, v text, w text); ALTER TABLE plain ALTER
 GRANT INSERT ON person, external, plain TO eve;
 SQL
 
+# Only pglz can compress this text. lz4 skips more and more bytes while it finds no repetition.
+my (%tried, %seen, @letters);
+my @alphabet = ('a' .. 'z', 'A' .. 'Z');
+
+srand 1;
+for (my ($at, $step, $n) = (1, 1, 64); $at < 5600; $at += $step, $step = $n++ >> 6) { $tried{$at} = 1 }
+foreach my $i (0 .. 5599)
+{
+	$letters[$i] = $i < 900 ? $alphabet[ rand @alphabet ] : $letters[ $i - 900 ];
+	$letters[$i] = $alphabet[ rand @alphabet ] while ($i == 3 || $tried{ $i - 3 }) && $seen{ join '', @letters[ $i - 3 .. $i ] }++;
+}
+$g->ddl(q{DO 'BEGIN ALTER TABLE person ALTER last SET COMPRESSION lz4; EXCEPTION WHEN feature_not_supported THEN END'});
+$g->sql('a', sprintf(q{CREATE TEMP TABLE by_pglz AS SELECT '%s'::text; INSERT INTO person SELECT 2, * FROM by_pglz}, join '', @letters));
+
 # Neither an index nor these tables would compress the values.
 unlike($g->sql_as('eve', 'a', <<'SQL'), qr/ERROR/, 'the origin takes the rows');
 CREATE TEMP TABLE short (v text, noise text); ALTER TABLE short ALTER noise SET STORAGE PLAIN;

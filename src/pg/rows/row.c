@@ -18,6 +18,7 @@
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
+#include "catalog/pg_am.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
 #include "miscadmin.h"
@@ -248,7 +249,7 @@ rp_row_prepare(RpOpenRelation *open)
 		rp_plain_values_compress(open->store);
 }
 
-/* Compress the long values in `store` that must fit into an index. */
+/* Compress the long values in `store` that must fit into a B-tree. */
 static void
 indexed_values_compress(RpOpenRelation *open)
 {
@@ -256,7 +257,9 @@ indexed_values_compress(RpOpenRelation *open)
 	{
 		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
 
-		rp_indexed_values_compress(open->store, info->ii_IndexAttrNumbers, info->ii_NumIndexAttrs);
+		if (info->ii_Am == BTREE_AM_OID)
+			rp_indexed_values_compress(open->store, info->ii_IndexAttrNumbers,
+									   info->ii_NumIndexAttrs);
 	}
 }
 

@@ -2,11 +2,12 @@
  * compression.c
  *	  Compresses the values of another node so that they fit wherever they did on their origin.
  *
- * An index entry and a row have a maximum size, which applies after compression. Values arrive
- * uncompressed, and the client on the origin has chosen their form: by default_toast_compression,
- * or by copying a value from another table. Such a copy stays compressed even if it is short, or if
- * its column has STORAGE PLAIN or EXTERNAL. Each method compresses some values better than the
- * other one. So the server can fail here where it has succeeded on the origin.
+ * An entry of a B-tree and a row have a maximum size, which applies after compression. Values
+ *arrive uncompressed, and the client on the origin has chosen their form: by
+ *default_toast_compression, or by copying a value from another table. Such a copy stays compressed
+ *even if it is short, or if its column has STORAGE PLAIN or EXTERNAL. Each method compresses some
+ *values better than the other one. So the server can fail here where it has succeeded on the
+ *origin.
  *
  * Values that may not fit therefore get the method of their column, and then the better one. The
  * table stores the compressed values, too, so that an index can be built later.
@@ -73,33 +74,21 @@ values_fit(const Space *space)
 	return size <= space->enough;
 }
 
-/* Return a compressed copy of a value, or the value itself if the method does not shorten it. */
-static Datum
-compressed(Datum value, char method)
-{
-	Datum result = toast_compress_datum(value, method);
-
-	return DatumGetPointer(result) != NULL ? result : value;
-}
-
 /* Return a form of the value that is shorter, and can fit. Otherwise return the value itself. */
 static Datum
 shortened(Datum value, char method, Size largest)
 {
-	Datum whole;
 	Datum result;
 
+#ifndef USE_LZ4
+	if (method == TOAST_LZ4_COMPRESSION)
+		return value;
+#endif
 	if (VARATT_IS_EXTERNAL(DatumGetPointer(value)) || size_of(value) > BEST_RATIO * largest)
 		return value;
-	whole = PointerGetDatum(PG_DETOAST_DATUM(value));
-#ifdef USE_LZ4
-	/* lz4 is fast, and its result shows whether pglz has a chance */
-	result = compressed(whole, TOAST_LZ4_COMPRESSION);
-	if (method != TOAST_LZ4_COMPRESSION && size_of(result) <= 2 * largest)
-		result = compressed(whole, method);
-#else
-	result = compressed(whole, TOAST_PGLZ_COMPRESSION);
-#endif
+	result = toast_compress_datum(PointerGetDatum(PG_DETOAST_DATUM(value)), method);
+	if (DatumGetPointer(result) == NULL)
+		return value;
 	return size_of(result) < Min(size_of(value), largest) ? result : value;
 }
 
@@ -113,13 +102,10 @@ method_of(const FormData_pg_attribute *column, bool is_own)
 													: TOAST_PGLZ_COMPRESSION;
 }
 
-/* Unless the values fit, try the method of each column, or the other one. Return whether they did.
- */
-static bool
-values_try(const Space *space, bool with_own_method)
+/* Try the method of each column, or the other one. */
+static void
+values_shorten(const Space *space, bool with_own_method)
 {
-	if (values_fit(space))
-		return true;
 	for (int i = 0; i < space->ncolumns; i++)
 	{
 		Datum *value = value_at(space, i);
@@ -131,14 +117,16 @@ values_try(const Space *space, bool with_own_method)
 		if (TypeIsToastable(column->atttypid))
 			*value = shortened(*value, method_of(column, with_own_method), space->largest);
 	}
-	return false;
 }
 
 static void
 values_compress(const Space *space)
 {
-	if (!values_try(space, true))
-		(void) values_try(space, false);
+	if (values_fit(space))
+		return;
+	values_shorten(space, true);
+	if (!values_fit(space))
+		values_shorten(space, false);
 }
 
 /* An entry of a B-tree can have a third of a page. A quarter leaves room for short columns. */

@@ -12,7 +12,7 @@
 
 #include "executor/tuptable.h"
 
-/* Let these n columns fit into one entry of an index. Column 0 stands for an expression. */
+/* Let these n columns fit into one entry of a B-tree. Column 0 stands for an expression. */
 void rp_indexed_values_compress(TupleTableSlot *row, const AttrNumber *columns, int n);
 
 /* Return whether a column has STORAGE PLAIN, although its type can be compressed. */

@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/relation.h"
+#include "catalog/pg_am.h"
 #include "port/pg_bswap.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -86,7 +87,22 @@ column_prepare(RpRowFormat *format, FormatColumn *column, Form_pg_attribute att)
 	fmgr_info(function, &column->output);
 }
 
-/* Return the columns of a table that are in an index. The result of a query has none. */
+/* Add the columns of an index to a set, if it is a B-tree. It can have been dropped. */
+static Bitmapset *
+btree_columns_add(Bitmapset *columns, Oid index)
+{
+	HeapTuple relation = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
+	HeapTuple row = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
+
+	if (relation == NULL || row == NULL ||
+		((Form_pg_class) GETSTRUCT(relation))->relam != BTREE_AM_OID)
+		return columns;
+	for (int i = 0; i < ((Form_pg_index) GETSTRUCT(row))->indnatts; i++)
+		columns = bms_add_member(columns, ((Form_pg_index) GETSTRUCT(row))->indkey.values[i]);
+	return columns;
+}
+
+/* Return the columns of a table that are in a B-tree. The result of a query has none. */
 static Bitmapset *
 indexed_columns(TupleDesc desc)
 {
@@ -99,13 +115,7 @@ indexed_columns(TupleDesc desc)
 		return NULL;
 	rel = relation_open(table, NoLock);
 	foreach(cell, RelationGetIndexList(rel))
-	{
-		HeapTuple row = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(lfirst_oid(cell)));
-		Form_pg_index index = HeapTupleIsValid(row) ? (Form_pg_index) GETSTRUCT(row) : NULL;
-
-		for (int i = 0; index != NULL && i < index->indnatts; i++)
-			columns = bms_add_member(columns, index->indkey.values[i]);
-	}
+		columns = btree_columns_add(columns, lfirst_oid(cell));
 	relation_close(rel, NoLock);
 	return columns;
 }

@@ -46,7 +46,7 @@ static struct
 	const char *bytes; /* the unread rest of the current part */
 	size_t length;
 	bool ended;
-	List *indexed; /* positions of the columns that are in an index of the donor, from 0 */
+	List *indexed; /* positions of the columns that are in a B-tree of the donor, from 0 */
 	const StringInfoData *line; /* being read; that takes time before an input function sees it */
 	uint64 sized_row;           /* the last row whose size was reported */
 } source;
