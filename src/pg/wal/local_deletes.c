@@ -64,6 +64,7 @@
 
 #include "access/relation.h"
 #include "access/transam.h"
+#include "access/twophase.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
@@ -289,11 +290,11 @@ rp_deletes_started(QueryDesc *query, int eflags)
 	announce_statement(query);
 }
 
-/* Is the statement COMMIT PREPARED? */
+/* Return whether a statement can commit a prepared transaction. */
 static bool
 is_commit_prepared(const Node *statement)
 {
-	return IsA(statement, TransactionStmt) &&
+	return max_prepared_xacts > 0 && IsA(statement, TransactionStmt) &&
 		   ((const TransactionStmt *) statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
