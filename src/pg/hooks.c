@@ -44,6 +44,7 @@
 #include "guard/row_loads.h"
 #include "guard/sequences.h"
 #include "guard/temporary_casts.h"
+#include "guard/temporary_types.h"
 #include "guard/writes.h"
 #include "hooks.h"
 #include "join/domains.h"
@@ -336,10 +337,11 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access, rp_drops_access,        rp_touched_access,   rp_large_objects_access,
-	rp_patroni_access,  rp_pinned_names_access, rp_sequences_access, rp_join_conditions_access,
-	rp_names_access,    rp_read_guard_access,   rp_bounds_access,    rp_lent_rights_access,
-	rp_bodies_access,   rp_join_aliases_access,
+	rp_function_access,      rp_drops_access,           rp_touched_access,
+	rp_large_objects_access, rp_patroni_access,         rp_pinned_names_access,
+	rp_sequences_access,     rp_join_conditions_access, rp_names_access,
+	rp_read_guard_access,    rp_bounds_access,          rp_lent_rights_access,
+	rp_bodies_access,        rp_join_aliases_access,    rp_temporary_types_access,
 };
 
 static void

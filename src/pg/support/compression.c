@@ -3,11 +3,10 @@
  *	  Compresses the values of another node so that they fit wherever they did on their origin.
  *
  * An entry of a B-tree and a row have a maximum size, which applies after compression. Values
- *arrive uncompressed, and the client on the origin has chosen their form: by
- *default_toast_compression, or by copying a value from another table. Such a copy stays compressed
- *even if it is short, or if its column has STORAGE PLAIN or EXTERNAL. Each method compresses some
- *values better than the other one. So the server can fail here where it has succeeded on the
- *origin.
+ * arrive uncompressed, and the client on the origin has chosen their form: by a setting, or by
+ * copying a value from another table. Such a copy stays compressed even if it is short, or if its
+ * column has STORAGE PLAIN or EXTERNAL. Each method compresses some values better than the other
+ * one. So the server can fail here where it has succeeded on the origin.
  *
  * Values that may not fit therefore get the method of their column, and then the better one. The
  * table stores the compressed values, too, so that an index can be built later.

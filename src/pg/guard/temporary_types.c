@@ -1,0 +1,68 @@
+/*
+ * temporary_types.c
+ *	  Refuses a temporary type or table that would hide a built-in type.
+ *
+ * The server looks up the types in the body of a function when it runs, and tries temporary ones
+ * first. So after CREATE DOMAIN pg_temp.text, a writer would choose the result of an index or a
+ * generated column that casts to text. Other nodes would compute another one. The row could then
+ * displace any row there, or stop replication.
+ *
+ * No catalog says which types a body uses, and the function can be later than the temporary type.
+ * So all built-in names are refused, before the command can run any code. Other names need a
+ * search_path of the function itself (rows/search_path.c), which can put pg_temp last.
+ *
+ * Called by hooks.c.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_namespace.h"
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "utils/fmgroids.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "guard/temporary_types.h"
+#include "node/local_node.h"
+
+/* Return the name of a temporary type, or NULL. No cache has the row of the present command yet. */
+static char *
+temporary_name(Oid type)
+{
+	Relation catalog = table_open(TypeRelationId, AccessShareLock);
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple row;
+	char *name = NULL;
+
+	ScanKeyInit(&key, Anum_pg_type_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(type));
+	scan = systable_beginscan(catalog, TypeOidIndexId, true, SnapshotSelf, 1, &key);
+	row = systable_getnext(scan);
+	if (HeapTupleIsValid(row) && isAnyTempNamespace(((Form_pg_type) GETSTRUCT(row))->typnamespace))
+		name = pstrdup(NameStr(((Form_pg_type) GETSTRUCT(row))->typname));
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return name;
+}
+
+void
+rp_temporary_types_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg)
+{
+	const char *name;
+
+	if (class_id != TypeRelationId || (access != OAT_POST_CREATE && access != OAT_POST_ALTER) ||
+		superuser() || !rp_extension_exists() || (name = temporary_name(object)) == NULL)
+		return;
+	if (SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(name),
+							  ObjectIdGetDatum(PG_CATALOG_NAMESPACE)))
+		ereport(ERROR, errcode(ERRCODE_RESERVED_NAME),
+				errmsg("a temporary table or type cannot have the name of built-in type \"%s\"",
+					   name),
+				errdetail("Functions of indexes and generated columns could compute other results "
+						  "than on the other nodes of a replp2p group."),
+				errhint("Choose another name."));
+}
