@@ -10,7 +10,9 @@
  *
  * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of
  * their table (support/owner.h), and an error in a trigger makes the TRUNCATE fail. If rows are
- * deleted instead, the triggers for deleted rows fire (rows/triggers.h).
+ * deleted instead, the triggers for deleted rows fire (rows/triggers.h). The server fires all
+ * triggers of a TRUNCATE as one role. So the tables of each owner are then truncated separately. If
+ * a foreign key prevents that, the rows are deleted.
  *
  * Called by commit.c.
  */
@@ -44,9 +46,8 @@
 #include "versions/row_version.h"
 #include "wal/barrier.h"
 
-static bool referencing_add(List **rels, List **relids);
-static void tables_truncate(List *rels, List *relids, bool restart_sequences);
-static void triggers_refuse(List *rels);
+static bool referencing_add(List **rels);
+static bool tables_truncate(List *rels, bool restart_sequences);
 static bool all_is_past(RpApplyTransaction *txn);
 static void truncate_by_version(RpApplyTransaction *txn, RpOpenRelation *open);
 
@@ -54,7 +55,6 @@ void
 rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 {
 	List *rels = NIL;
-	List *relids = NIL;
 	ListCell *cell;
 	bool truncates;
 
@@ -67,12 +67,10 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 
 		rp_apply_insert_only(map);
 		rels = lappend(rels, table_open(map->relid, NoLock));
-		relids = lappend_oid(relids, map->relid);
 	}
 	rp_barrier(txn->node, 0); /* now all local changes of these locked tables have versions */
-	truncates = all_is_past(txn) && referencing_add(&rels, &relids);
-	if (truncates)
-		tables_truncate(rels, relids, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0);
+	truncates = all_is_past(txn) && referencing_add(&rels) &&
+				tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0);
 	foreach(cell, maps)
 	{
 		RpOpenRelation *open = rp_apply_relation_of(txn, lfirst(cell));
@@ -100,17 +98,28 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	CommandCounterIncrement();
 }
 
+static List *
+oids_of(const List *rels)
+{
+	List *oids = NIL;
+	const ListCell *cell;
+
+	foreach(cell, rels)
+		oids = lappend_oid(oids, RelationGetRelid((Relation) lfirst(cell)));
+	return oids;
+}
+
 /*
  * Add the partitioned tables whose foreign keys refer to these tables. They have no rows of their
  * own, so they are not sent. Return false if another table refers to them.
  */
 static bool
-referencing_add(List **rels, List **relids)
+referencing_add(List **rels)
 {
 	List *more;
 	ListCell *cell;
 
-	while ((more = heap_truncate_find_FKs(*relids)) != NIL)
+	while ((more = heap_truncate_find_FKs(oids_of(*rels))) != NIL)
 	{
 		foreach(cell, more)
 		{
@@ -119,70 +128,97 @@ referencing_add(List **rels, List **relids)
 		}
 		foreach(cell, more)
 			*rels = lappend(*rels, table_open(lfirst_oid(cell), AccessExclusiveLock));
-		*relids = list_concat(*relids, more);
 	}
 	return true;
 }
 
-/*
- * Truncate the tables as their owner. Tables with foreign keys between them must be truncated by
- * one call, even if they have different owners.
- */
-static void
-tables_truncate(List *rels, List *relids, bool restart_sequences)
+static bool
+triggers_fire(const List *rels)
 {
-	Oid owner = InvalidOid;
-	bool one_owner = true;
-	RpOwner before;
-	ListCell *cell;
+	const ListCell *cell;
 
 	foreach(cell, rels)
 	{
-		Oid of_table = ((Relation) lfirst(cell))->rd_rel->relowner;
+		const TriggerDesc *triggers = ((Relation) lfirst(cell))->trigdesc;
 
-		one_owner &= !OidIsValid(owner) || owner == of_table;
-		owner = of_table;
+		for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
+		{
+			if (TRIGGER_FOR_TRUNCATE(triggers->triggers[i].tgtype) &&
+				rp_trigger_fires_on_replica(&triggers->triggers[i]))
+				return true;
+		}
 	}
-	if (rels == NIL)
-		return;
-	if (!one_owner)
-		triggers_refuse(rels);
-	/* with several owners, the server becomes each of them for its indexes */
-	if (one_owner)
-		rp_owner_begin(owner, &before);
+	return false;
+}
+
+static Oid
+owner_of(const ListCell *rel)
+{
+	return ((Relation) lfirst(rel))->rd_rel->relowner;
+}
+
+/* Return a list of tables for each owner. */
+static List *
+groups_by_owner(const List *rels)
+{
+	List *rest = list_copy(rels);
+	List *groups = NIL;
+
+	while (rest != NIL)
+	{
+		Oid owner = owner_of(list_head(rest));
+		List *group = NIL;
+		ListCell *cell;
+
+		foreach(cell, rest)
+		{
+			if (owner_of(cell) != owner)
+				continue;
+			group = lappend(group, lfirst(cell));
+			rest = foreach_delete_current(rest, cell);
+		}
+		groups = lappend(groups, group);
+	}
+	return groups;
+}
+
+/* With several owners, the server becomes each of them for its indexes, but not for triggers. */
+static void
+group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
+{
+	RpOwner before;
+	ListCell *cell;
+
+	if (has_one_owner)
+		rp_owner_begin(owner_of(list_head(rels)), &before);
 	else
 		rp_owner_begin_several(&before);
 	foreach(cell, rels)
 		rp_code_role_truncate(lfirst(cell));
-	rp_truncate(rels, relids, DROP_RESTRICT, restart_sequences);
+	rp_truncate(rels, oids_of(rels), DROP_RESTRICT, restart_sequences);
 	rp_owner_end(&before);
 }
 
-/* Raise an ERROR if a trigger would fire, which the server could run as the worker's user. */
-static void
-triggers_refuse(List *rels)
+/* Truncate the tables as their owners. Return false, with nothing done, if that is not possible. */
+static bool
+tables_truncate(List *rels, bool restart_sequences)
 {
+	List *groups = groups_by_owner(rels);
 	ListCell *cell;
 
-	foreach(cell, rels)
+	if (list_length(groups) > 1 && !triggers_fire(rels))
 	{
-		Relation rel = lfirst(cell);
-		TriggerDesc *triggers = rel->trigdesc;
-
-		for (int i = 0; triggers != NULL && i < triggers->numtriggers; i++)
-		{
-			const Trigger *trigger = &triggers->triggers[i];
-
-			if (!TRIGGER_FOR_TRUNCATE(trigger->tgtype) || !rp_trigger_fires_on_replica(trigger))
-				continue;
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("cannot truncate tables of different owners while trigger \"%s\" on "
-						   "table \"%s\" is enabled for replication",
-						   trigger->tgname, RelationGetRelationName(rel)),
-					errhint("Give the tables one owner, or disable the trigger on this node; the "
-							"change is then applied automatically."));
-		}
+		group_truncate(rels, false, restart_sequences);
+		return true;
 	}
+	foreach(cell, groups)
+	{
+		if (heap_truncate_find_FKs(oids_of(lfirst(cell))) != NIL)
+			return false;
+	}
+	foreach(cell, groups)
+		group_truncate(lfirst(cell), true, restart_sequences);
+	return true;
 }
 
 /* Return whether the transaction's origin had seen everything that is applied here. */
