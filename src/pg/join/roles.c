@@ -184,6 +184,16 @@ setting_try(Command *command)
 				errhint("Run it here to see the error. The join continues."));
 }
 
+/* Run the RESET of a setting. Any role can store one that the server cannot reset, such as seed. */
+static void
+reset_try(Command *command)
+{
+	if (!rp_attempt_once(command_run, command))
+		ereport(WARNING, errmsg("could not remove a setting that the sponsor does not have"),
+				errdetail("It was stored by: %s", command->text),
+				errhint("Check its value in pg_db_role_setting. The join continues."));
+}
+
 /* Return whether the sponsor's list has a command that is this text, or begins with these words. */
 static bool
 is_listed(const RpJoinRows *rows, const char *text, bool whole)
@@ -388,6 +398,8 @@ surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
 			continue;
 		if (has_grantor(command.statement))
 			grant_run(command.statement);
+		else if (IsA(command.statement, AlterRoleSetStmt))
+			reset_try(&command);
 		else
 			command_run(&command);
 	}
