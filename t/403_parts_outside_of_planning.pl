@@ -97,6 +97,9 @@ $g->ddl(q{CREATE FUNCTION bound_of(regclass) RETURNS text LANGUAGE sql AS 'SELEC
 is(outcome("SELECT $_"), '42501|0', "a body cannot call $_")
 	for q{public.bound_of(oid) FROM pg_class WHERE relname = 'hashed0'}, q{pg_index_column_has_property('e.spatial', 1, 'returnable')},
 	q{brin_summarize_new_values('e.summary')}, q{brin_summarize_range('e.summary', 0)};
+$g->ddl(q{CREATE FUNCTION bound_kept(r oid) RETURNS text LANGUAGE plpgsql AS 'BEGIN RETURN pg_get_partition_constraintdef(r); END'});
+as_eve(q{CREATE FUNCTION e.prepares() RETURNS text SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN public.bound_kept(0); END'});
+is(outcome(q{SELECT e.prepares(); SELECT public.bound_kept('e.hashed0'::regclass)}), '42501|0', 'nor use a call that her function has prepared');
 
 my $prunes = q{DO $$DECLARE p json; BEGIN EXECUTE 'EXPLAIN (FORMAT JSON) SELECT FROM %s = length(user)' INTO p; IF p::text ~ 'Subplans Removed": 2' THEN RAISE 'pruned'; END IF; END$$};
 is(outcome(sprintf $prunes, 'e.by_sum WHERE id + 1'), '|0', 'the executor does not load a key with an expression');

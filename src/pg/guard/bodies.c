@@ -294,15 +294,25 @@ loads_expressions(Oid function)
 }
 
 static void
-call_check(Oid function)
+loading_check(Oid function)
 {
-	if (loads_expressions(function) && is_in_body() && rp_body_has_lent_rights())
+	if (rp_body_has_lent_rights())
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("code of a table cannot call %s() during replication",
 					   get_func_name(function)),
 				errdetail("It evaluates expressions that can belong to any role."),
 				errhint("If you trust the owner of that relation, make the calling function "
 						"SECURITY DEFINER."));
+	/* PL/pgSQL would let other roles use the prepared call */
+	if (rp_owners_share_session())
+		rp_domains_discard();
+}
+
+static void
+call_check(Oid function)
+{
+	if (loads_expressions(function) && is_in_body())
+		loading_check(function);
 	if (rp_owners_share_session())
 		rp_domains_prepared(domain_visit);
 }
