@@ -5,6 +5,9 @@ use warnings;
 use Test::More;
 use Replp2p;
 
+# The hash function of citext gives these texts the same result, even with two different seeds.
+my @colliding = map { pack 'H*', $_ } qw(6a6c7d64747f7f60737d65687c251b365e062906301e7668 6a6c6e64747f7f60737d66687d2519365e061e06011e0f68);
+
 # type, a key, a different key, an equal key
 my @cases = (
 	[ 'bigint', 2, 2 << 32, 2 ],
@@ -20,6 +23,8 @@ my @cases = (
 	[ 'bpchar', 'a', ' a', 'a  ' ],
 	[ 'name', 'a', 'b', 'a' ],
 	[ 'citext', 'a', 'b', 'A' ],
+	[ 'citext', @colliding, uc $colliding[0] ],
+	[ 'hstore', 'a=>1', 'a=>2', 'a=>1,a=>1' ],
 	[ 'inet', '10.0.0.1/8', '10.0.0.1/9', '10.0.0.1/8' ],
 	[ 'tsvector', 'a b', 'a', 'b a' ],
 	[ 'tsquery', 'a & (b & c)', 'a & b & c', '(a & (b & c))' ],
@@ -38,7 +43,7 @@ my @cases = (
 sub for_all { my ($sql) = @_; return join('', map { $sql->($_, @{ $cases[$_] }) } 0 .. $#cases) }
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL' . for_all(sub { "CREATE TABLE d$_[0] (k $_[1] PRIMARY KEY); CREATE TABLE e$_[0] (k $_[1] PRIMARY KEY);" }));
-CREATE EXTENSION citext; CREATE DOMAIN amount AS numeric; CREATE TYPE mood AS ENUM ('sad', 'glad');
+CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE DOMAIN amount AS numeric; CREATE TYPE mood AS ENUM ('sad', 'glad');
 CREATE TYPE pair AS (x amount, y text);
 CREATE TABLE wide (id int PRIMARY KEY, x int[]);
 SQL

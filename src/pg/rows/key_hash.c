@@ -9,9 +9,9 @@
  * So a key is brought into a canonical form, which equal keys share, and no others. The result is
  * the 128-bit SipHash of that form. All integers have the same form, and so do all strings.
  *
- * Only the hash function knows which values are equal for a type like citext, or under a
- * nondeterministic collation. The form of such a value is its hash with two seeds. If there is no
- * hash function either, the form is its text.
+ * Only the hash function knows which values are equal for a type like hstore, or under a
+ * nondeterministic collation. The form of such a value is its hash with several seeds. If there is
+ * no hash function either, the form is its text.
  */
 #include "postgres.h"
 
@@ -32,10 +32,14 @@
 #include "utils/uuid.h"
 
 #include "p2p_crypto.h"
+#include "p2p_mix.h"
 
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
 #include "support/compat.h"
+
+/* The server's hash is not cryptographic. A collision for two seeds can be found in seconds. */
+#define SEEDS 8
 
 /* A hash in progress. The hash of each full block is the key for the next one. */
 typedef struct Digest
@@ -157,23 +161,33 @@ image_add(Digest *digest, const TypeCacheEntry *type, Datum value)
 		varlena_add(digest, value, type->type_id == BPCHAROID);
 }
 
+/* Return whether a type is citext, which compares the lower case of the default collation. */
+static bool
+is_citext(const TypeCacheEntry *type)
+{
+	const char *name = get_func_name(type->hash_extended_proc);
+
+	return name != NULL && strcmp(name, "citext_hash_extended") == 0;
+}
+
 static void
 opaque_add(Digest *digest, TypeCacheEntry *type, Oid collation, Datum value)
 {
-	static const uint64 seeds[] = {UINT64CONST(0x6c62272e07bb0142),
-								   UINT64CONST(0x9e3779b97f4a7c15)};
-
 	if (!OidIsValid(type->hash_extended_proc))
 	{
 		const char *text = rp_datum_text(type->type_id, value);
 
 		string_add(digest, text, strlen(text));
-		return;
 	}
-	for (size_t i = 0; i < lengthof(seeds); i++)
-		integer_add(digest,
-					DatumGetInt64(FunctionCall2Coll(&type->hash_extended_proc_finfo, collation,
-													value, UInt64GetDatum(seeds[i]))));
+	else if (is_citext(type))
+		varlena_add(digest, DirectFunctionCall1Coll(lower, DEFAULT_COLLATION_OID, value), false);
+	else
+	{
+		for (uint64 i = 1; i <= SEEDS; i++)
+			integer_add(digest,
+						DatumGetInt64(FunctionCall2Coll(&type->hash_extended_proc_finfo, collation,
+														value, UInt64GetDatum(p2p_mix(i)))));
+	}
 }
 
 /*
