@@ -8,7 +8,7 @@
  *
  *	  both are the same command			 in text, role and settings: it runs once (twins.c)
  *	  one drops the table or column		 it is gone. The other command does not run where the drop
- *										 came first
+ *										 came first, except for other objects (remainder.c)
  *	  both set something				 the one with the greater version wins. Where it came
  *										 first, it runs again after the lesser one
  *	  GRANT, and DROP OWNED of a grantee the privilege is gone
@@ -53,7 +53,7 @@
 #include "schema/overlap.h"
 #include "schema/passed.h"
 #include "schema/raise_apply.h"
-#include "schema/translate.h"
+#include "schema/remainder.h"
 #include "schema/twins.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -75,7 +75,6 @@
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
-static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
 static int others_compare(const ListCell *a, const ListCell *b);
 
@@ -164,6 +163,7 @@ busy_roles_report(const RpSchemaLine *line, const List *roles)
 RpOverlap
 rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
+	bool is_dropped = !rp_remainder_keep(txn, line);
 	RpOverlap overlap = {false, NIL};
 	List *others;
 	List *busy;
@@ -171,10 +171,10 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	bool has_twin;
 
 	if (IsA(line->raw->stmt, DropOwnedStmt) || rp_command_frees_role_name(line->raw->stmt))
-		return (RpOverlap) {.overruled = is_dropped(txn, line)};
+		return (RpOverlap) {.overruled = is_dropped};
 	others = others_find(txn, line, &busy);
 	has_twin = rp_twins_decide(line, others, &overlap);
-	if (is_dropped(txn, line))
+	if (is_dropped)
 	{
 		if (IsA(line->raw->stmt, CreateStmt))
 			tables_doubt(line);
@@ -257,27 +257,6 @@ gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 
 	return line->share == RP_SHARE_TABLES && other->share != RP_SHARE_TABLES &&
 		   other->kind == RP_COMMAND_LOOSE && !can_be_ordered;
-}
-
-/*
- * Return whether the transaction had not seen that a table which the command touches was dropped.
- */
-static bool
-is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line)
-{
-	Datum *subjects;
-	bool *nulls;
-	int n;
-
-	deconstruct_array(DatumGetArrayTypeP(line->subjects), TEXTOID, -1, false, TYPALIGN_INT,
-					  &subjects, &nulls, &n);
-	for (int i = 0; i < n; i++)
-	{
-		if (!nulls[i] && rp_translate_was_dropped(TextDatumGetCString(subjects[i]),
-												  &txn->slot_version, txn->deps))
-			return true;
-	}
-	return false;
 }
 
 /*
