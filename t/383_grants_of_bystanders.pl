@@ -44,7 +44,9 @@ $g->sync;
 
 my $privileges = q{SELECT string_agg(i::text, ' ' ORDER BY i::text) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid, unnest(relacl || attacl) i WHERE relnamespace = 2200};
 $g->ddl('SET ROLE eve; GRANT SELECT (v) ON t TO bob');
-$g->lose_slot('a', 'SET ROLE eve; GRANT SELECT (id) ON t TO carl; GRANT SELECT ON t_id_seq TO carl; SET ROLE bob; REVOKE ALL ON w FROM bob');
+# pg_dump writes this view after the primary key
+$g->ddl('CREATE MATERIALIZED VIEW late AS SELECT id, v FROM t GROUP BY id; GRANT SELECT ON late TO eve WITH GRANT OPTION');
+$g->lose_slot('a', 'SET ROLE eve; GRANT SELECT (id) ON t TO carl; GRANT SELECT ON t_id_seq, late TO carl; SET ROLE bob; REVOKE ALL ON w FROM bob');
 $g->node('a')->stop;
 $g->sql('b', q{SELECT replp2p.evict_node('a')});
 $g->sql_as('eve', 'b', 'GRANT SELECT ON TABLE t TO carl;' . join('', map { "ALTER ROLE eve SET work_mem = $_;" } 100 .. 160));

@@ -222,17 +222,24 @@ labels_take(RpJoin *join, const char *before, const char *after)
 	rp_join_write_commit(join);
 }
 
-/* Return whether privileges were changed to those in this pre-data section of the sponsor. */
+/*
+ * Return whether privileges were changed to those in these sections of the sponsor. A materialized
+ * view is in the second one if it depends on a primary key.
+ */
 static bool
-privileges_take(RpJoin *join, const char *before)
+privileges_take(RpJoin *join, const char *before, const char *after)
 {
-	bool changed;
+	bool changed = false;
 
 	rp_join_write_begin(join);
-	changed = rp_apply_ddl && rp_join_commands_are_known() &&
-			  rp_join_passed_on_take(rp_dump_section(NULL, "pre-data",
-													 ExportSnapshot(GetActiveSnapshot())),
-									 before);
+	if (rp_apply_ddl && rp_join_commands_are_known())
+	{
+		const char *snapshot = ExportSnapshot(GetActiveSnapshot());
+		const char *here = psprintf("%s%s", rp_dump_section(NULL, "pre-data", snapshot),
+									rp_dump_section(NULL, "post-data", snapshot));
+
+		changed = rp_join_passed_on_take(here, psprintf("%s%s", before, after));
+	}
 	rp_join_write_commit(join);
 	return changed;
 }
@@ -254,7 +261,7 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);
 	}
-	if (difference != NULL && privileges_take(join, before))
+	if (difference != NULL && privileges_take(join, before, after))
 		difference = schema_difference(join, before, after);
 	if (difference != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

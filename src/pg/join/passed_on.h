@@ -9,8 +9,8 @@
 
 /*
  * Give relations the privileges of the sponsor, where only roles without tables have made them
- * different. The arguments are the pre-data sections of both dumps. Returns whether it has changed
- * anything. In a write.
+ * different. The arguments are the dumps of both schemas. Returns whether it has changed anything.
+ * In a write.
  */
 bool rp_join_passed_on_take(const char *here, const char *there);
 
