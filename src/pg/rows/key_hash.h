@@ -11,8 +11,8 @@
 
 /*
  * Return a hash of the table's OID and the key columns of the row in slot. Two keys have the same
- * hash exactly if they are equal, even if their bytes differ. It can leave garbage in
- * CurrentMemoryContext. It runs no code of ordinary users.
+ * hash exactly if they are equal, even if their bytes differ. key_hash.c has the exceptions. It can
+ * leave garbage in CurrentMemoryContext. It runs no code of ordinary users.
  */
 RpKeyHash rp_key_hash(RpRelationMap *map, TupleTableSlot *slot);
 

@@ -8,7 +8,7 @@
  *
  *	  both are the same command			 in text, role and settings: it runs once (twins.c)
  *	  one drops the table or column		 it is gone. The other command does not run where the drop
- *										 came first, except for other objects (remainder.c)
+ *										 came first, but see is_dropped()
  *	  both set something				 the one with the greater version wins. Where it came
  *										 first, it runs again after the lesser one
  *	  GRANT, and DROP OWNED of a grantee the privilege is gone
@@ -53,7 +53,7 @@
 #include "schema/overlap.h"
 #include "schema/passed.h"
 #include "schema/raise_apply.h"
-#include "schema/remainder.h"
+#include "schema/translate.h"
 #include "schema/twins.h"
 #include "support/attempt.h"
 #include "support/compat.h"
@@ -75,6 +75,8 @@
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
+static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *others);
+static bool revokes_in_schema(const Node *statement);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
 static int others_compare(const ListCell *a, const ListCell *b);
 
@@ -163,7 +165,6 @@ busy_roles_report(const RpSchemaLine *line, const List *roles)
 RpOverlap
 rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
-	bool is_dropped = !rp_remainder_keep(txn, line);
 	RpOverlap overlap = {false, NIL};
 	List *others;
 	List *busy;
@@ -171,10 +172,10 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	bool has_twin;
 
 	if (IsA(line->raw->stmt, DropOwnedStmt) || rp_command_frees_role_name(line->raw->stmt))
-		return (RpOverlap) {.overruled = is_dropped};
+		return (RpOverlap) {.overruled = is_dropped(txn, line, NIL)};
 	others = others_find(txn, line, &busy);
 	has_twin = rp_twins_decide(line, others, &overlap);
-	if (is_dropped)
+	if (is_dropped(txn, line, others))
 	{
 		if (IsA(line->raw->stmt, CreateStmt))
 			tables_doubt(line);
@@ -192,7 +193,8 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 			continue;
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
-		if (gives_way(&other->line, line))
+		if (gives_way(&other->line, line) ||
+			(revokes_in_schema(line->raw->stmt) && IsA(other->line.raw->stmt, DropStmt)))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
 			!rp_command_is_setting(other->line.raw->stmt) ||
@@ -257,6 +259,67 @@ gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 
 	return line->share == RP_SHARE_TABLES && other->share != RP_SHARE_TABLES &&
 		   other->kind == RP_COMMAND_LOOSE && !can_be_ordered;
+}
+
+/* Such a command takes the objects that exist here, so it needs none of them (granted.c). */
+static bool
+revokes_in_schema(const Node *statement)
+{
+	const GrantStmt *grant = (const GrantStmt *) statement;
+
+	return IsA(grant, GrantStmt) && !grant->is_grant && grant->targtype == ACL_TARGET_ALL_IN_SCHEMA;
+}
+
+/* Return whether the DROP commands among `others` have all these subjects: char *. */
+static bool
+drops_cover(const List *others, const List *subjects)
+{
+	List *dropped = NIL;
+	const ListCell *cell;
+
+	foreach(cell, others)
+	{
+		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
+
+		if (IsA(other->raw->stmt, DropStmt))
+			dropped = list_concat(dropped, rp_texts_list(other->subjects));
+	}
+	dropped = rp_texts_sorted(dropped);
+	foreach(cell, subjects)
+	{
+		if (!rp_texts_contain(dropped, lfirst(cell)))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Return whether a command must not run, because its transaction had not seen that one of its
+ * tables was dropped.
+ *
+ * REVOKE and DROP VIEW ... CASCADE need no schema lock, and can reach the tables of many owners. An
+ * owner must not keep a right by dropping a table of its own. So these commands run for their other
+ * objects, or are listed as failed.
+ */
+static bool
+is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *others)
+{
+	List *subjects = rp_texts_list(line->subjects);
+	List *remaining = NIL;
+	const ListCell *cell;
+
+	foreach(cell, subjects)
+	{
+		if (!rp_translate_was_dropped(lfirst(cell), &txn->slot_version, txn->deps))
+			remaining = lappend(remaining, lfirst(cell));
+	}
+	if (list_length(remaining) == list_length(subjects))
+		return false;
+	if (line->kind != RP_COMMAND_LOOSE)
+		return true;
+	if (rp_command_may_revoke(line->raw->stmt))
+		return drops_cover(others, remaining);
+	return !IsA(line->raw->stmt, DropStmt);
 }
 
 /*
