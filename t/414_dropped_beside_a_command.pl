@@ -35,6 +35,17 @@ is(outcome('three (id serial)', 'REVOKE ALL ON three, three_id_seq, three_view F
 	'a REVOKE whose objects are all gone does not fail');
 is(outcome('four (id int)', 'GRANT SELECT ON four, secret TO eve', q{SELECT has_table_privilege('eve', 'four', 'SELECT')}), 'f f',
 	'a GRANT does not reach the new table');
+
+$g->ddl('CREATE TABLE gone (id serial)');
+$g->ddl_at_once(a => 'REVOKE SELECT ON ALL TABLES IN SCHEMA public FROM eve; GRANT SELECT ON ALL TABLES IN SCHEMA public TO eve', b => 'DROP TABLE gone');
+is(join(' ', $g->sql_all(q{SELECT has_table_privilege('eve', 'secret', 'SELECT')})), 't t', 'a GRANT for a schema follows its REVOKE');
+is(outcome('fresh (id int)', 'GRANT UPDATE ON ALL TABLES IN SCHEMA public TO eve', q{SELECT has_table_privilege('eve', 'fresh', 'UPDATE')}), 'f f',
+	'but does not reach a new table');
+
+$g->ddl('CREATE TABLE twice (id int)');
+$g->ddl_at_once(map { $_ => 'REVOKE DELETE ON twice, secret FROM eve; DROP TABLE twice' } qw(a b));
+is(join(' ', $g->sql_all($failed)), '0 0', 'a REVOKE that both nodes have run does not fail');
+
 like(outcome('five (id int)', 'REVOKE INSERT ON five, secret FROM eve', "SELECT has_table_privilege('eve', 'secret', 'INSERT'), ($failed)"),
 	qr/^f\|0 (f\|0|t\|1)$/, 'a REVOKE that names further tables takes effect, or is listed as failed');
 done_testing();

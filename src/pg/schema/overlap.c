@@ -35,6 +35,7 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "replication/origin.h"
 #include "utils/acl.h"
@@ -76,7 +77,7 @@ static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *obje
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *others);
-static bool revokes_in_schema(const Node *statement);
+static bool is_for_schemas(const Node *statement);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
 static int others_compare(const ListCell *a, const ListCell *b);
 
@@ -194,7 +195,7 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
 		if (gives_way(&other->line, line) ||
-			(revokes_in_schema(line->raw->stmt) && IsA(other->line.raw->stmt, DropStmt)))
+			(is_for_schemas(line->raw->stmt) && IsA(other->line.raw->stmt, DropStmt)))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
 			!rp_command_is_setting(other->line.raw->stmt) ||
@@ -263,11 +264,34 @@ gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 
 /* Such a command takes the objects that exist here, so it needs none of them (granted.c). */
 static bool
-revokes_in_schema(const Node *statement)
+is_for_schemas(const Node *statement)
 {
-	const GrantStmt *grant = (const GrantStmt *) statement;
+	return IsA(statement, GrantStmt) &&
+		   ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA;
+}
 
-	return IsA(grant, GrantStmt) && !grant->is_grant && grant->targtype == ACL_TARGET_ALL_IN_SCHEMA;
+/* Return whether it has no schema left, or would grant on a table that replaces a dropped one. */
+static bool
+schemas_are_dropped(const RpApplyTransaction *txn, const GrantStmt *grant)
+{
+	bool any_exists = false;
+	const ListCell *name;
+	const ListCell *cell;
+
+	foreach(name, grant->objects)
+	{
+		Oid schema = get_namespace_oid(strVal(lfirst(name)), true);
+
+		any_exists |= OidIsValid(schema);
+		foreach(cell, grant->is_grant ? rp_schema_members(grant->objtype, schema) : NIL)
+		{
+			const char *subject = rp_subject_of(lfirst(cell));
+
+			if (subject != NULL && rp_translate_was_dropped(subject, &txn->slot_version, txn->deps))
+				return true;
+		}
+	}
+	return !any_exists;
 }
 
 /* Return whether the DROP commands among `others` have all these subjects: char *. */
@@ -317,8 +341,11 @@ is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *
 		return false;
 	if (line->kind != RP_COMMAND_LOOSE)
 		return true;
+	if (is_for_schemas(line->raw->stmt))
+		return schemas_are_dropped(txn, (const GrantStmt *) line->raw->stmt);
+	/* a twin has run here before the DROP */
 	if (rp_command_may_revoke(line->raw->stmt))
-		return drops_cover(others, remaining);
+		return line->twin_id != 0 || drops_cover(others, remaining);
 	return !IsA(line->raw->stmt, DropStmt);
 }
 
