@@ -11,8 +11,7 @@
  *
  * Only the hash function knows which values are equal for a type like hstore, or under a
  * nondeterministic collation. The form of such a value is its hash with several seeds. If there is
- * no hash function either, the form is its text. Equal values of tsquery or cube can differ in
- *that.
+ * no hash function either, the form is its text. Equal values of tsquery can differ in that.
  */
 #include "postgres.h"
 
