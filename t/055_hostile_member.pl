@@ -275,7 +275,7 @@ forged(published('a', 'handler_changes', "setting = 'vector_clock'", author_id =
 	"relation pg_catalog pg_authid !oid:oid\ndelete 0 t:10");
 foreach my $name (@honest)
 {
-	ok($g->eventually($name, "SELECT count(*) > 0 FROM replp2p.health() WHERE check_name = 'apply' AND detail LIKE '%node \"h\" cannot be applied%'"),
+	ok($g->eventually($name, "SELECT count(*) > 0 FROM replp2p.health() WHERE check_name = 'apply' AND heard IS NULL AND detail LIKE '%node \"h\" cannot be applied%'"),
 		"$name names h for the refused change") or diag($g->findings($name, 'apply'));
 	like($g->findings($name, 'apply'), $no_other, 'and says why');
 }
