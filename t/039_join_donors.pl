@@ -105,15 +105,6 @@ sub join_until
 	ok($g->wait_until(sub { -e $file }), "$name comes to $point") or die;
 }
 
-# Let a stopped process of replp2p continue.
-sub go_on
-{
-	my ($name, $type) = @_;
-	my $pid = $g->sql($name, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p $type'");
-	ok($g->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }), "the $type process of $name has stopped");
-	kill CONT => $pid;
-}
-
 # Return how many bytes a joining node has copied from each donor other than its sponsor.
 sub others
 {
@@ -151,7 +142,7 @@ DELETE FROM other WHERE id = :other;
 INSERT INTO other VALUES (:other, 'v' || :other, 1) ON CONFLICT DO NOTHING;
 SQL
 my @load = map { $g->load($_, $script, 50) } 'a', 'b', 'c';
-go_on('d', 'join');
+kill 'CONT', $g->stopped_at('d', 'join_between_snapshots');
 finish('d');
 ok($g->halt(@load), 'there was load on all of them');
 whole('three donors');
@@ -218,7 +209,7 @@ join_until('f', 'stop:join_after_other_piece', "replp2p.join_workers = 2\nreplp2
 my ($donor) = keys %{ { others('f') } };
 ok($g->kill_postmaster($donor), "$donor, from which f copies, is killed");
 change('a');
-go_on('f', 'copier');
+kill 'CONT', $g->stopped_at('f', 'join_after_other_piece');
 $g->ready('f');
 $g->node($donor)->start;
 $g->up($donor);

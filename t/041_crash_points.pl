@@ -114,7 +114,6 @@ sub displace
 sub transfer_stop
 {
 	$g->set('a', 'replp2p.crash_point', 'stop:serve_further_parts');
-	$g->eventually('a', "SELECT current_setting('replp2p.crash_point') <> ''");
 }
 
 sub transfer_go_on

@@ -57,8 +57,6 @@ sub arm
 
 		unlink marker($name);
 		$g->set($name, 'replp2p.crash_point', $point);
-		# a new session shows the setting only after all older processes were told
-		$g->eventually($name, "SELECT current_setting('replp2p.crash_point') = '$point'");
 	}
 	$log_start = -s $b->logfile;
 	$errors = errors();

@@ -70,7 +70,7 @@ is($g->sql('a', "SELECT status FROM replp2p.members WHERE node_name = 'e'"), 'ad
 # It has links to the others, and then no server accepts a further one.
 $g->node('e')->append_conf('postgresql.conf', "replp2p.crash_point = 'stop:gossip_before_question'\nreplp2p.connect_timeout = 60s\n");
 $g->node('e')->start;
-$g->wait_until(sub { -e $g->node('e')->data_dir . '/replp2p/stopped_at_gossip_before_question' }) or die 'no question';
+$g->stopped_at('e', 'gossip_before_question');
 my @postmasters = map { $g->node($_)->{_pid} } @others;
 kill 'STOP', @postmasters;
 kill 'CONT', $g->pid('e', 'gossip');

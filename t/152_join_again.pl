@@ -273,7 +273,7 @@ $g->sql('d', q{SET replp2p.allow_lost_writes = on; INSERT INTO t VALUES (60000, 
 
 $g->set('d', 'replp2p.crash_point', 'stop:join_before_differences');
 $g->sql('d', sprintf(q{SELECT replp2p.rejoin('%s')}, $g->sql('a', 'SELECT replp2p.create_invite()')));
-$g->wait_until(sub { -e $d->data_dir . '/replp2p/stopped_at_join_before_differences' }) or die 'it does not join';
+$g->stopped_at('d', 'join_before_differences');
 ok($g->eventually($_, q{SELECT detail ~ 'being completed' FROM replp2p.health() WHERE check_name = 'evictions'}), "$_ waits for it") foreach 'a', 'b';
 ok($g->eventually($_, q{SELECT count(*) = 0 FROM replp2p.health() WHERE hint ~ 'evict_node'}), "$_ does not advise to evict a node that is joining") foreach 'a', 'b';
 kill 'CONT', $g->pid('d', 'join');

@@ -72,8 +72,7 @@ $c->wait_for_log(qr/crash point rejoin_has_left\n.*reinitializing/s, $offset);
 $c->poll_query_until('postgres', 'SELECT true');
 $c->psql('postgres', q{INSERT INTO t VALUES (1000, 'lost')}, stderr => \my $err);
 like($err, qr/does not accept writes|is being copied/, 'clients cannot write meanwhile');
-my $join = $g->pid('c', 'join');
-$g->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+my $join = $g->stopped_at('c', 'join_before_differences');
 state_becomes('c', 'joining');
 foreach (
 	[ q{sync_table('t', 'c')}, qr/could not read table "t" from node "c": this node is not ready/ ],
@@ -128,8 +127,7 @@ $g->up($_) foreach 'a', 'c';
 # A client waits while it is no node for a moment.
 $g->set('b', 'replp2p.crash_point', 'stop:rejoin_has_left');
 my $call = $g->client('b', '', 'psql', '-XAtqc', 'SELECT replp2p.rejoin()');
-my $rejoin = $g->pid('b', 'rejoin');
-$g->wait_until(sub { slurp_file("/proc/$rejoin/stat") =~ /\) T / }) or die 'it does not stop';
+my $rejoin = $g->stopped_at('b', 'rejoin_has_left');
 $g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.stat_members');
 my $waits = $g->client('b', '', 'psql', '-XAtqc', q{SELECT replp2p.wait_for_ready('3 minutes')});
 $g->eventually('b', q{SELECT count(*) > 0 FROM pg_stat_activity WHERE state = 'active' AND query ~ '^SELECT replp2p.wait_for_ready'});

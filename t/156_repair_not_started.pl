@@ -13,13 +13,11 @@ $g->sync;
 
 # The worker stops before it has taken the job, as if the postmaster had not started it.
 $g->set('a', 'replp2p.crash_point', 'stop:repair_before_adopt');
-$g->eventually('a', q{SELECT current_setting('replp2p.crash_point') <> ''});
 $g->sql('a', q{SELECT replp2p.include_table('t', 'b')});
 ok($g->eventually('a', q{SELECT state = 'failed' FROM replp2p.stat_repair}), 'the repair fails after a while');
 like($g->sql('a', 'SELECT r::text FROM replp2p.stat_repair r'), qr/did not start/, 'and says why');
 
-my $postmaster = (split /\n/, slurp_file($g->node('a')->data_dir . '/postmaster.pid'))[0];
-my ($late) = qx{ps -o pid=,stat= --ppid $postmaster} =~ /(\d+) +T/ or die 'no worker has stopped';
+my $late = $g->stopped_at('a', 'repair_before_adopt');
 
 is($g->sql('a', q{SELECT replp2p.sync_table('u', 'b')}), 0, 'the node can repair again');
 my $last = $g->sql('a', 'SELECT r::text FROM replp2p.stat_repair r');

@@ -88,7 +88,7 @@ $g->eventually('a', 'SELECT apply_error_count > 0 OR (SELECT count(*) > 1 FROM f
 is($g->sql('a', 'SELECT count(*) FROM fed'), 1, 'and the rows of a subscription');
 $g->set('a', 'replp2p.crash_point', 'stop:join_between_snapshots');
 $g->sql('a', 'SELECT replp2p.rejoin()');
-$g->wait_until(sub { -e $a->data_dir . '/replp2p/stopped_at_join_between_snapshots' }) or die 'not reached';
+$g->stopped_at('a', 'join_between_snapshots');
 is(advice(), 'b on f|f', 'a node that joins');
 kill 'CONT', $g->pid('a', 'join');
 ok($plain->poll_query_until('sink', 'SELECT count(*) = 51 FROM fed'), 'they arrive after rejoin()');

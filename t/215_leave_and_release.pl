@@ -20,11 +20,10 @@ foreach my $id (1 .. 4)
 	$g->join('b', 'a');
 }
 
-my $gossip = $g->pid('b', 'gossip');
 $g->set('b', 'replp2p.crash_point', 'stop:leave_after_row');
 $g->sql('b', 'SELECT replp2p.leave_group()');
 ok($g->eventually('a', 'SELECT count(*) FROM replp2p.members WHERE slot < 0', 1), 'a releases the oldest former member');
-kill 'CONT', $gossip;
+kill 'CONT', $g->stopped_at('b', 'leave_after_row');
 ok($g->eventually('b', $has_left), 'b completes its leave');
 $g->stop;
 done_testing();

@@ -47,8 +47,7 @@ UPDATE counted SET n = n + 7 WHERE id = 2; INSERT INTO log VALUES ('old'), ('old
 SQL
 $g->set('a', 'replp2p.crash_point', 'stop:join_before_commit');
 $g->sql('a', 'SELECT replp2p.rejoin()');
-my $join = $g->pid('a', 'join');
-$g->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+my $join = $g->stopped_at('a', 'join_before_commit');
 $g->sql('b', 'DELETE FROM t WHERE id = 7');
 $g->captured('b');
 kill 'CONT', $join;

@@ -111,9 +111,7 @@ program_await($adding, qr{\[[ #]+\] \d/\d tables, .* of \d+ kB});
 unlike(slurp_file("/proc/$adding->{pid}/cmdline"), qr/secret/, 'the process list has no password');
 is(program_stop($adding, 'INT')->{status}, 130, 'Ctrl-C during the copy');
 like($adding->{err}, qr/continues in the background/, 'says what goes on');
-my $join = $server{oslo}->safe_psql('app', q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p join'});
-Replp2p->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
-kill 'CONT', $join;
+kill 'CONT', $server{oslo}->stopped_at('join_before_piece');
 program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it');
 
 $server{oslo}->safe_psql('app', 'INSERT INTO item DEFAULT VALUES');

@@ -64,12 +64,12 @@ $g->change_alone('boston', '"<img src=x>"', 'UPDATE "<img src=x>" SET n = -1');
 $g->set('boston', 'replp2p.crash_point', 'stop:repair_before_commit');
 my $repair = program_start(qw(repair --yes --from berlin -t), '"<img src=x>"', '-d', $g->node('boston')->connstr('postgres'));
 shows('progress', qr/boston repairs .* from berlin/, 'a repair');
-resume('boston', 'repair');
+kill 'CONT', $g->stopped_at('boston', 'repair_before_commit');
 program_stop($repair);
 $g->add_cluster('oslo', conf => "replp2p.crash_point = 'stop:join_before_commit'\n");
 my $add = program_start(qw(add --name oslo -d), $g->node('oslo')->connstr('postgres'), '--via', $g->node('berlin')->connstr('postgres'));
 shows('progress', qr/oslo joins.* of \d tables/, 'a join');
-resume('oslo', 'join');
+kill 'CONT', $g->stopped_at('oslo', 'join_before_commit');
 is(program_stop($add)->{status}, 0, 'add also works for a group that was made with SQL');
 
 is(count('.leader'), 0, 'no node is marked as the leader');
@@ -81,15 +81,6 @@ $browser->device(1200, 1060, 'light');
 $browser->screenshot('console-leader');
 $g->node($_)->stop('immediate') foreach 'lisbon', 'oslo';
 shows('verdict', qr/no leader at the moment/, 'the majority is lost');
-
-# Let a worker continue that stops at a crash point.
-sub resume
-{
-	my $pid = $g->pid(@_);
-
-	$g->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die 'it does not stop';
-	kill 'CONT', $pid;
-}
 
 program_stop($server, 'TERM');
 shows('failure', qr/out of date/, 'old data is marked');

@@ -19,10 +19,9 @@ sub others { return grep { $_ ne $_[0] } $g->names }
 leader_set($g, 'a');
 all_follow($g);
 $g->sync;
-my @gossips = map { $g->pid($_, 'gossip') } 'b', 'c';
 $g->set($_, 'replp2p.crash_point', 'stop:gossip_after_sync') foreach 'b', 'c';
 my @clients = $g->psql('a', "INSERT INTO log VALUES (0);\n");
-$g->wait_until(sub { 2 == grep { -e $g->node($_)->data_dir . '/replp2p/stopped_at_gossip_after_sync' } 'b', 'c' }) or die 'not stopped';
+my @gossips = map { $g->stopped_at($_, 'gossip_after_sync') } 'b', 'c';
 push @clients, map { $g->psql('a', "$_;\n") } 'SET synchronous_commit = off; INSERT INTO log VALUES (1)',
   'SET statement_timeout = 2000; DO $$BEGIN INSERT INTO log VALUES (2); COMMIT; INSERT INTO log VALUES (-1); END$$';
 ok($g->eventually('a', "SELECT count(*) = 3 $waiting"), 'commits wait, whatever their settings are');

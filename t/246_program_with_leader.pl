@@ -46,8 +46,7 @@ $g->add_cluster('d', conf => "replp2p.crash_point = 'stop:join_before_commit'\n"
 my $add = on(qw(d add --name d --via), dsn($leader));
 program_like([ @$add, '--dry-run' ], 0, qr/join_group.*synchronous_standby_names/s, 'add --dry-run');
 my $run = program_start(@$add);
-my $join = $g->pid('d', 'join');
-$g->wait_until(sub { slurp_file("/proc/$join/stat") =~ /\) T / }) or die 'it does not stop';
+my $join = $g->stopped_at('d', 'join_before_commit');
 program_like(on(qw(a leader a)), 0, qr/is leading/, 'the leader moves while a node joins by it');
 $g->set('d', 'replp2p.crash_point', '');
 kill 'CONT', $join;

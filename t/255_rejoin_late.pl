@@ -14,7 +14,7 @@ $g->sql('a', 'SELECT replp2p.create_invite() FROM generate_series(1, 999)');
 $g->lose_slot('b');
 $g->set('b', 'replp2p.crash_point', 'stop:rejoin_has_invite');
 my $call = $g->psql('b', "SELECT replp2p.rejoin();\n");
-$g->wait_until(sub { -e "$folder/stopped_at_rejoin_has_invite" }) or die 'it does not stop';
+$g->stopped_at('b', 'rejoin_has_invite');
 my $invite = slurp_file((glob "$folder/0/*.invite")[0]);
 $g->sql('a', q{UPDATE replp2p.invites SET expires_at = now() - interval '1 day'});
 kill 'CONT', $g->pid('b', 'rejoin');

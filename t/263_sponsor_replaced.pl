@@ -6,7 +6,6 @@ use Test::More;
 use Replp2p;
 
 my $g = Replp2p->group([qw(a b c)], conf => "replp2p.dead_after = 1\n", schema => 'CREATE TABLE t (id serial PRIMARY KEY)');
-my $folder = $g->node('a')->data_dir . '/replp2p';
 
 # Let a begin to join again, and stop its server at a crash point. Then replace its sponsor.
 sub sponsor_replace
@@ -17,9 +16,9 @@ sub sponsor_replace
 	$g->lose_slot('a');
 	$g->set('a', 'replp2p.crash_point', "stop:$point");
 	my $call = $g->psql('a', "SELECT replp2p.rejoin();\n");
-	$g->wait_until(sub { -e "$folder/stopped_at_$point" }) or die 'it does not stop';
+	my $worker = $g->stopped_at('a', $point);
 	$g->set('a', 'replp2p.crash_point', undef);
-	kill 'KILL', $g->pid('a', $point =~ /^([a-z]+)/);
+	kill 'KILL', $worker;
 	$call->{handle}->finish;
 	$g->wait_until(sub { !-e $g->node('a')->data_dir . '/postmaster.pid' }) or die 'it goes on';
 	$g->node('a')->stop('immediate', fail_ok => 1);

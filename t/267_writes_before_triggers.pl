@@ -22,7 +22,7 @@ $g->add_cluster('b');
 $g->sql('b', 'CREATE ROLE mallory LOGIN');
 $g->set('b', 'replp2p.crash_point', 'stop:join_after_piece');
 $g->sql('b', sprintf("SELECT replp2p.join_group('b', '%s', '%s')", $g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()')));
-$g->wait_until(sub { -e $g->node('b')->data_dir . '/replp2p/stopped_at_join_after_piece' }) or die;
+$g->stopped_at('b', 'join_after_piece');
 for my $node (qw(a b))
 {
 	$g->node($node)->psql('postgres', "INSERT INTO $_ VALUES ('boss')", extra_params => [ '-U', 'mallory' ]) for qw(sessions excluded requests);

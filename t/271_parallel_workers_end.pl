@@ -16,15 +16,6 @@ $g->set('b', 'replp2p.eager_workers', 'on');
 $g->sync;
 pause($g, 'a', 'b', 'c');
 
-# Return the pid of the process that has stopped at its crash point.
-sub stopped
-{
-	my $query = "SELECT pid FROM pg_stat_activity WHERE CASE WHEN backend_type ~ '^replp2p.* apply'"
-	  . " THEN pg_read_file('/proc/' || pid || '/stat', 0, 100, true) ~ '\\) T' END";
-	$g->eventually('b', "SELECT EXISTS ($query)") or die;
-	return $g->sql('b', $query);
-}
-
 foreach my $point ('parallel_before_write', 'parallel_written', 'parallel_certified',
 	'apply_before_commit@parallel apply', 'apply_after_commit@parallel apply')
 {
@@ -39,7 +30,7 @@ foreach my $point ('parallel_before_write', 'parallel_written', 'parallel_certif
 		$g->set('b', 'replp2p.crash_point', "stop:$point");
 		$g->sql('b', "SELECT replp2p.resume_apply('a')");
 
-		my $pid = stopped();
+		my $pid = $g->stopped_at('b', $point =~ s/@.*//r);
 		my $offset = -s $node->logfile;
 		$g->set('b', 'replp2p.crash_point', undef);
 		if ($end eq 'TERM of apply')

@@ -8,15 +8,6 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b' ], schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 my $data = $g->node('b')->data_dir;
 
-# Wait until a worker of b has stopped at its crash point. Return its pid.
-sub stopped
-{
-	my $pid = $g->pid('b', @_);
-
-	$g->wait_until(sub { slurp_file("/proc/$pid/stat") =~ /\) T / }) or die "@_ does not stop";
-	return $pid;
-}
-
 # Start b, and let its gossip worker begin only when rejoin() has asked the members once.
 sub rejoins
 {
@@ -24,10 +15,10 @@ sub rejoins
 
 	unlink glob("$data/replp2p/stopped_at_*");
 	$g->node('b')->start;
-	my $gossip = stopped('gossip');
+	my $gossip = $g->stopped_at('b', 'gossip_before_incarnation');
 	my $call = $g->client('b', '', 'psql', '-Xc', "SELECT replp2p.rejoin($argument)");
 
-	kill 'CONT', stopped('rejoin'), $gossip;
+	kill 'CONT', $g->stopped_at('b', 'rejoin_has_asked'), $gossip;
 	is($g->succeeded($call), 1, $name) and $g->ready('b');
 }
 

@@ -21,7 +21,7 @@ sub session_of_eve
 
 $g->add_cluster('b', conf => "replp2p.join_workers = 1\nreplp2p.crash_point = 'stop:join_after_piece'\nreplp2p.blocker_timeout = 0");
 $g->sql('b', sprintf q{SELECT replp2p.join_group('b', $d$%s$d$, '%s')}, $g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()'));
-$g->wait_until(sub { -e $g->node('b')->data_dir . '/replp2p/stopped_at_join_after_piece' }) or die;
+$g->stopped_at('b', 'join_after_piece');
 my $reader = session_of_eve('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s');
 my $holder = session_of_eve('BEGIN; PREPARE p AS DELETE FROM docs_id_seq');
 my $pid = $holder->query_safe('SELECT pg_backend_pid()');

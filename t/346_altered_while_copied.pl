@@ -57,8 +57,7 @@ sub join_stopped
 	my ($name, $point, $command, %opt) = @_;
 
 	join_begin($name, "replp2p.crash_point = 'stop:$point'\n" . ($opt{conf} // ''));
-	$g->wait_until(sub { -e $g->node($name)->data_dir . "/replp2p/stopped_at_$point" }) or die 'the join does not stop';
-	my $worker = $g->pid($name, 'join');
+	my $worker = $g->stopped_at($name, $point);
 	$g->sql($opt{behind}, 'SELECT replp2p.pause_apply()') if $opt{behind};
 	$session->query_safe("BEGIN; SET LOCAL ROLE mallory; $command; COMMIT");
 	kill 'TERM', $worker if $opt{ends};

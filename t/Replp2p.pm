@@ -765,6 +765,13 @@ sub pid
 	return $self->sql($name, $query);
 }
 
+# Wait until a process of a node has stopped at a crash point, and return its pid.
+sub stopped_at
+{
+	my ($self, $name, $point) = @_;
+	return $self->node($name)->stopped_at($point);
+}
+
 # Change a reloadable setting on a node, or reset it if value is undefined. If the setting cuts links, wait until
 # they are closed: a busy gossip worker still takes what arrives.
 sub set
@@ -774,6 +781,8 @@ sub set
 
 	$self->node($name)->safe_psql($DB, "ALTER SYSTEM $sql");
 	$self->node($name)->safe_psql($DB, 'SELECT pg_reload_conf()');
+	# A new session begins only after all older processes were told. A crash point may have ended the server.
+	eval { $self->node($name)->safe_psql($DB, 'SELECT') };
 	return unless $setting eq 'replp2p.unreachable_peers' && $value;
 	$self->eventually($name,
 		"SELECT current_setting('$setting') = (SELECT setting FROM pg_file_settings WHERE name = '$setting' AND applied)"

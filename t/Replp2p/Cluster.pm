@@ -13,7 +13,7 @@ use Carp qw(confess);
 use Digest::MD5 qw(md5_hex);
 use Fcntl qw(:flock);
 use List::Util qw(min);
-use PostgreSQL::Test::Utils qw(system_or_bail);
+use PostgreSQL::Test::Utils qw(slurp_file system_or_bail);
 use Replp2p::Psql;
 use Test::More import => ['diag'];
 use Time::HiRes qw(sleep time);
@@ -119,6 +119,18 @@ sub wait_until
 		sleep(min(0.01 + $waited / 10, 0.5));
 	}
 	return 1;
+}
+
+# Wait until a process has stopped at a crash point, and return its pid. Die after a timeout.
+sub stopped_at
+{
+	my ($self, $point) = @_;
+	my $marker = $self->data_dir . "/replp2p/stopped_at_$point";
+	my $pid;
+
+	wait_until(sub { -e $marker && (($pid) = slurp_file($marker) =~ /^(\d+)\n/) })
+	  or confess 'no process of ' . $self->name . " stops at $point";
+	return $pid;
 }
 
 # End the kept session.

@@ -43,7 +43,7 @@ sub stops_in_failover
 	$standby->reload;
 	$standby->promote;
 	$g->{nodes}{a} = $standby;
-	$g->wait_until(sub { -e $standby->data_dir . "/replp2p/stopped_at_$point" }) or die "$point was not reached";
+	$standby->stopped_at($point);
 }
 
 sub unsent_report

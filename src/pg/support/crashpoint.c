@@ -6,8 +6,8 @@
  * When a process exits by _exit(2), the postmaster restarts the whole cluster, and the new
  * processes have the same setting. So the first process that reaches the point creates a marker
  * file, replp2p/crashed_at_<name> (or stopped_at_<name>), and later ones continue if the file
- * exists. The file also proves to a test that the point was reached. Removing it arms the point
- * again.
+ * exists. The file also proves to a test that the point was reached, and has the pid of the
+ * process. Removing it arms the point again.
  *
  * The marker is not flushed, because only processes die here, not the machine.
  */
@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "miscadmin.h"
 #include "postmaster/bgworker.h"
 
 #include "support/crashpoint.h"
@@ -29,6 +30,8 @@
 /* "stop:NAME" stops the process until SIGCONT, instead of terminating it. */
 #define STOP_PREFIX "stop:"
 
+static void stop_until_continued(const char *path);
+static bool marker_create(const char *path);
 static bool point_find(const char *name, bool *stop, char *path);
 
 /* Exit or stop if the setting names this point and no process has done so before. */
@@ -36,22 +39,17 @@ void
 rp_crash_point_reached(const char *name)
 {
 	char path[MAXPGPATH];
-	int marker;
 	bool stop;
 
 	if (!point_find(name, &stop, path))
 		return;
-	marker = open(path, O_CREAT | O_EXCL | O_WRONLY | PG_BINARY, pg_file_create_mode);
-	if (marker < 0 && errno == EEXIST)
-		return;
 	if (stop)
+		stop_until_continued(path);
+	else if (marker_create(path))
 	{
-		close(marker);
-		(void) raise(SIGSTOP);
-		return;
+		write_stderr("replp2p: crash point %s\n", name);
+		_exit(2);
 	}
-	write_stderr("replp2p: crash point %s\n", name);
-	_exit(2);
 }
 
 /* Return whether this process would exit or stop at this point. */
@@ -62,6 +60,38 @@ rp_crash_point_is_armed(const char *name)
 	bool stop;
 
 	return point_find(name, &stop, path) && access(path, F_OK) != 0;
+}
+
+/*
+ * Create the marker, and do nothing until SIGCONT arrives. A test may send that as soon as it sees
+ * the marker. SIGSTOP would discard a SIGCONT that comes first, but a blocked signal is kept.
+ */
+static void
+stop_until_continued(const char *path)
+{
+	sigset_t all, awaited, before;
+	int received;
+
+	sigfillset(&all);
+	sigemptyset(&awaited);
+	sigaddset(&awaited, SIGCONT);
+	sigprocmask(SIG_BLOCK, &all, &before);
+	if (marker_create(path))
+		(void) sigwait(&awaited, &received);
+	sigprocmask(SIG_SETMASK, &before, NULL);
+}
+
+/* Create a marker with a line that has this process's pid. Returns false if it exists already. */
+static bool
+marker_create(const char *path)
+{
+	int marker = open(path, O_CREAT | O_EXCL | O_WRONLY | PG_BINARY, pg_file_create_mode);
+
+	if (marker < 0)
+		return errno != EEXIST;
+	dprintf(marker, "%d\n", MyProcPid);
+	close(marker);
+	return true;
 }
 
 /* Return whether an entry of the setting is NAME, or NAME@WORKER in that worker. */

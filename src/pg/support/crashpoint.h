@@ -5,8 +5,8 @@
  *
  * With replp2p.crash_point = 'capture_after_append', the next process that reaches
  * RP_CRASH_POINT("capture_after_append") exits by _exit(2). The postmaster treats this as a crash
- * of the cluster. 'stop:NAME' stops the process there instead. Separate several names by commas.
- * 'NAME@gossip' concerns only that worker.
+ * of the cluster. 'stop:NAME' lets the process wait there for SIGCONT instead. Separate several
+ * names by commas. 'NAME@gossip' concerns only that worker.
  *
  * RP_CRASH_POINT_IS_ARMED lets a process that is about to die damage something first, as a power
  * failure would.
