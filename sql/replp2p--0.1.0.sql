@@ -205,6 +205,7 @@ CREATE TABLE replp2p.schema_log (
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
 	twin_id bigint NOT NULL DEFAULT 0,		-- random, or that of its twin on this node; 0: none (src/pg/schema/twins.c)
 	named_powers jsonb,						-- like role_power, for the other roles that it names
+	dropped_subjects text[] NOT NULL DEFAULT '{}',	-- that a GRANT or REVOKE leaves out on this node (src/pg/schema/overlap.c)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);

@@ -1,4 +1,5 @@
-# An owner cannot make a node discard a REVOKE or DROP by dropping a table of her own at the same time.
+# A GRANT or REVOKE leaves out the tables that another node drops at the same time, and runs for the rest. So an
+# owner cannot make a node discard a REVOKE, or a DROP, by dropping a table of her own.
 use strict;
 use warnings;
 use Test::More;
@@ -46,6 +47,96 @@ $g->ddl('CREATE TABLE twice (id int)');
 $g->ddl_at_once(map { $_ => 'REVOKE DELETE ON twice, secret FROM eve; DROP TABLE twice' } qw(a b));
 is(join(' ', $g->sql_all($failed)), '0 0', 'a REVOKE that both nodes have run does not fail');
 
-like(outcome('five (id int)', 'REVOKE INSERT ON five, secret FROM eve', "SELECT has_table_privilege('eve', 'secret', 'INSERT'), ($failed)"),
-	qr/^f\|0 (f\|0|t\|1)$/, 'a REVOKE that names further tables takes effect, or is listed as failed');
+is(outcome('five (id int)', 'REVOKE INSERT ON five, secret FROM eve', "SELECT has_table_privilege('eve', 'secret', 'INSERT'), ($failed)"),
+	'f|0 f|0', 'a REVOKE that names further tables takes effect');
+
+# Return SQL that makes a schema. eve may read the table "secret" there.
+sub schema
+{
+	return <<"SQL";
+CREATE SCHEMA $_[0]; SET search_path = $_[0];
+CREATE TABLE secret (id int PRIMARY KEY); GRANT SELECT ON secret TO eve;
+CREATE TABLE t (id serial); CREATE VIEW v AS SELECT 1; CREATE SEQUENCE q;
+SQL
+}
+
+# Return what eve was granted in a schema on a node, and how many commands are listed as failed there.
+sub granted
+{
+	my ($name, $schema) = @_;
+	return $g->sql($name, <<"SQL");
+SELECT string_agg(relname, ' ' ORDER BY relname), ($failed) FROM pg_class
+WHERE relnamespace = '$schema'::regnamespace AND relacl::text ~ '\\meve='
+SQL
+}
+
+my $n = 0;
+
+# Run commands on a and b at once, in a new schema, with each order of their versions. $s stands for the schema.
+sub ends_with
+{
+	my ($expected, $what, %command) = @_;
+
+	foreach my $order ([qw(a b)], [qw(b a)])
+	{
+		my $s = 's' . ++$n;
+
+		$g->ddl(schema($s) . "CREATE SCHEMA ${s}_other; CREATE TABLE ${s}_other.u ()");
+		$g->ddl_at_once(map { $_ => "SET search_path = $s; " . $command{$_} =~ s/\$s/$s/gr } @$order);
+		is(granted($_, $s), (ref $expected ? $expected->{ $order->[1] } : $expected) . '|0', "$what, $order->[1] last: on $_") foreach qw(a b);
+	}
+}
+
+my $replace = 'DROP TABLE t; CREATE TABLE t (id serial); DROP VIEW v; CREATE VIEW v AS TABLE secret; DROP SEQUENCE q; CREATE SEQUENCE q';
+my $by_name = 'REVOKE ALL ON secret FROM eve; GRANT SELECT ON t, t_id_seq, v, q, secret TO eve';
+
+ends_with('secret', 'a GRANT for a schema reaches no replaced relation', b => $replace,
+	a => 'REVOKE ALL ON ALL TABLES IN SCHEMA $s FROM eve; GRANT ALL ON ALL TABLES IN SCHEMA $s TO eve');
+ends_with('secret', 'nor does one that names them', a => $by_name, b => $replace);
+ends_with('secret', 'it does not fail for relations that are gone', a => $by_name, b => 'DROP TABLE t; DROP VIEW v; DROP SEQUENCE q');
+ends_with('secret t v', 'nor for a schema that is gone',
+	a => 'GRANT SELECT ON ALL TABLES IN SCHEMA $s_other, $s TO eve', b => 'DROP SCHEMA $s_other CASCADE');
+ends_with('secret v', 'a later command for a dropped table does not run again',
+	a => 'GRANT SELECT ON ALL TABLES IN SCHEMA $s TO eve', b => 'GRANT INSERT ON t TO eve; GRANT INSERT ON t, v TO eve; DROP TABLE t');
+ends_with({ a => '', b => 'secret' }, 'of a REVOKE and a GRANT, the later one counts',
+	a => 'REVOKE SELECT ON t, secret FROM eve', b => 'REVOKE SELECT ON t, secret FROM eve; GRANT SELECT ON secret TO eve; DROP TABLE t');
+ends_with('secret t', 'a command runs again only for the objects that both have',
+	a => 'GRANT INSERT ON t TO eve', b => 'GRANT SELECT ON t, v TO eve; REVOKE SELECT ON v FROM eve');
+ends_with('n secret t v', 'so does a REVOKE for a schema', a => 'GRANT INSERT ON t TO pg_monitor',
+	b => 'REVOKE ALL ON ALL TABLES IN SCHEMA $s FROM eve; CREATE TABLE n (); GRANT SELECT ON ALL TABLES IN SCHEMA $s TO eve');
+
+# A command that is retried still leaves the replaced objects out.
+foreach my $order ([qw(a b)], [qw(b a)])
+{
+	my $s = 's' . ++$n;
+	my %command = (a => "GRANT SELECT ON t, v, q, secret TO eve, late$n", b => $replace);
+
+	$g->ddl(schema($s));
+	$g->sql('a', "SET replp2p.replicate_roles = off; CREATE ROLE late$n");
+	$g->ddl_at_once(map { $_ => "SET search_path = $s; $command{$_}" } @$order);
+	is(granted('b', $s), 'secret|1', "a GRANT for a missing role is set aside, $order->[1] last");
+	$g->sql('b', "SET replp2p.replicate_roles = off; CREATE ROLE late$n");
+	ok($g->eventually('b', $failed, 0), 'it succeeds later');
+	is(granted($_, $s), 'secret|0', "for the other relations only: on $_") foreach qw(a b);
+}
+
+# Let b drop t and run a command, while a revokes all privileges on some objects. Return the schema.
+sub revoke_beside
+{
+	my ($objects, $command) = @_;
+	my $s = 's' . ++$n;
+	my ($on_a, $on_b) = map { "SET search_path = $s; " . s/\$s/$s/gr } "REVOKE ALL ON $objects FROM eve", "DROP TABLE t; $command";
+
+	$g->ddl(schema($s) . 'GRANT SELECT ON v TO eve');
+	$g->ddl_at_once(b => $on_b, a => $on_a);
+	return $s;
+}
+
+my $s = revoke_beside('t, v, secret', 'CREATE STATISTICS secret ON (id + 1) FROM secret; DROP STATISTICS secret');
+$g->eventually('b', $failed, 0);
+is(granted('b', $s), '|0', 'statistics with the name of a table do not pass for it');
+$s = revoke_beside('t, v, secret', 'ALTER VIEW v RENAME TO kept; CREATE VIEW v AS SELECT 2; DROP VIEW v');
+is(granted('b', $s), 'kept secret|1', 'a REVOKE is listed as failed if a view was only renamed');
+$s = revoke_beside('ALL TABLES IN SCHEMA $s', 'ALTER SCHEMA $s RENAME TO $s_new');
+is(granted('b', "${s}_new"), 'secret v|2', 'or its schema');
 done_testing();

@@ -6,15 +6,19 @@
  * tables of a schema would then give away a table that nobody has granted. And a REVOKE would fail
  * for a function without an argument list, if there is another one of that name.
  *
+ * The command also leaves out some of its subjects, such as tables that were dropped at the same
+ * time (overlap.c). Their names can be missing here, or denote new objects.
+ *
  * A concurrent membership can give the role of a REVOKE a second possible grantor. Its origin had
  * only one (effect.c). So a member of the owner also revokes in the owner's name then.
  *
- * Called by line.c.
+ * Called by line.c and overlap.c.
  */
 #include "postgres.h"
 
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
@@ -30,13 +34,14 @@
 #include "support/depend.h"
 #include "support/texts.h"
 
-static void members_narrow(GrantStmt *grant, const List *subjects);
+static void names_narrow(GrantStmt *grant, const List *subjects, const List *left_out);
+static void members_narrow(GrantStmt *grant, const List *subjects, const List *left_out);
 static void overloads_narrow(ObjectWithArgs *function, const List *subjects);
 static bool is_subject(const ObjectAddress *object, const List *subjects);
 static Node *name_of(const ObjectAddress *object);
 
 void
-rp_granted_narrow(Node *statement, Datum origin_subjects)
+rp_granted_narrow(Node *statement, Datum origin_subjects, const List *left_out)
 {
 	GrantStmt *grant = (GrantStmt *) statement;
 	List *subjects;
@@ -45,17 +50,38 @@ rp_granted_narrow(Node *statement, Datum origin_subjects)
 	if (!IsA(statement, GrantStmt))
 		return;
 	subjects = rp_texts_sorted(rp_texts_list(origin_subjects));
+	left_out = rp_texts_sorted(left_out);
 	/* the time of the server grows with the square of the repetitions */
 	grant->objects = list_concat_unique(NIL, grant->objects);
 	grant->grantees = list_concat_unique(NIL, grant->grantees);
-	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
-		members_narrow(grant, subjects);
 	foreach(cell, grant->objects)
 	{
 		if (IsA(lfirst(cell), ObjectWithArgs) &&
 			((ObjectWithArgs *) lfirst(cell))->args_unspecified)
 			overloads_narrow(lfirst(cell), subjects);
 	}
+	if (left_out != NIL)
+		names_narrow(grant, subjects, left_out);
+	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
+		members_narrow(grant, subjects, left_out);
+	/* the server accepts an empty list only of schemas */
+	if (grant->objects == NIL)
+		grant->targtype = ACL_TARGET_ALL_IN_SCHEMA;
+}
+
+List *
+rp_granted_reach(const GrantStmt *grant, Datum origin_subjects)
+{
+	List *reach = rp_texts_list(origin_subjects);
+	const ListCell *cell;
+
+	foreach(cell, grant->targtype == ACL_TARGET_ALL_IN_SCHEMA ? grant->objects : NIL)
+	{
+		Oid schema = get_namespace_oid(strVal(lfirst(cell)), true);
+
+		reach = list_concat(reach, rp_subjects_of(rp_schema_members(grant->objtype, schema)));
+	}
+	return reach;
 }
 
 void
@@ -88,6 +114,54 @@ rp_granted_revoke_as_owner(const Node *statement, const RpTouched *touched, Oid 
 	}
 }
 
+/* Return the object or schema that a name in a command denotes. Its oid is invalid if none. */
+static ObjectAddress
+name_resolve(const GrantStmt *grant, Node *name)
+{
+	Relation none = NULL;
+
+	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
+		return (ObjectAddress) {NamespaceRelationId, get_namespace_oid(strVal(name), true)};
+	if (IsA(name, RangeVar))
+		return (ObjectAddress) {RelationRelationId,
+								RangeVarGetRelid((RangeVar *) name, NoLock, true)};
+	if (IsA(name, List))
+		name = (Node *) makeTypeNameFromNameList((List *) name);
+	return get_object_address(grant->objtype, name, &none, AccessShareLock, true);
+}
+
+/*
+ * Remove the names of subjects that are left out. A name that denotes nothing is one of those if
+ * the other names yield all other subjects. Otherwise it stays, and the command fails.
+ */
+static void
+names_narrow(GrantStmt *grant, const List *subjects, const List *left_out)
+{
+	bool has_schemas = grant->targtype == ACL_TARGET_ALL_IN_SCHEMA;
+	List *explained = list_copy(left_out);
+	List *present = NIL;
+	List *missing = NIL;
+	ListCell *name;
+
+	foreach(name, grant->objects)
+	{
+		ObjectAddress object = name_resolve(grant, lfirst(name));
+
+		if (!OidIsValid(object.objectId))
+			missing = lappend(missing, lfirst(name));
+		else if (has_schemas || !is_subject(&object, left_out))
+		{
+			List *objects = has_schemas ? rp_schema_members(grant->objtype, object.objectId)
+										: list_make1(&object);
+
+			present = lappend(present, lfirst(name));
+			explained = list_concat(explained, rp_subjects_of(objects));
+		}
+	}
+	grant->objects =
+		rp_texts_except(subjects, explained) == NIL ? present : list_concat(present, missing);
+}
+
 /* Return whether a REVOKE of the current role surely does not fail for an object. */
 static bool
 is_revocable(const ObjectAddress *object)
@@ -111,7 +185,7 @@ is_concerned(const GrantStmt *grant, const ObjectAddress *object, const List *su
 
 /* Name each object, if the command does not concern all. */
 static void
-members_narrow(GrantStmt *grant, const List *subjects)
+members_narrow(GrantStmt *grant, const List *subjects, const List *left_out)
 {
 	List *names = NIL;
 	bool has_others = false;
@@ -125,7 +199,7 @@ members_narrow(GrantStmt *grant, const List *subjects)
 		{
 			const ObjectAddress *object = lfirst(cell);
 
-			if (is_concerned(grant, object, subjects))
+			if (!is_subject(object, left_out) && is_concerned(grant, object, subjects))
 				names = lappend(names, name_of(object));
 			else
 				has_others = true;
@@ -133,9 +207,7 @@ members_narrow(GrantStmt *grant, const List *subjects)
 	}
 	if (!has_others)
 		return;
-	/* the server accepts an empty list only of schemas */
-	if (names != NIL)
-		grant->targtype = ACL_TARGET_OBJECT;
+	grant->targtype = ACL_TARGET_OBJECT;
 	grant->objects = names;
 }
 
@@ -157,7 +229,7 @@ overloads_narrow(ObjectWithArgs *function, const List *subjects)
 static bool
 is_subject(const ObjectAddress *object, const List *subjects)
 {
-	const char *identity = rp_subject_of(object);
+	const char *identity = subjects != NIL ? rp_subject_of(object) : NULL;
 
 	return identity != NULL && rp_texts_contain(subjects, identity);
 }

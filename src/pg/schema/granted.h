@@ -11,10 +11,14 @@
 
 /*
  * Change the parse tree of a GRANT or REVOKE, if its names denote more objects here. `subjects` is
- * the text[] of its origin. Repeated names are removed. Call this with the role and the settings of
- * the command. Does nothing for other statements.
+ * the text[] of its origin. It will not run for those in left_out (char *). Repeated names are
+ * removed. Call this with the role and the settings of the command. Does nothing for other
+ * statements.
  */
-void rp_granted_narrow(Node *statement, Datum subjects);
+void rp_granted_narrow(Node *statement, Datum subjects, const List *left_out);
+
+/* Return the subjects of a command, and those of the present objects in its schemas: char *. */
+List *rp_granted_reach(const GrantStmt *grant, Datum subjects);
 
 /*
  * Before a REVOKE of `role` runs, do it in the owner's name where the server could choose another

@@ -45,6 +45,7 @@
 #include "support/pinned_settings.h"
 #include "support/published.h"
 #include "support/settings.h"
+#include "support/texts.h"
 
 /* Columns of replp2p.schema_log, in their order. */
 enum
@@ -162,7 +163,7 @@ rp_schema_line_load(RpSchemaLine *line)
 				" added_values,"
 				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
 				" generations, stored_values, role_share, schema_renames, bindings, is_raise,"
-				" twin_id FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+				" twin_id, dropped_subjects FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
@@ -188,6 +189,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
 	line->is_raise = DatumGetBool(rp_column(0, 19));
 	line->twin_id = DatumGetInt64(rp_column(0, 20));
+	line->left_out = rp_texts_list(rp_column(0, 21));
 	rp_catalog_close(&catalog);
 	line_parse(line);
 }
@@ -388,7 +390,7 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	hides = rp_drop_owned_hide(line->raw->stmt, role, rp_hindrances_are_noted(line));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	rp_granted_narrow(line->raw->stmt, line->subjects);
+	rp_granted_narrow(line->raw->stmt, line->subjects, line->left_out);
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
 	rp_granted_revoke_as_owner(line->raw->stmt, touched, role);
@@ -437,6 +439,21 @@ rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b)
 	return strcmp(a->command, b->command) == 0 && strcmp(a->verifier, b->verifier) == 0 &&
 		   rp_circumstances_are_same(&a->circumstances, &b->circumstances) &&
 		   datum_image_eq(a->stored_values, b->stored_values, false, -1);
+}
+
+static Datum
+subjects_in_effect(const RpSchemaLine *line)
+{
+	if (line->left_out == NIL)
+		return line->subjects;
+	return rp_texts_array(rp_texts_except(rp_texts_list(line->subjects), line->left_out));
+}
+
+bool
+rp_schema_lines_overlap(const RpSchemaLine *a, const RpSchemaLine *b)
+{
+	return DatumGetBool(OidFunctionCall2Coll(F_ARRAYOVERLAP, C_COLLATION_OID, subjects_in_effect(a),
+											 subjects_in_effect(b)));
 }
 
 bool

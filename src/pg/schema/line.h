@@ -43,6 +43,7 @@ typedef struct RpSchemaLine
 	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */
 	bool is_raise;        /* it replicates setval(): call rp_raise_apply() instead of running it */
 	int64 twin_id;        /* see twins.c; in a command that arrives, 0 until it is paired */
+	List *left_out;       /* char *: subjects for which a GRANT or REVOKE does not run here */
 	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
 	int64 position;    /* number in the order of arrival */
@@ -85,6 +86,9 @@ void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 
 /* Return whether two schema changes have the same command text, password, role and settings. */
 bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
+
+/* Return whether two commands have a subject in common that neither leaves out. */
+bool rp_schema_lines_overlap(const RpSchemaLine *a, const RpSchemaLine *b);
 
 /* Return whether `a` has touched all objects that `b` has touched. */
 bool rp_schema_line_covers(const RpSchemaLine *a, const RpSchemaLine *b);

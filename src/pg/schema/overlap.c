@@ -8,7 +8,7 @@
  *
  *	  both are the same command			 in text, role and settings: it runs once (twins.c)
  *	  one drops the table or column		 it is gone. The other command does not run where the drop
- *										 came first, but see is_dropped()
+ *										 came first. GRANT and REVOKE run for their other objects
  *	  both set something				 the one with the greater version wins. Where it came
  *										 first, it runs again after the lesser one
  *	  GRANT, and DROP OWNED of a grantee the privilege is gone
@@ -35,7 +35,6 @@
 
 #include "access/transam.h"
 #include "access/xact.h"
-#include "catalog/namespace.h"
 #include "catalog/pg_type.h"
 #include "replication/origin.h"
 #include "utils/acl.h"
@@ -48,8 +47,10 @@
 #include "node/worker.h"
 #include "rows/key_hash.h"
 #include "rows/replicated.h"
+#include "schema/definitions.h"
 #include "schema/drop_owned.h"
 #include "schema/generations.h"
+#include "schema/granted.h"
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
 #include "schema/passed.h"
@@ -76,8 +77,8 @@
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
 static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
-static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *others);
-static bool is_for_schemas(const Node *statement);
+static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
+static List *dropped_tables(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
 static int others_compare(const ListCell *a, const ListCell *b);
 
@@ -173,10 +174,10 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	bool has_twin;
 
 	if (IsA(line->raw->stmt, DropOwnedStmt) || rp_command_frees_role_name(line->raw->stmt))
-		return (RpOverlap) {.overruled = is_dropped(txn, line, NIL)};
+		return (RpOverlap) {.overruled = is_dropped(txn, line)};
 	others = others_find(txn, line, &busy);
 	has_twin = rp_twins_decide(line, others, &overlap);
-	if (is_dropped(txn, line, others))
+	if (is_dropped(txn, line))
 	{
 		if (IsA(line->raw->stmt, CreateStmt))
 			tables_doubt(line);
@@ -190,12 +191,12 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	{
 		RpOtherCommand *other = lfirst(cell);
 
-		if (!rp_schema_line_depends_on(line, &other->line))
+		if (!rp_schema_line_depends_on(line, &other->line) ||
+			!rp_schema_lines_overlap(line, &other->line))
 			continue;
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
-		if (gives_way(&other->line, line) ||
-			(is_for_schemas(line->raw->stmt) && IsA(other->line.raw->stmt, DropStmt)))
+		if (gives_way(&other->line, line))
 			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
 			!rp_command_is_setting(other->line.raw->stmt) ||
@@ -206,6 +207,79 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 	}
 	busy_roles_report(line, busy);
 	return overlap;
+}
+
+/*
+ * Return the subjects of a command that are relations, and whose DROP it had not seen: char *. A
+ * subject is only a name. So a DROP counts neither for another kind of object, nor after a rename.
+ */
+static List *
+dropped_relations(RpApplyTransaction *txn, const RpSchemaLine *line)
+{
+	List *unrenamed = rp_texts_list(line->subjects);
+	List *dropped = NIL;
+	List *busy;
+	ListCell *cell;
+	ListCell *subject;
+
+	foreach(cell, others_find(txn, line, &busy))
+	{
+		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
+
+		if (rp_command_takes_name(other->raw->stmt) && !rp_command_drops(other->raw->stmt))
+			unrenamed = rp_texts_except(unrenamed, rp_texts_list(other->subjects));
+		foreach(subject, IsA(other->raw->stmt, DropStmt) ? unrenamed : NIL)
+		{
+			if (rp_definitions_lack_relation(other->definitions, lfirst(subject)))
+				dropped = lappend(dropped, lfirst(subject));
+		}
+	}
+	return dropped;
+}
+
+static void
+left_out_store(const RpSchemaLine *line)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line),
+					{TEXTARRAYOID, rp_texts_array(line->left_out), false}};
+
+	(void) rp_catalog_execute(
+		"UPDATE replp2p.schema_log SET dropped_subjects = $5" RP_SCHEMA_LINE_WHERE, SPI_OK_UPDATE,
+		args, lengthof(args));
+}
+
+void
+rp_overlap_leave_out(RpApplyTransaction *txn, RpSchemaLine *line)
+{
+	const GrantStmt *grant = (const GrantStmt *) line->raw->stmt;
+	List *tables = IsA(grant, GrantStmt) ? dropped_tables(txn, line) : NIL;
+
+	if (tables == NIL)
+		return;
+	/* sequences and views go with their table */
+	if (grant->objtype == OBJECT_TABLE)
+		line->left_out = rp_texts_except(dropped_relations(txn, line), tables);
+	line->left_out = list_concat(line->left_out, tables);
+	left_out_store(line);
+}
+
+void
+rp_overlap_narrow(const RpSchemaLine *line, const List *objects, const RpOverlap *overlap)
+{
+	const List *reached;
+	ListCell *cell;
+
+	if (!IsA(line->raw->stmt, GrantStmt) || overlap->later == NIL)
+		return;
+	reached = rp_subjects_of(objects);
+	foreach(cell, overlap->later)
+	{
+		RpSchemaLine *later = lfirst(cell);
+		const List *reach =
+			rp_granted_reach(castNode(GrantStmt, later->raw->stmt), later->subjects);
+
+		later->left_out = list_concat(later->left_out, rp_texts_except(reach, reached));
+	}
 }
 
 void
@@ -262,91 +336,35 @@ gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
 		   other->kind == RP_COMMAND_LOOSE && !can_be_ordered;
 }
 
-/* Such a command takes the objects that exist here, so it needs none of them (granted.c). */
-static bool
-is_for_schemas(const Node *statement)
-{
-	return IsA(statement, GrantStmt) &&
-		   ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA;
-}
-
-/* Return whether it has no schema left, or would grant on a table that replaces a dropped one. */
-static bool
-schemas_are_dropped(const RpApplyTransaction *txn, const GrantStmt *grant)
-{
-	bool any_exists = false;
-	const ListCell *name;
-	const ListCell *cell;
-
-	foreach(name, grant->objects)
-	{
-		Oid schema = get_namespace_oid(strVal(lfirst(name)), true);
-
-		any_exists |= OidIsValid(schema);
-		foreach(cell, grant->is_grant ? rp_schema_members(grant->objtype, schema) : NIL)
-		{
-			const char *subject = rp_subject_of(lfirst(cell));
-
-			if (subject != NULL && rp_translate_was_dropped(subject, &txn->slot_version, txn->deps))
-				return true;
-		}
-	}
-	return !any_exists;
-}
-
-/* Return whether the DROP commands among `others` have all these subjects: char *. */
-static bool
-drops_cover(const List *others, const List *subjects)
+/* Return the subjects that are tables, or their columns, whose DROP txn had not seen: char *. */
+static List *
+dropped_tables(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	List *dropped = NIL;
 	const ListCell *cell;
 
-	foreach(cell, others)
+	foreach(cell, rp_texts_list(line->subjects))
 	{
-		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
-
-		if (IsA(other->raw->stmt, DropStmt))
-			dropped = list_concat(dropped, rp_texts_list(other->subjects));
+		if (rp_translate_was_dropped(lfirst(cell), &txn->slot_version, txn->deps))
+			dropped = lappend(dropped, lfirst(cell));
 	}
-	dropped = rp_texts_sorted(dropped);
-	foreach(cell, subjects)
-	{
-		if (!rp_texts_contain(dropped, lfirst(cell)))
-			return false;
-	}
-	return true;
+	return dropped;
 }
 
 /*
  * Return whether a command must not run, because its transaction had not seen that one of its
  * tables was dropped.
  *
- * REVOKE and DROP VIEW ... CASCADE need no schema lock, and can reach the tables of many owners. An
- * owner must not keep a right by dropping a table of its own. So these commands run for their other
- * objects, or are listed as failed.
+ * GRANT, REVOKE and DROP VIEW ... CASCADE need no schema lock, and can reach the tables of many
+ * owners. An owner must not keep a right by dropping a table of its own. So these always run.
  */
 static bool
-is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line, const List *others)
+is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	List *subjects = rp_texts_list(line->subjects);
-	List *remaining = NIL;
-	const ListCell *cell;
+	bool always_runs = line->kind == RP_COMMAND_LOOSE &&
+					   (IsA(line->raw->stmt, GrantStmt) || IsA(line->raw->stmt, DropStmt));
 
-	foreach(cell, subjects)
-	{
-		if (!rp_translate_was_dropped(lfirst(cell), &txn->slot_version, txn->deps))
-			remaining = lappend(remaining, lfirst(cell));
-	}
-	if (list_length(remaining) == list_length(subjects))
-		return false;
-	if (line->kind != RP_COMMAND_LOOSE)
-		return true;
-	if (is_for_schemas(line->raw->stmt))
-		return schemas_are_dropped(txn, (const GrantStmt *) line->raw->stmt);
-	/* a twin has run here before the DROP */
-	if (rp_command_may_revoke(line->raw->stmt))
-		return line->twin_id != 0 || drops_cover(others, remaining);
-	return !IsA(line->raw->stmt, DropStmt);
+	return !always_runs && dropped_tables(txn, line) != NIL;
 }
 
 /*

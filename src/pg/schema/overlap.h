@@ -39,12 +39,26 @@ typedef struct RpOtherCommand
 List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
 
 /*
+ * Let a GRANT or REVOKE that has arrived leave out the tables whose DROP txn had not seen, and then
+ * the other dropped relations, too. Sets line->left_out, and stores it for later attempts. Does
+ * nothing for other commands, or if no table was dropped.
+ */
+void rp_overlap_leave_out(RpApplyTransaction *txn, RpSchemaLine *line);
+
+/*
  * Decide how to run the command in `line`, given the concurrent schema changes of the same object
  * or column. A change is concurrent if it is applied here, but txn had not seen it. Raises an ERROR
  * if the result would depend on the order of the commands.
  * Before that ERROR, it can lower line->stamp for later attempts.
  */
 RpOverlap rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line);
+
+/*
+ * After a GRANT or REVOKE has run, limit the commands in overlap->later to its objects
+ * (ObjectAddress *). Their other objects can have been changed or dropped since. Does nothing for
+ * other commands.
+ */
+void rp_overlap_narrow(const RpSchemaLine *line, const List *objects, const RpOverlap *overlap);
 
 /*
  * Run the commands in overlap->later again, because they take precedence. Call this after running

@@ -27,10 +27,8 @@
  */
 #include "postgres.h"
 
-#include "catalog/pg_collation.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
-#include "utils/fmgroids.h"
 
 #include "schema/command.h"
 #include "schema/named_roles.h"
@@ -118,13 +116,6 @@ later_find(const RpSchemaLine *line)
 		args, lengthof(args));
 }
 
-static bool
-subjects_overlap(const RpSchemaLine *a, const RpSchemaLine *b)
-{
-	return DatumGetBool(
-		OidFunctionCall2Coll(F_ARRAYOVERLAP, C_COLLATION_OID, a->subjects, b->subjects));
-}
-
 /* Return whether the result depends on the order of a command and any of these: RpSchemaLine *. */
 static bool
 must_follow(const RpSchemaLine *later, const List *lines)
@@ -136,7 +127,7 @@ must_follow(const RpSchemaLine *later, const List *lines)
 		const RpSchemaLine *line = lfirst(cell);
 
 		CHECK_FOR_INTERRUPTS();
-		if (rp_schema_line_depends_on(line, later) && subjects_overlap(line, later))
+		if (rp_schema_line_depends_on(line, later) && rp_schema_lines_overlap(line, later))
 			return true;
 	}
 	return false;

@@ -124,7 +124,7 @@ static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sql
 static bool loose_try(RpApplyTransaction *txn, RpSchemaLine *line);
 static void set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
-static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
+static List *command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 
 /*
  * Return whether a command changes a list of replicas. Every node applies these commands, even if
@@ -188,6 +188,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	/* DROP OWNED revokes only what its author may revoke */
 	if (IsA(line.raw->stmt, DropOwnedStmt) && line.circumstances.power == RP_POWER_SUPERUSER)
 		rp_pending_drop_owned(&line);
+	rp_overlap_leave_out(txn, &line);
 
 	failed = failed_find(txn, line.number);
 	if (line.kind == RP_COMMAND_LATER)
@@ -398,7 +399,11 @@ command_place(void *arg)
 	if (attempt->line->is_raise)
 		rp_raise_apply(attempt->line);
 	else
-		command_apply(attempt->txn, attempt->line, attempt->remedy);
+	{
+		const List *named = command_apply(attempt->txn, attempt->line, attempt->remedy);
+
+		rp_overlap_narrow(attempt->line, named, &overlap);
+	}
 	rp_overlap_resolve(attempt->line, &overlap);
 }
 
@@ -508,8 +513,8 @@ unlogged_rows_remove(const RpSchemaLine *line, Remedy remedy)
 	return remedy;
 }
 
-/* Run the command, and record what it does to tables. */
-static void
+/* Run the command, and record what it does to tables. Returns the objects that it names. */
+static List *
 command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
@@ -562,4 +567,5 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_catalog_close(&catalog);
 	rp_unseen_rows_check(unseen.by_value);
 	error_context_stack = callback.previous;
+	return touched.targets;
 }

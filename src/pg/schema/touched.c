@@ -680,6 +680,22 @@ rp_subject_of(const ObjectAddress *object)
 	return identity;
 }
 
+List *
+rp_subjects_of(const List *objects)
+{
+	List *subjects = NIL;
+	const ListCell *cell;
+
+	foreach(cell, objects)
+	{
+		char *subject = rp_subject_of(lfirst(cell));
+
+		if (subject != NULL)
+			subjects = lappend(subjects, subject);
+	}
+	return subjects;
+}
+
 /* Add the names of an object to those that other nodes are told. */
 static void
 name_add(RpTouched *touched, const ObjectAddress *object)

@@ -93,6 +93,8 @@ List *rp_schema_members(ObjectType type, Oid schema);
 
 /* Return the name by which other nodes are told of an object, or NULL if it is gone. */
 char *rp_subject_of(const ObjectAddress *object);
+/* Return the subjects (char *) of those objects (ObjectAddress *) that have one. */
+List *rp_subjects_of(const List *objects);
 
 /* Return the subject that DROP OWNED has for each of its roles. */
 char *rp_privileges_subject(Oid role);
