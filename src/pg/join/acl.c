@@ -7,36 +7,21 @@
  * columns. Nor need it have the right to use the schema. Any holder of a grant option can cause
  * such a state.
  *
- * Called by schema.c, privileges.c, passed_on.c and roles.c.
+ * Called by schema.c, passed_on.c and roles.c.
  */
 #include "postgres.h"
 
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
-#include "nodes/makefuncs.h"
 #include "support/acl.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/acl.h"
+#include "schema/granted.h"
 #include "support/compat.h"
 #include "support/depend.h"
-
-ObjectAddress
-rp_join_granted_object(const GrantStmt *grant, bool missing_ok)
-{
-	Node *name = linitial(grant->objects);
-	Relation none;
-
-	if (IsA(name, RangeVar))
-		return (ObjectAddress) {RelationRelationId,
-								RangeVarGetRelid((RangeVar *) name, NoLock, missing_ok)};
-	if (IsA(name, List))
-		name = (Node *) makeTypeNameFromNameList((List *) name);
-	return get_object_address(grant->objtype, name, &none, AccessShareLock, missing_ok);
-}
 
 /* Return the ACL that a null value stands for. */
 static Acl *
@@ -101,7 +86,7 @@ column_number(Oid relation, const char *name)
 void
 rp_join_grant_as(const GrantStmt *grant, Oid grantor)
 {
-	ObjectAddress object = rp_join_granted_object(grant, false);
+	ObjectAddress object = rp_granted_object(grant, linitial(grant->objects), false);
 	const ListCell *cell;
 
 	if (grant->privileges == NIL)

@@ -7,11 +7,7 @@
 
 #include "postgres.h"
 
-#include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
-
-/* Return the first object of a GRANT or REVOKE. With missing_ok, its OID can be invalid. */
-ObjectAddress rp_join_granted_object(const GrantStmt *grant, bool missing_ok);
 
 /*
  * Execute GRANT or REVOKE in the name of a role, and check no right. As in the output of pg_dump,

@@ -17,6 +17,7 @@
 #include "join/passed_on.h"
 #include "join/schema.h"
 #include "schema/author.h"
+#include "schema/granted.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
 
@@ -41,7 +42,8 @@ grants_collect(HTAB *relations, const char *script, bool is_here)
 		bool found;
 
 		if (!IsA(grant, GrantStmt) || !IsA(linitial(grant->objects), RangeVar) ||
-			!OidIsValid(relation = rp_join_granted_object(grant, true).objectId))
+			!OidIsValid(relation =
+							rp_granted_object(grant, linitial(grant->objects), true).objectId))
 			continue;
 		grants = hash_search(relations, &relation, HASH_ENTER, &found);
 		if (!found)

@@ -12,7 +12,7 @@
  * A concurrent membership can give the role of a REVOKE a second possible grantor. Its origin had
  * only one (effect.c). So a member of the owner also revokes in the owner's name then.
  *
- * Called by line.c and overlap.c.
+ * Called by line.c and overlap.c, and by the files in join that restore privileges.
  */
 #include "postgres.h"
 
@@ -69,6 +69,21 @@ rp_granted_narrow(Node *statement, Datum origin_subjects, const List *left_out)
 		grant->targtype = ACL_TARGET_ALL_IN_SCHEMA;
 }
 
+ObjectAddress
+rp_granted_object(const GrantStmt *grant, Node *name, bool missing_ok)
+{
+	Relation none = NULL;
+
+	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
+		return (ObjectAddress) {NamespaceRelationId, get_namespace_oid(strVal(name), missing_ok)};
+	if (IsA(name, RangeVar))
+		return (ObjectAddress) {RelationRelationId,
+								RangeVarGetRelid((RangeVar *) name, NoLock, missing_ok)};
+	if (IsA(name, List))
+		name = (Node *) makeTypeNameFromNameList((List *) name);
+	return get_object_address(grant->objtype, name, &none, AccessShareLock, missing_ok);
+}
+
 List *
 rp_granted_reach(const GrantStmt *grant, Datum origin_subjects)
 {
@@ -114,22 +129,6 @@ rp_granted_revoke_as_owner(const Node *statement, const RpTouched *touched, Oid 
 	}
 }
 
-/* Return the object or schema that a name in a command denotes. Its oid is invalid if none. */
-static ObjectAddress
-name_resolve(const GrantStmt *grant, Node *name)
-{
-	Relation none = NULL;
-
-	if (grant->targtype == ACL_TARGET_ALL_IN_SCHEMA)
-		return (ObjectAddress) {NamespaceRelationId, get_namespace_oid(strVal(name), true)};
-	if (IsA(name, RangeVar))
-		return (ObjectAddress) {RelationRelationId,
-								RangeVarGetRelid((RangeVar *) name, NoLock, true)};
-	if (IsA(name, List))
-		name = (Node *) makeTypeNameFromNameList((List *) name);
-	return get_object_address(grant->objtype, name, &none, AccessShareLock, true);
-}
-
 /*
  * Remove the names of subjects that are left out. A name that denotes nothing is one of those if
  * the other names yield all other subjects. Otherwise it stays, and the command fails.
@@ -145,7 +144,7 @@ names_narrow(GrantStmt *grant, const List *subjects, const List *left_out)
 
 	foreach(name, grant->objects)
 	{
-		ObjectAddress object = name_resolve(grant, lfirst(name));
+		ObjectAddress object = rp_granted_object(grant, lfirst(name), true);
 
 		if (!OidIsValid(object.objectId))
 			missing = lappend(missing, lfirst(name));

@@ -17,6 +17,12 @@
  */
 void rp_granted_narrow(Node *statement, Datum subjects, const List *left_out);
 
+/*
+ * Return the object or schema that one of the names in grant->objects denotes. If there is none,
+ * raise an ERROR, or with missing_ok return an invalid OID.
+ */
+ObjectAddress rp_granted_object(const GrantStmt *grant, Node *name, bool missing_ok);
+
 /* Return the subjects of a command, and those of the present objects in its schemas: char *. */
 List *rp_granted_reach(const GrantStmt *grant, Datum subjects);
 
