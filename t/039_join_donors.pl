@@ -105,6 +105,15 @@ sub join_until
 	ok($g->wait_until(sub { -e $file }), "$name comes to $point") or die;
 }
 
+# Let a stopped process of replp2p continue.
+sub go_on
+{
+	my ($name, $type, $point) = @_;
+	my $pid = $g->stopped_at($name, $point);
+	is($pid, $g->pid($name, $type), "the $type process of $name has stopped");
+	kill CONT => $pid;
+}
+
 # Return how many bytes a joining node has copied from each donor other than its sponsor.
 sub others
 {
@@ -142,7 +151,7 @@ DELETE FROM other WHERE id = :other;
 INSERT INTO other VALUES (:other, 'v' || :other, 1) ON CONFLICT DO NOTHING;
 SQL
 my @load = map { $g->load($_, $script, 50) } 'a', 'b', 'c';
-kill 'CONT', $g->stopped_at('d', 'join_between_snapshots');
+go_on('d', 'join', 'join_between_snapshots');
 finish('d');
 ok($g->halt(@load), 'there was load on all of them');
 whole('three donors');
@@ -209,7 +218,7 @@ join_until('f', 'stop:join_after_other_piece', "replp2p.join_workers = 2\nreplp2
 my ($donor) = keys %{ { others('f') } };
 ok($g->kill_postmaster($donor), "$donor, from which f copies, is killed");
 change('a');
-kill 'CONT', $g->stopped_at('f', 'join_after_other_piece');
+go_on('f', 'copier', 'join_after_other_piece');
 $g->ready('f');
 $g->node($donor)->start;
 $g->up($donor);
