@@ -324,7 +324,6 @@ CREATE TABLE replp2p.failed_transactions (
 	error_detail text,
 	error_hint text,
 	sqlstate text NOT NULL,
-	blames_server boolean NOT NULL DEFAULT false,	-- a change of any table could have met this error
 	attempts bigint NOT NULL,
 	first_attempt timestamptz NOT NULL DEFAULT clock_timestamp(),
 	last_attempt timestamptz NOT NULL DEFAULT clock_timestamp()
@@ -343,7 +342,6 @@ CREATE TABLE replp2p.schema_states (
 	stamp bigint NOT NULL DEFAULT 0,				-- of its transaction
 	to_build oid,									-- an index that is in the catalog only, or a materialized view
 	built_on oid,									-- the table of this index
-	took interval NOT NULL DEFAULT '0',				-- on the author's node, at most
 	pid integer,									-- of the process that runs it
 	error_message text,
 	error_hint text,

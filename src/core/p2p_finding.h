@@ -86,8 +86,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_GOSSIP_LATE = 55, /* 1: microseconds */
 	P2P_FOUND_MORE = 56,        /* 1: findings that do not fit into a report */
 	P2P_FOUND_CAPTURE_STARTS = 57,
-	P2P_FOUND_OTHER = 58,     /* a: check; only the member itself has the text */
-	P2P_FOUND_SLOW_JOIN = 59, /* b: table; 1: microseconds */
+	P2P_FOUND_OTHER = 58, /* a: check; only the member itself has the text */
 	P2P_FOUND_NO_KEY = 60,
 	P2P_FOUND_IS_CLONE = 61,
 	P2P_FOUND_MAY_BE_CLONE = 62,

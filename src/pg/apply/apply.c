@@ -348,13 +348,11 @@ apply_next(int slot)
 		else
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
-			rp_triggers_begin(&origin->prevented_us);
 			rp_commit_apply(&commit, &begin, deps);
 			commit_follow();
 			done = commit.n;
 			origin->retry.delay_ms = 0;
 			origin->capture_lsn = InvalidXLogRecPtr;
-			origin->prevented_us = 0;
 			rp_failure_over(slot);
 		}
 	}
@@ -502,8 +500,6 @@ transaction_blocked(int slot)
 		memset(&applying->blocker, 0, sizeof(RpBlocker));
 	}
 	strlcpy(applying->blocked_table, table, sizeof(applying->blocked_table));
-	if (applying->blocker.seen_us > origin->prevented_us && origin->prevented_us != 0)
-		origin->prevented_us = applying->blocker.seen_us; /* it was no fault of the trigger */
 	fails = (known && rp_overdue_is_command(&change)) ||
 			now_us - Max(applying->blocked_us, applying->blocker.seen_us) > BLOCKED_BY_NOBODY_US;
 	if (!fails)
@@ -615,9 +611,8 @@ transaction_failed(int slot, bool overdue)
 		error->elevel = WARNING;
 		ThrowErrorData(error);
 	}
-	rp_overdue_record(true);
 	rp_failure_store(slot, failure);
-	rp_overdue_record(false);
+	rp_overdue_forget();
 
 	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS, RETRY_LAST_MS);
 	if (deadlock)

@@ -55,18 +55,14 @@
 #include "rows/search_path.h"
 #include "rows/values.h"
 #include "schema/translate.h"
-#include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/error_text.h"
-#include "support/function_owner.h"
 #include "support/owner.h"
 #include "support/time_limit.h"
 
 /* A transient error is recorded only after this many failed attempts in a row. */
 #define TRANSIENT_ATTEMPTS 3
-/* The server refuses notifications once their queue is about this full. */
-#define NEARLY_FULL 0.9
 /* At most this many changes of one transaction can be skipped. */
 #define MAX_SKIPS 100000
 
@@ -86,7 +82,6 @@ struct RpFailure
 	P2pValue *old_values; /* NULL: none, or too large to be shown */
 	P2pValue *new_values;
 	const ErrorData *error;
-	bool blames_server;
 };
 
 /* The changed row, as it is shown. It is exact only if its types could decode it. */
@@ -136,20 +131,6 @@ static void failure_row_write(int slot, const RpFailure *failure, const Rendered
 static const char *operation_name(P2pTag tag);
 static void blocked_load(void);
 
-/*
- * Return whether a change of any table could have met this error, as with a full disk. A function
- * of an ordinary user can raise any error. The configuration limit is replp2p.change_timeout.
- */
-static bool
-is_of_server(int sqlerrcode)
-{
-	if (rp_function_error_take() == sqlerrcode ||
-		sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
-		return false;
-	return !rp_error_is_lasting(sqlerrcode) ||
-		   ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_SYSTEM_ERROR;
-}
-
 RpFailure *
 rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
 {
@@ -159,7 +140,6 @@ rp_failure_note(RpStream *stream, uint64 seq, const ErrorData *error)
 	failure->seq = seq;
 	failure->stamp = rp_stream_stamp(stream);
 	failure->error = error;
-	failure->blames_server = is_of_server(error->sqlerrcode);
 	if (!rp_stream_change(stream, &change))
 		return failure;
 	failure->change = change.change;
@@ -462,17 +442,6 @@ arg_exact(const RpRowImage *image, bool exact)
 }
 
 /*
- * Return whether the commit has failed because a listening session does not read its notifications.
- */
-static bool
-notifications_are_stuck(const ErrorData *error)
-{
-	return error->sqlerrcode == ERRCODE_PROGRAM_LIMIT_EXCEEDED &&
-		   DatumGetFloat8(DirectFunctionCall1(pg_notification_queue_usage, (Datum) 0)) >
-			   NEARLY_FULL;
-}
-
-/*
  * Return what the operator can do. If a function relies on search_path, the server's own hint does
  * not help.
  */
@@ -487,9 +456,6 @@ hint_of(const RpFailure *failure)
 
 	if (cure != NULL)
 		return cure;
-	if (notifications_are_stuck(error))
-		return "A session that listens has a transaction open. "
-			   "Find the oldest ones in pg_stat_activity, and end them by pg_terminate_backend().";
 	if (OidIsValid(table) && error->hint == NULL &&
 		error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
 		return "Code of a table has only the rights that the table's owner shares with the owners "
@@ -526,7 +492,6 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 		rp_arg_bool(rp_error_quotes_rows(error->sqlerrcode)),
 		rp_arg_oid(table_of(failure)),
 		arg_more_tables(failure, OIDOID),
-		rp_arg_bool(failure->blames_server),
 	};
 
 	rp_catalog_open(&catalog);
@@ -539,7 +504,7 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 			" operation = $6, key = $7, key_image = $8, remote_row = $9, remote_image = $10,"
 			" error_message = $11, error_detail = $12, error_hint = $13, sqlstate = $14,"
 			" attempts = greatest(attempts + 1, $15), stamp = $16, more_tables = $17,"
-			" error_quotes_rows = $18, relation = $19, more_relations = $20, blames_server = $21,"
+			" error_quotes_rows = $18, relation = $19, more_relations = $20,"
 			" last_attempt = clock_timestamp()"
 			" WHERE slot = $1 AND seq = $2",
 			SPI_OK_UPDATE, args, lengthof(args)) == 0)
@@ -547,9 +512,9 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 			"INSERT INTO replp2p.failed_transactions (slot, seq, change, schema_name, table_name,"
 			" operation, key, key_image, remote_row, remote_image, error_message, error_detail,"
 			" error_hint, sqlstate, attempts, stamp, more_tables, error_quotes_rows, relation,"
-			" more_relations, blames_server)"
+			" more_relations)"
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17,"
-			" $18, $19, $20, $21)",
+			" $18, $19, $20)",
 			SPI_OK_INSERT, args, lengthof(args));
 	rp_catalog_close(&catalog);
 }
@@ -730,7 +695,6 @@ void
 rp_failure_over(int slot)
 {
 	Assert(!IsTransactionOrTransactionBlock());
-	(void) rp_function_error_take(); /* it was caught */
 	failures[slot] = 0;
 	blocked[slot] = false;
 	if (skipped.n > 0 && skipped.slot == slot)

@@ -247,7 +247,6 @@ rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
 	commit->origin->slot = set->slot;
 	commit->grouped = true;
 	rp_commit_start(commit, &set->members[0].begin);
-	rp_time_limit_size(set->used.bytes);
 	tables_lock(set, maps);
 	for (int member = 0; member < set->used.members; member++)
 	{

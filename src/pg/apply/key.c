@@ -54,7 +54,6 @@
 #include "rows/placement_label.h"
 #include "rows/row.h"
 #include "rows/step.h"
-#include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
@@ -84,7 +83,7 @@ void
 rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key,
 			  bool *has_base, TupleTableSlot *base)
 {
-	RpRounds rounds = {0};
+	int rounds = 0;
 
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
 	if (rp_displaced_in(open->map->relid) || rp_handlers_of(open->map->relid) != NULL)
@@ -101,7 +100,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	{
 		RpSlotVersion version;
 
-		rp_time_limit_round(&rounds);
+		rp_unique_round_count(open, &rounds);
 		if (base)
 			*has_base = false;
 		if (base && rp_row_find(open, key, open->local))

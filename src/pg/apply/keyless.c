@@ -51,7 +51,6 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
-#include "support/time_limit.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/own_snapshot.h"
@@ -270,13 +269,13 @@ row_store(Table *table, RpOpenRelation *open)
 	RpApplyTransaction *txn = table->query.txn;
 	uint64 conflicts = txn->conflicts;
 	RpStored stored = RP_STORE_AGAIN;
-	RpRounds rounds = {0};
+	int rounds = 0;
 
 	if (open->arbiters == NIL)
 		rp_row_insert_anyway(open);
 	while (open->arbiters != NIL && stored == RP_STORE_AGAIN)
 	{
-		rp_time_limit_round(&rounds);
+		rp_unique_round_count(open, &rounds);
 		stored = rp_unique_store(txn, open, RP_HERE_NOTHING, &txn->slot_version);
 	}
 	if (txn->conflicts != conflicts)

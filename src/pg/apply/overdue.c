@@ -11,11 +11,8 @@
  *	  slow -> cancelled  after replp2p.change_timeout
  *	  cancelled -> failed, in an attempt that records failures
  *	  cancelled -> noted -> failed
- *						 in a group or an early attempt, which records none; or if the code keeps
- *						 catching the cancellation until the worker exits. Then the next attempt
+ *						 in a group or an early attempt, which records none. Then the next attempt
  *						 raises the error without running the code.
- *
- * The note is in shared memory, because it must survive the worker.
  *
  * A change can also terminate the worker, or the whole server (node/ended.c). The next worker
  * applies that transaction row by row. If that worker exits during the same change, the third
@@ -24,9 +21,10 @@
  * A deferred constraint is checked when the stream has passed the change of its row. So that change
  * is noted for any error, and the next attempt raises the error there.
  *
- * A schema change may take longer, since it may have to read a whole table. If an operator
+ * A schema change has no time limit, since it may have to read a whole table. If an operator
  * terminates the worker during a long schema change, that change is noted, too. Otherwise the next
- * worker would run it again at once, and nobody could skip it.
+ * worker would run it again at once, and nobody could skip it. The note is in shared memory, so
+ * that it survives the worker.
  *
  * Called by apply.c and failed_changes.c.
  */
@@ -51,13 +49,12 @@ static RpNode *node;                 /* the node that this worker serves */
 static const RpCommit *commit;       /* the worker's current local transaction */
 static bool failing = false;         /* rp_overdue_fail() has raised an ERROR */
 static bool has_ended = false;       /* the noted change has terminated workers, and was not slow */
-static bool recording = false;       /* a failure is being recorded: its change is `last` */
 static RpOverdueChange last;         /* the change that is or was being applied; change 0: none */
 static ErrorData *late_error = NULL; /* of the noted change, if it was not slow */
 
 static void last_end_follow(void);
 static void place_note(void);
-static void code_watch(RpSlowCode what);
+static void code_watch(bool is_slow);
 static void worker_ends(int code, Datum arg);
 
 void
@@ -98,15 +95,17 @@ rp_overdue_explain(ErrorData *error, RpStream *stream)
 	RpStreamChange change;
 	bool known = rp_stream_change(stream, &change);
 
-	if (known && rp_overdue_is_command(&change))
-		rp_time_limit_explain_command(error);
-	else
-		rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
-																		change.relation->name)
-										   : NULL);
-	if (!has_ended || !known || change.change != node->applying->overdue.fails.change)
+	rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
+																	change.relation->name)
+									   : NULL);
+	if (!known || change.change != node->applying->overdue.fails.change)
 		return;
-	error->message = pstrdup("the apply worker has ended twice during this change");
+	if (has_ended)
+		error->message = pstrdup("the apply worker has ended twice during this change");
+	else if (rp_overdue_is_command(&change))
+		error->message = pstrdup("the apply worker was terminated during this schema change");
+	else
+		return;
 	error->detail = pstrdup("The server log says why.");
 	error->hint = pstrdup(
 		"Look at the functions that the change calls on this node. It is retried automatically."
@@ -141,8 +140,6 @@ place_note(void)
 	const P2pRelation *table = rp_applying->change != 0 ? rp_applying_table : NULL;
 	RpStreamChange change;
 
-	if (recording)
-		return;
 	if (table != NULL)
 		last = *rp_applying;
 	else if (commit->origin != NULL && rp_stream_change(commit->origin->stream, &change))
@@ -167,22 +164,12 @@ place_note(void)
  * is not being changed.
  */
 static void
-code_watch(RpSlowCode what)
+code_watch(bool is_slow)
 {
-	switch (what)
-	{
-		case RP_CODE_IS_SLOW:
-			place_note();
-			pg_write_barrier();
-			node->applying->overdue.since = GetCurrentTimestamp();
-			break;
-		case RP_CODE_HAS_ENDED:
-			node->applying->overdue.since = 0;
-			break;
-		case RP_CODE_ENDS_PROCESS:
-			rp_overdue_note();
-			break;
-	}
+	if (is_slow)
+		place_note();
+	pg_write_barrier();
+	node->applying->overdue.since = is_slow ? GetCurrentTimestamp() : 0;
 }
 
 void
@@ -244,15 +231,6 @@ rp_overdue_caught(void)
 	place_note();
 	failing = false;
 	return overdue;
-}
-
-void
-rp_overdue_record(bool begin)
-{
-	Assert(recording != begin);
-	recording = begin;
-	if (!begin)
-		rp_overdue_forget();
 }
 
 void

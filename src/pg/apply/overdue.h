@@ -17,7 +17,7 @@
 void rp_overdue_init(RpNode *node, const RpCommit *commit);
 /*
  * Rewrite error to say that the change which stream has read last took too long, and to name its
- * table or command. If that change has terminated two workers instead, the error says so.
+ * table. If workers have exited during that change instead, the error says so.
  */
 void rp_overdue_explain(ErrorData *error, RpStream *stream);
 /* Return whether change is a row of replp2p.schema_log, and so carries a schema change. */
@@ -53,14 +53,8 @@ pg_noreturn void rp_overdue_fail(void);
  */
 bool rp_overdue_caught(void);
 /*
- * Mark the beginning (begin is true) or the end (false) of recording a failure. Recording renders
- * the changed row, which also runs code of the table's owner. If that code takes too long, the
- * failed change is blamed. The call at the end also does rp_overdue_forget().
- */
-void rp_overdue_record(bool begin);
-/*
- * Undo rp_overdue_note(), so that the noted change no longer fails at once. This is needed, for
- * example, when an operator skips the change.
+ * Undo rp_overdue_note(), so that the noted change no longer fails at once. Call this when its
+ * failure is recorded, or when an operator skips it.
  */
 void rp_overdue_forget(void);
 

@@ -29,8 +29,6 @@ typedef struct RpApplyOrigin
 	RpBackoff retry;     /* delay before the next transaction is retried after a failure */
 	/* the next transaction waits until capture has read the WAL up to here */
 	XLogRecPtr capture_lsn;
-	/* monotonic time since which a trigger has blocked the next transaction; 0 if not blocked */
-	int64 prevented_us;
 	/* if the origin is evicted, the deps for which transaction deps_seq waits; else NULL */
 	P2pVector *deps;
 	uint64 deps_seq;    /* seq of the transaction to which deps belongs */

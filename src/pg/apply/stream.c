@@ -36,7 +36,6 @@
 #include "node/progress.h"
 #include "schema/translate.h"
 #include "support/monotonic.h"
-#include "support/time_limit.h"
 #include "support/wait.h"
 #include "wal/batch_note.h"
 #include "wal/wal_note.h"
@@ -76,7 +75,6 @@ struct RpStream
 	P2pBodyReader body;
 	void *body_memory;
 	P2pItem item;
-	size_t item_start;      /* its offset in the body */
 	P2pRelation *described; /* by relno of the current body */
 	uint64 descriptions;    /* plus a relno: a number that no other body uses */
 	RpRelationMap **maps;   /* by relno; looked up on first use in each transaction */
@@ -344,7 +342,6 @@ stream_next_item(RpStream *stream)
 		stream->at_change = false;
 		if (!stream->in_body && !stream_next_body(stream))
 			return NULL;
-		stream->item_start = stream->body.reader.pos;
 		status = p2p_body_next(&stream->body, &stream->item);
 		if (status == P2P_END)
 		{
@@ -540,8 +537,6 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 	stream->in_use |= step == RP_STREAM_COMMIT;
 	if (step != RP_STREAM_CHANGE)
 		return out->awaited;
-	rp_time_limit_size_forget();
-	rp_time_limit_size(stream->body.reader.pos - stream->item_start);
 	out->tag = item->tag;
 	out->change = stream->change;
 	out->skipped = change_is_skipped(stream);

@@ -24,7 +24,6 @@
 #include "utils/timestamp.h"
 
 #include "apply/admissions.h"
-#include "apply/auto_aside.h"
 #include "apply/column_values.h"
 #include "apply/ready.h"
 #include "apply/upkeep.h"
@@ -63,7 +62,6 @@ rp_apply_upkeep(RpNode *node)
 	Assert(!IsTransactionOrTransactionBlock());
 	handlers_settle(node);
 	schema_upkeep(node);
-	rp_auto_aside_upkeep(node);
 	rp_doubt_unread_tables();
 	dropped_forget(node);
 	indexes_drop_stable(node);

@@ -176,12 +176,12 @@ row_follow(RpApplyTransaction *txn, RpTrackedKey *t)
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (rp_tracked_key_values(t, key))
 	{
-		RpRounds rounds = {0};
+		int rounds = 0;
 
 		t->key = key;
 		do
 		{
-			rp_time_limit_round(&rounds);
+			rp_unique_round_count(t->open, &rounds);
 			rp_tracked_look(txn, t);
 			t->hands_off = !row_is_raw(t) && !t->over_displaced;
 		} while (!rp_tracked_settle(txn, t));

@@ -61,13 +61,14 @@
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/scratch.h"
-#include "support/time_limit.h"
 #include "versions/key_index.h"
 
 /*
  * p2p_unique_judge() takes this many rows at a time. The row stands if it wins in every such call.
  */
 #define MAX_JUDGED (P2P_UNIQUE_MAX_ROWS - 1)
+/* A change fails after so many attempts to store its row. */
+#define MAX_ROUNDS 1000
 
 /*
  * A row and the rows in the table that conflict with it. For the callbacks of p2p_unique_judge,
@@ -234,6 +235,19 @@ is_tracked(RpOpenRelation *open)
 	return handlers != NULL && handlers->tracked;
 }
 
+void
+rp_unique_round_count(const RpOpenRelation *open, int *rounds)
+{
+	CHECK_FOR_INTERRUPTS();
+	if (++*rounds > MAX_ROUNDS)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("could not store a row in table \"%s\" in %d attempts",
+					   RelationGetRelationName(open->rel), MAX_ROUNDS),
+				errdetail("An index reports a conflicting row that no lookup finds."),
+				errhint("Check that the functions in the indexes of the table are immutable, and "
+						"run REINDEX TABLE on this node. This is retried automatically."));
+}
+
 /*
  * Resolve a conflict that writing the row in store has met. If the row replaces one in the table,
  * it is written already; otherwise the failed insert has left nothing behind.
@@ -244,7 +258,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 {
 	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
 	bool existed = in_table;
-	RpRounds rounds = {0};
+	int rounds = 0;
 
 	rp_apply_alone(txn);
 	for (;;)
@@ -253,7 +267,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 		RpNeighbour *greatest;
 		RpVerdict verdict;
 
-		rp_time_limit_round(&rounds);
+		rp_unique_round_count(open, &rounds);
 		CommandCounterIncrement(); /* make our own tuples visible to us */
 		verdict = rp_unique_judge_row(txn, open, open->store, version,
 									  in_table ? &open->store->tts_tid : NULL, true, &neighbours,

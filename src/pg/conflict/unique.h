@@ -59,6 +59,12 @@ void rp_unique_settle(RpApplyTransaction *txn);
  */
 void rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid);
 
+/*
+ * Count a round of a loop that stores one row, and repeats if a client interferes. *rounds begins
+ * at 0. ERROR after very many rounds: a damaged index can report a duplicate that no lookup finds.
+ */
+void rp_unique_round_count(const RpOpenRelation *open, int *rounds);
+
 /* The result of rp_unique_judge_row(). */
 typedef enum RpVerdict
 {

@@ -103,14 +103,6 @@ rp_check_slow_changes(RpCheckup *checkup)
 	snprintf(table, sizeof(table), "%s.%s", overdue->schema, overdue->table);
 	if (overdue->table[0] == '\0' || overdue->since != since)
 		strlcpy(table, "unknown", sizeof(table));
-	if (checkup->view->status == RP_NODE_JOINING)
-	{
-		rp_found(checkup, P2P_FOUND_SLOW_JOIN,
-				 (RpFacts) {.b = table,
-							.number1 = Max(GetCurrentTimestamp() - since, 0),
-							.since = since});
-		return;
-	}
 	rp_found(checkup, P2P_FOUND_SLOW_CHANGE,
 			 (RpFacts) {.a = checkup->view->members[slot].m.name,
 						.b = table,

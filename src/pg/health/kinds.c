@@ -287,16 +287,11 @@ static const RpKind kinds[] = {
 		 "PREPARED."},
 	[P2P_FOUND_SLOW_CHANGE] =
 		{"slow_changes", WARN,
-		 "a change to table {plain b}, made by node {a}, has been running code of the table's "
-		 "owner for {time 1}",
-		 "All other changes wait meanwhile. Look at the functions that defaults, generated "
-		 "columns, indexes, domains and triggers of the table call on this node. "
-		 "replp2p.change_timeout limits their time."},
-	[P2P_FOUND_SLOW_JOIN] =
-		{"slow_changes", WARN,
-		 "the join has been running code of the owner of table {plain b} for {time 1}",
-		 "The join waits meanwhile. Look at the functions that generated columns, indexes, "
-		 "constraints and domains of the table call. replp2p.change_timeout limits their time."},
+		 "a change to table {plain b}, made by node {a}, has been running for {time 1}",
+		 "All other changes wait meanwhile. Unless the row is huge, look at the functions that "
+		 "defaults, generated columns, indexes, domains and triggers of the table call on this "
+		 "node. If one hangs in spite of replp2p.change_timeout, end the apply worker by "
+		 "pg_terminate_backend() until replp2p.failed_changes lists the change."},
 	[P2P_FOUND_LAG] =
 		{"lag", WARN,
 		 "the changes of node {a} are late: lag {time 1}, transactions not applied yet: {2}",

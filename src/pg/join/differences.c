@@ -65,7 +65,6 @@
 #include "transfer/dump_order.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
-#include "transfer/slow_code.h"
 
 /* The comment of pg_dump before the privileges on our schema. */
 #define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA "; Type: ACL; "
@@ -433,7 +432,6 @@ table_copy(const RpSince *since)
 	const RpJoinTable *table = since->table;
 	Work work = {since->join, since->relid};
 
-	rp_slow_code_place(InvalidOid);
 	if (table->aside || !rp_appended_copy(since, &work.rows))
 		rows_replace(since, &work);
 	if (table->aside)

@@ -68,7 +68,6 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"
-#include "transfer/slow_code.h"
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_LAST_MS 60000
@@ -95,7 +94,6 @@ static void
 attempt_failed(RpNode *node)
 {
 	ErrorData *error = CopyErrorData();
-	bool is_slow = rp_slow_code_explain(error);
 	char *text = error->detail == NULL ? pstrdup(error->message)
 									   : psprintf("%s: %s", error->message, error->detail);
 	char shown[RP_ERROR_TEXT_SIZE];
@@ -114,11 +112,9 @@ attempt_failed(RpNode *node)
 	node->join->nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
 	node->join->waits_for[0] = '\0';
 	LWLockRelease(&node->join->lock);
-	if (news && !is_slow)
+	if (news)
 		EmitErrorReport();
 	FlushErrorState();
-	if (news && is_slow)
-		ThrowErrorData(error); /* a warning */
 	ConditionVariableCancelSleep();
 	AbortOutOfAnyTransaction();
 	replorigin_session_origin = InvalidRepOriginId;
@@ -182,7 +178,6 @@ rp_join_main(Datum dboid)
 	RpNode *node = rp_worker_open(dboid, RP_WORKER_JOIN);
 	RpBackoff retry = {0};
 
-	rp_slow_code_init(node);
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
 	if (node->join->started_at == 0)
 		node->join->started_at = GetCurrentTimestamp();
@@ -410,7 +405,6 @@ step_copy(RpNode *node)
 	RpJoin *join = rp_join_begin(node);
 
 	progress_reset(node);
-	rp_slow_code_report();
 	wait_for_capture(node);
 	rp_join_phase(node, "connecting", NULL);
 	RP_CRASH_POINT("join_before_admission");

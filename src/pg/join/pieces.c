@@ -54,7 +54,6 @@
 #include "support/crashpoint.h"
 #include "support/settings.h"
 #include "transfer/receive_table.h"
-#include "transfer/slow_code.h"
 
 #define COPIER_LOCK_WAIT_MS 2000
 /* Smaller pieces are committed asynchronously. After a crash they may have to be copied again. */
@@ -330,26 +329,9 @@ rp_copier_main(Datum dboid)
 	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "copier");
 	RpJoin *join;
 
-	rp_slow_code_init(node);
 	MemoryContextSwitchTo(
 		AllocSetContextCreate(TopMemoryContext, "replp2p copier", ALLOCSET_DEFAULT_SIZES));
 	join = rp_join_begin(node);
 	memcpy(&join->leader, MyBgworkerEntry->bgw_extra, sizeof(join->leader));
-	PG_TRY();
-	{
-		donors_copy(node, join);
-	}
-	PG_CATCH();
-	{
-		ErrorData *error;
-
-		MemoryContextSwitchTo(join->memory);
-		error = CopyErrorData();
-		if (!rp_slow_code_explain(error))
-			PG_RE_THROW();
-		FlushErrorState();
-		error->elevel = ERROR;
-		ReThrowError(error);
-	}
-	PG_END_TRY();
+	donors_copy(node, join);
 }

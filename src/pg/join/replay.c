@@ -62,7 +62,6 @@
 #include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/pinned_settings.h"
-#include "support/settings.h"
 #include "support/sql_command.h"
 #include "support/texts.h"
 #include "transfer/key_table.h"
@@ -143,10 +142,8 @@ index_complete(Oid index)
 	rp_owner_begin_session(index, &before);
 	rp_code_role_reindex(table);
 	table_close(table, NoLock);
-	rp_setting_lend("max_parallel_workers", "0"); /* they would have no time limit */
-	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
 	rp_sql_command_run(psprintf("REINDEX INDEX %s", rp_pinned_name(index)));
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	rp_function_end(&before);
 }
 

@@ -66,7 +66,6 @@
 #include "support/owner.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
-#include "transfer/slow_code.h"
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 
@@ -439,8 +438,8 @@ calls_users(Node *node, void *context)
 }
 
 /*
- * Execute CREATE INDEX. This process itself must call functions of ordinary users, since it cannot
- * limit the time that they take in parallel workers (transfer/slow_code.c).
+ * Execute CREATE INDEX. This process itself must call functions of ordinary users, since parallel
+ * workers cannot switch to their owners.
  */
 static void
 index_make(const RpJoinStatement *statement)
@@ -469,7 +468,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 	MemoryContext context = CurrentMemoryContext;
 	RpOwner before = {false};
 
-	rp_slow_code_place(statement->index_on);
 	pgstat_report_activity(STATE_RUNNING, statement_begin(statement->text));
 	PG_TRY();
 	{
@@ -497,8 +495,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 		MemoryContextSwitchTo(context);
 		error = CopyErrorData();
 		FlushErrorState();
-		if (rp_slow_code_explain(error))
-			error->elevel = ERROR;
 		error_explain(error, statement);
 		ReThrowError(error);
 	}

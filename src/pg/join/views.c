@@ -20,7 +20,6 @@
 #include "support/code_role.h"
 #include "support/pinned_name.h"
 #include "support/pinned_settings.h"
-#include "support/settings.h"
 #include "support/sql_command.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
@@ -48,10 +47,8 @@ view_copy(void *arg)
 	rp_owner_begin_session(view->relid, &before);
 	rp_code_role_reindex(rel);
 	table_close(rel, NoLock);
-	rp_setting_lend("max_parallel_workers", "0"); /* they would have no time limit */
-	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
+	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
 	rp_sql_command_run(psprintf("REINDEX TABLE %s", rp_pinned_name(view->relid)));
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	rp_function_end(&before);
 }
 

@@ -66,20 +66,18 @@ typedef struct RpOverdueChange
 } RpOverdueChange;
 
 /*
- * Describes user code that has been running for too long while apply or a join writes to a table;
- * see transfer/slow_code.c and apply/overdue.c.
+ * Describes a change that has been running for long; see apply/overdue.c.
  *
- * Apply and the processes of a join write the fields. They also do so in signal handlers, so there
- * is no lock. A reader copies the names, and then checks that `since` has not changed.
+ * The apply worker writes the fields. It also does so in a signal handler, so there is no lock.
+ * A reader copies the names, and then checks that `since` has not changed.
  */
 typedef struct RpOverdue
 {
 	volatile TimestampTz since; /* when the code started; 0 = no code is overdue */
-	int slot;                   /* the origin of the change, unless the node is joining */
+	int slot;                   /* the origin of the change */
 	char schema[NAMEDATALEN];
 	char table[NAMEDATALEN];
 	RpOverdueChange fails; /* this change must fail at its next attempt */
-	bool ended_join;       /* the code made the join worker exit, so the next attempt must fail */
 } RpOverdue;
 
 /* The status of the apply worker, in shared memory. */

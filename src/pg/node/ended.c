@@ -12,10 +12,6 @@
  * only has to outlive the process. At worst, a stale record makes one attempt to apply a change
  * fail.
  *
- * Functions of users also run between changes, for example to read old keys in the logs. If that
- * terminates two workers in a row, the next one refuses such calls for that owner. The work for
- * the table then fails, and health() reports it.
- *
  * Called by apply/overdue.c, which lets the change fail if it has terminated two workers in a row.
  */
 #include "postgres.h"
@@ -23,53 +19,20 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "miscadmin.h"
 #include "storage/fd.h"
 
 #include "node/apply_status.h"
 #include "node/ended.h"
 #include "support/directory.h"
-#include "support/function_owner.h"
-#include "support/owner.h"
 
 typedef struct Record
 {
 	RpOverdueChange applying;
 	RpOverdueChange ended; /* the change during which the previous worker exited */
-	Oid owner;             /* of the function that runs between two changes, or InvalidOid */
-	Oid ended_owner;       /* that field when the previous worker exited */
 } Record;
 
 static RpOverdueChange unrecorded; /* a parallel worker has no file */
 volatile RpOverdueChange *rp_applying = &unrecorded;
-
-static volatile Record *record;
-static Oid refused_owner = InvalidOid; /* RP_PUBLIC_ONLY: all */
-
-/* The rp_ordinary_call_watch of apply. */
-static void
-call_watch(Oid owner)
-{
-	if (record->applying.change != 0)
-		return;
-	if (OidIsValid(owner) && (owner == refused_owner || refused_owner == RP_PUBLIC_ONLY))
-		ereport(ERROR, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("a function of role \"%s\" is not called, because such a call has ended the "
-					   "apply worker twice",
-					   GetUserNameFromId(owner, false)),
-				errhint("The server log names the function. Correct it, and restart the server."));
-	record->owner = owner;
-}
-
-static void
-last_owner_follow(void)
-{
-	if (OidIsValid(record->owner) && OidIsValid(record->ended_owner))
-		refused_owner = record->owner == record->ended_owner ? record->owner : RP_PUBLIC_ONLY;
-	record->ended_owner = record->owner;
-	record->owner = InvalidOid;
-	rp_ordinary_call_watch = call_watch;
-}
 
 /* Map the file, for the life of this process. Create it if it is missing. */
 static Record *
@@ -96,11 +59,9 @@ record_map(Oid dboid)
 RpOverdueChange
 rp_ended_open(Oid dboid, bool *again)
 {
-	RpOverdueChange last;
+	volatile Record *record = record_map(dboid);
+	RpOverdueChange last = record->applying;
 
-	record = record_map(dboid);
-	last = record->applying;
-	last_owner_follow();
 	if (last.slot <= RP_SELF || last.slot >= RP_MAX_MEMBERS)
 		last.change = 0;
 	*again = last.change != 0 && last.slot == record->ended.slot && last.seq == record->ended.seq &&

@@ -353,7 +353,6 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	}
 	PG_CATCH();
 	{
-		(void) rp_time_limit_stop();
 		MemoryContextSwitchTo(memory);
 		EmitErrorReport();
 		FlushErrorState();
@@ -380,7 +379,6 @@ rp_placement_main(Datum dboid)
 
 	if (!rp_job_reserve(&node->placement->job, 0))
 		return;
-	rp_owners_limit();
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());

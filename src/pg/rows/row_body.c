@@ -16,7 +16,6 @@
  */
 #include "postgres.h"
 
-#include "access/detoast.h"
 #include "access/htup_details.h"
 #include "catalog/pg_type.h"
 #include "executor/executor.h"
@@ -39,7 +38,6 @@
 #include "rows/sent_type.h"
 #include "rows/values.h"
 #include "support/owner.h"
-#include "support/time_limit.h"
 
 static Bitmapset *key_columns(const RpRelationMap *map);
 static void value_encode(Form_pg_attribute att, Datum datum, P2pValue *value);
@@ -208,7 +206,6 @@ rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row)
 {
 	TupleDesc desc = RelationGetDescr(rel);
 	P2pValue *values = palloc0_array(P2pValue, Max(desc->natts, 1));
-	size_t size = 0;
 	int n = 0;
 
 	slot_getallattrs(row);
@@ -223,11 +220,7 @@ rp_rowbody_values(Relation rel, const Bitmapset *only, TupleTableSlot *row)
 		else if (row->tts_isnull[a])
 			values[n].kind = P2P_VALUE_NULL;
 		else
-		{
-			size += att->attlen == -1 ? toast_raw_datum_size(row->tts_values[a]) : 0;
-			rp_time_limit_size(size);
 			value_encode(att, row->tts_values[a], &values[n]);
-		}
 		n++;
 	}
 	return values;
@@ -407,7 +400,6 @@ image_read(bytea *bytes)
 {
 	P2pImage image;
 
-	rp_time_limit_size(VARSIZE_ANY_EXHDR(bytes));
 	if (p2p_image_parse(VARDATA_ANY(bytes), VARSIZE_ANY_EXHDR(bytes),
 						palloc(p2p_body_reader_memory()), &image) != P2P_OK)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),

@@ -21,7 +21,6 @@
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/scratch.h"
-#include "support/time_limit.h"
 
 /* The bytes that an image has left. The text of a value can be much larger than its stored form. */
 typedef struct Room
@@ -177,7 +176,6 @@ column_fits(const RpImageColumn *column, Room *room)
 	if (size > left.stored)
 		return false;
 	left.stored -= size;
-	rp_time_limit_size(RP_MAX_IMAGE_BYTES - left.stored);
 	if (!has_short_text(column))
 	{
 		RpScratch scratch = rp_scratch_begin();

@@ -582,15 +582,6 @@ range_accepts(Oid relation, const P2pSequence *range, bool forwards, int64 value
 }
 
 bool
-rp_sequence_raise_searches(Oid relation, int64 value)
-{
-	P2pSequence range;
-
-	return rp_sequence_read(relation, &range) && p2p_sequence_is_range(&range) && value >= 1 &&
-		   value <= range.type_max && !range_accepts(relation, &range, true, value, &value);
-}
-
-bool
 rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 {
 	P2pSequence range;

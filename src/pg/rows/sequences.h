@@ -100,8 +100,6 @@ bool rp_sequence_pass(Oid relation, int64 value);
  * set this value.
  */
 bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
-/* Return whether rp_sequence_raise() would ignore this value, and read tables instead. */
-bool rp_sequence_raise_searches(Oid relation, int64 value);
 /*
  * Let an ascending sequence skip the values below `value`. A pool is treated as by rp_pool_set().
  * Checks no right, and a rollback does not undo it. Needs only the lock that nextval() takes.

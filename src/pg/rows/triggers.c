@@ -14,14 +14,12 @@
  * statement had written the rows. They are run one by one only if one of them fails.
  *
  * If a client holds a conflicting lock, or the server lacks a resource, the whole transaction is
- * rolled back and applied again. A trigger can also raise such errors itself. So if this goes on
- * for ten times replp2p.change_timeout, and no lock holder was found, the trigger counts as failed.
+ * rolled back and applied again.
  *
  * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write
  * only to tables that are not replicated (guard/writes.c): rows that it wrote to replicated tables
  * would count as written by the origin, which does not have them. If a trigger takes longer than
- * replp2p.change_timeout, it is cancelled, and then does not fire for ten times as long. So a
- * trigger that is always slow takes a tenth of the time of apply.
+ * replp2p.change_timeout, it is cancelled, and counts as failed.
  *
  * Deferrable triggers fire at once. The server would fire deferred ones in the commit, as a
  * superuser.
@@ -48,7 +46,6 @@
 #include "rows/triggers.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
-#include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/replica_trigger.h"
 #include "support/settings.h"
@@ -76,20 +73,11 @@ typedef struct Failure
 	ErrorData *error; /* the last one */
 } Failure;
 
-/* A trigger that took too long and does not fire for a while. */
-typedef struct Pause
-{
-	Oid trigger;
-	int64 until_us;
-} Pause;
-
-static List *events = NIL;         /* Event *; this and failures are in TopTransactionContext */
-static List *repacked = NIL;       /* Event *, for the trigger of pg_repack; there, too */
-static int change_start = 0;       /* index of the first event of the current change */
-static List *failures = NIL;       /* Failure * */
-static int64 *prevented_us = NULL; /* of rp_triggers_begin() */
+static List *events = NIL;   /* Event *; this and failures are in TopTransactionContext */
+static List *repacked = NIL; /* Event *, for the trigger of pg_repack; there, too */
+static int change_start = 0; /* index of the first event of the current change */
+static List *failures = NIL; /* Failure * */
 static volatile bool is_firing = false;
-static List *pauses = NIL; /* Pause *, in TopMemoryContext */
 
 static bool is_replicated(const Trigger *trigger);
 static Event *event_make(Relation rel, Oid code_role, ItemPointer old, ItemPointer new);
@@ -99,12 +87,9 @@ static void event_fire(const Event *event, bool alone);
 static bool is_due(Relation rel, const Trigger *trigger, const Event *event);
 static bool column_changed(Relation rel, const Trigger *trigger, const Event *event);
 static void trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *event);
-static ErrorData *error_take(const Trigger *trigger);
+static ErrorData *error_take(void);
 static void trigger_call(Relation rel, int number, const Event *event);
 static bool is_of_the_trigger(int sqlerrcode);
-static bool prevents_too_long(void);
-static bool is_paused(Oid trigger);
-static void trigger_pause(Oid trigger);
 static void failure_note(Relation rel, const Trigger *trigger, ErrorData *error);
 static void failure_record(const Failure *failure);
 
@@ -250,20 +235,12 @@ rp_triggers_end(void)
 	foreach(cell, failures)
 		failure_record(lfirst(cell));
 	failures = NIL;
-	prevented_us = NULL;
-}
-
-void
-rp_triggers_begin(int64 *since_us)
-{
-	prevented_us = since_us;
 }
 
 void
 rp_triggers_abort(void)
 {
 	is_firing = false;
-	prevented_us = NULL;
 	events = NIL; /* their memory is gone */
 	repacked = NIL;
 	change_start = 0;
@@ -306,11 +283,9 @@ events_fire_together(const List *rows)
 {
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
-	volatile bool done = pauses == NIL;
+	volatile bool done = true;
 	ListCell *cell;
 
-	if (!done)
-		return false; /* it may be one of these that does not fire */
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
@@ -320,7 +295,7 @@ events_fire_together(const List *rows)
 	}
 	PG_CATCH();
 	{
-		(void) error_take(NULL);
+		(void) error_take();
 		done = false;
 	}
 	PG_END_TRY();
@@ -417,11 +392,6 @@ trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *even
 	MemoryContext context = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 
-	if (is_paused(trigger->tgoid))
-	{
-		failure_note(rel, trigger, NULL);
-		return;
-	}
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
@@ -430,7 +400,7 @@ trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *even
 	}
 	PG_CATCH();
 	{
-		failure_note(rel, trigger, error_take(trigger));
+		failure_note(rel, trigger, error_take());
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(context);
@@ -439,30 +409,25 @@ trigger_fire(Relation rel, int number, const Trigger *trigger, const Event *even
 
 /*
  * Roll back the subtransaction in which a trigger has failed, and return the error, in
- * TopTransactionContext. trigger: NULL if it is not known which one. An error that does not concern
- * the trigger is thrown again.
+ * TopTransactionContext. An error that does not concern the trigger is thrown again.
  */
 static ErrorData *
-error_take(const Trigger *trigger)
+error_take(void)
 {
 	bool overdue = rp_time_limit_stop();
-	bool prevents = !overdue && !is_of_the_trigger(geterrcode());
 	ErrorData *error;
 
-	if (prevents && !prevents_too_long())
+	if (!overdue && !is_of_the_trigger(geterrcode()))
 		PG_RE_THROW();
 	MemoryContextSwitchTo(TopTransactionContext);
 	error = CopyErrorData();
 	FlushErrorState();
 	RollbackAndReleaseCurrentSubTransaction();
-	if (prevents && trigger != NULL)
-		trigger_pause(trigger->tgoid);
-	if (!overdue || trigger == NULL)
+	if (!overdue)
 		return error;
 	MemoryContextSwitchTo(TopTransactionContext);
 	error->message = psprintf("it took longer than %d ms and was canceled (replp2p.change_timeout)",
 							  rp_change_timeout_ms);
-	trigger_pause(trigger->tgoid);
 	return error;
 }
 
@@ -526,55 +491,7 @@ is_of_the_trigger(int sqlerrcode)
 		   category != ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
 }
 
-/*
- * Note that a trigger blocks the transaction. Return whether triggers have blocked it for too long.
- */
-static bool
-prevents_too_long(void)
-{
-	int64 now_us = rp_monotonic_us();
-
-	if (prevented_us == NULL || rp_change_timeout_ms == 0)
-		return false;
-	if (*prevented_us == 0)
-		*prevented_us = now_us;
-	return now_us - *prevented_us > rp_time_limit_retry_ms() * INT64CONST(1000);
-}
-
-/* Return whether a trigger does not fire now, because it took too long. */
-static bool
-is_paused(Oid trigger)
-{
-	ListCell *cell;
-
-	foreach(cell, pauses)
-	{
-		Pause *pause = lfirst(cell);
-
-		if (pause->trigger != trigger)
-			continue;
-		if (rp_monotonic_us() < pause->until_us)
-			return true;
-		pauses = foreach_delete_current(pauses, cell);
-		pfree(pause);
-		return false;
-	}
-	return false;
-}
-
-static void
-trigger_pause(Oid trigger)
-{
-	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	Pause *pause = palloc_object(Pause);
-
-	pause->trigger = trigger;
-	pause->until_us = rp_monotonic_us() + rp_time_limit_retry_ms() * INT64CONST(1000);
-	pauses = lappend(pauses, pause);
-	MemoryContextSwitchTo(old);
-}
-
-/* Note that a trigger has failed. error: NULL if it was not called. */
+/* Note that a trigger has failed. */
 static void
 failure_note(Relation rel, const Trigger *trigger, ErrorData *error)
 {
@@ -600,8 +517,6 @@ failure_note(Relation rel, const Trigger *trigger, ErrorData *error)
 		MemoryContextSwitchTo(old);
 	}
 	failure->times++;
-	if (error == NULL)
-		return;
 	if (failure->error != NULL)
 		FreeErrorData(failure->error);
 	failure->error = error;
@@ -613,8 +528,8 @@ failure_record(const Failure *failure)
 {
 	const ErrorData *error = failure->error;
 	RpArg args[] = {rp_arg_oid(failure->relid), rp_arg_name(NameStr(failure->trigger)),
-					rp_arg_int8(failure->times), rp_arg_text(error ? error->message : NULL),
-					rp_arg_bool(error != NULL && rp_error_quotes_rows(error->sqlerrcode))};
+					rp_arg_int8(failure->times), rp_arg_text(error->message),
+					rp_arg_bool(rp_error_quotes_rows(error->sqlerrcode))};
 	RpCatalog catalog;
 	bool is_first;
 
@@ -622,17 +537,14 @@ failure_record(const Failure *failure)
 	rp_catalog_run(
 		"INSERT INTO replp2p.failed_triggers AS f"
 		" (relation, trigger_name, failures, error_message, error_quotes_rows)"
-		" VALUES ($1, $2, $3, coalesce($4, 'it does not fire, because it took too long before'),"
-		" $5)"
+		" VALUES ($1, $2, $3, $4, $5)"
 		" ON CONFLICT (relation, trigger_name) DO UPDATE SET failures = f.failures + $3,"
-		" last_failure = excluded.last_failure,"
-		" error_message = coalesce($4, f.error_message),"
-		" error_quotes_rows = CASE WHEN $4 IS NULL THEN f.error_quotes_rows ELSE $5 END"
+		" last_failure = excluded.last_failure, error_message = $4, error_quotes_rows = $5"
 		" RETURNING failures = $3",
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	is_first = DatumGetBool(rp_column(0, 1));
 	rp_catalog_close(&catalog);
-	if (is_first && error != NULL)
+	if (is_first)
 		ereport(WARNING, errcode(error->sqlerrcode),
 				errmsg("trigger \"%s\" on table \"%s\" has failed for a row of another node: %s",
 					   NameStr(failure->trigger), get_rel_name(failure->relid), error->message),

@@ -2,7 +2,6 @@
  * triggers.h
  *	  Fires the triggers of users for the rows that apply writes.
  *
- *	  rp_triggers_begin()		before a transaction of another node
  *	  rp_trigger_note()			where a row is written (row.c)
  *	  rp_triggers_continue()	after each change
  *	  rp_triggers_end()			at the end of each transaction that writes rows
@@ -15,12 +14,6 @@
 #include "storage/itemptr.h"
 #include "utils/relcache.h"
 
-/*
- * Prepare to fire triggers for a transaction of another node. *since_us is the monotonic time since
- * which a trigger has kept that transaction from being applied, or 0. triggers.c sets *since_us,
- * and the caller resets it once the transaction is applied.
- */
-void rp_triggers_begin(int64 *since_us);
 /*
  * Return whether rel has a trigger that fires for the rows that apply writes. Those are AFTER ...
  * FOR EACH ROW triggers that are ENABLE ALWAYS or ENABLE REPLICA.

@@ -25,7 +25,6 @@
 #include "rows/relation.h"
 #include "rows/values.h"
 #include "support/owner.h"
-#include "support/time_limit.h"
 
 /* A buffer for values of at most this size is kept for the next value. */
 #define RECEIVED_KEPT (64 * 1024)
@@ -146,7 +145,6 @@ value_is_plain(const RpColumnMap *column, const P2pValue *value)
 char *
 rp_value_text(const P2pValue *value)
 {
-	rp_time_limit_size(value->length);
 	(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
 						   false);
 	return pnstrdup((const char *) value->data, value->length);

@@ -44,7 +44,6 @@
 #include "schema/run.h"
 #include "support/compat.h"
 #include "support/owner.h"
-#include "support/settings.h"
 
 static void table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table);
 static List *indexes_make(const RpSchemaLine *line, Oid table);
@@ -118,13 +117,11 @@ indexes_make(const RpSchemaLine *line, Oid table)
 	List *made = NIL;
 	ListCell *cell;
 
-	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 	foreach(cell, indexes_read(line, table))
 	{
 		if (columns_exist(lfirst(cell), table))
 			made = lappend_oid(made, index_make(table, lfirst(cell)));
 	}
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	rp_circumstances_end(level, &before);
 	return made;
 }

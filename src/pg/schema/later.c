@@ -40,13 +40,10 @@
 #include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/pending.h"
-#include "support/duration.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
-#include "support/settings.h"
 
 static void run_one(MemoryContext memory, RpSchemaLine *line);
-static void overdue_explain(const RpSchemaLine *line, ErrorData *error);
 static void command_run(RpSchemaLine *line);
 static void view_refresh(const RpSchemaLine *line);
 static RangeVar *unbuilt_find(const RpSchemaLine *line);
@@ -60,12 +57,10 @@ static void statement_process(Node *statement, const char *text);
 void
 rp_later_main(Datum dboid)
 {
-	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "schema");
-	MemoryContext memory =
-		AllocSetContextCreate(TopMemoryContext, "replp2p schema", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext memory;
 
-	(void) node;
-	rp_owners_limit();
+	(void) rp_worker_open_helper(DatumGetObjectId(dboid), "schema");
+	memory = AllocSetContextCreate(TopMemoryContext, "replp2p schema", ALLOCSET_DEFAULT_SIZES);
 	/* a materialized view can read tables of which this node has no replica */
 	rp_worker_fetches = true;
 	for (;;)
@@ -88,7 +83,6 @@ static void
 run_one(MemoryContext memory, RpSchemaLine *line)
 {
 	ErrorData *volatile error = NULL;
-	volatile bool overdue = false;
 
 	PG_TRY();
 	{
@@ -101,15 +95,9 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 		error = CopyErrorData();
 		if (error->elevel >= FATAL || ProcDiePending)
 			PG_RE_THROW();
-		overdue = rp_time_limit_stop();
-		if (overdue)
-			overdue_explain(line, error);
-		else
-			EmitErrorReport();
+		EmitErrorReport();
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
-		if (overdue)
-			ThrowErrorData(error); /* a warning */
 	}
 	PG_END_TRY();
 	StartTransactionCommand();
@@ -123,20 +111,6 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 		rp_pending_release(line);
 	}
 	CommitTransactionCommand();
-}
-
-/* Make an error say that a command took too long. */
-static void
-overdue_explain(const RpSchemaLine *line, ErrorData *error)
-{
-	rp_time_limit_explain_command(error);
-	if (OidIsValid(line->built_on))
-		return;
-	error->message = pstrdup("the query of a materialized view took too long and was canceled");
-	error->detail = psprintf("It ran for %s.", rp_duration_text(line->patience_ms * 1000));
-	error->hint = pstrdup("Look at the functions that the view calls on this node. "
-						  "The command is retried automatically, with twice the time. "
-						  "To skip it, call replp2p.skip_failed().");
 }
 
 /*
@@ -162,16 +136,12 @@ command_run(RpSchemaLine *line)
 	MemoryContextSwitchTo(memory);
 	if (!OidIsValid(line->built_on))
 	{
-		rp_time_limit_command(RP_COMMAND_MUST_END, line->patience_ms);
 		rp_session_refreshes(line->to_build);
 		view_refresh(line);
-		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		return;
 	}
-	rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 	while (index_step(line, &builds))
 		;
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 }
 
 /* Fill a materialized view, unless it was dropped. */

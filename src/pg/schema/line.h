@@ -46,10 +46,9 @@ typedef struct RpSchemaLine
 	List *left_out;       /* char *: subjects for which a GRANT or REVOKE does not run here */
 	P2pStamp stamp;       /* stamp of the command's transaction; not set by rp_schema_line_load() */
 	/* The next four fields are used only for a command that is set aside (pending.c). */
-	int64 position;    /* number in the order of arrival */
-	Oid to_build;      /* index or materialized view that is in the catalog, but not filled yet */
-	Oid built_on;      /* table of the index to_build */
-	int64 patience_ms; /* how long a REFRESH may take; 0: without limit */
+	int64 position; /* number in the order of arrival */
+	Oid to_build;   /* index or materialized view that is in the catalog, but not filled yet */
+	Oid built_on;   /* table of the index to_build */
 	/* The next three fields are the result of parsing the command. */
 	RawStmt *raw;
 	RpCommandKind kind;

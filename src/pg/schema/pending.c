@@ -6,9 +6,7 @@
  *				 comment, a privilege. It is retried.
  *	  waiting	 The command takes long: CREATE INDEX CONCURRENTLY, REFRESH. A process of its own
  *				 runs such commands one after the other (later.c). Meanwhile its state is "running".
- *				 If one takes very long, another process runs the rest. A process cancels a REFRESH
- *				 that takes ten times as long as on the author's node, and retries it with twice the
- *				 time.
+ *				 If one takes very long, another process runs the rest.
  *	  ignored	 replp2p.apply_ddl is off.
  *
  * Commands that touch the same object run in the order of their versions: the later one waits until
@@ -27,9 +25,7 @@
  * Commands of local clients never wait for a failed command. So a command that has failed can
  * succeed after later ones were run here (passed.c).
  *
- * The delay before the next attempt grows with each failure, from a second up to a minute. After a
- * timeout the delay is ten times the time limit, because other changes wait while apply runs the
- * command.
+ * The delay before the next attempt grows with each failure, from a second up to a minute.
  *
  * Called by receive.c and later.c, and by the apply worker between transactions.
  */
@@ -59,9 +55,7 @@
 #include "schema/stale_names.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
-#include "support/settings.h"
 #include "support/texts.h"
-#include "support/time_limit.h"
 
 #define LOOK_INTERVAL_MS 1000
 /*
@@ -103,7 +97,6 @@ static void retry_all(RpNode *node, int64 until_us);
 static void retry(RpNode *node, const RpSchemaLine *line);
 static bool processes_start(RpNode *node);
 static BackgroundWorkerHandle **process_free(int *running);
-static void refresh_end(void);
 
 void
 rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, const char *message,
@@ -123,13 +116,10 @@ rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, co
 
 		(void) rp_catalog_run(
 			"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state,"
-			" error_message, error_hint, attempts, to_build, built_on, took, error_quotes_rows,"
+			" error_message, error_hint, attempts, to_build, built_on, error_quotes_rows,"
 			" stamp)"
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, nullif($9, 0::oid),"
-			"  (SELECT indrelid FROM pg_index WHERE indexrelid = $9),"
-			/* apply has set now() to the time of the author's commit */
-			"  (SELECT greatest(now() - began_at, interval '0') FROM "
-			"replp2p.schema_log" RP_SCHEMA_LINE_WHERE "), $10, $11)",
+			"  (SELECT indrelid FROM pg_index WHERE indexrelid = $9), $10, $11)",
 			SPI_OK_INSERT, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
@@ -217,7 +207,10 @@ refresh_replaces(const Node *later, const Node *earlier)
 			((const RefreshMatViewStmt *) earlier)->concurrent);
 }
 
-/* Forget the waiting commands of the same view that a REFRESH makes needless. */
+/*
+ * Forget the waiting commands of the same view that a REFRESH makes needless. Otherwise a node that
+ * was down for a day would repeat each periodic REFRESH of that day, and lock the view meanwhile.
+ */
 static void
 refreshes_forget(const RpSchemaLine *line)
 {
@@ -303,8 +296,7 @@ static bool
 next_find(bool later, int skip, RpSchemaLine *line)
 {
 	RpCatalog catalog;
-	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(rp_change_timeout_ms),
-					rp_arg_int4(RP_SHARE_TABLES)};
+	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(RP_SHARE_TABLES)};
 	bool found;
 
 	memset(line, 0, sizeof(*line));
@@ -312,9 +304,7 @@ next_find(bool later, int skip, RpSchemaLine *line)
 	found =
 		rp_catalog_run(
 			"SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),"
-			" coalesce(built_on, 0::oid),"
-			" ($3 * 10 * greatest(1, extract(epoch"
-			" FROM took) * 1000 / greatest($3, 1)) * 2 ^ least(attempts, 20))::bigint, stamp"
+			" coalesce(built_on, 0::oid), stamp"
 			" FROM replp2p.schema_states s"
 			" JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
 			" WHERE position = (SELECT position FROM ("
@@ -326,7 +316,7 @@ next_find(bool later, int skip, RpSchemaLine *line)
 			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn, least("
 			"    min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE \"C\", "
 			"role_name),"
-			"    min(turn) FILTER (WHERE counts AND role_share = $4) OVER w) AS earliest"
+			"    min(turn) FILTER (WHERE counts AND role_share = $3) OVER w) AS earliest"
 			"   FROM (SELECT stamp, position, role_name, role_share,"
 			"     unnest(subjects) AS subject, to_build IS NULL AS counts,"
 			"     row_number() OVER (ORDER BY stamp, position) AS turn FROM replp2p.schema_states"
@@ -346,8 +336,7 @@ next_find(bool later, int skip, RpSchemaLine *line)
 		line->position = DatumGetInt64(rp_column(0, 5));
 		line->to_build = DatumGetObjectId(rp_column(0, 6));
 		line->built_on = DatumGetObjectId(rp_column(0, 7));
-		line->patience_ms = DatumGetInt64(rp_column(0, 8));
-		line->stamp = DatumGetInt64(rp_column(0, 9));
+		line->stamp = DatumGetInt64(rp_column(0, 8));
 	}
 	rp_catalog_close(&catalog);
 	return found;
@@ -434,19 +423,15 @@ rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *
 			rp_arg_text(error ? rp_pending_message(error) : NULL),
 			rp_arg_text(error ? rp_pending_hint(error) : NULL),
 			rp_arg_int4(error != NULL),
-			rp_arg_int4(error && error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED &&
-								strcmp(state, "failed") == 0
-							? rp_time_limit_retry_ms()
-							: 0),
 			rp_arg_bool(error && rp_error_quotes_rows(error->sqlerrcode)),
 		};
 
 		(void) rp_catalog_run(
 			"UPDATE replp2p.schema_states SET state = $5, error_message = $6, error_hint = $7,"
-			" error_quotes_rows = $10,"
+			" error_quotes_rows = $9,"
 			" attempts = attempts + $8, next_attempt = clock_timestamp()"
-			"  + $8 * greatest(interval '1 ms' * $9, least(interval '1 s' * 2 ^ least(attempts,"
-			" 6), '1 min'))" RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
+			"  + $8 * least(interval '1 s' * 2 ^ least(attempts, 6), '1 min')" RP_SCHEMA_LINE_WHERE
+			" AND state <> 'ignored'",
 			SPI_OK_UPDATE, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
@@ -496,30 +481,6 @@ rp_pending_yield(void)
 	}
 }
 
-/*
- * Return whether pg_dump waits for a process that runs waiting commands. A REFRESH locks its view,
- * so no node could join until it has finished. Any client can set its application_name to pg_dump,
- * and could then keep views from being filled. So only sessions of superusers count, which includes
- * the dump for a join.
- */
-static bool
-dump_waits(void)
-{
-	bool waits;
-
-	StartTransactionCommand();
-	waits = rp_catalog_execute(
-				"SELECT FROM pg_stat_activity d, unnest(pg_blocking_pids(d.pid)) p"
-				" JOIN pg_stat_activity r ON r.pid = p AND r.backend_type = 'replp2p schema'"
-				" WHERE d.application_name IN ('pg_dump', '" RP_DUMP_APPLICATION
-				"') AND d.wait_event_type = 'Lock'"
-				" AND EXISTS (SELECT FROM pg_roles u WHERE u.oid = d.usesysid AND u.rolsuper)"
-				" AND d.datname = current_database()",
-				SPI_OK_SELECT, NULL, 0) > 0;
-	CommitTransactionCommand();
-	return waits;
-}
-
 int64
 rp_pending_upkeep(RpNode *node)
 {
@@ -535,8 +496,6 @@ rp_pending_upkeep(RpNode *node)
 	began_us = rp_monotonic_us();
 	retry_all(node, began_us + RETRY_TIME_MS * INT64CONST(1000));
 	took_us = rp_monotonic_us() - began_us;
-	if (dump_waits())
-		rp_pending_yield();
 	any = processes_start(node);
 	next_us = rp_monotonic_us() + Max(LOOK_INTERVAL_MS * INT64CONST(1000), REST_FACTOR * took_us);
 	return any ? next_us : 0;
@@ -636,8 +595,6 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		error = CopyErrorData();
 		if (error->elevel >= FATAL || ProcDiePending)
 			PG_RE_THROW();
-		if (rp_time_limit_stop())
-			rp_time_limit_explain_command(error);
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
 		MemoryContextSwitchTo(caller);
@@ -690,8 +647,6 @@ processes_start(RpNode *node)
 	stuck = DatumGetInt64(rp_column(0, 2));
 	all = DatumGetInt64(rp_column(0, 3));
 	rp_catalog_close(&catalog);
-	if (stuck > 0)
-		refresh_end();
 	CommitTransactionCommand();
 	free_one = process_free(&running);
 	if (free_one == NULL || waiting <= running || running > stuck || rp_monotonic_us() < start_us)
@@ -728,20 +683,4 @@ process_free(int *running)
 			(*running)++;
 	}
 	return found;
-}
-
-/*
- * A concurrent index build waits for all older snapshots. If a REFRESH holds one, restart the
- * REFRESH, because it might never finish.
- */
-static void
-refresh_end(void)
-{
-	(void) rp_catalog_execute(
-		"SELECT pg_terminate_backend(a.pid) FROM replp2p.schema_states r"
-		" JOIN pg_stat_activity a ON a.pid = r.pid AND a.backend_type = 'replp2p schema'"
-		" WHERE r.state = 'running' AND r.built_on IS NULL AND EXISTS ("
-		"  SELECT FROM replp2p.schema_states i WHERE i.state = 'running' AND i.built_on IS NOT NULL"
-		"   AND i.since BETWEEN r.since AND clock_timestamp() - " PATIENCE ")",
-		SPI_OK_SELECT, NULL, 0);
 }

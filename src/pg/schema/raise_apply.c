@@ -12,7 +12,6 @@
 
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_type.h"
 #include "commands/defrem.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
@@ -22,12 +21,6 @@
 #include "schema/raise_apply.h"
 #include "schema/schema_renames.h"
 #include "support/catalog.h"
-#include "support/monotonic.h"
-
-/* The searches of pool_raise() get a tenth of the time, and can use this much of it in advance. */
-#define TIME_FACTOR 10
-#define BURST_US INT64CONST(2000000)
-#define POSTPONED "setval() is postponed, because such calls have taken too much time"
 
 /* Return whether the caller may set a sequence. For a caller unknown here, compare the owners. */
 static bool
@@ -79,31 +72,6 @@ rp_raise_sequence(const RpSchemaLine *line)
 	return get_rel_relkind(relation) == RELKIND_SEQUENCE ? relation : InvalidOid;
 }
 
-/*
- * Raise a pool for a role without tables. That can read whole tables, although it has cost its
- * origin nothing. So if it has taken much time lately, ERROR: pending.c retries it while rows go
- * on.
- */
-static void
-pool_raise(Oid sequence, int64 value)
-{
-	static int64 paid_us = 0; /* when the searches so far are within their share */
-	int64 began_us = rp_monotonic_us();
-
-	if (paid_us - began_us > TIME_FACTOR * BURST_US)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE), errmsg(POSTPONED),
-				errhint("It is retried automatically."));
-	PG_TRY();
-	{
-		rp_sequence_raise(sequence, value);
-	}
-	PG_FINALLY();
-	{
-		paid_us = Max(paid_us, began_us) + TIME_FACTOR * (rp_monotonic_us() - began_us);
-	}
-	PG_END_TRY();
-}
-
 void
 rp_raise_apply(const RpSchemaLine *line)
 {
@@ -112,24 +80,5 @@ rp_raise_apply(const RpSchemaLine *line)
 	if (!OidIsValid(sequence))
 		rp_raise_refuse(line);
 	sequence_check(line, sequence);
-	if (line->share != RP_SHARE_TABLES && rp_sequence_raise_searches(sequence, next_value(line)))
-		pool_raise(sequence, next_value(line));
-	else
-		rp_sequence_raise(sequence, next_value(line));
-}
-
-void
-rp_raise_merge(const RpSchemaLine *line)
-{
-	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
-					rp_arg_name(line->circumstances.role),
-					rp_arg_text(POSTPONED)};
-
-	(void) rp_catalog_execute(
-		"DELETE FROM replp2p.schema_states WHERE position IN (SELECT position"
-		" FROM replp2p.schema_states JOIN replp2p.schema_log"
-		" USING (author_id, author_epoch, xid, number)"
-		" WHERE state = 'failed' AND subjects = $1 AND role_name = $2 AND error_message = $3"
-		" ORDER BY position DESC OFFSET 1)",
-		SPI_OK_DELETE, args, lengthof(args));
+	rp_sequence_raise(sequence, next_value(line));
 }

@@ -22,7 +22,4 @@ void rp_raise_apply(const RpSchemaLine *line);
 /* Raise the ERROR for a raise whose name no longer denotes its sequence. */
 pg_noreturn void rp_raise_refuse(const RpSchemaLine *line);
 
-/* Keep only the last postponed raise of a role for a sequence. Its search does the work of all. */
-void rp_raise_merge(const RpSchemaLine *line);
-
 #endif /* RP_SCHEMA_RAISE_APPLY_H */

@@ -21,8 +21,6 @@
  * (hindrances.c). But a role that owns no tables must not delay rows, and it can hold the lock
  * itself. So its command waits for no lock, and is set aside at its first failure.
  *
- * A command also fails if code that it calls runs too long (support/time_limit.h).
- *
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
  * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
@@ -69,7 +67,6 @@
 #include "support/crashpoint.h"
 #include "support/error_text.h"
 #include "support/settings.h"
-#include "support/time_limit.h"
 #include "wal/barrier.h"
 
 /*
@@ -273,9 +270,6 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	ErrorData *error = CopyErrorData();
 	Failed *failed = failed_find(txn, line->number);
 
-	if (rp_time_limit_is_exceeded())
-		rp_time_limit_explain_command(error);
-
 	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
 		last.commands = NIL;
 	last.slot = txn->slot_version.slot;
@@ -382,8 +376,6 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 				   txn->node->members[txn->slot_version.slot].name, failed->message),
 			errdetail("The command is: %s", line->command), errhint("%s", failed->hint));
 	rp_pending_add(line, "failed", failed->quotes_rows, failed->message, failed->hint);
-	if (line->is_raise)
-		rp_raise_merge(line);
 }
 
 /* Callback of rp_schema_line_complete(): run a command unless another one overrules it. */

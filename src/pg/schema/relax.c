@@ -63,9 +63,7 @@
 #include "support/monotonic.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
-#include "support/settings.h"
 #include "support/sql_command.h"
-#include "support/time_limit.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
 #define LOCK_TIMEOUT "1s"
@@ -95,7 +93,7 @@ static void key_set(const Key *key);
 static const char *column_of(Oid relation, const char *constraint);
 static void note(Oid relation, const char *constraint, const char *column);
 static void alter(Oid relation, const char *change, Oid referenced);
-static bool restore(Oid relation, const char *constraint, const char *column);
+static void restore(Oid relation, const char *constraint, const char *column);
 
 /* Return the name of the constraint that stands for NOT NULL; the same on all nodes. */
 static char *
@@ -580,9 +578,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 		" LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = relation AND a.attnum = c.conkey[1]"
 		" WHERE contype <> 'c' OR conrelid NOT IN ("
 		"  WITH RECURSIVE above AS (SELECT relation::oid AS id FROM replp2p.displaced_rows"
-		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above)"
-		/* a slow constraint must not always delay the same other ones */
-		" ORDER BY pg_catalog.random()",
+		"  UNION SELECT inhparent FROM pg_inherits JOIN above ON inhrelid = id) TABLE above)",
 		SPI_OK_SELECT, NULL, 0);
 	relations = MemoryContextAlloc(caller, sizeof(Oid) * (n + 1));
 	names = MemoryContextAlloc(caller, sizeof(char *) * 2 * (n + 1));
@@ -597,12 +593,7 @@ rp_relax_upkeep(bool older_rows_may_arrive)
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
-	{
-		if (restore(relations[i], names[2 * i], names[2 * i + 1]))
-			continue;
-		next_us = rp_monotonic_us() + rp_time_limit_retry_ms() * INT64CONST(1000);
-		break;
-	}
+		restore(relations[i], names[2 * i], names[2 * i + 1]);
 }
 
 /*
@@ -656,13 +647,11 @@ not_null_restore(Oid relation, const char *constraint, const char *column)
 
 /*
  * Try to validate one constraint. Rows that violate it, or a lock of a client, leave it as it is.
- * Return false if the code that it calls took too long.
  */
-static bool
+static void
 restore(Oid relation, const char *constraint, const char *column)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	volatile bool overdue = false;
 
 	PG_TRY();
 	{
@@ -674,12 +663,10 @@ restore(Oid relation, const char *constraint, const char *column)
 		pgstat_report_activity(STATE_RUNNING, /* for health() */
 							   psprintf("ALTER TABLE %s VALIDATE CONSTRAINT %s",
 										get_rel_name(relation), quote_identifier(constraint)));
-		rp_time_limit_command(RP_COMMAND_MUST_PROGRESS, rp_change_timeout_ms);
 		alter(relation, psprintf("VALIDATE CONSTRAINT %s", quote_identifier(constraint)),
 			  referenced_by(relation, constraint));
 		if (column[0] != '\0')
 			not_null_restore(relation, constraint, column);
-		rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 		(void) rp_catalog_execute("DELETE FROM replp2p.relaxed_constraints"
 								  " WHERE relation = $1 AND constraint_name = $2",
 								  SPI_OK_DELETE, args, lengthof(args));
@@ -692,18 +679,9 @@ restore(Oid relation, const char *constraint, const char *column)
 			PG_RE_THROW();
 		MemoryContextSwitchTo(caller);
 		FlushErrorState();
-		overdue = rp_time_limit_stop();
 		AbortOutOfAnyTransaction();
 	}
 	PG_END_TRY();
 	pgstat_report_activity(STATE_IDLE, "");
 	MemoryContextSwitchTo(caller);
-	if (overdue)
-		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("could not validate constraint \"%s\": its code took too long and was "
-					   "canceled",
-					   constraint),
-				errdetail("It may take at most %d ms at a time (replp2p.change_timeout).",
-						  rp_change_timeout_ms));
-	return !overdue;
 }

@@ -532,10 +532,6 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 								 GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	/* a script that a superuser has chosen may take its time */
-	rp_time_limit_command(is_script && superuser_arg(role) ? RP_COMMAND_IS_FREE
-														   : RP_COMMAND_MUST_PROGRESS,
-						  rp_change_timeout_ms);
 	PG_TRY();
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
@@ -552,7 +548,6 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 		rp_command_running = NULL;
 	}
 	PG_END_TRY();
-	rp_time_limit_command(RP_COMMAND_IS_FREE, 0);
 	PopActiveSnapshot();
 	CommandCounterIncrement();
 	AtEOXact_GUC(false, settings_level);

@@ -192,9 +192,6 @@ trial_error(const Trial *command, const List *emptied)
 	Trial trial = {command->line, command->run, emptied};
 	ErrorData *error = rp_attempt_if(trial_run, &trial, rp_error_is_lasting);
 
-	/* such an error is caught only after the time limit */
-	if (!rp_error_is_lasting(error->sqlerrcode))
-		rp_time_limit_explain_command(error);
 	error->elevel = ERROR;
 	return trial.has_succeeded ? NULL : error;
 }

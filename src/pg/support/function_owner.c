@@ -13,10 +13,6 @@
  * superuser, and the server evaluates IMMUTABLE functions with constant arguments when it creates a
  * generated column or a partition key. And on another node, a name can denote another role's
  * function.
- *
- * A function of an ordinary user may take no longer than replp2p.change_timeout, like all code of
- * owners. This also holds for functions that the server itself calls as a role other than a
- * superuser, for example to build an index, unless a limit is in effect already.
  */
 #include "postgres.h"
 
@@ -346,8 +342,6 @@ call_wrap(PG_FUNCTION_ARGS)
 	FormData_pg_proc form = function_read(function);
 	bool is_definer = form.prosecdef;
 	RpSettingsRule rule = rp_function_settings_rule(fcinfo, form.proowner, is_definer);
-	bool is_limited;
-	bool is_held;
 	RpOwner before = {false};
 	volatile Datum result;
 
@@ -363,12 +357,6 @@ call_wrap(PG_FUNCTION_ARGS)
 	if (OidIsValid(owner) || OidIsValid(lowered_to))
 		rp_function_begin(role, lowered_to, &before);
 	caller = rp_function_call_begin(is_definer);
-	is_limited = OidIsValid(owner) && rp_owners_are_in_worker() && !rp_time_limit_is_set();
-	if (is_limited)
-		(void) rp_time_limit_begin(rp_change_timeout_ms);
-	if ((is_held = rp_time_limit_is_set()))
-		rp_time_limit_hold(true);
-	rp_time_limit_call(true);
 	ordinary += OidIsValid(owner);
 	nevent_triggers += CALLED_AS_EVENT_TRIGGER(fcinfo);
 	if (OidIsValid(owner))
@@ -387,7 +375,6 @@ call_wrap(PG_FUNCTION_ARGS)
 	{
 		CurrentResourceOwner = resources;
 		rp_function_call_end(caller);
-		rp_time_limit_call(false);
 		ordinary -= OidIsValid(owner);
 		nevent_triggers -= CALLED_AS_EVENT_TRIGGER(fcinfo);
 		innermost = outer;
@@ -395,14 +382,8 @@ call_wrap(PG_FUNCTION_ARGS)
 			rp_ordinary_call_watch(InvalidOid);
 		if (OidIsValid(owner))
 			rp_compiled_discard();
-		if (is_held)
-			rp_time_limit_hold(false);
-		if (is_limited)
-			rp_time_limit_leave(RP_NO_TIME_LIMIT);
 	}
 	PG_END_TRY();
-	if (is_limited)
-		rp_time_limit_end(RP_NO_TIME_LIMIT);
 	rp_function_settings_end(rule, function, &before);
 	return result;
 }
@@ -481,13 +462,6 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	if (access != OAT_FUNCTION_EXECUTE)
 		return;
 	rp_session_user_follow();
-	/*
-	 * No hook sees the calls of such a function. What its query reads would count as progress, and
-	 * so would a wait for a lock after it has set lock_timeout.
-	 */
-	if (rp_time_limit_counts_progress() &&
-		(rp_function_runs_queries(object) || object == F_SET_CONFIG))
-		rp_time_limit_ignore_progress();
 	lowered_call_check(object, call_lowered_to(object));
 	if (rp_owner_lender() == RP_NOT_LENT)
 		return;

@@ -46,8 +46,7 @@ bool rp_function_needs_hook(Oid function);
 void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 
 /*
- * Check a function that is about to be executed, also a built-in one that no fmgr_hook sees. If
- * the function can run a query or is set_config(), this calls rp_time_limit_ignore_progress().
+ * Check a function that is about to be executed, also a built-in one that no fmgr_hook sees.
  * Called by our object access hook.
  */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);

@@ -802,7 +802,6 @@ transaction_ended(XactEvent event, void *arg)
 		rp_compiled_discard();
 	nidentities = 0;
 	rp_session_user_end(keeps_session && event == XACT_EVENT_COMMIT);
-	rp_time_limit_size_forget();
 	if (limited && event == XACT_EVENT_ABORT)
 		(void) rp_time_limit_stop();
 	if (was_owner && rp_settings_are_pinned)

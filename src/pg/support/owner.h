@@ -55,7 +55,7 @@
  * After an ERROR no cleanup is necessary: the abort of the transaction or subtransaction restores
  * the user and the settings.
  *
- * In the apply worker, and in a join, the code may also take no longer than replp2p.change_timeout
+ * In the apply worker, the code may also take no longer than replp2p.change_timeout
  * (time_limit.h).
  *
  * contrib/lint/owners_have_one_way proves that no other file changes the user id, and that no

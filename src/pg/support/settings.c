@@ -35,7 +35,6 @@ int rp_dead_after_s = 10;
 int rp_max_lag_ms = -1;
 int rp_leader_lease_ms = 3000;
 int rp_change_timeout_ms = 10000;
-int rp_set_aside_after_s = 0;
 int rp_conflict_warning = 1000;
 int rp_apply_workers = 24;
 int rp_join_workers = 2;
@@ -133,9 +132,6 @@ static const IntSetting int_settings[] = {
 	 "Maximum time that code of a table's owner may take when one change is applied. 0 disables "
 	 "the limit.",
 	 &rp_change_timeout_ms, 0, INT_MAX, GUC_UNIT_MS},
-	{"replp2p.set_aside_after",
-	 "Time after which a table is set aside if a change of it keeps failing. 0 disables this.",
-	 &rp_set_aside_after_s, 0, INT_MAX, GUC_UNIT_S},
 	{"replp2p.blocker_timeout",
 	 "Time after which a session that blocks changes of other nodes is terminated, if it is idle "
 	 "in a transaction. 0 disables this.",

@@ -46,10 +46,6 @@ extern int rp_max_lag_ms; /* -1 = only on a leader; RpFlow.max_lag_ms has the va
 extern int rp_leader_lease_ms;
 /* Time limit for a table owner's code per applied change. 0 = none (sighup, default 10000). */
 extern int rp_change_timeout_ms;
-/*
- * Time after which a table is set aside if a change keeps failing. 0 = never (sighup, default 0).
- */
-extern int rp_set_aside_after_s;
 /* Conflicts per hour above which health() warns. 0 = never (sighup, default 1000). */
 extern int rp_conflict_warning;
 /* Number of processes that copy tables during a join (sighup, default 2). */

@@ -100,7 +100,7 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	LockRelation(rel, RowExclusiveLock);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(RelationGetRelid(rel));
-	/* only function calls have a time limit: slow_code.c */
+	/* the query reads the whole table */
 	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
 	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
 	rp_owner_statement(sql, RelationGetRelid(rel));

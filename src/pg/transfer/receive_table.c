@@ -8,9 +8,8 @@
  *
  * That evaluates generated columns, partition keys and index expressions. COPY FROM
  * also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
- * the owner of the table, so it runs with the owner's rights, and has a time limit for each row
- * (support/owner.h, slow_code.c). The callback leaves the owner's context, so that waiting for the
- * donor does not count toward the limit.
+ * the owner of the table, so it runs with the owner's rights (support/owner.h). The callback leaves
+ * the owner's context while it talks to the donor.
  *
  * The callback has no argument, so its state is in a static variable, and a process can run only
  * one such copy at a time.
@@ -36,7 +35,6 @@
 #include "support/compat.h"
 #include "support/owner.h"
 #include "transfer/receive_table.h"
-#include "transfer/slow_code.h"
 #include "transfer/store_rows.h"
 
 /* The answer that COPY FROM reads. */
@@ -47,8 +45,6 @@ static struct
 	size_t length;
 	bool ended;
 	List *indexed; /* positions of the columns that are in a B-tree of the donor, from 0 */
-	const StringInfoData *line; /* being read; that takes time before an input function sees it */
-	uint64 sized_row;           /* the last row whose size was reported */
 } source;
 
 /* Get the next part of the answer. */
@@ -71,8 +67,6 @@ source_read(void *buffer, int minread, int maxread)
 {
 	int given = 0;
 
-	if (source.line != NULL)
-		rp_time_limit_size(source.line->len);
 	while (given < minread && !source.ended)
 	{
 		size_t n = Min(source.length, (size_t) (maxread - given));
@@ -143,33 +137,14 @@ source_close(void)
 	}
 }
 
-/* The input function of a column, which input_call() replaces. */
-typedef struct Input
-{
-	FmgrInfo function;
-	CopyFromState state;
-} Input;
-
-/* Give a large row more time. The buffer has the row, or one value in the binary format. */
-static void
-row_size_report(CopyFromState state)
-{
-	if (source.sized_row != state->cur_lineno)
-		rp_time_limit_size_forget();
-	source.sized_row = state->cur_lineno;
-	rp_time_limit_size(state->attribute_buf.len);
-}
-
-/* Call the input function of a column, without its type modifier. */
+/* Call the input function of a column, which is in fn_extra, without its type modifier. */
 static Datum
 input_call(PG_FUNCTION_ARGS)
 {
 	FmgrInfo *own = fcinfo->flinfo;
-	Input *input = own->fn_extra;
 	Datum value;
 
-	row_size_report(input->state);
-	fcinfo->flinfo = &input->function;
+	fcinfo->flinfo = own->fn_extra;
 	fcinfo->args[2].value = Int32GetDatum(-1); /* no type modifier: see rows/datum_parse.c */
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
@@ -199,7 +174,7 @@ inputs_prepare(CopyFromState state, bool binary)
 	}
 }
 
-/* Let COPY FROM use input_call() for values that can be large, or have a type modifier. */
+/* Let COPY FROM use input_call() for columns that have a type modifier. */
 static void
 inputs_wrap(CopyFromState state)
 {
@@ -210,12 +185,12 @@ inputs_wrap(CopyFromState state)
 		FmgrInfo *function = &state->in_functions[lfirst_int(cell) - 1];
 		Form_pg_attribute column =
 			TupleDescAttr(RelationGetDescr(state->rel), lfirst_int(cell) - 1);
-		Input *input;
+		FmgrInfo *input;
 
-		if (column->attlen != -1 && column->atttypmod < 0)
+		if (column->atttypmod < 0)
 			continue;
-		input = MemoryContextAlloc(state->copycontext, sizeof(Input));
-		*input = (Input) {*function, state};
+		input = MemoryContextAlloc(state->copycontext, sizeof(FmgrInfo));
+		*input = *function;
 		function->fn_addr = input_call;
 		function->fn_extra = input;
 	}
@@ -261,7 +236,6 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	RpOwner before;
 	uint64 rows;
 
-	rp_slow_code_place(RelationGetRelid(rel));
 	PushActiveSnapshot(GetTransactionSnapshot());
 	columns = source_open(join, copy, &binary);
 	if (binary)
@@ -271,10 +245,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	inputs_prepare(state, binary);
 	inputs_wrap(state);
-	source.line = &state->line_buf;
-	rp_time_limit_follow(&state->cur_lineno); /* the row that is parsed, stored or indexed */
 	rows = rows_store(state);
-	rp_time_limit_follow(NULL);
 	EndCopyFrom(state);
 	rp_owner_end(&before);
 	source_close();

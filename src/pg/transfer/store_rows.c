@@ -153,7 +153,7 @@ batch_write(Store *store, uint64 done)
 	store->state->line_buf_valid = false;
 	for (int i = 0; i < store->n; i++)
 	{
-		store->state->cur_lineno = done + i + 1; /* for errors, and for the time limit */
+		store->state->cur_lineno = done + i + 1; /* for errors */
 		if (store->result->ri_NumIndices > 0)
 			(void) rp_index_tuples_insert(store->result, store->rows[i], store->estate, false,
 										  false, NULL, NIL, 0);
