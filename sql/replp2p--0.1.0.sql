@@ -195,10 +195,9 @@ CREATE TABLE replp2p.schema_log (
 	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of a raised sequence; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
-	spares_tables boolean NOT NULL DEFAULT false,	-- no table uses its type, schema or the like (src/pg/schema/reach.c)
+	spares_rows boolean NOT NULL DEFAULT false,	-- it changes neither a table nor its rows (src/pg/schema/outgoing.c)
 	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)
 	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c), or computed bounds of partitions
-	role_share integer NOT NULL DEFAULT 2,	-- what the role owns; 2: tables (src/pg/schema/author.h)
 	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
 	is_raise boolean NOT NULL DEFAULT false,	-- it replicates setval() (src/pg/schema/raises.c)

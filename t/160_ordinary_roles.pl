@@ -272,32 +272,12 @@ foreach my $case (
 }
 $g->sql_as('mallory', 'a', 'GRANT UPDATE (id) ON m.t TO alice');
 ok($g->eventually('b', q{SELECT has_column_privilege('alice', 'm.t', 'id', 'UPDATE')}), 'a privilege on one column is sent');
-like($g->sql_as('nobody', 'a', $_), qr/42501: permission denied to replicate/, "a role without objects cannot send: $_")
-  foreach 'ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO alice', 'DROP OWNED BY nobody';
-
-$g->ddl_alone('b', q{CREATE TYPE m.mood AS ENUM ('other')});
-$g->sql_as('mallory', 'a', q{CREATE TYPE m.mood AS ENUM ('calm')});
-$g->sql('a', q{INSERT INTO t VALUES (2, 'after')});
-ok($g->eventually('b', 'SELECT count(*) = 2 FROM t'), 'a type that fails holds up no row');
-$g->sql_as('mallory', 'a', q{CREATE TABLE m.moods (id int PRIMARY KEY, v m.mood[])});
-ok($g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'object that it uses'"), 'but a table waits for its type');
-$g->ddl_alone('b', 'DROP TYPE m.mood');
-ok($g->eventually('b', q{SELECT to_regclass('m.moods') IS NOT NULL}), 'and then follows it');
-
-$g->ddl('CREATE SCHEMA s');
-$g->ddl_alone('b', 'CREATE SCHEMA s_old AUTHORIZATION alice');
-$g->sql('a', 'ALTER SCHEMA s RENAME TO s_old; CREATE SCHEMA s; CREATE TABLE s.new (id int PRIMARY KEY)');
-$g->eventually('b', "SELECT count(*) = 1 $failed WHERE error_message ~ 'object that it uses'");
-$g->ddl_alone('b', 'DROP SCHEMA s_old');
-$g->sync;
-is($g->sql('b', q{SELECT relnamespace::regnamespace FROM pg_class WHERE relname = 'new'}), 's', 'a table waits for a name that is reused');
 
 $g->ddl('CREATE ROLE viewer LOGIN; CREATE VIEW seen AS SELECT 1 n; ALTER VIEW seen OWNER TO viewer');
 $g->ddl_alone('a', 'CREATE SEQUENCE only_here');
 $g->sql_as('viewer', 'a', q{ALTER TABLE seen ALTER n SET DEFAULT nextval('only_here')});
 $g->sql('a', 'INSERT INTO m.t VALUES (1)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'the owner of a view holds up no row');
-like($g->sql_as('viewer', 'a', 'DROP OWNED BY viewer'), qr/42501: permission denied to replicate/, 'and sends nothing that would');
 
 $g->sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE of_b; GRANT SELECT ON apart TO alice, of_b');
 $g->sync;
@@ -436,16 +416,11 @@ ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE e
 $g->ddl_alone('b', 'ALTER FUNCTION initial OWNER TO CURRENT_USER');
 $g->sync;
 
-# Roles without tables run commands at the same time as the administrator.
+# Other roles run commands at the same time as the administrator.
 $g->ddl('CREATE ROLE bob LOGIN; CREATE ROLE carl');
-$g->ddl('CREATE TABLE passed_on (id int PRIMARY KEY); GRANT SELECT ON passed_on TO bob WITH GRANT OPTION');
-$g->ddl_at_once(a => 'ALTER TABLE passed_on RENAME TO passed', b => 'SET ROLE bob; GRANT SELECT ON passed_on TO nobody');
-$g->sql('a', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
-$g->ddl('REVOKE SELECT ON passed FROM bob');
-is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT')}), 'f', 'a GRANT of theirs stops neither RENAME nor REVOKE');
-$g->ddl('GRANT SELECT ON passed TO bob WITH GRANT OPTION');
+$g->ddl('CREATE TABLE passed (id int PRIMARY KEY); GRANT SELECT ON passed TO bob WITH GRANT OPTION');
 $g->ddl_at_once(a => 'REVOKE SELECT ON passed FROM bob', b => 'SET ROLE bob; GRANT SELECT ON passed TO carl');
-is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_table_privilege('carl', 'passed', 'SELECT')}), 'f|f', 'nor does a later one');
+is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_table_privilege('carl', 'passed', 'SELECT')}), 'f|f', 'a GRANT of theirs does not stop a REVOKE');
 $g->restart('b', 'fast');
 $g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET "PLpgsql.extra_warnings" = 'all'});
 is($g->sql('b', q{SELECT rolconfig FROM pg_roles WHERE rolname = 'bob'}), '{plpgsql.extra_warnings=all}', 'a setting of a module is stored on a node that has not loaded the module');
@@ -476,15 +451,12 @@ $g->ddl('ALTER TABLE viewed DROP x');
 is($g->sql('b', q{SELECT count(*) FROM pg_class WHERE relname = 'orphan'}), 0, 'a view that a crash has left is dropped');
 $g->set('b', 'replp2p.blocker_timeout', undef);
 
-# the server parses the whole string before it runs the first command
-my $strings = Replp2p::major() < 19 ? 'off' : 'on';
-
-$g->node('a')->command_ok([ 'psql', '-X', '-d', 'postgres', '-c', "SET standard_conforming_strings = $strings;" . <<'SQL' ], 'one string');
-CREATE TABLE m.quoted (v text DEFAULT '\');
-CREATE MATERIALIZED VIEW m.backslash AS SELECT 'a\tb'::text v;
-SQL
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_matviews WHERE matviewname = 'backslash' AND definition ~ 'a\\\\tb'}),
-	'a command is parsed as on its own node');
+# The server parses the whole string before it runs the first command.
+if (Replp2p::major() < 19)
+{
+	$g->node('a')->command_fails_like([ 'psql', '-X', '-d', 'postgres', '-c', q{SET standard_conforming_strings = off; COMMENT ON TABLE t IS 'a\tb'} ],
+		qr/would read differently/, 'a command is refused if other nodes would parse it in another way');
+}
 
 #
 # Settings of the role for peers
@@ -522,14 +494,6 @@ foreach my $sql ('SAVEPOINT s; DROP TABLE t; ROLLBACK TO s', 'CREATE TEMP VIEW m
 		"no lock of the group stays after: $sql");
 	$session->quit;
 }
-
-my $sleeper = $g->client('a', '', 'psql', '-Xc', 'SET ROLE nobody; SET search_path = pg_temp; CREATE TABLE slow AS SELECT pg_sleep(600)::text');
-
-$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) or die 'the client has not begun';
-is($g->sql_as($g->sql('b', 'SELECT current_user'), 'b', q{SET replp2p.ddl_lock_timeout = '5s'; CREATE TABLE free (); DROP TABLE free}), "\n",
-	'nor is it taken for a temporary table that takes long');
-$g->sql('a', q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
-$g->halt($sleeper);
 
 #
 # Functions clean up

@@ -95,12 +95,10 @@ $g->node('a')->safe_psql('raw', 'ALTER ROLE nobody RESET search_path');
 $g->node('b')->safe_psql('raw', 'ALTER ROLE mallory RESET search_path');
 
 #
-# A SCRAM verifier with many iterations
+# Passwords
 #
 
-# The server would need hours to test these verifiers, also on a. So they get there in other ways.
 my $key = 'A' x 43 . '=';
-my @verifiers = map { "SCRAM-SHA-256\$200000000$_:c2FsdA==\$$key:$key" } 0, 1;
 my $stored = q{SELECT rolpassword FROM pg_authid WHERE rolname = 'nobody'};
 
 # Send the last command that has set a password again, with other values.
@@ -114,17 +112,10 @@ SQL
 }
 
 $g->sql_as('nobody', 'a', q{ALTER ROLE nobody PASSWORD 'first'}) =~ /^\s*$/ or die;
-send_again('nobody', $verifiers[0]);
-ok($g->eventually('b', $stored, $verifiers[0]), 'apply stores a verifier without computing it') or die;
-
-is(join_again(sub { $g->sql('a', "UPDATE pg_authid SET rolpassword = '$verifiers[1]' WHERE rolname = 'nobody'") }),
-	'', 'a join does not compute it either') or die;
-is($g->sql('b', $stored), $verifiers[1], 'and stores it');
-
-send_again('mallory', $verifiers[0]);
+send_again('mallory', "SCRAM-SHA-256\$4096:c2FsdA==\$$key:$key");
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE error LIKE '%permission denied%'}),
 	'a role cannot set the password of another one');
-is($g->sql('b', $stored), $verifiers[1], 'the password remains');
+is($g->sql('b', $stored), $g->sql('a', $stored), 'the password remains');
 
 $g->stop;
 done_testing();

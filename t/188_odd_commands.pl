@@ -18,10 +18,6 @@ SET search_path = m;
 CREATE TABLE x AS SELECT pg_temp.f();
 SQL
 like($g->sql_as('mallory', 'a', 'EXPLAIN ANALYZE CREATE MATERIALIZED VIEW m.v AS SELECT 1'), qr/cannot replicate/, 'EXPLAIN hides no command');
-$g->ddl('CREATE ROLE talker LOGIN');
-like($g->sql_as('talker', 'a', 'ALTER ROLE talker /*' . ' ' x 20000 . '*/ SET work_mem = 100'), qr/too large/, 'a role without tables sends no long command');
-like($g->sql_as('talker', 'a', q{DO $$BEGIN FOR i IN 100..2000 LOOP EXECUTE 'ALTER ROLE talker SET work_mem = ' || i; END LOOP; END$$}),
-	qr/too large/, 'nor many at once');
 $g->ddl('REVOKE EXECUTE ON FUNCTION setval(regclass, bigint), setval(regclass, bigint, bool) FROM PUBLIC');
 like($g->sql_as('mallory', 'a', q{SELECT setval('m.s', 5)}), qr/permission denied for function setval/, 'setval() can be revoked');
 

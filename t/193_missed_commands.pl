@@ -67,8 +67,7 @@ like($g->sql_as('mallory', 'a', 'TABLE ones'), qr/^1$/, 'a command uses a new va
 
 $g->ddl('CREATE ROLE nobody LOGIN; CREATE ROLE clerk; GRANT SELECT ON n TO clerk WITH GRANT OPTION; SET ROLE clerk; GRANT SELECT ON n TO nobody');
 $g->sql_as('nobody', 'b', join '', map { "ALTER ROLE nobody SET work_mem = $_;" } 100 .. 160);
-ok($g->eventually('b', q{SELECT count(*) = 50 FROM replp2p.schema_log WHERE role_name = 'nobody'}), 'old commands are forgotten');
-is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_log WHERE command ~ 'ADD VALUE|TO nobody'}), 2, 'but a role without tables displaces only its own');
+ok($g->eventually('b', q{SELECT count(*) = 50 FROM replp2p.schema_log}), 'old commands are forgotten');
 
 $g->ddl("GRANT $super TO mallory; GRANT readers TO pg_monitor; GRANT CREATE ON DATABASE postgres TO pg_monitor");
 missed('SELECT');

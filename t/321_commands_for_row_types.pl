@@ -24,13 +24,9 @@ foreach my $command (
 	is($g->sql('b', 'DELETE FROM replp2p.schema_states RETURNING error_message'), '', 'nothing fails');
 }
 
-# The server records no dependency on these temporary objects.
-my $temporary = 'CREATE COLLATION pg_temp.c FROM "C"; CREATE FUNCTION pg_temp.f() RETURNS int RETURN 1';
+# These commands create both a temporary and a permanent object.
 my $operator = 'function = int4eq, leftarg = int, rightarg = int, negator =';
-like($g->sql_as('eve', 'a', "$temporary; $_"), qr/cannot replicate/, "refused: $_") foreach (
-	'CREATE COLLATION k FROM "pg_temp" . c',
-	'CREATE TABLE p (id int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (PG_TEMP.f())',
-	q{CREATE TABLE copied AS SELECT 'a' COLLATE pg_temp.c AS v},
+like($g->sql_as('eve', 'a', "CREATE TEMP TABLE x (); $_"), qr/cannot replicate/, "refused: $_") foreach (
 	"CREATE OPERATOR pg_temp.<<< ($operator OPERATOR(eve.>>>))",
 	"SET search_path = pg_temp; CREATE OPERATOR eve.<<< ($operator >>>)",
 	'SET search_path = pg_temp; CREATE TYPE eve.r AS RANGE (subtype = int, multirange_type_name = m)');

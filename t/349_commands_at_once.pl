@@ -78,20 +78,10 @@ like($g->sql_as($admin, 'a', 'SET ROLE eve; GRANT SELECT (id) ON t TO PUBLIC'), 
 $g->ddl('CREATE ROLE heir; GRANT SELECT ON twin TO eve WITH GRANT OPTION; SET ROLE eve; GRANT SELECT ON twin TO heir WITH GRANT OPTION;
 	RESET ROLE; GRANT INSERT ON twin TO heir WITH GRANT OPTION; SET ROLE heir; GRANT SELECT, INSERT ON twin TO x, y WITH GRANT OPTION');
 unlike($g->sql_as($admin, 'a', 'SET ROLE eve; REVOKE SELECT ON twin FROM heir CASCADE'), qr/ERROR/, 'a grantee cannot prevent a REVOKE that way');
-like($g->sql_as($admin, 'a', 'SET ROLE eve; GRANT SELECT ON twin, public.twin TO x WITH GRANT OPTION'), qr/names table twin twice/,
-	'a command cannot change its own choice of grantors');
 $g->ddl('GRANT CREATE ON DATABASE postgres TO eve');
 unlike($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA p GRANT USAGE ON SCHEMA p TO x GRANT SELECT ON ALL TABLES IN SCHEMA p TO x;
 	CREATE SCHEMA AUTHORIZATION eve GRANT USAGE ON SCHEMA eve TO x'), qr/ERROR/,
 	'CREATE SCHEMA can grant its own schema');
-like($g->sql_as($admin, 'a', 'SET ROLE eve; CREATE SCHEMA o GRANT SELECT (id) ON public.t TO PUBLIC'), qr/inside CREATE SCHEMA/, 'but no other object');
-foreach my $script (
-	'CREATE SCHEMA o CREATE TABLE pg_class () GRANT SELECT ON pg_class',
-	'CREATE TEMP TABLE t (); CREATE SCHEMA o CREATE TABLE t () GRANT SELECT ON t',
-	'CREATE TABLE eve.t (); CREATE SCHEMA "$user" CREATE TABLE t () GRANT SELECT ON t')
-{
-	like($g->sql_as($admin, 'a', "BEGIN; SET ROLE eve; $script TO PUBLIC; ROLLBACK"), qr/inside CREATE SCHEMA/, "nor one that hides the new table: $script");
-}
 $g->ddl('SET ROLE eve; CREATE SCHEMA e CREATE VIEW v AS SELECT 1 GRANT SELECT ON v TO x; SET ROLE x; GRANT SELECT (id) ON t TO PUBLIC');
 
 $g->ddl('CREATE ROLE z; GRANT CREATE ON SCHEMA e TO z; GRANT SELECT ON e.v TO z');

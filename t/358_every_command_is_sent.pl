@@ -52,12 +52,6 @@ CREATE DOMAIN pg_temp.d AS int CHECK (pg_temp.f()); CREATE TYPE pg_temp.e AS ();
 CREATE RULE r AS ON INSERT TO v DO INSTEAD SELECT x, (CASE WHEN '{1}'::d[] IS NULL THEN NULL::e END).* FROM t;
 SQL
 
-like($g->sql_as('postgres', 'a', <<'SQL'), qr/^1\n3\nERROR.*would read differently/, 'a cached command is refused if its constants have changed');
-CREATE FUNCTION pg_temp.f(n int) RETURNS int LANGUAGE plpgsql AS $$BEGIN CREATE MATERIALIZED VIEW day AS SELECT date '01/02/2020', x FROM t; RETURN n; END$$;
-SET DateStyle = 'ISO, DMY'; BEGIN; SELECT pg_temp.f(1); ROLLBACK;
-SET DateStyle = 'ISO, MDY'; SELECT pg_temp.f(2); DISCARD PLANS; SELECT pg_temp.f(3);
-SQL
-
 my $bounds = 'SELECT pg_get_expr(relpartbound, oid) FROM pg_class WHERE relispartition ORDER BY relname';
 $g->ddl(<<'SQL');
 SET app.tenant = 'a\b'; SET DateStyle = German; SET TimeZone = 'Asia/Kolkata'; SET extra_float_digits = -9; SET standard_conforming_strings = off;
@@ -70,8 +64,6 @@ my $partition = 'CREATE TABLE IF NOT EXISTS p1 PARTITION OF p FOR VALUES IN (ARR
 like($g->sql_as('postgres', 'a', $_), qr/cannot replicate the computed bound/, 'a bound is refused if other nodes could not read it')
   foreach "SET array_nulls = off; $parent $partition", "$parent $partition $partition";
 
-my $toast = $g->sql('b', q{SELECT reltoastrelid FROM pg_class WHERE relname = 'm'});
-like($g->sql_as('keeper', 'b', "CREATE TEMP VIEW x AS SELECT '$toast'::regclass"), qr/names a TOAST/, 'no constant can make a REFRESH fail');
 foreach my $change ('ADD ATTRIBUTE y int', 'RENAME ATTRIBUTE x TO z')
 {
 	my $client = $g->client('b', '', 'psql', '-X', '-U', 'keeper', '-c', 'CREATE TEMP TABLE x OF pair', '-c', 'SELECT pg_sleep(1000)');

@@ -1,4 +1,4 @@
-# Temporary objects block no DROP OWNED, stop no rejoin, and give no dropped role the rights of its successor.
+# Temporary objects stop no rejoin, and give no dropped role the rights of its successor.
 use strict;
 use warnings;
 use Test::More;
@@ -32,31 +32,8 @@ sub rejoin_after
 	$g->sql('a', 'SELECT replp2p.rejoin()');
 }
 
-my @clients = map { sleeper('nobody', <<'SQL') } 1, 2;
-DO $$BEGIN
-FOR i IN 1 .. 1000 LOOP EXECUTE format('CREATE TEMP TABLE k%s (); GRANT SELECT ON k%1$s TO old', i); COMMIT; END LOOP;
-LOOP
-	BEGIN DROP TABLE IF EXISTS x; EXCEPTION WHEN others THEN END; COMMIT;
-	BEGIN CREATE TEMP TABLE x (); GRANT SELECT ON x TO old; EXCEPTION WHEN others THEN END;
-	COMMIT; PERFORM pg_sleep(0.005);
-END LOOP; END$$
-SQL
-$g->sql('b', 'SET ROLE admin; DROP OWNED BY old; RESET ROLE; INSERT INTO t VALUES (1)');
-ok($g->eventually('a', 'SELECT count(*) = 1 FROM t'), 'DROP OWNED succeeds while tables with privileges come and go');
-clients_end(@clients);
-$g->sync;
-
-$g->ddl('CREATE TABLE o (); ALTER TABLE o OWNER TO old');
-@clients = (sleeper('bob', 'CREATE TEMP TABLE x (); GRANT SELECT ON x TO old'), sleeper('nobody', 'BEGIN; PREPARE p AS TABLE o'));
-$g->sql('b', 'SET ROLE old; DROP OWNED BY old');
-$g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'blocked'}) or die;
-clients_end(pop @clients);
-$g->sync;
-is($g->sql('a', q{SELECT count(*) FROM pg_class WHERE relname = 'x' AND relowner = 'bob'::regrole}), 1, 'it drops no such table');
-clients_end(@clients);
-
 my $renew = 'DROP ROLE %1$s; CREATE ROLE %1$s; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO %1$s';
-@clients = (sleeper('bob', 'CREATE TEMP TABLE x ()'), sleeper('nobody', 'CREATE TEMP VIEW x AS SELECT f()'));
+my @clients = (sleeper('bob', 'CREATE TEMP TABLE x ()'), sleeper('nobody', 'CREATE TEMP VIEW x AS SELECT f()'));
 rejoin_after(sprintf($renew, 'bob') . '; SET ROLE keeper; DROP FUNCTION f');
 ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'temporary objects give way to missed commands') or die;
 clients_end(@clients);

@@ -40,7 +40,7 @@ like($g->sql_as('hr', 'b', 'CREATE ROLE back'), qr/ERROR: +25006/, 'CREATEROLE m
 like($g->sql_as('boss', 'b', 'ALTER ROLE hr NOLOGIN'), qr/WARNING: .*only on this server/, 'a superuser is told that its command is local');
 $_->quit foreach @sessions;
 $g->ready('b');
-is($g->sql('b', 'SELECT count(*) FROM v'), 1, 'an unsent command of a role without tables lets the join skip no command');
+is($g->sql('b', 'SELECT count(*) FROM v'), 1, 'an unsent setting of a role lets the join skip no command');
 
 my $writer = $g->node('c')->background_psql('postgres');
 $writer->query_safe($_) foreach 'SET track_activities = off', 'BEGIN; INSERT INTO t VALUES (0)';

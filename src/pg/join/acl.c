@@ -7,7 +7,7 @@
  * columns. Nor need it have the right to use the schema. Any holder of a grant option can cause
  * such a state.
  *
- * Called by schema.c, passed_on.c and roles.c.
+ * Called by schema.c and roles.c.
  */
 #include "postgres.h"
 

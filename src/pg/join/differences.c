@@ -44,7 +44,6 @@
 #include "join/appended.h"
 #include "join/differences.h"
 #include "join/guard.h"
-#include "join/passed_on.h"
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/replay.h"
@@ -221,28 +220,6 @@ labels_take(RpJoin *join, const char *before, const char *after)
 	rp_join_write_commit(join);
 }
 
-/*
- * Return whether privileges were changed to those in these sections of the sponsor. A materialized
- * view is in the second one if it depends on a primary key.
- */
-static bool
-privileges_take(RpJoin *join, const char *before, const char *after)
-{
-	bool changed = false;
-
-	rp_join_write_begin(join);
-	if (rp_apply_ddl && rp_join_commands_are_known())
-	{
-		const char *snapshot = ExportSnapshot(GetActiveSnapshot());
-		const char *here = psprintf("%s%s", rp_dump_section(NULL, "pre-data", snapshot),
-									rp_dump_section(NULL, "post-data", snapshot));
-
-		changed = rp_join_passed_on_take(here, psprintf("%s%s", before, after));
-	}
-	rp_join_write_commit(join);
-	return changed;
-}
-
 /* Bring the schema here to that of the sponsor; ERROR if it remains different. Returns its hash. */
 static void
 schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
@@ -260,8 +237,6 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 		labels_take(join, before, after);
 		difference = schema_difference(join, before, after);
 	}
-	if (difference != NULL && privileges_take(join, before, after))
-		difference = schema_difference(join, before, after);
 	if (difference != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this database has another schema than the sponsor"),

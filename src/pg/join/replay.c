@@ -73,17 +73,14 @@
 /* How often a command is tried if temporary objects may be in its way. */
 #define ATTEMPTS 3
 
-#define SAME_QUOTA "(" RP_COMMAND_QUOTA("") ") = (" RP_COMMAND_QUOTA("r.") ")"
-
 /* SQL: defines the sponsor's list of commands, from the array $1. */
 #define WITH_SENT \
 	"WITH sent AS MATERIALIZED (SELECT r.* FROM unnest($1) line," \
 	" jsonb_populate_record(NULL::replp2p.schema_log, line::jsonb) r)"
 
-/* SQL: a list with $2 commands for each quota has no room for a command r that is so old. */
+/* SQL: a list with $2 commands has no room for a command r that is so old. */
 #define IS_TOO_OLD_FOR(list) \
-	"$2 <= (SELECT count(*) FROM " list " WHERE logical_time >= r.logical_time" \
-	" AND " SAME_QUOTA ")"
+	"$2 <= (SELECT count(*) FROM " list " WHERE logical_time >= r.logical_time)"
 
 /* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
 #define IS_UNSENT \
@@ -376,17 +373,8 @@ static const char restore_sql[] = WITH_SENT
 	" (SELECT min(logical_time) FROM replp2p.schema_log r, replp2p.former_node WHERE " IS_UNSENT ")"
 	" AND " IS_TOO_OLD_FOR("replp2p.schema_log") " ON CONFLICT DO NOTHING";
 
-/* Find the unsent commands of roles that have the RpShare $3. */
-static const char of_owners_sql[] = WITH_SENT
-	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE role_share = $3 AND " IS_UNSENT;
-
-static bool
-owners_have_unsent(RpArg sent)
-{
-	RpArg args[] = {sent, rp_arg_int4(RP_KEPT_COMMANDS), rp_arg_int4(RP_SHARE_TABLES)};
-
-	return rp_catalog_execute(of_owners_sql, SPI_OK_SELECT, args, lengthof(args)) > 0;
-}
+static const char unsent_sql[] = WITH_SENT
+	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE NOT spares_rows AND " IS_UNSENT;
 
 static const char save_sql[] = WITH_SENT
 	", unsent AS (DELETE FROM replp2p.schema_log r USING replp2p.former_node"
@@ -404,7 +392,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 	rp_join_write_begin(join);
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
-	if (owners_have_unsent(args[0]))
+	if (rp_catalog_execute(unsent_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 	{
 		state_forget();
 		help_expect();
@@ -490,8 +478,9 @@ line_scope(const RpSchemaLine *line)
 	}
 }
 
-bool
-rp_join_commands_are_known(void)
+/* Return whether this is a former node whose list of commands says which schema it has. */
+static bool
+commands_are_known(void)
 {
 	return rp_catalog_execute("SELECT FROM replp2p.former_node WHERE is_known AND NOT needs_help",
 							  SPI_OK_SELECT, NULL, 0) > 0;
@@ -510,7 +499,7 @@ equal_scope(const List *lines)
 			line_scope(lfirst(cell)) > SCOPE_CONTENTS && !((RpSchemaLine *) lfirst(cell))->is_raise;
 	if (!is_behind || !rp_catalog_has_row("former_node"))
 		return SCOPE_CONTENTS;
-	return rp_join_commands_are_known() ? SCOPE_ALL : SCOPE_RIGHTS;
+	return commands_are_known() ? SCOPE_ALL : SCOPE_RIGHTS;
 }
 
 /* Return whether a missed command must run. Call this once for each. */
@@ -558,12 +547,9 @@ rp_join_replay(RpJoin *join, const char *difference)
 			continue;
 		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();
-		/*
-		 * It may have its result already, and roles.c corrects the roles afterwards. A role without
-		 * tables must not stop the join; if its command matters, the schemas remain different.
-		 */
-		if (foreach_current_index(cell) < ndoubtful || line->share != RP_SHARE_TABLES ||
-			rp_command_is_about_roles(line->raw->stmt) || scope < SCOPE_ALL)
+		/* it may have its result already, and roles.c corrects the roles afterwards */
+		if (foreach_current_index(cell) < ndoubtful || rp_command_is_about_roles(line->raw->stmt) ||
+			scope < SCOPE_ALL)
 			rp_schema_line_complete(line, line_try, line);
 		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
 		{

@@ -21,7 +21,4 @@ bool rp_join_replay(RpJoin *join, const char *difference);
 /* Move the former member's schema changes that the sponsor lacks to the conflict history. */
 void rp_join_unsent_commands_save(RpJoin *join);
 
-/* Return whether this is a former node whose list of commands says which schema it has. */
-bool rp_join_commands_are_known(void);
-
 #endif /* RP_JOIN_REPLAY_H */

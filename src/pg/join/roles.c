@@ -123,15 +123,12 @@ command_run(void *arg)
 {
 	const Command *command = arg;
 	PlannedStmt *planned = makeNode(PlannedStmt);
-	const char *verifier;
 
 	planned->commandType = CMD_UTILITY;
 	planned->utilityStmt = command->statement;
-	verifier = rp_password_split(&planned->utilityStmt);
 	/* no code of users: a command about roles has no expressions, and fires no event trigger */
 	ProcessUtility(planned, command->text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver,
 				   NULL);
-	rp_password_store(command->statement, verifier);
 	rp_roles_follow(command->statement);
 }
 

@@ -22,7 +22,6 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "schema/author.h"
 #include "schema/clustered.h"
 #include "support/catalog.h"
 #include "support/compat.h"
@@ -75,8 +74,7 @@ static bool
 can_mark(Oid role, Oid index)
 {
 	return !rp_role_is_predefined(role) && has_privs_of_role(role, rp_table_owner(index)) &&
-		   rp_schema_is_usable(get_rel_namespace(index), role) &&
-		   rp_author_share(role) == RP_SHARE_TABLES;
+		   rp_schema_is_usable(get_rel_namespace(index), role);
 }
 
 Oid

@@ -15,8 +15,6 @@
  *
  * Among several roles with a grant option, the server chooses the grantor by OID. Another node
  * could choose another one, and keep the privilege after a REVOKE. So such a command is refused.
- * A grant option of the role itself comes first, even for a member of the owner. So only owners can
- * give one: any other role could use it to change the choice on one node.
  *
  * Called by publish.c and granted.c.
  */
@@ -39,7 +37,6 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "schema/author.h"
 #include "schema/effect.h"
 #include "support/compat.h"
 #include "support/depend.h"
@@ -143,23 +140,9 @@ grantors_find(Oid role, const ObjectAddress *object, AclMode privileges)
 	return grantors;
 }
 
-/* ERROR if the current role gives a grant option for an object that it does not own. */
-static void
-option_check(const GrantStmt *grant, const ObjectAddress *object)
-{
-	if (grant->is_grant && grant->grant_option && !rp_author_is_impersonated(GetUserId()) &&
-		!has_privs_of_role(GetUserId(), rp_object_owner(object->classId, object->objectId)))
-		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("permission denied to pass on a grant option for %s",
-					   getObjectDescription(object, false)),
-				errdetail("A concurrent REVOKE could then have another result on each node."),
-				errhint("Leave out WITH GRANT OPTION, or let the owner run the command."));
-}
-
 void
 rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpTouched *touched)
 {
-	RpWalk named = {0};
 	AclMode privileges;
 	ListCell *cell;
 
@@ -173,14 +156,6 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 		const ObjectAddress *object = lfirst(cell);
 		const List *grantors = grantors_find(GetUserId(), object, privileges);
 
-		option_check((const GrantStmt *) statement, object);
-		/* the second time, the server also considers the options that the command has granted */
-		if (!rp_walk_add(&named, object->classId, object->objectId) &&
-			rp_object_owner(object->classId, object->objectId) != GetUserId())
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("cannot replicate a change of privileges that names %s twice",
-						   getObjectDescription(object, false)),
-					errhint("Name each object once."));
 		if (list_length(grantors) > 1)
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("cannot replicate a change of privileges on %s with several possible "
@@ -191,7 +166,6 @@ rp_effect_check_grantor(const RpEffect *effect, const Node *statement, const RpT
 							  GetUserNameFromId(lsecond_oid(grantors), false)),
 					errhint("Choose one by SET ROLE."));
 	}
-	rp_walk_end(&named);
 	PopActiveSnapshot();
 }
 

@@ -29,10 +29,7 @@ RpEffect rp_effect_begin(void);
  */
 bool rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched *touched);
 
-/*
- * ERROR if the command is a GRANT or REVOKE for which the server had a choice of grantors, or by
- * which a role other than the owner can change that choice for others.
- */
+/* ERROR if the command is a GRANT or REVOKE for which the server had a choice of grantors. */
 void rp_effect_check_grantor(const RpEffect *effect, const Node *statement,
 							 const RpTouched *touched);
 

@@ -149,12 +149,6 @@ failure_forget(Failure *failure)
 }
 
 bool
-rp_hindrances_are_noted(const RpSchemaLine *line)
-{
-	return failure_find(line) != NULL;
-}
-
-bool
 rp_hindrances_are_suspected(const RpSchemaLine *line)
 {
 	const Failure *failure = failure_find(line);

@@ -16,9 +16,6 @@
  */
 void rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode);
 
-/* Return whether this process remembers a failure of the command in `line`. */
-bool rp_hindrances_are_noted(const RpSchemaLine *line);
-
 /* Return whether temporary objects can have made the last attempt of the command in `line` fail. */
 bool rp_hindrances_are_suspected(const RpSchemaLine *line);
 

@@ -29,7 +29,6 @@
 #include "schema/bindings.h"
 #include "schema/computed_bounds.h"
 #include "schema/definitions.h"
-#include "schema/drop_owned.h"
 #include "schema/generations.h"
 #include "schema/granted.h"
 #include "schema/hindrances.h"
@@ -42,7 +41,6 @@
 #include "schema/touched.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/pinned_settings.h"
 #include "support/published.h"
 #include "support/settings.h"
 #include "support/texts.h"
@@ -66,10 +64,9 @@ enum
 	LINE_ROLE_POWER,
 	LINE_OWNER,
 	LINE_VERIFIER,
-	LINE_SPARES_TABLES,
+	LINE_SPARES_ROWS,
 	LINE_GENERATIONS,
 	LINE_STORED_VALUES,
-	LINE_ROLE_SHARE,
 	LINE_SCHEMA_RENAMES,
 	LINE_BINDINGS,
 	LINE_IS_RAISE
@@ -109,10 +106,8 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	strlcpy(line->owner, NameStr(*DatumGetName(rp_published_column(slot, LINE_OWNER))),
 			NAMEDATALEN);
 	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
-	line->spares_tables = DatumGetBool(rp_published_column(slot, LINE_SPARES_TABLES));
 	line->generations = rp_published_column(slot, LINE_GENERATIONS);
 	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
-	line->share = (RpShare) DatumGetInt32(rp_published_column(slot, LINE_ROLE_SHARE));
 	line->schema_renames = DatumGetInt32(rp_published_column(slot, LINE_SCHEMA_RENAMES));
 	line->bindings = rp_published_column(slot, LINE_BINDINGS);
 	line->is_raise = DatumGetBool(rp_published_column(slot, LINE_IS_RAISE));
@@ -161,8 +156,8 @@ rp_schema_line_load(RpSchemaLine *line)
 		if (rp_catalog_run(
 				"SELECT command, role_name, settings, began_at, subjects, definitions,"
 				" added_values,"
-				" index_name, on_request, role_power, owner_name, verifier, spares_tables,"
-				" generations, stored_values, role_share, schema_renames, bindings, is_raise,"
+				" index_name, on_request, role_power, owner_name, verifier,"
+				" generations, stored_values, schema_renames, bindings, is_raise,"
 				" twin_id, dropped_subjects FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 				SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -181,24 +176,21 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, line->owner);
 	line->verifier = TextDatumGetCString(rp_column(0, 12));
-	line->spares_tables = DatumGetBool(rp_column(0, 13));
-	line->generations = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 14)));
-	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
-	line->share = (RpShare) DatumGetInt32(rp_column(0, 16));
-	line->schema_renames = DatumGetInt32(rp_column(0, 17));
-	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 18)));
-	line->is_raise = DatumGetBool(rp_column(0, 19));
-	line->twin_id = DatumGetInt64(rp_column(0, 20));
-	line->left_out = rp_texts_list(rp_column(0, 21));
+	line->generations = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 13)));
+	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 14)));
+	line->schema_renames = DatumGetInt32(rp_column(0, 15));
+	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 16)));
+	line->is_raise = DatumGetBool(rp_column(0, 17));
+	line->twin_id = DatumGetInt64(rp_column(0, 18));
+	line->left_out = rp_texts_list(rp_column(0, 19));
 	rp_catalog_close(&catalog);
 	line_parse(line);
 }
 
-/* Parse the command of an RpSchemaLine, and adapt it to this node. */
+/* Parse the command, and adapt it to this node. */
 static void
-command_parse(void *arg)
+line_parse(RpSchemaLine *line)
 {
-	RpSchemaLine *line = arg;
 	Node *statement;
 	ListCell *cell;
 
@@ -208,7 +200,7 @@ command_parse(void *arg)
 	if (line->on_request && line->kind == RP_COMMAND_OTHER &&
 		rp_command_may_be_requested(statement))
 		line->kind = RP_COMMAND_LOOSE;
-	if (line->kind == RP_COMMAND_STRICT && line->spares_tables)
+	if (line->is_raise) /* no row depends on it */
 		line->kind = RP_COMMAND_LOOSE;
 	if (line->kind == RP_COMMAND_OTHER || (line->is_raise && !IsA(statement, AlterSeqStmt)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -250,25 +242,6 @@ command_parse(void *arg)
 	if (IsA(statement, AlterTableStmt))
 		alter_prepare((AlterTableStmt *) statement);
 	tablespaces_prepare(statement);
-}
-
-/*
- * Another major version of the server can accept a command that this one cannot read. A role
- * without tables must not hold up rows by that. So its command fails only when it runs. Until then
- * it passes for a GRANT, which makes no command of an owner fail.
- */
-static void
-line_parse(RpSchemaLine *line)
-{
-	line->parse_error = NULL;
-	if (line->share == RP_SHARE_TABLES)
-		command_parse(line);
-	else if ((line->parse_error = rp_attempt_if(command_parse, line, rp_error_is_lasting)) != NULL)
-	{
-		line->raw = rp_command_parse("GRANT SELECT ON unreadable TO PUBLIC");
-		line->kind = RP_COMMAND_LOOSE;
-		line->is_raise = false;
-	}
 }
 
 /* Let REVOKE and DROP OWNED ignore the roles that this node lacks. These have nothing here. */
@@ -385,9 +358,7 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	Oid role = rp_circumstances_role(&line->circumstances);
 	RpOwner before;
 	int level;
-	bool hides;
 
-	hides = rp_drop_owned_hide(line->raw->stmt, role, rp_hindrances_are_noted(line));
 	/* the names depend on search_path, and "$user" there on the role */
 	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
 	rp_granted_narrow(line->raw->stmt, line->subjects, line->left_out);
@@ -396,8 +367,6 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	rp_granted_revoke_as_owner(line->raw->stmt, touched, role);
 	(void) rp_touched_watch(touched);
 	line->to_build = rp_command_run(line->command, line->raw, &line->circumstances);
-	if (hides)
-		rp_drop_owned_unhide();
 }
 
 void
@@ -407,8 +376,6 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	List *cleared;
 	CommandId first;
 
-	if (line->parse_error != NULL)
-		ReThrowError(line->parse_error);
 	missing_roles_remove(line->raw->stmt);
 	cleared = rp_hindrances_drop(line);
 	first = GetCurrentCommandId(false);
@@ -426,7 +393,6 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
 	owner_check(line, touched);
-	rp_touched_check_constants(touched, line->raw->stmt);
 	rp_schema_renames_check(line, touched);
 	rp_bindings_check(line, touched, first);
 	rp_generation_mark(line);
@@ -480,17 +446,6 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 		line->to_build = to_build;
 }
 
-void
-rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg)
-{
-	int level = NewGUCNestLevel();
-
-	if (line->share != RP_SHARE_TABLES)
-		rp_setting_lend("lock_timeout", CppAsString2(RP_NO_WAIT_MS));
-	rp_schema_line_complete(line, run, arg);
-	AtEOXact_GUC(false, level);
-}
-
 bool
 rp_schema_line_depends_on(const RpSchemaLine *line, const RpSchemaLine *other)
 {
@@ -498,11 +453,5 @@ rp_schema_line_depends_on(const RpSchemaLine *line, const RpSchemaLine *other)
 
 	if (line->is_raise) /* it only needs its name to denote the same sequence */
 		return rp_command_takes_name(first) || IsA(first, CreateStmt) || IsA(first, CreateSeqStmt);
-	return rp_command_order_matters(line->raw->stmt, first) || rp_schema_line_disowns(other, line);
-}
-
-bool
-rp_schema_line_disowns(const RpSchemaLine *other, const RpSchemaLine *line)
-{
-	return line->share != RP_SHARE_TABLES && rp_command_changes_owner(other->raw->stmt);
+	return rp_command_order_matters(line->raw->stmt, first);
 }

@@ -11,7 +11,6 @@
 
 #include "p2p_types.h"
 
-#include "schema/author.h"
 #include "schema/command.h"
 #include "schema/run.h"
 #include "schema/touched.h"
@@ -33,12 +32,9 @@ typedef struct RpSchemaLine
 	bool on_request; /* the command was sent by replicate_ddl() */
 	/* owner of the function or view that it has defined, or of a raised sequence; "" = none */
 	char owner[NAMEDATALEN];
-	char *verifier; /* SCRAM verifier of the password that the command sets; "" = none */
-	/* no table uses the command's objects, so no row can depend on the command (reach.c) */
-	bool spares_tables;
+	char *verifier;       /* SCRAM verifier of the password that the command sets; "" = none */
 	Datum generations;    /* jsonb: of the roles that it names (generations.c) */
 	Datum stored_values;  /* text[]: see stored_settings.c and computed_bounds.c */
-	RpShare share;        /* of its role, on the origin */
 	int32 schema_renames; /* that it has seen (schema_renames.c) */
 	Datum bindings;       /* text[]: the objects that its names denote (bindings.h) */
 	bool is_raise;        /* it replicates setval(): call rp_raise_apply() instead of running it */
@@ -49,10 +45,9 @@ typedef struct RpSchemaLine
 	int64 position; /* number in the order of arrival */
 	Oid to_build;   /* index or materialized view that is in the catalog, but not filled yet */
 	Oid built_on;   /* table of the index to_build */
-	/* The next three fields are the result of parsing the command. */
+	/* The next two fields are the result of parsing the command. */
 	RawStmt *raw;
 	RpCommandKind kind;
-	ErrorData *parse_error; /* if set, `raw` is a stand-in, and rp_schema_line_run() raises this */
 } RpSchemaLine;
 
 /*
@@ -106,20 +101,8 @@ bool rp_schema_line_has_result(const RpSchemaLine *line);
  */
 void rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg);
 
-/*
- * Call rp_schema_line_complete() in the apply worker. A role without tables must not delay rows,
- * and it can hold a lock itself. So its command fails as soon as it would have to wait for one.
- */
-void rp_schema_line_apply(RpSchemaLine *line, void (*run)(void *arg), void *arg);
-
 /* Return whether `line` can have another result because `other` has run first, for one object. */
 bool rp_schema_line_depends_on(const RpSchemaLine *line, const RpSchemaLine *other);
-
-/*
- * Return whether `other` may have taken the object of `line` from a role without tables. The server
- * would only warn that its GRANT or REVOKE then does nothing.
- */
-bool rp_schema_line_disowns(const RpSchemaLine *other, const RpSchemaLine *line);
 
 /* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_LINE_WHERE. */
 #define RP_SCHEMA_LINE_ARGS(line) \

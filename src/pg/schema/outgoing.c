@@ -21,12 +21,14 @@
 #include "schema/generations.h"
 #include "schema/outgoing.h"
 #include "schema/proofs.h"
-#include "schema/refusals.h"
 #include "schema/schema_renames.h"
 #include "schema/table_changes.h"
 #include "support/catalog.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
+
+/* The row of a command must be small enough to be sent. */
+#define MAX_COMMAND_BYTES (256 * 1024 * 1024)
 
 static int inserted = 0; /* rows, in the current transaction */
 
@@ -64,8 +66,22 @@ definitions_of(const RpOutgoing *command)
 static bool
 can_be_paired(const RpOutgoing *command)
 {
-	return (command->share == RP_SHARE_TABLES || !command->knows_share) && !command->is_raise &&
-		   !IsA(command->statement, RefreshMatViewStmt) && !IsA(command->statement, DropOwnedStmt);
+	return !command->is_raise && !IsA(command->statement, RefreshMatViewStmt) &&
+		   !IsA(command->statement, DropOwnedStmt);
+}
+
+/*
+ * Return whether a command is one of those that applications run all day, and that change neither a
+ * table nor its rows. After a failover, these must not keep unsent writes from being published.
+ */
+static bool
+spares_rows(const RpOutgoing *command)
+{
+	const Node *statement = command->statement;
+
+	return command->is_raise || IsA(statement, AlterRoleStmt) || IsA(statement, AlterRoleSetStmt) ||
+		   (IsA(statement, RefreshMatViewStmt) &&
+			!((const RefreshMatViewStmt *) statement)->skipData);
 }
 
 /* Insert the row of a command. Returns false if this database is no node. */
@@ -75,12 +91,12 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, subjects, definitions, added_values, index_name, on_request,"
-		" role_power, owner_name, verifier, spares_tables, generations, stored_values, role_share,"
+		" role_power, owner_name, verifier, spares_rows, generations, stored_values,"
 		" schema_renames, bindings, is_raise, logical_time, twin_id, named_powers)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
-		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
-		" CASE WHEN $21 THEN uuid_hash_extended(gen_random_uuid(), 0) ELSE 0 END,"
+		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
+		" CASE WHEN $20 THEN uuid_hash_extended(gen_random_uuid(), 0) ELSE 0 END,"
 		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
 			"a.oid") ") FROM pg_authid a"
 					 "  WHERE $15 ? rolname AND rolname <> $3)"
@@ -101,11 +117,9 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		rp_arg_int4(command->power),
 		rp_arg_name(OidIsValid(command->owner) ? GetUserNameFromId(command->owner, false) : ""),
 		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
-		rp_arg_bool(rp_command_kind(command->statement) == RP_COMMAND_STRICT &&
-					!touched->reaches_table),
+		rp_arg_bool(spares_rows(command)),
 		{JSONBOID, line->generations, false},
 		{TEXTARRAYOID, command->stored_values, false},
-		rp_arg_int4(command->knows_share ? command->share : RP_SHARE_TABLES),
 		rp_arg_int4(rp_schema_renames_send(command->statement, command->schema_renames)),
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
@@ -140,9 +154,10 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	ListCell *cell;
 	RpCatalog catalog;
 
-	/* DROP ... IF EXISTS may name what does not exist */
-	if (!IsA(command->statement, DropStmt))
-		rp_refuse_temporary_names(text);
+	if (strlen(text) > MAX_COMMAND_BYTES)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("this command is too large to be replicated"),
+				errhint("Use shorter commands."));
 	strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
 	if (line.generations == (Datum) 0)
 		line.generations = rp_generations_of(command->statement, line.circumstances.role);

@@ -8,7 +8,6 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
-#include "schema/author.h"
 #include "schema/effect.h"
 #include "schema/touched.h"
 #include "support/role_power.h"
@@ -37,10 +36,9 @@ typedef struct RpOutgoing
 	Oid owner;       /* as in RpSchemaLine, or InvalidOid */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
-	RpPower power; /* the command can take it away */
-	RpShare share; /* it can drop its last object */
-	bool knows_share;
-	bool node_sends; /* when the command began; otherwise it is not checked, and cannot be sent */
+	RpPower power;    /* the command can take it away */
+	bool may_be_sent; /* it can be about replicated objects */
+	bool node_sends;  /* when the command began; otherwise it is not checked, and cannot be sent */
 	Datum settings;
 	Datum stored_values;  /* or 0: there are none */
 	Datum generations;    /* only of a command about roles, which can change them */

@@ -19,8 +19,6 @@
  *	  one drops or renames a role		 it runs. The other command is for a former role then
  *	  one names a former role			 it does not count, since other nodes may not run it
  *										 (generations.c)
- *	  only one is of a role with tables	 that one runs. The other role takes no schema lock, and
- *										 must not block replication (author.c)
  *	  anything else						 is an error, which names both commands
  *
  * Indexes that are built concurrently, and REFRESH, never conflict with another command: if their
@@ -68,32 +66,26 @@
 #include "wal/barrier.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
-/*
- * Each command is compared with all concurrent ones, and these may run again. So the time grows
- * with the square of their number. This limits that number for each role without tables.
- */
-#define MAX_CONCURRENT 4
 
 static void privileges_drop(const RpSchemaLine *drop, Oid role, const List *objects);
 static bool is_for_present_roles(RpSchemaLine *line);
-static bool gives_way(const RpSchemaLine *other, const RpSchemaLine *line);
 static bool is_dropped(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static List *dropped_tables(const RpApplyTransaction *txn, const RpSchemaLine *line);
-static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy);
+static List *others_find(RpApplyTransaction *txn, const RpSchemaLine *line);
 static int others_compare(const ListCell *a, const ListCell *b);
 
 /*
- * ERROR for two commands that cannot be ordered. A raise, or the command of a role without tables,
- * counts as the earlier one from now on. So passed.c keeps a retry from acting on another object of
- * the same name.
+ * ERROR for two commands that cannot be ordered. A raise counts as the earlier one from now on. So
+ * passed.c keeps a retry from acting on another sequence of the same name.
  */
 pg_noreturn static void
 conflict_report(const RpApplyTransaction *txn, RpSchemaLine *line, const RpOtherCommand *other)
 {
-	if (line->is_raise || line->share < other->line.share)
-		line->stamp = Min(line->stamp, other->version.stamp - 1);
 	if (line->is_raise)
+	{
+		line->stamp = Min(line->stamp, other->version.stamp - 1);
 		rp_raise_refuse(line);
+	}
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("two nodes have changed the same object at the same time"),
 			errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
@@ -144,38 +136,17 @@ tables_doubt(const RpSchemaLine *line)
 	rp_catalog_close(&catalog);
 }
 
-/* Report the roles whose commands others_find() has left out: String *. */
-static void
-busy_roles_report(const RpSchemaLine *line, const List *roles)
-{
-	const ListCell *cell;
-
-	foreach(cell, roles)
-	{
-		const char *role = strVal(lfirst(cell));
-		bool is_author =
-			strcmp(role, line->circumstances.role) == 0 && line->share != RP_SHARE_TABLES;
-
-		ereport(is_author ? ERROR : WARNING, errcode(ERRCODE_OBJECT_IN_USE),
-				errmsg("role \"%s\" has too many concurrent commands for the same object", role),
-				errdetail("They do not run again after this one: %s", line->command),
-				is_author ? errhint("The command is retried automatically.")
-						  : errhint("Compare the object on all nodes."));
-	}
-}
-
 RpOverlap
 rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	RpOverlap overlap = {false, NIL};
 	List *others;
-	List *busy;
 	ListCell *cell;
 	bool has_twin;
 
 	if (IsA(line->raw->stmt, DropOwnedStmt) || rp_command_frees_role_name(line->raw->stmt))
 		return (RpOverlap) {.overruled = is_dropped(txn, line)};
-	others = others_find(txn, line, &busy);
+	others = others_find(txn, line);
 	has_twin = rp_twins_decide(line, others, &overlap);
 	if (is_dropped(txn, line))
 	{
@@ -196,16 +167,12 @@ rp_overlap_find(RpApplyTransaction *txn, RpSchemaLine *line)
 			continue;
 		if (line->is_raise && rp_command_drops(other->line.raw->stmt))
 			return (RpOverlap) {.overruled = !OidIsValid(rp_raise_sequence(line))};
-		if (gives_way(&other->line, line))
-			continue;
 		if (!rp_command_is_setting(line->raw->stmt) ||
-			!rp_command_is_setting(other->line.raw->stmt) ||
-			rp_schema_line_disowns(&other->line, line))
+			!rp_command_is_setting(other->line.raw->stmt))
 			conflict_report(txn, line, other);
 		if (rp_slot_version_compare(&other->version, &txn->slot_version) > 0)
 			overlap.later = lappend(overlap.later, &other->line);
 	}
-	busy_roles_report(line, busy);
 	return overlap;
 }
 
@@ -218,11 +185,10 @@ dropped_relations(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	List *unrenamed = rp_texts_list(line->subjects);
 	List *dropped = NIL;
-	List *busy;
 	ListCell *cell;
 	ListCell *subject;
 
-	foreach(cell, others_find(txn, line, &busy))
+	foreach(cell, others_find(txn, line))
 	{
 		const RpSchemaLine *other = &((RpOtherCommand *) lfirst(cell))->line;
 
@@ -289,7 +255,6 @@ rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List 
 	RpSchemaLine of_role = *line;
 	ListCell *cell;
 	ListCell *drop;
-	List *busy; /* none of these can run DROP OWNED */
 
 	foreach(cell, IsA(grant, GrantStmt) && grant->is_grant ? grant->grantees : NIL)
 	{
@@ -302,7 +267,7 @@ rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const List 
 																  : line->circumstances.role,
 							false);
 		of_role.subjects = rp_texts_array(list_make1(rp_privileges_subject(role)));
-		foreach(drop, others_find(txn, &of_role, &busy))
+		foreach(drop, others_find(txn, &of_role))
 			privileges_drop(&((RpOtherCommand *) lfirst(drop))->line, role, objects);
 	}
 }
@@ -322,18 +287,6 @@ static bool
 is_for_present_roles(RpSchemaLine *line)
 {
 	return rp_generations_prune(line) && rp_generations_match(line);
-}
-
-/* Return whether `other` comes from a role without tables, and must not make `line` fail. */
-static bool
-gives_way(const RpSchemaLine *other, const RpSchemaLine *line)
-{
-	bool can_be_ordered = line->kind == RP_COMMAND_LOOSE &&
-						  rp_command_is_setting(line->raw->stmt) &&
-						  rp_command_is_setting(other->raw->stmt);
-
-	return line->share == RP_SHARE_TABLES && other->share != RP_SHARE_TABLES &&
-		   other->kind == RP_COMMAND_LOOSE && !can_be_ordered;
 }
 
 /* Return the subjects that are tables, or their columns, whose DROP txn had not seen: char *. */
@@ -422,8 +375,6 @@ rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs)
 		other = palloc0_object(RpOtherCommand);
 		rp_schema_line_identify(&other->line, i);
 		other->version = version;
-		rp_column_name(i, 6, other->line.circumstances.role);
-		other->line.share = (RpShare) DatumGetInt32(rp_column(i, 7));
 		if (rp_member_by_origin(node, &other->line.author) == version.slot)
 			found = lappend(found, other);
 		MemoryContextSwitchTo(old);
@@ -440,20 +391,19 @@ static List *
 concurrent_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	/*
-	 * A command that is set aside runs later, if at all. A raise depends only on commands that
-	 * change names. Unlike <>, < and > can use the index.
+	 * A command that is set aside runs later, if at all. Nothing repeats setval() or a REFRESH.
+	 * Unlike <>, < and > can use the index.
 	 */
 	static RpStatement overlapping = {
-		"SELECT author_id, author_epoch, xid, number, l.xmin, role_name, role_share"
+		"SELECT author_id, author_epoch, xid, number, l.xmin"
 		" FROM replp2p.schema_log l"
 		" LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)"
 		" WHERE (author_id < $2 OR author_id > $2) AND subjects && $1"
-		" AND " RP_MAY_RUN_AGAIN " AND role_share >= $3"
+		" AND NOT is_raise AND command !~* '^[[:space:]]*refresh'"
 		" AND coalesce(state, '') NOT IN ('failed', 'ignored')",
 		SPI_OK_SELECT, .is_generic = true};
 	RpArg args[] = {{TEXTARRAYOID, line->subjects, false},
-					rp_arg_bytes(&line->author.id, P2P_ID_SIZE),
-					rp_arg_int4(line->is_raise ? RP_SHARE_TABLES : RP_SHARE_NONE)};
+					rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
 	List *others = NIL;
 	ListCell *cell;
 
@@ -468,46 +418,21 @@ concurrent_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 	return others;
 }
 
-/* Return whether a role without tables has too many of these commands: RpOtherCommand *. */
-static bool
-is_busy(const char *role, const List *commands)
-{
-	int n = 0;
-	const ListCell *cell;
-
-	foreach(cell, commands)
-		n += strcmp(((RpOtherCommand *) lfirst(cell))->line.circumstances.role, role) == 0;
-	return n > MAX_CONCURRENT;
-}
-
-/*
- * Return the concurrent commands for the objects of `line`, sorted by version: RpOtherCommand *.
- * Those of busy roles are left out, and *busy gets the names of these roles.
- */
+/* Return the concurrent commands for the objects of `line`, sorted by version: RpOtherCommand *. */
 static List *
-others_find(RpApplyTransaction *txn, const RpSchemaLine *line, List **busy)
+others_find(RpApplyTransaction *txn, const RpSchemaLine *line)
 {
 	List *concurrent = concurrent_find(txn, line);
 	List *others = NIL;
 	ListCell *cell;
 
-	*busy = NIL;
 	foreach(cell, concurrent)
 	{
 		RpOtherCommand *other = lfirst(cell);
-		String *role = makeString(other->line.circumstances.role);
 
-		if (other->line.share != RP_SHARE_TABLES &&
-			(list_member(*busy, role) || is_busy(strVal(role), concurrent)))
-		{
-			*busy = list_append_unique(*busy, role);
-			continue;
-		}
 		rp_schema_line_load(&other->line);
 		/* twins.c may have to repeat even the commands on which `line` does not depend */
-		if (other->line.kind != RP_COMMAND_LATER &&
-			(line->share == RP_SHARE_TABLES || rp_schema_line_depends_on(line, &other->line)) &&
-			is_for_present_roles(&other->line))
+		if (other->line.kind != RP_COMMAND_LATER && is_for_present_roles(&other->line))
 			others = lappend(others, other);
 		if (rp_command_adds_values(line->raw->stmt, other->line.raw->stmt))
 			ereport(WARNING,
@@ -552,8 +477,7 @@ prevails(const RpSchemaLine *line, const RpSchemaLine *later)
 	/* each role can alter itself, which must not undo an administrator's command */
 	if (IsA(statement, AlterRoleStmt))
 		return line->circumstances.power > RP_POWER_ORDINARY;
-	return rp_command_may_revoke(statement) || rp_command_changes_owner(statement) ||
-		   (later->share < line->share && later->circumstances.power == RP_POWER_ORDINARY);
+	return rp_command_may_revoke(statement) || rp_command_changes_owner(statement);
 }
 
 void
@@ -598,7 +522,7 @@ static bool
 twins_are_unstable(RpNode *node)
 {
 	static RpStatement twins = {
-		"SELECT author_id, author_epoch, xid, number, xmin, role_name, role_share"
+		"SELECT author_id, author_epoch, xid, number, xmin"
 		" FROM replp2p.schema_log WHERE twin_id = ANY (ARRAY(SELECT twin_id FROM replp2p.schema_log"
 		"  WHERE twin_id <> 0 GROUP BY 1 HAVING count(*) > 1))",
 		SPI_OK_SELECT};
@@ -626,15 +550,14 @@ commands_forget(RpNode *node)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
 		"SELECT * FROM (SELECT author_id, author_epoch, xid, number, l.xmin, l.ctid, row_number()"
-		" OVER (PARTITION BY " RP_COMMAND_QUOTA(
-			"") " ORDER BY logical_time DESC, l.began_at DESC, number DESC)"
-				" FROM replp2p.schema_log l"
-				" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
-				/* see passed.c */
-				" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-				"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
-				"  WHERE " RP_PASSED_MATTERS " AND f.subjects && l.subjects)"
-				") commands WHERE row_number > $1",
+		" OVER (ORDER BY logical_time DESC, l.began_at DESC, number DESC)"
+		" FROM replp2p.schema_log l"
+		" LEFT JOIN replp2p.schema_states o USING (author_id, author_epoch, xid, number)"
+		/* see passed.c */
+		" WHERE o.state IS NULL AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+		"  JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
+		"  WHERE " RP_PASSED_MATTERS " AND (f.subjects && l.subjects OR " RP_IS_DROP_OWNED "))"
+		") commands WHERE row_number > $1",
 		SPI_OK_SELECT, kept, lengthof(kept));
 	if (n > 0)
 		rp_barrier(node, 0); /* those of clients need their versions first */

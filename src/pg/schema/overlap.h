@@ -26,7 +26,7 @@ typedef struct RpOverlap
  */
 typedef struct RpOtherCommand
 {
-	RpSchemaLine line; /* only its key, role and share are set, until rp_schema_line_load() */
+	RpSchemaLine line; /* only its key is set, until rp_schema_line_load() */
 	RpSlotVersion version;
 	bool is_paired; /* with an earlier command than the one that arrives (twins.c) */
 } RpOtherCommand;
@@ -34,7 +34,7 @@ typedef struct RpOtherCommand
 /*
  * Run a query on replp2p.schema_log, and return the commands that it finds as a list of
  * RpOtherCommand *. Commands whose version is no longer known are omitted. The query must return
- * the columns author_id, author_epoch, xid, number, xmin, role_name and role_share.
+ * the columns author_id, author_epoch, xid, number and xmin.
  */
 List *rp_overlap_read(RpNode *node, RpStatement *query, const RpArg *args, int nargs);
 
@@ -78,18 +78,11 @@ void rp_overlap_revoke(RpApplyTransaction *txn, const RpSchemaLine *line, const 
  */
 void rp_overlap_upkeep(RpNode *node);
 
-/*
- * How many of the latest commands stay in schema_log when every node has applied them. Each role
- * without tables has a quota of its own, so that it displaces no command of another role.
- */
+/* How many of the latest commands stay in schema_log when every node has applied them. */
 #ifdef RP_CRASH_POINTS
 #define RP_KEPT_COMMANDS 50
 #else
 #define RP_KEPT_COMMANDS 1000
 #endif
-
-/* SQL: two values that identify the quota of a row of schema_log. 2 is RP_SHARE_TABLES. */
-#define RP_COMMAND_QUOTA(row) \
-	row "role_share, CASE " row "role_share WHEN 2 THEN '' ELSE " row "role_name END"
 
 #endif /* RP_SCHEMA_OVERLAP_H */

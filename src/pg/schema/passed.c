@@ -16,9 +16,6 @@
  * A command that runs again can touch further objects. So the later commands for these run again,
  * too. Otherwise a GRANT for two tables would undo a later REVOKE for one of them.
  *
- * A role without tables can choose when its command succeeds. So only commands that give
- * nothing run again after one of its commands, and only a few: rows wait meanwhile.
- *
  * The command with the greater version counts as the later one, as for concurrent commands
  * (overlap.c). The version index forgets versions, but a role can be missing for months. So before
  * each attempt, the later commands are noted in schema_states, in the state "applied".
@@ -28,15 +25,11 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "utils/acl.h"
 
 #include "schema/command.h"
 #include "schema/named_roles.h"
 #include "schema/passed.h"
 #include "schema/raise_apply.h"
-
-/* How many commands may run again after one of a role without tables. */
-#define MAX_REPEATED 32
 
 /* SQL condition: a command that may run again touches an object of row l of schema_log. */
 #define HAS_PASSED(condition) \
@@ -61,14 +54,13 @@ rp_passed_add(const RpSchemaLine *line)
 static uint64
 passers_note(RpNode *node)
 {
-	static RpStatement passers = {
-		"SELECT author_id, author_epoch, xid, number, xmin, role_name, role_share"
-		" FROM replp2p.schema_log l"
-		" WHERE " HAS_PASSED("")
-		" AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-		"  WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
-		"  = (l.author_id, l.author_epoch, l.xid, l.number))",
-		SPI_OK_SELECT};
+	static RpStatement passers = {"SELECT author_id, author_epoch, xid, number, xmin"
+								  " FROM replp2p.schema_log l"
+								  " WHERE " HAS_PASSED("")
+								  " AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
+								  "  WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
+								  "  = (l.author_id, l.author_epoch, l.xid, l.number))",
+								  SPI_OK_SELECT};
 	ListCell *cell;
 	List *others;
 	uint64 n = 0;
@@ -102,17 +94,16 @@ rp_passed_forget(void)
 
 /*
  * Return the noted commands that are later than the command in line, in order: RpSchemaLine *, not
- * loaded yet. In its own transaction, only a command of a role without tables can be passed.
+ * loaded yet.
  */
 static List *
 later_find(const RpSchemaLine *line)
 {
-	RpArg args[] = {rp_arg_int8(line->stamp),
-					rp_arg_int4(line->share != RP_SHARE_TABLES ? line->number : PG_INT32_MAX)};
+	RpArg args[] = {rp_arg_int8(line->stamp)};
 
 	return rp_schema_lines_find(
 		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_states"
-		" WHERE state = 'applied' AND (stamp, number) > ($1, $2) ORDER BY stamp, number",
+		" WHERE state = 'applied' AND stamp > $1 ORDER BY stamp, number",
 		args, lengthof(args));
 }
 
@@ -140,46 +131,21 @@ is_grant(const Node *statement)
 }
 
 /*
- * Return whether a command can run again at any time. Most commands could give more than they gave
- * at first, because their names denote other objects by then, or DROP OWNED has run.
+ * Return whether a DROP OWNED for one of its roles has followed a GRANT. The two have no subject in
+ * common, so only the GRANT would run again, and give back what the role has lost.
  */
 static bool
-gives_nothing(const RpSchemaLine *line)
+is_taken_back(const RpSchemaLine *line)
 {
-	const Node *statement = line->raw->stmt;
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
 
-	if (IsA(statement, GrantStmt))
-		return !is_grant(statement) &&
-			   ((const GrantStmt *) statement)->targtype == ACL_TARGET_OBJECT;
-	/* the later commands for the role follow, and generations.c keeps its name unambiguous */
-	return IsA(statement, CommentStmt) || IsA(statement, AlterRoleStmt) ||
-		   IsA(statement, AlterRoleSetStmt);
-}
-
-/*
- * Return whether `line` revokes something from the author of `later`, and neither role has tables.
- * The author must not keep a privilege by passing it on.
- */
-static bool
-yields_to(const RpSchemaLine *later, const RpSchemaLine *line)
-{
-	const GrantStmt *revoke = (const GrantStmt *) line->raw->stmt;
-	Oid author = get_role_oid(later->circumstances.role, true);
-	const ListCell *cell;
-
-	if (later->share == RP_SHARE_TABLES || line->share == RP_SHARE_TABLES ||
-		!IsA(revoke, GrantStmt) || revoke->is_grant || !OidIsValid(author) ||
-		has_privs_of_role(author, rp_circumstances_role(&line->circumstances)))
-		return false;
-	foreach(cell, revoke->grantees)
-	{
-		const RoleSpec *grantee = lfirst(cell);
-
-		if (grantee->roletype == ROLESPEC_CSTRING &&
-			has_privs_of_role(author, get_rolespec_oid(grantee, true)))
-			return true;
-	}
-	return false;
+	return is_grant(line->raw->stmt) &&
+		   rp_catalog_execute("SELECT FROM replp2p.schema_log g, jsonb_object_keys(generations) "
+							  "role" RP_SCHEMA_LINE_WHERE
+							  " AND EXISTS (SELECT FROM replp2p.schema_log l WHERE l.logical_time "
+							  ">= g.logical_time"
+							  "  AND 'privileges of ' || role = ANY (l.subjects))",
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 RpOverlap
@@ -214,12 +180,7 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 		/* two GRANTs have the same result in either order */
 		if (is_grant(statement) && is_grant(other) && !must_follow(later, overlap.later))
 			continue;
-		/* a role without tables must not make the command of an owner fail */
-		if ((!can_be_ordered && later->share < line->share) || yields_to(later, line))
-			continue;
-		if (!can_be_ordered ||
-			(line->share != RP_SHARE_TABLES &&
-			 (!gives_nothing(later) || list_length(overlap.later) == MAX_REPEATED)))
+		if (!can_be_ordered || is_taken_back(later))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("a later schema change of the same object was run here already"),
 					errdetail("The later command is: %s", later->command),

@@ -16,6 +16,9 @@
 #define RP_PASSED_MATTERS \
 	"(s.state = 'failed' OR (s.state = 'applied' AND cardinality(f.subjects) > 1))"
 
+/* SQL condition: the row l of schema_log is a DROP OWNED. See rp_privileges_subject(). */
+#define RP_IS_DROP_OWNED "l.subjects[1] ^@ 'privileges of '"
+
 /*
  * Record in replp2p.schema_states which commands have run here while an earlier command for the
  * same object is set aside (pending.c). Call this in a transaction, before the earlier command is

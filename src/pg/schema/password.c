@@ -6,26 +6,16 @@
  * says PASSWORD NULL, and the SCRAM verifier is sent in a separate column, which no view shows. A
  * verifier is not enough to log in. An MD5 hash is, so it is never sent.
  *
- * The server tests each verifier that it gets against the empty password. The role chooses the
- * number of iterations, so this can take hours, and nothing interrupts it. The origin has done the
- * test. So a receiver runs the command with PASSWORD NULL, which needs the same rights, and then
- * writes the verifier to the catalog.
- *
- * Called by publish.c for commands of this node, and by line.c, run.c and join/roles.c for commands
+ * Called by publish.c for commands of this node, and by line.c and join/roles.c for commands
  * of other nodes.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
-#include "access/table.h"
-#include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/pg_authid.h"
 #include "libpq/crypt.h"
 #include "nodes/parsenodes.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "schema/password.h"
@@ -142,42 +132,4 @@ rp_password_put(Node *statement, const char *verifier)
 				errmsg("a node has sent a password that is no SCRAM verifier of a role"),
 				errhint(RP_SENDER_HINT));
 	option->arg = (Node *) makeString(pstrdup(verifier));
-}
-
-const char *
-rp_password_split(Node **statement)
-{
-	const DefElem *next;
-	const DefElem *option = option_find(*statement, &next);
-
-	if (option == NULL || option->arg == NULL ||
-		get_password_type(strVal(option->arg)) != PASSWORD_TYPE_SCRAM_SHA_256)
-		return NULL;
-	*statement = copyObject(*statement); /* the command may run again */
-	option_find(*statement, &next)->arg = NULL;
-	/* this only copies a verifier, and applies the server's limit on its length */
-	return encrypt_password(PASSWORD_TYPE_SCRAM_SHA_256, "", strVal(option->arg));
-}
-
-void
-rp_password_store(Node *statement, const char *verifier)
-{
-	int column = Anum_pg_authid_rolpassword;
-	bool isnull = false;
-	Datum value;
-	Relation catalog;
-	HeapTuple tuple;
-
-	if (verifier == NULL)
-		return;
-	CommandCounterIncrement();
-	catalog = table_open(AuthIdRelationId, RowExclusiveLock);
-	tuple = SearchSysCacheCopy1(AUTHOID, ObjectIdGetDatum(statement_role(statement)));
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for the role of a password");
-	value = CStringGetTextDatum(verifier);
-	tuple =
-		heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &value, &isnull);
-	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
-	table_close(catalog, NoLock);
 }

@@ -25,15 +25,4 @@ const char *rp_password_take(Node *statement, char **text, int location);
  */
 void rp_password_put(Node *statement, const char *verifier);
 
-/*
- * If a command sets a SCRAM verifier, replace *statement by a copy with PASSWORD NULL, and return
- * the verifier. Otherwise return NULL. Call this before a command of another node runs.
- */
-const char *rp_password_split(Node **statement);
-/*
- * Store the result of rp_password_split(), unless it is NULL. This checks no rights, so call it
- * only after the command has succeeded.
- */
-void rp_password_store(Node *statement, const char *verifier);
-
 #endif /* RP_SCHEMA_PASSWORD_H */

@@ -16,9 +16,6 @@
  * table, because the failed command relies on the old name. Even that waits only if both commands
  * have the same role. Otherwise a role with few privileges on a table could stop replication.
  *
- * A role without tables can make its own commands fail (author.c). So these delay no command of
- * another role, which might take a right from it.
- *
  * A command also waits if it names an object that a failed command was to replace (stale_names.c).
  * DROP ROLE never waits: earlier commands for its roles are void afterwards (generations.c).
  *
@@ -259,7 +256,6 @@ rp_pending_overlaps(const RpSchemaLine *line)
 		rp_arg_bool(IsA(line->raw->stmt, RenameStmt) ||
 					IsA(line->raw->stmt, AlterObjectSchemaStmt)),
 		rp_arg_int8(line->stamp),
-		rp_arg_int4(RP_SHARE_TABLES),
 	};
 
 	return any && !IsA(line->raw->stmt, DropRoleStmt) &&
@@ -268,8 +264,7 @@ rp_pending_overlaps(const RpSchemaLine *line)
 			   " JOIN replp2p.schema_log f USING (author_id, author_epoch, xid, number)"
 			   " WHERE (l.author_id, l.author_epoch, l.xid, l.number) = ($1, $2, $3, $4)"
 			   " AND " IS_IN_THE_WAY " AND s.stamp <= $7 AND NOT (f.is_raise AND l.is_raise)"
-			   " AND (($5 AND f.role_share = $8)"
-			   "  OR (($5 OR $6) AND f.role_name = l.role_name)) LIMIT 1",
+			   " AND ($5 OR ($6 AND f.role_name = l.role_name)) LIMIT 1",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
@@ -296,7 +291,7 @@ static bool
 next_find(bool later, int skip, RpSchemaLine *line)
 {
 	RpCatalog catalog;
-	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip), rp_arg_int4(RP_SHARE_TABLES)};
+	RpArg args[] = {rp_arg_bool(later), rp_arg_int4(skip)};
 	bool found;
 
 	memset(line, 0, sizeof(*line));
@@ -313,11 +308,9 @@ next_find(bool later, int skip, RpSchemaLine *line)
 			"  WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}'"
 			"   ELSE '{failed}' END::text[]) AND " IS_DUE
 			/* an earlier command touches one of its objects, as in rp_pending_overlaps() */
-			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn, least("
-			"    min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE \"C\", "
-			"role_name),"
-			"    min(turn) FILTER (WHERE counts AND role_share = $3) OVER w) AS earliest"
-			"   FROM (SELECT stamp, position, role_name, role_share,"
+			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn,"
+			"    min(turn) FILTER (WHERE counts) OVER w AS earliest"
+			"   FROM (SELECT stamp, position,"
 			"     unnest(subjects) AS subject, to_build IS NULL AS counts,"
 			"     row_number() OVER (ORDER BY stamp, position) AS turn FROM replp2p.schema_states"
 			"    JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
@@ -553,13 +546,6 @@ retry_run(void *arg)
 	rp_roles_retire(&again->line);
 	rp_schema_line_run(&again->line, &touched);
 	rp_failed_objects_check(&again->line, &touched);
-	if (again->line.spares_tables && touched.reaches_table)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("the command would change a table here, but has changed none on its own "
-					   "node"),
-				errhint("Compare the objects on all nodes, and make them the same here, with "
-						"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for "
-						"this command."));
 	rp_overlap_resolve(&again->line, &overlap);
 }
 
@@ -580,7 +566,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		PushActiveSnapshot(GetTransactionSnapshot());
 		rp_schema_line_load(&again.line);
 		pgstat_report_activity(STATE_RUNNING, again.line.command); /* for health() */
-		rp_schema_line_apply(&again.line, retry_run, &again);
+		rp_schema_line_complete(&again.line, retry_run, &again);
 		rp_pending_done(&again.line);
 		if (OidIsValid(again.line.to_build))
 			rp_pending_add(&again.line, "waiting", false, NULL, NULL);

@@ -54,20 +54,16 @@
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "node/worker.h"
-#include "schema/author.h"
 #include "schema/bindings.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
-#include "schema/copied_types.h"
 #include "schema/early_commands.h"
 #include "schema/effect.h"
 #include "schema/generations.h"
 #include "schema/if_exists.h"
 #include "schema/key_index.h"
-#include "schema/literals.h"
 #include "schema/lock.h"
 #include "schema/lookup_race.h"
-#include "schema/module_settings.h"
 #include "schema/name_locks.h"
 #include "schema/named_roles.h"
 #include "schema/outgoing.h"
@@ -96,7 +92,6 @@
 static RpOutgoing *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
-static size_t sent_bytes = 0; /* of the commands that roles without tables have sent in it */
 
 static void statement_publish(RpUtilityCall *call);
 static void command_begin(RpOutgoing *command);
@@ -176,15 +171,11 @@ statement_publish(RpUtilityCall *call)
 	command.text = statement_text(call->planned, call->query);
 	command.location = Max(call->planned->stmt_location, 0);
 	command.role = GetUserId();
-	command.settings =
-		rp_circumstances_settings(command.statement,
-								  rp_command_table_as(command.statement) ? NULL : command.text);
+	command.settings = rp_circumstances_settings(command.statement);
 	command.stored_values = rp_stored_values(command.statement);
 	command.looked_up = rp_lookup_relations(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	command_begin(&command);
-	if (call->read_only_tree && concerns_others(&command))
-		rp_literals_check_cached(command.text, command.statement);
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	command.effect = rp_effect_begin();
@@ -217,22 +208,16 @@ command_begin(RpOutgoing *command)
 	touched_begin(command);
 	if (concerns_others(command))
 	{
-		command->share = rp_author_share(command->role);
-		command->knows_share = true;
+		command->may_be_sent = true;
 		rp_write_require();
 		session_user_check(command);
-		if (command->touched.permanent) /* CONCURRENTLY commits before author_check() */
-			rp_author_check_predefined(command->role);
-		/* it would first lock the tables of other roles, to remove policies */
-		if (IsA(command->statement, DropOwnedStmt))
-			rp_author_check(command->role, command->share, command->statement, &command->touched);
-		rp_module_settings_load_stored(command->statement, command->role);
-		if (needs_lock(command->statement) && command->share == RP_SHARE_TABLES)
+		if (command->touched.permanent) /* CONCURRENTLY commits before command_send() */
+			rp_refuse_predefined(command->role);
+		if (needs_lock(command->statement))
 			command->has_locked = rp_schema_lock(command->node);
 		if (command->has_locked) /* the commands of other nodes have been applied meanwhile */
 			touched_begin(command);
-		if (command->share == RP_SHARE_TABLES) /* it may alter one of these sequences */
-			rp_raises_send();
+		rp_raises_send(); /* it may alter one of these sequences */
 	}
 	command->schema_renames = rp_schema_renames_seen();
 	command->sent_before = rp_outgoing_count();
@@ -242,7 +227,6 @@ command_begin(RpOutgoing *command)
 static void
 outer_check(RpOutgoing *command)
 {
-	rp_touched_check_constants(&command->touched, command->statement);
 	rp_touched_finish(&command->touched);
 	if (command->touched.naccesses > command->sent_at && command->touched.permanent)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -307,7 +291,6 @@ touched_begin(RpOutgoing *command)
 	AcceptInvalidationMessages(); /* a lookup without a lock does not */
 	rp_touched_begin(&command->touched,
 					 command->idle || is_about_roles ? NULL : command->statement);
-	command->touched.uses_temporary = rp_copies_temporary_type(command->statement);
 	if (!is_about_roles)
 		return;
 	rp_roles_touch(&command->touched, command->statement, send_all);
@@ -522,30 +505,6 @@ detached_check_drop(const RpOutgoing *command)
 	}
 }
 
-static void
-size_check(const RpOutgoing *command)
-{
-	size_t size = strlen(command->text) + VARSIZE(DatumGetPointer(command->settings));
-
-	if (command->stored_values != (Datum) 0)
-		size += VARSIZE(DatumGetPointer(command->stored_values));
-	if (command->share != RP_SHARE_TABLES)
-		sent_bytes += size;
-	rp_author_check_size(command->role, command->share, size, sent_bytes);
-}
-
-/* ERROR if the role of a command may not send it. */
-static void
-author_check(RpOutgoing *command)
-{
-	if (!command->knows_share)
-		command->share = rp_author_share(command->role);
-	command->knows_share = true;
-	rp_author_check(command->role, command->share, command->statement, &command->touched);
-	size_check(command);
-	rp_author_check_backlog(command->role, command->share, command->statement);
-}
-
 /* The work of command_publish(). */
 static void
 command_send(RpOutgoing *command)
@@ -563,7 +522,6 @@ command_send(RpOutgoing *command)
 	detached_check_drop(command);
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
-	rp_touched_check_constants(touched, command->statement);
 	command->bindings = rp_bindings_find(command);
 	rp_touched_finish(touched);
 	if (!is_void && rp_lookup_has_raced(command) && is_node(command))
@@ -571,25 +529,21 @@ command_send(RpOutgoing *command)
 				errmsg("another session has changed the schema at the same time"),
 				errhint("Run the command again."));
 	/* even a void command can overrule one of another node that has not succeeded here yet */
-	matters = send_all ||
-			  (touched->permanent && (!is_void || (command->share != RP_SHARE_NONE &&
-												   rp_pending_has_failed(touched->subjects))));
+	matters =
+		send_all || (touched->permanent && (!is_void || rp_pending_has_failed(touched->subjects)));
 	if (matters)
 		rp_roles_follow(command->statement);
 	if (matters && is_node(command))
 	{
-		author_check(command);
+		rp_refuse_predefined(command->role);
 		rp_effect_check_grantor(&command->effect, command->statement, touched);
 		rp_renamed_lock(command, objects);
-		/* a role without tables must delay nobody, and an ERROR cannot undo what has committed */
-		if (command->share == RP_SHARE_TABLES && !needs_snapshot)
+		if (!needs_snapshot) /* an ERROR cannot undo what has committed */
 			rp_used_names_lock(command, objects);
 		rp_refuse_command(command->statement, touched, command->before);
 		rp_relax_end(command->statement, touched);
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
 		rp_circumstances_check_text(command->settings, command->text, command->statement);
-		if (command->share != RP_SHARE_TABLES)
-			rp_circumstances_try(command->settings, command->statement);
 		rp_outgoing_insert(command, command->text, send_all);
 		rp_key_indexes_follow(command->statement, touched->relations);
 	}
@@ -655,12 +609,11 @@ static void
 table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 {
 	command->published = true;
-	command->touched.reaches_table = true;
 	/* in a read-only transaction, the server refuses the command itself */
 	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
 	if (!OidIsValid(command->table_schema) || !is_node(command))
 		return;
-	rp_author_check_predefined(command->role);
+	rp_refuse_predefined(command->role);
 	rp_outgoing_insert(command, rp_table_as_command(create), send_all);
 }
 
@@ -688,7 +641,6 @@ rp_publish_xact_event(XactEvent event)
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		rp_outgoing_reset();
-		sent_bytes = 0;
 		rp_raises_reset();
 		changes_catalogs = false;
 	}
@@ -697,7 +649,7 @@ rp_publish_xact_event(XactEvent event)
 bool
 rp_publish_forbids_inlining(Oid function)
 {
-	return current != NULL && current->knows_share &&
+	return current != NULL && current->may_be_sent &&
 		   (IsA(current->statement, IndexStmt) || IsA(current->statement, CreateStmt) ||
 			IsA(current->statement, AlterTableStmt)) &&
 		   OidIsValid(rp_function_ordinary_owner(function)) &&

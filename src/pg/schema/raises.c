@@ -33,8 +33,7 @@ typedef struct Raise
 	Oid sequence;
 	Oid file; /* RESTART replaces it, and a rollback brings the former one back */
 	int64 value;
-	Oid role; /* the first caller */
-	RpShare share;
+	Oid role;              /* the first caller */
 	TransactionId sent_in; /* the subtransaction that has sent this value, if any */
 } Raise;
 
@@ -64,8 +63,6 @@ raise_send(Raise *raise)
 	/* it counts even if other nodes lack the role, or have dropped it */
 	command.generations = DirectFunctionCall1(jsonb_in, CStringGetDatum("{}"));
 	command.power = rp_role_power(command.role);
-	command.share = raise->share;
-	command.knows_share = true;
 	command.schema_renames = rp_schema_renames_seen();
 	command.settings = rp_texts_array(NIL);
 	name = getObjectIdentity(&object, false);
@@ -94,7 +91,6 @@ rp_raise_note(Oid sequence, int64 value)
 {
 	MemoryContext old;
 	Raise *raise;
-	RpShare share;
 	ListCell *cell;
 
 	if (value == PG_INT64_MAX)
@@ -109,10 +105,9 @@ rp_raise_note(Oid sequence, int64 value)
 		raise->sent_in = InvalidTransactionId;
 		return;
 	}
-	share = rp_author_share(GetUserId());
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	raise = palloc_object(Raise);
-	*raise = (Raise) {sequence, sequence_file(sequence), value, GetUserId(), share};
+	*raise = (Raise) {sequence, sequence_file(sequence), value, GetUserId()};
 	raises = lappend(raises, raise);
 	MemoryContextSwitchTo(old);
 	raise_send(raise);

@@ -18,8 +18,7 @@
  * If no row can depend on a failed command, it is set aside, and apply continues (pending.c). A
  * command is not set aside merely because it could not get a lock, since the following commands may
  * rely on it. For the same reason, it is tried again at once if temporary objects can be the cause
- * (hindrances.c). But a role that owns no tables must not delay rows, and it can hold the lock
- * itself. So its command waits for no lock, and is set aside at its first failure.
+ * (hindrances.c).
  *
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
@@ -291,7 +290,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
 		failed->blames_rows = line->kind == RP_COMMAND_STRICT;
 	}
-	if (failed->is_lock && line->share == RP_SHARE_TABLES)
+	if (failed->is_lock)
 		rp_pending_yield();
 	failed->message = error->message ? pstrdup(rp_pending_message(error)) : NULL;
 	failed->hint = pstrdup(rp_pending_hint(error));
@@ -334,14 +333,6 @@ attempt_run(void *arg)
 	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, NO_REMEDY);
 }
 
-/* Return whether an error concerns a command, and not the worker that runs it. */
-static bool
-is_of_command(int sqlerrcode)
-{
-	return sqlerrcode != RP_CAPTURE_IS_LATE &&
-		   ERRCODE_TO_CATEGORY(sqlerrcode) != ERRCODE_OPERATOR_INTERVENTION;
-}
-
 /* Run a command on which no row depends. Return false if it has failed, and must be set aside. */
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
@@ -353,9 +344,7 @@ loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
 	do
-		succeeded = line->share == RP_SHARE_TABLES
-						? rp_attempt(attempt_run, &attempt)
-						: rp_attempt_if(attempt_run, &attempt, is_of_command) == NULL;
+		succeeded = rp_attempt(attempt_run, &attempt);
 	while (!succeeded && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
 	/* these failures have not aborted the transaction; if it is retried, so is the command */
 	if ((failed = failed_find(txn, line->number)) != NULL)
@@ -408,7 +397,7 @@ command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
 	PG_TRY();
 	{
-		rp_schema_line_apply(line, command_place, &attempt);
+		rp_schema_line_complete(line, command_place, &attempt);
 	}
 	PG_CATCH();
 	{

@@ -21,11 +21,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/parse_coerce.h"
-#include "parser/scanner.h"
-#include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/formatting.h"
-#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
@@ -43,7 +39,7 @@
 #include "schema/unseen_rows.h"
 #include "support/catalog.h"
 #include "support/partition_bound.h"
-#include "support/pinned_settings.h"
+#include "support/role_power.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
 
@@ -116,45 +112,6 @@ hash_check(const ObjectAddress *created)
 				errhint("Partition the table by LIST, or by another column."));
 }
 
-/* Return whether a name in a GRANT denotes a schema, or a relation in it. */
-static bool
-names_part_of(const GrantStmt *grant, Node *name, const char *schema)
-{
-	if (IsA(name, RangeVar))
-		return get_rel_namespace(RangeVarGetRelid((RangeVar *) name, NoLock, true)) ==
-			   get_namespace_oid(schema, false);
-	return (grant->objtype == OBJECT_SCHEMA || grant->targtype == ACL_TARGET_ALL_IN_SCHEMA) &&
-		   strcmp(strVal(name), schema) == 0;
-}
-
-/* ERROR if a GRANT inside CREATE SCHEMA is for another object. Our checks of GRANT miss it. */
-static void
-inner_grants_check(const CreateSchemaStmt *create)
-{
-	const char *schema =
-		create->schemaname != NULL ? create->schemaname : get_rolespec_name(create->authrole);
-	int level = NewGUCNestLevel();
-	const ListCell *element;
-	const ListCell *name;
-
-	/* as in the command itself, catalogs and temporary tables come first */
-	rp_setting_lend("search_path", quote_identifier(schema));
-	foreach(element, create->schemaElts)
-	{
-		const GrantStmt *grant = lfirst(element);
-
-		foreach(name, IsA(grant, GrantStmt) ? grant->objects : NIL)
-		{
-			if (!names_part_of(grant, lfirst(name), schema))
-				ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("cannot replicate a GRANT inside CREATE SCHEMA for an object that "
-							   "the command does not create"),
-						errhint("Run GRANT as a command of its own."));
-		}
-	}
-	AtEOXact_GUC(false, level);
-}
-
 void
 rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId before)
 {
@@ -181,8 +138,6 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 				errmsg("cannot replicate a rule ON SELECT"),
 				errdetail("It can turn a table into a view while other nodes write to the table."),
 				errhint("Use CREATE OR REPLACE VIEW."));
-	if (IsA(statement, CreateSchemaStmt) && !superuser())
-		inner_grants_check((const CreateSchemaStmt *) statement);
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
 	constraints_check(statement, touched, before);
@@ -200,41 +155,14 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 	}
 }
 
-/* Return whether a token is pg_temp, or pg_temp_ with a number. */
-static bool
-is_temporary_schema(const char *token)
-{
-	const char *name = token + (token[0] == '"');
-	size_t length = strlen("pg_temp");
-
-	return pg_strncasecmp(name, "pg_temp", length) == 0 &&
-		   name[length + strspn(name + length, "_0123456789\"")] == '\0';
-}
-
 void
-rp_refuse_temporary_names(const char *text)
+rp_refuse_predefined(Oid role)
 {
-	core_yy_extra_type extra;
-	core_yyscan_t scanner;
-	core_YYSTYPE value;
-	bool is_after_schema = false;
-	int token;
-	int at;
-
-	/* the scanner would repeat its notices */
-	if (strstr(asc_tolower(text, strlen(text)), "pg_temp") == NULL)
-		return;
-	scanner = scanner_init(text, &extra, &ScanKeywords, ScanKeywordTokens);
-	while ((token = core_yylex(&value, &at, scanner)) != 0)
-	{
-		if (is_after_schema && token == '.')
-			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("cannot replicate a command that names a temporary object"),
-					errdetail(LOCAL_DETAIL), errhint("Use a permanent object in its place."));
-		/* the scanner ends the present token with a zero byte */
-		is_after_schema = is_temporary_schema(extra.scanbuf + at);
-	}
-	scanner_finish(scanner);
+	if (rp_role_is_predefined(role))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot replicate a command of predefined role \"%s\"",
+					   GetUserNameFromId(role, false)),
+				errhint("Run the command as a member of that role, without SET ROLE."));
 }
 
 /*

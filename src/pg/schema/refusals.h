@@ -34,11 +34,8 @@ void rp_refuse_reindex(const ReindexStmt *statement);
 /* ERROR if a statement inside EXPLAIN ANALYZE would change the schema of this node only. */
 void rp_refuse_explained(const Node *statement);
 
-/*
- * ERROR if the text of a command that is sent has a name in a temporary schema. The catalogs do not
- * show all such uses, because a command can copy an object, or store only the result of a call.
- */
-void rp_refuse_temporary_names(const char *text);
+/* ERROR if the role of a command is a predefined one. Other nodes run no command as such a role. */
+void rp_refuse_predefined(Oid role);
 
 /* Return whether a table is partitioned by a hash that differs between nodes. */
 bool rp_table_hashes_oids(Oid table);

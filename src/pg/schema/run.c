@@ -53,12 +53,10 @@
 #include "node/blockers.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
-#include "schema/literals.h"
-#include "schema/module_settings.h"
-#include "schema/password.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
+#include "schema/stored_settings.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
@@ -108,16 +106,13 @@ setting_add(ArrayBuildState *array, const char *name)
 }
 
 Datum
-rp_circumstances_settings(Node *statement, const char *text)
+rp_circumstances_settings(Node *statement)
 {
 	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	int level = NewGUCNestLevel();
 	ListCell *cell;
 
-	/* the parser has had its settings earlier; backslash_quote only makes it refuse texts */
-	if (text != NULL)
-		rp_setting_lend("standard_conforming_strings",
-						rp_literals_were_standard(text, statement) ? "on" : "off");
+	/* backslash_quote only makes the parser refuse texts */
 	rp_setting_lend("backslash_quote", "on");
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
@@ -289,16 +284,6 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 							 true, 0, false);
 }
 
-void
-rp_circumstances_try(Datum settings, Node *statement)
-{
-	RpCircumstances circumstances = {.settings = settings};
-	int level = rp_settings_pin_level();
-
-	rp_circumstances_set(&circumstances, statement, false);
-	AtEOXact_GUC(false, level);
-}
-
 RawStmt *
 rp_circumstances_parse(const RpCircumstances *circumstances, const char *command)
 {
@@ -332,7 +317,7 @@ rp_circumstances_check_text(Datum settings, const char *text, const Node *statem
 	rp_setting_lend("client_min_messages", "error");
 	parsed = rp_circumstances_parse(&circumstances, text)->stmt;
 	AtEOXact_GUC(false, level);
-	/* the query of a materialized view is analyzed already; literals.c has compared it */
+	/* the query of a materialized view is analyzed already */
 	if (IsA(statement, CreateTableAsStmt) ? !IsA(parsed, CreateTableAsStmt)
 										  : !equal(parsed, statement))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -472,7 +457,6 @@ statement_process(const char *text, RawStmt *raw)
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	IntoClause *view;
 	Node *settings;
-	const char *verifier;
 
 	Assert(query->commandType == CMD_UTILITY);
 	if (rp_role_setting_run(query->utilityStmt))
@@ -480,7 +464,6 @@ statement_process(const char *text, RawStmt *raw)
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
 		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
 	settings = rp_role_setting_split(query->utilityStmt);
-	verifier = rp_password_split(&query->utilityStmt);
 	if (IsA(query->utilityStmt, AlterTableStmt))
 		used_indexes_check((AlterTableStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, IndexStmt))
@@ -498,7 +481,6 @@ statement_process(const char *text, RawStmt *raw)
 	planned->stmt_location = query->stmt_location;
 	planned->stmt_len = query->stmt_len;
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
-	rp_password_store(query->utilityStmt, verifier);
 	if (settings != NULL)
 	{
 		CommandCounterIncrement();
@@ -522,14 +504,14 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 
 	Assert(IsTransactionState());
 	Assert(rp_command_running == NULL);
-	rp_module_settings_load(raw->stmt, role);
+	if (!superuser_arg(role))
+		rp_stored_settings_load(raw->stmt);
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
 	rp_circumstances_set(circumstances, raw->stmt, false);
-	if (LockTimeout != RP_NO_WAIT_MS)
-		(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
-								 GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	PG_TRY();

@@ -38,18 +38,14 @@ typedef struct RpCircumstances
 /* Return whether one text is the same command under both circumstances. The time is ignored. */
 bool rp_circumstances_are_same(const RpCircumstances *a, const RpCircumstances *b);
 
-/* The least lock_timeout. rp_command_run() keeps this value, and replaces any other. */
-#define RP_NO_WAIT_MS 1
-
 /* The command that rp_command_run() is running, or NULL. */
 extern const Node *rp_command_running;
 
 /*
  * Return the settings of this session on which the meaning of a command depends, as a text[] of
- * names and values. text is the SQL from which statement was parsed, or NULL if the extension
- * generates the SQL.
+ * names and values.
  */
-Datum rp_circumstances_settings(Node *statement, const char *text);
+Datum rp_circumstances_settings(Node *statement);
 
 /*
  * Return the OID of the local role named circumstances->role. Raises an ERROR with a hint if the
@@ -93,12 +89,6 @@ void rp_command_lock(Oid table);
  * command's role.
  */
 void rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session);
-
-/*
- * Raise an ERROR if a worker could not apply these settings, a result of
- * rp_circumstances_settings(). The server shows some values in a form that it cannot read.
- */
-void rp_circumstances_try(Datum settings, Node *statement);
 
 /*
  * Parse the text of a command. Applies only the settings that decide what a backslash means, so

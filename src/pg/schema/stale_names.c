@@ -4,7 +4,7 @@
  *
  * Commands refer to objects by name. If DROP FUNCTION f has failed here, a later policy would call
  * the former f. So such a command fails, too, and is retried after the earlier one (pending.c).
- * For the names of roles, see generations.c. A role without tables changes no name (author.c).
+ * For the names of roles, see generations.c.
  *
  * Called by receive.c and pending.c, in the apply worker.
  */
@@ -16,9 +16,9 @@
 #include "utils/builtins.h"
 
 #include "schema/command.h"
-#include "schema/reach.h"
 #include "schema/stale_names.h"
 #include "support/catalog.h"
+#include "support/depend.h"
 #include "support/texts.h"
 
 /* Return whether a command can make an object use another one. Other commands must not wait. */
@@ -61,8 +61,7 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 {
 	RpArg args[] = {{TEXTARRAYOID},
 					rp_arg_int8(line->stamp),
-					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX),
-					rp_arg_int4(RP_SHARE_TABLES)};
+					rp_arg_int8(line->position != 0 ? line->position : PG_INT64_MAX)};
 	RpCatalog catalog;
 
 	if (line->kind != RP_COMMAND_STRICT && !adds_uses(line->raw->stmt))
@@ -73,13 +72,12 @@ rp_failed_objects_check(const RpSchemaLine *line, const RpTouched *touched)
 		args[0].value =
 			rp_texts_array(list_concat(rp_used_names(touched->objects), like_names(touched)));
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run(
-			"SELECT command FROM replp2p.schema_states s"
-			" JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-			" WHERE state = 'failed' AND (spares_tables OR definitions <> '{}') AND subjects && $1"
-			" AND (s.stamp, position) < ($2, $3) AND role_share = $4 AND NOT is_raise"
-			" ORDER BY s.stamp, position LIMIT 1",
-			SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (rp_catalog_run("SELECT command FROM replp2p.schema_states s"
+					   " JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
+					   " WHERE state = 'failed' AND definitions <> '{}' AND subjects && $1"
+					   " AND (s.stamp, position) < ($2, $3) AND NOT is_raise"
+					   " ORDER BY s.stamp, position LIMIT 1",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a schema change waits for an earlier one of an object that it uses"),
 				errdetail("The earlier command is: %s", TextDatumGetCString(rp_column(0, 1))),

@@ -12,12 +12,15 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
+#include "fmgr.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
+#include "utils/formatting.h"
 #include "utils/guc.h"
 #include "utils/varlena.h"
 
 #include "schema/stored_settings.h"
+#include "support/catalog.h"
 #include "support/published.h"
 #include "support/texts.h"
 
@@ -135,4 +138,27 @@ rp_stored_settings_check(Node *statement)
 								"\"role\"."));
 		}
 	}
+}
+
+/* Load the library that has the prefix of a setting as its name, if a function here uses it. */
+static void
+module_load(const char *name)
+{
+	const char *dot = name != NULL ? strchr(name, '.') : NULL;
+	char *library = dot != NULL ? psprintf("$libdir/%s", asc_tolower(name, dot - name)) : NULL;
+	RpArg args[] = {rp_arg_text(library)};
+
+	/* only a superuser can create a function with a library */
+	if (library != NULL && rp_catalog_execute("SELECT FROM pg_proc WHERE probin = $1 LIMIT 1",
+											  SPI_OK_SELECT, args, lengthof(args)) > 0)
+		(void) load_external_function(library, "Pg_magic_func", false, NULL);
+}
+
+void
+rp_stored_settings_load(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_stored_settings(statement))
+		module_load(lfirst_node(VariableSetStmt, cell)->name);
 }

@@ -27,4 +27,10 @@ void rp_stored_value_put(VariableSetStmt *setting, const char *value);
 /* Raise an ERROR if a command stores a setting that the workers of other nodes could not store. */
 void rp_stored_settings_check(Node *statement);
 
+/*
+ * Load the modules whose settings a statement stores. An ordinary role can store a setting such as
+ * pg_trgm.similarity_threshold only in a process that has loaded the module, as its client had.
+ */
+void rp_stored_settings_load(Node *statement);
+
 #endif /* RP_SCHEMA_STORED_SETTINGS_H */

@@ -11,17 +11,13 @@
  */
 #include "postgres.h"
 
-#include "catalog/catalog.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_extension.h"
 #include "catalog/pg_namespace.h"
 #include "miscadmin.h"
-#include "utils/lsyscache.h"
 
 #include "schema/temporary.h"
 #include "support/depend.h"
-
-#define CONSTANT_HINT "Give the name or OID as text, and cast that."
 
 /* What a search has found. Unless the kind is RP_NOT_TEMPORARY, root is an object in schema. */
 typedef struct Found
@@ -42,75 +38,6 @@ is_in_schema(const FormData_pg_depend *row)
 		   rp_object_schema(row->classid, row->objid) == row->refobjid;
 }
 
-/* Return whether a definition names a temporary schema, or an object of another session. */
-static bool
-names_other_session(const List *uses)
-{
-	ListCell *cell;
-
-	foreach(cell, uses)
-	{
-		Form_pg_depend row = lfirst(cell);
-
-		if (row->refclassid == NamespaceRelationId
-				? isAnyTempNamespace(row->refobjid) && !is_in_schema(row)
-				: isOtherTempNamespace(find(row->refclassid, row->refobjid).schema))
-			return true;
-	}
-	return false;
-}
-
-/* Return whether an object names a relation of some kind, and is no part of it. */
-static bool
-names_relation(const List *uses, bool (*is_of_kind)(Oid relation))
-{
-	ListCell *cell;
-
-	foreach(cell, uses)
-	{
-		Form_pg_depend row = lfirst(cell);
-
-		if (row->deptype == DEPENDENCY_NORMAL && row->refclassid == RelationRelationId &&
-			is_of_kind(row->refobjid))
-			return true;
-	}
-	return false;
-}
-
-static bool
-is_toast(Oid relation)
-{
-	return IsToastNamespace(get_rel_namespace(relation));
-}
-
-static bool
-is_invalid_index(Oid relation)
-{
-	return get_rel_relkind(relation) == RELKIND_INDEX && !get_index_isvalid(relation);
-}
-
-void
-rp_temporary_check_constants(const ObjectAddress *object)
-{
-	const List *uses = rp_dependencies(object->classId, rp_accessed_oid(object));
-
-	if (names_relation(uses, is_toast))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("cannot store a definition that names a TOAST relation"),
-				errdetail("It would prevent commands of other nodes that rewrite the table."),
-				errhint(CONSTANT_HINT));
-	if (names_relation(uses, is_invalid_index) && rp_is_of_a_session(object))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("cannot store a temporary definition that names an invalid index"),
-				errdetail("It would prevent this node from building the index."),
-				errhint(CONSTANT_HINT));
-	if (names_other_session(uses) && !rp_is_of_a_session(object))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("cannot replicate a definition that names temporary objects of a session"),
-				errdetail("The end of that session would drop it on one node."),
-				errhint(CONSTANT_HINT));
-}
-
 void
 rp_temporary_check_rebuilt(const ObjectAddress *column)
 {
@@ -126,7 +53,7 @@ rp_temporary_check_rebuilt(const ObjectAddress *column)
 					errmsg("cannot alter %s because a temporary object depends on it",
 						   getObjectDescription(column, false)),
 					errdetail("The object is %s.", getObjectIdentity(&user, false)),
-					errhint("Run the command again when the session has dropped the object."));
+					errhint("The command runs automatically when the object is gone."));
 	}
 }
 

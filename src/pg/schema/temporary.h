@@ -35,14 +35,9 @@ RpTemporary rp_temporary_root(const ObjectAddress *object, ObjectAddress *root, 
 bool rp_is_of_a_session(const ObjectAddress *object);
 
 /*
- * ERROR if a definition names an object that the server drops on this node only. A constant can do
- * that without any privilege.
- */
-void rp_temporary_check_constants(const ObjectAddress *object);
-
-/*
  * ERROR if a temporary object uses a column whose type or expression has just changed. The server
- * would create that object again as the role of the command, and evaluate its literals.
+ * would create that object again as the role of the command, and evaluate its literals. In a
+ * worker, that could run the code of any session as a superuser.
  */
 void rp_temporary_check_rebuilt(const ObjectAddress *column);
 

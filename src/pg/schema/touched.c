@@ -42,10 +42,10 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "node/worker.h"
 #include "rows/excluded.h"
 #include "schema/bindings.h"
 #include "schema/command.h"
-#include "schema/reach.h"
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/catalog.h"
@@ -101,13 +101,6 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
 	touched->permanent |=
 		IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt);
-	/*
-	 * The server does not report what the script of an extension does, or which indexes use an
-	 * operator family. And a role could own different objects if the command ran later.
-	 */
-	touched->reaches_table |= rp_command_runs_script(statement) ||
-							  IsA(statement, AlterOpFamilyStmt) || IsA(statement, DropOwnedStmt) ||
-							  IsA(statement, ReassignOwnedStmt);
 	touched->named = touched->subjects;
 	touched->subjects = NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
@@ -184,8 +177,6 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	if (IsA(statement, AlterTableStmt) && get_rel_relkind(relation) == RELKIND_RELATION &&
 		get_rel_persistence(relation) == RELPERSISTENCE_UNLOGGED)
 		touched->unlogged = relation;
-	touched->reaches_table |= rp_command_kind(unconstify(Node *, statement)) == RP_COMMAND_STRICT &&
-							  rp_reaches_table(&object);
 	target_add(touched, &object);
 }
 
@@ -397,7 +388,7 @@ rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 		ObjectAddress object = {class_id, object_id, sub_id};
 
 		watched->naccesses++;
-		if (access == OAT_POST_ALTER && is_redefined(watched, &object))
+		if (access == OAT_POST_ALTER && rp_in_worker && is_redefined(watched, &object))
 			rp_temporary_check_rebuilt(&object);
 		object_add(watched, access, &object, arg);
 		MemoryContextSwitchTo(old);
@@ -418,7 +409,6 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 		touched->schemas = list_append_unique_oid(touched->schemas, object->objectId);
 	if (access == OAT_DROP)
 	{
-		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
 		/*
 		 * the objects of an extension are dropped with it, and a table that ALTER TABLE made to
 		 * rewrite one
@@ -480,17 +470,6 @@ temporary_use_note(RpTouched *touched, const ObjectAddress *object)
 }
 
 void
-rp_touched_check_constants(const RpTouched *touched, const Node *statement)
-{
-	const ListCell *cell;
-
-	if (IsA(statement, ReassignOwnedStmt))
-		return; /* it reaches the objects of all sessions, and changes no definition */
-	foreach(cell, touched->objects)
-		rp_temporary_check_constants(lfirst(cell));
-}
-
-void
 rp_touched_finish(RpTouched *touched)
 {
 	MemoryContext old = MemoryContextSwitchTo(touched->memory);
@@ -502,7 +481,6 @@ rp_touched_finish(RpTouched *touched)
 
 		place_count(touched, place_of(object));
 		name_add(touched, object);
-		touched->reaches_table = touched->reaches_table || rp_reaches_table(object);
 		temporary_use_note(touched, object);
 		/* the server also creates indexes on the partitions of the table */
 		if (object->classId == RelationRelationId && touched->named != NIL &&

@@ -42,8 +42,7 @@ typedef struct RpTouched
 	bool lasting_local;
 	bool parts;       /* the command touched a trigger, rule, policy or constraint of any table */
 	bool names_local; /* the text of the statement may name a local object */
-	bool uses_temporary; /* the command, or an object of it, needs a temporary object */
-	bool reaches_table;  /* a touched object is a table, or is used by a table */
+	bool uses_temporary; /* an object of the command needs a temporary object */
 	Oid unlogged;        /* the table of an ALTER TABLE, if it was unlogged before */
 	bool repeats;  /* the command created or dropped an object, so running it again would fail */
 	int naccesses; /* how often an object was created, altered or dropped */
@@ -60,9 +59,6 @@ void rp_touched_begin(RpTouched *touched, Node *statement);
  * recording. Returns the previous pointer, which the caller must restore, even after an ERROR.
  */
 RpTouched *rp_touched_watch(RpTouched *touched);
-
-/* Call rp_temporary_check_constants() for each touched object, before rp_touched_finish(). */
-void rp_touched_check_constants(const RpTouched *touched, const Node *statement);
 
 /*
  * Complete *touched after the command has run: look up the names of the objects, and set the flags.

@@ -7,13 +7,17 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_attrdef.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/datum.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -189,4 +193,53 @@ rp_depends_on_role(const ObjectAddress *object, Oid role)
 	}
 	rp_walk_end(&walk);
 	return depends;
+}
+
+/* Add what an object uses, and append its names. */
+static List *
+uses_add(RpWalk *walk, const ObjectAddress *object, List *names)
+{
+	ListCell *cell;
+
+	/* the attributes of a composite type belong to its relation */
+	if (object->classId == TypeRelationId)
+		(void) rp_walk_add(walk, RelationRelationId, get_typ_typrelid(object->objectId));
+	foreach(cell, rp_dependencies(object->classId, object->objectId))
+	{
+		Form_pg_depend row = lfirst(cell);
+		ObjectAddress used = {row->refclassid, row->refobjid, 0};
+		char *name = getObjectIdentity(&used, true);
+
+		if (name != NULL)
+			names = lappend(names, name);
+		(void) rp_walk_add(walk, used.classId, used.objectId);
+	}
+	return names;
+}
+
+List *
+rp_used_names(const List *objects)
+{
+	RpWalk walk = {0};
+	List *names = NIL;
+	const ObjectAddress *object;
+	const ListCell *cell;
+
+	foreach(cell, objects)
+	{
+		object = lfirst(cell);
+		/* the server reports a default by its column */
+		(void) rp_walk_add(&walk, object->classId,
+						   object->classId == AttrDefaultRelationId
+							   ? GetAttrDefaultOid(object->objectId,
+												   (AttrNumber) object->objectSubId)
+							   : object->objectId);
+	}
+	while ((object = rp_walk_next(&walk)) != NULL)
+	{
+		if (object->objectId >= FirstNormalObjectId)
+			names = uses_add(&walk, object, names);
+	}
+	rp_walk_end(&walk);
+	return names;
 }

@@ -10,8 +10,7 @@
  * The names can be swapped back, so the present catalogs prove nothing. This file follows each row
  * that the snapshot sees through all its later versions. VACUUM keeps these for the snapshot.
  *
- * A role that owns nothing must not make a join fail. It can change only privileges, temporary
- * objects and its own role.
+ * Changes of privileges, temporary objects and passwords are frequent, and do not make a join fail.
  *
  * Called by serve.c, and by send_rows.c for materialized views.
  */

@@ -95,14 +95,13 @@ rp_inserted_keys_visit(RpNode *node, Oid relid, const P2pVector *after, const P2
 	return rp_changes_visit(node, after, upto, answer, change_visit, &changed) && !changed.unclear;
 }
 
-/* The role_share of such a role is 0 (schema/author.h). */
 bool
 rp_logged_command_spares_rows(const RpPassItem *item)
 {
 	TupleTableSlot *row = item->tag == P2P_TAG_INSERT ? rp_pass_row(item, item->new_values) : NULL;
-	int a = get_attnum(rp_pass_relid(item->table), "role_share") - 1;
+	int a = get_attnum(rp_pass_relid(item->table), "spares_rows") - 1;
 
-	return row != NULL && !row->tts_isnull[a] && DatumGetInt32(row->tts_values[a]) == 0;
+	return row != NULL && !row->tts_isnull[a] && DatumGetBool(row->tts_values[a]);
 }
 
 /* Return whether a TRUNCATE empties this table. */

@@ -53,8 +53,8 @@ bool rp_appended_rows_visit(RpNode *node, Oid relid, const P2pVector *after, con
 bool rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto,
 					  RpCopyAnswer *answer, RpPassVisit visit, void *arg);
 /*
- * Return whether a change of replp2p.schema_log is the command of a role that owns nothing, such as
- * a change of its password. It can change neither a table nor its rows.
+ * Return whether a change of replp2p.schema_log is a command that can change neither a table nor
+ * its rows, such as a change of a password.
  */
 bool rp_logged_command_spares_rows(const RpPassItem *item);
 
