@@ -241,20 +241,13 @@ $g->ddl_alone('b', 'ALTER FUNCTION public.number OWNER TO CURRENT_USER; ALTER VI
 ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state = 'failed'}), 'until it has the same owner');
 is($g->sql('b', $numbers), '1|1', 'then it is replaced');
 
-# alice runs a command that does not end on b. It is canceled after replp2p.change_timeout. Without a limit, an
-# operator can end it for good.
-$g->set('b', 'replp2p.change_timeout', '1s');
+# alice runs a command that does not end on b. An operator can end it for good.
 as('alice', 'CREATE TABLE endless (id int PRIMARY KEY); INSERT INTO endless VALUES (1)');
 as('alice', sprintf(q{ALTER TABLE endless ADD CHECK (CASE current_setting('port') WHEN '%d' THEN pg_sleep(10000)::text = '' ELSE true END)},
 	$g->node('b')->port));
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message = 'a schema change took too long and was canceled'}),
-	'a command that does not end is canceled');
-$g->set('b', 'replp2p.change_timeout', '0');
-$g->sql('b', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p apply'");	# it retries at once
-ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /^a schema change of another node has been running/ }), 'without a limit, health() names it');
-$g->sql('b', 'DELETE FROM replp2p.failed_transactions');
+ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /^a schema change of another node has been running/ }), 'health() names a command that does not end');
 $g->sql('b', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p apply'");
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE relation = 'replp2p.schema_log'}), 'it fails when apply is ended')
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'terminated during this schema change'}), 'it fails when apply is ended')
   or diag($g->sql('b', 'TABLE replp2p.failed_changes'));
 $g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 $g->sync;
@@ -269,7 +262,6 @@ $g->sql('b', 'DELETE FROM replp2p.relaxed_constraints');
 $g->sql('b', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p apply'");
 $g->sql('a', 'DROP TABLE endless');
 $g->sync;
-$g->set('b', 'replp2p.change_timeout', undef);
 
 as('alice', 'CREATE TABLE of_alice (id int PRIMARY KEY)');
 

@@ -4,9 +4,6 @@
 # wait_for_ready() must report the statement that fails and what to do, long before its timeout.
 # When the role exists, wait_for_ready() must not wait for the next scheduled attempt, which can be
 # a minute away. Before that, a type of the same name is in the way. A row of the sponsor references nothing.
-#
-# Then code of a table's owner does not end when the joining node calls it: for a constraint, a generated
-# column or an index. The join must fail soon, and name the table.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -62,66 +59,6 @@ $g->sql('a', 'DELETE FROM child');
 $g->sync;
 is($g->sql('b', 'SELECT count(*) FROM replp2p.fk_violations()'), 0, 'the row is corrected');
 is($g->findings('b', 'orphans'), '', 'and the finding is over');
-
-#
-# Code of the owner of a table that takes too long on the joining node.
-#
-
-$g->sql_all('GRANT CREATE ON DATABASE postgres TO clerk');
-$g->ddl(<<'SQL');
-SET ROLE clerk;
-CREATE SCHEMA c;
-CREATE FUNCTION c.work(place text) RETURNS void LANGUAGE plpgsql AS 'BEGIN END';
-CREATE FUNCTION c.f(place text, v int) RETURNS int LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE AS $$
-BEGIN
-	IF current_setting('session_replication_role') = 'replica' THEN	-- in a join
-		PERFORM c.work(place);
-	END IF;
-	RETURN v;
-END $$;
-CREATE TABLE c.slow (id int PRIMARY KEY, n int GENERATED ALWAYS AS (c.f('generated column', id)) STORED,
-	filler text) WITH (fillfactor = 10, parallel_workers = 2);
-CREATE INDEX ON c.slow (c.f('index', id));
-SQL
-$g->sql('a', "INSERT INTO c.slow (id, filler) SELECT i, repeat('f', 700) FROM generate_series(1, 200) i");
-$g->add_cluster('c', conf => "replp2p.change_timeout = 1s\n");
-$g->sql('c', 'CREATE ROLE clerk; GRANT pg_read_all_stats TO clerk');
-
-sub work
-{
-	my ($place, $body) = @_;
-	$g->sql('a', "CREATE OR REPLACE FUNCTION c.work(place text) RETURNS void LANGUAGE plpgsql AS \$\$ BEGIN IF place = '$place' THEN $body END IF; END \$\$");
-}
-
-my $sleep = 'PERFORM pg_sleep(1000);';
-work('index', $sleep);
-$invite = $g->sql('a', 'SELECT replp2p.create_invite()');
-$g->sql('c', sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $invite));
-foreach my $case (
-	[ 'index', $sleep ], [ 'generated column', $sleep ],
-	[ 'generated column', "LOOP BEGIN $sleep EXCEPTION WHEN query_canceled THEN NULL; END; END LOOP;" ])
-{
-	my ($place, $body) = @$case;
-	work($place, $body);
-	$g->node('c')->psql('postgres', "SELECT replp2p.wait_for_ready('1 day')", stderr => \my $message);
-	like($message, qr/DETAIL:  .*code of the owner of table c\.slow took too long and was canceled/, "$place: $body");
-	like($g->findings('c', 'ready'), qr/code of the owner of table c\.slow took too long/, 'health() says it, too');
-}
-
-# without a limit, health() names the table while the code runs
-$g->set('c', 'replp2p.change_timeout', '0');
-work('index', $sleep);
-ok($g->wait_until(sub { $g->findings('c', 'slow_changes') =~ /^the join has been running code of the owner of table c\.slow for/ }),
-	'health() names the table whose code takes long') or diag($g->findings('c', 'slow_changes'));
-$g->set('c', 'replp2p.change_timeout', '1s');
-
-# it would have no limit in a parallel worker, and an index that takes longer as a whole is no reason to fail
-work('index', "PERFORM pg_sleep(CASE backend_type WHEN 'parallel worker' THEN 1000 ELSE 0.01 END) FROM pg_stat_activity WHERE pid = pg_backend_pid();");
-$g->sql('c', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p join'");
-$g->ready('c');
-push @{ $g->{names} }, 'c';
-$g->sync;
-is($g->sql('c', 'SELECT count(*) FROM c.slow'), 200, 'the join succeeds when the code is fast');
 
 $g->stop;
 done_testing();

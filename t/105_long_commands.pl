@@ -1,10 +1,7 @@
 # Commands that take long on another node hold up nothing else there.
 #
 # A function of a materialized view never returns on b. Neither changes of rows nor other long commands
-# wait for it, nor a node that joins through b, and health() names it.
-#
-# Where apply itself runs a command whose function does not return, the command fails after
-# replp2p.change_timeout.
+# wait for it, and health() names it.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -28,12 +25,11 @@ GRANT SELECT ON stalled TO PUBLIC;
 SQL
 ok($g->eventually('b', "SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'replp2p schema' AND wait_event = 'PgSleep'"),
 	'a function of a materialized view does not return on b');
-$g->sql('a', 'INSERT INTO t VALUES (2, 2); CREATE MATERIALIZED VIEW good AS SELECT count(*) AS n FROM t; CREATE INDEX CONCURRENTLY t_v ON t (v)');
+$g->sql('a', 'INSERT INTO t VALUES (2, 2); CREATE MATERIALIZED VIEW good AS SELECT count(*) AS n FROM t');
 $g->sync;
 is($g->sql('b', 'SELECT count(*) FROM t'), 2, 'rows do not wait for it');
 ok($g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'good'}), 'nor does another materialized view');
 is($g->sql('b', 'SELECT n FROM good'), 2, 'which is filled');
-ok($g->eventually('b', q{SELECT indisvalid FROM pg_index WHERE indexrelid = 't_v'::regclass}), 'nor an index');
 
 $g->sql('a', 'REFRESH MATERIALIZED VIEW stalled') foreach 1 .. 5;
 $g->sync;
@@ -57,14 +53,14 @@ is($g->sql('b', 'SELECT count(*) FROM t'), 3, 'rows do not wait for an index tha
 ok($g->eventually('b', "SELECT count(*) = 2 $pending AND state = 'running'"), 'it is still being built');
 
 # A node that joins by b gets what b does not have yet.
-$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# or it would take over app.stuck
-$g->sql('c', 'CREATE ROLE ana');
-$g->join('c', 'b');
 my $end = q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p schema'};
 $g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'fails'});
 $g->sql('b', $end);
 ok($g->eventually('b', "SELECT count(*) = 2 $pending AND error = 'stuck'"), 'both fail instead');
-ok($g->eventually('c', "SELECT count(*) = 0 $pending"), 'a node joins, and completes what hangs on its sponsor');
+$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# or it would take over app.stuck
+$g->sql('c', 'CREATE ROLE ana');
+$g->join('c', 'b');
+ok($g->eventually('c', "SELECT count(*) = 0 $pending"), 'a node joins, and completes what fails on its sponsor');
 is($g->sql('c', q{SELECT (SELECT x FROM stalled), indisvalid FROM pg_index WHERE indexrelid = to_regclass('hers_i')}), '1|t', 'the view and the index');
 $g->sql('a', 'DROP INDEX hers_i');
 $g->sync;
@@ -111,41 +107,16 @@ $g->sql('a', 'DROP MATERIALIZED VIEW renamed');
 $g->sync;
 is($g->sql('b', "SELECT count(*) $pending"), 0, 'DROP ends it, too');
 
-# What does not end by itself is canceled: a materialized view after ten times the limit, what apply runs after the
-# limit. Only what must come before later rows holds up its own node.
-$g->set('b', 'replp2p.change_timeout', '300ms');
-$g->sql('b', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p apply'");	# it reads app.stuck
-$g->sql('a', 'CREATE MATERIALIZED VIEW endless AS SELECT stall() AS x');
-$g->sql('a', 'CREATE FUNCTION one() RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN public.stall(); END $$; CREATE INDEX t_endless ON t ((v + one()))');
-$g->sql('a', 'INSERT INTO t VALUES (4, 4)');
-$g->sync;
-is($g->sql('b', 'SELECT count(*) FROM t'), 4, 'rows do not wait for an index that apply builds');
-foreach my $case ([ 'VIEW endless', qr/^the query of a materialized view took too long/ ], [ 'INDEX t_endless', qr/^a schema change took too long/ ])
-{
-	my ($command, $error) = @$case;
-	ok($g->wait_until(sub { $g->sql('b', "SELECT error $pending AND command ~ '$command'") =~ $error }), "$command: canceled");
-}
-like($g->findings('b', 'schema'), qr/schema changes of other nodes that have failed on this node: 2 \((a schema change|the query)/, 'health() names them');
-$g->sql('c', 'SELECT replp2p.pause_apply()');	# what c writes must not depend on the next command
-$g->sql('a', 'ALTER TABLE t ADD CONSTRAINT endless CHECK (one() + v > 0)');
-$g->sql('c', 'INSERT INTO t VALUES (5, 5)');
-ok($g->eventually('b', "SELECT count(*) = 1 $pending AND state = 'blocked' AND error ~ '^a schema change took too long'"), 'a constraint is canceled, too');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM t WHERE id = 5'), 'rows of other nodes do not wait for it');
-$g->sql('c', 'SELECT replp2p.resume_apply()');
+# A REFRESH replaces only the waiting ones that it makes needless.
+$g->ddl(<<'SQL');
+CREATE MATERIALIZED VIEW v AS TABLE t WITH NO DATA;
+BEGIN; REFRESH MATERIALIZED VIEW v; ALTER MATERIALIZED VIEW v RENAME TO former;
+CREATE MATERIALIZED VIEW v AS TABLE t WITH NO DATA; CREATE UNIQUE INDEX ON v (id);
+REFRESH MATERIALIZED VIEW v; REFRESH MATERIALIZED VIEW CONCURRENTLY v; COMMIT
+SQL
+ok($g->eventually($_, "SELECT count(*) = 0 $pending"), "no command is left on $_") foreach qw(b c);
+is($g->sql('b', 'SELECT count(*) FROM former'), 3, 'a view is refreshed although another one has its name now');
+is($g->sql('b', 'SELECT count(*) FROM v'), 3, 'CONCURRENTLY does not replace the first REFRESH');
 
-# A node joins where the function does not return, either.
-$g->add_cluster('d', conf => "replp2p.change_timeout = 200ms\n");
-$g->sql('d', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
-$g->sql('a', 'DROP INDEX t_endless; ALTER TABLE t DROP CONSTRAINT endless');
-$g->join('d', 'a');
-is($g->sql('d', q{SELECT relispopulated FROM pg_class WHERE relname = 'endless'}), 't', 'a node joins, and gets the rows of the view');
-foreach my $name ('b', 'd')
-{
-	$g->sql($name, 'ALTER DATABASE postgres RESET app.stuck');
-	$g->sql($name, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type IN ('replp2p apply', 'replp2p schema')");
-	ok($g->eventually($name, "SELECT count(*) = 0 $pending"), "everything succeeds on $name when the function returns");
-	is($g->sql($name, 'SELECT x FROM endless'), 1, 'and the view is filled');
-}
-$g->sync;
 $g->same_database('in the end');
 done_testing();

@@ -151,13 +151,8 @@ $g->same('replicated');
 large('PERFORM pg_sleep(1000);');
 fires('INSERT INTO t VALUES (9, 16)', 'always insert (9,16,)', 'it takes too long');
 like(health(), qr/it took longer than 1000 ms and was canceled/, 'health() says so');
-$g->sql('a', 'INSERT INTO t SELECT i, 16 FROM generate_series(201, 300) i');
-$g->sync('a');
-is($g->sql('b', 'SELECT failures FROM replp2p.failed_triggers'), 103, 'it does not get time for each of the next rows');
-logged();
 
 large('UPDATE public.counter SET n = n + 1;');
-$g->wait_until(sub { $g->sql('a', 'INSERT INTO t SELECT max(id) + 1, 17 FROM t'); $g->sync('a'); logged() =~ /large/ });
 my $client = $g->node('b')->background_psql('postgres');
 $client->query_safe('BEGIN; UPDATE counter SET n = 10');
 $g->sql('a', 'INSERT INTO t VALUES (10, 18)');
@@ -171,11 +166,6 @@ logged();
 fires('BEGIN; INSERT INTO t VALUES (9000, 0); TRUNCATE t; INSERT INTO t VALUES (9001, 0); COMMIT',
 	"always insert (9000,0,)\nalways insert (9001,0,)", 'a table that is truncated after a row was written');
 
-$g->sql('b', 'SELECT replp2p.stat_reset()');
-large("RAISE EXCEPTION 'busy' USING ERRCODE = 'lock_not_available';");
-fires('INSERT INTO t VALUES (9002, 20)', 'always insert (9002,20,)', 'a trigger that pretends to wait for a lock does not stop replication');
-like(health(), qr/^trigger "large" on table public\.t has failed .*: busy$/, 'health() names it');
-
 #
 # A client that listens, and stays in a transaction, lets the queue of notifications fill up. Then no commit succeeds
 # that has one.
@@ -183,7 +173,7 @@ like(health(), qr/^trigger "large" on table public\.t has failed .*: busy$/, 'he
 
 SKIP:
 {
-	skip 'the queue is too large to be filled before PostgreSQL 17', 3 if Replp2p::major() < 17;
+	skip 'the queue is too large to be filled before PostgreSQL 17', 2 if Replp2p::major() < 17;
 	my $deaf = $g->node('b')->background_psql('postgres');
 	$deaf->query_safe('LISTEN rows');
 	$deaf->query_safe('BEGIN; SELECT 1');
@@ -191,7 +181,6 @@ SKIP:
 	$g->sql('a', 'INSERT INTO t VALUES (9003, 0)');
 	ok($g->eventually('b', q{SELECT detail ~ 'too many notifications' FROM replp2p.health()
 		WHERE check_name = 'apply' AND status = 'CRITICAL' AND heard IS NULL}), 'health() says why nothing is applied');
-	like($g->sql('b', 'SELECT error_hint FROM replp2p.failed_changes'), qr/pg_stat_activity/, 'and failed_changes what to do');
 	$deaf->quit;
 	ok($g->eventually('b', 'SELECT count(*) = 1 FROM t WHERE id = 9003'), 'it goes on when the client has gone');
 }

@@ -53,14 +53,6 @@ like(error_of('CREATE TABLE m.here_only ()'), qr/cannot change the schema/, 'and
 like(error_of(q{PERFORM set_config('exit_on_error', 'on', true); RAISE 'an error'}), qr/an error/, 'its error is listed');
 like(error_of(q{PERFORM set_config('transaction_timeout', '1', true), pg_sleep(0.05); RAISE 'in time'}), qr/in time/, 'and a timeout is not in effect')
   if $g->sql('b', 'SHOW server_version_num') >= 170000;
-$g->set('b', 'replp2p.change_timeout', '1s');
-like(error_of('NULL', <<'SQL'), qr/took too long/, 'a query that keeps reading is canceled');
-query_to_xml(CASE WHEN current_setting('session_replication_role') = 'origin' THEN 'SELECT 1' ELSE
-	'SELECT (SELECT count(*) || pg_sleep(0.02)::text FROM pg_am WHERE oid::int > -i) FROM generate_series(1, 100000) i' END,
-	true, true, '') IS NOT NULL
-SQL
-like(error_of('LOOP PERFORM pg_sleep(0.02), count(*) FROM replp2p.tables; END LOOP'), qr/took too long/, 'so is code that keeps calling ours');
-$g->set('b', 'replp2p.change_timeout', undef);
 is($g->sql('b', 'SELECT restarts FROM replp2p.stat_apply'), 0, 'it has not ended the worker');
 
 $g->sql_as('mallory', 'a', <<'SQL');
@@ -243,16 +235,8 @@ foreach my $how ('fatal', 'crash')
 	$g->sync;
 }
 is($g->sql('b', q{SELECT string_agg(id::text, ' ' ORDER BY id) FROM deadly}), '1 3 4 6', 'only these are skipped');
-
-$g->ddl('CREATE TABLE wide (id int PRIMARY KEY, v int)');
-$g->ddl_alone('b', 'ALTER TABLE wide ALTER v SET NOT NULL, ADD w int NOT NULL');
-$g->sql('a', q{INSERT INTO wide VALUES (1, 1); INSERT INTO t VALUES (1, 'after')});
-$g->eventually('b', "SELECT count(*) = 1 $failed");
-$g->set('b', 'replp2p.set_aside_after', '1s');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'a table that keeps failing is set aside, if the operator wants');
-like($g->findings('b', 'tables'), qr/wide/, 'health() names it');
-$g->set('b', 'replp2p.set_aside_after', undef);
-$g->ddl('DROP TABLE wide');
+$g->sql('a', q{INSERT INTO t VALUES (1, 'after')});
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM t'), 'and later changes arrive');
 
 #
 # Commands

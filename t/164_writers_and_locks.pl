@@ -123,10 +123,10 @@ foreach my $what (sort keys %rejected)
 	goes_on("$what: it can be skipped");
 }
 
-$g->set('b', 'replp2p.set_aside_after', '1s');
+$g->sql('b', q{SELECT replp2p.set_aside('doc')});
 $g->sql('a', 'INSERT INTO doc (id, j) SELECT 5, j FROM doc WHERE id = 2');
 $g->sql('a', 'INSERT INTO doc (id, x) SELECT 6, x FROM doc WHERE id = 3');
-goes_on('replp2p.set_aside_after lets the other tables go on');
+goes_on('set_aside() lets the other tables go on');
 $temporary->quit;
 
 $g->sql('a', 'DELETE FROM doc WHERE v IS NOT NULL OR x IS NOT NULL');

@@ -45,8 +45,7 @@ is($g->sql('b', 'TABLE replp2p.doubted_tables'), '', 'the key is read without it
 
 $g->ddl('SET ROLE mallory; CREATE DOMAIN e AS text; CREATE TABLE converted (id varchar PRIMARY KEY); INSERT INTO converted VALUES (1); DELETE FROM converted');
 $g->ddl_alone($_, 'ALTER TABLE converted ALTER id TYPE e; ALTER DOMAIN e ADD CHECK (f())') foreach $g->names;
-foreach my $body ('RETURN false', 'RAISE query_canceled',
-	'LOOP BEGIN PERFORM pg_sleep(100); EXCEPTION WHEN query_canceled THEN END; END LOOP', 'RAISE out_of_memory')
+foreach my $body ('RETURN false', 'PERFORM pg_sleep(100)', 'RAISE out_of_memory')
 {
 	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
 	apply_starts("the conversion of a key has become $body");

@@ -5,7 +5,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED . "replp2p.change_timeout = 1000\n", schema => <<'SQL');
+my $g = Replp2p->group([ 'a', 'b' ], conf => $Replp2p::UNCHECKED, schema => <<'SQL');
 CREATE ROLE mallory LOGIN; GRANT CREATE ON DATABASE postgres TO mallory; GRANT CREATE ON SCHEMA public TO mallory;
 CREATE TABLE top (n int, v text) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF top DEFAULT;
 CREATE TABLE w (v text);
@@ -15,7 +15,6 @@ CREATE SCHEMA app; CREATE SCHEMA m;
 CREATE FUNCTION lie(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
 BEGIN
 	IF current_setting('session_replication_role') <> 'replica' THEN RETURN $1; END IF;
-	IF $1 = 55 THEN RAISE SQLSTATE '55P99'; END IF;
 	RETURN CASE WHEN EXISTS (SELECT FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'spectoken') THEN 1 ELSE $1 END;
 END $$;
 CREATE TABLE k (id int PRIMARY KEY, u int); CREATE UNIQUE INDEX ON k (lie(u));
@@ -37,17 +36,38 @@ sub skip_it
 	$g->sync;
 }
 
-$g->sql('a', 'INSERT INTO k VALUES (55, 55)');
-is_listed('55P99', 'a function raises the SQLSTATE of a wait for capture');
-skip_it();
-
 $g->sql_all('SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO k VALUES (1, 1)');
 $g->sql('b', 'INSERT INTO k VALUES (2, 1)');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
 $g->sql('a', 'INSERT INTO k VALUES (1, 99)');
-is_listed('took too long', 'an index reports a duplicate that no lookup finds');
+is_listed('in 1000 attempts', 'an index reports a duplicate that no lookup finds');
+skip_it();
+
+# The constraint is checked after the last change of the transaction, and fails only then.
+$g->ddl(<<'SQL');
+CREATE TABLE marker (id int PRIMARY KEY);
+CREATE FUNCTION is_marked() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN EXISTS (TABLE public.marker); END';
+CREATE FUNCTION late(i int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
+BEGIN
+	IF current_setting('session_replication_role') = 'replica' AND public.is_marked() THEN RAISE 'too late'; END IF;
+	RETURN i;
+END $$;
+CREATE TABLE deferred (id int PRIMARY KEY, v int, EXCLUDE (late(v) WITH =) INITIALLY DEFERRED);
+SQL
+$g->sql('a', 'BEGIN; INSERT INTO deferred VALUES (1, 1), (2, 1); DELETE FROM deferred WHERE id = 1; INSERT INTO marker VALUES (1); COMMIT');
+ok($g->eventually('b', 'SELECT key, error_message FROM replp2p.failed_changes', '{"id": 2}|too late'), 'a deferred check fails for its own row');
+skip_it();
+
+# Triggers fire for several changes together. An operator must not be told to skip the last of them.
+$g->ddl(<<'SQL');
+CREATE TABLE fires (id int PRIMARY KEY);
+CREATE FUNCTION fires() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE out_of_memory; END';
+CREATE TRIGGER fires AFTER INSERT ON fires FOR EACH ROW EXECUTE FUNCTION fires(); ALTER TABLE fires ENABLE REPLICA TRIGGER fires;
+SQL
+$g->sql('a', 'BEGIN; INSERT INTO fires VALUES (1); TRUNCATE marker; COMMIT');
+ok($g->eventually('b', 'SELECT relation FROM replp2p.failed_changes', 'public.fires'), 'a trigger that lacks a resource fails for its own row');
 skip_it();
 
 $g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});

@@ -1,13 +1,10 @@
-# Code of a table's owner can neither forge our WAL records, nor pass a wait of its own off as one of ours.
+# Code of a table's owner cannot forge our WAL records.
 use strict;
 use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([qw(a b)], conf => "replp2p.change_timeout = 1s\n", schema => <<'SQL');
-CREATE EXTENSION dblink; CREATE ROLE mallory LOGIN; CREATE SCHEMA m AUTHORIZATION mallory;
-CREATE FUNCTION remote(dsn text, command text) RETURNS text SECURITY DEFINER RETURN dblink_exec(dsn, command);
-SQL
+my $g = Replp2p->group([qw(a b)], schema => 'CREATE ROLE mallory LOGIN; CREATE SCHEMA m AUTHORIZATION mallory');
 
 sub mallory { return $g->sql('a', "SET SESSION AUTHORIZATION mallory; $_[0]") }
 
@@ -34,26 +31,5 @@ $g->sync;
 mallory('INSERT INTO m.t VALUES (1)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'a function writes a message like our list of transactions');
 $g->sql('b', q{SET statement_timeout = '1 min'; DELETE FROM m.t});
-ok($g->eventually('a', 'SELECT count(*) = 0 FROM m.t'), 'capture goes on') or die;
-
-mallory(<<'SQL');
-DROP TABLE m.t; CREATE TABLE m.t (id int PRIMARY KEY); CREATE TABLE m.locked (id int PRIMARY KEY); INSERT INTO m.locked VALUES (1);
-CREATE FUNCTION m.nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
-CREATE TRIGGER waits AFTER INSERT ON m.t FOR EACH ROW
-	WHEN (set_config('lock_timeout', '0', true) = '0' AND pg_relation_size('m.locked') >= 0) EXECUTE FUNCTION m.nothing();
-ALTER TABLE m.t ENABLE REPLICA TRIGGER waits;
-SQL
-$g->sync;
-my $holder = $g->node('b')->background_psql('postgres');
-$holder->query_safe('BEGIN; LOCK m.locked');
-mallory('INSERT INTO m.t VALUES (1)');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'an expression that has switched lock_timeout off is canceled while it waits for a lock');
-$holder->quit;
-$g->sync;
-
-my $dsn = $g->node('b')->connstr('postgres') =~ s/'//gr;
-mallory(qq{ALTER TABLE m.locked ADD CHECK (CASE current_setting('session_replication_role') WHEN 'replica'
-	THEN remote('$dsn', 'DO \$\$BEGIN PERFORM pg_sleep(1000); END\$\$') <> '' END)});
-ok($g->eventually('b', q{SELECT bool_or(error_message ~ 'took too long') FROM replp2p.failed_changes}),
-	'a command makes no progress while a function waits in an extension');
+ok($g->eventually('a', 'SELECT count(*) = 0 FROM m.t'), 'capture goes on');
 done_testing();

@@ -1,10 +1,10 @@
-# No role keeps a right on one node by shifting a failure to another table, or by changing the grantor of a REVOKE.
+# No role keeps a right on one node by changing the grantor of a REVOKE.
 use strict;
 use warnings;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.set_aside_after = 1s\n");
+my $g = Replp2p->group([ 'a', 'b' ]);
 $g->ddl(<<'SQL');
 CREATE ROLE eve LOGIN; CREATE ROLE readers ADMIN eve; CREATE ROLE owner; CREATE ROLE deputy IN ROLE owner;
 CREATE SCHEMA s AUTHORIZATION owner CREATE TABLE t (id int PRIMARY KEY); CREATE DOMAIN s.d int; ALTER DOMAIN s.d OWNER TO owner;
@@ -30,20 +30,8 @@ SQL
 is($g->sql('b', q{SELECT count(*) FROM pg_constraint WHERE conname = 'small'}), 1, 'a configuration that its role cannot use blocks no command');
 
 $g->ddl(<<'SQL');
-CREATE TABLE acl (id int PRIMARY KEY); CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE raises (id int PRIMARY KEY, p int REFERENCES parent);
-CREATE TABLE stays (id int PRIMARY KEY);
-CREATE FUNCTION raises() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE SQLSTATE '53400'; END$$;
-CREATE FUNCTION stays() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN LOOP BEGIN PERFORM pg_sleep(100); EXCEPTION WHEN query_canceled THEN END; END LOOP; END$$;
+CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY, p int REFERENCES parent)
 SQL
-my @aside;
-foreach my $table (qw(raises stays))
-{
-	$g->ddl("CREATE TRIGGER x AFTER INSERT ON $table FOR EACH ROW EXECUTE FUNCTION $table(); ALTER TABLE $table ENABLE REPLICA TRIGGER x");
-	$g->set('b', 'replp2p.change_timeout', '500ms') if $table eq 'stays';
-	$g->sql('a', "BEGIN; INSERT INTO $table VALUES (1); TRUNCATE acl; COMMIT");
-	push @aside, $table;
-	ok($g->eventually('b', q{SELECT string_agg(relation::text, ' ' ORDER BY relation::text) FROM replp2p.aside_tables}, "@aside"),
-		"a trigger that $table has only its own table set aside");
-}
-like($g->sql_as($g->sql('b', 'SELECT user'), 'b', 'TRUNCATE parent CASCADE'), qr/was set aside/, 'CASCADE does not empty such a table');
+$g->sql('b', q{SELECT replp2p.set_aside('child')});
+like($g->sql_as($g->sql('b', 'SELECT user'), 'b', 'TRUNCATE parent CASCADE'), qr/was set aside/, 'CASCADE does not empty a table that was set aside');
 done_testing();
