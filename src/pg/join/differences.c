@@ -299,7 +299,6 @@ sent_store(Work *work, RpSentRows *sent, const RpDifference *differences, uint32
 		if (differences[i].fetched != P2P_FETCHED_ROW)
 			continue;
 		row = rp_rows_next(sent, &differences[i], open, hasher, true);
-		rp_owner_next();
 		ResetPerTupleExprContext(open->estate);
 		work->rows++;
 	}

@@ -94,21 +94,17 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	char *sql = psprintf("SELECT ctid FROM ONLY %s %s %s", rp_pinned_name(RelationGetRelid(rel)),
 						 alias, condition);
 	RpOwner before;
-	int limit;
 
 	deleter.receiver.receiveSlot = deleter_take;
 	LockRelation(rel, RowExclusiveLock);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_code_role_plan(RelationGetRelid(rel));
-	/* the query reads the whole table */
-	limit = rp_time_limit_begin(RP_NO_TIME_LIMIT);
 	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
 	rp_owner_statement(sql, RelationGetRelid(rel));
 	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
 		SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not run \"%s\"", sql);
 	rp_owner_statement(NULL, InvalidOid);
-	rp_time_limit_end(limit);
 	rp_owner_end(&before);
 	CommandCounterIncrement();
 	return deleter.ndeleted;
@@ -290,7 +286,6 @@ lookup_delete(TupleTableSlot *key, void *arg)
 
 	for (int k = 0; k < lookup->key.n; k++)
 		values[k] = key->tts_values[lookup->key.columns[k] - 1];
-	rp_owner_next();
 	rp_key_scan_restart(lookup->scan, &lookup->key, values);
 	while (index_getnext_slot(lookup->scan, ForwardScanDirection, lookup->found))
 	{
