@@ -1,4 +1,4 @@
-# What a reader leaves in shared catalogs, or locks in our tables, stops neither apply nor a join.
+# A join copies the settings of a role. Its open verify() and its temporary functions do not disturb apply.
 use strict;
 use warnings;
 use Test::More;
@@ -9,14 +9,6 @@ my $g = Replp2p->group([ 'a', 'b' ], schema => qq{
 	CREATE ROLE eve LOGIN; ALTER ROLE eve SET $long = 7;
 	CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE x (id int PRIMARY KEY); CREATE TABLE y (id int PRIMARY KEY); GRANT SELECT ON x TO eve});
 like($g->sql_as('eve', 'b', "SELECT current_setting('$long')"), qr/^7$/m, 'a join copies a setting with a long name');
-
-sub elsewhere { return $g->sql_as('eve', 'a', "\\c template1\n$_[0]") }
-my $text = 'x' x 40_000;
-unlike(elsewhere("ALTER ROLE eve SET default_text_search_config = '$text'"), qr/ERROR/, 'she can store a long setting');
-like(elsewhere("SELECT FROM set_config('search_path', repeat('x,', 14000) || 'x', false); ALTER ROLE eve SET search_path FROM CURRENT"), qr/54000/, 'but their sum is limited');
-like(elsewhere("ALTER ROLE eve IN DATABASE postgres SET default_text_search_config = '$text$text'"), qr/54000/, 'also for one database');
-like(elsewhere("ALTER ROLE eve PASSWORD '$text$text'"), qr/54000/, 'and so is a password');
-$g->sql('a', 'ALTER ROLE eve RESET ALL');
 
 $g->ddl_alone('a', 'GRANT EXECUTE ON FUNCTION replp2p.verify TO eve');
 $g->sql('a', 'SELECT replp2p.verify()');
@@ -38,10 +30,4 @@ $g->ddl('BEGIN;' . 'ALTER TABLE t RENAME id TO k; ALTER TABLE t RENAME k TO id;'
 is($g->sql('b', q{SELECT count(*) FROM replp2p.table_changes c WHERE c::text ~ 'pg_temp'}), 0, 'her renames do not count as those of another command');
 $g->sql('b', q{SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ^@ 'DO $$'});
 $eve->quit;
-
-# The lock stands for gigabytes of comments on temporary tables.
-my $holder = $g->node('a')->background_psql('postgres');
-$holder->query_safe('BEGIN; LOCK pg_description');
-ok(eval { $g->sql('a', "SET statement_timeout = '$PostgreSQL::Test::Utils::timeout_default s'; SELECT replp2p.preflight()") }, 'the check of pg_dump reads no comments');
-$holder->quit;
 done_testing();

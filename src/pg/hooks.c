@@ -11,7 +11,6 @@
  */
 #include "postgres.h"
 
-#include "guard/locks.h"
 #include "guard/reads.h"
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
@@ -36,14 +35,11 @@
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
 #include "guard/lent_rights.h"
-#include "guard/memberships.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
-#include "guard/role_size.h"
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
 #include "guard/sequences.h"
-#include "guard/temporary_casts.h"
 #include "guard/temporary_types.h"
 #include "guard/writes.h"
 #include "hooks.h"
@@ -139,18 +135,15 @@ static const RpUtilityStep utility_steps[] = {
 	rp_sequences_alter_utility,
 	/* acts only in the body of a table's function */
 	rp_bodies_utility,
-	/* these seven only refuse statements, in any order */
+	/* these only refuse statements, in any order */
 	rp_lent_rights_utility,
-	rp_memberships_utility,
-	rp_role_size_utility,
 	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
-	rp_temporary_casts_utility,
 	/* acts only in workers, around the script of an extension */
 	rp_script_settings_utility,
-	/* changes names in the statement, so the steps that read them come before it */
-	rp_lock_guard_utility,
+	/* changes a name in the statement, so the steps that read it come before it */
+	rp_trigger_guard_utility,
 	/* adds a condition to COPY, which no other step needs to see */
 	rp_row_loads_utility,
 	/* stops the workers, so no step that can refuse the statement or wait for them may follow */

@@ -52,6 +52,7 @@
 #include "support/catalog.h"
 #include "support/function_owner.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
 #include "support/settings.h"
 
 static bool has_passed = false; /* the gate was open for a statement of this transaction */
@@ -335,6 +336,20 @@ rp_write_guard_utility(RpUtilityCall *call)
 			if (refused)
 				table_check(lfirst_oid(cell), refusal);
 		}
+	}
+	rp_utility_continue(call);
+}
+
+void
+rp_trigger_guard_utility(RpUtilityCall *call)
+{
+	if (IsA(call->planned->utilityStmt, CreateTrigStmt) && !superuser() &&
+		OidIsValid(rp_schema_oid()))
+	{
+		/* the server must find the table that is checked here */
+		call->planned = copyObject(call->planned);
+		rp_own_table_check(
+			rp_name_qualify(((CreateTrigStmt *) call->planned->utilityStmt)->relation));
 	}
 	rp_utility_continue(call);
 }

@@ -25,6 +25,12 @@ void rp_own_table_check(Oid relid);
 void rp_write_guard_utility(RpUtilityCall *call);
 
 /*
+ * Refuse an ordinary role's trigger on one of our tables, because it would fire as a superuser.
+ * This is a step of the ProcessUtility hook, too.
+ */
+void rp_trigger_guard_utility(RpUtilityCall *call);
+
+/*
  * Raise an ERROR if the writes of a statement could not be replicated. Call this after
  * ExecutorStart().
  */

@@ -52,8 +52,9 @@ rp_role_is_for_peers(Oid role)
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-bool
-rp_role_is_marked(const RpNode *node, Oid role)
+/* Return whether the role is marked as adopted for a node, which may be another database. */
+static bool
+role_is_marked(const RpNode *node, Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(node->dboid)};
 
@@ -68,7 +69,7 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 
 	foreach(cell, nodes_beside(node))
 	{
-		if (rp_role_is_marked(lfirst(cell), role))
+		if (role_is_marked(lfirst(cell), role))
 			return true;
 	}
 	return false;

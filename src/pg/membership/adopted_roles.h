@@ -72,8 +72,6 @@
 bool rp_role_is_adopted(Oid role);
 /* Return whether the role is one for peers: see RP_IS_PEER_ROLE(). */
 bool rp_role_is_for_peers(Oid role);
-/* Return whether the role is marked as adopted for a node. This works in any database. */
-bool rp_role_is_marked(const RpNode *node, Oid role);
 /*
  * Return whether the role is adopted in another database of this server that is a node of the same
  * group.

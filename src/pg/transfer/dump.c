@@ -83,7 +83,7 @@ static void pipes_close(int *ends);
 static void dump_cleanup(int code, Datum arg);
 static bool restrict_remove(char *script);
 
-/* ERROR if a cast is temporary. It must be older than the extension (guard/temporary_casts.c). */
+/* ERROR if a cast is temporary. pg_dump would fail, or write a command that cannot be restored. */
 static void
 casts_check(void)
 {
