@@ -6,8 +6,7 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE EXTENSION citext; CREATE EXTENSION hstore; CREATE EXTENSION ltree; CREATE EXTENSION cube; CREATE EXTENSION seg;
-CREATE ROLE writer LOGIN; CREATE ROLE keeper; CREATE SCHEMA hidden; CREATE TABLE hidden.t ();
-CREATE FUNCTION hidden.f() RETURNS int RETURN 1; CREATE FUNCTION hidden.f(int) RETURNS int RETURN 1;
+CREATE ROLE writer LOGIN; CREATE SCHEMA hidden; CREATE TABLE hidden.t ();
 CREATE FUNCTION hidden.g() RETURNS int RETURN 1; CREATE FUNCTION h(hidden.t) RETURNS int RETURN 1;
 CREATE TYPE pair AS (gone int, x int, t varchar); ALTER TYPE pair DROP ATTRIBUTE gone;
 CREATE TYPE pause AS (i interval); CREATE TYPE mood AS ENUM ('fine'); CREATE DOMAIN word AS text;
@@ -20,7 +19,6 @@ CREATE TABLE p (LIKE t INCLUDING ALL) PARTITION BY LIST (id);
 CREATE TABLE one PARTITION OF p FOR VALUES IN (1); INSERT INTO p VALUES (1);
 CREATE TABLE rest (at timestamp(0)[], v text, id int PRIMARY KEY); ALTER TABLE p ATTACH PARTITION rest DEFAULT;
 CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE local (LIKE t);
-CREATE TABLE kept (r regclass, p regprocedure); ALTER TABLE kept OWNER TO keeper;
 GRANT ALL ON ALL TABLES IN SCHEMA public TO writer; GRANT CREATE ON SCHEMA public TO writer;
 ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO writer;
 SQL
@@ -37,8 +35,7 @@ my @bad = (
 	[ json => 'deep()' ], [ xml => 'xmlelement(name a, chr(1))' ], [ circle => 'circle(point(0, 0), -1)' ],
 	[ 'int2[]' => q{''::int2vector} ], [ 'timestamp(0)' => "'$last'" ], [ tsrange => "tsrange(NULL, '$last'::timestamp(0))" ],
 	[ timetz => q{timetz '1:00+0' AT TIME ZONE interval '20 hours'} ],
-	[ regproc => $g->sql('a', q{SELECT 'hidden.f()'::regprocedure::oid}) ], [ seg => q{'1.2345678'} ],
-	[ regclass => q{'mine'} ], [ 'regtype[]' => q{'{mine}'} ], [ regproc => q{'abs(int)'::regprocedure} ]);
+	[ seg => q{'1.2345678'} ]);
 my @good = (
 	[ cube => 'cube(pi(), 4)' ], [ seg => q{seg '1.2345678'::text::seg} ], [ regproc => $function ], [ regprocedure => $of_hidden ],
 	[ text => q{repeat('long', 9000)} ], [ citext => q{'Ab'} ], [ 'pair[]' => q{ARRAY[ROW(1, 'a "b"')::pair, NULL]} ],
@@ -62,12 +59,10 @@ foreach my $i (0 .. $#bad)
 {
 	local $ENV{PGOPTIONS} = "-c app.x=\xff";
 	my ($type, $value) = @{ $bad[$i] };
-	my $output = $g->sql_as('writer', 'a', "CREATE TEMP TABLE mine (); INSERT INTO bad (c$i) VALUES ($value)");
+	my $output = $g->sql_as('writer', 'a', "INSERT INTO bad (c$i) VALUES ($value)");
 
 	like($output, qr/$refused "c$i" of table "bad"/, "$type: $value");
 }
-like($g->sql_as('writer', 'a', "INSERT INTO kept VALUES ($_)"), $refused, 'a name that the owner of the table cannot look up')
-  foreach $hidden, "NULL, $of_hidden";
 
 # Each way to store a row.
 like($g->sql_as('writer', 'a', $_), $refused, s/\n.*//sr)
@@ -90,4 +85,13 @@ $g->sync;
 $g->same('t');
 is($g->sql('b', 'SELECT id, v FROM p ORDER BY id'), "1|new\n3|moved\n9|new", 'rows reach their partitions');
 is($g->sql('a', 'SELECT skipped_changes FROM replp2p.stat_capture'), 0, 'capture has left nothing out');
+
+# Only the other node can tell whether it has an object.
+$g->ddl('CREATE TABLE named (r regclass)');
+$g->ddl_alone('a', 'CREATE SEQUENCE only_here');
+$g->sql('a', q{INSERT INTO named VALUES ('only_here'); INSERT INTO t VALUES (10)});
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE relation::text ~ 'named' AND error_message ~ 'only_here'}),
+	'a change is listed if it names an object that the node lacks');
+$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM t WHERE id = 10'), 'and it can be skipped');
 done_testing();

@@ -119,7 +119,7 @@ rp_row_loads_run(QueryDesc *query)
 	receiver = MemoryContextAlloc(query->estate->es_query_cxt, sizeof(Receiver));
 	*receiver = (Receiver) {{receiver_take, receiver_start, receiver_end, NULL, DestIntoRel},
 							query->dest,
-							{.new_name = name, .owner = GetUserId()},
+							{.new_name = name},
 							CreateExprContext(query->estate)};
 	query->dest = &receiver->methods;
 }

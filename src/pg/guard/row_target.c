@@ -16,8 +16,7 @@
 RpRowTarget
 rp_row_target(Relation rel)
 {
-	return (
-		RpRowTarget) {.rel = rel, .columns = RelationGetDescr(rel), .owner = rel->rd_rel->relowner};
+	return (RpRowTarget) {.rel = rel, .columns = RelationGetDescr(rel)};
 }
 
 const char *

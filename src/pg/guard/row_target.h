@@ -15,8 +15,7 @@ typedef struct RpRowTarget
 	Relation rel;         /* NULL: the statement creates a replicated table */
 	const char *new_name; /* of that table */
 	TupleDesc columns;    /* of the rows */
-	Oid owner;
-	bool is_looked_up; /* the next field is valid */
+	bool is_looked_up;    /* the next field is valid */
 	bool is_replicated;
 } RpRowTarget;
 

@@ -26,7 +26,6 @@
 #include "utils/multirangetypes.h"
 #include "utils/timestamp.h"
 
-#include "guard/object_names.h"
 #include "guard/row_values.h"
 #include "rows/datum_parse.h"
 #include "rows/datum_text.h"
@@ -56,7 +55,7 @@ static void array_check(Check *check, ArrayType *array);
 static void record_check(Check *check, Oid type, Datum value);
 static void range_check(Check *check, Oid type, const RangeType *range);
 static void multirange_check(Check *check, Oid type, Datum value);
-static void scalar_check(Check *check, Oid type, Datum value);
+static bool is_name_in_schema(Oid type);
 static void round_trip_check(Check *check, Oid type, Datum value);
 static void refuse(const Check *check, const char *detail);
 
@@ -183,8 +182,9 @@ value_check(Check *check, Oid type, Datum value)
 	/* int2vector and oidvector are arrays with an input of their own */
 	else if (type != INT2VECTOROID && type != OIDVECTOROID && type_is_array(type))
 		array_check(check, DatumGetArrayTypeP(value));
-	else if (entry->typtype != TYPTYPE_ENUM && rp_row_target_is_replicated(check->target))
-		scalar_check(check, type, value);
+	else if (entry->typtype != TYPTYPE_ENUM && !is_name_in_schema(type) &&
+			 rp_row_target_is_replicated(check->target))
+		round_trip_check(check, type, value);
 }
 
 static void
@@ -256,16 +256,16 @@ multirange_check(Check *check, Oid type, Datum value)
 		range_check(check, range->type_id, ranges[i]);
 }
 
-/* Check a value without parts. A client may store a name that it cannot look up itself. */
-static void
-scalar_check(Check *check, Oid type, Datum value)
+/*
+ * Return whether values of a type are sent as the name of an object in a schema. A round trip says
+ * nothing about them: other nodes look the name up in their own catalogs, and as another role.
+ */
+static bool
+is_name_in_schema(Oid type)
 {
-	const char *obstacle = rp_object_name_obstacle(type, value, check->target->owner);
-
-	if (obstacle != NULL)
-		refuse(check, obstacle);
-	if (rp_object_name_obstacle(type, value, GetUserId()) == NULL)
-		round_trip_check(check, type, value);
+	return type == REGCLASSOID || type == REGTYPEOID || type == REGPROCOID ||
+		   type == REGPROCEDUREOID || type == REGOPEROID || type == REGOPERATOROID ||
+		   type == REGCONFIGOID || type == REGDICTIONARYOID || type == REGCOLLATIONOID;
 }
 
 static Datum
