@@ -1,15 +1,18 @@
 /*
  * temporary_types.c
- *	  Refuses a temporary type or table that would hide a built-in type.
+ *	  Refuses a temporary domain, enum or range type that would hide a built-in type.
  *
  * The server looks up the types in the body of a function when it runs, and tries temporary ones
  * first. So after CREATE DOMAIN pg_temp.text, a writer would choose the result of an index or a
- * generated column that casts to text. Other nodes would compute another one. The row could then
- * displace any row there, or stop replication.
+ * generated column that casts to text. Other nodes would compute another one. There, the row could
+ * displace any row, even if its writer has no right to delete.
  *
  * No catalog says which types a body uses, and the function can be later than the temporary type.
  * So all built-in names are refused, before the command can run any code. Other names need a
  * search_path of the function itself (rows/search_path.c), which can put pg_temp last.
+ *
+ * Row types and their arrays are accepted, because applications have temporary tables with names
+ * such as "line" or "path". A cast to a row type fails unless the value is written like a row.
  *
  * Called by hooks.c.
  */
@@ -29,7 +32,10 @@
 #include "guard/temporary_types.h"
 #include "node/local_node.h"
 
-/* Return the name of a temporary type, or NULL. No cache has the row of the present command yet. */
+/*
+ * Return the name of a type if it is temporary, and neither a row type nor an array. Otherwise
+ * return NULL. No cache has the row of the present command yet.
+ */
 static char *
 temporary_name(Oid type)
 {
@@ -42,8 +48,14 @@ temporary_name(Oid type)
 	ScanKeyInit(&key, Anum_pg_type_oid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(type));
 	scan = systable_beginscan(catalog, TypeOidIndexId, true, SnapshotSelf, 1, &key);
 	row = systable_getnext(scan);
-	if (HeapTupleIsValid(row) && isAnyTempNamespace(((Form_pg_type) GETSTRUCT(row))->typnamespace))
-		name = pstrdup(NameStr(((Form_pg_type) GETSTRUCT(row))->typname));
+	if (HeapTupleIsValid(row))
+	{
+		Form_pg_type form = (Form_pg_type) GETSTRUCT(row);
+
+		if (isAnyTempNamespace(form->typnamespace) && form->typtype != TYPTYPE_COMPOSITE &&
+			!IsTrueArrayType(form))
+			name = pstrdup(NameStr(form->typname));
+	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
 	return name;
@@ -60,8 +72,7 @@ rp_temporary_types_access(ObjectAccessType access, Oid class_id, Oid object, int
 	if (SearchSysCacheExists2(TYPENAMENSP, CStringGetDatum(name),
 							  ObjectIdGetDatum(PG_CATALOG_NAMESPACE)))
 		ereport(ERROR, errcode(ERRCODE_RESERVED_NAME),
-				errmsg("a temporary table or type cannot have the name of built-in type \"%s\"",
-					   name),
+				errmsg("a temporary type cannot have the name of built-in type \"%s\"", name),
 				errdetail("Functions of indexes and generated columns could compute other results "
 						  "than on the other nodes of a replp2p group."),
 				errhint("Choose another name."));

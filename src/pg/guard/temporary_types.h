@@ -1,6 +1,6 @@
 /*
  * temporary_types.h
- *	  Refuses a temporary type or table that would hide a built-in type.
+ *	  Refuses a temporary domain, enum or range type that would hide a built-in type.
  */
 #ifndef RP_GUARD_TEMPORARY_TYPES_H
 #define RP_GUARD_TEMPORARY_TYPES_H
