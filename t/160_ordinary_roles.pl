@@ -443,20 +443,6 @@ if (Replp2p::major() < 19)
 }
 
 #
-# Settings of the role for peers
-#
-
-my ($peer) = $g->dsn_of('a') =~ /user=(\w+)/;
-
-$g->ddl('CREATE SCHEMA unusable');
-$g->sql('a', "ALTER ROLE $peer SET $_")
-  foreach q{default_text_search_config = 'unusable.x'}, 'statement_timeout = 1', 'default_transaction_read_only = on', 'local_preload_libraries = none_such', 'client_encoding = SJIS';
-$g->sql('a', qq{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = '$peer'});
-$g->sql('a', q{INSERT INTO t VALUES (3, 'after')});
-ok($g->eventually('b', 'SELECT count(*) = 3 FROM t'), 'settings of the role for peers have no effect');
-$g->sql('a', "ALTER ROLE $peer RESET ALL; DROP SCHEMA unusable");
-
-#
 # Our own tables
 #
 

@@ -29,7 +29,6 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 
-#include "exchange/role_settings.h"
 #include "guard/bodies.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
@@ -137,7 +136,6 @@ static const RpUtilityStep utility_steps[] = {
 	rp_bodies_utility,
 	/* these only refuse statements, in any order */
 	rp_lent_rights_utility,
-	rp_role_settings_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
 	/* acts only in workers, around the script of an extension */
@@ -438,7 +436,6 @@ client_authenticated(Port *port, int status)
 {
 	if (previous.authentication != NULL)
 		previous.authentication(port, status);
-	rp_role_settings_hold(port, status);
 	rp_read_only_report_begin();
 	rp_stuck_client_watch();
 }

@@ -63,7 +63,6 @@
 #include "compare/schema_objects.h"
 #include "compare/serve.h"
 #include "exchange/refusals.h"
-#include "exchange/role_settings.h"
 #include "gossip/serve.h"
 #include "join/admission.h"
 #include "join/successor.h"
@@ -166,7 +165,6 @@ rp_exchange(PG_FUNCTION_ARGS)
 	bool nulls[1] = {false};
 
 	require_own_statement(fcinfo);
-	rp_role_settings_release();
 	descriptor = reply_descriptor();
 	if (!PG_ARGISNULL(0))
 	{
@@ -694,8 +692,6 @@ quiet_session(void)
 {
 	if (plan_cache_mode != PLAN_CACHE_MODE_FORCE_GENERIC_PLAN)
 		SetConfigOption("plan_cache_mode", "force_generic_plan", PGC_USERSET, PGC_S_SESSION);
-	if (IdleSessionTimeout > 0)
-		SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	if (log_min_duration_statement == -1 && log_min_duration_sample == -1 &&
 		log_parameter_max_length == 0)
 		return;

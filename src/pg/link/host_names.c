@@ -35,7 +35,14 @@
 #include "link/dsn_text.h"
 #include "link/host_names.h"
 
-#define SESSION_OPTIONS "-c search_path=pg_catalog,pg_temp"
+/*
+ * These override what is stored for the peer's database or role. Every version of the server must
+ * know them, so exchange/exchange.c turns transaction_timeout off itself.
+ */
+#define SESSION_OPTIONS \
+	"-c search_path=pg_catalog,pg_temp -c role=none -c statement_timeout=0 -c lock_timeout=0" \
+	" -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0" \
+	" -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed"
 
 /* One host of the dsn. A string is empty if the dsn does not give it. */
 typedef struct RpHost
