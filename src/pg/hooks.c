@@ -70,7 +70,6 @@
 #include "support/function_owner.h"
 #include "support/partition_bound.h"
 #include "support/pinned_name.h"
-#include "support/signals.h"
 #include "wal/local_deletes.h"
 
 /*
@@ -437,7 +436,6 @@ client_authenticated(Port *port, int status)
 	if (previous.authentication != NULL)
 		previous.authentication(port, status);
 	rp_read_only_report_begin();
-	rp_stuck_client_watch();
 }
 
 static void
@@ -446,7 +444,6 @@ emit_log(ErrorData *error)
 	if (previous.emit_log != NULL)
 		previous.emit_log(error);
 	rp_worker_log_note(error);
-	rp_stuck_client_message(error);
 }
 
 static void

@@ -37,7 +37,6 @@
 #include "node/launcher.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
-#include "support/signals.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
 
@@ -46,31 +45,50 @@
 static RpNode *node = NULL; /* set while this session counts as committing */
 static uint64 tenure;       /* of that commit, or 0 */
 
-static int messages_before = 0; /* client_min_messages, while that commit has raised it; else 0 */
-
 static volatile sig_atomic_t is_shielded = false;
 static volatile sig_atomic_t was_canceled = false;
 static volatile sig_atomic_t was_terminated = false;
 static struct sigaction on_cancel;
 static struct sigaction on_termination;
 
+/* Pass a signal on to the handler that the server had installed. */
+static void
+signal_forward(const struct sigaction *next, int signo, siginfo_t *info, void *context)
+{
+	if ((next->sa_flags & SA_SIGINFO) != 0)
+		next->sa_sigaction(signo, info, context);
+	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
+		next->sa_handler(signo);
+}
+
 static void
 signal_filter(int signo, siginfo_t *info, void *context)
 {
 	if (!is_shielded)
-		rp_signal_forward(signo == SIGINT ? &on_cancel : &on_termination, signo, info, context);
+		signal_forward(signo == SIGINT ? &on_cancel : &on_termination, signo, info, context);
 	else if (signo == SIGINT)
 		was_canceled = true;
 	else
 	{
 		was_terminated = true;
-		rp_stuck_client_disconnect();
 		if (!rp_session()->is_released)
 			return;
 		whereToSendOutput = DestNone; /* the server would say that the commit counts */
 		ProcDiePending = InterruptPending = true;
 		SetLatch(MyLatch);
 	}
+}
+
+/* Let signal_filter() see a signal first, and store the former handler in *next. */
+static void
+filter_install(int signo, struct sigaction *next)
+{
+	struct sigaction action = {.sa_sigaction = signal_filter, .sa_flags = SA_RESTART | SA_SIGINFO};
+
+	sigemptyset(&action.sa_mask);
+	/* two calls, because the filter can run before the second one returns */
+	if (sigaction(signo, NULL, next) != 0 || sigaction(signo, &action, NULL) != 0)
+		elog(FATAL, "could not install a signal handler: %m");
 }
 
 static void
@@ -80,8 +98,8 @@ shield_raise(void)
 
 	if (!is_installed)
 	{
-		rp_signal_filter_install(SIGINT, signal_filter, &on_cancel);
-		rp_signal_filter_install(SIGTERM, signal_filter, &on_termination);
+		filter_install(SIGINT, &on_cancel);
+		filter_install(SIGTERM, &on_termination);
 		is_installed = true;
 	}
 	is_shielded = true;
@@ -174,9 +192,6 @@ commit_begin(bool prepares)
 		tenure = gate.tenure;
 	else if (waits_unasked())
 		level_set("local");
-	/* a client that does not read debug messages would keep its commit running */
-	messages_before = client_min_messages;
-	client_min_messages = Max(client_min_messages, WARNING);
 }
 
 /* Let the client have its answer only if the commit is chosen. No ERROR is possible any more. */
@@ -206,10 +221,6 @@ commit_end(void)
 		return;
 	node = NULL;
 	tenure = 0;
-	if (messages_before != 0)
-		client_min_messages = messages_before;
-	messages_before = 0;
-	rp_stuck_client_commit(false);
 	is_shielded = false;
 	rp_session()->is_committing = false;
 	if (was_terminated)
@@ -236,8 +247,6 @@ rp_leader_xact_event_last(XactEvent event)
 		rp_wal_note_tenure(tenure);
 		shield_raise();
 	}
-	if (event == XACT_EVENT_PRE_COMMIT && node != NULL && SyncRepConfig != NULL)
-		rp_stuck_client_commit(true);
 	if (event == XACT_EVENT_COMMIT && tenure != 0)
 		chosen_await();
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)

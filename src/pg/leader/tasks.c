@@ -24,7 +24,6 @@
 #include "support/backoff.h"
 #include "support/blocking.h"
 #include "support/catalog.h"
-#include "support/signals.h"
 #include "wal/barrier.h"
 
 /* A node that could not take over leaves the lead to the others for so many leases. */
@@ -119,8 +118,7 @@ blockers_terminate(pid_t pid)
 
 /*
  * A commit can wait for a lock before its commit record, for example to empty a temporary table.
- * End its session. On the leader it puts that off, so end the holders of the lock there. A commit
- * that has failed can also wait until its client reads the error.
+ * End its session. On the leader it puts that off, so end the holders of the lock there.
  */
 static void
 stuck_commits_end(void)
@@ -132,7 +130,7 @@ stuck_commits_end(void)
 	{
 		pid_t pid = lfirst_int(cell);
 
-		if (task.duty == P2P_DUTY_PREPARING || rp_client_is_stuck(pid) ||
+		if (task.duty == P2P_DUTY_PREPARING ||
 			(task.duty != P2P_DUTY_PAUSING && rp_blocking_pids(pid, blockers) > 0))
 			(void) kill(pid, SIGTERM);
 		else if (task.duty == P2P_DUTY_PAUSING)
