@@ -27,9 +27,6 @@ p2p_put_fetch(P2pWriter *w, const P2pFetch *fetch)
 	p2p_put_u32(w, fetch->snapshot);
 	p2p_put_u32(w, fetch->cursor);
 	p2p_put_u32(w, fetch->max_rows);
-	p2p_put_u32(w, fetch->client);
-	p2p_put_u32(w, fetch->max_queries);
-	p2p_put_u32(w, fetch->temp_kb);
 	block_put(w, &fetch->kept);
 	p2p_put_text_field(w, fetch->schema, sizeof(fetch->schema));
 	p2p_put_text_field(w, fetch->table, sizeof(fetch->table));
@@ -49,9 +46,6 @@ p2p_get_fetch(P2pReader *r, P2pFetch *fetch)
 	fetch->snapshot = p2p_get_u32(r);
 	fetch->cursor = p2p_get_u32(r);
 	fetch->max_rows = p2p_get_u32(r);
-	fetch->client = p2p_get_u32(r);
-	fetch->max_queries = p2p_get_u32(r);
-	fetch->temp_kb = p2p_get_u32(r);
 	block_get(r, &fetch->kept);
 	p2p_get_text(r, fetch->schema, sizeof(fetch->schema));
 	p2p_get_text(r, fetch->table, sizeof(fetch->table));

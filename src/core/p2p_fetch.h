@@ -2,8 +2,7 @@
  * p2p_fetch.h
  *	  FETCH: a node without a replica of a table asks a holder for rows (src/pg/placement).
  *
- *	  FETCH		  u8 step, vector seen, u32 snapshot, u32 cursor, u32 max_rows,
- *				  u32 client, u32 max_queries, u32 temp_kb, block kept,
+ *	  FETCH		  u8 step, vector seen, u32 snapshot, u32 cursor, u32 max_rows, block kept,
  *				  text schema, text table, block columns, block query, block collations, block
  *				  values
  *
@@ -101,12 +100,9 @@ typedef struct P2pFetch
 	P2pFetchStep step;
 	/* the sender's number for the snapshot; 0 = take a new one, and do not keep it */
 	uint32_t snapshot;
-	uint32_t cursor;      /* QUERY, MORE: the sender's number for the cursor */
-	uint32_t max_rows;    /* QUERY, MORE: maximum number of rows in this answer */
-	uint32_t client;      /* identifies the client's role on the sender */
-	uint32_t max_queries; /* that may run for this client at once; 0 = no limit */
-	uint32_t temp_kb;     /* temporary files must stay below this size; 0 = no limit */
-	P2pBytes kept;        /* numbers of the snapshots and cursors that the sender still needs */
+	uint32_t cursor;   /* QUERY, MORE: the sender's number for the cursor */
+	uint32_t max_rows; /* QUERY, MORE: maximum number of rows in this answer */
+	P2pBytes kept;     /* numbers of the snapshots and cursors that the sender still needs */
 	char schema[64];
 	char table[64];
 	char owner[64]; /* of the sender's table */

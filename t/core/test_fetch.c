@@ -20,9 +20,6 @@ write_fetch(P2pFetch *fetch)
 	fetch->snapshot = 3;
 	fetch->cursor = 4;
 	fetch->max_rows = UINT32_MAX;
-	fetch->client = 5;
-	fetch->max_queries = 6;
-	fetch->temp_kb = 7;
 	for (uint32_t i = 0; i < P2P_MAX_MEMBERS; i++)
 		assert_true(
 			p2p_vector_set(&fetch->seen, &(P2pOrigin) {{{(uint8_t) i}}, UINT32_MAX}, UINT64_MAX));
@@ -70,7 +67,6 @@ test_fetch_round_trips(void **unused)
 	assert_int_equal(read_fetch(w.data, w.length, &found), P2P_OK);
 	assert_int_equal(found.step, fetch.step);
 	assert_true(found.snapshot == 3 && found.cursor == 4 && found.max_rows == UINT32_MAX);
-	assert_true(found.client == 5 && found.max_queries == 6 && found.temp_kb == 7);
 	assert_true(p2p_vector_equal(&found.seen, &fetch.seen));
 	assert_string_equal(found.owner, fetch.owner);
 	assert_string_equal(found.schema, fetch.schema);

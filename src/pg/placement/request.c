@@ -32,7 +32,6 @@
 #include "node/status_wait.h"
 #include "placement/definition.h"
 #include "placement/request.h"
-#include "placement/role_limits.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
@@ -296,7 +295,6 @@ exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **
 {
 	P2pFetchResult result;
 
-	rp_role_limits_put(node, &request->fetch);
 	resetStringInfo(&request->answer);
 	if (!rp_holder_call(node, slot, &request->fetch, &request->answer, error))
 		return 0;

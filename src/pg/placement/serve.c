@@ -36,7 +36,6 @@
 #include "node/applied.h"
 #include "node/faults.h"
 #include "node/progress.h"
-#include "placement/role_limits.h"
 #include "placement/serve.h"
 #include "placement/serve_query.h"
 #include "placement/shell.h"
@@ -528,12 +527,8 @@ step_run(void *arg)
 	Request *request = arg;
 	Kept *cursor = kept_find(request->fetch->cursor);
 	int level = NewGUCNestLevel();
-	LOCKTAG turn;
-	bool has_turn;
 
 	request->result = P2P_FETCH_FAILED;
-	has_turn = rp_role_turn_begin(request->fetch, &turn);
-	rp_role_temp_limit_lend(request->fetch);
 	if (request->fetch->step != P2P_FETCH_MORE)
 	{
 		request->result = table_enter(request);
@@ -555,8 +550,6 @@ step_run(void *arg)
 		PopActiveSnapshot();
 	if (request->rel != NULL)
 		table_close(request->rel, NoLock);
-	if (has_turn)
-		rp_role_turn_end(&turn);
 	AtEOXact_GUC(true, level);
 }
 
