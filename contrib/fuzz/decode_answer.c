@@ -56,7 +56,6 @@ columns_copy(P2pReader *r, P2pWriter *w)
 		P2pBytes name = value_copy(&names, w);
 
 		FUZZ_REQUIRE(name.bytes != NULL && name.length < P2P_NAME_SIZE);
-		p2p_put_u8(w, p2p_get_bool(&names));
 	}
 	return true;
 }

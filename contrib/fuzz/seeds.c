@@ -405,10 +405,10 @@ seed_answers(void)
 			case FUZZ_COLUMNS:
 				p2p_put_bytes(&w,
 							  "\1\2\0\0\0"
-							  "\0\2id\1"
-							  "\0\1v\0"
+							  "\0\2id"
+							  "\0\1v"
 							  "PGCOPY",
-							  20);
+							  18);
 				break;
 			case FUZZ_SUMS:
 				p2p_put_vector(&w, &v);

@@ -61,7 +61,6 @@ p2p_get_columns(P2pReader *r, bool *binary, uint32_t *ncolumns, P2pReader *names
 	{
 		P2pBytes name = p2p_get_value(r);
 
-		(void) p2p_get_bool(r);
 		if (name.length == 0 || name.length >= P2P_NAME_SIZE ||
 			memchr(name.bytes, '\0', name.length) != NULL)
 			return P2P_CORRUPT;

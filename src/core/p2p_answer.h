@@ -44,8 +44,7 @@ P2pStatus p2p_get_list(P2pReader *r, uint32_t *ncolumns, uint32_t *nrows);
 /*
  * Read the column names at the start of an answer to a COPY request for rows (p2p_copy.h). *binary
  * is set to whether the rows are in binary format. *names is set to a reader from which
- * p2p_get_value() reads the *ncolumns names. Each name has 1 to 63 bytes. After it, p2p_get_bool()
- * reads whether a B-tree has that column.
+ * p2p_get_value() reads the *ncolumns names. Each name has 1 to 63 bytes.
  */
 P2pStatus p2p_get_columns(P2pReader *r, bool *binary, uint32_t *ncolumns, P2pReader *names);
 

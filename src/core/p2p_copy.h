@@ -14,7 +14,7 @@
  *
  * The answer to a request for rows is
  *
- *	  u8 binary, u32 number of columns, for each column a value with its name and u8 is_indexed,
+ *	  u8 binary, u32 number of columns, for each column a value with its name,
  *	  then the rows as COPY TO writes them for these columns, in binary or in text format
  *
  * The answer to a request for a schema is SQL. The other answers are lists:

@@ -45,7 +45,6 @@
 #include "support/catalog.h"
 #include "support/code_role.h"
 #include "support/compat.h"
-#include "support/compression.h"
 #include "support/owner.h"
 #include "support/published.h"
 #include "support/settings.h"
@@ -114,7 +113,6 @@ rp_map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock
 		map_key(map, rel, translation != NULL && translation->other_key);
 		map_required(map, rel);
 		map_defaults(map, rel);
-		map->has_plain_values = rp_has_plain_values(RelationGetDescr(rel));
 		rp_owner_end(&before);
 		MemoryContextSwitchTo(old);
 	}

@@ -107,7 +107,6 @@ typedef struct RpRelationMap
 	bool is_membership;     /* the table is replp2p.membership */
 	bool is_handler_change; /* the table is replp2p.handler_changes */
 	bool is_schema_change;  /* the table is replp2p.schema_log */
-	bool has_plain_values;  /* support/compression.h */
 	int nrequired; /* number of local columns that are NOT NULL, listed in required_attnos */
 	int *required_attnos;
 	/* number of local columns that the origin's table lacks, listed in default_attnos */

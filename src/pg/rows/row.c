@@ -33,7 +33,6 @@
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
-#include "support/compression.h"
 
 /* After an insert has met a row, this many further inserts into the table look for a row first. */
 #define GLANCES_AFTER_CLASH 10000
@@ -47,7 +46,6 @@ static AttrNumber refused_column;
 static bool index_look(RpOpenRelation *open, TupleTableSlot *key, Snapshot snapshot,
 					   TupleTableSlot *out);
 static void nulls_check(RpOpenRelation *open);
-static void indexed_values_compress(RpOpenRelation *open);
 static void store_complete(RpOpenRelation *open, CmdType command);
 static bool row_was_locked(TupleTableSlot *row);
 static void row_written(RpOpenRelation *open, ItemPointer old, ItemPointer new);
@@ -244,23 +242,6 @@ rp_row_prepare(RpOpenRelation *open)
 				errdetail("The table was attached meanwhile, or a merge has changed the row."),
 				errhint("Call replp2p.skip_failed(), and correct the row on its origin. If a "
 						"conflict function has made the row, correct that function instead."));
-	indexed_values_compress(open);
-	if (open->map->has_plain_values)
-		rp_plain_values_compress(open->store);
-}
-
-/* Compress the long values in `store` that must fit into a B-tree. */
-static void
-indexed_values_compress(RpOpenRelation *open)
-{
-	for (int i = 0; i < open->result->ri_NumIndices; i++)
-	{
-		const IndexInfo *info = open->result->ri_IndexRelationInfo[i];
-
-		if (info->ii_Am == BTREE_AM_OID)
-			rp_indexed_values_compress(open->store, info->ii_IndexAttrNumbers,
-									   info->ii_NumIndexAttrs);
-	}
 }
 
 /*
@@ -423,7 +404,6 @@ rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
 		store->tts_isnull[map->key_attnos[k]] = key->tts_isnull[map->key_attnos[k]];
 	}
 	ExecStoreVirtualTuple(store);
-	indexed_values_compress(open);
 	store->tts_tableOid = RelationGetRelid(open->rel);
 	open->estate->es_output_cid = cid;
 	token = SpeculativeInsertionLockAcquire(GetCurrentTransactionId());

@@ -60,8 +60,8 @@ void rp_row_insert_anyway(RpOpenRelation *open);
  */
 bool rp_row_insert_new(RpOpenRelation *open);
 /*
- * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node. Compress its
- * long values so that they fit into the indexes. All functions that store rows call this.
+ * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node, or
+ * violates the partition bound. All functions that store rows call this.
  */
 void rp_row_prepare(RpOpenRelation *open);
 /*

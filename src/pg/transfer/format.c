@@ -11,13 +11,10 @@
  */
 #include "postgres.h"
 
-#include "access/relation.h"
-#include "catalog/pg_am.h"
 #include "port/pg_bswap.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "rows/datum_text.h"
 #include "rows/replica_identity.h"
@@ -87,44 +84,10 @@ column_prepare(RpRowFormat *format, FormatColumn *column, Form_pg_attribute att)
 	fmgr_info(function, &column->output);
 }
 
-/* Add the columns of an index to a set, if it is a B-tree. It can have been dropped. */
-static Bitmapset *
-btree_columns_add(Bitmapset *columns, Oid index)
-{
-	HeapTuple relation = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
-	HeapTuple row = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
-
-	if (relation == NULL || row == NULL ||
-		((Form_pg_class) GETSTRUCT(relation))->relam != BTREE_AM_OID)
-		return columns;
-	for (int i = 0; i < ((Form_pg_index) GETSTRUCT(row))->indnatts; i++)
-		columns = bms_add_member(columns, ((Form_pg_index) GETSTRUCT(row))->indkey.values[i]);
-	return columns;
-}
-
-/* Return the columns of a table that are in a B-tree. The result of a query has none. */
-static Bitmapset *
-indexed_columns(TupleDesc desc)
-{
-	Oid table = desc->natts > 0 ? TupleDescAttr(desc, 0)->attrelid : InvalidOid;
-	Bitmapset *columns = NULL;
-	Relation rel;
-	const ListCell *cell;
-
-	if (!OidIsValid(table))
-		return NULL;
-	rel = relation_open(table, NoLock);
-	foreach(cell, RelationGetIndexList(rel))
-		columns = btree_columns_add(columns, lfirst_oid(cell));
-	relation_close(rel, NoLock);
-	return columns;
-}
-
 RpRowFormat *
 rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 {
 	RpRowFormat *format = palloc0(sizeof(RpRowFormat));
-	const Bitmapset *indexed = indexed_columns(desc);
 	uint8 binary;
 	ListCell *cell;
 
@@ -145,7 +108,6 @@ rp_format_begin(RpCopyAnswer *answer, TupleDesc desc, const List *columns)
 		format->nneeded = Max(format->nneeded, lfirst_int(cell));
 		column_prepare(format, column, att);
 		rp_answer_put_value(answer, NameStr(att->attname));
-		rp_answer_put(answer, &(uint8) {bms_is_member(lfirst_int(cell), indexed)}, 1);
 	}
 	if (format->binary)
 	{

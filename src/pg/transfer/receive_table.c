@@ -44,7 +44,6 @@ static struct
 	const char *bytes; /* the unread rest of the current part */
 	size_t length;
 	bool ended;
-	List *indexed; /* positions of the columns that are in a B-tree of the donor, from 0 */
 } source;
 
 /* Get the next part of the answer. */
@@ -108,11 +107,7 @@ source_open(RpJoin *join, const P2pCopy *copy, bool *binary)
 	if (p2p_get_columns(&r, binary, &ncolumns, &names) != P2P_OK)
 		columns_error();
 	for (uint32 i = 0; i < ncolumns; i++)
-	{
 		columns = lappend(columns, makeString(rp_peer_answer_value(&names)));
-		if (p2p_get_bool(&names))
-			source.indexed = lappend_int(source.indexed, (int) i);
-	}
 	if (names.bad)
 		columns_error();
 	source.bytes += source.length - p2p_reader_left(&r);
@@ -221,7 +216,7 @@ rows_store(CopyFromState state)
 	if ((RelationGetNamespace(state->rel) == rp_schema_oid() && RelationIsPermanent(state->rel)) ||
 		!RELKIND_HAS_TABLE_AM(state->rel->rd_rel->relkind))
 		return CopyFrom(state);
-	return rp_copied_rows_store(state, source.indexed);
+	return rp_copied_rows_store(state);
 }
 
 /* Do the work of rp_join_copy_rows(). */

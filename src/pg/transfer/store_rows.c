@@ -24,7 +24,6 @@
 
 #include "rows/repack.h"
 #include "support/compat.h"
-#include "support/compression.h"
 #include "transfer/store_rows.h"
 
 /* Rows are written together, up to these limits. */
@@ -39,16 +38,12 @@ typedef struct Store
 	BulkInsertState bulk;
 	TupleTableSlot *rows[BATCH_ROWS]; /* created on first use */
 	int n;
-	AttrNumber indexed[MaxHeapAttributeNumber]; /* a join builds most indexes later */
-	int nindexed;
-	bool has_plain_values;
 } Store;
 
 static Store *
-store_begin(CopyFromState state, const List *indexed)
+store_begin(CopyFromState state)
 {
 	Store *store = palloc0_object(Store);
-	const ListCell *cell;
 
 	store->state = state;
 	store->estate = CreateExecutorState();
@@ -57,9 +52,6 @@ store_begin(CopyFromState state, const List *indexed)
 	store->bulk = GetBulkInsertState();
 	if (state->rel->rd_rel->relkind != RELKIND_MATVIEW)
 		ExecOpenIndices(store->result, false);
-	foreach(cell, indexed)
-		store->indexed[store->nindexed++] = list_nth_int(state->attnumlist, lfirst_int(cell));
-	store->has_plain_values = rp_has_plain_values(RelationGetDescr(state->rel));
 	return store;
 }
 
@@ -103,9 +95,6 @@ row_read(Store *store, TupleTableSlot *row)
 					  row->tts_isnull))
 		return false;
 	ExecStoreVirtualTuple(row);
-	rp_indexed_values_compress(row, store->indexed, store->nindexed);
-	if (store->has_plain_values)
-		rp_plain_values_compress(row);
 	row->tts_tableOid = RelationGetRelid(rel);
 	if (constraints != NULL && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(store->result, store->estate, row, CMD_INSERT);
@@ -163,10 +152,10 @@ batch_write(Store *store, uint64 done)
 }
 
 uint64
-rp_copied_rows_store(CopyFromState state, const List *indexed)
+rp_copied_rows_store(CopyFromState state)
 {
 	ErrorContextCallback context = {error_context_stack, CopyFromErrorCallback, state};
-	Store *store = store_begin(state, indexed);
+	Store *store = store_begin(state);
 	MemoryContext old;
 	uint64 done = 0;
 

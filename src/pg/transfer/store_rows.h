@@ -12,9 +12,7 @@
 /*
  * Like CopyFrom() for a table or a materialized view, but without triggers and CHECK constraints.
  * Returns the number of rows. The caller builds the indexes of a view again.
- *
- * indexed has the positions in the column list, from 0, whose values must fit into a B-tree.
  */
-uint64 rp_copied_rows_store(CopyFromState state, const List *indexed);
+uint64 rp_copied_rows_store(CopyFromState state);
 
 #endif /* RP_TRANSFER_STORE_ROWS_H */
