@@ -1,4 +1,4 @@
-# Parallel queries prevent no election, and show no void rows. The upkeep of catalogs does not depose a leader.
+# An election waits for the slots of parallel queries, and these show no void rows. The upkeep of catalogs does not depose a leader.
 use strict;
 use warnings;
 use Test::More;
@@ -24,11 +24,13 @@ my $writer = $g->psql('a', "INSERT INTO t VALUES (1);\n");
 push @readers, $g->psql('a', "BEGIN; LOCK pg_settings; SELECT nextval('s'); COMMIT;\n");
 ok($g->eventually('a', q{SELECT count(*) = 2 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}), 'a lock on a system view spares no commit its wait');
 isolate($g, 'a');
-ok(leader_await($g, 'b', 'c'), 'a node takes over although queries have all its worker slots');
+ok($g->wait_until(sub { grep { $g->sql($_, q{SELECT count(*) FROM replp2p.health() WHERE detail ~ 'leader.*no free slot'}) } qw(b c) }),
+	'health() says that the elected node lacks a worker slot');
+$g->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query ~ 'pg_sleep.900' AND pid <> pg_backend_pid()}) foreach qw(b c);
+ok(leader_await($g, 'b', 'c'), 'a node takes over when the queries have ended');
 kill 'CONT', $capture;
 $writer->{handle}->finish;
 like($g->sql_as('postgres', 'a', "$parallel; SELECT f()"), qr/57P03/, 'a parallel worker reads no void row');
 
-$g->sql($_, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'}) foreach qw(b c);
 $_->{handle}->finish foreach @readers;
 done_testing();

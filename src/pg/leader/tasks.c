@@ -83,10 +83,11 @@ helper_start(RpNode *node, const char *role, const char *main_name)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
-	if (!rp_worker_start_urgent(node->dboid, role, main_name, task.duties, &task.helper))
-		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("no free slot for the %s worker", role),
-				errhint("Raise max_worker_processes and restart."));
+	if (!rp_worker_start(node->dboid, role, main_name, task.duties, &task.helper))
+	{
+		rp_worker_error(node, RP_WORKER_LEADER, RP_NO_SLOT_TEXT, false);
+		rp_worker_slot_warn(role);
+	}
 	MemoryContextSwitchTo(old);
 }
 

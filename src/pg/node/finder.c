@@ -15,30 +15,39 @@
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "tcop/tcopprot.h"
+#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
 #include "node/names.h"
 #include "node/standby.h"
 #include "node/sweep.h"
 #include "node/worker.h"
+#include "support/wait.h"
 
-/* Claim the entry of a database. On a promoted standby, also start its failover. */
-static void
+/* Claim the entry of a database. Return whether it needs a failover, as on a promoted standby. */
+static bool
 node_resume(Oid dboid)
 {
 	bool is_new = rp_node_find(dboid) == NULL;
 	RpNode *node = rp_node_claim(dboid);
 
 	if (node == NULL)
-		return;
+		return false;
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->resumed |= is_new;
 	LWLockRelease(&node->lock);
-	if (rp_is_successor(node) &&
-		!rp_worker_start_urgent(dboid, "failover", "rp_failover_main", 0, NULL))
-		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("no free slot for the failover worker of database %u", dboid),
-				errhint("Raise max_worker_processes and restart."));
+	return rp_is_successor(node);
+}
+
+/* Start the failover of a node. Queries that began on the standby can still have all slots. */
+static void
+failover_start(Oid dboid)
+{
+	while (!rp_worker_start(dboid, "failover", "rp_failover_main", 0, NULL))
+	{
+		rp_worker_slot_warn("failover");
+		rp_pause(RP_NO_SLOT_RETRY_MS, RP_WAIT_WORKER);
+	}
 }
 
 /* Main function of the worker. connect_to: any database. */
@@ -46,6 +55,7 @@ void
 rp_finder_main(Datum connect_to)
 {
 	List *databases = NIL;
+	List *successors = NIL;
 	List *names;
 	ListCell *cell;
 
@@ -64,8 +74,16 @@ rp_finder_main(Datum connect_to)
 			databases = list_append_unique_oid(databases, dboid);
 	}
 	foreach(cell, databases)
-		node_resume(lfirst_oid(cell));
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext); /* outlasts the commit */
+
+		if (node_resume(lfirst_oid(cell)))
+			successors = lappend_oid(successors, lfirst_oid(cell));
+		MemoryContextSwitchTo(old);
+	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	rp_launcher_wake();
+	foreach(cell, successors)
+		failover_start(lfirst_oid(cell));
 }

@@ -132,6 +132,8 @@ typedef struct SupervisedNode
 
 /* One for each entry of RpShared.nodes, by its index; in TopMemoryContext. */
 static SupervisedNode *supervised_nodes;
+/* The databases whose interrupted rejoin() has no worker yet. In TopMemoryContext. */
+static List *due_rejoins = NIL;
 
 void
 rp_launcher_register(void)
@@ -277,9 +279,9 @@ launcher_scan_folders(void)
 	list_free_deep(names);
 }
 
-/* Continue each rejoin() that was interrupted after the node had left its group. */
+/* Find each rejoin() that was interrupted after the node had left its group. */
 static void
-launcher_continue_rejoins(void)
+launcher_scan_rejoins(void)
 {
 	List *names = folder_names(rp_directory_path(InvalidOid));
 	ListCell *cell;
@@ -294,18 +296,9 @@ launcher_continue_rejoins(void)
 		if (launcher_find_database(dboid) != dboid)
 			rp_file_remove(InvalidOid, lfirst(cell));
 		else
-			(void) rp_worker_start_urgent(dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
+			due_rejoins = lappend_oid(due_rejoins, dboid);
 	}
 	list_free_deep(names);
-}
-
-/* Start the worker that finds nodes without a slot and without a folder. */
-static void
-launcher_start_finder(void)
-{
-	if (!rp_worker_start_urgent(launcher_find_database(InvalidOid), "finder", "rp_finder_main", 0,
-								NULL))
-		ereport(LOG, errmsg("no free slot for the finder worker"));
 }
 
 /* Return the monotonic time in microseconds at which delay_ms will have passed. */
@@ -353,21 +346,16 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 	}
 	node->workers[kind].is_renewed = renews;
 	node->workers[kind].renews = false; /* no worker runs that could write it */
-	started = (kind == RP_WORKER_HEALTH ? rp_worker_start
-										: rp_worker_start_urgent)(node->dboid, rp_worker_name(kind),
-																  worker_mains[kind], connect_to,
-																  &state->handle);
+	started = rp_worker_start(node->dboid, rp_worker_name(kind), worker_mains[kind], connect_to,
+							  &state->handle);
 	state->started_us = rp_monotonic_us();
 	if (!started)
 	{
 		state->handle = NULL;
-		rp_backoff_set(&state->backoff, BACKOFF_MAX_MS);
+		rp_backoff_set(&state->backoff, RP_NO_SLOT_RETRY_MS);
 		worker_retry_after(node, kind, &state->backoff);
-		rp_worker_error(node, kind, "no free slot for a background worker", false);
-		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("no free slot for the %s worker of database %u", rp_worker_name(kind),
-					   node->dboid),
-				errhint("Raise max_worker_processes and restart."));
+		rp_worker_error(node, kind, RP_NO_SLOT_TEXT, false);
+		rp_worker_slot_warn(rp_worker_name(kind));
 		return;
 	}
 	/* It has run before if started_us is set, even if another launcher started it. */
@@ -510,25 +498,46 @@ sync_supervise(void)
 		return NEVER;
 	if (retry_us > rp_monotonic_us())
 		return retry_us;
-	if (!rp_worker_start_urgent(InvalidOid, "sync", "rp_sync_main", 0, &handle))
+	if (!rp_worker_start(InvalidOid, "sync", "rp_sync_main", 0, &handle))
 	{
 		handle = NULL;
-		retry_us = after_ms(BACKOFF_MAX_MS);
-		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-				errmsg("commits wait, because there is no free slot for the sync worker"),
-				errhint("Raise max_worker_processes and restart."));
+		retry_us = after_ms(RP_NO_SLOT_RETRY_MS);
+		rp_worker_slot_warn("sync");
 		return retry_us;
 	}
 	return NEVER;
+}
+
+/*
+ * Start the workers that run once after the launcher has started: the finder, which finds nodes
+ * without a slot and without a folder, and the interrupted rejoins. Return the time of the next
+ * attempt, or NEVER.
+ */
+static int64
+startup_supervise(void)
+{
+	static bool finder_is_due = true;
+
+	if (finder_is_due)
+		finder_is_due = !rp_worker_start(launcher_find_database(InvalidOid), "finder",
+										 "rp_finder_main", 0, NULL);
+	while (due_rejoins != NIL &&
+		   rp_worker_start(linitial_oid(due_rejoins), "rejoin", "rp_rejoin_alone_main", 0, NULL))
+		due_rejoins = list_delete_first(due_rejoins);
+	if (!finder_is_due && due_rejoins == NIL)
+		return NEVER;
+	rp_worker_slot_warn(finder_is_due ? "finder" : "rejoin");
+	return after_ms(RP_NO_SLOT_RETRY_MS);
 }
 
 /* Start all workers that are due. Return the time to sleep, in milliseconds. */
 static long
 launcher_supervise(void)
 {
+	int64 startup_at = startup_supervise();
 	int64 sync_at = sync_supervise();
 	int64 rejoin_at = rp_blockers_watch_rejoin();
-	int64 next = Min(after_ms(LAUNCHER_NAPTIME_MS), Min(sync_at, rejoin_at));
+	int64 next = Min(Min(after_ms(LAUNCHER_NAPTIME_MS), startup_at), Min(sync_at, rejoin_at));
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
@@ -580,8 +589,7 @@ rp_launcher_main(Datum unused)
 	launcher_scan_folders();
 	launcher_scan_slots();
 	rp_shared->nodes_known = true;
-	launcher_start_finder();
-	launcher_continue_rejoins();
+	launcher_scan_rejoins();
 
 	for (;;)
 	{

@@ -44,9 +44,7 @@
 
 #define STOP_POLL_MS 100 /* interval of checks whether the workers have ended */
 #define RUN_LOOK_MS 1000
-/* An urgent worker waits this long for a slot, and ends a parallel query at this interval. */
-#define SLOT_WAIT_MS 400
-#define SLOT_EVICT_MS 100
+#define SLOT_WARNING_US USECS_PER_MINUTE
 #define STOP_GRACE_MS 1000 /* after this time they get a SIGTERM */
 
 bool rp_in_worker = false;
@@ -251,45 +249,18 @@ rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra
 	return started;
 }
 
-/* Terminate a parallel worker, a different one at each call. False if there is none. */
-static bool
-parallel_worker_terminate(const char *role)
+void
+rp_worker_slot_warn(const char *role)
 {
-	static uint32 next = 0;
+	static int64 due_us = 0;
 
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		const volatile PGPROC *proc = &ProcGlobal->allProcs[next++ % ProcGlobal->allProcCount];
-		pid_t pid = proc->pid;
-		const char *type = pid != 0 ? GetBackgroundWorkerTypeByPid(pid) : NULL;
-
-		if (type == NULL || strcmp(type, "parallel worker") != 0)
-			continue;
-		ereport(
-			LOG,
-			errmsg("terminating parallel worker with PID %d, because the %s worker needs a slot",
-				   (int) pid, role),
-			errhint("Raise max_worker_processes and restart."));
-		(void) kill(pid, SIGTERM);
-		return true;
-	}
-	return false;
-}
-
-bool
-rp_worker_start_urgent(Oid dboid, const char *role, const char *main_name, uint32 extra,
-					   BackgroundWorkerHandle **handle)
-{
-	/* the postmaster does not report a free slot, and other queries compete for it */
-	for (int ms = 0; ms < SLOT_WAIT_MS; ms++)
-	{
-		if (rp_worker_start(dboid, role, main_name, extra, handle))
-			return true;
-		if (ms % SLOT_EVICT_MS == 0 && !parallel_worker_terminate(role) && ms == 0)
-			break;
-		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, 1, rp_wait_event(RP_WAIT_WORKER));
-	}
-	return false;
+	if (rp_monotonic_us() < due_us)
+		return;
+	due_us = rp_monotonic_us() + SLOT_WARNING_US;
+	ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			errmsg("no free slot for the %s worker", role),
+			errdetail("It starts when a slot becomes free."),
+			errhint("Raise max_worker_processes and restart, or lower max_parallel_workers."));
 }
 
 /* Cleanup of rp_worker_run() after an ERROR or at exit. */

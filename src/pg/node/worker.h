@@ -17,12 +17,14 @@
  */
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
-/*
- * The same for a worker without which the node cannot go on. If necessary, this terminates parallel
- * workers, because every role can fill all slots with them. Their commands then fail.
- */
-bool rp_worker_start_urgent(Oid dboid, const char *role, const char *main_name, uint32 extra,
-							BackgroundWorkerHandle **handle);
+
+/* If there is no slot, a process that needs one retries at this interval. */
+#define RP_NO_SLOT_RETRY_MS 1000
+/* The error that health() then shows for a worker. */
+#define RP_NO_SLOT_TEXT "no free slot for a background worker"
+/* Log that a worker could not be started. Repeated calls log at most one warning a minute. */
+void rp_worker_slot_warn(const char *role);
+
 /*
  * Start a background worker for this database, and wait until it has exited. role and main_name are
  * as for rp_worker_start(). If this backend is interrupted or exits, it terminates the worker

@@ -86,7 +86,7 @@ rp_auto_rejoin_start(RpNode *node)
 		rp_backoff_fail(&retry, first_ms, PAUSE_LAST_MS);
 		ereport(LOG,
 				errmsg("this node has lost its state, and joins its group again (replp2p.rejoin)"));
-		(void) rp_worker_start_urgent(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
+		(void) rp_worker_start(node->dboid, "rejoin", "rp_rejoin_alone_main", 0, NULL);
 	}
 }
 
