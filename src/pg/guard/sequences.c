@@ -442,7 +442,7 @@ rp_sequences_forbid_inlining(Oid function)
 		pfree(source);
 	}
 	ReleaseSysCache(tuple);
-	return may_call;
+	return may_call && OidIsValid(set_sequence_find());
 }
 
 /*

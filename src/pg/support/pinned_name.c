@@ -79,10 +79,10 @@ rp_targets_qualify_utility(RpUtilityCall *call)
 void
 rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (class_id != NamespaceRelationId)
+	if (class_id != NamespaceRelationId || (access != OAT_DROP && access != OAT_POST_ALTER) ||
+		!OidIsValid(rp_schema_oid()))
 		return;
-	if (access == OAT_DROP ||
-		(access == OAT_POST_ALTER && has_privs_of_role(GetUserId(), rp_namespace_owner(object_id))))
+	if (access == OAT_DROP || has_privs_of_role(GetUserId(), rp_namespace_owner(object_id)))
 		LockDatabaseObject(NamespaceRelationId, object_id, NAME_PART, AccessExclusiveLock);
 }
 
