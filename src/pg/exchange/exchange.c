@@ -34,7 +34,7 @@
  * without SECURITY DEFINER and without a SET clause. Small replies that are sent immediately do not
  * need it. Only COPY and FETCH run in a transaction block, to keep their snapshots.
  *
- * The backend disables timeouts that would end a long poll or the connection of an idle peer, and
+ * No timeout ends a long poll or the connection of an idle peer (link/host_names.c). The backend
  * does not log the sealed bytes that members send. A smart shutdown waits until all clients have
  * disconnected, and peers stay connected. So the backend reads postmaster.pid from time to time,
  * and exits if the server is shutting down.
@@ -58,7 +58,6 @@
 #include "utils/memutils.h"
 #include "utils/pidfile.h"
 #include "utils/plancache.h"
-#include "utils/timeout.h"
 
 #include "compare/schema_objects.h"
 #include "compare/serve.h"
@@ -179,7 +178,6 @@ rp_exchange(PG_FUNCTION_ARGS)
 		length = VARSIZE_ANY_EXHDR(message);
 	}
 	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
-	disable_timeout(STATEMENT_TIMEOUT, false);
 	rp_transaction_timeout_disable();
 	commit_locally();
 	leave_if_stopping();
@@ -683,9 +681,9 @@ find_peer(RpNode *node, Peer *peer)
 }
 
 /*
- * Change settings of a member's session. Its messages are not logged, its only statement is not
- * planned again for each message, and its connection may be idle. Other clients that may call the
- * procedure keep the settings of the administrator.
+ * Change settings of a member's session. Its messages are not logged, and its only statement is not
+ * planned again for each message. Other clients that may call the procedure keep the settings of
+ * the administrator.
  */
 static void
 quiet_session(void)

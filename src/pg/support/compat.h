@@ -246,24 +246,6 @@ rp_initial_acl_dependencies_update(const ObjectAddress *object, const Acl *old, 
 #endif
 }
 
-/* Return whether the current user may vacuum a relation. If not, emit the server's warning. */
-static inline bool
-rp_vacuum_is_permitted(Oid relation, Form_pg_class class)
-{
-#if PG_VERSION_NUM >= 170000
-	return vacuum_is_permitted_for_relation(relation, class, VACOPT_VACUUM);
-#else
-	return vacuum_is_relation_owner(relation, class, VACOPT_VACUUM);
-#endif
-}
-
-/* Return whether VACUUM of a relation also processes its children. */
-static inline bool
-rp_vacuum_recurses(const RangeVar *name, char relkind)
-{
-	return PG_VERSION_NUM >= 180000 ? name->inh : relkind == RELKIND_PARTITIONED_TABLE;
-}
-
 /*
  * The next four functions return whether a role owns a database, owns an extension, may execute a
  * function, or may use a schema. From PostgreSQL 16 on, the server has generic functions for all
