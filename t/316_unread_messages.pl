@@ -1,4 +1,4 @@
-# A client that does not read its messages holds none of our short locks, because our own statements send it none.
+# A client that asks for debug messages does not get the plans of our own statements, with their parameters.
 use strict;
 use warnings;
 use Test::More;

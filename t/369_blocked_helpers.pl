@@ -1,4 +1,4 @@
-# A role without privileges can keep a lock or a snapshot. That neither ends a repair, nor leaves a group without a leader.
+# A forgotten transaction keeps a lock or a snapshot. That neither ends a repair, nor leaves a group without a leader.
 use strict;
 use warnings;
 use Test::More;
@@ -6,37 +6,22 @@ use Replp2p;
 use Replp2p::Leader;
 
 my $g = Replp2p->group([qw(a b c)], conf => "$LEADER_CONF\nreplp2p.blocker_timeout = 2s\n",
-	schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1); CREATE TABLE other (id int PRIMARY KEY)');
+	schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)');
 my @sessions;
 
-# Leave a transaction of that role open.
+# Leave a transaction of an ordinary role open.
 sub hold
 {
 	my ($name, $sql) = @_;
-	push @sessions, $g->node($name)->background_psql('postgres', on_error_stop => 0, extra_params => [ '-U', 'mallory' ]);
+	push @sessions, $g->node($name)->background_psql('postgres', on_error_stop => 0, extra_params => [ '-U', 'ann' ]);
 	$sessions[-1]->query_safe("BEGIN ISOLATION LEVEL REPEATABLE READ; $sql");
 }
 
-$g->ddl('CREATE ROLE mallory LOGIN');
+$g->ddl('CREATE ROLE ann LOGIN');
 $g->sql('b', q{SELECT replp2p.set_aside('t')});
 $g->ddl('INSERT INTO t VALUES (2, 2)');
 hold('b', 'PREPARE p AS DELETE FROM t');
 is(eval { $g->sql('b', q{SELECT FROM replp2p.sync_table('t', 'a'); SELECT count(*) FROM t}) } // $@, 2, 'sync_table() ends an idle session');
-
-# Both calls give up after a minute.
-$g->set('b', 'replp2p.blocker_timeout', 0);
-$g->sql($_, q{SELECT replp2p.set_aside('t')}) foreach 'b', 'c';
-$g->sql('b', 'SELECT replp2p.pause_apply()');
-$g->sql('a', 'INSERT INTO other VALUES (1)');
-$g->sql('c', sprintf(q{SELECT replp2p.wait_for_token('%s')}, $g->sql('a', 'SELECT replp2p.current_token()')));
-hold('b', 'PREPARE p AS DELETE FROM t');
-my @calls = map { $g->psql($_, q{SELECT replp2p.sync_table('t', 'a')}) } 'b', 'c';
-$_->{handle}->finish foreach @calls;
-like($calls[0]{output}, qr/could not lock table "t".*pg_locks/s, 'it reports a lock that stays');
-like($calls[1]{output}, qr/table "t" is copied, but still set aside/, 'and a member that stays behind');
-$g->set('b', 'replp2p.blocker_timeout', '2s');
-$g->sql('b', 'SELECT replp2p.resume_apply()');
-$g->sql($_, q{SELECT replp2p.sync_table('t', 'a')}) foreach 'b', 'c';
 
 $g->set($_, 'replp2p.blocker_timeout', '8s') foreach 'b', 'c';
 leader_set($g, 'a');

@@ -65,7 +65,7 @@ void
 rp_catalog_open(RpCatalog *catalog)
 {
 	rp_owner_leave_for_catalog(&catalog->before);
-	/* a client must not see the plans with our parameters, or stop us by not reading them */
+	/* a client must not see the plans with our parameters */
 	if (client_min_messages < NOTICE)
 		rp_setting_lend("client_min_messages", "notice");
 	/* SPI needs a snapshot; workers, and procedures that have released theirs, have none */
