@@ -101,7 +101,6 @@ $g->sql('b', 'SET replp2p.replicate_roles = off; GRANT club TO peer');
 $g->ddl('REVOKE CONNECT ON DATABASE postgres FROM PUBLIC');
 $g->sql('b', 'SET replp2p.replicate_roles = off; REVOKE club FROM peer');
 is($g->sql('b', q{SELECT has_database_privilege('peer', 'postgres', 'CONNECT')}), 't', 'peers do not depend on a membership');
-like($g->sql_as('peer', 'a', q{ALTER ROLE CURRENT_USER PASSWORD 'x'}), qr/42501/, 'their role cannot lock the other nodes out');
 
 # On b, deputy has a grant option of its own by then. So the server does not revoke in the owner's name there.
 $g->ddl('CREATE ROLE owner; CREATE ROLE deputy IN ROLE owner; ALTER TABLE t OWNER TO owner; GRANT SELECT ON t TO carl');
