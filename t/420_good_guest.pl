@@ -18,7 +18,7 @@ sub elsewhere
 
 $g->sql('a', <<'SQL');
 CREATE EXTENSION IF NOT EXISTS replp2p; CREATE DATABASE other; CREATE TABLE t (id int PRIMARY KEY);
-CREATE ROLE ann LOGIN; CREATE ROLE bob; CREATE ROLE club; GRANT club TO ann WITH ADMIN OPTION; ALTER TABLE t OWNER TO ann;
+CREATE ROLE ann LOGIN; CREATE ROLE bob; CREATE ROLE club; GRANT club TO ann WITH ADMIN OPTION; GRANT SELECT ON t TO ann, bob, club;
 SQL
 
 # A parallel query has all worker slots until the test releases a lock.
@@ -43,6 +43,7 @@ $report->quit;
 ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'the node starts after it');
 push @{ $g->{names} }, 'a';
 
+$g->eventually('a', q{SELECT count(*) = 2 FROM pg_db_role_setting WHERE setrole::regrole::text IN ('bob', 'club')}) or die 'the roles are not adopted';
 is(elsewhere("SET ROLE ann; $_"), '', "accepted in another database: $_")
   foreach 'GRANT club TO bob', 'CREATE DOMAIN pg_temp.text AS varchar(2)',
   q{DO $$BEGIN EXECUTE format('ALTER ROLE ann IN DATABASE other SET search_path = %s x', repeat('x,', 30000)); END$$};
