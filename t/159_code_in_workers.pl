@@ -67,8 +67,7 @@ BEGIN OPEN c FOR SELECT id FROM public.jobs WHERE state = 'other'; PERFORM al.on
 CREATE FUNCTION m.by_quotes() RETURNS int LANGUAGE plpgsql SET quote_all_identifiers = on AS 'BEGIN PERFORM FROM public.jobs; RETURN 1; END';
 CREATE FUNCTION m.by_definer() RETURNS int LANGUAGE plpgsql SET bytea_output = escape AS 'BEGIN PERFORM public.job_count(); RETURN 1; END';
 CREATE FUNCTION m.lent() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
-BEGIN RAISE LOG 'result <%>', (TABLE public.mail_view); RETURN NULL;
-EXCEPTION WHEN undefined_object THEN RAISE LOG 'result <nobody>'; RETURN NULL; END $$;
+BEGIN RAISE LOG 'result <%>', (TABLE public.mail_view); RETURN NULL; END $$;
 SET ROLE alice;
 CREATE TABLE al.uses (id int PRIMARY KEY); GRANT INSERT ON al.uses TO mallory;
 CREATE TRIGGER lent AFTER INSERT ON al.uses FOR EACH ROW EXECUTE FUNCTION m.lent(); ALTER TABLE al.uses ENABLE ALWAYS TRIGGER lent;
@@ -94,11 +93,7 @@ is(join(' ', grep { !/^mallory|^0$|^error/ } split /; /, $on_b), '', 'fk_violati
 like($on_b, qr/^hers$/, 'session_user does not become alice below a SECURITY DEFINER function of a superuser');
 
 ($on_a, $on_b) = logged('INSERT INTO al.uses VALUES (1)');
-is($on_b, 'nobody', 'her SECURITY DEFINER function does not get alice as session_user');
-
-($on_a, $on_b) = run('TABLE al.forced_view');
-like($on_b, qr/^error: .* cannot use view/, 'her code uses no view of a role that lacks her rights');
-$g->ddl('GRANT mallory TO alice');
+is($on_b, 'secret', 'a function that alice has chosen for her table has alice as session_user');
 
 ($on_a, $on_b) = run(q{SELECT string_agg(body, ' ' ORDER BY body) FROM al.forced_view});
 is($on_b, $on_a, "FORCE ROW LEVEL SECURITY of alice's table holds for her");
@@ -110,7 +105,6 @@ $g->ddl('ALTER TABLE al.requests ENABLE ALWAYS TRIGGER stamp');
 like($on_b, qr/^error: .* cannot write to "inbox"/, 'nor past the rule of a view');
 ($on_a, $on_b) = run(q{INSERT INTO al.requests VALUES ('alice') RETURNING 'stored'});
 is($on_b, 'stored', 'she may write if the triggers fire');
-$g->ddl('REVOKE mallory FROM alice');
 
 # Apply runs small transactions that have queued up in one of its own.
 $g->node('b')->stop('fast');

@@ -13,7 +13,7 @@ my $g = Replp2p->group([ 'a', 'b' ], schema => <<'SQL');
 CREATE ROLE mallory LOGIN; CREATE SCHEMA m AUTHORIZATION mallory; CREATE ROLE alice;
 CREATE FUNCTION who() RETURNS text IMMUTABLE SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN session_user; END';
 CREATE TABLE tenants (id int PRIMARY KEY); CREATE TABLE of_alice (id int PRIMARY KEY); ALTER TABLE of_alice OWNER TO alice;
-CREATE TABLE events (id int PRIMARY KEY, tenant int REFERENCES tenants) PARTITION BY LIST (id);
+CREATE TABLE events (id serial PRIMARY KEY, tenant int REFERENCES tenants) PARTITION BY LIST (id);
 CREATE TABLE m.events PARTITION OF events DEFAULT; ALTER TABLE m.events OWNER TO mallory;
 SET ROLE mallory;
 CREATE FUNCTION m.say(what text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RAISE LOG 'said <%>', what; RETURN 1; END$$;
@@ -36,12 +36,9 @@ sub said
 
 sub as_mallory { my $said = $g->sql_as('mallory', 'a', $_[0]); die $said if $said =~ /ERROR/; $g->sync }
 
-my $refused = qr/function query_to_xml\S* cannot run with the rights of role/;
-
 as_mallory(q{CREATE INDEX folded ON m.events ((id + cardinality('{"{x}"}'::m.plain[]::m.checked[])))});
-my (undef, undef, $error) = $g->node('a')->psql('postgres', q{SET m.armed = on; SELECT replp2p.fk_violations('events')});
-like($error, $refused, 'our query on a table with her partition refuses the call');
-is(said('stolen', 'a'), '', 'and she reads nothing');
+$g->node('a')->psql('postgres', q{SET m.armed = on; SELECT setval('events_id_seq', 7)});
+is(said('stolen', 'a'), '', "our query on a superuser's table with her partition lets her read nothing");
 as_mallory('DROP INDEX m.folded');
 
 as_mallory(q{CREATE TABLE m.t (id int PRIMARY KEY); CREATE UNIQUE INDEX ON m.t ((id + m.say('session ' || who())))});
@@ -77,7 +74,8 @@ is(said('session', 'c'), 'mallory', 'her index sees her as session_user in a joi
 $g->sql('a', 'DROP MATERIALIZED VIEW checking');
 $g->sql('a', 'CREATE INDEX ON tenants ((id::text::m.d))');
 $g->add_cluster('d', conf => 'm.armed = on');
-like(eval { $g->join('d', 'a'); '' } // $@, $refused, "a join refuses the call in a superuser's index");
-is(said('stolen', 'd'), '', 'and she reads nothing');
+$g->join('d', 'a');
+is(said('stolen', 'd'), '', "nor while a join builds a superuser's index with her domain");
+is($g->sql('d', q{SET m.armed = off; SET enable_seqscan = off; SELECT id FROM tenants WHERE id::text::m.d = '1'}), 1, 'which has its row');
 
 done_testing();

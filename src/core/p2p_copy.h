@@ -66,16 +66,15 @@ typedef enum P2pCopyWhat
 	P2P_COPY_KEYED_ROWS = 25,    /* the rows that have the keys in P2pCopy.keys */
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
 	/* The answer is a list. */
-	P2P_COPY_BINDINGS = 27, /* which object calls which function: join/bindings.c */
-	P2P_COPY_OWNERS = 28,   /* name and power of the roles that own objects */
+	P2P_COPY_COMPARISONS = 27, /* join/operators.c */
+	P2P_COPY_OWNERS = 28,      /* name and power of the roles that own objects */
 	/* The answer has rows. */
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
 	/* The answer is a list. */
 	P2P_COPY_USER_MAPPINGS = 30,
 	P2P_COPY_EXTENSION_FACTS = 31, /* join/extensions.c */
 	P2P_COPY_RIGHTS = 32,          /* transfer/rights.c */
-	P2P_COPY_COMPARISONS = 33,     /* join/operators.c */
-	P2P_COPY_LAST = P2P_COPY_COMPARISONS
+	P2P_COPY_LAST = P2P_COPY_RIGHTS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -29,11 +29,9 @@
 #include "optimizer/planner.h"
 #include "storage/ipc.h"
 
-#include "guard/bodies.h"
 #include "guard/delay.h"
 #include "guard/keyless.h"
 #include "guard/large_objects.h"
-#include "guard/lent_rights.h"
 #include "guard/repack.h"
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
@@ -66,8 +64,8 @@
 #include "schema/script_settings.h"
 #include "schema/touched.h"
 #include "subjects.h"
+#include "support/calls.h"
 #include "support/compat.h"
-#include "support/function_owner.h"
 #include "support/partition_bound.h"
 #include "support/pinned_name.h"
 #include "wal/local_deletes.h"
@@ -131,10 +129,7 @@ static const RpUtilityStep utility_steps[] = {
 	rp_publish_utility,
 	/* locks the sequence, so the schema lock must be held already */
 	rp_sequences_alter_utility,
-	/* acts only in the body of a table's function */
-	rp_bodies_utility,
 	/* these only refuse statements, in any order */
-	rp_lent_rights_utility,
 	rp_rewrite_guard_utility,
 	rp_join_guard_utility,
 	/* acts only in workers, around the script of an extension */
@@ -202,7 +197,6 @@ executor_start(QueryDesc *query, int eflags)
 	/* after the guards, so that a refused statement asks no other node */
 	rp_shell_statement_started(query, eflags);
 	rp_query_watch_started(query);
-	rp_lent_rights_started(query);
 	rp_row_hook_started(query, eflags);
 }
 
@@ -224,7 +218,6 @@ previous_run(void *call)
 static void
 executor_run(RP_EXECUTOR_RUN_ARGS)
 {
-	rp_lent_rights_run(query);
 	rp_row_loads_run(query);
 	if (query->estate->es_opened_result_relations == NIL)
 		previous.run(RP_EXECUTOR_RUN_PASS);
@@ -268,7 +261,6 @@ executor_check_perms(RP_CHECK_PERMS_ARGS)
 {
 	rp_leader_guard_tables(range_table);
 	rp_join_guard_tables(range_table);
-	rp_lent_rights_guard(range_table);
 	return previous.check_perms == NULL || previous.check_perms(RP_CHECK_PERMS_PASS);
 }
 
@@ -280,12 +272,9 @@ static PlannedStmt *
 plan(RP_PLANNER_ARGS)
 {
 	bool partitionwise = enable_partitionwise_aggregate;
-	bool depends_on_role = rp_body_check((Node *) parse);
 	PlannedStmt *volatile planned;
-	RpOwner before;
 
 	rp_sequences_replace_setval((Node *) parse);
-	rp_body_plan_begin(parse, &before);
 	PG_TRY();
 	{
 		planned = previous.planner(RP_PLANNER_PASS);
@@ -296,8 +285,6 @@ plan(RP_PLANNER_ARGS)
 		enable_partitionwise_aggregate = partitionwise;
 	}
 	PG_END_TRY();
-	rp_function_end(&before);
-	planned->dependsOnRole |= depends_on_role;
 	return planned;
 }
 
@@ -309,7 +296,6 @@ plan_relation(RP_PLAN_RELATION_ARGS)
 	rp_join_guard_planned(root->simple_rte_array[rel->relid]);
 	rp_shell_size_set(root, rel);
 	rp_fetch_indexes_limit(rel);
-	rp_bodies_plan_relation(root, rel);
 }
 
 static void
@@ -327,11 +313,11 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access,      rp_drops_access,           rp_touched_access,
-	rp_large_objects_access, rp_patroni_access,         rp_pinned_names_access,
-	rp_sequences_access,     rp_join_conditions_access, rp_names_access,
-	rp_read_guard_access,    rp_bounds_access,          rp_lent_rights_access,
-	rp_bodies_access,        rp_join_aliases_access,    rp_temporary_types_access,
+	rp_function_access,        rp_drops_access,           rp_touched_access,
+	rp_large_objects_access,   rp_patroni_access,         rp_pinned_names_access,
+	rp_sequences_access,       rp_join_conditions_access, rp_names_access,
+	rp_read_guard_access,      rp_bounds_access,          rp_join_aliases_access,
+	rp_temporary_types_access,
 };
 
 static void

@@ -56,7 +56,6 @@
 #include "rows/values.h"
 #include "schema/translate.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/error_text.h"
 #include "support/owner.h"
 #include "support/time_limit.h"
@@ -314,7 +313,7 @@ render_in_transaction(const RpFailure *failure, bool typed, MemoryContext memory
 	if (failure->error->sqlerrcode != ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		table = table_of(failure);
 	out->exact = typed;
-	rp_owner_begin(rp_code_role(table, NULL), &before);
+	rp_owner_begin(rp_table_owner(table), &before);
 	image_of(failure, failure->new_values, false, table, out, &out->row);
 	image_of(failure, failure->old_values ? failure->old_values : failure->new_values, true, table,
 			 out, &out->key);
@@ -458,9 +457,11 @@ hint_of(const RpFailure *failure)
 		return cure;
 	if (OidIsValid(table) && error->hint == NULL &&
 		error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
-		return "Code of a table has only the rights that the table's owner shares with the owners "
-			   "of its functions and domains. Grant the privilege, give these objects one owner, "
-			   "or make the function SECURITY DEFINER.";
+		return "Code of a table runs as the table's owner. If that is a superuser, code of an "
+			   "ordinary "
+			   "role runs as that role. Grant it the privilege on this node, with "
+			   "replp2p.replicate_ddl "
+			   "set to \"off\".";
 	return error->hint ? rp_text_valid(error->hint) : NULL;
 }
 

@@ -50,7 +50,6 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
-#include "support/owner.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/own_snapshot.h"

@@ -39,9 +39,10 @@
 #include "node/ended.h"
 #include "rows/replicated.h"
 #include "rows/triggers.h"
+#include "support/actor.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/settings.h"
+#include "support/time_limit.h"
 
 const P2pRelation *volatile rp_applying_table = NULL;
 

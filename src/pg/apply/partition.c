@@ -32,9 +32,10 @@
 #include "rows/placement_label.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
-#include "support/code_role.h"
 #include "support/compat.h"
+#include "support/owner.h"
 #include "support/partition_bound.h"
+#include "support/table_role.h"
 
 /*
  * Return whether a row is known to be outside of its partition. It lacks the generated columns, and
@@ -78,7 +79,7 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 		rp_relation_busy(open->map);
 	rel = table_open(top, NoLock);
 	/* the keys and indexes of other partitions can belong to other roles */
-	rp_owner_begin(rp_code_role_of_tree(top), &before);
+	rp_owner_begin(rp_tree_role(top, true), &before);
 	result = rp_result_relation_make(estate, rel);
 	state->ps.state = estate;
 	state->operation = CMD_INSERT;

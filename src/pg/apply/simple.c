@@ -25,7 +25,7 @@
 #include "rows/repack.h"
 #include "rows/triggers.h"
 #include "schema/translate.h"
-#include "support/code_role.h"
+#include "support/table_role.h"
 
 /* What the definition of a table allows: RpRelationMap.simplicity. */
 enum

@@ -38,7 +38,6 @@
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/triggers.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/replica_trigger.h"
@@ -187,14 +186,11 @@ static void
 group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
 {
 	RpOwner before;
-	ListCell *cell;
 
 	if (has_one_owner)
 		rp_owner_begin(owner_of(list_head(rels)), &before);
 	else
 		rp_owner_begin_several(&before);
-	foreach(cell, rels)
-		rp_code_role_truncate(lfirst(cell));
 	rp_truncate(rels, oids_of(rels), DROP_RESTRICT, restart_sequences);
 	rp_owner_end(&before);
 }

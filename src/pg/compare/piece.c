@@ -34,7 +34,6 @@
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/collation.h"
 #include "support/compat.h"
 
@@ -132,7 +131,7 @@ rp_piece_open(Relation rel, const P2pPiece *piece)
 	opened->rel = rel;
 	opened->index = index_open(rp_relation_key_index(rel), AccessShareLock);
 	opened->key = rp_relation_key(rel);
-	opened->role = rp_code_role(RelationGetRelid(rel), NULL);
+	opened->role = rel->rd_rel->relowner;
 	opened->after = border_read(opened, piece->after, piece->after_length);
 	opened->upto = border_read(opened, piece->upto, piece->upto_length);
 	return opened;

@@ -71,6 +71,7 @@
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "schema/translate.h"
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/hash_table.h"

@@ -57,7 +57,6 @@
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "wal/barrier.h"
 

@@ -56,7 +56,6 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/hash_table.h"
-#include "support/owner.h"
 #include "support/scratch.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"

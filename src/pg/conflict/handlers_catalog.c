@@ -77,12 +77,15 @@
 #include "node/worker.h"
 #include "rows/log_pass.h"
 #include "rows/replicated.h"
+#include "support/actor.h"
 #include "support/catalog.h"
+#include "support/command_role.h"
 #include "support/compat.h"
+#include "support/own_lock.h"
+#include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/published.h"
 #include "versions/xid_versions.h"
-#include "support/own_lock.h"
 
 /* Columns of replp2p.handler_changes, in their order. */
 enum

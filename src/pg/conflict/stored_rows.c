@@ -21,7 +21,6 @@
 #include "conflict/stored_rows.h"
 #include "rows/row_body.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
 
@@ -84,7 +83,7 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 			RpArg args[] = {{TIDOID, tid, false}, {BYTEAOID, (Datum) 0, false}};
 			RpOwner before;
 
-			rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+			rp_owner_begin(rel->rd_rel->relowner, &before);
 			rp_setting_lend("client_encoding", GetDatabaseEncodingName()); /* for send functions */
 			args[1].value =
 				PointerGetDatum(column == NULL ? rp_rowbody_add(DatumGetByteaPP(image), att, change)

@@ -29,8 +29,8 @@
 #include "rows/tables.h"
 #include "schema/command.h"
 #include "schema/lock.h"
+#include "support/actor.h"
 #include "support/blocking.h"
-#include "support/owner.h"
 #include "support/wait.h"
 
 /* The weight of one wait in RpFlow.delay_us is 1 / AVERAGED_WAITS. */

@@ -22,6 +22,7 @@
 #include "executor/executor.h"
 #include "utils/acl.h"
 #include "utils/fmgrprotos.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/rls.h"
@@ -31,16 +32,15 @@
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "rows/excluded.h"
+#include "support/actor.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/function_owner.h"
-#include "support/owner.h"
 
 /*
  * Return whether code of users has started a query on a relation.
  *
  * The server's checks of a new foreign key do not count. They are the only queries that a command
- * starts by SPI outside of a function. function_owner.c sees each call of a function that can use
+ * starts by SPI outside of a function. support/calls.c sees each call of a function that can use
  * SPI, except those that rp_read_guard_access() refuses.
  */
 static bool
@@ -122,11 +122,21 @@ rp_read_guard_started(const QueryDesc *query)
 	}
 }
 
+/* Return whether a built-in function runs a query of its caller, as query_to_xml() does. */
+static bool
+runs_queries(Oid function)
+{
+	const char *name = function < FirstNormalObjectId ? get_func_name(function) : NULL;
+
+	return name != NULL && (strstr(name, "_to_xml") != NULL || strcmp(name, "ts_stat") == 0 ||
+							function == F_TS_REWRITE_TSQUERY_TEXT);
+}
+
 void
 rp_read_guard_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id, void *arg)
 {
 	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() == RP_LENT_BY_COMMAND &&
-		!rp_owner_is_catalog() && !rp_function_is_running() && rp_function_runs_queries(function) &&
+		!rp_owner_is_catalog() && !rp_function_is_running() && runs_queries(function) &&
 		(shells_are_guarded() || join_is_guarded()))
 		ereport(
 			ERROR, errcode(RP_ROWS_ARE_INCOMPLETE),

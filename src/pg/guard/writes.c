@@ -49,9 +49,9 @@
 #include "rows/replicated.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
+#include "support/actor.h"
+#include "support/calls.h"
 #include "support/catalog.h"
-#include "support/function_owner.h"
-#include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/settings.h"
 
@@ -249,7 +249,7 @@ row_locks_check(const PlannedStmt *planned)
 static void
 peer_code_check(Node *command)
 {
-	if (rp_session_is_of_peer() && rp_ordinary_code_is_running())
+	if (rp_session_is_of_peer() && rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog())
 		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				errmsg("code that is called for a read of another node cannot run %s",
 					   CreateCommandName(command)),

@@ -63,7 +63,6 @@
 
 #include "p2p_crypto.h"
 
-#include "join/bindings.h"
 #include "join/copy.h"
 #include "join/differences.h"
 #include "join/extensions.h"
@@ -210,7 +209,6 @@ schema_copy(RpJoin *join, Described *described)
 	const char *script;
 	const char *post_data;
 	List *tables;
-	List *bindings;
 	RpJoinRows *orders;
 	uint8 hash[P2P_HASH_SIZE];
 	Snapshot before;
@@ -241,7 +239,6 @@ schema_copy(RpJoin *join, Described *described)
 	if (fits)
 		return post_data;
 
-	bindings = rp_join_bindings(join);
 	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	rp_join_write_begin(join);
 	before = RegisterSnapshot(GetLatestSnapshot());
@@ -249,7 +246,6 @@ schema_copy(RpJoin *join, Described *described)
 	rp_join_execute(rp_join_statements(script), described->operators, orders, described->rights);
 	rp_join_rights_take(described->rights);
 	rp_join_extensions_compare(join);
-	rp_join_bindings_check(bindings);
 	rp_join_comparisons_check(described->comparisons, false);
 	user_mappings_copy(join);
 	rp_join_undo_note(before);
@@ -292,7 +288,6 @@ indexes_check(RpJoin *join, List *statements)
 static void
 indexes_create(RpJoin *join, List *statements, const List *operators)
 {
-	List *bindings = rp_join_bindings(join);
 	int total = 0, processed = 0;
 	ListCell *cell;
 
@@ -311,7 +306,6 @@ indexes_create(RpJoin *join, List *statements, const List *operators)
 		if (!rp_join_step_is_done(statement->text))
 		{
 			rp_join_execute(list_make1(statement), operators, NULL, NULL);
-			rp_join_bindings_check(bindings);
 			rp_join_step_done(statement->text);
 			RP_CRASH_POINT("join_before_index");
 		}
@@ -357,8 +351,6 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 		rp_join_comparisons_check(described->comparisons, true);
 	if (described->rights != NULL)
 		rp_join_rights_take(described->rights);
-	if (statements != NIL)
-		rp_join_bindings_check(rp_join_bindings(join));
 	rp_join_views_copy(join, statements);
 	rp_join_own_tables_complete(join);
 	rp_numbers_use(true);

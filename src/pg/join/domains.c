@@ -15,8 +15,8 @@
  * its safety can depend on them. So they are in force
  *
  * - inside a function of an ordinary user, which the server calls to simplify an expression,
- * - while the server builds an index, as the owner of the relation.
- *   They get no right there that the owner of the domain lacks (rp_functions_lower()).
+ * - while the server builds an index, as the owner of the relation. If that is a superuser, and the
+ *   index uses a domain of an ordinary role, they stay hidden.
  *
  * Called by schema.c, and by hooks.c.
  */
@@ -40,9 +40,9 @@
 #include "utils/syscache.h"
 
 #include "join/domains.h"
-#include "support/code_role.h"
+#include "support/calls.h"
 #include "support/compat.h"
-#include "support/function_owner.h"
+#include "support/table_role.h"
 
 static RpConditions conditions = RP_CONDITIONS_ON;
 static bool some_are_new = false; /* a constraint was created since conditions_hide() */
@@ -170,9 +170,9 @@ rp_join_conditions_access(ObjectAccessType access, Oid class_id, Oid object, int
 	if (conditions == RP_CONDITIONS_ON || access != OAT_POST_CREATE || calls > 0)
 		return;
 	some_are_new |= class_id == ConstraintRelationId;
-	if (conditions == RP_CONDITIONS_FOR_BUILD && class_id == RelationRelationId)
-	{
+	if (conditions != RP_CONDITIONS_FOR_BUILD || class_id != RelationRelationId)
+		return;
+	CommandCounterIncrement();
+	if (!rp_build_is_exposed(object))
 		rp_join_conditions_set(RP_CONDITIONS_ON);
-		rp_functions_lower(rp_code_role(object, NULL));
-	}
 }

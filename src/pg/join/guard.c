@@ -57,9 +57,9 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "schema/command.h"
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "versions/xid_versions.h"
 
 static bool passes_next = false; /* rp_join_guard_pass_next() */

@@ -16,7 +16,6 @@
 #include "utils/snapmgr.h"
 
 #include "join/references.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 
 bool
@@ -44,9 +43,7 @@ trigger_call(Relation rel, Trigger *trigger, TupleTableSlot *row, bool is_old)
 	RpOwner before;
 
 	InitFunctionCallInfoData(*call, NULL, 0, InvalidOid, (Node *) &data, NULL);
-	rp_owner_begin(rp_role_lesser(rp_code_role(RelationGetRelid(rel), NULL),
-								  rp_code_role(trigger->tgconstrrelid, NULL)),
-				   &before);
+	rp_owner_begin(rel->rd_rel->relowner, &before);
 	(void) (is_old ? RI_FKey_noaction_del(call) : RI_FKey_check_ins(call));
 	rp_owner_end(&before);
 }

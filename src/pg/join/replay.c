@@ -45,6 +45,7 @@
 #include "join/guard.h"
 #include "join/replay.h"
 #include "join/roles.h"
+#include "join/schema.h"
 #include "join/unsent.h"
 #include "join/views.h"
 #include "join/write.h"
@@ -58,8 +59,6 @@
 #include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
-#include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/pinned_settings.h"
 #include "support/sql_command.h"
@@ -129,21 +128,6 @@ line_load(const RpJoinRows *rows, int i)
 	return line;
 }
 
-/* Build an index that the command has only entered into the catalog. */
-static void
-index_complete(Oid index)
-{
-	Relation table = table_open(IndexGetRelation(index, false), ShareLock);
-	RpOwner before;
-
-	rp_owner_begin_session(index, &before);
-	rp_code_role_reindex(table);
-	table_close(table, NoLock);
-	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
-	rp_sql_command_run(psprintf("REINDEX INDEX %s", rp_pinned_name(index)));
-	rp_function_end(&before);
-}
-
 /* Find and lock a relation that a command names, as its role would. */
 static Oid
 relation_find(const RpSchemaLine *line, RangeVar *name)
@@ -178,7 +162,7 @@ line_run(void *arg)
 	rp_schema_line_run(line, &touched);
 	AtEOXact_GUC(false, level);
 	if (get_rel_relkind(line->to_build) == RELKIND_INDEX)
-		index_complete(line->to_build);
+		rp_join_reindex(line->to_build);
 }
 
 /*

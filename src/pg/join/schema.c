@@ -19,8 +19,7 @@
  *   rows violate them only if they do so at the sponsor.
  * - Constants are not checked against the conditions of domains (domains.c).
  * - Functions that the server calls to simplify an expression run as their owners
- *   (support/function_owner.c), and get no right that the owner of the table lacks. The privileges
- *   that concern them are set before (privileges.c).
+ *   (support/calls.c). The privileges that concern them are set before (privileges.c).
  * - ATTACH PARTITION evaluates expressions for each row, as the current user. So these functions
  *   can write to no table (guard/writes.c), and the partitions are still empty.
  * - The queries of materialized views do not run (views.c).
@@ -31,6 +30,7 @@
 
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
@@ -43,6 +43,7 @@
 #include "parser/parse_utilcmd.h"
 #include "parser/parser.h"
 #include "pgstat.h"
+#include "storage/lmgr.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
@@ -51,7 +52,6 @@
 #include "utils/lsyscache.h"
 
 #include "join/acl.h"
-#include "join/authors.h"
 #include "join/column_order.h"
 #include "join/domains.h"
 #include "join/operators.h"
@@ -61,11 +61,15 @@
 #include "join/schema.h"
 #include "join/write.h"
 #include "rows/search_path.h"
+#include "support/calls.h"
 #include "support/catalog.h"
-#include "support/function_owner.h"
+#include "support/command_role.h"
 #include "support/owner.h"
+#include "support/pinned_name.h"
+#include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/sql_command.h"
+#include "support/table_role.h"
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 
@@ -418,7 +422,7 @@ build_run(const char *text, const RangeVar *relation)
 
 	rp_owner_begin_session(RangeVarGetRelid(relation, NoLock, false), &before);
 	rp_sql_command_run(text);
-	rp_function_end(&before);
+	rp_owner_end(&before);
 }
 
 /* Callback of check_functions_in_node(). */
@@ -461,19 +465,16 @@ index_make(const RpJoinStatement *statement)
 	AtEOXact_GUC(false, settings_level);
 }
 
-/* Execute a statement. An ERROR contains its text. author: from rp_join_author(). */
+/* Execute a statement. An ERROR contains its text. */
 static void
-statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *orders)
+statement_run(const RpJoinStatement *statement, const RpJoinRows *orders)
 {
 	MemoryContext context = CurrentMemoryContext;
-	RpOwner before = {false};
 
 	pgstat_report_activity(STATE_RUNNING, statement_begin(statement->text));
 	PG_TRY();
 	{
 		rp_join_conditions_set(statement_conditions(statement));
-		if (OidIsValid(author))
-			rp_definition_begin(author, &before);
 		if (statement->grantor != NULL)
 			rp_join_grant_as((GrantStmt *) statement->tree,
 							 get_role_oid(statement->grantor, false));
@@ -486,7 +487,6 @@ statement_run(const RpJoinStatement *statement, Oid author, const RpJoinRows *or
 		else if (orders == NULL ||
 				 !rp_join_create_ordered(statement->text, statement->tree, orders))
 			rp_sql_command_run(statement->text);
-		rp_function_end(&before);
 	}
 	PG_CATCH();
 	{
@@ -543,10 +543,7 @@ statements_run(const List *statements, const List *operators, const RpJoinRows *
 			if (i == rights_at && !IsA(statement->tree, GrantStmt))
 				rp_join_rights_take(rights);
 			aliases_prepare(statement, operators);
-			statement_run(statement,
-						  IsA(statement->tree, GrantStmt) ? InvalidOid
-														  : rp_join_author(statements, i),
-						  orders);
+			statement_run(statement, orders);
 		}
 	}
 }
@@ -579,6 +576,26 @@ rp_join_execute(const List *statements, const List *operators, const RpJoinRows 
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not finish SPI");
 	error_context_stack = callback.previous;
+}
+
+void
+rp_join_reindex(Oid relation)
+{
+	bool is_index = get_rel_relkind(relation) == RELKIND_INDEX;
+	RpOwner before;
+
+	if (is_index)
+		LockRelationOid(IndexGetRelation(relation, false), ShareLock);
+	if (rp_build_is_exposed(relation))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot build \"%s\" as a superuser", get_rel_name(relation)),
+				errdetail("An index uses a domain or a default argument of an ordinary role."),
+				errhint("At the sponsor, give the relation to an ordinary role."));
+	rp_owner_begin_session(relation, &before);
+	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
+	rp_sql_command_run(
+		psprintf("REINDEX %s %s", is_index ? "INDEX" : "TABLE", rp_pinned_name(relation)));
+	rp_owner_end(&before);
 }
 
 bool

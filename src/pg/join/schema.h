@@ -45,4 +45,7 @@ void rp_join_execute(const List *statements, const List *operators, const RpJoin
 /* Return whether this process is inside rp_join_execute(). */
 bool rp_join_is_executing(void);
 
+/* Build an index again, or all indexes of a materialized view, as their owner. In a write. */
+void rp_join_reindex(Oid relation);
+
 #endif /* RP_JOIN_SCHEMA_H */

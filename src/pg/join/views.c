@@ -17,7 +17,6 @@
 #include "join/views.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/pinned_name.h"
 #include "support/pinned_settings.h"
 #include "support/sql_command.h"
@@ -37,19 +36,14 @@ view_copy(void *arg)
 	const View *view = arg;
 	Relation rel = table_open(view->relid, AccessExclusiveLock);
 	P2pCopy *copy = palloc_object(P2pCopy);
-	RpOwner before;
 
 	rp_join_table_clear(view->relid);
 	rp_join_request(copy, P2P_COPY_VIEW_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
 	(void) rp_join_copy_rows(view->join, copy, rel);
 	SetMatViewPopulatedState(rel, true);
-	rp_owner_begin_session(view->relid, &before);
-	rp_code_role_reindex(rel);
 	table_close(rel, NoLock);
-	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
-	rp_sql_command_run(psprintf("REINDEX TABLE %s", rp_pinned_name(view->relid)));
-	rp_function_end(&before);
+	rp_join_reindex(view->relid);
 }
 
 void

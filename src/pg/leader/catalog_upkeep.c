@@ -19,9 +19,9 @@
 #include "utils/lsyscache.h"
 
 #include "leader/catalog_upkeep.h"
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 static bool has_run_other = false; /* statement in this transaction */
 

@@ -29,9 +29,9 @@
 #include "node/fences.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "versions/xid_versions.h"
 
 #define START_PATIENCE_US (10 * USECS_PER_SEC)

@@ -26,6 +26,7 @@
 #include "rows/column_last.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
+#include "support/actor.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/wait.h"

@@ -38,7 +38,6 @@
 #include "support/compat.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/wait.h"
 

@@ -23,16 +23,16 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "placement/absent.h"
-#include "placement/definition.h"
-#include "placement/rows_check.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "placement/absent.h"
+#include "placement/definition.h"
 #include "placement/request.h"
+#include "placement/rows_check.h"
 #include "schema/if_exists.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
+#include "support/owner.h"
 #include "support/pinned_name.h"
 
 /*
@@ -332,10 +332,7 @@ rp_copy_to_run(RpUtilityCall *call)
 			->stmt;
 	/* the planner runs code of the table, which COPY does only under row security */
 	if (check_enable_rls(relation, InvalidOid, true) != RLS_ENABLED)
-	{
-		rp_owner_begin_as_is(GetUserId(), &before);
-		rp_code_role_plan(relation);
-	}
+		rp_client_begin_guarded(&before);
 	rp_utility_continue(call);
 	rp_owner_end(&before);
 }

@@ -20,8 +20,8 @@
 #include "rows/excluded.h"
 #include "schema/publish.h"
 #include "schema/run.h"
+#include "support/actor.h"
 #include "support/catalog.h"
-#include "support/owner.h"
 #include "support/pinned_name.h"
 
 /* The table whose list this process is writing. */

@@ -29,7 +29,6 @@
 
 #include "placement/rows_check.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
@@ -49,7 +48,6 @@ query_finds(Oid relation, const char *targets, const char *rest, Node *tree)
 	if (!has_privs_of_role(GetUserId(), rp_table_owner(relation)))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(relation));
 	rp_owner_begin_as_is(rp_table_owner(relation), &before);
-	rp_code_role_plan(relation);
 	query = psprintf("SELECT %s FROM ONLY %s %s LIMIT 1", targets, rp_pinned_name(relation), rest);
 	SPI_connect();
 	rp_tree_query_run(query, list_make1(tree));

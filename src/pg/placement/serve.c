@@ -46,7 +46,6 @@
 #include "rows/replicated.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -506,7 +505,6 @@ rows_answer(Request *request, Kept *cursor)
 	rp_owner_begin(cursor != NULL ? cursor->owner : request->rel->rd_rel->relowner, &before);
 	if (request->fetch->step == P2P_FETCH_QUERY)
 	{
-		rp_code_role_plan(RelationGetRelid(request->rel));
 		cursor = cursor_open(request);
 	}
 	if (cursor != NULL)

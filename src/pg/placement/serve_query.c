@@ -28,6 +28,7 @@
 #include "placement/serve_query.h"
 #include "rows/builtin.h"
 #include "rows/codec.h"
+#include "support/actor.h"
 #include "support/collation.h"
 #include "support/compat.h"
 #include "support/owner.h"
@@ -193,7 +194,7 @@ rp_fetch_plan(const P2pFetch *fetch, Relation rel)
 	rp_owner_leave_for_catalog(&before); /* the owner need not have a right on the schema */
 	collations_check(fetch);
 	query = parse_analyze_fixedparams(raw, text, types, params->numParams, NULL);
-	rp_owner_return(&before);
+	rp_owner_end(&before);
 	if (linitial_node(RangeTblEntry, query->rtable)->relid != RelationGetRelid(rel) ||
 		has_other_node((Node *) list_make5(query->targetList, query->jointree->quals,
 										   query->havingQual, query->limitCount,

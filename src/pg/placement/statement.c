@@ -43,11 +43,11 @@
 #include "placement/statement.h"
 #include "placement/statistics.h"
 #include "rows/excluded.h"
+#include "support/actor.h"
 #include "support/blocking.h"
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/wait.h"
 
 /*

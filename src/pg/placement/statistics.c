@@ -42,7 +42,6 @@
 #include "rows/datum_parse.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
@@ -179,7 +178,7 @@ column_store(void *arg)
 	if (column <= 0)
 		return;
 	get_atttypetypmodcoll(sent->relation, column, &type, &typmod, &collation);
-	rp_owner_begin(rp_code_role(sent->relation, NULL), &before);
+	rp_owner_begin(rp_table_owner(sent->relation), &before);
 	type = getBaseType(type); /* a list of a domain's values would check its conditions */
 	get_sort_group_operators(type, false, false, false, &less, &equal, NULL, NULL);
 	common = list_read(sent->common, type);

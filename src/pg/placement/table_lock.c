@@ -18,7 +18,6 @@
 #include "support/attempt.h"
 #include "support/backoff.h"
 #include "support/catalog.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/wait.h"
 

@@ -42,7 +42,7 @@
 #include "rows/excluded.h"
 #include "schema/lock.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
+#include "support/command_role.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -140,7 +140,6 @@ rows_drop(RpNode *node, Oid relation)
 	rp_aside_remove(relation);
 	rp_aside_add(relation, RP_ASIDE_EMPTIED);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
-	rp_code_role_truncate(rel);
 	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);

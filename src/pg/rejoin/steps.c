@@ -45,10 +45,10 @@
 #include "rejoin/ask.h"
 #include "rejoin/restore.h"
 #include "rejoin/steps.h"
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/small_file.h"
 #include "support/wait.h"
 

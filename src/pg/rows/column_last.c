@@ -2,10 +2,10 @@
  * column_last.c
  *	  The greatest or least value of an integer column.
  *
- * A query can use an index, but the planner runs code of the table's owner. So the query needs a
- * role that may read the table, and to which this process may switch (support/owner.h). Without
- * such a role, this file reads the rows itself. It also does that in a SECURITY DEFINER function,
- * whose author does not expect setval() to run code.
+ * A query can use an index, but the planner runs code of the table. A client that lacks the rights
+ * of the owner has not asked for that, and may not even be allowed to read the table. Then this
+ *file reads the rows itself. It also does that in a SECURITY DEFINER function, whose author does
+ *not expect setval() to run code.
  *
  * A worker cannot ask a replica, so it sees no rows of a shell. The values that members have
  * generated for these are known from their marks (sequence_marks.c).
@@ -27,10 +27,12 @@
 #include "rows/column_last.h"
 #include "rows/excluded.h"
 #include "rows/tables.h"
+#include "support/actor.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
+#include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/table_role.h"
 
 static bool column_query(Oid table, const char *column, bool descending, RpLimits limits,
 						 int64 *last);
@@ -77,6 +79,7 @@ bool
 rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value)
 {
 	Oid owner;
+	bool is_owner;
 	RpOwner before;
 	bool found;
 
@@ -85,12 +88,19 @@ rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, 
 	owner = rp_table_owner(table);
 	if (!OidIsValid(owner))
 		return false;
-	if (has_shell(table))
+	/* a query of a superuser would run the code of children that belong to other roles */
+	if (has_shell(table) ||
+		(superuser_arg(owner) && find_inheritance_children(table, NoLock) != NIL))
 		return get_rel_relkind(table) == RELKIND_PARTITIONED_TABLE
 				   ? partitions_last(table, column, descending, limits, value)
 				   : column_scan(table, column, descending, limits, value);
-	rp_owner_begin(rp_owner_or_client(owner), &before);
-	found = rp_table_is_readable(table) && !(rp_column_last_scans || rp_client_is_definer())
+	is_owner = rp_owner_or_client(owner) == owner;
+	if (is_owner)
+		rp_owner_begin(owner, &before);
+	else
+		rp_client_begin_guarded(&before);
+	found = rp_table_is_readable(table) && !rp_column_last_scans && !rp_client_is_definer() &&
+					(is_owner || !rp_storing_runs_code(table))
 				? column_query(table, column, descending, limits, value)
 				: column_scan(table, column, descending, limits, value);
 	rp_owner_end(&before);
@@ -106,7 +116,6 @@ column_query(Oid table, const char *column, bool descending, RpLimits limits, in
 						 name, rp_pinned_name(table));
 	bool isnull;
 
-	rp_code_role_plan(table);
 	if (limits.low > PG_INT64_MIN)
 		sql = psprintf("%s WHERE %s BETWEEN " INT64_FORMAT " AND " INT64_FORMAT, sql, name,
 					   limits.low, limits.high);

@@ -15,8 +15,8 @@
  * A value whose type does not exist any more, or does not count (sent_type.c), is read as text. An
  * expression that does more with it than take its text then fails.
  *
- * The old types and the expression are no parts of the table any more, and their names may denote
- * other objects by now. So each step chooses its role from the objects that it really uses.
+ * The old types and the expression are no parts of the table any more. So each step chooses its own
+ * role.
  *
  * Called by relation.c for each column of a map, and by values.c.
  */
@@ -56,10 +56,10 @@
 #include "rows/type_change.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/published.h"
+#include "support/table_role.h"
 #include "support/texts.h"
 #include "support/user_settings.h"
 
@@ -472,15 +472,7 @@ rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValu
 		value = &conversion->fill;
 	error_context_stack = &explain;
 	if (value->kind != P2P_VALUE_NULL)
-	{
-		RpOwner before;
-
-		rp_owner_begin(rp_expression_code_role(
-						   (Node *) makeNullConst(conversion->from, -1, InvalidOid)),
-					   &before);
 		converted = (NullableDatum) {value_read(conversion, value), false};
-		rp_owner_end(&before);
-	}
 	foreach(cell, conversion->steps)
 	{
 		if (!converted.isnull || ((Step *) lfirst(cell))->using != NULL)
@@ -520,20 +512,17 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 	Oid *types = palloc_array(Oid, parameters->numParams);
 	const RawStmt *raw;
 	Node *expression;
-	RpOwner before;
+	int level = NewGUCNestLevel();
 
 	for (int i = 0; i < parameters->numParams; i++)
 		types[i] = parameters->params[i].ptype;
 	setup_parse_fixed_parameters(parser, types, parameters->numParams);
 	error_context_stack = &explain;
-	rp_functions_begin(&before);
 	rp_setting_lend("standard_conforming_strings", "on");
 	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
 	if (list_length(castNode(SelectStmt, raw->stmt)->targetList) != 1)
 		rp_change_refuse();
 	expression = linitial_node(ResTarget, castNode(SelectStmt, raw->stmt)->targetList)->val;
-	/* the input of a constant can check a domain, before its owner is known */
-	rp_functions_lower(RP_PUBLIC_ONLY);
 	expression = transformExpr(parser, expression, EXPR_KIND_ALTER_COL_TRANSFORM);
 	if (!rp_expression_types_fit(expression, step->needs))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -545,7 +534,7 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a function has changed since it has converted the column"));
 	expression = cast_make(expression, &(RpChangedType) {step->to, step->to_typmod}, false);
-	rp_function_end(&before);
+	AtEOXact_GUC(false, level);
 	assign_expr_collations(parser, expression);
 	error_context_stack = explain.previous;
 	return (Expr *) expression;
@@ -628,14 +617,18 @@ step_evaluate(Step *step, ParamListInfo parameters, bool *isnull)
 	return result;
 }
 
-/* Return the role that runs a step. The table may have got another owner since its command. */
+/*
+ * Return the role on whose behalf a step runs. The table may have got another owner since its
+ * command, and USING must not get the rights of that one.
+ */
 static Oid
-step_role(const Step *step)
+step_author(const RpConversion *conversion, const Step *step)
 {
-	Oid role = rp_expression_code_role((Node *) step->cast);
-	Oid author = step->using != NULL ? get_role_oid(step->author, true) : role;
+	Oid author = step->using != NULL ? get_role_oid(step->author, true) : GetUserId();
 
-	return OidIsValid(author) ? rp_role_lesser(role, author) : RP_PUBLIC_ONLY;
+	if (!OidIsValid(author) && superuser())
+		step_refuse(conversion, step, "the role that has written USING was dropped");
+	return OidIsValid(author) && !superuser_arg(author) ? author : GetUserId();
 }
 
 /* Run one step. This also sets value->isnull. */
@@ -643,7 +636,7 @@ static Datum
 step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const P2pValue *row)
 {
 	ParamListInfo parameters = parameters_make(conversion, step, value, row);
-	MemoryContext old;
+	Oid author;
 	RpOwner before;
 	Datum result;
 
@@ -655,11 +648,17 @@ step_run(const RpConversion *conversion, Step *step, NullableDatum *value, const
 		step_refuse(conversion, step, "the cast that has converted the column cannot be repeated");
 	if (conversion->reshaped_later)
 		step_refuse(conversion, step, "that type has changed again after USING");
-	old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
+	author = step_author(conversion, step);
 	if (step->cast == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(step));
+
+		rp_owner_begin(author, &before);
 		step->cast = using_analyze(step, parameters);
-	MemoryContextSwitchTo(old);
-	rp_owner_begin(step_role(step), &before);
+		rp_owner_end(&before);
+		MemoryContextSwitchTo(old);
+	}
+	rp_owner_begin(rp_expression_role((Node *) step->cast, author), &before);
 	result = step_evaluate(step, parameters, &value->isnull);
 	rp_owner_end(&before);
 	return result;

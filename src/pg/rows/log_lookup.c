@@ -262,7 +262,7 @@ rp_log_lookup(RpNode *node, const RpSlotVersion *version, uint32 step, RpRowVisi
 		(void) rp_log_pass_one(node, version->slot, version->seq, log_visit, &lookup);
 	else if (lookup.copy->places[lookup.number].table != NULL)
 		copy_visit(&lookup);
-	rp_owner_return(&before);
+	rp_owner_end(&before);
 }
 
 void

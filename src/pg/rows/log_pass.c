@@ -35,6 +35,7 @@
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "rows/values.h"
+#include "support/actor.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/owner.h"
@@ -262,7 +263,7 @@ rp_pass_run(RpLogPass *pass, uint64 limit_seq)
 		if (status == P2P_REFUSED)
 			pass->positioned = pass->only_seq == 0 && !pass->whole && pass_seek_oldest(pass);
 	} while (status == P2P_REFUSED && pass->positioned);
-	rp_owner_return(&before);
+	rp_owner_end(&before);
 
 	if (status != P2P_END && status != P2P_REFUSED)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -462,7 +463,7 @@ decoding_try(RpPassTable *table, void (*decode)(void *arg), void *arg)
 	const ErrorData *error;
 	MemoryContext old;
 
-	if (table->map != NULL && !table->map->has_parts && !table->map->converts)
+	if (table->map != NULL && !table->map->runs_code && !table->map->converts)
 		return rp_attempt_once(decode, arg);
 	/* a conversion runs code of users, for which only workers have all rules */
 	if (table->map != NULL && table->map->converts && !rp_owners_are_in_worker())

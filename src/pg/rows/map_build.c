@@ -43,11 +43,12 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/published.h"
+#include "support/replica_trigger.h"
 #include "support/settings.h"
+#include "support/table_role.h"
 
 static void table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *map);
 static void map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel);
@@ -56,7 +57,8 @@ static bool type_has_receive(Oid type);
 static void map_key(RpRelationMap *map, Relation rel, bool other_key);
 static Oid key_index_find(Relation rel, const Bitmapset *wanted);
 static void map_required(RpRelationMap *map, Relation rel);
-static void map_defaults(RpRelationMap *map, Relation rel);
+static List *map_defaults(RpRelationMap *map, Relation rel);
+static void map_role(RpRelationMap *map, Relation rel, List *defaults);
 
 void
 rp_map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
@@ -102,17 +104,17 @@ rp_map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock
 	{
 		old = MemoryContextSwitchTo(map->memory);
 		map->owner = rel->rd_rel->relowner;
-		map->role = rp_code_role(relid, &map->has_parts);
 		map->owner_differs = strcmp(remote->schema, RP_SCHEMA) != 0 &&
 							 strcmp(translation ? translation->owner : remote->owner,
 									GetUserNameFromId(map->owner, false)) != 0;
-		rp_owner_begin(map->role, &before);
+		map->role = map->owner;
+		rp_owner_begin(map->owner, &before);
 		map->desc = CreateTupleDescCopyConstr(RelationGetDescr(rel));
 		map_columns(map, translation, rel);
 		map_fills(map, translation, rel);
 		map_key(map, rel, translation != NULL && translation->other_key);
 		map_required(map, rel);
-		map_defaults(map, rel);
+		map_role(map, rel, map_defaults(map, rel));
 		rp_owner_end(&before);
 		MemoryContextSwitchTo(old);
 	}
@@ -416,13 +418,14 @@ map_required(RpRelationMap *map, Relation rel)
 
 /*
  * List the local columns that the remote table lacks, and plan their defaults. A map for reading
- * needs no defaults.
+ * needs no defaults. Returns the defaults as they were before planning.
  */
-static void
+static List *
 map_defaults(RpRelationMap *map, Relation rel)
 {
 	TupleDesc desc = RelationGetDescr(rel);
 	bool *mapped = palloc0_array(bool, Max(desc->natts, 1));
+	List *unplanned = NIL;
 
 	for (uint32 i = 0; i < map->remote.ncolumns; i++)
 	{
@@ -445,6 +448,27 @@ map_defaults(RpRelationMap *map, Relation rel)
 			expr = (Expr *) build_column_default(rel, a + 1);
 		map->default_attnos[map->ndefaults] = a;
 		map->defaults[map->ndefaults++] = expr ? (Node *) expression_planner(expr) : NULL;
+		if (expr != NULL)
+			unplanned = lappend(unplanned, expr);
 	}
 	pfree(mapped);
+	return unplanned;
+}
+
+/* Choose the role that stores rows, computes these defaults, and tests conditions of triggers. */
+static void
+map_role(RpRelationMap *map, Relation rel, List *defaults)
+{
+	List *expressions = defaults;
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (trigger->tgqual != NULL && rp_trigger_fires_on_replica(trigger))
+			expressions = lappend(expressions, stringToNode(trigger->tgqual));
+	}
+	map->runs_code = expressions != NIL || rp_storing_runs_code(map->relid);
+	if (!map->for_reading)
+		map->role = rp_table_role(map->relid, (Node *) expressions);
 }

@@ -162,7 +162,7 @@ parts_invalidate(Datum arg, int cache, uint32 hash)
 	hash_seq_init(&scan, maps);
 	while ((entry = hash_seq_search(&scan)) != NULL)
 	{
-		if (entry->map != NULL && (entry->map->has_parts || entry->map->converts))
+		if (entry->map != NULL && (entry->map->runs_code || entry->map->converts))
 			entry->map->stale = true;
 	}
 }

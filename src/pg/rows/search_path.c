@@ -22,8 +22,9 @@
 #include "rows/search_path.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
+#include "support/owner.h"
 #include "support/pinned_name.h"
+#include "support/table_role.h"
 #include "support/tree_query.h"
 
 bool
@@ -118,7 +119,7 @@ evaluate(void *arg)
 	for (int i = 1; i <= list_length(evaluation->trees); i++)
 		appendStringInfo(query, ", $%d", i);
 	appendStringInfo(query, " FROM ONLY %s LIMIT 1", rp_pinned_name(evaluation->table));
-	rp_owner_begin_pinned(rp_code_role(evaluation->table, NULL), &before);
+	rp_owner_begin(rp_table_role(evaluation->table, NULL), &before);
 	PG_TRY();
 	{
 		SPI_connect();

@@ -47,7 +47,6 @@
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "support/pinned_name.h"
 
 /* What keys_last() has found. Valid while all sequences are defined. */

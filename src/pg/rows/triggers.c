@@ -59,7 +59,7 @@
 typedef struct Event
 {
 	Oid relid;
-	Oid code_role;       /* of the table: support/code_role.h */
+	Oid code_role;       /* of the table: support/table_role.h */
 	ItemPointerData old; /* invalid: it was inserted */
 	ItemPointerData new; /* invalid: it was deleted */
 } Event;

@@ -31,7 +31,7 @@
 #include "rows/datum_text.h"
 #include "schema/added_value.h"
 #include "support/attempt.h"
-#include "support/code_role.h"
+#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/owner.h"
 
@@ -45,7 +45,7 @@ value_text(Form_pg_attribute att, Datum datum)
 	RpOwner before;
 	char *text;
 
-	rp_owner_begin(rp_code_role(att->attrelid, NULL), &before);
+	rp_owner_begin(rp_table_owner(att->attrelid), &before);
 	fmgr_info(F_ARRAY_OUT, &output);
 	text = rp_output_text(&output, PointerGetDatum(array));
 	rp_owner_end(&before);
@@ -63,7 +63,7 @@ default_evaluate(void *arg)
 	Const *value;
 
 	/* other nodes compute it with the settings of the command */
-	rp_owner_begin_as_is(rp_code_role(column->relation, NULL), &before);
+	rp_owner_begin_as_is(rp_table_owner(column->relation), &before);
 	value = (Const *) evaluate_expr(expression_planner(
 										(Expr *) build_column_default(rel, column->number)),
 									att->atttypid, att->atttypmod, att->attcollation);
@@ -193,7 +193,6 @@ indexes_rebuild(const RpColumn *column)
 		if (!get_index_isvalid(lfirst_oid(cell)) || !index_uses(lfirst_oid(cell), column->number))
 			continue;
 		rp_owner_begin_statement(rel->rd_rel->relowner, &before);
-		rp_code_role_reindex(rel);
 		rp_index_reindex(lfirst_oid(cell));
 		rp_owner_end(&before);
 		CommandCounterIncrement();
@@ -207,7 +206,7 @@ rp_added_value_take_over(const RpColumn *column, const char *value)
 	Relation rel = table_open(column->relation, AccessExclusiveLock);
 	RpOwner before;
 
-	rp_owner_begin(rp_code_role(column->relation, NULL), &before);
+	rp_owner_begin(rp_table_owner(column->relation), &before);
 	(void) rp_fill_check(TupleDescAttr(RelationGetDescr(rel), column->number - 1), value);
 	table_close(rel, NoLock);
 	SetAttrMissing(column->relation, pstrdup(column->name), pstrdup(value));

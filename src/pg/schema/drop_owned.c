@@ -12,6 +12,7 @@
 
 #include "schema/drop_owned.h"
 #include "support/attempt.h"
+#include "support/command_role.h"
 #include "support/owner.h"
 
 typedef struct Revoke

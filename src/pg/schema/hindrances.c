@@ -45,6 +45,7 @@
 #include "schema/temporary.h"
 #include "support/depend.h"
 #include "support/hash_table.h"
+#include "support/owner.h"
 #include "support/settings.h"
 
 /* The process remembers the locks of so many commands, and forgets the oldest first. */

@@ -40,7 +40,7 @@
 #include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/pending.h"
-#include "support/owner.h"
+#include "support/command_role.h"
 #include "support/pinned_name.h"
 
 static void run_one(MemoryContext memory, RpSchemaLine *line);
@@ -136,7 +136,6 @@ command_run(RpSchemaLine *line)
 	MemoryContextSwitchTo(memory);
 	if (!OidIsValid(line->built_on))
 	{
-		rp_session_refreshes(line->to_build);
 		view_refresh(line);
 		return;
 	}

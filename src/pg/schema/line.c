@@ -41,6 +41,7 @@
 #include "schema/touched.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
+#include "support/owner.h"
 #include "support/published.h"
 #include "support/settings.h"
 #include "support/texts.h"

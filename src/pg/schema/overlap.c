@@ -58,7 +58,6 @@
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
 #include "versions/key_index.h"

@@ -41,11 +41,12 @@
 #include "rows/tables.h"
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
+#include "support/actor.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/replica_trigger.h"
+#include "support/table_role.h"
 #include "support/tree_query.h"
 
 /* Rows that were deleted from one table. */
@@ -198,7 +199,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	rows->columns = columns_list(rel);
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
-	rp_owner_begin_statement(rp_code_role(table, NULL), &before);
+	rp_owner_begin_statement(rp_table_role(table, NULL), &before);
 	rp_owner_statement(sql, table);
 	rp_tree_query_run(sql, list_make1(collations_keep(there, NULL)));
 	rp_owner_end(&before);
@@ -296,7 +297,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 {
 	const char *parent = rp_pinned_name(taken->parent);
 	/* the statement checks the constraints of partitions, which can belong to other roles */
-	Oid role = rp_code_role_of_tree(taken->parent);
+	Oid role = rp_tree_role(taken->parent, false);
 	ListCell *cell;
 
 	triggers_refuse(taken->parent);

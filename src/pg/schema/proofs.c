@@ -28,10 +28,10 @@
 
 #include "schema/columns.h"
 #include "schema/proofs.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/partition_bound.h"
+#include "support/table_role.h"
 
 /* Return whether a valid CHECK uses one of these columns, as pull_varattnos() numbers them. */
 static bool
@@ -135,7 +135,7 @@ bound_check(Oid partition)
 	Relation rel = table_open(partition, AccessShareLock);
 	RpOwner before;
 
-	rp_owner_begin(rp_code_role(partition, NULL), &before);
+	rp_owner_begin(rp_table_role(partition, NULL), &before);
 	if (has_proof(rel, rp_bound_columns(rel)) && !rows_are_in_bound(rel))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("partition constraint of relation \"%s\" is violated by some row",

@@ -65,6 +65,7 @@
 #include "support/attempt.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
+#include "support/owner.h"
 #include "support/settings.h"
 #include "wal/barrier.h"
 

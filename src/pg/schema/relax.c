@@ -58,7 +58,6 @@
 #include "schema/translate.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/owner.h"
@@ -613,9 +612,6 @@ alter(Oid relation, const char *change, Oid referenced)
 				errmsg("could not lock table %s", table));
 	rel = table_open(relation, NoLock);
 	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
-	rp_code_role_plan(relation);
-	if (OidIsValid(referenced))
-		rp_code_role_plan(referenced);
 	table_close(rel, NoLock);
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,

@@ -47,6 +47,7 @@
 #include "schema/retype.h"
 #include "schema/run.h"
 #include "schema/using.h"
+#include "support/owner.h"
 #include "support/texts.h"
 
 /* Settings on which the result of a cast can depend. */

@@ -28,7 +28,6 @@
 #include "schema/rewrite.h"
 #include "schema/using.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 
 /* The end of a message that is only a warning. */
@@ -99,7 +98,7 @@ default_is_mutable(Relation rel, AttrNumber attnum)
 
 	if (value == NULL)
 		return false;
-	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	rp_owner_begin(rel->rd_rel->relowner, &before);
 	is_mutable = contain_mutable_functions((Node *) expression_planner(value));
 	rp_owner_end(&before);
 	return is_mutable;

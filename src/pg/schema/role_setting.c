@@ -21,7 +21,7 @@
 #include "utils/lsyscache.h"
 
 #include "schema/role_setting.h"
-#include "support/owner.h"
+#include "support/command_role.h"
 
 static bool
 is_role(const VariableSetStmt *setting)

@@ -57,7 +57,9 @@
 #include "schema/roles.h"
 #include "schema/run.h"
 #include "schema/stored_settings.h"
+#include "support/actor.h"
 #include "support/catalog.h"
+#include "support/command_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_settings.h"
@@ -277,8 +279,8 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 		 * Any caller of a SECURITY DEFINER function can have chosen the value. A library that
 		 * defines the setting later checks the rights of the role that is named here.
 		 */
-		(void) set_config_option_ext(name, value, PGC_USERSET, PGC_S_SESSION, RP_PUBLIC_ONLY,
-									 action, true, 0, false);
+		(void) set_config_option_ext(name, value, PGC_USERSET, PGC_S_SESSION, RP_NO_ROLE, action,
+									 true, 0, false);
 	}
 	(void) set_config_option("check_function_bodies", "off", PGC_USERSET, PGC_S_SESSION, action,
 							 true, 0, false);

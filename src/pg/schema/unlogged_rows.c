@@ -32,9 +32,9 @@
 #include "schema/partitions.h"
 #include "schema/unlogged_rows.h"
 #include "support/attempt.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/depend.h"
+#include "support/owner.h"
 #include "support/scratch.h"
 #include "support/settings.h"
 
@@ -239,7 +239,6 @@ table_empty(Oid table)
 		table_close(toast, NoLock);
 	}
 	rp_owner_begin_statement(rel->rd_rel->relowner, &before);
-	rp_code_role_reindex(rel);
 	rp_table_reindex(table);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);

@@ -52,7 +52,6 @@
 #include "node/shmem.h"
 #include "rows/tables.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
 #include "support/row_builder.h"
@@ -89,7 +88,6 @@ static void batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n,
 static Datum array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type);
 static char *referencing_query(const ForeignKey *fk);
 static char *orphans_query(const ForeignKey *fk);
-static Oid reader_of(Oid relation);
 static Oid compared_type(const ForeignKey *fk, int i);
 static void put_object(StringInfo sql, Oid relation, const AttrNumber *columns, int n);
 static void put_conditions(StringInfo sql, const ForeignKey *fk);
@@ -289,8 +287,7 @@ orphans_put(RpRow *row, ForeignKey *fk)
 	RpOwner before;
 
 	SPI_connect();
-	rp_owner_begin(reader_of(fk->relation), &before);
-	rp_code_role_plan(fk->relation);
+	rp_owner_begin(rp_table_owner(fk->relation), &before);
 	(void) rp_name_pin(fk->relation);
 	for (int i = 0; i < fk->n; i++)
 	{
@@ -332,8 +329,7 @@ batch_put(RpRow *row, ForeignKey *fk, SPITupleTable *rows, uint64 n, SPIPlanPtr 
 		values[i + 1] = array_of_column(rows, n, i + 3, fk->types[i]);
 		nulls[i + 1] = values[i + 1] == (Datum) 0 ? 'n' : ' ';
 	}
-	rp_owner_begin(reader_of(fk->referenced), &before);
-	rp_code_role_plan(fk->referenced);
+	rp_owner_begin(rp_table_owner(fk->referenced), &before);
 	if (*plan == NULL)
 		*plan = SPI_prepare(orphans_query(fk), fk->n + 1, types);
 	if (*plan == NULL || SPI_execute_plan(*plan, values, nulls, true, 0) != SPI_OK_SELECT)
@@ -381,16 +377,6 @@ array_of_column(SPITupleTable *rows, uint64 n, int column, Oid type)
 		(void) accumArrayResult(values, value, isnull, type, CurrentMemoryContext);
 	}
 	return makeArrayResult(values, CurrentMemoryContext);
-}
-
-static Oid
-reader_of(Oid relation)
-{
-	Oid owner = rp_table_owner(relation);
-
-	if (!OidIsValid(owner))
-		elog(ERROR, "cache lookup failed for relation %u", relation);
-	return rp_owner_or_client(owner);
 }
 
 /*

@@ -46,8 +46,8 @@
 #include "support/catalog.h"
 #include "support/compat.h"
 #include "support/directory.h"
-#include "support/owner.h"
 #include "support/settings.h"
+#include "support/table_role.h"
 #include "transfer/dump.h"
 
 PG_FUNCTION_INFO_V1(rp_preflight);
@@ -93,6 +93,7 @@ static void check_tables(Preflight *p);
 static void check_unique_keys(Preflight *p);
 static void check_triggers(Preflight *p);
 static void check_expressions(Preflight *p);
+static void check_code_owners(Preflight *p);
 static void check_roles(Preflight *p);
 static void check_large_objects(Preflight *p);
 static void check_publications(Preflight *p);
@@ -120,6 +121,7 @@ static const PreflightCheck checks[] = {
 	{"triggers", check_triggers, "every trigger that is enabled for replication fires"},
 	{"search_path", check_expressions,
 	 "no function in an index or generated column relies on search_path"},
+	{"code_owners", check_code_owners, "no table of a superuser uses code of an ordinary role"},
 	{"roles", check_roles, "no role that the database needs is left out of replication"},
 	{"large_objects", check_large_objects, "there are no large objects"},
 	{"publications", check_publications, "no publication contains tables of replp2p"},
@@ -503,13 +505,12 @@ check_triggers(Preflight *p)
 		"trigger is needed only where a client writes the row.");
 }
 
-/* Which indexes and generated columns need the search_path of a client? */
-static void
-check_expressions(Preflight *p)
+/* Return the replicated tables that have a generated column, or an index with an expression. */
+static List *
+tables_with_expressions(void)
 {
 	MemoryContext context = CurrentMemoryContext;
 	List *tables;
-	ListCell *cell;
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
@@ -521,7 +522,16 @@ check_expressions(Preflight *p)
 									  SPI_OK_SELECT, NULL, 0),
 					   context);
 	rp_catalog_close(&catalog);
-	foreach(cell, tables)
+	return tables;
+}
+
+/* Which indexes and generated columns need the search_path of a client? */
+static void
+check_expressions(Preflight *p)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables_with_expressions())
 	{
 		char *cure = rp_search_path_try(lfirst_oid(cell));
 
@@ -531,6 +541,24 @@ check_expressions(Preflight *p)
 				"an index or generated column of table %s needs the search_path of a client: its "
 				"changes cannot be applied, and it prevents joins",
 				rp_relation_name(lfirst_oid(cell)));
+	}
+}
+
+/* Which tables of superusers have expressions that run as another role (support/table_role.c)? */
+static void
+check_code_owners(Preflight *p)
+{
+	const ListCell *cell;
+
+	foreach(cell, tables_with_expressions())
+	{
+		if (rp_table_uses_others_code(lfirst_oid(cell)))
+			rp_finding(&p->out, WARNING_STATUS,
+					   "That code runs with the rights of its owner for rows of other nodes. If it "
+					   "needs more, give the table to an ordinary role.",
+					   "table %s belongs to a superuser, and uses a function or domain of an "
+					   "ordinary role",
+					   rp_relation_name(lfirst_oid(cell)));
 	}
 }
 

@@ -43,8 +43,10 @@
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
 
+#include "support/actor.h"
 #include "support/catalog.h"
 #include "support/monotonic.h"
+#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 
@@ -83,7 +85,7 @@ rp_catalog_close(RpCatalog *catalog)
 		elog(ERROR, "could not finish SPI");
 	if (catalog->pushed_snapshot)
 		PopActiveSnapshot();
-	rp_owner_return(&catalog->before);
+	rp_owner_end(&catalog->before);
 }
 
 /*

@@ -16,11 +16,9 @@
  * The server caches index expressions, partition keys, domain constraints and plans after it has
  * simplified them. It replaces a call of an IMMUTABLE function with constant arguments by the
  * result. If a role's settings can have changed such a result, rp_compiled_enter() resets all these
- * caches for the next role. The server also inlines SQL functions, which no hook reports. So
- * function_owner.c prevents inlining while rp_compiled_settings_differ(). It also has the caches
- * reset if a command can have inlined a body that the code of a table must not inline.
+ * caches for the next role. The same holds for the inlined body of a function in SQL.
  *
- * Called by owner.c and function_owner.c.
+ * Called by actor.c and calls.c.
  */
 #include "postgres.h"
 
@@ -37,7 +35,7 @@
 
 #include "support/compat.h"
 #include "support/compiled.h"
-#include "support/owner.h"
+#include "support/session_user.h"
 #include "support/user_settings.h"
 #include "support/usual_settings.h"
 
@@ -50,10 +48,9 @@ static Oid (*role_running)(void) = NULL;
 
 /*
  * The role whose settings can have left a value in the server's caches. InvalidOid: none.
- * RP_PUBLIC_ONLY: several.
+ * RP_NO_ROLE: several.
  */
 static Oid cached_for = InvalidOid;
-static bool is_distrusted = false; /* rp_compiled_distrust() */
 
 static void function_note(PLpgSQL_execstate *state, PLpgSQL_function *function);
 static bool looks_up_names(Oid function);
@@ -77,8 +74,9 @@ rp_compiled_watch(Oid (*running)(void))
 	(*plugin)->func_setup = function_note;
 }
 
-bool
-rp_compiled_settings_differ(void)
+/* Return whether an ordinary role's code is running, and can have changed a setting. */
+static bool
+settings_differ(void)
 {
 	return role_running != NULL && (rp_search_path_is_unusual() || rp_settings_are_unusual()) &&
 		   OidIsValid(role_running());
@@ -110,39 +108,36 @@ depends_on_settings(Oid function, bool may_have_custom)
 	return may_have_custom && rp_user_settings_are_changed();
 }
 
+/* Note that the caches can have a value which depends on the settings of the running role. */
+static void
+cached_note(void)
+{
+	Oid role = role_running();
+
+	if (OidIsValid(role) && role != cached_for)
+		cached_for = OidIsValid(cached_for) ? RP_NO_ROLE : role;
+}
+
 void
 rp_compiled_call(Oid function, bool may_have_custom)
 {
-	Oid role;
-
-	if (cached_for == RP_PUBLIC_ONLY || role_running == NULL ||
-		func_volatile(function) != PROVOLATILE_IMMUTABLE ||
-		!depends_on_settings(function, may_have_custom))
-		return;
-	role = role_running();
-	if (OidIsValid(role) && role != cached_for)
-		cached_for = OidIsValid(cached_for) ? RP_PUBLIC_ONLY : role;
+	if (cached_for != RP_NO_ROLE && role_running != NULL &&
+		func_volatile(function) == PROVOLATILE_IMMUTABLE &&
+		depends_on_settings(function, may_have_custom))
+		cached_note();
 }
 
 void
-rp_compiled_distrust(void)
+rp_compiled_inline(void)
 {
-	is_distrusted = true;
-}
-
-void
-rp_compiled_enter_table(bool is_nested)
-{
-	if (!is_distrusted)
-		return;
-	InvalidateSystemCaches();
-	is_distrusted = is_nested;
+	if (settings_differ())
+		cached_note();
 }
 
 void
 rp_compiled_enter(Oid role, bool is_nested)
 {
-	if (!OidIsValid(cached_for) || (cached_for == role && role != RP_PUBLIC_ONLY))
+	if (!OidIsValid(cached_for) || (cached_for == role && role != RP_NO_ROLE))
 		return;
 	InvalidateSystemCaches();
 	if (!is_nested)
@@ -155,8 +150,8 @@ function_note(PLpgSQL_execstate *state, PLpgSQL_function *function)
 {
 	static bool is_inside = false; /* the other plugin may call ours in turn */
 
-	if (OidIsValid(function->fn_oid) && rp_compiled_settings_differ() &&
-		!list_member_ptr(noted, function) && is_at_risk(function->fn_oid))
+	if (OidIsValid(function->fn_oid) && settings_differ() && !list_member_ptr(noted, function) &&
+		is_at_risk(function->fn_oid))
 	{
 		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 

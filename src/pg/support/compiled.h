@@ -14,9 +14,6 @@
  */
 void rp_compiled_watch(Oid (*running)(void));
 
-/* Return whether an ordinary role's code is running, and can have changed a setting. */
-bool rp_compiled_settings_differ(void);
-
 /*
  * Let PL/pgSQL compile the noted functions again at their next call. Call this whenever the code of
  * one role has ended. Reads no catalog, so an abort can call it.
@@ -28,11 +25,8 @@ void rp_compiled_discard(void);
  * Unless may_have_custom is true, the slow search for changed custom settings is skipped.
  */
 void rp_compiled_call(Oid function, bool may_have_custom);
-
-/* Report that the server may cache an expression that the code of a table must not use. */
-void rp_compiled_distrust(void);
-/* If so, reset the server's caches. Call this before such code. is_nested: as below. */
-void rp_compiled_enter_table(bool is_nested);
+/* Report that the server may inline a function in an expression that it caches for all roles. */
+void rp_compiled_inline(void);
 
 /*
  * Reset the server's caches if they can hold a result that depends on the settings of another role.

@@ -9,7 +9,7 @@
  *
  * This can reset only what it knows. An extension may keep more: see security.md.
  *
- * Called by owner.c and function_owner.c.
+ * Called by actor.c and calls.c.
  */
 #include "postgres.h"
 
@@ -22,7 +22,6 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
-#include "utils/memutils.h"
 #include "utils/plancache.h"
 #include "utils/portal.h"
 #include "utils/syscache.h"
@@ -44,87 +43,6 @@ rp_leftovers_close(void)
 {
 	PortalHashTableDeleteAll();
 	AtEOXact_LargeObject(true);
-}
-
-static MemoryContext
-portals_memory(void)
-{
-	static MemoryContext found = NULL;
-
-	for (MemoryContext next = TopMemoryContext->firstchild; found == NULL; next = next->nextchild)
-	{
-		if (next == NULL)
-			elog(ERROR, "could not find the memory of portals");
-		if (strcmp(next->name, "TopPortalContext") == 0)
-			found = next;
-	}
-	return found;
-}
-
-/*
- * Return the cursors that a function could use: Portal. Each has a memory context with its name.
- * pg_cursor() would miss one that is being planned, or crash at it in older minor releases.
- */
-static List *
-cursors_find(void)
-{
-	List *cursors = NIL;
-
-	for (MemoryContext next = portals_memory()->firstchild; next != NULL; next = next->nextchild)
-	{
-		Portal cursor = GetPortalByName(next->ident);
-
-		if (cursor == NULL || cursor->portalContext != next)
-			cursor = GetPortalByName(""); /* its context has another name */
-		if (cursor != NULL && cursor->portalContext == next && cursor->status != PORTAL_ACTIVE)
-			cursors = lappend(cursors, cursor);
-	}
-	return cursors;
-}
-
-static void
-cursors_drop(void)
-{
-	ListCell *cell;
-
-	foreach(cell, cursors_find())
-	{
-		Portal cursor = lfirst(cell);
-
-		if (cursor->portalPinned) /* by PL/Perl or PL/Python, which keep only its name */
-			UnpinPortal(cursor);
-		PortalDrop(cursor, false);
-	}
-}
-
-Datum
-rp_leftovers_call_lesser(FunctionCallInfo fcinfo)
-{
-	List *of_caller = cursors_find();
-	PortalStatus *states = palloc_array(PortalStatus, list_length(of_caller));
-	volatile Datum result;
-	ListCell *cell;
-
-	/* the server neither runs nor closes a portal that is active */
-	foreach(cell, of_caller)
-	{
-		states[foreach_current_index(cell)] = ((Portal) lfirst(cell))->status;
-		((Portal) lfirst(cell))->status = PORTAL_ACTIVE;
-	}
-	PG_TRY();
-	{
-		result = FunctionCallInvoke(fcinfo);
-		cursors_drop();
-	}
-	PG_FINALLY();
-	{
-		foreach(cell, of_caller)
-			((Portal) lfirst(cell))->status = states[foreach_current_index(cell)];
-	}
-	PG_END_TRY();
-	pfree(states);
-	list_free(of_caller);
-	return result;
 }
 
 static bool
@@ -230,16 +148,4 @@ rp_leftovers_hand_over(Oid role)
 	dblink_disconnect_all();
 	random_reseed();
 	holder = role;
-}
-
-Oid
-rp_leftovers_holder(void)
-{
-	return holder;
-}
-
-void
-rp_leftovers_disown(void)
-{
-	holder = InvalidOid;
 }

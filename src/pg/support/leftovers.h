@@ -7,27 +7,14 @@
 
 #include "postgres.h"
 
-#include "fmgr.h"
-
 /* Close all cursors and large objects. Call this after the code of a role. */
 void rp_leftovers_close(void);
-/*
- * Call a function that has fewer rights than its caller. It cannot use the caller's cursors. Nor
- * can it leave one, because the query of a cursor runs as the role that fetches.
- */
-Datum rp_leftovers_call_lesser(FunctionCallInfo fcinfo);
-
 /*
  * Before a function of dblink, close the connections that the code of another role has opened.
  * `caller` owns the innermost running function of an ordinary role, or is InvalidOid.
  */
 void rp_leftovers_call(Oid function, Oid caller);
-
 /* Give the session to a role. After another one, reset plans, connections and random numbers. */
 void rp_leftovers_hand_over(Oid role);
-/* Return that role, or InvalidOid. */
-Oid rp_leftovers_holder(void);
-/* Let the next rp_leftovers_hand_over() reset the session, whatever its role is. */
-void rp_leftovers_disown(void);
 
 #endif /* RP_SUPPORT_LEFTOVERS_H */

@@ -16,7 +16,6 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "support/code_role.h"
 #include "support/owner.h"
 #include "support/partition_bound.h"
 
@@ -43,7 +42,7 @@ rp_bound_has_column(Oid table, AttrNumber column)
 	if (!get_rel_relispartition(table))
 		return false;
 	rel = table_open(table, AccessShareLock);
-	rp_owner_begin(rp_code_role(table, NULL), &before);
+	rp_owner_begin(rel->rd_rel->relowner, &before);
 	has = bms_is_member(WHOLE_ROW + column, rp_bound_columns(rel));
 	rp_owner_end(&before);
 	table_close(rel, NoLock);

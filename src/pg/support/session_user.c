@@ -7,7 +7,7 @@
  * rows pays only once. Apply also keeps it after a commit, but only for code of the same owner.
  * Commands and our own statements must not see it, because they may drop or rename that role.
  *
- * Called by owner.c, which chooses the role.
+ * Called by actor.c, which chooses the role.
  */
 #include "postgres.h"
 

@@ -1,11 +1,16 @@
 /*
  * session_user.h
- *	  Lets session_user be another role than that of the process. Only owner.c may use this.
+ *	  Lets session_user be another role than that of the process.
  */
 #ifndef RP_SUPPORT_SESSION_USER_H
 #define RP_SUPPORT_SESSION_USER_H
 
 #include "postgres.h"
+
+#include "access/transam.h"
+
+/* An OID that no role has. It has only the privileges of PUBLIC. */
+#define RP_NO_ROLE ((Oid) (FirstNormalObjectId - 1))
 
 /* A value of session_user and is_superuser. */
 typedef struct RpSessionUser

@@ -6,7 +6,7 @@
  * Defaults" or "Version and Platform Compatibility". Timeouts and the properties of the transaction
  * are left out, because our own code changes them.
  *
- * Called by owner.c and compiled.c.
+ * Called by actor.c and compiled.c.
  */
 #include "postgres.h"
 

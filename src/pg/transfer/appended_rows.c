@@ -19,7 +19,6 @@
 #include "node/identity.h"
 #include "rows/row_hash.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
 #include "support/random.h"
@@ -125,7 +124,7 @@ rp_appended_rows_send(RpCopyAnswer *answer, Relation rel, const P2pVector *after
 	Tuplestorestate *found = tuplestore_begin_heap(false, false, work_mem);
 	TupleTableSlot *row = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsMinimalTuple);
 	uint8 seed[P2P_COMPARE_SEED_SIZE];
-	Search search = {rp_code_role(relid, NULL)};
+	Search search = {rp_table_owner(relid)};
 
 	rp_random(seed, sizeof(seed));
 	search.hasher = rp_row_hasher(rel, seed);

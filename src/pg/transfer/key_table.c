@@ -31,9 +31,9 @@
 
 #include "node/fences.h"
 #include "rows/key_scan.h"
+#include "support/actor.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
 #include "support/pinned_name.h"
@@ -98,7 +98,6 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	deleter.receiver.receiveSlot = deleter_take;
 	LockRelation(rel, RowExclusiveLock);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
-	rp_code_role_plan(RelationGetRelid(rel));
 	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
 	rp_owner_statement(sql, RelationGetRelid(rel));
 	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
@@ -315,7 +314,7 @@ listed_rows_delete(Relation rel)
 	key = MakeSingleTupleTableSlot(RelationGetDescr(rel), &TTSOpsVirtual);
 	lookup.found = table_slot_create(rel, NULL);
 	lookup.scan = rp_index_scan_begin(rel, index, SnapshotSelf, lookup.key.n);
-	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_key_table_visit(key, lookup_delete, &lookup);
 	rp_owner_end(&before);
 	index_endscan(lookup.scan);
@@ -361,7 +360,6 @@ table_truncate(Oid relid)
 	RpOwner before;
 
 	rp_owner_begin(rp_table_owner(relid), &before);
-	rp_code_role_plan(relid);
 	rp_owner_statement(sql, relid);
 	rp_sql_command_run(sql);
 	rp_owner_end(&before);

@@ -164,29 +164,6 @@ static const char column_orders_sql[] =
 	" AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
 	" ORDER BY c.oid, a.attnum";
 
-/*
- * Extensions can have another version on the joining node. So their own calls do not count, and
- * calls of them count only if an ordinary role has installed them.
- */
-const char *const rp_copy_bindings =
-	"WITH uncopied AS (SELECT classid, objid, deptype, refobjid FROM pg_depend WHERE deptype = 'e'"
-	"  UNION ALL SELECT tableoid, oid, 't', 0 FROM pg_proc"
-	"  WHERE pronamespace IN (SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_')),"
-	" calls AS MATERIALIZED (SELECT d.*, d.xmin AS xid FROM pg_depend d"
-	"  WHERE refobjid >= 16384 AND deptype = 'n'"
-	"  AND refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass)"
-	"  AND classid NOT IN ('pg_amop'::regclass, 'pg_amproc'::regclass)"
-	"  AND NOT EXISTS (SELECT FROM uncopied u WHERE (u.classid, u.objid) = (d.classid, d.objid))"
-	"  AND NOT EXISTS (SELECT FROM uncopied u"
-	"   WHERE (u.classid, u.objid) = (d.refclassid, d.refobjid) AND (u.deptype <> 'e'"
-	"    OR u.refobjid IN (SELECT x.oid FROM pg_extension x"
-	"     JOIN pg_roles a ON a.oid = extowner WHERE rolsuper))))"
-	/* convert_to() would fail on an invalid name, which a temporary table can have */
-	" SELECT encode(sha256(decode(replace(b, '\\', '\\\\'), 'escape')), 'base64') AS hash, b, xid"
-	" FROM calls, pg_identify_object(classid, objid, 0) o,"
-	" pg_identify_object(refclassid, refobjid, 0) r,"
-	" format('%s %s uses %s %s', o.type, o.identity, r.type, r.identity) b";
-
 #define VERIFIER_LIMIT CppAsString2(RP_MAX_VERIFIER_LENGTH)
 #define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
 
@@ -322,23 +299,6 @@ rp_copy_roles(void)
 	return rp_catalog_run(roles_sql, SPI_OK_SELECT, &invalid, 1);
 }
 
-void
-rp_copy_namesakes_check(void)
-{
-	if (rp_catalog_run(
-			"SELECT format_type(t.oid, NULL) FROM pg_type t"
-			" JOIN pg_proc p ON (proname, pronamespace) = (typname, typnamespace)"
-			" WHERE typrelid = 0 AND NOT pg_has_role(typowner, proowner, 'MEMBER')"
-			" AND NOT pg_is_other_temp_schema(typnamespace) AND pronargs - pronargdefaults <= 1"
-			" AND proargtypes[0] IN (SELECT oid FROM pg_type WHERE typtype = 'p') LIMIT 1",
-			SPI_OK_SELECT, NULL, 0) > 0)
-		ereport(ERROR, errcode(ERRCODE_AMBIGUOUS_FUNCTION),
-				errmsg("type %s must be renamed, because a function of another role has its name",
-					   TextDatumGetCString(rp_column(0, 1))),
-				errhint(
-					"Rename it, or give both the same owner. The join is retried automatically."));
-}
-
 /* Return the query of a list. */
 static const char *
 list_sql(P2pCopyWhat what)
@@ -377,8 +337,6 @@ list_sql(P2pCopyWhat what)
 			return rp_extension_facts;
 		case P2P_COPY_RIGHTS:
 			return rp_rights_sql;
-		case P2P_COPY_BINDINGS:
-			return psprintf("SELECT hash FROM (%s) b", rp_copy_bindings);
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}
@@ -466,8 +424,6 @@ rp_copy_list(RpCopyAnswer *answer, const P2pCopy *copy, bool lock)
 	rp_catalog_open(&catalog);
 	if (lock)
 		tables_lock(sql, copy);
-	if (copy->what == P2P_COPY_BINDINGS)
-		rp_copy_namesakes_check();
 	n = copy->what == P2P_COPY_ROLES ? rp_copy_roles() : query_run(sql, copy->schema, copy->table);
 	if (copy->what == P2P_COPY_SEQUENCES)
 		sequences_put(answer, SPI_tuptable, n);

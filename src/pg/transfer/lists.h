@@ -52,17 +52,4 @@ bool rp_copy_special_table(const char *schema, const char *table, Oid *relid, ch
 /* Return the materialized view that has this name in the transaction's snapshot, or InvalidOid. */
 Oid rp_copy_materialized_view(const char *schema, const char *name);
 
-/*
- * A query for the calls of users' functions and operators. Columns: a hash of the next column, a
- * sentence that names both objects, and the xid that has created the call.
- */
-extern const char *const rp_copy_bindings;
-
-/*
- * ERROR if an ordinary role's type has the name of another role's polymorphic function. No call in
- * a dump matches such a function exactly. So the joining node could parse it as a cast, which may
- * leave no trace in pg_depend. Needs an open catalog.
- */
-void rp_copy_namesakes_check(void);
-
 #endif /* RP_TRANSFER_LISTS_H */

@@ -31,9 +31,9 @@
 #include "node/worker.h"
 #include "rows/datum_parse.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/owner.h"
+#include "support/table_role.h"
 #include "transfer/receive_table.h"
 #include "transfer/store_rows.h"
 
@@ -57,7 +57,7 @@ source_next(void)
 	source.length = 0;
 	source.ended = !rp_join_answer_next(source.join, &source.bytes, &source.length);
 	rp_join_check(source.join);
-	rp_owner_return(&before);
+	rp_owner_end(&before);
 }
 
 /* Callback of COPY FROM: return at least minread bytes, or all that are left. */
@@ -236,7 +236,7 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	if (binary)
 		options = list_make1(makeDefElem("format", (Node *) makeString("binary"), -1));
 	(void) addRangeTableEntryForRelation(pstate, rel, RowExclusiveLock, NULL, false, false);
-	rp_owner_begin(rp_code_role(RelationGetRelid(rel), NULL), &before);
+	rp_owner_begin(rp_table_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	inputs_prepare(state, binary);
 	inputs_wrap(state);

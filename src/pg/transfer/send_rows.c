@@ -40,7 +40,6 @@
 #include "rows/row_body.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
-#include "support/code_role.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/owner.h"
@@ -301,7 +300,7 @@ requested_rows_send(const P2pCopy *copy, KeyLookup *lookup)
 static void
 changed_rows_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto, Relation rel)
 {
-	KeyLookup lookup = {.rel = rel, .role = rp_code_role(RelationGetRelid(rel), NULL)};
+	KeyLookup lookup = {.rel = rel, .role = rel->rd_rel->relowner};
 
 	if (!OidIsValid(rp_relation_key_index(rel)))
 		table_refuse(copy);
@@ -420,7 +419,6 @@ special_rows_send(RpCopyAnswer *answer, const P2pCopy *copy)
 												RelationGetRelationName(rel)),
 					 condition);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
-	rp_code_role_plan(relid);
 	if (SPI_connect() != SPI_OK_CONNECT)
 		elog(ERROR, "could not connect to SPI");
 	plan = SPI_prepare(query, 0, NULL);

@@ -125,7 +125,6 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_USER_MAPPINGS:
 		case P2P_COPY_EXTENSION_FACTS:
 		case P2P_COPY_RIGHTS:
-		case P2P_COPY_BINDINGS:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;

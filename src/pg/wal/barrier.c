@@ -99,7 +99,7 @@ rp_captured_await(RpNode *node, XLogRecPtr lsn, int64 end_us)
 			break;
 	}
 	ConditionVariableCancelSleep();
-	rp_owner_return(&before);
+	rp_owner_end(&before);
 	return rp_captured_lsn(node) >= lsn;
 }
 
