@@ -11,8 +11,6 @@
  *				  would then be compared as text, without an error. The joining node gets a
  *				  list of these comparisons, and restores them (join/operators.c).
  *
- * join/bindings.c finds the opposite: a call that only the restored expression has.
- *
  * Called by serve.c, and by join/operators.c.
  */
 #include "postgres.h"
