@@ -56,6 +56,6 @@ foreach my $node (qw(a b))
 }
 $g->ddl('ALTER TABLE lengths ALTER c TYPE m.old_card USING ROW(c::text)');
 is($g->sql('b', 'SELECT c FROM lengths'), '(2)', 'USING can build a row');
-like($g->sql_as('postgres', 'a', q{ALTER TABLE words ALTER c TYPE bool USING 'no'::m.answer < 'yes'}), qr/belongs to another role/,
-	'USING cannot compute with her type');
+$g->ddl_at_once(b => q{INSERT INTO words VALUES (2, 'yes')}, a => q{ALTER TABLE words ALTER c TYPE bool USING c::text = 'yes' AND 'no'::m.answer < 'yes'});
+is($g->sql($_, 'SELECT c FROM words WHERE id = 2'), 't', "$_: USING can compute with a type of another role") foreach qw(a b);
 done_testing();

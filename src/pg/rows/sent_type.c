@@ -2,8 +2,8 @@
  * sent_type.c
  *	  The name by which nodes tell each other the type of a column.
  *
- * A hostile member could name any role's type, and the code of that type would run as the owner of
- * the table. So a type counts only if it belongs to that owner or to a superuser.
+ * Any role could take the name of a dropped type, and its casts would run as the owner of the
+ * table. So a type counts only if it belongs to that owner or to a superuser.
  *
  * A sender names the base type of a domain. So the owner of the domain cannot choose how a value is
  * read, by giving the domain's name to another type.
@@ -54,8 +54,9 @@ type_by_name(const char *name)
 	return named.type;
 }
 
-bool
-rp_type_is_trusted(Oid type, Oid table)
+/* Return whether a type and its base types belong to the owner of a table, or to superusers. */
+static bool
+type_is_trusted(Oid type, Oid table)
 {
 	while (OidIsValid(type))
 	{
@@ -78,7 +79,7 @@ rp_sent_type(const char *name, Oid table)
 {
 	Oid type = type_by_name(name);
 
-	return rp_type_is_trusted(type, table) ? type : InvalidOid;
+	return type_is_trusted(type, table) ? type : InvalidOid;
 }
 
 Oid

@@ -9,12 +9,6 @@
 
 #include "p2p_body.h"
 
-/*
- * Return whether a type belongs to the owner of a table or to a superuser. If it is a domain, this
- * must also be true of all types on which it is based: each has conditions of its own.
- */
-bool rp_type_is_trusted(Oid type, Oid table);
-
 /* Return the type of that name, or InvalidOid if there is none that counts for this table. */
 Oid rp_sent_type(const char *name, Oid table);
 

@@ -34,7 +34,6 @@
 #include "rows/conversion.h"
 #include "rows/expression_code.h"
 #include "rows/expression_types.h"
-#include "rows/sent_type.h"
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/owner.h"
@@ -57,7 +56,6 @@ static Node *parameter_make(ParseState *parser, ColumnRef *reference);
 static List *collations_name(const RpColumn *column, List *inputs);
 static bool is_mutable(Node *node, void *arg);
 static bool objects_check(Node *node, void *arg);
-static bool has_foreign_type(Node *node, void *table);
 static bool loses_operator(Node *node, void *using);
 
 RpUsing *
@@ -100,9 +98,6 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	 */
 	if (IsA(expression, CoerceViaIO) && type_is_enum(exprType(expression)))
 		expression = (Node *) ((CoerceViaIO *) expression)->arg;
-	if (has_foreign_type(expression, unconstify(Oid *, &column->relation)))
-		analysis.using->obstacle =
-			"USING computes with a type that belongs to another role than the table.";
 	analysis.using->type = exprType(expression);
 	analysis.using->code = rp_expression_code(expression);
 	analysis.using->types = rp_expression_types(expression);
@@ -294,18 +289,6 @@ objects_check(Node *node, void *arg)
 		ReleaseSysCache(type);
 	}
 	return expression_tree_walker(node, objects_check, arg);
-}
-
-/* Walker: search for a type whose owner could change the result for a later row. */
-static bool
-has_foreign_type(Node *node, void *table)
-{
-	if (node == NULL || IsA(node, Param))
-		return false;
-	if (!IsA(node, List) && !IsA(node, CaseWhen) &&
-		!rp_type_is_trusted(exprType(node), *(Oid *) table))
-		return true;
-	return expression_tree_walker(node, has_foreign_type, table);
 }
 
 /* Walker: set the obstacle, and stop, at a comparison whose text would find another operator. */
