@@ -179,7 +179,9 @@ ok(soon('b', q{SELECT count(*) = 0 FROM pg_roles WHERE rolname ~ '^first'}), 'DR
 
 sql('c', 'SET replp2p.replicate_ddl = off; CREATE VIEW kept AS SELECT; ALTER VIEW kept OWNER TO former');
 everywhere('a', 'DROP ROLE former');
-ok(soon('b', q{SELECT to_regrole('former') IS NULL}), 'but no longer, if something remains there');
+ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE error ~ '"former" cannot be dropped'}), 'it is listed if something remains there');
+sql('c', 'SET replp2p.replicate_ddl = off; DROP VIEW kept');
+ok(soon('b', q{SELECT to_regrole('former') IS NULL}), 'until that is gone');
 
 everywhere('a', 'CREATE ROLE modest SUPERUSER; SET ROLE modest; ALTER ROLE modest NOSUPERUSER; RESET ROLE');
 is(sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'modest'}), 'f', 'a superuser can give up his own power');

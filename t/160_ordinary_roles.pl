@@ -259,7 +259,7 @@ ok($g->eventually('b', q{SELECT has_column_privilege('alice', 'm.t', 'id', 'UPDA
 
 $g->ddl('CREATE ROLE viewer LOGIN; CREATE VIEW seen AS SELECT 1 n; ALTER VIEW seen OWNER TO viewer');
 $g->ddl_alone('a', 'CREATE SEQUENCE only_here');
-$g->sql_as('viewer', 'a', q{ALTER TABLE seen ALTER n SET DEFAULT nextval('only_here')});
+$g->sql_as('viewer', 'a', q{ALTER VIEW seen ALTER n SET DEFAULT nextval('only_here')});
 $g->sql('a', 'INSERT INTO m.t VALUES (1)');
 ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'the owner of a view holds up no row');
 
@@ -282,90 +282,6 @@ CREATE TABLE outer_one ();
 SQL
 ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a command is sent after an inner one was refused');
 
-# Temporary objects on b are in the way of commands of a.
-$g->ddl(<<'SQL');
-CREATE ROLE leaver; CREATE ROLE grantee;
-CREATE TABLE viewed (id int PRIMARY KEY, v text, w text, x text, n int, deep int); CREATE INDEX viewed_id ON viewed (id);
-CREATE TABLE left_behind (id int PRIMARY KEY); ALTER TABLE left_behind OWNER TO leaver;
-CREATE TYPE pair AS (a int); CREATE DOMAIN checked AS int;
-SQL
-
-# Return a session on b that has created these temporary objects, and keeps them.
-sub with_temporary
-{
-	my ($sql) = @_;
-	my $client = $g->client('b', '', 'psql', '-X', '-c', 'SET ROLE nobody', '-c', $sql, '-c', 'SELECT pg_sleep(600)');
-
-	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'})
-	  or die 'the client has not begun';
-	return $client;
-}
-
-my $bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
-my $named = $bystander->query_safe(q{CREATE TEMP TABLE named (); SELECT 'named'::regclass::oid});
-my $more_than_locks = <<'SQL';
-DO $$BEGIN
-	FOR i IN 1 .. current_setting('max_connections')::int + 100 LOOP
-		EXECUTE format('CREATE TEMP TABLE t%s (%s CHECK (true))', i,
-			repeat('CHECK ((NULL::viewed).n IS NULL),', 2 * current_setting('max_locks_per_transaction')::int));
-		COMMIT;
-	END LOOP;
-END$$
-SQL
-my $deeper_than_stack = <<'SQL';
-DO $$BEGIN
-	CREATE TEMP VIEW v0 AS SELECT deep FROM viewed;
-	FOR i IN 1 .. 1000 LOOP
-		EXECUTE format('CREATE TEMP VIEW v%s AS TABLE v%s', i, i - 1);
-		COMMIT;
-	END LOOP;
-	CREATE OR REPLACE TEMP VIEW v0 AS SELECT deep FROM viewed UNION TABLE v1000;
-END$$
-SQL
-my $none_failed = 'SELECT count(*) = 0 FROM replp2p.failed_changes';
-
-foreach my $case (
-	[ "CREATE TEMP VIEW v AS SELECT v, '$named'::regclass FROM viewed", 'ALTER TABLE viewed DROP v' ],
-	[ 'CREATE TEMP TABLE r (r viewed[])', 'ALTER TABLE viewed ADD y int DEFAULT 1' ],
-	[ 'CREATE TEMP VIEW v AS SELECT * FROM left_behind', 'DROP OWNED BY leaver' ],
-	[ 'CREATE FUNCTION pg_temp.f(pair) RETURNS int RETURN 1', 'DROP TYPE pair' ],
-	[ 'CREATE TEMP TABLE c AS SELECT 1::checked', 'ALTER DOMAIN checked ADD CHECK (VALUE > 0)' ],
-	[ 'CREATE DOMAIN pg_temp.d AS int DEFAULT (NULL::viewed).n', 'ALTER TABLE viewed ALTER n TYPE bigint' ],
-	[ 'CREATE DOMAIN pg_temp.d AS viewed CHECK ((VALUE).n > 0)', 'ALTER TABLE viewed ALTER n TYPE text' ],
-	[ $more_than_locks, 'ALTER TABLE viewed DROP n' ],
-	[ q{CREATE TEMP VIEW v AS SELECT 'viewed_id'::regclass}, 'DROP INDEX viewed_id' ],
-	[ 'CREATE TEMP TABLE g (); GRANT SELECT ON g TO grantee', 'DROP ROLE grantee' ])
-{
-	my $client = with_temporary($case->[0]);
-
-	$g->ddl($case->[1]);
-	is($g->succeeded($client), 0, "a session is ended that prevents a command: $case->[1]");
-	ok($g->eventually('b', $none_failed), 'and the command succeeds');
-}
-is($g->sql('b', "SELECT count(*) FROM pg_class WHERE oid = $named"), 1, 'no session ends whose table was only named');
-
-# The server keeps the pid and the temporary schema of a session that has ended, until another one takes its place. Each
-# round reverses which of these places gets which schema.
-$g->ddl('ALTER TABLE viewed ADD first int, ADD second int');
-foreach my $column (qw(first second))
-{
-	my @former = map { $g->node('b')->background_psql('postgres') } 1 .. 4;
-	my @pids = map { $_->query_safe('CREATE TEMP TABLE former (); SELECT pg_backend_pid()') } @former;
-	my $watcher = $g->node('b')->background_psql('postgres');
-
-	foreach my $i (0 .. $#former)
-	{
-		$former[$i]->quit;
-		$watcher->query_safe("SELECT pg_terminate_backend(pid, 600000) FROM pg_stat_activity WHERE pid = $pids[$i]");
-	}
-	my $present = $g->node('b')->background_psql('postgres');
-	my $pid = $present->query_safe("CREATE TEMP VIEW v AS SELECT $column FROM viewed; SELECT pg_backend_pid()");
-
-	$g->ddl("ALTER TABLE viewed DROP $column");
-	ok($g->eventually('b', "SELECT count(*) = 0 FROM pg_stat_activity WHERE pid = $pid"), 'the session is ended, and not a former one');
-	$_->quit foreach $present, $watcher;
-}
-
 # The rest of a transaction must not use the object that was to be dropped.
 my $migration = <<'SQL';
 BEGIN; DROP FUNCTION visible; CREATE FUNCTION visible() RETURNS bool RETURN false;
@@ -378,11 +294,6 @@ CREATE FUNCTION visible() RETURNS bool RETURN true; CREATE VIEW shape AS SELECT 
 CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret ENABLE ROW LEVEL SECURITY; GRANT SELECT ON secret TO nobody;
 SQL
 $g->sql('a', 'INSERT INTO secret VALUES (1)');
-my $keeper = with_temporary('CREATE TEMP VIEW v AS SELECT visible()');
-$g->ddl($migration);
-is($g->sql('b', "$sees; SELECT count(*) FROM pg_policy WHERE polname = 'p'"), "0\n1", 'a policy gets the new function at once');
-$g->halt($keeper);
-$g->ddl('DROP POLICY p ON secret; CREATE OR REPLACE FUNCTION visible() RETURNS bool RETURN true');
 $g->ddl_alone('b', 'CREATE VIEW keeps AS SELECT visible() FROM shape');
 $g->ddl($migration);
 is($g->sql('b', $sees), 0, 'if the former function has to stay, the policy waits');
@@ -408,32 +319,6 @@ is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_tab
 $g->restart('b', 'fast');
 $g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET "PLpgsql.extra_warnings" = 'all'});
 is($g->sql('b', q{SELECT rolconfig FROM pg_roles WHERE rolname = 'bob'}), '{plpgsql.extra_warnings=all}', 'a setting of a module is stored on a node that has not loaded the module');
-$bystander->{run}->kill_kill;
-$bystander = $g->node('b')->background_psql('postgres', on_error_stop => 0);
-
-$g->set('b', 'max_stack_depth', '200kB');
-my $chained = with_temporary($deeper_than_stack);
-$g->ddl('ALTER TABLE viewed DROP deep');
-is($g->succeeded($chained), 0, 'also if its views form a cycle that is too long for the stack');
-$g->set('b', 'max_stack_depth', undef);
-
-$bystander->query_safe('CREATE TEMP VIEW kept AS SELECT w FROM viewed');
-$g->sql('b', 'SET replp2p.replicate_ddl = off; CREATE VIEW hindering AS SELECT w FROM viewed');
-$g->sql('a', 'ALTER TABLE viewed DROP w');
-ok($g->eventually('b', 'SELECT attempts > 2 FROM replp2p.failed_changes'), 'a command has another hindrance, too');
-is($bystander->query_safe('SELECT count(*) FROM kept'), 0, 'then the temporary view stays');
-$g->set('b', 'replp2p.blocker_timeout', 0);
-$g->sql('b', 'SET replp2p.replicate_ddl = off; DROP VIEW hindering');
-my $attempts = $g->sql('b', 'SELECT attempts FROM replp2p.failed_changes');
-ok($g->eventually('b', "SELECT attempts > $attempts + 1 FROM replp2p.failed_changes"), 'also if no session may be terminated');
-$bystander->query_safe('DROP VIEW kept; CREATE TEMP VIEW orphan AS SELECT x FROM viewed');
-$g->sync;
-$g->node('b')->stop('immediate');
-$bystander->{run}->kill_kill;
-$g->node('b')->start;
-$g->ddl('ALTER TABLE viewed DROP x');
-is($g->sql('b', q{SELECT count(*) FROM pg_class WHERE relname = 'orphan'}), 0, 'a view that a crash has left is dropped');
-$g->set('b', 'replp2p.blocker_timeout', undef);
 
 # The server parses the whole string before it runs the first command.
 if (Replp2p::major() < 19)

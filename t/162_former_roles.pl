@@ -11,7 +11,6 @@ CREATE TABLE t (id int PRIMARY KEY);
 CREATE SCHEMA open; GRANT ALL ON SCHEMA open TO PUBLIC;
 SQL
 my $failed = q{FROM replp2p.schema_changes WHERE state = 'failed'};
-my $retired = q{SELECT count(*) = 1 FROM replp2p.health() WHERE detail ~ 'another node has dropped'};
 
 # A test: a role has the same attributes, memberships, settings and privileges on a and b.
 sub same_role
@@ -29,6 +28,15 @@ SQL
 }
 
 sub failures { return join ' ', map { $g->sql($_, "SELECT count(*) $failed") } 'a', 'b' }
+
+# Remove on b what keeps the former role bob from being dropped.
+sub bob_free
+{
+	$g->ddl_alone('b', $_[0]);
+	$g->eventually('b', "SELECT count(*) = 0 $failed") or die $g->sql('b', "SELECT command, error $failed");
+	return;
+}
+
 sub may_read { my ($role) = @_; return join ' ', map { $g->sql($_, "SELECT has_table_privilege('$role', 't', 'SELECT')") } $g->names }
 
 #
@@ -43,24 +51,20 @@ $g->sql('b', 'CREATE DATABASE other');
 my $bob = $g->node('b')->background_psql('other', on_error_stop => 0, extra_params => [ '-U', 'bob' ]);
 $bob->query_safe('CREATE TEMP TABLE g (); SELECT lo_create(4711)');
 $g->ddl('DROP ROLE dora, bob');
-is($g->sql('b', q{SELECT rolname ~ '^bob_dropped_', rolcanlogin FROM pg_roles WHERE rolname ~ '^(bob|dora)'}), 't|f',
-	'a role that another database needs is retired at once');
-ok($g->eventually('b', $retired), 'health() names it');
+is($g->sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'}), 'f', 'a role that another database needs loses its login at once');
+like($g->findings('b', 'schema'), qr/"bob" cannot be dropped.*in database other/s, 'health() names it, and that database');
 $g->ddl(q{CREATE ROLE stand_in LOGIN PASSWORD 'new' IN ROLE new_team; ALTER ROLE stand_in RENAME TO bob});
-same_role('bob', 'a new role can have its name');
-is($bob->query_safe(q{SELECT pg_has_role('old_team', 'MEMBER'), pg_has_role('new_team', 'MEMBER')}), 'f|f', 'its session has no rights left');
+is($bob->query_safe(q{SELECT pg_has_role('new_team', 'MEMBER')}), 'f', 'its session gets no right of a later role of that name');
 $bob->quit;
-my $owner = $g->node('b')->safe_psql('other', 'SELECT lomowner::regrole FROM pg_largeobject_metadata');
-like($owner, qr/^bob_dropped_/, 'its objects keep their owner');
-$g->node('b')->safe_psql('other', "SET replp2p.replicate_ddl = off; REASSIGN OWNED BY $owner TO bob; DROP OWNED BY $owner");
-ok($g->eventually('b', "SELECT count(*) = 0 FROM pg_shdepend WHERE refobjid = '$owner'::regrole"), 'the hint frees it');
-$g->sql('b', "DROP ROLE $owner");
+$g->node('b')->safe_psql('other', 'REASSIGN OWNED BY bob TO CURRENT_USER; DROP OWNED BY bob');
+ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'the hint frees it');
+same_role('bob', 'then the new role has its name');
 
 $g->ddl('CREATE ROLE boss CREATEROLE; SET ROLE boss; CREATE ROLE held LOGIN');
 $g->node('b')->safe_psql('other', 'SET ROLE held; SELECT lo_create(4712)');
 $g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE boss NOCREATEROLE');
 $g->ddl('SET ROLE boss; DROP ROLE held');
-is($g->sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'held'}), 't', 'an author who may not drop a role cannot retire it');
+is($g->sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'held'}), 't', 'an author who may not drop a role cannot take its login');
 
 # Until then, the name denotes another role on each node.
 $g->ddl(q{CREATE ROLE held LOGIN PASSWORD 'new'; GRANT SELECT ON t TO held});
@@ -70,7 +74,9 @@ my $password = $g->sql('b', q{SELECT rolpassword FROM pg_authid WHERE rolname = 
 $g->sql('b', 'SET replp2p.replicate_roles = off; ALTER ROLE boss CREATEROLE');
 $g->sync;
 isnt($g->sql('a', q{SELECT rolpassword FROM pg_authid WHERE rolname = 'held'}), $password, 'the former role cannot alter the new one');
-ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'nor can it prevent its DROP ROLE');
+ok($g->eventually('b', q{SELECT NOT rolcanlogin FROM pg_roles WHERE rolname = 'held'}), 'it loses its login when the author has the right');
+$g->node('b')->safe_psql('other', 'DROP OWNED BY held');
+ok($g->eventually('b', "SELECT count(*) = 0 $failed"), 'and is dropped when its objects are gone');
 same_role('held', 'then the waiting commands run');
 
 #
@@ -82,18 +88,21 @@ $g->ddl_at_once(
 	b => q{SET quote_all_identifiers = on; SET ROLE bob; ALTER ROLE bob PASSWORD 'stolen'; ALTER ROLE CURRENT_USER SET work_mem = 777});
 same_role('bob', 'a dropped role does not alter its successor');
 $g->ddl_at_once(a => 'DROP ROLE bob; CREATE ROLE bob', b => 'GRANT SELECT ON t TO bob, carl; GRANT old_team TO carl, bob');
+is($g->sql('b', "SELECT command $failed AND error ~ 'cannot be dropped'"), 'DROP ROLE bob', 'a concurrent GRANT makes DROP ROLE fail');
+bob_free('REVOKE SELECT ON t FROM bob');
 is(may_read('bob') . ', ' . may_read('carl'), 'f f, t t', 'a GRANT is for the former role, and for its other grantees');
 same_role($_, "so is a membership: $_") foreach 'bob', 'carl';
 $g->ddl_at_once(a => 'DROP ROLE bob; CREATE ROLE bob; GRANT SELECT ON t TO bob', b => 'DROP ROLE bob');
 is(may_read('bob'), 't t', 'a role that two nodes drop is dropped once');
 $g->ddl('DROP OWNED BY bob');
-is(failures(), '0 0', 'none of these commands has failed');
+is(failures(), '0 0', 'no command remains failed');
 
 $g->ddl_at_once(
 	a => 'DROP ROLE bob; CREATE ROLE bob; GRANT SELECT ON t TO bob',
 	b => 'SET ROLE bob; CREATE FUNCTION open.f() RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM t)');
 like($g->sql('a', "SELECT error $failed"), qr/"bob", which was dropped or renamed/, 'a command of a former role does not run as its successor');
-like($g->sql('b', q{SELECT proowner::regrole FROM pg_proc WHERE proname = 'f'}), qr/^bob_dropped_/, 'and its object does not pass to it');
+is($g->sql('b', q{SELECT has_table_privilege(proowner, 't', 'SELECT') FROM pg_proc WHERE proname = 'f'}), 'f', 'and its object does not pass to it');
+bob_free('DROP FUNCTION open.f');
 $g->sql('a', "SELECT replp2p.skip_failed(id) $failed");
 $g->ddl('ALTER TABLE t OWNER TO bob; ALTER TABLE t OWNER TO CURRENT_USER');
 

@@ -1,5 +1,5 @@
 # A session that reads keys from the change logs runs no condition of a domain. It has neither the time limit nor the
-# session_user of a worker. And neither a deleted key nor a command of a role without tables disturbs a failover.
+# session_user of a worker. And neither a deleted key nor a setting of a role disturbs a failover.
 use strict;
 use warnings;
 use Test::More;

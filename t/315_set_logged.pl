@@ -11,9 +11,10 @@ SQL
 
 $g->sql('b', 'INSERT INTO cache VALUES (2)');
 $g->sql('a', 'ALTER TABLE cache SET LOGGED; INSERT INTO cache VALUES (3)');
+ok($g->eventually('b', q{SELECT error_hint ~ 'DELETE FROM ONLY public.cache$' FROM replp2p.failed_changes}), 'the command waits for the local row');
+$g->sql('b', 'DELETE FROM ONLY cache');
 $g->sync;
 is($g->sql($_, 'TABLE cache ORDER BY id'), "1\n3", "$_ has only the replicated rows") foreach qw(a b);
-is($g->sql('b', q{SELECT lost_row FROM replp2p.conflicts WHERE conflict_type = 'emptied'}), '{"id": 2}', 'the local row is saved');
 $g->ddl('ALTER TABLE cache SET LOGGED');
 is($g->sql('b', 'TABLE ONLY cache'), 3, 'a table that is logged already may have rows');
 done_testing();

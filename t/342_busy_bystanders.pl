@@ -1,4 +1,4 @@
-# A role that may change no table holds up no row, neither by cache invalidations nor by a command that the server refuses.
+# Temporary tables cause cache invalidations. Many of these hold up no row, and use no memory in apply.
 use strict;
 use warnings;
 use Test::More;
@@ -12,16 +12,8 @@ my $g = Replp2p->group([qw(a b)], conf => "replp2p.batch_max_size = 16kB\n", sch
 CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE mood AS ENUM ('fine');
 CREATE TABLE wide (id int PRIMARY KEY, $columns);
 CREATE TABLE parts (id int PRIMARY KEY, v text) PARTITION BY HASH (id); $partitions
-CREATE ROLE nobody LOGIN; GRANT REFERENCES ON wide TO nobody;
+CREATE ROLE nobody LOGIN;
 SQL
-
-my $holder = $g->node('b')->background_psql('postgres');
-$holder->query_safe('BEGIN; LOCK wide IN ROW EXCLUSIVE MODE');
-like($g->sql_as('nobody', 'b', q{SET lock_timeout = '1s'; CREATE TEMP TABLE x (id int REFERENCES wide)}),
-	qr/may reference only temporary tables/, 'a foreign key of a temporary table is refused before it waits for a lock');
-$holder->quit;
-unlike($g->sql_as('nobody', 'b', 'CREATE TEMP TABLE x (id int PRIMARY KEY, up int REFERENCES x)'), qr/ERROR/,
-	'it can still reference a temporary table');
 
 my @floods = map { $g->psql('b', <<'SQL') } 1 .. 2;
 SET SESSION AUTHORIZATION nobody; SET synchronous_commit = off;

@@ -1,4 +1,5 @@
-# A writer of an unlogged table cannot block a command of another node. The rows move to the conflict history.
+# If rows of an unlogged table prevent a command of another node, apply waits. health() names the table, and gives the
+# command that clears the way.
 use strict;
 use warnings;
 use Test::More;
@@ -6,9 +7,8 @@ use Replp2p;
 
 my $g = Replp2p->group([qw(a b)], schema => 'CREATE TABLE marks (id int PRIMARY KEY)');
 my $n = 0;
-my $saved = q{FROM replp2p.conflicts WHERE conflict_type = 'emptied' AND relation =};
 
-$g->ddl('CREATE ROLE keeper LOGIN; CREATE ROLE stranger LOGIN; GRANT CREATE ON DATABASE postgres TO keeper');
+$g->ddl('CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper');
 
 # Create a schema whose table u has two rows on b. Returns the start of a script for its owner.
 sub prepare
@@ -28,8 +28,16 @@ sub goes_on
 	$g->eventually('b', "SELECT max(id) = $n FROM marks") or die $g->sql('b', 'SELECT error_message FROM replp2p.failed_changes');
 }
 
-# Return how many rows b has in a table, and how many it has saved.
-sub rows_of { return $g->sql('b', "SELECT (SELECT count(*) FROM ONLY s$n.$_[0]), count(*) $saved 's$n.$_[0]'::regclass") }
+# Wait until health() on b names the table u, and return the command at the end of its hint.
+sub remedy
+{
+	my $query = "SELECT hint FROM replp2p.health() WHERE heard IS NULL AND hint ~ 'unlogged table.* s$n.u\$'";
+
+	$g->eventually('b', "SELECT EXISTS ($query)") or die $g->sql('b', 'TABLE replp2p.failed_changes');
+	return $g->sql('b', $query) =~ s/^.*?: //sr;
+}
+
+sub rows { return $g->sql('b', "SELECT count(*) FROM ONLY s$n.u") }
 
 foreach my $case (
 	['ALTER TABLE u ADD PRIMARY KEY (id)'], ['ALTER TABLE u ALTER v TYPE int USING v::int'],
@@ -45,66 +53,28 @@ foreach my $case (
 	[q{ALTER TABLE u ADD CHECK (v <> 'x')}], ['ALTER TABLE u ADD x int NOT NULL; CREATE TABLE copy (LIKE u)'],
 	[ 'ALTER TABLE p ALTER n SET NOT NULL; CREATE TABLE p2 (LIKE p); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2)',
 		'ALTER TABLE p ATTACH PARTITION u DEFAULT' ],
-	['ALTER TABLE p ATTACH PARTITION u FOR VALUES IN (2)'],
+	['ALTER TABLE u SET LOGGED'], ['ALTER TABLE p ATTACH PARTITION u FOR VALUES IN (2)'],
 	[ 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)', 'ALTER TABLE p ATTACH PARTITION u DEFAULT' ])
 {
 	$g->sql('a', prepare($case->[1]) . $case->[0]);
+	my $remedy = remedy();
+	is(rows(), 2, "the rows stay: $case->[0]");
+	$g->sql('b', $remedy);
 	goes_on();
-	is(rows_of('u'), '0|2', $case->[0]);
 }
 is($g->schema('b'), $g->schema('a'), 'the nodes have the same schema');
 
-like($g->findings('b', 'conflicts'), qr/unlogged tables.*s1\d?\.u/, 'health() names the tables');
-is($g->sql_as('stranger', 'b', 'SELECT count(*) FROM replp2p.conflicts'), "0\n", 'only readers of a table see its rows');
-$g->sql_as('keeper', 'b', "SELECT replp2p.revert_conflict(min(id)) $saved 's1.u'::regclass");
-is($g->sql('b', 'SELECT id, v FROM s1.u'), '1|x', 'the owner can put a row back');
-$g->sql('b', 'SELECT replp2p.acknowledge_conflicts()');
-unlike($g->findings('b', 'conflicts'), qr/unlogged/, 'acknowledge_conflicts() ends the warning');
-
-my $begin = prepare();
-$g->sql('b', "INSERT INTO s$n.u VALUES (2, repeat('x', 17000000)), (3, 0::\"char\"::bpchar)");
-$g->sql('a', "$begin CREATE UNIQUE INDEX ON u (id)");
+$g->sql('a', prepare() . 'ALTER TABLE u ADD UNIQUE (id)');
+remedy();
+$g->sql('b', "UPDATE s$n.u SET id = 2 WHERE v = 'y'");
 goes_on();
-is(rows_of('u'), '0|4', 'a large row, and one without a text, do not block');
-$g->sql('b', "SELECT replp2p.revert_conflict(id) $saved 's$n.u'::regclass AND lost_row->>'id' = '2'");
-is($g->sql('b', "SELECT length(v) FROM s$n.u"), 17000000, 'the large one is kept completely');
-
-#
-# No table is emptied without need.
-#
+is(rows(), 2, 'it is enough to correct the rows');
 
 $g->sql('a', prepare() . 'ALTER TABLE u ALTER id TYPE bigint, ALTER id SET NOT NULL, ADD UNIQUE (v)');
 goes_on();
-is(rows_of('u'), '2|0', 'rows stay if they allow the command');
+is(rows(), 2, 'nothing waits if the rows allow the command');
 
-$begin = prepare(join '', map { "CREATE UNLOGGED TABLE p$_ PARTITION OF p FOR VALUES IN ($_);" } 1 .. 24);
-$g->sql('b', "INSERT INTO s$n.p (id, n) SELECT i, i % 2 FROM generate_series(1, 24) i");
-$g->ddl("$begin ALTER TABLE p ADD CHECK (n = 0)");
-is($g->sql('b', "SELECT count(*) FROM s$n.p"), 12, 'rows stay although many other partitions must be emptied');
-
-$begin = prepare();
-my $client = $g->client('b', '', 'psql', '-X', '-c', "CREATE TEMP VIEW x AS TABLE s$n.u", '-c', 'SELECT pg_sleep(1000)');
-$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
-$g->ddl("$begin ALTER TABLE u ALTER id TYPE bigint");
-$client->{handle}->finish;
-is(rows_of('u'), '2|0', 'rows stay if a temporary view is the cause');
-
-$begin = prepare('CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
+my $begin = prepare('CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
 $g->ddl_at_once(b => "INSERT INTO s$n.sent VALUES (6)", a => "$begin ALTER TABLE u ADD CHECK (id < 6)");
-is(rows_of('u'), '2|0', 'rows stay if the constraint is relaxed for a replicated one');
-
-$begin = prepare('CREATE UNLOGGED TABLE fine () INHERITS (u); CREATE TABLE sent (PRIMARY KEY (id)) INHERITS (u)');
-$g->sql('b', "INSERT INTO s$n.fine VALUES (5, '5')");
-$g->write_at_once(b => "INSERT INTO s$n.sent VALUES (6, 'six'); INSERT INTO marks VALUES (0)", a => "$begin ALTER TABLE u ALTER v TYPE int USING v::int");
-ok($g->eventually('b', q{SELECT error ~ 'six' FROM replp2p.schema_changes WHERE state = 'blocked'}), 'a replicated row still blocks, and is named');
-is(rows_of('u'), '2|0', 'nothing is emptied meanwhile');
-$g->sql('b', "DELETE FROM s$n.sent");
-goes_on();
-is(rows_of('u') . ' ' . rows_of('fine'), '0|2 1|0', 'only the table that prevents the command is emptied');
-$g->eventually('a', 'SELECT count(*) = 1 FROM replp2p.failed_changes');
-$g->sql('a', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
-
-$g->sql('a', prepare('RESET ROLE; ALTER TABLE u OWNER TO stranger') . 'ALTER DOMAIN word ADD CHECK (false)');
-$g->eventually('b', 'SELECT attempts > 2 FROM replp2p.failed_changes');
-is(rows_of('u'), '2|0', "the owner of a domain cannot empty another role's table");
+is(rows(), 2, 'the constraint is still relaxed for a replicated row');
 done_testing();

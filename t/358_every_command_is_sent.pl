@@ -1,4 +1,4 @@
-# A command that has changed a replicated object is sent with its meaning, or fails. Temporary objects do not block it.
+# A command that has changed a replicated object is sent with its meaning, or fails.
 use strict;
 use warnings;
 use Test::More;
@@ -8,7 +8,6 @@ my $g = Replp2p->group([qw(a b)], schema => <<'SQL');
 CREATE ROLE keeper LOGIN; CREATE TABLE t (id int PRIMARY KEY, x int);
 CREATE VIEW v AS SELECT 1 AS i; ALTER VIEW v OWNER TO keeper;
 CREATE TABLE p (k text, at timestamptz, f float8) PARTITION BY RANGE (k, at, f); CREATE TABLE p2 (LIKE p);
-CREATE TYPE pair AS (x int); CREATE TABLE pairs (p pair); CREATE MATERIALIZED VIEW m AS SELECT 'x'::text;
 CREATE TABLE own (id int PRIMARY KEY);
 SQL
 my $raced = qr/another session has changed the schema/;
@@ -64,14 +63,5 @@ my $partition = 'CREATE TABLE IF NOT EXISTS p1 PARTITION OF p FOR VALUES IN (ARR
 like($g->sql_as('postgres', 'a', $_), qr/cannot replicate the computed bound/, 'a bound is refused if other nodes could not read it')
   foreach "SET array_nulls = off; $parent $partition", "$parent $partition $partition";
 
-foreach my $change ('ADD ATTRIBUTE y int', 'RENAME ATTRIBUTE x TO z')
-{
-	my $client = $g->client('b', '', 'psql', '-X', '-U', 'keeper', '-c', 'CREATE TEMP TABLE x OF pair', '-c', 'SELECT pg_sleep(1000)');
-
-	$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
-	$g->ddl("ALTER TYPE pair $change");
-	$client->{handle}->finish;
-	like($client->{output}, qr/terminating connection/, "a temporary typed table gives way to $change");
-}
 ok($g->schema('b') eq $g->schema('a'), 'the nodes have the same schema');
 done_testing();

@@ -10,14 +10,11 @@ CREATE ROLE eve LOGIN; CREATE ROLE readers ADMIN eve; CREATE ROLE owner; CREATE 
 CREATE SCHEMA s AUTHORIZATION owner CREATE TABLE t (id int PRIMARY KEY); CREATE DOMAIN s.d int; ALTER DOMAIN s.d OWNER TO owner;
 GRANT SELECT ON s.t TO readers WITH GRANT OPTION; GRANT USAGE ON SCHEMA s TO readers WITH GRANT OPTION;
 REVOKE ALL ON TYPE s.d FROM PUBLIC; GRANT USAGE ON TYPE s.d TO readers WITH GRANT OPTION;
-GRANT TEMP ON DATABASE postgres TO eve WITH GRANT OPTION;
 SQL
 $g->ddl_at_once(b => 'SET ROLE eve; GRANT readers TO deputy',
 	a => join '', 'SET ROLE deputy;', map { "REVOKE $_ FROM readers;" } 'SELECT ON s.t', 'USAGE ON DOMAIN s.d', 'USAGE ON SCHEMA s');
 is($g->sql('b', q{SELECT has_table_privilege('eve', 's.t', 'SELECT'), has_type_privilege('eve', 's.d', 'USAGE'), has_schema_privilege('eve', 's', 'USAGE')}),
 	'f|f|f', 'a member of the owner revokes as the owner, despite a new membership');
-like($g->sql_as('eve', 'b', "\\c template1\nGRANT TEMP ON DATABASE postgres TO deputy WITH GRANT OPTION"), qr/42501: .*in this database/,
-	'she cannot grant from another database');
 
 $g->ddl(q{CREATE TEXT SEARCH CONFIGURATION mine (COPY = german); SET default_text_search_config = mine;
 	CREATE MATERIALIZED VIEW words AS SELECT to_tsvector('die running dogs')});

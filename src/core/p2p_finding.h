@@ -115,7 +115,6 @@ typedef enum P2pFindingCode
 	P2P_FOUND_SLOT_LIMIT = 82,     /* a: setting, b: its unit; 1: its value, 2: recommended value */
 	P2P_FOUND_DOUBTFUL = 84,       /* a: hash of the tables; 1: tables */
 	P2P_FOUND_SCHEMA_DIFFERS = 85, /* a: member, b: the first object; 1: objects */
-	P2P_FOUND_RETIRED_ROLES = 86,  /* a: hash of the roles; 1: roles */
 	P2P_FOUND_CRON_JOBS = 100,
 	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */
 	P2P_FOUND_NO_LEADER = 102,
@@ -126,7 +125,6 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEW_CONNECTIONS =
 		110, /* 1: connections of other members, 2: those for ordinary roles */
 	P2P_FOUND_WRITES_DELAYED = 111, /* a: member; 1: its lag, 2: the delay, in microseconds */
-	P2P_FOUND_EMPTIED = 112,        /* a: hash of the tables; 1: tables */
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

@@ -7,7 +7,7 @@
  * age (replp2p.conflict_history_days) and by rows (replp2p.conflict_history_rows). Apply prunes it
  * every minute, and sooner if more than a tenth of the row limit has been written since. Rows that
  * a join has replaced are removed only by age: they may be nowhere else, and later conflicts must
- * not push them out. The same holds for the rows of an unlogged table that was emptied.
+ * not push them out.
  *
  * The column relationship compares the incoming change with the version that it met here. It is
  * "concurrent" if the origin of the change had not seen that version, otherwise "after". It cannot
@@ -185,53 +185,6 @@ rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_del
 	history_insert(args);
 }
 
-/* A row of an unlogged table, and as much of its image as could be made. */
-typedef struct EmptiedRow
-{
-	Relation rel;
-	TupleTableSlot *row;
-	RpArg json;
-	RpArg exact;
-} EmptiedRow;
-
-static void
-emptied_image_make(void *arg)
-{
-	EmptiedRow *emptied = arg;
-	TupleDesc desc = RelationGetDescr(emptied->rel);
-	RpImageColumn *columns = palloc_array(RpImageColumn, desc->natts);
-	int n = rp_image_columns(desc, emptied->row, NULL, columns);
-	Datum exact;
-	RpOwner before;
-
-	rp_owner_begin_statement(emptied->rel->rd_rel->relowner, &before);
-	emptied->json = (RpArg) {JSONBOID, rp_image_json(columns, n)};
-	exact = rp_image_exact(columns, n);
-	/* a row of the history must stay below 1 GB */
-	emptied->exact =
-		(RpArg) {TEXTARRAYOID, exact, VARSIZE(DatumGetPointer(exact)) > P2P_BATCH_MAX_ROW};
-	rp_owner_end(&before);
-}
-
-void
-rp_conflict_keep_emptied(Relation rel, TupleTableSlot *row)
-{
-	static RpStatement insert = {
-		"INSERT INTO replp2p.conflict_history (relation, local_row, local_image, message,"
-		" conflict_type, resolution, local_side, loser, unsent)"
-		" VALUES ($1, $2, $3, CASE WHEN $3 IS NULL THEN 'a value is invalid or too large' END,"
-		" 'emptied', 'apply_remote', 'r', 'l', '')",
-		SPI_OK_INSERT};
-	EmptiedRow emptied = {rel, row, {JSONBOID, 0, true}, {TEXTARRAYOID, 0, true}};
-
-	(void) rp_attempt_once(emptied_image_make, &emptied);
-	{
-		RpArg args[] = {rp_arg_oid(RelationGetRelid(rel)), emptied.json, emptied.exact};
-
-		rp_statement_execute(&insert, args, lengthof(args));
-	}
-}
-
 /*
  * Build the image of a row as the owner of the table. The image of an incoming row has only the
  * values that were received: it lacks columns that do not exist at the origin, and values that were
@@ -313,7 +266,7 @@ history_prune(void)
 				   SPI_OK_DELETE, days, lengthof(days));
 	rp_catalog_run("DELETE FROM replp2p.conflict_history"
 				   " WHERE id <= (SELECT pg_catalog.max(id) - $1 FROM replp2p.conflict_history)"
-				   " AND conflict_type NOT IN ('replaced', 'emptied')",
+				   " AND conflict_type <> 'replaced'",
 				   SPI_OK_DELETE, rows, lengthof(rows));
 	rp_catalog_close(&catalog);
 	unpruned = 0;

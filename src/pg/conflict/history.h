@@ -48,11 +48,6 @@ void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete,
 							   P2pUnit unit);
 /*
- * Save a row of an unlogged table that is emptied. The entry stays until it is acknowledged. It
- * lacks the values that have no text. Allocates in CurrentMemoryContext.
- */
-void rp_conflict_keep_emptied(Relation rel, TupleTableSlot *row);
-/*
  * Delete the rows of the conflict history that exceed replp2p.conflict_history_days or
  * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.
  */

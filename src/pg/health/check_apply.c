@@ -71,7 +71,9 @@ rp_check_apply(RpCheckup *checkup)
 	{
 		const RpMember *m = &view->members[slot].m;
 		const RpOriginStatus *applying = &view->members[slot].applying;
-		RpFacts failure = {.a = m->name, .more = rp_because(applying->error.message)};
+		RpFacts failure = {.a = m->name,
+						   .more = rp_because(applying->error.message),
+						   .hint = applying->error.hint[0] != '\0' ? applying->error.hint : NULL};
 
 		if (m->status == RP_MEMBER_EVICTED && is_failing(applying))
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS_EVICTED, failure);

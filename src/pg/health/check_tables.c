@@ -16,7 +16,6 @@
 #include "node/conflict_counts.h"
 #include "node/stats.h"
 #include "rows/tables.h"
-#include "schema/retired_roles.h"
 #include "support/catalog.h"
 #include "support/error_text.h"
 #include "support/settings.h"
@@ -224,8 +223,6 @@ rp_check_schema(RpCheckup *checkup)
 		" AND datname = current_database() AND state = 'active'"
 		" AND clock_timestamp() - state_change > interval '10 s'");
 	find_failed_commands(checkup);
-	find_some(checkup, P2P_FOUND_RETIRED_ROLES,
-			  NAMES("SELECT rolname AS name FROM pg_catalog.pg_roles r WHERE " RP_IS_RETIRED_ROLE));
 	rp_schemas_find(checkup);
 	/* a process of its own runs it */
 	find_long_commands(
@@ -308,16 +305,12 @@ rp_check_conflicts(RpCheckup *checkup)
 	int64 unsent;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history WHERE unsent IS NOT NULL"
-						  " AND conflict_type <> 'emptied'",
+	(void) rp_catalog_run("SELECT count(*) FROM replp2p.conflict_history WHERE unsent IS NOT NULL",
 						  SPI_OK_SELECT, NULL, 0);
 	unsent = DatumGetInt64(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	if (unsent > 0)
 		rp_found(checkup, P2P_FOUND_UNSENT, (RpFacts) {.number1 = unsent});
-	find_some(checkup, P2P_FOUND_EMPTIED,
-			  NAMES("SELECT relation::regclass::text AS name FROM replp2p.conflict_history"
-					" WHERE unsent IS NOT NULL AND conflict_type = 'emptied' GROUP BY relation"));
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
 		rp_found(checkup, P2P_FOUND_CONFLICTS,
 				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});

@@ -70,12 +70,6 @@ static const RpKind kinds[] = {
 		 "have had: {1}",
 		 "See replp2p.conflicts there, with conflict_type = 'replaced'. replp2p.revert_conflict() "
 		 "writes one again. Then call replp2p.acknowledge_conflicts()."},
-	[P2P_FOUND_EMPTIED] =
-		{"conflicts", WARN,
-		 "unlogged tables that were emptied, because their rows prevented a schema change:"
-		 " {1}{more}",
-		 "See replp2p.conflicts there, with conflict_type = 'emptied'. replp2p.revert_conflict() "
-		 "inserts a row again. Then call replp2p.acknowledge_conflicts()."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",
@@ -458,13 +452,6 @@ static const RpKind kinds[] = {
 		 "replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. "
 		 "Correct them on the node that is wrong, in a session with SET replp2p.replicate_ddl = "
 		 "off."},
-	[P2P_FOUND_RETIRED_ROLES] =
-		{"schema", WARN,
-		 "roles that another node has dropped, but on which objects here depend: {1}{more}",
-		 "DROP ROLE names the objects. In each database that has some, run SET "
-		 "replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then DROP "
-		 "OWNED for the privileges. Then drop the role.",
-		 true},
 	[P2P_FOUND_DOUBTFUL] =
 		{"equality", WARN,
 		 "tables may differ, for example because rows were written during a schema change, or a "

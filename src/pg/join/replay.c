@@ -49,6 +49,7 @@
 #include "join/unsent.h"
 #include "join/views.h"
 #include "join/write.h"
+#include "node/blockers.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
 #include "schema/generations.h"
@@ -56,7 +57,6 @@
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
-#include "schema/retired_roles.h"
 #include "support/attempt.h"
 #include "support/catalog.h"
 #include "support/pinned_name.h"
@@ -68,9 +68,6 @@
 
 /* SQL: the format in the conflict history of a command that only the former member has run. */
 #define UNSENT_COMMAND "'the group lacks, as role %I: %s'"
-
-/* How often a command is tried if temporary objects may be in its way. */
-#define ATTEMPTS 3
 
 /* SQL: defines the sponsor's list of commands, from the array $1. */
 #define WITH_SENT \
@@ -155,7 +152,6 @@ line_run(void *arg)
 		line->to_build = relation_find(line, ((RefreshMatViewStmt *) line->raw->stmt)->relation);
 		return;
 	}
-	rp_roles_retire(line);
 	rp_join_guard_pass_next();
 	level = NewGUCNestLevel();
 	rp_setting_lend("row_security", "on"); /* as in apply */
@@ -266,22 +262,49 @@ failure_report(const RpSchemaLine *line, ErrorData *error, const char *differenc
 
 /*
  * Run a command that may have run here before. Then it changes nothing, or fails, because its
- * object exists.
+ * object exists. ERROR if it must wait for temporary objects, or until a former role is gone.
  */
 static void
 line_try(void *line)
 {
-	const ErrorData *error;
-	int attempts = 0;
+	ErrorData *error = rp_attempt_if(line_run, line, rp_error_is_lasting);
 
-	do
-		error = rp_attempt_if(line_run, line, rp_error_is_lasting);
-	while (error != NULL && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
 	if (error == NULL)
 		return;
+	if (rp_hindrance_find(error).kind == RP_HINDRANCE_TEMPORARY)
+		ReThrowError(error);
+	if (rp_command_new_role_name(((RpSchemaLine *) line)->raw->stmt) != NULL &&
+		rp_generations_are_awaited(line))
+	{
+		error->hint = "The server log says why the former role could not be dropped or renamed. "
+					  "Drop or rename it here. The join then continues.";
+		ReThrowError(error);
+	}
 	rp_generations_keep(line);
+	rp_schema_line_revoke_logins(line);
 	ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
 			errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
+}
+
+static void
+try_complete(void *line)
+{
+	rp_schema_line_complete(line, line_try, line);
+}
+
+/* Name what only this node has in the hint of an error. Return whether that is the cause. */
+static bool
+hindrance_explain(ErrorData *error)
+{
+	RpHindrance hindrance = rp_hindrance_find(error);
+	ListCell *cell;
+
+	/* each attempt of a join can be another process, so only the idle time counts */
+	foreach(cell, hindrance.sessions)
+		rp_blockers_temporary_wanted(lfirst_int(cell), 0);
+	if (hindrance.hint != NULL)
+		error->hint = hindrance.hint;
+	return hindrance.kind == RP_HINDRANCE_TEMPORARY || hindrance.kind == RP_HINDRANCE_ROWS;
 }
 
 /*
@@ -526,24 +549,26 @@ rp_join_replay(RpJoin *join, const char *difference)
 	foreach(cell, lines)
 	{
 		RpSchemaLine *line = lfirst(cell);
+		bool may_fail;
 
 		if (!line_is_due(line, scope) || line->is_raise)
 			continue;
 		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();
 		/* it may have its result already, and roles.c corrects the roles afterwards */
-		if (foreach_current_index(cell) < ndoubtful || rp_command_is_about_roles(line->raw->stmt) ||
-			scope < SCOPE_ALL)
-			rp_schema_line_complete(line, line_try, line);
-		else if ((error = rp_attempt_any(replay_complete, &(Replay) {join, line})) != NULL)
+		may_fail = foreach_current_index(cell) < ndoubtful ||
+				   rp_command_is_about_roles(line->raw->stmt) || scope < SCOPE_ALL;
+		error = may_fail ? rp_attempt_any(try_complete, line)
+						 : rp_attempt_any(replay_complete, &(Replay) {join, line});
+		if (error != NULL)
 		{
-			if (error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
+			if (!hindrance_explain(error) && !may_fail &&
+				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 				help_expect();
 			lines_commit(join, lines, foreach_current_index(cell), rights);
 			failure_report(line, error, difference);
 		}
-		else
-			n++;
+		n += !may_fail;
 	}
 	lines_commit(join, lines, list_length(lines), rights);
 	if (n > 0)

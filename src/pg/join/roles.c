@@ -18,7 +18,7 @@
  *
  * If the group has given the name of a role to another one meanwhile, the role here must not get
  * the rights of its successor. The missed commands drop or rename it.
- * If it still has the name afterwards, it is retired.
+ * If it still has the name afterwards, the join waits until an administrator has renamed it.
  *
  * Called by copy.c before the schema is copied, and by differences.c.
  */
@@ -48,7 +48,6 @@
 #include "schema/generations.h"
 #include "schema/named_roles.h"
 #include "schema/password.h"
-#include "schema/retired_roles.h"
 #include "schema/roles.h"
 #include "schema/stored_settings.h"
 #include "support/attempt.h"
@@ -249,10 +248,19 @@ copied_note(const char *text)
 							  SPI_OK_INSERT, &arg, 1);
 }
 
+/* Return whether a role could be dropped. Objects in any database can prevent that. */
+static bool
+role_drop(const RoleSpec *role)
+{
+	const char *text = psprintf("DROP ROLE %s", quote_identifier(role->rolename));
+
+	return rp_attempt_once(command_run, &(Command) {text, rp_command_parse(text)->stmt});
+}
+
 /*
- * Retire a role that the sponsor does not have, if the join has copied it. Otherwise let the
- * command remove all its attributes: an open session could use them to allow its login again.
- * Return whether the command is to run.
+ * Drop a role that the sponsor does not have, if the join has copied it. Otherwise let the command
+ * remove all its attributes: an open session could use them to allow its login again. Return
+ * whether the command is to run.
  */
 static bool
 role_disable(const Command *command, const RpJoinRows *rows)
@@ -261,13 +269,8 @@ role_disable(const Command *command, const RpJoinRows *rows)
 									   "createdb", "isreplication", "bypassrls"};
 	AlterRoleStmt *alter = castNode(AlterRoleStmt, command->statement);
 
-	if (sponsor_has(rows, alter->role))
+	if (sponsor_has(rows, alter->role) || (was_copied(command->text) && role_drop(alter->role)))
 		return false;
-	if (was_copied(command->text))
-	{
-		rp_role_retire(get_rolespec_oid(alter->role, false));
-		return false;
-	}
 	alter->options = NIL;
 	for (size_t i = 0; i < lengthof(attributes); i++)
 		alter->options =
@@ -402,6 +405,18 @@ surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
 	}
 }
 
+/* Return the role whose generation a command sets, or NULL. */
+static char *
+marked_role(const Node *statement)
+{
+	const AlterRoleSetStmt *set = (const AlterRoleSetStmt *) statement;
+
+	return IsA(set, AlterRoleSetStmt) && set->role != NULL && set->setstmt->kind == VAR_SET_VALUE &&
+				   strcmp(set->setstmt->name, RP_GENERATION_SETTING) == 0
+			   ? set->role->rolename
+			   : NULL;
+}
+
 /* Return the names that the sponsor has in a later generation than this server, as char *. */
 static List *
 reused_names(const RpJoinRows *rows)
@@ -411,14 +426,12 @@ reused_names(const RpJoinRows *rows)
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		Node *statement = rp_command_parse(rp_join_text(rows, i, RP_LIST_ROLE_COMMAND))->stmt;
-		const AlterRoleSetStmt *set = (AlterRoleSetStmt *) statement;
+		char *name = marked_role(statement);
 
-		if (IsA(set, AlterRoleSetStmt) && set->role != NULL && set->role->rolename != NULL &&
-			set->setstmt->kind == VAR_SET_VALUE &&
-			strcmp(set->setstmt->name, RP_GENERATION_SETTING) == 0 &&
-			pg_strtoint32(ExtractSetVariableArgs(set->setstmt)) >
-				rp_generation_marked(set->role->rolename))
-			names = lappend(names, set->role->rolename);
+		if (name != NULL &&
+			pg_strtoint32(ExtractSetVariableArgs(((AlterRoleSetStmt *) statement)->setstmt)) >
+				rp_generation_marked(name))
+			names = lappend(names, name);
 	}
 	return names;
 }
@@ -428,18 +441,27 @@ rp_join_roles_add(RpJoin *join, const List *except)
 {
 	const RpJoinRows *rows =
 		rp_replicate_roles && rp_apply_ddl ? rp_join_list(join, P2P_COPY_ROLES) : NULL;
+	List *added = NIL;
 
 	for (int i = 0; rows != NULL && i < rows->nrows; i++)
 	{
 		const char *text = rp_join_text(rows, i, RP_LIST_ROLE_COMMAND);
 		Command command = {text, rp_command_parse(text)->stmt};
 		const AlterRoleStmt *alter = (AlterRoleStmt *) command.statement;
+		char *marked = marked_role(command.statement);
 
+		/* without its generation, a new role would pass for a former one */
+		if (marked != NULL && list_member(added, makeString(marked)))
+		{
+			rp_roles_localize(command.statement);
+			command_run(&command);
+		}
 		if (!IsA(alter, AlterRoleStmt) || OidIsValid(get_rolespec_oid(alter->role, true)) ||
 			list_member(except, makeString(alter->role->rolename)))
 			continue;
 		(void) role_take(join->node, alter->role, rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED));
 		command_run(&command);
+		added = lappend(added, makeString(alter->role->rolename));
 	}
 }
 
@@ -455,9 +477,9 @@ rp_join_roles_are_reused(RpJoin *join)
 	return found;
 }
 
-/* Retire the roles of the group whose names belong to other roles on the sponsor. */
+/* ERROR for a role of the group whose name belongs to another role on the sponsor. */
 static void
-former_roles_retire(RpJoin *join, const RpJoinRows *rows)
+former_roles_check(RpJoin *join, const RpJoinRows *rows)
 {
 	ListCell *cell;
 
@@ -471,17 +493,13 @@ former_roles_retire(RpJoin *join, const RpJoinRows *rows)
 						   (char *) lfirst(cell)),
 					errhint("The join continues when the other nodes on this server have applied "
 							"all schema changes."));
-		if (!OidIsValid(role) || !rp_role_is_adopted(role))
-			continue;
-		/* with an empty database, an administrator may have created and adopted it on purpose */
-		if (!join->differences)
+		if (OidIsValid(role) && rp_role_is_adopted(role))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("role \"%s\" of this server may be a former role of the group",
 						   (char *) lfirst(cell)),
 					errdetail("The group has dropped or renamed a role of this name."),
 					errhint("Rename the role here, and run ALTER ROLE ... NOLOGIN for it. The join "
 							"then continues, and creates the present role."));
-		rp_role_retire(role);
 	}
 }
 
@@ -499,7 +517,7 @@ rp_join_roles(RpJoin *join)
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);
 	rights = rp_join_rights();
-	former_roles_retire(join, rows);
+	former_roles_check(join, rows);
 	own = own_commands();
 	surplus_undo(join, own, rows);
 	for (int i = 0; i < rows->nrows; i++)

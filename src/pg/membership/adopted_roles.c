@@ -155,25 +155,6 @@ rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 	return true;
 }
 
-bool
-rp_node_beside_is_behind(RpNode *node, const P2pOrigin *author)
-{
-	int slot = rp_member_by_origin(node, author);
-	uint64 seq = slot >= 0 ? rp_origin_progress(node, slot).applied_schema_seq : 0;
-	ListCell *cell;
-
-	foreach(cell, nodes_beside(node))
-	{
-		RpNode *other = lfirst(cell);
-		int there = rp_member_by_origin(other, author);
-
-		if (there < 0 ? !rp_released_find(other, author, NULL)
-					  : rp_origin_progress(other, there).applied_seq < seq)
-			return true;
-	}
-	return false;
-}
-
 /* Return the other nodes of a node's group on this server, RpNode *. */
 static List *
 nodes_beside(const RpNode *node)

@@ -101,10 +101,5 @@ char *rp_role_adoption_command(const char *role);
  * runs the commands. None does if the author is itself on this server.
  */
 bool rp_roles_are_our_task(RpNode *node, const P2pOrigin *author);
-/*
- * Return whether another node of the group on this server lacks a schema change of `author` that
- * this node has received.
- */
-bool rp_node_beside_is_behind(RpNode *node, const P2pOrigin *author);
 
 #endif /* RP_MEMBERSHIP_ADOPTED_ROLES_H */

@@ -284,8 +284,7 @@ rp_setup_insert(const RpNewNode *node)
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
-	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type"
-				   " NOT IN ('replaced', 'emptied')",
+	rp_catalog_run("DELETE FROM replp2p.conflict_history WHERE conflict_type <> 'replaced'",
 				   SPI_OK_DELETE, NULL, 0);
 	{
 		RpArg args[] = {

@@ -16,6 +16,9 @@
  * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
  * node searches for that session.
  *
+ * A temporary object can prevent a schema change (schema/hindrances.c). It outlasts transactions,
+ *so its session also counts as idle outside of one.
+ *
  * Filling a replica (placement/fill.c) can take hours, and keeps the table locked here and on the
  * other node. So the copy is canceled as soon as it blocks a schema change, as autovacuum is, and
  * is retried later.
@@ -58,6 +61,8 @@ static int slot_in_progress(RpNode *node, pid_t *apply, int64 *blocked_us);
 static bool any_is_blocked(RpNode *node);
 static pid_t first_blocker(pid_t waiting);
 static pid_t last_blocker(pid_t waiting);
+static const PgBackendStatus *session_find(pid_t pid);
+static bool is_idle_in_transaction(const PgBackendStatus *session);
 static bool session_read(RpNode *node, pid_t pid, RpBlocker *blocker);
 static bool may_terminate(const RpBlocker *blocker, int64 held_up_us);
 static void session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocked_us);
@@ -154,6 +159,27 @@ rp_blockers_builds_wanted(void)
 						: psprintf("; a build waits for the session with PID %d", (int) blocker);
 	}
 	return cause;
+}
+
+void
+rp_blockers_temporary_wanted(pid_t pid, TimestampTz since)
+{
+	const PgBackendStatus *session = session_find(pid);
+	RpBlocker blocker = {pid};
+
+	if (session == NULL)
+		return;
+	blocker.idle = is_idle_in_transaction(session) ||
+				   (session->st_backendType == B_BACKEND && session->st_state == STATE_IDLE);
+	blocker.state_since = session->st_state_start_timestamp;
+	if (!may_terminate(&blocker, GetCurrentTimestamp() - Max(since, blocker.state_since)))
+		return;
+	ereport(LOG,
+			errmsg("terminating session with PID %d, which is idle, and whose temporary objects "
+				   "prevent a schema change of another node",
+				   (int) pid),
+			errhint("replp2p.blocker_timeout sets after which time this happens."));
+	(void) kill(pid, SIGTERM);
 }
 
 static int64
@@ -279,32 +305,48 @@ last_blocker(pid_t waiting)
 	return last;
 }
 
-/* Read what the session is doing. Return false if it has exited. */
-static bool
-session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
+/* Return the present status of a session, or NULL if it has exited. */
+static const PgBackendStatus *
+session_find(pid_t pid)
 {
 	int n;
 
-	if (pid < 0)
-		return true;
 	rp_sessions_refresh();
 	n = pgstat_fetch_stat_numbackends();
 	for (int i = 1; i <= n; i++)
 	{
 		const PgBackendStatus *session = &rp_session_status(i)->backendStatus;
 
-		if (session->st_procpid != pid)
-			continue;
-		blocker->idle = session->st_backendType == B_BACKEND &&
-						(session->st_state == STATE_IDLEINTRANSACTION ||
-						 session->st_state == STATE_IDLEINTRANSACTION_ABORTED);
-		/* clients choose their application_name */
-		blocker->copying = node != NULL && rp_copying_is(node, pid);
-		blocker->state_since = session->st_state_start_timestamp;
-		blocker->role = session->st_userid;
-		return true;
+		if (session->st_procpid == pid)
+			return session;
 	}
-	return false;
+	return NULL;
+}
+
+static bool
+is_idle_in_transaction(const PgBackendStatus *session)
+{
+	return session->st_backendType == B_BACKEND &&
+		   (session->st_state == STATE_IDLEINTRANSACTION ||
+			session->st_state == STATE_IDLEINTRANSACTION_ABORTED);
+}
+
+/* Read what the session is doing. Return false if it has exited. */
+static bool
+session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
+{
+	const PgBackendStatus *session;
+
+	if (pid < 0)
+		return true;
+	if ((session = session_find(pid)) == NULL)
+		return false;
+	blocker->idle = is_idle_in_transaction(session);
+	/* clients choose their application_name */
+	blocker->copying = node != NULL && rp_copying_is(node, pid);
+	blocker->state_since = session->st_state_start_timestamp;
+	blocker->role = session->st_userid;
+	return true;
 }
 
 /* Return whether a session is idle, and has blocked other processes for too long. */

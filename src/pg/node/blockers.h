@@ -43,4 +43,11 @@ void rp_blockers_schema_lock_wanted(RpNode *node, int slot);
  */
 const char *rp_blockers_builds_wanted(void);
 
+/*
+ * Call this whenever temporary objects of a session have made a schema change fail, as they have
+ * since `since`. It terminates the session if it has been idle for replp2p.blocker_timeout of that
+ * time, in a transaction or not.
+ */
+void rp_blockers_temporary_wanted(pid_t pid, TimestampTz since);
+
 #endif /* RP_NODE_BLOCKERS_H */

@@ -85,8 +85,9 @@ rp_image_json(const RpImageColumn *columns, int ncolumns)
 	return json_build(shown, ncolumns);
 }
 
-Datum
-rp_image_exact(const RpImageColumn *columns, int ncolumns)
+/* Return the exact form of a row. ERROR if a value has no text. */
+static Datum
+image_exact(const RpImageColumn *columns, int ncolumns)
 {
 	Datum *texts = palloc(sizeof(Datum) * 2 * Max(ncolumns, 1));
 	bool *nulls = palloc0(sizeof(bool) * 2 * Max(ncolumns, 1));
@@ -116,7 +117,7 @@ rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image)
 		if (!column_fits(&columns[i], &room))
 			return;
 	}
-	image->exact = rp_image_exact(columns, ncolumns);
+	image->exact = image_exact(columns, ncolumns);
 	image->json = json_build(columns, ncolumns);
 	image->present = true;
 }

@@ -58,8 +58,6 @@ int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out
 void rp_image_make(const RpImageColumn *columns, int ncolumns, RpRowImage *image);
 /* Like rp_image_make(), but return only the jsonb. A note replaces values that do not fit. */
 Datum rp_image_json(const RpImageColumn *columns, int ncolumns);
-/* Return only the exact form, also of a large row. ERROR if a value has no text. */
-Datum rp_image_exact(const RpImageColumn *columns, int ncolumns);
 
 /*
  * Split the exact form of an image (RpRowImage.exact) into the palloc'd arrays *names and *values,

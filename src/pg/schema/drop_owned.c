@@ -44,24 +44,3 @@ rp_drop_owned_revoke(Oid author, Oid role, const ObjectAddress *object)
 {
 	(void) rp_attempt_if(revoke_run, &(Revoke) {author, role, object}, is_denial);
 }
-
-List *
-rp_owned_by(const Node *statement, Oid author)
-{
-	const List *names = IsA(statement, DropOwnedStmt) ? ((const DropOwnedStmt *) statement)->roles
-						: IsA(statement, ReassignOwnedStmt)
-							? ((const ReassignOwnedStmt *) statement)->roles
-							: NIL;
-	List *roles = NIL;
-	ListCell *cell;
-
-	foreach(cell, names)
-	{
-		const RoleSpec *name = lfirst(cell);
-
-		roles = lappend_oid(roles, name->roletype == ROLESPEC_CSTRING
-									   ? get_role_oid(name->rolename, false)
-									   : author);
-	}
-	return roles;
-}

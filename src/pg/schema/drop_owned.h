@@ -12,10 +12,4 @@
 /* Revoke a role's privileges on an object as DROP OWNED by `author` does, if it may. */
 void rp_drop_owned_revoke(Oid author, Oid role, const ObjectAddress *object);
 
-/*
- * Return the OIDs of the roles after DROP OWNED BY or REASSIGN OWNED BY, or NIL for another
- * command. Raises an ERROR if a role does not exist.
- */
-List *rp_owned_by(const Node *statement, Oid author);
-
 #endif /* RP_SCHEMA_DROP_OWNED_H */

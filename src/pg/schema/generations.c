@@ -208,6 +208,14 @@ rp_generations_prune(RpSchemaLine *line)
 }
 
 bool
+rp_generations_are_awaited(const RpSchemaLine *line)
+{
+	const Mismatch *mismatch = mismatch_first(line);
+
+	return mismatch != NULL && mismatch->is_ahead;
+}
+
+bool
 rp_generations_match(const RpSchemaLine *line)
 {
 	return mismatch_first(line) == NULL;

@@ -44,6 +44,8 @@ bool rp_generations_prune(RpSchemaLine *line);
 
 /* Return whether each role that the command in `line` names is the one that it was meant for. */
 bool rp_generations_match(const RpSchemaLine *line);
+/* Return whether a command names a role whose name still belongs to a former role here. */
+bool rp_generations_are_awaited(const RpSchemaLine *line);
 
 /* Raise an ERROR with a hint unless rp_generations_match(). */
 void rp_generations_check(const RpSchemaLine *line);

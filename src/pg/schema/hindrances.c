@@ -1,450 +1,199 @@
 /*
  * hindrances.c
- *	  Temporary objects that prevent a schema change of another node.
+ *	  Names what only this node has, and what prevents a schema change of another node.
  *
  * Every role can create a temporary view of a table, or a temporary column of a type. The server
- * then refuses to drop or alter that table or type. But the command has committed on its own node,
- * and rows wait for it. So the temporary objects must go, as queries must on a hot standby.
+ * then refuses to drop or alter that table or type. Likewise, each node has its own rows in an
+ * unlogged table, and these can violate a new constraint. The origin of the command could not see
+ * either. This file removes nothing: it finds the session or the table, and writes a hint. The
+ * callers retry the command, and node/blockers.c ends a session that stays idle.
  *
- * The locks of the failed attempt show which objects the command has worked on. Only REASSIGN
- * OWNED and ALTER DOMAIN need more. The next attempt first drops the temporary objects that depend
- * on these. That includes objects that a crash has left behind without a session. There can be more
- * of them than the lock table has room for, so only some stay locked. They can depend on each other
- * in a chain or cycle that is too long for the server's recursion, so they are dropped one by one.
+ * An error does not always name its cause. But the locks of the failed attempt show which objects
+ * the command has worked on. They are noted before the abort, and examined after it, when the
+ * catalogs can be read again.
  *
- * If the command fails again, the abort restores the objects. If it succeeds, their sessions are
- * terminated before the commit. Otherwise a statement for a temporary table could reach a
- * permanent table of the same name.
+ * A session can be ended for what is found here. So a temporary object counts only if the error
+ * is of a kind that such an object causes, and if the command has locked it or the error names its
+ * schema. That it depends on a table of the command is not enough.
  *
- * Called by line.c.
+ * Called by line.c, receive.c and pending.c, and by join/replay.c.
  */
 #include "postgres.h"
 
-#include <signal.h>
-
-#include "access/xact.h"
-#include "catalog/dependency.h"
+#include "access/table.h"
+#include "access/tableam.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
-#include "nodes/makefuncs.h"
-#include "parser/parse_type.h"
 #include "port/pg_bitutils.h"
 #include "storage/lmgr.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/resowner.h"
+#include "utils/snapmgr.h"
 
-#include "schema/drop_owned.h"
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
+#include "support/catalog.h"
+#include "support/compat.h"
 #include "support/depend.h"
-#include "support/hash_table.h"
-#include "support/owner.h"
-#include "support/settings.h"
 
-/* The process remembers the locks of so many commands, and forgets the oldest first. */
-#define MAX_FAILURES 256
-
-/* The last attempt of a command that has failed. */
-typedef struct Failure
-{
-	P2pOrigin author; /* with xid and number: the command */
-	int64 xid;
-	int32 number;
-	int sqlerrcode;
-	List *locks; /* LockInstanceData * */
-} Failure;
-
-/* A depth-first search through the objects that depend on others. */
-typedef struct Clearing
-{
-	HTAB *visited; /* ObjectAddress */
-	List *stack;   /* Visit * */
-	List *schemas; /* of the objects that were dropped */
-	int ndropped;
-} Clearing;
-
-/* An object on the stack. */
-typedef struct Visit
+/* An object that a failed command had locked. */
+typedef struct Locked
 {
 	ObjectAddress object;
-	ObjectAddress root; /* see rp_temporary_root() */
-	Oid schema;         /* of the root; invalid if the object is not temporary */
-	List *users;        /* ObjectAddress *: those that are still to be visited */
-} Visit;
+	LOCKMODE mode; /* the strongest one */
+} Locked;
 
-static List *failures = NIL; /* Failure *, in TopMemoryContext */
+/* The last command that has failed in this process. */
+static struct
+{
+	MemoryContext memory;
+	char *message; /* of its error; NULL: none has failed */
+	char role[NAMEDATALEN];
+	bool is_reassign;
+	List *locks; /* Locked * */
+} last;
 
-static Failure *failure_find(const RpSchemaLine *line);
-static void failure_forget(Failure *failure);
-static bool is_hindered(const RpSchemaLine *line, const Failure *failure);
-static ObjectAddress *object_of(const LockInstanceData *lock);
-static bool is_temporary(const ObjectAddress *object);
-static void users_drop(Clearing *clearing, const ObjectAddress *object);
-static void visit_begin(Clearing *clearing, const ObjectAddress *object);
-static bool may_drop(Oid schema);
-static bool is_same(const ObjectAddress *a, const ObjectAddress *b);
-static void cycles_break(const Clearing *clearing, const Visit *visit);
-static void root_drop(Clearing *clearing, const Visit *visit);
-static void drop_and_unlock(const ObjectAddress *object);
+static List *temporary_objects(const ErrorData *error);
+static List *temporary_users(const Locked *locked, const ErrorData *error);
 static List *users_of(const ObjectAddress *object);
-static ObjectAddress *address_make(Oid class_id, Oid object_id);
+static void temporary_add(RpHindrance *hindrance, const ObjectAddress *object);
 static pid_t session_of(Oid schema);
+static RpHindrance rows_find(const ErrorData *error, const List *locks);
+static bool has_unlogged_rows(Oid table);
 
 void
-rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode)
+rp_hindrance_note(const RpSchemaLine *line)
 {
-	const LockData *all;
-	Failure *failure;
 	MemoryContext old;
+	const LockData *all;
 
-	failure = failure_find(line);
-	if (failure != NULL || list_length(failures) == MAX_FAILURES)
-		failure_forget(failure != NULL ? failure : linitial(failures));
+	if (last.memory == NULL)
+		last.memory =
+			AllocSetContextCreate(TopMemoryContext, "replp2p hindrances", ALLOCSET_SMALL_SIZES);
+	last.message = NULL;
+	last.locks = NIL;
+	MemoryContextReset(last.memory);
 	old = MemoryContextSwitchTo(CurTransactionContext);
 	all = GetLockStatusData();
-	MemoryContextSwitchTo(TopMemoryContext);
-	failure = palloc_object(Failure);
-	*failure = (Failure) {line->author, line->xid, line->number, sqlerrcode, NIL};
+	MemoryContextSwitchTo(last.memory);
 	for (int i = 0; i < all->nelements; i++)
 	{
 		const LockInstanceData *lock = &all->locks[i];
+		const LOCKTAG *tag = &lock->locktag;
+		Locked *locked;
 
-		if (lock->pid == MyProcPid && (lock->locktag.locktag_type == LOCKTAG_RELATION ||
-									   lock->locktag.locktag_type == LOCKTAG_OBJECT))
-			failure->locks =
-				lappend(failure->locks, memcpy(palloc(sizeof(*lock)), lock, sizeof(*lock)));
+		if (lock->pid != MyProcPid ||
+			(tag->locktag_type != LOCKTAG_RELATION && tag->locktag_type != LOCKTAG_OBJECT))
+			continue;
+		locked = palloc_object(Locked);
+		locked->object = tag->locktag_type == LOCKTAG_RELATION
+							 ? (ObjectAddress) {RelationRelationId, tag->locktag_field2}
+							 : (ObjectAddress) {tag->locktag_field2, tag->locktag_field3};
+		locked->mode = pg_leftmost_one_pos32(lock->holdMask | 1);
+		last.locks = lappend(last.locks, locked);
 	}
-	failures = lappend(failures, failure);
+	strlcpy(last.role, line->circumstances.role, NAMEDATALEN);
+	last.is_reassign = IsA(line->raw->stmt, ReassignOwnedStmt);
+	last.message = CopyErrorData()->message;
 	MemoryContextSwitchTo(old);
 }
 
-static Failure *
-failure_find(const RpSchemaLine *line)
+RpHindrance
+rp_hindrance_find(const ErrorData *error)
 {
-	ListCell *cell;
-
-	foreach(cell, failures)
-	{
-		Failure *failure = lfirst(cell);
-
-		if (failure->xid == line->xid && failure->number == line->number &&
-			p2p_origin_equal(&failure->author, &line->author))
-			return failure;
-	}
-	return NULL;
-}
-
-static void
-failure_forget(Failure *failure)
-{
-	failures = list_delete_ptr(failures, failure);
-	list_free_deep(failure->locks);
-	pfree(failure);
-}
-
-bool
-rp_hindrances_are_suspected(const RpSchemaLine *line)
-{
-	const Failure *failure = failure_find(line);
-
-	return failure != NULL && is_hindered(line, failure);
-}
-
-/*
- * Return whether a command has the right to change an object. A lock does not prove that, because
- * the command can run code of users.
- */
-static bool
-is_in_reach(const RpSchemaLine *line, const ObjectAddress *object)
-{
-	if (object->classId == AuthIdRelationId)
-		return rp_command_is_about_roles(line->raw->stmt);
-	return rp_depends_on_role(object, rp_circumstances_role(&line->circumstances));
-}
-
-/* Drop the temporary objects that REASSIGN OWNED would change. It locks only the relations. */
-static void
-reassigned_drop(Clearing *clearing, const RpSchemaLine *line)
-{
-	Oid author = rp_circumstances_role(&line->circumstances);
-	const ListCell *named;
+	/* an error can also come from our own checks, before or after the command */
+	bool is_noted =
+		last.message != NULL && error->message != NULL && strcmp(last.message, error->message) == 0;
+	RpHindrance hindrance = {RP_HINDRANCE_NONE};
 	const ListCell *cell;
+	const List *objects = is_noted ? temporary_objects(error) : NIL;
 
-	foreach(named, rp_owned_by(line->raw->stmt, author))
-	{
-		Oid role = lfirst_oid(named);
-
-		foreach(cell, has_privs_of_role(author, role) ? rp_role_dependents(role) : NIL)
-		{
-			const FormData_pg_shdepend *row = lfirst(cell);
-			const ObjectAddress *object = address_make(row->classid, row->objid);
-
-			if (row->dbid == MyDatabaseId && row->deptype == SHARED_DEPENDENCY_OWNER &&
-				is_temporary(object))
-				users_drop(clearing, object);
-		}
-	}
+	foreach(cell, objects)
+		temporary_add(&hindrance, lfirst(cell));
+	return hindrance.kind != RP_HINDRANCE_NONE ? hindrance
+											   : rows_find(error, is_noted ? last.locks : NIL);
 }
 
-/* Drop the temporary users of the domain in ALTER DOMAIN. Its locks do not show the domain. */
-static void
-domain_users_drop(Clearing *clearing, const RpSchemaLine *line)
-{
-	List *name = castNode(AlterDomainStmt, line->raw->stmt)->typeName;
-	RpOwner before;
-	int level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	Oid domain = LookupTypeNameOid(NULL, makeTypeNameFromNameList(name), true);
-	const ObjectAddress *object = address_make(TypeRelationId, domain);
-
-	rp_circumstances_end(level, &before);
-	if (OidIsValid(domain) && is_in_reach(line, object))
-		users_drop(clearing, object);
-}
-
-List *
-rp_hindrances_drop(const RpSchemaLine *line)
-{
-	const Failure *failure = failure_find(line);
-	Clearing clearing = {0};
-	ListCell *cell;
-
-	if (failure == NULL || !is_hindered(line, failure))
-		return NIL;
-	clearing.visited = rp_hash_make("replp2p hindrances", CurrentMemoryContext, 64,
-									sizeof(ObjectAddress), sizeof(ObjectAddress));
-	if (IsA(line->raw->stmt, ReassignOwnedStmt))
-		reassigned_drop(&clearing, line);
-	if (IsA(line->raw->stmt, AlterDomainStmt))
-		domain_users_drop(&clearing, line);
-	foreach(cell, failure->locks)
-	{
-		const LockInstanceData *lock = lfirst(cell);
-		const ObjectAddress *object = object_of(lock);
-		LOCKMODE mode = pg_leftmost_one_pos32(lock->holdMask | 1);
-
-		if (!is_in_reach(line, object))
-			continue;
-		if (is_temporary(object))
-			users_drop(&clearing, object);
-		else if (mode >= ShareLock && users_of(object) != NIL)
-		{
-			/* the command changes this object; the lock keeps new users away */
-			(void) LockAcquire(&lock->locktag, mode, false, false);
-			AcceptInvalidationMessages();
-			users_drop(&clearing, object);
-		}
-	}
-	return clearing.schemas;
-}
-
-/*
- * Return whether temporary objects can be the cause of a failure. The server either refuses the
- * command because of a dependent object, or does not expect that object, or works on it.
- */
-static bool
-is_hindered(const RpSchemaLine *line, const Failure *failure)
-{
-	ListCell *cell;
-
-	if (failure->sqlerrcode == ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST ||
-		failure->sqlerrcode == ERRCODE_FEATURE_NOT_SUPPORTED ||
-		failure->sqlerrcode == ERRCODE_INTERNAL_ERROR ||
-		failure->sqlerrcode == ERRCODE_STATEMENT_TOO_COMPLEX ||
-		(IsA(line->raw->stmt, ReassignOwnedStmt) &&
-		 failure->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE))
-		return true;
-	foreach(cell, failure->locks)
-	{
-		if (is_temporary(object_of(lfirst(cell))))
-			return true;
-	}
-	return false;
-}
-
-static ObjectAddress *
-object_of(const LockInstanceData *lock)
-{
-	const LOCKTAG *tag = &lock->locktag;
-
-	return tag->locktag_type == LOCKTAG_RELATION
-			   ? address_make(RelationRelationId, tag->locktag_field2)
-			   : address_make(tag->locktag_field2, tag->locktag_field3);
-}
-
-static bool
-is_temporary(const ObjectAddress *object)
-{
-	ObjectAddress root;
-	Oid schema;
-
-	return rp_temporary_root(object, &root, &schema) != RP_NOT_TEMPORARY;
-}
-
-/*
- * Drop the temporary objects among an object and all that depend on it, the dependent ones first.
- */
-static void
-users_drop(Clearing *clearing, const ObjectAddress *object)
-{
-	visit_begin(clearing, object);
-	while (clearing->stack != NIL)
-	{
-		Visit *visit = llast(clearing->stack);
-
-		CHECK_FOR_INTERRUPTS();
-		if (visit->users != NIL)
-		{
-			const ObjectAddress *user = llast(visit->users);
-
-			visit->users = list_delete_last(visit->users);
-			visit_begin(clearing, user);
-			continue;
-		}
-		clearing->stack = list_delete_last(clearing->stack);
-		if (!OidIsValid(visit->schema))
-			continue;
-		cycles_break(clearing, visit);
-		if (is_same(&visit->root, &visit->object))
-			root_drop(clearing, visit);
-	}
-}
-
-/* Put an object on the stack, unless it has been there. */
-static void
-visit_begin(Clearing *clearing, const ObjectAddress *object)
-{
-	ObjectAddress root;
-	Oid schema;
-	RpTemporary kind;
-	Visit *visit;
-	bool found;
-
-	(void) hash_search(clearing->visited, object, HASH_ENTER, &found);
-	if (found)
-		return;
-	kind = rp_temporary_root(object, &root, &schema);
-	if (kind != RP_NOT_TEMPORARY && !may_drop(schema))
-		return;
-	/* a new column locks only its own type, and not the domain or table from which that derives */
-	if (kind == RP_NOT_TEMPORARY && object->classId == TypeRelationId)
-		LockDatabaseObject(TypeRelationId, object->objectId, 0, AccessExclusiveLock);
-	visit = palloc0_object(Visit);
-	visit->object = *object;
-	visit->root = root;
-	visit->schema = schema;
-	visit->users = users_of(object);
-	clearing->stack = lappend(clearing->stack, visit);
-	if (kind != RP_NOT_TEMPORARY && !is_same(&root, object))
-		visit->users = lcons(address_make(root.classId, root.objectId), visit->users);
-}
-
-/* With replp2p.blocker_timeout = 0, the administrator lets no session be terminated. */
-static bool
-may_drop(Oid schema)
-{
-	return rp_blocker_timeout_ms != 0 || session_of(schema) == 0;
-}
-
-static bool
-is_same(const ObjectAddress *a, const ObjectAddress *b)
-{
-	return a->classId == b->classId && a->objectId == b->objectId;
-}
-
-/*
- * The visit of an object is complete. If it still has a temporary user, both are in a cycle, and
- * that user is dropped later. Remove its dependency, or the server would drop the whole cycle at
- * once.
- */
-static void
-cycles_break(const Clearing *clearing, const Visit *visit)
-{
-	const ObjectAddress *object = &visit->object;
-	ListCell *cell;
-
-	foreach(cell, rp_dependents(object->classId, object->objectId))
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-		const ObjectAddress *user = address_make(row->classid, row->objid);
-		ObjectAddress root;
-		Oid schema;
-
-		if (row->deptype != DEPENDENCY_NORMAL ||
-			hash_search(clearing->visited, user, HASH_FIND, NULL) == NULL ||
-			rp_temporary_root(user, &root, &schema) != RP_IS_TEMPORARY ||
-			is_same(&root, &visit->root) || !may_drop(schema))
-			continue;
-		deleteDependencyRecordsForSpecific(user->classId, user->objectId, DEPENDENCY_NORMAL,
-										   object->classId, object->objectId);
-		CommandCounterIncrement();
-	}
-}
-
-/* Drop an object that is in a temporary schema. */
-static void
-root_drop(Clearing *clearing, const Visit *visit)
-{
-	const ObjectAddress *root = &visit->object;
-
-	AcquireDeletionLock(root, 0);
-	/* its session may have dropped it just now */
-	if (rp_dependencies(root->classId, root->objectId) != NIL)
-		drop_and_unlock(root);
-	clearing->schemas = list_append_unique_oid(clearing->schemas, visit->schema);
-	/* the lock lets the session wait for our commit before it drops its other objects */
-	if (++clearing->ndropped > max_locks_per_xact)
-		ReleaseDeletionLock(root);
-}
-
-/* Drop a temporary object with all that depends on it, and release the locks that this takes. */
-static void
-drop_and_unlock(const ObjectAddress *object)
-{
-	ResourceOwner outer = CurrentResourceOwner;
-	ResourceOwner owner = ResourceOwnerCreate(outer, "replp2p temporary object");
-
-	CurrentResourceOwner = owner;
-	performDeletion(object, DROP_CASCADE, PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
-	CurrentResourceOwner = outer;
-	ResourceOwnerRelease(owner, RESOURCE_RELEASE_BEFORE_LOCKS, false, false);
-	ResourceOwnerRelease(owner, RESOURCE_RELEASE_LOCKS, false, false);
-	ResourceOwnerRelease(owner, RESOURCE_RELEASE_AFTER_LOCKS, false, false);
-	ResourceOwnerDelete(owner);
-}
-
-/* Return the objects of this database that depend on an object directly: ObjectAddress *. */
+/* REASSIGN OWNED of an ordinary role fails for a temporary function or type, and locks neither. */
 static List *
-users_of(const ObjectAddress *object)
+reassigned_objects(const char *message)
 {
+	const char *const denial = "permission denied for schema ";
+	Oid schema = strncmp(message, denial, strlen(denial)) == 0
+					 ? get_namespace_oid(message + strlen(denial), true)
+					 : InvalidOid;
+
+	return isAnyTempNamespace(schema) ? users_of(&(ObjectAddress) {NamespaceRelationId, schema})
+									  : NIL;
+}
+
+/* Return the temporary schema with which an object ends, or InvalidOid. */
+static Oid
+temporary_schema(const ObjectAddress *object)
+{
+	ObjectAddress root;
+	Oid schema;
+
+	return rp_temporary_root(object, &root, &schema) != RP_NOT_TEMPORARY ? schema : InvalidOid;
+}
+
+/* Return the temporary objects that have made the last command fail: ObjectAddress *. */
+static List *
+temporary_objects(const ErrorData *error)
+{
+	Oid role = get_role_oid(last.role, true);
+	List *objects = NIL;
+	ListCell *cell;
+
+	if (last.is_reassign && error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
+		return reassigned_objects(error->message);
+	if (error->sqlerrcode != ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST &&
+		error->sqlerrcode != ERRCODE_FEATURE_NOT_SUPPORTED)
+		return NIL;
+	foreach(cell, last.locks)
+	{
+		Locked *locked = lfirst(cell);
+
+		if (!OidIsValid(temporary_schema(&locked->object)))
+			objects = list_concat(objects, temporary_users(locked, error));
+		/* code that the command runs can take a weak lock on any relation */
+		else if (locked->mode >= ShareLock || rp_depends_on_role(&locked->object, role))
+			objects = lappend(objects, &locked->object);
+	}
+	return objects;
+}
+
+/* Return the temporary users of a permanent object for which the server has refused to change it.
+ */
+static List *
+temporary_users(const Locked *locked, const ErrorData *error)
+{
+	const ObjectAddress *object = &locked->object;
+	bool is_composite = object->classId == RelationRelationId &&
+						get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE;
 	List *users = NIL;
 	ListCell *cell;
 
-	if (object->classId == AuthIdRelationId)
+	if (locked->mode != AccessExclusiveLock)
+		return NIL;
+	foreach(cell, users_of(object))
 	{
-		foreach(cell, rp_role_dependents(object->objectId))
-		{
-			const FormData_pg_shdepend *row = lfirst(cell);
+		const ObjectAddress *user = lfirst(cell);
+		const char *schema = get_namespace_name(temporary_schema(user));
 
-			if (row->dbid == MyDatabaseId)
-				users = lappend(users, address_make(row->classid, row->objid));
-		}
-	}
-	/* unlike a table, this relation depends on its type */
-	if (object->classId == RelationRelationId &&
-		get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
-		users = list_make1(address_make(TypeRelationId, get_rel_type_id(object->objectId)));
-	foreach(cell, rp_dependents(object->classId, object->objectId))
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-
-		users = lappend(users, address_make(row->classid, row->objid));
+		if (schema == NULL)
+			continue;
+		/* the error for a typed table has no detail */
+		if (error->detail != NULL ? strstr(error->detail, psprintf("%s.", schema)) != NULL
+								  : is_composite && user->classId == RelationRelationId)
+			users = lappend(users, lfirst(cell));
 	}
 	return users;
 }
@@ -458,24 +207,63 @@ address_make(Oid class_id, Oid object_id)
 	return object;
 }
 
-void
-rp_hindrances_terminate(const List *schemas)
+/* Return the objects of this database that depend on an object directly: ObjectAddress *. */
+static List *
+users_of(const ObjectAddress *object)
 {
+	List *rows = rp_dependents(object->classId, object->objectId);
+	List *users = NIL;
 	ListCell *cell;
 
-	foreach(cell, schemas)
+	foreach(cell, object->classId == AuthIdRelationId ? rp_role_dependents(object->objectId) : NIL)
 	{
-		pid_t pid = session_of(lfirst_oid(cell));
+		const FormData_pg_shdepend *row = lfirst(cell);
 
-		if (pid == 0)
-			continue;
-		ereport(LOG,
-				errmsg("terminating session with PID %d, whose temporary objects prevent a schema"
-					   " change of another node",
-					   (int) pid),
-				errhint("If replp2p.blocker_timeout is 0, the schema change waits instead."));
-		(void) kill(pid, SIGTERM);
+		if (row->dbid == MyDatabaseId)
+			users = lappend(users, address_make(row->classid, row->objid));
 	}
+	/* objects depend on a composite type, but commands lock its relation */
+	if (object->classId == RelationRelationId &&
+		get_rel_relkind(object->objectId) == RELKIND_COMPOSITE_TYPE)
+		rows = list_concat(rows, rp_dependents(TypeRelationId, get_rel_type_id(object->objectId)));
+	foreach(cell, rows)
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		users = lappend(users, address_make(row->classid, row->objid));
+	}
+	return users;
+}
+
+/* Add the session of a temporary object. The hint names only the first object. */
+static void
+temporary_add(RpHindrance *hindrance, const ObjectAddress *object)
+{
+	ObjectAddress root;
+	Oid schema;
+	const char *name;
+	pid_t pid;
+
+	if (rp_temporary_root(object, &root, &schema) == RP_NOT_TEMPORARY)
+		return;
+	pid = session_of(schema);
+	if (pid != 0)
+		hindrance->sessions = list_append_unique_int(hindrance->sessions, pid);
+	if (hindrance->hint != NULL || (name = getObjectIdentity(&root, true)) == NULL)
+		return;
+	hindrance->kind = RP_HINDRANCE_TEMPORARY;
+	if (pid != 0)
+		hindrance->hint =
+			psprintf("The session with PID %d has the temporary object %s, which prevents a schema "
+					 "change. Wait until it drops the object, or end the session: "
+					 "SELECT pg_terminate_backend(%d)",
+					 (int) pid, name, (int) pid);
+	else
+		hindrance->hint =
+			psprintf("A session that has ended has left a temporary object, which prevents a "
+					 "schema change. Drop it on this node: "
+					 "SET replp2p.replicate_ddl = off; DROP %s %s CASCADE",
+					 getObjectTypeDescription(&root, true), name);
 }
 
 /*
@@ -495,4 +283,75 @@ session_of(Oid schema)
 			return pid;
 	}
 	return 0;
+}
+
+static RpHindrance
+rows_hindrance(RpHindranceKind kind, Oid table)
+{
+	return (RpHindrance) {
+		kind, NIL,
+		psprintf(
+			"Rows that only this node has in unlogged table \"%s\" %s a schema change. Correct "
+			"them. If you need no row of the table, delete all of them on this node: "
+			"DELETE FROM ONLY %s",
+			get_rel_name(table), kind == RP_HINDRANCE_ROWS ? "prevent" : "may prevent",
+			rp_relation_name(table))};
+}
+
+/* Find the unlogged table that an error names. An error of a conversion or a condition names none.
+ */
+static RpHindrance
+rows_find(const ErrorData *error, const List *locks)
+{
+	int category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
+	const ListCell *cell;
+
+	if (error->schema_name != NULL && error->table_name != NULL)
+	{
+		Oid table =
+			get_relname_relid(error->table_name, get_namespace_oid(error->schema_name, true));
+
+		if (has_unlogged_rows(table))
+			return rows_hindrance(RP_HINDRANCE_ROWS, table);
+	}
+	else if (category == ERRCODE_DATA_EXCEPTION ||
+			 category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
+			 category == ERRCODE_FEATURE_NOT_SUPPORTED || category == ERRCODE_PLPGSQL_ERROR)
+	{
+		foreach(cell, locks)
+		{
+			const Locked *locked = lfirst(cell);
+
+			if (locked->object.classId == RelationRelationId && locked->mode >= ShareLock &&
+				has_unlogged_rows(locked->object.objectId))
+				return rows_hindrance(RP_HINDRANCE_MAYBE_ROWS, locked->object.objectId);
+		}
+	}
+	return (RpHindrance) {RP_HINDRANCE_NONE};
+}
+
+/* Return whether a relation is an unlogged table with rows. Returns false while it is locked. */
+static bool
+has_unlogged_rows(Oid table)
+{
+	Relation rel;
+	Snapshot snapshot;
+	TableScanDesc scan;
+	TupleTableSlot *row;
+	bool found;
+
+	if (!OidIsValid(table) || !ConditionalLockRelationOid(table, AccessShareLock) ||
+		get_rel_relkind(table) != RELKIND_RELATION ||
+		get_rel_persistence(table) != RELPERSISTENCE_UNLOGGED)
+		return false;
+	rel = table_open(table, NoLock);
+	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	scan = rp_table_scan_begin(rel, snapshot);
+	row = table_slot_create(rel, NULL);
+	found = table_scan_getnextslot(scan, ForwardScanDirection, row);
+	ExecDropSingleTupleTableSlot(row);
+	table_endscan(scan);
+	UnregisterSnapshot(snapshot);
+	table_close(rel, NoLock);
+	return found;
 }

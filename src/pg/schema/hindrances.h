@@ -1,6 +1,6 @@
 /*
  * hindrances.h
- *	  Temporary objects that prevent a schema change of another node.
+ *	  Names what only this node has, and what prevents a schema change of another node.
  */
 #ifndef RP_SCHEMA_HINDRANCES_H
 #define RP_SCHEMA_HINDRANCES_H
@@ -9,27 +9,32 @@
 
 #include "schema/line.h"
 
-/*
- * Remember that the command in `line` has failed with sqlerrcode, and which objects it had locked.
- * rp_hindrances_drop() uses this information at the next attempt. Call this before the abort
- * releases the locks.
- */
-void rp_hindrances_note(const RpSchemaLine *line, int sqlerrcode);
+/* What has made a command fail. */
+typedef enum RpHindranceKind
+{
+	RP_HINDRANCE_NONE = 0,
+	RP_HINDRANCE_TEMPORARY, /* temporary objects */
+	RP_HINDRANCE_ROWS,      /* rows of an unlogged table */
+	RP_HINDRANCE_MAYBE_ROWS /* the same, perhaps: the error names no table */
+} RpHindranceKind;
 
-/* Return whether temporary objects can have made the last attempt of the command in `line` fail. */
-bool rp_hindrances_are_suspected(const RpSchemaLine *line);
+typedef struct RpHindrance
+{
+	RpHindranceKind kind;
+	List *sessions; /* the PIDs (int) of the sessions that have the temporary objects */
+	char *hint;     /* names the session or table, and ends with a command that clears the way */
+} RpHindrance;
 
 /*
- * Drop the temporary objects that may have made the last attempt of a command fail in this process.
- * Call this before the command runs. Returns the OIDs of the temporary schemas of the dropped
- * objects, for rp_hindrances_terminate(). May wait for locks, as the command does.
+ * Remember the current error of the command in `line`, and which objects the command has locked.
+ * Call this in PG_CATCH, before the abort releases the locks.
  */
-List *rp_hindrances_drop(const RpSchemaLine *line);
+void rp_hindrance_note(const RpSchemaLine *line);
 
 /*
- * Terminate the sessions whose temporary objects rp_hindrances_drop() has dropped. schemas is the
- * result of that function. Call this after the command has succeeded.
+ * Return what has caused the error of a command, in CurrentMemoryContext. Call this in a
+ * transaction, after the command was rolled back. Waits for no lock on a table.
  */
-void rp_hindrances_terminate(const List *schemas);
+RpHindrance rp_hindrance_find(const ErrorData *error);
 
 #endif /* RP_SCHEMA_HINDRANCES_H */

@@ -352,7 +352,7 @@ owner_check(const RpSchemaLine *line, const RpTouched *touched)
 						"node only. The command is then run automatically."));
 }
 
-/* The part of rp_schema_line_run() that temporary objects can make fail. */
+/* Run the command, and record the objects that it touches. */
 static void
 command_watch(RpSchemaLine *line, RpTouched *touched)
 {
@@ -374,11 +374,9 @@ void
 rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 {
 	RpTouched *watched;
-	List *cleared;
 	CommandId first;
 
 	missing_roles_remove(line->raw->stmt);
-	cleared = rp_hindrances_drop(line);
 	first = GetCurrentCommandId(false);
 	watched = rp_touched_watch(NULL);
 	PG_TRY();
@@ -388,7 +386,7 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	PG_CATCH();
 	{
 		(void) rp_touched_watch(watched);
-		rp_hindrances_note(line, geterrcode());
+		rp_hindrance_note(line);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -397,7 +395,32 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	rp_schema_renames_check(line, touched);
 	rp_bindings_check(line, touched, first);
 	rp_generation_mark(line);
-	rp_hindrances_terminate(cleared);
+}
+
+static void
+login_revoke(void *arg)
+{
+	const RpSchemaLine *line = arg;
+
+	(void) rp_command_run(line->command, rp_command_parse(line->command), &line->circumstances);
+}
+
+void
+rp_schema_line_revoke_logins(const RpSchemaLine *line)
+{
+	const DropRoleStmt *drop = (const DropRoleStmt *) line->raw->stmt;
+	const ListCell *cell;
+
+	foreach(cell, IsA(drop, DropRoleStmt) ? drop->roles : NIL)
+	{
+		const char *name = lfirst_node(RoleSpec, cell)->rolename;
+		RpSchemaLine alter = *line;
+
+		if (name == NULL) /* the server drops only roles that are given by name */
+			continue;
+		alter.command = psprintf("ALTER ROLE %s NOLOGIN", quote_identifier(name));
+		(void) rp_attempt_if(login_revoke, &alter, rp_is_no_cancellation);
+	}
 }
 
 bool
@@ -433,7 +456,8 @@ rp_schema_line_covers(const RpSchemaLine *a, const RpSchemaLine *b)
 bool
 rp_schema_line_has_result(const RpSchemaLine *line)
 {
-	return rp_definitions_are_here(line->definitions);
+	/* a role that is still to be dropped can look like its successor */
+	return rp_definitions_are_here(line->definitions) && !rp_generations_are_awaited(line);
 }
 
 void

@@ -78,6 +78,13 @@ void rp_schema_line_load(RpSchemaLine *line);
  */
 void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 
+/*
+ * Call this when a command has failed. If it is a DROP ROLE, run ALTER ROLE ... NOLOGIN for each of
+ * its roles, as far as the role of the command may. Objects in any database can prevent a DROP
+ * ROLE, and no role may keep its login by that.
+ */
+void rp_schema_line_revoke_logins(const RpSchemaLine *line);
+
 /* Return whether two schema changes have the same command text, password, role and settings. */
 bool rp_schema_line_is_same(const RpSchemaLine *a, const RpSchemaLine *b);
 

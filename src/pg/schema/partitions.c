@@ -13,7 +13,7 @@
  * later. That differs from their real version only if two nodes have written the same key without
  * seeing each other.
  *
- * Called by receive.c, duplicates.c and unlogged_rows.c.
+ * Called by receive.c and duplicates.c.
  */
 #include "postgres.h"
 
@@ -107,22 +107,6 @@ rp_partitions_help(Node *statement, int sqlerrcode)
 	Addition addition;
 
 	return sqlerrcode == ERRCODE_CHECK_VIOLATION && addition_read(statement, &addition);
-}
-
-List *
-rp_partition_relations(Node *statement)
-{
-	Addition addition;
-	List *inner = NIL;
-	ListCell *cell;
-
-	foreach(cell,
-			IsA(statement, CreateSchemaStmt) ? ((CreateSchemaStmt *) statement)->schemaElts : NIL)
-		inner = list_concat(inner, rp_partition_relations(lfirst(cell)));
-	if (!addition_read(statement, &addition))
-		return inner;
-	return addition.attached != NULL ? list_make2(addition.parent, addition.attached)
-									 : list_make1(addition.parent);
 }
 
 Oid
@@ -333,7 +317,8 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 						   "this node only",
 						   get_rel_name(rows->table)),
 					errhint(
-						"Move them to another table, and insert them again after this command."));
+						"Move them to another table, and insert them again after this command."),
+					rp_errtable(rows->table));
 			if (rp_table_is_placed(rows->table)) /* other nodes have had nothing to move */
 				rp_doubt(lfirst_oid(partition));
 			rp_table_rewritten_note(txn->node, &txn->slot_version, lfirst_oid(partition));

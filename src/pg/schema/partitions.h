@@ -39,7 +39,4 @@ void rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
  */
 Oid rp_partition_attached(const RpSchemaLine *line);
 
-/* If a command adds a partition, return the existing tables that it names: RangeVar *. */
-List *rp_partition_relations(Node *statement);
-
 #endif /* RP_SCHEMA_PARTITIONS_H */

@@ -173,6 +173,9 @@ rp_passed_find(RpNode *node, const RpSchemaLine *line)
 			return (RpOverlap) {.overruled = true};
 		if (line->is_raise)
 			rp_raise_refuse(line);
+		/* DROP ROLE also ends the memberships that its role has got since */
+		if (IsA(statement, DropRoleStmt) && IsA(other, GrantRoleStmt))
+			continue;
 		/* a role must not keep its name by changing its password or a setting */
 		if (rp_command_frees_role_name(statement) &&
 			(IsA(other, AlterRoleStmt) || IsA(other, AlterRoleSetStmt)))

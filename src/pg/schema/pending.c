@@ -43,11 +43,11 @@
 #include "node/names.h"
 #include "node/worker.h"
 #include "schema/generations.h"
+#include "schema/hindrances.h"
 #include "schema/later.h"
 #include "schema/passed.h"
 #include "schema/pending.h"
 #include "schema/raise_apply.h"
-#include "schema/retired_roles.h"
 #include "schema/run.h"
 #include "schema/stale_names.h"
 #include "support/error_text.h"
@@ -414,7 +414,7 @@ rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *
 			RP_SCHEMA_LINE_ARGS(line),
 			rp_arg_text(state),
 			rp_arg_text(error ? rp_pending_message(error) : NULL),
-			rp_arg_text(error ? rp_pending_hint(error) : NULL),
+			rp_arg_text(error ? rp_pending_hint_with_cause(error) : NULL),
 			rp_arg_int4(error != NULL),
 			rp_arg_bool(error && rp_error_quotes_rows(error->sqlerrcode)),
 		};
@@ -430,11 +430,21 @@ rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *
 	rp_catalog_close(&catalog);
 }
 
+static bool
+is_held_role(const ErrorData *error)
+{
+	return error->message_id != NULL &&
+		   strcmp(error->message_id,
+				  "role \"%s\" cannot be dropped because some objects depend on it") == 0;
+}
+
 const char *
 rp_pending_message(const ErrorData *error)
 {
-	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) != ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
-		error->detail == NULL)
+	bool is_violation =
+		ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION;
+
+	if (error->detail == NULL || !(is_violation || is_held_role(error)))
 		return error->message;
 	return psprintf("%s: %s", error->message, error->detail);
 }
@@ -454,11 +464,25 @@ rp_pending_hint(const ErrorData *error)
 	if (error->message_id != NULL && strcmp(error->message_id, "role \"%s\" does not exist") == 0)
 		return "Run CREATE ROLE on this node, with replp2p.replicate_roles set to \"off\". "
 			   "The command is then run automatically.";
+	if (is_held_role(error))
+		return "The role can no longer log in here. In each database that has objects of it, run "
+			   "SET "
+			   "replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then "
+			   "DROP "
+			   "OWNED for the privileges. The role is then dropped automatically.";
 	if (error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
 		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to "
 			   "\"off\". The command is then run automatically.";
 	return "Remove the cause on this node, or run the command here in another way, with "
 		   "replp2p.replicate_ddl set to \"off\". Replication then continues automatically.";
+}
+
+const char *
+rp_pending_hint_with_cause(const ErrorData *error)
+{
+	const char *hint = rp_hindrance_find(error).hint;
+
+	return hint != NULL ? hint : rp_pending_hint(error);
 }
 
 void
@@ -543,7 +567,6 @@ retry_run(void *arg)
 		return;
 	}
 	rp_generations_check(&again->line);
-	rp_roles_retire(&again->line);
 	rp_schema_line_run(&again->line, &touched);
 	rp_failed_objects_check(&again->line, &touched);
 	rp_overlap_resolve(&again->line, &overlap);
@@ -586,6 +609,13 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		MemoryContextSwitchTo(caller);
 		StartTransactionCommand();
 		rp_pending_failed(failed, "failed", error);
+		if (is_held_role(error)) /* its first attempt may have failed for another reason */
+		{
+			RpSchemaLine drop = *failed;
+
+			rp_schema_line_load(&drop);
+			rp_schema_line_revoke_logins(&drop);
+		}
 		CommitTransactionCommand();
 	}
 	PG_END_TRY();

@@ -81,12 +81,15 @@ void rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorD
 
 /*
  * Return the message to store for the error of a schema change. If a row violates a constraint, the
- * message includes the error's detail, which contains the row's values.
+ * message includes the error's detail, which contains the row's values. For DROP ROLE, the detail
+ * names what depends on the role.
  */
 const char *rp_pending_message(const ErrorData *error);
 
 /* Return a hint that tells an administrator what to do about the error of a schema change. */
 const char *rp_pending_hint(const ErrorData *error);
+/* Likewise, but prefer the hint of rp_hindrance_find(). Call this only where that one may be. */
+const char *rp_pending_hint_with_cause(const ErrorData *error);
 
 /*
  * Terminate the schema workers, because they may hold a lock that apply needs. Their commands start

@@ -17,17 +17,17 @@
  *
  * If no row can depend on a failed command, it is set aside, and apply continues (pending.c). A
  * command is not set aside merely because it could not get a lock, since the following commands may
- * rely on it. For the same reason, it is tried again at once if temporary objects can be the cause
- * (hindrances.c).
+ * rely on it. The same holds if temporary objects prevent it (hindrances.c). Only DROP ROLE is set
+ * aside then, and its roles lose their logins.
  *
  * Any other failure aborts the whole local transaction. The error is remembered for the next
  * attempt, which follows soon. If older rows violate the command's constraints, that attempt
  * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
- * partition (partitions.c). Unlogged tables are emptied instead (unlogged_rows.c). Otherwise the
+ * partition (partitions.c). That is not done for rows of unlogged tables. Otherwise the
  * changes of the origin wait until the command succeeds. The view failed_changes shows the command,
  * and skip_failed() skips it.
  *
- * Called by apply/change.c.
+ * Called by apply/change.c and apply/apply.c.
  */
 #include "postgres.h"
 
@@ -35,6 +35,7 @@
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "membership/adopted_roles.h"
 #include "node/blockers.h"
@@ -52,7 +53,6 @@
 #include "schema/raise_apply.h"
 #include "schema/receive.h"
 #include "schema/relax.h"
-#include "schema/retired_roles.h"
 #include "schema/rewrite.h"
 #include "schema/roles.h"
 #include "schema/schema_renames.h"
@@ -60,7 +60,6 @@
 #include "schema/table_changes.h"
 #include "schema/touched.h"
 #include "schema/twins.h"
-#include "schema/unlogged_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
@@ -88,13 +87,11 @@ typedef enum Remedy
 typedef struct Failed
 {
 	int32 number; /* of the command in its transaction */
-	char *message;
-	char *hint;
-	bool quotes_rows; /* the message may contain values of rows */
-	Remedy remedy;    /* for the next attempt */
-	bool blames_rows; /* rows of unlogged tables can be the cause */
-	bool is_lock;     /* it could not get a lock */
+	ErrorData *error;
+	Remedy remedy; /* for the next attempt */
+	bool is_lock;  /* it could not get a lock */
 	int attempts;
+	TimestampTz hindered_since; /* by temporary objects, or 0 */
 } Failed;
 
 /* One attempt to run a command. */
@@ -111,6 +108,7 @@ static struct
 	uint16 slot;
 	uint64 seq;
 	List *commands;
+	Failed *aborting; /* the one whose error has aborted the transaction, or NULL */
 } last;
 
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
@@ -120,6 +118,7 @@ static void hint_add(void);
 static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode);
 static bool loose_try(RpApplyTransaction *txn, RpSchemaLine *line);
 static void set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line);
+static void failed_store(const RpSchemaLine *line, const ErrorData *error);
 static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 static List *command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
 
@@ -207,7 +206,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 					   "an earlier schema change of the same object has not succeeded yet", NULL);
 	}
 	else if (line.kind == RP_COMMAND_LOOSE && has_failed_enough(failed))
-		rp_pending_add(&line, "failed", failed->quotes_rows, failed->message, failed->hint);
+		failed_store(&line, failed->error);
 	else
 	{
 		if (line.kind != RP_COMMAND_LOOSE)
@@ -218,7 +217,35 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 			rp_pending_add(&line, "waiting", false, NULL, NULL);
 	}
 	rp_twins_store(&line);
+	last.aborting = NULL;
 	RP_CRASH_POINT("schema_after_command");
+}
+
+bool
+rp_schema_failure_explain(ErrorData *error)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Failed *failed = last.aborting;
+	RpHindrance hindrance;
+	ListCell *cell;
+
+	last.aborting = NULL;
+	if (failed == NULL)
+		return false;
+	StartTransactionCommand();
+	hindrance = rp_hindrance_find(error);
+	if (hindrance.hint != NULL)
+		error->hint = MemoryContextStrdup(GetMemoryChunkContext(error), hindrance.hint);
+	/* a relaxed constraint would make later commands fail that rely on it */
+	if (hindrance.kind == RP_HINDRANCE_ROWS && failed->remedy != MOVE)
+		failed->remedy = NO_REMEDY;
+	if (hindrance.kind == RP_HINDRANCE_TEMPORARY && failed->hindered_since == 0)
+		failed->hindered_since = GetCurrentTimestamp();
+	foreach(cell, hindrance.sessions)
+		rp_blockers_temporary_wanted(lfirst_int(cell), failed->hindered_since);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	return hindrance.kind != RP_HINDRANCE_NONE;
 }
 
 /* Return what is remembered of a command's last attempt, or NULL. */
@@ -287,16 +314,13 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	failed->is_lock = error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE ||
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
-	{
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
-		failed->blames_rows = line->kind == RP_COMMAND_STRICT;
-	}
 	if (failed->is_lock)
 		rp_pending_yield();
-	failed->message = error->message ? pstrdup(rp_pending_message(error)) : NULL;
-	failed->hint = pstrdup(rp_pending_hint(error));
-	failed->quotes_rows = rp_error_quotes_rows(error->sqlerrcode);
-	FreeErrorData(error);
+	if (failed->error != NULL)
+		FreeErrorData(failed->error);
+	failed->error = error;
+	last.aborting = failed;
 	MemoryContextSwitchTo(old);
 }
 
@@ -334,22 +358,25 @@ attempt_run(void *arg)
 	command_try(((Attempt *) arg)->txn, ((Attempt *) arg)->line, NO_REMEDY);
 }
 
-/* Run a command on which no row depends. Return false if it has failed, and must be set aside. */
+/*
+ * Run a command on which no row depends. Return false if it has failed, and must be set aside.
+ * ERROR if it must wait for temporary objects.
+ */
 static bool
 loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	Attempt attempt = {txn, line, NO_REMEDY};
-	int attempts = 0;
 	bool succeeded;
 	Failed *failed;
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
-	do
-		succeeded = rp_attempt(attempt_run, &attempt);
-	while (!succeeded && ++attempts < ATTEMPTS && rp_hindrances_are_suspected(line));
-	/* these failures have not aborted the transaction; if it is retried, so is the command */
+	succeeded = rp_attempt(attempt_run, &attempt);
+	/* this failure has not aborted the transaction; if it is retried, so is the command */
 	if ((failed = failed_find(txn, line->number)) != NULL)
 		failed->attempts = 0;
+	if (!succeeded && !IsA(line->raw->stmt, DropRoleStmt) &&
+		rp_hindrance_find(failed->error).kind == RP_HINDRANCE_TEMPORARY)
+		ReThrowError(failed->error);
 	return succeeded;
 }
 
@@ -357,15 +384,24 @@ loose_try(RpApplyTransaction *txn, RpSchemaLine *line)
 static void
 set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 {
-	const Failed *failed = failed_find(txn, line->number);
+	const ErrorData *error = failed_find(txn, line->number)->error;
 
 	Assert(line->kind == RP_COMMAND_LOOSE);
 	ereport(LOG,
 			errmsg("a schema change of node \"%s\" has failed, and is retried while others are "
 				   "applied: %s",
-				   txn->node->members[txn->slot_version.slot].name, failed->message),
-			errdetail("The command is: %s", line->command), errhint("%s", failed->hint));
-	rp_pending_add(line, "failed", failed->quotes_rows, failed->message, failed->hint);
+				   txn->node->members[txn->slot_version.slot].name, rp_pending_message(error)),
+			errdetail("The command is: %s", line->command), errhint("%s", rp_pending_hint(error)));
+	failed_store(line, error);
+}
+
+/* List a command as failed, so that pending.c retries it. */
+static void
+failed_store(const RpSchemaLine *line, const ErrorData *error)
+{
+	rp_pending_add(line, "failed", rp_error_quotes_rows(error->sqlerrcode),
+				   rp_pending_message(error), rp_pending_hint_with_cause(error));
+	rp_schema_line_revoke_logins(line);
 }
 
 /* Callback of rp_schema_line_complete(): run a command unless another one overrules it. */
@@ -472,29 +508,6 @@ command_run_checked(RpSchemaLine *line, RpTouched *touched, List **narrowed)
 	return unseen;
 }
 
-static void
-trial_run(RpSchemaLine *line)
-{
-	RpTouched touched;
-	List *narrowed;
-
-	(void) command_run_checked(line, &touched, &narrowed);
-}
-
-/* Empty the unlogged tables that prevent a command. Returns the remedy that it still needs. */
-static Remedy
-unlogged_rows_remove(const RpSchemaLine *line, Remedy remedy)
-{
-	ErrorData *other;
-
-	if (rp_unlogged_rows_remove(line, trial_run, &other) && remedy == RELAX)
-		return NO_REMEDY;
-	/* that cause is the one to be reported or removed */
-	if (other != NULL && remedy != RELAX)
-		ReThrowError(other);
-	return remedy;
-}
-
 /* Run the command, and record what it does to tables. Returns the objects that it names. */
 static List *
 command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
@@ -502,7 +515,6 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	ErrorContextCallback callback = {error_context_stack, command_context, line};
 	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
 						   line->circumstances.settings, GetCurrentCommandId(false)};
-	const Failed *failed = failed_find(txn, line->number);
 	List *volatile_columns;
 	RpTouched touched;
 	RpUnseenRows unseen;
@@ -523,13 +535,10 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	}
 	if (remedy == MOVE)
 		taken = rp_partition_rows_take(line);
-	if (failed != NULL && failed->blames_rows)
-		remedy = unlogged_rows_remove(line, remedy);
 	if (remedy == RELAX)
 		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
 								rp_command_table(line->raw->stmt, &line->circumstances,
 												 AccessExclusiveLock));
-	rp_roles_retire(line);
 	unseen = command_run_checked(line, &touched, &done.narrowed);
 	if (rp_pending_may_exist())
 		rp_failed_objects_check(line, &touched);

@@ -20,4 +20,11 @@
  */
 void rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row);
 
+/*
+ * Call this when apply has rolled back a transaction, before the next one. If a temporary object or
+ * rows of an unlogged table have made a schema change fail, replace error->hint by one that names
+ * the cause, and return true. Also terminates the sessions of such objects that stay idle.
+ */
+bool rp_schema_failure_explain(ErrorData *error);
+
 #endif /* RP_SCHEMA_RECEIVE_H */

@@ -171,10 +171,7 @@ rp_rewrite_refuse_local_rows(Oid relid)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot replicate the rows that unlogged table \"%s\" has",
 					   get_rel_name(relid)),
-				errdetail("They exist on this node only."),
-				errhint("Save the rows that you need, and run DELETE FROM ONLY %s on this node. "
-						"The command is then run automatically.",
-						rp_relation_name(relid)));
+				errdetail("They exist on this node only."), rp_errtable(relid));
 }
 
 void

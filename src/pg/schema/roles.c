@@ -46,6 +46,7 @@ static Named named_find(Node *statement);
 static void databases_touch(RpTouched *touched, Node *statement);
 static void subjects_add(RpTouched *touched, Node *statement);
 static void rename_check(const RenameStmt *statement);
+static bool owns_replicated_table(Oid role);
 static void peers_admit(void);
 
 void
@@ -183,7 +184,7 @@ subjects_add(RpTouched *touched, Node *statement)
 static void
 rename_check(const RenameStmt *statement)
 {
-	if (rp_role_owns_replicated_table(get_role_oid(statement->subname, false)))
+	if (owns_replicated_table(get_role_oid(statement->subname, false)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot rename role \"%s\" while it owns replicated tables",
 					   statement->subname),
@@ -192,8 +193,8 @@ rename_check(const RenameStmt *statement)
 				errhint("Create a role with the new name, and use REASSIGN OWNED."));
 }
 
-bool
-rp_role_owns_replicated_table(Oid role)
+static bool
+owns_replicated_table(Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role)};
 

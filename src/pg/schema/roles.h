@@ -39,7 +39,4 @@ void rp_roles_guard(Node *statement);
  */
 void rp_roles_follow(Node *statement);
 
-/* Return whether a role owns a replicated table of this database. */
-bool rp_role_owns_replicated_table(Oid role);
-
 #endif /* RP_SCHEMA_ROLES_H */

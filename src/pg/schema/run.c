@@ -361,7 +361,7 @@ index_enter(const char *text, IndexStmt *statement)
  * Return whether a separate process builds an index later. It does if the origin built the index
  * concurrently, if the build takes long, or if the index runs functions of a role that is not a
  * superuser. No row depends on an index that is not unique. A unique one of an unlogged table is
- * built at once, so that unlogged_rows.c can remove duplicates before a constraint needs it.
+ * built at once, so that its duplicates are reported before a constraint needs it.
  */
 static bool
 is_built_later(const IndexStmt *statement)
@@ -582,14 +582,4 @@ rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE
 
 	rp_circumstances_end(level, &before);
 	return table;
-}
-
-void
-rp_command_lock(Oid table)
-{
-	int level = NewGUCNestLevel();
-
-	rp_setting_lend("lock_timeout", LOCK_TIMEOUT);
-	LockRelationOid(table, AccessExclusiveLock);
-	AtEOXact_GUC(false, level);
 }

@@ -78,8 +78,6 @@ void rp_circumstances_end(int level, const RpOwner *before);
  * the command's role does not own the table.
  */
 Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
-/* Lock a table exclusively. Raises an ERROR after the time that a command would wait. */
-void rp_command_lock(Oid table);
 
 /*
  * Apply the settings in circumstances, for the session if for_session is true, and otherwise at the

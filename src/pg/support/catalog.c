@@ -532,3 +532,10 @@ rp_catalog_has_rows(const char *name, int count)
 	table_close(table, AccessShareLock);
 	return count == 0;
 }
+
+int
+rp_errtable(Oid table)
+{
+	(void) err_generic_string(PG_DIAG_SCHEMA_NAME, get_namespace_name(get_rel_namespace(table)));
+	return err_generic_string(PG_DIAG_TABLE_NAME, get_rel_name(table));
+}

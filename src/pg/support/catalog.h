@@ -150,6 +150,8 @@ Oid rp_table_of(const char *schema, const char *table);
  * Return the name of a relation for use in a command: with its schema, and quoted where necessary.
  */
 char *rp_relation_name(Oid relation);
+/* For ereport(): like the server's errtable(), but for a table that is not open. */
+int rp_errtable(Oid table);
 /* Return whether a write to a relation can reach the WAL. An unlogged parent can have logged
  * children. */
 bool rp_relation_can_be_logged(Oid relation);

@@ -859,26 +859,6 @@ rp_ordered_table(Node *statement, const char **index)
 #define rp_merge_actions_not_matched(table) ((table)->ri_notMatchedMergeAction)
 #endif
 
-/* Give a relation a new, empty file. A rollback brings the former one back. */
-#if PG_VERSION_NUM >= 160000
-#define rp_relation_new_file(rel) RelationSetNewRelfilenumber(rel, (rel)->rd_rel->relpersistence)
-#else
-#define rp_relation_new_file(rel) RelationSetNewRelfilenode(rel, (rel)->rd_rel->relpersistence)
-#endif
-
-/* Build all indexes of a table again, and that of its TOAST table. */
-static inline void
-rp_table_reindex(Oid table)
-{
-	ReindexParams params = {0};
-
-#if PG_VERSION_NUM >= 170000
-	(void) reindex_relation(NULL, table, REINDEX_REL_PROCESS_TOAST, &params);
-#else
-	(void) reindex_relation(table, REINDEX_REL_PROCESS_TOAST, &params);
-#endif
-}
-
 /* Build one index again. */
 static inline void
 rp_index_reindex(Oid index)
