@@ -12,7 +12,7 @@ my $g = Replp2p->group([qw(a b)], conf => "replp2p.batch_max_size = 16kB\n", sch
 CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE TYPE mood AS ENUM ('fine');
 CREATE TABLE wide (id int PRIMARY KEY, $columns);
 CREATE TABLE parts (id int PRIMARY KEY, v text) PARTITION BY HASH (id); $partitions
-CREATE ROLE nobody LOGIN;
+CREATE ROLE nobody LOGIN; GRANT SELECT ON wide TO nobody;
 SQL
 
 my @floods = map { $g->psql('b', <<'SQL') } 1 .. 2;
