@@ -213,6 +213,7 @@ command_begin(RpOutgoing *command)
 		session_user_check(command);
 		if (command->touched.permanent) /* CONCURRENTLY commits before command_send() */
 			rp_refuse_predefined(command->role);
+		rp_reset_settings_load(command->statement, command->role);
 		if (needs_lock(command->statement))
 			command->has_locked = rp_schema_lock(command->node);
 		if (command->has_locked) /* the commands of other nodes have been applied meanwhile */

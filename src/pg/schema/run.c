@@ -506,8 +506,7 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 
 	Assert(IsTransactionState());
 	Assert(rp_command_running == NULL);
-	if (!superuser_arg(role))
-		rp_stored_settings_load(raw->stmt);
+	rp_stored_settings_load(raw->stmt, role);
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();

@@ -13,6 +13,8 @@
 
 #include "catalog/pg_type.h"
 #include "fmgr.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/formatting.h"
@@ -154,11 +156,44 @@ module_load(const char *name)
 		(void) load_external_function(library, "Pg_magic_func", false, NULL);
 }
 
+/* Return the names of the settings that are stored for a role, as char *. */
+static List *
+stored_names(Oid role)
+{
+	RpArg arg = rp_arg_oid(role);
+	List *names;
+
+	(void) SplitGUCList(
+		rp_catalog_text("SELECT coalesce(string_agg(split_part(s, '=', 1), ','), '')"
+						" FROM pg_db_role_setting, unnest(setconfig) s WHERE setrole = $1",
+						&arg, 1),
+		',', &names);
+	return names;
+}
+
 void
-rp_stored_settings_load(Node *statement)
+rp_reset_settings_load(const Node *statement, Oid author)
+{
+	const AlterRoleSetStmt *alter = (const AlterRoleSetStmt *) statement;
+	Oid role;
+	ListCell *cell;
+
+	if (!IsA(alter, AlterRoleSetStmt) || alter->setstmt->kind != VAR_RESET_ALL ||
+		alter->role == NULL || superuser_arg(author))
+		return;
+	role = alter->role->roletype == ROLESPEC_CSTRING ? get_rolespec_oid(alter->role, true) : author;
+	if (role != author && !has_createrole_privilege(author))
+		return; /* the server refuses the command */
+	foreach(cell, stored_names(role))
+		module_load(lfirst(cell));
+}
+
+void
+rp_stored_settings_load(Node *statement, Oid author)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_stored_settings(statement))
+	foreach(cell, superuser_arg(author) ? NIL : rp_stored_settings(statement))
 		module_load(lfirst_node(VariableSetStmt, cell)->name);
+	rp_reset_settings_load(statement, author);
 }

@@ -28,9 +28,15 @@ void rp_stored_value_put(VariableSetStmt *setting, const char *value);
 void rp_stored_settings_check(Node *statement);
 
 /*
- * Load the modules whose settings a statement stores. An ordinary role can store a setting such as
- * pg_trgm.similarity_threshold only in a process that has loaded the module, as its client had.
+ * Load the modules whose settings a statement stores or resets. An ordinary role can store a
+ * setting such as pg_trgm.similarity_threshold only in a process that has loaded the module, as its
+ * client had.
  */
-void rp_stored_settings_load(Node *statement);
+void rp_stored_settings_load(Node *statement, Oid author);
+/*
+ * Do that only for ALTER ROLE ... RESET ALL, which keeps the settings of modules that are not
+ * loaded. The origin calls this, too, so that all nodes remove the same settings.
+ */
+void rp_reset_settings_load(const Node *statement, Oid author);
 
 #endif /* RP_SCHEMA_STORED_SETTINGS_H */
