@@ -122,7 +122,7 @@ CREATE TABLE replp2p.join_objects (
 	PRIMARY KEY (class, object)
 );
 
--- Older objects and columns that a join has altered, as they were. For acl, see support/acl.h.
+-- Older objects and columns that a join has altered, as they were. For acl, see query/acl.h.
 CREATE TABLE replp2p.join_altered (
 	class oid NOT NULL,
 	object oid NOT NULL,

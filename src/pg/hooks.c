@@ -54,6 +54,9 @@
 #include "placement/restored.h"
 #include "placement/serve_query.h"
 #include "placement/statement.h"
+#include "query/partition_bound.h"
+#include "query/pinned_name.h"
+#include "rights/calls.h"
 #include "rows/full_identity.h"
 #include "schema/early_commands.h"
 #include "schema/lock.h"
@@ -64,10 +67,7 @@
 #include "schema/script_settings.h"
 #include "schema/touched.h"
 #include "subjects.h"
-#include "support/calls.h"
 #include "support/compat.h"
-#include "support/partition_bound.h"
-#include "support/pinned_name.h"
 #include "wal/local_deletes.h"
 
 /*

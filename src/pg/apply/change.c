@@ -10,7 +10,7 @@
  * constraints are checked here; the origin has checked the others. Code of the table's owner (index
  * expressions, generated columns, domains, conflict functions) runs as that owner. Everything
  * between the conversion of the values and the last index entry may run such code, so
- * rp_apply_change() becomes the owner once for all of it (support/owner.h). The code that opens the
+ * rp_apply_change() becomes the owner once for all of it (rights/owner.h). The code that opens the
  * table (rows/) switches to the owner itself.
  *
  * Called by commit.c for each change.
@@ -34,6 +34,8 @@
 #include "conflict/doubts.h"
 #include "conflict/handlers_catalog.h"
 #include "membership/membership.h"
+#include "query/published.h"
+#include "rights/owner.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
@@ -43,8 +45,6 @@
 #include "schema/receive.h"
 #include "schema/translate.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/published.h"
 #include "wal/barrier.h"
 
 static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored);

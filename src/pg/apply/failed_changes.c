@@ -51,13 +51,13 @@
 #include "conflict/indexes.h"
 #include "node/conflict_counts.h"
 #include "node/leadership.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/row_image.h"
 #include "rows/search_path.h"
 #include "rows/values.h"
 #include "schema/translate.h"
-#include "support/catalog.h"
 #include "support/error_text.h"
-#include "support/owner.h"
 #include "support/time_limit.h"
 
 /* A transient error is recorded only after this many failed attempts in a row. */

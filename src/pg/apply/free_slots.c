@@ -24,7 +24,7 @@
 #include "membership/members.h"
 #include "node/at_commit.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/crashpoint.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"

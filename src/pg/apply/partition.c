@@ -29,13 +29,13 @@
 
 #include "apply/partition.h"
 #include "conflict/doubts.h"
+#include "query/partition_bound.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/placement_label.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/partition_bound.h"
-#include "support/table_role.h"
 
 /*
  * Return whether a row is known to be outside of its partition. It lacks the generated columns, and

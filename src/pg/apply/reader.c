@@ -23,10 +23,10 @@
 #include "apply/pool.h"
 #include "apply/pool_worker.h"
 #include "node/worker.h"
+#include "rights/owner.h"
 #include "rows/key_scan.h"
 #include "rows/values.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "support/settings.h"
 #include "wal/barrier.h"
 

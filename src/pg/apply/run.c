@@ -38,10 +38,10 @@
 #include "apply/run.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
+#include "rights/owner.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 

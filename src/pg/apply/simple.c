@@ -21,11 +21,11 @@
 #include "conflict/handlers.h"
 #include "node/names.h"
 #include "node/worker.h"
+#include "rights/table_role.h"
 #include "rows/keys.h"
 #include "rows/repack.h"
 #include "rows/triggers.h"
 #include "schema/translate.h"
-#include "support/table_role.h"
 
 /* What the definition of a table allows: RpRelationMap.simplicity. */
 enum

@@ -9,7 +9,7 @@
  * and not sent.
  *
  * Triggers that are ENABLE ALWAYS or ENABLE REPLICA fire on a TRUNCATE. They run as the owner of
- * their table (support/owner.h), and an error in a trigger makes the TRUNCATE fail. If rows are
+ * their table (rights/owner.h), and an error in a trigger makes the TRUNCATE fail. If rows are
  * deleted instead, the triggers for deleted rows fire (rows/triggers.h). The server fires all
  * triggers of a TRUNCATE as one role. So the tables of each owner are then truncated separately. If
  * a foreign key prevents that, the rows are deleted.
@@ -35,11 +35,11 @@
 #include "conflict/displaced.h"
 #include "conflict/tracked.h"
 #include "node/progress.h"
+#include "rights/owner.h"
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "support/replica_trigger.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"

@@ -48,12 +48,12 @@
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/sent_type.h"
 #include "rows/value_sender.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"

@@ -31,7 +31,7 @@ RpCatalogHasher *rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules
 /*
  * Return the hash of a catalog row. `object` is the object that the row describes, and `relation`
  * is the object's table, or 0. The caller must have pinned the settings that affect text output
- * (support/owner.h). May wait for a lock on a table, but keeps no lock.
+ * (rights/owner.h). May wait for a lock on a table, but keeps no lock.
  */
 uint64 rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple row, Oid object, Oid relation);
 /*

@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "compare/displaced_copy.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /*
  * SQL that inserts the JSON row $2 into a table of replp2p, with the local OID $1 as its relation.

@@ -31,10 +31,10 @@
 #include "p2p_crypto.h"
 
 #include "compare/piece.h"
+#include "query/catalog.h"
+#include "query/collation.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
-#include "support/catalog.h"
-#include "support/collation.h"
 #include "support/compat.h"
 
 /* Can an index be used in every snapshot that is taken now? */

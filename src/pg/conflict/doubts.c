@@ -11,8 +11,8 @@
 #include "access/xact.h"
 
 #include "conflict/doubts.h"
+#include "query/catalog.h"
 #include "rows/log_pass.h"
-#include "support/catalog.h"
 
 void
 rp_doubt(Oid relid)

@@ -21,8 +21,8 @@
 #include "utils/syscache.h"
 
 #include "conflict/handler_function.h"
+#include "query/catalog.h"
 #include "support/compat.h"
-#include "support/catalog.h"
 
 const char *
 rp_handler_function_unfit(Oid function, Oid relid)

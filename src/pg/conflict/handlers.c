@@ -36,7 +36,7 @@
 #include "conflict/handler_function.h"
 #include "conflict/handlers.h"
 #include "node/released.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/hash_table.h"
 
 static RpNode *our_node = NULL;     /* the node that this process serves */

@@ -32,12 +32,12 @@
 
 #include "conflict/history.h"
 #include "node/conflict_counts.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 #include "support/settings.h"
 
 /* Prune early when the row limit divided by this number has been written since the last pruning. */

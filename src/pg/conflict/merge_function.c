@@ -47,7 +47,7 @@
 #include "utils/typcache.h"
 
 #include "conflict/merge_function.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "support/time_limit.h"

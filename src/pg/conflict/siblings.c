@@ -36,10 +36,10 @@
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
 #include "node/released.h"
+#include "query/catalog.h"
 #include "rows/dropped.h"
 #include "rows/row_body.h"
 #include "rows/values.h"
-#include "support/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

@@ -19,9 +19,9 @@
 #include "utils/rel.h"
 
 #include "conflict/stored_rows.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/row_body.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 
 /* The catalog columns that contain stored rows. */

@@ -37,12 +37,12 @@
 #include "conflict/tracked_follow.h"
 #include "conflict/unique.h"
 #include "node/progress.h"
+#include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
 #include "support/backoff.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/time_limit.h"
 #include "wal/barrier.h"
 

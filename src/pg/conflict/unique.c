@@ -54,12 +54,12 @@
 #include "conflict/unique.h"
 #include "node/ended.h"
 #include "p2p_unique.h"
+#include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "support/scratch.h"
 #include "versions/key_index.h"
 

@@ -87,7 +87,7 @@
 #include "transfer/serve.h"
 
 #include "p2p_session.h"
-#include "support/actor.h"
+#include "rights/actor.h"
 
 /* Requests are small: a GOSSIP with the states of all members is the largest. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)

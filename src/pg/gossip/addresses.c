@@ -27,7 +27,7 @@
 #include "membership/member_states.h"
 #include "node/at_commit.h"
 #include "node/contacts.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 static bool address_is_new(RpNode *node, int slot);
 static bool address_is_allowed(RpNode *node, int slot, const P2pNodeState *state);

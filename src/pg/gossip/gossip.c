@@ -57,7 +57,7 @@
 #include "node/released.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

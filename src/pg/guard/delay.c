@@ -26,11 +26,11 @@
 #include "guard/delay.h"
 #include "leader/statement.h"
 #include "node/flow_state.h"
+#include "query/blocking.h"
+#include "rights/actor.h"
 #include "rows/tables.h"
 #include "schema/command.h"
 #include "schema/lock.h"
-#include "support/actor.h"
-#include "support/blocking.h"
 #include "support/wait.h"
 
 /* The weight of one wait in RpFlow.delay_us is 1 / AVERAGED_WAITS. */

@@ -18,7 +18,7 @@
 
 #include "guard/large_objects.h"
 #include "node/local_node.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /*
  * Return whether this creates a large object, or prepares a call that changes one. The server

@@ -19,9 +19,9 @@
 #include "utils/lsyscache.h"
 
 #include "guard/names.h"
+#include "query/catalog.h"
 #include "rows/placement_label.h"
 #include "schema/publish.h"
-#include "support/catalog.h"
 #include "support/depend.h"
 
 static void

@@ -23,9 +23,9 @@
 
 #include "guard/output_settings.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "rows/search_path.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
 
 /* A table, and the settings of its writer. */
 typedef struct Write

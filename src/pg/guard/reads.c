@@ -31,16 +31,16 @@
 #include "join/guard.h"
 #include "node/worker.h"
 #include "placement/shell.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
 #include "rows/excluded.h"
-#include "support/actor.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 
 /*
  * Return whether code of users has started a query on a relation.
  *
  * The server's checks of a new foreign key do not count. They are the only queries that a command
- * starts by SPI outside of a function. support/calls.c sees each call of a function that can use
+ * starts by SPI outside of a function. rights/calls.c sees each call of a function that can use
  * SPI, except those that rp_read_guard_access() refuses.
  */
 static bool

@@ -32,6 +32,7 @@
 #include "node/local_node.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "rows/repack.h"
 #include "rows/replica_identity.h"
@@ -39,7 +40,6 @@
 #include "schema/repack_commands.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "wal/barrier.h"
 

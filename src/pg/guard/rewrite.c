@@ -32,11 +32,11 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "placement/shell.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "rows/tables.h"
 #include "schema/publish.h"
 #include "schema/rewrite.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
 

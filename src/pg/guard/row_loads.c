@@ -15,8 +15,8 @@
 #include "guard/row_loads.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "query/catalog.h"
 #include "schema/publish.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 PG_FUNCTION_INFO_V1(rp_check_copied_row);

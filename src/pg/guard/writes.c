@@ -14,7 +14,7 @@
  * so code there needs the owner's rights for a table that has some.
  *
  * Only superusers may write to the tables of the extension, and our own code runs as one
- * (support/catalog.h). Privileges cannot enforce that, because pg_write_all_data may write to every
+ * (query/catalog.h). Privileges cannot enforce that, because pg_write_all_data may write to every
  * table.
  */
 #include "postgres.h"
@@ -45,14 +45,14 @@
 #include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/shell.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/actor.h"
+#include "rights/calls.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
-#include "support/actor.h"
-#include "support/calls.h"
-#include "support/catalog.h"
-#include "support/pinned_name.h"
 #include "support/settings.h"
 
 static bool has_passed = false; /* the gate was open for a statement of this transaction */

@@ -13,7 +13,7 @@
 #include "membership/members.h"
 #include "node/flow_state.h"
 #include "node/protocol.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/settings.h"
 
 /* How long a fault of a member is reported. */

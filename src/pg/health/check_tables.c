@@ -15,8 +15,8 @@
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
 #include "node/stats.h"
+#include "query/catalog.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
 #include "support/error_text.h"
 #include "support/settings.h"
 

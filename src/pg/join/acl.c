@@ -13,7 +13,7 @@
 
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
-#include "support/acl.h"
+#include "query/acl.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"

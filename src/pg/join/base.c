@@ -32,8 +32,8 @@
 
 #include "join/base.h"
 #include "node/standby.h"
+#include "query/catalog.h"
 #include "rows/replica_identity.h"
-#include "support/catalog.h"
 #include "support/hash_table.h"
 #include "transfer/list_columns.h"
 #include "versions/xid_versions.h"

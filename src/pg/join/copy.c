@@ -89,7 +89,7 @@
 #include "node/join_progress.h"
 #include "node/leadership.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/crashpoint.h"
 #include "transfer/dump_order.h"
 #include "transfer/list_columns.h"

@@ -40,9 +40,9 @@
 #include "utils/syscache.h"
 
 #include "join/domains.h"
-#include "support/calls.h"
+#include "rights/calls.h"
+#include "rights/table_role.h"
 #include "support/compat.h"
-#include "support/table_role.h"
 
 static RpConditions conditions = RP_CONDITIONS_ON;
 static bool some_are_new = false; /* a constraint was created since conditions_hide() */

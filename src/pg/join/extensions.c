@@ -21,7 +21,7 @@
 #include "join/extensions.h"
 #include "join/plan.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/compat.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"

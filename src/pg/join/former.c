@@ -19,7 +19,7 @@
 #include "node/faults.h"
 #include "node/local_node.h"
 #include "node/names.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "transfer/changed_tables.h"

@@ -56,9 +56,9 @@
 #include "node/fences.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
 #include "schema/command.h"
-#include "support/actor.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "versions/xid_versions.h"
 

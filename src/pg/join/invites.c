@@ -9,7 +9,7 @@
 #include "p2p_crypto.h"
 
 #include "join/invites.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/random.h"
 
 /* Limit of rows in replp2p.invites, including used and expired invites. */

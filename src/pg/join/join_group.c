@@ -35,8 +35,8 @@
 #include "node/at_commit.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 PG_FUNCTION_INFO_V1(rp_join_group);

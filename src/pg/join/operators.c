@@ -31,7 +31,7 @@
 #include "utils/syscache.h"
 
 #include "join/operators.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/texts.h"
 #include "transfer/list_columns.h"
 #include "transfer/misread.h"

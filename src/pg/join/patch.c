@@ -42,7 +42,7 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/write.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/crashpoint.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"

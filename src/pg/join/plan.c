@@ -41,8 +41,8 @@
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "node/join_progress.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
-#include "support/catalog.h"
 #include "transfer/list_columns.h"
 
 /* Blocks of a piece: 16 MB of the table. */

@@ -16,7 +16,7 @@
 #include "utils/snapmgr.h"
 
 #include "join/references.h"
-#include "support/owner.h"
+#include "rights/owner.h"
 
 bool
 rp_has_references(Relation rel)

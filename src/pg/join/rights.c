@@ -15,10 +15,10 @@
 
 #include "catalog/pg_authid.h"
 #include "miscadmin.h"
-#include "support/acl.h"
+#include "query/acl.h"
 
 #include "join/rights.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "transfer/list_columns.h"
 #include "transfer/rights.h"
 

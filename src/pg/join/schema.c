@@ -19,7 +19,7 @@
  *   rows violate them only if they do so at the sponsor.
  * - Constants are not checked against the conditions of domains (domains.c).
  * - Functions that the server calls to simplify an expression run as their owners
- *   (support/calls.c). The privileges that concern them are set before (privileges.c).
+ *   (rights/calls.c). The privileges that concern them are set before (privileges.c).
  * - ATTACH PARTITION evaluates expressions for each row, as the current user. So these functions
  *   can write to no table (guard/writes.c), and the partitions are still empty.
  * - The queries of materialized views do not run (views.c).
@@ -60,16 +60,16 @@
 #include "join/rights.h"
 #include "join/schema.h"
 #include "join/write.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/sql_command.h"
+#include "rights/calls.h"
+#include "rights/command_role.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/search_path.h"
-#include "support/calls.h"
-#include "support/catalog.h"
-#include "support/command_role.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
-#include "support/sql_command.h"
-#include "support/table_role.h"
 
 #define MAX_STATEMENT_SHOWN 200 /* bytes of a statement in an error message */
 

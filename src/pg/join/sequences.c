@@ -11,8 +11,8 @@
 
 #include "join/sequences.h"
 #include "node/worker.h"
+#include "query/catalog.h"
 #include "rows/sequences.h"
-#include "support/catalog.h"
 #include "transfer/list_columns.h"
 
 /* The state of a local sequence before a join that copies only differences. */

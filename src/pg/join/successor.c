@@ -32,7 +32,7 @@
 #include "node/copying.h"
 #include "node/faults.h"
 #include "node/leadership.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/monotonic.h"
 #include "support/own_lock.h"
 #include "support/settings.h"

@@ -15,11 +15,11 @@
 
 #include "join/schema.h"
 #include "join/views.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/sql_command.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/pinned_name.h"
 #include "support/pinned_settings.h"
-#include "support/sql_command.h"
 #include "transfer/key_table.h"
 #include "transfer/receive_table.h"
 

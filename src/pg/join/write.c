@@ -18,10 +18,10 @@
 #include "join/write.h"
 #include "node/local_node.h"
 #include "node/names.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "support/own_lock.h"
 #include "support/usual_settings.h"
 #include "versions/xid_versions.h"
-#include "support/own_lock.h"
 
 /* Memory for building an index, or for a query, unless maintenance_work_mem is greater. */
 #define LEAST_MEMORY_KB (256 * 1024)

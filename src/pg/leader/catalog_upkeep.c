@@ -19,8 +19,8 @@
 #include "utils/lsyscache.h"
 
 #include "leader/catalog_upkeep.h"
-#include "support/actor.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
 #include "support/compat.h"
 
 static bool has_run_other = false; /* statement in this transaction */

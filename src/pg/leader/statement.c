@@ -29,8 +29,8 @@
 #include "node/fences.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
-#include "support/actor.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
 #include "support/monotonic.h"
 #include "versions/xid_versions.h"
 

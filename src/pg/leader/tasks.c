@@ -21,9 +21,9 @@
 #include "node/acks.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "query/blocking.h"
+#include "query/catalog.h"
 #include "support/backoff.h"
-#include "support/blocking.h"
-#include "support/catalog.h"
 #include "wal/barrier.h"
 
 /* A node that could not take over leaves the lead to the others for so many leases. */

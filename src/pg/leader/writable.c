@@ -23,11 +23,11 @@
 #include "leader/statement.h"
 #include "leader/writable.h"
 #include "membership/setup.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
 #include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "schema/publish.h"
-#include "support/catalog.h"
-#include "support/pinned_name.h"
 
 #define PROVIDER "replp2p_writable"
 #define ANYWHERE "anywhere"

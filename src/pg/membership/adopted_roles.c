@@ -28,7 +28,7 @@
 #include "membership/adopted_roles.h"
 #include "node/progress.h"
 #include "node/released.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/compat.h"
 
 static List *nodes_beside(const RpNode *node);

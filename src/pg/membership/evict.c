@@ -41,7 +41,7 @@
 #include "membership/membership.h"
 #include "node/progress.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /* Publish a freeze for one former member in this node's stream. Call in a transaction. */
 static void

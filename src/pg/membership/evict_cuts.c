@@ -9,7 +9,7 @@
 #include "p2p_evict.h"
 
 #include "membership/evict_cuts.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 bool
 rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts)

@@ -17,9 +17,9 @@
 #include "utils/builtins.h"
 
 #include "membership/join_undo.h"
+#include "query/acl.h"
+#include "query/catalog.h"
 #include "rows/dropped.h"
-#include "support/acl.h"
-#include "support/catalog.h"
 #include "support/own_lock.h"
 
 /* clang-format off */

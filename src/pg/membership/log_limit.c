@@ -20,7 +20,7 @@
 #include "membership/majority.h"
 #include "membership/membership.h"
 #include "node/progress.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/settings.h"
 
 #define BYTES_PER_MB (1024 * 1024)

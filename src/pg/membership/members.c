@@ -40,17 +40,17 @@
 #include "node/apply_status.h"
 #include "node/at_commit.h"
 #include "node/contacts.h"
-#include "node/flow_state.h"
 #include "node/faults.h"
+#include "node/flow_state.h"
 #include "node/identity.h"
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/schema_state.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "rows/sequences.h"
-#include "support/catalog.h"
-#include "wal/wal_read.h"
 #include "support/own_lock.h"
+#include "wal/wal_read.h"
 
 /* One row of replp2p.members. */
 typedef struct LoadedMember

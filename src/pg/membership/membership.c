@@ -74,9 +74,9 @@
 #include "node/at_commit.h"
 #include "node/identity.h"
 #include "node/names.h"
+#include "query/catalog.h"
+#include "query/published.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
-#include "support/published.h"
 #include "support/own_lock.h"
 
 /* How far the clocks of honest members can be ahead, at most, when they change a role. */

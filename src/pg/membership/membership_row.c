@@ -25,8 +25,8 @@
 #include "utils/builtins.h"
 
 #include "membership/membership_row.h"
-#include "support/catalog.h"
-#include "support/published.h"
+#include "query/catalog.h"
+#include "query/published.h"
 
 /* Columns of replp2p.membership, in their order in the table. */
 enum

@@ -33,9 +33,9 @@
 #include "membership/membership.h"
 #include "membership/numbers.h"
 #include "node/worker.h"
+#include "query/catalog.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/own_lock.h"
 

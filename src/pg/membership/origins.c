@@ -27,8 +27,8 @@
 #include "node/at_commit.h"
 #include "node/names.h"
 #include "node/progress.h"
+#include "query/catalog.h"
 #include "rows/transaction.h"
-#include "support/catalog.h"
 #include "wal/barrier.h"
 
 /* By slot: no commit under the origin ends after this position. Invalid if that is not known. */

@@ -42,7 +42,7 @@
 #include "node/faults.h"
 #include "node/progress.h"
 #include "node/repair_state.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/own_lock.h"
 
 /* So many former members are kept, unless that leaves less than the same number of free slots. */

@@ -24,7 +24,7 @@
 #include "node/leadership.h"
 #include "node/progress.h"
 #include "node/standby.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 static RpSentMark written; /* by this process */
 static RpSentMark next;    /* xid = 0: not sampled; end_lsn = 0: not captured */

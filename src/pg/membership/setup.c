@@ -31,10 +31,10 @@
 #include "node/prerequisites.h"
 #include "node/shmem.h"
 #include "node/status_wait.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/monotonic.h"
-#include "support/settings.h"
 #include "support/own_lock.h"
+#include "support/settings.h"
 
 /* How long to wait until a former node of this database is swept. */
 #define SWEEP_WAIT_MS 10000

@@ -32,7 +32,7 @@
 #include "node/names.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

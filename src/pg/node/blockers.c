@@ -38,7 +38,7 @@
 #include "node/copying.h"
 #include "node/repair_state.h"
 #include "node/schema_state.h"
-#include "support/blocking.h"
+#include "query/blocking.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

@@ -60,7 +60,7 @@
 #include "node/faults.h"
 #include "node/local_node.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/compat.h"
 
 #define EXTENSION_NAME "replp2p"

@@ -18,7 +18,7 @@
 #include "utils/rel.h"
 
 #include "node/key_copy.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 #define KEY_BLOCK 1
 

@@ -8,7 +8,7 @@
 
 #include "node/local_node.h"
 #include "node/names.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/own_lock.h"
 
 bool

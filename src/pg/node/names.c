@@ -10,7 +10,7 @@
 #include "mb/pg_wchar.h"
 
 #include "node/names.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /* Values of local_node.status. The table never contains "none" or "gone". */
 static const char *const status_names[] = {

@@ -30,7 +30,7 @@
 #include "node/contacts.h"
 #include "node/protocol.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_get_protocol_versions);
 

@@ -76,7 +76,7 @@ static const struct
 	{"jit", "off"},
 	{"quote_all_identifiers", "off"}, /* names of types are compared between nodes */
 	{"role", "none"},
-	/* parallel workers would run code of users without the rules of support/owner.h */
+	/* parallel workers would run code of users without the rules of rights/owner.h */
 	{"max_parallel_workers_per_gather", "0"},
 	{"max_parallel_maintenance_workers", "0"},
 	{"exit_on_error", "off"},
@@ -206,7 +206,7 @@ worker_connect(Oid dboid, uint32 flags, const char *role)
 {
 	char name[NAMEDATALEN];
 
-	/* the owner of the database can store these, too; only support/owner.c changes the user */
+	/* the owner of the database can store these, too; only the folder rights changes the user */
 	settings_detach("role", "session_authorization");
 	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, flags);
 	rp_settings_pin();

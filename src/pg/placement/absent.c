@@ -29,11 +29,11 @@
 #include "placement/definition.h"
 #include "placement/request.h"
 #include "placement/rows_check.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/owner.h"
 #include "schema/if_exists.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
 
 /*
  * Return whether a new column has conditions that existing rows could violate, or is computed from

@@ -35,9 +35,9 @@
 #include "placement/deparse.h"
 #include "placement/overlay.h"
 #include "placement/statement.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 /* Estimated cost of the plan node, as a fraction of the cost of the ordinary plan. */
 #define COST_SHARE 0.1

@@ -19,8 +19,8 @@
 #include "membership/detector.h"
 #include "node/contacts.h"
 #include "placement/connection.h"
+#include "rights/actor.h"
 #include "rows/codec.h"
-#include "support/actor.h"
 #include "support/monotonic.h"
 
 /* A query can take any time while the holder is alive. */

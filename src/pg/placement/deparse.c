@@ -24,9 +24,9 @@
 #include "utils/syscache.h"
 
 #include "placement/deparse.h"
+#include "query/collation.h"
+#include "rights/owner.h"
 #include "rows/builtin.h"
-#include "support/collation.h"
-#include "support/owner.h"
 
 static char *node_text(RpDeparse *deparse, Node *node);
 

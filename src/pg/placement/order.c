@@ -40,7 +40,7 @@
 #include "placement/order.h"
 #include "placement/shell.h"
 #include "placement/state.h"
-#include "support/blocking.h"
+#include "query/blocking.h"
 #include "support/monotonic.h"
 #include "wal/barrier.h"
 

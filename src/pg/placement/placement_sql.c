@@ -30,10 +30,10 @@
 #include "placement/restored.h"
 #include "placement/shell.h"
 #include "placement/worker.h"
+#include "query/catalog.h"
 #include "rows/codec.h"
 #include "rows/tables.h"
 #include "schema/lock.h"
-#include "support/catalog.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_set_placement);

@@ -25,9 +25,9 @@
 #include "node/worker.h"
 #include "placement/absent.h"
 #include "placement/places.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "support/settings.h"
 
 /*

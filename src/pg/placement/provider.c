@@ -17,12 +17,12 @@
 #include "node/worker.h"
 #include "placement/provider.h"
 #include "placement/shell.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/actor.h"
 #include "rows/excluded.h"
 #include "schema/publish.h"
 #include "schema/run.h"
-#include "support/actor.h"
-#include "support/catalog.h"
-#include "support/pinned_name.h"
 
 /* The table whose list this process is writing. */
 static Oid publishing = InvalidOid;

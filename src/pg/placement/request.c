@@ -32,10 +32,10 @@
 #include "node/status_wait.h"
 #include "placement/definition.h"
 #include "placement/request.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/wait.h"
 
 /* How long a statement waits for the workers of a node that is being started. */

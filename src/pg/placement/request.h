@@ -71,7 +71,7 @@ P2pFetchMark rp_request_mark(RpRequest *request);
 /*
  * Read the row that follows P2P_MARK_ROW in the answer, and return it as a tuple of the shell.
  * Attributes that are not in `columns` are NULL. If shell->has_text is set, the caller must have
- * pinned the settings that affect text formats (support/owner.h).
+ * pinned the settings that affect text formats (rights/owner.h).
  */
 HeapTuple rp_request_row(RpRequest *request, const List *columns);
 

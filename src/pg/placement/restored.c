@@ -25,9 +25,9 @@
 #include "node/local_node.h"
 #include "node/worker.h"
 #include "placement/restored.h"
+#include "query/catalog.h"
 #include "rows/placement_label.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 #include "support/monotonic.h"
 
 /* The least time between two rounds of the health worker. An attempt can lock a table. */

@@ -28,11 +28,11 @@
 #include "utils/syscache.h"
 
 #include "placement/rows_check.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/tree_query.h"
+#include "rights/owner.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
-#include "support/tree_query.h"
 
 /*
  * Run a query as the owner of the table, whose rights the client has, and with the settings of the

@@ -29,8 +29,8 @@
 #include "placement/overlay.h"
 #include "placement/scan.h"
 #include "placement/statement.h"
+#include "rights/owner.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 /* Factor by which the row limit grows from one portion to the next. */
 #define GROWTH 4

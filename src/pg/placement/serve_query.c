@@ -26,12 +26,12 @@
 #include "utils/rel.h"
 
 #include "placement/serve_query.h"
+#include "query/collation.h"
+#include "rights/actor.h"
+#include "rights/owner.h"
 #include "rows/builtin.h"
 #include "rows/codec.h"
-#include "support/actor.h"
-#include "support/collation.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 pg_noreturn static void
 query_refuse(void)

@@ -39,11 +39,11 @@
 #include "link/peer_call.h"
 #include "placement/request.h"
 #include "placement/statistics.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/datum_parse.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 /* A row of the answer: serve.c. */
 typedef struct Sent

@@ -15,9 +15,9 @@
 
 #include "placement/state.h"
 #include "placement/table_lock.h"
+#include "query/catalog.h"
 #include "support/attempt.h"
 #include "support/backoff.h"
-#include "support/catalog.h"
 #include "support/pinned_settings.h"
 #include "support/wait.h"
 

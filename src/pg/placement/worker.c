@@ -39,14 +39,14 @@
 #include "placement/statistics.h"
 #include "placement/table_lock.h"
 #include "placement/worker.h"
+#include "query/catalog.h"
+#include "rights/command_role.h"
+#include "rights/owner.h"
 #include "rows/excluded.h"
 #include "schema/lock.h"
-#include "support/catalog.h"
-#include "support/command_role.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 
 /*
  * After filling a replica, the worker continues only if its view of the members is younger than

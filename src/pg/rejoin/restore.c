@@ -20,8 +20,8 @@
 #include "membership/numbers.h"
 #include "membership/setup.h"
 #include "node/key_copy.h"
+#include "query/catalog.h"
 #include "rejoin/restore.h"
-#include "support/catalog.h"
 #include "support/random.h"
 
 void

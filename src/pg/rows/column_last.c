@@ -24,15 +24,15 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/actor.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/column_last.h"
 #include "rows/excluded.h"
 #include "rows/tables.h"
-#include "support/actor.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
-#include "support/table_role.h"
 
 static bool column_query(Oid table, const char *column, bool descending, RpLimits limits,
 						 int64 *last);

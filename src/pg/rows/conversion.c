@@ -45,6 +45,10 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/conversion.h"
 #include "rows/datum_binary.h"
 #include "rows/datum_parse.h"
@@ -55,11 +59,7 @@
 #include "rows/transaction.h"
 #include "rows/type_change.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
-#include "support/published.h"
-#include "support/table_role.h"
 #include "support/texts.h"
 #include "support/user_settings.h"
 

@@ -23,10 +23,10 @@
 #include "utils/snapmgr.h"
 
 #include "node/ended.h"
+#include "rights/owner.h"
 #include "rows/deferred.h"
 #include "support/attempt.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 static List *unchecked = NIL; /* RpUnchecked *, in TopTransactionContext */
 

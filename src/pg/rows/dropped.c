@@ -17,8 +17,8 @@
 
 #include "utils/inval.h"
 
+#include "query/catalog.h"
 #include "rows/dropped.h"
-#include "support/catalog.h"
 
 #define TABLE_EXISTS "SELECT FROM pg_catalog.pg_class WHERE oid = relation"
 #define CONSTRAINT_EXISTS \

@@ -23,13 +23,13 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "rights/owner.h"
 #include "rows/equal_rows.h"
 #include "rows/key_scan.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
-#include "support/owner.h"
 
 /* Fetching this many rows through an index costs about as much as scanning one block. */
 #define FETCHES_PER_BLOCK 20

@@ -12,8 +12,8 @@
 #include "utils/inval.h"
 #include "utils/fmgroids.h"
 
+#include "query/catalog.h"
 #include "rows/excluded.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 /* Numbers of columns: "relation" in both tables; the others in replp2p.aside_tables. */

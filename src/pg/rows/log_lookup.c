@@ -19,12 +19,12 @@
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
+#include "rights/owner.h"
 #include "rows/log_lookup.h"
 #include "rows/step.h"
 #include "support/attempt.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 
 /* The first changes of a transaction are always read from the log. */
 #define NEAR_CHANGES 128

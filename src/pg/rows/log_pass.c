@@ -31,14 +31,14 @@
 #include "log/changelog.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
+#include "rights/owner.h"
 #include "rows/key_hash.h"
 #include "rows/log_pass.h"
 #include "rows/row_hash.h"
 #include "rows/values.h"
-#include "support/actor.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 #include "wal/barrier.h"
 
 struct RpPassTable

@@ -9,7 +9,7 @@
  * The table must belong to a role of the same name at the origin (replicated.c).
  *
  * Code of the table's owner runs here before any row is touched: the server evaluates IMMUTABLE
- * functions when it prepares defaults. So this file becomes the owner first (support/owner.h). A
+ * functions when it prepares defaults. So this file becomes the owner first (rights/owner.h). A
  * map for reading runs none of the owner's code, because no single table may delay a pass over a
  * log. It prepares no defaults, and reads indexes only from the catalog.
  */
@@ -34,6 +34,10 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/conversion.h"
 #include "rows/datum_parse.h"
 #include "rows/key_scan.h"
@@ -42,13 +46,9 @@
 #include "rows/relation.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/published.h"
 #include "support/replica_trigger.h"
 #include "support/settings.h"
-#include "support/table_role.h"
 
 static void table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *map);
 static void map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel);

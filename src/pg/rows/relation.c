@@ -12,7 +12,7 @@
  * abort has released.
  *
  * The server evaluates IMMUTABLE functions when it opens indexes on expressions or with predicates.
- * So this file becomes the owner of the table first (support/owner.h).
+ * So this file becomes the owner of the table first (rights/owner.h).
  */
 #include "postgres.h"
 
@@ -27,11 +27,11 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
+#include "rights/owner.h"
 #include "rows/relation.h"
 #include "rows/repack.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 static RpOpenRelation *taken = NULL; /* taken by rp_relation_take and not given back */
 

@@ -36,16 +36,16 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
 #include "rows/keys.h"
 #include "rows/map_build.h"
 #include "rows/relation.h"
 #include "rows/relation_map.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
-#include "support/published.h"
 #include "support/settings.h"
 
 /*

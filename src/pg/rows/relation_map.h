@@ -82,7 +82,7 @@ typedef struct RpRelationMap
 	P2pRelation remote;   /* the origin's description, with its own copy of the columns */
 	Oid relid;            /* the local table; InvalidOid if it does not exist */
 	Oid owner;            /* the table's owner */
-	Oid role;             /* the role that runs the table's code (support/table_role.h) */
+	Oid role;             /* the role that runs the table's code (rights/table_role.h) */
 	bool runs_code;       /* of types or functions, whose changes can change the field role */
 	bool owner_differs;   /* the owner has another name at the origin */
 	MemoryContext memory; /* contains this struct and all that it points to */

@@ -12,8 +12,8 @@
 #include "commands/extension.h"
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
 #include "rows/repack.h"
-#include "support/catalog.h"
 
 bool
 rp_is_repack_schema(const char *name)

@@ -38,8 +38,8 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "support/settings.h"
 
 const char *

@@ -30,6 +30,7 @@
 
 #include "p2p_image.h"
 
+#include "rights/owner.h"
 #include "rows/conversion.h"
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
@@ -37,7 +38,6 @@
 #include "rows/row_body.h"
 #include "rows/sent_type.h"
 #include "rows/values.h"
-#include "support/owner.h"
 
 static Bitmapset *key_columns(const RpRelationMap *map);
 static void value_encode(Form_pg_attribute att, Datum datum, P2pValue *value);

@@ -3,7 +3,7 @@
  *	  Functions of users that rely on search_path, and the command that fixes them.
  *
  * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise a user could choose
- * which function a name denotes (support/owner.h). So a function in an index fails there if it
+ * which function a name denotes (rights/owner.h). So a function in an index fails there if it
  * names another function without its schema, as ll_to_earth() of the extension earthdistance does.
  * The server restricts search_path in the same way in VACUUM, REINDEX and pg_restore. A search_path
  * that belongs to the function is safe:
@@ -19,13 +19,13 @@
 #include "utils/builtins.h"
 #include "utils/varlena.h"
 
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/tree_query.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/search_path.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
-#include "support/table_role.h"
-#include "support/tree_query.h"
 
 bool
 rp_error_lacks_name(int sqlerrcode)

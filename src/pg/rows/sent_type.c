@@ -18,9 +18,9 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
 #include "rows/sent_type.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 
 /* The name of a type, and the type or InvalidOid. */
 typedef struct NamedType

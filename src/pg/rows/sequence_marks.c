@@ -29,11 +29,11 @@
 
 #include "p2p_numbers.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
 #include "rows/replicated.h"
 #include "rows/sequence_marks.h"
 #include "rows/sequences.h"
-#include "support/catalog.h"
-#include "support/published.h"
 
 /* The margin is this part of the values that are left, and at most MAX_MARGIN. */
 #define MARGIN_PARTS 256

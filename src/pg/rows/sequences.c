@@ -43,11 +43,11 @@
 
 #include "p2p_numbers.h"
 
+#include "query/catalog.h"
+#include "query/pinned_name.h"
 #include "rows/sequences.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/pinned_name.h"
 
 /* What keys_last() has found. Valid while all sequences are defined. */
 static struct

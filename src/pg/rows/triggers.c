@@ -16,7 +16,7 @@
  * If a client holds a conflicting lock, or the server lacks a resource, the whole transaction is
  * rolled back and applied again.
  *
- * A trigger runs as the owner of the table, in a restricted context (support/owner.h). It can write
+ * A trigger runs as the owner of the table, in a restricted context (rights/owner.h). It can write
  * only to tables that are not replicated (guard/writes.c): rows that it wrote to replicated tables
  * would count as written by the origin, which does not have them. If a trigger takes longer than
  * replp2p.change_timeout, it is cancelled, and counts as failed.
@@ -42,11 +42,11 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/repack.h"
 #include "rows/triggers.h"
-#include "support/catalog.h"
 #include "support/error_text.h"
-#include "support/owner.h"
 #include "support/replica_trigger.h"
 #include "support/settings.h"
 
@@ -59,7 +59,7 @@
 typedef struct Event
 {
 	Oid relid;
-	Oid code_role;       /* of the table: support/table_role.h */
+	Oid code_role;       /* of the table: rights/table_role.h */
 	ItemPointerData old; /* invalid: it was inserted */
 	ItemPointerData new; /* invalid: it was deleted */
 } Event;

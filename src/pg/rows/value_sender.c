@@ -21,9 +21,9 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "query/catalog.h"
 #include "rows/replica_identity.h"
 #include "rows/value_sender.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 /* Tuples are collected until they have this size. */

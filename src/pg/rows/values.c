@@ -19,12 +19,12 @@
 #include "utils/memutils.h"
 #include "utils/uuid.h"
 
+#include "rights/owner.h"
 #include "rows/conversion.h"
 #include "rows/datum_binary.h"
 #include "rows/datum_parse.h"
 #include "rows/relation.h"
 #include "rows/values.h"
-#include "support/owner.h"
 
 /* A buffer for values of at most this size is kept for the next value. */
 #define RECEIVED_KEPT (64 * 1024)

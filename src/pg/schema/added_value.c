@@ -27,13 +27,13 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/conversion.h"
 #include "rows/datum_text.h"
 #include "schema/added_value.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 /* Return a value of a column as the text of an array. */
 static char *

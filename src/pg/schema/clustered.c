@@ -22,10 +22,10 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
+#include "query/role_power.h"
 #include "schema/clustered.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/role_power.h"
 
 bool
 rp_clustered_by(Node *statement)

@@ -17,10 +17,10 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "query/published.h"
 #include "schema/command.h"
 #include "schema/computed_bounds.h"
 #include "support/pinned_settings.h"
-#include "support/published.h"
 #include "support/texts.h"
 
 /* Return the bounds in a statement, in the order of their partitions: PartitionBoundSpec *. */

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /*
  * Number of characters in the first part of a definition's digest, as a string for use in SQL. The

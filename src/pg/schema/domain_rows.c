@@ -11,8 +11,8 @@
 #include "parser/parse_type.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
 #include "schema/domain_rows.h"
-#include "support/catalog.h"
 
 Oid
 rp_domain_find(const TypeName *name)

@@ -10,10 +10,10 @@
 
 #include "utils/acl.h"
 
+#include "rights/command_role.h"
+#include "rights/owner.h"
 #include "schema/drop_owned.h"
 #include "support/attempt.h"
-#include "support/command_role.h"
-#include "support/owner.h"
 
 typedef struct Revoke
 {

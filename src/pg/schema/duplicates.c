@@ -38,12 +38,12 @@
 
 #include "conflict/displaced.h"
 #include "conflict/unique.h"
+#include "rights/owner.h"
 #include "rows/triggers.h"
 #include "schema/duplicates.h"
 #include "schema/partitions.h"
 #include "schema/run.h"
 #include "support/compat.h"
-#include "support/owner.h"
 
 static void table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table);
 static List *indexes_make(const RpSchemaLine *line, Oid table);

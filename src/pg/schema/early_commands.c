@@ -12,8 +12,8 @@
 
 #include "node/local_node.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "schema/early_commands.h"
-#include "support/catalog.h"
 #include "support/own_lock.h"
 
 static bool has_early = false; /* the current transaction */

@@ -37,9 +37,9 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "query/catalog.h"
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/depend.h"
 

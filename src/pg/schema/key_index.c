@@ -30,14 +30,14 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/sql_command.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "schema/command.h"
 #include "schema/key_index.h"
-#include "support/catalog.h"
-#include "support/pinned_name.h"
-#include "support/sql_command.h"
 
 static Oid best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);

@@ -15,8 +15,8 @@
  *
  * REINDEX CONCURRENTLY needs several transactions of its own, so this process assumes the command's
  * role for its whole session rather than for a transaction. The command cannot switch back
- * (support/owner.c). The server's own protection is not enough: it covers the code that runs for an
- * index or a materialized view, but not an event trigger, for example.
+ * (rights/command_role.c). The server's own protection is not enough: it covers the code that runs
+ *for an index or a materialized view, but not an event trigger, for example.
  */
 #include "postgres.h"
 
@@ -37,11 +37,11 @@
 #include "utils/snapmgr.h"
 
 #include "node/worker.h"
+#include "query/pinned_name.h"
+#include "rights/command_role.h"
 #include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/pending.h"
-#include "support/command_role.h"
-#include "support/pinned_name.h"
 
 static void run_one(MemoryContext memory, RpSchemaLine *line);
 static void command_run(RpSchemaLine *line);

@@ -26,6 +26,9 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
+#include "rights/owner.h"
 #include "schema/bindings.h"
 #include "schema/computed_bounds.h"
 #include "schema/definitions.h"
@@ -40,9 +43,6 @@
 #include "schema/stored_settings.h"
 #include "schema/touched.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
-#include "support/published.h"
 #include "support/settings.h"
 #include "support/texts.h"
 

@@ -11,10 +11,10 @@
 
 #include "p2p_types.h"
 
+#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/run.h"
 #include "schema/touched.h"
-#include "support/catalog.h"
 
 /* One schema change: its row of replp2p.schema_log, and the state needed to run its command. */
 typedef struct RpSchemaLine

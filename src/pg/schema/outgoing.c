@@ -14,6 +14,7 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
 #include "rows/value_sender.h"
 #include "schema/command.h"
 #include "schema/computed_bounds.h"
@@ -23,7 +24,6 @@
 #include "schema/proofs.h"
 #include "schema/schema_renames.h"
 #include "schema/table_changes.h"
-#include "support/catalog.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
 

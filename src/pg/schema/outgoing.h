@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
+#include "query/role_power.h"
 #include "schema/effect.h"
 #include "schema/touched.h"
-#include "support/role_power.h"
 
 /* A schema change that is running in this process. */
 typedef struct RpOutgoing

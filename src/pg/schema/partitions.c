@@ -37,17 +37,17 @@
 #include "utils/rel.h"
 
 #include "conflict/doubts.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/tree_query.h"
+#include "rights/actor.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/placement_label.h"
 #include "rows/tables.h"
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
-#include "support/actor.h"
-#include "support/catalog.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
 #include "support/replica_trigger.h"
-#include "support/table_role.h"
-#include "support/tree_query.h"
 
 /* Rows that were deleted from one table. */
 typedef struct Rows

@@ -18,8 +18,8 @@
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
+#include "query/published.h"
 #include "schema/password.h"
-#include "support/published.h"
 
 #define PLACEHOLDER "PASSWORD NULL /* replaced by a SCRAM verifier */ "
 #define VERIFIER_HINT "Let the server make the verifier, or use \\password in psql."

@@ -26,12 +26,12 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "query/partition_bound.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "schema/columns.h"
 #include "schema/proofs.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/partition_bound.h"
-#include "support/table_role.h"
 
 /* Return whether a valid CHECK uses one of these columns, as pull_varattnos() numbers them. */
 static bool

@@ -54,6 +54,9 @@
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "node/worker.h"
+#include "query/catalog.h"
+#include "query/sql_command.h"
+#include "rights/calls.h"
 #include "schema/bindings.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
@@ -82,11 +85,8 @@
 #include "schema/table_as.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
-#include "support/calls.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
-#include "support/sql_command.h"
 #include "support/texts.h"
 
 static RpOutgoing *current = NULL;

@@ -17,10 +17,10 @@
 #include "utils/syscache.h"
 
 #include "membership/write_refusal.h"
+#include "query/catalog.h"
 #include "schema/outgoing.h"
 #include "schema/raises.h"
 #include "schema/schema_renames.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/texts.h"
 

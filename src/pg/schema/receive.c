@@ -41,6 +41,7 @@
 #include "node/blockers.h"
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rights/owner.h"
 #include "rows/placement_label.h"
 #include "schema/duplicates.h"
 #include "schema/generations.h"
@@ -64,7 +65,6 @@
 #include "support/attempt.h"
 #include "support/crashpoint.h"
 #include "support/error_text.h"
-#include "support/owner.h"
 #include "support/settings.h"
 #include "wal/barrier.h"
 

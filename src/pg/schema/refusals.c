@@ -27,6 +27,9 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "query/catalog.h"
+#include "query/partition_bound.h"
+#include "query/role_power.h"
 #include "rows/excluded.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
@@ -37,9 +40,6 @@
 #include "schema/rewrite.h"
 #include "schema/stored_settings.h"
 #include "schema/unseen_rows.h"
-#include "support/catalog.h"
-#include "support/partition_bound.h"
-#include "support/role_power.h"
 
 #define LOCAL_DETAIL "Temporary objects and excluded tables exist on this node only."
 

@@ -52,17 +52,17 @@
 #include "utils/syscache.h"
 
 #include "node/worker.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/sql_command.h"
+#include "rights/owner.h"
 #include "schema/command.h"
 #include "schema/proofs.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
-#include "support/sql_command.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)
 #define LOCK_TIMEOUT "1s"

@@ -18,8 +18,8 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/handlers_follow.h"
+#include "query/catalog.h"
 #include "schema/renamed.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 /* Queries for the objects of a kind. Columns: oid, the table to which it belongs, name. */

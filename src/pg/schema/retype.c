@@ -41,13 +41,13 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "rights/owner.h"
 #include "rows/conversion.h"
 #include "rows/reshape.h"
 #include "rows/type_change.h"
 #include "schema/retype.h"
 #include "schema/run.h"
 #include "schema/using.h"
-#include "support/owner.h"
 #include "support/texts.h"
 
 /* Settings on which the result of a cast can depend. */

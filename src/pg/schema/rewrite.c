@@ -22,13 +22,13 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/excluded.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
 #include "schema/rewrite.h"
 #include "schema/using.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")

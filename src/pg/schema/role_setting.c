@@ -20,8 +20,8 @@
 #include "parser/parse_node.h"
 #include "utils/lsyscache.h"
 
+#include "rights/command_role.h"
 #include "schema/role_setting.h"
-#include "support/command_role.h"
 
 static bool
 is_role(const VariableSetStmt *setting)

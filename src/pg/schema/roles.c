@@ -27,11 +27,11 @@
 #include "utils/lsyscache.h"
 
 #include "membership/adopted_roles.h"
+#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/generations.h"
 #include "schema/named_roles.h"
 #include "schema/roles.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 
 /* The existing roles that a command alters, or whose members it changes. */

@@ -4,9 +4,9 @@
  *
  * Nobody gains a privilege. The command runs as the role of the same name, with the privileges that
  * this server's administrator has given that role. Code that the command calls cannot switch back
- * to the superuser that owns the process (support/owner.h). A role that is a superuser here, but
- * not on the origin, is refused: anybody who may create roles on the origin could have chosen that
- * name.
+ * to the superuser that owns the process (rights/command_role.h). A role that is a superuser here,
+ *but not on the origin, is refused: anybody who may create roles on the origin could have chosen
+ *that name.
  *
  * Scripts of extensions may leave state in the session, since some use temporary tables. They are
  * trusted because this server's administrator has installed them. But a script can fire triggers of
@@ -51,19 +51,19 @@
 #include "utils/syscache.h"
 
 #include "node/blockers.h"
+#include "query/catalog.h"
+#include "query/published.h"
+#include "rights/actor.h"
+#include "rights/command_role.h"
+#include "rights/owner.h"
 #include "rows/transaction.h"
 #include "schema/command.h"
 #include "schema/role_setting.h"
 #include "schema/roles.h"
 #include "schema/run.h"
 #include "schema/stored_settings.h"
-#include "support/actor.h"
-#include "support/catalog.h"
-#include "support/command_role.h"
 #include "support/compat.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
-#include "support/published.h"
 #include "support/settings.h"
 #include "support/user_settings.h"
 

@@ -11,8 +11,8 @@
 #include "storage/lockdefs.h"
 #include "utils/timestamp.h"
 
-#include "support/owner.h"
-#include "support/role_power.h"
+#include "query/role_power.h"
+#include "rights/owner.h"
 
 /*
  * Names of the settings that change the meaning of SQL text, except search_path. Expands to a

@@ -14,8 +14,8 @@
 #include "catalog/pg_type.h"
 #include "utils/inval.h"
 
+#include "query/catalog.h"
 #include "schema/schema_renames.h"
-#include "support/catalog.h"
 #include "support/depend.h"
 #include "support/own_lock.h"
 #include "support/texts.h"

@@ -22,10 +22,10 @@
 #include "utils/memutils.h"
 #include "utils/varlena.h"
 
+#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/script_settings.h"
 #include "schema/stored_settings.h"
-#include "support/catalog.h"
 #include "support/pinned_settings.h"
 
 /* No user can create a schema of this name. */

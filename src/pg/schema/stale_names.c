@@ -15,9 +15,9 @@
 #include "catalog/pg_type.h"
 #include "utils/builtins.h"
 
+#include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/stale_names.h"
-#include "support/catalog.h"
 #include "support/depend.h"
 #include "support/texts.h"
 

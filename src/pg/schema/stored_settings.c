@@ -21,9 +21,9 @@
 #include "utils/guc.h"
 #include "utils/varlena.h"
 
+#include "query/catalog.h"
+#include "query/published.h"
 #include "schema/stored_settings.h"
-#include "support/catalog.h"
-#include "support/published.h"
 #include "support/texts.h"
 
 List *

@@ -41,6 +41,7 @@
 
 #include "conflict/stored_rows.h"
 #include "node/progress.h"
+#include "query/catalog.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
 #include "schema/added_value.h"
@@ -49,7 +50,6 @@
 #include "schema/retype.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
-#include "support/catalog.h"
 #include "support/depend.h"
 #include "support/texts.h"
 

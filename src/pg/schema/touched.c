@@ -43,12 +43,12 @@
 #include "utils/syscache.h"
 
 #include "node/worker.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/temporary.h"
 #include "schema/touched.h"
-#include "support/catalog.h"
 #include "support/depend.h"
 
 /* Where an object exists. */

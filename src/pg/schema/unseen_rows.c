@@ -19,11 +19,11 @@
 #include "utils/syscache.h"
 
 #include "conflict/displaced.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "schema/domain_rows.h"
 #include "schema/unseen_rows.h"
 #include "support/attempt.h"
-#include "support/catalog.h"
-#include "support/owner.h"
 #include "support/scratch.h"
 
 /* A unique constraint is checked when a row comes back, and orphans are found in another way. */

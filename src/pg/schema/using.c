@@ -31,12 +31,12 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "rights/owner.h"
 #include "rows/conversion.h"
 #include "rows/expression_code.h"
 #include "rows/expression_types.h"
 #include "schema/run.h"
 #include "schema/using.h"
-#include "support/owner.h"
 #include "support/pinned_settings.h"
 #include "support/unnamed_operators.h"
 

@@ -29,11 +29,11 @@
 #include "compare/verify.h"
 #include "membership/setup.h"
 #include "node/at_commit.h"
+#include "query/catalog.h"
 #include "rows/excluded.h"
 #include "rows/placement_label.h"
 #include "rows/replicated.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_exclude_table);
 PG_FUNCTION_INFO_V1(rp_include_table);

@@ -25,9 +25,9 @@
 #include "membership/setup.h"
 #include "node/at_commit.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
+#include "query/published.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
-#include "support/published.h"
 #include "support/settings.h"
 
 PG_FUNCTION_INFO_V1(rp_retry_failed);

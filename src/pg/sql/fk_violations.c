@@ -9,7 +9,7 @@
  *
  * The caller needs SELECT on both tables. But casts, and the functions in indexes, belong to the
  * owners of the tables, and the planner runs some of them. So each table is read as its owner, if
- * the caller has that role's rights (support/owner.h). Each constraint takes two queries:
+ * the caller has that role's rights (rights/owner.h). Each constraint takes two queries:
  *
  *	  as the owner of the referencing table, a batch of rows at a time:
  *		SELECT key, foreign key, f.a, f.b FROM referencing f
@@ -50,10 +50,10 @@
 #include "utils/syscache.h"
 
 #include "node/shmem.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/owner.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
 #include "support/row_builder.h"
 
 /* Number of rows that are fetched at a time. */

@@ -15,7 +15,7 @@
 #include "node/at_commit.h"
 #include "node/progress.h"
 #include "node/shmem.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_pause_apply);
 PG_FUNCTION_INFO_V1(rp_resume_apply);

@@ -26,8 +26,8 @@
 
 #include "membership/numbers.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "sql/next_id.h"
-#include "support/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_next_id);
 

@@ -39,15 +39,15 @@
 #include "membership/adopted_roles.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
+#include "rights/table_role.h"
 #include "rows/replicated.h"
 #include "rows/search_path.h"
 #include "schema/key_index.h"
 #include "schema/refusals.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/directory.h"
 #include "support/settings.h"
-#include "support/table_role.h"
 #include "transfer/dump.h"
 
 PG_FUNCTION_INFO_V1(rp_preflight);
@@ -544,7 +544,7 @@ check_expressions(Preflight *p)
 	}
 }
 
-/* Which tables of superusers have expressions that run as another role (support/table_role.c)? */
+/* Which tables of superusers have expressions that run as another role (rights/table_role.c)? */
 static void
 check_code_owners(Preflight *p)
 {

@@ -19,7 +19,7 @@
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/maintenance.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_is_ready);
 PG_FUNCTION_INFO_V1(rp_set_maintenance);

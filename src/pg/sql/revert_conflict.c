@@ -5,7 +5,7 @@
  * The function runs an ordinary statement on the table, as its caller. So privileges, row security,
  * triggers and constraints apply, and the write is replicated like any other. But if the caller has
  * the rights of the table's owner, for example as a superuser, it runs as that owner, because
- * triggers and types of the table run the owner's code (support/owner.h).
+ * triggers and types of the table run the owner's code (rights/owner.h).
  *
  *	  a row lost	UPDATE the row with its key, or INSERT it if there is none
  *	  a delete lost	DELETE the row with its key
@@ -40,15 +40,15 @@
 #include "utils/typcache.h"
 
 #include "membership/setup.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "rights/owner.h"
 #include "rows/datum_parse.h"
 #include "rows/key_scan.h"
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "rows/row_image.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
-#include "support/owner.h"
-#include "support/pinned_name.h"
 
 PG_FUNCTION_INFO_V1(rp_revert_conflict);
 

@@ -44,11 +44,11 @@
 #include "conflict/handlers_catalog.h"
 #include "membership/setup.h"
 #include "placement/restored.h"
+#include "query/catalog.h"
+#include "query/partition_bound.h"
 #include "rows/replica_identity.h"
 #include "rows/tables.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/partition_bound.h"
 #include "support/row_builder.h"
 #include "versions/xid_versions.h"
 

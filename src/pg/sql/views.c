@@ -30,7 +30,7 @@
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/stats.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/error_text.h"
 #include "support/row_builder.h"
 #include "support/settings.h"

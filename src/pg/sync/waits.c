@@ -21,7 +21,7 @@
 
 #include "node/progress.h"
 #include "node/sync_state.h"
-#include "support/blocking.h"
+#include "query/blocking.h"
 #include "support/compat.h"
 #include "sync/waits.h"
 

@@ -17,8 +17,8 @@
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 
+#include "query/catalog.h"
 #include "schema/table_changes.h"
-#include "support/catalog.h"
 #include "transfer/altered.h"
 #include "transfer/snapshot.h"
 

@@ -17,10 +17,10 @@
 #include "utils/tuplestore.h"
 
 #include "node/identity.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
 #include "rows/row_hash.h"
-#include "support/catalog.h"
 #include "support/hash_table.h"
-#include "support/owner.h"
 #include "support/random.h"
 #include "transfer/appended_rows.h"
 #include "transfer/changed_keys.h"

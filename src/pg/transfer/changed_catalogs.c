@@ -47,7 +47,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/compat.h"
 #include "support/depend.h"
 #include "transfer/changed_catalogs.h"

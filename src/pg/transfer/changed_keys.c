@@ -17,8 +17,8 @@
 
 #include "utils/lsyscache.h"
 
+#include "query/catalog.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "transfer/changed_keys.h"
 
 /* Number of changes between checks whether the peer needs a keepalive. */

@@ -13,8 +13,8 @@
 #include "postgres.h"
 
 #include "membership/membership.h"
+#include "query/catalog.h"
 #include "rows/replicated.h"
-#include "support/catalog.h"
 #include "support/hash_table.h"
 #include "transfer/changed_keys.h"
 #include "transfer/changed_tables.h"

@@ -20,7 +20,7 @@
 #include "link/link.h"
 #include "node/identity.h"
 #include "node/worker.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/texts.h"
 #include "transfer/donor_session.h"
 #include "transfer/list_columns.h"

@@ -14,7 +14,7 @@
 #include "link/peer_call.h"
 #include "node/join_progress.h"
 #include "node/shmem.h"
-#include "support/catalog.h"
+#include "query/catalog.h"
 
 /*
  * The state of an attempt to join, including the session with one donor. The join worker has one

@@ -45,9 +45,9 @@
 
 #include "membership/adopted_roles.h"
 #include "node/names.h"
+#include "query/catalog.h"
 #include "rows/repack.h"
 #include "schema/temporary.h"
-#include "support/catalog.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "support/wait.h"

@@ -3,7 +3,7 @@
  *	  The catalog queries by which a joining node learns about this database.
  *
  * The joining node requests a list by its name, and can limit it to one table. It never sends SQL.
- * The queries run as a superuser with a pinned search_path (support/catalog.h). They read only
+ * The queries run as a superuser with a pinned search_path (query/catalog.h). They read only
  * system catalogs and tables of schema replp2p, so they call no code of other users.
  *
  * Each query but that of the roles has the parameters $1 and $2: the schema and the name of the
@@ -21,11 +21,11 @@
 #include "utils/memutils.h"
 
 #include "membership/adopted_roles.h"
+#include "query/catalog.h"
+#include "query/role_power.h"
 #include "rows/replicated.h"
 #include "rows/sequences.h"
 #include "schema/password.h"
-#include "support/catalog.h"
-#include "support/role_power.h"
 #include "transfer/lists.h"
 #include "transfer/rights.h"
 #include "transfer/undumped.h"

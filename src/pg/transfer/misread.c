@@ -26,7 +26,7 @@
 #include "utils/lsyscache.h"
 #include "utils/regproc.h"
 
-#include "support/catalog.h"
+#include "query/catalog.h"
 #include "support/depend.h"
 #include "support/scratch.h"
 #include "support/unnamed_operators.h"

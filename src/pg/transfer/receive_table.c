@@ -8,7 +8,7 @@
  *
  * That evaluates generated columns, partition keys and index expressions. COPY FROM
  * also evaluates IMMUTABLE functions when it prepares column defaults. All this code belongs to
- * the owner of the table, so it runs with the owner's rights (support/owner.h). The callback leaves
+ * the owner of the table, so it runs with the owner's rights (rights/owner.h). The callback leaves
  * the owner's context while it talks to the donor.
  *
  * The callback has no argument, so its state is in a static variable, and a process can run only
@@ -29,11 +29,11 @@
 
 #include "node/join_progress.h"
 #include "node/worker.h"
+#include "query/catalog.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/datum_parse.h"
-#include "support/catalog.h"
 #include "support/compat.h"
-#include "support/owner.h"
-#include "support/table_role.h"
 #include "transfer/receive_table.h"
 #include "transfer/store_rows.h"
 

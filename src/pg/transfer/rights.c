@@ -10,7 +10,7 @@
 #include "postgres.h"
 
 #include "catalog/pg_authid.h"
-#include "support/acl.h"
+#include "query/acl.h"
 
 #include "transfer/rights.h"
 

@@ -13,8 +13,8 @@
  */
 #include "postgres.h"
 
+#include "query/catalog.h"
 #include "rows/search_path.h"
-#include "support/catalog.h"
 #include "transfer/undumped.h"
 
 /* The members of all other extensions, as the query "members". */

@@ -24,8 +24,8 @@
 
 #include "node/progress.h"
 #include "node/worker.h"
+#include "rights/owner.h"
 #include "support/monotonic.h"
-#include "support/owner.h"
 #include "support/wait.h"
 #include "wal/barrier.h"
 

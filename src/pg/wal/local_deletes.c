@@ -83,8 +83,8 @@
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
-#include "support/catalog.h"
-#include "support/partition_bound.h"
+#include "query/catalog.h"
+#include "query/partition_bound.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");

@@ -1,0 +1,207 @@
+/*
+ * compiled.c
+ *	  Prevents one role from choosing what the server compiles and caches for another role.
+ *
+ * A worker runs code for many roles, and the server's caches belong to the process. Their content
+ * depends on the settings at the first use. So what was cached under the settings of one role must
+ * be discarded before another role's code runs.
+ *
+ * PL/pgSQL looks up the types of variables once, with the search_path of the first call. So a role
+ * could call a function of a superuser with a search_path in which "text" is its own domain. The
+ * condition of that domain would then run as the superuser, at each later call of the function.
+ * PL/pgSQL cannot be told to empty its cache. But it shows each compiled function to a plugin
+ * before the function runs, and it compiles a function again if the xmin of its pg_proc row has
+ * changed. So the plugin notes the functions at risk, and rp_compiled_discard() clears their xmin.
+ *
+ * The server caches index expressions, partition keys, domain constraints and plans after it has
+ * simplified them. It replaces a call of an IMMUTABLE function with constant arguments by the
+ * result. If a role's settings can have changed such a result, rp_compiled_enter() resets all these
+ * caches for the next role. The same holds for the inlined body of a function in SQL.
+ *
+ * Called by actor.c and calls.c.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "plpgsql.h"
+#include "utils/array.h"
+#include "utils/fmgroids.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/syscache.h"
+
+#include "rights/compiled.h"
+#include "rights/session_user.h"
+#include "support/compat.h"
+#include "support/user_settings.h"
+#include "support/usual_settings.h"
+
+typedef void (*Setup)(PLpgSQL_execstate *state, PLpgSQL_function *function);
+
+/* PLpgSQL_function *, in TopMemoryContext. PL/pgSQL never frees these for a stored function. */
+static List *noted = NIL;
+static Setup previous_setup = NULL;
+static Oid (*role_running)(void) = NULL;
+
+/*
+ * The role whose settings can have left a value in the server's caches. InvalidOid: none.
+ * RP_NO_ROLE: several.
+ */
+static Oid cached_for = InvalidOid;
+
+static void function_note(PLpgSQL_execstate *state, PLpgSQL_function *function);
+static bool looks_up_names(Oid function);
+static bool is_at_risk(Oid function);
+
+/* There is only one plugin. If a debugger has installed its own, use that one. */
+void
+rp_compiled_watch(Oid (*running)(void))
+{
+	static PLpgSQL_plugin own;
+	static PLpgSQL_plugin **plugin = NULL;
+
+	role_running = running;
+	if (plugin == NULL)
+		plugin = (PLpgSQL_plugin **) find_rendezvous_variable("PLpgSQL_plugin");
+	if (*plugin == NULL)
+		*plugin = &own;
+	if ((*plugin)->func_setup == function_note)
+		return;
+	previous_setup = (*plugin)->func_setup;
+	(*plugin)->func_setup = function_note;
+}
+
+/* Return whether an ordinary role's code is running, and can have changed a setting. */
+static bool
+settings_differ(void)
+{
+	return role_running != NULL && (rp_search_path_is_unusual() || rp_settings_are_unusual()) &&
+		   OidIsValid(role_running());
+}
+
+void
+rp_compiled_discard(void)
+{
+	ListCell *cell;
+
+	if (noted == NIL)
+		return;
+	foreach(cell, noted)
+		RP_PLPGSQL_XMIN((PLpgSQL_function *) lfirst(cell)) = InvalidTransactionId;
+	list_free(noted);
+	noted = NIL;
+}
+
+/* Return whether a role's settings can change the result of an IMMUTABLE function. */
+static bool
+depends_on_settings(Oid function, bool may_have_custom)
+{
+	if (rp_settings_are_unusual())
+		return true;
+	if (!looks_up_names(function))
+		return false;
+	if (rp_search_path_is_unusual() && is_at_risk(function))
+		return true;
+	return may_have_custom && rp_user_settings_are_changed();
+}
+
+/* Note that the caches can have a value which depends on the settings of the running role. */
+static void
+cached_note(void)
+{
+	Oid role = role_running();
+
+	if (OidIsValid(role) && role != cached_for)
+		cached_for = OidIsValid(cached_for) ? RP_NO_ROLE : role;
+}
+
+void
+rp_compiled_call(Oid function, bool may_have_custom)
+{
+	if (cached_for != RP_NO_ROLE && role_running != NULL &&
+		func_volatile(function) == PROVOLATILE_IMMUTABLE &&
+		depends_on_settings(function, may_have_custom))
+		cached_note();
+}
+
+void
+rp_compiled_inline(void)
+{
+	if (settings_differ())
+		cached_note();
+}
+
+void
+rp_compiled_enter(Oid role, bool is_nested)
+{
+	if (!OidIsValid(cached_for) || (cached_for == role && role != RP_NO_ROLE))
+		return;
+	InvalidateSystemCaches();
+	if (!is_nested)
+		cached_for = InvalidOid;
+}
+
+/* Callback of PL/pgSQL, before a function or DO block runs. */
+static void
+function_note(PLpgSQL_execstate *state, PLpgSQL_function *function)
+{
+	static bool is_inside = false; /* the other plugin may call ours in turn */
+
+	if (OidIsValid(function->fn_oid) && settings_differ() && !list_member_ptr(noted, function) &&
+		is_at_risk(function->fn_oid))
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		noted = lappend(noted, function);
+		MemoryContextSwitchTo(old);
+	}
+	if (previous_setup == NULL || is_inside)
+		return;
+	is_inside = true;
+	PG_TRY();
+	{
+		previous_setup(state, function);
+	}
+	PG_FINALLY();
+	{
+		is_inside = false;
+	}
+	PG_END_TRY();
+}
+
+/* Return whether the result of an IMMUTABLE function can depend on search_path. */
+static bool
+looks_up_names(Oid function)
+{
+	Oid language;
+
+	if (function < FirstNormalObjectId)
+		return false;
+	language = GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, ObjectIdGetDatum(function));
+	return language != ClanguageId && language != INTERNALlanguageId;
+}
+
+/* Return whether another role than the owner of a function can have chosen the present settings. */
+static bool
+is_at_risk(Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	const char *settings = "";
+	bool is_null;
+	Datum config;
+	Oid owner;
+
+	if (!HeapTupleIsValid(tuple))
+		return true;
+	owner = ((Form_pg_proc) GETSTRUCT(tuple))->proowner;
+	config = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proconfig, &is_null);
+	if (!is_null)
+		settings = OidOutputFunctionCall(F_ARRAY_OUT, config);
+	ReleaseSysCache(tuple);
+	return owner != role_running() &&
+		   (strstr(settings, "search_path=") == NULL || strstr(settings, "$user") != NULL ||
+			rp_settings_are_unusual());
+}
