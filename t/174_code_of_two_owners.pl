@@ -23,7 +23,7 @@ CREATE VIEW util.config AS SELECT 'body' AS v; GRANT SELECT ON util.config TO ap
 CREATE FUNCTION util.audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM public.say(v) FROM util.config; RETURN NULL; END';
 SET ROLE app;
 CREATE DOMAIN s.word AS text CHECK (VALUE <> '');
-CREATE FUNCTION s.reads() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM FROM public.cached; RETURN NULL; END';
+CREATE FUNCTION s.reads() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN EXECUTE ''TABLE public.'' || NEW.name; RETURN NULL; END';
 SQL
 
 # Return current_user/session_user of the calls of say() with this text on a node.
@@ -76,14 +76,47 @@ like($g->sql('a', q{SELECT string_agg(detail, ' ') FROM replp2p.preflight() WHER
 
 # The trigger of app is the first code in apply that loads the index of the superuser.
 $g->ddl(<<'SQL');
-CREATE TABLE cached (v text PRIMARY KEY); CREATE INDEX ON cached (util.as_checked(v)); GRANT SELECT ON cached TO app;
-SET ROLE app; CREATE TABLE s.first (id int PRIMARY KEY);
+CREATE TABLE cached (v text PRIMARY KEY); CREATE INDEX ON cached (util.as_checked(v));
+CREATE FUNCTION util.inner(v text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT v::util.checked::text'; ALTER FUNCTION util.inner OWNER TO lib;
+CREATE FUNCTION wrapper(v text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT util.inner(v)';
+CREATE TABLE nested (v text PRIMARY KEY); CREATE INDEX ON nested (wrapper(v)); GRANT SELECT ON cached, nested TO app;
+SET ROLE app; CREATE TABLE s.first (name text PRIMARY KEY);
 CREATE TRIGGER t AFTER INSERT ON s.first FOR EACH ROW EXECUTE FUNCTION s.reads(); ALTER TABLE s.first ENABLE REPLICA TRIGGER t;
 SQL
 indexes_are_built();
 $g->restart('b', 'fast');
-$g->ddl(q{INSERT INTO s.first VALUES (1); INSERT INTO cached VALUES ('cached')});
-is(users_of('cached', 'b'), 'lib/lib', 'a body that another role could inline does not run as a superuser');
+foreach (qw(cached nested))
+{
+	$g->ddl("INSERT INTO s.first VALUES ('$_'); INSERT INTO $_ VALUES ('$_')");
+	is(users_of($_, 'b'), 'lib/lib', "a body that another role could inline does not run as a superuser: $_");
+}
+
+$g->ddl(<<'SQL');
+CREATE TABLE late (id int PRIMARY KEY);
+CREATE TRIGGER t AFTER TRUNCATE ON late WHEN ('truncate'::util.checked = '') EXECUTE FUNCTION util.audit();
+ALTER TABLE late ENABLE REPLICA TRIGGER t; TRUNCATE late
+SQL
+is(users_of('truncate', 'b'), 'lib/lib', 'nor does a domain in the condition of a TRUNCATE trigger');
+$g->sql('b', 'SELECT replp2p.pause_apply()');
+$g->sql('a', 'INSERT INTO late VALUES (1)');
+$g->sql('b', q{ALTER TABLE late ADD c util.checked DEFAULT 'fill'});
+my $offset = -s $g->node('b')->logfile;
+$g->sql('b', 'SELECT replp2p.resume_apply()');
+$g->sync;
+unlike(slurp_file($g->node('b')->logfile, $offset), qr/apply LOG:.* said <fill postgres/, 'nor that of a column which a late row lacks');
+
+# Our own statements are exempt from FORCE ROW LEVEL SECURITY. The functions of a table are not.
+$g->ddl(<<'SQL');
+SET ROLE lib; CREATE TABLE util.forced (v text PRIMARY KEY); INSERT INTO util.forced VALUES ('secret');
+ALTER TABLE util.forced ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+CREATE VIEW util.hides AS TABLE util.forced; GRANT SELECT ON util.hides TO app;
+SET ROLE app; CREATE FUNCTION s.peek(int) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT (TABLE util.hides)';
+CREATE FUNCTION s.look(int) RETURNS text IMMUTABLE RETURN (TABLE util.hides);
+CREATE TABLE s.peeks (id int PRIMARY KEY, g text GENERATED ALWAYS AS (s.peek(id)) STORED, h text GENERATED ALWAYS AS (s.look(id)) STORED);
+INSERT INTO s.peeks VALUES (1)
+SQL
+is($g->sql('b', 'TABLE s.peeks'), '1||', 'a function in SQL sees no row that a policy hides');
+$g->ddl('DROP TABLE s.peeks');
 
 $g->ddl('CREATE TABLE padded (v text PRIMARY KEY, g text GENERATED ALWAYS AS (util.padded(v)) STORED)');
 $g->ddl(<<'SQL');

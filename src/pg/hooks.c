@@ -339,8 +339,8 @@ static bool
 needs_fmgr(Oid function)
 {
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
-		   rp_function_needs_hook(function) || rp_sequences_forbid_inlining(function) ||
-		   rp_publish_forbids_inlining(function);
+		   rp_join_conditions_need_hook(function) || rp_function_needs_hook(function) ||
+		   rp_sequences_forbid_inlining(function) || rp_publish_forbids_inlining(function);
 }
 
 static void

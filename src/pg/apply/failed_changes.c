@@ -458,10 +458,8 @@ hint_of(const RpFailure *failure)
 	if (OidIsValid(table) && error->hint == NULL &&
 		error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
 		return "Code of a table runs as the table's owner. If that is a superuser, code of an "
-			   "ordinary "
-			   "role runs as that role. Grant it the privilege on this node, with "
-			   "replp2p.replicate_ddl "
-			   "set to \"off\".";
+			   "ordinary role runs as that role. Grant it the privilege on this node, with "
+			   "replp2p.replicate_ddl set to \"off\".";
 	return error->hint ? rp_text_valid(error->hint) : NULL;
 }
 

@@ -36,6 +36,7 @@
 #include "conflict/tracked.h"
 #include "node/progress.h"
 #include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/row.h"
 #include "rows/step.h"
 #include "rows/triggers.h"
@@ -188,7 +189,7 @@ group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
 	RpOwner before;
 
 	if (has_one_owner)
-		rp_owner_begin(owner_of(list_head(rels)), &before);
+		rp_owner_begin(rp_truncate_role(rels), &before);
 	else
 		rp_owner_begin_several(&before);
 	rp_truncate(rels, oids_of(rels), DROP_RESTRICT, restart_sequences);

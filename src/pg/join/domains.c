@@ -150,6 +150,13 @@ rp_join_condition_validate(const AlterDomainStmt *alter)
 	CommandCounterIncrement();
 }
 
+bool
+rp_join_conditions_need_hook(Oid function)
+{
+	return conditions != RP_CONDITIONS_ON && calls == 0 &&
+		   OidIsValid(rp_function_ordinary_owner(function));
+}
+
 /* If a call fails, the abort of its subtransaction hides the conditions again. */
 void
 rp_join_conditions_event(FmgrHookEventType event, const FmgrInfo *function)

@@ -35,6 +35,8 @@ Constraint *rp_join_condition_added(Node *statement);
 /* Mark the condition as valid that an ALTER DOMAIN has added without a check. */
 void rp_join_condition_validate(const AlterDomainStmt *alter);
 
+/* Return whether the next function must see a call. Called by our needs_fmgr_hook. */
+bool rp_join_conditions_need_hook(Oid function);
 /* Follow the calls of functions. Called by our fmgr_hook. */
 void rp_join_conditions_event(FmgrHookEventType event, const FmgrInfo *function);
 /* Follow the creation of constraints and indexes. Called by our object access hook. */

@@ -42,6 +42,7 @@
 #include "query/catalog.h"
 #include "rights/command_role.h"
 #include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/excluded.h"
 #include "schema/lock.h"
 #include "support/compat.h"
@@ -139,7 +140,7 @@ rows_drop(RpNode *node, Oid relation)
 	Assert(replorigin_session_origin == RP_COPY_ORIGIN); /* or all nodes would drop their rows */
 	rp_aside_remove(relation);
 	rp_aside_add(relation, RP_ASIDE_EMPTIED);
-	rp_owner_begin(rel->rd_rel->relowner, &before);
+	rp_owner_begin(rp_truncate_role(list_make1(rel)), &before);
 	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);

@@ -12,7 +12,7 @@
  * tables and commands of superusers, and a join, which creates the schema as a superuser.
  *
  * Other calls are wrapped only so that the guards know that a function is running, and so that the
- * session is reset between owners (leftovers.c). A plain query in SQL needs neither, so the server
+ * session is reset between owners (leftovers.c). An expression in SQL needs neither, so the server
  * may inline it. Results can depend on that: an inlined CASE skips the arguments that it does not
  * need.
  */
@@ -22,6 +22,7 @@
 #include "access/parallel.h"
 #include "access/transam.h"
 #include "access/xact.h"
+#include "catalog/pg_amproc.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
@@ -31,6 +32,7 @@
 #include "commands/event_trigger.h"
 #include "commands/extension.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "parser/parser.h"
 #include "postmaster/bgworker.h"
 #include "storage/proc.h"
@@ -150,32 +152,73 @@ user_is_protected(void)
 	return superuser() || (last != NULL && last->is_guarded);
 }
 
-/* Return whether the body of a function in SQL can run no utility statement. */
+/* Walker of a raw parse tree. */
 static bool
-is_plain_query(Oid function)
+has_subquery(Node *node, void *unused)
+{
+	return node != NULL &&
+		   (IsA(node, SubLink) || raw_expression_tree_walker(node, has_subquery, unused));
+}
+
+/* Return whether the text of a body is one SELECT that uses no relation. */
+static bool
+text_is_expression(const char *text)
+{
+	List *body = raw_parser(text, RAW_PARSE_DEFAULT);
+	SelectStmt *only =
+		list_length(body) == 1 ? (SelectStmt *) linitial_node(RawStmt, body)->stmt : NULL;
+
+	return only != NULL && IsA(only, SelectStmt) && only->op == SETOP_NONE &&
+		   only->intoClause == NULL && only->fromClause == NIL && only->withClause == NULL &&
+		   !has_subquery((Node *) only, NULL);
+}
+
+/* The same for a body in the syntax of the SQL standard: a Query, or a list with a list of them. */
+static bool
+tree_is_expression(Node *body)
+{
+	const Query *only;
+
+	if (IsA(body, List))
+	{
+		List *queries = linitial((List *) body);
+
+		if (list_length(queries) != 1)
+			return false;
+		body = linitial(queries);
+	}
+	only = castNode(Query, body);
+	return only->commandType == CMD_SELECT && only->rtable == NIL && only->cteList == NIL &&
+		   !only->hasSubLinks;
+}
+
+/*
+ * Return whether a function in SQL is of a kind that the server inlines, and needs no wrapper if it
+ * does not. One that reads a relation must not run under our exemption from row security.
+ */
+static bool
+is_inlinable(Oid function)
 {
 	HeapTuple row = SearchSysCacheCopy1(PROCOID, ObjectIdGetDatum(function));
 	bool isnull;
-	List *body;
-	const Node *only;
+	Datum body;
 
 	if (!HeapTupleIsValid(row))
 		return false;
-	if (((Form_pg_proc) GETSTRUCT(row))->provolatile != PROVOLATILE_VOLATILE ||
-		!heap_attisnull(row, Anum_pg_proc_prosqlbody, NULL))
-		return true;
-	body =
-		raw_parser(TextDatumGetCString(SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosrc, &isnull)),
-				   RAW_PARSE_DEFAULT);
-	only = list_length(body) == 1 ? linitial_node(RawStmt, body)->stmt : NULL;
-	return only != NULL && IsA(only, SelectStmt) && ((SelectStmt *) only)->op == SETOP_NONE &&
-		   ((SelectStmt *) only)->intoClause == NULL;
+	if (((Form_pg_proc) GETSTRUCT(row))->proretset)
+		return ((Form_pg_proc) GETSTRUCT(row))->provolatile != PROVOLATILE_VOLATILE &&
+			   !InNoForceRLSOperation();
+	body = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosqlbody, &isnull);
+	if (!isnull)
+		return tree_is_expression(stringToNode(TextDatumGetCString(body)));
+	body = SysCacheGetAttr(PROCOID, row, Anum_pg_proc_prosrc, &isnull);
+	return text_is_expression(TextDatumGetCString(body));
 }
 
 /*
  * Return the owners of the objects with which the server caches a call for all users: indexes,
- * partition keys and domains. Any table can use an operator or a range type, so these count as
- * objects of a superuser.
+ * partition keys and domains. Any table can use an operator, its class or a range type, so these
+ * count as objects of a superuser.
  */
 static List *
 cache_owners(Oid function)
@@ -188,7 +231,8 @@ cache_owners(Oid function)
 		const FormData_pg_depend *row = lfirst(cell);
 		Oid owner = InvalidOid;
 
-		if (row->classid == OperatorRelationId || row->classid == TypeRelationId)
+		if (row->classid == OperatorRelationId || row->classid == TypeRelationId ||
+			row->classid == AccessMethodProcedureRelationId)
 			owner = BOOTSTRAP_SUPERUSERID;
 		else if (row->classid == RelationRelationId)
 			owner = rp_object_owner(RelationRelationId, row->objid);
@@ -205,18 +249,32 @@ cache_owners(Oid function)
 /*
  * Decide whether the server may inline a function in SQL, or call it without our wrapper. It must
  * not if the function belongs to an ordinary role, and a superuser could run the result.
+ *
+ * No catalog shows what the body of a superuser's function calls. So if that is inlined for the
+ * cache of a superuser's object, and one of an ordinary role follows, the caches must be reset.
  */
 static bool
 inlining_allow(Oid function, bool is_ordinary)
 {
+	static bool may_be_in_body = false;
 	RpScratch scratch = rp_scratch_begin();
-	bool is_allowed = !(is_ordinary && user_is_protected()) && is_plain_query(function);
+	bool is_allowed = !(is_ordinary && user_is_protected()) && is_inlinable(function);
 	List *owners = is_allowed ? cache_owners(function) : NIL;
+	bool is_for_superuser = false;
 	const ListCell *cell;
 
 	foreach(cell, owners)
-		is_allowed &= !is_ordinary || !superuser_arg(lfirst_oid(cell));
-	if (is_allowed && owners != NIL)
+		is_for_superuser |= superuser_arg(lfirst_oid(cell));
+	if (is_ordinary && is_for_superuser)
+		is_allowed = false;
+	else if (is_for_superuser && !superuser())
+		may_be_in_body = true;
+	if (is_allowed && is_ordinary && may_be_in_body)
+	{
+		rp_compiled_distrust();
+		may_be_in_body = false;
+	}
+	else if (is_allowed && owners != NIL)
 		rp_compiled_inline();
 	rp_scratch_end(scratch);
 	return is_allowed;

@@ -108,11 +108,10 @@ depends_on_settings(Oid function, bool may_have_custom)
 	return may_have_custom && rp_user_settings_are_changed();
 }
 
-/* Note that the caches can have a value which depends on the settings of the running role. */
-static void
-cached_note(void)
+void
+rp_compiled_distrust(void)
 {
-	Oid role = role_running();
+	Oid role = role_running != NULL ? role_running() : InvalidOid;
 
 	if (OidIsValid(role) && role != cached_for)
 		cached_for = OidIsValid(cached_for) ? RP_NO_ROLE : role;
@@ -124,14 +123,14 @@ rp_compiled_call(Oid function, bool may_have_custom)
 	if (cached_for != RP_NO_ROLE && role_running != NULL &&
 		func_volatile(function) == PROVOLATILE_IMMUTABLE &&
 		depends_on_settings(function, may_have_custom))
-		cached_note();
+		rp_compiled_distrust();
 }
 
 void
 rp_compiled_inline(void)
 {
 	if (settings_differ())
-		cached_note();
+		rp_compiled_distrust();
 }
 
 void

@@ -27,6 +27,8 @@ void rp_compiled_discard(void);
 void rp_compiled_call(Oid function, bool may_have_custom);
 /* Report that the server may inline a function in an expression that it caches for all roles. */
 void rp_compiled_inline(void);
+/* Report that the caches can have something that only the running role may use. */
+void rp_compiled_distrust(void);
 
 /*
  * Reset the server's caches if they can hold a result that depends on the settings of another role.

@@ -3,8 +3,7 @@
  *	  Chooses the role that evaluates the expressions of a superuser's table.
  *
  * The code of a table runs as its owner. If that is a superuser, calls.c switches to the owner of
- * each function. But an ordinary role can also supply code that is no function, and no hook sees
- *it:
+ * each function. But an ordinary role can also supply code that is no function. No hook sees:
  *
  *	  - the conditions of a domain,
  *	  - the default arguments of a function, which the server computes in the caller's expression,
@@ -26,20 +25,25 @@
 #include "catalog/pg_language.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 #include "utils/syscache.h"
 
 #include "rights/table_role.h"
+#include "support/compat.h"
 #include "support/depend.h"
+#include "support/replica_trigger.h"
 
 /* A search of pg_depend for the code that some expressions can run. */
 typedef struct Search
 {
 	RpWalk walk;
-	bool is_complete; /* also look at the constraints and the types of the columns */
+	bool has_checks;  /* also look at CHECK constraints */
+	bool has_columns; /* and at the types of the columns */
 	bool has_code;    /* a domain was found, or a function that is not written in C */
 	List *owners;     /* the ordinary roles among the owners of the code */
 	bool is_exposed;  /* some of their code runs outside of a function */
@@ -47,6 +51,7 @@ typedef struct Search
 
 static Oid ordinary_ancestor(Oid table);
 static bool is_superusers(Oid relation);
+static void indexes_add(Search *search, Oid table);
 static void table_add(Search *search, Oid table);
 static bool expression_add(Node *node, void *search);
 static void object_add(Search *search, Oid class_id, Oid object);
@@ -70,7 +75,7 @@ Oid
 rp_tree_role(Oid table, bool is_routing)
 {
 	Oid role = ordinary_ancestor(table);
-	Search search = {0};
+	Search search = {.has_checks = !is_routing};
 	const ListCell *cell;
 
 	if (OidIsValid(role))
@@ -102,23 +107,55 @@ rp_expression_role(Node *expression, Oid role)
 	return search_role(&search, role);
 }
 
+Oid
+rp_input_role(Oid type, Oid role)
+{
+	Search search = {0};
+
+	if (!superuser_arg(role))
+		return role;
+	object_add(&search, TypeRelationId, type);
+	return search_role(&search, role);
+}
+
+Oid
+rp_truncate_role(const List *rels)
+{
+	List *conditions = NIL;
+	const ListCell *cell;
+
+	foreach(cell, rels)
+		conditions = list_concat(conditions, rp_trigger_conditions(lfirst(cell), true));
+	return rp_expression_role((Node *) conditions, ((Relation) linitial(rels))->rd_rel->relowner);
+}
+
+List *
+rp_trigger_conditions(Relation rel, bool for_truncate)
+{
+	List *conditions = NIL;
+
+	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
+	{
+		const Trigger *trigger = &rel->trigdesc->triggers[i];
+
+		if (trigger->tgqual != NULL && rp_trigger_fires_on_replica(trigger) &&
+			(TRIGGER_FOR_TRUNCATE(trigger->tgtype) != 0) == for_truncate)
+			conditions = lappend(conditions, stringToNode(trigger->tgqual));
+	}
+	return conditions;
+}
+
 bool
 rp_build_is_exposed(Oid index)
 {
 	Search search = {0};
-	const ListCell *cell;
 
 	if (!is_superusers(index))
 		return false;
 	if (get_rel_relkind(index) == RELKIND_INDEX)
 		object_add(&search, RelationRelationId, index);
-	foreach(cell, rp_dependents(RelationRelationId, index))
-	{
-		const FormData_pg_depend *row = lfirst(cell);
-
-		if (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX)
-			object_add(&search, row->classid, row->objid);
-	}
+	else
+		indexes_add(&search, index);
 	search_run(&search);
 	return search.is_exposed;
 }
@@ -138,7 +175,7 @@ rp_table_uses_others_code(Oid table)
 bool
 rp_storing_runs_code(Oid table)
 {
-	Search search = {.is_complete = true};
+	Search search = {.has_checks = true, .has_columns = true};
 
 	table_add(&search, table);
 	search_run(&search);
@@ -181,16 +218,31 @@ ordinary_ancestor(Oid table)
 	return InvalidOid;
 }
 
-/* Return whether a row of a table's dependents comes from a part that storing a row evaluates. */
+/* Return whether a row of a table's dependents comes from a column or constraint that counts. */
 static bool
 is_part(const Search *search, const FormData_pg_depend *row)
 {
-	if (row->classid == RelationRelationId)
-		return get_rel_relkind(row->objid) == RELKIND_INDEX;
 	if (row->classid == AttrDefaultRelationId)
 		return row->deptype == DEPENDENCY_INTERNAL; /* a generated column */
 	return row->classid == ConstraintRelationId && row->deptype != DEPENDENCY_NORMAL &&
-		   search->is_complete;
+		   search->has_checks;
+}
+
+/* Add the indexes of a table. That of a constraint can depend on the table only through it. */
+static void
+indexes_add(Search *search, Oid table)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_dependents(RelationRelationId, table))
+	{
+		const FormData_pg_depend *row = lfirst(cell);
+
+		if (row->classid == RelationRelationId && get_rel_relkind(row->objid) == RELKIND_INDEX)
+			object_add(search, RelationRelationId, row->objid);
+		else if (row->classid == ConstraintRelationId)
+			object_add(search, RelationRelationId, get_constraint_index(row->objid));
+	}
 }
 
 /* Add the indexes and generated columns of a table, and the partition keys above it. */
@@ -200,6 +252,7 @@ table_add(Search *search, Oid table)
 	const ListCell *cell;
 
 	check_stack_depth();
+	indexes_add(search, table);
 	foreach(cell, rp_dependents(RelationRelationId, table))
 	{
 		const FormData_pg_depend *row = lfirst(cell);
@@ -213,7 +266,7 @@ table_add(Search *search, Oid table)
 
 		if (is_parent(row))
 			table_add(search, row->refobjid);
-		else if (row->objsubid == 0 || search->is_complete)
+		else if (row->objsubid == 0 || search->has_columns)
 			object_add(search, row->refclassid, row->refobjid);
 	}
 }
@@ -232,7 +285,8 @@ expression_add(Node *node, void *search)
 {
 	if (node == NULL)
 		return false;
-	if (IsA(node, CoerceToDomain) || IsA(node, CoerceViaIO) || IsA(node, FuncExpr))
+	if (IsA(node, CoerceToDomain) || IsA(node, CoerceViaIO) || IsA(node, FuncExpr) ||
+		rp_is_json_query(node))
 		object_add(search, TypeRelationId, exprType(node));
 	(void) check_functions_in_node(node, call_add, search);
 	return expression_tree_walker(node, expression_add, search);

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "nodes/pg_list.h"
+#include "utils/relcache.h"
 
 /*
  * Return the role for rp_owner_begin() before the server computes the indexes, generated columns or
@@ -24,6 +25,12 @@ Oid rp_table_role(Oid table, Node *others);
 Oid rp_tree_role(Oid table, bool is_routing);
 /* Like rp_table_role(), for one analyzed expression that `role` would evaluate. */
 Oid rp_expression_role(Node *expression, Oid role);
+/* The same for reading a value of a type, which checks the domains in it. */
+Oid rp_input_role(Oid type, Oid role);
+/* The same for a TRUNCATE of open tables that have one owner. rels: Relation. */
+Oid rp_truncate_role(const List *rels);
+/* Return the WHEN clauses of the triggers that a worker fires for rows, or for TRUNCATE. */
+List *rp_trigger_conditions(Relation rel, bool for_truncate);
 
 /*
  * Return whether the server would run code of an ordinary role as a superuser, and outside of a

@@ -4,8 +4,8 @@
  *
  * A query can use an index, but the planner runs code of the table. A client that lacks the rights
  * of the owner has not asked for that, and may not even be allowed to read the table. Then this
- *file reads the rows itself. It also does that in a SECURITY DEFINER function, whose author does
- *not expect setval() to run code.
+ * file reads the rows itself. It also does that in a SECURITY DEFINER function, whose author does
+ * not expect setval() to run code.
  *
  * A worker cannot ask a replica, so it sees no rows of a shell. The values that members have
  * generated for these are known from their marks (sequence_marks.c).

@@ -705,6 +705,11 @@ Datum
 rp_fill_check(Form_pg_attribute att, const char *array)
 {
 	RpChangedType type = {att->atttypid, att->atttypmod};
+	RpOwner before;
+	Datum value;
 
-	return array_read(array, &type, NameStr(att->attname));
+	rp_owner_begin(rp_input_role(att->atttypid, GetUserId()), &before);
+	value = array_read(array, &type, NameStr(att->attname));
+	rp_owner_end(&before);
+	return value;
 }

@@ -47,7 +47,6 @@
 #include "rows/replica_identity.h"
 #include "rows/replicated.h"
 #include "support/compat.h"
-#include "support/replica_trigger.h"
 #include "support/settings.h"
 
 static void table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *map);
@@ -459,15 +458,8 @@ map_defaults(RpRelationMap *map, Relation rel)
 static void
 map_role(RpRelationMap *map, Relation rel, List *defaults)
 {
-	List *expressions = defaults;
+	List *expressions = list_concat(defaults, rp_trigger_conditions(rel, false));
 
-	for (int i = 0; rel->trigdesc != NULL && i < rel->trigdesc->numtriggers; i++)
-	{
-		const Trigger *trigger = &rel->trigdesc->triggers[i];
-
-		if (trigger->tgqual != NULL && rp_trigger_fires_on_replica(trigger))
-			expressions = lappend(expressions, stringToNode(trigger->tgqual));
-	}
 	map->runs_code = expressions != NIL || rp_storing_runs_code(map->relid);
 	if (!map->for_reading)
 		map->role = rp_table_role(map->relid, (Node *) expressions);

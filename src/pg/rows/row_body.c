@@ -31,6 +31,7 @@
 #include "p2p_image.h"
 
 #include "rights/owner.h"
+#include "rights/table_role.h"
 #include "rows/conversion.h"
 #include "rows/datum_text.h"
 #include "rows/key_hash.h"
@@ -414,6 +415,8 @@ value_missing(RpOpenRelation *open, int attno, bool *isnull)
 {
 	TupleDesc desc = RelationGetDescr(open->rel);
 	Expr *expr;
+	RpOwner before;
+	Datum value;
 
 	if (TupleDescAttr(desc, attno)->atthasmissing)
 		return getmissingattr(desc, attno + 1, isnull);
@@ -423,8 +426,11 @@ value_missing(RpOpenRelation *open, int attno, bool *isnull)
 		*isnull = true;
 		return (Datum) 0;
 	}
-	return ExecEvalExpr(ExecInitExpr(expression_planner(expr), NULL),
-						GetPerTupleExprContext(open->estate), isnull);
+	rp_owner_begin(rp_table_role(RelationGetRelid(open->rel), (Node *) expr), &before);
+	value = ExecEvalExpr(ExecInitExpr(expression_planner(expr), NULL),
+						 GetPerTupleExprContext(open->estate), isnull);
+	rp_owner_end(&before);
+	return value;
 }
 
 /* Return the attribute (0-based) with this name, or -1. */

@@ -16,7 +16,7 @@
  * REINDEX CONCURRENTLY needs several transactions of its own, so this process assumes the command's
  * role for its whole session rather than for a transaction. The command cannot switch back
  * (rights/command_role.c). The server's own protection is not enough: it covers the code that runs
- *for an index or a materialized view, but not an event trigger, for example.
+ * for an index or a materialized view, but not an event trigger, for example.
  */
 #include "postgres.h"
 

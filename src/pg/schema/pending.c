@@ -466,10 +466,8 @@ rp_pending_hint(const ErrorData *error)
 			   "The command is then run automatically.";
 	if (is_held_role(error))
 		return "The role can no longer log in here. In each database that has objects of it, run "
-			   "SET "
-			   "replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then "
-			   "DROP "
-			   "OWNED for the privileges. The role is then dropped automatically.";
+			   "SET replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then "
+			   "DROP OWNED for the privileges. The role is then dropped automatically.";
 	if (error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
 		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to "
 			   "\"off\". The command is then run automatically.";

@@ -5,8 +5,8 @@
  * Nobody gains a privilege. The command runs as the role of the same name, with the privileges that
  * this server's administrator has given that role. Code that the command calls cannot switch back
  * to the superuser that owns the process (rights/command_role.h). A role that is a superuser here,
- *but not on the origin, is refused: anybody who may create roles on the origin could have chosen
- *that name.
+ * but not on the origin, is refused: anybody who may create roles on the origin could have chosen
+ * that name.
  *
  * Scripts of extensions may leave state in the session, since some use temporary tables. They are
  * trusted because this server's administrator has installed them. But a script can fire triggers of
