@@ -197,7 +197,12 @@ is($g->sql('c', 'SELECT * FROM replp2p.verify()'), '', 'it goes on when the sche
 # The way back of a node that has left or was evicted.
 sub join_again
 {
-	$g->sql('a', q{SELECT replp2p.evict_node('c')}) if $g->sql('a', q{SELECT count(*) FROM replp2p.stat_members WHERE node_name = 'c' AND state NOT IN ('evicted', 'left')}) > 0;
+	if ($g->sql('a', q{SELECT count(*) FROM replp2p.stat_members WHERE node_name = 'c' AND state NOT IN ('evicted', 'left')}) > 0)
+	{
+		$g->sql('a', q{SELECT replp2p.evict_node('c')});
+		# leave_group() fails if the news arrives while it announces the departure
+		$g->eventually('c', q{SELECT status = 'evicted' FROM replp2p.local_node}) or die;
+	}
 	my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 	$g->sql('c', 'SELECT replp2p.leave_group(force => true)');
 	$g->eventually('c', q{SELECT count(*) = 0 FROM replp2p.stat_members});

@@ -1,4 +1,4 @@
-# No ordinary role gains a right through replication, or stops the group.
+# No ordinary role gains a right through replication.
 #
 # mallory and alice each own a schema. loader may write to all tables. nobody has no privilege at all.
 use strict;
@@ -128,7 +128,7 @@ sub rights_in
 foreach my $part (sort keys %parts)
 {
 	is(rights_in('b', "$part of admin"), 'alice f, mallory t', "her $part in a superuser's table has her rights");
-	is(rights_in('b', "$part of alice"), 'alice f, mallory f', "in that of alice, the rights of neither");
+	is(rights_in('b', "$part of alice"), 'alice t, mallory f', "in that of alice, who has chosen it, the rights of alice");
 }
 
 # Each of these sets search_path, and a function of the superuser then looks at it.
@@ -184,7 +184,7 @@ SELECT extowner::regrole, refobjid::regrole FROM pg_extension e
 LEFT JOIN pg_shdepend d ON (d.classid, d.objid) = (e.tableoid, e.oid) WHERE extname = 'tcn'
 SQL
 is(rights_in('c', 'composite of admin'), 'alice f, mallory t', 'a join gives her no more');
-is(rights_in('c', 'composite of alice'), 'alice f, mallory f', 'nor in the table of alice');
+is(rights_in('c', 'composite of alice'), 'alice t, mallory f', 'and the table of alice keeps its role');
 
 # rejoin() deletes the rows of a table without a key, and no rule or trigger fires for that
 $g->ddl(<<'SQL');

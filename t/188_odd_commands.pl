@@ -27,7 +27,8 @@ $g->sync;
 $g->same('other', 'a column of a former key gets a type without equality');
 
 $g->sql('b', 'INSERT INTO m.t VALUES (1)');
-$g->ddl('SET ROLE mallory; ALTER TABLE m.t ADD CONSTRAINT t_x_replp2p_not_null CHECK (false)');
+$g->sql('a', 'SET ROLE mallory; ALTER TABLE m.t ADD CONSTRAINT t_x_replp2p_not_null CHECK (false)');
+$g->eventually('b', 'SELECT count(*) = 1 FROM replp2p.failed_changes') or die;
 $g->sql('b', 'DELETE FROM m.t');
 ok($g->eventually('b', q{SELECT convalidated FROM pg_constraint WHERE conname = 't_x_replp2p_not_null'}), 'a constraint has the name of a stand-in for NOT NULL');
 

@@ -347,14 +347,19 @@ actor_begin(Oid function, Oid owner)
 {
 	Oid role = role_for(function, owner);
 	Oid session = GetSessionUserId();
+	const RpActor *last = rp_actor_last();
+	/* what a script leaves in the session runs as its role: rp_role_finish() */
+	bool is_contained =
+		InSecurityRestrictedOperation() ||
+		(last != NULL && last->kind == RP_AS_UNRESTRICTED_ROLE && last->role == role);
 
 	/* outside of an actor, session_user can be left over from the last one */
-	if (OidIsValid(owner) && rp_actor_last() == NULL && OidIsValid(rp_session_user_lent().role))
+	if (OidIsValid(owner) && last == NULL && OidIsValid(rp_session_user_lent().role))
 		session = role;
 	else if (rp_owners_are_in_worker() && superuser_arg(session) && !superuser_arg(role))
 		session = role;
 	if (role == GetUserId() && session == GetSessionUserId() &&
-		(!OidIsValid(owner) || InSecurityRestrictedOperation()))
+		(!OidIsValid(owner) || is_contained))
 		return false;
 	rp_actor_push((RpActor) {RP_AS_FUNCTION, role, .session = session});
 	return true;
