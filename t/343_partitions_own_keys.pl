@@ -81,7 +81,7 @@ $g->ddl('CREATE SCHEMA m; CREATE TABLE m.top (id int PRIMARY KEY) PARTITION BY L
 	CREATE ROLE mallory; GRANT USAGE ON SCHEMA m TO mallory; ALTER TABLE m.top OWNER TO mallory; ALTER TABLE m.stage OWNER TO mallory;
 	CREATE TABLE m.other PARTITION OF m.top FOR VALUES IN (1); ALTER TABLE m.other OWNER TO mallory');
 $g->write_at_once(b => 'INSERT INTO m.stage VALUES (1)', a => q{SET ROLE mallory; SET search_path = m;
-	ALTER TABLE top ATTACH PARTITION stage FOR VALUES IN (length(set_config('search_path', 'public', false)))});
+	ALTER TABLE top ATTACH PARTITION m.stage FOR VALUES IN (length(set_config('search_path', 'public', false)))});
 ok($g->eventually('a', q{SELECT bool_or(error_message ~ 'partition bound') FROM replp2p.failed_changes}),
 	'a table counts as attached although its bound has changed search_path');
 done_testing();
