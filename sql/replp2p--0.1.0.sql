@@ -464,14 +464,14 @@ CREATE TABLE replp2p.owed_values (
 	PRIMARY KEY (relation, column_number)
 );
 
--- Takes such values to capture, and is always empty (src/pg/rows/value_sender.c).
+-- Takes such values to capture, and is always empty (src/pg/capture/value_sender.c).
 CREATE TABLE replp2p.sent_values (
 	relation oid PRIMARY KEY,
 	column_number integer NOT NULL,
 	tuples bytea[] NOT NULL
 );
 
--- Values that the sequences of members have not passed (src/pg/rows/sequence_marks.c).
+-- Values that the sequences of members have not passed (src/pg/sequences/marks.c).
 CREATE TABLE replp2p.sequence_marks (
 	relation regclass NOT NULL,
 	number integer NOT NULL,				-- the sequence number of the member

@@ -13,7 +13,7 @@
  *				  QUERY: type and value of each parameter
  *	  type		  value schema, value name
  *
- * A value has the form of p2p_copy.h, and src/pg/rows/codec.h says what its bytes are. The answer
+ * A value has the form of p2p_copy.h, and src/pg/values/codec.h says what its bytes are. The answer
  * has the form of COPY_REPLY: u8 result, and then
  *
  *	  ROWS		  a vector that covers the transactions visible in the snapshot; a vector that

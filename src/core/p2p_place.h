@@ -3,8 +3,8 @@
  *	  Which nodes have replicas of a placed table, that is, a table that is not on all nodes.
  *
  * The list of a table says for each node whether it has a replica. It travels to all nodes as a
- * schema change (src/pg/rows/placement_label.h), so two nodes can have different lists for a while.
- * p2p_place.c has the rules by which the list changes, and when a node may drop its replica.
+ * schema change (src/pg/tables/placement_label.h), so two nodes can have different lists for a
+ * while. p2p_place.c has the rules by which the list changes, and when a node may drop its replica.
  */
 #ifndef P2P_PLACE_H
 #define P2P_PLACE_H

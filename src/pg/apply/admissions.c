@@ -19,7 +19,7 @@
 #include "membership/membership.h"
 #include "node/leadership.h"
 #include "node/progress.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 #define INTERVAL_MS 200
 

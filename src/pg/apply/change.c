@@ -39,11 +39,11 @@
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
-#include "rows/sequence_marks.h"
+#include "rows/row_decode.h"
 #include "rows/triggers.h"
-#include "rows/values.h"
 #include "schema/receive.h"
 #include "schema/translate.h"
+#include "sequences/marks.h"
 #include "support/compat.h"
 #include "wal/barrier.h"
 

@@ -49,14 +49,14 @@
 #include "conflict/history.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
-#include "rows/excluded.h"
 #include "rows/key_hash.h"
-#include "rows/placement_label.h"
 #include "rows/row.h"
-#include "rows/step.h"
+#include "tables/excluded.h"
+#include "tables/placement_label.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"
+#include "versions/step.h"
 
 static bool change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						   TupleTableSlot *key);

@@ -37,6 +37,7 @@
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
 
+#include "apply/equal_rows.h"
 #include "apply/keyless.h"
 #include "conflict/concurrent_rows.h"
 #include "conflict/doubts.h"
@@ -44,7 +45,6 @@
 #include "conflict/unique.h"
 #include "node/progress.h"
 #include "query/catalog.h"
-#include "rows/equal_rows.h"
 #include "rows/row.h"
 #include "rows/row_hash.h"
 #include "rows/triggers.h"

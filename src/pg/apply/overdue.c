@@ -38,11 +38,11 @@
 #include "node/apply_status.h"
 #include "node/ended.h"
 #include "rights/actor.h"
-#include "rows/replicated.h"
 #include "rows/triggers.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
+#include "tables/replicated.h"
 
 const P2pRelation *volatile rp_applying_table = NULL;
 

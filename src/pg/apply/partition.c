@@ -32,10 +32,10 @@
 #include "query/partition_bound.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/placement_label.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "support/compat.h"
+#include "tables/placement_label.h"
 
 /*
  * Return whether a row is known to be outside of its partition. It lacks the generated columns, and

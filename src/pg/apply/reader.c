@@ -25,7 +25,7 @@
 #include "node/worker.h"
 #include "rights/owner.h"
 #include "rows/key_scan.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "wal/barrier.h"

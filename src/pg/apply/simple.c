@@ -23,9 +23,9 @@
 #include "node/worker.h"
 #include "rights/table_role.h"
 #include "rows/keys.h"
-#include "rows/repack.h"
 #include "rows/triggers.h"
 #include "schema/translate.h"
+#include "tables/repack.h"
 
 /* What the definition of a table allows: RpRelationMap.simplicity. */
 enum

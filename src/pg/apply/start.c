@@ -30,7 +30,7 @@
 #include "conflict/siblings.h"
 #include "node/progress.h"
 #include "node/worker.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
 

@@ -38,12 +38,12 @@
 #include "rights/owner.h"
 #include "rights/table_role.h"
 #include "rows/row.h"
-#include "rows/step.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
 #include "support/replica_trigger.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"
+#include "versions/step.h"
 #include "wal/barrier.h"
 
 static bool referencing_add(List **rels);

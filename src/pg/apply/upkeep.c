@@ -36,14 +36,14 @@
 #include "membership/origins.h"
 #include "membership/release.h"
 #include "node/progress.h"
-#include "rows/dropped.h"
-#include "rows/log_lookup.h"
 #include "schema/overlap.h"
 #include "schema/pending.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
 #include "support/monotonic.h"
+#include "tables/dropped.h"
 #include "versions/key_index.h"
+#include "versions/log_lookup.h"
 
 #define SETTLE_INTERVAL_MS 1000
 #define FORGET_INTERVAL_MS 60000

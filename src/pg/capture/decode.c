@@ -27,7 +27,7 @@
  *	  UPDATE    the new row, all columns; the old key if it differs
  *	  DELETE    the old key
  *	  VALUES    the key and one column, from an insert into replp2p.sent_values
- *				(rows/value_sender.c)
+ *				(capture/value_sender.c)
  *
  * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
  * They also contain it if this node has no replica of the table (apply/key.c).
@@ -70,13 +70,13 @@
 #include "capture/feed.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
+#include "capture/value_sender.h"
 #include "node/names.h"
-#include "rows/datum_text.h"
-#include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "values/datum_text.h"
 
 /* An item, and each value, need at most this many bytes besides the value itself. */
 #define ITEM_OVERHEAD 32

@@ -3,7 +3,7 @@
  *	  Decides which tables are replicated, and how their rows are sent. Caches the result for each
  *	  table, as the historic snapshot shows it.
  *
- * Which tables. All tables that can be replicated (rows/replicated.c), except those in
+ * Which tables. All tables that can be replicated (tables/replicated.c), except those in
  * replp2p.excluded_tables.
  *
  * Two tables contain our rules: replp2p.excluded_tables, and replp2p.table_handlers, which names
@@ -24,7 +24,7 @@
  * depend on when it was decoded, and could not be repeated (batch.c). So entries stay as they are
  * while a transaction is decoded during which no catalog has changed.
  *
- * rows/replica_identity.c says which columns are the key, and which are sent in binary.
+ * tables/replica_identity.c says which columns are the key, and which are sent in binary.
  *
  * Called by decode.c inside decoding callbacks. The invalidation callbacks may run at any time, so
  * they only mark entries as invalid.
@@ -48,15 +48,15 @@
 #include "utils/syscache.h"
 
 #include "capture/decode_relation.h"
+#include "capture/value_sender.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
-#include "rows/sent_type.h"
-#include "rows/value_sender.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
+#include "values/sent_type.h"
 
 /* The cache is emptied when it contains this many tables. */
 #define MAX_CACHED_RELATIONS 16384

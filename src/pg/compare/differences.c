@@ -59,12 +59,12 @@
 
 #include "compare/differences.h"
 #include "link/dsn.h"
-#include "rows/excluded.h"
-#include "rows/replica_identity.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
+#include "tables/replica_identity.h"
 
 /* How often step 3 is repeated for keys that change all the time. */
 #define MAX_ROUNDS 10

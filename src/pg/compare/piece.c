@@ -33,9 +33,9 @@
 #include "compare/piece.h"
 #include "query/catalog.h"
 #include "query/collation.h"
-#include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "support/compat.h"
+#include "tables/replica_identity.h"
 
 /* Can an index be used in every snapshot that is taken now? */
 static bool

@@ -25,10 +25,10 @@
 #include "membership/setup.h"
 #include "node/repair_state.h"
 #include "node/worker.h"
-#include "rows/tables.h"
 #include "support/error_text.h"
 #include "support/query_snapshot.h"
 #include "support/row_builder.h"
+#include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_repair);
 PG_FUNCTION_INFO_V1(rp_sync_table);

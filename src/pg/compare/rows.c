@@ -15,7 +15,7 @@
 
 #include "compare/rows.h"
 #include "rows/row.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
 
 /* Is the row of a key displaced on one of the two nodes, and in its table on the other one? */
 static bool

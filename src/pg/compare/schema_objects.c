@@ -53,11 +53,11 @@
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
-#include "rows/repack.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"
+#include "tables/repack.h"
 #include "wal/barrier.h"
 
 #define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)

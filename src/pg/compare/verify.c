@@ -38,13 +38,13 @@
 #include "compare/verify_schema.h"
 #include "membership/setup.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/placement_label.h"
-#include "rows/replicated.h"
-#include "rows/tables.h"
 #include "support/monotonic.h"
 #include "support/query_snapshot.h"
 #include "support/row_builder.h"
+#include "tables/excluded.h"
+#include "tables/placement_label.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_verify);
 

@@ -24,8 +24,8 @@
 
 #include "conflict/concurrent_rows.h"
 #include "node/progress.h"
-#include "rows/log_pass.h"
 #include "support/hash_table.h"
+#include "versions/log_pass.h"
 #include "wal/barrier.h"
 
 StaticAssertDecl(RP_MAX_MEMBERS <= P2P_BAG_MAX_ORIGINS, "a slot is the number of an origin");

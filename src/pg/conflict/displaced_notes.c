@@ -29,9 +29,9 @@
 #include "conflict/handlers.h"
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
-#include "rows/log_pass.h"
 #include "support/hash_table.h"
 #include "versions/key_index.h"
+#include "versions/log_pass.h"
 
 /* Displaced rows that are read at a time after a TRUNCATE. */
 #define TRUNCATE_ROWS 64

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "conflict/displaced.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 /*
  * Note in memory which displaced rows the write in item supersedes. rp_displaced_notes_apply()

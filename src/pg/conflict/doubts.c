@@ -12,7 +12,7 @@
 
 #include "conflict/doubts.h"
 #include "query/catalog.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 void
 rp_doubt(Oid relid)

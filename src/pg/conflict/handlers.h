@@ -23,7 +23,7 @@
 
 #include "conflict/handlers_catalog.h"
 #include "node/slot_version.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 #include "p2p_keyset.h"
 
 /* One change of a table's conflict handler by set_conflict_handler(). */

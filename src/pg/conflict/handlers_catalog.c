@@ -34,7 +34,7 @@
  * row in a stream is refused if the origin of the stream is not the row's author, if its serial is
  * not greater than all serials of its author that are stored here, or if it concerns a table of the
  * server, of the extension, or one whose owner here differs from its owner on the author's node
- * (rows/replicated.c). If the table is created here later, by another role, the change does not
+ * (tables/replicated.c). If the table is created here later, by another role, the change does not
  * concern it either. Only the donor of a join passes on the rows of other authors. Updates, deletes
  * and truncates of handler_changes are refused (apply/change.c).
  *
@@ -81,10 +81,10 @@
 #include "rights/actor.h"
 #include "rights/command_role.h"
 #include "rights/owner.h"
-#include "rows/log_pass.h"
-#include "rows/replicated.h"
 #include "support/compat.h"
 #include "support/own_lock.h"
+#include "tables/replicated.h"
+#include "versions/log_pass.h"
 #include "versions/xid_versions.h"
 
 /* Columns of replp2p.handler_changes, in their order. */

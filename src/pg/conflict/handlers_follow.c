@@ -4,7 +4,7 @@
  *
  * replp2p.table_handlers identifies tables and columns by OID and attribute number, so renaming
  * them needs no update. Entries of dropped tables are not read (rp_handler_entries_read), and
- * rows/dropped.c deletes them. Two cases need more.
+ * tables/dropped.c deletes them. Two cases need more.
  *
  * A column with a merge is dropped. The merge ends at once, but the table must stay tracked for a
  * while. Apply has written merged rows for versions that lost, so the xmin of such a row names the

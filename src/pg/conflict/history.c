@@ -34,11 +34,11 @@
 #include "node/conflict_counts.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/settings.h"
+#include "tables/replica_identity.h"
 
 /* Prune early when the row limit divided by this number has been written since the last pruning. */
 #define PRUNE_FRACTION 10

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 /*
  * Add the changes in the log of the member in slot to apply's indexes in memory (the key index and

@@ -25,11 +25,11 @@
 #include "conflict/key_set_build.h"
 #include "node/progress.h"
 #include "rows/key_hash.h"
-#include "rows/log_lookup.h"
-#include "rows/log_pass.h"
-#include "rows/step.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
+#include "versions/log_lookup.h"
+#include "versions/log_pass.h"
 #include "versions/own_log.h"
+#include "versions/step.h"
 
 static void changed_tables_build(void);
 static void table_build(Oid relid);

@@ -9,7 +9,7 @@
 
 #include "p2p_keyset.h"
 
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 /*
  * Return the key set of a key of a tracked table. If the key has no set, create one that contains
@@ -18,8 +18,8 @@
  */
 P2pKeySet *rp_keyset_of(Oid relid, RpKeyHash key);
 /*
- * Add the versions of one change from any member's log (rows/log_pass.h) to the key sets, if its
- * table is tracked.
+ * Add the versions of one change from any member's log (versions/log_pass.h) to the key sets, if
+ * its table is tracked.
  */
 void rp_keysets_visit(const RpPassItem *item);
 /*

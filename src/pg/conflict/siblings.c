@@ -37,11 +37,11 @@
 #include "conflict/siblings.h"
 #include "node/released.h"
 #include "query/catalog.h"
-#include "rows/dropped.h"
 #include "rows/row_body.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "tables/dropped.h"
 
 #define WARNING_INTERVAL_MS 60000
 /* Each sibling comes from another node, so there are rarely more. */

@@ -28,10 +28,10 @@
 #include "node/flow_state.h"
 #include "query/blocking.h"
 #include "rights/actor.h"
-#include "rows/tables.h"
 #include "schema/command.h"
 #include "schema/lock.h"
 #include "support/wait.h"
+#include "tables/tables.h"
 
 /* The weight of one wait in RpFlow.delay_us is 1 / AVERAGED_WAITS. */
 #define AVERAGED_WAITS 8

@@ -19,11 +19,11 @@
 
 #include "guard/keyless.h"
 #include "node/shmem.h"
-#include "rows/excluded.h"
 #include "rows/full_identity.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
 #include "support/compat.h"
+#include "tables/excluded.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
 
 static void targets_mark(QueryDesc *query);
 static void table_mark(EState *estate, Relation rel);

@@ -20,9 +20,9 @@
 
 #include "guard/names.h"
 #include "query/catalog.h"
-#include "rows/placement_label.h"
 #include "schema/publish.h"
 #include "support/depend.h"
+#include "tables/placement_label.h"
 
 static void
 owner_required(Oid table, const char *what)

@@ -24,8 +24,8 @@
 #include "guard/output_settings.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "rows/search_path.h"
-#include "rows/tables.h"
+#include "query/search_path.h"
+#include "tables/tables.h"
 
 /* A table, and the settings of its writer. */
 typedef struct Write

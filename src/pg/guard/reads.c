@@ -33,8 +33,8 @@
 #include "placement/shell.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
-#include "rows/excluded.h"
 #include "support/attempt.h"
+#include "tables/excluded.h"
 
 /*
  * Return whether code of users has started a query on a relation.

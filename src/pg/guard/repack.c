@@ -33,14 +33,14 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/repack.h"
-#include "rows/replica_identity.h"
-#include "rows/tables.h"
 #include "schema/repack_commands.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
 #include "support/compat.h"
+#include "tables/excluded.h"
+#include "tables/repack.h"
+#include "tables/replica_identity.h"
+#include "tables/tables.h"
 #include "wal/barrier.h"
 
 /* How long a swap waits for capture. The table is locked meanwhile. */

@@ -33,12 +33,12 @@
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/tables.h"
 #include "schema/publish.h"
 #include "schema/rewrite.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
+#include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_refuse_rewrite);
 

@@ -22,10 +22,10 @@
 #include "p2p_batch.h"
 
 #include "guard/row_size.h"
-#include "rows/datum_text.h"
-#include "rows/replica_identity.h"
 #include "support/compat.h"
 #include "support/pinned_settings.h"
+#include "tables/replica_identity.h"
+#include "values/datum_text.h"
 
 /* The longest text of a number, and the least space that it takes. */
 #define MAX_NUMBER_TEXT (131072 + 16383 + 2)

@@ -8,8 +8,8 @@
 #include "storage/sinval.h"
 
 #include "guard/row_target.h"
-#include "rows/tables.h"
 #include "support/compat.h"
+#include "tables/tables.h"
 
 #define REMEMBERED_TABLES 17
 

@@ -27,13 +27,13 @@
 #include "utils/timestamp.h"
 
 #include "guard/row_values.h"
-#include "rows/datum_parse.h"
-#include "rows/datum_text.h"
-#include "rows/replica_identity.h"
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/pinned_settings.h"
 #include "support/scratch.h"
+#include "tables/replica_identity.h"
+#include "values/datum_parse.h"
+#include "values/datum_text.h"
 
 /* Every server can read jsonb with so many levels. */
 #define PLAIN_JSONB_DEPTH 100

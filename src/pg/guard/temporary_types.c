@@ -9,7 +9,7 @@
  *
  * No catalog says which types a body uses, and the function can be later than the temporary type.
  * So all built-in names are refused, before the command can run any code. Other names need a
- * search_path of the function itself (rows/search_path.c), which can put pg_temp last.
+ * search_path of the function itself (query/search_path.c), which can put pg_temp last.
  *
  * Row types and their arrays are accepted, because applications have temporary tables with names
  * such as "line" or "path". A cast to a row type fails unless the value is written like a row.

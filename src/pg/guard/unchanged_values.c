@@ -14,8 +14,8 @@
 #include "utils/rel.h"
 
 #include "guard/unchanged_values.h"
-#include "rows/tables.h"
 #include "support/compat.h"
+#include "tables/tables.h"
 #include "wal/wal_note.h"
 
 /* Write a note for a value that stays in the TOAST table of rel. */

@@ -49,11 +49,11 @@
 #include "query/pinned_name.h"
 #include "rights/actor.h"
 #include "rights/calls.h"
-#include "rows/excluded.h"
-#include "rows/replicated.h"
 #include "schema/clustered.h"
 #include "schema/command.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
+#include "tables/replicated.h"
 
 static bool has_passed = false; /* the gate was open for a statement of this transaction */
 

@@ -16,9 +16,9 @@
 #include "node/conflict_counts.h"
 #include "node/stats.h"
 #include "query/catalog.h"
-#include "rows/tables.h"
 #include "support/error_text.h"
 #include "support/settings.h"
+#include "tables/tables.h"
 
 /* Displaced rows are counted up to this number. */
 #define MAX_COUNTED "10000"

@@ -14,7 +14,7 @@
  * - since when transactions are missing that other members have. Their time is known only when they
  *   arrive.
  *
- * Between two runs, the worker publishes the marks of sequences (rows/sequence_marks.c).
+ * Between two runs, the worker publishes the marks of sequences (sequences/marks.c).
  *
  * The worker holds no lock while it waits, and waits at most a second for a table lock. It uses at
  * most one hundredth of a processor: if there are so many tables that a run takes long, it runs
@@ -42,7 +42,7 @@
 #include "placement/restored.h"
 #include "placement/worker.h"
 #include "rejoin/automatic.h"
-#include "rows/sequence_marks.h"
+#include "sequences/marks.h"
 #include "support/monotonic.h"
 
 /* Time between two runs: if all is well, and while something is wrong. */

@@ -10,7 +10,7 @@
 #include "nodes/pg_list.h"
 
 #include "membership/sent_mark.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
 
 /* An entry of the former member's version index. */
 typedef struct RpFormerVersion

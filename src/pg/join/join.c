@@ -60,7 +60,7 @@
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/sequence_marks.h"
+#include "sequences/marks.h"
 #include "support/backoff.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"

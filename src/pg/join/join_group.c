@@ -36,8 +36,8 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "rows/tables.h"
 #include "support/compat.h"
+#include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_join_group);
 

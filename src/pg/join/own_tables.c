@@ -18,7 +18,7 @@
 #include "node/names.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/replicated.h"
+#include "tables/replicated.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 #include "transfer/lists.h"

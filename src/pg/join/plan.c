@@ -42,7 +42,7 @@
 #include "membership/join_undo.h"
 #include "node/join_progress.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
+#include "tables/excluded.h"
 #include "transfer/list_columns.h"
 
 /* Blocks of a piece: 16 MB of the table. */

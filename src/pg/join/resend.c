@@ -38,7 +38,6 @@
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/key_hash.h"
-#include "rows/replicated.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
 #include "support/attempt.h"
@@ -47,6 +46,7 @@
 #include "support/monotonic.h"
 #include "support/texts.h"
 #include "support/wait.h"
+#include "tables/replicated.h"
 #include "transfer/changed_keys.h"
 #include "wal/local_deletes.h"
 

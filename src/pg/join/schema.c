@@ -62,12 +62,12 @@
 #include "join/write.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
+#include "query/search_path.h"
 #include "query/sql_command.h"
 #include "rights/calls.h"
 #include "rights/command_role.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/search_path.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 

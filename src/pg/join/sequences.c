@@ -12,7 +12,7 @@
 #include "join/sequences.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/sequences.h"
+#include "sequences/divide.h"
 #include "transfer/list_columns.h"
 
 /* The state of a local sequence before a join that copies only differences. */

@@ -25,9 +25,9 @@
 #include "membership/setup.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
-#include "rows/placement_label.h"
-#include "rows/replicated.h"
 #include "schema/publish.h"
+#include "tables/placement_label.h"
+#include "tables/replicated.h"
 
 #define PROVIDER "replp2p_writable"
 #define ANYWHERE "anywhere"

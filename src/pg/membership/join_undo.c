@@ -19,8 +19,8 @@
 #include "membership/join_undo.h"
 #include "query/acl.h"
 #include "query/catalog.h"
-#include "rows/dropped.h"
 #include "support/own_lock.h"
+#include "tables/dropped.h"
 
 /* clang-format off */
 static const char altered_sql[] = RP_WITH_OWNED_OBJECTS

@@ -61,10 +61,10 @@
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
 #include "wal/barrier.h"
 
 #include "p2p_body.h"

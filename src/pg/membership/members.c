@@ -48,7 +48,7 @@
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "rows/sequences.h"
+#include "sequences/divide.h"
 #include "support/own_lock.h"
 #include "wal/wal_read.h"
 

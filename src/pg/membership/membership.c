@@ -76,8 +76,8 @@
 #include "node/names.h"
 #include "query/catalog.h"
 #include "query/published.h"
-#include "rows/replicated.h"
 #include "support/own_lock.h"
+#include "tables/replicated.h"
 
 /* How far the clocks of honest members can be ahead, at most, when they change a role. */
 #define ROLE_AHEAD_US (USECS_PER_DAY)

@@ -34,8 +34,8 @@
 #include "membership/numbers.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/sequence_marks.h"
-#include "rows/sequences.h"
+#include "sequences/divide.h"
+#include "sequences/marks.h"
 #include "support/compat.h"
 #include "support/own_lock.h"
 

@@ -135,7 +135,7 @@ typedef struct RpProgress
 	pg_atomic_uint32 apply_listens;
 	/*
 	 * 1 if no sequence has advanced since the health worker last renewed the marks
-	 * (rows/sequence_marks.c). Writers: that worker sets it, and capture clears it.
+	 * (sequences/marks.c). Writers: that worker sets it, and capture clears it.
 	 */
 	pg_atomic_uint32 marks_current;
 	/* The number of xids in the newest catalog snapshot of decoding. Writer: capture. */

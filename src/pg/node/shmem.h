@@ -242,7 +242,7 @@ typedef struct RpNode
 	pg_atomic_uint32 service;    /* whether the node is in maintenance: maintenance.c */
 	pg_atomic_uint32 own_role; /* 1 + the node's RpRole; 0 = not loaded; writer: rp_members_load */
 	pg_atomic_uint32 leaves;   /* 1 = the node announces its leave: membership/leave.c */
-	pg_atomic_uint32 aside_tables; /* number of tables that are set aside: rows/excluded.h */
+	pg_atomic_uint32 aside_tables; /* number of tables that are set aside: tables/excluded.h */
 	/*
 	 * The monotonic time until which this node has contact with a majority of the members. 0 means
 	 * that it has had no such contact yet.

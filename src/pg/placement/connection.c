@@ -20,8 +20,8 @@
 #include "node/contacts.h"
 #include "placement/connection.h"
 #include "rights/actor.h"
-#include "rows/codec.h"
 #include "support/monotonic.h"
+#include "values/codec.h"
 
 /* A query can take any time while the holder is alive. */
 #define PATIENCE_MS (INT64CONST(1000) * 1000 * 1000)

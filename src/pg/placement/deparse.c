@@ -23,10 +23,10 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "placement/builtin.h"
 #include "placement/deparse.h"
 #include "query/collation.h"
 #include "rights/owner.h"
-#include "rows/builtin.h"
 
 static char *node_text(RpDeparse *deparse, Node *node);
 

@@ -12,7 +12,7 @@
 /*
  * Fill the local replica of a placed table by copying its rows from the member in `slot`. *shown is
  * set to the vector of the transactions that the copied rows contain. ERROR if the copy fails. The
- * local table must be empty and set aside (rows/excluded.h). Call this in a worker, under the
+ * local table must be empty and set aside (tables/excluded.h). Call this in a worker, under the
  * replication origin RP_COPY_ORIGIN, and without an active snapshot. The caller must then commit,
  * which makes apply resume for the table, and call rp_replica_fill_end().
  */

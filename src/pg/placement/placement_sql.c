@@ -3,7 +3,7 @@
  *	  set_placement(), drain_node() and the view placements, for placed tables.
  *
  * These functions only write the list of a table's replicas, which is a security label
- * (rows/placement_label.h). A worker on each node does the rest (worker.c).
+ * (tables/placement_label.h). A worker on each node does the rest (worker.c).
  */
 #include "postgres.h"
 
@@ -31,10 +31,10 @@
 #include "placement/shell.h"
 #include "placement/worker.h"
 #include "query/catalog.h"
-#include "rows/codec.h"
-#include "rows/tables.h"
 #include "schema/lock.h"
 #include "support/row_builder.h"
+#include "tables/tables.h"
+#include "values/codec.h"
 
 PG_FUNCTION_INFO_V1(rp_set_placement);
 PG_FUNCTION_INFO_V1(rp_drain_node);

@@ -26,9 +26,9 @@
 #include "placement/absent.h"
 #include "placement/places.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/replicated.h"
 #include "support/settings.h"
+#include "tables/excluded.h"
+#include "tables/replicated.h"
 
 /*
  * Return whether a member can have a replica of the table with this list, apart from drain_node().

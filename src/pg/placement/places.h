@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "membership/node_view.h"
-#include "rows/placement_label.h"
+#include "tables/placement_label.h"
 
 /* A placed table with its list of replicas, and the work that this node has to do for it. */
 typedef struct RpPlacedTable

@@ -20,9 +20,9 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/actor.h"
-#include "rows/excluded.h"
 #include "schema/publish.h"
 #include "schema/run.h"
+#include "tables/excluded.h"
 
 /* The table whose list this process is writing. */
 static Oid publishing = InvalidOid;

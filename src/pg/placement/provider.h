@@ -1,13 +1,13 @@
 /*
  * provider.h
- *	  Writes and removes the lists of replicas (rows/placement_label.h).
+ *	  Writes and removes the lists of replicas (tables/placement_label.h).
  */
 #ifndef RP_PLACEMENT_PROVIDER_H
 #define RP_PLACEMENT_PROVIDER_H
 
 #include "postgres.h"
 
-#include "rows/placement_label.h"
+#include "tables/placement_label.h"
 
 /*
  * Register our security label provider. Lists of replicas are stored as security labels, and

@@ -26,9 +26,9 @@
 #include "node/worker.h"
 #include "placement/restored.h"
 #include "query/catalog.h"
-#include "rows/placement_label.h"
 #include "support/attempt.h"
 #include "support/monotonic.h"
+#include "tables/placement_label.h"
 
 /* The least time between two rounds of the health worker. An attempt can lock a table. */
 #define RETRY_US (3 * USECS_PER_SEC)

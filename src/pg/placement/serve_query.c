@@ -25,13 +25,13 @@
 #include "tcop/tcopprot.h"
 #include "utils/rel.h"
 
+#include "placement/builtin.h"
 #include "placement/serve_query.h"
 #include "query/collation.h"
 #include "rights/actor.h"
 #include "rights/owner.h"
-#include "rows/builtin.h"
-#include "rows/codec.h"
 #include "support/compat.h"
+#include "values/codec.h"
 
 pg_noreturn static void
 query_refuse(void)

@@ -22,8 +22,8 @@ typedef struct RpFetchPlan
 /*
  * Parse, check and plan the query in a FETCH request, and return its plan. The
  * caller must have locked rel. ERROR if the query reads another table, or uses expressions that are
- * not built in (rows/builtin.h). Also ERROR if a collation of the query sorts differently here than
- * on the sender.
+ * not built in (placement/builtin.h). Also ERROR if a collation of the query sorts differently here
+ * than on the sender.
  */
 RpFetchPlan rp_fetch_plan(const P2pFetch *fetch, Relation rel);
 

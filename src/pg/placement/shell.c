@@ -27,9 +27,9 @@
 #include "placement/shell.h"
 #include "placement/state.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
+#include "tables/excluded.h"
 #include "versions/xid_versions.h"
 
 typedef struct Entry

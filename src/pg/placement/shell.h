@@ -13,9 +13,9 @@
 #include "utils/relcache.h"
 #include "utils/snapshot.h"
 
-#include "rows/codec.h"
 #include "rows/key_scan.h"
-#include "rows/placement_label.h"
+#include "tables/placement_label.h"
+#include "values/codec.h"
 
 /* A session's cached description of a shell. It is valid until the transaction ends. */
 typedef struct RpShell

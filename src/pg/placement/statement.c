@@ -45,10 +45,10 @@
 #include "query/blocking.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
-#include "rows/excluded.h"
 #include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
+#include "tables/excluded.h"
 
 /*
  * A writer that waits for a replica checks at this interval whether it blocks somebody. This is

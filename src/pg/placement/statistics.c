@@ -41,9 +41,9 @@
 #include "placement/statistics.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "rows/datum_parse.h"
 #include "support/attempt.h"
 #include "support/compat.h"
+#include "values/datum_parse.h"
 
 /* A row of the answer: serve.c. */
 typedef struct Sent

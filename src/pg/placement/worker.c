@@ -43,11 +43,11 @@
 #include "rights/command_role.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/excluded.h"
 #include "schema/lock.h"
 #include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
+#include "tables/excluded.h"
 
 /*
  * After filling a replica, the worker continues only if its view of the members is younger than

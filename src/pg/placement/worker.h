@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "membership/node_view.h"
-#include "rows/placement_label.h"
+#include "tables/placement_label.h"
 
 /*
  * Set a table's list of replicas on all nodes. This calls rp_placement_publish() as the owner of

@@ -34,9 +34,9 @@
 #include "p2p_crypto.h"
 #include "p2p_mix.h"
 
-#include "rows/datum_text.h"
 #include "rows/key_hash.h"
 #include "support/compat.h"
+#include "values/datum_text.h"
 
 /* The server's hash is not cryptographic. A collision for two seeds can be found in seconds. */
 #define SEEDS 8

@@ -8,8 +8,8 @@
 #include "utils/rel.h"
 
 #include "rows/key_scan.h"
-#include "rows/replica_identity.h"
 #include "support/compat.h"
+#include "tables/replica_identity.h"
 
 void
 rp_table_key(Relation rel, RpTableKey *key)

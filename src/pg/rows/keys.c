@@ -16,7 +16,7 @@
 #include "utils/typcache.h"
 
 #include "rows/keys.h"
-#include "rows/replica_identity.h"
+#include "tables/replica_identity.h"
 
 /* A table that has had another key. */
 typedef struct Former

@@ -6,7 +6,7 @@
  * lacks gets its default. A remote column that does not exist here is an error, which stops that
  * origin until the column is added.
  *
- * The table must belong to a role of the same name at the origin (replicated.c).
+ * The table must belong to a role of the same name at the origin (tables/replicated.c).
  *
  * Code of the table's owner runs here before any row is touched: the server evaluates IMMUTABLE
  * functions when it prepares defaults. So this file becomes the owner first (rights/owner.h). A
@@ -38,16 +38,16 @@
 #include "query/published.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/conversion.h"
-#include "rows/datum_parse.h"
 #include "rows/key_scan.h"
 #include "rows/keys.h"
 #include "rows/map_build.h"
 #include "rows/relation.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
+#include "values/conversion.h"
+#include "values/datum_parse.h"
 
 static void table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *map);
 static void map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel);

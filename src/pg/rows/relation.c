@@ -29,9 +29,9 @@
 
 #include "rights/owner.h"
 #include "rows/relation.h"
-#include "rows/repack.h"
 #include "rows/triggers.h"
 #include "support/compat.h"
+#include "tables/repack.h"
 
 static RpOpenRelation *taken = NULL; /* taken by rp_relation_take and not given back */
 

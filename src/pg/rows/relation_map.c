@@ -42,11 +42,11 @@
 #include "rows/map_build.h"
 #include "rows/relation.h"
 #include "rows/relation_map.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
 #include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
 
 /*
  * A hostile member can describe a table in endless ways, and each description has a map of some kB.

@@ -59,7 +59,7 @@ typedef struct RpTranslation
 	bool calls_functions; /* converting a value calls user-defined functions */
 	/* for each column of the origin's table, its present name; empty if it was dropped */
 	char (*columns)[P2P_NAME_SIZE];
-	/* for each column of the origin's table, the list of its type changes (conversion.h) */
+	/* for each column of the origin's table, the list of its type changes (values/conversion.h) */
 	List **retyped;
 	int nfills;
 	RpFill *fills;

@@ -32,13 +32,13 @@
 
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/conversion.h"
-#include "rows/datum_text.h"
 #include "rows/key_hash.h"
-#include "rows/replica_identity.h"
 #include "rows/row_body.h"
-#include "rows/sent_type.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
+#include "tables/replica_identity.h"
+#include "values/conversion.h"
+#include "values/datum_text.h"
+#include "values/sent_type.h"
 
 static Bitmapset *key_columns(const RpRelationMap *map);
 static void value_encode(Form_pg_attribute att, Datum datum, P2pValue *value);

@@ -24,12 +24,12 @@
 #include "p2p_crypto.h"
 #include "p2p_mix.h"
 
-#include "rows/datum_text.h"
-#include "rows/replica_identity.h"
 #include "rows/row_body.h"
 #include "rows/row_hash.h"
 #include "support/compat.h"
 #include "support/random.h"
+#include "tables/replica_identity.h"
+#include "values/datum_text.h"
 
 typedef enum ValueForm
 {

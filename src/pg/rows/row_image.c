@@ -16,11 +16,11 @@
 #include "utils/jsonb.h"
 #include "utils/lsyscache.h"
 
-#include "rows/datum_text.h"
 #include "rows/row_image.h"
 #include "support/attempt.h"
 #include "support/compat.h"
 #include "support/scratch.h"
+#include "values/datum_text.h"
 
 /* The bytes that an image has left. The text of a value can be much larger than its stored form. */
 typedef struct Room

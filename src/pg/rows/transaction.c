@@ -9,12 +9,12 @@
  */
 #include "postgres.h"
 
-#include "access/parallel.h"
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
 
 #include "rows/transaction.h"
+#include "support/now.h"
 
 /* The replication origin that this session has set up. */
 static RepOriginId session_origin = InvalidRepOriginId;
@@ -58,17 +58,6 @@ rp_apply_origin_release(void)
 	if (session_origin != InvalidRepOriginId)
 		replorigin_session_reset();
 	session_origin = InvalidRepOriginId;
-}
-
-/* The server has a function for that, which is meant for parallel workers. */
-void
-rp_now_set(TimestampTz transaction, TimestampTz statement)
-{
-	int number = ParallelWorkerNumber;
-
-	ParallelWorkerNumber = 0;
-	SetParallelStartTimestamps(transaction, statement);
-	ParallelWorkerNumber = number;
 }
 
 /*

@@ -21,7 +21,7 @@ typedef struct RpApplyTransaction
 	P2pVersion version;         /* slot_version with the origin in place of its slot */
 	const P2pVector *deps;
 	uint32 item;      /* number of the current change in the transaction, from 1 */
-	uint32 step;      /* position of the current operation in the transaction (rows/step.h) */
+	uint32 step;      /* position of the current operation in the transaction (versions/step.h) */
 	bool second_half; /* an update has changed the key, and apply is now inserting the new key */
 	List *opened;     /* the tables that are open (RpOpenRelation *) */
 	MemoryContext change_context; /* reset after each change */
@@ -71,11 +71,6 @@ void rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp);
 void rp_apply_origin_name(RpNode *node, int slot, P2pStamp stamp);
 /* Detach this session from its replication origin, so that the origin can be dropped. */
 void rp_apply_origin_release(void);
-/*
- * Make now() return `transaction`, and statement_timestamp() return `statement`, until the current
- * transaction ends.
- */
-void rp_now_set(TimestampTz transaction, TimestampTz statement);
 /*
  * Commit the current transaction. If rp_apply_origin_set() was called, the commit records its seq
  * and stamp as the progress of the replication origin.

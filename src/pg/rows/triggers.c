@@ -44,11 +44,11 @@
 
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "rows/repack.h"
 #include "rows/triggers.h"
 #include "support/error_text.h"
 #include "support/replica_trigger.h"
 #include "support/settings.h"
+#include "tables/repack.h"
 
 /* Triggers fire when this many rows are waiting, or at the end of the transaction. */
 #define BATCH 1000

@@ -29,11 +29,11 @@
 
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "rows/conversion.h"
-#include "rows/datum_text.h"
 #include "schema/added_value.h"
 #include "support/attempt.h"
 #include "support/compat.h"
+#include "values/conversion.h"
+#include "values/datum_text.h"
 
 /* Return a value of a column as the text of an array. */
 static char *

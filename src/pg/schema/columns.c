@@ -23,10 +23,10 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "rows/datum_text.h"
 #include "schema/columns.h"
 #include "support/compat.h"
 #include "support/settings.h"
+#include "values/datum_text.h"
 
 /* Columns that are being read. */
 typedef struct Reading

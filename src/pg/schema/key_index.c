@@ -33,11 +33,11 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/sql_command.h"
-#include "rows/excluded.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
 #include "schema/command.h"
 #include "schema/key_index.h"
+#include "tables/excluded.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
 
 static Oid best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);

@@ -31,13 +31,13 @@
 #include "node/progress.h"
 #include "node/schema_state.h"
 #include "query/blocking.h"
-#include "rows/placement_label.h"
-#include "rows/values.h"
+#include "rows/row_decode.h"
 #include "schema/lock.h"
 #include "support/duration.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"
+#include "tables/placement_label.h"
 
 /* How often to check whether apply waits for a lock of this transaction. */
 #define LOOK_FOR_APPLY_MS 100

@@ -14,8 +14,8 @@
 #include "miscadmin.h"
 #include "utils/lsyscache.h"
 
+#include "capture/value_sender.h"
 #include "query/catalog.h"
-#include "rows/value_sender.h"
 #include "schema/command.h"
 #include "schema/computed_bounds.h"
 #include "schema/definitions.h"

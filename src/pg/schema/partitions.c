@@ -43,11 +43,11 @@
 #include "rights/actor.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/placement_label.h"
-#include "rows/tables.h"
 #include "schema/partitions.h"
 #include "schema/table_changes.h"
 #include "support/replica_trigger.h"
+#include "tables/placement_label.h"
+#include "tables/tables.h"
 
 /* Rows that were deleted from one table. */
 typedef struct Rows

@@ -18,9 +18,9 @@
 #include "utils/lsyscache.h"
 
 #include "query/catalog.h"
-#include "rows/sequences.h"
 #include "schema/raise_apply.h"
 #include "schema/schema_renames.h"
+#include "sequences/divide.h"
 
 /* Return whether the caller may set a sequence. For a caller unknown here, compare the owners. */
 static bool

@@ -42,7 +42,6 @@
 #include "node/progress.h"
 #include "node/worker.h"
 #include "rights/owner.h"
-#include "rows/placement_label.h"
 #include "schema/duplicates.h"
 #include "schema/generations.h"
 #include "schema/hindrances.h"
@@ -66,6 +65,7 @@
 #include "support/crashpoint.h"
 #include "support/error_text.h"
 #include "support/settings.h"
+#include "tables/placement_label.h"
 #include "wal/barrier.h"
 
 /*

@@ -36,11 +36,11 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
-#include "rows/datum_text.h"
-#include "rows/sequences.h"
 #include "schema/relation_definition.h"
+#include "sequences/divide.h"
 #include "support/compat.h"
 #include "support/texts.h"
+#include "values/datum_text.h"
 
 /* A row of a catalog. */
 typedef struct Row

@@ -12,8 +12,8 @@
 #include "utils/acl.h"
 
 #include "query/catalog.h"
-#include "rows/repack.h"
 #include "schema/repack_commands.h"
+#include "tables/repack.h"
 
 static bool is_in_its_schema(const List *name);
 static bool is_its_trigger(const RangeVar *table, const char *trigger);

@@ -3,8 +3,8 @@
  *	  How the type of a column was changed.
  *
  * ALTER TABLE ... TYPE converts the rows that exist. An older row that arrives later must be
- * converted in the same way (rows/conversion.c). For that, this file writes down the types through
- * which a value went, and the settings on which their casts can depend, as text[]:
+ * converted in the same way (values/conversion.c). For that, this file writes down the types
+ * through which a value went, and the settings on which their casts can depend, as text[]:
  *
  *	  {setting, value, ..., "", "", old type, modifier, type in USING, modifier, ..., new type,
  *	  modifier, RP_CAST_CODE, the code of the casts}
@@ -20,7 +20,7 @@
  *
  * ALTER TYPE ... RENAME VALUE, ADD ATTRIBUTE and DROP ATTRIBUTE change the text of existing values,
  * also in columns of types that contain the changed one. For each such column, this file writes
- * down where in a value the changed type is, and what has changed. rows/reshape.c has the format.
+ * down where in a value the changed type is, and what has changed. values/reshape.c has the format.
  *
  * Called by table_changes.c.
  */
@@ -42,13 +42,13 @@
 #include "utils/typcache.h"
 
 #include "rights/owner.h"
-#include "rows/conversion.h"
-#include "rows/reshape.h"
-#include "rows/type_change.h"
 #include "schema/retype.h"
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/texts.h"
+#include "values/conversion.h"
+#include "values/reshape.h"
+#include "values/type_change.h"
 
 /* Settings on which the result of a cast can depend. */
 static const char *const valued[] = {RP_MEANING_SETTINGS};

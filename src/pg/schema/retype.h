@@ -36,7 +36,7 @@ RpReshaped *rp_relabelled(const RpTableCommand *command);
 
 /*
  * Return a text that describes how the changes in `reshaped`, a list of RpReshaped *, affect the
- * values of `type`. Returns NULL if they have no effect. rows/reshape.c defines the format.
+ * values of `type`. Returns NULL if they have no effect. values/reshape.c defines the format.
  */
 char *rp_reshape_text(const List *reshaped, Oid type);
 

@@ -24,11 +24,11 @@
 
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "rows/excluded.h"
-#include "rows/replicated.h"
-#include "rows/tables.h"
 #include "schema/rewrite.h"
 #include "schema/using.h"
+#include "tables/excluded.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
 
 /* The end of a message that is only a warning. */
 #define ONCE(level) ((level) == ERROR ? "" : " once it has rows")

@@ -42,8 +42,6 @@
 #include "conflict/stored_rows.h"
 #include "node/progress.h"
 #include "query/catalog.h"
-#include "rows/replicated.h"
-#include "rows/tables.h"
 #include "schema/added_value.h"
 #include "schema/command.h"
 #include "schema/renamed.h"
@@ -52,6 +50,8 @@
 #include "schema/table_changes.h"
 #include "support/depend.h"
 #include "support/texts.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
 
 /* What a command says about the existing rows of an added column. */
 #define VALUE_KNOWN "known"     /* all have this value */

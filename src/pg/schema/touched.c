@@ -44,12 +44,12 @@
 
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
 #include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/temporary.h"
 #include "schema/touched.h"
 #include "support/depend.h"
+#include "tables/excluded.h"
 
 /* Where an object exists. */
 typedef enum Place

@@ -17,7 +17,7 @@
  *						 different value, that is sent later: apply/column_values.c
  *	  column dropped	 its value is ignored
  *	  column renamed	 the present name is used
- *	  type changed		 its value is converted like those of the existing rows: rows/conversion.c
+ *	  type changed		 its value is converted like those of the existing rows: values/conversion.c
  *	  set NOT NULL		 a NULL is stored only after the constraint was relaxed (relax.c)
  *	  key replaced		 the row is found by the former key: apply/former_key.c
  *	  function renamed	 a conflict handler that is set gets its present name:
@@ -67,16 +67,16 @@
 #include "node/schema_state.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
 #include "rows/keys.h"
-#include "rows/log_pass.h"
-#include "rows/replicated.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "schema/translation.h"
 #include "support/monotonic.h"
 #include "support/texts.h"
+#include "tables/excluded.h"
+#include "tables/replicated.h"
 #include "versions/key_index.h"
+#include "versions/log_pass.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
 
@@ -356,7 +356,7 @@ rewritten_visit(const RpPassItem *item, void *arg)
 	Oid relation = item->tag == P2P_TAG_TRUNCATE ? InvalidOid : rp_pass_relid(item->table);
 
 	(void) arg;
-	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have skipped it (rows/excluded.h) */
+	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have skipped it (tables/excluded.h) */
 		rp_keyindex_visit(item, PG_UINT64_MAX);
 	for (int i = 0; i < nchanges && OidIsValid(relation); i++)
 	{

@@ -9,12 +9,12 @@
 
 #include "common/hashfn.h"
 
-#include "rows/type_change.h"
 #include "schema/table_changes.h"
 #include "schema/translation.h"
 #include "support/attempt.h"
 #include "support/hash_table.h"
 #include "support/texts.h"
+#include "values/type_change.h"
 
 /* The sources of one USING contain those of earlier ones, so their size can grow exponentially. */
 #define MAX_SOURCES_SIZE (64 * 1024)

@@ -3,7 +3,7 @@
  *	  The expression with which ALTER COLUMN ... TYPE ... USING converts a column.
  *
  * A row that was written before the command can arrive after it, and must get the value that the
- * command would have given it (rows/conversion.c). So each node writes the expression down, with
+ * command would have given it (values/conversion.c). So each node writes the expression down, with
  * parameters in place of the columns. The server does not keep its own analysis, so this file
  * repeats it, as the role of the command and with its settings.
  *
@@ -31,14 +31,14 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "query/unnamed_operators.h"
 #include "rights/owner.h"
-#include "rows/conversion.h"
-#include "rows/expression_code.h"
-#include "rows/expression_types.h"
 #include "schema/run.h"
 #include "schema/using.h"
 #include "support/pinned_settings.h"
-#include "support/unnamed_operators.h"
+#include "values/conversion.h"
+#include "values/expression_code.h"
+#include "values/expression_types.h"
 
 /* The state of the parser's hook. */
 typedef struct Analysis

@@ -30,10 +30,10 @@
 #include "membership/setup.h"
 #include "node/at_commit.h"
 #include "query/catalog.h"
-#include "rows/excluded.h"
-#include "rows/placement_label.h"
-#include "rows/replicated.h"
-#include "rows/tables.h"
+#include "tables/excluded.h"
+#include "tables/placement_label.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_exclude_table);
 PG_FUNCTION_INFO_V1(rp_include_table);

@@ -27,8 +27,8 @@
 #include "node/shmem.h"
 #include "query/catalog.h"
 #include "query/published.h"
-#include "rows/replicated.h"
 #include "support/settings.h"
+#include "tables/replicated.h"
 
 PG_FUNCTION_INFO_V1(rp_retry_failed);
 PG_FUNCTION_INFO_V1(rp_skip_failed);

@@ -53,8 +53,8 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/owner.h"
-#include "rows/tables.h"
 #include "support/row_builder.h"
+#include "tables/tables.h"
 
 /* Number of rows that are fetched at a time. */
 #define FETCH_ROWS 1000

@@ -40,14 +40,14 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
+#include "query/search_path.h"
 #include "rights/table_role.h"
-#include "rows/replicated.h"
-#include "rows/search_path.h"
 #include "schema/key_index.h"
 #include "schema/refusals.h"
 #include "support/compat.h"
 #include "support/directory.h"
 #include "support/settings.h"
+#include "tables/replicated.h"
 #include "transfer/dump.h"
 
 PG_FUNCTION_INFO_V1(rp_preflight);

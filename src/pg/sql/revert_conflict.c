@@ -43,12 +43,12 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/owner.h"
-#include "rows/datum_parse.h"
 #include "rows/key_scan.h"
-#include "rows/replica_identity.h"
-#include "rows/replicated.h"
 #include "rows/row_image.h"
-#include "rows/tables.h"
+#include "tables/replica_identity.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
+#include "values/datum_parse.h"
 
 PG_FUNCTION_INFO_V1(rp_revert_conflict);
 

@@ -46,10 +46,10 @@
 #include "placement/restored.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
-#include "rows/replica_identity.h"
-#include "rows/tables.h"
 #include "support/compat.h"
 #include "support/row_builder.h"
+#include "tables/replica_identity.h"
+#include "tables/tables.h"
 #include "versions/xid_versions.h"
 
 PG_FUNCTION_INFO_V1(rp_set_conflict_handler);

@@ -18,7 +18,7 @@
 #include "utils/lsyscache.h"
 
 #include "query/catalog.h"
-#include "rows/replicated.h"
+#include "tables/replicated.h"
 #include "transfer/changed_keys.h"
 
 /* Number of changes between checks whether the peer needs a keepalive. */

@@ -11,7 +11,7 @@
 
 #include "link/answer.h"
 #include "node/shmem.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 
 #include "p2p_vector.h"
 

@@ -14,7 +14,7 @@
 
 #include "membership/membership.h"
 #include "query/catalog.h"
-#include "rows/replicated.h"
+#include "tables/replicated.h"
 #include "support/hash_table.h"
 #include "transfer/changed_keys.h"
 #include "transfer/changed_tables.h"

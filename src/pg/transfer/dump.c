@@ -46,11 +46,11 @@
 #include "membership/adopted_roles.h"
 #include "node/names.h"
 #include "query/catalog.h"
-#include "rows/repack.h"
 #include "schema/temporary.h"
 #include "support/compat.h"
 #include "support/settings.h"
 #include "support/wait.h"
+#include "tables/repack.h"
 #include "transfer/dump.h"
 #include "transfer/undumped.h"
 

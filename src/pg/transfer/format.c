@@ -16,9 +16,9 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "rows/datum_text.h"
-#include "rows/replica_identity.h"
+#include "tables/replica_identity.h"
 #include "transfer/format.h"
+#include "values/datum_text.h"
 
 #define BINARY_SIGNATURE "PGCOPY\n\377\r\n\0"
 #define BINARY_SIGNATURE_SIZE 11

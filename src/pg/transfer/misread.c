@@ -27,9 +27,9 @@
 #include "utils/regproc.h"
 
 #include "query/catalog.h"
+#include "query/unnamed_operators.h"
 #include "support/depend.h"
 #include "support/scratch.h"
-#include "support/unnamed_operators.h"
 #include "transfer/misread.h"
 
 /*

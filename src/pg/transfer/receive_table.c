@@ -32,10 +32,10 @@
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "rows/datum_parse.h"
 #include "support/compat.h"
 #include "transfer/receive_table.h"
 #include "transfer/store_rows.h"
+#include "values/datum_parse.h"
 
 /* The answer that COPY FROM reads. */
 static struct
@@ -140,7 +140,7 @@ input_call(PG_FUNCTION_ARGS)
 	Datum value;
 
 	fcinfo->flinfo = own->fn_extra;
-	fcinfo->args[2].value = Int32GetDatum(-1); /* no type modifier: see rows/datum_parse.c */
+	fcinfo->args[2].value = Int32GetDatum(-1); /* no type modifier: see values/datum_parse.c */
 	value = FunctionCallInvoke(fcinfo);
 	fcinfo->flinfo = own;
 	return value;

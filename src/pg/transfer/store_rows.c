@@ -22,8 +22,8 @@
 #include "pgstat.h"
 #include "utils/rel.h"
 
-#include "rows/repack.h"
 #include "support/compat.h"
+#include "tables/repack.h"
 #include "transfer/store_rows.h"
 
 /* Rows are written together, up to these limits. */

@@ -14,7 +14,7 @@
 #include "postgres.h"
 
 #include "query/catalog.h"
-#include "rows/search_path.h"
+#include "query/search_path.h"
 #include "transfer/undumped.h"
 
 /* The members of all other extensions, as the query "members". */

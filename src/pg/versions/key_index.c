@@ -38,10 +38,10 @@
 #include "utils/memutils.h"
 
 #include "node/worker.h"
-#include "rows/log_pass.h"
 #include "support/directory.h"
 #include "support/hash_table.h"
 #include "versions/key_index.h"
+#include "versions/log_pass.h"
 #include "wal/group_note.h"
 
 typedef struct KeyEntry

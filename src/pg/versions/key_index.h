@@ -8,8 +8,8 @@
 
 #include "node/shmem.h"
 #include "node/slot_version.h"
-#include "rows/log_pass.h"
 #include "rows/relation.h"
+#include "versions/log_pass.h"
 
 /* Create the empty key index. Call once, when the apply worker starts. */
 void rp_keyindex_init(RpNode *node);
@@ -75,9 +75,9 @@ void rp_keyindex_rewritten_forget(void);
 bool rp_keyindex_is_rewritten(Oid table, TransactionId xid);
 
 /*
- * Add one change from a log (rows/log_pass.h) to the key index. Deletes, truncates and updates that
- * change a key leave a tombstone. If the change's seq is at most copied_seq, a join has copied its
- * row, and the row's version is stored, too. Call in a transaction.
+ * Add one change from a log (versions/log_pass.h) to the key index. Deletes, truncates and updates
+ * that change a key leave a tombstone. If the change's seq is at most copied_seq, a join has copied
+ * its row, and the row's version is stored, too. Call in a transaction.
  */
 void rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq);
 

@@ -16,7 +16,7 @@
 #include "utils/memutils.h"
 
 #include "node/progress.h"
-#include "rows/log_pass.h"
+#include "versions/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
 #include "wal/local_deletes.h"

@@ -6,8 +6,8 @@
 #define RP_OWNLOG_H
 
 #include "node/shmem.h"
-#include "rows/log_pass.h"
 #include "rows/transaction.h"
+#include "versions/log_pass.h"
 
 /*
  * Prepare to read this node's own change log, beginning after after_seq. rp_own_log_follow() will

@@ -1,0 +1,226 @@
+/*
+ * search_path.c
+ *	  Functions of users that rely on search_path, and the command that fixes them.
+ *
+ * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise a user could choose
+ * which function a name denotes (rights/owner.h). So a function in an index fails there if it
+ * names another function without its schema, as ll_to_earth() of the extension earthdistance does.
+ * The server restricts search_path in the same way in VACUUM, REINDEX and pg_restore. A search_path
+ * that belongs to the function is safe:
+ *
+ *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path =
+ *	  public, pg_temp
+ *
+ * Called when a change or a join fails, by sql/preflight.c, and by schema/refusals.c.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_proc.h"
+#include "utils/builtins.h"
+#include "utils/varlena.h"
+
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "query/search_path.h"
+#include "query/tree_query.h"
+#include "rights/owner.h"
+#include "rights/table_role.h"
+#include "support/attempt.h"
+
+bool
+rp_error_lacks_name(int sqlerrcode)
+{
+	return sqlerrcode == ERRCODE_UNDEFINED_FUNCTION || sqlerrcode == ERRCODE_UNDEFINED_TABLE ||
+		   sqlerrcode == ERRCODE_UNDEFINED_OBJECT || sqlerrcode == ERRCODE_UNDEFINED_SCHEMA;
+}
+
+/* Run a query that returns one text. Returns NULL if the text is empty. */
+static char *
+text_query(const char *sql, RpArg arg)
+{
+	char *result = rp_catalog_text(sql, &arg, 1);
+
+	return result[0] != '\0' ? result : NULL;
+}
+
+char *
+rp_search_path_cure(const char *text)
+{
+	char *commands = text_query(
+		"SELECT coalesce(string_agg(pg_catalog.format('ALTER FUNCTION %s"
+		" SET search_path = %I, pg_temp;',"
+		" p.oid::pg_catalog.regprocedure, n.nspname), ' ' ORDER BY p.oid), '')"
+		" FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace"
+		" JOIN pg_catalog.pg_language l ON l.oid = p.prolang"
+		" WHERE l.lanname NOT IN ('internal', 'c') AND p.prosqlbody IS NULL"
+		" AND p.prokind = 'f' AND n.nspname NOT IN ('pg_catalog', 'replp2p')"
+		" AND pg_catalog.strpos($1, pg_catalog.format('%I.%I(', n.nspname, p.proname)) > 0"
+		" AND NOT EXISTS (SELECT FROM pg_catalog.unnest(p.proconfig) s"
+		" WHERE s ^@ 'search_path=')",
+		rp_arg_text(text));
+
+	return commands == NULL
+			   ? NULL
+			   : psprintf(
+					 "Functions in indexes and columns cannot rely on the search_path of a client. "
+					 "Give them one that has all schemas that they need: %s",
+					 commands);
+}
+
+char *
+rp_search_path_cure_table(Oid relid)
+{
+	char *text = text_query(
+		"SELECT pg_catalog.concat("
+		"(SELECT string_agg(pg_catalog.pg_get_indexdef(i.indexrelid), ' ')"
+		" FROM pg_catalog.pg_index i WHERE i.indrelid = $1), ' ',"
+		"(SELECT string_agg(pg_catalog.pg_get_expr(d.adbin, d.adrelid), ' ')"
+		" FROM pg_catalog.pg_attrdef d WHERE d.adrelid = $1), ' ',"
+		"(SELECT string_agg(pg_catalog.pg_get_constraintdef(o.oid), ' ')"
+		" FROM pg_catalog.pg_constraint o JOIN pg_catalog.pg_attribute a ON a.atttypid = o.contypid"
+		" WHERE a.attrelid = $1))",
+		rp_arg_oid(relid));
+
+	return text == NULL ? NULL : rp_search_path_cure(text);
+}
+
+/* An attempt to compute the expressions of a table. */
+typedef struct Evaluation
+{
+	Oid table;
+	List *trees;
+	bool lacks_name;
+} Evaluation;
+
+/* Return the expressions of a table's indexes and generated columns. */
+static List *
+expressions_read(Oid table)
+{
+	List *all = NIL;
+	ListCell *cell;
+
+	foreach(cell, (List *) stringToNode(text_query(
+					  "SELECT concat('(', string_agg(expression, ' '), ')') FROM " RP_EXPRESSIONS
+					  " e WHERE relid = $1",
+					  rp_arg_oid(table))))
+		all = IsA(lfirst(cell), List) ? list_concat(all, lfirst(cell)) : lappend(all, lfirst(cell));
+	return all;
+}
+
+/* Callback of rp_attempt(): compute them for one row, as the role for the code of the table. */
+static void
+evaluate(void *arg)
+{
+	Evaluation *evaluation = arg;
+	StringInfo query = makeStringInfo();
+	RpOwner before;
+
+	appendStringInfoString(query, "SELECT 0");
+	for (int i = 1; i <= list_length(evaluation->trees); i++)
+		appendStringInfo(query, ", $%d", i);
+	appendStringInfo(query, " FROM ONLY %s LIMIT 1", rp_pinned_name(evaluation->table));
+	rp_owner_begin(rp_table_role(evaluation->table, NULL), &before);
+	PG_TRY();
+	{
+		SPI_connect();
+		rp_tree_query_run(query->data, evaluation->trees);
+		SPI_finish();
+	}
+	PG_CATCH();
+	{
+		evaluation->lacks_name = rp_error_lacks_name(geterrcode());
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	rp_owner_end(&before);
+}
+
+/*
+ * PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds
+ * the calls in the bodies, apart from comments and strings. It follows those that name their
+ * schema.
+ */
+static const char unqualified_sql[] =
+	"WITH RECURSIVE called (function, is_unqualified) AS ("
+	" SELECT refobjid, false FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND ("
+	"  classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index"
+	" WHERE indrelid = $1)"
+	"  OR classid = 'pg_attrdef'::regclass AND objid IN (SELECT d.oid FROM pg_attrdef d"
+	"   JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)"
+	"   WHERE adrelid = $1 AND attgenerated <> ''))"
+	" UNION SELECT q.oid, name[1] IS NULL FROM called"
+	"  JOIN pg_proc p ON p.oid = function JOIN pg_language l ON l.oid = p.prolang,"
+	"  regexp_replace(lower(p.prosrc), $$--[^\\n]*|/\\*([^*]|\\*+[^*/])*\\*+/|'[^']*'$$, '',"
+	" 'g') body,"
+	"  regexp_matches(body, $$(?:(\\w+)\"?\\.)?\"?(\\w+)\"?\\s*\\($$, 'g') name"
+	"  JOIN pg_proc q ON q.proname = name[2] JOIN pg_namespace n ON n.oid = q.pronamespace"
+	"  WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)"
+	"  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')"
+	"  AND NOT EXISTS (SELECT FROM pg_proc b"
+	"   WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace))"
+	" SELECT FROM called WHERE is_unqualified";
+
+char *
+rp_search_path_try(Oid relid)
+{
+	RpArg args[] = {rp_arg_oid(relid)};
+	Evaluation evaluation = {relid};
+	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
+
+	if (cure == NULL ||
+		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+		return cure;
+	if (rp_name_pin(relid) && (evaluation.trees = expressions_read(relid)) != NIL)
+		(void) rp_attempt(evaluate, &evaluation);
+	return evaluation.lacks_name ? cure : NULL;
+}
+
+/* Append a value of search_path as a list of string constants. The value can be any text. */
+static void
+path_append(StringInfo command, char *path)
+{
+	List *schemas;
+	ListCell *cell;
+
+	if (!SplitIdentifierString(path, ',', &schemas) || schemas == NIL)
+		schemas = list_make1("");
+	foreach(cell, schemas)
+		appendStringInfo(command, "%s%s", foreach_current_index(cell) > 0 ? ", " : "",
+						 quote_literal_cstr(lfirst(cell)));
+}
+
+/*
+ * Only functions of superusers count. An ordinary role can add its own function to its extension,
+ * and on a joining node that name can denote a function of a superuser.
+ */
+char *
+rp_search_path_commands(void)
+{
+	RpArg args[] = {rp_arg_oid(ProcedureRelationId)};
+	StringInfoData commands;
+	RpCatalog catalog;
+	uint64 n;
+
+	initStringInfo(&commands);
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(
+		"SELECT p.oid::regprocedure::text COLLATE \"C\", substr(s, 13)"
+		" FROM pg_proc p JOIN pg_roles r ON r.oid = p.proowner, unnest(p.proconfig) s"
+		" WHERE s ^@ 'search_path=' AND p.prokind = 'f' AND r.rolsuper"
+		" AND EXISTS (SELECT FROM pg_depend d"
+		"  WHERE d.classid = $1 AND d.objid = p.oid AND d.deptype = 'e')"
+		" AND EXISTS (SELECT FROM pg_depend d WHERE d.refclassid = $1 AND d.refobjid = p.oid"
+		"  AND d.classid IN ('pg_class'::regclass, 'pg_attrdef'::regclass,"
+		"   'pg_constraint'::regclass))"
+		" ORDER BY 1",
+		SPI_OK_SELECT, args, lengthof(args));
+	for (uint64 i = 0; i < n; i++)
+	{
+		appendStringInfo(&commands, "\nALTER FUNCTION %s SET search_path TO ",
+						 TextDatumGetCString(rp_column(i, 1)));
+		path_append(&commands, TextDatumGetCString(rp_column(i, 2)));
+		appendStringInfoChar(&commands, ';');
+	}
+	rp_catalog_close(&catalog);
+	return commands.data;
+}

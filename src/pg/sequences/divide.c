@@ -1,0 +1,698 @@
+/*
+ * divide.c
+ *	  Changes the definitions of sequences.
+ *
+ * All permanent sequences are changed, whether or not a table uses them, also those of extensions.
+ * The definition itself shows whether this extension has changed it (p2p_sequence.c), so there is
+ * no table that could disagree with it.
+ *
+ * A pool is a sequence with an increment above 1. Each node gets its own range of a pool's values.
+ * An application may use a pool without a column default, so this file searches other columns for
+ * used values, too.
+ *
+ * AlterSequence() is called directly, because event triggers of users must not see our changes. It
+ * makes sessions forget the values that they have cached. Its lock waits for all transactions that
+ * have used the sequence, so none of them can still commit a value that is no longer the node's
+ * own.
+ */
+#include "postgres.h"
+
+#include "access/generic_xlog.h"
+#include "access/htup_details.h"
+#include "access/relation.h"
+#include "access/tableam.h"
+#include "access/xact.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_sequence.h"
+#include "catalog/pg_type.h"
+#include "commands/sequence.h"
+#include "common/int.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "nodes/parsenodes.h"
+#include "parser/parse_node.h"
+#include "storage/bufmgr.h"
+#include "storage/lmgr.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "p2p_numbers.h"
+
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "sequences/column_last.h"
+#include "sequences/divide.h"
+#include "support/attempt.h"
+#include "support/compat.h"
+
+/* What keys_last() has found. Valid while all sequences are defined. */
+static struct
+{
+	Oid owner; /* of the sequences */
+	int64 low;
+	int64 high;
+	int64 last;
+} keys;
+
+/* How long rp_sequences_restore() waits for one sequence. */
+#define RESTORE_PATIENCE "1s"
+
+/* Number of pools of a sequence that the applications of a former member may still be using. */
+#define POOLS_IN_USE 100
+/*
+ * Number of values that other nodes may generate before they receive the command that turns a
+ * sequence into a pool.
+ */
+#define VALUES_ON_THE_WAY 10000
+
+bool
+rp_sequence_read(Oid relation, P2pSequence *sequence)
+{
+	HeapTuple tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(relation));
+	Form_pg_sequence form;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	form = (Form_pg_sequence) GETSTRUCT(tuple);
+	sequence->start = form->seqstart;
+	sequence->increment = form->seqincrement;
+	sequence->min = form->seqmin;
+	sequence->max = form->seqmax;
+	sequence->cycle = form->seqcycle;
+	sequence->type_min = form->seqtypid == INT2OID   ? PG_INT16_MIN
+						 : form->seqtypid == INT4OID ? PG_INT32_MIN
+													 : PG_INT64_MIN;
+	sequence->type_max = form->seqtypid == INT2OID   ? PG_INT16_MAX
+						 : form->seqtypid == INT4OID ? PG_INT32_MAX
+													 : PG_INT64_MAX;
+	ReleaseSysCache(tuple);
+	return true;
+}
+
+void
+rp_sequence_state(Oid relation, int64 *last, bool *called)
+{
+	Relation rel = relation_open(relation, AccessShareLock);
+	TupleTableSlot *slot;
+	TableScanDesc scan;
+
+	if (rel->rd_rel->relkind != RELKIND_SEQUENCE)
+		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				errmsg("\"%s\" is not a sequence", RelationGetRelationName(rel)));
+	slot = table_slot_create(rel, NULL);
+	scan = rp_table_scan_begin(rel, GetActiveSnapshot());
+	if (!table_scan_getnextslot(scan, ForwardScanDirection, slot))
+		elog(ERROR, "sequence \"%s\" has no row", RelationGetRelationName(rel));
+	slot_getallattrs(slot);
+	*last = DatumGetInt64(slot->tts_values[SEQ_COL_LASTVAL - 1]);
+	*called = DatumGetBool(slot->tts_values[SEQ_COL_CALLED - 1]);
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(slot);
+	relation_close(rel, AccessShareLock);
+}
+
+List *
+rp_sequences_find(const List *which)
+{
+	StringInfoData sql;
+	RpCatalog catalog;
+	MemoryContext context = CurrentMemoryContext;
+	List *found;
+	ListCell *cell;
+	uint64 n;
+
+	initStringInfo(&sql);
+	appendStringInfoString(&sql,
+						   "SELECT c.oid FROM pg_catalog.pg_class c WHERE " RP_IS_USER_SEQUENCE);
+	foreach(cell, which)
+		appendStringInfo(&sql, "%s%u", cell == list_head(which) ? " AND c.oid IN (" : ", ",
+						 lfirst_oid(cell));
+	appendStringInfo(&sql, "%s ORDER BY 1", which != NIL ? ")" : "");
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run(sql.data, SPI_OK_SELECT, NULL, 0);
+	found = rp_column_oids(n, context);
+	rp_catalog_close(&catalog);
+	pfree(sql.data);
+	return found;
+}
+
+/*
+ * The columns that use sequence $1: it belongs to the column, or the column's default calls it.
+ * Anybody can write such a default, so the owner of the table must have the right to use the
+ * sequence.
+ */
+static const char users_sql[] =
+	"SELECT a.attrelid, a.attname FROM pg_catalog.pg_attribute a"
+	" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
+	" WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND NOT a.attisdropped"
+	" AND a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)"
+	" AND (EXISTS (SELECT FROM pg_catalog.pg_depend d"
+	"  WHERE d.classid = 'pg_class'::regclass AND d.objid = $1"
+	"  AND d.refclassid = 'pg_class'::regclass AND d.refobjid = a.attrelid"
+	"  AND d.refobjsubid = a.attnum)"
+	" OR EXISTS (SELECT FROM pg_catalog.pg_attrdef f"
+	"  JOIN pg_catalog.pg_depend d ON d.classid = 'pg_attrdef'::regclass"
+	"  AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass"
+	"  AND d.refobjid = $1"
+	"  WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum"
+	"  AND has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE')))";
+
+/*
+ * Where an ORM may store the values of sequence $1, which it calls without a default: in the
+ * primary keys without a default that belong to the owner of the sequence.
+ */
+static const char keys_sql[] =
+	"SELECT a.attrelid, a.attname FROM pg_catalog.pg_index i"
+	" JOIN pg_catalog.pg_class c ON c.oid = i.indrelid"
+	" JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[0]"
+	" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace AND n.nspname <> 'replp2p'"
+	" WHERE i.indisprimary AND c.relpersistence <> 't' AND NOT c.relispartition"
+	" AND NOT a.atthasdef AND a.attidentity = ''"
+	" AND a.atttypid IN ('int4'::regtype, 'int8'::regtype)"
+	" AND c.relowner = (SELECT s.relowner FROM pg_catalog.pg_class s WHERE s.oid = $1)";
+
+/*
+ * Find the last value between two limits in the columns of a query. Returns the number of columns.
+ * Leaves *last as it is if they have no such value. Needs an open catalog.
+ */
+static uint64
+columns_last(const char *sql, Oid relation, bool descending, int64 low, int64 high, int64 *last)
+{
+	RpArg args[] = {rp_arg_oid(relation)};
+	uint64 n = rp_catalog_run(sql, SPI_OK_SELECT, args, lengthof(args));
+	Oid *tables = palloc(n * sizeof(Oid) + 1);
+	char(*columns)[NAMEDATALEN] = palloc(n * NAMEDATALEN + 1);
+
+	for (uint64 i = 0; i < n; i++)
+	{
+		tables[i] = DatumGetObjectId(rp_column(i, 1));
+		rp_column_name(i, 2, columns[i]);
+	}
+	for (uint64 i = 0; i < n; i++)
+	{
+		int64 value;
+
+		if (rp_column_last(tables[i], columns[i], descending, (RpLimits) {low, high}, &value))
+			*last = descending ? Min(*last, value) : Max(*last, value);
+	}
+	return n;
+}
+
+/*
+ * Move a value beyond those that are stored in the columns that use a sequence. Needs an open
+ * catalog.
+ */
+static void
+rows_skip(Oid relation, bool descending, int64 *from)
+{
+	int64 none = descending ? PG_INT64_MAX : PG_INT64_MIN;
+	int64 last = none;
+
+	/* any writer can store a bigint so far ahead that few values would be left after it */
+	(void) columns_last(users_sql, relation, descending, *from / 2 + PG_INT64_MIN / 2,
+						*from / 2 + PG_INT64_MAX / 2 + 1, &last);
+	if (last == none)
+		return;
+	if (descending && last <= *from && last > PG_INT64_MIN)
+		*from = last - 1;
+	else if (!descending && last >= *from && last < PG_INT64_MAX)
+		*from = last + 1;
+}
+
+/*
+ * Return the last value between two limits in the columns where an ORM may store the values of a
+ * sequence, or 0. That is the same for all sequences of an owner, and there may be hundreds.
+ */
+static int64
+keys_last(Oid relation, int64 low, int64 high)
+{
+	Oid owner = rp_table_owner(relation);
+
+	if (keys.owner != owner || keys.low != low || keys.high != high)
+	{
+		keys.owner = InvalidOid;
+		keys.last = 0;
+		(void) columns_last(keys_sql, relation, false, low, high, &keys.last);
+		keys.owner = owner;
+		keys.low = low;
+		keys.high = high;
+	}
+	return keys.last;
+}
+
+/*
+ * Move a value of a pool beyond those that are stored, within a range or block of values, and
+ * beyond pools that applications have got, but not stored yet. If keys are at the end of the range,
+ * they probably have nothing to do with the sequence.
+ */
+static void
+pool_skip(Oid relation, const P2pSequence *pool, int64 *from)
+{
+	int64 low = Max(pool->min - pool->increment, 1);
+	int64 high = p2p_sequence_is_range(pool) ? pool->max + pool->increment - 1
+				 : *from > PG_INT32_MAX      ? pool->type_max
+											 : PG_INT32_MAX;
+	int64 last = 0;
+	int64 next;
+	bool is_known = columns_last(users_sql, relation, false, low, high, &last) > 0;
+
+	if (!is_known)
+		last = keys_last(relation, low, high);
+	if (last >= *from && !pg_add_s64_overflow(last, POOLS_IN_USE * pool->increment, &next) &&
+		(is_known || next < high - 2 * pool->increment))
+		*from = next;
+}
+
+bool
+rp_sequence_skip_rows(Oid relation, int64 *value)
+{
+	P2pSequence sequence;
+	RpCatalog catalog;
+	int64 from = *value;
+	int64 next;
+
+	rp_catalog_open(&catalog);
+	rows_skip(relation, false, &from);
+	rp_catalog_close(&catalog);
+	if (from == *value || !rp_sequence_read(relation, &sequence) ||
+		!p2p_sequence_next(&sequence, from, &next))
+		return false;
+	*value = from - 1;
+	return true;
+}
+
+/* Return whether a sequence is a pool: an application uses the values between two of its values. */
+static bool
+is_pool(const P2pSequence *sequence)
+{
+	return sequence->increment > 1 &&
+		   (p2p_sequence_is_range(sequence) || !p2p_sequence_is_divided(sequence));
+}
+
+/* Return the value that a sequence would return next, by its definition. */
+static int64
+value_next(Oid relation, const P2pSequence *sequence)
+{
+	int64 last;
+	int64 next;
+	bool called;
+
+	rp_sequence_state(relation, &last, &called);
+	if (!called)
+		return last;
+	/* at the end of the type, the sequence has no next value, and stays where it is */
+	return pg_add_s64_overflow(last,
+							   is_pool(sequence)         ? sequence->increment
+							   : sequence->increment < 0 ? -1
+														 : 1,
+							   &next)
+			   ? last
+			   : next;
+}
+
+static DefElem *
+option_make(char *name, int64 value)
+{
+	return makeDefElem(name, (Node *) makeFloat(psprintf(INT64_FORMAT, value)), -1);
+}
+
+/* Change a definition. restart: the next value; NULL = the sequence has come to its end. */
+static void
+sequence_alter(Oid relation, const P2pSequence *to, const int64 *restart)
+{
+	AlterSeqStmt *statement = makeNode(AlterSeqStmt);
+
+	(void) rp_name_pin(relation);
+	statement->sequence =
+		makeRangeVar(get_namespace_name(get_rel_namespace(relation)), get_rel_name(relation), -1);
+	statement->options =
+		list_make4(option_make("increment", to->increment), option_make("minvalue", to->min),
+				   option_make("maxvalue", to->max), option_make("start", to->start));
+	if (restart != NULL)
+		statement->options = lappend(statement->options, option_make("restart", *restart));
+	(void) AlterSequence(make_parsestate(NULL), statement);
+	CommandCounterIncrement();
+}
+
+/* Let a value count as used. Needs an open catalog. */
+static void
+value_use(Oid relation, int64 value)
+{
+	(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(relation), Int64GetDatum(value));
+}
+
+/*
+ * Change a definition, and continue with a value. If that is after its end, the sequence has ended.
+ */
+static void
+sequence_continue(Oid relation, const P2pSequence *to, int64 next)
+{
+	int64 value = Max(to->min, Min(next, to->max));
+	RpCatalog catalog;
+
+	sequence_alter(relation, to, &value);
+	if (to->increment > 0 ? next <= value : next >= value)
+		return;
+	rp_catalog_open(&catalog);
+	value_use(relation, value);
+	rp_catalog_close(&catalog);
+}
+
+/* Return whether a sequence needs any work. If so, also return its definition. */
+static bool
+concerns(Oid relation, uint32 step, P2pSequence *now)
+{
+	return rp_sequence_read(relation, now) &&
+		   (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now)));
+}
+
+/*
+ * Find the next value of a pool in the range of this node. Returns false if the range is used up.
+ *
+ * The node begins with its range if the sequence comes from another node or its dump, or starts
+ * elsewhere. A former member can have used the range. A user's own sequence continues at its
+ * current value, unless after_rows says that a join has copied it from the sponsor.
+ */
+static bool
+range_enter(Oid relation, const P2pSequence *now, const P2pSequence *range, int64 from,
+			bool after_rows, int64 *next)
+{
+	int64 last;
+	bool called;
+
+	rp_sequence_state(relation, &last, &called);
+	if (p2p_sequence_is_range(now) ? now->min != range->min
+								   : after_rows || (!called && from > range->max))
+	{
+		bool is_inside = called && from > range->min && from <= range->max;
+		int64 reached = from;
+
+		from = range->start;
+		pool_skip(relation, range, &from);
+		if (is_inside)
+			from = Max(from, reached); /* a node that joins again with its rows */
+	}
+	return p2p_sequence_next(range, from, next);
+}
+
+/* Define one sequence for a node. Needs an open catalog. */
+static void
+sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
+{
+	P2pSequence now;
+	P2pSequence to;
+	int64 from;
+	int64 next;
+	bool has_next;
+	bool called;
+
+	if (!concerns(relation, step, &now))
+		return;
+	LockRelationOid(relation, ShareRowExclusiveLock);
+	if (!concerns(relation, step, &now))
+		return;
+	from = value_next(relation, &now);
+	/* a pool whose values have already left the integers */
+	if (is_pool(&now) && !p2p_sequence_is_range(&now) && from > PG_INT32_MAX)
+		now.start = Max(now.start, from);
+	to = p2p_sequence_divide(&now, number, step);
+	if (to.min >= to.max || to.start < to.min || to.start > to.max)
+		return; /* a user's sequence that only looks divided */
+	if (p2p_sequence_is_range(&to))
+	{
+		has_next = range_enter(relation, &now, &to, from, after_rows, &next);
+		if (!has_next && (!p2p_sequence_is_range(&now) || (now.min == to.min && now.max == to.max)))
+			return;
+		if (!has_next)
+			ereport(ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
+					errmsg("no values of sequence \"%s\" are left for this node",
+						   get_rel_name(relation)),
+					errhint("Run ALTER SEQUENCE ... AS bigint START WITH 3000000001 RESTART on a "
+							"member."));
+	}
+	else
+	{
+		int64 after = from;
+
+		if (after_rows && is_pool(&now))
+			pool_skip(relation, &to, &after);
+		else if (after_rows)
+			rows_skip(relation, now.increment < 0, &after);
+		/* a row at the very end must not leave this node with the values of its sponsor */
+		has_next = p2p_sequence_next(&to, after, &next) || p2p_sequence_next(&to, from, &next);
+	}
+	if (now.start != to.start || now.increment != to.increment || now.min != to.min ||
+		now.max != to.max || (has_next && next != from))
+		sequence_alter(relation, &to, has_next ? &next : NULL);
+	/* the few values that are left belong to other nodes */
+	rp_sequence_state(relation, &from, &called);
+	if (!has_next && !called)
+		value_use(relation, from);
+}
+
+void
+rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows)
+{
+	List *sequences = rp_sequences_find(which);
+	RpCatalog catalog;
+	ListCell *cell;
+
+	if (sequences == NIL)
+		return;
+	keys.owner = InvalidOid;
+	rp_catalog_open(&catalog);
+	foreach(cell, sequences)
+	{
+		CHECK_FOR_INTERRUPTS();
+		sequence_divide(lfirst_oid(cell), number, step, after_rows);
+	}
+	rp_catalog_close(&catalog);
+	list_free(sequences);
+}
+
+/*
+ * Return whether the command needs the user's definition, because it sets limits. But if the nodes
+ * could not divide the result, and it has enough values, they keep their steps: so their values
+ * remain different.
+ */
+static bool
+needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
+{
+	P2pSequence then = *user;
+
+	then.min = change->sets_min ? change->min : user->min;
+	then.max = Min(user->max, change->max);
+	then.cycle = change->cycles;
+	return change->sets_limits && (p2p_sequence_can_be_divided(&then) || then.increment < 0 ||
+								   then.start > then.max - P2P_NUMBERS);
+}
+
+bool
+rp_sequence_has_ended(Oid relation)
+{
+	P2pSequence now;
+
+	return rp_sequence_read(relation, &now) && !is_pool(&now) &&
+		   (now.increment > 0 ? value_next(relation, &now) > now.max
+							  : value_next(relation, &now) < now.min);
+}
+
+void
+rp_sequence_open(Oid relation, const RpSequenceChange *change)
+{
+	int64 increment = change->increment;
+	P2pSequence now;
+	P2pSequence user;
+	RpCatalog catalog;
+	int64 next;
+	bool changes;
+
+	LockRelationOid(relation, ShareRowExclusiveLock);
+	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
+		return;
+	user = p2p_sequence_divide(&now, 0, 1);
+	next = value_next(relation, &now);
+	if (is_pool(&now) && next > now.max && !change->restarts)
+		return; /* used up: must not continue after the range */
+	if (!is_pool(&now) && next == now.start)
+		next = user.start; /* this node has not used it */
+	/*
+	 * the nodes will divide the values in another way: nobody may get a value that another one has
+	 * used
+	 */
+	changes = increment != 0 && (increment > 1) != is_pool(&now);
+	if (changes)
+	{
+		keys.owner = InvalidOid;
+		rp_catalog_open(&catalog);
+		if (is_pool(&now))
+			pool_skip(relation, &user, &next);
+		else
+			rows_skip(relation, now.increment < 0, &next);
+		rp_catalog_close(&catalog);
+		if (increment > 0 && now.increment > 0 && next <= user.max - 2 * VALUES_ON_THE_WAY)
+			next += VALUES_ON_THE_WAY;
+	}
+	if (changes || is_pool(&now) || needs_user_limits(&user, change))
+		sequence_continue(relation, &user, next);
+}
+
+void
+rp_sequence_fit(Oid relation, const RpSequenceChange *change)
+{
+	P2pSequence to;
+	int64 last;
+	bool called;
+
+	if (!rp_sequence_read(relation, &to))
+		return;
+	rp_sequence_state(relation, &last, &called);
+	to.min = Max(to.min, change->min);
+	to.max = Min(to.max, change->max);
+	if (to.min >= to.max || (Min(last, to.start) >= to.min && Max(last, to.start) <= to.max))
+		return;
+	to.start = Max(to.min, Min(to.start, to.max));
+	sequence_continue(relation, &to, value_next(relation, &to));
+}
+
+bool
+rp_sequence_pass(Oid relation, int64 value)
+{
+	P2pSequence now;
+
+	if (!rp_sequence_read(relation, &now) || now.increment < 0 || value <= now.max)
+		return false;
+	/* in a pool, the value belongs to the range of another node */
+	if (!p2p_sequence_is_range(&now))
+		sequence_continue(relation, &now, value);
+	return true;
+}
+
+/* Return whether a pool can continue at a value without a search. If so, round it into *next. */
+static bool
+range_accepts(Oid relation, const P2pSequence *range, bool forwards, int64 value, int64 *next)
+{
+	return value >= range->min && (!forwards || value >= value_next(relation, range)) &&
+		   p2p_sequence_next(range, value, next);
+}
+
+bool
+rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
+{
+	P2pSequence range;
+	RpCatalog catalog;
+	int64 from;
+	int64 next;
+
+	if (!rp_sequence_read(relation, &range) || !p2p_sequence_is_range(&range) || *value < 1 ||
+		*value > range.type_max)
+		return false;
+	from = value_next(relation, &range);
+	if (range_accepts(relation, &range, forwards, *value, &next))
+	{
+		*value = next;
+		return true;
+	}
+	keys.owner = InvalidOid;
+	rp_catalog_open(&catalog);
+	pool_skip(relation, &range, &from);
+	rp_catalog_close(&catalog);
+	if (!p2p_sequence_next(&range, from, value))
+		rp_sequence_state(relation, value, called);
+	else
+		*called = false;
+	return true;
+}
+
+/*
+ * Like setval(), but never go back. The server has no such function. The comparison needs the lock
+ * of the page, because other sessions can call nextval() meanwhile.
+ */
+static void
+state_advance(Oid relation, int64 last, bool called)
+{
+	Relation rel = relation_open(relation, RowExclusiveLock);
+	GenericXLogState *record = GenericXLogStart(rel);
+	Buffer buffer = ReadBuffer(rel, 0);
+	HeapTupleData tuple;
+	Form_pg_sequence_data state;
+	Page page;
+
+	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
+	/* recovery has other bytes in this page, because nextval() logs values in advance */
+	page = GenericXLogRegisterBuffer(record, buffer, GENERIC_XLOG_FULL_IMAGE);
+	tuple.t_data = (HeapTupleHeader) PageGetItem(page, PageGetItemId(page, FirstOffsetNumber));
+	state = (Form_pg_sequence_data) GETSTRUCT(&tuple);
+	if (last > state->last_value || (last == state->last_value && called))
+	{
+		state->last_value = last;
+		state->is_called = called;
+		state->log_cnt = 0;
+		(void) GenericXLogFinish(record);
+	}
+	else
+		GenericXLogAbort(record);
+	UnlockReleaseBuffer(buffer);
+	relation_close(rel, NoLock);
+}
+
+void
+rp_sequence_raise(Oid relation, int64 value)
+{
+	P2pSequence now;
+	bool called = false;
+
+	if (!rp_sequence_read(relation, &now) || now.increment < 0)
+		return;
+	if (p2p_sequence_is_range(&now))
+	{
+		if (rp_pool_set(relation, true, &value, &called))
+			state_advance(relation, value, called);
+	}
+	else if (p2p_sequence_next(&now, value, &value))
+		state_advance(relation, value, false);
+	else
+		state_advance(relation, now.max, true);
+}
+
+/* Callback of rp_attempt_if(). */
+static void
+restore_run(void *relation)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
+							 GUC_ACTION_SAVE, true, 0, false);
+	sequence_divide(*(Oid *) relation, 0, 1, true);
+	rp_catalog_close(&catalog);
+}
+
+/* No sequence may keep the node from leaving. */
+void
+rp_sequences_restore(void)
+{
+	List *sequences = rp_sequences_find(NIL);
+	ListCell *cell;
+
+	keys.owner = InvalidOid;
+	foreach(cell, sequences)
+	{
+		const ErrorData *error =
+			rp_attempt_if(restore_run, &lfirst_oid(cell), rp_is_no_cancellation);
+
+		CHECK_FOR_INTERRUPTS();
+		if (error != NULL)
+			ereport(WARNING, errcode(error->sqlerrcode),
+					errmsg("sequence \"%s\" keeps its definition: %s",
+						   get_rel_name(lfirst_oid(cell)), error->message),
+					errhint("It works, with gaps. To remove the gaps, run ALTER SEQUENCE ... "
+							"INCREMENT BY 1 MINVALUE 1. If its increment was above 1 before, it "
+							"works up to MAXVALUE."));
+	}
+	list_free(sequences);
+}

@@ -1,0 +1,204 @@
+/*
+ * marks.c
+ *	  Tells the other members how far the sequences of this node have come.
+ *
+ * A joining node can get the sequence numbers of a former member (membership/numbers.c). It must
+ * continue after that member's values. The tables do not tell which these are: rows are deleted,
+ * and an application can store a value anywhere, in any form.
+ *
+ * So each member publishes a mark for a sequence: a value that is a margin ahead of its last value.
+ * When it has used half of the margin, it publishes the next mark. The first mark is a margin after
+ * the start of the sequence, and needs no message.
+ *
+ * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
+ * margin, and is lost before the next mark has reached another member.
+ *
+ * A mark travels as an insert into replp2p.sent_sequence_marks, which keeps no rows. Each node
+ * stores it in replp2p.sequence_marks under its own OID of the sequence, so that it survives a new
+ * name.
+ *
+ * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "p2p_numbers.h"
+
+#include "query/catalog.h"
+#include "query/published.h"
+#include "sequences/divide.h"
+#include "sequences/marks.h"
+#include "tables/replicated.h"
+
+/* The margin is this part of the values that are left, and at most MAX_MARGIN. */
+#define MARGIN_PARTS 256
+#define MAX_MARGIN (1 << 18)
+
+/* Columns of replp2p.sent_sequence_marks. */
+enum
+{
+	COLUMN_SCHEMA = 1,
+	COLUMN_NAME,
+	COLUMN_NUMBER,
+	COLUMN_VALUE,
+	COLUMN_OWNER
+};
+
+/* Return the margin after a value of a sequence, with the sign of its increment. */
+static int64
+margin_after(const P2pSequence *sequence, int64 value)
+{
+	if (sequence->increment > 0)
+		return (int64) Min(((uint64) sequence->max - (uint64) value) / MARGIN_PARTS, MAX_MARGIN);
+	return -(int64) Min(((uint64) value - (uint64) sequence->min) / MARGIN_PARTS, MAX_MARGIN);
+}
+
+static bool
+is_after(const P2pSequence *sequence, int64 value, int64 other)
+{
+	return sequence->increment > 0 ? value > other : value < other;
+}
+
+/*
+ * Return the furthest mark of a sequence number, or of all if number is -1. Marks beyond the limits
+ * of the sequence belong to the ranges of other nodes. Needs an open catalog.
+ */
+static int64
+mark_read(Oid relation, const P2pSequence *sequence, int32 number)
+{
+	static RpStatement select = {"SELECT value FROM replp2p.sequence_marks WHERE relation = $1"
+								 " AND $2 IN (number, -1) AND value BETWEEN $3 AND $4",
+								 SPI_OK_SELECT};
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(number), rp_arg_int8(sequence->min),
+					rp_arg_int8(sequence->max)};
+	uint64 n = rp_statement_run(&select, args, lengthof(args));
+	int64 mark = sequence->start + margin_after(sequence, sequence->start);
+
+	for (uint64 i = 0; i < n; i++)
+	{
+		if (is_after(sequence, DatumGetInt64(rp_column(i, 1)), mark))
+			mark = DatumGetInt64(rp_column(i, 1));
+	}
+	SPI_freetuptable(SPI_tuptable);
+	return mark;
+}
+
+static void
+mark_store(Oid relation, int32 number, int64 value)
+{
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(number), rp_arg_int8(value)};
+
+	(void) rp_catalog_execute("INSERT INTO replp2p.sequence_marks VALUES ($1, $2, $3)"
+							  " ON CONFLICT (relation, number) DO UPDATE SET value = $3",
+							  SPI_OK_INSERT, args, lengthof(args));
+}
+
+static void
+mark_send(Oid relation, int32 number, int64 value)
+{
+	RpArg args[] = {rp_arg_name(get_namespace_name(get_rel_namespace(relation))),
+					rp_arg_name(get_rel_name(relation)), rp_arg_int4(number), rp_arg_int8(value),
+					rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false))};
+
+	mark_store(relation, number, value);
+	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_SEQUENCE_MARKS
+							  " VALUES ($1, $2, $3, $4, $5)",
+							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_SEQUENCE_MARKS, SPI_OK_DELETE, NULL,
+							  0);
+}
+
+/* Publish the mark of a locked sequence if that is due. Needs an open catalog. */
+static void
+mark_renew(Oid relation, int32 number)
+{
+	P2pSequence sequence;
+	int64 last;
+	int64 margin;
+	bool called;
+
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence))
+		return;
+	rp_sequence_state(relation, &last, &called);
+	margin = margin_after(&sequence, last);
+	if (is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
+		mark_send(relation, number, last + margin);
+}
+
+bool
+rp_marks_publish(uint32 number)
+{
+	List *sequences = rp_sequences_find(NIL);
+	RpCatalog catalog;
+	ListCell *cell;
+	bool complete = true;
+
+	rp_catalog_open(&catalog);
+	foreach(cell, sequences)
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (!ConditionalLockRelationOid(lfirst_oid(cell), AccessShareLock))
+		{
+			complete = false;
+			continue;
+		}
+		mark_renew(lfirst_oid(cell), (int32) number);
+		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
+	}
+	rp_catalog_close(&catalog);
+	return complete;
+}
+
+void
+rp_mark_receive(TupleTableSlot *row)
+{
+	Oid relation = rp_table_of(NameStr(*DatumGetName(rp_published_column(row, COLUMN_SCHEMA))),
+							   NameStr(*DatumGetName(rp_published_column(row, COLUMN_NAME))));
+	int32 number = DatumGetInt32(rp_published_column(row, COLUMN_NUMBER));
+
+	if (get_rel_relkind(relation) == RELKIND_SEQUENCE && number >= 0 && number < P2P_NUMBERS &&
+		rp_owner_fits(relation, NameStr(*DatumGetName(rp_published_column(row, COLUMN_OWNER)))))
+		mark_store(relation, number, DatumGetInt64(rp_published_column(row, COLUMN_VALUE)));
+}
+
+/* Move one sequence beyond all its marks. Needs an open catalog. */
+static void
+mark_skip(Oid relation)
+{
+	P2pSequence sequence;
+	int64 mark;
+	int64 next;
+	int64 last;
+	bool called;
+
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence))
+		return;
+	mark = mark_read(relation, &sequence, -1);
+	rp_sequence_state(relation, &last, &called);
+	if (is_after(&sequence, last, mark))
+		return;
+	/* if this node has no value from the mark on, the sequence ends */
+	if (!p2p_sequence_next(&sequence, mark, &next))
+		next = sequence.increment > 0 ? sequence.max : sequence.min;
+	(void) DirectFunctionCall2(setval_oid, ObjectIdGetDatum(relation), Int64GetDatum(next));
+}
+
+void
+rp_marks_skip(const List *sequences)
+{
+	RpCatalog catalog;
+	const ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	foreach(cell, sequences)
+	{
+		CHECK_FOR_INTERRUPTS();
+		mark_skip(lfirst_oid(cell));
+	}
+	rp_catalog_close(&catalog);
+}

@@ -1,0 +1,59 @@
+/*
+ * replicated.h
+ *	  Which tables can be replicated at all. Capture sends no others, and apply accepts no others.
+ */
+#ifndef RP_TABLES_REPLICATED_H
+#define RP_TABLES_REPLICATED_H
+
+#include "postgres.h"
+
+#include "catalog/pg_class.h"
+
+#include "support/compat.h"
+
+/* The tables of the extension whose rows are replicated. Members only ever insert into them. */
+#define RP_MEMBERSHIP_LOG "membership"
+#define RP_HANDLER_LOG "handler_changes"
+#define RP_SCHEMA_LOG "schema_log"
+#define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
+
+/*
+ * Check whether a relation can be replicated at all. Return NULL if it can, and otherwise the
+ * reason as a sentence in static memory. class is the relation's pg_class row.
+ * replp2p.exclude_table() is not taken into account.
+ */
+const char *rp_never_replicated(Oid relation, Form_pg_class class);
+/*
+ * Check whether a relation is a system table or belongs to the extension. If so, return a sentence
+ * in static memory that says which; otherwise return NULL. Unlike in rp_never_replicated(), the
+ * extension's replicated tables are no exception.
+ */
+const char *rp_system_relation(Oid relation, Form_pg_class class);
+/*
+ * An SQL condition on pg_class c and pg_namespace n that is true for the users' tables that store
+ * rows and can be replicated. It combines rp_never_replicated() and rp_system_relation(), for
+ * queries that must see the catalog in their own snapshot. The view replp2p.tables has the same
+ * condition.
+ */
+#define RP_IS_USER_TABLE \
+	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384" \
+	" AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')"
+
+/*
+ * Look up the current pg_class row of relation, call rule with it, and return the result. rule is
+ * rp_never_replicated or rp_system_relation. Return NULL if the relation does not exist.
+ */
+const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
+/*
+ * Return whether the local owner of a table has the name `there`, which is the owner's name on
+ * another node. Always true if replp2p.allow_different_owners is on.
+ */
+bool rp_owner_fits(Oid relation, const char *there);
+/*
+ * Raise an ERROR which says that a table has different owners on this node (role `here`) and on the
+ * origin of a change (role name `there`). Do not call this if replp2p.allow_different_owners is on.
+ */
+pg_noreturn void rp_owner_refuse(const char *schema, const char *table, Oid here,
+								 const char *there);
+
+#endif /* RP_TABLES_REPLICATED_H */

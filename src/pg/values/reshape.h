@@ -1,0 +1,36 @@
+/*
+ * reshape.h
+ *	  Rewrites the text of a value whose type has had its labels or attributes changed.
+ */
+#ifndef RP_VALUES_RESHAPE_H
+#define RP_VALUES_RESHAPE_H
+
+#include "postgres.h"
+
+#include "support/compat.h"
+
+/* The first element of a type change's description, if the description is for rp_shape_of(). */
+#define RP_RESHAPE "reshape"
+
+/*
+ * How the text of a value changes after ALTER TYPE has renamed an enum label, or added or dropped
+ * an attribute.
+ */
+typedef struct RpShape RpShape;
+
+/*
+ * Parse the description of a type change into an RpShape in CurrentMemoryContext. description is
+ * the text form of a text[] that schema/retype.c has written. Return NULL if it does not begin with
+ * RP_RESHAPE. Raises an ERROR if it is malformed.
+ */
+RpShape *rp_shape_of(const char *description);
+/*
+ * Rewrite the text of a value from before the type change `shape` into the text that the value has
+ * now. If text does not fit the shape, no error is raised here. The result is then invalid, and the
+ * type's input function refuses it.
+ */
+const char *rp_shape_apply(const RpShape *shape, const char *text);
+/* Raise an ERROR which says that the description of a type change is malformed. */
+pg_noreturn void rp_change_refuse(void);
+
+#endif /* RP_VALUES_RESHAPE_H */
