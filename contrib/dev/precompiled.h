@@ -24,4 +24,3 @@
 #include "utils/syscache.h"
 
 #include "node/shmem.h"
-#include "support/compat.h"

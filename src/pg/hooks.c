@@ -66,8 +66,9 @@
 #include "schema/raises.h"
 #include "schema/script_settings.h"
 #include "schema/touched.h"
+#include "server/compat_executor.h"
+#include "server/compat_planner.h"
 #include "subjects.h"
-#include "support/compat.h"
 #include "wal/local_deletes.h"
 
 /*

@@ -26,7 +26,6 @@
 #include "placement/scan.h"
 #include "rows/full_identity.h"
 #include "schema/script_settings.h"
-#include "support/compat.h"
 #include "support/settings.h"
 
 PG_MODULE_MAGIC;

@@ -37,6 +37,7 @@
 #include "node/sync_state.h"
 #include "placement/state.h"
 #include "rejoin/rejoin.h"
+#include "server/compat_locks.h"
 #include "sql/next_id.h"
 #include "support/wait.h"
 #include "subjects.h"

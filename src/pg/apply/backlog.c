@@ -31,7 +31,8 @@
 #include "apply/read_ahead.h"
 #include "node/ended.h"
 #include "node/progress.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
+#include "server/compat_origins.h"
 #include "support/settings.h"
 #include "wal/wal_note.h"
 

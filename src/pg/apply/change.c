@@ -44,7 +44,6 @@
 #include "schema/receive.h"
 #include "schema/translate.h"
 #include "sequences/marks.h"
-#include "support/compat.h"
 #include "wal/barrier.h"
 
 static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored);

@@ -83,7 +83,6 @@
 #include "node/worker.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
-#include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "versions/key_index.h"

@@ -56,7 +56,7 @@
 #include "apply/early.h"
 #include "apply/ready.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_locks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"

@@ -27,7 +27,8 @@
 #include "rights/owner.h"
 #include "rows/key_scan.h"
 #include "rows/row_hash.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
+#include "server/compat_tables.h"
 #include "support/hash_table.h"
 #include "versions/log_pass.h"
 

@@ -9,6 +9,7 @@
 
 #include "apply/change_set.h"
 #include "apply/commit.h"
+#include "server/compat_version.h"
 
 /* The size of the memory for a group. A transaction that does not fit is not simple. */
 #define RP_GROUP_BYTES ((size_t) 1024 * 1024)

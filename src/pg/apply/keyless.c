@@ -48,7 +48,7 @@
 #include "rows/row.h"
 #include "rows/row_hash.h"
 #include "rows/triggers.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/hash_table.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "apply/commit.h"
+#include "server/compat_version.h"
 
 /*
  * Enable the time limit (replp2p.change_timeout) for code of table owners in this process. Also

@@ -38,7 +38,7 @@
 #include "apply/simple.h"
 #include "node/progress.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
 #include "support/crashpoint.h"
 #include "support/wait.h"
 #include "versions/key_index.h"

@@ -34,7 +34,7 @@
 #include "rights/table_role.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
 #include "tables/placement_label.h"
 
 /*

@@ -18,7 +18,6 @@
 #include "apply/pool.h"
 #include "apply/ready.h"
 #include "node/worker.h"
-#include "support/compat.h"
 #include "support/settings.h"
 
 #define IDLE_MS 2000        /* a worker without a task is dismissed after this time */

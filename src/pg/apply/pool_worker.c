@@ -17,7 +17,7 @@
 #include "node/worker.h"
 #include "rights/actor.h"
 #include "rights/calls.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
 #include "support/wait.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "apply/pool.h"
+#include "server/compat_version.h"
 
 /*
  * The main loop of a worker: call `run` for each task, until the worker is dismissed. An ERROR

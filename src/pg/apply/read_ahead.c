@@ -18,8 +18,8 @@
 
 #include "apply/read_ahead.h"
 #include "node/apply_status.h"
+#include "server/compat_executor.h"
 #include "support/backoff.h"
-#include "support/compat.h"
 #include "support/settings.h"
 
 #define SET_BYTES ((size_t) 128 * 1024)

@@ -26,7 +26,7 @@
 #include "rights/owner.h"
 #include "rows/key_scan.h"
 #include "rows/row_decode.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
 #include "support/settings.h"
 #include "wal/barrier.h"
 

@@ -27,6 +27,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "executor/executor.h"
@@ -41,7 +42,7 @@
 #include "rights/owner.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 

@@ -9,6 +9,7 @@
 
 #include "node/shmem.h"
 #include "rows/relation.h"
+#include "server/compat_version.h"
 
 /* A reader that returns the transactions of one origin from its change log, change by change. */
 typedef struct RpStream RpStream;

@@ -39,7 +39,7 @@
 #include "rights/table_role.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/replica_trigger.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"

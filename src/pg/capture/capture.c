@@ -121,7 +121,7 @@
 #include "node/protocol.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_sessions.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

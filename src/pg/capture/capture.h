@@ -30,7 +30,6 @@
 #include "log/changelog.h"
 #include "node/identity.h"
 #include "node/shmem.h"
-#include "support/compat.h"
 #include "wal/batch_note.h"
 #include "wal/group_note.h"
 #include "p2p_body.h"

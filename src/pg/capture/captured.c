@@ -11,6 +11,7 @@
 #include "capture/captured.h"
 #include "node/progress.h"
 #include "node/released.h"
+#include "server/compat_origins.h"
 
 /*
  * Return the member slot of a replication origin. Returns RP_SELF for the origin under which

@@ -10,7 +10,7 @@
 #include "access/xlogreader.h"
 #include "datatype/timestamp.h"
 
-#include "support/compat.h"
+#include "server/compat_origins.h"
 
 /* The commit record that is being decoded. */
 typedef struct RpCommitRecord

@@ -50,7 +50,7 @@
 #include "capture/decode_relation.h"
 #include "capture/value_sender.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/excluded.h"

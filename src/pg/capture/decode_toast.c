@@ -32,6 +32,7 @@
 #include "access/detoast.h"
 #include "access/genam.h"
 #include "access/heaptoast.h"
+#include "access/htup_details.h"
 #include "access/toast_internals.h"
 #include "catalog/pg_index.h"
 #include "miscadmin.h"
@@ -45,7 +46,7 @@
 #include "utils/snapmgr.h"
 
 #include "capture/decode_toast.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/wait.h"
 #include "wal/wal_read.h"
 

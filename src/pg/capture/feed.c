@@ -44,7 +44,7 @@
 #include "capture/feed.h"
 #include "capture/skipped.h"
 #include "node/progress.h"
-#include "support/compat.h"
+#include "server/compat_decoding.h"
 
 /* This many invalidations of a transaction take 1 MB. */
 #define MAX_INVALIDATIONS 65536

@@ -23,7 +23,7 @@
 
 #include "capture/value_sender.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "tables/replica_identity.h"
 
 /* Tuples are collected until they have this size. */

@@ -35,7 +35,7 @@
 
 #include "compare/catalog_hash.h"
 #include "compare/expression_text.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 
 typedef enum Form
 {

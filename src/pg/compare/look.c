@@ -22,7 +22,7 @@
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"

@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/nbtree.h"
 #include "access/transam.h"
 #include "catalog/pg_am.h"
@@ -34,7 +35,7 @@
 #include "query/catalog.h"
 #include "query/collation.h"
 #include "rows/row_body.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
 #include "tables/replica_identity.h"
 
 /* Can an index be used in every snapshot that is taken now? */

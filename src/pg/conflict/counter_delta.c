@@ -23,7 +23,6 @@
 
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
-#include "support/compat.h"
 
 static bool column_numeric(TupleTableSlot *slot, AttrNumber attno, Datum *value);
 

@@ -60,6 +60,7 @@
 #include "rows/keys.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
+#include "server/compat_origins.h"
 #include "support/backoff.h"
 #include "support/crashpoint.h"
 #include "support/hash_table.h"

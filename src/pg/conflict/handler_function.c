@@ -22,7 +22,8 @@
 
 #include "conflict/handler_function.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
+#include "server/compat_values.h"
 
 const char *
 rp_handler_function_unfit(Oid function, Oid relid)

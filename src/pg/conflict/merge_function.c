@@ -48,7 +48,8 @@
 
 #include "conflict/merge_function.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
+#include "server/compat_values.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
 

@@ -27,7 +27,7 @@
 #include "conflict/neighbours.h"
 #include "conflict/tracked_image.h"
 #include "rows/key_hash.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
 #include "support/hash_table.h"
 #include "versions/row_version.h"
 

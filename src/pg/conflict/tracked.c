@@ -58,7 +58,7 @@
 #include "rights/owner.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 #include "versions/row_version.h"

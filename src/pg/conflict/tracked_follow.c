@@ -40,6 +40,7 @@
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"
+#include "server/compat_origins.h"
 #include "support/backoff.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"

@@ -59,7 +59,6 @@
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
-#include "support/compat.h"
 #include "support/scratch.h"
 #include "versions/key_index.h"
 

@@ -19,7 +19,6 @@
 #include "utils/memutils.h"
 
 #include "conflict/version_set.h"
-#include "support/compat.h"
 
 /* A set causes warnings from this size on. */
 #define KEYSET_WARN_VERSIONS 1024

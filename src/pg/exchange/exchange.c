@@ -80,7 +80,6 @@
 #include "node/worker.h"
 #include "placement/serve.h"
 #include "schema/lock_serve.h"
-#include "support/compat.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
@@ -88,6 +87,8 @@
 
 #include "p2p_session.h"
 #include "rights/actor.h"
+#include "server/compat_settings.h"
+#include "server/compat_values.h"
 
 /* Requests are small: a GOSSIP with the states of all members is the largest. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)

@@ -29,6 +29,7 @@
 
 #include "access/xlog.h"
 #include "miscadmin.h"
+#include "utils/memutils.h"
 
 #include "gossip/own_batch.h"
 #include "gossip/restored_watch.h"

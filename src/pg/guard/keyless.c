@@ -20,7 +20,6 @@
 #include "guard/keyless.h"
 #include "node/shmem.h"
 #include "rows/full_identity.h"
-#include "support/compat.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"

@@ -19,7 +19,7 @@
 #include "guard/patroni.h"
 #include "node/faults.h"
 #include "node/names.h"
-#include "support/compat.h"
+#include "server/compat_slots.h"
 
 void
 rp_patroni_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)

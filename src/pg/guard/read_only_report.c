@@ -22,7 +22,7 @@
 #include "guard/read_only_report.h"
 #include "membership/write_refusal.h"
 #include "node/maintenance.h"
-#include "support/compat.h"
+#include "server/compat_settings.h"
 
 static const struct config_generic *default_setting;
 static bool was_avoided = false; /* at the last look */

@@ -36,7 +36,7 @@
 #include "schema/repack_commands.h"
 #include "schema/rewrite.h"
 #include "schema/table_changes.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "tables/excluded.h"
 #include "tables/repack.h"
 #include "tables/replica_identity.h"

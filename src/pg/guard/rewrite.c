@@ -35,7 +35,7 @@
 #include "query/catalog.h"
 #include "schema/publish.h"
 #include "schema/rewrite.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
 #include "support/settings.h"
 #include "tables/excluded.h"
 #include "tables/tables.h"

@@ -28,7 +28,7 @@
 #include "guard/unchanged_values.h"
 #include "node/shmem.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
 #include "support/settings.h"
 
 /* An INSERT into a partitioned table. In the memory of its statement. */

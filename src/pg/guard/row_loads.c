@@ -9,6 +9,7 @@
 
 #include "commands/copy.h"
 #include "commands/copyfrom_internal.h"
+#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 
 #include "guard/row_hook.h"
@@ -17,7 +18,6 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "schema/publish.h"
-#include "support/compat.h"
 
 PG_FUNCTION_INFO_V1(rp_check_copied_row);
 

@@ -22,7 +22,6 @@
 #include "p2p_batch.h"
 
 #include "guard/row_size.h"
-#include "support/compat.h"
 #include "support/pinned_settings.h"
 #include "tables/replica_identity.h"
 #include "values/datum_text.h"

@@ -6,9 +6,10 @@
 
 #include "access/detoast.h"
 #include "storage/sinval.h"
+#include "utils/rel.h"
 
 #include "guard/row_target.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "tables/tables.h"
 
 #define REMEMBERED_TABLES 17

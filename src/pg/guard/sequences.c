@@ -25,6 +25,7 @@
 
 #include <ctype.h>
 
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
@@ -63,7 +64,7 @@
 #include "schema/publish.h"
 #include "schema/raises.h"
 #include "sequences/divide.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
 

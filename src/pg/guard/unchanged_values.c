@@ -11,10 +11,10 @@
 #include "postgres.h"
 
 #include "access/detoast.h"
+#include "access/htup_details.h"
 #include "utils/rel.h"
 
 #include "guard/unchanged_values.h"
-#include "support/compat.h"
 #include "tables/tables.h"
 #include "wal/wal_note.h"
 

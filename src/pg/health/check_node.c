@@ -24,6 +24,7 @@
 #include "support/settings.h"
 #include "support/small_file.h"
 #include "membership/leave.h"
+#include "server/compat_origins.h"
 
 /* How long the last error of a worker is reported. */
 #define RECENT_ERROR_US (USECS_PER_HOUR)

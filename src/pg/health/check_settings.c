@@ -15,7 +15,8 @@
 #include "health/kinds.h"
 #include "node/leadership.h"
 #include "node/prerequisites.h"
-#include "support/compat.h"
+#include "server/compat_decoding.h"
+#include "server/compat_slots.h"
 
 /* Connections that each other member holds: gossip/peers.c, and leader/links.c. */
 #define LINKS 2

@@ -15,12 +15,12 @@
 #include "catalog/pg_proc.h"
 #include "query/acl.h"
 #include "utils/acl.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/acl.h"
 #include "schema/granted.h"
-#include "support/compat.h"
 #include "support/depend.h"
 
 /* Return the ACL that a null value stands for. */

@@ -46,7 +46,7 @@
 #include "node/progress.h"
 #include "query/catalog.h"
 #include "schema/early_commands.h"
-#include "support/compat.h"
+#include "server/compat_version.h"
 #include "support/own_lock.h"
 #include "transfer/dump.h"
 #include "wal/barrier.h"

@@ -13,6 +13,7 @@
 
 #include "access/tableam.h"
 #include "access/xact.h"
+#include "executor/executor.h"
 #include "utils/snapmgr.h"
 
 #include "conflict/history.h"

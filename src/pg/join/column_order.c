@@ -25,7 +25,7 @@
 #include "utils/rel.h"
 
 #include "join/column_order.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
 #include "support/settings.h"
 #include "transfer/list_columns.h"
 

@@ -90,6 +90,7 @@
 #include "node/leadership.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "server/compat_origins.h"
 #include "support/crashpoint.h"
 #include "transfer/dump_order.h"
 #include "transfer/list_columns.h"

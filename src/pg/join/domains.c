@@ -42,7 +42,7 @@
 #include "join/domains.h"
 #include "rights/calls.h"
 #include "rights/table_role.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 
 static RpConditions conditions = RP_CONDITIONS_ON;
 static bool some_are_new = false; /* a constraint was created since conditions_hide() */

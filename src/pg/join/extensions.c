@@ -22,7 +22,7 @@
 #include "join/plan.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
 #include "transfer/undumped.h"

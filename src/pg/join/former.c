@@ -20,6 +20,7 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "query/catalog.h"
+#include "server/compat_origins.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "transfer/changed_tables.h"

@@ -59,7 +59,7 @@
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "schema/command.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "versions/xid_versions.h"
 
 static bool passes_next = false; /* rp_join_guard_pass_next() */

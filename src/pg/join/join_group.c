@@ -36,7 +36,7 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_version.h"
 #include "tables/tables.h"
 
 PG_FUNCTION_INFO_V1(rp_join_group);

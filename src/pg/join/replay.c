@@ -60,6 +60,7 @@
 #include "schema/line.h"
 #include "schema/named_roles.h"
 #include "schema/overlap.h"
+#include "server/compat_version.h"
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"

@@ -20,6 +20,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "executor/executor.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -40,6 +41,7 @@
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "rows/row_body.h"
+#include "server/compat_version.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
 #include "support/hash_table.h"

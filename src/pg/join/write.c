@@ -19,6 +19,7 @@
 #include "node/local_node.h"
 #include "node/names.h"
 #include "query/catalog.h"
+#include "server/compat_origins.h"
 #include "support/own_lock.h"
 #include "support/usual_settings.h"
 #include "versions/xid_versions.h"

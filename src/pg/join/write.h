@@ -10,6 +10,7 @@
 #include "access/xact.h"
 #include "replication/origin.h"
 
+#include "server/compat_origins.h"
 #include "transfer/donor_session.h"
 
 /*

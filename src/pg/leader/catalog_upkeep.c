@@ -21,7 +21,7 @@
 #include "leader/catalog_upkeep.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
 
 static bool has_run_other = false; /* statement in this transaction */
 

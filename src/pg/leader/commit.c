@@ -37,6 +37,7 @@
 #include "node/launcher.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "server/compat_settings.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
 

@@ -22,6 +22,7 @@
 #include "membership/membership.h"
 #include "membership/setup.h"
 #include "node/worker.h"
+#include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 

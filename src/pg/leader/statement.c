@@ -31,6 +31,7 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
+#include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "versions/xid_versions.h"
 

@@ -27,7 +27,7 @@
 #include "link/dsn.h"
 #include "link/host_names.h"
 #include "node/protocol.h"
-#include "support/compat.h"
+#include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"

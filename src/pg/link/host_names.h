@@ -8,6 +8,8 @@
 
 #include "postgres.h"
 
+#include "utils/guc.h"
+
 /* The most addresses of one host that are tried. */
 #define RP_MAX_ADDRESSES 16
 

@@ -16,7 +16,7 @@
 #include "utils/memutils.h"
 
 #include "link/link_set.h"
-#include "support/compat.h"
+#include "server/compat_waits.h"
 #include "support/wait.h"
 
 /* The properties of a link for which the WaitEventSet was built. */

@@ -14,7 +14,6 @@
 #include "link/libpq_server.h"
 #include "link/session.h"
 #include "node/stats.h"
-#include "support/compat.h"
 
 #define DATA_ROW 'D' /* message type of the protocol between servers and clients */
 

@@ -40,6 +40,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/file_utils.h"
 #include "pgstat.h"
 #include "port/pg_iovec.h"
 #include "storage/fd.h"
@@ -49,7 +50,6 @@
 #include "log/log_recover.h"
 #include "log/log_window.h"
 #include "node/worker.h"
-#include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/random.h"

@@ -29,7 +29,6 @@
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
-#include "support/compat.h"
 
 static List *nodes_beside(const RpNode *node);
 static void mark_set(Oid database, Oid role, char *name, char *value);

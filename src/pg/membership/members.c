@@ -49,6 +49,7 @@
 #include "node/shmem.h"
 #include "query/catalog.h"
 #include "sequences/divide.h"
+#include "server/compat_origins.h"
 #include "support/own_lock.h"
 #include "wal/wal_read.h"
 

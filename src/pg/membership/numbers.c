@@ -36,7 +36,7 @@
 #include "query/catalog.h"
 #include "sequences/divide.h"
 #include "sequences/marks.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/own_lock.h"
 
 /* How long an admission waits for a lock on a sequence. */

@@ -29,6 +29,7 @@
 #include "node/progress.h"
 #include "query/catalog.h"
 #include "rows/transaction.h"
+#include "server/compat_origins.h"
 #include "wal/barrier.h"
 
 /* By slot: no commit under the origin ends after this position. Invalid if that is not known. */

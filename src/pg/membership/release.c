@@ -43,6 +43,7 @@
 #include "node/progress.h"
 #include "node/repair_state.h"
 #include "query/catalog.h"
+#include "server/compat_origins.h"
 #include "support/own_lock.h"
 
 /* So many former members are kept, unless that leaves less than the same number of free slots. */

@@ -6,6 +6,7 @@
 #define RP_MEMBERSHIP_WRITE_REFUSAL_H
 
 #include "node/shmem.h"
+#include "server/compat_version.h"
 
 /* A reason why clients cannot write on this node, with the fields of the ERROR that reports it. */
 typedef struct RpWriteRefusal

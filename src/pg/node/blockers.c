@@ -39,7 +39,7 @@
 #include "node/repair_state.h"
 #include "node/schema_state.h"
 #include "query/blocking.h"
-#include "support/compat.h"
+#include "server/compat_sessions.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

@@ -61,7 +61,7 @@
 #include "node/local_node.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
 
 #define EXTENSION_NAME "replp2p"
 #define DEFAULT_TEMPLATE "template1"

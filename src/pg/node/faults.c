@@ -15,7 +15,7 @@
 #include "node/identity.h"
 #include "node/incarnation.h"
 #include "node/names.h"
-#include "support/compat.h"
+#include "server/compat_slots.h"
 #include "support/directory.h"
 #include "support/settings.h"
 #include "support/small_file.h"

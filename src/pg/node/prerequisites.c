@@ -14,6 +14,8 @@
 #include "node/launcher.h"
 #include "node/prerequisites.h"
 #include "node/shmem.h"
+#include "server/compat_decoding.h"
+#include "server/compat_origins.h"
 
 /* capture, gossip, apply, and join or health */
 #define WORKERS_PER_NODE 4

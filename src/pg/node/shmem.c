@@ -25,7 +25,8 @@
 #include "storage/shmem.h"
 
 #include "node/shmem.h"
-#include "support/compat.h"
+#include "server/compat_locks.h"
+#include "server/compat_origins.h"
 #include "support/settings.h"
 
 RpShared *rp_shared = NULL;

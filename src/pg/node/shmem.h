@@ -30,7 +30,7 @@
 #include "storage/lwlock.h"
 #include "utils/timestamp.h"
 
-#include "support/compat.h"
+#include "server/compat_origins.h"
 #include "support/error_text.h"
 #include "support/settings.h"
 #include "p2p_message.h"

@@ -36,7 +36,7 @@
 #include "node/names.h"
 #include "node/sweep.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/directory.h"
 
 /* Drop the replication slot if it exists; ERROR if it is in use. */

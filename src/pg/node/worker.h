@@ -8,6 +8,7 @@
 #include "postmaster/bgworker.h"
 
 #include "node/shmem.h"
+#include "server/compat_version.h"
 
 /*
  * Start a background worker for the database dboid, without waiting for it. pg_stat_activity shows

@@ -33,7 +33,8 @@
 #include "query/pinned_name.h"
 #include "rights/owner.h"
 #include "schema/if_exists.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
+#include "server/compat_version.h"
 
 /*
  * Return whether a new column has conditions that existing rows could violate, or is computed from

@@ -20,8 +20,10 @@
 
 #include "access/heapam.h"
 #include "access/heaptoast.h"
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/xact.h"
+#include "catalog/index.h"
 #include "lib/ilist.h"
 #include "storage/lmgr.h"
 #include "utils/inval.h"
@@ -35,7 +37,7 @@
 #include "placement/fetched.h"
 #include "placement/overlay.h"
 #include "rows/full_identity.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/hash_table.h"
 
 struct RpAccess

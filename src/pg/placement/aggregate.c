@@ -37,7 +37,7 @@
 #include "placement/statement.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "support/compat.h"
+#include "server/compat_planner.h"
 
 /* Estimated cost of the plan node, as a fraction of the cost of the ordinary plan. */
 #define COST_SHARE 0.1

@@ -22,6 +22,7 @@
 #include "postgres.h"
 
 #include "access/heapam.h"
+#include "access/htup_details.h"
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
@@ -34,7 +35,6 @@
 #include "placement/claim.h"
 #include "placement/fetched.h"
 #include "placement/overlay.h"
-#include "support/compat.h"
 #include "support/monotonic.h"
 
 /* Number of keys that a statement checks one by one, so that errors occur in row order. */

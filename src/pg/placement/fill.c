@@ -52,6 +52,7 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "schema/table_changes.h"
+#include "server/compat_origins.h"
 #include "support/crashpoint.h"
 #include "support/wait.h"
 #include "tables/excluded.h"

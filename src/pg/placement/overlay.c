@@ -21,6 +21,7 @@
 #include "catalog/index.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
+#include "storage/procarray.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -29,7 +30,11 @@
 #include "placement/overlay.h"
 #include "placement/request.h"
 #include "placement/state.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
+#include "server/compat_locks.h"
+#include "server/compat_origins.h"
+#include "server/compat_tables.h"
+#include "server/compat_values.h"
 #include "support/hash_table.h"
 
 typedef struct Base

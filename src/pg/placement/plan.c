@@ -37,7 +37,8 @@
 #include "placement/plan.h"
 #include "placement/scan.h"
 #include "placement/statement.h"
-#include "support/compat.h"
+#include "server/compat_planner.h"
+#include "server/compat_rights.h"
 
 /* To the planner, a round trip costs as much as reading some pages. */
 #define ROUND_TRIP_COST 25.0

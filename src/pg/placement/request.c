@@ -34,7 +34,8 @@
 #include "placement/request.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
+#include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 

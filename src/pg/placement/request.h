@@ -14,6 +14,7 @@
 #include "placement/connection.h"
 #include "placement/order.h"
 #include "placement/shell.h"
+#include "server/compat_version.h"
 
 /*
  * A set of snapshots on holders that corresponds to one local snapshot. All requests with the same

@@ -32,7 +32,8 @@
 #include "query/pinned_name.h"
 #include "query/tree_query.h"
 #include "rights/owner.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
+#include "server/compat_version.h"
 
 /*
  * Run a query as the owner of the table, whose rights the client has, and with the settings of the

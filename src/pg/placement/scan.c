@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/tableam.h"
 #include "access/xact.h"
 #include "commands/explain.h"
 #include "executor/executor.h"
@@ -22,6 +23,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
+#include "utils/snapmgr.h"
 #include "utils/sortsupport.h"
 
 #include "placement/deparse.h"
@@ -30,7 +32,7 @@
 #include "placement/scan.h"
 #include "placement/statement.h"
 #include "rights/owner.h"
-#include "support/compat.h"
+#include "server/compat_planner.h"
 
 /* Factor by which the row limit grows from one portion to the next. */
 #define GROWTH 4

@@ -30,7 +30,9 @@
 #include "query/collation.h"
 #include "rights/actor.h"
 #include "rights/owner.h"
-#include "support/compat.h"
+#include "server/compat_planner.h"
+#include "server/compat_rights.h"
+#include "server/compat_version.h"
 #include "values/codec.h"
 
 pg_noreturn static void

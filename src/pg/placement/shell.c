@@ -27,7 +27,7 @@
 #include "placement/shell.h"
 #include "placement/state.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/hash_table.h"
 #include "tables/excluded.h"
 #include "versions/xid_versions.h"

@@ -27,12 +27,14 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_statistic.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
 #include "parser/parse_oper.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -42,7 +44,6 @@
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 #include "values/datum_parse.h"
 
 /* A row of the answer: serve.c. */

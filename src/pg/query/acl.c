@@ -15,7 +15,7 @@
 
 #include "query/acl.h"
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
 #include "support/depend.h"
 
 /* The privileges that all supported major versions have. */

@@ -11,7 +11,6 @@
 
 #include "query/catalog.h"
 #include "query/published.h"
-#include "support/compat.h"
 #include "support/settings.h"
 
 /* ERROR: a column has an invalid value. */

@@ -23,6 +23,7 @@
 #include "node/names.h"
 #include "query/catalog.h"
 #include "rejoin/ask.h"
+#include "server/compat_version.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/monotonic.h"

@@ -35,7 +35,6 @@
 #include "rejoin/automatic.h"
 #include "rejoin/steps.h"
 #include "support/backoff.h"
-#include "support/compat.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

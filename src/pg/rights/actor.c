@@ -27,7 +27,6 @@
 #include "rights/actor.h"
 #include "rights/compiled.h"
 #include "rights/leftovers.h"
-#include "support/compat.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/time_limit.h"

@@ -24,6 +24,7 @@
 #include "access/xact.h"
 #include "catalog/pg_amproc.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_operator.h"
@@ -50,7 +51,6 @@
 #include "rights/calls.h"
 #include "rights/compiled.h"
 #include "rights/leftovers.h"
-#include "support/compat.h"
 #include "support/depend.h"
 #include "support/scratch.h"
 

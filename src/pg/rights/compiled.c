@@ -22,6 +22,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
@@ -35,7 +36,7 @@
 
 #include "rights/compiled.h"
 #include "rights/session_user.h"
-#include "support/compat.h"
+#include "server/compat_plpgsql.h"
 #include "support/user_settings.h"
 #include "support/usual_settings.h"
 

@@ -16,7 +16,7 @@
 #include "utils/guc_tables.h"
 
 #include "rights/session_user.h"
-#include "support/compat.h"
+#include "server/compat_settings.h"
 
 static RpSessionUser own;    /* valid while session_user is another role */
 static RpSessionUser lent;   /* that other role */

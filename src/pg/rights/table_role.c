@@ -34,7 +34,7 @@
 #include "utils/syscache.h"
 
 #include "rights/table_role.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
 #include "support/depend.h"
 #include "support/replica_trigger.h"
 

@@ -26,7 +26,6 @@
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 
 static List *unchecked = NIL; /* RpUnchecked *, in TopTransactionContext */
 

@@ -35,7 +35,7 @@
 #include "p2p_mix.h"
 
 #include "rows/key_hash.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "values/datum_text.h"
 
 /* The server's hash is not cryptographic. A collision for two seeds can be found in seconds. */

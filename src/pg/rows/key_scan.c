@@ -8,7 +8,6 @@
 #include "utils/rel.h"
 
 #include "rows/key_scan.h"
-#include "support/compat.h"
 #include "tables/replica_identity.h"
 
 void

@@ -30,7 +30,8 @@
 #include "rights/owner.h"
 #include "rows/relation.h"
 #include "rows/triggers.h"
-#include "support/compat.h"
+#include "server/compat_executor.h"
+#include "server/compat_indexes.h"
 #include "tables/repack.h"
 
 static RpOpenRelation *taken = NULL; /* taken by rp_relation_take and not given back */

@@ -42,7 +42,6 @@
 #include "rows/map_build.h"
 #include "rows/relation.h"
 #include "rows/relation_map.h"
-#include "support/compat.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/replica_identity.h"

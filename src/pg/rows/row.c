@@ -32,7 +32,8 @@
 #include "rows/deferred.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
+#include "server/compat_tables.h"
 
 /* After an insert has met a row, this many further inserts into the table look for a row first. */
 #define GLANCES_AFTER_CLASH 10000

@@ -26,7 +26,6 @@
 
 #include "rows/row_body.h"
 #include "rows/row_hash.h"
-#include "support/compat.h"
 #include "support/random.h"
 #include "tables/replica_identity.h"
 #include "values/datum_text.h"

@@ -17,8 +17,8 @@
 #include "utils/lsyscache.h"
 
 #include "rows/row_image.h"
+#include "server/compat_jsonb.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 #include "support/scratch.h"
 #include "values/datum_text.h"
 

@@ -14,6 +14,7 @@
 #include "replication/origin.h"
 
 #include "rows/transaction.h"
+#include "server/compat_origins.h"
 #include "support/now.h"
 
 /* The replication origin that this session has set up. */

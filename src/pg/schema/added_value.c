@@ -9,6 +9,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
@@ -30,8 +31,9 @@
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "schema/added_value.h"
+#include "server/compat_indexes.h"
+#include "server/compat_tables.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 #include "values/conversion.h"
 #include "values/datum_text.h"
 

@@ -25,7 +25,8 @@
 #include "query/catalog.h"
 #include "query/role_power.h"
 #include "schema/clustered.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
+#include "server/compat_statements.h"
 
 bool
 rp_clustered_by(Node *statement)

@@ -24,7 +24,7 @@
 #include "utils/snapmgr.h"
 
 #include "schema/columns.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/settings.h"
 #include "values/datum_text.h"
 

@@ -20,7 +20,7 @@
 #include "parser/parser.h"
 
 #include "schema/command.h"
-#include "support/compat.h"
+#include "server/compat_statements.h"
 
 static RpCommandKind kind_of_object(ObjectType type);
 static RpCommandKind loose_if_sent(ObjectType type);

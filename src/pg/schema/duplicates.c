@@ -43,7 +43,8 @@
 #include "schema/duplicates.h"
 #include "schema/partitions.h"
 #include "schema/run.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
+#include "server/compat_tables.h"
 
 static void table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table);
 static List *indexes_make(const RpSchemaLine *line, Oid table);

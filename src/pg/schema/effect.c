@@ -28,6 +28,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_database.h"
 #include "miscadmin.h"
+#include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/acl.h"
 #include "utils/array.h"
@@ -38,7 +39,7 @@
 #include "utils/snapmgr.h"
 
 #include "schema/effect.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/depend.h"
 
 static bool privileges_are_same(const ObjectAddress *object, CommandId before);

@@ -30,7 +30,7 @@
 #include "schema/effect.h"
 #include "schema/granted.h"
 #include "schema/touched.h"
-#include "support/compat.h"
+#include "server/compat_rights.h"
 #include "support/depend.h"
 #include "support/texts.h"
 

@@ -30,6 +30,7 @@
 #include "miscadmin.h"
 #include "port/pg_bitutils.h"
 #include "storage/lmgr.h"
+#include "storage/lock.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
@@ -40,7 +41,7 @@
 #include "query/catalog.h"
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "support/depend.h"
 
 /* An object that a failed command had locked. */

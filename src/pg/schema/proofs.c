@@ -12,6 +12,8 @@
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
@@ -31,7 +33,7 @@
 #include "rights/table_role.h"
 #include "schema/columns.h"
 #include "schema/proofs.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 
 /* Return whether a valid CHECK uses one of these columns, as pull_varattnos() numbers them. */
 static bool

@@ -25,6 +25,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/parallel.h"
 #include "access/transam.h"
 #include "access/xact.h"
@@ -85,7 +86,6 @@
 #include "schema/table_as.h"
 #include "schema/table_changes.h"
 #include "schema/touched.h"
-#include "support/compat.h"
 #include "support/settings.h"
 #include "support/texts.h"
 

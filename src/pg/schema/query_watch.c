@@ -18,6 +18,7 @@
 #include "schema/command.h"
 #include "schema/query_watch.h"
 #include "schema/rewrite.h"
+#include "server/compat_origins.h"
 
 /* What is done for each query that starts inside the running utility statement, or NULL. */
 typedef void (*QueryWatch)(QueryDesc *query);

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "schema/line.h"
-#include "support/compat.h"
+#include "server/compat_version.h"
 
 /* Find and lock the sequence that a raise names. Returns InvalidOid if there is none. */
 Oid rp_raise_sequence(const RpSchemaLine *line);

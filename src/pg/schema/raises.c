@@ -21,7 +21,6 @@
 #include "schema/outgoing.h"
 #include "schema/raises.h"
 #include "schema/schema_renames.h"
-#include "support/compat.h"
 #include "support/texts.h"
 
 /*

@@ -29,6 +29,7 @@
 #include "commands/defrem.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -38,7 +39,7 @@
 
 #include "schema/relation_definition.h"
 #include "sequences/divide.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/texts.h"
 #include "values/datum_text.h"
 

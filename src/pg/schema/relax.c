@@ -42,6 +42,7 @@
 #include "storage/lmgr.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
+#include "utils/backend_status.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/inval.h"
@@ -60,8 +61,8 @@
 #include "schema/proofs.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
+#include "server/compat_statements.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 #include "support/monotonic.h"
 
 #define UPKEEP_INTERVAL_US ((int64) 10000000)

@@ -20,7 +20,6 @@
 #include "conflict/handlers_follow.h"
 #include "query/catalog.h"
 #include "schema/renamed.h"
-#include "support/compat.h"
 
 /* Queries for the objects of a kind. Columns: oid, the table to which it belongs, name. */
 #define CONSTRAINTS "SELECT oid, conrelid, conname::text FROM pg_catalog.pg_constraint"

@@ -32,7 +32,6 @@
 #include "schema/generations.h"
 #include "schema/named_roles.h"
 #include "schema/roles.h"
-#include "support/compat.h"
 
 /* The existing roles that a command alters, or whose members it changes. */
 typedef struct Named

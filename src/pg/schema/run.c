@@ -21,6 +21,7 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/parallel.h"
 #include "access/relation.h"
 #include "access/table.h"
@@ -61,7 +62,8 @@
 #include "schema/roles.h"
 #include "schema/run.h"
 #include "schema/stored_settings.h"
-#include "support/compat.h"
+#include "server/compat_indexes.h"
+#include "server/compat_version.h"
 #include "support/now.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"

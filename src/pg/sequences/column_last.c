@@ -30,7 +30,7 @@
 #include "rights/owner.h"
 #include "rights/table_role.h"
 #include "sequences/column_last.h"
-#include "support/compat.h"
+#include "server/compat_tables.h"
 #include "tables/excluded.h"
 #include "tables/tables.h"
 

@@ -46,8 +46,8 @@
 #include "query/pinned_name.h"
 #include "sequences/column_last.h"
 #include "sequences/divide.h"
+#include "server/compat_tables.h"
 #include "support/attempt.h"
-#include "support/compat.h"
 
 /* What keys_last() has found. Valid while all sequences are defined. */
 static struct

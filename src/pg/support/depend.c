@@ -21,7 +21,7 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/depend.h"
 #include "support/hash_table.h"
 

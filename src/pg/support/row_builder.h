@@ -9,6 +9,7 @@
 
 #include "access/xlogdefs.h"
 #include "fmgr.h"
+#include "nodes/execnodes.h"
 #include "utils/timestamp.h"
 
 #define RP_ROW_MAX_COLUMNS 24

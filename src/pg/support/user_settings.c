@@ -13,7 +13,8 @@
 #include "utils/syscache.h"
 #include "utils/varlena.h"
 
-#include "support/compat.h"
+#include "server/compat_rights.h"
+#include "server/compat_settings.h"
 #include "support/user_settings.h"
 
 /*

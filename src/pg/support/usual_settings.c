@@ -14,7 +14,7 @@
 #include "utils/guc_tables.h"
 #include "utils/memutils.h"
 
-#include "support/compat.h"
+#include "server/compat_settings.h"
 #include "support/usual_settings.h"
 
 /* A setting, and its usual value. */

@@ -8,7 +8,7 @@
 #include "storage/latch.h"
 #include "utils/wait_event.h"
 
-#include "support/compat.h"
+#include "server/compat_waits.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 

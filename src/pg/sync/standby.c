@@ -25,7 +25,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "support/compat.h"
+#include "server/compat_waits.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"

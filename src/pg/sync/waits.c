@@ -18,11 +18,12 @@
 
 #include "storage/proc.h"
 #include "storage/procarray.h"
+#include "utils/memutils.h"
 
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "query/blocking.h"
-#include "support/compat.h"
+#include "server/compat_sessions.h"
 #include "sync/waits.h"
 
 /* Maximum number of processes that a search visits. */

@@ -13,7 +13,7 @@
 #include "utils/fmgroids.h"
 
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "tables/excluded.h"
 
 /* Numbers of columns: "relation" in both tables; the others in replp2p.aside_tables. */

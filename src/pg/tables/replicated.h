@@ -9,7 +9,7 @@
 
 #include "catalog/pg_class.h"
 
-#include "support/compat.h"
+#include "server/compat_version.h"
 
 /* The tables of the extension whose rows are replicated. Members only ever insert into them. */
 #define RP_MEMBERSHIP_LOG "membership"

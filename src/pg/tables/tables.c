@@ -19,7 +19,8 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "support/compat.h"
+#include "server/compat_rights.h"
+#include "server/compat_tables.h"
 #include "tables/excluded.h"
 #include "tables/replicated.h"
 #include "tables/tables.h"

@@ -48,7 +48,7 @@
 #include "utils/snapmgr.h"
 
 #include "query/catalog.h"
-#include "support/compat.h"
+#include "server/compat_values.h"
 #include "support/depend.h"
 #include "transfer/changed_catalogs.h"
 #include "transfer/snapshot.h"

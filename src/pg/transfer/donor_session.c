@@ -21,6 +21,7 @@
 #include "node/identity.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "server/compat_version.h"
 #include "support/texts.h"
 #include "transfer/donor_session.h"
 #include "transfer/list_columns.h"

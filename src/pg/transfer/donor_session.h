@@ -15,6 +15,7 @@
 #include "node/join_progress.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
+#include "server/compat_version.h"
 
 /*
  * The state of an attempt to join, including the session with one donor. The join worker has one

@@ -32,7 +32,7 @@
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "support/compat.h"
+#include "server/compat_version.h"
 #include "transfer/receive_table.h"
 #include "transfer/store_rows.h"
 #include "values/datum_parse.h"

@@ -49,7 +49,6 @@
 #include "node/join_progress.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
-#include "support/compat.h"
 #include "support/crashpoint.h"
 #include "support/pinned_settings.h"
 #include "transfer/changed_catalogs.h"

@@ -12,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/heapam.h"
+#include "access/htup_details.h"
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "commands/copyfrom_internal.h"
@@ -22,7 +23,8 @@
 #include "pgstat.h"
 #include "utils/rel.h"
 
-#include "support/compat.h"
+#include "server/compat_executor.h"
+#include "server/compat_indexes.h"
 #include "tables/repack.h"
 #include "transfer/store_rows.h"
 

@@ -18,6 +18,7 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+#include "server/compat_values.h"
 #include "p2p_answer.h"
 
 #include "values/codec.h"

@@ -15,9 +15,8 @@
 #include "fmgr.h"
 #include "lib/stringinfo.h"
 
+#include "server/compat_version.h"
 #include "p2p_fetch.h"
-
-#include "support/compat.h"
 
 /* How the values of a type are encoded in a FETCH message. */
 typedef enum RpCodecForm

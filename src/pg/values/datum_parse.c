@@ -26,7 +26,8 @@
 #include "utils/multirangetypes.h"
 #include "utils/syscache.h"
 
-#include "support/compat.h"
+#include "server/compat_values.h"
+#include "server/compat_version.h"
 #include "support/scratch.h"
 #include "values/datum_parse.h"
 

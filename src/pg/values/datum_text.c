@@ -37,9 +37,10 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "server/compat_values.h"
+#include "server/compat_version.h"
 #include "p2p_batch.h"
 
-#include "support/compat.h"
 #include "values/datum_text.h"
 #include "values/tsquery_text.h"
 

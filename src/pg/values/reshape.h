@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "support/compat.h"
+#include "server/compat_version.h"
 
 /* The first element of a type change's description, if the description is for rp_shape_of(). */
 #define RP_RESHAPE "reshape"

@@ -10,7 +10,6 @@
 
 #include "utils/builtins.h"
 
-#include "support/compat.h"
 #include "support/texts.h"
 #include "values/sent_type.h"
 #include "values/type_change.h"

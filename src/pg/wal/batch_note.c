@@ -66,7 +66,7 @@
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/worker.h"
-#include "support/compat.h"
+#include "server/compat_slots.h"
 #include "wal/barrier.h"
 #include "wal/batch_note.h"
 #include "wal/wal_note.h"

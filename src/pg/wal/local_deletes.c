@@ -85,6 +85,7 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
+#include "server/compat_origins.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");

@@ -41,7 +41,6 @@
 
 #include "node/progress.h"
 #include "node/worker.h"
-#include "support/compat.h"
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */

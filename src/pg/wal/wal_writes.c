@@ -17,6 +17,7 @@
 #include "catalog/storage_xlog.h"
 #include "miscadmin.h"
 
+#include "server/compat_decoding.h"
 #include "support/attempt.h"
 #include "wal/barrier.h"
 #include "wal/wal_read.h"

@@ -10,7 +10,7 @@
 #include "access/htup.h"
 #include "access/xlogdefs.h"
 
-#include "support/compat.h"
+#include "server/compat_origins.h"
 
 /* The commit of a transaction in any database. */
 typedef struct RpWalCommit

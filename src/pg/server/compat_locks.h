@@ -1,0 +1,70 @@
+/*
+ * compat_locks.h
+ *	  Differences between server versions: locks.
+ */
+#ifndef RP_SERVER_COMPAT_LOCKS_H
+#define RP_SERVER_COMPAT_LOCKS_H
+
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "storage/lmgr.h"
+#include "storage/lock.h"
+#include "storage/lwlock.h"
+#include "storage/proc.h"
+#include "utils/rel.h"
+
+/*
+ * Return this process's next lock after `previous` in one partition of the lock table, or NULL at
+ * the end. Pass NULL for the first lock. The caller has locked the partition. From PostgreSQL 16
+ * on, the locks are in a dlist instead of a SHM_QUEUE.
+ */
+static inline PROCLOCK *
+rp_next_own_lock(int partition, PROCLOCK *previous)
+{
+#if PG_VERSION_NUM >= 160000
+	dlist_head *locks = &MyProc->myProcLocks[partition];
+
+	if (previous == NULL)
+		return dlist_is_empty(locks) ? NULL : dlist_head_element(PROCLOCK, procLink, locks);
+	if (!dlist_has_next(locks, &previous->procLink))
+		return NULL;
+	return dlist_container(PROCLOCK, procLink, dlist_next_node(locks, &previous->procLink));
+#else
+	SHM_QUEUE *queue = &MyProc->myProcLocks[partition];
+
+	return (PROCLOCK *) SHMQueueNext(queue, previous != NULL ? &previous->procLink : queue,
+									 offsetof(PROCLOCK, procLink));
+#endif
+}
+
+/*
+ * Return whether this process holds a lock on a relation, in `mode` or in a lock mode with a
+ * greater number.
+ */
+static inline bool
+rp_relation_is_locked(Oid relid, LOCKMODE mode)
+{
+#if PG_VERSION_NUM >= 170000
+	return CheckRelationOidLockedByMe(relid, mode, true);
+#else
+	RelationData rel = {.rd_lockInfo.lockRelId = {relid, MyDatabaseId}};
+
+	return CheckRelationLockedByMe(&rel, mode, true);
+#endif
+}
+
+/*
+ * rp_lock_tranche_new() allocates the id of an LWLock tranche, and rp_lock_tranche_name() names the
+ * tranche in this process. From PostgreSQL 19 on, the first call sets the name for all processes,
+ * and the second does nothing.
+ */
+#if PG_VERSION_NUM >= 190000
+#define rp_lock_tranche_new(name) LWLockNewTrancheId(name)
+#define rp_lock_tranche_name(tranche, name) ((void) 0)
+#else
+#define rp_lock_tranche_new(name) LWLockNewTrancheId()
+#define rp_lock_tranche_name(tranche, name) LWLockRegisterTranche(tranche, name)
+#endif
+
+#endif /* RP_SERVER_COMPAT_LOCKS_H */

@@ -1,0 +1,106 @@
+/*
+ * compat_settings.h
+ *	  Differences between server versions: settings.
+ */
+#ifndef RP_SERVER_COMPAT_SETTINGS_H
+#define RP_SERVER_COMPAT_SETTINGS_H
+
+#include "postgres.h"
+
+#include "storage/proc.h"
+#include "utils/guc.h"
+#include "utils/guc_tables.h"
+
+/* Return the server's array of all settings (GUCs), and set *n to their number. */
+static inline struct config_generic **
+rp_settings_list(int *n)
+{
+#if PG_VERSION_NUM >= 160000
+	return get_guc_variables(n);
+#else
+	*n = GetNumConfigOptions();
+	return get_guc_variables();
+#endif
+}
+
+/* The group of settings "Other Platforms and Clients". */
+#define RP_COMPAT_OPTIONS_OTHER (COMPAT_OPTIONS_PREVIOUS + 1)
+
+/* Return the address of the variable of a setting whose type is not real. */
+static inline const void *
+rp_setting_variable(const struct config_generic *setting)
+{
+#if PG_VERSION_NUM >= 190000
+#define RP_VARIABLE(type) ((const void *) setting->_##type.variable)
+#else
+#define RP_VARIABLE(type) ((const void *) ((const struct config_##type *) setting)->variable)
+#endif
+	return setting->vartype == PGC_BOOL   ? RP_VARIABLE(bool)
+		   : setting->vartype == PGC_INT  ? RP_VARIABLE(int)
+		   : setting->vartype == PGC_ENUM ? RP_VARIABLE(enum)
+										  : RP_VARIABLE(string);
+#undef RP_VARIABLE
+}
+
+/*
+ * Make later changes of a boolean or integer setting have no effect in this process. The setting
+ * then stores its values in a dummy variable, and the real variable keeps its value.
+ */
+static inline void
+rp_setting_detach(struct config_generic *setting)
+{
+	static bool flag;
+	static int number;
+#if PG_VERSION_NUM >= 190000
+	struct config_bool *as_bool = &setting->_bool;
+	struct config_int *as_int = &setting->_int;
+	struct config_string *as_string = &setting->_string;
+#else
+	struct config_string *as_string = (struct config_string *) setting;
+	struct config_bool *as_bool = (struct config_bool *) setting;
+	struct config_int *as_int = (struct config_int *) setting;
+#endif
+
+	if (setting->vartype == PGC_BOOL)
+		as_bool->variable = &flag;
+	else if (setting->vartype == PGC_STRING)
+		as_string->assign_hook = NULL;
+	else
+	{
+		as_int->variable = &number;
+		as_int->assign_hook = NULL;
+	}
+}
+
+/* Return the struct config_bool of a boolean setting, given its struct config_generic. */
+#if PG_VERSION_NUM >= 190000
+#define rp_bool_setting(setting) (&(setting)->_bool)
+#else
+#define rp_bool_setting(setting) ((struct config_bool *) (setting))
+#endif
+
+/*
+ * Expands to additional entries for the array of settings that workers override (node/worker.c).
+ * These settings do not exist in all versions.
+ */
+#if PG_VERSION_NUM >= 170000
+#define RP_PINNED_BY_VERSION {"transaction_timeout", "0"},
+#else
+#define RP_PINNED_BY_VERSION
+#endif
+
+/*
+ * Disable transaction_timeout for the current transaction and all later ones of this session. It is
+ * not enough to stop the current timer: the setting starts one for each transaction, also for the
+ * one that follows a commit inside a procedure.
+ */
+static inline void
+rp_transaction_timeout_disable(void)
+{
+#if PG_VERSION_NUM >= 170000
+	if (TransactionTimeout > 0)
+		SetConfigOption("transaction_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+#endif
+}
+
+#endif /* RP_SERVER_COMPAT_SETTINGS_H */
