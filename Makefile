@@ -3,7 +3,9 @@
 #   make, make install, make installcheck, make clean     as any PGXS extension
 #   make demo, make demo-stop                             three clusters at work
 #   make check                                            each promise once, in minutes
-#   make check-long                                       all other tests: long variants, torture, models
+#   make check TESTS=schema                               all quick tests of one subject, or of one file
+#   make check-long                                       the other tests that CI runs
+#   make check-full                                       all the rest: models, planted bugs, clang-tidy, long variants
 #   make check-postgres                                   PostgreSQL's own tests on a node of a group
 #   make check-tools                                      a group under Patroni, pgBackRest, pg_repack and others
 #   make check-apps                                       Django, pg-boss, MediaWiki and Redmine lose their leader
@@ -29,8 +31,8 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check check-long check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps compile_commands.json
+OURS = check check-long check-full check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -43,14 +45,20 @@ deps:
 lint-deps:
 	@contrib/dev/install-deps clang-format-19 clang-tidy-19
 
-check: lint-deps
-	@contrib/dev/check
+# TESTS="schema t/rows/operations.pl" chooses subjects and files: see contrib/dev/check
+check: deps
+	@$(if $(TESTS),$(MAKE) --no-print-directory long-deps)
+	@contrib/dev/check $(TESTS)
 
-check-long: lint-deps
-	@contrib/dev/install-deps mkdocs
+long-deps:
+	@contrib/dev/install-deps clang-format-19 mkdocs chromium-driver fonts-dejavu-core
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
-	@contrib/dev/install-deps chromium-driver fonts-dejavu-core
-	@contrib/dev/check --long
+
+check-long: long-deps
+	@contrib/dev/check --long $(TESTS)
+
+check-full: long-deps lint-deps
+	@contrib/dev/check --full $(TESTS)
 
 check-tools:
 	@major=$$(contrib/dev/pg-major) && contrib/dev/install-deps patroni etcd-server python3-etcd pgbackrest pgbouncer haproxy \
@@ -64,19 +72,18 @@ check-apps:
 # Server, psql and tests must have the same minor version, so the server is built from the same sources.
 check-postgres: deps
 	@server=$$(contrib/dev/cassert-server) && source=$$(contrib/dev/server-source) && \
-	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres_regress postgres_isolation \
-		postgres_isolation_leader
+	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres/regress postgres/isolation \
+		postgres/isolation_leader
 
-# TESTS="t/010_rows.pl regress" chooses other tests for these three
 check-cassert: deps
-	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--server)
+	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--all --server)
 
 check-valgrind: deps
 	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check --valgrind $(or $(TESTS),--short)
 
-coverage:
-	@contrib/dev/install-deps lcov
-	@contrib/dev/check --coverage $(or $(TESTS),--server)
+coverage: long-deps
+	@contrib/dev/install-deps clang libclang-rt-dev llvm
+	@contrib/dev/check --coverage $(or $(TESTS),--all --server)
 
 matrix:
 	@contrib/dev/matrix $(if $(SHORT),--short) $(VERSIONS)
@@ -87,8 +94,8 @@ mixed:
 unit: deps
 	@$(MAKE) --no-print-directory -C t/core check
 
-# WITHOUT=sources_are_tidy leaves out that lint
-lint: lint-deps
+# WITHOUT=sources_are_formatted leaves out that lint
+lint: $(if $(filter sources_are_formatted,$(WITHOUT)),,lint-deps)
 	@set -e; for proof in $(filter-out $(WITHOUT:%=contrib/lint/%),$(sort $(wildcard contrib/lint/*))); do $$proof; done
 
 format: lint-deps
@@ -176,6 +183,8 @@ PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
 ifeq ($(wildcard $(PGXS)),)
 $(error the server's development files are missing: "make deps" installs them, or set PG_CONFIG)
 endif
+# Nothing here is worth inlining by the JIT compiler, and its bitcode would double the time of a build.
+override with_llvm = no
 include $(PGXS)
 
 # the headers of this version are no valid C23, which newer compilers expect
@@ -187,6 +196,7 @@ endif
 # replace the server's -O2 and -g, and the common headers are compiled once.
 ifdef QUICK
 override CFLAGS += $(QUICK) -pipe
+$(OBJS) $(PRECOMPILED).gch: Makefile
 $(PG_OBJS): $(PRECOMPILED).gch
 $(PG_OBJS): private override CPPFLAGS += -include $(PRECOMPILED)
 $(PRECOMPILED).gch: $(PRECOMPILED)

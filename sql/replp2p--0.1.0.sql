@@ -1635,7 +1635,7 @@ COMMENT ON FUNCTION replp2p.get_protocol_versions() IS
 'return the protocol versions that this node can use; other databases read them before they join';
 
 --
--- The columns of the views, in the words of contrib/docs/monitoring.md (t/090_readme.pl).
+-- The columns of the views, in the words of contrib/docs/monitoring.md (t/docs/examples.pl).
 --
 
 COMMENT ON COLUMN replp2p.conflicts.id IS 'Number of the conflict on this node, for revert_conflict().';

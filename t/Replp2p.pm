@@ -35,7 +35,8 @@ $SIG{__DIE__} ||= sub { diag("died: $_[0]") if defined $^S && !$^S };
 
 # A statement that never returns must not keep the test, and its servers, for ever.
 $SIG{ALRM} = sub { confess 'the test takes too long' };
-alarm(10 * $PostgreSQL::Test::Utils::timeout_default);
+sub time_limit_start { alarm(10 * $PostgreSQL::Test::Utils::timeout_default) }
+time_limit_start();
 
 # Return the major version of the server in PATH.
 sub major
@@ -63,9 +64,29 @@ sub cluster
 {
 	my ($class, $name, %opt) = @_;
 	my $node = Replp2p::Cluster->new($name, $opt{install_path} ? (install_path => $opt{install_path}) : ());
+	my $is_usual = $DB eq 'postgres' && !$opt{no_extension};
 
-	# peers connect over TCP, as they would between machines
-	$node->init(extra => ['--locale=C', '--encoding=UTF8', '--auth=trust', @{ $opt{initdb} || [] }]);
+	$node->init(extra => ['--locale=C', '--encoding=UTF8', '--auth=trust', @{ $opt{initdb} || [] }],
+		prepare => $is_usual && \&_prepare);
+	_configure($node) unless $is_usual;
+	$node->append_conf('postgresql.conf', "fsync = " . ($opt{durable} ? 'on' : 'off') . "\n");
+	$node->append_conf('postgresql.conf', $opt{conf}) if $opt{conf};
+	{
+		local %ENV = (%ENV, %{ $opt{env} || {} });
+		$node->start;
+	}
+	return $node if $is_usual || $opt{no_extension};
+
+	$node->safe_psql('postgres', "CREATE DATABASE $DB");
+	create_extension($node);
+	return $node;
+}
+
+# Peers connect over TCP, as they would between machines.
+sub _configure
+{
+	my ($node) = @_;
+
 	$node->append_conf('postgresql.conf', <<"CONF");
 shared_preload_libraries = 'replp2p'
 wal_level = logical
@@ -79,15 +100,18 @@ log_statement = none
 autovacuum_naptime = 10s
 CONF
 	$node->append_conf('postgresql.conf', "max_active_replication_origins = 20\n") if $node->pg_version->major >= 18;
-	$node->append_conf('postgresql.conf', "fsync = " . ($opt{durable} ? 'on' : 'off') . "\n");
-	$node->append_conf('postgresql.conf', $opt{conf}) if $opt{conf};
-	{
-		local %ENV = (%ENV, %{ $opt{env} || {} });
-		$node->start;
-	}
-	$node->safe_psql('postgres', "CREATE DATABASE $DB") unless $DB eq 'postgres' || $opt{no_extension};
-	create_extension($node) unless $opt{no_extension};
-	return $node;
+}
+
+# Create the extension in a template, and analyze the catalogs. Otherwise autovacuum would do that in each copy.
+sub _prepare
+{
+	my ($node) = @_;
+
+	_configure($node);
+	$node->start;
+	create_extension($node);
+	$node->safe_psql($DB, q{SELECT 'VACUUM ANALYZE ' || oid::regclass FROM pg_class WHERE relkind = 'r' AND relnamespace = 'pg_catalog'::regnamespace \gexec});
+	$node->stop;
 }
 
 # Create the extension in a database, and let peers connect to it. options: of CREATE EXTENSION.

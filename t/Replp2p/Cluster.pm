@@ -26,17 +26,46 @@ my $CHANGES_NEW_SESSIONS = qr/\bpg_reload_conf\b|\bALTER\s+(?:ROLE|USER|DATABASE
 # invalidates the caches. So a kept session could return an old answer after it has seen the commit.
 my $READS_CACHES = qr/\b(?:has_\w+_privilege|pg_has_role|to_reg\w+)\(/i;
 
-my $clusters = 0;
+my @clusters;       # since the last remove_all()
+my $removals = 0;
+my $copies = 0;     # of templates, since the last remove_all()
+
+# After remove_all(), a name can be used again.
+sub new
+{
+	my ($class, $name, @params) = @_;
+	my $self = $class->SUPER::new($removals ? "$name.$removals" : $name, @params);
+
+	$self->{_name} = $name;
+	push @clusters, $self;
+	return $self;
+}
+
+# Return the number of clusters that were made since the last remove_all().
+sub count { return scalar @clusters }
+
+# Stop all clusters. Their logs stay.
+sub remove_all
+{
+	$_->teardown_node(fail_ok => 1) foreach splice @clusters;
+	$removals++;
+	$copies = 0;
+}
 
 # The nth cluster of each test is a copy of the nth template. So the clusters of one test have
 # different system identifiers, as those of a user have.
+#
+# The parameter prepare is a function that does to a new cluster what all tests would do first. It is
+# called only for the template, and must be the same in all tests.
 sub init
 {
 	my ($self, %params) = @_;
+	my $prepare = delete $params{prepare};
+	my $make = sub { $self->SUPER::init(%params); $prepare->($self) if $prepare };
 	my $templates = $ENV{RP_TEMPLATES};
-	return $self->SUPER::init(%params) if !$templates || $self->{_install_path} || grep { $_ ne 'extra' } keys %params;
+	return $make->() if !$templates || $self->{_install_path} || grep { $_ ne 'extra' } keys %params;
 
-	my $template = "$templates/" . md5_hex("@{ $params{extra} || [] }") . '.' . $clusters++;
+	my $template = "$templates/" . md5_hex("@{ $params{extra} || [] }") . ($prepare ? '.prepared.' : '.') . $copies++;
 	open(my $lock, '>', "$template.lock") or die "$template.lock: $!";
 	until (flock($lock, LOCK_EX))
 	{
@@ -44,16 +73,31 @@ sub init
 	}
 	if (!-d $template)
 	{
-		$self->SUPER::init(%params);
-		rename($self->data_dir, $template) or die "$template: $!";
+		$make->();
+		system_or_bail('cp', '-a', '--sparse=always', $self->data_dir, "$template.new");
+		rename("$template.new", $template) or die "$template: $!";
+		return;
 	}
 	close $lock;
 
 	mkdir $_ foreach $self->backup_dir, $self->archive_dir;
-	system_or_bail('cp', '-a', '--sparse=always', $template, $self->data_dir);
+	system_or_bail('cp', '-a', $template, $self->data_dir);
 	$self->append_conf('postgresql.conf',
 		sprintf("port = %d\nunix_socket_directories = '%s'", $self->port, $self->host));
 	return;
+}
+
+# Return what the server has written to its log since log_forget(), or since it was made.
+sub log_text
+{
+	my ($self) = @_;
+	return slurp_file($self->logfile, $self->{_log_start} // 0);
+}
+
+sub log_forget
+{
+	my ($self) = @_;
+	$self->{_log_start} = -s $self->logfile;
 }
 
 sub safe_psql

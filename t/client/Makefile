@@ -2,13 +2,13 @@
 #
 # contrib/dev/check builds them after the extension, because they are linked with its objects of src/core.
 
-CC = gcc
+CC = $(or $(RP_CC),gcc)
 CORE := ../../src/core
 PG_CONFIG ?= pg_config
 
 CFLAGS = -std=c11 -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -I$(CORE) \
 	-I$(shell $(PG_CONFIG) --includedir) -I/usr/include/postgresql
-LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium $(RP_LDFLAGS)
+LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium
 CORE_OBJECTS := $(patsubst %.c,%.o,$(wildcard $(CORE)/*.c))
 
 all: $(patsubst %.c,build/%,$(wildcard *.c))

@@ -1,4 +1,4 @@
--- The tables of t/142_shells.pl. They are made twice: in a schema whose tables are placed, and in its twin.
+-- The tables of t/placement/shells.pl. They are made twice: in a schema whose tables are placed, and in its twin.
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
 CREATE DOMAIN short AS text CHECK (length(VALUE) < 9);
 CREATE TYPE pair AS (a int, b short);

@@ -1,4 +1,4 @@
--- Scripts for t/142_shells.pl. Each begins with a line "-- # name", and runs in a session of its own.
+-- Scripts for t/placement/shells.pl. Each begins with a line "-- # name", and runs in a session of its own.
 -- Many follow cases in the server's tests of INSERT, UPDATE, DELETE, MERGE, ON CONFLICT and cursors.
 -- # reads
 SELECT * FROM acc WHERE id = 5;

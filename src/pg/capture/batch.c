@@ -298,7 +298,7 @@ stamp_assign(RpCapture *capture, TimestampTz commit_time)
 
 	rp_progress_write_begin(node);
 #ifdef RP_CRASH_POINTS
-	/* Only for t/020_clock_behind.pl, which shows that writes are lost without this rule. */
+	/* Only for t/versions/clock_behind.pl, which shows that writes are lost without this rule. */
 	if (rp_raw_stamps)
 		stamp = node->progress->capture.last_stamp = commit_time;
 #endif

@@ -6,7 +6,7 @@
 #
 # The last two happen to logs of other origins only, which a node fetches again from its peers. Of its own
 # log, which others already know, a node may not lose anything: it stops and says so
-# (t/043_log_damage.pl). With a leader there is only junk: a majority must keep what it has acknowledged.
+# (t/log/damage.pl). With a leader there is only junk: a majority must keep what it has acknowledged.
 package Torture::Nemesis::Damage;
 
 use strict;

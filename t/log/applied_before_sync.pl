@@ -12,7 +12,7 @@
 #
 # The test stops gossip on b between write and sync (stop:gossip_after_write). When gossip
 # continues, it cuts off what is not synced and exits (foreign_tail_lost), as after a power failure.
-# The WAL stays. t/046_early_apply.pl shows that large batches are not visible before they are
+# The WAL stays. t/apply/early_apply.pl shows that large batches are not visible before they are
 # durable.
 use strict;
 use warnings;

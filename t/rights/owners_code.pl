@@ -60,7 +60,7 @@ sub mallory
 }
 
 # Her code must run for rows, and on b only. So each node has a schema of its own from now on.
-# 059_schema_rights.pl has the attacks by schema changes.
+# rights/schema_rights.pl has the attacks by schema changes.
 $g->set($_, 'replp2p.replicate_ddl', 'off') foreach $g->names;
 
 mallory('b', <<'SQL');

@@ -1,6 +1,6 @@
 # A member is down until the change logs that are kept for it are too large. health() warns. If the operator
 # wants that, the member is evicted, and health() names it until somebody has read it.
-# 152_join_again.pl shows how such a member comes back.
+# rejoin/differences.pl shows how such a member comes back.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;

@@ -81,7 +81,7 @@ $g->same('other');
 
 # Stamps: in the WAL of b, its delete precedes the note with which apply begins a's change. Neither
 # has seen the other, so the later one by the clock wins, whenever capture reads the delete.
-# (t/020_clock_behind.pl has the other case, a commit after the note.)
+# (t/versions/clock_behind.pl has the other case, a commit after the note.)
 $g->sql('a', "INSERT INTO other VALUES (2, 'two')");
 $g->sync;
 $pid = capture_pid('b');

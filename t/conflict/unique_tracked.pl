@@ -1,4 +1,4 @@
-# The storm of t/066_unique_storm.pl over tables that have a conflict handler or column merges
+# The storm of t/conflict/unique_storm.pl over tables that have a conflict handler or column merges
 # besides several unique indexes. The row that results from all versions of a key is compared with
 # the other rows. A custom function can give it values that no client has written. Each time all
 # nodes end with the same rows and the same displaced rows. Each displaced row conflicts with a row

@@ -1,4 +1,4 @@
-# What "replp2p serve" tells load balancers and Prometheus. t/223_console.pl tests the console.
+# What "replp2p serve" tells load balancers and Prometheus. t/cli/console.pl tests the console.
 use strict;
 use warnings;
 use HTTP::Tiny;

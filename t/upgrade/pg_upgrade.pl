@@ -6,7 +6,7 @@
 # Nothing would ever use that slot, so it must be dropped, or the new cluster keeps its WAL forever.
 # Then the test makes the database a node again, as upgrades.md says.
 #
-# This needs a second server of another major version: see t/088_major_upgrade.pl.
+# This needs a second server of another major version: see t/upgrade/major_upgrade.pl.
 use strict;
 use warnings;
 use File::Basename qw(dirname);

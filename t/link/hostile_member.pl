@@ -14,7 +14,7 @@ use Test::More;
 use Replp2p;
 
 my $forge = Replp2p->client_program('forge');
-# What forge writes names no owner of a table. That alone would be refused: t/054_owners_code.pl.
+# What forge writes names no owner of a table. That alone would be refused: t/rights/owners_code.pl.
 my $g = Replp2p->group([ 'a', 'b', 'h' ], conf => "replp2p.allow_different_owners = on\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text);
 CREATE TABLE named (id text PRIMARY KEY);

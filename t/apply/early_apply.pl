@@ -1,6 +1,6 @@
 # The apply worker can begin with a batch that gossip has written to a log but not synced yet. It
 # commits only if the batch is durable, or small enough to go into the WAL before the commit (see
-# t/073_applied_before_sync.pl).
+# t/log/applied_before_sync.pl).
 #
 # The test stops gossip between write and sync of a large row. Then apply has the row in an open
 # transaction, and it is not visible. After a while apply rolls back, to release its locks. When
