@@ -1,6 +1,6 @@
 /*
  * numbers.c
- *	  The model of src/pg/membership/numbers.c: when members transfer sequence numbers. The rules
+ *	  The model of src/pg/sequences/numbers.c: when members transfer sequence numbers. The rules
  *	  are in the core (p2p_numbers.c).
  *
  * The owners are those of the committed tables. Who is a member, and whether evictions are settled,

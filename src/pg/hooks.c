@@ -36,8 +36,8 @@
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
-#include "guard/sequences.h"
 #include "guard/temporary_types.h"
+#include "guard/uninstall.h"
 #include "guard/writes.h"
 #include "hooks.h"
 #include "join/domains.h"
@@ -66,6 +66,8 @@
 #include "schema/raises.h"
 #include "schema/script_settings.h"
 #include "schema/touched.h"
+#include "sequences/commands.h"
+#include "sequences/setval.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
 #include "subjects.h"
@@ -120,6 +122,8 @@ static const RpUtilityStep utility_steps[] = {
 	rp_placement_guard_utility,
 	/* turns a COPY TO command for a shell into a query, which the next steps must see */
 	rp_shell_utility,
+	/* acts only after DROP EXTENSION */
+	rp_uninstall_utility,
 	/* adapts sequences after the command was sent, because other nodes have other values */
 	rp_sequences_utility,
 	/* refuses a statement before it can take the schema lock */

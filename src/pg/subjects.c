@@ -37,10 +37,10 @@
 #include "node/sync_state.h"
 #include "placement/state.h"
 #include "rejoin/rejoin.h"
+#include "sequences/next_id.h"
 #include "server/compat_locks.h"
-#include "sql/next_id.h"
-#include "support/wait.h"
 #include "subjects.h"
+#include "support/wait.h"
 #include "wal/local_deletes.h"
 
 /* The subjects of one node. */

@@ -45,7 +45,6 @@
 #include "membership/member_states.h"
 #include "membership/members.h"
 #include "membership/membership.h"
-#include "membership/numbers.h"
 #include "membership/others.h"
 #include "membership/stability.h"
 #include "node/acks.h"
@@ -58,6 +57,8 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "sequences/divide.h"
+#include "sequences/numbers.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -215,13 +216,13 @@ gossip_read_node(Gossip *gossip)
 		pg_atomic_write_u32(&gossip->node->leaves, 1);
 }
 
-/* Set the status to gone, which removes the node from the catalog, and exit. */
+/* Remove the node from the catalog, and exit. */
 static void
 gossip_remove_node(Gossip *gossip)
 {
 	ereport(LOG,
 			errmsg("node has left its replp2p group%s", gossip->force_leave ? " by force" : ""));
-	rp_node_set_status(gossip->node, RP_NODE_GONE);
+	rp_node_remove(gossip->node, rp_sequences_restore);
 	gossip_reload_catalog(gossip);
 	proc_exit(0);
 }
@@ -310,7 +311,7 @@ gossip_prepare(Gossip *gossip)
 	rp_pull_donor(gossip->pull, &gossip->sponsor);
 	gossip->peers = rp_peers_make(gossip->node, gossip->me, gossip->pull);
 	gossip->stability = rp_stability_make(gossip->node);
-	gossip->leave = rp_leave_make(gossip->node, gossip->me);
+	gossip->leave = rp_leave_make(gossip->node, gossip->me, rp_numbers_hand_over);
 	gossip->generation = 0;
 	gossip->life = life;
 	MemoryContextSwitchTo(gossip->step);

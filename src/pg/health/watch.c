@@ -14,7 +14,7 @@
  * - since when transactions are missing that other members have. Their time is known only when they
  *   arrive.
  *
- * Between two runs, the worker publishes the marks of sequences (sequences/marks.c).
+ * Between two runs, the worker publishes the marks of sequences (sequences/mark_timer.c).
  *
  * The worker holds no lock while it waits, and waits at most a second for a table lock. It uses at
  * most one hundredth of a processor: if there are so many tables that a run takes long, it runs
@@ -32,7 +32,6 @@
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "membership/log_limit.h"
-#include "membership/numbers.h"
 #include "membership/sent_mark.h"
 #include "node/conflict_counts.h"
 #include "node/faults.h"
@@ -42,7 +41,7 @@
 #include "placement/restored.h"
 #include "placement/worker.h"
 #include "rejoin/automatic.h"
-#include "sequences/marks.h"
+#include "sequences/mark_timer.h"
 #include "support/monotonic.h"
 
 /* Time between two runs: if all is well, and while something is wrong. */
@@ -50,8 +49,6 @@
 #define ALERT_MS 1000
 /* The worker sleeps for at least this many times the processor time of a run. */
 #define REST 100
-/* The shortest time between two checks of the sequences. */
-#define MARKS_US INT64CONST(100000)
 
 #define MAX_COMMITS 64
 
@@ -75,9 +72,7 @@ typedef struct Watch
 	int64 totals[PERIODS + 1]; /* conflicts until the start of each period, the last one first */
 	int ntotals;
 	int64 period_us; /* monotonic start of the current period */
-	int64 marks_us;  /* monotonic: the sequences are not checked before this time */
-	bool has_number;
-	uint32 number; /* the sequence number of this node */
+	RpMarkTimer marks;
 } Watch;
 
 /*
@@ -228,27 +223,6 @@ schemas_compare(Watch *watch)
 	return soon;
 }
 
-/* Renew the marks of sequences if that is due. Return the monotonic time of the next call. */
-static int64
-marks_renew(Watch *watch)
-{
-	pg_atomic_uint32 *current = &watch->node->progress->marks_current;
-	int64 before_us = rp_processor_us();
-
-	if (rp_monotonic_us() < watch->marks_us)
-		return watch->marks_us;
-	if (rp_node_faults(watch->node) != 0 || pg_atomic_exchange_u32(current, 1) != 0)
-		return PG_INT64_MAX;
-	StartTransactionCommand();
-	if (!watch->has_number)
-		watch->has_number = rp_numbers_own(&watch->number, NULL);
-	if (watch->has_number && !rp_marks_publish(watch->number))
-		pg_atomic_write_u32(current, 0);
-	CommitTransactionCommand();
-	watch->marks_us = rp_monotonic_us() + Max(MARKS_US, REST * (rp_processor_us() - before_us));
-	return watch->marks_us;
-}
-
 /* Main function of the worker. */
 void
 rp_health_main(Datum dboid)
@@ -272,7 +246,7 @@ rp_health_main(Datum dboid)
 
 		while (rp_monotonic_us() < due_us)
 		{
-			int64 marks_us = marks_renew(watch);
+			int64 marks_us = rp_mark_timer_run(&watch->marks, node, REST);
 			int64 left_us = Min(due_us, marks_us) - rp_monotonic_us();
 
 			rp_sent_mark_advance(node);

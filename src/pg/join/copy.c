@@ -78,18 +78,18 @@
 #include "join/rights.h"
 #include "join/roles.h"
 #include "join/schema.h"
-#include "join/sequences.h"
 #include "join/views.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
-#include "membership/numbers.h"
 #include "membership/sent_mark.h"
 #include "node/fences.h"
 #include "node/join_progress.h"
 #include "node/leadership.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "sequences/copy.h"
+#include "sequences/numbers.h"
 #include "server/compat_origins.h"
 #include "support/crashpoint.h"
 #include "transfer/dump_order.h"
@@ -332,6 +332,23 @@ statements_left(List *statements)
 	return left;
 }
 
+/* Set all sequences, including those of identity columns, to their state at the sponsor. */
+static void
+sequences_copy(RpJoin *join)
+{
+	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SEQUENCES);
+	RpSponsorSequence *sequences = palloc_array(RpSponsorSequence, rows->nrows + 1);
+
+	for (int i = 0; i < rows->nrows; i++)
+		sequences[i] = (RpSponsorSequence) {
+			.schema = rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
+			.name = rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME),
+			.last_value = rp_join_text(rows, i, RP_LIST_SEQUENCE_LAST_VALUE),
+			.is_called = rp_join_bool(rows, i, RP_LIST_SEQUENCE_IS_CALLED),
+		};
+	rp_sequences_copy(join->node, sequences, rows->nrows, join->differences);
+}
+
 /* Do everything that belongs to the last transaction, and commit it. */
 static void
 copy_complete(RpJoin *join, List *statements, const Described *described)
@@ -346,7 +363,7 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 	rp_join_own_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
-		rp_join_sequences_copy(join);
+		sequences_copy(join);
 	rp_join_execute(statements_left(statements), described->operators, NULL, NULL);
 	if (described->comparisons != NULL)
 		rp_join_comparisons_check(described->comparisons, true);

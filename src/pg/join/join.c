@@ -53,14 +53,13 @@
 #include "leader/poll.h"
 #include "membership/members.h"
 #include "membership/membership.h"
-#include "membership/numbers.h"
 #include "membership/others.h"
 #include "node/identity.h"
 #include "node/join_progress.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "sequences/marks.h"
+#include "sequences/numbers.h"
 #include "server/compat_origins.h"
 #include "server/compat_version.h"
 #include "support/backoff.h"
@@ -480,7 +479,6 @@ activate(RpJoin *join)
 {
 	RpNode *node = join->node;
 	RpRole role;
-	uint32 number;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	role = node->members[RP_SELF].role;
@@ -488,8 +486,7 @@ activate(RpJoin *join)
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* the sequences may begin after all marks, so new marks must precede the writes of clients */
-	if (rp_numbers_own(&number, NULL))
-		(void) rp_marks_publish(number);
+	rp_numbers_publish_marks();
 	if (role != RP_ROLE_PEER)
 		rp_membership_add_role(node, &join->me, RP_SELF, role);
 	rp_node_set_status(node, RP_NODE_ACTIVE);

@@ -3,8 +3,8 @@
  *	  The helper that prepares the tables of an elected node, before its clients may write.
  *
  * Sequences and unlogged tables are not replicated. So the sequences must pass the values of the
- * earlier leaders, and unlogged tables must lose their old rows, as after a crash. The node that
- * switches the mode on keeps its unlogged tables.
+ * earlier leaders (sequences/takeover.c), and unlogged tables must lose their old rows, as after a
+ * crash. The node that switches the mode on keeps its unlogged tables.
  *
  * If this process fails, its node steps down (tasks.c).
  */
@@ -12,7 +12,6 @@
 
 #include "access/xact.h"
 #include "storage/lmgr.h"
-#include "utils/fmgrprotos.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -21,14 +20,13 @@
 #include "leader/takeover.h"
 #include "leader/vote.h"
 #include "leader/writable.h"
-#include "membership/numbers.h"
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "sequences/column_last.h"
 #include "sequences/divide.h"
-#include "sequences/marks.h"
-#include "support/attempt.h"
+#include "sequences/numbers.h"
+#include "sequences/takeover.h"
 #include "support/wait.h"
 #include "transfer/key_table.h"
 
@@ -114,57 +112,17 @@ transaction_renew(void)
 	transaction_begin();
 }
 
-/* Let a sequence continue after the values in its columns. */
-static void
-sequence_raise(Oid relation, const P2pSequence *sequence)
-{
-	int64 last;
-	int64 next;
-	bool called;
-
-	rp_sequence_state(relation, &last, &called);
-	if (sequence->increment > 0 && rp_sequence_skip_rows(relation, &last) &&
-		p2p_sequence_next(sequence, last + 1, &next))
-		(void) DirectFunctionCall3(setval3_oid, ObjectIdGetDatum(relation), Int64GetDatum(next),
-								   BoolGetDatum(false));
-}
-
-/* Callback of rp_attempt_if(). A divided sequence has marks, so a failover reads no table for it.
- */
-static void
-sequence_advance(void *arg)
-{
-	Oid relation = *(Oid *) arg;
-	P2pSequence sequence;
-
-	LockRelationOid(relation, AccessShareLock);
-	if (rp_sequence_read(relation, &sequence) && (is_first || !p2p_sequence_is_divided(&sequence)))
-		sequence_raise(relation, &sequence);
-	else
-		rp_marks_skip(list_make1_oid(relation));
-}
-
-/* An error for one sequence must not leave all tables without a leader. */
 static void
 sequences_advance(void)
 {
 	ListCell *cell;
-	uint32 number;
 
 	foreach(cell, rp_sequences_find(NIL))
 	{
-		const ErrorData *error =
-			rp_attempt_if(sequence_advance, &lfirst_oid(cell), rp_is_no_cancellation);
-
-		if (error != NULL)
-			ereport(WARNING,
-					errmsg("could not raise sequence \"%s\": %s", get_rel_name(lfirst_oid(cell)),
-						   error->message),
-					errhint("It may return values that are in use. Call setval()."));
+		rp_sequence_take_over(lfirst_oid(cell), is_first);
 		transaction_renew();
 	}
-	if (rp_numbers_own(&number, NULL))
-		(void) rp_marks_publish(number);
+	rp_numbers_publish_marks();
 }
 
 static void

@@ -57,7 +57,6 @@
 #include "membership/leave.h"
 #include "membership/member_states.h"
 #include "membership/membership.h"
-#include "membership/numbers.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
@@ -93,6 +92,7 @@ struct RpLeave
 {
 	RpNode *node;
 	const RpIdentity *me;
+	RpHandOver hand_over;
 	XLogRecPtr barrier; /* Invalid = not set yet */
 	bool looked;        /* capture has passed the barrier */
 	P2pVector had;      /* captured vector there; covers the leave row's deps */
@@ -132,12 +132,13 @@ static bool is_leave_row(const RpIdentity *me, const P2pBodyReader *body, const 
 						 const LeaveColumns *columns);
 
 RpLeave *
-rp_leave_make(RpNode *node, const RpIdentity *me)
+rp_leave_make(RpNode *node, const RpIdentity *me, RpHandOver hand_over)
 {
 	RpLeave *leave = palloc0(sizeof(RpLeave));
 
 	leave->node = node;
 	leave->me = me;
+	leave->hand_over = hand_over;
 	return leave;
 }
 
@@ -351,7 +352,7 @@ leave_row_insert(RpLeave *leave)
 	if (is_free)
 	{
 		RP_CRASH_POINT("leave_before_row");
-		rp_numbers_hand_over(leave->node, leave->me);
+		leave->hand_over(leave->node, leave->me);
 		rp_membership_add(leave->node, leave->me, &row);
 	}
 	PopActiveSnapshot();

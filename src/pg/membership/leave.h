@@ -14,8 +14,11 @@
 /* The gossip worker's progress in taking this node out of its group. */
 typedef struct RpLeave RpLeave;
 
+/* Gives what this node owns to other members. Runs in the transaction that announces the leave. */
+typedef void (*RpHandOver)(RpNode *node, const RpIdentity *me);
+
 /* Create the state for leaving the group, in CurrentMemoryContext. */
-RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me);
+RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me, RpHandOver hand_over);
 /*
  * Take the next step toward announcing that this node leaves. The announcement is a row in
  * replp2p.membership. It is inserted once all other members have applied every transaction that

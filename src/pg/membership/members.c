@@ -48,7 +48,6 @@
 #include "node/schema_state.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "sequences/divide.h"
 #include "server/compat_origins.h"
 #include "support/own_lock.h"
 #include "wal/wal_read.h"
@@ -534,60 +533,60 @@ rows_delete(void)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", tables[i]), SPI_OK_DELETE, NULL, 0);
 }
 
-/* Update local_node.status, or delete the rows for RP_NODE_GONE. Call in a transaction. */
+/* Update local_node.status. Call in a transaction. */
 static void
 status_update(RpNode *node, RpNodeStatus status)
 {
+	RpArg args[] = {rp_arg_text(rp_node_status_name(status)),
+					rp_arg_bool(status == RP_NODE_EVICTED)};
 	RpCatalog catalog;
 
-	if (status == RP_NODE_GONE)
-	{
-		rp_join_plan_drop();
-		rp_sequences_restore();
-	}
 	rp_catalog_open(&catalog);
-	if (status == RP_NODE_GONE)
-		rows_delete();
-	else
-	{
-		RpArg args[] = {rp_arg_text(rp_node_status_name(status)),
-						rp_arg_bool(status == RP_NODE_EVICTED)};
-
-		/*
-		 * if leave_group() was called just before the node has learned of its eviction, it leaves
-		 */
-		rp_catalog_run(
-			"UPDATE replp2p.local_node SET status = $1 WHERE NOT ($2 AND status = 'leaving')",
-			SPI_OK_UPDATE, args, lengthof(args));
-	}
+	/* if leave_group() was called just before the node has learned of its eviction, it leaves */
+	rp_catalog_run(
+		"UPDATE replp2p.local_node SET status = $1 WHERE NOT ($2 AND status = 'leaving')",
+		SPI_OK_UPDATE, args, lengthof(args));
 	rp_catalog_close(&catalog);
 	rp_members_changed(node);
 }
 
-/*
- * Set the node's status, in the current transaction or in one of its own.
- *
- * RP_NODE_GONE deletes the node's rows. This runs under an origin that capture ignores, since
- * otherwise the deletes would be sent to the peers. So it requires a transaction of its own.
- */
 void
 rp_node_set_status(RpNode *node, RpNodeStatus status)
 {
-	RepOriginId origin = replorigin_session_origin;
-
+	Assert(status != RP_NODE_GONE);
 	if (IsTransactionState())
 	{
-		if (status == RP_NODE_GONE)
-			elog(ERROR, "the node's rows cannot be deleted inside another transaction");
 		status_update(node, status);
 		return;
 	}
 	StartTransactionCommand();
-	if (status == RP_NODE_GONE)
-		replorigin_session_origin = RP_COPY_ORIGIN;
+	status_update(node, status);
+	CommitTransactionCommand();
+}
+
+/*
+ * This runs under an origin that capture ignores, since otherwise the deletes would be sent to the
+ * peers. So it requires a transaction of its own.
+ */
+void
+rp_node_remove(RpNode *node, void (*restore)(void))
+{
+	RepOriginId origin = replorigin_session_origin;
+
+	if (IsTransactionState())
+		elog(ERROR, "the node's rows cannot be deleted inside another transaction");
+	StartTransactionCommand();
+	replorigin_session_origin = RP_COPY_ORIGIN;
 	PG_TRY();
 	{
-		status_update(node, status);
+		RpCatalog catalog;
+
+		rp_join_plan_drop();
+		restore();
+		rp_catalog_open(&catalog);
+		rows_delete();
+		rp_catalog_close(&catalog);
+		rp_members_changed(node);
 		CommitTransactionCommand();
 	}
 	PG_FINALLY();

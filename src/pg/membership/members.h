@@ -35,10 +35,15 @@ void rp_node_clone_refuse(int64 system_identifier, Oid database);
 bool rp_node_is_recorded(void);
 /*
  * Set the node's status in replp2p.local_node. This uses the current transaction, or starts and
- * commits one if there is none. RP_NODE_GONE deletes the node's rows from our tables, and must be
- * set outside of a transaction.
+ * commits one if there is none. For RP_NODE_GONE, call rp_node_remove() instead.
  */
 void rp_node_set_status(RpNode *node, RpNodeStatus status);
+/*
+ * Delete the node's rows from our tables, so that its status becomes RP_NODE_GONE. Call outside of
+ * a transaction. restore() runs in the same transaction, while the rows still exist. It undoes what
+ * the node has changed in the objects of users.
+ */
+void rp_node_remove(RpNode *node, void (*restore)(void));
 
 /*
  * Return whether the node with this id is another member of the group, and has neither left nor

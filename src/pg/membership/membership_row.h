@@ -27,7 +27,7 @@ typedef enum RpMembershipChange
 	RP_MEMBERSHIP_EVICT = 'e',
 	/* the author accepts nothing from the subject any more: evict.h */
 	RP_MEMBERSHIP_FREEZE = P2P_MEMBERSHIP_FREEZE,
-	RP_MEMBERSHIP_GIVE = 'g',    /* the author gives sequence numbers to the subject: numbers.h */
+	RP_MEMBERSHIP_GIVE = 'g',    /* the author gives sequence numbers to the subject */
 	RP_MEMBERSHIP_TAKE = 't',    /* the author takes a former member's sequence numbers */
 	RP_MEMBERSHIP_DONE = 'o',    /* the author no longer needs a former member: release.c */
 	RP_MEMBERSHIP_RELEASE = 'x', /* no member does */
@@ -59,7 +59,7 @@ typedef struct RpMembershipRow
 	(P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + P2P_DSN_SIZE + \
 	 P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
 
-/* Return whether a row of this kind transfers sequence numbers (numbers.h) between members. */
+/* Return whether a row of this kind transfers sequence numbers (sequences/numbers.h). */
 bool rp_membership_moves_numbers(RpMembershipChange change);
 /* Read a row of replp2p.membership from a tuple slot; ERROR if it is malformed. */
 void rp_membership_row_read(TupleTableSlot *slot, RpMembershipRow *row);

@@ -190,7 +190,7 @@ typedef struct RpNode
 	struct RpClones *clones;                  /* membership/clones.h */
 	struct RpVerifications *verifications;    /* compare/verify_progress.h */
 	struct RpPlacementState *placement;       /* placement/state.h */
-	struct RpLastId *last_id;                 /* sql/next_id.h */
+	struct RpLastId *last_id;                 /* sequences/next_id.h */
 	struct RpRefusals *refusals;              /* exchange/refusals.h */
 
 	/*

@@ -17,11 +17,11 @@
 #include "postgres.h"
 
 #include "membership/membership.h"
-#include "membership/numbers.h"
 #include "membership/setup.h"
 #include "node/key_copy.h"
 #include "query/catalog.h"
 #include "rejoin/restore.h"
+#include "sequences/numbers.h"
 #include "support/random.h"
 
 void

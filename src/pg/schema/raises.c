@@ -5,7 +5,7 @@
  * Such a raise travels as a schema change of the caller, with the text ALTER SEQUENCE ... RESTART.
  * Other nodes pass it to raise_apply.c.
  *
- * Called by guard/sequences.c.
+ * Called by sql/set_sequence.c.
  */
 #include "postgres.h"
 

@@ -115,6 +115,15 @@ rp_sequence_state(Oid relation, int64 *last, bool *called)
 	relation_close(rel, AccessShareLock);
 }
 
+int32
+rp_sequence_used_percent(const P2pSequence *sequence, int64 last)
+{
+	double first = sequence->increment > 0 ? sequence->min : sequence->max;
+	double end = sequence->increment > 0 ? sequence->max : sequence->min;
+
+	return end == first ? 100 : (int32) Max(0.0, 100.0 * ((double) last - first) / (end - first));
+}
+
 List *
 rp_sequences_find(const List *which)
 {

@@ -33,6 +33,9 @@ bool rp_sequence_read(Oid relation, P2pSequence *sequence);
  */
 void rp_sequence_state(Oid relation, int64 *last, bool *called);
 
+/* Return how much of the values between its limits a sequence has used, in percent. */
+int32 rp_sequence_used_percent(const P2pSequence *sequence, int64 last);
+
 /*
  * Raise *value to the greatest value that is stored in the columns which use an ascending sequence,
  * and return true. Return false and leave *value unchanged if all stored values are less than

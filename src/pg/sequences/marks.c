@@ -2,7 +2,7 @@
  * marks.c
  *	  Tells the other members how far the sequences of this node have come.
  *
- * A joining node can get the sequence numbers of a former member (membership/numbers.c). It must
+ * A joining node can get the sequence numbers of a former member (sequences/numbers.c). It must
  * continue after that member's values. The tables do not tell which these are: rows are deleted,
  * and an application can store a value anywhere, in any form.
  *

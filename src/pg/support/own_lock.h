@@ -20,7 +20,7 @@ typedef enum RpOwnLock
 	RP_LOCK_NODE = 1,
 	/* Exclusive: to admit a member, or give numbers away. Shared: to change a member's status. */
 	RP_LOCK_MEMBERS,
-	/* Exclusive: to divide all sequences. Shared: to divide one (membership/numbers.c). */
+	/* Exclusive: to divide all sequences. Shared: to divide one (sequences/numbers.c). */
 	RP_LOCK_NUMBERS,
 	/* Exclusive: to settle changes of handlers. Shared: to write to table_handlers. */
 	RP_LOCK_HANDLERS,

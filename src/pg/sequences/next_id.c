@@ -24,10 +24,10 @@
 #include "utils/fmgroids.h"
 #include "utils/timestamp.h"
 
-#include "membership/numbers.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
-#include "sql/next_id.h"
+#include "sequences/next_id.h"
+#include "sequences/numbers.h"
 
 PG_FUNCTION_INFO_V1(rp_next_id);
 

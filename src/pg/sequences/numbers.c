@@ -31,11 +31,11 @@
 
 #include "membership/evict.h"
 #include "membership/membership.h"
-#include "membership/numbers.h"
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "sequences/divide.h"
 #include "sequences/marks.h"
+#include "sequences/numbers.h"
 #include "server/compat_tables.h"
 #include "support/own_lock.h"
 
@@ -281,6 +281,15 @@ rp_numbers_use(bool after_rows)
 	rp_sequences_divide(NIL, number, step, after_rows);
 	if (numbers_were_used(number, step))
 		rp_marks_skip(rp_sequences_find(NIL));
+}
+
+void
+rp_numbers_publish_marks(void)
+{
+	uint32 number;
+
+	if (rp_numbers_own(&number, NULL))
+		(void) rp_marks_publish(number);
 }
 
 void

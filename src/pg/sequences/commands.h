@@ -1,9 +1,9 @@
 /*
- * sequences.h
- *	  Keeps a sequence within the values reserved for this node when a user changes it.
+ * commands.h
+ *	  Keeps a sequence within the values reserved for this node when a command creates or alters it.
  */
-#ifndef RP_GUARD_SEQUENCES_H
-#define RP_GUARD_SEQUENCES_H
+#ifndef RP_SEQUENCES_COMMANDS_H
+#define RP_SEQUENCES_COMMANDS_H
 
 #include "postgres.h"
 
@@ -29,24 +29,11 @@ void rp_sequences_alter_utility(RpUtilityCall *call);
 
 /*
  * Run a utility command, and then restrict the sequences that it has created or altered to the
- * values reserved for this node. If the command has dropped our extension, restore the original
- * sequence definitions and remove the lists of replicas. This is a step of the ProcessUtility hook.
+ * values reserved for this node. This is a step of the ProcessUtility hook.
  */
 void rp_sequences_utility(RpUtilityCall *call);
 
 /* At the end of a transaction, forget the relations that rp_sequences_access() has remembered. */
 void rp_sequences_xact_event(XactEvent event);
 
-/*
- * Replace each call of setval() in a query or expression with set_sequence(), which moves the
- * sequence to a value reserved for this node. The tree is modified in place.
- */
-void rp_sequences_replace_setval(Node *expression);
-
-/*
- * Return whether this is an SQL function that may call setval(). The planner must not inline it,
- * because rp_sequences_replace_setval() would not see that call. Called from needs_fmgr_hook.
- */
-bool rp_sequences_forbid_inlining(Oid function);
-
-#endif /* RP_GUARD_SEQUENCES_H */
+#endif /* RP_SEQUENCES_COMMANDS_H */

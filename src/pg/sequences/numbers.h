@@ -5,8 +5,8 @@
  * Owners follow from the membership log. Each member computes only its own part: the numbers that
  * it uses, and those that it must give or take.
  */
-#ifndef RP_NUMBERS_H
-#define RP_NUMBERS_H
+#ifndef RP_SEQUENCES_NUMBERS_H
+#define RP_SEQUENCES_NUMBERS_H
 
 #include "p2p_numbers.h"
 
@@ -31,6 +31,11 @@ bool rp_numbers_own(uint32 *number, uint32 *step);
  */
 void rp_numbers_use(bool after_rows);
 /*
+ * Publish the marks that are due for this node's number (marks.h). Call in a transaction, after the
+ * sequences have skipped values and before clients may write.
+ */
+void rp_numbers_publish_marks(void);
+/*
  * Choose the sequence numbers (shares of all sequences' values, core/p2p_numbers.h) that this node
  * gives to a member that it is about to admit. Store them in *set. If this node needs a greater
  * step then, its sequences are altered in the current transaction. Raise an ERROR if a sequence
@@ -49,8 +54,8 @@ void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
  * outside of a transaction.
  *
  * Return false if the caller must retry later. That happens if an eviction is not settled
- * (evict.h), or if a user's transaction that changes the membership is still open.
+ * (membership/evict.h), or if a user's transaction that changes the membership is still open.
  */
 bool rp_numbers_follow(RpNode *node, const RpIdentity *me);
 
-#endif /* RP_NUMBERS_H */
+#endif /* RP_SEQUENCES_NUMBERS_H */

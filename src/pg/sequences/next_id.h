@@ -2,8 +2,8 @@
  * next_id.h
  *	  The shared state of next_id().
  */
-#ifndef RP_SQL_NEXT_ID_H
-#define RP_SQL_NEXT_ID_H
+#ifndef RP_SEQUENCES_NEXT_ID_H
+#define RP_SEQUENCES_NEXT_ID_H
 
 #include "postgres.h"
 
@@ -20,4 +20,4 @@ typedef struct RpLastId
 	pg_atomic_uint64 limit_ms;
 } RpLastId;
 
-#endif /* RP_SQL_NEXT_ID_H */
+#endif /* RP_SEQUENCES_NEXT_ID_H */

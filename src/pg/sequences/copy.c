@@ -1,19 +1,18 @@
 /*
- * sequences.c
+ * copy.c
  *	  Lets the sequences of a joining node continue after those of the sponsor.
  *
- * Called by copy.c, in the last transaction of the copy.
+ * Called by join/copy.c, in the last transaction of the copy.
  */
 #include "postgres.h"
 
 #include "common/int.h"
 #include "utils/builtins.h"
 
-#include "join/sequences.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "sequences/copy.h"
 #include "sequences/divide.h"
-#include "transfer/list_columns.h"
 
 /* The state of a local sequence before a join that copies only differences. */
 typedef struct Reached
@@ -25,14 +24,13 @@ typedef struct Reached
 
 /* Return the local state of each of the sponsor's sequences; InvalidOid if it is missing here. */
 static Reached *
-sequences_reached(const RpJoinRows *rows)
+sequences_reached(const RpSponsorSequence *sequences, int n)
 {
-	Reached *reached = palloc0_array(Reached, rows->nrows + 1);
+	Reached *reached = palloc0_array(Reached, n + 1);
 
-	for (int i = 0; i < rows->nrows; i++)
+	for (int i = 0; i < n; i++)
 	{
-		reached[i].relation = rp_table_of(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
-										  rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME));
+		reached[i].relation = rp_table_of(sequences[i].schema, sequences[i].name);
 		if (OidIsValid(reached[i].relation))
 			rp_sequence_state(reached[i].relation, &reached[i].last, &reached[i].called);
 	}
@@ -67,25 +65,23 @@ sequence_go_on(const Reached *reached)
 }
 
 void
-rp_join_sequences_copy(RpJoin *join)
+rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool keeps_rows)
 {
-	RpJoinRows *rows = rp_join_list(join, P2P_COPY_SEQUENCES);
-	Reached *reached = join->differences ? sequences_reached(rows) : NULL;
+	Reached *reached = keeps_rows ? sequences_reached(sequences, n) : NULL;
 	RpCatalog catalog;
 
-	if (join->differences)
+	if (keeps_rows)
 		rp_sequences_restore(); /* so that the sponsor's values fit */
 	rp_catalog_open(&catalog);
-	for (int i = 0; i < rows->nrows; i++)
+	for (int i = 0; i < n; i++)
 	{
 		RpArg args[] = {
-			rp_arg_text(quote_qualified_identifier(rp_join_text(rows, i, RP_LIST_SEQUENCE_SCHEMA),
-												   rp_join_text(rows, i, RP_LIST_SEQUENCE_NAME))),
-			rp_arg_text(rp_join_text(rows, i, RP_LIST_SEQUENCE_LAST_VALUE)),
-			rp_arg_bool(rp_join_bool(rows, i, RP_LIST_SEQUENCE_IS_CALLED)),
+			rp_arg_text(quote_qualified_identifier(sequences[i].schema, sequences[i].name)),
+			rp_arg_text(sequences[i].last_value),
+			rp_arg_bool(sequences[i].is_called),
 		};
 
-		rp_worker_check(join->node, RP_WORKER_JOIN);
+		rp_worker_check(node, RP_WORKER_JOIN);
 		rp_catalog_run(
 			"SELECT setval(seqrelid, CASE WHEN seqincrement > 0 THEN greatest($2::bigint, seqmin)"
 			" ELSE least($2::bigint, seqmax) END, $3)"

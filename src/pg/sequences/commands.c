@@ -1,0 +1,304 @@
+/*
+ * commands.c
+ *	  Keeps a sequence within the values reserved for this node when a command creates or alters it.
+ *
+ * This concerns sequences, and serial and identity columns. The object access hook notes each new
+ * or altered relation. At the end of the command its sequences are defined for this node, before
+ * anybody can use them. The same happens to commands in functions and DO blocks, because each of
+ * them runs as a utility command of its own.
+ *
+ * ALTER SEQUENCE is prepared before it runs: the limits of this node would refuse it.
+ *
+ * nextval() and TRUNCATE ... RESTART IDENTITY need no help: the definition is enough for them.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/namespace.h"
+#include "catalog/objectaccess.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
+#include "commands/defrem.h"
+#include "commands/extension.h"
+#include "commands/tablecmds.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_type.h"
+#include "tcop/utility.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+#include "node/shmem.h"
+#include "node/worker.h"
+#include "sequences/commands.h"
+#include "sequences/divide.h"
+#include "sequences/numbers.h"
+#include "sequences/setval.h"
+#include "support/settings.h"
+
+/* From this percentage on, the view sequences warns of the end of a sequence. */
+#define ALMOST_USED 80
+
+/* Relations that the running command has created or altered. In TopTransactionContext. */
+static List *touched = NIL;
+/* The sequences are being defined: what that touches does not count. */
+static bool defining = false;
+/*
+ * One of them had ended, perhaps by a limit below values that this node has stored
+ * (rp_sequence_fit).
+ */
+static bool resumes = false;
+
+void
+rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+{
+	if (access == OAT_FUNCTION_EXECUTE)
+		rp_setval_refuse(object_id);
+	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
+		class_id == RelationRelationId && sub_id == 0)
+	{
+		MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
+
+		touched = list_append_unique_oid(touched, object_id);
+		MemoryContextSwitchTo(context);
+	}
+}
+
+void
+rp_sequences_xact_event(XactEvent event)
+{
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
+		touched = NIL;
+		resumes = false;
+	}
+}
+
+/* Return the sequences among the touched relations, except temporary ones. Forget the list. */
+static List *
+touched_sequences(void)
+{
+	List *sequences = NIL;
+	ListCell *cell;
+
+	/* make what the command has done visible */
+	CommandCounterIncrement();
+	foreach(cell, touched)
+	{
+		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_SEQUENCE &&
+			get_rel_persistence(lfirst_oid(cell)) != RELPERSISTENCE_TEMP)
+			sequences = lappend_oid(sequences, lfirst_oid(cell));
+	}
+	list_free(touched);
+	touched = NIL;
+	return sequences;
+}
+
+/*
+ * Warn of sequences that remain as their user has defined them: rows of several nodes would get the
+ * same ids.
+ */
+static void
+undivided_warn(const List *sequences)
+{
+	const ListCell *cell;
+
+	foreach(cell, sequences)
+	{
+		P2pSequence sequence;
+
+		if (get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_PERMANENT &&
+			rp_sequence_read(lfirst_oid(cell), &sequence) && !p2p_sequence_is_divided(&sequence))
+			ereport(WARNING,
+					errmsg("all nodes generate the same values of sequence \"%s\"",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each "
+							"node a range of its own with replp2p.replicate_ddl set to \"off\"."));
+	}
+}
+
+/* Define sequences for this node, if this database is one. */
+static void
+sequences_define(const List *sequences)
+{
+	uint32 number;
+	uint32 step;
+
+	if (sequences == NIL || !rp_numbers_own(&number, &step))
+		return;
+	defining = true;
+	PG_TRY();
+	{
+		rp_sequences_divide(sequences, number, step, resumes);
+	}
+	PG_FINALLY();
+	{
+		defining = false;
+		resumes = false;
+	}
+	PG_END_TRY();
+	if (!rp_in_worker && rp_replicate_ddl)
+		undivided_warn(sequences);
+}
+
+/*
+ * Return whether a node has almost used up its range of the values of a pool that integer columns
+ * can have.
+ */
+static bool
+is_almost_used(Oid relation)
+{
+	P2pSequence sequence;
+	int64 last;
+	bool called;
+
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_range(&sequence) ||
+		sequence.max > PG_INT32_MAX)
+		return false;
+	rp_sequence_state(relation, &last, &called);
+	return rp_sequence_used_percent(&sequence, last) >= ALMOST_USED;
+}
+
+/* Read the options of ALTER SEQUENCE. Returns the option RESTART, or NULL. */
+static DefElem *
+options_read(const AlterSeqStmt *statement, RpSequenceChange *change, Oid *type)
+{
+	DefElem *restart = NULL;
+	ListCell *cell;
+
+	*change = (RpSequenceChange) {.min = PG_INT64_MIN, .max = PG_INT64_MAX};
+	*type = InvalidOid;
+	foreach(cell, statement->options)
+	{
+		DefElem *option = lfirst(cell);
+		bool is_min = strcmp(option->defname, "minvalue") == 0;
+		bool is_max = strcmp(option->defname, "maxvalue") == 0;
+
+		if (strcmp(option->defname, "restart") == 0)
+			restart = option;
+		else if (strcmp(option->defname, "increment") == 0)
+			change->increment = defGetInt64(option);
+		else if (strcmp(option->defname, "as") == 0)
+			*type = typenameTypeId(NULL, defGetTypeName(option));
+		else if (is_min && option->arg != NULL)
+			change->min = defGetInt64(option);
+		else if (is_max && option->arg != NULL)
+			change->max = defGetInt64(option);
+		else if (strcmp(option->defname, "cycle") == 0)
+			change->cycles = defGetBoolean(option);
+		change->sets_min |= is_min && option->arg != NULL;
+		change->sets_limits |= is_min || is_max || strcmp(option->defname, "start") == 0;
+	}
+	if (*type == INT2OID || *type == INT4OID)
+	{
+		change->min = Max(change->min, *type == INT2OID ? PG_INT16_MIN : PG_INT32_MIN);
+		change->max = Min(change->max, *type == INT2OID ? PG_INT16_MAX : PG_INT32_MAX);
+	}
+	return restart;
+}
+
+/* Replace the value of RESTART WITH by one that suits this node. Returns false if none is left. */
+static bool
+restart_prepare(Oid relation, DefElem *restart, bool sets_type)
+{
+	int64 value = defGetInt64(restart);
+	bool is_used_up = false;
+
+	if (!rp_pool_set(relation, rp_in_worker, &value, &is_used_up))
+		return !rp_in_worker || sets_type || !rp_sequence_pass(relation, value);
+	restart->arg = (Node *) makeFloat(psprintf(INT64_FORMAT, value));
+	return !is_used_up;
+}
+
+/*
+ * Prepare ALTER SEQUENCE: the sequence gets the definition of its user, and RESTART WITH a value in
+ * the range of this node. AS bigint leads to greater values if few are left. Returns the statement
+ * to run.
+ */
+static PlannedStmt *
+alter_prepare(PlannedStmt *pstmt)
+{
+	PlannedStmt *result = copyObject(pstmt);
+	AlterSeqStmt *statement = castNode(AlterSeqStmt, result->utilityStmt);
+	Oid relation = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock,
+											statement->missing_ok ? RVR_MISSING_OK : 0,
+											RangeVarCallbackOwnsRelation, NULL);
+	RpSequenceChange change;
+	DefElem *restart;
+	Oid type;
+
+	if (!OidIsValid(relation))
+		return pstmt; /* IF EXISTS */
+	restart = options_read(statement, &change, &type);
+	change.restarts = restart != NULL;
+	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
+		!restart_prepare(relation, restart, OidIsValid(type)))
+	{
+		statement->options = list_delete_ptr(statement->options, restart);
+		change.restarts = false;
+	}
+	if (type == INT8OID && restart == NULL && !change.sets_limits && is_almost_used(relation))
+	{
+		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
+		statement->options =
+			lappend(statement->options, makeDefElem("start", (Node *) makeFloat("3000000001"), -1));
+		change.restarts = true;
+	}
+	resumes |= !change.restarts && rp_sequence_has_ended(relation);
+	rp_sequence_open(relation, &change);
+	if (rp_in_worker)
+		rp_sequence_fit(relation, &change);
+	return result;
+}
+
+void
+rp_sequences_alter_utility(RpUtilityCall *call)
+{
+	if (IsA(call->planned->utilityStmt, AlterSeqStmt) && !creating_extension &&
+		rp_node_current() != NULL)
+		call->planned = alter_prepare(call->planned);
+	rp_utility_continue(call);
+}
+
+/* Return whether a command is ALTER TABLE, and has a part of this kind. */
+static bool
+has_part(const Node *statement, AlterTableType kind)
+{
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, AlterTableStmt) ? ((const AlterTableStmt *) statement)->cmds : NIL)
+	{
+		if (lfirst_node(AlterTableCmd, cell)->subtype == kind)
+			return true;
+	}
+	return false;
+}
+
+/* Note the sequences that SET LOGGED has changed. The server does not report them. */
+static void
+logged_note(Oid relation)
+{
+	ListCell *cell;
+
+	foreach(cell, OidIsValid(relation) ? lcons_oid(relation, getOwnedSequences(relation)) : NIL)
+		rp_sequences_access(OAT_POST_ALTER, RelationRelationId, lfirst_oid(cell), 0, NULL);
+}
+
+void
+rp_sequences_utility(RpUtilityCall *call)
+{
+	static bool adding = false; /* the last command that is no part of another one adds a column */
+	Node *statement = call->planned->utilityStmt;
+	bool is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
+
+	/* the server fills a column from its new sequence before the command ends */
+	if (is_complete)
+		adding = has_part(statement, AT_AddColumn);
+	rp_utility_continue(call);
+	if (has_part(statement, AT_SetLogged))
+		logged_note(RangeVarGetRelid(((AlterTableStmt *) statement)->relation, NoLock, true));
+	/* rows that the script of an extension inserts have the same ids on all nodes */
+	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
+		!creating_extension)
+		sequences_define(touched_sequences());
+}

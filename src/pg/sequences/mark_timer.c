@@ -1,0 +1,42 @@
+/*
+ * mark_timer.c
+ *	  Decides when the marks of sequences (marks.c) are checked.
+ *
+ * Capture clears RpProgress.marks_current when it sees a sequence advance in the WAL. So a node
+ * whose sequences are not used reads none of them.
+ *
+ * Called by the health worker.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+
+#include "node/faults.h"
+#include "node/progress.h"
+#include "sequences/mark_timer.h"
+#include "sequences/marks.h"
+#include "sequences/numbers.h"
+#include "support/monotonic.h"
+
+/* The shortest time between two checks of the sequences. */
+#define MARKS_US INT64CONST(100000)
+
+int64
+rp_mark_timer_run(RpMarkTimer *timer, RpNode *node, int rest)
+{
+	pg_atomic_uint32 *current = &node->progress->marks_current;
+	int64 before_us = rp_processor_us();
+
+	if (rp_monotonic_us() < timer->due_us)
+		return timer->due_us;
+	if (rp_node_faults(node) != 0 || pg_atomic_exchange_u32(current, 1) != 0)
+		return PG_INT64_MAX;
+	StartTransactionCommand();
+	if (!timer->has_number)
+		timer->has_number = rp_numbers_own(&timer->number, NULL);
+	if (timer->has_number && !rp_marks_publish(timer->number))
+		pg_atomic_write_u32(current, 0);
+	CommitTransactionCommand();
+	timer->due_us = rp_monotonic_us() + Max(MARKS_US, rest * (rp_processor_us() - before_us));
+	return timer->due_us;
+}

@@ -1,0 +1,201 @@
+/*
+ * setval.c
+ *	  Keeps setval() within the values reserved for this node.
+ *
+ * setval() has an effect for all sessions at once, so a wrong value cannot be corrected afterwards.
+ * The planner hook replaces it by set_sequence() (sql/set_sequence.c), which moves to the next
+ * value of this node. A call that the planner does not see is refused.
+ */
+#include "postgres.h"
+
+#include <ctype.h>
+
+#include "access/htup_details.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "fmgr.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "storage/lmgr.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+#include "query/catalog.h"
+#include "sequences/divide.h"
+#include "sequences/setval.h"
+
+/* Return the oid of set_sequence(), or InvalidOid if the extension is not in this database. */
+static Oid
+set_sequence_find(void)
+{
+	static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
+	Oid schema = rp_schema_oid();
+
+	if (!OidIsValid(schema))
+		return InvalidOid;
+	return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum("set_sequence"),
+						   PointerGetDatum(buildoidvector(types, lengthof(types))),
+						   ObjectIdGetDatum(schema));
+}
+
+static bool
+is_setval(Oid function)
+{
+	return function == F_SETVAL_REGCLASS_INT8 || function == F_SETVAL_REGCLASS_INT8_BOOL;
+}
+
+void
+rp_setval_refuse(Oid function)
+{
+	if (is_setval(function) && OidIsValid(set_sequence_find()))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot call setval() outside of a query"),
+				errdetail("The sequence could then generate the values of another node."),
+				errhint("Call it in a SELECT, or in a function of your own."));
+}
+
+/* Replace setval() by set_sequence() in a query or expression. */
+static bool
+setval_replace(Node *node, void *context)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, setval_replace, context, 0);
+	if (IsA(node, FuncExpr))
+	{
+		FuncExpr *call = (FuncExpr *) node;
+
+		if (is_setval(call->funcid))
+		{
+			Oid function = set_sequence_find();
+
+			if (OidIsValid(function) && call->funcid == F_SETVAL_REGCLASS_INT8)
+				call->args = lappend(call->args, makeBoolConst(true, false));
+			if (OidIsValid(function))
+				call->funcid = function;
+		}
+	}
+	return expression_tree_walker(node, setval_replace, context);
+}
+
+void
+rp_sequences_replace_setval(Node *expression)
+{
+	(void) setval_replace(expression, NULL);
+}
+
+static bool
+has_word(const char *text, const char *word)
+{
+	for (const char *at = text; (at = strcasestr(at, word)) != NULL; at++)
+	{
+		if ((at == text || !isalpha((unsigned char) at[-1])) &&
+			!isalpha((unsigned char) at[strlen(word)]))
+			return true;
+	}
+	return false;
+}
+
+bool
+rp_sequences_forbid_inlining(Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	bool may_call = false;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId)
+	{
+		bool is_null;
+		Datum body = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosqlbody, &is_null);
+		char *source = TextDatumGetCString(
+			is_null ? SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null) : body);
+
+		/* the body is either a text, or a parse tree */
+		may_call = has_word(source, "setval") ||
+				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8) " ") != NULL ||
+				   strstr(source, ":funcid " CppAsString2(F_SETVAL_REGCLASS_INT8_BOOL) " ") != NULL;
+		pfree(source);
+	}
+	ReleaseSysCache(tuple);
+	return may_call && OidIsValid(set_sequence_find());
+}
+
+/*
+ * If a value does not belong to this node, find the next one that does. The result is the same
+ * whether or not the value counts as used.
+ */
+static bool
+value_round(Oid relation, int64 value, int64 *next)
+{
+	P2pSequence sequence;
+	int64 found;
+
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
+		value < sequence.min || value > sequence.max ||
+		(p2p_sequence_next(&sequence, value, &found) && found == value))
+		return false;
+	return p2p_sequence_next(&sequence, value, next);
+}
+
+/*
+ * Return whether setval() to this value skips values that the nodes have not used. The other nodes
+ * must skip them, too: pg_dump writes rows with such values, and then this call.
+ */
+static bool
+is_raised(Oid relation, int64 value)
+{
+	LOCAL_FCINFO(call, 1);
+	P2pSequence sequence;
+	RpCatalog catalog;
+	Datum last;
+
+	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence) ||
+		sequence.increment < 0)
+		return false;
+	InitFunctionCallInfoData(*call, NULL, 1, InvalidOid, NULL, NULL);
+	call->args[0].value = ObjectIdGetDatum(relation);
+	call->args[0].isnull = false;
+	/* a role that may set a sequence is not always allowed to read it */
+	rp_catalog_open(&catalog);
+	last = pg_sequence_last_value(call);
+	rp_catalog_close(&catalog);
+	/* an equal value can be left from a call that was rolled back, and so was not sent */
+	return value > sequence.min && (call->isnull || value >= DatumGetInt64(last));
+}
+
+RpSetval
+rp_setval_adjust(Oid relation, int64 value, bool is_called)
+{
+	RpSetval result = {.next = value, .is_called = is_called, .used = value};
+	bool may_set;
+
+	/* the definition does not change until the end of the transaction */
+	if (get_rel_relkind(relation) == RELKIND_SEQUENCE)
+		LockRelationOid(relation, RowExclusiveLock);
+	/* setval() refuses other callers, who must not make us read the table before */
+	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
+	if (may_set && rp_pool_set(relation, false, &result.next, &result.is_called))
+	{
+		result.raises = true; /* the other nodes search for values of their own ranges */
+		return result;
+	}
+	result.raises = may_set && is_raised(relation, value);
+	/*
+	 * the dump of a member has the last value of that member, and rows with greater ones of the
+	 * others
+	 */
+	if (result.raises && rp_sequence_skip_rows(relation, &result.used))
+		result.is_called = true;
+	result.next = result.used;
+	if (value_round(relation, result.used, &result.next))
+		result.is_called = false;
+	return result;
+}
