@@ -316,9 +316,12 @@ is_restart(const P2pKeyVersion *version)
 	return is_delete(version) || !version->is_delta;
 }
 
-/* Return the greatest version that is a delete or sets an absolute value, or NULL. */
-const P2pKeyVersion *
-p2p_keyset_restart(const P2pKeySet *set)
+/*
+ * Return the version at which a counter column restarts: the greatest version that is a delete or
+ * sets an absolute value. Returns NULL if the set has no such version.
+ */
+static const P2pKeyVersion *
+restart_find(const P2pKeySet *set)
 {
 	return greatest(set, set->restarts, is_restart, is_restart);
 }
@@ -330,7 +333,7 @@ p2p_keyset_restart(const P2pKeySet *set)
 bool
 p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version)
 {
-	const P2pKeyVersion *restart = p2p_keyset_restart(set);
+	const P2pKeyVersion *restart = restart_find(set);
 
 	if (is_restart(version))
 		return false;
@@ -343,7 +346,7 @@ p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version)
 const P2pKeyVersion *
 p2p_keyset_base(const P2pKeySet *set)
 {
-	const P2pKeyVersion *restart = p2p_keyset_restart(set);
+	const P2pKeyVersion *restart = restart_find(set);
 
 	return restart == NULL || is_delete(restart) ? NULL : restart;
 }
@@ -352,7 +355,7 @@ p2p_keyset_base(const P2pKeySet *set)
 P2pCounterStep
 p2p_keyset_counter_step(const P2pKeySet *set, const P2pKeyVersion *newcomer)
 {
-	const P2pKeyVersion *restart = p2p_keyset_restart(set);
+	const P2pKeyVersion *restart = restart_find(set);
 
 	if (restart == NULL || p2p_keyversion_compare(newcomer, restart) > 0)
 		return P2P_COUNTER_ADD;

@@ -129,17 +129,7 @@ const P2pKeyVersion *p2p_keyset_last_delete(const P2pKeySet *set);
  * when a version arrives, and do what it says.
  */
 
-/*
- * Return the version at which a counter column restarts: the greatest version that is a delete or
- * sets an absolute value. Returns NULL if the set has no such version.
- */
-const P2pKeyVersion *p2p_keyset_restart(const P2pKeySet *set);
-
-/*
- * Return whether `version` is a delta that contributes to the value of a counter column. To check
- * many versions, it is faster to call p2p_keyset_restart() once and compare each version with the
- * result.
- */
+/* Return whether `version` is a delta that contributes to the value of a counter column. */
 bool p2p_keyset_counts(const P2pKeySet *set, const P2pKeyVersion *version);
 
 /*

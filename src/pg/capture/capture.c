@@ -178,6 +178,7 @@ static void confirm_if_due(RpCapture *capture);
 static bool time_is_up(int64 since_us, int ms);
 static void release_if_due(RpCapture *capture);
 static void series_note(RpCapture *capture, uint64 commits, uint64 catalog_commits);
+static void floor_raise(RpCapture *capture, P2pStamp floor);
 
 /* Run the capture worker of a database. */
 void
@@ -451,7 +452,7 @@ record_process(RpCapture *capture)
 		start_reached(capture);
 	(void) rp_group_note_read(reader, &capture->group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
-		rp_capture_floor_raise(capture, note.floor);
+		floor_raise(capture, note.floor);
 	if (XLogRecGetRmid(reader) == RM_SEQ_ID &&
 		pg_atomic_exchange_u32(&capture->node->progress->marks_current, 0) != 0)
 		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
@@ -483,9 +484,12 @@ record_process(RpCapture *capture)
 		rp_capture_flush(capture);
 }
 
-/* Raise the floor to at least this stamp: capture's own, and the one in shared memory. */
-void
-rp_capture_floor_raise(RpCapture *capture, P2pStamp floor)
+/*
+ * Raise the floor to at least `floor`, in capture's state and in shared memory. Local transactions
+ * that are decoded later get greater stamps.
+ */
+static void
+floor_raise(RpCapture *capture, P2pStamp floor)
 {
 	RpNode *node = capture->node;
 
@@ -511,7 +515,7 @@ commit_account(RpCapture *capture, XLogRecPtr end)
 		return;
 	}
 	if (commit->origin == RP_COPY_ORIGIN)
-		rp_capture_floor_raise(capture, (P2pStamp) commit->origin_lsn);
+		floor_raise(capture, (P2pStamp) commit->origin_lsn);
 	if (slot > 0)
 		commit_remote(capture, slot);
 	else if (slot == RP_SELF)
@@ -579,7 +583,7 @@ commit_remote(RpCapture *capture, int slot)
 {
 	const RpCommitRecord *commit = &capture->commit;
 
-	rp_capture_floor_raise(capture, commit->origin_timestamp);
+	floor_raise(capture, commit->origin_timestamp);
 	remote_versions_put(capture, slot);
 	rp_capture_vector_raise(capture, slot, commit->origin_lsn);
 	capture->remote_commits++;

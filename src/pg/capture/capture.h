@@ -238,10 +238,5 @@ typedef struct RpCapture
  * Loops over WAL check for interrupts and for the death of the postmaster after this many records.
  */
 #define RP_RECORDS_PER_CHECK 256
-/*
- * Raise the floor to at least `floor`, in capture's state and in shared memory. Local transactions
- * that are decoded later get greater stamps.
- */
-void rp_capture_floor_raise(RpCapture *capture, P2pStamp floor);
 
 #endif /* RP_CAPTURE_H */

@@ -456,9 +456,15 @@ rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version)
 	return ancient;
 }
 
-/* Return true if the version has not seen the last settled change of the handler. */
-bool
-rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps)
+/*
+ * Return whether version, with these deps, has not seen the last settled change of the table's
+ * conflict handler. Such a version is stable, and all local data was compared with it while handler
+ * epochs were still known. It must not be compared again with data that is kept longer, such as a
+ * displaced row. That row may have won by its greater epoch despite a smaller stamp. The caller
+ * needs no lock.
+ */
+static bool
+is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps)
 {
 	P2pKeyVersion itself = {.deps = deps->entries, .ndeps = deps->count};
 	RpTableHandlers *handlers;
@@ -512,14 +518,13 @@ rp_item_left(const RpPassItem *item, RpPassItem *left)
 	if (!rp_handlers_in_use())
 		return item;
 	if (item->tag != P2P_TAG_TRUNCATE)
-		return rp_handlers_is_past(rp_pass_relid(item->table), &item->version, item->deps) ? NULL
-																						   : item;
+		return is_past(rp_pass_relid(item->table), &item->version, item->deps) ? NULL : item;
 	*left = *item;
 	left->ntables = 0;
 	left->tables = palloc_array(RpPassTable *, Max(item->ntables, 1));
 	for (int i = 0; i < item->ntables; i++)
 	{
-		if (!rp_handlers_is_past(rp_pass_relid(item->tables[i]), &item->version, item->deps))
+		if (!is_past(rp_pass_relid(item->tables[i]), &item->version, item->deps))
 			left->tables[left->ntables++] = item->tables[i];
 	}
 	return left;

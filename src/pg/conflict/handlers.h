@@ -106,14 +106,6 @@ P2pVersion rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion
 const RpHandlerChange *rp_handler_of_epoch(const RpTableHandlers *handlers,
 										   const P2pVersion *epoch);
 /*
- * Return whether version, with these deps, has not seen the last settled change of the table's
- * conflict handler. Such a version is stable, and all local data was compared with it while handler
- * epochs were still known. It must not be compared again with data that is kept longer, such as a
- * displaced row. That row may have won by its greater epoch despite a smaller stamp. The caller
- * needs no lock.
- */
-bool rp_handlers_is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps);
-/*
  * Return whether merge applies to version. It does if the version has seen this change of the
  * column's merge, and no later one. For a counter, the version then carries a delta, provided that
  * the log has the old value.
@@ -131,10 +123,10 @@ bool rp_handlers_in_use(void);
 bool rp_handlers_are_known(void);
 
 /*
- * Filter a change from a log before it is added to apply's indexes. Tables for which
- * rp_handlers_is_past() is true are left out. For a row change, return item, or NULL if its table
- * is left out. For a TRUNCATE, the result may be a copy in *left with fewer tables, whose array is
- * allocated in CurrentMemoryContext.
+ * Filter a change from a log before it is added to apply's indexes. A table is left out if the
+ * change has not seen the last settled change of its handler. For a row change, return item, or
+ * NULL if its table is left out. For a TRUNCATE, the result may be a copy in *left with fewer
+ * tables, whose array is allocated in CurrentMemoryContext.
  */
 const RpPassItem *rp_item_left(const RpPassItem *item, RpPassItem *left);
 

@@ -25,7 +25,7 @@
  * "Stable" here also means that follow-up work for displaced rows and touched keys is done
  * (rp_droppable_seq). So all comparisons that displaced rows need are made while the handler epochs
  * are still known. After that, versions that have not seen the settled change are ignored
- * (rp_handlers_is_past).
+ * (handlers.c: is_past()).
  *
  * A settled change supersedes all lesser ones of the same table, or of the same column.
  *

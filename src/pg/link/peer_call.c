@@ -160,9 +160,9 @@ rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms)
 	link->deadline_us = rp_monotonic_us() + link->patience_us;
 }
 
-/* Wait for the next reply. */
-RpPeerReply
-rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length, char **error)
+/* Wait for the next reply to the request that rp_peer_session_ask() has sent. */
+static RpPeerReply
+reply_next(RpPeerSession *session, const void **bytes, size_t *length, char **error)
 {
 	RpLink *link = session->link;
 
@@ -219,7 +219,7 @@ rp_peer_answer_next(RpPeerSession *session, bool *complete, const char **bytes, 
 	const void *reply;
 	size_t reply_length;
 	P2pReader r;
-	RpPeerReply got = rp_peer_session_next(session, &reply, &reply_length, error);
+	RpPeerReply got = reply_next(session, &reply, &reply_length, error);
 
 	if (got == RP_PEER_REPLY)
 	{

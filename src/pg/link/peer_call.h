@@ -57,7 +57,7 @@ RpPeerSession *rp_member_session_open(RpNode *node, int slot, const RpIdentity *
 bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
 						  int64 patience_ms, StringInfo reply, char **error);
 /*
- * Send one request that can have several replies. Then call rp_peer_session_next() until it returns
+ * Send one request that can have several replies. Then call rp_peer_answer_next() until it returns
  * RP_PEER_DONE.
  */
 void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
@@ -86,9 +86,6 @@ typedef enum RpPeerReply
 	RP_PEER_FAILED /* *error says why (palloc'd) */
 } RpPeerReply;
 
-/* Wait for the next reply to the request that rp_peer_session_ask() has sent. */
-RpPeerReply rp_peer_session_next(RpPeerSession *session, const void **bytes, size_t *length,
-								 char **error);
 /*
  * Wait for the next reply to a COPY or COMPARE request (core/p2p_copy.h), and set *bytes and
  * *length to its part of the answer. The caller sets *complete to false before the first call, and

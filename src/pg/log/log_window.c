@@ -91,9 +91,9 @@ rp_window_drop(RpLogWindow *window)
 	window->ahead = AHEAD_FIRST;
 }
 
-/* Return the current size of the open file. */
-uint64
-rp_window_file_size(const RpLogWindow *window)
+/* Return the current size of the window's open file, in bytes. */
+static uint64
+file_size(const RpLogWindow *window)
 {
 	struct stat st;
 
@@ -123,7 +123,7 @@ rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *availa
 
 	if (length > RP_LOG_BUFFER_SIZE)
 	{
-		uint64 size = rp_window_file_size(window);
+		uint64 size = file_size(window);
 		uint64 left = (size > offset) ? size - offset : 0;
 
 		goal = Max((size_t) Min((uint64) goal, left), RP_LOG_BUFFER_SIZE);

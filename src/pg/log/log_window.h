@@ -47,8 +47,6 @@ bool rp_window_open(RpLogWindow *window, const char *path);
 void rp_window_close(RpLogWindow *window);
 /* Discard the window's buffered bytes, so that they are read from the file again. */
 void rp_window_drop(RpLogWindow *window);
-/* Return the current size of the window's open file, in bytes. */
-uint64 rp_window_file_size(const RpLogWindow *window);
 /*
  * Return a pointer to `length` bytes at `offset` of the file, and read them if they are not
  * buffered. *available is set to `length`, or to less at the end of the file. The pointer is valid

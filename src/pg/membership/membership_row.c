@@ -54,8 +54,9 @@ has_invite(const RpMembershipRow *row)
 	return row->change == RP_MEMBERSHIP_EVICT && row->role[0] != '\0';
 }
 
-bool
-rp_membership_moves_numbers(RpMembershipChange change)
+/* Return whether a row of this kind transfers sequence numbers (sequences/numbers.h). */
+static bool
+moves_numbers(RpMembershipChange change)
 {
 	return change == RP_MEMBERSHIP_ADMIT || change == RP_MEMBERSHIP_GIVE ||
 		   change == RP_MEMBERSHIP_TAKE;
@@ -78,7 +79,7 @@ rp_membership_message(const P2pId *group, const RpMembershipRow *row,
 	if (row->change == RP_MEMBERSHIP_FREEZE || row->change == RP_MEMBERSHIP_DONE ||
 		row->change == RP_MEMBERSHIP_RELEASE)
 		p2p_put_i64(&w, row->frozen_seq);
-	if (rp_membership_moves_numbers(row->change))
+	if (moves_numbers(row->change))
 		p2p_put_bytes(&w, row->numbers.bytes, P2P_NUMBERS_SIZE);
 	if (row->role[0] != '\0')
 		p2p_put_text_field(&w, row->role, sizeof(row->role));
@@ -116,8 +117,7 @@ rp_membership_insert(const RpMembershipRow *row)
 		rp_arg_time(row->made_at),
 		rp_arg_int8(row->frozen_seq),
 		rp_arg_bytes(row->signature, P2P_SIGNATURE_SIZE),
-		rp_arg_bytes(row->numbers.bytes,
-					 rp_membership_moves_numbers(row->change) ? P2P_NUMBERS_SIZE : 0),
+		rp_arg_bytes(row->numbers.bytes, moves_numbers(row->change) ? P2P_NUMBERS_SIZE : 0),
 		rp_arg_text(row->role),
 		rp_arg_bytes(row->invite_hash, has_invite(row) ? P2P_HASH_SIZE : 0),
 	};
@@ -169,7 +169,7 @@ rp_membership_row_read(struct TupleTableSlot *slot, RpMembershipRow *row)
 	row->made_at = DatumGetTimestampTz(rp_published_column(slot, COLUMN_MADE_AT));
 	row->frozen_seq = DatumGetInt64(rp_published_column(slot, COLUMN_FROZEN_SEQ));
 	rp_published_bytes(slot, COLUMN_SIGNATURE, row->signature, P2P_SIGNATURE_SIZE);
-	if (rp_membership_moves_numbers(row->change))
+	if (moves_numbers(row->change))
 		rp_published_bytes(slot, COLUMN_NUMBERS, row->numbers.bytes, P2P_NUMBERS_SIZE);
 	if (row->change == RP_MEMBERSHIP_ROLE)
 		role_read(slot, row);

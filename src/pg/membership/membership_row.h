@@ -59,8 +59,6 @@ typedef struct RpMembershipRow
 	(P2P_ID_SIZE + 1 + 2 * (P2P_ID_SIZE + 4) + 8 + 4 + NAMEDATALEN + P2P_DSN_SIZE + \
 	 P2P_PUBLIC_KEY_SIZE + 8 + 8 + P2P_NUMBERS_SIZE)
 
-/* Return whether a row of this kind transfers sequence numbers (sequences/numbers.h). */
-bool rp_membership_moves_numbers(RpMembershipChange change);
 /* Read a row of replp2p.membership from a tuple slot; ERROR if it is malformed. */
 void rp_membership_row_read(TupleTableSlot *slot, RpMembershipRow *row);
 /* Write the bytes that a row's signature covers. Return their number. */

@@ -68,12 +68,6 @@ apply_is_behind(RpNode *node, uint64 generation)
 		   (int32) ((uint32) generation - followed) > 0;
 }
 
-bool
-rp_apply_is_behind(RpNode *node)
-{
-	return apply_is_behind(node, pg_atomic_read_u64(&node->wanted_generation));
-}
-
 /* Wait until apply uses this generation. A cancel ends the wait. */
 static void
 apply_await(RpNode *node, uint64 generation)

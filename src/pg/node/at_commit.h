@@ -27,11 +27,6 @@ void rp_members_changed(RpNode *node);
  */
 void rp_members_changed_for_apply(RpNode *node);
 /*
- * Return whether apply is still in a transaction that it began before the last committed change of
- * our catalog tables (rp_members_changed()).
- */
-bool rp_apply_is_behind(RpNode *node);
-/*
  * Make the current transaction commit without waiting for other nodes, whatever synchronous_commit
  * says. rp_members_changed() and rp_at_commit_start_node() already imply this.
  */

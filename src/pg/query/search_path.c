@@ -43,8 +43,9 @@ text_query(const char *sql, RpArg arg)
 	return result[0] != '\0' ? result : NULL;
 }
 
-char *
-rp_search_path_cure(const char *text)
+/* Like rp_search_path_cure_table(), for the functions that are called in an SQL text. */
+static char *
+cure_text(const char *text)
 {
 	char *commands = text_query(
 		"SELECT coalesce(string_agg(pg_catalog.format('ALTER FUNCTION %s"
@@ -81,7 +82,7 @@ rp_search_path_cure_table(Oid relid)
 		" WHERE a.attrelid = $1))",
 		rp_arg_oid(relid));
 
-	return text == NULL ? NULL : rp_search_path_cure(text);
+	return text == NULL ? NULL : cure_text(text);
 }
 
 /* An attempt to compute the expressions of a table. */

@@ -13,14 +13,9 @@
  */
 bool rp_error_lacks_name(int sqlerrcode);
 /*
- * Return an error hint for the functions that are called in the SQL text and may rely on
- * search_path. The hint has an ALTER FUNCTION command for each. Return NULL if there are no such
- * functions. Call in a transaction.
- */
-char *rp_search_path_cure(const char *text);
-/*
- * Like rp_search_path_cure(), but for the expressions that are computed when a row of table relid
- * is stored.
+ * Return an error hint for the functions that are called when a row of table relid is stored, and
+ * may rely on search_path. The hint has an ALTER FUNCTION command for each. Return NULL if there
+ * are no such functions. Call in a transaction.
  */
 char *rp_search_path_cure_table(Oid relid);
 /*

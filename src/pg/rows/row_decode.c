@@ -35,6 +35,7 @@ static StringInfoData received; /* scratch space of value_receive; data NULL: no
 static Datum value_receive(RpRelationMap *map, uint32 i, const P2pValue *value);
 static bool value_is_plain(const RpColumnMap *column, const P2pValue *value);
 static bool value_read(const RpColumnMap *column, const P2pValue *value, Datum *datum);
+static char *value_text(const P2pValue *value);
 
 /* Convert the values of a change and store them in slot. */
 void
@@ -82,7 +83,7 @@ rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlot *sl
 				break;
 			case P2P_VALUE_TEXT:
 				slot->tts_values[column->attno] =
-					InputFunctionCall(&column->input, rp_value_text(value), column->typioparam, -1);
+					InputFunctionCall(&column->input, value_text(value), column->typioparam, -1);
 				slot->tts_isnull[column->attno] = false;
 				break;
 		}
@@ -143,8 +144,12 @@ value_is_plain(const RpColumnMap *column, const P2pValue *value)
 	}
 }
 
-char *
-rp_value_text(const P2pValue *value)
+/*
+ * Return a value that was sent as text as a palloc'd C string, for an input function. Raises an
+ * ERROR if the text is invalid in the encoding of the database.
+ */
+static char *
+value_text(const P2pValue *value)
 {
 	(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data, (int) value->length,
 						   false);
@@ -154,7 +159,7 @@ rp_value_text(const P2pValue *value)
 Datum
 rp_value_decode(const P2pValue *value, Oid type)
 {
-	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, rp_value_text(value))
+	return value->kind == P2P_VALUE_TEXT ? rp_datum_parse(type, value_text(value))
 										 : rp_value_receive(value, type);
 }
 

@@ -22,11 +22,6 @@ void rp_values_to_slot(RpRelationMap *map, const P2pValue *values, TupleTableSlo
  * not known. values may be NULL.
  */
 bool rp_values_are_plain(const RpRelationMap *map, const P2pValue *values);
-/*
- * Return a value that was sent as text as a palloc'd C string, for an input function. Raises an
- * ERROR if the text is invalid in the encoding of the database.
- */
-char *rp_value_text(const P2pValue *value);
 
 /* Read a text or binary value of this type, into CurrentMemoryContext. ERROR if it does not fit. */
 Datum rp_value_decode(const P2pValue *value, Oid type);

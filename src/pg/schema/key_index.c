@@ -42,12 +42,6 @@
 static Oid best_index(Relation rel, bool may_be_primary);
 static bool is_suitable(Relation rel, Relation index);
 
-Oid
-rp_key_index(Relation rel)
-{
-	return best_index(rel, true);
-}
-
 /* Return the suitable index with the fewest columns, and the first one by name among equals. */
 static Oid
 best_index(Relation rel, bool may_be_primary)
@@ -105,7 +99,7 @@ rp_key_index_of(Oid relid)
 	Relation rel = relation_open(relid, AccessShareLock);
 	Oid index = rel->rd_rel->relkind == RELKIND_RELATION &&
 						rel->rd_rel->relreplident != REPLICA_IDENTITY_NOTHING
-					? rp_key_index(rel)
+					? best_index(rel, true)
 					: InvalidOid;
 
 	relation_close(rel, AccessShareLock);
@@ -192,7 +186,7 @@ wants_identity(Relation rel, bool gains_primary_key, Oid *index)
 		return false;
 	if (rp_relation_key(rel) == NULL)
 	{
-		*index = rp_key_index(rel);
+		*index = best_index(rel, true);
 		return OidIsValid(*index);
 	}
 	*index = InvalidOid;

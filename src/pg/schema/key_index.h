@@ -12,13 +12,8 @@
 #include "utils/relcache.h"
 
 /*
- * Return the index of a table that is best suited as its replica identity, or InvalidOid if no
- * index is suitable. The table may have a replica identity already.
- */
-Oid rp_key_index(Relation rel);
-
-/*
- * Open a table and return the result of rp_key_index(). Returns InvalidOid if the relation is not a
+ * Return the index of a table that is best suited as its replica identity. The table may have a
+ * replica identity already. Returns InvalidOid if no index is suitable, or if the relation is not a
  * plain table, or has REPLICA IDENTITY NOTHING.
  */
 Oid rp_key_index_of(Oid relid);

@@ -40,13 +40,15 @@
 static PGconn *conn = NULL;
 static WaitEventSet *stream_events = NULL; /* latch and socket, once WAL is streamed */
 
+static void standby_close(void);
+
 static bool
 failed(char *error, size_t size)
 {
 	strlcpy(error, conn != NULL ? PQerrorMessage(conn) : "out of memory", size);
 	for (size_t length = strlen(error); length > 0 && error[length - 1] == '\n'; length--)
 		error[length - 1] = '\0';
-	rp_standby_close();
+	standby_close();
 	return false;
 }
 
@@ -141,8 +143,9 @@ rp_standby_open(const char *role, char *error, size_t size)
 	return true;
 }
 
-void
-rp_standby_close(void)
+/* Close the connection that rp_standby_open() has opened, if any. */
+static void
+standby_close(void)
 {
 	if (stream_events != NULL)
 		FreeWaitEventSet(stream_events);

@@ -19,9 +19,6 @@
  */
 bool rp_standby_open(const char *role, char *error, size_t size);
 
-/* Close the connection that rp_standby_open() has opened, if any. */
-void rp_standby_close(void);
-
 /* Return whether the replication connection of rp_standby_open() is open. */
 bool rp_standby_is_open(void);
 

@@ -180,8 +180,13 @@ rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b)
 	return 0;
 }
 
-void
-rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
+/*
+ * Store version for key in the key index, unless the index has a greater version for the key. If
+ * is_row is false, the entry is the tombstone of a delete. If is_row is true, it is the version of
+ * a row that a join copied.
+ */
+static void
+keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 {
 	bool found;
 	KeyEntry *entry = keys_insert(keys, key, &found);
@@ -202,8 +207,12 @@ rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 	has_rows |= is_row;
 }
 
-void
-rp_keyindex_put_truncate(Oid table, const RpSlotVersion *version)
+/*
+ * Store the version of a TRUNCATE of table in the key index, unless the index has a greater one for
+ * the table.
+ */
+static void
+keyindex_put_truncate(Oid table, const RpSlotVersion *version)
 {
 	bool found;
 	TruncateEntry *entry = hash_search(truncates, &table, HASH_ENTER, &found);
@@ -298,9 +307,9 @@ rp_keyindex_commit(void)
 			const DeleteRun *run = &deletes.runs[i];
 
 			for (; key < run->nkeys; key++)
-				rp_keyindex_put(deletes.keys[key], &run->version, false);
+				keyindex_put(deletes.keys[key], &run->version, false);
 			for (; table < run->ntables; table++)
-				rp_keyindex_put_truncate(deletes.tables[table], &run->version);
+				keyindex_put_truncate(deletes.tables[table], &run->version);
 		}
 	}
 	PG_CATCH();
@@ -415,7 +424,7 @@ rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 			Oid relid = rp_pass_relid(item->tables[i]);
 
 			if (OidIsValid(relid))
-				rp_keyindex_put_truncate(relid, &item->version);
+				keyindex_put_truncate(relid, &item->version);
 		}
 		return;
 	}
@@ -424,9 +433,9 @@ rp_keyindex_visit(const RpPassItem *item, uint64 copied_seq)
 	if (!rp_pass_keys(item, NULL, &keys))
 		return;
 	if (item->tag == P2P_TAG_DELETE || keys.moved)
-		rp_keyindex_put(keys.old_key, &item->version, false);
+		keyindex_put(keys.old_key, &item->version, false);
 	if (copied && keys.new)
-		rp_keyindex_put(keys.new_key, &item->version, true);
+		keyindex_put(keys.new_key, &item->version, true);
 }
 
 /* Tables that were rewritten, each with its xid. Nearly always none. */

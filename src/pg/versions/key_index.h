@@ -15,18 +15,6 @@
 void rp_keyindex_init(RpNode *node);
 
 /*
- * Store version for key in the key index, unless the index has a greater version for the key. If
- * is_row is false, the entry is the tombstone of a delete. If is_row is true, it is the version of
- * a row that a join copied.
- */
-void rp_keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row);
-/*
- * Store the version of a TRUNCATE of table in the key index, unless the index has a greater one for
- * the table.
- */
-void rp_keyindex_put_truncate(Oid table, const RpSlotVersion *version);
-
-/*
  * Note that the transaction being applied has deleted key. rp_keyindex_commit() puts the tombstone
  * into the key index after the commit.
  */

@@ -56,6 +56,7 @@ typedef struct NoteHeader
 
 static void note_insert(RpWalNoteKind kind, const void *fixed, uint32 size, const void *bytes,
 						uint32 length);
+static void floor_note(P2pStamp floor);
 
 /*
  * Raise the node's floor to at least stamp. The note is inserted before shared memory is changed,
@@ -70,15 +71,15 @@ rp_floor_raise(RpNode *node, P2pStamp stamp)
 	Assert(rp_in_worker);
 	if (floor >= stamp)
 		return;
-	rp_wal_note_floor(stamp);
+	floor_note(stamp);
 	rp_progress_write_begin(node);
 	node->progress->capture.floor = Max(node->progress->capture.floor, stamp);
 	rp_progress_write_end(node);
 }
 
-/* Insert a FLOOR note. */
-void
-rp_wal_note_floor(P2pStamp floor)
+/* Insert a note with a new floor into the WAL. The WAL is not flushed. */
+static void
+floor_note(P2pStamp floor)
 {
 	note_insert(RP_WAL_NOTE_FLOOR, &floor, sizeof(floor), NULL, 0);
 }

@@ -72,8 +72,6 @@ rp_wal_note_takes(const P2pBatch *batch)
  * first row for a remote transaction with this stamp.
  */
 void rp_floor_raise(RpNode *node, P2pStamp stamp);
-/* Insert a note with a new floor into the WAL. The WAL is not flushed. */
-void rp_wal_note_floor(P2pStamp floor);
 /*
  * Insert a note with a whole batch into the WAL. The WAL is not flushed. `length` must not exceed
  * RP_WAL_NOTE_MAX_BATCH.
