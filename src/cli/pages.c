@@ -8,6 +8,7 @@
  */
 #include "postgres_fe.h"
 
+#include <microhttpd.h>
 #include <pthread.h>
 #include <time.h>
 
@@ -50,7 +51,7 @@ void
 pages_begin(char *dsn)
 {
 	for_readiness.reader.dsn = for_metrics.reader.dsn = dsn;
-	seen.status = page_text(503, "the nodes have not answered yet");
+	seen.status = page_text(MHD_HTTP_SERVICE_UNAVAILABLE, "the nodes have not answered yet");
 }
 
 void
@@ -59,10 +60,10 @@ pages_update(const PGresult *look)
 	pthread_mutex_lock(&seen.lock);
 	free(seen.status.body);
 	if (group_failure(look) != NULL)
-		seen.status = page_text(503, group_failure(look));
+		seen.status = page_text(MHD_HTTP_SERVICE_UNAVAILABLE, group_failure(look));
 	else
 	{
-		seen.status = (Page) {200, JSON, pg_strdup(PQgetvalue(look, 0, 0))};
+		seen.status = (Page) {MHD_HTTP_OK, JSON, pg_strdup(PQgetvalue(look, 0, 0))};
 		free(seen.points[seen.oldest]);
 		seen.points[seen.oldest] = pg_strdup(PQgetvalue(look, 0, 1));
 		seen.oldest = (seen.oldest + 1) % HISTORY_POINTS;
@@ -91,11 +92,12 @@ page_ready(bool writes, const char *max_lag)
 	Page page;
 
 	if (PQntuples(result) > 0)
-		page = page_text(200, "ready");
+		page = page_text(MHD_HTTP_OK, "ready");
 	else if (strncmp(result_state(result), "22", 2) == 0) /* data exception */
-		page = page_text(400, "max_lag must be a time, such as 500ms or 10s");
+		page = page_text(MHD_HTTP_BAD_REQUEST, "max_lag must be a time, such as 500ms or 10s");
 	else
-		page = page_text(503, result_is_ok(result) ? "not ready" : result_message(result));
+		page = page_text(MHD_HTTP_SERVICE_UNAVAILABLE,
+						 result_is_ok(result) ? "not ready" : result_message(result));
 	PQclear(result);
 	return page;
 }
@@ -107,9 +109,10 @@ page_leader(void)
 	Page page;
 
 	if (PQntuples(result) > 0)
-		page = page_text(200, "leader");
+		page = page_text(MHD_HTTP_OK, "leader");
 	else
-		page = page_text(503, result_is_ok(result) ? "not the leader" : result_message(result));
+		page = page_text(MHD_HTTP_SERVICE_UNAVAILABLE,
+						 result_is_ok(result) ? "not the leader" : result_message(result));
 	PQclear(result);
 	return page;
 }
@@ -125,7 +128,7 @@ page_metrics(void)
 				 PQntuples(result) > 0 ? PQgetvalue(result, 0, 0) : "");
 
 	PQclear(result);
-	return (Page) {200, "text/plain; version=0.0.4; charset=utf-8", body};
+	return (Page) {MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8", body};
 }
 
 Page
@@ -157,5 +160,5 @@ page_history(void)
 	}
 	pthread_mutex_unlock(&seen.lock);
 	appendStringInfoChar(&array, ']');
-	return (Page) {200, JSON, array.data};
+	return (Page) {MHD_HTTP_OK, JSON, array.data};
 }

@@ -61,7 +61,7 @@ readiness_check(struct MHD_Connection *client, bool writes)
 	const char *max_lag = MHD_lookup_connection_value(client, MHD_GET_ARGUMENT_KIND, "max_lag");
 
 	if (MHD_get_connection_values(client, MHD_GET_ARGUMENT_KIND, NULL, NULL) != (max_lag != NULL))
-		return page_text(400, "the only parameter is max_lag");
+		return page_text(MHD_HTTP_BAD_REQUEST, "the only parameter is max_lag");
 	return page_ready(writes, max_lag);
 }
 
@@ -70,13 +70,13 @@ static Page
 page_find(struct MHD_Connection *client, const char *method, const char *path)
 {
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0 && strcmp(method, "OPTIONS") != 0)
-		return page_text(405, "this server only reads");
+		return page_text(MHD_HTTP_METHOD_NOT_ALLOWED, "this server only reads");
 	if (strcmp(path, "/ready") == 0 || strcmp(path, "/writable") == 0)
 		return readiness_check(client, strcmp(path, "/writable") == 0);
 	if (strcmp(path, "/leader") == 0)
 		return page_leader();
 	if (is_rebound(client))
-		return page_text(403, "the header Host must be localhost or an IP address");
+		return page_text(MHD_HTTP_FORBIDDEN, "the header Host must be localhost or an IP address");
 	if (strcmp(path, "/metrics") == 0)
 		return page_metrics();
 	if (strcmp(path, "/status") == 0)
@@ -86,9 +86,9 @@ page_find(struct MHD_Connection *client, const char *method, const char *path)
 	for (size_t i = 0; i < lengthof(files); i++)
 	{
 		if (strcmp(path, files[i].path) == 0)
-			return (Page) {200, files[i].type, pg_strdup(files[i].text)};
+			return (Page) {MHD_HTTP_OK, files[i].type, pg_strdup(files[i].text)};
 	}
-	return page_text(404, "there is no such page");
+	return page_text(MHD_HTTP_NOT_FOUND, "there is no such page");
 }
 
 static enum MHD_Result

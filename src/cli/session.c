@@ -14,6 +14,10 @@
 #include "output.h"
 #include "session.h"
 
+#define SQLSTATE_INSUFFICIENT_PRIVILEGE "42501"
+/* The first characters of the codes with which a server ends or refuses a session. */
+#define SQLSTATE_SHUTDOWN "57P"
+
 #define PROGRESS_MS 250
 #define CONNECT_TIMEOUT_S "5"
 #define CANCEL_TIMEOUT_S 3
@@ -274,10 +278,11 @@ result_require(PGresult *result)
 	if (result_is_ok(result))
 		return result;
 	message_print(PG_LOG_ERROR, result);
-	if (strcmp(state, "42501") == 0 && PQresultErrorField(result, PG_DIAG_MESSAGE_HINT) == NULL)
+	if (strcmp(state, SQLSTATE_INSUFFICIENT_PRIVILEGE) == 0 &&
+		PQresultErrorField(result, PG_DIAG_MESSAGE_HINT) == NULL)
 		pg_log_error_hint(
 			"Connect as a superuser. To watch a group, a member of pg_monitor suffices.");
-	else if (state[0] == '\0' || strncmp(state, "57P", 3) == 0)
+	else if (state[0] == '\0' || strncmp(state, SQLSTATE_SHUTDOWN, strlen(SQLSTATE_SHUTDOWN)) == 0)
 		pg_log_error_hint(
 			"Run the command again when the server is back, or the leader has changed.");
 	exit(failure_status);

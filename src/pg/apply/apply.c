@@ -194,7 +194,7 @@ rp_apply_main(Datum dboid)
 		commits_publish();
 		transactions_gather();
 		if (rp_apply_wake_us() != 0)
-			timeout = Min(timeout, (rp_apply_wake_us() - rp_monotonic_us() + 999) / 1000);
+			timeout = Min(timeout, rp_timeout_ms(rp_apply_wake_us() - rp_monotonic_us()));
 		rp_worker_wait(node, RP_WORKER_APPLY, Max(timeout, 1));
 	}
 }

@@ -124,8 +124,7 @@ rp_early_wait(RpApplyTransaction *txn, RpStream *stream)
 		if (left_us <= 0)
 			attempt_end("timed out while waiting for the next part of the transaction");
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 (long) ((Min(left_us, LOOK_US) + 999) / 1000),
-						 rp_wait_event(RP_WAIT_BATCHES));
+						 rp_timeout_ms(Min(left_us, LOOK_US)), rp_wait_event(RP_WAIT_BATCHES));
 	}
 }
 

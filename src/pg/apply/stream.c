@@ -231,7 +231,7 @@ wait_stored(RpStream *stream, uint64 seq)
 					errmsg("timed out while waiting for the change log to be synced"));
 		}
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
-						 (long) ((left_us + 999) / 1000), rp_wait_event(RP_WAIT_BATCHES));
+						 rp_timeout_ms(left_us), rp_wait_event(RP_WAIT_BATCHES));
 		CHECK_FOR_INTERRUPTS();
 	}
 }

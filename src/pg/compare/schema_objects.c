@@ -283,7 +283,8 @@ schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 	AtEOXact_GUC(false, level);
 
 	list_sort(reading.listed, object_compare);
-	*schema = (RpSchemaObjects) {.objects = reading.listed, .major = RP_SERVER_VERSION / 10000};
+	*schema =
+		(RpSchemaObjects) {.objects = reading.listed, .major = RP_MAJOR_OF(RP_SERVER_VERSION)};
 	foreach(cell, reading.listed)
 	{
 		const RpSchemaObject *object = lfirst(cell);

@@ -278,7 +278,7 @@ gossip_exchange_messages(Gossip *gossip)
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();
-	if (!rp_peers_wait(gossip->peers, left_us <= 0 ? 0 : (long) ((left_us + 999) / 1000)))
+	if (!rp_peers_wait(gossip->peers, left_us <= 0 ? 0 : rp_timeout_ms(left_us)))
 		rp_pull_store(gossip->pull);
 	evicted_by = rp_peers_evicted_by(gossip->peers);
 	if (evicted_by != NULL && rp_node_status(gossip->node) == RP_NODE_LEAVING)

@@ -278,7 +278,7 @@ next_timeout(RpPeers *peers, long timeout_ms)
 		if (peer->poll->state == RP_LINK_READY && peer->poll_due_us > now)
 			until = Min(until, peer->poll_due_us);
 	}
-	return until <= now ? 0 : (long) ((until - now + 999) / 1000);
+	return until <= now ? 0 : rp_timeout_ms(until - now);
 }
 
 /* Continue with a control link. */

@@ -260,7 +260,7 @@ poll_delay(RpPeers *peers, RpPeer *peer, const RpPullTaken *taken)
 	 */
 	if (taken->batches == 0)
 		return link->replied_us - link->sent_us <
-					   Min((int64) rp_poll_timeout_ms * 500, EMPTY_DELAY_US)
+					   Min((int64) rp_poll_timeout_ms * 1000 / 2, EMPTY_DELAY_US)
 				   ? EMPTY_DELAY_US
 				   : 0;
 	/* at most P2P_FANOUT nodes ask one peer for the same batches */

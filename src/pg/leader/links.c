@@ -168,7 +168,7 @@ void
 rp_ballots_receive(RpNode *node, int64 until_us)
 {
 	int64 now_us = rp_monotonic_us();
-	long timeout_ms = (long) Max((until_us - now_us + 999) / 1000, 0);
+	long timeout_ms = Max(rp_timeout_ms(until_us - now_us), 0);
 
 	rp_linkset_begin(set);
 	for (Member *member = members; member < members + nmembers; member++)

@@ -210,7 +210,7 @@ rp_link_timeout(const RpLink *link, int64 now_us)
 				until = link->pause_us;
 			break;
 	}
-	return until <= now_us ? 0 : (long) ((until - now_us + 999) / 1000);
+	return until <= now_us ? 0 : rp_timeout_ms(until - now_us);
 }
 
 /*

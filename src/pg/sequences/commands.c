@@ -241,7 +241,8 @@ alter_prepare(PlannedStmt *pstmt)
 	{
 		statement->options = lappend(statement->options, makeDefElem("restart", NULL, -1));
 		statement->options =
-			lappend(statement->options, makeDefElem("start", (Node *) makeFloat("3000000001"), -1));
+			lappend(statement->options,
+					makeDefElem("start", (Node *) makeFloat(RP_BIGINT_POOL_START), -1));
 		change.restarts = true;
 	}
 	resumes |= !change.restarts && rp_sequence_has_ended(relation);

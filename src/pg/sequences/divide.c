@@ -440,8 +440,8 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 			ereport(ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
 					errmsg("no values of sequence \"%s\" are left for this node",
 						   get_rel_name(relation)),
-					errhint("Run ALTER SEQUENCE ... AS bigint START WITH 3000000001 RESTART on a "
-							"member."));
+					errhint("Run ALTER SEQUENCE ... AS bigint START WITH %s RESTART on a member.",
+							RP_BIGINT_POOL_START));
 	}
 	else
 	{

@@ -18,6 +18,12 @@
 	" (SELECT FROM pg_catalog.pg_namespace o WHERE o.oid = c.relnamespace" \
 	" AND o.nspname = 'replp2p')"
 
+/*
+ * A start beyond the range of integer, as text. A pool that starts there gets a range of bigint
+ * values that a node cannot use up (core/p2p_sequence.c).
+ */
+#define RP_BIGINT_POOL_START "3000000001"
+
 /* Return the OIDs of those relations in `which` that are sequences of users. NIL means all. */
 List *rp_sequences_find(const List *which);
 

@@ -22,6 +22,13 @@ rp_monotonic_us(void)
 	return (int64) INSTR_TIME_GET_MICROSEC(now);
 }
 
+/* Convert microseconds into a timeout. Round up, so that the wait does not end early. */
+static inline long
+rp_timeout_ms(int64 us)
+{
+	return (long) ((us + 999) / 1000);
+}
+
 /* Return the processor time that this process has used, in microseconds. */
 static inline int64
 rp_processor_us(void)

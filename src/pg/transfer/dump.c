@@ -58,6 +58,10 @@
 
 extern char **environ;
 
+/* Exit codes of the child process if it cannot become pg_dump. A shell uses the same. */
+#define EXIT_CANNOT_REDIRECT 126
+#define EXIT_CANNOT_EXECUTE 127
+
 #define MAX_ARGUMENTS 16
 #define MAX_STDERR 2000 /* bytes of its standard error that are kept */
 #define READ_SIZE 65536
@@ -299,12 +303,12 @@ dump_exec(const char *path, char **arguments, char **environment, int out, int e
 	if (null >= 0)
 		(void) dup2(null, STDIN_FILENO);
 	if (dup2(out, STDOUT_FILENO) < 0 || dup2(err, STDERR_FILENO) < 0)
-		_exit(126);
+		_exit(EXIT_CANNOT_REDIRECT);
 	(void) signal(SIGPIPE, SIG_DFL);
 	(void) sigemptyset(&none);
 	(void) sigprocmask(SIG_SETMASK, &none, NULL);
 	(void) execve(path, arguments, environment);
-	_exit(127);
+	_exit(EXIT_CANNOT_EXECUTE);
 }
 
 /*
