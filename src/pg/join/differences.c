@@ -190,9 +190,9 @@ schema_difference(RpJoin *join, const char *before, const char *after)
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
 	snapshot = ExportSnapshot(GetActiveSnapshot());
-	difference = section_difference(rp_dump_section(NULL, "pre-data", snapshot), before);
+	difference = section_difference(rp_dump_section(NULL, RP_DUMP_PRE_DATA, snapshot), before);
 	if (difference == NULL)
-		difference = section_difference(rp_dump_section(NULL, "post-data", snapshot), after);
+		difference = section_difference(rp_dump_section(NULL, RP_DUMP_POST_DATA, snapshot), after);
 	rp_join_write_commit(join);
 	return difference;
 }

@@ -107,7 +107,7 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 		if (error == NULL)
 			rp_pending_done(line);
 		else
-			rp_pending_failed(line, "waiting", error);
+			rp_pending_failed(line, RP_PENDING_WAITING, error);
 		rp_pending_release(line);
 	}
 	CommitTransactionCommand();

@@ -85,6 +85,12 @@
 #define IS_IN_THE_WAY \
 	"s.state NOT IN ('applied', 'ignored') AND s.to_build IS NULL AND f.subjects && l.subjects"
 
+static const char *const state_names[] = {
+	[RP_PENDING_WAITING] = "waiting",
+	[RP_PENDING_FAILED] = "failed",
+	[RP_PENDING_IGNORED] = "ignored",
+};
+
 static bool any = true; /* something may be set aside; true until the table was read */
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
 static int64 start_us = 0;                           /* when they may start again, monotonic */
@@ -97,18 +103,16 @@ static bool processes_start(RpNode *node);
 static BackgroundWorkerHandle **process_free(int *running);
 
 void
-rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows, const char *message,
-			   const char *hint)
+rp_pending_add(const RpSchemaLine *line, RpPendingState state, bool quotes_rows,
+			   const char *message, const char *hint)
 {
 	RpCatalog catalog;
 
-	Assert(strcmp(state, "waiting") == 0 || strcmp(state, "failed") == 0 ||
-		   strcmp(state, "ignored") == 0);
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
-			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state),           rp_arg_text(message),
-			rp_arg_text(hint),         rp_arg_int4(message != NULL), rp_arg_oid(line->to_build),
+			RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state_names[state]), rp_arg_text(message),
+			rp_arg_text(hint),         rp_arg_int4(message != NULL),    rp_arg_oid(line->to_build),
 			rp_arg_bool(quotes_rows),  rp_arg_int8(line->stamp),
 		};
 
@@ -404,16 +408,16 @@ rp_pending_done(const RpSchemaLine *line)
 }
 
 void
-rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error)
+rp_pending_failed(const RpSchemaLine *line, RpPendingState state, const ErrorData *error)
 {
 	RpCatalog catalog;
 
-	Assert(strcmp(state, "waiting") == 0 || strcmp(state, "failed") == 0);
+	Assert(state != RP_PENDING_IGNORED);
 	rp_catalog_open(&catalog);
 	{
 		RpArg args[] = {
 			RP_SCHEMA_LINE_ARGS(line),
-			rp_arg_text(state),
+			rp_arg_text(state_names[state]),
 			rp_arg_text(error ? rp_pending_message(error) : NULL),
 			rp_arg_text(error ? rp_pending_hint_with_cause(error) : NULL),
 			rp_arg_int4(error != NULL),
@@ -591,7 +595,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		rp_schema_line_complete(&again.line, retry_run, &again);
 		rp_pending_done(&again.line);
 		if (OidIsValid(again.line.to_build))
-			rp_pending_add(&again.line, "waiting", false, NULL, NULL);
+			rp_pending_add(&again.line, RP_PENDING_WAITING, false, NULL, NULL);
 		else /* the version index may have forgotten its stamp */
 			(void) rp_passed_add(&again.line);
 		PopActiveSnapshot();
@@ -607,7 +611,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		AbortOutOfAnyTransaction();
 		MemoryContextSwitchTo(caller);
 		StartTransactionCommand();
-		rp_pending_failed(failed, "failed", error);
+		rp_pending_failed(failed, RP_PENDING_FAILED, error);
 		if (is_held_role(error)) /* its first attempt may have failed for another reason */
 		{
 			RpSchemaLine drop = *failed;

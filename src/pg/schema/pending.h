@@ -10,13 +10,20 @@
 #include "node/shmem.h"
 #include "schema/line.h"
 
+/* Why a command is set aside. replp2p.schema_states has the names of these states. */
+typedef enum RpPendingState
+{
+	RP_PENDING_WAITING, /* for a schema worker */
+	RP_PENDING_FAILED,
+	RP_PENDING_IGNORED
+} RpPendingState;
+
 /*
  * Set a schema change of another node aside, so that apply can continue without it. Call this in
- * the transaction that would apply the change. state is "waiting" (for a schema worker), "failed"
- * or "ignored". message and hint describe the error, and may be NULL. quotes_rows says whether the
- * message can contain values of rows.
+ * the transaction that would apply the change. message and hint describe the error, and may be
+ * NULL. quotes_rows says whether the message can contain values of rows.
  */
-void rp_pending_add(const RpSchemaLine *line, const char *state, bool quotes_rows,
+void rp_pending_add(const RpSchemaLine *line, RpPendingState state, bool quotes_rows,
 					const char *message, const char *hint);
 
 /*
@@ -75,9 +82,9 @@ void rp_pending_done(const RpSchemaLine *line);
 
 /*
  * Record that another attempt to run a set-aside command has failed with `error`, and schedule the
- * next attempt. state is the command's new state, "waiting" or "failed".
+ * next attempt. state is the command's new state, RP_PENDING_WAITING or RP_PENDING_FAILED.
  */
-void rp_pending_failed(const RpSchemaLine *line, const char *state, const ErrorData *error);
+void rp_pending_failed(const RpSchemaLine *line, RpPendingState state, const ErrorData *error);
 
 /*
  * Return the message to store for the error of a schema change. If a row violates a constraint, the

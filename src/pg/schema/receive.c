@@ -175,7 +175,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	if ((!rp_apply_ddl && !is_placement(line.raw->stmt)) ||
 		(!rp_replicate_roles && !line.on_request && rp_command_is_about_roles(line.raw->stmt)))
 	{
-		rp_pending_add(&line, "ignored", false, NULL, NULL);
+		rp_pending_add(&line, RP_PENDING_IGNORED, false, NULL, NULL);
 		return;
 	}
 	if (!rp_generations_prune(&line))
@@ -191,7 +191,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	if (line.kind == RP_COMMAND_LATER)
 	{
 		rp_pending_refresh(&line);
-		rp_pending_add(&line, "waiting", false, NULL, NULL);
+		rp_pending_add(&line, RP_PENDING_WAITING, false, NULL, NULL);
 	}
 	else if (rp_pending_overlaps(&line))
 	{
@@ -203,7 +203,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		if ((failed == NULL || failed->attempts < ATTEMPTS) &&
 			rp_command_may_revoke(line.raw->stmt))
 			(void) loose_try(txn, &line);
-		rp_pending_add(&line, "failed", false,
+		rp_pending_add(&line, RP_PENDING_FAILED, false,
 					   "an earlier schema change of the same object has not succeeded yet", NULL);
 	}
 	else if (line.kind == RP_COMMAND_LOOSE && has_failed_enough(failed))
@@ -215,7 +215,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 		else if (!loose_try(txn, &line))
 			set_aside(txn, &line);
 		if (OidIsValid(line.to_build))
-			rp_pending_add(&line, "waiting", false, NULL, NULL);
+			rp_pending_add(&line, RP_PENDING_WAITING, false, NULL, NULL);
 	}
 	rp_twins_store(&line);
 	last.aborting = NULL;
@@ -400,7 +400,7 @@ set_aside(const RpApplyTransaction *txn, const RpSchemaLine *line)
 static void
 failed_store(const RpSchemaLine *line, const ErrorData *error)
 {
-	rp_pending_add(line, "failed", rp_error_quotes_rows(error->sqlerrcode),
+	rp_pending_add(line, RP_PENDING_FAILED, rp_error_quotes_rows(error->sqlerrcode),
 				   rp_pending_message(error), rp_pending_hint_with_cause(error));
 	rp_schema_line_revoke_logins(line);
 }

@@ -213,7 +213,8 @@ put_heard(RpRow *out, const RpCheckup *checkup, int slot)
 	/* if it has said nothing at all: since this node could have heard it */
 	int64 heard_us = member->has_state ? view->now_us - member->reported_us
 									   : view->now_us - rp_view_started_us(view, RP_WORKER_GOSSIP);
-	HealthRow row = {.check = "report", .status = "UNKNOWN", .slot = slot};
+	HealthRow row = {.check = "report", .slot = slot};
+	bool is_well = false;
 
 	if (!member->has_state || report->age_s == P2P_NOT_CHECKED)
 		row.detail =
@@ -225,16 +226,16 @@ put_heard(RpRow *out, const RpCheckup *checkup, int slot)
 			row.detail = "what this node has found is old: it has not said anything newer";
 		else if (report->n == 0)
 		{
-			row.status = "OK";
+			is_well = true;
 			row.detail = "this node has found nothing wrong";
 		}
 	}
 	if (row.detail != NULL)
 	{
-		row.hint = strcmp(row.status, "OK") == 0
-					   ? NULL
-					   : psprintf("If this stays, call replp2p.health() on node %s.",
-								  rp_name_quoted(member->m.name));
+		row.status = is_well ? "OK" : "UNKNOWN";
+		row.hint = is_well ? NULL
+						   : psprintf("If this stays, call replp2p.health() on node %s.",
+									  rp_name_quoted(member->m.name));
 		put_row(out, view, &row, heard_us);
 	}
 	for (uint32 i = 0; member->has_state && i < report->n; i++)

@@ -146,9 +146,10 @@ release_failure(void)
 }
 
 char *
-rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
+rp_dump_section(RpCopyAnswer *answer, RpDumpSection section, const char *snapshot)
 {
-	const char *const arguments[] = {psprintf("--section=%s", section),
+	bool is_pre_data = section == RP_DUMP_PRE_DATA;
+	const char *const arguments[] = {is_pre_data ? "--section=pre-data" : "--section=post-data",
 									 psprintf("--snapshot=%s", snapshot),
 									 psprintf("--encoding=%s", GetDatabaseEncodingName()),
 									 "--no-blobs",
@@ -171,9 +172,7 @@ rp_dump_section(RpCopyAnswer *answer, const char *section, const char *snapshot)
 				errhint("The join is retried automatically."));
 	if (!restrict_remove(script))
 		release_refuse("its pg_dump is older than August 2025");
-	return psprintf("%s%s", script,
-					strcmp(section, "pre-data") == 0 ? rp_undumped_pre_data()
-													 : rp_undumped_post_data());
+	return psprintf("%s%s", script, is_pre_data ? rp_undumped_pre_data() : rp_undumped_post_data());
 }
 
 /*

@@ -75,7 +75,7 @@ static void caller_check(RpNode *node, P2pCopyWhat what);
 static void transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer);
 static void transaction_end(RpNode *node);
 static void transaction_check(void);
-static void schema_send(RpCopyAnswer *answer, const char *section);
+static void schema_send(RpCopyAnswer *answer, RpDumpSection section);
 static void comparisons_send(RpCopyAnswer *answer);
 
 bool
@@ -100,11 +100,11 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 			break;
 		case P2P_COPY_PRE_DATA:
 			transaction_check();
-			schema_send(answer, "pre-data");
+			schema_send(answer, RP_DUMP_PRE_DATA);
 			break;
 		case P2P_COPY_POST_DATA:
 			transaction_check();
-			schema_send(answer, "post-data");
+			schema_send(answer, RP_DUMP_POST_DATA);
 			break;
 		case P2P_COPY_SHARED_TABLES:
 		case P2P_COPY_MISSING_CHANGES:
@@ -339,7 +339,7 @@ transaction_end(RpNode *node)
 
 /* Send a section of the schema. */
 static void
-schema_send(RpCopyAnswer *answer, const char *section)
+schema_send(RpCopyAnswer *answer, RpDumpSection section)
 {
 	/* unlike the snapshot of the copy, this one lacks the commits that wait for other nodes */
 	Snapshot present = RegisterSnapshot(GetLatestSnapshot());
