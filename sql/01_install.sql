@@ -10,7 +10,7 @@ SELECT extname, extversion FROM pg_extension WHERE extname = 'replp2p';
 SELECT p.prokind AS kind, p.proname || '(' || pg_get_function_arguments(p.oid) || ')' AS routine,
 	   coalesce(pg_get_function_result(p.oid), '') AS result
 FROM pg_proc p
-WHERE p.pronamespace = 'replp2p'::regnamespace AND p.proname !~ '^get_stat_'
+WHERE p.pronamespace = 'replp2p'::regnamespace AND p.proname !~ '^(get_stat_|_)'
 ORDER BY p.proname COLLATE "C";
 
 -- the contract: columns of the views

@@ -122,7 +122,7 @@ CREATE TABLE replp2p.join_objects (
 	PRIMARY KEY (class, object)
 );
 
--- Older objects and columns that a join has altered, as they were. For acl, see query/acl.h.
+-- Older objects and columns that a join has altered, as they were. For acl, see _acl_text().
 CREATE TABLE replp2p.join_altered (
 	class oid NOT NULL,
 	object oid NOT NULL,
@@ -1633,6 +1633,1077 @@ RETURNS record
 LANGUAGE C VOLATILE PARALLEL RESTRICTED AS 'MODULE_PATHNAME', 'rp_get_protocol_versions';
 COMMENT ON FUNCTION replp2p.get_protocol_versions() IS
 'return the protocol versions that this node can use; other databases read them before they join';
+
+--
+-- Queries of the library. A long query is here, and not in a string of C.
+--
+-- The name of such a function begins with an underscore. Only superusers can call it. The library
+-- does so with a pinned search_path (src/pg/query/catalog.h). src/pg/query/README.md says which
+-- queries can be here, and why these functions are STABLE, have no SET clause, and have a string as
+-- their body.
+--
+-- Objects of users have OIDs from 16384 on. The first superuser has OID 10.
+--
+
+--
+-- Queries: roles (src/pg/membership/adopted_roles.c, src/pg/transfer/lists.c)
+--
+
+CREATE FUNCTION replp2p._is_peer_role(role oid)
+RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (
+		SELECT FROM pg_proc entry
+		WHERE entry.oid = 'replp2p.exchange(bytea)'::regprocedure
+		  AND has_function_privilege(role, entry.oid, 'EXECUTE')
+		  AND NOT pg_has_role(role, entry.proowner, 'USAGE'))
+$$;
+COMMENT ON FUNCTION replp2p._is_peer_role IS
+'whether peers can connect as a role: it may call exchange(), and lacks the rights of its owner; internal';
+
+CREATE FUNCTION replp2p._marked_roles(database oid)
+RETURNS TABLE (role oid)
+LANGUAGE sql STABLE AS $$
+	SELECT setrole
+	FROM pg_db_role_setting
+	WHERE setdatabase = database AND setrole <> 0
+	  AND EXISTS (SELECT FROM unnest(setconfig) setting
+				  WHERE setting ~* '^replp2p[.]adopted=(on|t.*|y.*|1)$')
+$$;
+COMMENT ON FUNCTION replp2p._marked_roles IS
+'the roles for which replp2p.adopted is on in a database; internal';
+
+-- Predefined roles and the roles for peers are never adopted.
+CREATE FUNCTION replp2p._adopted_roles()
+RETURNS TABLE (role oid)
+LANGUAGE sql STABLE AS $$
+	SELECT role
+	FROM pg_database d, replp2p._marked_roles(d.oid)
+	WHERE datname = current_database() AND role >= 16384 AND NOT replp2p._is_peer_role(role)
+$$;
+COMMENT ON FUNCTION replp2p._adopted_roles IS
+'the roles that commands of other nodes may alter; internal';
+
+-- The list starts with the marked roles, and with the roles that own an object or have a privilege
+-- here. The members of those roles are added. Then every role is added that is granted to a listed
+-- role. Predefined roles and the roles for peers are excluded.
+CREATE FUNCTION replp2p._needed_roles()
+RETURNS TABLE (role oid)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE here AS (
+		SELECT oid FROM pg_database WHERE datname = current_database()
+	), used (role) AS (
+		SELECT refobjid
+		FROM pg_shdepend
+		WHERE refclassid = 'pg_authid'::regclass
+		  AND (dbid = (TABLE here) OR classid = 'pg_database'::regclass AND objid = (TABLE here))
+		UNION
+		SELECT role FROM here, replp2p._marked_roles(here.oid)
+		UNION
+		SELECT member FROM used JOIN pg_auth_members ON roleid = role AND role >= 16384
+	), granted (role) AS (
+		SELECT role FROM used WHERE role >= 16384 AND NOT replp2p._is_peer_role(role)
+		UNION
+		SELECT roleid FROM granted JOIN pg_auth_members ON member = role
+	)
+	SELECT role FROM granted WHERE role >= 16384 AND NOT replp2p._is_peer_role(role)
+$$;
+COMMENT ON FUNCTION replp2p._needed_roles IS
+'the roles that this database needs; internal';
+
+CREATE FUNCTION replp2p._role_settings()
+RETURNS TABLE (setrole oid, setdatabase oid, pair text)
+LANGUAGE sql STABLE AS $$
+	SELECT setrole, setdatabase, pair
+	FROM pg_database d, pg_db_role_setting, unnest(setconfig) pair
+	WHERE datname = current_database()
+	  AND (setrole IN (SELECT role FROM replp2p._adopted_roles()) AND setdatabase IN (0, d.oid)
+		   OR setrole = 0 AND setdatabase = d.oid)
+$$;
+COMMENT ON FUNCTION replp2p._role_settings IS
+'the settings of this database and of its adopted roles, as name=value; internal';
+
+-- verifier is the SCRAM verifier for the PASSWORD NULL of the command, or ''. Any user can make the
+-- database need a role, by a GRANT. So a role that is not adopted is only named. A grantor gets its
+-- ADMIN OPTION first. MD5 passwords are left out, and so are settings that are specific to this
+-- server, or are in omitted_settings.
+CREATE FUNCTION replp2p._role_commands(omitted_settings text[], max_verifier_length integer)
+RETURNS TABLE (command text, verifier text, adopted boolean)
+LANGUAGE sql STABLE AS $$
+	WITH needed AS (
+		SELECT role FROM replp2p._needed_roles()
+	), ours AS (
+		SELECT role FROM replp2p._adopted_roles()
+	), here AS (
+		SELECT datdba, datacl FROM pg_database WHERE datname = current_database()
+	), commands (step, command, verifier, adopted, turn) AS (
+		SELECT 1,
+			   format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT'
+					  || ' %sLOGIN %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s',
+					  rolname,
+					  CASE WHEN NOT rolsuper THEN 'NO' END,
+					  CASE WHEN NOT rolcreatedb THEN 'NO' END,
+					  CASE WHEN NOT rolcreaterole THEN 'NO' END,
+					  CASE WHEN NOT rolinherit THEN 'NO' END,
+					  CASE WHEN NOT rolcanlogin THEN 'NO' END,
+					  CASE WHEN NOT rolreplication THEN 'NO' END,
+					  CASE WHEN NOT rolbypassrls THEN 'NO' END,
+					  rolconnlimit,
+					  ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),
+					  CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END),
+			   -- some server versions accept further separators or empty fields, or a longer verifier
+			   CASE WHEN rolpassword ~ '^[$]*SCRAM-SHA-256([$:]+[^$:]+){4}'
+						 AND octet_length(rolpassword) <= max_verifier_length
+					THEN regexp_replace(ltrim(rolpassword, '$'), '([$:])[$:]+', '\1', 'g')
+					ELSE '' END,
+			   true, NULL::bigint
+		FROM pg_authid a JOIN ours ON a.oid = role
+
+		UNION ALL
+		SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL
+		FROM (TABLE needed EXCEPT TABLE ours) others
+
+		UNION ALL
+		SELECT 2,
+			   format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,
+					  CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,
+					  -- PostgreSQL 16 has added two options
+					  CASE WHEN admin_option THEN ',' ELSE ' WITH' END
+					  || ' INHERIT ' || (to_json(m) ->> 'inherit_option')
+					  || ', SET ' || (to_json(m) ->> 'set_option')
+					  -- and since then, only the grantor can revoke a membership
+					  || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole
+							  ELSE '' END),
+			   '', false,
+			   CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END
+		FROM pg_auth_members m
+		WHERE member IN (TABLE ours) OR (roleid IN (TABLE ours) AND pg_get_userbyid(member) ~ '^pg_')
+
+		UNION ALL
+		SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL
+		FROM here
+		WHERE datdba IN (TABLE needed) OR pg_get_userbyid(datdba) ^@ 'pg_'
+
+		-- the first superuser can have another name on each server
+		UNION ALL
+		SELECT 3, 'ALTER DATABASE d OWNER TO CURRENT_USER', '', false, NULL
+		FROM here
+		WHERE datdba = 10
+
+		UNION ALL
+		SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL
+		FROM here
+		WHERE datacl IS NOT NULL
+
+		UNION ALL
+		SELECT 5,
+			   format('GRANT %s ON DATABASE d TO %s%s%s', privilege_type,
+					  CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
+					  CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,
+					  CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END),
+			   '', false, NULL
+		FROM here, aclexplode(datacl)
+		WHERE grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\_%'
+
+		UNION ALL
+		SELECT 6,
+			   format('ALTER %s SET %s TO %L',
+					  CASE WHEN setrole = 0 THEN 'DATABASE d'
+						   ELSE 'ROLE ' || setrole::regrole
+								|| CASE WHEN setdatabase = 0 THEN '' ELSE ' IN DATABASE d' END END,
+					  -- the parser would truncate one long identifier
+					  (SELECT string_agg(quote_ident(part), '.') FROM string_to_table(name, '.') part),
+					  substr(pair, length(name) + 2)),
+			   '', false, NULL
+		-- OFFSET keeps invalid texts away from functions that would fail on them
+		FROM (SELECT * FROM replp2p._role_settings() WHERE pair <> ALL (omitted_settings) OFFSET 0) s,
+			 split_part(pair, '=', 1) name
+		WHERE name !~ '^replp2p[.](?!generation$)|_libraries$|_tablespaces?$'
+	)
+	SELECT command, verifier, adopted FROM commands ORDER BY step, turn, command
+$$;
+COMMENT ON FUNCTION replp2p._role_commands IS
+'the commands that set up the roles and the database on a joining node; internal';
+
+-- A right that another role could take back does not count.
+CREATE FUNCTION replp2p._peer_connect_command()
+RETURNS TABLE (command text)
+LANGUAGE sql STABLE AS $$
+	SELECT format('GRANT CONNECT ON DATABASE %I TO %s', current_database(),
+				  string_agg(DISTINCT a.grantee::regrole::text, ', '))
+	FROM pg_proc p, aclexplode(p.proacl) a
+	WHERE p.oid = 'replp2p.exchange(bytea)'::regprocedure AND a.grantee <> 0
+	  AND a.grantee NOT IN (SELECT oid FROM pg_authid WHERE rolsuper)
+	  AND NOT EXISTS (SELECT FROM pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba))) c
+					  WHERE datname = current_database() AND c.privilege_type = 'CONNECT'
+						AND c.grantor = datdba AND c.grantee IN (0, a.grantee))
+	HAVING count(*) > 0
+$$;
+COMMENT ON FUNCTION replp2p._peer_connect_command IS
+'the GRANT that lets the roles for peers connect, if they need one; internal';
+
+--
+-- Queries: owners and privileges (src/pg/query/acl.h, src/pg/join/rights.c)
+--
+
+-- No user can have the names public, pg_owner and pg_first. The first superuser can have another
+-- name on each server. The text for a new table is the same in all major versions.
+CREATE FUNCTION replp2p._acl_text(acl aclitem[], owner oid)
+RETURNS text
+LANGUAGE sql STABLE AS $$
+	SELECT CASE WHEN acl IS NULL THEN '' ELSE (
+		SELECT coalesce(jsonb_agg(item ORDER BY item), '[]')::text
+		FROM aclexplode(nullif(acl, '{}')),
+			 jsonb_build_array(
+				 CASE grantee WHEN 0 THEN 'public' WHEN owner THEN 'pg_owner' WHEN 10 THEN 'pg_first'
+							  ELSE pg_get_userbyid(grantee) END,
+				 CASE grantor WHEN 0 THEN 'public' WHEN owner THEN 'pg_owner' WHEN 10 THEN 'pg_first'
+							  ELSE pg_get_userbyid(grantor) END,
+				 privilege_type, is_grantable) item
+		WHERE grantee <> grantor OR privilege_type <> 'MAINTAIN') END
+$$;
+COMMENT ON FUNCTION replp2p._acl_text IS
+'an access control list as JSON, in a form that is the same on all nodes; internal';
+
+CREATE FUNCTION replp2p._owned_objects()
+RETURNS TABLE (classid oid, objid oid, objsubid integer, owner oid, acl aclitem[], replaced_by xid)
+LANGUAGE sql STABLE AS $$
+	SELECT c.tableoid, c.oid, attnum::int, relowner, attacl, a.xmax
+	FROM pg_class c JOIN pg_attribute a ON attrelid = c.oid
+	WHERE attnum > 0 AND NOT attisdropped AND relkind NOT IN ('S', 'c')
+	UNION ALL SELECT tableoid, oid, 0, relowner, relacl, xmax FROM pg_class
+	UNION ALL SELECT tableoid, oid, 0, collowner, NULL, xmax FROM pg_collation
+	UNION ALL SELECT tableoid, oid, 0, conowner, NULL, xmax FROM pg_conversion
+	UNION ALL SELECT tableoid, oid, 0, extowner, NULL, xmax FROM pg_extension
+	UNION ALL SELECT tableoid, oid, 0, fdwowner, fdwacl, xmax FROM pg_foreign_data_wrapper
+	UNION ALL SELECT tableoid, oid, 0, srvowner, srvacl, xmax FROM pg_foreign_server
+	UNION ALL SELECT tableoid, oid, 0, lanowner, lanacl, xmax FROM pg_language
+	UNION ALL SELECT tableoid, oid, 0, nspowner, nspacl, xmax FROM pg_namespace
+	UNION ALL SELECT tableoid, oid, 0, opcowner, NULL, xmax FROM pg_opclass
+	UNION ALL SELECT tableoid, oid, 0, oprowner, NULL, xmax FROM pg_operator
+	UNION ALL SELECT tableoid, oid, 0, opfowner, NULL, xmax FROM pg_opfamily
+	UNION ALL SELECT tableoid, oid, 0, proowner, proacl, xmax FROM pg_proc
+	UNION ALL SELECT tableoid, oid, 0, cfgowner, NULL, xmax FROM pg_ts_config
+	UNION ALL SELECT tableoid, oid, 0, dictowner, NULL, xmax FROM pg_ts_dict
+	UNION ALL SELECT tableoid, oid, 0, typowner, typacl, xmax FROM pg_type WHERE typarray <> 0
+$$;
+COMMENT ON FUNCTION replp2p._owned_objects IS
+'the objects and columns in the schema of this database that have an owner; internal';
+
+-- These are extensions and their members, what the server creates with a table or range type, its
+-- languages, and information_schema. pg_dump shows no owner of these, and at most some privileges.
+CREATE FUNCTION replp2p._undumped_rights()
+RETURNS TABLE (object text, origin text, version text, owner_name text, rolsuper text, acl text,
+			   initial text, classid oid, objid oid, objsubid integer)
+LANGUAGE sql STABLE AS $$
+	-- an object has the first origin that fits
+	WITH origins (turn, classid, objid, origin, version) AS (
+		SELECT 1, 'pg_type'::regclass::oid, reltype, 'row type', '' FROM pg_class WHERE relkind <> 'c'
+		UNION ALL
+		SELECT 2, classid, objid, 'part', '' FROM pg_depend
+		WHERE deptype = 'i' AND classid IN ('pg_type'::regclass, 'pg_proc'::regclass)
+		UNION ALL
+		SELECT 3, classid, objid, 'extension ' || extname, extversion
+		FROM pg_extension e JOIN pg_depend ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e')
+		UNION ALL
+		SELECT 4, tableoid, oid, 'extension', '' FROM pg_extension WHERE extname <> 'replp2p'
+		UNION ALL
+		SELECT 4, tableoid, oid, 'server', '' FROM pg_language WHERE oid < 16384
+		UNION ALL
+		SELECT 4, tableoid, oid, 'server', '' FROM pg_namespace WHERE nspname = 'information_schema'
+		UNION ALL
+		SELECT 4, classid, objid, 'server', '' FROM pg_depend
+		WHERE objid < 16384 AND refobjid = to_regnamespace('information_schema')
+	), omitted AS (
+		SELECT oid FROM pg_namespace WHERE nspname ^@ 'pg_temp_' OR nspname = 'replp2p'
+	), listed AS MATERIALIZED (
+		-- the server must not describe a temporary object, which can be dropped meanwhile
+		SELECT *
+		FROM replp2p._owned_objects()
+			 JOIN (SELECT DISTINCT ON (classid, objid) * FROM origins ORDER BY classid, objid, turn) o
+				 USING (classid, objid)
+		WHERE origin <> 'extension replp2p'
+		  AND NOT EXISTS (SELECT FROM pg_type t WHERE (t.tableoid, t.oid) = (classid, objid)
+						  AND typnamespace = ANY (ARRAY(TABLE omitted)))
+		  AND NOT EXISTS (SELECT FROM pg_proc f WHERE (f.tableoid, f.oid) = (classid, objid)
+						  AND pronamespace = ANY (ARRAY(TABLE omitted)))
+	)
+	-- unlike the identity, the address does not depend on the keywords of a server's version
+	SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}')), origin, version,
+		   CASE owner WHEN 10 THEN 'pg_first' ELSE rolname::text END, rolsuper::text,
+		   replp2p._acl_text(acl, owner), replp2p._acl_text(initprivs, owner),
+		   classid, objid, l.objsubid
+	FROM listed l
+		 JOIN pg_roles r ON r.oid = owner
+		 LEFT JOIN pg_init_privs p
+			 ON (classoid, objoid, p.objsubid, privtype) = (classid, objid, l.objsubid, 'e'),
+		 pg_identify_object_as_address(classid, objid, l.objsubid)
+$$;
+COMMENT ON FUNCTION replp2p._undumped_rights IS
+'the owners and privileges of the objects that pg_dump does not create by name; internal';
+
+-- The arguments are the columns of _undumped_rights() at the sponsor. Parts of objects come last.
+CREATE FUNCTION replp2p._different_rights(objects text[], origins text[], versions text[],
+										  owner_names text[], rolsupers text[], acls text[], initials text[])
+RETURNS TABLE (row_there integer, classid oid, objid oid, objsubid integer, is_unknown boolean,
+			   has_other_owner boolean, has_other_acl boolean)
+LANGUAGE sql STABLE AS $$
+	WITH here AS MATERIALIZED (
+		SELECT * FROM replp2p._undumped_rights()
+	)
+	SELECT n::int - 1, coalesce(classid, 0), coalesce(objid, 0), coalesce(objsubid, 0),
+		   is_unknown, other_owner IS TRUE, other_acl IS TRUE
+	FROM unnest(objects, origins, versions, owner_names, rolsupers, acls, initials)
+			 WITH ORDINALITY there (object, origin, version, owner_name, rolsuper, acl, initial, n)
+		 FULL JOIN here USING (object, origin),
+		 LATERAL (SELECT origin ^@ 'extension ' AND NOT there.rolsuper::bool
+						 AND here.version IS DISTINCT FROM there.version AS is_unknown,
+						 origin <> 'row type' AND objsubid = 0
+						 AND here.owner_name <> there.owner_name AS other_owner,
+						 -- another version can grant other privileges on purpose
+						 here.version = there.version
+						 AND (here.acl, here.initial) <> (there.acl, there.initial) AS other_acl) d
+	WHERE coalesce(n > 0 AND (is_unknown OR other_owner OR other_acl), false)
+	ORDER BY origin = 'part' OR object ^@ 'sequence ', n
+$$;
+COMMENT ON FUNCTION replp2p._different_rights IS
+'the objects of the sponsor that have other owners or privileges here; internal';
+
+--
+-- Queries: the tables that a join copies (src/pg/transfer/lists.c, src/pg/transfer/list_columns.h)
+--
+
+-- This combines rp_never_replicated() and rp_system_relation() of src/pg/tables/replicated.h, for
+-- queries that must see the catalog in their own snapshot. The view tables has the same condition.
+CREATE FUNCTION replp2p._is_user_table(c pg_class, n pg_namespace)
+RETURNS boolean
+LANGUAGE sql STABLE AS $$
+	SELECT c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384
+		   AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')
+$$;
+COMMENT ON FUNCTION replp2p._is_user_table IS
+'whether a relation is a table of a user that stores rows and can be replicated; internal';
+
+CREATE FUNCTION replp2p._key_columns(relation oid)
+RETURNS TABLE (attnum smallint, place bigint)
+LANGUAGE sql STABLE AS $$
+	SELECT u.attnum, u.place
+	FROM (SELECT indkey[0:indnkeyatts - 1] AS columns
+		  FROM pg_index
+		  WHERE indrelid = relation AND (indisprimary OR indisreplident)
+			AND indisvalid AND NOT indisexclusion
+		  ORDER BY indisreplident DESC LIMIT 1) i,
+		 unnest(columns) WITH ORDINALITY u (attnum, place)
+$$;
+COMMENT ON FUNCTION replp2p._key_columns IS
+'the columns of the replica identity of a table, otherwise those of its primary key; internal';
+
+CREATE FUNCTION replp2p._copied_tables(only_schema text, only_table text)
+RETURNS TABLE (relation oid, is_excluded boolean, schema_name name, table_name name, key_columns text,
+			   filenode oid, blocks bigint, bytes bigint, is_aside boolean, is_placed boolean,
+			   dropped_columns bytea, is_of_extension boolean, key_is_primary boolean)
+LANGUAGE sql STABLE AS $$
+	SELECT c.oid,
+		   EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid),
+		   n.nspname, c.relname,
+		   (SELECT string_agg(quote_ident(a.attname), ', ' ORDER BY k.place)
+			FROM replp2p._key_columns(c.oid) k
+				 JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = k.attnum),
+		   pg_relation_filenode(c.oid),
+		   pg_relation_size(c.oid) / current_setting('block_size')::int,
+		   pg_table_size(c.oid),
+		   placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid),
+		   placed,
+		   (SELECT sha256(concat(array_agg((attrelid, attnum) ORDER BY attrelid, attnum))::bytea)
+			FROM pg_attribute JOIN pg_class r ON r.oid = attrelid
+			WHERE attisdropped AND r.relpersistence <> 't'),
+		   EXISTS (SELECT FROM pg_depend d
+				   WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e'),
+		   NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisreplident AND NOT indisprimary)
+	FROM pg_class c
+		 JOIN pg_namespace n ON n.oid = c.relnamespace,
+		 LATERAL (SELECT EXISTS (
+			 SELECT FROM pg_seclabel l
+			 WHERE l.objoid = c.oid AND l.classoid = 'pg_class'::regclass AND l.objsubid = 0
+			   AND l.provider = 'replp2p' AND l.label LIKE 'replicas=%') AS placed) p
+	WHERE replp2p._is_user_table(c, n)
+	  AND (only_schema IS NULL OR (n.nspname = only_schema AND c.relname = only_table))
+	ORDER BY n.nspname, c.relname
+$$;
+COMMENT ON FUNCTION replp2p._copied_tables IS
+'the tables of users, or one of them, as a joining node needs to know them; internal';
+
+-- Tables of 1 MB or more in which the row of a key depends only on the transactions that changed
+-- this key (src/pg/join/other_donors.c).
+CREATE FUNCTION replp2p._shared_tables()
+RETURNS TABLE (relation oid, is_excluded boolean, schema_name name, table_name name, shape text,
+			   filenode oid, blocks bigint, bytes bigint)
+LANGUAGE sql STABLE AS $$
+	SELECT c.oid, false, n.nspname, c.relname,
+		   s.shape || ' key ' || k.columns || ' owner ' || pg_get_userbyid(c.relowner),
+		   pg_relation_filenode(c.oid),
+		   pg_relation_size(c.oid) / current_setting('block_size')::int,
+		   pg_table_size(c.oid)
+	FROM pg_class c
+		 JOIN pg_namespace n ON n.oid = c.relnamespace
+		 JOIN pg_index i ON i.indrelid = c.oid AND (i.indisunique OR i.indisexclusion),
+		 LATERAL (SELECT string_agg(a.attname, ',' ORDER BY u.place) AS columns,
+						 bool_and(a.atttypid < 16384 AND a.attgenerated = '') AS plain
+				  FROM unnest(i.indkey) WITH ORDINALITY u (attnum, place)
+					   JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = u.attnum
+				  WHERE u.place <= i.indnkeyatts) k,
+		 LATERAL (SELECT string_agg(format('%I %s %s %s', a.attname, format_type(a.atttypid, a.atttypmod),
+										   a.attnotnull, a.attgenerated), ',' ORDER BY a.attname) AS shape
+				  FROM pg_attribute a
+				  WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s
+	WHERE replp2p._is_user_table(c, n)
+	  AND NOT EXISTS (SELECT FROM pg_depend d
+					  WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.deptype = 'e')
+	  AND NOT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid)
+	  AND pg_table_size(c.oid) >= 1024 * 1024
+	  AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain
+	  AND i.indisprimary AND (c.relreplident = 'd' OR i.indisreplident)
+	  AND NOT EXISTS (SELECT FROM pg_index o
+					  WHERE o.indrelid = c.oid AND o.indexrelid <> i.indexrelid
+						AND (o.indisunique OR o.indisexclusion))
+	  AND NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = c.oid)
+	  AND NOT EXISTS (SELECT FROM replp2p.get_table_handlers() h
+					  WHERE h.schema_name = n.nspname AND h.table_name = c.relname)
+$$;
+COMMENT ON FUNCTION replp2p._shared_tables IS
+'the tables that a joining node can copy from any member; internal';
+
+CREATE FUNCTION replp2p._special_tables(only_schema text, only_table text)
+RETURNS TABLE (schema_name name, table_name name, relation oid, condition text)
+LANGUAGE sql STABLE AS $$
+	WITH special (relation, condition) AS (
+		VALUES ('replp2p.forgotten_seqs'::regclass, ''),
+			   ('replp2p.handler_changes', ''),
+			   ('replp2p.membership', ''),
+			   ('replp2p.renamed_schemas', ''),
+			   ('replp2p.role_generations', ''),
+			   ('replp2p.schema_log', ''),
+			   ('replp2p.schema_states', 'WHERE state <> ''ignored'''),
+			   ('replp2p.table_changes', 'WHERE change <> ''w''')
+		UNION ALL
+		SELECT unnest('{replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
+						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
+			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
+	)
+	SELECT n.nspname, c.relname, c.oid, condition
+	FROM special JOIN pg_class c ON c.oid = relation JOIN pg_namespace n ON n.oid = c.relnamespace
+	WHERE only_schema IS NULL OR (n.nspname = only_schema AND c.relname = only_table)
+	ORDER BY n.nspname, c.relname
+$$;
+COMMENT ON FUNCTION replp2p._special_tables IS
+'the tables of replp2p that a joining node needs, or one of them, each with a condition for its rows; internal';
+
+--
+-- Queries: the schema that a join copies (src/pg/transfer/misread.c, src/pg/transfer/undumped.c,
+-- src/pg/join/replay.c)
+--
+
+-- The policies of extensions always count, because src/pg/transfer/undumped.c sends them.
+CREATE FUNCTION replp2p._dumped_expressions(pattern text, with_extensions boolean)
+RETURNS TABLE (class oid, id oid, tree text)
+LANGUAGE sql STABLE AS $$
+	WITH indexes AS (
+		SELECT i.* FROM pg_index i JOIN pg_class c ON c.oid = indexrelid WHERE indisvalid OR relkind = 'I'
+	), part (class, id, relation, schema, tree) AS (
+		SELECT tableoid, oid, ev_class, 0::oid, ev_action FROM pg_rewrite
+		UNION ALL SELECT tableoid, oid, ev_class, 0, ev_qual FROM pg_rewrite
+		UNION ALL SELECT tableoid, oid, adrelid, 0, adbin FROM pg_attrdef
+		UNION ALL SELECT tableoid, oid, conrelid, connamespace, conbin FROM pg_constraint
+		UNION ALL SELECT 'pg_class'::regclass, indexrelid, indrelid, 0, indexprs FROM indexes
+		UNION ALL SELECT 'pg_class'::regclass, indexrelid, indrelid, 0, indpred FROM indexes
+		UNION ALL SELECT 'pg_class'::regclass, partrelid, partrelid, 0, partexprs FROM pg_partitioned_table
+		UNION ALL SELECT tableoid, oid, polrelid, 0, polqual FROM pg_policy
+		UNION ALL SELECT tableoid, oid, polrelid, 0, polwithcheck FROM pg_policy
+		UNION ALL SELECT tableoid, oid, tgrelid, 0, tgqual FROM pg_trigger
+		UNION ALL SELECT tableoid, oid, stxrelid, stxnamespace, stxexprs FROM pg_statistic_ext
+		UNION ALL SELECT tableoid, oid, 0, pronamespace, prosqlbody FROM pg_proc
+		UNION ALL SELECT tableoid, oid, 0, pronamespace, proargdefaults FROM pg_proc
+		UNION ALL SELECT tableoid, oid, 0, typnamespace, typdefaultbin FROM pg_type
+	), dumped AS MATERIALIZED (
+		SELECT class, id, tree
+		FROM part
+			 LEFT JOIN pg_class c ON c.oid = relation
+			 JOIN pg_namespace n ON n.oid = coalesce(nullif(schema, 0), relnamespace)
+		WHERE id >= 16384 AND tree IS NOT NULL AND NOT nspname ^@ 'pg_temp_'
+		  AND (with_extensions OR class = 'pg_policy'::regclass
+			   OR NOT EXISTS (SELECT FROM pg_depend
+							  WHERE deptype = 'e' AND classid = coalesce(c.tableoid, class)
+								AND objid = coalesce(c.oid, id)))
+	)
+	SELECT class, id, tree::text FROM dumped WHERE tree::text ~ pattern
+$$;
+COMMENT ON FUNCTION replp2p._dumped_expressions IS
+'the stored expressions of dumped objects that match a regular expression; internal';
+
+CREATE FUNCTION replp2p._extension_members()
+RETURNS TABLE (classid oid, objid oid, extname name, extversion text)
+LANGUAGE sql STABLE AS $$
+	SELECT classid, objid, extname, extversion
+	FROM pg_extension e JOIN pg_depend ON (refclassid, refobjid, deptype) = (e.tableoid, e.oid, 'e')
+	WHERE extname <> 'replp2p'
+$$;
+COMMENT ON FUNCTION replp2p._extension_members IS
+'the members of all other extensions; internal';
+
+-- The script of the extension may have created a policy of the same name.
+CREATE FUNCTION replp2p._extension_policies()
+RETURNS TABLE (commands text)
+LANGUAGE sql STABLE AS $$
+	SELECT format('DROP POLICY IF EXISTS %1$I ON %2$s;'
+				  || ' CREATE POLICY %1$I ON %2$s AS %3$s FOR %4$s TO %5$s%6$s%7$s;',
+				  policyname, c.oid::regclass, permissive, cmd,
+				  (SELECT string_agg(quote_ident(r), ', ') FROM unnest(roles) r),
+				  ' USING (' || qual || ')', ' WITH CHECK (' || with_check || ')')
+	FROM replp2p._extension_members()
+		 JOIN pg_class c ON (c.tableoid, c.oid) = (classid, objid)
+		 JOIN pg_namespace n ON n.oid = relnamespace,
+		 -- OFFSET keeps the server from printing the policies of other tables
+		 LATERAL (SELECT * FROM pg_policies WHERE (schemaname, tablename) = (nspname, relname) OFFSET 0) p
+$$;
+COMMENT ON FUNCTION replp2p._extension_policies IS
+'the commands that create the policies of the tables of other extensions; internal';
+
+CREATE FUNCTION replp2p._extension_facts()
+RETURNS TABLE (name text, version text, fact text)
+LANGUAGE sql STABLE AS $$
+	WITH members AS (
+		SELECT * FROM replp2p._extension_members()
+	), parts (relation, fact) AS (
+		SELECT tgrelid, format('trigger %I in mode %s', tgname, tgenabled) FROM pg_trigger
+		WHERE NOT tgisinternal AND tgparentid = 0
+		UNION ALL
+		SELECT ev_class, format('rule %I', rulename) FROM pg_rewrite
+		UNION ALL
+		SELECT conrelid, format('constraint %I', conname) FROM pg_constraint
+		WHERE contype <> 'n' AND conparentid = 0
+		UNION ALL
+		SELECT indrelid,
+			   format('%s %I', CASE WHEN indisreplident THEN 'replica identity' ELSE 'unique index' END, relname)
+		FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+		WHERE indisunique AND indisvalid
+		UNION ALL
+		SELECT polrelid, format('policy %I', polname) FROM pg_policy
+		UNION ALL
+		SELECT oid, 'row-level security' FROM pg_class WHERE relrowsecurity
+		UNION ALL
+		SELECT oid, 'option ' || unnest(reloptions) FROM pg_class WHERE relkind = 'v'
+	)
+	SELECT extname::text, extversion, '' FROM members
+	UNION
+	SELECT extname, extversion, fact || ' of ' || relation::regclass
+	FROM members JOIN parts ON (classid, objid) = ('pg_class'::regclass, relation)
+	UNION
+	SELECT extname, extversion, fact || ' of ' || p.oid::regprocedure
+	FROM members JOIN pg_proc p ON (p.tableoid, p.oid) = (classid, objid),
+		 unnest(proconfig || text 'SECURITY DEFINER') fact
+	WHERE prosecdef
+$$;
+COMMENT ON FUNCTION replp2p._extension_facts IS
+'the properties of the members of other extensions on which rights depend; internal';
+
+-- Each command has recorded a hash of each definition that it changed. So each present definition
+-- matches a range of places in the list. The range that matches the most definitions is chosen.
+CREATE FUNCTION replp2p._commands_done(lines text[], present_definitions jsonb, shape_length integer)
+RETURNS TABLE (at_least bigint, at_most bigint)
+LANGUAGE sql STABLE AS $$
+	WITH noted AS (
+		SELECT d.key, d.value, l.place
+		FROM unnest(lines) WITH ORDINALITY l (line, place), jsonb_each(l.line::jsonb -> 'definitions') d
+		UNION ALL
+		SELECT key, 'null', 0 FROM jsonb_object_keys(present_definitions) key
+	), ranges AS (
+		SELECT key, value, place,
+			   lead(place, 1, cardinality(lines) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next
+		FROM noted
+	), fitting AS (
+		SELECT place, next
+		FROM ranges
+		WHERE left(value #>> '{}', shape_length)
+			  IS NOT DISTINCT FROM left(present_definitions ->> key, shape_length)
+		  AND present_definitions ? key
+	), steps AS (
+		SELECT place, 1 AS step FROM fitting
+		UNION ALL
+		SELECT next, -1 FROM fitting
+	), fits AS (
+		SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,
+			   lead(place, 1, cardinality(lines) + 1::bigint) OVER (ORDER BY place) AS next
+		FROM steps
+		GROUP BY place
+	)
+	SELECT place, next - 1 FROM fits WHERE place <= cardinality(lines) ORDER BY fit DESC, place DESC LIMIT 1
+$$;
+COMMENT ON FUNCTION replp2p._commands_done IS
+'how many commands of the list of a sponsor have run here, judged by the definitions of objects; internal';
+
+CREATE FUNCTION replp2p._sent_commands(lines text[])
+RETURNS SETOF replp2p.schema_log
+LANGUAGE sql STABLE AS $$
+	SELECT r.* FROM unnest(lines) line, jsonb_populate_record(NULL::replp2p.schema_log, line::jsonb) r
+$$;
+COMMENT ON FUNCTION replp2p._sent_commands IS
+'the list of commands of a sponsor, from its lines in JSON; internal';
+
+-- The sponsor has forgotten a command if its list has no room for one that is so old.
+CREATE FUNCTION replp2p._unsent_commands(lines text[], kept_commands integer)
+RETURNS SETOF replp2p.schema_log
+LANGUAGE sql STABLE AS $$
+	WITH sent AS MATERIALIZED (
+		SELECT * FROM replp2p._sent_commands(lines)
+	)
+	SELECT r.*
+	FROM replp2p.schema_log r, replp2p.former_node
+	WHERE is_known AND author_id = node_id
+	  AND (author_id, xid) NOT IN (SELECT author_id, xid FROM sent)
+	  AND (SELECT count(*) FROM sent WHERE logical_time >= r.logical_time) < kept_commands
+$$;
+COMMENT ON FUNCTION replp2p._unsent_commands IS
+'the commands of the member that this database was, which the sponsor neither has nor has forgotten; internal';
+
+--
+-- Queries: members (src/pg/join/successor.c, src/pg/membership/release.c, src/pg/sql/group.c)
+--
+
+-- The line includes all members of the key's name, except those that had ended before: those that
+-- the key's sponsor had frozen or evicted before it admitted the key.
+CREATE FUNCTION replp2p._member_line(first_key bytea)
+RETURNS TABLE (length bigint, is_ended boolean, slot integer)
+LANGUAGE sql STABLE AS $$
+	WITH line AS (
+		SELECT DISTINCT a.subject_id
+		FROM replp2p.membership k
+			 JOIN replp2p.membership a ON a.node_name = k.node_name AND a.change IN ('c', 'a')
+		WHERE k.public_key = first_key AND k.change IN ('c', 'a')
+		  AND (a.subject_id = k.subject_id
+			   OR NOT EXISTS (SELECT FROM replp2p.members WHERE public_key = first_key AND status = 'admitted')
+			   AND NOT EXISTS (SELECT FROM replp2p.membership e
+							   WHERE e.subject_id = a.subject_id AND e.change IN ('e', 'f')
+								 AND e.author_id = k.author_id AND e.serial < k.serial))
+	)
+	SELECT (SELECT count(*) FROM line),
+		   EXISTS (SELECT FROM replp2p.membership JOIN line USING (subject_id)
+				   WHERE change IN ('e', 'l') AND role <> 'rejoin'),
+		   (SELECT coalesce(max(slot), -1) FROM replp2p.members JOIN line ON subject_id = node_id
+			WHERE status = 'admitted')
+$$;
+COMMENT ON FUNCTION replp2p._member_line IS
+'the line of members that begins with a public key; internal';
+
+CREATE FUNCTION replp2p._release_candidates(kept_members integer)
+RETURNS TABLE (slot integer, has_said boolean, all_have_said boolean, is_needed boolean)
+LANGUAGE sql STABLE AS $$
+	-- the author has said that it is done with the subject
+	WITH done AS NOT MATERIALIZED (
+		SELECT author_id, author_epoch, subject_id, subject_epoch FROM replp2p.membership WHERE change = 'o'
+	), former AS (
+		SELECT *
+		FROM replp2p.members
+		WHERE status <> 'admitted' AND released_stamp IS NULL
+		ORDER BY (SELECT min(made_at) FROM replp2p.membership
+				  WHERE change IN ('e', 'l') AND subject_id = node_id) DESC, node_id
+		OFFSET kept_members
+	)
+	SELECT slot,
+		   (SELECT (a.node_id, a.epoch, m.node_id, m.epoch) IN (TABLE done)
+			FROM replp2p.members a WHERE slot = 0),
+		   NOT EXISTS (SELECT FROM replp2p.members a
+					   WHERE status = 'admitted' AND (a.node_id, a.epoch, m.node_id, m.epoch) NOT IN (TABLE done)),
+		   EXISTS (SELECT FROM replp2p.displaced_rows WHERE node_id = m.node_id)
+		   OR EXISTS (SELECT FROM replp2p.displacing_rows WHERE node_id = m.node_id)
+		   OR EXISTS (SELECT FROM replp2p.table_changes WHERE node_id = m.node_id)
+	FROM former m
+$$;
+COMMENT ON FUNCTION replp2p._release_candidates IS
+'the former members that are not released, except for the latest ones; internal';
+
+CREATE FUNCTION replp2p._handler_commands()
+RETURNS TABLE (command text)
+LANGUAGE sql STABLE AS $$
+	WITH commands (replicated, command) AS (
+		SELECT replicated,
+			   format('SELECT replp2p.set_conflict_handler(%L, %L%s);', relation, handler,
+					  CASE handler
+						  WHEN 'custom' THEN format(', %L', format('%s(%s, %s, replp2p.conflict)',
+																   handler_function, relation, relation))
+						  ELSE '' END)
+		FROM replp2p.tables
+		WHERE handler <> 'last_writer_wins'
+		UNION ALL
+		SELECT replicated, format('SELECT replp2p.set_column_merge(%L, %L, %L);', relation, m.key, m.value)
+		FROM replp2p.tables, jsonb_each_text(merges) m
+	)
+	SELECT CASE WHEN replicated THEN '' ELSE '-- after include_table(): ' END || command FROM commands
+$$;
+COMMENT ON FUNCTION replp2p._handler_commands IS
+'the commands that set the conflict handlers and column merges again in another group; internal';
+
+--
+-- Queries: placed tables (src/pg/placement). src/core/p2p_label.h has the format of a label.
+--
+
+CREATE FUNCTION replp2p._placement_refusals(placed oid)
+RETURNS TABLE (why text)
+LANGUAGE sql STABLE AS $$
+	SELECT why
+	FROM replp2p.tables t, LATERAL (VALUES
+		(identity = 'none',
+		 'It has no primary key that identifies its rows on all nodes.'),
+		(handler <> 'last_writer_wins' OR merges IS NOT NULL,
+		 'It has a conflict handler or a column merge.'),
+		((SELECT count(*) > 1 FROM pg_index WHERE indrelid = placed AND (indisunique OR indisexclusion)),
+		 'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view displaced.'),
+		(EXISTS (SELECT FROM pg_constraint WHERE contype = 'f' AND placed IN (conrelid, confrelid)),
+		 'A foreign key connects it with another table. A node could check that only if it had the rows of both.'),
+		((SELECT relam <> (SELECT oid FROM pg_am WHERE amname = 'heap') FROM pg_class WHERE oid = placed),
+		 'Its access method is not heap.'),
+		(EXISTS (SELECT FROM pg_trigger WHERE tgrelid = placed AND tgtype & 32 > 0 AND tgenabled IN ('A', 'R')),
+		 'It has a trigger for TRUNCATE that also fires for changes of other nodes.')
+	) refusal (holds, why)
+	WHERE t.relation = placed AND holds
+$$;
+COMMENT ON FUNCTION replp2p._placement_refusals IS
+'the reasons why a table must be on all nodes; internal';
+
+CREATE FUNCTION replp2p._publications_of(relation oid)
+RETURNS TABLE (publication oid)
+LANGUAGE sql STABLE AS $$
+	SELECT p.oid
+	FROM pg_publication p, pg_class t
+	WHERE (t.oid = relation OR t.oid IN (SELECT pg_partition_ancestors(relation)))
+	  AND (puballtables
+		   OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = t.oid)
+		   OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = t.relnamespace))
+$$;
+COMMENT ON FUNCTION replp2p._publications_of IS
+'the publications that include a table, directly or through a partitioned ancestor; internal';
+
+CREATE FUNCTION replp2p._placed_tables()
+RETURNS TABLE (relation oid, label text, version text, lacks_statistics boolean, has_garbage boolean,
+			   is_retained boolean)
+LANGUAGE sql STABLE AS $$
+	WITH labels AS NOT MATERIALIZED (
+		SELECT objoid, label, xmin
+		FROM pg_seclabel
+		WHERE classoid = 'pg_class'::regclass AND objsubid = 0
+		  AND provider = 'replp2p' AND label LIKE 'replicas=%'
+	)
+	SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,
+		   coalesce(a.statistics_due <= now(), false),
+		   coalesce(NOT a.emptied, false),
+		   EXISTS (SELECT FROM replp2p._publications_of(c.oid))
+		   OR EXISTS (SELECT FROM pg_subscription_rel
+					  WHERE srrelid = c.oid OR srrelid IN (SELECT pg_partition_ancestors(c.oid)))
+	FROM pg_class c
+		 LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid
+		 JOIN labels l ON l.objoid = c.oid
+	WHERE c.relkind = 'r'
+	UNION ALL
+	SELECT a.relation, '', a.xmin::text, false, NOT a.emptied, false
+	FROM replp2p.aside_tables a
+	WHERE placed AND EXISTS (SELECT FROM pg_class c WHERE c.oid = a.relation)
+	  AND NOT EXISTS (SELECT FROM labels l WHERE l.objoid = a.relation)
+	ORDER BY 1
+$$;
+COMMENT ON FUNCTION replp2p._placed_tables IS
+'the placed tables, and the shells that have lost their label; internal';
+
+CREATE FUNCTION replp2p._restoring_call(s replp2p.restored_settings)
+RETURNS text
+LANGUAGE sql STABLE AS $$
+	SELECT CASE s.kind
+		WHEN 'merge' THEN
+			format('SELECT replp2p.set_column_merge(%L, %L, %L)', s.relation, s.column_name, s.setting)
+		WHEN 'handler' THEN
+			format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', s.relation, s.setting,
+				   nullif(s.function_name, '') || format('(%1$s, %1$s, replp2p.conflict)', s.relation::regclass))
+		ELSE
+			format('SELECT replp2p.set_placement(%L, %L, %L)', s.relation,
+				   nullif(substring(s.setting, '[0-9]+'), '0'),
+				   (SELECT array_agg(m[1]) FROM regexp_matches(s.setting, ', @([^,]+)', 'g') m))
+		END
+$$;
+COMMENT ON FUNCTION replp2p._restoring_call IS
+'the call that puts a row of restored_settings into force; internal';
+
+--
+-- Queries: schema changes (src/pg/schema, src/pg/query/search_path.c)
+--
+
+-- The clock may have been set back since the last attempt.
+CREATE FUNCTION replp2p._is_due(next_attempt timestamptz)
+RETURNS boolean
+LANGUAGE sql VOLATILE AS $$
+	SELECT next_attempt NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '10 min'
+$$;
+COMMENT ON FUNCTION replp2p._is_due IS
+'whether a row of schema_states can be tried again; internal';
+
+-- Any role can leave thousands of commands. So the query finds the earliest command of each object
+-- by sorting, and does not compare each command with all others.
+CREATE FUNCTION replp2p._next_command(for_schema_worker boolean, skipped integer)
+RETURNS TABLE (author_id bytea, author_epoch integer, xid bigint, number integer, "position" bigint,
+			   to_build oid, built_on oid, stamp bigint)
+LANGUAGE sql STABLE AS $$
+	WITH due AS (
+		SELECT stamp, position
+		FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
+		WHERE state = ANY (CASE WHEN for_schema_worker THEN '{waiting,running}' ELSE '{failed}' END::text[])
+		  AND replp2p._is_due(next_attempt)
+	), touches AS (
+		SELECT stamp, position, unnest(subjects) AS subject, to_build IS NULL AS counts,
+			   row_number() OVER (ORDER BY stamp, position) AS turn
+		FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
+		WHERE state NOT IN ('applied', 'ignored')
+	), turns AS (
+		SELECT stamp, position, turn,
+			   min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE "C") AS earliest
+		FROM touches
+	), builds AS (
+		SELECT stamp, position, rank() OVER (PARTITION BY to_build ORDER BY stamp, position)
+		FROM replp2p.schema_states
+		WHERE state <> 'ignored' AND to_build IS NOT NULL
+	), free AS (
+		TABLE due
+		-- an earlier command touches one of its objects, as in rp_pending_overlaps()
+		EXCEPT SELECT stamp, position FROM turns WHERE earliest < turn
+		-- an earlier command fills the same index or view
+		EXCEPT SELECT stamp, position FROM builds WHERE rank > 1
+	)
+	SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),
+		   coalesce(built_on, 0::oid), stamp
+	FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
+	WHERE position = (SELECT position FROM free ORDER BY stamp, position LIMIT 1 OFFSET skipped)
+$$;
+COMMENT ON FUNCTION replp2p._next_command IS
+'the next failed or waiting command to try now, after some candidates; internal';
+
+-- A leftover is on the same table as the wanted index, and its name is derived from the present or
+-- the original name of that index. It is invalid, unless the table was rewritten in the meantime. A
+-- valid index counts as a leftover if it duplicates another valid index, or if the wanted index was
+-- dropped. If the wanted index itself is called "_ccold" now, another index has replaced it.
+CREATE FUNCTION replp2p._leftover_indexes(built_on oid, wanted oid, original_name text)
+RETURNS TABLE (schema_name name, index_name name)
+LANGUAGE sql STABLE AS $$
+	SELECT n.nspname, c.relname
+	FROM pg_index i
+		 JOIN pg_class c ON c.oid = i.indexrelid
+		 JOIN pg_namespace n ON n.oid = c.relnamespace,
+		 regexp_replace(c.relname, '_cc(new|old)[0-9]*$', '') AS stem
+	WHERE i.indrelid = built_on AND stem <> c.relname
+	  AND (c.oid = wanted
+		   OR EXISTS (SELECT
+					  FROM (VALUES (original_name), ((SELECT relname::text FROM pg_class WHERE oid = wanted))) v (name)
+					  -- the server shortens a long name
+					  WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))
+	  AND (NOT i.indisvalid
+		   OR (c.oid = wanted AND c.relname ~ '_ccold[0-9]*$' AND original_name !~ '_ccold[0-9]*$')
+		   OR NOT EXISTS (SELECT FROM pg_class WHERE oid = wanted)
+		   OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid
+					  WHERE s.indrelid = built_on AND s.indexrelid <> c.oid AND s.indisvalid
+						AND pg_get_indexdef(d.oid) = replace(pg_get_indexdef(c.oid),
+															 quote_ident(c.relname) || ' ON ',
+															 quote_ident(d.relname) || ' ON ')))
+$$;
+COMMENT ON FUNCTION replp2p._leftover_indexes IS
+'the indexes that earlier attempts to build an index concurrently have left behind; internal';
+
+CREATE FUNCTION replp2p._not_null_stand_ins(parent oid, with_children boolean, of_column name)
+RETURNS TABLE (stand_in oid)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE altered AS (
+		SELECT parent AS id
+		UNION
+		SELECT inhrelid FROM pg_inherits JOIN altered ON inhparent = id
+	)
+	SELECT DISTINCT o.oid
+	FROM replp2p.relaxed_constraints r
+		 JOIN pg_constraint o ON o.conname = r.constraint_name
+		 JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]
+	WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = of_column
+	  AND o.contype = 'c' AND (o.conrelid = parent OR with_children AND o.conrelid IN (TABLE altered))
+	  -- one that another table has passed down belongs to that table
+	  AND NOT EXISTS (SELECT FROM pg_inherits JOIN pg_constraint p ON p.conrelid = inhparent
+					  WHERE p.conname = o.conname AND inhrelid IN (parent, o.conrelid)
+						AND inhparent NOT IN (TABLE altered))
+$$;
+COMMENT ON FUNCTION replp2p._not_null_stand_ins IS
+'the CHECK constraints that stand for NOT NULL of a column; internal';
+
+CREATE FUNCTION replp2p._columns_with_types(types oid[])
+RETURNS TABLE (relation oid, schema_name name, table_name name, column_name name, column_type oid,
+			   column_number smallint)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE holder AS (
+		SELECT unnest(types) AS type
+		UNION
+		SELECT CASE WHEN d.objsubid > 0 THEN c.reltype ELSE d.objid END
+		FROM holder
+			 JOIN pg_depend d ON d.refclassid = 'pg_type'::regclass AND d.refobjid = type
+			 LEFT JOIN pg_class c ON c.oid = d.objid AND d.classid = 'pg_class'::regclass
+		WHERE d.classid = 'pg_type'::regclass OR d.objsubid > 0 AND c.reltype <> 0
+	)
+	SELECT DISTINCT c.oid, n.nspname, c.relname, a.attname, a.atttypid, a.attnum
+	FROM holder
+		 JOIN pg_depend d ON d.refclassid = 'pg_type'::regclass AND d.refobjid = type
+						  AND d.classid = 'pg_class'::regclass
+		 JOIN pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid
+		 JOIN pg_class c ON c.oid = a.attrelid
+		 JOIN pg_namespace n ON n.oid = c.relnamespace
+	WHERE a.attnum > 0 AND NOT a.attisdropped AND replp2p._is_user_table(c, n)
+	ORDER BY c.oid, a.attnum
+$$;
+COMMENT ON FUNCTION replp2p._columns_with_types IS
+'the columns of tables whose values contain one of some types; internal';
+
+-- PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds
+-- the calls in the bodies, apart from comments and strings. It follows those that name their schema.
+CREATE FUNCTION replp2p._unqualified_calls(relation oid)
+RETURNS TABLE (function oid)
+LANGUAGE sql STABLE AS $body$
+	WITH RECURSIVE called (function, is_unqualified) AS (
+		SELECT refobjid, false
+		FROM pg_depend
+		WHERE refclassid = 'pg_proc'::regclass
+		  AND (classid = 'pg_class'::regclass
+			   AND objid IN (SELECT indexrelid FROM pg_index WHERE indrelid = relation)
+			   OR classid = 'pg_attrdef'::regclass
+			   AND objid IN (SELECT d.oid
+							 FROM pg_attrdef d JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)
+							 WHERE adrelid = relation AND attgenerated <> ''))
+		UNION
+		SELECT q.oid, name[1] IS NULL
+		FROM called
+			 JOIN pg_proc p ON p.oid = function
+			 JOIN pg_language l ON l.oid = p.prolang,
+			 regexp_replace(lower(p.prosrc), $$--[^\n]*|/\*([^*]|\*+[^*/])*\*+/|'[^']*'$$, '', 'g') body,
+			 regexp_matches(body, $$(?:(\w+)"?\.)?"?(\w+)"?\s*\($$, 'g') name
+			 JOIN pg_proc q ON q.proname = name[2]
+			 JOIN pg_namespace n ON n.oid = q.pronamespace
+		WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)
+		  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')
+		  AND NOT EXISTS (SELECT FROM pg_proc b
+						  WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace)
+	)
+	SELECT function FROM called WHERE is_unqualified
+$body$;
+COMMENT ON FUNCTION replp2p._unqualified_calls IS
+'the functions that the indexes and generated columns of a table reach by a name without its schema; internal';
+
+--
+-- Queries: definitions of objects (src/pg/schema/definitions.c). Nodes compare digests of these
+-- texts, so the texts must be the same on all nodes, also in another release.
+--
+
+-- to_regtype() would raise an ERROR if only the name of the type is defined yet.
+CREATE FUNCTION replp2p._type_definition(object text)
+RETURNS TABLE (shape text, rest text)
+LANGUAGE sql STABLE AS $$
+	SELECT concat_ws(E'\n',
+			   t.typisdefined, t.typtype, format_type(nullif(t.typbasetype, 0), t.typtypmod), t.typnotnull,
+			   t.typdefault,
+			   (SELECT string_agg(quote_literal(e.enumlabel), ',' ORDER BY e.enumsortorder)
+				FROM pg_enum e WHERE e.enumtypid = t.oid),
+			   (SELECT string_agg(x, ',' ORDER BY x COLLATE "C")
+				FROM (SELECT quote_ident(o.conname) || ' ' || pg_get_constraintdef(o.oid)
+					  FROM pg_constraint o WHERE o.contypid = t.oid) constraints (x))),
+		   concat_ws(E'\n',
+			   t.typowner::regrole,
+			   (SELECT string_agg(e::text, ',' ORDER BY e::text COLLATE "C")
+				FROM unnest(coalesce(t.typacl, acldefault('T', t.typowner))) e),
+			   (SELECT string_agg(quote_literal(description), ',' ORDER BY description COLLATE "C")
+				FROM pg_description WHERE objoid = t.oid AND classoid = t.tableoid),
+			   t.typlen, t.typbyval, t.typcategory, t.typispreferred, t.typdelim, t.typsubscript,
+			   t.typelem::regtype, t.typinput, t.typoutput, t.typreceive, t.typsend, t.typmodin,
+			   t.typmodout, t.typanalyze, t.typalign, t.typstorage, t.typcollation::regcollation,
+			   (SELECT concat_ws(' ', r.rngsubtype::regtype, r.rngmultitypid::regtype, r.rngcanonical,
+								 r.rngsubdiff, r.rngcollation::regcollation,
+								 (pg_identify_object('pg_opclass'::regclass, r.rngsubopc, 0)).identity)
+				FROM pg_range r WHERE r.rngtypid = t.oid))
+	FROM pg_type t
+	WHERE t.typname = (parse_ident(object, false))[2]::name
+	  AND t.typnamespace = to_regnamespace(quote_ident((parse_ident(object, false))[1]))
+$$;
+COMMENT ON FUNCTION replp2p._type_definition IS
+'the definition of a type as two texts; internal';
+
+-- to_regprocedure() would raise an ERROR if the type of an argument does not exist.
+CREATE FUNCTION replp2p._function_definition(object text)
+RETURNS TABLE (shape text, rest text)
+LANGUAGE sql STABLE AS $$
+	SELECT concat_ws(E'\n',
+			   f.prokind, pg_get_function_arguments(f.oid), pg_get_function_result(f.oid), f.proparallel,
+			   CASE WHEN f.prokind <> 'a' THEN pg_get_functiondef(f.oid) END,
+			   (SELECT concat_ws(' ', g.aggkind, g.aggnumdirectargs, g.aggtransfn::regprocedure,
+								 g.aggfinalfn::regprocedure, g.aggcombinefn::regprocedure,
+								 g.aggserialfn::regprocedure, g.aggdeserialfn::regprocedure,
+								 g.aggmtransfn::regprocedure, g.aggminvtransfn::regprocedure,
+								 g.aggmfinalfn::regprocedure, g.aggfinalextra, g.aggmfinalextra,
+								 g.aggfinalmodify, g.aggmfinalmodify, g.aggsortop::regoperator,
+								 g.aggtranstype::regtype, g.aggtransspace,
+								 g.aggmtranstype::regtype, g.aggmtransspace,
+								 quote_nullable(g.agginitval), quote_nullable(g.aggminitval))
+				FROM pg_aggregate g WHERE g.aggfnoid = f.oid)),
+		   concat_ws(E'\n',
+			   f.proowner::regrole,
+			   (SELECT string_agg(e::text, ',' ORDER BY e::text COLLATE "C")
+				FROM unnest(coalesce(f.proacl, acldefault('f', f.proowner))) e),
+			   (SELECT string_agg(quote_literal(description), ',' ORDER BY description COLLATE "C")
+				FROM pg_description WHERE objoid = f.oid AND classoid = f.tableoid))
+	FROM pg_proc f
+	WHERE f.proname = (parse_ident(object, false))[2]::name
+	  AND (pg_identify_object('pg_proc'::regclass, f.oid, 0)).identity = object
+$$;
+COMMENT ON FUNCTION replp2p._function_definition IS
+'the definition of a function as two texts; internal';
+
+CREATE FUNCTION replp2p._schema_definition(object text)
+RETURNS TABLE (shape text, rest text)
+LANGUAGE sql STABLE AS $$
+	SELECT n.nspname::text,
+		   concat_ws(E'\n',
+			   n.nspowner::regrole,
+			   (SELECT string_agg(e::text, ',' ORDER BY e::text COLLATE "C")
+				FROM unnest(coalesce(n.nspacl, acldefault('n', n.nspowner))) e),
+			   (SELECT string_agg(quote_literal(description), ',' ORDER BY description COLLATE "C")
+				FROM pg_description WHERE objoid = n.oid AND classoid = n.tableoid))
+	FROM pg_namespace n
+	WHERE n.oid = to_regnamespace(object)
+$$;
+COMMENT ON FUNCTION replp2p._schema_definition IS
+'the definition of a schema as two texts; internal';
+
+CREATE FUNCTION replp2p._role_definition(object text)
+RETURNS TABLE (shape text, rest text)
+LANGUAGE sql STABLE AS $$
+	SELECT u.rolname::text,
+		   concat_ws(E'\n',
+			   to_jsonb(u) - 'oid',
+			   EXISTS (SELECT FROM replp2p._adopted_roles() WHERE role = to_regrole(object)),
+			   (SELECT string_agg(x, ',' ORDER BY x COLLATE "C")
+				FROM pg_auth_members m, concat_ws(' ', m.roleid::regrole, m.member::regrole, m.admin_option) x
+				WHERE u.oid IN (m.roleid, m.member)))
+	FROM pg_authid u
+	WHERE u.oid = to_regrole(object)
+$$;
+COMMENT ON FUNCTION replp2p._role_definition IS
+'the definition of a role as two texts; internal';
+
+-- Workers run the function of an ordinary role with the rights of that role (src/pg/rights/calls.c).
+-- The role that creates the extension can become an ordinary one later. The first superuser cannot.
+DO $$
+DECLARE
+	query regprocedure;
+BEGIN
+	FOR query IN SELECT oid FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND proname ^@ '_' LOOP
+		EXECUTE format('ALTER FUNCTION %s OWNER TO %s', query, 10::regrole);
+	END LOOP;
+END
+$$;
 
 --
 -- The columns of the views, in the words of contrib/docs/monitoring.md (t/docs/examples.pl).

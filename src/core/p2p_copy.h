@@ -73,7 +73,7 @@ typedef enum P2pCopyWhat
 	/* The answer is a list. */
 	P2P_COPY_USER_MAPPINGS = 30,
 	P2P_COPY_EXTENSION_FACTS = 31, /* join/extensions.c */
-	P2P_COPY_RIGHTS = 32,          /* transfer/rights.c */
+	P2P_COPY_RIGHTS = 32,          /* join/rights.c */
 	P2P_COPY_LAST = P2P_COPY_RIGHTS
 } P2pCopyWhat;
 

@@ -261,7 +261,7 @@ SELECT proname || '(' || coalesce((
 	SELECT string_agg(CASE m WHEN 'b' THEN 'INOUT ' ELSE '' END || n || ' ' || format_type(t, NULL), ', ' ORDER BY i)
 	FROM unnest(proargnames, proargmodes, coalesce(proallargtypes, proargtypes::oid[])) WITH ORDINALITY u (n, m, t, i)
 	WHERE m IS DISTINCT FROM 'o'), '') || ')'
-FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace
+FROM pg_proc WHERE pronamespace = 'replp2p'::regnamespace AND NOT proname ^@ '_'
 SQL
 # not for users
 my $internal = qr/^(?:get_stat_|get_sequences|get_placements|get_dumped_settings|set_sequence|check_copied_row|get_table_handlers|node_fingerprint|get_protocol_versions|bind_restored_setting|check_prerequisites|refuse_rewrite)/;
@@ -272,7 +272,7 @@ my %returns = map { split /\|/ } split /\n/, $node->safe_psql('app', <<'SQL');
 SELECT proname, CASE WHEN prorettype <> 'record'::regtype THEN pg_get_function_result(p.oid)
 	ELSE '(' || (SELECT string_agg(n || ' ' || format_type(proallargtypes[i], NULL), ', ' ORDER BY i)
 		FROM unnest(proargnames) WITH ORDINALITY u (n, i) WHERE proargmodes[i] = 'o') || ')' END
-FROM pg_proc p WHERE pronamespace = 'replp2p'::regnamespace AND prokind = 'f'
+FROM pg_proc p WHERE pronamespace = 'replp2p'::regnamespace AND prokind = 'f' AND NOT proname ^@ '_'
 SQL
 delete $returns{$_} foreach grep { /$internal/ } keys %returns;
 same_lists([ keys %returns ], [ keys %section ], 'headings of functions');

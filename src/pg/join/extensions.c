@@ -25,7 +25,6 @@
 #include "server/compat_tables.h"
 #include "transfer/key_table.h"
 #include "transfer/list_columns.h"
-#include "transfer/undumped.h"
 
 void
 rp_join_extensions_compare(RpJoin *join)
@@ -37,15 +36,15 @@ rp_join_extensions_compare(RpJoin *join)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run(
-			psprintf("WITH here (name, version, fact) AS (%s),"
-					 " there (name, version, fact) AS (SELECT * FROM unnest($1, $2, $3))"
-					 " SELECT name, fact, there.name IS NULL FROM here NATURAL FULL JOIN there"
-					 /* missing policies are created later */
-					 " WHERE (there.name IS NULL OR here.name IS NULL AND NOT fact ^@ 'policy ')"
-					 " AND (name, version, '') IN (TABLE here INTERSECT TABLE there) ORDER BY 1, 2",
-					 rp_extension_facts),
-			SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (rp_catalog_run("WITH here AS (SELECT * FROM replp2p._extension_facts()),"
+					   " there (name, version, fact) AS"
+					   "  (SELECT * FROM unnest($1::text[], $2::text[], $3::text[]))"
+					   " SELECT name, fact, there.name IS NULL FROM here NATURAL FULL JOIN there"
+					   /* missing policies are created later */
+					   " WHERE (there.name IS NULL OR here.name IS NULL AND NOT fact ^@ 'policy ')"
+					   " AND (name, version, '') IN (TABLE here INTERSECT TABLE there)"
+					   " ORDER BY name COLLATE \"C\", fact COLLATE \"C\"",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
 		ereport(
 			ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 			errmsg("cannot copy a change of extension \"%s\"",

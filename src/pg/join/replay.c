@@ -70,20 +70,9 @@
 /* SQL: the format in the conflict history of a command that only the former member has run. */
 #define UNSENT_COMMAND "'the group lacks, as role %I: %s'"
 
-/* SQL: defines the sponsor's list of commands, from the array $1. */
-#define WITH_SENT \
-	"WITH sent AS MATERIALIZED (SELECT r.* FROM unnest($1) line," \
-	" jsonb_populate_record(NULL::replp2p.schema_log, line::jsonb) r)"
-
-/* SQL: a list with $2 commands has no room for a command r that is so old. */
-#define IS_TOO_OLD_FOR(list) \
-	"$2 <= (SELECT count(*) FROM " list " WHERE logical_time >= r.logical_time)"
-
-/* SQL: a command r is of the former member, and the sponsor neither has it nor has forgotten it. */
-#define IS_UNSENT \
-	"is_known AND author_id = node_id" \
-	" AND (author_id, xid) NOT IN (SELECT author_id, xid FROM sent)" \
-	" AND NOT " IS_TOO_OLD_FOR("sent")
+/* SQL: the list here keeps $2 commands, and has no room for a command r that is so old. */
+#define IS_TOO_OLD \
+	"$2 <= (SELECT count(*) FROM replp2p.schema_log WHERE logical_time >= r.logical_time)"
 
 /* Return the sponsor's commands as an array of json texts. */
 static RpArg
@@ -108,7 +97,7 @@ line_store(const RpJoinRows *rows, int i)
 							  " WHERE CASE WHEN NOT EXISTS (SELECT FROM replp2p.schema_log"
 							  "  WHERE (author_id, author_epoch, xid, number) ="
 							  "   (r.author_id, r.author_epoch, r.xid, r.number))"
-							  " THEN NOT " IS_TOO_OLD_FOR("replp2p.schema_log") " END",
+							  " THEN NOT " IS_TOO_OLD " END",
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
@@ -311,34 +300,18 @@ hindrance_explain(ErrorData *error)
 /*
  * Find out how many commands of the sponsor's list have run here, judged by the definitions of the
  * objects. All nodes run them in the same order, so the schema here is the one after some command.
- * Each command has recorded a hash of each definition that it changed. So each local definition
- * matches a range of positions in the list. The range that matches the most definitions is chosen.
  * At least *least commands have run, and at most *most. Those in between change no definition:
  * GRANT and COMMENT, for example.
- *
- * $1: the list; $2: the present definitions of all objects in it
  */
 static void
 lines_behind(const RpJoinRows *rows, int *least, int *most)
 {
-	static const char keys_sql[] = "SELECT coalesce(array_agg(DISTINCT d.key), '{}')"
-								   " FROM unnest($1) l, jsonb_each(l::jsonb -> 'definitions') d"
-								   " WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
+	static const char keys_sql[] =
+		"SELECT coalesce(array_agg(DISTINCT d.key), '{}')"
+		" FROM unnest($1::text[]) l, jsonb_each(l::jsonb -> 'definitions') d"
+		" WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
 	static const char place_sql[] =
-		"WITH noted AS (SELECT d.key, d.value, l.place"
-		" FROM unnest($1) WITH ORDINALITY l(line, place),"
-		" jsonb_each(l.line::jsonb -> 'definitions') d"
-		"  UNION ALL SELECT key, 'null', 0 FROM jsonb_object_keys($2) key),"
-		" fitting AS (SELECT n.place, n.next FROM"
-		"  (SELECT key, value, place, lead(place, 1,"
-		" cardinality($1) + 1::bigint) OVER (PARTITION BY key ORDER BY place) AS next FROM noted) n"
-		"  WHERE left(n.value #>> '{}', " RP_SHAPE_LENGTH ")"
-		"   IS NOT DISTINCT FROM left($2 ->> n.key, " RP_SHAPE_LENGTH ") AND $2 ? n.key),"
-		" steps AS (SELECT place, 1 AS step FROM fitting UNION ALL SELECT next, -1 FROM fitting)"
-		" SELECT place, next - 1 FROM (SELECT place, sum(sum(step)) OVER (ORDER BY place) AS fit,"
-		"   lead(place, 1, cardinality($1) + 1::bigint) OVER (ORDER BY place) AS next FROM steps"
-		" GROUP BY place) s"
-		" WHERE place <= cardinality($1) ORDER BY fit DESC, place DESC LIMIT 1";
+		"SELECT * FROM replp2p._commands_done($1, $2, " RP_SHAPE_LENGTH ")";
 	RpArg args[2] = {lines_array(rows)};
 	RpCatalog catalog;
 
@@ -376,17 +349,18 @@ help_expect(void)
  * Store the old commands again that unsent ones have pushed out of the list here. line_store() can
  * tell a forgotten command from a missed one only while the list is full.
  */
-static const char restore_sql[] = WITH_SENT
-	" INSERT INTO replp2p.schema_log SELECT * FROM sent r WHERE logical_time <"
-	" (SELECT min(logical_time) FROM replp2p.schema_log r, replp2p.former_node WHERE " IS_UNSENT ")"
-	" AND " IS_TOO_OLD_FOR("replp2p.schema_log") " ON CONFLICT DO NOTHING";
+static const char restore_sql[] =
+	"INSERT INTO replp2p.schema_log SELECT * FROM replp2p._sent_commands($1) r"
+	" WHERE logical_time < (SELECT min(logical_time) FROM replp2p._unsent_commands($1, $2))"
+	" AND " IS_TOO_OLD " ON CONFLICT DO NOTHING";
 
-static const char unsent_sql[] = WITH_SENT
-	" SELECT FROM replp2p.schema_log r, replp2p.former_node WHERE NOT spares_rows AND " IS_UNSENT;
+static const char unsent_sql[] =
+	"SELECT FROM replp2p._unsent_commands($1, $2) WHERE NOT spares_rows";
 
-static const char save_sql[] = WITH_SENT
-	", unsent AS (DELETE FROM replp2p.schema_log r USING replp2p.former_node"
-	" WHERE " IS_UNSENT " RETURNING xid, number, role_name, command)"
+static const char save_sql[] =
+	"WITH unsent AS (DELETE FROM replp2p.schema_log WHERE (author_id, author_epoch, xid, number) IN"
+	"  (SELECT author_id, author_epoch, xid, number FROM replp2p._unsent_commands($1, $2))"
+	" RETURNING xid, number, role_name, command)"
 	" INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, unsent)"
 	" SELECT 0, 'replaced', 'apply_remote', format(" UNSENT_COMMAND ", role_name, command), ''"
 	" FROM unsent ORDER BY xid, number";

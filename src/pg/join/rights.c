@@ -2,8 +2,8 @@
  * rights.c
  *	  Gives the objects that pg_dump does not create the owners and privileges of the sponsor.
  *
- * Both nodes list these objects (transfer/rights.c). An object is changed only if both lists have
- * it with the same name and origin. No name of the sponsor is looked up: the owner of an
+ * Both nodes list these objects by replp2p._undumped_rights(). An object is changed only if both
+ * lists have it with the same name and origin. No name of the sponsor is looked up: the owner of an
  * extension's member can choose it, for example that of a C function in a later version.
  *
  * The initial privileges of members are copied, too. pg_dump shows privileges relative to these,
@@ -20,7 +20,6 @@
 #include "join/rights.h"
 #include "query/catalog.h"
 #include "transfer/list_columns.h"
-#include "transfer/rights.h"
 
 /* An object of the sponsor that is different here. */
 typedef struct Pair
@@ -45,25 +44,8 @@ pairs_find(const RpJoinRows *rights)
 	rp_catalog_open(&catalog);
 	for (size_t i = 0; i < lengthof(args); i++)
 		args[i] = rp_join_column(rights, (int) i);
-	n = rp_catalog_run(
-		psprintf(
-			"WITH here AS MATERIALIZED (%s)"
-			" SELECT n::int - 1, coalesce(classid, 0), coalesce(objid, 0), coalesce(objsubid, 0),"
-			"  is_unknown, other_owner IS TRUE, other_acl IS TRUE"
-			" FROM unnest($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY"
-			"  there (object, origin, version, owner_name, rolsuper, acl, initial, n)"
-			" FULL JOIN here USING (object, origin), LATERAL (SELECT"
-			"  origin ^@ 'extension ' AND NOT there.rolsuper::bool"
-			"   AND here.version IS DISTINCT FROM there.version,"
-			"  origin <> 'row type' AND objsubid = 0 AND here.owner_name <> there.owner_name,"
-			/* another version can grant other privileges on purpose */
-			"  here.version = there.version"
-			"   AND (here.acl, here.initial) <> (there.acl, there.initial))"
-			"  d (is_unknown, other_owner, other_acl)"
-			" WHERE coalesce(n > 0 AND (is_unknown OR other_owner OR other_acl), false)"
-			" ORDER BY origin = 'part' OR object ^@ 'sequence ', n",
-			rp_rights_sql),
-		SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run("SELECT * FROM replp2p._different_rights($1, $2, $3, $4, $5, $6, $7)",
+					   SPI_OK_SELECT, args, lengthof(args));
 	MemoryContextSwitchTo(caller);
 	for (uint64 i = 0; i < n; i++)
 	{

@@ -76,10 +76,7 @@ rp_member_is_awaited(const uint8 key[P2P_PUBLIC_KEY_SIZE])
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-/*
- * Find the line that begins with a key. It includes all members of that name, except those that had
- * ended before: those that the key's sponsor had frozen or evicted before it admitted the key.
- */
+/* Find the line that begins with a key. */
 static Line
 line_find(const uint8 *key)
 {
@@ -88,20 +85,8 @@ line_find(const uint8 *key)
 	Line line;
 
 	rp_catalog_open(&catalog);
-	(void) rp_catalog_run(
-		"WITH line AS (SELECT DISTINCT a.subject_id FROM replp2p.membership k"
-		" JOIN replp2p.membership a ON a.node_name = k.node_name AND a.change IN ('c', 'a')"
-		" WHERE k.public_key = $1 AND k.change IN ('c', 'a') AND (a.subject_id = k.subject_id"
-		"  OR NOT EXISTS (SELECT FROM replp2p.members WHERE public_key = $1"
-		"   AND status = 'admitted') AND NOT EXISTS (SELECT FROM replp2p.membership e"
-		"   WHERE e.subject_id = a.subject_id AND e.change IN ('e', 'f')"
-		"   AND e.author_id = k.author_id AND e.serial < k.serial)))"
-		" SELECT (SELECT count(*) FROM line),"
-		" EXISTS (SELECT FROM replp2p.membership JOIN line USING (subject_id)"
-		"  WHERE change IN ('e', 'l') AND role <> '" BY_REJOIN "'),"
-		" (SELECT coalesce(max(slot), -1) FROM replp2p.members JOIN line ON subject_id = node_id"
-		"  WHERE status = 'admitted')",
-		SPI_OK_SELECT, args, lengthof(args));
+	(void) rp_catalog_run("SELECT * FROM replp2p._member_line($1)", SPI_OK_SELECT, args,
+						  lengthof(args));
 	line = (Line) {DatumGetInt64(rp_column(0, 1)), DatumGetBool(rp_column(0, 2)),
 				   DatumGetInt32(rp_column(0, 3))};
 	rp_catalog_close(&catalog);

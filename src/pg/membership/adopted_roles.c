@@ -38,8 +38,8 @@ rp_role_is_adopted(Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role)};
 
-	return rp_catalog_execute("SELECT WHERE " RP_IS_ADOPTED("$1"),
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("SELECT FROM replp2p._adopted_roles() WHERE role = $1", SPI_OK_SELECT,
+							  args, lengthof(args)) > 0;
 }
 
 bool
@@ -47,8 +47,8 @@ rp_role_is_for_peers(Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role)};
 
-	return rp_catalog_execute("SELECT WHERE " RP_IS_PEER_ROLE("$1"),
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute("SELECT WHERE replp2p._is_peer_role($1)", SPI_OK_SELECT, args,
+							  lengthof(args)) > 0;
 }
 
 /* Return whether the role is marked as adopted for a node, which may be another database. */
@@ -57,7 +57,7 @@ role_is_marked(const RpNode *node, Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role), rp_arg_oid(node->dboid)};
 
-	return rp_catalog_execute("SELECT WHERE " RP_IS_MARKED("$1", "$2"),
+	return rp_catalog_execute("SELECT FROM replp2p._marked_roles($2) WHERE role = $1",
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
@@ -110,7 +110,7 @@ rp_roles_adopt_needed(void)
 	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	roles = rp_column_oids(rp_catalog_run(RP_WITH_NEEDED_ROLES "TABLE needed ORDER BY 1",
+	roles = rp_column_oids(rp_catalog_run("SELECT role FROM replp2p._needed_roles() ORDER BY 1",
 										  SPI_OK_SELECT, NULL, 0),
 						   caller);
 	rp_catalog_close(&catalog);

@@ -13,6 +13,7 @@
 
 #include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_authid.h"
 #include "executor/spi.h"
 #include "utils/builtins.h"
 
@@ -22,22 +23,23 @@
 #include "support/own_lock.h"
 #include "tables/dropped.h"
 
-/* clang-format off */
-static const char altered_sql[] = RP_WITH_OWNED_OBJECTS
-	" SELECT coalesce(json_agg(a)::text, '[]') FROM ("
-	"  SELECT classid, objid, objsubid, owner, " RP_ACL_TEXT("acl")
-	"  FROM objects WHERE replaced_by <> 0) a (class, object, attnum, owner, acl)";
+static const char altered_sql[] =
+	"SELECT coalesce(json_agg(a)::text, '[]') FROM ("
+	" SELECT classid, objid, objsubid, owner, replp2p._acl_text(acl, owner)"
+	" FROM replp2p._owned_objects() WHERE replaced_by <> 0) a (class, object, attnum, owner, acl)";
 
 /* A transaction that has rolled back leaves its xmax, too. */
-static const char unaltered_sql[] = RP_WITH_OWNED_OBJECTS
-	" DELETE FROM replp2p.join_altered a WHERE EXISTS (SELECT FROM objects"
-	"  WHERE (classid, objid, objsubid, owner) = (class, object, attnum, a.owner)"
-	"  AND a.acl = " RP_ACL_TEXT("acl") ")";
+static const char unaltered_sql[] =
+	"DELETE FROM replp2p.join_altered a WHERE EXISTS (SELECT FROM replp2p._owned_objects() o"
+	" WHERE (classid, objid, objsubid, o.owner) = (class, object, attnum, a.owner)"
+	" AND a.acl = replp2p._acl_text(o.acl, a.owner))";
 
-static const char surviving_sql[] = RP_WITH_OWNED_OBJECTS
-	" SELECT class, object, attnum, coalesce(r.oid, " CppAsString2(BOOTSTRAP_SUPERUSERID) "), a.acl"
+/* clang-format off */
+static const char surviving_sql[] =
+	"SELECT class, object, attnum, coalesce(r.oid, " CppAsString2(BOOTSTRAP_SUPERUSERID) "), a.acl"
 	" FROM replp2p.join_altered a LEFT JOIN pg_authid r ON r.oid = a.owner"
-	" WHERE (class, object, attnum) IN (SELECT classid, objid, objsubid FROM objects)"
+	" WHERE (class, object, attnum) IN"
+	"  (SELECT classid, objid, objsubid FROM replp2p._owned_objects())"
 	/* parts follow the owner of their object */
 	" ORDER BY attnum, (class, object) IN (SELECT classid, objid FROM pg_depend"
 	"  WHERE deptype IN ('a', 'i')), object";

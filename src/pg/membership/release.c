@@ -49,22 +49,8 @@
 /* So many former members are kept, unless that leaves less than the same number of free slots. */
 #define KEPT_MEMBERS 4
 
-#define HAS_SAID_DONE \
-	"EXISTS (SELECT FROM replp2p.membership WHERE change = 'o'" \
-	" AND (author_id, author_epoch) = (a.node_id, a.epoch)" \
-	" AND (subject_id, subject_epoch) = (m.node_id, m.epoch))"
-
 /* The former members, except for the latest $1. The columns are those of Candidate. */
-static const char candidates_sql[] =
-	"SELECT slot, (SELECT " HAS_SAID_DONE " FROM replp2p.members a WHERE slot = 0),"
-	" NOT EXISTS (SELECT FROM replp2p.members a WHERE status = 'admitted' AND NOT " HAS_SAID_DONE
-	"),"
-	" EXISTS (SELECT FROM replp2p.displaced_rows WHERE node_id = m.node_id)"
-	" OR EXISTS (SELECT FROM replp2p.displacing_rows WHERE node_id = m.node_id)"
-	" OR EXISTS (SELECT FROM replp2p.table_changes WHERE node_id = m.node_id)"
-	" FROM (SELECT * FROM replp2p.members WHERE status <> 'admitted' AND released_stamp IS NULL"
-	"  ORDER BY (SELECT min(made_at) FROM replp2p.membership"
-	"   WHERE change IN ('e', 'l') AND subject_id = node_id) DESC, node_id OFFSET $1) m";
+static const char candidates_sql[] = "SELECT * FROM replp2p._release_candidates($1)";
 
 /* A former member that is not kept. */
 typedef struct Candidate

@@ -348,8 +348,7 @@ rp_publications_check(void)
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(
 			"SELECT c.oid FROM replp2p.aside_tables JOIN pg_catalog.pg_class c ON c.oid = relation"
-			" WHERE placed AND EXISTS (" RP_PUBLISHED_SQL("c")
-			")",
+			" WHERE placed AND EXISTS (SELECT FROM replp2p._publications_of(c.oid))",
 			SPI_OK_SELECT, NULL, 0) > 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot publish table \"%s\", because this node has no replica of it",

@@ -9,7 +9,6 @@
 
 #include "access/transam.h"
 #include "catalog/namespace.h"
-#include "catalog/pg_am.h"
 #include "catalog/pg_class.h"
 #include "common/hashfn.h"
 #include "fmgr.h"
@@ -40,29 +39,6 @@ PG_FUNCTION_INFO_V1(rp_set_placement);
 PG_FUNCTION_INFO_V1(rp_drain_node);
 PG_FUNCTION_INFO_V1(rp_get_placements);
 
-#define HEAP_OID CppAsString2(HEAP_TABLE_AM_OID)
-
-/* Why a table must be on all nodes; no row: it need not. */
-static const char refusal_sql[] =
-	"SELECT why FROM replp2p.tables t, LATERAL (VALUES"
-	" (identity = 'none', 'It has no primary key that identifies its rows on all nodes.'),"
-	" (handler <> 'last_writer_wins' OR merges IS NOT NULL,"
-	" 'It has a conflict handler or a column merge.'),"
-	" ((SELECT count(*) > 1 FROM pg_catalog.pg_index WHERE indrelid = $1"
-	" AND (indisunique OR indisexclusion)),"
-	"  'It has a second unique key, or an exclusion constraint. Some of its rows can be in the view"
-	" displaced.'),"
-	" (EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contype = 'f'"
-	" AND $1 IN (conrelid, confrelid)),"
-	"  'A foreign key connects it with another table. A node could check that only if it had the"
-	" rows of both.'),"
-	" ((SELECT relam <> " HEAP_OID " FROM pg_catalog.pg_class WHERE oid = $1),"
-	"  'Its access method is not heap.'),"
-	" (EXISTS (SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = $1 AND tgtype & 32 > 0"
-	" AND tgenabled IN ('A', 'R')),"
-	"  'It has a trigger for TRUNCATE that also fires for changes of other nodes.')"
-	") refusal(holds, why) WHERE t.relation = $1 AND holds";
-
 /* ERROR unless the rows of a table can be on some nodes only. */
 static void
 table_required(Oid relation)
@@ -71,7 +47,8 @@ table_required(Oid relation)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run(refusal_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (rp_catalog_run("SELECT why FROM replp2p._placement_refusals($1)", SPI_OK_SELECT, args,
+					   lengthof(args)) > 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("table \"%s\" must be on all nodes", get_rel_name(relation)),
 				errdetail_internal("%s", TextDatumGetCString(rp_column(0, 1))),

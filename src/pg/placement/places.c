@@ -302,27 +302,7 @@ rows_look(RpPlacedTable *table)
 List *
 rp_placed_tables(const RpNodeView *view, bool due)
 {
-	static RpStatement listed = {
-		"SELECT c.oid, l.label, l.xmin::text || ' ' || l.label,"
-		" coalesce(a.statistics_due <= now(), false), coalesce(NOT a.emptied, false),"
-		" EXISTS (SELECT FROM (" RP_PUBLISHED_SQL("c")
-		") p) OR EXISTS (SELECT FROM pg_catalog.pg_subscription_rel"
-		"  WHERE srrelid = c.oid OR srrelid IN (SELECT pg_catalog.pg_partition_ancestors(c.oid)))"
-		" FROM pg_catalog.pg_class c LEFT JOIN replp2p.aside_tables a ON a.relation = c.oid"
-		" JOIN pg_catalog.pg_seclabel l ON l.objoid = c.oid"
-		" AND l.classoid = 'pg_catalog.pg_class'::regclass"
-		"  AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER "'"
-		" WHERE c.relkind = 'r' AND l.label LIKE '" RP_PLACEMENT_LABEL "%'"
-		" UNION ALL SELECT a.relation, '', a.xmin::text, false, NOT a.emptied, false"
-		" FROM replp2p.aside_tables a"
-		" WHERE placed AND EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = a.relation)"
-		" AND NOT EXISTS"
-		"  (SELECT FROM pg_catalog.pg_seclabel l WHERE l.objoid = a.relation"
-		" AND l.classoid = 'pg_catalog.pg_class'::regclass"
-		"   AND l.objsubid = 0 AND l.provider = '" RP_LABEL_PROVIDER
-		"' AND l.label LIKE '" RP_PLACEMENT_LABEL "%')"
-		" ORDER BY 1",
-		SPI_OK_SELECT};
+	static RpStatement listed = {"SELECT * FROM replp2p._placed_tables()", SPI_OK_SELECT};
 	MemoryContext memory = CurrentMemoryContext;
 	List *tables = NIL;
 	List *found = NIL;

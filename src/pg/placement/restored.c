@@ -33,17 +33,6 @@
 /* The least time between two rounds of the health worker. An attempt can lock a table. */
 #define RETRY_US (3 * USECS_PER_SEC)
 
-/* SQL: the call that puts row s into force. core/p2p_label.h has the format of a label. */
-#define CALL_OF_ROW \
-	"CASE s.kind WHEN 'merge' THEN" \
-	" format('SELECT replp2p.set_column_merge(%L, %L, %L)', relation, column_name, setting)" \
-	" WHEN 'handler' THEN" \
-	" format('SELECT replp2p.set_conflict_handler(%L, %L, %L)', relation, setting," \
-	"  nullif(function_name, '') || format('(%1$s, %1$s, replp2p.conflict)', relation::regclass))" \
-	" ELSE format('SELECT replp2p.set_placement(%L, %L, %L)', relation," \
-	"  nullif(substring(setting, '[0-9]+'), '0')," \
-	"  (SELECT array_agg(m[1]) FROM regexp_matches(setting, ', @([^,]+)', 'g') m)) END"
-
 static bool label_keep(const SecLabelStmt *label);
 static void table_restore(const AlterTableStmt *alter);
 static List *calls_find(Oid relation, MemoryContext memory);
@@ -168,8 +157,8 @@ calls_find(Oid relation, MemoryContext memory)
 	if (!rp_catalog_has_row("restored_settings"))
 		return NIL;
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT DISTINCT " CALL_OF_ROW " FROM replp2p.restored_settings s"
-					   " JOIN pg_index ON indrelid = relation"
+	n = rp_catalog_run("SELECT DISTINCT replp2p._restoring_call(s) COLLATE \"C\""
+					   " FROM replp2p.restored_settings s JOIN pg_index ON indrelid = relation"
 					   " WHERE ((indisprimary AND NOT has_identity_index) OR indisreplident)"
 					   " AND ($1 = 0 OR (indrelid = $1 AND kind <> 'placement')) ORDER BY 1",
 					   SPI_OK_SELECT, args, lengthof(args));
@@ -190,8 +179,8 @@ call_run(void *call)
 {
 	RpArg args[] = {rp_arg_text(call)};
 
-	if (rp_catalog_execute("SELECT FROM replp2p.restored_settings s WHERE " CALL_OF_ROW " = $1"
-						   " FOR UPDATE SKIP LOCKED",
+	if (rp_catalog_execute("SELECT FROM replp2p.restored_settings s"
+						   " WHERE replp2p._restoring_call(s) = $1 FOR UPDATE SKIP LOCKED",
 						   SPI_OK_SELECT, args, lengthof(args)) > 0)
 		(void) rp_catalog_execute(call, SPI_OK_SELECT, NULL, 0);
 }
@@ -206,7 +195,7 @@ call_try(char *call)
 	if (error != NULL)
 		(void) rp_catalog_execute(
 			"UPDATE replp2p.restored_settings SET error_message = $2 WHERE ctid IN"
-			" (SELECT ctid FROM replp2p.restored_settings s WHERE " CALL_OF_ROW " = $1"
+			" (SELECT ctid FROM replp2p.restored_settings s WHERE replp2p._restoring_call(s) = $1"
 			" AND error_message IS DISTINCT FROM $2 FOR UPDATE SKIP LOCKED)",
 			SPI_OK_UPDATE, args, lengthof(args));
 }

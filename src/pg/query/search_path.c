@@ -136,31 +136,6 @@ evaluate(void *arg)
 	rp_owner_end(&before);
 }
 
-/*
- * PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds
- * the calls in the bodies, apart from comments and strings. It follows those that name their
- * schema.
- */
-static const char unqualified_sql[] =
-	"WITH RECURSIVE called (function, is_unqualified) AS ("
-	" SELECT refobjid, false FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND ("
-	"  classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index"
-	" WHERE indrelid = $1)"
-	"  OR classid = 'pg_attrdef'::regclass AND objid IN (SELECT d.oid FROM pg_attrdef d"
-	"   JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)"
-	"   WHERE adrelid = $1 AND attgenerated <> ''))"
-	" UNION SELECT q.oid, name[1] IS NULL FROM called"
-	"  JOIN pg_proc p ON p.oid = function JOIN pg_language l ON l.oid = p.prolang,"
-	"  regexp_replace(lower(p.prosrc), $$--[^\\n]*|/\\*([^*]|\\*+[^*/])*\\*+/|'[^']*'$$, '',"
-	" 'g') body,"
-	"  regexp_matches(body, $$(?:(\\w+)\"?\\.)?\"?(\\w+)\"?\\s*\\($$, 'g') name"
-	"  JOIN pg_proc q ON q.proname = name[2] JOIN pg_namespace n ON n.oid = q.pronamespace"
-	"  WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)"
-	"  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')"
-	"  AND NOT EXISTS (SELECT FROM pg_proc b"
-	"   WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace))"
-	" SELECT FROM called WHERE is_unqualified";
-
 char *
 rp_search_path_try(Oid relid)
 {
@@ -168,8 +143,8 @@ rp_search_path_try(Oid relid)
 	Evaluation evaluation = {relid};
 	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
 
-	if (cure == NULL ||
-		rp_catalog_execute(unqualified_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (cure == NULL || rp_catalog_execute("SELECT FROM replp2p._unqualified_calls($1)",
+										   SPI_OK_SELECT, args, lengthof(args)) > 0)
 		return cure;
 	if (rp_name_pin(relid) && (evaluation.trees = expressions_read(relid)) != NIL)
 		(void) rp_attempt(evaluate, &evaluation);

@@ -184,38 +184,15 @@ unbuilt_find(const RpSchemaLine *line)
 		args, lengthof(args));
 }
 
-/*
- * Return an index that an earlier attempt has left behind, or NULL. A leftover is on the same table
- * as the wanted index, and its name is derived from the present or the original name of that index.
- * It is invalid, unless the table was rewritten in the meantime. A valid index counts as a leftover
- * if it duplicates another valid index, or if the wanted index was dropped. If the wanted index
- * itself is called "_ccold" now, another index has replaced it.
- */
+/* Return an index that an earlier attempt has left behind, or NULL. */
 static RangeVar *
 leftover_find(const RpSchemaLine *line)
 {
 	RpArg args[] = {rp_arg_oid(line->built_on), rp_arg_oid(line->to_build),
 					rp_arg_text(line->index_name)};
 
-	return index_select(
-		"SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
-		" JOIN pg_namespace n ON n.oid = c.relnamespace,"
-		" regexp_replace(c.relname, '_cc(new|old)[0-9]*$', '') AS stem"
-		" WHERE i.indrelid = $1 AND stem <> c.relname AND (c.oid = $2 OR EXISTS ("
-		"  SELECT FROM (VALUES ($3), ((SELECT relname::text FROM pg_class"
-		" WHERE oid = $2))) v (name)"
-		/* the server shortens a long name */
-		"   WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))"
-		" AND (NOT i.indisvalid OR (c.oid = $2 AND c.relname ~ '_ccold[0-9]*$'"
-		" AND $3 !~ '_ccold[0-9]*$')"
-		"  OR NOT EXISTS (SELECT FROM pg_class WHERE oid = $2)"
-		"  OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid"
-		"  WHERE s.indrelid = $1 AND s.indexrelid <> c.oid AND s.indisvalid"
-		" AND pg_get_indexdef(d.oid)"
-		"   = replace(pg_get_indexdef(c.oid), quote_ident(c.relname) || '"
-		" ON ', quote_ident(d.relname) || ' ON ')))"
-		" LIMIT 1",
-		args, lengthof(args));
+	return index_select("SELECT * FROM replp2p._leftover_indexes($1, $2, $3) LIMIT 1", args,
+						lengthof(args));
 }
 
 /* Return the index that a query finds, in the caller's memory. */

@@ -72,13 +72,6 @@
 #define PATIENCE "interval '10 s'"
 
 /*
- * A row of schema_states can be tried again. The clock may have been set back since its last
- * attempt.
- */
-#define IS_DUE \
-	"s.next_attempt NOT BETWEEN clock_timestamp() AND clock_timestamp() + interval '10 min'"
-
-/*
  * The row s of schema_states, with its row f of schema_log, touches an object of the row l. An
  * index or view that only waits to be filled does not count: it exists already, and may be renamed.
  */
@@ -288,9 +281,6 @@ rp_pending_has_failed(const List *subjects)
 /*
  * Find the next command to try now, skipping the first `skip` candidates. It is either a failed
  * command, or one for a separate process.
- *
- * Any role can leave thousands of commands. So the query finds the earliest command of each object
- * by sorting, and does not compare each command with all others.
  */
 static bool
 next_find(bool later, int skip, RpSchemaLine *line)
@@ -301,33 +291,8 @@ next_find(bool later, int skip, RpSchemaLine *line)
 
 	memset(line, 0, sizeof(*line));
 	rp_catalog_open(&catalog);
-	found =
-		rp_catalog_run(
-			"SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),"
-			" coalesce(built_on, 0::oid), stamp"
-			" FROM replp2p.schema_states s"
-			" JOIN replp2p.schema_log l USING (author_id, author_epoch, xid, number)"
-			" WHERE position = (SELECT position FROM ("
-			"  SELECT stamp, position FROM replp2p.schema_states s"
-			"  JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-			"  WHERE s.state = ANY (CASE WHEN $1 THEN '{waiting,running}'"
-			"   ELSE '{failed}' END::text[]) AND " IS_DUE
-			/* an earlier command touches one of its objects, as in rp_pending_overlaps() */
-			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position, turn,"
-			"    min(turn) FILTER (WHERE counts) OVER w AS earliest"
-			"   FROM (SELECT stamp, position,"
-			"     unnest(subjects) AS subject, to_build IS NULL AS counts,"
-			"     row_number() OVER (ORDER BY stamp, position) AS turn FROM replp2p.schema_states"
-			"    JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)"
-			"    WHERE state NOT IN ('applied', 'ignored')) t"
-			"   WINDOW w AS (PARTITION BY subject COLLATE \"C\")) o WHERE earliest < turn"
-			/* an earlier command fills the same index or view */
-			"  EXCEPT SELECT stamp, position FROM (SELECT stamp, position,"
-			"    rank() OVER (PARTITION BY to_build ORDER BY stamp, position)"
-			"   FROM replp2p.schema_states WHERE state <> 'ignored' AND to_build IS NOT NULL) b"
-			"  WHERE rank > 1) free"
-			" ORDER BY stamp, position LIMIT 1 OFFSET $2)",
-			SPI_OK_SELECT, args, lengthof(args)) > 0;
+	found = rp_catalog_run("SELECT * FROM replp2p._next_command($1, $2)", SPI_OK_SELECT, args,
+						   lengthof(args)) > 0;
 	if (found)
 	{
 		rp_schema_line_identify(line, 0);
@@ -657,7 +622,8 @@ processes_start(RpNode *node)
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	(void) rp_catalog_run(
-		"SELECT count(*) FILTER (WHERE s.state IN ('waiting', 'running') AND " IS_DUE "),"
+		"SELECT count(*) FILTER (WHERE s.state IN ('waiting', 'running')"
+		"  AND replp2p._is_due(s.next_attempt)),"
 		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE
 		"),"
 		" count(*) FROM replp2p.schema_states s WHERE s.state <> 'ignored'",

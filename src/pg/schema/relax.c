@@ -218,22 +218,10 @@ stand_in_drop(Oid table, bool with_children, const char *column)
 	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	constraints = rp_column_oids(
-		rp_catalog_run(
-			ALTERED
-			" SELECT DISTINCT o.oid"
-			" FROM replp2p.relaxed_constraints r"
-			" JOIN pg_constraint o ON o.conname = r.constraint_name"
-			" JOIN pg_attribute a ON a.attrelid = o.conrelid AND o.conkey = ARRAY[a.attnum]"
-			" WHERE r.column_name <> '' AND r.relation::oid IN (TABLE altered) AND a.attname = $3"
-			" AND o.contype = 'c' AND (o.conrelid = $1 OR $2 AND o.conrelid IN (TABLE altered))"
-			/* one that another table has passed down belongs to that table */
-			" AND NOT EXISTS (SELECT FROM pg_inherits"
-			"  JOIN pg_constraint p ON p.conrelid = inhparent"
-			"  WHERE p.conname = o.conname AND inhrelid IN ($1, o.conrelid)"
-			"  AND inhparent NOT IN (TABLE altered))",
-			SPI_OK_SELECT, args, lengthof(args)),
-		caller);
+	constraints =
+		rp_column_oids(rp_catalog_run("SELECT * FROM replp2p._not_null_stand_ins($1, $2, $3)",
+									  SPI_OK_SELECT, args, lengthof(args)),
+					   caller);
 	rp_catalog_close(&catalog);
 	foreach(cell, constraints)
 	{

@@ -254,7 +254,7 @@ rp_roles_follow(Node *statement)
 
 /*
  * Let the roles for peers connect, also after REVOKE CONNECT ... FROM PUBLIC. Each server has its
- * own. A right that another role could take back does not count.
+ * own.
  */
 static void
 peers_admit(void)
@@ -262,17 +262,7 @@ peers_admit(void)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT format('GRANT CONNECT ON DATABASE %I TO %s', current_database(),"
-					   "  string_agg(DISTINCT a.grantee::regrole::text, ', '))"
-					   " FROM pg_proc p, aclexplode(p.proacl) a"
-					   " WHERE p.oid = 'replp2p.exchange(bytea)'::regprocedure AND a.grantee <> 0"
-					   " AND a.grantee NOT IN (SELECT oid FROM pg_authid WHERE rolsuper)"
-					   " AND NOT EXISTS (SELECT FROM pg_database,"
-					   "  aclexplode(coalesce(datacl, acldefault('d', datdba))) c"
-					   "  WHERE datname = current_database() AND c.privilege_type = 'CONNECT'"
-					   "  AND c.grantor = datdba AND c.grantee IN (0, a.grantee))"
-					   " HAVING count(*) > 0",
-					   SPI_OK_SELECT, NULL, 0) > 0)
+	if (rp_catalog_run("SELECT * FROM replp2p._peer_connect_command()", SPI_OK_SELECT, NULL, 0) > 0)
 		ExecuteGrantStmt(
 			castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
 	rp_catalog_close(&catalog);

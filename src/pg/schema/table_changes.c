@@ -322,24 +322,7 @@ type_is_used(Oid type)
 static uint64
 holders_find(Datum types)
 {
-	static RpStatement holders = {
-		"WITH RECURSIVE holder AS (SELECT pg_catalog.unnest($1) AS type UNION"
-		"  SELECT CASE WHEN d.objsubid > 0 THEN c.reltype ELSE d.objid END FROM holder"
-		"  JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass"
-		" AND d.refobjid = type"
-		"  LEFT JOIN pg_catalog.pg_class c ON c.oid = d.objid"
-		" AND d.classid = 'pg_catalog.pg_class'::regclass"
-		"  WHERE d.classid = 'pg_catalog.pg_type'::regclass OR d.objsubid > 0 AND c.reltype <> 0)"
-		" SELECT DISTINCT c.oid, n.nspname, c.relname, a.attname, a.atttypid, a.attnum FROM holder"
-		" JOIN pg_catalog.pg_depend d ON d.refclassid = 'pg_catalog.pg_type'::regclass"
-		" AND d.refobjid = type"
-		"  AND d.classid = 'pg_catalog.pg_class'::regclass"
-		" JOIN pg_catalog.pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid"
-		" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
-		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
-		" WHERE a.attnum > 0 AND NOT a.attisdropped"
-		" AND " RP_IS_USER_TABLE " ORDER BY c.oid, a.attnum",
-		SPI_OK_SELECT};
+	static RpStatement holders = {"SELECT * FROM replp2p._columns_with_types($1)", SPI_OK_SELECT};
 	RpArg args[] = {{OIDARRAYOID, types, false}};
 
 	return rp_statement_run(&holders, args, lengthof(args));

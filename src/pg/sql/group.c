@@ -423,16 +423,7 @@ handlers_end_notice(void)
 
 	rp_catalog_open(&catalog);
 	rp_catalog_run(
-		"SELECT string_agg(CASE WHEN replicated THEN ''"
-		" ELSE '-- after include_table(): ' END || command, E'\\n')"
-		" FROM (SELECT replicated, format('SELECT replp2p.set_conflict_handler(%L, %L%s);',"
-		" relation, handler,"
-		" CASE handler WHEN 'custom' THEN format(', %L', format('%s(%s, %s, replp2p.conflict)',"
-		" handler_function, relation, relation)) ELSE '' END) AS command"
-		" FROM replp2p.tables WHERE handler <> 'last_writer_wins'"
-		" UNION ALL SELECT replicated, format('SELECT replp2p.set_column_merge(%L, %L, %L);',"
-		" relation, m.key, m.value)"
-		" FROM replp2p.tables, jsonb_each_text(merges) m) commands"
+		"SELECT string_agg(command, E'\\n') FROM replp2p._handler_commands()"
 		" WHERE NOT EXISTS (SELECT FROM replp2p.members WHERE slot > 0 AND status = 'admitted')"
 		" HAVING count(*) > 0",
 		SPI_OK_SELECT, NULL, 0);

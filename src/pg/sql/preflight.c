@@ -467,7 +467,7 @@ check_tables(Preflight *p)
 #define USER_TABLES \
 	" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace" \
 	" JOIN pg_catalog.pg_index i ON i.indrelid = c.oid" \
-	" WHERE " RP_IS_USER_TABLE \
+	" WHERE replp2p._is_user_table(c, n)" \
 	" AND NOT EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid)"
 
 /*
@@ -571,9 +571,8 @@ foreign_roles_report(Preflight *p)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT pg_get_userbyid(role)::text FROM needed"
-											" WHERE NOT " RP_IS_ADOPTED("role")
-											" ORDER BY 1",
+	n = rp_catalog_run("SELECT pg_get_userbyid(role)::text FROM replp2p._needed_roles()"
+					   " WHERE role NOT IN (SELECT role FROM replp2p._adopted_roles()) ORDER BY 1",
 					   SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -600,9 +599,8 @@ check_roles(Preflight *p)
 		foreign_roles_report(p);
 	if (superuser())
 		names_check(p,
-					RP_WITH_NEEDED_ROLES
 					"SELECT rolname::text AS name FROM pg_authid a"
-					" JOIN needed ON a.oid = role WHERE rolpassword LIKE 'md5%'",
+					" JOIN replp2p._needed_roles() ON a.oid = role WHERE rolpassword LIKE 'md5%'",
 					WARNING_STATUS,
 					"roles have a password as an MD5 hash, which a joining node does not get",
 					"Set the passwords again while password_encryption is scram-sha-256.");

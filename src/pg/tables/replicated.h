@@ -29,15 +29,6 @@ const char *rp_never_replicated(Oid relation, Form_pg_class class);
  * extension's replicated tables are no exception.
  */
 const char *rp_system_relation(Oid relation, Form_pg_class class);
-/*
- * An SQL condition on pg_class c and pg_namespace n that is true for the users' tables that store
- * rows and can be replicated. It combines rp_never_replicated() and rp_system_relation(), for
- * queries that must see the catalog in their own snapshot. The view replp2p.tables has the same
- * condition.
- */
-#define RP_IS_USER_TABLE \
-	"c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384" \
-	" AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')"
 
 /*
  * Look up the current pg_class row of relation, call rule with it, and return the result. rule is

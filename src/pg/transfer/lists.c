@@ -21,82 +21,11 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
-#include "membership/adopted_roles.h"
 #include "query/catalog.h"
 #include "query/role_power.h"
 #include "schema/password.h"
 #include "sequences/divide.h"
-#include "tables/replicated.h"
 #include "transfer/lists.h"
-#include "transfer/rights.h"
-#include "transfer/undumped.h"
-
-#define FIRST_SUPERUSER CppAsString2(BOOTSTRAP_SUPERUSERID)
-
-#define IS_OF_EXTENSION \
-	"EXISTS (SELECT FROM pg_depend d WHERE d.classid = 'pg_class'::regclass" \
-	"  AND d.objid = c.oid AND d.deptype = 'e')"
-
-#define IS_EXCLUDED "EXISTS (SELECT FROM replp2p.excluded_tables e WHERE e.relation = c.oid)"
-
-/* The index of a table's key: that of the replica identity, otherwise that of the primary key. */
-#define KEY_INDEX \
-	"(SELECT i.indrelid, i.indkey[0:i.indnkeyatts - 1] FROM pg_index i WHERE i.indrelid = c.oid" \
-	"  AND (i.indisprimary OR i.indisreplident) AND i.indisvalid AND NOT i.indisexclusion" \
-	"  ORDER BY i.indisreplident DESC LIMIT 1)"
-
-#define SIZES \
-	"pg_relation_filenode(c.oid), pg_relation_size(c.oid) / current_setting('block_size')::int," \
-	" pg_table_size(c.oid)"
-
-static const char tables_sql[] =
-	"SELECT c.oid, " IS_EXCLUDED ", n.nspname, c.relname, k.columns, " SIZES ","
-	" placed OR EXISTS (SELECT FROM replp2p.aside_tables a WHERE a.relation = c.oid), placed,"
-	" (SELECT sha256(concat(array_agg((attrelid, attnum) ORDER BY attrelid, attnum))::bytea)"
-	"  FROM pg_attribute JOIN pg_class r ON r.oid = attrelid"
-	"  WHERE attisdropped AND r.relpersistence <> 't'), " IS_OF_EXTENSION ","
-	" NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid"
-	"  AND indisreplident AND NOT indisprimary)"
-	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-	" LEFT JOIN LATERAL (SELECT string_agg(quote_ident(a.attname), ', '"
-	" ORDER BY u.place) AS columns"
-	"  FROM " KEY_INDEX " x CROSS JOIN LATERAL unnest(x.indkey) WITH ORDINALITY u (attnum, place)"
-	"  JOIN pg_attribute a ON a.attrelid = x.indrelid AND a.attnum = u.attnum) k ON true"
-	" CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_seclabel l WHERE l.objoid = c.oid"
-	" AND l.classoid = 'pg_class'::regclass"
-	"  AND l.objsubid = 0 AND l.provider = 'replp2p' AND l.label LIKE 'replicas=%') AS placed) p"
-	" WHERE " RP_IS_USER_TABLE " AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
-	" ORDER BY n.nspname, c.relname";
-
-/*
- * Tables of 1 MB or more in which the row of a key depends only on the transactions that changed
- * this key. A joining node can copy them from any member (join/other_donors.c). Columns: oid,
- * false, schema, name, shape, filenode, blocks, bytes.
- */
-static const char shared_tables_sql[] =
-	"SELECT c.oid, false, n.nspname, c.relname, s.shape || ' key ' || k.columns || ' owner ' ||"
-	" pg_get_userbyid(c.relowner), " SIZES
-	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-	" JOIN pg_index i ON i.indrelid = c.oid AND (i.indisunique OR i.indisexclusion)"
-	" CROSS JOIN LATERAL (SELECT string_agg(a.attname, ',' ORDER BY u.place) AS columns,"
-	"   bool_and(a.atttypid < 16384 AND a.attgenerated = '') AS plain"
-	"  FROM unnest(i.indkey) WITH ORDINALITY u (attnum, place)"
-	"  JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = u.attnum"
-	"  WHERE u.place <= i.indnkeyatts) k"
-	" CROSS JOIN LATERAL (SELECT string_agg(format('%I %s %s %s', a.attname,"
-	"   format_type(a.atttypid, a.atttypmod), a.attnotnull, a.attgenerated), ','"
-	" ORDER BY a.attname) AS shape"
-	"  FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) s"
-	" WHERE " RP_IS_USER_TABLE " AND NOT " IS_OF_EXTENSION " AND NOT " IS_EXCLUDED
-	" AND pg_table_size(c.oid) >= 1024 * 1024"
-	" AND i.indisvalid AND i.indimmediate AND NOT i.indisexclusion AND k.plain"
-	" AND i.indisprimary AND (c.relreplident = 'd' OR i.indisreplident)"
-	" AND NOT EXISTS (SELECT FROM pg_index o WHERE o.indrelid = c.oid"
-	" AND o.indexrelid <> i.indexrelid"
-	"  AND (o.indisunique OR o.indisexclusion))"
-	" AND NOT EXISTS (SELECT FROM replp2p.displaced_rows d WHERE d.relation = c.oid)"
-	" AND NOT EXISTS (SELECT FROM replp2p.get_table_handlers() h"
-	"  WHERE h.schema_name = n.nspname AND h.table_name = c.relname)";
 
 /* Returns a row if this node has failed transactions, or has skipped changes. */
 const char *const rp_copy_missing_changes =
@@ -128,24 +57,8 @@ static const char sequences_sql[] = "SELECT c.oid, n.nspname, c.relname FROM pg_
 									" JOIN pg_namespace n ON n.oid = c.relnamespace"
 									" WHERE " RP_IS_USER_SEQUENCE;
 
-/* The tables of replp2p that a joining node needs. Columns: schema, name, oid, condition. */
-static const char special_tables_sql[] =
-	"SELECT n.nspname, c.relname, c.oid, CASE WHEN d.ours"
-	"  THEN 'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'"
-	" WHEN c.oid = 'replp2p.table_changes'::regclass THEN 'WHERE change <> ''w'''"
-	" WHEN c.oid = 'replp2p.schema_states'::regclass THEN 'WHERE state <> ''ignored'''"
-	"  ELSE '' END"
-	" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-	" CROSS JOIN LATERAL (SELECT c.oid IN ('replp2p.displaced_rows'::regclass,"
-	"  'replp2p.displacing_rows'::regclass, 'replp2p.sibling_rows'::regclass,"
-	"  'replp2p.sequence_marks'::regclass,"
-	"  'replp2p.truncated_tables'::regclass, 'replp2p.doubted_tables'::regclass) AS ours) d"
-	" WHERE (c.oid IN ('replp2p.membership'::regclass, 'replp2p.handler_changes'::regclass,"
-	"  'replp2p.table_changes'::regclass, 'replp2p.schema_states'::regclass,"
-	"  'replp2p.schema_log'::regclass, 'replp2p.role_generations'::regclass,"
-	"  'replp2p.forgotten_seqs'::regclass, 'replp2p.renamed_schemas'::regclass)"
-	"  OR d.ours) AND ($1 IS NULL OR (n.nspname = $1 AND c.relname = $2))"
-	" ORDER BY n.nspname, c.relname";
+/* Columns: schema, name, oid, condition. */
+static const char special_tables_sql[] = "SELECT * FROM replp2p._special_tables($1, $2)";
 
 /* Columns: the row of schema_log as json, and the columns that identify it. In causal order. */
 static const char schema_changes_sql[] =
@@ -165,75 +78,16 @@ static const char column_orders_sql[] =
 	" AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
 	" ORDER BY c.oid, a.attnum";
 
-#define VERIFIER_LIMIT CppAsString2(RP_MAX_VERIFIER_LENGTH)
-#define ADOPTED_ROLES "SELECT role FROM needed WHERE " RP_IS_ADOPTED("role")
+/* Columns: a command, the verifier for it, whether its role is adopted. */
+static const char roles_sql[] = "SELECT * FROM replp2p._role_commands($1, $2)";
 
-/* The settings of this database and of its adopted roles, as "name=value" in the column pair. */
-#define SETTINGS \
-	"pg_db_role_setting, unnest(setconfig) pair" \
-	" WHERE (setrole IN (" ADOPTED_ROLES ") AND setdatabase IN (0, " RP_THIS_DATABASE ")" \
-	"  OR setrole = 0 AND setdatabase = " RP_THIS_DATABASE ")"
-
-/*
- * Columns: a command, the SCRAM verifier for its PASSWORD NULL or '', whether its role is adopted.
- * Any user can make the database need a role, by a GRANT. So a role that is not adopted is only
- * named. A grantor gets its ADMIN OPTION first. MD5 passwords are left out, and so are
- * settings that are specific to this server, or are in the array $1.
- */
-static const char roles_sql[] = RP_WITH_NEEDED_ROLES
-	", ours AS (" ADOPTED_ROLES ") SELECT command, verifier, adopted FROM ("
-	" SELECT 1 AS step, format('ALTER ROLE %I %sSUPERUSER %sCREATEDB %sCREATEROLE %sINHERIT'"
-	"   || ' %sLOGIN %sREPLICATION %sBYPASSRLS CONNECTION LIMIT %s%s%s', rolname,"
-	"   CASE WHEN NOT rolsuper THEN 'NO' END, CASE WHEN NOT rolcreatedb THEN 'NO' END,"
-	"   CASE WHEN NOT rolcreaterole THEN 'NO' END, CASE WHEN NOT rolinherit THEN 'NO' END,"
-	"   CASE WHEN NOT rolcanlogin THEN 'NO' END, CASE WHEN NOT rolreplication THEN 'NO' END,"
-	"   CASE WHEN NOT rolbypassrls THEN 'NO' END,"
-	"   rolconnlimit, ' VALID UNTIL ' || quote_literal(to_json(rolvaliduntil) #>> '{}'),"
-	"   CASE WHEN coalesce(rolpassword, '') NOT LIKE 'md5%' THEN ' PASSWORD NULL' END) AS command,"
-	/* some server versions accept further separators or empty fields, or a longer verifier */
-	"  CASE WHEN rolpassword ~ '^[$]*SCRAM-SHA-256([$:]+[^$:]+){4}'"
-	"   AND octet_length(rolpassword) <= " VERIFIER_LIMIT " THEN"
-	"   regexp_replace(ltrim(rolpassword, '$'), '([$:])[$:]+', '\\1', 'g')"
-	" ELSE '' END AS verifier, true AS adopted,"
-	"  NULL::bigint AS turn FROM pg_authid a JOIN ours ON a.oid = role"
-	" UNION ALL SELECT 1, format('ALTER ROLE %s', role::regrole), '', false, NULL"
-	"  FROM (TABLE needed EXCEPT TABLE ours) others"
-	" UNION ALL SELECT 2, format('GRANT %s TO %s%s%s', roleid::regrole, member::regrole,"
-	"   CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,"
-	/* PostgreSQL 16 has added two options */
-	"   CASE WHEN admin_option THEN ',' ELSE ' WITH' END || ' INHERIT ' || (to_json(m) ->>"
-	" 'inherit_option')"
-	"    || ', SET ' || (to_json(m) ->> 'set_option')"
-	/* and since then, only the grantor can revoke a membership */
-	"    || CASE WHEN grantor IN (TABLE ours) THEN ' GRANTED BY ' || grantor::regrole ELSE '' END),"
-	"  '', false, CASE WHEN admin_option THEN coalesce((to_json(m) ->> 'oid')::bigint, 0) END"
-	"  FROM pg_auth_members m WHERE member IN (TABLE ours)"
-	"   OR (roleid IN (TABLE ours) AND pg_get_userbyid(member) ~ '^pg_')"
-	" UNION ALL SELECT 3, format('ALTER DATABASE d OWNER TO %s', datdba::regrole), '', false, NULL"
-	"  FROM pg_database WHERE datname = current_database()"
-	"  AND (datdba IN (TABLE needed) OR pg_get_userbyid(datdba) ^@ 'pg_')"
-	/* the first superuser can have another name on each server */
-	" UNION ALL SELECT 3, 'ALTER DATABASE d OWNER TO CURRENT_USER', '', false, NULL"
-	"  FROM pg_database WHERE datname = current_database() AND datdba = " FIRST_SUPERUSER
-	" UNION ALL SELECT 4, 'REVOKE ALL ON DATABASE d FROM PUBLIC', '', false, NULL"
-	"  FROM pg_database WHERE datname = current_database() AND datacl IS NOT NULL"
-	" UNION ALL SELECT 5, format('GRANT %s ON DATABASE d TO %s%s%s', privilege_type,"
-	"   CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,"
-	"   CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END,"
-	"   CASE WHEN grantor <> datdba THEN ' GRANTED BY ' || grantor::regrole END), '', false,"
-	"  NULL FROM pg_database, aclexplode(datacl) WHERE datname = current_database()"
-	"  AND (grantee = 0 OR grantee IN (TABLE needed) OR grantee::regrole::text LIKE 'pg\\_%')"
-	" UNION ALL SELECT 6, format('ALTER %s SET %s TO %L', CASE WHEN setrole = 0 THEN 'DATABASE d'"
-	"    ELSE 'ROLE ' || setrole::regrole || CASE WHEN setdatabase = 0 THEN ''"
-	" ELSE ' IN DATABASE d' END END,"
-	/* the parser would truncate one long identifier */
-	"   (SELECT string_agg(quote_ident(part), '.') FROM string_to_table(name, '.') part),"
-	"   substr(pair, length(name) + 2)), '', false, NULL"
-	/* OFFSET keeps invalid texts away from functions that would fail on them */
-	"  FROM (SELECT setrole, setdatabase, pair FROM " SETTINGS " AND pair <> ALL ($1) OFFSET 0) s,"
-	"  split_part(pair, '=', 1) name"
-	"  WHERE name !~ '^replp2p[.](?!generation$)|_libraries$|_tablespaces?$') commands"
-	" ORDER BY step, turn, command";
+/* The roles that own an object of this database. Columns: name, RpPower. */
+/* clang-format off */
+static const char owners_sql[] =
+	"SELECT rolname, " RP_POWER_OF("a.oid") " FROM pg_authid a"
+	" WHERE oid IN (SELECT refobjid FROM pg_shdepend JOIN pg_database d ON d.oid = dbid"
+	"  WHERE deptype = 'o' AND datname = current_database())";
+/* clang-format on */
 
 /*
  * Return whether a text of a shared catalog is valid in this database. It has the encoding of the
@@ -249,7 +103,7 @@ text_is_valid(const char *text)
 static void
 role_names_check(void)
 {
-	uint64 n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT role, pg_get_userbyid(role) FROM needed",
+	uint64 n = rp_catalog_run("SELECT role, pg_get_userbyid(role) FROM replp2p._needed_roles()",
 							  SPI_OK_SELECT, NULL, 0);
 
 	for (uint64 i = 0; i < n; i++)
@@ -269,8 +123,8 @@ static Datum
 invalid_settings(void)
 {
 	ArrayBuildState *invalid = initArrayResult(TEXTOID, CurrentMemoryContext, false);
-	uint64 n = rp_catalog_run(RP_WITH_NEEDED_ROLES "SELECT setrole, pair FROM " SETTINGS,
-							  SPI_OK_SELECT, NULL, 0);
+	uint64 n = rp_catalog_run("SELECT setrole, pair FROM replp2p._role_settings()", SPI_OK_SELECT,
+							  NULL, 0);
 
 	for (uint64 i = 0; i < n; i++)
 	{
@@ -293,11 +147,11 @@ invalid_settings(void)
 uint64
 rp_copy_roles(void)
 {
-	RpArg invalid = {TEXTARRAYOID, (Datum) 0, false};
+	RpArg args[] = {{TEXTARRAYOID, (Datum) 0, false}, rp_arg_int4(RP_MAX_VERIFIER_LENGTH)};
 
 	role_names_check();
-	invalid.value = invalid_settings();
-	return rp_catalog_run(roles_sql, SPI_OK_SELECT, &invalid, 1);
+	args[0].value = invalid_settings();
+	return rp_catalog_run(roles_sql, SPI_OK_SELECT, args, lengthof(args));
 }
 
 /* Return the query of a list. */
@@ -307,9 +161,9 @@ list_sql(P2pCopyWhat what)
 	switch (what)
 	{
 		case P2P_COPY_TABLES:
-			return tables_sql;
+			return "SELECT * FROM replp2p._copied_tables($1, $2)";
 		case P2P_COPY_SHARED_TABLES:
-			return shared_tables_sql;
+			return "SELECT * FROM replp2p._shared_tables()";
 		case P2P_COPY_MISSING_CHANGES:
 			return rp_copy_missing_changes;
 		case P2P_COPY_MEMBERS:
@@ -329,15 +183,13 @@ list_sql(P2pCopyWhat what)
 		case P2P_COPY_COLUMN_ORDERS:
 			return column_orders_sql;
 		case P2P_COPY_OWNERS:
-			return "SELECT rolname, " RP_POWER_OF(
-				"a.oid") " FROM pg_authid a WHERE oid IN (SELECT refobjid"
-						 " FROM pg_shdepend WHERE deptype = 'o' AND dbid = " RP_THIS_DATABASE ")";
+			return owners_sql;
 		case P2P_COPY_USER_MAPPINGS:
 			return "SELECT srvname, usename, coalesce(umoptions, '{}') FROM pg_user_mappings";
 		case P2P_COPY_EXTENSION_FACTS:
-			return rp_extension_facts;
+			return "SELECT * FROM replp2p._extension_facts()";
 		case P2P_COPY_RIGHTS:
-			return rp_rights_sql;
+			return "SELECT * FROM replp2p._undumped_rights()";
 		default:
 			elog(ERROR, "request %d is not for a list", (int) what);
 	}
@@ -442,10 +294,11 @@ rp_copy_replicated_table(const char *schema, const char *table, bool *excluded)
 
 	*excluded = false;
 	rp_catalog_open(&catalog);
-	if (rp_catalog_run("SELECT c.oid, " IS_EXCLUDED
-					   " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-					   " WHERE n.nspname = $1 AND c.relname = $2 AND " RP_IS_USER_TABLE,
-					   SPI_OK_SELECT, args, lengthof(args)) == 1)
+	if (rp_catalog_run(
+			"SELECT c.oid, EXISTS (SELECT FROM replp2p.excluded_tables WHERE relation = c.oid)"
+			" FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+			" WHERE n.nspname = $1 AND c.relname = $2 AND replp2p._is_user_table(c, n)",
+			SPI_OK_SELECT, args, lengthof(args)) == 1)
 	{
 		*excluded = DatumGetBool(rp_column(0, 2));
 		if (!*excluded)
@@ -465,10 +318,8 @@ rp_copy_key(Oid relid)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT u.attnum FROM pg_class c CROSS JOIN LATERAL " KEY_INDEX " x"
-					   " CROSS JOIN LATERAL unnest(x.indkey) WITH ORDINALITY u (attnum, place)"
-					   " WHERE c.oid = $1 ORDER BY u.place",
-					   SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run("SELECT attnum FROM replp2p._key_columns($1) ORDER BY place", SPI_OK_SELECT,
+					   args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(context);

@@ -32,38 +32,6 @@
 #include "support/scratch.h"
 #include "transfer/misread.h"
 
-/*
- * The expressions of dumped objects that match $1. With $2, members of extensions count, too.
- * Their policies always count, because undumped.c sends them.
- */
-static const char expressions_sql[] =
-	"WITH indexes AS (SELECT i.* FROM pg_index i JOIN pg_class c ON c.oid = indexrelid"
-	"  WHERE indisvalid OR relkind = 'I'),"
-	" part (class, id, relation, schema, tree) AS ("
-	"  SELECT tableoid, oid, ev_class, 0::oid, ev_action FROM pg_rewrite"
-	"  UNION ALL SELECT tableoid, oid, ev_class, 0, ev_qual FROM pg_rewrite"
-	"  UNION ALL SELECT tableoid, oid, adrelid, 0, adbin FROM pg_attrdef"
-	"  UNION ALL SELECT tableoid, oid, conrelid, connamespace, conbin FROM pg_constraint"
-	"  UNION ALL SELECT 'pg_class'::regclass, indexrelid, indrelid, 0, indexprs FROM indexes"
-	"  UNION ALL SELECT 'pg_class'::regclass, indexrelid, indrelid, 0, indpred FROM indexes"
-	"  UNION ALL SELECT 'pg_class'::regclass, partrelid, partrelid, 0, partexprs"
-	"   FROM pg_partitioned_table"
-	"  UNION ALL SELECT tableoid, oid, polrelid, 0, polqual FROM pg_policy"
-	"  UNION ALL SELECT tableoid, oid, polrelid, 0, polwithcheck FROM pg_policy"
-	"  UNION ALL SELECT tableoid, oid, tgrelid, 0, tgqual FROM pg_trigger"
-	"  UNION ALL SELECT tableoid, oid, stxrelid, stxnamespace, stxexprs FROM pg_statistic_ext"
-	"  UNION ALL SELECT tableoid, oid, 0, pronamespace, prosqlbody FROM pg_proc"
-	"  UNION ALL SELECT tableoid, oid, 0, pronamespace, proargdefaults FROM pg_proc"
-	"  UNION ALL SELECT tableoid, oid, 0, typnamespace, typdefaultbin FROM pg_type),"
-	" dumped AS MATERIALIZED (SELECT class, id, tree FROM part"
-	"  LEFT JOIN pg_class c ON c.oid = relation"
-	"  JOIN pg_namespace n ON n.oid = coalesce(nullif(schema, 0), relnamespace)"
-	"  WHERE id >= 16384 AND tree IS NOT NULL AND NOT nspname ^@ 'pg_temp_'"
-	"  AND ($2 OR class = 'pg_policy'::regclass"
-	"   OR NOT EXISTS (SELECT FROM pg_depend WHERE deptype = 'e'"
-	"   AND classid = coalesce(c.tableoid, class) AND objid = coalesce(c.oid, id))))"
-	" SELECT class, id, tree FROM dumped WHERE tree::text ~ $1";
-
 /* A visit of each node in the expression of an object. */
 typedef struct Search
 {
@@ -95,7 +63,8 @@ expressions_scan(Search scan, const char *pattern, bool with_extensions)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run(expressions_sql, SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run("SELECT * FROM replp2p._dumped_expressions($1, $2)", SPI_OK_SELECT, args,
+					   lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
 		RpScratch scratch = rp_scratch_begin();

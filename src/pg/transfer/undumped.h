@@ -11,7 +11,4 @@
 char *rp_undumped_pre_data(void);
 char *rp_undumped_post_data(void);
 
-/* The query for P2P_COPY_EXTENSION_FACTS; see list_columns.h. */
-extern const char *const rp_extension_facts;
-
 #endif /* RP_TRANSFER_UNDUMPED_H */
