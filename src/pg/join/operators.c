@@ -41,7 +41,8 @@
 /* For each object in the array a, the operators in the array b that need an alias. */
 #define OPERATORS_OF(a, b) \
 	"(SELECT object, string_agg(operator, ', ' ORDER BY operator) FILTER (WHERE operator <> '')" \
-	" AS operators FROM unnest(" a ", " b ") c (object, operator) GROUP BY object)"
+	" AS operators FROM unnest(" a "::text[], " b "::text[]) c (object, operator)" \
+	" GROUP BY object)"
 
 /* With $5, an object that needs an alias counts also if it is not found here. */
 /* clang-format off */

@@ -428,7 +428,7 @@ round_undo(const Resend *resend)
 	args[1] = (RpArg) {TEXTARRAYOID, rp_texts_array(resend->reasons)};
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.conflict_history SET unit = 0, message = 'not published: ' || reason"
-		" FROM (SELECT DISTINCT * FROM unnest($1::int[], $2)) w (withheld, reason)"
+		" FROM (SELECT DISTINCT * FROM unnest($1::int[], $2::text[])) w (withheld, reason)"
 		" WHERE unit = withheld AND " RP_UNSENT_ENTRIES,
 		SPI_OK_UPDATE, args, lengthof(args));
 	PopActiveSnapshot();

@@ -461,8 +461,8 @@ rp_unsent_decide(const RpBase *base, bool may_publish)
 		units[i] = Int32GetDatum(may_publish ? p2p_unit_find(base->units, i) : P2P_WITHHELD);
 	arg.value = PointerGetDatum(
 		construct_array(units, base->nunits, INT4OID, sizeof(int32), true, TYPALIGN_INT));
-	(void) rp_catalog_execute("UPDATE replp2p.conflict_history SET unit = $1[unit + 1]"
-							  " WHERE unit <> $1[unit + 1] AND " RP_UNSENT_ENTRIES,
+	(void) rp_catalog_execute("UPDATE replp2p.conflict_history SET unit = ($1::int[])[unit + 1]"
+							  " WHERE unit <> ($1::int[])[unit + 1] AND " RP_UNSENT_ENTRIES,
 							  SPI_OK_UPDATE, &arg, 1);
 }
 

@@ -46,7 +46,7 @@ rp_domain_tables(Oid domain)
 
 	rp_catalog_open(&catalog);
 	tables = rp_column_oids(
-		rp_catalog_run("WITH RECURSIVE d AS (SELECT $1 AS type"
+		rp_catalog_run("WITH RECURSIVE d AS (SELECT $1::oid AS type"
 					   "  UNION SELECT oid FROM pg_catalog.pg_type JOIN d ON typbasetype = type)"
 					   " SELECT DISTINCT attrelid FROM pg_catalog.pg_attribute"
 					   " JOIN pg_catalog.pg_class c ON c.oid = attrelid AND relkind = 'r'"

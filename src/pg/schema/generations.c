@@ -88,8 +88,8 @@ Datum
 rp_generations_of(Node *statement, const char *author)
 {
 	static RpStatement query = {
-		"SELECT jsonb_object_agg(key, " GENERATION("$2", "") ") FROM unnest($1) key", SPI_OK_SELECT,
-		.is_generic = true};
+		"SELECT jsonb_object_agg(key, " GENERATION("$2", "") ") FROM unnest($1::text[]) key",
+		SPI_OK_SELECT, .is_generic = true};
 	MemoryContext caller = CurrentMemoryContext;
 	List *names = lcons(pstrdup(author), names_of(rp_command_named_roles(statement), author));
 	RpArg args[] = {{TEXTARRAYOID, rp_texts_array(names), false}, databases_arg()};
@@ -127,7 +127,7 @@ rp_generation_marked(const char *role)
 void
 rp_generation_mark(const RpSchemaLine *line)
 {
-	static RpStatement query = {"SELECT coalesce(($1 ->> $2)::int, 0)", SPI_OK_SELECT};
+	static RpStatement query = {"SELECT coalesce(($1::jsonb ->> $2::text)::int, 0)", SPI_OK_SELECT};
 	const char *name = name_to_mark(line);
 	RpArg args[] = {{JSONBOID, line->generations, false}, rp_arg_text(name)};
 	int32 generation;

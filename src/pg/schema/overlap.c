@@ -125,7 +125,7 @@ tables_doubt(const RpSchemaLine *line)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT DISTINCT oid FROM pg_class, unnest($1) subject"
+	n = rp_catalog_run("SELECT DISTINCT oid FROM pg_class, unnest($1::text[]) subject"
 					   " WHERE relkind = 'r' AND relpersistence = 'p'"
 					   " AND starts_with(subject || '.', oid::regclass || '.')",
 					   SPI_OK_SELECT, args, lengthof(args));

@@ -113,7 +113,7 @@ static Part table_parts[] = {
 	 QUERY("SELECT pg_get_triggerdef(oid), concat_ws(' ', 'trigger', tgname, tgenabled)"
 		   " FROM pg_trigger WHERE tgrelid = $1 AND NOT tgisinternal")},
 	{RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class,
-	 QUERY("SELECT CASE rulename WHEN '_RETURN' THEN pg_get_viewdef($1)"
+	 QUERY("SELECT CASE rulename WHEN '_RETURN' THEN pg_get_viewdef($1::oid)"
 		   " ELSE pg_get_ruledef(oid) END, NULL FROM pg_rewrite WHERE ev_class = $1")},
 	{PolicyRelationId, PolicyPolrelidPolnameIndexId, Anum_pg_policy_polrelid,
 	 QUERY("SELECT concat_ws(' ', 'policy', polname, polcmd, polpermissive, polroles::regrole[],"

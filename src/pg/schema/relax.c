@@ -204,7 +204,7 @@ rp_relax_command(AlterTableStmt *statement, Oid table)
 
 /* A table and its partitions, as the query altered. */
 #define ALTERED \
-	"WITH RECURSIVE altered AS (SELECT $1 AS id UNION SELECT i.inhrelid" \
+	"WITH RECURSIVE altered AS (SELECT $1::oid AS id UNION SELECT i.inhrelid" \
 	"  FROM pg_catalog.pg_inherits i JOIN altered ON i.inhparent = id)"
 
 /* Drop the constraint that stands for NOT NULL of a column, also in the children if they count. */

@@ -82,10 +82,11 @@ rp_schema_renames_receive(const RpSchemaLine *line)
  * the command can have found it by name: in its text $3, its search_path in $4, or as its role $5.
  */
 static const char used_sql[] =
-	"SELECT concat(min(schema_name::text)) FROM replp2p.renamed_schemas, unnest($2) identity"
+	"SELECT concat(min(schema_name::text)) FROM replp2p.renamed_schemas,"
+	" unnest($2::text[]) identity"
 	" WHERE number > $1 AND strpos(translate(' ' || identity || '.', '(,', '  '),"
 	"  translate(' ' || quote_ident(schema_name) || '.', '(,', '  ')) > 0"
-	" AND strpos(lower(replace($3 || array_to_string($4, ' ') || $5, '\"', '')),"
+	" AND strpos(lower(replace($3 || array_to_string($4::text[], ' ') || $5, '\"', '')),"
 	"  lower(replace(schema_name, '\"', '') COLLATE \"default\")) > 0";
 
 void

@@ -111,7 +111,7 @@ table_change(Oid relation, bool exclude, bool copies)
 		RpArg table = rp_arg_oid(relation);
 
 		rp_catalog_run("WITH f AS (UPDATE replp2p.former_node SET is_known = false)"
-					   " INSERT INTO replp2p.included_tables SELECT $1"
+					   " INSERT INTO replp2p.included_tables SELECT $1::oid"
 					   " UNION SELECT relid::oid FROM pg_partition_tree($1) ON CONFLICT DO NOTHING",
 					   SPI_OK_INSERT, &table, 1);
 		if (!copies)

@@ -20,11 +20,12 @@
 #include "query/catalog.h"
 #include "tables/dropped.h"
 
-#define TABLE_EXISTS "SELECT FROM pg_catalog.pg_class WHERE oid = relation"
+#define TABLE_EXISTS "EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)"
 #define CONSTRAINT_EXISTS \
-	"SELECT FROM pg_catalog.pg_constraint WHERE conrelid = relation AND conname = constraint_name"
+	"EXISTS (SELECT FROM pg_catalog.pg_constraint" \
+	" WHERE conrelid = relation AND conname = constraint_name)"
 
-/* Our tables, each with a query that finds the object of a row. */
+/* Our tables, each with a condition that is true if the object of a row exists. */
 static const struct
 {
 	const char *table;
@@ -75,8 +76,7 @@ rows_delete(const char *table, const char *object)
 {
 	/* relation 0: the row waits for a table that this node does not have yet */
 	const char *rows =
-		psprintf("SELECT ctid FROM replp2p.%s WHERE relation::oid <> 0 AND NOT EXISTS (%s)", table,
-				 object);
+		psprintf("SELECT ctid FROM replp2p.%s WHERE relation::oid <> 0 AND NOT %s", table, object);
 	uint64 n = rp_catalog_execute(rows, SPI_OK_SELECT, NULL, 0);
 
 	if (n > 0 && rp_catalog_execute(psprintf("DELETE FROM replp2p.%s"
