@@ -32,8 +32,8 @@ foreach my $file (glob('src/pg/*.c src/pg/*/*.c src/core/*.c'))
 	$points{$1} = 1 while $source =~ /RP_CRASH_POINT\("(\w+)"\)/g;
 }
 cmp_ok(scalar keys %points, '>', 0, 'there are crash points in the sources');
-# reached in other situations: t/membership/late_writes.pl, t/gossip/failure_detection.pl, t/placement/replicas.pl, t/compare/repair.pl, t/rejoin/differences.pl, t/rejoin/automatic.pl, t/compare/repair_not_started.pl,
-# t/membership/no_founder_left.pl, t/leader/lost.pl, t/leader/void_commits.pl, t/apply/parallel_workers_end.pl, t/rejoin/after_start.pl
+# reached in other situations: t/membership/late_writes.pl, t/gossip/failure_detection.pl, t/placement/replicas.pl, t/compare/repair.pl, t/rejoin/differences.pl, t/rejoin/automatic.pl, t/compare/sync_table.pl,
+# t/membership/no_founder_left.pl, t/leader/lost.pl, t/leader/void_commits.pl, t/apply/parallel_workers_end.pl, t/rejoin/invites.pl
 delete @points{qw(leave_before_row leave_after_row gossip_before_question copy_before_snapshot table_copied placement_drop repair_before_commit repair_before_adopt join_before_differences rejoin_has_left
 	release_before_clear release_after_clear leader_before_round rejoin_has_invite parallel_before_write parallel_written parallel_certified
 	gossip_before_incarnation rejoin_has_asked)};

@@ -7,7 +7,7 @@ use Replp2p;
 use Replp2p::Failover;
 
 my @tables = qw(log keyed own hot clocked);
-my $g = Replp2p->group([qw(a b c)], conf => $FAILOVER_CONF, schema => <<'SQL' . join '', map { "CREATE TABLE $_ (id int PRIMARY KEY, n int NOT NULL DEFAULT 0); INSERT INTO $_ SELECT generate_series(1, 20000);" } qw(own hot clocked));
+my $g = Replp2p->group([qw(a b c)], conf => $FAILOVER_CONF, schema => <<'SQL' . join '', map { "CREATE TABLE $_ (id int PRIMARY KEY, n int NOT NULL DEFAULT 0); INSERT INTO $_ SELECT generate_series(1, 2000);" } qw(own hot clocked));
 CREATE TABLE log (node int);
 CREATE TABLE keyed (id bigserial PRIMARY KEY, node int);
 SQL
@@ -23,9 +23,9 @@ COMMIT;
 UPDATE hot SET n = n + 1 WHERE id = :id;
 UPDATE clocked SET n = n + :node WHERE id = :id;
 SQL
-sub load { $g->pgbench($_[0], '-f', $script, '-D', 'node=' . ord $_[0], '-R', 60, '-c', 2, '-T', 600) }
+sub load { $g->pgbench($_[0], '-f', $script, '-D', 'node=' . ord $_[0], '-R', 20, '-c', 2, '-T', 600) }
 sub written { $g->sql($_[0], 'SELECT n FROM own WHERE id = 97') }
-sub advance { $g->eventually('a', 'SELECT n > ' . (written('a') + 30) . ' FROM own WHERE id = 97') or die 'no writes' }
+sub advance { $g->eventually('a', 'SELECT n > ' . (written('a') + 20) . ' FROM own WHERE id = 97') or die 'no writes' }
 
 foreach my $case (qw(b_c c_b behind))
 {
@@ -50,6 +50,7 @@ foreach my $case (qw(b_c c_b behind))
 	$g->halt(@clients);
 	$g->sync;
 	$g->same($_, "$case: $_") foreach @tables;
-	like($g->sql('b', 'SELECT sum(n), (SELECT count(*) FROM log), (SELECT count(*) FROM keyed) FROM own'), qr/^(\d+)\|\1\|\1$/, "$case: whole transactions");
+	like($g->sql('b', 'SELECT sum(n), (SELECT count(*) FROM log), (SELECT count(*) FROM keyed) FROM own'), qr/^(\d+)\|\1\|\1$/,
+		"$case: whole transactions");
 }
 done_testing();

@@ -1,0 +1,92 @@
+# What followers can write, and how they hold up the leader or wait for it.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+use Replp2p::Cases;
+use Replp2p::Leader;
+
+cases([qw(a b c)], { conf => $LEADER_CONF },
+	# The leader has taken no schema lock.
+	'After the leader is switched off, a schema change waits for those of the leader' => sub {
+		my ($g) = @_;
+
+		$g->sql('b', 'CREATE TABLE t (id int PRIMARY KEY)');
+		$g->sync;
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->sql('b', 'SELECT replp2p.pause_apply()');
+		$g->sql('a', 'ALTER TABLE t ADD n int; SELECT replp2p.set_leader()');
+		$g->eventually('b', 'SHOW transaction_read_only', 'off') or die leader_report($g);
+		like(refusal($g, 'b', q{SET replp2p.ddl_lock_timeout = '1s'; ALTER TABLE t ADD n text}),
+			qr/of node "a" is not applied here yet/, 'a node that lags waits');
+		$g->sql('b', 'SELECT replp2p.resume_apply()');
+		unlike(refusal($g, 'b', 'ALTER TABLE t DROP n'), qr/ERROR/, 'until it has caught up');
+	},
+
+	'Flow control is on by default on the leader, and only there' => sub {
+		my ($g) = @_;
+
+		$g->ddl(<<~'SQL');
+			CREATE TABLE slow (n int);
+			CREATE FUNCTION rest() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN NULL; END';
+			CREATE TRIGGER rest AFTER INSERT ON slow FOR EACH ROW EXECUTE FUNCTION rest();
+			ALTER TABLE slow ENABLE REPLICA TRIGGER rest;
+			SQL
+		my $FLOW = 'SELECT DISTINCT state, max_lag FROM replp2p.stat_flow';
+
+		foreach ([ 'a', 'b' ], [ 'b', 'a' ])
+		{
+			my ($leader, $follower) = @$_;
+
+			leader_set($g, $leader);
+			all_follow($g);
+			ok($g->eventually($leader, $FLOW, 'applying|00:00:10'), "on for the leader $leader");
+			ok($g->eventually($follower, $FLOW, 'off|'), "off for $follower");
+		}
+
+		my $writer = $g->psql('b', "DO 'BEGIN LOOP INSERT INTO slow SELECT generate_series(1, 50); COMMIT; END LOOP; END';\n");
+		ok($g->eventually('b', 'SELECT sum(delayed_transactions) > 10 FROM replp2p.stat_flow'), 'slow followers delay a writer');
+		# a commit on a leader ignores a cancellation, so it is repeated
+		ok($g->eventually('b', "SELECT count(pg_cancel_backend(pid)) = 0 FROM pg_stat_activity
+			WHERE application_name = '$writer->{application}'"), 'it can be canceled');
+		$writer->{handle}->kill_kill;
+
+		$g->set('b', 'replp2p.max_lag', 0);
+		ok($g->eventually('b', $FLOW, 'off|'), '0 switches it off on a leader');
+		$g->sql('b', 'SELECT replp2p.set_leader()');
+	},
+
+	'set_writable() covers the partitions of a table, and the only node that can lead is not evicted' => sub {
+		my ($g) = @_;
+
+		$g->ddl(<<~'SQL');
+			CREATE TABLE root (id int PRIMARY KEY) PARTITION BY LIST (id);
+			CREATE TABLE other PARTITION OF root DEFAULT;
+			CREATE TABLE middle PARTITION OF root FOR VALUES IN (1) PARTITION BY LIST (id);
+			CREATE TABLE leaf PARTITION OF middle DEFAULT;
+			SQL
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->ddl(q{SELECT replp2p.set_writable('middle', 'anywhere')});
+		unlike(refusal($g, 'b', 'INSERT INTO leaf VALUES (1)'), qr/ERROR/, 'a partition includes its own partitions');
+		like(refusal($g, 'b', 'INSERT INTO other VALUES (2)'), qr/25006/, 'and no others');
+		like(refusal($g, 'a', 'ALTER TABLE other ADD FOREIGN KEY (id) REFERENCES leaf'), qr/connects a table/,
+			'also for foreign keys');
+		like(refusal($g, 'a', q{SELECT replp2p.set_writable('root', 'leader')}), qr/partition .* is writable anywhere/,
+			'the root is not of the leader meanwhile');
+		like(refusal($g, 'a', "SELECT replp2p.set_writable('$_', 'anywhere')"), qr/table of a user/, "$_ has no kind")
+		  foreach 'pg_class', 'replp2p.members';
+		like(refusal($g, 'a', q{CREATE TEMP TABLE p (); SECURITY LABEL FOR replp2p_writable ON TABLE p IS 'anywhere'}),
+			qr/only a permanent/, 'nor has a temporary table');
+		$g->ddl('CREATE ROLE ann LOGIN; CREATE TABLE hers (); ALTER TABLE hers OWNER TO ann');
+		like($g->sql_as('ann', 'a', q{SECURITY LABEL FOR replp2p_writable ON TABLE hers IS 'anywhere'}), qr/permission denied/,
+			'a label is no way around EXECUTE');
+
+		$g->ddl("SELECT replp2p.set_node_role('$_', 'read_only')") foreach 'b', 'c';
+		$g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.stat_members WHERE role = 'read_only'});
+		like(refusal($g, 'b', q{SELECT replp2p.evict_node('a')}), qr/no running member could lead/,
+			'the only candidate is not evicted');
+	});
+
+done_testing();
