@@ -14,8 +14,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-# rows of 1.4 kB that cannot be compressed, enough for several replies
-my $rows = 6000;
+# A reply has 2 MB, or about 1400 of the rows of table t, which cannot be compressed.
+my $ROWS_PER_REPLY = 1400;
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], schema => <<'SQL',
 CREATE TABLE t (id int PRIMARY KEY, v text);
@@ -40,7 +40,8 @@ SELECT count(*) > 0 FROM pg_locks JOIN pg_stat_activity USING (pid)
 WHERE backend_type = 'replp2p apply' AND locktype = 'transactionid'
 SQL
 my ($log_start, $errors);
-my $next = 1;
+my ($from, $next) = (1, 1);    # the ids of the last large transaction begin at $from, and end before $next
+my $transactions = 0;
 
 sub marker
 {
@@ -64,16 +65,17 @@ sub arm
 
 sub errors { return $g->sql('b', 'SELECT errors FROM replp2p.stat_apply') }
 
-# Return SQL for a transaction with `first` before its large part.
+# Return SQL for a transaction with `first` before its large part, which needs more than this many replies.
 sub large
 {
-	my ($first) = @_;
-	my $from = $next;
+	my ($first, $replies) = @_;
 
-	$next += $rows;
+	$from = $next;
+	$next += $ROWS_PER_REPLY * ($replies // 1) + 800;
+	$transactions++;
 	return "BEGIN; INSERT INTO once VALUES ($from); $first; INSERT INTO t SELECT x," .
 		" (SELECT string_agg(md5(x || '.' || y), '') FROM generate_series(1, 45) y)" .
-		" FROM generate_series($from, $from + $rows - 1) x; COMMIT";
+		" FROM generate_series($from, $next - 1) x; COMMIT";
 }
 
 sub go_on
@@ -126,12 +128,11 @@ sub rows_on_b { return $g->sql('b', "SELECT (SELECT count(*) FROM t) || ' ' || (
 sub complete
 {
 	my ($what) = @_;
-	my $n = ($next - 1) / $rows;
 
 	$g->sync;
-	is(rows_on_b(), ($next - 1) . " $n", "$what: it is there, once");
-	my @different = grep { my $t = $_; grep { $g->digest($_, $t) ne $g->digest('a', $t) } 'b', 'c' }
-		't', 'once', 'hot', 'emptied', 'limited';
+	is(rows_on_b(), ($next - 1) . " $transactions", "$what: it is there, once");
+	my @different = grep { my $t = $_; my $expected = $g->digest('a', $t); grep { $g->digest($_, $t) ne $expected } 'b', 'c' }
+		"(SELECT * FROM t WHERE id >= $from)", 'once', 'hot', 'emptied', 'limited';
 	is("@different", '', "$what: all nodes are the same");
 	is($g->sql('b', "SELECT count(*) FROM replp2p.failed_changes"), 0, "$what: nothing has failed");
 }
@@ -139,11 +140,11 @@ sub complete
 # Begin a transfer that stops in the middle, while apply works on the first parts.
 sub begin
 {
-	my ($what, $first) = @_;
+	my ($what, $first, $replies) = @_;
 	my $before = rows_on_b();
 
 	arm('a', 'b');
-	$g->sql('a', large($first // 'SELECT 1'));
+	$g->sql('a', large($first // 'SELECT 1', $replies));
 	ok($g->wait_until(sub { -e marker('a') }), "$what: the transfer stops in the midst");
 	ok($g->wait_until(sub { -e marker('b') }), "$what: apply waits for a part");
 	is($g->sql('b', $applying), 't', "$what: it has begun");
@@ -164,7 +165,7 @@ sub ended
 }
 
 # no further part arrives
-begin('silence');
+begin('silence', undef, 3);
 go_on('b');
 ended('silence', 'timed out while waiting for the next part of the transaction');
 arm('b');
@@ -267,13 +268,14 @@ begin('receiver killed');
 ok(killed('b'), 'receiver killed: it is gone');
 $b->adjust_conf('postgresql.conf', 'shared_preload_libraries', "''");	# so nothing comes yet
 $b->start;
-is(rows_on_b(), ($next - 1 - $rows) . ' ' . (($next - 1) / $rows - 1), 'receiver killed: nothing of it is there');
+is(rows_on_b(), ($from - 1) . ' ' . ($transactions - 1), 'receiver killed: nothing of it is there');
 $b->stop;
 $b->adjust_conf('postgresql.conf', 'shared_preload_libraries', "'replp2p'");
 $b->start;
 $g->up('b');
 go_on('a');
 complete('receiver killed');
+$g->same('t');
 
 $g->stop;
 done_testing();

@@ -1,40 +1,112 @@
-# A displaced row comes back like the rows that have stayed in its table. If it cannot, it holds up no other one.
+# Schema changes of a table that has displaced rows.
 use strict;
 use warnings;
-use Test::More;
+
 use Replp2p;
+use Replp2p::Cases;
+use Test::More;
 
-my $g = Replp2p->group([qw(a b)], schema => 'CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, v text)');
+cases([qw(a b)],
+	# The command does not see them.
+	'A new constraint is not taken as valid before the displaced rows have come back' => sub {
+		my ($g) = @_;
 
-# CREATE INDEX also indexes deleted rows, as long as a snapshot may see them.
-sub outlive_snapshots
-{
-	my $xid = $g->sql('a', 'SELECT pg_current_xact_id()');
-	$g->eventually('a', "SELECT count(*) = 0 FROM pg_stat_activity WHERE backend_xmin::text::bigint <= $xid") or die 'a snapshot is held';
-}
+		$g->ddl(<<~'SQL');
+			CREATE DOMAIN price AS int;
+			CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int);
+			CREATE TABLE priced (id int PRIMARY KEY, u int UNIQUE, n price);
+			CREATE TABLE noted (LIKE t INCLUDING ALL, note text);
+			CREATE TABLE two (id int PRIMARY KEY, u int, n int);
+			SQL
 
-$g->ddl_at_once(a => 'INSERT INTO t VALUES (1, 1)',
-	a => q{INSERT INTO t SELECT 2, 2, string_agg(md5(i::text), '') FROM generate_series(1, 200) i},
-	b => 'INSERT INTO t VALUES (11, 1), (12, 2)');
-outlive_snapshots();
-$g->ddl(<<'SQL');
-SET client_encoding = LATIN1; ALTER TABLE t ADD paid bool, ADD k text NOT NULL DEFAULT chr(233);
-ALTER TABLE t ALTER paid SET DEFAULT true, ALTER k SET DEFAULT 'new';
-VACUUM FULL t; CREATE INDEX ON t (v)
-SQL
-$g->sql('a', 'DELETE FROM t');
-foreach my $name (qw(a b))
-{
-	ok($g->eventually($name, 'SELECT id FROM t', 1), "$name goes on after a row that fits into no index");
-	is($g->sql($name, 'SELECT paid, ascii(k) FROM t'), '|233', 'new columns have the values of old rows');
-	is($g->sql($name, 'SELECT key FROM replp2p.displaced'), '{"id": 2}', 'the other row is kept');
-}
-$g->ddl('BEGIN; CREATE INDEX ON t ((100 / (id - 2))); ALTER TABLE t DROP v; ALTER TABLE t RENAME u TO w; COMMIT');
-is($g->sql($_, 'SELECT row FROM replp2p.displaced'), '{"w": 2, "id": 2}', "the view on $_ does not show a dropped column") foreach qw(a b);
+		# Let a row of a displace one of b, which the command of a does not allow.
+		my sub displace
+		{
+			my ($table, $command) = @_;
 
-$g->ddl('CREATE TABLE x (id int PRIMARY KEY, u int UNIQUE)');
-$g->ddl_at_once(a => 'INSERT INTO x VALUES (1, 1)', a => 'INSERT INTO x VALUES (0, 2)', b => 'INSERT INTO x VALUES (11, 1), (12, 2)');
-outlive_snapshots();
-$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x');
-ok($g->eventually($_, 'SELECT id FROM x', 1), "$_ goes on after a row for which a unique expression fails") foreach qw(a b);
+			$g->sql_all('SELECT replp2p.pause_apply()');
+			$g->sql('b', "INSERT INTO $table VALUES (1, 1, -1)");
+			$g->sql('a', "INSERT INTO $table VALUES (2, 1, 5); SET replp2p.ddl_lock = off; $command");
+			$g->sql_all('SELECT replp2p.resume_apply()');
+		}
+
+		my $valid = q{SELECT convalidated FROM pg_constraint WHERE conname = 't_n_check'};
+		displace('t', 'ALTER TABLE t ADD CHECK (n > 0)');
+		$g->sync;
+		is($g->sql('b', $valid), 'f', 'the CHECK of a table is relaxed');
+		like(eval { $g->sql('a', "ALTER TABLE t $_") } // $@, qr/has displaced rows/, "a node that has the row refuses $_")
+		  foreach 'ADD CHECK (n <> -1)', 'ALTER n SET NOT NULL', 'ADD z int CHECK (n <> -1)';
+		like(eval { $g->sql('a',
+			'CREATE TABLE p (LIKE t) PARTITION BY LIST (id); ALTER TABLE p ATTACH PARTITION t FOR VALUES IN (2)') } // $@,
+			qr/has displaced rows/, 'and a partition bound');
+		is(eval { $g->sql('a', 'BEGIN; ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES t NOT VALID;
+			ALTER TABLE t VALIDATE CONSTRAINT f; ROLLBACK') } // $@,
+			'', 'but not a foreign key');
+		$g->sql('a', 'DELETE FROM t');
+		$g->eventually($_, 'SELECT n FROM t', -1) foreach qw(a b);
+		is($g->sql('b', q{SELECT count(*) FROM replp2p.health() h WHERE h::text ~ 't_n_check'}), 1,
+			'health() names it when the row is back');
+		$g->sql('a', 'UPDATE t SET n = 1');
+		ok($g->eventually('b', $valid), 'it is validated after the correction');
+
+		displace('two', 'ALTER TABLE two ADD UNIQUE (u), ADD CHECK (n > 0)');
+		$g->sync;
+		is($g->sql('b', $valid =~ s/t_n/two_n/r), 'f', 'it is also relaxed if its own command displaces the row');
+
+		displace('noted', q{UPDATE noted SET note = ''; ALTER TABLE noted ALTER note SET NOT NULL, ADD z int CHECK (z > 0)});
+		$g->sync;
+		$g->sql('a', 'DELETE FROM noted');
+		ok($g->eventually($_, 'SELECT n FROM noted', -1), "a row with a NULL comes back on $_") foreach qw(a b);
+
+		displace('priced', 'ALTER DOMAIN price ADD CHECK (VALUE > 0)');
+		ok($g->eventually('b', q{SELECT error_message ~ 'has displaced rows' FROM replp2p.failed_changes}),
+			'the CHECK of a domain waits');
+		$g->sql('b', 'INSERT INTO priced VALUES (1, 2, 1)');
+		$g->sync;
+		$g->same('priced', 'until the row is written again');
+	},
+
+	'A displaced row comes back like the rows that have stayed, or else holds up no other one' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, v text)');
+
+		# CREATE INDEX also indexes deleted rows, as long as a snapshot may see them.
+		my sub outlive_snapshots
+		{
+			my $xid = $g->sql('a', 'SELECT pg_current_xact_id()');
+			$g->eventually('a', "SELECT count(*) = 0 FROM pg_stat_activity WHERE backend_xmin::text::bigint <= $xid")
+			  or die 'a snapshot is held';
+		}
+
+		$g->ddl_at_once(a => 'INSERT INTO t VALUES (1, 1)',
+			a => q{INSERT INTO t SELECT 2, 2, string_agg(md5(i::text), '') FROM generate_series(1, 200) i},
+			b => 'INSERT INTO t VALUES (11, 1), (12, 2)');
+		outlive_snapshots();
+		$g->ddl(<<~'SQL');
+			SET client_encoding = LATIN1;
+			ALTER TABLE t ADD paid bool, ADD k text NOT NULL DEFAULT chr(233);
+			ALTER TABLE t ALTER paid SET DEFAULT true, ALTER k SET DEFAULT 'new';
+			VACUUM FULL t;
+			CREATE INDEX ON t (v)
+			SQL
+		$g->sql('a', 'DELETE FROM t');
+		foreach my $name (qw(a b))
+		{
+			ok($g->eventually($name, 'SELECT id FROM t', 1), "$name goes on after a row that fits into no index");
+			is($g->sql($name, 'SELECT paid, ascii(k) FROM t'), '|233', 'new columns have the values of old rows');
+			is($g->sql($name, 'SELECT key FROM replp2p.displaced'), '{"id": 2}', 'the other row is kept');
+		}
+		$g->ddl('BEGIN; CREATE INDEX ON t ((100 / (id - 2))); ALTER TABLE t DROP v; ALTER TABLE t RENAME u TO w; COMMIT');
+		is($g->sql($_, 'SELECT row FROM replp2p.displaced'), '{"w": 2, "id": 2}', "the view on $_ does not show a dropped column")
+		  foreach qw(a b);
+
+		$g->ddl('CREATE TABLE x (id int PRIMARY KEY, u int UNIQUE)');
+		$g->ddl_at_once(a => 'INSERT INTO x VALUES (1, 1)', a => 'INSERT INTO x VALUES (0, 2)',
+			b => 'INSERT INTO x VALUES (11, 1), (12, 2)');
+		outlive_snapshots();
+		$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x');
+		ok($g->eventually($_, 'SELECT id FROM x', 1), "$_ goes on after a row for which a unique expression fails") foreach qw(a b);
+	});
+
 done_testing();

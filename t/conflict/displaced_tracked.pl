@@ -1,6 +1,6 @@
 # Tables that have a conflict handler or a column merge besides a second unique index, case by case.
 # Each case once ended with different rows on the nodes. contrib/sim found them by trying all small
-# histories (setting unique_and_custom and similar ones). t/conflict/unique_tracked.pl runs a storm over
+# histories (setting unique_and_custom and similar ones). t/conflict/unique_storms.pl runs a storm over
 # such tables.
 #
 #   - a truncate that has not seen two rows, which a custom function keeps

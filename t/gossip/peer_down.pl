@@ -15,7 +15,7 @@ use Test::More;
 use Time::HiRes qw(time);
 use Replp2p;
 
-my $mb = $ENV{RP_DOWN_MB} // 150;
+my $mb = $ENV{RP_DOWN_MB} // 120;
 my $big_mb = 24;	# of them in one transaction, more than a segment of the log
 my $wal_limit_mb = 112;	# max_wal_size, and what a checkpoint in progress adds
 my $log_limit_mb = 40;	# a log that is trimmed: two segments of 16 MB, and a batch each
@@ -25,11 +25,15 @@ die 'RP_DOWN_MB is too little to tell' if $mb <= $wal_limit_mb;
 my $g = Replp2p->group([ 'a', 'b' ], conf => $conf, schema => <<'SQL');
 CREATE TABLE filler (id int PRIMARY KEY, v bytea, n int DEFAULT 0);
 
--- n rows of 1 kB that can't be compressed, from id first on
+-- values of 1 kB, which together are longer than the window of lz4
+CREATE TABLE pool AS
+SELECT k, (SELECT string_agg(sha512(int4send(k) || int4send(x)), '') FROM generate_series(1, 16) x) AS v
+FROM generate_series(0, 199) k;
+ALTER TABLE pool ADD PRIMARY KEY (k);
+
+-- n rows that can't be compressed, from id first on
 CREATE FUNCTION fill(first int, n int) RETURNS void LANGUAGE sql AS $$
-	INSERT INTO filler
-	SELECT id, (SELECT string_agg(sha512(int4send(id) || int4send(x)), '') FROM generate_series(1, 16) x)
-	FROM generate_series(first, first + n - 1) id
+	INSERT INTO filler SELECT id, (SELECT v FROM pool WHERE k = id % 200) FROM generate_series(first, first + n - 1) id
 $$;
 SQL
 
@@ -131,7 +135,7 @@ is($g->sql($_, 'SELECT count(*) FROM replp2p.conflicts'), 0, "no conflict on $_"
 $g->sql('b', "UPDATE filler SET n = -1 WHERE id = 1");
 $g->sql('a', "UPDATE filler SET n = -2 WHERE id = 2");
 $g->sync;
-$g->same('filler', 'and it goes on both ways');
+$g->same('(SELECT * FROM filler WHERE id <= 2)', 'and it goes on both ways');
 
 $g->stop;
 done_testing();

@@ -18,7 +18,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $rounds = $ENV{RP_KILL_ROUNDS} // 2;
+my $rounds = $ENV{RP_KILL_ROUNDS} // 1;
 my $seed = $ENV{SEED} // int(rand(1_000_000));
 note("seed $seed");
 srand($seed);

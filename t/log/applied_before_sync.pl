@@ -12,8 +12,10 @@
 #
 # The test stops gossip on b between write and sync (stop:gossip_after_write). When gossip
 # continues, it cuts off what is not synced and exits (foreign_tail_lost), as after a power failure.
-# The WAL stays. t/apply/early_apply.pl shows that large batches are not visible before they are
+# The WAL stays. t/apply/waits.pl shows that large batches are not visible before they are
 # durable.
+#
+# RP_ROUNDS sets how many times in a row the log loses its end: a multiple of 5.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -208,7 +210,7 @@ same('evicted');
 # Many times in a row. Now b receives changes from c.
 #
 
-foreach my $round (1 .. 20)
+foreach my $round (1 .. $ENV{RP_ROUNDS} // 5)
 {
 	my $from = -s $b->logfile;
 

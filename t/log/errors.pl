@@ -1,0 +1,133 @@
+# Errors after which rows could be lost, or could differ. Each is reported, and no acknowledged row is lost.
+use strict;
+use warnings;
+
+use PostgreSQL::Test::Utils;
+use Replp2p;
+use Replp2p::Cases;
+use Test::More;
+
+cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
+	'Recovery does not take the bytes of a row for records of the change log, even if they look like that' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY)');
+
+		my sub crc32c
+		{
+			my $crc = 0xffffffff;
+			foreach my $byte (unpack 'C*', shift)
+			{
+				$crc ^= $byte;
+				$crc = ($crc >> 1) ^ ($crc & 1 ? 0x82f63b78 : 0) foreach 1 .. 8;
+			}
+			return $crc ^ 0xffffffff;
+		}
+
+		my $segment = $g->last_segment($g->log_folder('a', 'a'));
+		$g->node('a')->stop;
+		my $log = slurp_file($segment);
+
+		# The first record is a position. The forger knows all of it, except for the salt in its last eight bytes.
+		my ($length, undef, $type, $rest) = unpack 'V3 a*', $log;
+		my $payload = substr($rest, 0, $length - 8) . "\0" x 8;
+		my $forged = pack('V3', $length, crc32c(pack('V2', $type, $length) . $payload), $type) . $payload;
+
+		# Append the beginning of a batch with such a row, as a full disk leaves it.
+		my $end = 0;
+		while (my $size = unpack 'V', substr($log, $end)) { $end += 12 + $size }
+		truncate $segment, $end or die;
+		append_to_file($segment, pack('V3', 1_000_000, 0, 1) . $forged x 2);
+
+		my $offset = -s $g->node('a')->logfile;
+		$g->node('a')->start;
+		$g->node('a')->wait_for_log(qr/removed \d+ bytes from the end of change log|is damaged at byte/, $offset);
+		unlike(slurp_file($g->node('a')->logfile, $offset), qr/is damaged/, 'the torn record is no damage') or die;
+		$g->up('a');
+		$g->sql('a', 'INSERT INTO t VALUES (1)');
+		$g->sync;
+		$g->same('t', 'the node goes on');
+	},
+
+	'A node that starts with a file that it may not use loses no row of its clients' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id serial PRIMARY KEY, node text)');
+		my $b = $g->node('b');
+		my $acknowledged = 0;
+		$acknowledged += $g->sql_all('INSERT INTO t DEFAULT VALUES');
+		$g->sync;
+		my ($folder) = map { s{/node\.key$}{}r } glob($b->data_dir . '/replp2p/*/node.key');
+		foreach my $case (
+			[ 'the key file', "$folder/node.key" ],
+			[ 'its own change log', Replp2p->last_segment($g->log_folder('b', 'b')) ],
+			[ 'the change log of a', Replp2p->last_segment($g->log_folder('b', 'a')) ],
+			[ 'the version index', "$folder/versions" ])
+		{
+			my ($what, $path) = @$case;
+			my $mode = (stat $path)[2] // die "$path: $!";
+
+			$b->stop;
+			my $offset = -s $b->logfile;
+			chmod 0, $path;
+			$b->start;
+			my $error = qr/ERROR: .*(Permission denied|wrong owner or permissions)/;
+			ok($g->wait_until(sub { slurp_file($b->logfile, $offset) =~ $error }), "$what: the log has the error");
+			ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() WHERE status <> 'OK'"), "$what: health() reports it");
+			$acknowledged += grep { $g->node($_)->psql('postgres', "INSERT INTO t (node) VALUES ('$_')") == 0 } $g->names;
+			chmod $mode & 0777, $path;
+			$g->restart('b', 'fast');
+			$g->up('b');
+			$g->sync;
+			is($g->sql($_, 'SELECT count(*) FROM t'), $acknowledged, "$what: $_ has each acknowledged row once") foreach $g->names;
+		}
+	},
+
+	'A command that would take away what a rule needs is refused' => sub {
+		my ($g) = @_;
+
+		$g->ddl(<<~'SQL');
+			CREATE TABLE counted (id int PRIMARY KEY, other int NOT NULL, n int NOT NULL);
+			CREATE TABLE placed (id int PRIMARY KEY);
+			SQL
+
+		# Test that a statement fails on a node with this error.
+		my sub refused
+		{
+			my ($name, $sql, $error, $what) = @_;
+			my (undef, undef, $message) = $g->node($name)->psql('postgres', $sql);
+			like($message, $error, $what);
+		}
+
+		$g->ddl("SELECT replp2p.set_column_merge('counted', 'n', 'counter'); INSERT INTO counted VALUES (1, 1, 0)");
+		refused('a', 'ALTER TABLE counted DROP CONSTRAINT counted_pkey, ADD PRIMARY KEY (other)',
+			qr/cannot replace the key of table "counted"/, 'a counter keeps its key');
+		refused('a', 'ALTER TABLE counted ALTER other TYPE bigint', qr/cannot rewrite table "counted"/,
+			'and the versions of its rows');
+		refused('b', "BEGIN; SELECT replp2p.leave_group(force => true); PREPARE TRANSACTION 'p'",
+			qr/cannot PREPARE a transaction that has changed the node/, 'a departure cannot be prepared');
+
+		$g->ddl('CREATE ROLE app');
+		$g->ddl('ALTER TABLE placed OWNER TO app');
+		$g->ddl("INSERT INTO placed VALUES (1); SELECT replp2p.set_placement('placed', 1); SELECT replp2p.drain_node('b')");
+		refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a replica of table "placed"/,
+			'the last node that can have a replica is not drained');
+		$g->ddl('DROP TABLE placed');
+	},
+
+	'No node invents values of a new column for the rows that only one node has, in a table without a key' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE empty (id int)');
+		$g->sql_all('SELECT replp2p.pause_apply()');
+		$g->sql('b', 'INSERT INTO empty VALUES (1), (2)');
+		$g->sql('a', 'ALTER TABLE empty ADD r float8 DEFAULT random()');
+		$g->sql_all('SELECT replp2p.resume_apply()');
+		ok($g->eventually('a', "SELECT error_message ~ 'has no value for new column' FROM replp2p.failed_changes"),
+			'a invents no value for the rows');
+		ok($g->eventually('b', "SELECT error_message ~ 'no common value for new column' FROM replp2p.failed_changes"),
+			'nor does b');
+		is($g->sql('b', 'SELECT count(*) FROM empty'), 2, 'which keeps them');
+	});
+
+done_testing();
