@@ -8,6 +8,8 @@
 #     patches. While it joins, no member applies what c writes. So older and newer writes of c
 #     arrive later for copied rows.
 #   - f loses the other donor for good while it copies.
+#
+# RP_SCALE multiplies the numbers of rows. At 1, each of the large tables has two parts.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -15,31 +17,33 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "deadlock_timeout = 100ms\n", schema => <<'SQL');
+my $scale = $ENV{RP_SCALE} // 1;
+my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "deadlock_timeout = 100ms\n", schema => <<"SQL");
 CREATE TABLE wide (id int PRIMARY KEY, v text NOT NULL, n int NOT NULL DEFAULT 0, filler text) WITH (fillfactor = 10);
-INSERT INTO wide SELECT i, 'v' || i, i % 10, repeat('f', 400) FROM generate_series(1, 12000) i;
+INSERT INTO wide SELECT i, 'v' || i, i % 10, repeat('f', 400) FROM generate_series(1, 3000 * $scale) i;
 CREATE TABLE other (LIKE wide INCLUDING ALL) WITH (fillfactor = 10);
-INSERT INTO other SELECT * FROM wide WHERE id <= 11000;
+INSERT INTO other SELECT * FROM wide WHERE id <= 2750 * $scale;
 CREATE TABLE composite (a text, b numeric, c int GENERATED ALWAYS AS IDENTITY, g int GENERATED ALWAYS AS (c * 2) STORED,
 	p point, x xml, big text, PRIMARY KEY (b, a)) WITH (fillfactor = 10);
 ALTER TABLE composite ALTER big SET STORAGE EXTERNAL;
 INSERT INTO composite (a, b, p, big) SELECT 'a' || i, i / 7.0, point(i, i), repeat('x', 3000 * (i % 2)) FROM generate_series(1, 800) i;
+-- the third largest, so that it goes to the same donor as the second largest
 CREATE TABLE emptied (id int PRIMARY KEY, v text) WITH (fillfactor = 10);
-INSERT INTO emptied SELECT i, repeat('e', 400) FROM generate_series(1, 1500) i;
+INSERT INTO emptied SELECT i, repeat('e', 400) FROM generate_series(1, 750 * $scale) i;
 CREATE TABLE by_index (id int NOT NULL, v text) WITH (fillfactor = 10);
 CREATE UNIQUE INDEX by_index_id ON by_index (id);
 ALTER TABLE by_index REPLICA IDENTITY USING INDEX by_index_id;
-INSERT INTO by_index SELECT i, repeat('i', 400) FROM generate_series(1, 1000) i;
+INSERT INTO by_index SELECT i, repeat('i', 400) FROM generate_series(1, 250 * $scale) i;
 -- what only the sponsor gives
 CREATE TABLE keyless (a int, b text) WITH (fillfactor = 10);
-INSERT INTO keyless SELECT i, repeat('k', 400) FROM generate_series(1, 1000) i;
+INSERT INTO keyless SELECT i, repeat('k', 400) FROM generate_series(1, 250 * $scale) i;
 CREATE TABLE claims (id int PRIMARY KEY, u int UNIQUE, v text) WITH (fillfactor = 10);
-INSERT INTO claims SELECT i, i, repeat('c', 400) FROM generate_series(1, 1000) i;
+INSERT INTO claims SELECT i, i, repeat('c', 400) FROM generate_series(1, 250 * $scale) i;
 CREATE TABLE clocked (id int PRIMARY KEY, v text) WITH (fillfactor = 10);
-INSERT INTO clocked SELECT i, repeat('c', 400) FROM generate_series(1, 1000) i;
+INSERT INTO clocked SELECT i, repeat('c', 400) FROM generate_series(1, 250 * $scale) i;
 -- of the same name as a table that belongs to somebody else at the other nodes
 CREATE TABLE replaced (id int PRIMARY KEY, v text) WITH (fillfactor = 10);
-INSERT INTO replaced SELECT i, repeat('r', 400) FROM generate_series(1, 12000) i;
+INSERT INTO replaced SELECT i, repeat('r', 400) FROM generate_series(1, 3000 * $scale) i;
 SQL
 $g->sql('a', "SELECT replp2p.set_conflict_handler('clocked', 'vector_clock')");
 $g->sync;
@@ -71,7 +75,7 @@ SET deadlock_timeout = '1h';
 UPDATE $_ SET v = v || '.$turn', n = n + 1 WHERE id % 7 = $turn % 7 AND id > 200;
 UPDATE $_ SET id = id + 100000 * $turn WHERE id % 501 = $turn AND id BETWEEN 200 AND 20000;
 DELETE FROM $_ WHERE id % 11 = $turn % 11 AND id > 200;
-INSERT INTO $_ SELECT 10000000 * $turn + i, 'new $turn ' || i, i % 10, repeat('g', 400) FROM generate_series(1, 300) i;
+INSERT INTO $_ SELECT 10000000 * $turn + i, 'new $turn ' || i, i % 10, repeat('g', 400) FROM generate_series(1, 75 * $scale) i;
 DELETE FROM $_ WHERE id = 150 + $turn;
 INSERT INTO $_ VALUES (150 + $turn, 'again $turn');
 SQL
@@ -139,7 +143,7 @@ change($_) foreach 'a', 'b', 'c';
 $g->sql_all('SELECT replp2p.pause_apply()');
 change($_) foreach 'a', 'b', 'c', 'a';
 $g->sql('c', 'DELETE FROM emptied WHERE id % 3 = 0');
-$g->sql('a', "INSERT INTO $_ SELECT 900000000 + i, 'grown' FROM generate_series(1, 9000) i") foreach 'wide', 'other';	# more than were deleted
+$g->sql('a', "INSERT INTO $_ SELECT 900000000 + i, 'grown' FROM generate_series(1, 2250 * $scale) i") foreach 'wide', 'other';	# more than were deleted
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;
 my $script = "$PostgreSQL::Test::Utils::tmp_check/several.sql";

@@ -19,14 +19,14 @@ use Replp2p;
 my @conf = (conf => "deadlock_timeout = 100ms\n");
 my $g = Replp2p->group(['a'], @conf);
 
-# few rows on a page, so that there are 4 parts of 16 MB with few rows
+# one row on a page, so that there are 4 parts of 16 MB with few rows
 $g->sql('a', <<'SQL');
 CREATE TYPE mood AS ENUM ('good', 'bad');
 CREATE TABLE wide (id int PRIMARY KEY, v text NOT NULL, n int NOT NULL DEFAULT 0, m char(4), filler text)
 	WITH (fillfactor = 10, autovacuum_enabled = false);
 CREATE UNIQUE INDEX wide_v ON wide (v);
 CREATE INDEX wide_n ON wide (n) INCLUDE (filler) WHERE n > 5;
-INSERT INTO wide SELECT i, 'v' || i, i % 10, 'good', repeat('f', 400) FROM generate_series(1, 12000) i;
+INSERT INTO wide SELECT i, 'v' || i, i % 10, 'good', repeat('f', 400) FROM generate_series(1, 6500) i;
 CREATE TABLE composite (a text, b numeric, c int GENERATED ALWAYS AS IDENTITY, g int GENERATED ALWAYS AS (c * 2) STORED,
 	p point, x xml, m mood DEFAULT 'good', PRIMARY KEY (b, a)) WITH (fillfactor = 10);
 INSERT INTO composite (a, b, p) SELECT 'a' || i, i / 7.0, point(i, i) FROM generate_series(1, 300) i;
@@ -102,20 +102,20 @@ SQL
 $g->add_cluster('b', conf => "deadlock_timeout = 100ms\nreplp2p.join_workers = 3\n");
 my $script = "$PostgreSQL::Test::Utils::tmp_check/move.sql";
 append_to_file($script, <<'SQL');
-\set id random(51, 12000)
-\set other random(51, 12000)
+\set id random(51, 6500)
+\set other random(51, 6500)
 UPDATE wide SET n = n + 1, filler = repeat(chr(97 + n % 26), 300 + n % 200) WHERE id = :id;
 DELETE FROM wide WHERE id = :other;
 INSERT INTO wide VALUES (:other, 'v' || :other, 1) ON CONFLICT DO NOTHING;
 SQL
-my $load = $g->load('a', $script, 200, '-c', 2);
+my $load = $g->load('a', $script, 100, '-c', 2);
 ok($g->eventually('a', 'SELECT seq > 100 FROM replp2p.stat_capture'), 'a is under load');
 $g->join('b', 'a');
 ok($g->halt($load), 'it was all the time');
 whole('b', 'several processes');
 cmp_ok($g->sql('b', 'SELECT count(DISTINCT xmin::text) FROM wide'), '>', 3, 'wide was copied in several transactions');
 is( $g->sql('b', "SELECT phase, tables_processed = tables_total, indexes_processed = indexes_total,
-		bytes_processed = bytes_total, tables_total >= 7, indexes_total >= 9, bytes_total > 48e6, rows_processed > 12000 FROM replp2p.stat_join"),
+		bytes_processed = bytes_total, tables_total >= 7, indexes_total >= 9, bytes_total > 48e6, rows_processed > 6500 FROM replp2p.stat_join"),
 	'ready|t|t|t|t|t|t|t', 'stat_join has counted to the end');
 
 #

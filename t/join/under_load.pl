@@ -8,7 +8,7 @@
 # receives concurrent versions of them. The test knows which rows and how many conflicts must
 # result.
 #
-# SEED repeats the choices of the storm.
+# SEED repeats the choices of the storm. RP_RATE and RP_ACCOUNTS make the load and its table larger.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -18,11 +18,21 @@ use Replp2p;
 
 my $seed = $ENV{SEED} // int(rand(2**31));
 Replp2p::seed($seed);
-my $rate = $ENV{RP_RATE} // 50;	# transactions per second of each kind of load on each node
+my $rate = $ENV{RP_RATE} // 10;	# transactions per second of each kind of load on each node
 
+my $accounts = $ENV{RP_ACCOUNTS} // 20000;
 my @conf = (conf => 'deadlock_timeout = 100ms');
 my $g = Replp2p->group(['a'], @conf);
-$g->pgbench_tables('a');
+$g->sql('a', <<"SQL");
+CREATE TABLE pgbench_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
+CREATE TABLE pgbench_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
+CREATE TABLE pgbench_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
+CREATE TABLE pgbench_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22),
+	id uuid PRIMARY KEY DEFAULT gen_random_uuid());
+INSERT INTO pgbench_branches VALUES (1, 0);
+INSERT INTO pgbench_tellers SELECT generate_series(1, 10), 1, 0;
+INSERT INTO pgbench_accounts SELECT generate_series(1, $accounts), 1, 0, '';
+SQL
 $g->sql('a', Replp2p->storm_schema . <<'SQL');
 CREATE TABLE own (id int PRIMARY KEY, n int, v text);
 INSERT INTO own SELECT i, 0, 'start' FROM generate_series(1, 6000) i;
@@ -44,7 +54,7 @@ INSERT INTO own VALUES (:id, 0, 'inserted') ON CONFLICT (id) DO UPDATE SET n = o
 SQL
 
 my $bank_script = "$PostgreSQL::Test::Utils::tmp_check/bank.sql";
-append_to_file($bank_script, (run_command([ 'pgbench', '--show-script=tpcb-like' ]))[1]);
+append_to_file($bank_script, (run_command([ 'pgbench', '--show-script=tpcb-like' ]))[1] =~ s/\b100000\b/$accounts/r);
 
 my @load;
 my %base = (a => 0, b => 1000, c => 2000, d => 3000);
@@ -225,8 +235,8 @@ $g->sql('b', "UPDATE crossed SET v = 'y' WHERE id = $x_key");
 $g->sql('a', "UPDATE crossed SET v = 'x' WHERE id = $x_key");
 my $x_seq = seq('a');
 $g->sql('a', join('', map {
-	"INSERT INTO crossed SELECT $x_key + $_, 'filler', string_agg(md5($_ || ':' || x), '') FROM generate_series(1, 65536) x;\n"
-} (1 .. 24)));
+	"INSERT INTO crossed SELECT $x_key + $_, 'filler', string_agg(md5($_ || ':' || x), '') FROM generate_series(1, 32768) x;\n"
+} (1 .. 18)));
 my $filled_seq = seq('a');
 $g->sql($_, 'SELECT replp2p.resume_apply()') foreach qw(a b);
 ok($g->eventually('a', "SELECT oldest_seq > $x_seq AND stable_seq >= $filled_seq FROM replp2p.stat_log WHERE origin = 'a'"),

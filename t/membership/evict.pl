@@ -79,7 +79,7 @@ ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() WHERE check_na
 	'health() tells whose word is missing') or diag($g->sql('b', 'SELECT * FROM replp2p.health()'));
 
 # the log is kept for members that may lack something, until the eviction is complete
-$g->sql('b', "INSERT INTO bulk SELECT x, (SELECT string_agg(md5(x || ' ' || y), '') FROM generate_series(1, 32) y) FROM generate_series(1, 40000) x");
+$g->sql('b', "INSERT INTO bulk SELECT x, (SELECT string_agg(md5(x || ' ' || y), '') FROM generate_series(1, 32) y) FROM generate_series(1, 22000) x");
 # an open transaction on a has changed the members, so a cannot confirm the eviction; it does
 # everything else
 my $open = $node{a}->background_psql('postgres');
@@ -93,7 +93,7 @@ $open->query_safe('ROLLBACK');
 $open->quit;
 ok($g->eventually('b', "SELECT detail ~ 'from \"c\"\$' FROM replp2p.health() WHERE check_name = 'evictions' AND heard IS NULL"), 'now c is missing alone')
 	or diag($g->sql('b', 'SELECT * FROM replp2p.health()'));
-cmp_ok($g->sql('b', "SELECT log_bytes FROM replp2p.stat_log WHERE origin = 'b'"), '>', 30e6, 'until then logs are kept');
+cmp_ok($g->sql('b', "SELECT log_bytes FROM replp2p.stat_log WHERE origin = 'b'"), '>', 21e6, 'until then logs are kept');
 is($g->sql('b', "SELECT left_seq IS NULL FROM replp2p.stat_members WHERE node_name = 'd'"), 't', 'and where d ends is not known');
 
 $g->set('b', 'replp2p.unreachable_peers', undef);

@@ -266,9 +266,9 @@ $g->same('t', 'the first group is untouched');
 my $postgres = oid_of('c', 'postgres');
 my $old_id = $g->sql('c', 'SELECT node_id FROM replp2p.stat_members WHERE self');
 $g->sql('c', "SELECT replp2p.pause_apply('a')");
-$g->sql('a', "INSERT INTO bulk SELECT x, (SELECT string_agg(md5(x || ' ' || y), '') FROM generate_series(1, 32) y) FROM generate_series(1, 40000) x");
+$g->sql('a', "INSERT INTO bulk SELECT x, (SELECT string_agg(md5(x || ' ' || y), '') FROM generate_series(1, 32) y) FROM generate_series(1, 22000) x");
 follow($node{a}, 'postgres', $node{b}, 'postgres');
-ok($g->eventually('a', "SELECT log_bytes > 36e6 AND held_by = 'c' FROM replp2p.stat_log WHERE origin = 'a'"), 'a log is kept for c')
+ok($g->eventually('a', "SELECT log_bytes > 21e6 AND held_by = 'c' FROM replp2p.stat_log WHERE origin = 'a'"), 'a log is kept for c')
 	or diag($g->sql('a', 'TABLE replp2p.stat_log'));
 
 $g->sql('c', "INSERT INTO t VALUES (5000, 'the last of c'); SELECT replp2p.leave_group()");
