@@ -57,7 +57,6 @@
 #include "query/partition_bound.h"
 #include "query/pinned_name.h"
 #include "rights/calls.h"
-#include "rows/full_identity.h"
 #include "schema/early_commands.h"
 #include "schema/lock.h"
 #include "schema/name_locks.h"
@@ -70,6 +69,7 @@
 #include "sequences/setval.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
+#include "server/replica_identity.h"
 #include "subjects.h"
 #include "wal/local_deletes.h"
 

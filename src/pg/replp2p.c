@@ -24,8 +24,8 @@
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
-#include "rows/full_identity.h"
 #include "schema/script_settings.h"
+#include "server/replica_identity.h"
 #include "support/settings.h"
 
 PG_MODULE_MAGIC;

@@ -25,8 +25,8 @@
 #include "membership/setup.h"
 #include "node/repair_state.h"
 #include "node/worker.h"
+#include "server/query_snapshot.h"
 #include "support/error_text.h"
-#include "support/query_snapshot.h"
 #include "support/row_builder.h"
 #include "tables/tables.h"
 

@@ -13,7 +13,7 @@
  *
  * A large table is compared piece by piece (differences.c), which can take hours. No snapshot is
  * held for that long, not even the snapshot of the query that calls the function
- * (support/query_snapshot.c). If a call is interrupted, a later call can resume
+ * (server/query_snapshot.c). If a call is interrupted, a later call can resume
  * (verify_progress.c).
  */
 #include "postgres.h"
@@ -38,8 +38,8 @@
 #include "compare/verify_schema.h"
 #include "membership/setup.h"
 #include "query/catalog.h"
+#include "server/query_snapshot.h"
 #include "support/monotonic.h"
-#include "support/query_snapshot.h"
 #include "support/row_builder.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"

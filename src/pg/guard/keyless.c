@@ -3,7 +3,7 @@
  *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
  *
  * Other nodes find such a row by all its values (apply/keyless.c). So the tables of a statement are
- * marked while it runs (rows/full_identity.c). If a mark is lost, the statement fails.
+ * marked while it runs (server/replica_identity.c). If a mark is lost, the statement fails.
  *
  * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
  * its updates and deletes as skipped, and health() reports them.
@@ -19,7 +19,7 @@
 
 #include "guard/keyless.h"
 #include "node/shmem.h"
-#include "rows/full_identity.h"
+#include "server/replica_identity.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"

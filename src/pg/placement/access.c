@@ -36,8 +36,8 @@
 #include "placement/claim.h"
 #include "placement/fetched.h"
 #include "placement/overlay.h"
-#include "rows/full_identity.h"
 #include "server/compat_tables.h"
+#include "server/replica_identity.h"
 #include "support/hash_table.h"
 
 struct RpAccess

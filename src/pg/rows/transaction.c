@@ -15,7 +15,7 @@
 
 #include "rows/transaction.h"
 #include "server/compat_origins.h"
-#include "support/now.h"
+#include "server/now.h"
 
 /* The replication origin that this session has set up. */
 static RepOriginId session_origin = InvalidRepOriginId;

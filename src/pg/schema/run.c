@@ -64,7 +64,7 @@
 #include "schema/stored_settings.h"
 #include "server/compat_indexes.h"
 #include "server/compat_version.h"
-#include "support/now.h"
+#include "server/now.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
 #include "support/user_settings.h"

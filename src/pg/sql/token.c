@@ -38,8 +38,8 @@
 #include "node/shmem.h"
 #include "node/status_wait.h"
 #include "node/sync_state.h"
+#include "server/query_snapshot.h"
 #include "support/monotonic.h"
-#include "support/query_snapshot.h"
 #include "wal/barrier.h"
 
 PG_FUNCTION_INFO_V1(rp_current_token);

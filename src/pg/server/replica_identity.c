@@ -1,5 +1,5 @@
 /*
- * full_identity.c
+ * replica_identity.c
  *	  Lets the server write the whole old row of an update or delete to the WAL.
  *
  * The server does that for a table with REPLICA IDENTITY FULL. The extension does not set that,
@@ -19,7 +19,7 @@
 #include "utils/inval.h"
 #include "utils/rel.h"
 
-#include "rows/full_identity.h"
+#include "server/replica_identity.h"
 
 static RpIdentityMark *marks = NULL; /* the last one first */
 

@@ -7,7 +7,7 @@
 #include "access/parallel.h"
 #include "access/xact.h"
 
-#include "support/now.h"
+#include "server/now.h"
 
 /* The server has a function for that, which is meant for parallel workers. */
 void

@@ -2,8 +2,8 @@
  * now.h
  *	  Sets the time that now() and statement_timestamp() return.
  */
-#ifndef RP_SUPPORT_NOW_H
-#define RP_SUPPORT_NOW_H
+#ifndef RP_SERVER_NOW_H
+#define RP_SERVER_NOW_H
 
 #include "postgres.h"
 
@@ -15,4 +15,4 @@
  */
 void rp_now_set(TimestampTz transaction, TimestampTz statement);
 
-#endif /* RP_SUPPORT_NOW_H */
+#endif /* RP_SERVER_NOW_H */

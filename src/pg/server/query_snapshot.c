@@ -23,7 +23,7 @@
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
 
-#include "support/query_snapshot.h"
+#include "server/query_snapshot.h"
 
 static bool
 reads_tables(const PlannedStmt *statement)

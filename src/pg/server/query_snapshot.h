@@ -2,8 +2,8 @@
  * query_snapshot.h
  *	  Lets a function that runs for hours release the snapshot of the calling query.
  */
-#ifndef RP_QUERY_SNAPSHOT_H
-#define RP_QUERY_SNAPSHOT_H
+#ifndef RP_SERVER_QUERY_SNAPSHOT_H
+#define RP_SERVER_QUERY_SNAPSHOT_H
 
 #include "postgres.h"
 
@@ -23,4 +23,4 @@ bool rp_query_snapshot_release(FunctionCallInfo fcinfo);
  */
 void rp_query_snapshot_renew(void);
 
-#endif /* RP_QUERY_SNAPSHOT_H */
+#endif /* RP_SERVER_QUERY_SNAPSHOT_H */

@@ -1,9 +1,9 @@
 /*
- * full_identity.h
+ * replica_identity.h
  *	  Lets the server write the whole old row of an update or delete to the WAL.
  */
-#ifndef RP_ROWS_FULL_IDENTITY_H
-#define RP_ROWS_FULL_IDENTITY_H
+#ifndef RP_SERVER_REPLICA_IDENTITY_H
+#define RP_SERVER_REPLICA_IDENTITY_H
 
 #include "postgres.h"
 
@@ -32,4 +32,4 @@ const RpIdentityMark *rp_identity_marks(void);
 /* Remove the marks that are later than `last`. Call this after an ERROR, too. */
 void rp_identity_marks_remove(const RpIdentityMark *last);
 
-#endif /* RP_ROWS_FULL_IDENTITY_H */
+#endif /* RP_SERVER_REPLICA_IDENTITY_H */
