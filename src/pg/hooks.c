@@ -15,7 +15,6 @@
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
 #include "access/xact.h"
-#include "commands/tablecmds.h"
 #include "executor/executor.h"
 #include "guard/names.h"
 #include "guard/patroni.h"
@@ -70,6 +69,7 @@
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
 #include "server/replica_identity.h"
+#include "server/xact_flags.h"
 #include "subjects.h"
 #include "wal/local_deletes.h"
 
@@ -370,11 +370,11 @@ xact_event(XactEvent event, void *arg)
 	 */
 	if (event == XACT_EVENT_PRE_COMMIT)
 	{
-		PreCommit_on_commit_actions();
+		rp_on_commit_run();
 		rp_raises_send(); /* it writes, so it precedes the checks, too */
 	}
 	/* the server refuses this only after it has emptied them */
-	if (event == XACT_EVENT_PRE_PREPARE && (MyXactFlags & XACT_FLAGS_ACCESSEDTEMPNAMESPACE) != 0)
+	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot PREPARE a transaction that has operated on temporary objects"));
 	/* first: before a commit, it can wait for other nodes, and removes rows */
@@ -397,9 +397,8 @@ xact_event(XactEvent event, void *arg)
 	rp_deletes_xact_event(event);
 	/* last: it ignores cancellations */
 	rp_leader_xact_event_last(event);
-	/* without this flag, the server does not empty them again */
 	if (event == XACT_EVENT_PRE_COMMIT)
-		MyXactFlags &= ~XACT_FLAGS_ACCESSEDTEMPNAMESPACE;
+		rp_on_commit_skip();
 }
 
 static void

@@ -56,7 +56,7 @@
 #include "apply/early.h"
 #include "apply/ready.h"
 #include "node/worker.h"
-#include "server/compat_locks.h"
+#include "server/processes.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
@@ -81,7 +81,6 @@ static uint64 begun_generation;
 
 static void attempt_end(const char *why);
 static const char *attempt_end_reason(RpApplyTransaction *txn);
-static bool lock_is_waited_for(void);
 
 void
 rp_early_begin(RpApplyTransaction *txn)
@@ -142,7 +141,7 @@ attempt_end_reason(RpApplyTransaction *txn)
 	RpNode *node = txn->node;
 	RpNodeStatus status = rp_node_status(node);
 
-	if (lock_is_waited_for())
+	if (rp_own_lock_is_waited_for())
 		return "another process is waiting for a lock that apply holds";
 	if (rp_apply_others_are_ready(txn->slot_version.slot))
 		return "transactions of another origin are ready";
@@ -155,32 +154,4 @@ attempt_end_reason(RpApplyTransaction *txn)
 	if (rp_monotonic_us() - begun_us > MAX_US)
 		return "timed out while waiting for the end of the transaction";
 	return NULL;
-}
-
-/* Return whether any process waits for a lock that this process holds. */
-static bool
-lock_is_waited_for(void)
-{
-	bool waited_for = false;
-
-	for (int partition = 0; partition < NUM_LOCK_PARTITIONS && !waited_for; partition++)
-	{
-		PROCLOCK *own = NULL;
-
-		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
-		while (!waited_for && (own = rp_next_own_lock(partition, own)) != NULL)
-		{
-			const LOCK *lock = own->tag.myLock;
-			LockMethod method = GetLocksMethodTable(lock);
-
-			for (LOCKMODE mode = 1; mode <= method->numLockModes && lock->waitMask != 0; mode++)
-			{
-				if ((own->holdMask & LOCKBIT_ON(mode)) != 0 &&
-					(method->conflictTab[mode] & lock->waitMask) != 0)
-					waited_for = true;
-			}
-		}
-		LWLockRelease(LockHashPartitionLockByIndex(partition));
-	}
-	return waited_for;
 }

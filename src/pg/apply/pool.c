@@ -18,6 +18,7 @@
 #include "apply/pool.h"
 #include "apply/ready.h"
 #include "node/worker.h"
+#include "server/processes.h"
 #include "support/settings.h"
 
 #define IDLE_MS 2000        /* a worker without a task is dismissed after this time */
@@ -70,15 +71,8 @@ workers_end(int code, Datum arg)
 static int
 free_processes(void)
 {
-	int used = 0;
+	int used = rp_background_workers_count();
 
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		const PGPROC *process = &ProcGlobal->allProcs[i];
-
-		used += process->procgloballist == &ProcGlobal->bgworkerFreeProcs &&
-				process->procLatch.owner_pid != 0;
-	}
 	foreach_worker(worker)
 		used += !worker->mailbox->has_process;
 	return max_worker_processes - used;

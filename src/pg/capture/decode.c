@@ -75,6 +75,7 @@
 #include "server/compat_decoding.h"
 #include "server/compat_origins.h"
 #include "server/compat_values.h"
+#include "server/reorder_buffer.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -390,17 +391,12 @@ plugin_stream_stop(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 	rp_decode_relation_check();
 }
 
-/*
- * Note the subtransaction of the next change, and make sure that the server reports its abort. The
- * server sets this flag only if changes are left in memory after a run. None are left if it has
- * read them from disk in several pieces.
- */
+/* Note the subtransaction of the next change, and make sure that the server reports its abort. */
 static void
 subtransaction_enter(ReorderBufferTXN *txn)
 {
 	subtransaction = txn->xid;
-	if (txn->toptxn != NULL)
-		txn->txn_flags |= RBTXN_IS_STREAMED;
+	rp_reorder_abort_request(txn);
 }
 
 /* Write one row change of a running transaction, or of one of its subtransactions. */

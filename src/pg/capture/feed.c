@@ -25,6 +25,8 @@
  * one. We cannot leave any out, not even those of other databases: all slots of a server share the
  * snapshots on disk. So health() only names this cause.
  *
+ * server/reorder_buffer.c makes these changes to the state of decoding.
+ *
  * Called by capture.c and decode.c.
  */
 #include "postgres.h"
@@ -36,15 +38,14 @@
 #include "replication/message.h"
 #include "replication/reorderbuffer.h"
 #include "replication/snapbuild.h"
-#include "storage/sinval.h"
 #include "utils/memutils.h"
-#include "utils/syscache.h"
 
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
 #include "capture/skipped.h"
 #include "node/progress.h"
 #include "server/compat_decoding.h"
+#include "server/reorder_buffer.h"
 
 /* This many invalidations of a transaction take 1 MB. */
 #define MAX_INVALIDATIONS 65536
@@ -60,30 +61,6 @@ typedef enum HeapEvent
 } HeapEvent;
 
 static List *interrupted = NIL; /* xids, as integers: rp_feed_run_interrupted() */
-
-/* Return a transaction or subtransaction, or NULL if decoding does not know it. */
-static ReorderBufferTXN *
-transaction_find(ReorderBuffer *reorder, TransactionId xid)
-{
-	if (!TransactionIdIsValid(xid))
-		return NULL;
-	/* the server exports no lookup, but remembers the result of the last one */
-	(void) ReorderBufferXidHasCatalogChanges(reorder, xid);
-	Assert(reorder->by_txn_last_xid == xid);
-	return reorder->by_txn_last_txn;
-}
-
-/* Return the top-level transaction of the current record, or NULL if decoding does not know it. */
-static ReorderBufferTXN *
-top_transaction(LogicalDecodingContext *decoding)
-{
-	TransactionId xid = XLogRecGetTopXid(decoding->reader);
-	ReorderBufferTXN *txn =
-		transaction_find(decoding->reorder,
-						 TransactionIdIsValid(xid) ? xid : XLogRecGetXid(decoding->reader));
-
-	return txn != NULL && txn->toptxn != NULL ? txn->toptxn : txn;
-}
 
 /* Decoding ignores an insertion without its row, such as one into a catalog. */
 static HeapEvent
@@ -122,19 +99,6 @@ heap_event(XLogReaderState *reader)
 	}
 }
 
-/* Let a speculative insertion fail just before the current record. It may be rolled back already.
- */
-static void
-speculation_abandon(LogicalDecodingContext *decoding, ReorderBufferTXN *top)
-{
-	ReorderBufferChange *change = rp_reorder_change_make(decoding->reorder);
-
-	change->action = REORDER_BUFFER_CHANGE_INTERNAL_SPEC_ABORT;
-	change->data.tp.clear_toast_afterwards = true;
-	ReorderBufferQueueChange(decoding->reorder, top->xid, decoding->reader->ReadRecPtr - 1, change,
-							 false);
-}
-
 static void
 abandoned_row_report(RpCapture *capture)
 {
@@ -153,7 +117,7 @@ static void
 change_feed(RpCapture *capture, HeapEvent event)
 {
 	LogicalDecodingContext *decoding = capture->decoding;
-	ReorderBufferTXN *top = top_transaction(decoding);
+	ReorderBufferTXN *top = rp_reorder_top_transaction(decoding);
 	void *xid = (void *) (uintptr_t) XLogRecGetXid(decoding->reader);
 	void *awaited = top != NULL ? top->output_plugin_private : NULL;
 
@@ -161,7 +125,7 @@ change_feed(RpCapture *capture, HeapEvent event)
 	{
 		top->output_plugin_private = NULL;
 		if (event == CHANGE || event == SPECULATION_BEGINS || xid != awaited)
-			speculation_abandon(decoding, top);
+			rp_reorder_speculation_abandon(decoding, top);
 	}
 	if (event == SPECULATION_SUCCEEDS && xid != awaited)
 	{
@@ -173,7 +137,8 @@ change_feed(RpCapture *capture, HeapEvent event)
 	}
 	LogicalDecodingProcessRecord(decoding, decoding->reader);
 	/* without a snapshot, decoding ignores the transaction */
-	if (event == SPECULATION_BEGINS && (top = top_transaction(decoding))->base_snapshot != NULL)
+	if (event == SPECULATION_BEGINS &&
+		(top = rp_reorder_top_transaction(decoding))->base_snapshot != NULL)
 		top->output_plugin_private = xid;
 }
 
@@ -181,19 +146,8 @@ change_feed(RpCapture *capture, HeapEvent event)
 static void
 invalidations_shorten(ReorderBufferTXN *txn)
 {
-	uint32 n = 0;
-
-	if (txn == NULL || txn->ninvalidations <= MAX_INVALIDATIONS)
-		return;
-	for (Oid catalog = 1; catalog < FirstGenbkiObjectId; catalog++)
-	{
-		if (RelationHasSysCache(catalog))
-			txn->invalidations[n++].cat =
-				(SharedInvalCatalogMsg) {SHAREDINVALCATALOG_ID, InvalidOid, catalog};
-	}
-	txn->invalidations[n++].rc =
-		(SharedInvalRelcacheMsg) {SHAREDINVALRELCACHE_ID, InvalidOid, InvalidOid};
-	txn->ninvalidations = n;
+	if (txn != NULL && rp_reorder_invalidation_count(txn) > MAX_INVALIDATIONS)
+		rp_reorder_invalidate_all(txn);
 }
 
 /* Let the plugin see the position of the current note, in order with its transaction's changes. */
@@ -201,75 +155,8 @@ static void
 value_note_feed(LogicalDecodingContext *decoding, const RpWalNote *note)
 {
 	RpNotedValue value = {note->toast, decoding->reader->ReadRecPtr};
-	TransactionId xid = XLogRecGetXid(decoding->reader);
-	MemoryContext memory = decoding->reorder->context;
-	ReorderBufferChange *change;
 
-	if (!SnapBuildProcessChange(decoding->snapshot_builder, xid, value.lsn))
-		return;
-	change = rp_reorder_change_make(decoding->reorder);
-	change->action = REORDER_BUFFER_CHANGE_MESSAGE;
-	change->data.msg.prefix = MemoryContextStrdup(memory, "");
-	change->data.msg.message_size = sizeof(value);
-	change->data.msg.message =
-		memcpy(MemoryContextAlloc(memory, sizeof(value)), &value, sizeof(value));
-	/* as for a TOAST chunk, no run may end between this change and its update */
-	ReorderBufferQueueChange(decoding->reorder, xid, value.lsn, change, true);
-}
-
-/* Return the first of the transactions that the current record aborts, or NULL if none is known. */
-static const ReorderBufferTXN *
-first_aborted(LogicalDecodingContext *decoding)
-{
-	XLogReaderState *reader = decoding->reader;
-	const ReorderBufferTXN *first = transaction_find(decoding->reorder, XLogRecGetXid(reader));
-	xl_xact_parsed_abort parsed;
-
-	ParseAbortRecord(XLogRecGetInfo(reader), (xl_xact_abort *) XLogRecGetData(reader), &parsed);
-	for (int i = 0; i < parsed.nsubxacts; i++)
-	{
-		const ReorderBufferTXN *child = transaction_find(decoding->reorder, parsed.subxacts[i]);
-
-		if (child != NULL && (first == NULL || child->first_lsn < first->first_lsn))
-			first = child;
-	}
-	return first;
-}
-
-/* Remove the command ids of the catalog rows that a transaction has changed from a position on. */
-static void
-tuplecids_remove(ReorderBuffer *reorder, ReorderBufferTXN *top, XLogRecPtr from)
-{
-	while (!dlist_is_empty(&top->tuplecids))
-	{
-		ReorderBufferChange *last = dlist_tail_element(ReorderBufferChange, node, &top->tuplecids);
-
-		if (last->lsn < from)
-			return;
-		dlist_delete(&last->node);
-		top->ntuplecids--;
-		rp_reorder_change_free(reorder, last);
-	}
-}
-
-/* Feed an abort. While a subtransaction ran, only it and its children could change catalog rows. */
-static void
-abort_feed(LogicalDecodingContext *decoding)
-{
-	const ReorderBufferTXN *first = first_aborted(decoding);
-	ReorderBufferTXN *top = first != NULL ? first->toptxn : NULL;
-	dlist_head hidden;
-
-	if (top == NULL || top->xid == XLogRecGetXid(decoding->reader))
-	{
-		LogicalDecodingProcessRecord(decoding, decoding->reader);
-		return;
-	}
-	tuplecids_remove(decoding->reorder, top, first->first_lsn);
-	hidden = top->tuplecids;
-	dlist_init(&top->tuplecids);
-	LogicalDecodingProcessRecord(decoding, decoding->reader);
-	top->tuplecids = hidden;
+	rp_reorder_message_queue(decoding, &value, sizeof(value));
 }
 
 static bool
@@ -293,7 +180,7 @@ other_feed(LogicalDecodingContext *decoding)
 	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE)
 		value_note_feed(decoding, &note);
 	if (is_xact_record(reader, XLOG_XACT_INVALIDATIONS))
-		invalidations_shorten(top_transaction(decoding));
+		invalidations_shorten(rp_reorder_top_transaction(decoding));
 }
 
 void
@@ -312,13 +199,9 @@ snapshots_restore(LogicalDecodingContext *decoding)
 	while (interrupted != NIL)
 	{
 		TransactionId xid = (TransactionId) llast_int(interrupted);
-		Snapshot snapshot = rp_decoding_snapshot(decoding->snapshot_builder);
 
 		interrupted = list_delete_last(interrupted);
-		if (!ReorderBufferXidHasBaseSnapshot(decoding->reorder, xid))
-			continue;             /* it has ended */
-		snapshot->active_count++; /* the builder counts its references there */
-		ReorderBufferAddSnapshot(decoding->reorder, xid, decoding->reader->ReadRecPtr, snapshot);
+		rp_reorder_snapshot_queue(decoding, xid);
 	}
 }
 
@@ -344,7 +227,7 @@ rp_feed_record(RpCapture *capture)
 	if (event != NO_CHANGE && rp_block_database(XLogRecGetBlock(reader, 0)) == MyDatabaseId)
 		change_feed(capture, event);
 	else if (is_xact_record(reader, XLOG_XACT_ABORT))
-		abort_feed(capture->decoding);
+		rp_reorder_abort_process(capture->decoding);
 	else
 		other_feed(capture->decoding);
 	snapshots_restore(capture->decoding);

@@ -12,10 +12,10 @@
  */
 #include "postgres.h"
 
-#include "replication/reorderbuffer.h"
 #include "utils/guc.h"
 
 #include "capture/memory.h"
+#include "server/reorder_buffer.h"
 
 #define DECODING_MEMORY "8MB"
 /* Higher, because the server's files are slower than a spool. */
@@ -25,21 +25,13 @@ void
 rp_capture_starting(RpCapture *capture)
 {
 	SetConfigOption("logical_decoding_work_mem", START_DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
-	capture->decoding->streaming = false;
+	rp_reorder_streaming_pause(capture->decoding);
 }
 
 void
 rp_capture_started(RpCapture *capture)
 {
-	dlist_iter running;
-
-	/*
-	 * The server has not tracked which transactions are in the middle of a row. It clears this flag
-	 * after the next complete one.
-	 */
-	dlist_foreach(running, &capture->decoding->reorder->toplevel_by_lsn)
-		dlist_container(ReorderBufferTXN, node, running.cur)->txn_flags |= RBTXN_HAS_PARTIAL_CHANGE;
-	capture->decoding->streaming = true;
+	rp_reorder_streaming_resume(capture->decoding);
 	capture->started = true;
 	SetConfigOption("logical_decoding_work_mem", DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
 }

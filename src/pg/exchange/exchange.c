@@ -89,6 +89,7 @@
 #include "rights/actor.h"
 #include "server/compat_settings.h"
 #include "server/compat_values.h"
+#include "server/interrupts.h"
 
 /* Requests are small: a GOSSIP with the states of all members is the largest. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
@@ -277,7 +278,7 @@ leave_if_stopped(RpNode *node)
 static void
 output_end(int code, Datum arg)
 {
-	whereToSendOutput = DestNone;
+	rp_client_output_end();
 }
 
 /* Exit if the server is in a smart shutdown, which waits for its clients. */

@@ -53,14 +53,6 @@ rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg)
 	rp_identity_marks_remove(outer);
 }
 
-/* A function can have left the entry invalid. The server would drop a mark when it rebuilds it. */
-static void
-entry_validate(Relation rel)
-{
-	if (!rel->rd_isvalid)
-		RelationClose(RelationIdGetRelation(RelationGetRelid(rel)));
-}
-
 static void
 targets_mark(QueryDesc *query)
 {
@@ -74,7 +66,7 @@ targets_mark(QueryDesc *query)
 
 		if (!statement_changes(query, target))
 			continue;
-		entry_validate(target->ri_RelationDesc);
+		rp_identity_validate(target->ri_RelationDesc);
 		if (lacks_key(target->ri_RelationDesc))
 			table_mark(query->estate, target->ri_RelationDesc);
 	}
@@ -83,7 +75,7 @@ targets_mark(QueryDesc *query)
 void
 rp_keyless_partition_mark(EState *estate, Relation partition)
 {
-	entry_validate(partition);
+	rp_identity_validate(partition);
 	if (lacks_key(partition) && !refuses_updates(partition))
 		table_mark(estate, partition);
 }

@@ -22,7 +22,7 @@
 #include "guard/read_only_report.h"
 #include "membership/write_refusal.h"
 #include "node/maintenance.h"
-#include "server/compat_settings.h"
+#include "server/setting_records.h"
 
 static const struct config_generic *default_setting;
 static bool was_avoided = false; /* at the last look */
@@ -69,17 +69,7 @@ transaction_show(void)
 void
 rp_read_only_report_begin(void)
 {
-	int n;
-	struct config_generic **all = rp_settings_list(&n);
-
-	for (int i = 0; i < n; i++)
-	{
-		if (strcmp(all[i]->name, "default_transaction_read_only") == 0)
-		{
-			default_setting = all[i];
-			rp_bool_setting(all[i])->show_hook = default_show;
-		}
-		else if (strcmp(all[i]->name, "transaction_read_only") == 0)
-			rp_bool_setting(all[i])->show_hook = transaction_show;
-	}
+	default_setting = rp_setting_find("default_transaction_read_only");
+	rp_setting_show_with("default_transaction_read_only", default_show);
+	rp_setting_show_with("transaction_read_only", transaction_show);
 }

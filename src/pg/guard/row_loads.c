@@ -8,7 +8,6 @@
 #include "postgres.h"
 
 #include "commands/copy.h"
-#include "commands/copyfrom_internal.h"
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
 
@@ -18,6 +17,7 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "schema/publish.h"
+#include "server/copy_state.h"
 
 PG_FUNCTION_INFO_V1(rp_check_copied_row);
 
@@ -58,24 +58,21 @@ rp_row_loads_utility(RpUtilityCall *call)
 Datum
 rp_check_copied_row(PG_FUNCTION_ARGS)
 {
-	const ErrorContextCallback *caller = error_context_stack;
-	CopyFromState copy =
-		caller != NULL && caller->callback == CopyFromErrorCallback ? caller->arg : NULL;
+	CopyFromState copy = rp_copy_calling(fcinfo->flinfo);
 	RpRowTarget *target = fcinfo->flinfo->fn_extra;
 
 	/* a default or a constraint could call it, too, while there is no complete row */
-	if (copy == NULL || copy->whereClause == NULL ||
-		llast((List *) copy->whereClause) != fcinfo->flinfo->fn_expr)
+	if (copy == NULL)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("only COPY can call replp2p.check_copied_row()"),
 				errhint("Remove the call. COPY adds it automatically."));
 	if (target == NULL)
 	{
 		target = MemoryContextAlloc(fcinfo->flinfo->fn_mcxt, sizeof(RpRowTarget));
-		*target = rp_row_target(copy->rel);
+		*target = rp_row_target(rp_copy_table(copy));
 		fcinfo->flinfo->fn_extra = target;
 	}
-	rp_row_check(target, GetPerTupleExprContext(copy->qualexpr->parent->state)->ecxt_scantuple);
+	rp_row_check(target, rp_copy_current_row(copy));
 	PG_RETURN_BOOL(true);
 }
 

@@ -22,6 +22,7 @@
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "server/compat_statements.h"
+#include "server/xact_flags.h"
 
 static bool has_run_other = false; /* statement in this transaction */
 
@@ -49,7 +50,7 @@ rp_xact_is_catalog_upkeep(void)
 	const LockData *locks;
 	bool locks_catalog = false;
 
-	if (has_run_other || (MyXactFlags & XACT_FLAGS_ACQUIREDACCESSEXCLUSIVELOCK) == 0)
+	if (has_run_other || !rp_xact_locked_exclusively())
 		return false;
 	locks = GetLockStatusData();
 	for (int i = 0; i < locks->nelements; i++)

@@ -26,7 +26,6 @@
 #include "replication/syncrep.h"
 #include "storage/ipc.h"
 #include "storage/pmsignal.h"
-#include "tcop/tcopprot.h"
 #include "utils/guc_tables.h"
 
 #include "leader/catalog_upkeep.h"
@@ -37,7 +36,8 @@
 #include "node/launcher.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
-#include "server/compat_settings.h"
+#include "server/interrupts.h"
+#include "server/setting_records.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
 
@@ -49,63 +49,32 @@ static uint64 tenure;       /* of that commit, or 0 */
 static volatile sig_atomic_t is_shielded = false;
 static volatile sig_atomic_t was_canceled = false;
 static volatile sig_atomic_t was_terminated = false;
-static struct sigaction on_cancel;
-static struct sigaction on_termination;
 
-/* Pass a signal on to the handler that the server had installed. */
-static void
-signal_forward(const struct sigaction *next, int signo, siginfo_t *info, void *context)
-{
-	if ((next->sa_flags & SA_SIGINFO) != 0)
-		next->sa_sigaction(signo, info, context);
-	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
-		next->sa_handler(signo);
-}
-
-static void
-signal_filter(int signo, siginfo_t *info, void *context)
+/* Signal handler. Returns whether the server's handler gets the signal, too. */
+static bool
+signal_filter(int signo)
 {
 	if (!is_shielded)
-		signal_forward(signo == SIGINT ? &on_cancel : &on_termination, signo, info, context);
-	else if (signo == SIGINT)
+		return true;
+	if (signo == SIGINT)
 		was_canceled = true;
 	else
 	{
 		was_terminated = true;
-		if (!rp_session()->is_released)
-			return;
-		whereToSendOutput = DestNone; /* the server would say that the commit counts */
-		ProcDiePending = InterruptPending = true;
-		SetLatch(MyLatch);
+		/* silently, because the server would say that the commit counts */
+		if (rp_session()->is_released)
+			rp_session_end_silently();
 	}
-}
-
-/* Let signal_filter() see a signal first, and store the former handler in *next. */
-static void
-filter_install(int signo, struct sigaction *next)
-{
-	struct sigaction action = {.sa_sigaction = signal_filter, .sa_flags = SA_RESTART | SA_SIGINFO};
-
-	sigemptyset(&action.sa_mask);
-	/* two calls, because the filter can run before the second one returns */
-	if (sigaction(signo, NULL, next) != 0 || sigaction(signo, &action, NULL) != 0)
-		elog(FATAL, "could not install a signal handler: %m");
+	return false;
 }
 
 static void
 shield_raise(void)
 {
-	static bool is_installed = false;
-
-	if (!is_installed)
-	{
-		filter_install(SIGINT, &on_cancel);
-		filter_install(SIGTERM, &on_termination);
-		is_installed = true;
-	}
+	rp_signals_filter(signal_filter);
 	is_shielded = true;
 	CHECK_FOR_INTERRUPTS();
-	QueryCancelPending = false;
+	rp_cancel_withdraw();
 }
 
 static void
@@ -122,14 +91,7 @@ waits_unasked(void)
 	static const struct config_generic *setting = NULL;
 
 	if (setting == NULL)
-	{
-		int n;
-		struct config_generic **all = rp_settings_list(&n);
-
-		while (strcmp(all[--n]->name, "synchronous_commit") != 0)
-			;
-		setting = all[n];
-	}
+		setting = rp_setting_find("synchronous_commit");
 	return synchronous_commit == SYNCHRONOUS_COMMIT_ON && setting->source < PGC_S_GLOBAL &&
 		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
 }
@@ -203,8 +165,7 @@ chosen_await(void)
 	{
 		if (rp_session()->is_released || !PostmasterIsAlive())
 		{
-			whereToSendOutput = DestNone;
-			ProcDiePending = InterruptPending = true;
+			rp_session_end_silently();
 			return;
 		}
 		rp_sync_wake();

@@ -18,6 +18,8 @@
 #include "storage/proc.h"
 
 #include "leader/sessions.h"
+#include "server/commit_queue.h"
+#include "server/processes.h"
 
 static RpSession *own = NULL;
 
@@ -34,8 +36,8 @@ rp_session(void)
 {
 	if (own != NULL)
 		return own;
-	Assert(MyProc - ProcGlobal->allProcs < MaxBackends);
-	own = &rp_shared->sessions[MyProc - ProcGlobal->allProcs];
+	Assert(rp_process_number() < MaxBackends);
+	own = &rp_shared->sessions[rp_process_number()];
 	own->dboid = MyDatabaseId;
 	own->is_released = own->listens = false;
 	own->pid = MyProcPid;
@@ -51,12 +53,11 @@ rp_sessions_committing(bool with_waiting)
 	pg_memory_barrier();
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
 		const RpSession *session = &rp_shared->sessions[i];
 		pid_t pid = session->pid;
 
 		if (pid != 0 && session->is_committing && session->dboid == MyDatabaseId &&
-			(with_waiting || process->syncRepState != SYNC_REP_WAITING))
+			(with_waiting || !rp_commit_is_queued(rp_process_at(i))))
 			pids = lappend_int(pids, pid);
 	}
 	return pids;
@@ -75,7 +76,7 @@ sessions_terminate(uint64 tenure, bool with_commits)
 	pg_memory_barrier();
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
+		const volatile PGPROC *process = rp_process_at(i);
 		RpSession *session = &rp_shared->sessions[i];
 		pid_t pid = session->pid;
 

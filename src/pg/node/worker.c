@@ -35,6 +35,7 @@
 #include "node/reload.h"
 #include "node/worker.h"
 #include "server/compat_settings.h"
+#include "server/setting_records.h"
 #include "support/attempt.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
@@ -190,14 +191,8 @@ worker_enter(RpNode *node, RpWorkerKind kind)
 static void
 settings_detach(const char *first, const char *second)
 {
-	int n;
-	struct config_generic **all = rp_settings_list(&n);
-
-	for (int i = 0; i < n; i++)
-	{
-		if (strcmp(all[i]->name, first) == 0 || strcmp(all[i]->name, second) == 0)
-			rp_setting_detach(all[i]);
-	}
+	rp_setting_detach(first);
+	rp_setting_detach(second);
 }
 
 /* Connect to a database, override the settings, and set application_name for pg_stat_activity. */

@@ -38,6 +38,7 @@
 #include "placement/overlay.h"
 #include "server/compat_tables.h"
 #include "server/replica_identity.h"
+#include "server/table_methods.h"
 #include "support/hash_table.h"
 
 struct RpAccess
@@ -349,7 +350,7 @@ shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *inf
 	volatile double rows;
 
 	/* brin_summarize_range() gets here while a statement uses the table */
-	rel->rd_tableam = heap;
+	rp_table_methods_set(rel, heap);
 	PG_TRY();
 	{
 		rows = heap->index_build_range_scan(rel, index, info, allow_sync, any_visible, progress,
@@ -357,7 +358,7 @@ shell_index_build_range_scan(Relation rel, Relation index, struct IndexInfo *inf
 	}
 	PG_FINALLY();
 	{
-		rel->rd_tableam = &routine;
+		rp_table_methods_set(rel, &routine);
 	}
 	PG_END_TRY();
 	return rows;
@@ -367,7 +368,7 @@ static void
 shell_index_validate_scan(Relation rel, Relation index, struct IndexInfo *info, Snapshot snapshot,
 						  struct ValidateIndexState *state)
 {
-	rel->rd_tableam = heap;
+	rp_table_methods_set(rel, heap);
 	heap->index_validate_scan(rel, index, info, snapshot, state);
 }
 
@@ -375,14 +376,8 @@ shell_index_validate_scan(Relation rel, Relation index, struct IndexInfo *info, 
 static void
 uses_restore(Uses *uses)
 {
-	Relation rel;
-
-	if (uses == NULL || !is_used(uses) || !IsTransactionState())
-		return;
-	rel = RelationIdGetRelation(uses->relid);
-	Assert(rel != NULL); /* an access keeps it open */
-	rel->rd_tableam = &routine;
-	RelationClose(rel);
+	if (uses != NULL && is_used(uses) && IsTransactionState())
+		rp_table_methods_renew(uses->relid, &routine);
 }
 
 /* Relcache callback. */
@@ -440,11 +435,7 @@ resources_released(ResourceReleasePhase phase, bool is_commit, bool is_top, void
 		if (access->owner == CurrentResourceOwner)
 			access_forget(access);
 		else if (phase == RESOURCE_RELEASE_AFTER_LOCKS && !IsTransactionState())
-		{
-			uses_of(access)->is_stale |= !access->rel->rd_isvalid;
-			access->rel->rd_isvalid = true;
-			access->rel->rd_tableam = &routine;
-		}
+			uses_of(access)->is_stale |= !rp_table_methods_force(access->rel, &routine);
 	}
 }
 
@@ -498,7 +489,7 @@ rp_access_begin(Oid relid, RpAccessKind kind)
 	MemoryContextRegisterResetCallback(CurrentMemoryContext, &access->freed);
 	dlist_push_head(&accesses, &access->link);
 	uses->count[kind]++;
-	rel->rd_tableam = &routine;
+	rp_table_methods_set(rel, &routine);
 	return access;
 }
 
@@ -518,6 +509,6 @@ rp_access_end(RpAccess *access)
 	stale_refuse(uses, rel);
 	access_forget(access);
 	if (!is_used(uses))
-		rel->rd_tableam = heap;
+		rp_table_methods_set(rel, heap);
 	table_close(rel, NoLock);
 }

@@ -35,6 +35,7 @@
 #include "server/compat_origins.h"
 #include "server/compat_tables.h"
 #include "server/compat_values.h"
+#include "server/replica_identity.h"
 #include "support/hash_table.h"
 
 typedef struct Base
@@ -180,11 +181,10 @@ static void
 rows_delete(Relation rel, ItemPointer ctids, int n, CommandId cid)
 {
 	RepOriginId origin = replorigin_session_origin;
-	char identity = rel->rd_rel->relreplident;
+	/* no other reader of the WAL gets a key */
+	char identity = rp_identity_replace(rel, REPLICA_IDENTITY_NOTHING);
 
 	replorigin_session_origin = RP_COPY_ORIGIN;
-	/* no other reader of the WAL gets a key */
-	rel->rd_rel->relreplident = REPLICA_IDENTITY_NOTHING;
 	PG_TRY();
 	{
 		for (int i = 0; i < n; i++)
@@ -198,7 +198,7 @@ rows_delete(Relation rel, ItemPointer ctids, int n, CommandId cid)
 	PG_FINALLY();
 	{
 		replorigin_session_origin = origin;
-		rel->rd_rel->relreplident = identity;
+		(void) rp_identity_replace(rel, identity);
 	}
 	PG_END_TRY();
 }

@@ -14,6 +14,7 @@
 
 #include "query/blocking.h"
 #include "query/pinned_name.h"
+#include "server/processes.h"
 
 /* The types of our background workers begin with this. */
 #define WORKER_PREFIX "replp2p "
@@ -115,7 +116,7 @@ rp_blocking_our_worker(void)
 {
 	for (int i = 0; i < MaxBackends; i++)
 	{
-		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+		const volatile PGPROC *proc = rp_process_at(i);
 
 		if (waiting_role(proc) != NULL && is_blocked_by_me(proc->pid, 1))
 			return true;
@@ -130,7 +131,7 @@ rp_blocked_workers(Oid dboid, const char *role, pid_t *pids)
 
 	for (int i = 0; i < MaxBackends && n < RP_BLOCKING_MAX; i++)
 	{
-		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
+		const volatile PGPROC *proc = rp_process_at(i);
 		const char *found = proc->databaseId == dboid ? waiting_role(proc) : NULL;
 
 		if (found != NULL && strcmp(found, role) == 0)

@@ -51,6 +51,7 @@
 #include "rights/calls.h"
 #include "rights/compiled.h"
 #include "rights/leftovers.h"
+#include "server/function_address.h"
 #include "support/depend.h"
 #include "support/scratch.h"
 
@@ -313,13 +314,11 @@ rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 	/* the server does not ask needs_fmgr_hook for a function with SET or SECURITY DEFINER */
 	if (event == FHET_START)
 		process_check(function->fn_oid);
-	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT && function->fn_addr != call_wrap)
-	{
-		wrapped = function->fn_addr;
-		function->fn_addr = call_wrap;
-	}
-	else if (event == FHET_ABORT && function->fn_addr == call_wrap)
-		function->fn_addr = wrapped;
+	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT &&
+		!rp_function_goes_to(function, call_wrap))
+		wrapped = rp_function_divert(function, call_wrap);
+	else if (event == FHET_ABORT && rp_function_goes_to(function, call_wrap))
+		(void) rp_function_divert(function, wrapped);
 }
 
 /* Return the role as which a function must run now. owner: from rp_function_ordinary_owner(). */
@@ -405,7 +404,7 @@ call_wrap(PG_FUNCTION_ARGS)
 	Oid caller;
 	volatile Datum result;
 
-	fcinfo->flinfo->fn_addr = wrapped;
+	(void) rp_function_divert(fcinfo->flinfo, wrapped);
 	owner = rp_function_ordinary_owner(function);
 	has_actor = actor_begin(function, owner);
 	caller = rp_actor_call_begin();

@@ -9,9 +9,8 @@
  * PL/pgSQL looks up the types of variables once, with the search_path of the first call. So a role
  * could call a function of a superuser with a search_path in which "text" is its own domain. The
  * condition of that domain would then run as the superuser, at each later call of the function.
- * PL/pgSQL cannot be told to empty its cache. But it shows each compiled function to a plugin
- * before the function runs, and it compiles a function again if the xmin of its pg_proc row has
- * changed. So the plugin notes the functions at risk, and rp_compiled_discard() clears their xmin.
+ * So rp_compiled_discard() lets PL/pgSQL compile the functions at risk again
+ * (server/plpgsql_cache.c).
  *
  * The server caches index expressions, partition keys, domain constraints and plans after it has
  * simplified them. It replaces a call of an IMMUTABLE function with constant arguments by the
@@ -26,25 +25,18 @@
 #include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
-#include "plpgsql.h"
 #include "utils/array.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
-#include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "rights/compiled.h"
 #include "rights/session_user.h"
-#include "server/compat_plpgsql.h"
+#include "server/plpgsql_cache.h"
 #include "support/user_settings.h"
 #include "support/usual_settings.h"
 
-typedef void (*Setup)(PLpgSQL_execstate *state, PLpgSQL_function *function);
-
-/* PLpgSQL_function *, in TopMemoryContext. PL/pgSQL never frees these for a stored function. */
-static List *noted = NIL;
-static Setup previous_setup = NULL;
 static Oid (*role_running)(void) = NULL;
 
 /*
@@ -53,26 +45,15 @@ static Oid (*role_running)(void) = NULL;
  */
 static Oid cached_for = InvalidOid;
 
-static void function_note(PLpgSQL_execstate *state, PLpgSQL_function *function);
+static bool needs_compiling_again(Oid function);
 static bool looks_up_names(Oid function);
 static bool is_at_risk(Oid function);
 
-/* There is only one plugin. If a debugger has installed its own, use that one. */
 void
 rp_compiled_watch(Oid (*running)(void))
 {
-	static PLpgSQL_plugin own;
-	static PLpgSQL_plugin **plugin = NULL;
-
 	role_running = running;
-	if (plugin == NULL)
-		plugin = (PLpgSQL_plugin **) find_rendezvous_variable("PLpgSQL_plugin");
-	if (*plugin == NULL)
-		*plugin = &own;
-	if ((*plugin)->func_setup == function_note)
-		return;
-	previous_setup = (*plugin)->func_setup;
-	(*plugin)->func_setup = function_note;
+	rp_plpgsql_watch(needs_compiling_again);
 }
 
 /* Return whether an ordinary role's code is running, and can have changed a setting. */
@@ -86,14 +67,7 @@ settings_differ(void)
 void
 rp_compiled_discard(void)
 {
-	ListCell *cell;
-
-	if (noted == NIL)
-		return;
-	foreach(cell, noted)
-		RP_PLPGSQL_XMIN((PLpgSQL_function *) lfirst(cell)) = InvalidTransactionId;
-	list_free(noted);
-	noted = NIL;
+	rp_plpgsql_forget();
 }
 
 /* Return whether a role's settings can change the result of an IMMUTABLE function. */
@@ -144,32 +118,11 @@ rp_compiled_enter(Oid role, bool is_nested)
 		cached_for = InvalidOid;
 }
 
-/* Callback of PL/pgSQL, before a function or DO block runs. */
-static void
-function_note(PLpgSQL_execstate *state, PLpgSQL_function *function)
+/* Return whether a function that is about to run can be compiled with another role's settings. */
+static bool
+needs_compiling_again(Oid function)
 {
-	static bool is_inside = false; /* the other plugin may call ours in turn */
-
-	if (OidIsValid(function->fn_oid) && settings_differ() && !list_member_ptr(noted, function) &&
-		is_at_risk(function->fn_oid))
-	{
-		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-
-		noted = lappend(noted, function);
-		MemoryContextSwitchTo(old);
-	}
-	if (previous_setup == NULL || is_inside)
-		return;
-	is_inside = true;
-	PG_TRY();
-	{
-		previous_setup(state, function);
-	}
-	PG_FINALLY();
-	{
-		is_inside = false;
-	}
-	PG_END_TRY();
+	return settings_differ() && is_at_risk(function);
 }
 
 /* Return whether the result of an IMMUTABLE function can depend on search_path. */

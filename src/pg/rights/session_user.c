@@ -13,10 +13,9 @@
 
 #include "catalog/pg_authid.h"
 #include "miscadmin.h"
-#include "utils/guc_tables.h"
 
 #include "rights/session_user.h"
-#include "server/compat_settings.h"
+#include "server/setting_records.h"
 
 static RpSessionUser own;    /* valid while session_user is another role */
 static RpSessionUser lent;   /* that other role */
@@ -103,12 +102,6 @@ session_user_set(RpSessionUser to)
 static void
 settings_fix(void)
 {
-	int n;
-	struct config_generic **all = rp_settings_list(&n);
-
-	for (int i = 0; i < n; i++)
-	{
-		if (strcmp(all[i]->name, "session_authorization") == 0 || strcmp(all[i]->name, "role") == 0)
-			all[i]->context = PGC_INTERNAL;
-	}
+	rp_setting_freeze("session_authorization");
+	rp_setting_freeze("role");
 }

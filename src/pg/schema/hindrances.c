@@ -42,6 +42,7 @@
 #include "schema/hindrances.h"
 #include "schema/temporary.h"
 #include "server/compat_tables.h"
+#include "server/processes.h"
 #include "support/depend.h"
 
 /* An object that a failed command had locked. */
@@ -65,7 +66,6 @@ static List *temporary_objects(const ErrorData *error);
 static List *temporary_users(const Locked *locked, const ErrorData *error);
 static List *users_of(const ObjectAddress *object);
 static void temporary_add(RpHindrance *hindrance, const ObjectAddress *object);
-static pid_t session_of(Oid schema);
 static RpHindrance rows_find(const ErrorData *error, const List *locks);
 static bool has_unlogged_rows(Oid table);
 
@@ -247,7 +247,7 @@ temporary_add(RpHindrance *hindrance, const ObjectAddress *object)
 
 	if (rp_temporary_root(object, &root, &schema) == RP_NOT_TEMPORARY)
 		return;
-	pid = session_of(schema);
+	pid = rp_temporary_schema_user(schema);
 	if (pid != 0)
 		hindrance->sessions = list_append_unique_int(hindrance->sessions, pid);
 	if (hindrance->hint != NULL || (name = getObjectIdentity(&root, true)) == NULL)
@@ -265,25 +265,6 @@ temporary_add(RpHindrance *hindrance, const ObjectAddress *object)
 					 "schema change. Drop it on this node: "
 					 "SET replp2p.replicate_ddl = off; DROP %s %s CASCADE",
 					 getObjectTypeDescription(&root, true), name);
-}
-
-/*
- * Return the other process that has this temporary schema, or 0. The PGPROC of a process that has
- * exited keeps its schema and, before PostgreSQL 17, its pid.
- */
-static pid_t
-session_of(Oid schema)
-{
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		const volatile PGPROC *proc = &ProcGlobal->allProcs[i];
-		pid_t pid = proc->pid;
-
-		if (pid != 0 && pid != MyProcPid && proc->databaseId == MyDatabaseId &&
-			proc->tempNamespaceId == schema && BackendPidGetProc(pid) == proc)
-			return pid;
-	}
-	return 0;
 }
 
 static RpHindrance

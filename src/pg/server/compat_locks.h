@@ -11,32 +11,7 @@
 #include "storage/lmgr.h"
 #include "storage/lock.h"
 #include "storage/lwlock.h"
-#include "storage/proc.h"
 #include "utils/rel.h"
-
-/*
- * Return this process's next lock after `previous` in one partition of the lock table, or NULL at
- * the end. Pass NULL for the first lock. The caller has locked the partition. From PostgreSQL 16
- * on, the locks are in a dlist instead of a SHM_QUEUE.
- */
-static inline PROCLOCK *
-rp_next_own_lock(int partition, PROCLOCK *previous)
-{
-#if PG_VERSION_NUM >= 160000
-	dlist_head *locks = &MyProc->myProcLocks[partition];
-
-	if (previous == NULL)
-		return dlist_is_empty(locks) ? NULL : dlist_head_element(PROCLOCK, procLink, locks);
-	if (!dlist_has_next(locks, &previous->procLink))
-		return NULL;
-	return dlist_container(PROCLOCK, procLink, dlist_next_node(locks, &previous->procLink));
-#else
-	SHM_QUEUE *queue = &MyProc->myProcLocks[partition];
-
-	return (PROCLOCK *) SHMQueueNext(queue, previous != NULL ? &previous->procLink : queue,
-									 offsetof(PROCLOCK, procLink));
-#endif
-}
 
 /*
  * Return whether this process holds a lock on a relation, in `mode` or in a lock mode with a

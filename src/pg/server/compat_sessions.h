@@ -7,9 +7,6 @@
 
 #include "postgres.h"
 
-#include "replication/syncrep.h"
-#include "replication/walsender_private.h"
-#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/backend_status.h"
 
@@ -45,25 +42,6 @@ rp_oldest_active_xid(void)
 	return GetOldestActiveTransactionId(false, true);
 #else
 	return GetOldestActiveTransactionId();
-#endif
-}
-
-/*
- * Return the first process whose commit waits for synchronous standbys in this mode
- * (SYNC_REP_WAIT_*), or NULL. The caller holds SyncRepLock. From PostgreSQL 16 on, the waiting
- * processes are in a dlist instead of a SHM_QUEUE.
- */
-static inline const PGPROC *
-rp_first_waiting_commit(int mode)
-{
-#if PG_VERSION_NUM >= 160000
-	dlist_head *queue = &WalSndCtl->SyncRepQueue[mode];
-
-	return dlist_is_empty(queue) ? NULL : dlist_head_element(PGPROC, syncRepLinks, queue);
-#else
-	SHM_QUEUE *queue = &WalSndCtl->SyncRepQueue[mode];
-
-	return (PGPROC *) SHMQueueNext(queue, queue, offsetof(PGPROC, syncRepLinks));
 #endif
 }
 

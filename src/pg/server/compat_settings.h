@@ -43,43 +43,6 @@ rp_setting_variable(const struct config_generic *setting)
 }
 
 /*
- * Make later changes of a boolean or integer setting have no effect in this process. The setting
- * then stores its values in a dummy variable, and the real variable keeps its value.
- */
-static inline void
-rp_setting_detach(struct config_generic *setting)
-{
-	static bool flag;
-	static int number;
-#if PG_VERSION_NUM >= 190000
-	struct config_bool *as_bool = &setting->_bool;
-	struct config_int *as_int = &setting->_int;
-	struct config_string *as_string = &setting->_string;
-#else
-	struct config_string *as_string = (struct config_string *) setting;
-	struct config_bool *as_bool = (struct config_bool *) setting;
-	struct config_int *as_int = (struct config_int *) setting;
-#endif
-
-	if (setting->vartype == PGC_BOOL)
-		as_bool->variable = &flag;
-	else if (setting->vartype == PGC_STRING)
-		as_string->assign_hook = NULL;
-	else
-	{
-		as_int->variable = &number;
-		as_int->assign_hook = NULL;
-	}
-}
-
-/* Return the struct config_bool of a boolean setting, given its struct config_generic. */
-#if PG_VERSION_NUM >= 190000
-#define rp_bool_setting(setting) (&(setting)->_bool)
-#else
-#define rp_bool_setting(setting) ((struct config_bool *) (setting))
-#endif
-
-/*
  * Expands to additional entries for the array of settings that workers override (node/worker.c).
  * These settings do not exist in all versions.
  */

@@ -1,6 +1,13 @@
 /*
  * now.c
  *	  Sets the time that now() and statement_timestamp() return.
+ *
+ * Relies on: SetParallelStartTimestamps() in PostgreSQL's xact.c only stores the two times. It is
+ * meant for parallel workers, and asserts that ParallelWorkerNumber says so.
+ *
+ * If a server differs: a schema change that uses now() gives each node another value.
+ *
+ * Test: "now" in t/server/private_state.pl.
  */
 #include "postgres.h"
 
@@ -9,7 +16,6 @@
 
 #include "server/now.h"
 
-/* The server has a function for that, which is meant for parallel workers. */
 void
 rp_now_set(TimestampTz transaction, TimestampTz statement)
 {

@@ -11,6 +11,14 @@
  * that it calls then see the same as in the next query. The portal holds the snapshot in three
  * places: the stack of active snapshots, the description of the query, and the state of the
  * executor.
+ *
+ * Relies on: PortalStart() and PortalRunSelect() in PostgreSQL's pquery.c, and
+ * standard_ExecutorStart() in PostgreSQL's execMain.c, hold the snapshot in no further place.
+ *
+ * If a server differs: VACUUM keeps dead rows while such a function runs, or the query fails at its
+ * end.
+ *
+ * Test: "query_snapshot" in t/server/private_state.pl.
  */
 #include "postgres.h"
 

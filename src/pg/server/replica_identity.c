@@ -11,7 +11,14 @@
  * marks the entry again. But the abort of a subtransaction can leave the entry invalid. The server
  * then rebuilds it later, without a callback. Such a mark is lost.
  *
- * Called by guard/keyless.c and placement/access.c.
+ * Relies on: ExtractReplicaIdentity() and log_heap_update() in PostgreSQL's heapam.c read
+ * relreplident from the entry for each row. A rebuild in PostgreSQL's relcache.c keeps the address
+ * of an open entry.
+ *
+ * If a server differs: other nodes cannot find the updated or deleted rows of a table without a
+ * key.
+ *
+ * Test: "replica_identity" in t/server/private_state.pl.
  */
 #include "postgres.h"
 
@@ -58,6 +65,22 @@ rp_identity_mark(RpIdentityMark *mark, Relation rel)
 	*mark = (RpIdentityMark) {rel, rel->rd_rel->relreplident, .next = marks};
 	marks = mark;
 	rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+}
+
+void
+rp_identity_validate(Relation rel)
+{
+	if (!rel->rd_isvalid)
+		RelationClose(RelationIdGetRelation(RelationGetRelid(rel)));
+}
+
+char
+rp_identity_replace(Relation rel, char identity)
+{
+	char former = rel->rd_rel->relreplident;
+
+	rel->rd_rel->relreplident = identity;
+	return former;
 }
 
 const RpIdentityMark *

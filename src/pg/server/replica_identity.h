@@ -25,11 +25,22 @@ void rp_identity_marks_install(void);
 /* Notice the marks that an abort has made unreliable. Called by our subtransaction callback. */
 void rp_identity_marks_subxact_event(SubXactEvent event);
 
+/*
+ * Rebuild the entry of a table if it is invalid, as a function can have left it. Call this before
+ * rp_identity_mark(), because the server would drop the mark when it rebuilds the entry.
+ */
+void rp_identity_validate(Relation rel);
 /* Mark a table. It must stay open, and `mark` allocated, until the mark is removed. */
 void rp_identity_mark(RpIdentityMark *mark, Relation rel);
 /* Return the last mark, or NULL. */
 const RpIdentityMark *rp_identity_marks(void);
 /* Remove the marks that are later than `last`. Call this after an ERROR, too. */
 void rp_identity_marks_remove(const RpIdentityMark *last);
+
+/*
+ * Let the entry of a table have another REPLICA_IDENTITY_*, and return the former one. The caller
+ * restores that, also after an ERROR. Unlike a mark, this does not outlast a rebuild.
+ */
+char rp_identity_replace(Relation rel, char identity);
 
 #endif /* RP_SERVER_REPLICA_IDENTITY_H */

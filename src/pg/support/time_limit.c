@@ -18,11 +18,10 @@
 #include <signal.h>
 
 #include "miscadmin.h"
+#include "server/interrupts.h"
+#include "server/processes.h"
 #include "storage/ipc.h"
-#include "storage/latch.h"
-#include "storage/proc.h"
 #include "utils/timeout.h"
-#include "utils/wait_event.h"
 
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -112,7 +111,7 @@ rp_time_limit_stop(void)
 	rp_time_limit_leave(RP_NO_TIME_LIMIT);
 	was_exceeded = exceeded;
 	if (was_exceeded)
-		QueryCancelPending = false;
+		rp_cancel_withdraw();
 	exceeded = false;
 	return was_exceeded;
 }
@@ -193,9 +192,7 @@ timer_ticked(void)
 	else if (limit_ms > 0 && now_us - function_us >= limit_ms * INT64CONST(1000))
 	{
 		exceeded = true;
-		QueryCancelPending = true;
-		InterruptPending = true;
-		SetLatch(MyLatch);
+		rp_cancel_request();
 	}
 }
 
@@ -203,5 +200,5 @@ timer_ticked(void)
 static bool
 function_is_working(void)
 {
-	return error_context_stack != context && (MyProc->wait_event_info & 0xFF000000) != PG_WAIT_LOCK;
+	return error_context_stack != context && !rp_process_waits_for_lock();
 }

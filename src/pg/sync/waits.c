@@ -23,7 +23,8 @@
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "query/blocking.h"
-#include "server/compat_sessions.h"
+#include "server/commit_queue.h"
+#include "server/processes.h"
 #include "sync/waits.h"
 
 /* Maximum number of processes that a search visits. */
@@ -46,37 +47,13 @@ typedef struct Search
 XLogRecPtr
 rp_commits_awaited_lsn(RpAckKind kind)
 {
-	XLogRecPtr least = InvalidXLogRecPtr;
-
-	LWLockAcquire(SyncRepLock, LW_SHARED);
-	for (int mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
-	{
-		const PGPROC *first = rp_first_waiting_commit(mode);
-
-		if (first != NULL && (mode == SYNC_REP_WAIT_APPLY) == (kind == RP_ACK_APPLIED) &&
-			(XLogRecPtrIsInvalid(least) || first->waitLSN < least))
-			least = first->waitLSN;
-	}
-	LWLockRelease(SyncRepLock);
-	return least;
-}
-
-/*
- * Return the LSN for which a process waits in its commit, or Invalid. It reads what the process
- * writes without a lock: if that changes meanwhile, the next check sees it.
- */
-static XLogRecPtr
-awaited_lsn(const PGPROC *proc)
-{
-	const volatile PGPROC *process = proc;
-
-	return process->syncRepState == SYNC_REP_WAITING ? process->waitLSN : InvalidXLogRecPtr;
+	return rp_commit_queue_first(kind == RP_ACK_APPLIED);
 }
 
 static void
 search_note(Search *search, const PGPROC *proc)
 {
-	XLogRecPtr lsn = awaited_lsn(proc);
+	XLogRecPtr lsn = rp_commit_awaited_lsn(proc);
 
 	if (!XLogRecPtrIsInvalid(lsn) && (search->found.proc == NULL || lsn < search->found.lsn))
 		search->found = (Yielded) {proc, lsn};
@@ -89,9 +66,9 @@ search_note(Search *search, const PGPROC *proc)
 static void
 search_prepared(Search *search)
 {
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	for (int i = 0; i < rp_process_count(); i++)
 	{
-		const PGPROC *proc = &ProcGlobal->allProcs[i];
+		const PGPROC *proc = rp_process_at(i);
 
 		if (proc->pid != 0 && !TransactionIdIsValid(proc->xid))
 			search_note(search, proc);
@@ -137,7 +114,7 @@ holder_find(RpNode *node)
 
 		if (search.pids[i] == 0)
 			search_prepared(&search);
-		else if (proc != NULL && !XLogRecPtrIsInvalid(awaited_lsn(proc)))
+		else if (proc != NULL && !XLogRecPtrIsInvalid(rp_commit_awaited_lsn(proc)))
 			search_note(&search, proc);
 		else if (proc != NULL)
 			search_blockers(&search, search.pids[i]);
@@ -156,7 +133,7 @@ rp_yield_look(RpNode *node)
 	if (yielded == NULL)
 		yielded = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(Yielded));
 	current = &yielded[node - rp_shared->nodes];
-	if (current->proc == NULL || awaited_lsn(current->proc) != current->lsn)
+	if (current->proc == NULL || rp_commit_awaited_lsn(current->proc) != current->lsn)
 		*current = holder_find(node);
 
 	rp_progress_write_begin(node);

@@ -17,7 +17,6 @@
 #include "postgres.h"
 
 #include "commands/copy.h"
-#include "commands/copyfrom_internal.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_relation.h"
@@ -33,6 +32,8 @@
 #include "rights/owner.h"
 #include "rights/table_role.h"
 #include "server/compat_version.h"
+#include "server/copy_state.h"
+#include "server/function_address.h"
 #include "transfer/receive_table.h"
 #include "transfer/store_rows.h"
 #include "values/datum_parse.h"
@@ -146,49 +147,48 @@ input_call(PG_FUNCTION_ARGS)
 	return value;
 }
 
-/* Let COPY FROM read values without the conditions of domains, as apply does. */
+/* Let COPY FROM read the values of a column without the conditions of domains, as apply does. */
+static void
+input_prepare(const RpCopyInput *input, bool binary)
+{
+	Oid type = getBaseType(input->column->atttypid);
+	Oid receive;
+
+	if (binary)
+	{
+		getTypeBinaryInputInfo(type, &receive, input->ioparam);
+		fmgr_info_cxt(receive, input->function, input->memory);
+	}
+	else
+		*input->ioparam = rp_input_prepare(type, input->function, input->memory);
+}
+
+/* Let COPY FROM use input_call() for a column. */
+static void
+input_wrap(const RpCopyInput *input)
+{
+	FmgrInfo *wrapped = MemoryContextAlloc(input->memory, sizeof(FmgrInfo));
+
+	*wrapped = *input->function;
+	(void) rp_function_divert(input->function, input_call);
+	input->function->fn_extra = wrapped;
+}
+
 static void
 inputs_prepare(CopyFromState state, bool binary)
 {
+	List *inputs = rp_copy_inputs(state);
 	ListCell *cell;
 
-	foreach(cell, state->attnumlist)
+	foreach(cell, inputs)
 	{
-		int i = lfirst_int(cell) - 1;
-		Oid type = getBaseType(TupleDescAttr(RelationGetDescr(state->rel), i)->atttypid);
-		Oid receive;
+		const RpCopyInput *input = lfirst(cell);
 
-		if (binary)
-		{
-			getTypeBinaryInputInfo(type, &receive, &state->typioparams[i]);
-			fmgr_info_cxt(receive, &state->in_functions[i], state->copycontext);
-		}
-		else
-			state->typioparams[i] =
-				rp_input_prepare(type, &state->in_functions[i], state->copycontext);
+		input_prepare(input, binary);
+		if (input->column->atttypmod >= 0)
+			input_wrap(input);
 	}
-}
-
-/* Let COPY FROM use input_call() for columns that have a type modifier. */
-static void
-inputs_wrap(CopyFromState state)
-{
-	ListCell *cell;
-
-	foreach(cell, state->attnumlist)
-	{
-		FmgrInfo *function = &state->in_functions[lfirst_int(cell) - 1];
-		Form_pg_attribute column =
-			TupleDescAttr(RelationGetDescr(state->rel), lfirst_int(cell) - 1);
-		FmgrInfo *input;
-
-		if (column->atttypmod < 0)
-			continue;
-		input = MemoryContextAlloc(state->copycontext, sizeof(FmgrInfo));
-		*input = *function;
-		function->fn_addr = input_call;
-		function->fn_extra = input;
-	}
+	list_free_deep(inputs);
 }
 
 /* Add to the number of rows in stat_join. */
@@ -213,8 +213,10 @@ rp_join_request(P2pCopy *copy, P2pCopyWhat what, Relation rel)
 static uint64
 rows_store(CopyFromState state)
 {
-	if ((RelationGetNamespace(state->rel) == rp_schema_oid() && RelationIsPermanent(state->rel)) ||
-		!RELKIND_HAS_TABLE_AM(state->rel->rd_rel->relkind))
+	Relation rel = rp_copy_table(state);
+
+	if ((RelationGetNamespace(rel) == rp_schema_oid() && RelationIsPermanent(rel)) ||
+		!RELKIND_HAS_TABLE_AM(rel->rd_rel->relkind))
 		return CopyFrom(state);
 	return rp_copied_rows_store(state);
 }
@@ -239,7 +241,6 @@ rows_copy(RpJoin *join, const P2pCopy *copy, Relation rel)
 	rp_owner_begin(rp_table_role(RelationGetRelid(rel), NULL), &before);
 	state = BeginCopyFrom(pstate, rel, NULL, NULL, false, source_read, columns, options);
 	inputs_prepare(state, binary);
-	inputs_wrap(state);
 	rows = rows_store(state);
 	EndCopyFrom(state);
 	rp_owner_end(&before);

@@ -15,7 +15,6 @@
 #include "access/htup_details.h"
 #include "access/tableam.h"
 #include "access/xact.h"
-#include "commands/copyfrom_internal.h"
 #include "commands/progress.h"
 #include "executor/executor.h"
 #include "executor/nodeModifyTable.h"
@@ -25,6 +24,7 @@
 
 #include "server/compat_executor.h"
 #include "server/compat_indexes.h"
+#include "server/copy_state.h"
 #include "tables/repack.h"
 #include "transfer/store_rows.h"
 
@@ -35,6 +35,7 @@
 typedef struct Store
 {
 	CopyFromState state;
+	Relation rel;
 	EState *estate;
 	ResultRelInfo *result;
 	BulkInsertState bulk;
@@ -48,11 +49,12 @@ store_begin(CopyFromState state)
 	Store *store = palloc0_object(Store);
 
 	store->state = state;
+	store->rel = rp_copy_table(state);
 	store->estate = CreateExecutorState();
-	store->result = rp_result_relation_make(store->estate, state->rel);
+	store->result = rp_result_relation_make(store->estate, store->rel);
 	store->estate->es_output_cid = GetCurrentCommandId(true);
 	store->bulk = GetBulkInsertState();
-	if (state->rel->rd_rel->relkind != RELKIND_MATVIEW)
+	if (store->rel->rd_rel->relkind != RELKIND_MATVIEW)
 		ExecOpenIndices(store->result, false);
 	return store;
 }
@@ -61,7 +63,7 @@ static void
 store_end(Store *store)
 {
 	FreeBulkInsertState(store->bulk);
-	table_finish_bulk_insert(store->state->rel, 0);
+	table_finish_bulk_insert(store->rel, 0);
 	ExecResetTupleTable(store->estate->es_tupleTable, false);
 	ExecCloseIndices(store->result);
 	FreeExecutorState(store->estate);
@@ -90,7 +92,7 @@ nulls_check(Relation rel, const TupleTableSlot *row)
 static bool
 row_read(Store *store, TupleTableSlot *row)
 {
-	Relation rel = store->state->rel;
+	Relation rel = store->rel;
 	const TupleConstr *constraints = RelationGetDescr(rel)->constr;
 
 	if (!NextCopyFrom(store->state, GetPerTupleExprContext(store->estate), row->tts_values,
@@ -122,7 +124,7 @@ batch_read(Store *store)
 		{
 			MemoryContext old = MemoryContextSwitchTo(store->estate->es_query_cxt);
 
-			*row = table_slot_create(store->state->rel, &store->estate->es_tupleTable);
+			*row = table_slot_create(store->rel, &store->estate->es_tupleTable);
 			MemoryContextSwitchTo(old);
 		}
 		if (!row_read(store, *row))
@@ -139,12 +141,11 @@ batch_read(Store *store)
 static void
 batch_write(Store *store, uint64 done)
 {
-	table_multi_insert(store->state->rel, store->rows, store->n, store->estate->es_output_cid, 0,
+	table_multi_insert(store->rel, store->rows, store->n, store->estate->es_output_cid, 0,
 					   store->bulk);
-	store->state->line_buf_valid = false;
 	for (int i = 0; i < store->n; i++)
 	{
-		store->state->cur_lineno = done + i + 1; /* for errors */
+		rp_copy_line_set(store->state, done + i + 1);
 		if (store->result->ri_NumIndices > 0)
 			(void) rp_index_tuples_insert(store->result, store->rows[i], store->estate, false,
 										  false, NULL, NIL, 0);
@@ -162,7 +163,7 @@ rp_copied_rows_store(CopyFromState state)
 	uint64 done = 0;
 
 	/* pg_repack would miss these rows */
-	if (rp_repack_trigger(state->rel) >= 0)
+	if (rp_repack_trigger(store->rel) >= 0)
 		rp_repack_absent_required();
 	old = MemoryContextSwitchTo(GetPerTupleMemoryContext(store->estate));
 	error_context_stack = &context;

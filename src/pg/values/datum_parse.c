@@ -26,8 +26,10 @@
 #include "utils/multirangetypes.h"
 #include "utils/syscache.h"
 
+#include "server/array_input.h"
 #include "server/compat_values.h"
 #include "server/compat_version.h"
+#include "server/function_address.h"
 #include "support/scratch.h"
 #include "values/datum_parse.h"
 
@@ -88,23 +90,6 @@ record_parse(Oid type, char *string)
 	return HeapTupleGetDatum(record);
 }
 
-/* Read an array as text[], but with the delimiter of its elements. array_in() caches that. */
-static ArrayType *
-elements_split(Oid element, char *string)
-{
-	ArrayMetaState texts = {.element_type = TEXTOID};
-	FmgrInfo input;
-
-	get_type_io_data(TEXTOID, IOFunc_input, &texts.typlen, &texts.typbyval, &texts.typalign,
-					 &texts.typdelim, &texts.typioparam, &texts.typiofunc);
-	texts.typdelim =
-		(char) GetSysCacheOid1(TYPEOID, Anum_pg_type_typdelim, ObjectIdGetDatum(element));
-	fmgr_info(texts.typiofunc, &texts.proc);
-	fmgr_info(F_ARRAY_IN, &input);
-	input.fn_extra = &texts;
-	return DatumGetArrayTypeP(InputFunctionCall(&input, string, TEXTOID, -1));
-}
-
 /* Return an array with the shape of `texts`, whose elements are containers. */
 static ArrayType *
 elements_parse(Oid element, ArrayType *texts)
@@ -137,7 +122,7 @@ array_parse(Oid element, char *string)
 {
 	Oid base = getBaseType(element);
 	ArrayType *array = is_container(base)
-						   ? elements_parse(base, elements_split(element, string))
+						   ? elements_parse(base, rp_array_split(element, string))
 						   : DatumGetArrayTypeP(OidInputFunctionCall(F_ARRAY_IN, string, base, -1));
 
 	ARR_ELEMTYPE(array) = element;
@@ -264,6 +249,6 @@ rp_input_prepare(Oid type, FmgrInfo *input, MemoryContext memory)
 	fmgr_info_cxt(function, input, memory);
 	if (!rp_input_may_check(base))
 		return ioparam;
-	input->fn_addr = container_in;
+	(void) rp_function_divert(input, container_in);
 	return base;
 }

@@ -9,21 +9,21 @@
  *
  * On PostgreSQL 15, every role can write a record that is too large for any reader, in any
  * database: a logical message, or an update or delete with a huge old row. The message or the old
- * row is at the end of the record. So the reader gets the record without it. Our own messages are
- * small, and capture reports a change that lacks its old row.
+ * row is at the end of the record. So the reader gets the record without it
+ * (server/huge_record.c). Our own messages are small, and capture reports a change that lacks its
+ * old row.
  *
  * Called by capture, for decoding and for the creation of its slot, and by batch_note.c.
  */
 #include "postgres.h"
 
-#include "access/heapam_xlog.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogutils.h"
 #include "miscadmin.h"
-#include "replication/message.h"
 #include "utils/memutils.h"
 
+#include "server/huge_record.h"
 #include "wal/wal_read.h"
 
 /* Records of more bytes are huge. The server reads no record of about 1 GB. */
@@ -40,9 +40,6 @@ static XLogRecPtr record_start_after(XLogRecPtr end);
 static bool record_read(XLogReaderState *reader, MemoryContext memory);
 static XLogRecPtr head_read(XLogReaderState *reader, XLogRecPtr start, char *head, bool *is_whole);
 static bool is_of_client(const XLogRecord *record);
-static void head_decode(XLogReaderState *reader, XLogRecord *head, MemoryContext memory);
-static char *main_length_find(XLogRecord *record);
-static void main_data_cut(XLogReaderState *reader);
 
 /*
  * The page_read callback: read a page up to the limit; -1: the required bytes are beyond the limit.
@@ -134,11 +131,10 @@ rp_wal_record_read(XLogReaderState *reader, MemoryContext memory)
 			return false;
 		if (found && !is_of_client(&head.record))
 			return record_read(reader, memory);
-		XLogBeginRead(reader, record_start_after(end));
-		reader->EndRecPtr = end; /* callers compare it with the limit */
+		rp_reader_skip(reader, end, record_start_after(end));
 		if (found)
 		{
-			head_decode(reader, &head.record, memory);
+			rp_reader_head_decode(reader, &head.record, HEAD_SIZE, huge_record, memory);
 			return true;
 		}
 	}
@@ -182,81 +178,6 @@ static bool
 is_of_client(const XLogRecord *record)
 {
 	return record->xl_rmid == RM_LOGICALMSG_ID || record->xl_rmid == RM_HEAP_ID;
-}
-
-/* Make the head of huge_record the reader's current record. The reader frees it at its next read.
- */
-static void
-head_decode(XLogReaderState *reader, XLogRecord *head, MemoryContext memory)
-{
-	DecodedXLogRecord *decoded =
-		MemoryContextAlloc(memory, DecodeXLogRecordRequiredSpace(HEAD_SIZE));
-	char *place = main_length_find(head);
-	char *error = NULL;
-	uint32 length;
-
-	memcpy(&length, place, sizeof(length));
-	length -= head->xl_tot_len - HEAD_SIZE;
-	memcpy(place, &length, sizeof(length));
-	head->xl_tot_len = HEAD_SIZE;
-	decoded->oversized = true;
-	if (!DecodeXLogRecord(reader, decoded, head, huge_record, &error))
-		elog(ERROR, "could not decode the start of a huge WAL record: %s", error);
-	decoded->next_lsn = reader->EndRecPtr;
-	reader->record = reader->decode_queue_head = reader->decode_queue_tail = decoded;
-	reader->ReadRecPtr = huge_record;
-	main_data_cut(reader);
-}
-
-/* Return where a record states the length of its main data. See XLogRecordDataHeaderLong. */
-static char *
-main_length_find(XLogRecord *record)
-{
-	char *next = (char *) record + SizeOfXLogRecord;
-
-	while ((uint8) *next <= XLR_MAX_BLOCK_ID)
-	{
-		uint8 flags = (uint8) next[offsetof(XLogRecordBlockHeader, fork_flags)];
-
-		next += SizeOfXLogRecordBlockHeader;
-		if ((flags & BKPBLOCK_HAS_IMAGE) != 0)
-		{
-			uint8 info = (uint8) next[offsetof(XLogRecordBlockImageHeader, bimg_info)];
-
-			next += SizeOfXLogRecordBlockImageHeader;
-			if ((info & BKPIMAGE_HAS_HOLE) != 0 && BKPIMAGE_COMPRESSED(info))
-				next += SizeOfXLogRecordBlockCompressHeader;
-		}
-		/* tablespace, database and file */
-		next += ((flags & BKPBLOCK_SAME_REL) != 0 ? 0 : 3 * sizeof(Oid)) + sizeof(BlockNumber);
-	}
-	if ((uint8) *next == XLR_BLOCK_ID_ORIGIN)
-		next += 1 + sizeof(uint16);
-	if ((uint8) *next == XLR_BLOCK_ID_TOPLEVEL_XID)
-		next += 1 + sizeof(TransactionId);
-	if ((uint8) *next != XLR_BLOCK_ID_DATA_LONG)
-		elog(ERROR, "a huge WAL record has no main data");
-	return next + 1;
-}
-
-/* Let the current record say that its message is empty, or that it has no old row. */
-static void
-main_data_cut(XLogReaderState *reader)
-{
-	void *data = XLogRecGetData(reader);
-
-	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
-	{
-		xl_logical_message *message = data;
-
-		message->prefix_size = 1;
-		message->message_size = 0;
-		message->message[0] = '\0';
-	}
-	else if ((XLogRecGetInfo(reader) & XLOG_HEAP_OPMASK) == XLOG_HEAP_DELETE)
-		((xl_heap_delete *) data)->flags &= ~XLH_DELETE_CONTAINS_OLD;
-	else
-		((xl_heap_update *) data)->flags &= ~XLH_UPDATE_CONTAINS_OLD;
 }
 
 /*

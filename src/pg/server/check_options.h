@@ -1,0 +1,20 @@
+/*
+ * check_options.h
+ *	  Shows a function each row just before a statement stores it.
+ */
+#ifndef RP_SERVER_CHECK_OPTIONS_H
+#define RP_SERVER_CHECK_OPTIONS_H
+
+#include "postgres.h"
+
+#include "nodes/execnodes.h"
+
+typedef void (*RpRowVisitor)(void *arg, TupleTableSlot *row);
+
+/* Return whether rp_check_options_add() was called for this table of a statement. */
+bool rp_check_options_exist(const ResultRelInfo *table);
+/* Let two functions see the new rows of a table. They run after the checks of row security. */
+void rp_check_options_add(EState *estate, ResultRelInfo *table, RpRowVisitor before_insert,
+						  RpRowVisitor before_update, void *arg);
+
+#endif /* RP_SERVER_CHECK_OPTIONS_H */

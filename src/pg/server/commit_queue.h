@@ -1,0 +1,26 @@
+/*
+ * commit_queue.h
+ *	  Reads the server's queues of commits that wait for synchronous standbys.
+ */
+#ifndef RP_SERVER_COMMIT_QUEUE_H
+#define RP_SERVER_COMMIT_QUEUE_H
+
+#include "postgres.h"
+
+#include "access/xlogdefs.h"
+#include "storage/proc.h"
+
+/*
+ * Return the least LSN for which a commit waits, or Invalid. Counts either the commits with
+ * synchronous_commit = remote_apply, or all others.
+ */
+XLogRecPtr rp_commit_queue_first(bool remote_apply);
+
+/* The next two take no lock, so the answer can be stale. */
+
+/* Return whether a process waits in its commit. */
+bool rp_commit_is_queued(const volatile PGPROC *process);
+/* Return the LSN for which it waits, or Invalid. */
+XLogRecPtr rp_commit_awaited_lsn(const volatile PGPROC *process);
+
+#endif /* RP_SERVER_COMMIT_QUEUE_H */

@@ -1,0 +1,92 @@
+/*
+ * interrupts.c
+ *	  Raises, withdraws and filters the requests to cancel a statement or to end the session.
+ *
+ * Relies on: StatementCancelHandler() and die() in PostgreSQL's postgres.c only set flags, and a
+ * session installs them once. ProcessInterrupts() there, and SyncRepWaitForLSN() in
+ * PostgreSQL's syncrep.c, act on nothing but these flags.
+ *
+ * If a server differs: replp2p.change_timeout does not end a function (support/time_limit.c). A
+ * client can end the wait of a leader's commit, which is then visible before it is chosen
+ * (leader/commit.c).
+ *
+ * Test: "interrupts" in t/server/private_state.pl. t/leader/lost.pl tests the filter.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "miscadmin.h"
+#include "storage/latch.h"
+#include "tcop/tcopprot.h"
+
+#include "server/interrupts.h"
+
+static bool (*volatile filter)(int signo) = NULL;
+/* The handlers that the server has installed. */
+static struct sigaction on_cancel;
+static struct sigaction on_termination;
+
+void
+rp_cancel_request(void)
+{
+	QueryCancelPending = true;
+	InterruptPending = true;
+	SetLatch(MyLatch);
+}
+
+void
+rp_cancel_withdraw(void)
+{
+	QueryCancelPending = false;
+}
+
+void
+rp_client_output_end(void)
+{
+	whereToSendOutput = DestNone;
+}
+
+void
+rp_session_end_silently(void)
+{
+	rp_client_output_end();
+	ProcDiePending = true;
+	InterruptPending = true;
+	SetLatch(MyLatch);
+}
+
+static void
+signal_handle(int signo, siginfo_t *info, void *context)
+{
+	const struct sigaction *next = signo == SIGINT ? &on_cancel : &on_termination;
+
+	if (!filter(signo))
+		return;
+	if ((next->sa_flags & SA_SIGINFO) != 0)
+		next->sa_sigaction(signo, info, context);
+	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
+		next->sa_handler(signo);
+}
+
+/* Let signal_handle() see a signal first, and store the former handler in *next. */
+static void
+handler_install(int signo, struct sigaction *next)
+{
+	struct sigaction action = {.sa_sigaction = signal_handle, .sa_flags = SA_RESTART | SA_SIGINFO};
+
+	sigemptyset(&action.sa_mask);
+	/* two calls, because the handler can run before the second one returns */
+	if (sigaction(signo, NULL, next) != 0 || sigaction(signo, &action, NULL) != 0)
+		elog(FATAL, "could not install a signal handler: %m");
+}
+
+void
+rp_signals_filter(bool (*passes)(int signo))
+{
+	if (filter != NULL)
+		return;
+	filter = passes;
+	handler_install(SIGINT, &on_cancel);
+	handler_install(SIGTERM, &on_termination);
+}

@@ -1,0 +1,135 @@
+/*
+ * processes.c
+ *	  Reads the server's array of processes, and the locks of this process.
+ *
+ * Relies on: InitProcGlobal() in PostgreSQL's proc.c puts the MaxBackends entries for sessions and
+ * workers first, and gives each one a free list. ProcKill() there disowns the latch of an entry.
+ * SetupLockInTable() in PostgreSQL's lock.c links each lock of a process into myProcLocks.
+ *
+ * If a server differs: hints name no session, apply does not give way to a client, or a leader that
+ * steps down misses a session.
+ *
+ * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl tests the
+ * locks.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "storage/lock.h"
+#include "storage/lwlock.h"
+#include "storage/procarray.h"
+#include "utils/wait_event.h"
+
+#include "server/processes.h"
+
+/* The bits of a wait event that say its class, such as PG_WAIT_LOCK. */
+#define WAIT_CLASS_MASK 0xFF000000
+
+StaticAssertDecl((PG_WAIT_LOCK & ~WAIT_CLASS_MASK) == 0,
+				 "the first byte of a wait event is its class");
+
+int
+rp_process_count(void)
+{
+	return (int) ProcGlobal->allProcCount;
+}
+
+const PGPROC *
+rp_process_at(int number)
+{
+	return &ProcGlobal->allProcs[number];
+}
+
+int
+rp_process_number(void)
+{
+	return (int) (MyProc - ProcGlobal->allProcs);
+}
+
+int
+rp_background_workers_count(void)
+{
+	int n = 0;
+
+	for (int i = 0; i < rp_process_count(); i++)
+	{
+		const PGPROC *process = rp_process_at(i);
+
+		n += process->procgloballist == &ProcGlobal->bgworkerFreeProcs &&
+			 process->procLatch.owner_pid != 0;
+	}
+	return n;
+}
+
+/* The entry of a process that has exited keeps its schema and, before PostgreSQL 17, its pid. */
+pid_t
+rp_temporary_schema_user(Oid schema)
+{
+	for (int i = 0; i < rp_process_count(); i++)
+	{
+		const volatile PGPROC *proc = rp_process_at(i);
+		pid_t pid = proc->pid;
+
+		if (pid != 0 && pid != MyProcPid && proc->databaseId == MyDatabaseId &&
+			proc->tempNamespaceId == schema && BackendPidGetProc(pid) == proc)
+			return pid;
+	}
+	return 0;
+}
+
+bool
+rp_process_waits_for_lock(void)
+{
+	return (MyProc->wait_event_info & WAIT_CLASS_MASK) == PG_WAIT_LOCK;
+}
+
+/*
+ * Return this process's next lock after `previous` in one partition of the lock table, or NULL at
+ * the end. Pass NULL for the first lock. The caller has locked the partition. From PostgreSQL 16
+ * on, the locks are in a dlist instead of a SHM_QUEUE.
+ */
+static PROCLOCK *
+own_lock_next(int partition, PROCLOCK *previous)
+{
+#if PG_VERSION_NUM >= 160000
+	dlist_head *locks = &MyProc->myProcLocks[partition];
+
+	if (previous == NULL)
+		return dlist_is_empty(locks) ? NULL : dlist_head_element(PROCLOCK, procLink, locks);
+	if (!dlist_has_next(locks, &previous->procLink))
+		return NULL;
+	return dlist_container(PROCLOCK, procLink, dlist_next_node(locks, &previous->procLink));
+#else
+	SHM_QUEUE *queue = &MyProc->myProcLocks[partition];
+
+	return (PROCLOCK *) SHMQueueNext(queue, previous != NULL ? &previous->procLink : queue,
+									 offsetof(PROCLOCK, procLink));
+#endif
+}
+
+bool
+rp_own_lock_is_waited_for(void)
+{
+	bool waited_for = false;
+
+	for (int partition = 0; partition < NUM_LOCK_PARTITIONS && !waited_for; partition++)
+	{
+		PROCLOCK *own = NULL;
+
+		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
+		while (!waited_for && (own = own_lock_next(partition, own)) != NULL)
+		{
+			const LOCK *lock = own->tag.myLock;
+			LockMethod method = GetLocksMethodTable(lock);
+
+			for (LOCKMODE mode = 1; mode <= method->numLockModes && lock->waitMask != 0; mode++)
+			{
+				if ((own->holdMask & LOCKBIT_ON(mode)) != 0 &&
+					(method->conflictTab[mode] & lock->waitMask) != 0)
+					waited_for = true;
+			}
+		}
+		LWLockRelease(LockHashPartitionLockByIndex(partition));
+	}
+	return waited_for;
+}

@@ -1,0 +1,29 @@
+/*
+ * processes.h
+ *	  Reads the server's array of processes, and the locks of this process.
+ */
+#ifndef RP_SERVER_PROCESSES_H
+#define RP_SERVER_PROCESSES_H
+
+#include "postgres.h"
+
+#include "storage/proc.h"
+
+/* Return the number of entries. Those of sessions and workers are the first MaxBackends. */
+int rp_process_count(void);
+/* Return an entry, which may be unused. Its process can change it at any time. */
+const PGPROC *rp_process_at(int number);
+/* Return the number of this process's entry. */
+int rp_process_number(void);
+
+/* Return how many background workers are running, including those of other extensions. */
+int rp_background_workers_count(void);
+/* Return the other process that has this temporary schema, or 0. */
+pid_t rp_temporary_schema_user(Oid schema);
+
+/* Return whether this process waits for a heavyweight lock. A signal handler may call it. */
+bool rp_process_waits_for_lock(void);
+/* Return whether any process waits for a lock that this process holds. */
+bool rp_own_lock_is_waited_for(void);
+
+#endif /* RP_SERVER_PROCESSES_H */
