@@ -42,7 +42,7 @@ jobs:
       - run: make check
       - name: Keep the logs of a failure
         if: failure()
-        run: find /tmp -path '/tmp/replp2p-check.*' \( -name '*.log' -o -name '*.diffs' \) | tar -czf logs.tar.gz -T -
+        run: find /tmp -path '/tmp/replp2p-check.*' \( -name '*.log' -o -name '*.diffs' -o -name output \) | tar -czf logs.tar.gz -T -
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
