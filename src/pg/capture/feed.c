@@ -35,7 +35,6 @@
 #include "access/xact.h"
 #include "miscadmin.h"
 #include "replication/decode.h"
-#include "replication/message.h"
 #include "replication/reorderbuffer.h"
 #include "replication/snapbuild.h"
 #include "utils/memutils.h"
@@ -173,9 +172,8 @@ other_feed(LogicalDecodingContext *decoding)
 	XLogReaderState *reader = decoding->reader;
 	RpWalNote note;
 
-	/* decoding ignores the messages of other databases */
 	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
-		((xl_logical_message *) XLogRecGetData(reader))->dbId = InvalidOid;
+		rp_reorder_message_hide(decoding);
 	LogicalDecodingProcessRecord(decoding, reader);
 	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE)
 		value_note_feed(decoding, &note);

@@ -9,7 +9,8 @@
  * array of invalidations as it is. The list tuplecids is in WAL order.
  * ReorderBufferProcessPartialChange() and ReorderBufferTruncateTXN() set the flags of a transaction
  * as the comments below say. SnapBuildSnapDecRefcount() in PostgreSQL's snapbuild.c counts
- * references in active_count.
+ * references in active_count. logicalmsg_decode() in PostgreSQL's decode.c ignores the messages of
+ * other databases.
  *
  * If a server differs: capture fails at the same WAL after each restart, or sends rows that were
  * rolled back.
@@ -21,6 +22,7 @@
 
 #include "access/xact.h"
 #include "replication/decode.h"
+#include "replication/message.h"
 #include "storage/sinval.h"
 #include "utils/syscache.h"
 
@@ -59,6 +61,12 @@ rp_reorder_speculation_abandon(LogicalDecodingContext *decoding, ReorderBufferTX
 	change->data.tp.clear_toast_afterwards = true;
 	ReorderBufferQueueChange(decoding->reorder, top->xid, decoding->reader->ReadRecPtr - 1, change,
 							 false);
+}
+
+void
+rp_reorder_message_hide(LogicalDecodingContext *decoding)
+{
+	((xl_logical_message *) XLogRecGetData(decoding->reader))->dbId = InvalidOid;
 }
 
 void

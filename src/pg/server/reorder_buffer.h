@@ -17,6 +17,8 @@ ReorderBufferTXN *rp_reorder_top_transaction(LogicalDecodingContext *decoding);
 
 /* Let a speculative insertion fail just before the current record. It may be rolled back. */
 void rp_reorder_speculation_abandon(LogicalDecodingContext *decoding, ReorderBufferTXN *top);
+/* Change the current record, a logical message, so that decoding does not store it. */
+void rp_reorder_message_hide(LogicalDecodingContext *decoding);
 /*
  * Add a message to the transaction of the current record. As after a TOAST chunk, the server does
  * not stream the transaction until its next row is complete.
