@@ -32,7 +32,7 @@
 # All but the first line work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-full check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
-	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps compile_commands.json
+	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
 
 ifneq ($(ASKED),)
@@ -51,13 +51,16 @@ check: deps
 	@contrib/dev/check $(TESTS)
 
 long-deps:
-	@contrib/dev/install-deps clang-format-19 mkdocs chromium-driver fonts-dejavu-core
+	@contrib/dev/install-deps clang-format-19 mkdocs
 	@contrib/dev/install-deps postgresql-$$(contrib/dev/pg-major)-repack || echo "pg_repack is not tested"
 
 check-long: long-deps
 	@contrib/dev/check --long $(TESTS)
 
-check-full: long-deps lint-deps
+full-deps: long-deps lint-deps
+	@contrib/dev/install-deps chromium-driver fonts-dejavu-core
+
+check-full: full-deps
 	@contrib/dev/check --full $(TESTS)
 
 check-tools:
@@ -81,7 +84,7 @@ check-cassert: deps
 check-valgrind: deps
 	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check --valgrind $(or $(TESTS),--short)
 
-coverage: long-deps
+coverage: full-deps
 	@contrib/dev/install-deps clang libclang-rt-dev llvm
 	@contrib/dev/check --coverage $(or $(TESTS),--all --server)
 

@@ -24,7 +24,7 @@ my $CHANGES_NEW_SESSIONS = qr/\bpg_reload_conf\b|\bALTER\s+(?:ROLE|USER|DATABASE
 
 # These functions read cached catalog rows without a lock. A commit is visible a moment before it
 # invalidates the caches. So a kept session could return an old answer after it has seen the commit.
-my $READS_CACHES = qr/\b(?:has_\w+_privilege|pg_has_role|to_reg\w+)\(/i;
+my $READS_CACHES = qr/\b(?:has_\w+_privilege|pg_has_role|pg_relation_file\w+|to_reg\w+)\(/i;
 
 my @clusters;       # since the last remove_all()
 my $removals = 0;

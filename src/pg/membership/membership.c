@@ -18,8 +18,8 @@
  *	  'e' evict  a member         another      status evicted, unless it has left; the same stays
  *	  'f' freeze a member         a former     none directly: evict.c computes the cuts
  *								  member
- *	  'g' give   a member         another      none directly: sequences/numbers.c computes the
- *owners of 't' take   a member         a former     sequence numbers. An admission gives some, too
+ *	  'g' give   a member         another      none directly: sequences/numbers.c assigns the
+ *	  't' take   a member         a former     sequence numbers. An admission gives some, too
  *								  member
  *	  'r' role   a member         any member   its role, unless a later change of it is known.
  *										   Only the node itself may say that it is a relay
