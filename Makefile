@@ -15,6 +15,7 @@
 #   make matrix, make matrix VERSIONS=18                  every test on each PostgreSQL major (root)
 #   make matrix SHORT=1                                   the build and a few tests on each
 #   make mixed MAJORS="15 18"                             an upgrade without downtime, with both servers
+#   make unit                                             the unit tests of src/core
 #   make lint                                             what must stay true of the sources
 #   make format                                           format all C files
 #   make compile_commands.json                            for editors and other tools

@@ -12,7 +12,8 @@
 #   done_testing();
 #
 # Each case is a subtest, and its sentence is its name. A case that fails or dies does not keep the next
-# one from running. No case depends on another one, so CASE=pattern can choose some of them.
+# one from running. No case depends on another one, so CASE=text can choose those whose sentence has
+# that text.
 #
 # Between two cases, all objects and roles are dropped, settings are reset, and the server logs are
 # forgotten (log_text() of a node). The next case gets a new group only if that is not enough: after a
@@ -43,7 +44,7 @@ sub cases
 	my $schema = delete $options{schema};
 	my $shared;
 
-	foreach my $case (grep { $_->key =~ ($ENV{CASE} || '.') } pairs @cases)
+	foreach my $case (grep { index($_->key, $ENV{CASE} // '') >= 0 } pairs @cases)
 	{
 		my ($sentence, $function) = @$case;
 
@@ -58,7 +59,6 @@ sub cases
 		}) or $shared = undef;
 	}
 	Replp2p::Cluster->remove_all;
-	pass('no case of this table was chosen') if $ENV{CASE};
 }
 
 # Make a group, and note what its cases must leave as it is.

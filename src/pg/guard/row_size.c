@@ -8,7 +8,7 @@
  * What counts is the size in which a value is sent. In jsonb, for example, a number of 8 bytes can
  * have a text of 128 kB. If a row may be too large, its new values are encoded once here.
  *
- * Called by row_hook.c.
+ * Called by row_hook.c. Test: t/values/large.pl.
  */
 #include "postgres.h"
 

@@ -7,6 +7,7 @@
  * order.
  *
  * Called by receive.c and pending.c, after overlap.c or passed.c has checked the name.
+ * Test: t/sequences/setval.pl.
  */
 #include "postgres.h"
 
