@@ -26,6 +26,9 @@ my $CHANGES_NEW_SESSIONS = qr/\bpg_reload_conf\b|\bALTER\s+(?:ROLE|USER|DATABASE
 # invalidates the caches. So a kept session could return an old answer after it has seen the commit.
 my $READS_CACHES = qr/\b(?:has_\w+_privilege|pg_has_role|pg_relation_file\w+|to_reg\w+)\(/i;
 
+# The superuser has this name, whichever user runs the tests.
+my $SUPERUSER = $ENV{PGUSER} = 'postgres';
+
 my @clusters;       # since the last remove_all()
 my $removals = 0;
 my $copies = 0;     # of templates, since the last remove_all()
@@ -61,7 +64,10 @@ sub init
 {
 	my ($self, %params) = @_;
 	my $prepare = delete $params{prepare};
-	my $make = sub { $self->SUPER::init(%params); $prepare->($self) if $prepare };
+	my $make = sub {
+		$self->SUPER::init(%params, extra => [ "--username=$SUPERUSER", @{ $params{extra} || [] } ]);
+		$prepare->($self) if $prepare;
+	};
 	my $templates = $ENV{RP_TEMPLATES};
 	return $make->() if !$templates || $self->{_install_path} || grep { $_ ne 'extra' } keys %params;
 
