@@ -81,7 +81,7 @@ sub capture_stop
 sub refusal
 {
 	my ($g, $name, $sql) = @_;
-	return $g->sql_as(scalar getpwuid($<), $name, $sql);
+	return $g->sql_as('postgres', $name, $sql);
 }
 
 1;

@@ -19,7 +19,7 @@ use Replp2p;
 
 my $g = Replp2p->group([ 'a', 'b' ], schema => 'CREATE TABLE t (id int PRIMARY KEY, v text)');
 my ($node_a, $node_b) = $g->nodes;
-my $superuser = getpwuid $<;
+my $superuser = 'postgres';
 
 # Return the dsn by which a node connects to another one.
 sub known { return $g->sql($_[0], "SELECT dsn FROM replp2p.stat_members WHERE node_name = '$_[1]'") }

@@ -180,7 +180,7 @@ is($g->sql('a', "SELECT state FROM replp2p.stat_members WHERE node_name = 'c'"),
 {
 	my $memory = 'sql SELECT sum(total_bytes) FROM pg_backend_memory_contexts';
 	my @answers = talk('', [ 'connect', ("bytes F $LARGE", 'hello', 'bytes F 1000000') x 5, $memory,
-		("bytes F $LARGE", 'hello', 'bytes F 1000000') x $ATTEMPTS, $memory ], dsn => Replp2p::dsn($node_a, 'postgres', scalar getpwuid($<)));
+		("bytes F $LARGE", 'hello', 'bytes F 1000000') x $ATTEMPTS, $memory ], dsn => Replp2p::dsn($node_a, 'postgres', 'postgres'));
 	my ($first, $last) = map { /^value (\d+)$/ } @answers;
 	is(scalar(grep { /^refused / } @answers), 2 * ($ATTEMPTS + 5), "$ATTEMPTS oversized messages and as many garbage ones");
 	cmp_ok($last, '<=', $first + 100_000, 'do not make the backend grow');

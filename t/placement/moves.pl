@@ -152,7 +152,7 @@ $g->eventually($_, q{SELECT bool_and(relid IN (SELECT relation FROM replp2p.asid
   foreach $g->names;
 $g->sync;
 $g->node($victim)->stop('fast');
-like($g->sql_as($ENV{USER} // 'postgres', $other, "SELECT replp2p.evict_node('$victim')"), qr/WARNING.*node "$victim" has the only replica of table "part_/, 'evict_node() warns');
+like($g->sql_as('postgres', $other, "SELECT replp2p.evict_node('$victim')"), qr/WARNING.*node "$victim" has the only replica of table "part_/, 'evict_node() warns');
 ok($g->eventually($other, q{SELECT string_agg(state, ' ') = 'lost' FROM replp2p.placements WHERE relation = 'part_0'::regclass}), 'the view shows that the replica is lost');
 like($g->sql($other, q{SELECT hint FROM replp2p.health() WHERE check_name = 'placements' AND status = 'CRITICAL'}), qr/rejoin/, 'health() says what to do');
 $g->node($victim)->start;

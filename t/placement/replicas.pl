@@ -159,7 +159,7 @@ is($g->sql($_, 'SELECT sum(n) FROM acc'), $sum + 1, "$_ reads all rows") foreach
 
 # A node that leaves does not take the last replica with it.
 my ($holder) = settled($g, 'part_0', 1);
-like($g->sql_as($ENV{USER} // 'postgres', $holder, 'SELECT replp2p.leave_group()'), qr/55000: this node has a replica of table/,
+like($g->sql_as('postgres', $holder, 'SELECT replp2p.leave_group()'), qr/55000: this node has a replica of table/,
 	'a node with a replica cannot leave');
 
 # A node has old rows, as after rejoin(). It makes new replicas, except where nobody else has one.

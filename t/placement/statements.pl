@@ -159,7 +159,7 @@ $g->sql($without, 'UPDATE acc SET n = n + 1 WHERE id = 9');
 $g->sync;
 is($g->sql($_, 'SELECT n FROM acc WHERE id = 9'), 10, "$_ has the change") foreach $g->names;
 is($g->sql($with[0], q{SELECT count(*) FROM replp2p.verify('acc')}), 0, 'the replicas are equal');
-like($g->sql_as($ENV{USER} // 'postgres', $without, q{SELECT replp2p.verify('acc')}), qr/55000: this node has no complete replica/,
+like($g->sql_as('postgres', $without, q{SELECT replp2p.verify('acc')}), qr/55000: this node has no complete replica/,
 	'a node without a replica says that it cannot compare');
 is($g->sql($without, q{VACUUM acc; SELECT pg_relation_size('acc')}), 0, 'the others still have no rows');
 
@@ -192,7 +192,7 @@ foreach my $command ('ALTER TABLE acc ADD FOREIGN KEY (id) REFERENCES plain NOT 
 }
 is(app($without, 'ALTER TABLE acc ADD CONSTRAINT positive CHECK (n >= 0) NOT VALID'), "\n",
 	'a constraint that checks no rows can be added everywhere');
-like($g->sql_as($ENV{USER} // 'postgres', $_, q{SELECT replp2p.exclude_table('acc')}), qr/0A000: table "acc" must be on all nodes/,
+like($g->sql_as('postgres', $_, q{SELECT replp2p.exclude_table('acc')}), qr/0A000: table "acc" must be on all nodes/,
 	"refused on $_: to exclude the table") foreach $without, $primary;
 
 # A materialized view has the same rows on all nodes.
