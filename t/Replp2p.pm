@@ -254,14 +254,19 @@ sub sql_all
 	return map { $self->sql($_, $sql) } $self->names;
 }
 
-# Change the schema on the first node, and wait until all nodes have the change.
+# Change the schema on the first node, and wait until all nodes have the change. They build some
+# indexes in the background. Wait for those, too, unless the command says CONCURRENTLY.
 sub ddl
 {
 	my ($self, $sql) = @_;
-	my ($first) = $self->names;
+	my ($first, @others) = $self->names;
+	my $built = q{SELECT count(*) = 0 FROM replp2p.schema_changes
+		WHERE state IN ('waiting', 'running') AND error IS NULL AND command ~* 'CREATE INDEX (?!CONCURRENTLY)'};
 
 	$self->sql($first, $sql);
 	$self->sync($first);
+	return if $sql !~ /CREATE INDEX (?!CONCURRENTLY)/i;
+	$self->eventually($_, $built) or confess "$_ does not build an index" foreach @others;
 }
 
 # Change the schema of one node only, for tests of nodes whose schemas differ.
