@@ -33,7 +33,6 @@ sub back_up_online
 
 	$node->backup('online');
 	system_or_bail('mv', $node->backup_dir . '/online', _folder($node));
-	chmod 0600, glob(_folder($node) . '/replp2p/*/node.key');
 }
 
 # Let a node be lost, and come back as it was.

@@ -71,7 +71,7 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 			my $offset = -s $b->logfile;
 			chmod 0, $path;
 			$b->start;
-			my $error = qr/ERROR: .*(Permission denied|wrong owner or permissions)/;
+			my $error = qr/ERROR: .*Permission denied/;
 			ok($g->wait_until(sub { slurp_file($b->logfile, $offset) =~ $error }), "$what: the log has the error");
 			ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() WHERE status <> 'OK'"), "$what: health() reports it");
 			$acknowledged += grep { $g->node($_)->psql('postgres', "INSERT INTO t (node) VALUES ('$_')") == 0 } $g->names;

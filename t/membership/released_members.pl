@@ -87,7 +87,6 @@ cases([],
 		$g->node('b')->stop;
 		my $restored = Replp2p::Cluster->new('restored');
 		$restored->init_from_backup($g->node('b'), 'old');
-		chmod 0600, glob($restored->data_dir . '/replp2p/*/node.key');
 		$g->{nodes}{b} = $restored;
 		$restored->start;
 		$g->set('a', 'replp2p.dead_after', '1s');

@@ -21,7 +21,6 @@ $g->sync;
 $g->node('a')->backup('base');
 my $d = $g->{nodes}{d} = Replp2p::Cluster->new('d');
 $d->init_from_backup($g->node('a'), 'base');
-chmod 0600, glob($d->data_dir . '/replp2p/*/node.key');
 $d->start;
 $g->sql('d', 'DROP EXTENSION replp2p');
 $g->sql('a', q{UPDATE t SET v = -7 WHERE id = 7});

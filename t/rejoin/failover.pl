@@ -100,7 +100,6 @@ sub server_replace
 	my $server = Replp2p::Cluster->new($name, port => $servers[$n]->port);
 
 	$server->init_from_backup($source, $backup);
-	chmod 0600, glob($server->data_dir . '/replp2p/*/node.key');
 	truncate $server->data_dir . '/postgresql.auto.conf', 0;
 	return $servers[$n] = $server;
 }

@@ -25,8 +25,6 @@ sub standby
 	$to =~ s/'/''/g;
 	$standby->append_conf('postgresql.conf', "primary_slot_name = '$name'\nprimary_conninfo = '$to'\nhot_standby_feedback = on\n");
 	$standby->append_conf('postgresql.conf', "sync_replication_slots = on\n") if $syncs;
-	# the test library copies files with other permissions than pg_basebackup does
-	chmod 0600, glob($standby->data_dir . '/replp2p/*/node.key');
 	$standby->start;
 	return $standby;
 }

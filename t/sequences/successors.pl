@@ -90,7 +90,6 @@ cases([],
 
 		my $restored = Replp2p::Cluster->new('restored');
 		$restored->init_from_backup($g->node('b'), 'old');
-		chmod 0600, glob($restored->data_dir . '/replp2p/*/node.key');
 		replace($restored);
 		is($g->sql('b', 'SELECT count(*) FROM replp2p.sequence_marks m, replp2p.local_node n WHERE m.xmin = n.xmin'), 4,
 			'a new member has marks of its own from the moment when it is active');

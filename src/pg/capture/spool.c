@@ -36,7 +36,6 @@
 #include "postgres.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/file_utils.h"
@@ -108,7 +107,7 @@ rp_spools_open(RpCapture *capture)
 	char *database = rp_directory_path(capture->node->dboid);
 	char *folder = psprintf("%s/spool", database);
 
-	if (mkdir(folder, S_IRWXU) != 0)
+	if (MakePGDirectory(folder) != 0)
 	{
 		if (errno != EEXIST)
 			ereport(ERROR, errcode_for_file_access(),
@@ -255,7 +254,7 @@ chunk_end(RpCapture *capture)
 static void
 chunk_write(RpSpool *spool, const P2pWriter *writer, uint64 offset)
 {
-	int fd = OpenTransientFilePerm(spool->path, O_RDWR | O_CREAT | PG_BINARY, S_IRUSR | S_IWUSR);
+	int fd = OpenTransientFile(spool->path, O_RDWR | O_CREAT | PG_BINARY);
 	ssize_t written;
 
 	if (fd < 0)

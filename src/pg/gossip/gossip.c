@@ -37,6 +37,7 @@
 #include "gossip/pull.h"
 #include "gossip/pull_refill.h"
 #include "gossip/restored_watch.h"
+#include "link/password_file.h"
 #include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/evict.h"
@@ -116,6 +117,7 @@ rp_gossip_main(Datum dboid)
 	Gossip *gossip = MemoryContextAllocZero(TopMemoryContext, sizeof(Gossip));
 
 	rp_crypto_required();
+	rp_password_file_protect();
 	(void) rp_gate(node); /* lets the launcher know whether an election runs */
 	gossip->node = node;
 	gossip->step =

@@ -4,6 +4,9 @@
  *
  * libpq reads that file when a node connects. These functions let a superuser set up a node without
  * a shell on its machine. They concern only lines for all hosts and ports, and change no line.
+ *
+ * libpq ignores a file that the group can read. Kubernetes gives the group access to all files of a
+ * volume at each mount, so the gossip worker takes it away again when it starts.
  */
 #include "postgres.h"
 
@@ -18,27 +21,51 @@
 #include "storage/fd.h"
 #include "utils/builtins.h"
 
+#include "link/password_file.h"
+
 PG_FUNCTION_INFO_V1(rp_peer_password);
 PG_FUNCTION_INFO_V1(rp_set_peer_password);
 
 #define ALL_SERVERS "*:*:"
 
+/* Return the path at which libpq looks for the file, or NULL if there is none. */
 static char *
-file_path(void)
+file_find(void)
 {
 	const char *named = getenv("PGPASSFILE");
 	char home[MAXPGPATH];
 
+	if (named != NULL && named[0] != '\0')
+		return pstrdup(named);
+	return get_home_path(home) ? psprintf("%s/.pgpass", home) : NULL;
+}
+
+void
+rp_password_file_protect(void)
+{
+	const char *path = file_find();
+	struct stat status;
+
+	if (path != NULL && stat(path, &status) == 0 && S_ISREG(status.st_mode) &&
+		(status.st_mode & (S_IRWXG | S_IRWXO)) != 0 && chmod(path, status.st_mode & S_IRWXU) == 0)
+		ereport(LOG,
+				errmsg("removed the access of group and others to password file \"%s\"", path));
+}
+
+/* Return the path of the file for an SQL function. ERROR unless a superuser calls it. */
+static char *
+file_path(void)
+{
+	char *path = file_find();
+
 	if (!superuser())
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("must be superuser to use the password file of the server"));
-	if (named != NULL && named[0] != '\0')
-		return pstrdup(named);
-	if (!get_home_path(home))
+	if (path == NULL)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_FILE),
 				errmsg("the user that runs the server has no home directory"),
 				errhint("Start the server with the environment variable PGPASSFILE."));
-	return psprintf("%s/.pgpass", home);
+	return path;
 }
 
 /* Return the next field of a line, and advance *rest past it. */

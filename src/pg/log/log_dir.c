@@ -273,7 +273,7 @@ void
 rp_log_suspect_set(const char *folder)
 {
 	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
-	int fd = OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, RP_LOG_FILE_MODE);
+	int fd = OpenTransientFile(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY);
 
 	if (fd >= 0)
 		ereport(LOG, errcode(ERRCODE_DATA_CORRUPTED),

@@ -9,8 +9,6 @@
 
 #include "p2p_types.h"
 
-#define RP_LOG_FILE_MODE (S_IRUSR | S_IWUSR)
-
 /* A segment of at least this size is followed by a new one. Tests make it smaller. */
 #ifndef RP_LOG_SEGMENT_SIZE
 /*

@@ -213,7 +213,7 @@ open_segment_file(const char *path, int flags, int elevel)
 
 	if (AcquireExternalFD())
 	{
-		fd = BasicOpenFilePerm(path, flags | O_CLOEXEC | PG_BINARY, RP_LOG_FILE_MODE);
+		fd = BasicOpenFile(path, flags | O_CLOEXEC | PG_BINARY);
 		if (fd < 0)
 			ReleaseExternalFD();
 	}

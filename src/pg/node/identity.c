@@ -20,7 +20,8 @@
  *
  *	  replp2p/<database oid>/join.secret: the 32 bytes of an invite's secret.
  *
- * Reading these files fails unless they belong to the server's user and have mode 0600.
+ * These files are protected like all others in the data directory, whose mode the server checks. So
+ * a backup user can read them if the cluster allows access by the group.
  *
  * The system identifier and the database oid bind the key to one database. A clone of a database or
  * a cluster contains the same tables, but must not act as the same node.
@@ -178,21 +179,6 @@ identity_parse(Oid dboid, const char *path, const uint8 *bytes, RpIdentity *iden
 						"It can then join a group as a new node."));
 }
 
-/* Refuse a secret file that another user owns or can read. */
-static void
-file_check_mode(const char *path)
-{
-	struct stat st;
-
-	if (stat(path, &st) < 0)
-		ereport(ERROR, errcode_for_file_access(), errmsg("could not stat file \"%s\": %m", path));
-	if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & (S_IRWXG | S_IRWXO)) != 0)
-		ereport(ERROR, errcode(ERRCODE_CONFIG_FILE_ERROR),
-				errmsg("file \"%s\" has wrong owner or permissions", path),
-				errdetail("It holds the secret of this node."),
-				errhint("It must belong to the server's user and have mode 0600."));
-}
-
 /*
  * Read a file of exactly size bytes. Return false if it does not exist; ERROR on any other failure.
  */
@@ -202,8 +188,6 @@ secret_read(Oid dboid, const char *name, void *bytes, size_t size)
 	char *path = rp_file_path(dboid, name);
 	int length = rp_file_read(dboid, name, bytes, size);
 
-	if (length >= 0)
-		file_check_mode(path);
 	if (length >= 0 && (size_t) length != size)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("file \"%s\" does not have %zu bytes", path, size),
@@ -212,7 +196,7 @@ secret_read(Oid dboid, const char *name, void *bytes, size_t size)
 	return length >= 0;
 }
 
-/* Read the key file. ERROR if it is missing, readable by others, or from another database. */
+/* Read the key file. ERROR if it is missing, damaged, or from another database. */
 void
 rp_identity_read(Oid dboid, RpIdentity *identity)
 {

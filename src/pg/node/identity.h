@@ -27,8 +27,8 @@ typedef struct RpIdentity
 	" again with an empty database."
 
 /*
- * Read the key file of a database into *identity. Raise an ERROR if the file is missing, readable
- * by other users, or from another cluster or database.
+ * Read the key file of a database into *identity. Raise an ERROR if the file is missing, damaged,
+ * or from another cluster or database.
  */
 void rp_identity_read(Oid dboid, RpIdentity *identity);
 

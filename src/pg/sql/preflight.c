@@ -355,10 +355,9 @@ check_data_folder(Preflight *p)
 			rp_finding(&p->out, CRITICAL_STATUS, "Check the permissions of the data directory.",
 					   "folder \"%s\" of the data directory cannot be read", RP_DIRECTORY);
 	}
-	else if (!S_ISDIR(st.st_mode) || st.st_uid != geteuid() ||
-			 access(RP_DIRECTORY, R_OK | W_OK | X_OK) != 0)
+	else if (!S_ISDIR(st.st_mode) || access(RP_DIRECTORY, R_OK | W_OK | X_OK) != 0)
 		rp_finding(&p->out, CRITICAL_STATUS,
-				   "Make sure that it is a folder that belongs to the server's user.",
+				   "Make sure that it is a folder that the server's user can write.",
 				   "\"%s\" in the data directory is not usable", RP_DIRECTORY);
 }
 

@@ -6,6 +6,9 @@
  *
  * It contains the change logs, the key file and all other files of a node. The folder of the change
  * logs can be a symbolic link, into replp2p.log_directory.
+ *
+ * All these files and folders get the same permissions as those of the server. If the cluster
+ * allows access by the group, a backup user must be able to read all of them.
  */
 #include "postgres.h"
 
@@ -36,11 +39,11 @@ rp_directory_make(Oid dboid)
 	pfree(path);
 }
 
-/* Create one directory with mode 0700, unless it exists. */
+/* Create one directory, unless it exists. */
 void
 rp_folder_make(const char *path, const char *parent)
 {
-	if (mkdir(path, S_IRWXU) != 0)
+	if (MakePGDirectory(path) != 0)
 	{
 		if (errno == EEXIST)
 			return;

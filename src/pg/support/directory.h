@@ -22,11 +22,11 @@
 
 /* Return the path of a database's directory, "replp2p/<oid>", palloc'd. */
 char *rp_directory_path(Oid dboid);
-/* Create a database's directory "replp2p/<oid>" durably, with mode 0700, unless it exists. */
+/* Create a database's directory "replp2p/<oid>" durably, unless it exists. */
 void rp_directory_make(Oid dboid);
 /*
- * Create the directory `path` with mode 0700, and flush its parent directory `parent`. Does nothing
- * if `path` exists.
+ * Create the directory `path`, and flush its parent directory `parent`. Does nothing if `path`
+ * exists.
  */
 void rp_folder_make(const char *path, const char *parent);
 

@@ -3,12 +3,11 @@
  *	  Small files in the folder of a database.
  *
  * A file is written under a temporary name, flushed and renamed. So a reader finds a complete file
- * or none. Its mode is 0600.
+ * or none.
  */
 #include "postgres.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "storage/fd.h"
@@ -42,8 +41,7 @@ rp_file_remove(Oid dboid, const char *name)
 static void
 file_fill(const char *path, const void *bytes, size_t length)
 {
-	int fd =
-		OpenTransientFilePerm(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY, S_IRUSR | S_IWUSR);
+	int fd = OpenTransientFile(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY);
 
 	if (fd < 0)
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not create file \"%s\": %m", path),

@@ -56,8 +56,6 @@
 #define GENERATION_NAME "generation"
 #define GENERATION_BYTES 4096
 
-#define FILE_MODE (S_IRUSR | S_IWUSR)
-
 #define SLOT_SHIFT 48
 #define RETURNED (UINT64CONST(1) << 47)
 #define MAX_SEQ (RETURNED - 1)
@@ -142,7 +140,7 @@ static void
 make_folder(Oid dboid)
 {
 	rp_directory_make(dboid);
-	if (mkdir(folder, S_IRWXU) == 0)
+	if (MakePGDirectory(folder) == 0)
 	{
 		char *parent = rp_directory_path(dboid);
 
@@ -161,7 +159,7 @@ make_folder(Oid dboid)
 static void *
 map_file(const char *path, size_t size, bool create, struct stat *st)
 {
-	int fd = OpenTransientFilePerm(path, O_RDWR | PG_BINARY | (create ? O_CREAT : 0), FILE_MODE);
+	int fd = OpenTransientFile(path, O_RDWR | PG_BINARY | (create ? O_CREAT : 0));
 	void *memory = NULL;
 
 	if (fd < 0)

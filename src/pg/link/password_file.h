@@ -1,0 +1,14 @@
+/*
+ * password_file.h
+ *	  The password file of the server's user, from which libpq takes the password for peers.
+ */
+#ifndef RP_LINK_PASSWORD_FILE_H
+#define RP_LINK_PASSWORD_FILE_H
+
+/*
+ * Take away the permissions of group and others from the password file, if it has any. libpq would
+ * ignore the file. Does nothing if the file is missing, or the server's user cannot change it.
+ */
+void rp_password_file_protect(void);
+
+#endif /* RP_LINK_PASSWORD_FILE_H */
