@@ -33,6 +33,7 @@
 #include "node/progress.h"
 #include "node/repair_state.h"
 #include "node/schema_state.h"
+#include "node/shutdown.h"
 #include "node/stats.h"
 #include "node/sync_state.h"
 #include "placement/state.h"
@@ -107,12 +108,13 @@ static const NamedLock node_locks[] = {
 	{offsetof(NodeSubjects, refusals.lock), "replp2p_refusals"},
 };
 
-/* The sessions and the fences follow the last node. */
+/* The arrays with an entry for each process follow the last node. */
 static Size
 subjects_size(void)
 {
-	return add_size(offsetof(Subjects, nodes) +
-						MaxBackends * (sizeof(RpSession) + sizeof(RpFences)),
+	Size of_process = sizeof(RpSession) + sizeof(RpShutdownEntry) + sizeof(RpFences);
+
+	return add_size(offsetof(Subjects, nodes) + MaxBackends * of_process,
 					mul_size(rp_max_databases, sizeof(NodeSubjects)));
 }
 
@@ -234,7 +236,8 @@ rp_shmem_startup(void)
 		shared->sync = &subjects->sync;
 		shared->rejoin = &subjects->rejoin;
 		shared->sessions = (RpSession *) &subjects->nodes[shared->max_nodes];
-		shared->fences = (RpFences *) &shared->sessions[MaxBackends];
+		shared->shutdown_entries = (RpShutdownEntry *) &shared->sessions[MaxBackends];
+		shared->fences = (RpFences *) &shared->shutdown_entries[MaxBackends];
 		ConditionVariableInit(&shared->rejoin->job.ended_cv);
 		for (int i = 0; i < shared->max_nodes; i++)
 			node_init(&shared->nodes[i], &subjects->nodes[i]);

@@ -119,6 +119,7 @@
 #include "capture/tenures.h"
 #include "node/progress.h"
 #include "node/protocol.h"
+#include "node/shutdown.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "server/compat_sessions.h"
@@ -189,6 +190,7 @@ rp_capture_main(Datum dboid)
 	ErrorContextCallback context = {error_context_stack, error_context_add, capture};
 
 	error_context_stack = &context;
+	rp_shutdown_defer();
 	rp_capture_open(capture);
 	before_shmem_exit(sync_at_end, PointerGetDatum(capture));
 	for (;;)

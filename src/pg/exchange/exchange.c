@@ -35,9 +35,8 @@
  * need it. Only COPY and FETCH run in a transaction block, to keep their snapshots.
  *
  * No timeout ends a long poll or the connection of an idle peer (link/host_names.c). The backend
- * does not log the sealed bytes that members send. A smart shutdown waits until all clients have
- * disconnected, and peers stay connected. So the backend reads postmaster.pid from time to time,
- * and exits if the server is shutting down.
+ * does not log the sealed bytes that members send. A shutdown ends the session only when the node
+ * has handed over its last commits (node/shutdown.c).
  */
 #include "postgres.h"
 
@@ -56,7 +55,6 @@
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
-#include "utils/pidfile.h"
 #include "utils/plancache.h"
 
 #include "compare/schema_objects.h"
@@ -75,6 +73,7 @@
 #include "node/leadership.h"
 #include "node/protocol.h"
 #include "node/released.h"
+#include "node/shutdown.h"
 #include "node/standby.h"
 #include "node/stats.h"
 #include "node/worker.h"
@@ -89,12 +88,10 @@
 #include "rights/actor.h"
 #include "server/compat_settings.h"
 #include "server/compat_values.h"
-#include "server/interrupts.h"
 
 /* Requests are small: a GOSSIP with the states of all members is the largest. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
 
-#define SHUTDOWN_LOOK_US 1000000
 /* A PULL begins a new transaction after a reply if its present one is this old. */
 #define RENEW_US 1000000
 
@@ -129,7 +126,6 @@ PG_FUNCTION_INFO_V1(rp_exchange);
 static void require_own_statement(FunctionCallInfo fcinfo);
 static void commit_locally(void);
 static TupleDesc reply_descriptor(void);
-static void leave_if_stopping(void);
 static void leave_if_stopped(RpNode *node);
 static bytea *handle(const uint8 *bytes, size_t length);
 static bytea *take_hello(RpNode *node, const uint8 *bytes, size_t length);
@@ -182,7 +178,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 	rp_call_holds_snapshot = !rp_copy_is_open() && !rp_fetch_is_open();
 	rp_transaction_timeout_disable();
 	commit_locally();
-	leave_if_stopping();
+	rp_shutdown_enter_peer();
 	leave_if_stopped(rp_node_find(MyDatabaseId));
 
 	if (oversized)
@@ -269,45 +265,6 @@ leave_if_stopped(RpNode *node)
 		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
 				errmsg("terminating a peer's connection because its database or extension is being "
 					   "dropped, renamed or copied"));
-}
-
-/*
- * Exit callback. An immediate shutdown also says "stopping", and its SIGQUIT can arrive while this
- * backend exits. The server would send a warning to the socket that it has given up, and log that.
- */
-static void
-output_end(int code, Datum arg)
-{
-	rp_client_output_end();
-}
-
-/* Exit if the server is in a smart shutdown, which waits for its clients. */
-static void
-leave_if_stopping(void)
-{
-	static int64 looked_us = 0;
-	int64 now = rp_monotonic_us();
-	char line[128];
-	bool stopping = false;
-	FILE *file;
-
-	if (looked_us != 0 && now < looked_us + SHUTDOWN_LOOK_US)
-		return;
-	looked_us = now;
-	file = fopen("postmaster.pid", "r");
-	if (file == NULL)
-		return;
-	for (int n = 1; fgets(line, sizeof(line), file) != NULL; n++)
-	{
-		if (n == LOCK_FILE_LINE_PM_STATUS)
-			stopping = strncmp(line, PM_STATUS_STOPPING, strlen(PM_STATUS_STOPPING)) == 0;
-	}
-	fclose(file);
-	if (!stopping)
-		return;
-	on_proc_exit(output_end, (Datum) 0);
-	ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
-			errmsg("terminating a peer's connection because the server is shutting down"));
 }
 
 /* Answer one message, valid or not. The answer is in CurrentMemoryContext. */
@@ -535,7 +492,19 @@ answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 	P2pGossip *gossip = palloc(sizeof(P2pGossip));
 	P2pStatus status = p2p_get_gossip(r, gossip);
 
+	rp_shutdown_defer();
 	return status == P2P_OK ? rp_serve_gossip(node, peer->slot, gossip, reply) : status;
+}
+
+/*
+ * Return whether a PULL may have further replies. Settings are reloaded only between statements,
+ * and the new ones may cut this link. A peer that changes its plan interrupts an open PULL by
+ * connecting again, which a server refuses during its shutdown.
+ */
+static bool
+pull_may_continue(RpNode *node)
+{
+	return !ConfigReloadPending && !rp_workers_are_stopped(node) && !rp_shutdown_has_begun();
 }
 
 static P2pStatus
@@ -551,12 +520,12 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	Assert(peer->standing == STANDING_MEMBER && peer->slot > RP_SELF);
 	if (status != P2P_OK)
 		return status;
+	rp_shutdown_defer();
 	until = rp_monotonic_us() + RP_PULL_MAX_WAIT_MS * INT64CONST(1000);
 	step = AllocSetContextCreate(CurrentMemoryContext, "replp2p pull", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(step);
-	/* Settings are reloaded only between statements, and the new ones may cut this link. */
 	while (rp_serve_pull(node, peer->slot, pull, reply) && pull->max_replies > 1 &&
-		   !ConfigReloadPending && !rp_workers_are_stopped(node) && rp_monotonic_us() < until)
+		   pull_may_continue(node) && rp_monotonic_us() < until)
 	{
 		rp_exchange_send_ahead(rp_exchange_seal(node, reply->data, reply->len), true);
 		resetStringInfo(reply);
@@ -568,7 +537,6 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 			rp_exchange_renew_transaction();
 			renewed_us = rp_monotonic_us();
 		}
-		leave_if_stopping();
 		find_peer(node, peer);
 		if (!may_speak(node, peer, P2P_MSG_PULL, reply))
 			break;

@@ -55,6 +55,7 @@
 #include "node/progress.h"
 #include "node/protocol.h"
 #include "node/released.h"
+#include "node/shutdown.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "query/catalog.h"
@@ -117,6 +118,7 @@ rp_gossip_main(Datum dboid)
 	Gossip *gossip = MemoryContextAllocZero(TopMemoryContext, sizeof(Gossip));
 
 	rp_crypto_required();
+	rp_shutdown_defer();
 	rp_password_file_protect();
 	(void) rp_gate(node); /* lets the launcher know whether an election runs */
 	gossip->node = node;

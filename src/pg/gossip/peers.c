@@ -374,7 +374,7 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 
 		if (!peer->linked)
 			continue;
-		/* An unused connection would only delay a smart shutdown of the peer's server. */
+		/* The other link has failed, and nothing would show that this one is dead, too. */
 		if (!peer->heard && peer->poll->state == RP_LINK_READY)
 			rp_link_fail(peer->poll, "no contact");
 		if (states_changed && peer->heard)

@@ -54,6 +54,7 @@
 #include "node/faults.h"
 #include "node/pollers.h"
 #include "node/progress.h"
+#include "node/shutdown.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/crashpoint.h"
@@ -96,6 +97,7 @@ typedef struct Polling
 
 static int wants_prepare(RpNode *node, P2pPull *pull, ServedWant *wants);
 static ServedLog *served_log_open(const P2pOrigin *origin);
+static void fetch_note(const ServedWant *wants, int n, int64 reply_us);
 static bool acks_reply(RpNode *node, int peer, StringInfo reply);
 static void pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, int n);
 static void poller_cleanup(int code, Datum arg);
@@ -155,6 +157,7 @@ rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
 	int64 rested_us = rp_monotonic_us() + Max(wait_ms, RP_PULL_MIN_WAIT_MS) * INT64CONST(1000);
 	int start = reply->len;
 
+	fetch_note(wants, n, rested_us);
 	pull_wait(node, peer, pull, wants, n);
 	/*
 	 * Acknowledgements and batches take turns. A peer that does not wait only wants to know what is
@@ -177,6 +180,20 @@ rp_serve_end(void)
 	serve_context = NULL;
 	nserved = 0;
 	memset(&told, 0, sizeof(told));
+}
+
+/*
+ * Record for a shutdown whether the peer fetches this node's own transactions. reply_us: the latest
+ * time of the reply. The peer's next request can take as long as a connection.
+ */
+static void
+fetch_note(const ServedWant *wants, int n, int64 reply_us)
+{
+	bool wants_own = false;
+
+	for (int i = 0; i < n; i++)
+		wants_own |= wants[i].slot == RP_SELF;
+	rp_shutdown_note_fetch(wants_own ? reply_us + rp_connect_timeout_s * USECS_PER_SEC : 0);
 }
 
 /* Append ACKS if there is something new in them for the peer. */

@@ -17,7 +17,6 @@
 #include "leader/sessions.h"
 #include "leader/tasks.h"
 #include "leader/vote.h"
-#include "membership/sent_mark.h"
 #include "node/acks.h"
 #include "node/progress.h"
 #include "node/worker.h"
@@ -227,7 +226,7 @@ rejoin_start(RpNode *node)
 	if (rp_rejoin_mode == RP_REJOIN_MANUAL || node->leadership->is_damaged || helper_runs(&pid) ||
 		!rp_backoff_is_due(&task.retry) || !rp_outcome(node)->may_rejoin ||
 		rp_node_status(node) != RP_NODE_ACTIVE ||
-		!rp_is_stored_elsewhere(node, rp_capture_progress(node).led_seq))
+		rp_seq_stored_elsewhere(node) < rp_capture_progress(node).led_seq)
 		return;
 	rp_backoff_fail(&task.retry, REJOIN_FIRST_MS, REJOIN_LAST_MS);
 	helper_start(node, "rejoin", "rp_rejoin_alone_main");

@@ -19,7 +19,7 @@
 #include "storage/lmgr.h"
 
 #include "membership/sent_mark.h"
-#include "node/contacts.h"
+#include "node/acks.h"
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/progress.h"
@@ -58,21 +58,6 @@ position_take(RpNode *node)
 	LWLockRelease(&node->progress->lock);
 }
 
-bool
-rp_is_stored_elsewhere(RpNode *node, uint64 seq)
-{
-	bool found = seq == 0;
-
-	LWLockAcquire(&node->lock, LW_SHARED);
-	LWLockAcquire(&node->contacts->lock, LW_SHARED);
-	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-		found |= node->members[slot].status == RP_MEMBER_ADMITTED &&
-				 node->contacts->members[slot].acks.stored_seq >= seq;
-	LWLockRelease(&node->contacts->lock);
-	LWLockRelease(&node->lock);
-	return found;
-}
-
 static void
 mark_write(void)
 {
@@ -102,7 +87,7 @@ rp_sent_mark_advance(RpNode *node)
 		return;
 	if (next.xid != 0 && XLogRecPtrIsInvalid(next.end_lsn))
 		position_take(node);
-	if (!XLogRecPtrIsInvalid(next.end_lsn) && rp_is_stored_elsewhere(node, next.seq) &&
+	if (!XLogRecPtrIsInvalid(next.end_lsn) && rp_seq_stored_elsewhere(node) >= next.seq &&
 		rp_chosen_seq(node, &node->members[RP_SELF].origin) >=
 			Min(next.seq, rp_capture_progress(node).led_seq))
 		mark_write();

@@ -33,7 +33,4 @@ RpSentMark rp_sent_mark_read(const char *table);
 /* Write the first mark of a node that joins, while its clients cannot write yet. */
 void rp_sent_mark_begin(void);
 
-/* Return whether another member stores this node's transactions up to seq. */
-bool rp_is_stored_elsewhere(RpNode *node, uint64 seq);
-
 #endif /* RP_MEMBERSHIP_SENT_MARK_H */

@@ -10,6 +10,8 @@
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
  *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
  *				members ignore its later writes.
+ *	  shutdown	The server shuts down, and no member would get the write before it has stopped
+ *				(node/shutdown.c).
  *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes
  *				is reject.
  *	  leader	The group has a leader, and it is another node (node/leadership.h).
@@ -112,6 +114,11 @@ static const RpWriteRefusal of_leaving = {
 	"Use another node. This database accepts writes of its own when replp2p.stat_members is empty "
 	"here.",
 	false};
+
+static const RpWriteRefusal of_shutdown = {
+	"this node does not accept writes, because its server is shutting down",
+	"Other nodes would get what is written here only after its next start.", "Use another node.",
+	true};
 
 static const RpWriteRefusal of_minority = {
 	"this node does not accept writes, because it has no contact with a majority of the members",
@@ -262,6 +269,8 @@ rp_write_refusal_now(void)
 		return NULL;
 	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)
 		return rp_node_is_relay(node) ? &of_relay : &of_read_only;
+	if (pg_atomic_read_u32(&node->stops_sending) != 0)
+		return &of_shutdown;
 	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node))
 		return &of_minority;
 	return leader_refusal(node);

@@ -39,6 +39,9 @@ typedef struct RpAckHurry
 	pg_atomic_uint64 wanted_us[RP_ACK_KINDS];
 } RpAckHurry;
 
+/* Return the greatest seq of this node that another member is known to store, or 0. */
+uint64 rp_seq_stored_elsewhere(RpNode *node);
+
 /*
  * Record that a client of this node waits for acknowledgements of this kind, so that gossip asks
  * the other members to hurry. Call this repeatedly during the wait.

@@ -30,6 +30,8 @@
  *
  * There is one sync worker for all nodes, if synchronous_standby_names asks for it (sync/sync.c).
  *
+ * When the server shuts down, the launcher decides how long replication continues (shutdown.c).
+ *
  * The launcher is connected to no database, so it never blocks DROP DATABASE and similar commands.
  * Of the catalogs it reads only pg_database. It holds RpNode.lock only briefly.
  */
@@ -66,6 +68,7 @@
 #include "node/leadership.h"
 #include "node/names.h"
 #include "node/reload.h"
+#include "node/shutdown.h"
 #include "node/sweep.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
@@ -75,7 +78,6 @@
 #include "support/small_file.h"
 #include "support/wait.h"
 
-#define LAUNCHER_NAPTIME_MS 10000 /* longest sleep between two checks of all nodes */
 #define LAUNCHER_RESTART_S 5
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 30000
@@ -531,14 +533,14 @@ startup_supervise(void)
 	return after_ms(RP_NO_SLOT_RETRY_MS);
 }
 
-/* Start all workers that are due. Return the time to sleep, in milliseconds. */
-static long
+/* Start all workers that are due. Return the time of the next check, as above. */
+static int64
 launcher_supervise(void)
 {
 	int64 startup_at = startup_supervise();
 	int64 sync_at = sync_supervise();
 	int64 rejoin_at = rp_blockers_watch_rejoin();
-	int64 next = Min(Min(after_ms(LAUNCHER_NAPTIME_MS), startup_at), Min(sync_at, rejoin_at));
+	int64 next = Min(startup_at, Min(sync_at, rejoin_at));
 
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
@@ -547,7 +549,7 @@ launcher_supervise(void)
 
 		next = Min(next, at);
 	}
-	return Max((next - rp_monotonic_us()) / 1000, 1);
+	return next;
 }
 
 /* Remove this process from shared memory when it exits. */
@@ -560,6 +562,7 @@ launcher_leave(int code, Datum unused)
 	rp_shared->launcher_latch = NULL;
 	rp_shared->launcher_pid = 0;
 	LWLockRelease(&rp_shared->lock);
+	rp_shutdown_release();
 }
 
 /* Announce this process in shared memory, so that others can wake it. */
@@ -591,12 +594,15 @@ rp_launcher_main(Datum unused)
 	launcher_scan_slots();
 	rp_shared->nodes_known = true;
 	launcher_scan_rejoins();
+	rp_shutdown_watch_begin();
 
 	for (;;)
 	{
-		long timeout_ms = launcher_supervise();
+		int64 shutdown_at = rp_shutdown_watch();
+		int64 workers_at = launcher_supervise();
 
-		rp_pause(timeout_ms, RP_WAIT_LAUNCHER_MAIN);
+		rp_pause(Max((Min(shutdown_at, workers_at) - rp_monotonic_us()) / 1000, 1),
+				 RP_WAIT_LAUNCHER_MAIN);
 		if (rp_reload_process())
 			rp_reload_announce();
 	}

@@ -242,7 +242,8 @@ typedef struct RpNode
 	pg_atomic_uint32 service;    /* whether the node is in maintenance: maintenance.c */
 	pg_atomic_uint32 own_role; /* 1 + the node's RpRole; 0 = not loaded; writer: rp_members_load */
 	pg_atomic_uint32 leaves;   /* 1 = the node announces its leave: membership/leave.c */
-	pg_atomic_uint32 aside_tables; /* number of tables that are set aside: tables/excluded.h */
+	pg_atomic_uint32 stops_sending; /* 1 = a shutdown would leave commits unsent: shutdown.c */
+	pg_atomic_uint32 aside_tables;  /* number of tables that are set aside: tables/excluded.h */
 	/*
 	 * The monotonic time until which this node has contact with a majority of the members. 0 means
 	 * that it has had no such contact yet.
@@ -269,12 +270,14 @@ typedef struct RpShared
 	pid_t launcher_pid;
 	pid_t rejoin_pid;         /* the worker of rejoin() or restore_group(), or 0: blockers.c */
 	bool nodes_known;         /* the launcher has read the folder replp2p/; writer: launcher */
+	bool is_shutting_down;    /* shutdown.c; writer: launcher */
 	pg_atomic_uint32 reloads; /* of the configuration: reload.c; writer: launcher */
 	int max_nodes;
-	struct RpFences *fences;    /* fences.h */
-	struct RpSync *sync;        /* sync_state.h */
-	struct RpRejoin *rejoin;    /* rejoin/rejoin.h */
-	struct RpSession *sessions; /* leader/sessions.h */
+	struct RpFences *fences;                  /* fences.h */
+	struct RpSync *sync;                      /* sync_state.h */
+	struct RpRejoin *rejoin;                  /* rejoin/rejoin.h */
+	struct RpSession *sessions;               /* leader/sessions.h */
+	struct RpShutdownEntry *shutdown_entries; /* shutdown.h */
 	RpNode nodes[FLEXIBLE_ARRAY_MEMBER];
 } RpShared;
 

@@ -34,6 +34,7 @@
 #include "membership/members.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
+#include "node/acks.h"
 #include "node/blockers.h"
 #include "node/faults.h"
 #include "node/leadership.h"
@@ -250,7 +251,7 @@ invite_get(Rejoin *rejoin)
 	/* no client was told that a void commit counts, and the group has all earlier ones */
 	rejoin->request.discards |=
 		has_void_commits(rejoin->node) &&
-		rp_is_stored_elsewhere(rejoin->node, rp_capture_progress(rejoin->node).led_seq);
+		rp_seq_stored_elsewhere(rejoin->node) >= rp_capture_progress(rejoin->node).led_seq;
 	if (invite[0] == '\0')
 		rejoin->is_restored = rp_asking_invite(asking_begin(rejoin), invite);
 	PG_TRY();

@@ -4,13 +4,15 @@
  *
  * Relies on: StatementCancelHandler() and die() in PostgreSQL's postgres.c only set flags, and a
  * session installs them once. ProcessInterrupts() there, and SyncRepWaitForLSN() in
- * PostgreSQL's syncrep.c, act on nothing but these flags.
+ * PostgreSQL's syncrep.c, act on nothing but these flags. The postmaster itself sends the SIGTERM
+ *of a shutdown, and then waits for its children without a time limit.
  *
  * If a server differs: replp2p.change_timeout does not end a function (support/time_limit.c). A
  * client can end the wait of a leader's commit, which is then visible before it is chosen
- * (leader/commit.c).
+ * (leader/commit.c). A fast shutdown leaves the last commits unsent (node/shutdown.c).
  *
- * Test: "interrupts" in t/server/private_state.pl. t/leader/lost.pl tests the filter.
+ * Test: "interrupts" in t/server/private_state.pl. t/leader/lost.pl and t/node/shutdown.pl test the
+ * filters.
  */
 #include "postgres.h"
 
@@ -23,9 +25,11 @@
 #include "server/interrupts.h"
 
 static bool (*volatile filter)(int signo) = NULL;
-/* The handlers that the server has installed. */
+static bool (*volatile shutdown_filter)(void) = NULL;
+/* The handlers that were installed before ours. */
 static struct sigaction on_cancel;
 static struct sigaction on_termination;
+static struct sigaction on_shutdown;
 
 void
 rp_cancel_request(void)
@@ -42,38 +46,42 @@ rp_cancel_withdraw(void)
 }
 
 void
-rp_client_output_end(void)
-{
-	whereToSendOutput = DestNone;
-}
-
-void
 rp_session_end_silently(void)
 {
-	rp_client_output_end();
+	whereToSendOutput = DestNone;
 	ProcDiePending = true;
 	InterruptPending = true;
 	SetLatch(MyLatch);
 }
 
 static void
-signal_handle(int signo, siginfo_t *info, void *context)
+signal_pass(const struct sigaction *next, int signo, siginfo_t *info, void *context)
 {
-	const struct sigaction *next = signo == SIGINT ? &on_cancel : &on_termination;
-
-	if (!filter(signo))
-		return;
 	if ((next->sa_flags & SA_SIGINFO) != 0)
 		next->sa_sigaction(signo, info, context);
 	else if (next->sa_handler != SIG_IGN && next->sa_handler != SIG_DFL)
 		next->sa_handler(signo);
 }
 
-/* Let signal_handle() see a signal first, and store the former handler in *next. */
 static void
-handler_install(int signo, struct sigaction *next)
+signal_handle(int signo, siginfo_t *info, void *context)
 {
-	struct sigaction action = {.sa_sigaction = signal_handle, .sa_flags = SA_RESTART | SA_SIGINFO};
+	if (filter(signo))
+		signal_pass(signo == SIGINT ? &on_cancel : &on_termination, signo, info, context);
+}
+
+static void
+shutdown_handle(int signo, siginfo_t *info, void *context)
+{
+	if (info->si_pid != PostmasterPid || shutdown_filter())
+		signal_pass(&on_shutdown, signo, info, context);
+}
+
+/* Let a handler see a signal first, and store the former handler in *next. */
+static void
+handler_install(int signo, void (*handler)(int, siginfo_t *, void *), struct sigaction *next)
+{
+	struct sigaction action = {.sa_sigaction = handler, .sa_flags = SA_RESTART | SA_SIGINFO};
 
 	sigemptyset(&action.sa_mask);
 	/* two calls, because the handler can run before the second one returns */
@@ -87,6 +95,15 @@ rp_signals_filter(bool (*passes)(int signo))
 	if (filter != NULL)
 		return;
 	filter = passes;
-	handler_install(SIGINT, &on_cancel);
-	handler_install(SIGTERM, &on_termination);
+	handler_install(SIGINT, signal_handle, &on_cancel);
+	handler_install(SIGTERM, signal_handle, &on_termination);
+}
+
+void
+rp_shutdown_signal_filter(bool (*passes)(void))
+{
+	if (shutdown_filter != NULL)
+		return;
+	shutdown_filter = passes;
+	handler_install(SIGTERM, shutdown_handle, &on_shutdown);
 }

@@ -7,15 +7,13 @@
 
 #include "postgres.h"
 
-/* A signal handler may call these four. */
+/* A signal handler may call these three. */
 
 /* Cancel the current statement at the next CHECK_FOR_INTERRUPTS(). */
 void rp_cancel_request(void);
 /* Forget a request to cancel that has not taken effect yet. */
 void rp_cancel_withdraw(void);
-/* Send no more errors or notices to the client. */
-void rp_client_output_end(void);
-/* The same, and end the session at the next CHECK_FOR_INTERRUPTS(). */
+/* End the session at the next CHECK_FOR_INTERRUPTS(), and send nothing more to the client. */
 void rp_session_end_silently(void);
 
 /*
@@ -23,5 +21,10 @@ void rp_session_end_silently(void);
  * the function returns true. A process can have one filter; later calls do nothing.
  */
 void rp_signals_filter(bool (*passes)(int signo));
+/*
+ * The same for a SIGTERM from the postmaster. A worker that is ended by TerminateBackgroundWorker()
+ * gets one, too. This filter is independent of the other one.
+ */
+void rp_shutdown_signal_filter(bool (*passes)(void));
 
 #endif /* RP_SERVER_INTERRUPTS_H */

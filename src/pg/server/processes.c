@@ -6,8 +6,8 @@
  * workers first, and gives each one a free list. ProcKill() there disowns the latch of an entry.
  * SetupLockInTable() in PostgreSQL's lock.c links each lock of a process into myProcLocks.
  *
- * If a server differs: hints name no session, apply does not give way to a client, or a leader that
- * steps down misses a session.
+ * If a server differs: hints name no session, apply does not give way to a client, or a shutdown or
+ * a leader that steps down misses a session.
  *
  * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl tests the
  * locks.
@@ -44,6 +44,14 @@ int
 rp_process_number(void)
 {
 	return (int) (MyProc - ProcGlobal->allProcs);
+}
+
+bool
+rp_process_is_session(int number)
+{
+	const volatile PGPROC *process = rp_process_at(number);
+
+	return process->procgloballist == &ProcGlobal->freeProcs && process->procLatch.owner_pid != 0;
 }
 
 int

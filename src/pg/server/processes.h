@@ -15,6 +15,8 @@ int rp_process_count(void);
 const PGPROC *rp_process_at(int number);
 /* Return the number of this process's entry. */
 int rp_process_number(void);
+/* Return whether an entry is that of a running session. Workers and WAL senders are none. */
+bool rp_process_is_session(int number);
 
 /* Return how many background workers are running, including those of other extensions. */
 int rp_background_workers_count(void);
