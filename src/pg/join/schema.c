@@ -63,6 +63,7 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/search_path.h"
+#include "query/spare_locks.h"
 #include "query/sql_command.h"
 #include "rights/calls.h"
 #include "rights/command_role.h"
@@ -529,6 +530,7 @@ statements_run(const List *statements, const List *operators, const RpJoinRows *
 			   const RpJoinRows *rights)
 {
 	int rights_at = rights != NULL ? extensions_end(statements) : -1;
+	int calls = RP_SPARE_LOCKS_CALLS;
 	RpPrivileges privileges;
 	ListCell *cell;
 
@@ -544,6 +546,7 @@ statements_run(const List *statements, const List *operators, const RpJoinRows *
 				rp_join_rights_take(rights);
 			aliases_prepare(statement, operators);
 			statement_run(statement, orders);
+			rp_spare_locks_release(&calls);
 		}
 	}
 }

@@ -11,6 +11,7 @@
 
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "query/spare_locks.h"
 #include "sequences/copy.h"
 #include "sequences/divide.h"
 
@@ -68,6 +69,7 @@ void
 rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool keeps_rows)
 {
 	Reached *reached = keeps_rows ? sequences_reached(sequences, n) : NULL;
+	int calls = RP_SPARE_LOCKS_CALLS;
 	RpCatalog catalog;
 
 	if (keeps_rows)
@@ -89,6 +91,7 @@ rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool 
 			SPI_OK_SELECT, args, lengthof(args));
 		if (reached != NULL && OidIsValid(reached[i].relation))
 			sequence_go_on(&reached[i]);
+		rp_spare_locks_release(&calls);
 	}
 	rp_catalog_close(&catalog);
 }

@@ -42,7 +42,9 @@
 
 #include "p2p_numbers.h"
 
+#include "node/worker.h"
 #include "query/catalog.h"
+#include "query/spare_locks.h"
 #include "query/pinned_name.h"
 #include "sequences/column_last.h"
 #include "sequences/divide.h"
@@ -467,6 +469,7 @@ void
 rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows)
 {
 	List *sequences = rp_sequences_find(which);
+	int calls = RP_SPARE_LOCKS_CALLS;
 	RpCatalog catalog;
 	ListCell *cell;
 
@@ -478,6 +481,8 @@ rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_ro
 	{
 		CHECK_FOR_INTERRUPTS();
 		sequence_divide(lfirst_oid(cell), number, step, after_rows);
+		if (which == NIL && rp_in_worker && !IsSubTransaction())
+			rp_spare_locks_release(&calls);
 	}
 	rp_catalog_close(&catalog);
 	list_free(sequences);

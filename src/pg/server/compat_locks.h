@@ -29,6 +29,17 @@ rp_relation_is_locked(Oid relid, LOCKMODE mode)
 #endif
 }
 
+/* Return whether this process holds a lock in exactly this mode. */
+static inline bool
+rp_lock_is_held(const LOCKTAG *tag, LOCKMODE mode)
+{
+#if PG_VERSION_NUM >= 170000
+	return LockHeldByMe(tag, mode, false);
+#else
+	return LockHeldByMe(tag, mode);
+#endif
+}
+
 /*
  * rp_lock_tranche_new() allocates the id of an LWLock tranche, and rp_lock_tranche_name() names the
  * tranche in this process. From PostgreSQL 19 on, the first call sets the name for all processes,
