@@ -1355,7 +1355,8 @@ CREATE FUNCTION replp2p.verify(
 	OUT node_name name,
 	OUT "row" jsonb,
 	OUT origin name,
-	OUT seq bigint)
+	OUT seq bigint,
+	OUT displaced boolean)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'rp_verify';
 COMMENT ON FUNCTION replp2p.verify(regclass) IS
@@ -1383,7 +1384,8 @@ CREATE FUNCTION replp2p.repair(
 	OUT node_name name,
 	OUT "row" jsonb,
 	OUT origin name,
-	OUT seq bigint)
+	OUT seq bigint,
+	OUT displaced boolean)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'rp_repair';
 COMMENT ON FUNCTION replp2p.repair(regclass, name, boolean) IS

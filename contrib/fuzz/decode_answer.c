@@ -86,6 +86,7 @@ hashes_copy(P2pReader *r, P2pWriter *w)
 		return false;
 	p2p_put_vector(w, &hashes.vector);
 	p2p_put_u8(w, hashes.known);
+	p2p_put_u8(w, hashes.judged);
 	p2p_put_u32(w, hashes.nchanges);
 	p2p_put_bytes(w, hashes.changes, (size_t) hashes.nchanges * P2P_COMPARE_KEY_SIZE);
 	while (p2p_hashes_next(r, &row))

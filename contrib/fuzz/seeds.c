@@ -355,7 +355,7 @@ seed_requests(void)
 	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);
-	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_SCHEMA; compare.what++)
+	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_ENVIRONMENT; compare.what++)
 	{
 		p2p_put_compare(&w, &compare);
 		put_message(&w);
@@ -417,7 +417,7 @@ seed_answers(void)
 				break;
 			case FUZZ_HASHES:
 				p2p_put_vector(&w, &v);
-				p2p_put_bytes(&w, "\1\2\0\0\0", 5);
+				p2p_put_bytes(&w, "\1\1\2\0\0\0", 6);
 				p2p_put_bytes(&w, zeros, 4 * P2P_COMPARE_KEY_SIZE);
 				break;
 			case FUZZ_FETCHED:

@@ -168,9 +168,11 @@ differences_print(Session *node, const char *sql)
 		puts("No differences were found.");
 	else
 		table_print(
-			json_select(node, differences,
-						"r ->> 'relation' AS table, r ->> 'key' AS key, r ->> 'node_name' AS node,"
-						" coalesce(r ->> 'row', '(missing)') AS row"),
+			json_select(
+				node, differences,
+				"r ->> 'relation' AS table, r ->> 'key' AS key, r ->> 'node_name' AS node,"
+				" coalesce(r ->> 'row', '(missing)')"
+				" || CASE r ->> 'displaced' WHEN 'true' THEN ' (displaced)' ELSE '' END AS row"),
 			false);
 	return !is_empty(differences);
 }

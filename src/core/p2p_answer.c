@@ -86,6 +86,7 @@ p2p_get_hashes(P2pReader *r, P2pHashes *hashes)
 {
 	p2p_get_vector(r, &hashes->vector);
 	hashes->known = p2p_get_bool(r);
+	hashes->judged = p2p_get_bool(r);
 	hashes->nchanges = p2p_get_u32(r);
 	/* divide, because the product can overflow a size_t of 32 bits */
 	if (hashes->nchanges > p2p_reader_left(r) / P2P_COMPARE_KEY_SIZE)

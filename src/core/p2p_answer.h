@@ -65,6 +65,7 @@ typedef struct P2pHashes
 {
 	P2pVector vector; /* the transactions visible in the answering node's snapshot */
 	bool known;       /* does the node know which keys have changed after P2pCompare.since? */
+	bool judged;      /* has it judged its displaced rows after P2pCompare.covers? */
 	uint32_t nchanges;
 	const uint8_t *changes; /* hashes of the changed keys, P2P_COMPARE_KEY_SIZE bytes each */
 } P2pHashes;

@@ -13,14 +13,14 @@
  * which the answering node has read the table. That vector covers `covers`. The rest depends on
  * `what`:
  *
- *	  SUMS		  the sum of the row hashes in each range, u64, in which displaced rows count twice;
- *				  u32 length and the key at which the node has ended the piece, or 0
- *	  HASHES	  u8 known, u32 n, n * 16 bytes: the hashes of the keys that have changed between
- *				  `since` and this snapshot, if that is known; then the rows of these ranges: 16
- *				  bytes hash of the key, u64 hash of the row, u64 place
+ *	  SUMS		  the sum of the row hashes in each range, u64; u32 length and the key at which the
+ *				  node has ended the piece, or 0
+ *	  HASHES	  u8 known, u8 judged, u32 n, n * 16 bytes: the hashes of the keys that have changed
+ *				  between `since` and this snapshot, if that is known; then the rows of these
+ *				  ranges: 16 bytes hash of the key, u64 hash of the row, u64 place
  *	  ROWS		  the rows that have these keys, as values (p2p_copy.h): hashes of the key and of
  *				  the row in hex digits, key and row as json, node id and seq of the transaction
- *				  that wrote it, if these are known
+ *				  that wrote it, if these are known, and NULL unless the row is displaced
  *	  FETCH		  a byte for each key (P2pFetched); as values with a NULL after the last one, the
  *				  displaced rows of these keys, and then the versions of the rows that displace
  *				  others in this table; then the rows that are sent, as a body with one transaction
@@ -28,9 +28,11 @@
  *	  SCHEMA	  u8 state, u32 major version of the server; for each object its name and its table
  *				  as values, and two u64 hashes. This request names no table, and its seed begins
  *				  with the digest of the asking node's schema, a u64
+ *	  ENVIRONMENT no vector; as values, the name and the version of each extension, collation and
+ *				  setting that should be equal on all nodes. This request names no table
  *
  * A place is the location of a row on the answering node, and lets that node find the row again
- * quickly. It has no meaning on any other node.
+ * quickly. The lowest 16 bits are 0 for a displaced row. The rest has no meaning on any other node.
  *
  * A large table is compared piece by piece, so that no snapshot is kept for long. A node that sorts
  * the keys differently from the `order` of the piece sends an empty answer.
@@ -48,7 +50,8 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_HASHES = 2,
 	P2P_COMPARE_ROWS = 3,
 	P2P_COMPARE_FETCH = 4,
-	P2P_COMPARE_SCHEMA = 5
+	P2P_COMPARE_SCHEMA = 5,
+	P2P_COMPARE_ENVIRONMENT = 6
 } P2pCompareWhat;
 
 /*

@@ -114,6 +114,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_SETTING_LOW = 81,    /* a: setting; 1: its value, 2: the required value */
 	P2P_FOUND_SLOT_LIMIT = 82,     /* a: setting, b: its unit; 1: its value, 2: recommended value */
 	P2P_FOUND_DOUBTFUL = 84,       /* a: hash of the tables; 1: tables */
+	P2P_FOUND_ENVIRONMENT = 120,   /* a: member, b: the first part that differs; 1: parts */
 	P2P_FOUND_SCHEMA_DIFFERS = 85, /* a: member, b: the first object; 1: objects */
 	P2P_FOUND_CRON_JOBS = 100,
 	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */

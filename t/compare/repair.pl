@@ -138,7 +138,9 @@ $g->sql('b', q{INSERT INTO clash VALUES (20, 'new')});
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM clash WHERE name = 'x2'}), 'the row that it displaced returns');
 $g->change_alone('b', 'clash', q{UPDATE clash SET name = 'other' WHERE name = 'x3'; INSERT INTO clash SELECT 18 - id, 'four' FROM clash WHERE name = 'x4'});
 $g->sql('b', q{DELETE FROM replp2p.displaced_rows WHERE key->>'id' IN ('1', '11')});
-is($g->sql('c', q{SELECT count(DISTINCT key) FROM replp2p.verify('clash')}), 4, 'verify() finds what is different with displaced rows');
+is($g->sql('c', q{SELECT count(*) FILTER (WHERE rows > 1), bool_or(rows = 1)
+	FROM (SELECT count(DISTINCT coalesce(row, 'null')) AS rows FROM replp2p.verify('clash') GROUP BY key) k}),
+	'4|t', 'verify() finds the rows that differ, and those that have returned only there');
 $g->sql('b', q{SELECT FROM replp2p.repair('clash', 'a', dry_run => false)});
 is($g->sql('c', q{SELECT * FROM replp2p.verify('clash')}), '', 'and repair() makes it equal');
 my $places = q{SELECT string_agg(id || name, ' ' ORDER BY id) || (SELECT string_agg(key->>'id', ' ' ORDER BY key) FROM replp2p.displaced) FROM clash};

@@ -35,10 +35,15 @@
  * moves with the row, because the update is sent with all values of the row, and every node stores
  * these (apply/change.c). contrib/sim/verify tries this in every order of events.
  *
- * A row can be displaced because of a row with another key, on one node a moment earlier than on
- * the other one. So a displaced row counts as if it were in its table. Clients know nothing of
- * displaced rows. If a client has written the key of such a row, it counts as changed until apply
- * has processed that write (look.c).
+ * Displaced rows. Clients know nothing of them. If a client has written the key of such a row, it
+ * counts as changed until apply has processed that write (look.c).
+ *
+ * Whether a row is displaced also depends on rows with other keys, and apply brings it back only a
+ * moment after the change that allows this. So a row that is displaced on one node only needs
+ * several rounds of step 3, in which it keeps its place on both nodes. A round counts only if apply
+ * on both nodes has judged the displaced rows after all that the previous round has seen. The row
+ * was then displaced by one version of one row all the time. The other node has applied this
+ * version, and no later one, and has kept the row in its table nevertheless.
  */
 #include "postgres.h"
 
@@ -64,11 +69,16 @@
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
+#include "support/wait.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
 
 /* How often step 3 is repeated for keys that change all the time. */
 #define MAX_ROUNDS 10
+/* Rounds for which a row must stay displaced on only one node. The argument above needs two. */
+#define DISPLACED_ROUNDS 3
+/* Apply gets this much more time before each round to judge such rows. */
+#define JUDGE_US 100000
 /* Approximate maximum number of rows that a node lists at a time. */
 #define MAX_LISTED 200000
 /*
@@ -300,7 +310,7 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 	const char *schema = get_namespace_name(get_rel_namespace(comparison->relid));
 	P2pWriter w;
 
-	if ((name == NULL || schema == NULL) && request->what != P2P_COMPARE_SCHEMA)
+	if ((name == NULL || schema == NULL) && OidIsValid(comparison->relid))
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("the table was dropped during the comparison"));
 	if (!session_open(comparison, other))
@@ -453,7 +463,7 @@ list_add(HTAB *rows, const uint8 *key, uint64 hash, uint64 place)
 	bool found;
 	RpListed *listed = hash_search(rows, key, HASH_ENTER, &found);
 
-	if (found && listed->place != RP_PLACE_DISPLACED)
+	if (found && !rp_place_is_displaced(listed->place))
 	{
 		listed->hash += hash;
 		listed->others =
@@ -489,7 +499,7 @@ displaced_list(RpLook *look, const uint8 *ranges, HTAB *rows)
 	while ((row = hash_seq_search(&scan)) != NULL)
 	{
 		if (p2p_ranges_have(ranges, row->key))
-			list_add(rows, row->key, row->hash, RP_PLACE_DISPLACED);
+			list_add(rows, row->key, row->hash, row->place);
 	}
 }
 
@@ -524,6 +534,7 @@ list_here(const RpComparison *comparison, const uint8 *ranges, const P2pVector *
 		displaced_list(look, ranges, here->rows);
 	rp_look_rows(look, ranges, row_list, here->rows);
 	here->vector = look->vector;
+	here->is_judged = look->is_judged;
 	rp_look_end(look);
 	pfree(look);
 }
@@ -543,6 +554,7 @@ list_read(const RpComparison *comparison, RpOther *other, RpList *there)
 	if (p2p_get_hashes(&r, &hashes) != P2P_OK)
 		return answer_refuse(other);
 	there->vector = hashes.vector;
+	there->is_judged = hashes.judged;
 	there->changes = hashes.known ? keys_read(hashes.changes, hashes.nchanges) : NULL;
 	there->rows = keys_make("replp2p rows there", sizeof(RpListed));
 	while (p2p_hashes_next(&r, &row))
@@ -601,6 +613,15 @@ rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key)
 	return a == NULL || b == NULL ? a == b : a->hash == b->hash;
 }
 
+/* A key whose rows differ, but perhaps only for the moment. */
+typedef struct OpenKey
+{
+	uint8 key[P2P_COMPARE_KEY_SIZE];
+	uint64 here; /* the places of its row in the last round; 0: there was none */
+	uint64 there;
+	int rounds; /* judged rounds since the key or one of its places has changed */
+} OpenKey;
+
 /* Add the keys of one list whose rows differ from those of the other one. */
 static void
 differences_add(HTAB *open, const RpList *side, const RpList *other)
@@ -611,8 +632,13 @@ differences_add(HTAB *open, const RpList *side, const RpList *other)
 	hash_seq_init(&scan, side->rows);
 	while ((row = hash_seq_search(&scan)) != NULL)
 	{
-		if (!rp_list_row_is_equal(side, other, row->key))
-			(void) hash_search(open, row->key, HASH_ENTER, NULL);
+		OpenKey *key;
+
+		if (rp_list_row_is_equal(side, other, row->key))
+			continue;
+		key = hash_search(open, row->key, HASH_ENTER, NULL);
+		key->here = key->there = 0;
+		key->rounds = 0;
 	}
 }
 
@@ -622,43 +648,80 @@ has_changed(const RpList *side, const uint8 *key)
 	return side->changes == NULL || hash_search(side->changes, key, HASH_FIND, NULL) != NULL;
 }
 
+static uint64
+place_in(const RpList *side, const uint8 *key)
+{
+	const RpListed *row = hash_search(side->rows, key, HASH_FIND, NULL);
+
+	return row == NULL ? 0 : row->place;
+}
+
+/* Return whether the row of a key is displaced on one node, and in its table on the other one. */
+static bool
+is_displaced_once(const OpenKey *key)
+{
+	return key->here != 0 && key->there != 0 &&
+		   rp_place_is_displaced(key->here) != rp_place_is_displaced(key->there);
+}
+
+/* Count a round for a key whose rows still differ. Return whether the difference is certain. */
+static bool
+difference_confirm(OpenKey *key, const RpList *here, const RpList *there)
+{
+	OpenKey before = *key;
+	bool changed = has_changed(here, key->key) || has_changed(there, key->key);
+
+	key->here = place_in(here, key->key);
+	key->there = place_in(there, key->key);
+	if (changed || key->here != before.here || key->there != before.there)
+		key->rounds = 0;
+	else if (here->is_judged && there->is_judged)
+		key->rounds++;
+	return is_displaced_once(key) ? key->rounds >= DISPLACED_ROUNDS : !changed;
+}
+
 /*
  * Step 3 for each undecided key: remove it from `open` if it is equal or certainly different. Set
- * the bits in `ranges` for the keys that remain.
+ * the bits in `ranges` for the keys that remain. Returns whether one of these is displaced on only
+ * one node.
  */
-static void
+static bool
 open_judge(RpComparison *comparison, HTAB *open, const RpList *here, const RpList *there,
 		   uint8 *ranges)
 {
+	bool displaced = false;
 	HASH_SEQ_STATUS scan;
-	const uint8 *key;
+	OpenKey *key;
 
 	memset(ranges, 0, P2P_COMPARE_RANGES / 8);
 	hash_seq_init(&scan, open);
 	while ((key = hash_seq_search(&scan)) != NULL)
 	{
-		bool equal = rp_list_row_is_equal(here, there, key);
+		bool equal = rp_list_row_is_equal(here, there, key->key);
 
-		if (!equal && (has_changed(here, key) || has_changed(there, key)))
+		if (!equal && !difference_confirm(key, here, there))
 		{
-			p2p_ranges_add(ranges, key);
+			p2p_ranges_add(ranges, key->key);
+			displaced |= is_displaced_once(key);
 			continue;
 		}
 		if (!equal && hash_get_num_entries(comparison->found) < P2P_COMPARE_MAX_KEYS)
-			(void) hash_search(comparison->found, key, HASH_ENTER, NULL);
-		(void) hash_search(open, key, HASH_REMOVE, NULL);
+			(void) hash_search(comparison->found, key->key, HASH_ENTER, NULL);
+		(void) hash_search(open, key->key, HASH_REMOVE, NULL);
 	}
+	return displaced;
 }
 
 /* Callback of rp_comparison_ranges(): steps 2 and 3. */
 static bool
 rows_compare(RpComparison *comparison, RpOther *other, const uint8 *ranges, void *arg)
 {
-	HTAB *open = keys_make("replp2p open keys", P2P_COMPARE_KEY_SIZE);
+	HTAB *open = keys_make("replp2p open keys", sizeof(OpenKey));
 	P2pVector *covers = palloc0(sizeof(P2pVector));
 	RpList *here = palloc0(sizeof(RpList));
 	RpList *there = palloc0(sizeof(RpList));
 	uint8 left[P2P_COMPARE_RANGES / 8];
+	bool displaced = false;
 
 	(void) arg;
 	if (hash_get_num_entries(comparison->found) >= P2P_COMPARE_MAX_KEYS)
@@ -670,12 +733,14 @@ rows_compare(RpComparison *comparison, RpOther *other, const uint8 *ranges, void
 	memcpy(left, ranges, sizeof(left));
 	for (int round = 0; round < MAX_ROUNDS && hash_get_num_entries(open) > 0; round++)
 	{
+		if (displaced)
+			rp_pause_until(rp_monotonic_us() + round * JUDGE_US, RP_WAIT_APPLIED);
 		*covers = here->vector;
 		if (!p2p_vector_merge(covers, &there->vector))
 			return answer_refuse(other);
 		if (!rp_comparison_list(comparison, other, left, covers, here, there))
 			return false;
-		open_judge(comparison, open, here, there, left);
+		displaced = open_judge(comparison, open, here, there, left);
 	}
 	comparison->restless += hash_get_num_entries(open);
 	return true;

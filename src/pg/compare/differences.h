@@ -74,6 +74,7 @@ typedef struct RpListed
 typedef struct RpList
 {
 	P2pVector vector; /* of the snapshot in which the rows were read */
+	bool is_judged;   /* see RpLook */
 	HTAB *rows;       /* RpListed entries, by the hash of the key */
 	HTAB *changes; /* hashes of the keys that changed since the previous list; NULL if not known */
 } RpList;
@@ -126,7 +127,10 @@ int rp_comparison_ranges(RpComparison *comparison, RpOther *other, RpRangesVisit
  */
 bool rp_comparison_list(RpComparison *comparison, RpOther *other, const uint8 *ranges,
 						const P2pVector *covers, RpList *here, RpList *there);
-/* Return whether two lists have equal rows for the key hash `key`, or neither has a row. */
+/*
+ * Return whether two lists have equal rows for the key hash `key`, or neither has a row. A
+ * displaced row does not equal a row in the table.
+ */
 bool rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *key);
 /*
  * Send a COMPARE request to the member `other`, and collect the whole reply in `answer`. Fills in

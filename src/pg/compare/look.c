@@ -46,6 +46,19 @@ rp_followed_seq(RpNode *node)
 	return rp_origin_progress(node, RP_SELF).rechecked_seq;
 }
 
+/* Return whether apply has judged the displaced rows after all transactions of a vector. */
+static bool
+is_judged_after(RpNode *node, const P2pVector *vector)
+{
+	P2pVector *judged = palloc_object(P2pVector);
+	bool covers;
+
+	rp_vector_judged(node, judged);
+	covers = rp_vector_covers(node, judged, vector);
+	pfree(judged);
+	return covers;
+}
+
 /* Take snapshots until one has a vector that covers enough. */
 static void
 snapshot_take(RpLook *look, const P2pVector *covers)
@@ -58,6 +71,7 @@ snapshot_take(RpLook *look, const P2pVector *covers)
 		char *text;
 		P2pStamp stamp;
 
+		look->is_judged = is_judged_after(look->node, covers);
 		look->snapshot = RegisterSnapshot(rp_snapshot_take(GetLatestSnapshot));
 		text = rp_snapshot_vector(look->node, look->snapshot);
 		if (text != NULL && rp_snapshot_vector_read(text, &look->vector, &stamp) &&
@@ -215,15 +229,14 @@ rp_look_rows(RpLook *look, const uint8 *ranges, RpLookVisit visit, void *arg)
 
 		rp_row_hash_key(look->hasher, scan.row, key);
 		if (p2p_ranges_have(ranges, key))
-			visit(key, rp_row_hash(look->hasher, scan.row, key), scan.row, arg);
+			visit(key, rp_row_hash_stored(look->hasher, scan.row, key), scan.row, arg);
 	}
 	scan_end(&scan);
 }
 
 /*
- * Add the displaced rows, which are live, too. Each counts twice, so that a repair finds rows that
- * are displaced on one node only. seen: the rows that were displaced before the scan. last: where
- * the piece ends, if that was not known then.
+ * Add the displaced rows, which are live, too. seen: the rows that were displaced before the scan.
+ * last: where the piece ends, if that was not known then.
  */
 static void
 displaced_add(RpLook *look, HTAB *seen, const bytea *last, uint64 *sums)
@@ -243,7 +256,7 @@ displaced_add(RpLook *look, HTAB *seen, const bytea *last, uint64 *sums)
 	while ((row = hash_seq_search(&scan)) != NULL)
 	{
 		if (!((const RpDisplacedKey *) hash_search(seen, row->key, HASH_FIND, NULL))->in_table)
-			sums[p2p_compare_range(row->key)] += 2 * row->hash;
+			sums[p2p_compare_range(row->key)] += row->hash;
 	}
 	if (displaced != seen)
 		hash_destroy(displaced);
@@ -261,7 +274,7 @@ rp_look_sums(RpLook *look, uint32 limit, uint64 *sums)
 	while (last == NULL && scan_next(&scan))
 	{
 		uint8 key[P2P_COMPARE_KEY_SIZE];
-		uint64 hash = rp_row_hash(look->hasher, scan.row, key);
+		uint64 hash = rp_row_hash_stored(look->hasher, scan.row, key);
 		RpDisplacedKey *replaced =
 			displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
 
@@ -287,6 +300,12 @@ rp_look_place(TupleTableSlot *row)
 {
 	return (uint64) ItemPointerGetBlockNumber(&row->tts_tid) << 16 |
 		   ItemPointerGetOffsetNumber(&row->tts_tid);
+}
+
+bool
+rp_place_is_displaced(uint64 place)
+{
+	return place != 0 && (place & 0xffff) == InvalidOffsetNumber;
 }
 
 ItemPointerData
@@ -370,10 +389,11 @@ rp_look_displaced(RpLook *look)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run_in(look->snapshot,
-						  "SELECT image, key_hash, CASE known_slot WHEN 0 THEN known_seq ELSE 0 END"
-						  " FROM replp2p.displaced_rows WHERE relation = $1",
-						  SPI_OK_SELECT, args, lengthof(args));
+	n = rp_catalog_run_in(
+		look->snapshot,
+		"SELECT image, key_hash, CASE known_slot WHEN 0 THEN known_seq ELSE 0 END,"
+		" xmin FROM replp2p.displaced_rows WHERE relation = $1",
+		SPI_OK_SELECT, args, lengthof(args));
 	if (n > 0)
 		displaced = rp_hash_make("replp2p displaced keys", memory, (long) n, P2P_COMPARE_KEY_SIZE,
 								 sizeof(RpDisplacedKey));
@@ -388,7 +408,8 @@ rp_look_displaced(RpLook *look)
 			continue;
 		hash = rp_row_hash_body(look->hasher, image, key);
 		row = hash_search(displaced, key, HASH_ENTER, NULL);
-		row->hash = hash;
+		row->hash = ~hash;
+		row->place = (uint64) DatumGetTransactionId(rp_column(i, 4)) << 16;
 		row->is_settled = true;
 		row->in_table = false;
 		rp_column_bytes(i, 2, &row->stored, sizeof(row->stored));

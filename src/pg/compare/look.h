@@ -23,7 +23,8 @@ typedef struct RpLook
 	Snapshot snapshot;
 	P2pVector vector;    /* the transactions that the snapshot sees */
 	uint64 followed_seq; /* rp_followed_seq(), read before the snapshot */
-	bool still;          /* nobody writes concurrently, so the transaction's snapshot is used */
+	bool is_judged;     /* apply had judged the displaced rows after the transactions in `covers` */
+	bool still;         /* nobody writes concurrently, so the transaction's snapshot is used */
 	bool has_key;       /* if false, the whole row serves as its key, and keys need not be unique */
 	int settings_level; /* GUC nesting level of the pinned settings */
 	RpRowHasher *hasher;
@@ -80,8 +81,11 @@ ItemPointerData rp_place_tid(uint64 place);
  * sees no row there, or if the hash of the row's key is not `key`.
  */
 bool rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row);
-/* The place that is reported for a displaced row. rp_look_at() finds no row at this place. */
-#define RP_PLACE_DISPLACED ((uint64) 1 << 16)
+/*
+ * Return whether a place is that of a displaced row (RpDisplacedKey.place). rp_look_at() finds no
+ * row at such a place.
+ */
+bool rp_place_is_displaced(uint64 place);
 
 /*
  * Return the seq of the last local transaction that apply has checked against the displaced rows
@@ -94,8 +98,9 @@ uint64 rp_followed_seq(RpNode *node);
 typedef struct RpDisplacedKey
 {
 	uint8 key[P2P_COMPARE_KEY_SIZE]; /* hash of the row's key */
-	uint64 hash;                     /* hash of the row */
-	RpKeyHash stored;                /* the row's key_hash in replp2p.displaced_rows */
+	uint64 hash;      /* hash of the row; differs from the hash that it would have in its table */
+	uint64 place;     /* changes when the row is displaced again, or by another row version */
+	RpKeyHash stored; /* the row's key_hash in replp2p.displaced_rows */
 	/* false if a local client may have superseded the row by a later write to its key */
 	bool is_settled;
 	bool in_table; /* set by rp_look_sums() if a row in the table has the same key */

@@ -32,6 +32,9 @@
  * worker from getting the lock, or capture is late, the worker rolls back after a second and
  * retries.
  *
+ * Generated columns are not copied, but computed again. So a repair corrects them only on the node
+ * whose values are outdated.
+ *
  * In a table without a key, all values of a row are its key, and the worker makes the number of
  * such rows equal.
  *
@@ -261,9 +264,9 @@ row_delete(RpOpenRelation *open, RpLook *look, HTAB *displaced, const RpDifferen
 {
 	const RpDisplacedKey *row =
 		displaced == NULL ? NULL : hash_search(displaced, difference->key, HASH_FIND, NULL);
-	bool in_table = difference->here != 0 && difference->here != RP_PLACE_DISPLACED;
+	bool in_table = difference->here != 0 && !rp_place_is_displaced(difference->here);
 
-	if (row == NULL ? difference->here == RP_PLACE_DISPLACED
+	if (row == NULL ? rp_place_is_displaced(difference->here)
 					: difference->here == 0 || !row->is_settled)
 		return false;
 	if (in_table && !rp_look_at(look, difference->key, difference->here, open->local))

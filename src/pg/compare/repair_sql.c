@@ -181,8 +181,11 @@ repair_await(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fci
 				errmsg(INT64_FORMAT " rows of table \"%s\" are still different", left,
 					   get_rel_name(relid)),
 				errdetail("They change all the time, or a member has not applied their last "
-						  "change, or another row has one of their unique values."),
-				errhint("See replp2p.health(). Then call the function again."));
+						  "change, or another row has one of their unique values. Or this node "
+						  "computes a generated column or a unique index differently."),
+				errhint("See replp2p.health(), and check that the functions of the table are "
+						"immutable. Then call the function again. Generated columns are computed, "
+						"not copied, so also repair the table on the other node."));
 	return rows;
 }
 

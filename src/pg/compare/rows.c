@@ -17,14 +17,6 @@
 #include "rows/row.h"
 #include "rows/row_decode.h"
 
-/* Is the row of a key displaced on one of the two nodes, and in its table on the other one? */
-static bool
-is_displaced_once(const RpListed *here, const RpListed *there)
-{
-	return here != NULL && there != NULL &&
-		   (here->place == RP_PLACE_DISPLACED) != (there->place == RP_PLACE_DISPLACED);
-}
-
 /* Differences that are being collected. */
 typedef struct Found
 {
@@ -57,18 +49,22 @@ place_of(const RpListed *listed, int n)
 
 /*
  * Add a key if its rows differ. Without a key, add each of the equal rows that only one node has.
+ * If both nodes have the same number, only generated columns can differ, and all rows are added.
  */
 static void
 key_compare(Found *found, const RpList *here, const RpList *there, const uint8 *key)
 {
 	const RpListed *a = hash_search(here->rows, key, HASH_FIND, NULL);
 	const RpListed *b = hash_search(there->rows, key, HASH_FIND, NULL);
+	bool same_number = a != NULL && b != NULL && list_length(a->others) == list_length(b->others);
 
-	if (!found->counts && (!rp_list_row_is_equal(here, there, key) || is_displaced_once(a, b)))
+	if (rp_list_row_is_equal(here, there, key))
+		return;
+	if (!found->counts)
 		found_add(found, key, place_of(a, 0), place_of(b, 0));
 	for (int n = 0; found->counts && (place_of(a, n) != 0 || place_of(b, n) != 0); n++)
 	{
-		if (place_of(a, n) == 0 || place_of(b, n) == 0)
+		if (same_number || place_of(a, n) == 0 || place_of(b, n) == 0)
 			found_add(found, key, place_of(a, n), place_of(b, n));
 	}
 }

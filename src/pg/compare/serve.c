@@ -87,7 +87,7 @@ displaced_send(RpCopyAnswer *answer, RpLook *look, const uint8 *ranges)
 			continue;
 		rp_answer_put(answer, row->key, P2P_COMPARE_KEY_SIZE);
 		rp_answer_put_u64(answer, row->hash);
-		rp_answer_put_u64(answer, RP_PLACE_DISPLACED);
+		rp_answer_put_u64(answer, row->place);
 	}
 }
 
@@ -97,9 +97,11 @@ hashes_send(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 	uint32 n = 0;
 	uint8 *changes = compare->has_since ? rp_look_changes(look, &compare->since, &n) : NULL;
 	uint8 known = changes != NULL;
+	uint8 judged = look->is_judged;
 
 	rp_answer_put_vector(answer, &look->vector);
 	rp_answer_put(answer, &known, 1);
+	rp_answer_put(answer, &judged, 1);
 	rp_answer_put_u32(answer, n);
 	rp_answer_put(answer, changes, (size_t) n * P2P_COMPARE_KEY_SIZE);
 	if (!rp_copy_is_open())
@@ -138,7 +140,7 @@ row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place,
 		displaced != NULL ? hash_search(displaced, key, HASH_FIND, NULL) : NULL;
 	const P2pValue *values;
 
-	if (place == RP_PLACE_DISPLACED)
+	if (rp_place_is_displaced(place))
 		return other != NULL && other->is_settled ? P2P_FETCHED_DISPLACED : P2P_FETCHED_MOVED;
 	if (place == 0)
 		return other == NULL ? P2P_FETCHED_NOTHING : P2P_FETCHED_MOVED;
@@ -250,6 +252,7 @@ shown_send(const RpShownRow *row, void *answer)
 	rp_answer_put_value(answer, row->row);
 	rp_answer_put_value(answer, row->node_id);
 	rp_answer_put_value(answer, row->seq);
+	rp_answer_put_value(answer, row->displaced ? "" : NULL);
 }
 
 /*
@@ -290,6 +293,7 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 			rows_send(answer, look, compare);
 			break;
 		case P2P_COMPARE_SCHEMA:
+		case P2P_COMPARE_ENVIRONMENT:
 			elog(ERROR, "this request is not about a table");
 	}
 }
@@ -345,38 +349,38 @@ typedef struct WantedKey
 {
 	uint8 key[P2P_COMPARE_KEY_SIZE];
 	uint64 nrows;
-	char *values; /* json */
+	uint64 hash;     /* sum of their hashes */
+	char *values;    /* json, without generated columns */
+	char *generated; /* json of the first row's generated columns, or NULL */
 } WantedKey;
 
 /* What rp_shown_rows() looks for. */
 typedef struct Wanted
 {
 	RpLook *look;
-	HTAB *keys;   /* WantedKey */
-	bool *no_key; /* by attribute: it does not belong to the key */
+	HTAB *keys;             /* WantedKey */
+	bool *no_key;           /* by attribute: it does not belong to the key */
+	RpImageColumn *columns; /* room for the columns of one row */
 	RpShownVisit visit;
 	void *arg;
 } Wanted;
 
 /*
- * Return a row, or its key, as json. Runs code of the table's owner with the owner's rights. The
+ * Return some values of a row as json. Runs code of the table's owner with the owner's rights. The
  * code has a time limit, because the snapshot and the lock on the table are held meanwhile.
  */
 static char *
-row_json(Relation rel, TupleTableSlot *row, const bool *leave_out)
+columns_json(Relation rel, const RpImageColumn *columns, int n)
 {
 	MemoryContext caller = CurrentMemoryContext;
-	RpImageColumn *columns = palloc_array(RpImageColumn, RelationGetDescr(rel)->natts);
 	RpRowImage image;
 	RpOwner before;
-	int n;
 
 	PG_TRY();
 	{
 		int outer = rp_time_limit_begin(rp_change_timeout_ms);
 
 		rp_owner_begin(rel->rd_rel->relowner, &before);
-		n = rp_image_columns(RelationGetDescr(rel), row, leave_out, columns);
 		rp_image_make(columns, n, &image);
 		rp_owner_end(&before);
 		rp_time_limit_end(outer);
@@ -427,19 +431,31 @@ wanted_show(const uint8 *key, uint64 hash, TupleTableSlot *row, void *arg)
 {
 	Wanted *wanted = arg;
 	WantedKey *found = hash_search(wanted->keys, key, HASH_FIND, NULL);
+	Relation rel = wanted->look->rel;
+	RpImageColumn *columns = wanted->columns;
 	RpShownRow shown = {0};
+	int nsent;
+	int ngenerated;
+	int nkey;
 
 	if (found == NULL)
 		return;
+	nsent = rp_image_columns(RelationGetDescr(rel), row, NULL, columns);
+	ngenerated = rp_image_generated(RelationGetDescr(rel), row, columns + nsent);
 	if (!wanted->look->has_key)
 	{
-		if (found->nrows++ == 0)
-			found->values = row_json(wanted->look->rel, row, NULL);
+		found->hash += hash;
+		if (found->nrows++ > 0)
+			return;
+		found->values = columns_json(rel, columns, nsent);
+		if (ngenerated > 0)
+			found->generated = columns_json(rel, columns + nsent, ngenerated);
 		return;
 	}
 	hashes_show(&shown, key, hash);
-	shown.key = row_json(wanted->look->rel, row, wanted->no_key);
-	shown.row = row_json(wanted->look->rel, row, NULL);
+	shown.row = columns_json(rel, columns, nsent + ngenerated);
+	nkey = rp_image_columns(RelationGetDescr(rel), row, wanted->no_key, columns);
+	shown.key = columns_json(rel, columns, nkey);
 	writer_find(wanted->look->node, row, &shown);
 	wanted->visit(&shown, wanted->arg);
 }
@@ -458,8 +474,11 @@ counts_show(const Wanted *wanted)
 
 		if (found->nrows == 0)
 			continue;
-		hashes_show(&shown, found->key, found->nrows);
-		shown.row = psprintf("{\"count\": " UINT64_FORMAT "}", found->nrows);
+		hashes_show(&shown, found->key, found->hash);
+		shown.row = found->generated == NULL
+						? psprintf("{\"count\": " UINT64_FORMAT "}", found->nrows)
+						: psprintf("{\"count\": " UINT64_FORMAT ", \"generated\": %s}",
+								   found->nrows, found->generated);
 		wanted->visit(&shown, wanted->arg);
 	}
 }
@@ -487,7 +506,8 @@ displaced_show(const Wanted *wanted)
 		RpShownRow shown = {.key = SPI_getvalue(row, desc, 1),
 							.row = SPI_getvalue(row, desc, 2),
 							.node_id = SPI_getvalue(row, desc, 3),
-							.seq = SPI_getvalue(row, desc, 4)};
+							.seq = SPI_getvalue(row, desc, 4),
+							.displaced = true};
 		uint8 key[P2P_COMPARE_KEY_SIZE];
 		uint64 hash = rp_row_hash_body(wanted->look->hasher, DatumGetByteaPP(rp_column(i, 5)), key);
 
@@ -514,10 +534,14 @@ rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit,
 	for (uint32 i = 0; i < nkeys; i++)
 	{
 		const uint8 *wanted_key = keys + (size_t) i * P2P_COMPARE_KEY_SIZE;
+		WantedKey *entry = hash_search(wanted.keys, wanted_key, HASH_ENTER, NULL);
 
-		((WantedKey *) hash_search(wanted.keys, wanted_key, HASH_ENTER, NULL))->nrows = 0;
+		entry->nrows = 0;
+		entry->hash = 0;
+		entry->generated = NULL;
 		p2p_ranges_add(ranges, wanted_key);
 	}
+	wanted.columns = palloc_array(RpImageColumn, natts);
 	wanted.no_key = palloc_array(bool, natts);
 	for (int i = 0; i < natts; i++)
 		wanted.no_key[i] = !bms_is_member(i + 1, key);

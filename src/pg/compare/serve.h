@@ -25,11 +25,13 @@ typedef struct RpShownRow
 	char *row_hash; /* hex digits; tells rows apart even if their JSON is equal */
 	char *key;      /* as JSON; NULL if too large, or not shown */
 	/*
-	 * as JSON; NULL if too large, or not shown. For a table without a key, the number of equal rows
+	 * as JSON; NULL if too large, or not shown. For a table without a key, the number of equal
+	 * rows, and the generated columns of one of them
 	 */
 	char *row;
-	char *node_id; /* origin of the transaction that wrote the row; NULL if no longer known */
-	char *seq;     /* seq of the transaction that wrote the row */
+	char *node_id;  /* origin of the transaction that wrote the row; NULL if no longer known */
+	char *seq;      /* seq of the transaction that wrote the row */
+	bool displaced; /* the row is displaced, and not in its table */
 } RpShownRow;
 
 /* The callback of rp_shown_rows(). */

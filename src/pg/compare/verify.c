@@ -150,6 +150,7 @@ shown_keep(const RpShownRow *row, void *arg)
 	shown->row.row = row->row == NULL ? NULL : pstrdup(row->row);
 	shown->row.node_id = row->node_id == NULL ? NULL : pstrdup(row->node_id);
 	shown->row.seq = row->seq == NULL ? NULL : pstrdup(row->seq);
+	shown->row.displaced = row->displaced;
 	table->rows = lappend(table->rows, shown);
 }
 
@@ -199,6 +200,7 @@ shown_there(RpComparison *comparison, RpOther *other, const uint8 *keys, uint32 
 		row.row = rp_peer_answer_value(&r);
 		row.node_id = rp_peer_answer_value(&r);
 		row.seq = rp_peer_answer_value(&r);
+		row.displaced = rp_peer_answer_value(&r) != NULL;
 		if (r.bad || hash == NULL || row.row_hash == NULL ||
 			strlcpy(row.key_hash, hash, sizeof(row.key_hash)) >= sizeof(row.key_hash))
 		{
@@ -277,7 +279,8 @@ key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, c
 	foreach(cell, names)
 	{
 		const Shown *shown = shown_find(table, lfirst(cell), first->row.key_hash);
-		const char *other = shown == NULL ? "" : shown->row.row_hash;
+		const char *other =
+			shown == NULL ? "" : psprintf("%s %d", shown->row.row_hash, shown->row.displaced);
 
 		equal &= row == NULL || strcmp(row, other) == 0;
 		row = other;
@@ -298,6 +301,7 @@ key_put(Verify *verify, Oid relid, const ShownTable *table, const List *names, c
 			rp_row_null(&verify->out);
 		else
 			rp_row_int64(&verify->out, strtoll(shown->row.seq, NULL, 10));
+		rp_row_bool(&verify->out, shown != NULL && shown->row.displaced);
 		rp_row_end(&verify->out);
 	}
 	return true;
@@ -744,7 +748,10 @@ rp_verify_run(RpNode *node, List *tables, List *members, bool record, FunctionCa
 	return verify->found;
 }
 
-/* SQL: verify(relation regclass) -> rows of (relation, key, node_name, row, origin, seq). */
+/*
+ * SQL: verify(relation regclass) -> rows of (relation, key, node_name, row, origin, seq,
+ * displaced).
+ */
 Datum
 rp_verify(PG_FUNCTION_ARGS)
 {

@@ -134,5 +134,6 @@ row_put(RpRow *out, const char *object, const char *node_name, uint64 hash)
 		pair_put(out, "hash", psprintf("%016llx", (unsigned long long) hash));
 	rp_row_null(out);
 	rp_row_null(out);
+	rp_row_bool(out, false);
 	rp_row_end(out);
 }

@@ -166,14 +166,7 @@ row_json(RpOpenRelation *open, TupleTableSlot *row)
 	int n = rp_image_columns(desc, row, NULL, columns);
 
 	/* a generated column can be the reason why the row is displaced */
-	for (int a = 0; a < desc->natts; a++)
-	{
-		Form_pg_attribute att = TupleDescAttr(desc, a);
-
-		if (!att->attisdropped && att->attgenerated == ATTRIBUTE_GENERATED_STORED)
-			columns[n++] = (RpImageColumn) {NameStr(att->attname), att->atttypid,
-											row->tts_values[a], row->tts_isnull[a]};
-	}
+	n += rp_image_generated(desc, row, columns + n);
 	return rp_image_json(columns, n);
 }
 

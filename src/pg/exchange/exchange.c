@@ -57,6 +57,7 @@
 #include "utils/memutils.h"
 #include "utils/plancache.h"
 
+#include "compare/environment.h"
 #include "compare/schema_objects.h"
 #include "compare/serve.h"
 #include "exchange/refusals.h"
@@ -578,6 +579,8 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 
 	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
 		rp_serve_schema(node, compare, reply);
+	else if (status == P2P_OK && compare->what == P2P_COMPARE_ENVIRONMENT)
+		rp_serve_environment(node, reply);
 	else if (status == P2P_OK)
 		rp_serve_compare(node, compare, reply);
 	return status;

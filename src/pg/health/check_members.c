@@ -7,6 +7,7 @@
 #include "lib/stringinfo.h"
 #include "utils/timestamp.h"
 
+#include "health/check_schemas.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "membership/majority.h"
@@ -140,6 +141,7 @@ rp_check_versions(RpCheckup *checkup)
 				 (RpFacts) {.a = release, .b = p2p_release});
 	}
 	rp_catalog_close(&catalog);
+	rp_environment_find(checkup);
 }
 
 /*

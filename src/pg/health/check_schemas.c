@@ -7,6 +7,9 @@
  * and others have not, some changed node is followed by an unchanged one. The other nodes hear the
  * finding by gossip.
  *
+ * The same member is asked for its environment (compare/environment.c). That can change with a
+ * command, or with a restart of the server, after which this worker begins with a comparison.
+ *
  * Reading a large schema takes seconds, so the worker rests much longer than a step has taken.
  */
 #include "postgres.h"
@@ -17,16 +20,20 @@
 #include "utils/memutils.h"
 #include "utils/resowner.h"
 
+#include "compare/environment.h"
 #include "compare/schemas.h"
 #include "health/check_schemas.h"
 #include "node/health_state.h"
 #include "node/schema_state.h"
+#include "support/error_text.h"
 #include "support/monotonic.h"
 
 /* The rest after a step is this many times its processor time, and at most an hour. */
 #define REST 50
 /* Equal schemas are compared again after this time: a superuser can write to the catalogs. */
 #define AGAIN_US USECS_PER_HOUR
+/* Different environments are compared again after this time. They can stay so for weeks. */
+#define ENVIRONMENT_AGAIN_US (10 * USECS_PER_SEC)
 /* So many steps in a row must fail before that is a finding. A dropped object can fail one. */
 #define MAX_FAILURES 10
 
@@ -36,9 +43,11 @@ static uint64 compared_commands; /* RpSchemaState.catalog_changes when the schem
 static int64 again_us = 0;       /* until then they count as equal; monotonic */
 static int64 rested_us = 0;
 static int failures = 0;
+static bool environment_differs = false;
 
 static int member_choose(const RpNodeView *view);
-static RpSchemaVerdict step_try(RpNode *node);
+static RpSchemaVerdict step_try(RpNode *node, bool with_schema);
+static void environment_store(RpNode *node, const List *parts);
 static void result_store(RpNode *node, const List *differences);
 
 bool
@@ -49,6 +58,7 @@ rp_schemas_watch(RpNode *node, const RpNodeView *view)
 	int64 used_us = rp_processor_us();
 	int next = member_choose(view);
 	RpSchemaVerdict verdict;
+	bool schema_is_due;
 
 	if (next != member)
 	{
@@ -61,12 +71,16 @@ rp_schemas_watch(RpNode *node, const RpNodeView *view)
 		member = next;
 		again_us = 0;
 		result_store(node, NIL);
+		environment_store(node, NIL);
 	}
+	schema_is_due = begun_us >= again_us || commands != compared_commands;
 	if (member < 0 || begun_us < rested_us ||
-		(begun_us < again_us && commands == compared_commands))
+		!(schema_is_due || (environment_differs && begun_us >= rested_us + ENVIRONMENT_AGAIN_US)))
 		return false;
-	verdict = step_try(node);
+	verdict = step_try(node, schema_is_due);
 	rested_us = rp_monotonic_us() + Min((rp_processor_us() - used_us) * REST, AGAIN_US);
+	if (!schema_is_due && verdict == RP_SCHEMA_EQUAL)
+		return false;
 	compared_commands = commands;
 	again_us = verdict == RP_SCHEMA_EQUAL ? begun_us + AGAIN_US : 0;
 	if (verdict == RP_SCHEMA_EQUAL || verdict == RP_SCHEMA_DIFFERS)
@@ -90,6 +104,19 @@ rp_schemas_find(RpCheckup *checkup)
 							.more = result->others[0] != '\0'
 										? psprintf(" (also %s)", result->others)
 										: NULL});
+}
+
+void
+rp_environment_find(RpCheckup *checkup)
+{
+	const RpSchemaResult *result = &checkup->view->health.environment;
+
+	if (result->differences > 0)
+		rp_found(checkup, P2P_FOUND_ENVIRONMENT,
+				 (RpFacts) {.a = checkup->view->members[result->slot].m.name,
+							.b = result->first,
+							.number1 = result->differences,
+							.more = result->others});
 }
 
 /* Return the slot of the reachable member with the next id that has tables, or -1. */
@@ -127,8 +154,25 @@ failure_note(RpNode *node, const char *message)
 	LWLockRelease(&node->health->lock);
 }
 
+/* Compare the schema if that is wanted. Unless it is changing, compare the environment, too. */
 static RpSchemaVerdict
-step_try(RpNode *node)
+step_run(RpNode *node, const RpIdentity *me, RpOther *other, bool with_schema)
+{
+	RpSchemaVerdict verdict =
+		with_schema ? rp_schema_compare(comparison, me, other) : RP_SCHEMA_EQUAL;
+	List *parts;
+
+	if (verdict != RP_SCHEMA_EQUAL && verdict != RP_SCHEMA_DIFFERS)
+		return verdict;
+	parts = rp_environment_ask(node, me, other);
+	if (parts == NIL)
+		return RP_SCHEMA_NO_ANSWER;
+	environment_store(node, rp_environment_compare(parts));
+	return verdict;
+}
+
+static RpSchemaVerdict
+step_try(RpNode *node, bool with_schema)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
@@ -144,7 +188,7 @@ step_try(RpNode *node)
 	PG_TRY();
 	{
 		rp_identity_read(MyDatabaseId, me);
-		verdict = rp_schema_compare(comparison, me, other);
+		verdict = step_run(node, me, other, with_schema);
 		if (verdict == RP_SCHEMA_NO_ANSWER)
 			failure_note(node, other->error);
 	}
@@ -163,6 +207,29 @@ step_try(RpNode *node)
 	MemoryContextSwitchTo(memory);
 	CurrentResourceOwner = owner;
 	return verdict;
+}
+
+/* Publish the parts that differ. A part that is missing here is a difference of the schema. */
+static void
+environment_store(RpNode *node, const List *parts)
+{
+	RpSchemaResult result = {.slot = member};
+	const ListCell *cell;
+
+	foreach(cell, parts)
+	{
+		const RpPart *part = lfirst(cell);
+
+		if (part->here == NULL || result.differences++ > 0)
+			continue;
+		rp_text_store(result.first, sizeof(result.first), part->name);
+		rp_text_store(result.others, sizeof(result.others),
+					  psprintf(" (%s here, %s there)", part->here, part->there));
+	}
+	environment_differs = result.differences > 0;
+	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
+	node->health->environment = result;
+	LWLockRelease(&node->health->lock);
 }
 
 static void

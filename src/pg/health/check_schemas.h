@@ -22,4 +22,7 @@ bool rp_schemas_watch(RpNode *node, const RpNodeView *view);
  */
 void rp_schemas_find(RpCheckup *checkup);
 
+/* Add a finding if rp_schemas_watch() has found other versions (compare/environment.h). */
+void rp_environment_find(RpCheckup *checkup);
+
 #endif /* RP_HEALTH_CHECK_SCHEMAS_H */

@@ -20,6 +20,7 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "compare/environment.h"
 #include "health/kinds.h"
 #include "membership/evict.h"
 #include "node/protocol.h"
@@ -444,7 +445,10 @@ static const RpKind kinds[] = {
 		 "replp2p.verify() has found keys whose rows are not the same on all nodes: {1}{more}",
 		 "See replp2p.stat_verify, and call replp2p.verify() for these tables. "
 		 "On the nodes with wrong rows, call replp2p.repair(), which needs a key; or refresh the "
-		 "materialized view. This finding disappears when a later call of verify() on this node "
+		 "materialized view. If only a generated column differs, or whether a row is displaced, "
+		 "first "
+		 "give all nodes the same versions, and make the table's functions immutable. This finding "
+		 "disappears when a later call of verify() on this node "
 		 "finds them equal. Calls on other nodes do not count."},
 	[P2P_FOUND_SCHEMA_DIFFERS] =
 		{"schema", WARN,
@@ -452,6 +456,10 @@ static const RpKind kinds[] = {
 		 "replp2p.verify() lists them, and pg_dump --schema-only shows their definitions. "
 		 "Correct them on the node that is wrong, in a session with SET replp2p.replicate_ddl = "
 		 "off."},
+	[P2P_FOUND_ENVIRONMENT] = {"versions", WARN,
+							   "extensions, collations or settings that differ from node {a}: {1}, "
+							   "among them {plain b}{more}",
+							   RP_ENVIRONMENT_HINT},
 	[P2P_FOUND_DOUBTFUL] =
 		{"equality", WARN,
 		 "tables may differ, for example because rows were written during a schema change, or a "

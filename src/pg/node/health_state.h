@@ -41,6 +41,8 @@ typedef struct RpHealth
 	 */
 	int64 lacking_us[RP_MAX_MEMBERS];
 	RpSchemaResult schema;
+	/* The same for compare/environment.h. `others` has the two versions of the first part. */
+	RpSchemaResult environment;
 } RpHealth;
 
 #endif /* RP_NODE_HEALTH_STATE_H */

@@ -61,6 +61,16 @@ rp_vector_oldest(RpNode *node, P2pVector *v)
 }
 
 void
+rp_vector_judged(RpNode *node, P2pVector *v)
+{
+	rp_vector_applied(node, v);
+	/* in this order: a transaction displaces its rows before it counts as applied */
+	pg_read_barrier();
+	if (node->progress->displaced != RP_DISPLACED_NONE)
+		vector_copy(node, offsetof(RpOriginProgress, rechecked_seq), v);
+}
+
+void
 rp_vector_droppable(RpNode *node, P2pVector *v)
 {
 	uint64 seqs[RP_MAX_MEMBERS];

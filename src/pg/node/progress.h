@@ -261,6 +261,8 @@ void rp_vector_stable(RpNode *node, P2pVector *v);
 void rp_vector_oldest(RpNode *node, P2pVector *v);
 /* Set *v to rp_droppable_seq() of every origin. Only the apply worker calls this. */
 void rp_vector_droppable(RpNode *node, P2pVector *v);
+/* Set *v to the transactions after which apply has judged all displaced rows. */
+void rp_vector_judged(RpNode *node, P2pVector *v);
 
 /*
  * Publish `end`, the end LSN of a local commit record, and wake capture if it is waiting for a

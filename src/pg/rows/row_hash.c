@@ -26,6 +26,7 @@
 
 #include "rows/row_body.h"
 #include "rows/row_hash.h"
+#include "server/compat_values.h"
 #include "support/random.h"
 #include "tables/replica_identity.h"
 #include "values/datum_text.h"
@@ -43,6 +44,7 @@ typedef struct HashedColumn
 	int index; /* in the slot, from 0 */
 	const char *name;
 	bool is_key;
+	bool is_generated;
 	int16 length; /* of a number */
 	ValueForm form;
 	bool is_array;
@@ -105,11 +107,12 @@ hasher_make(TupleDesc desc, const Bitmapset *key, const RpRelationMap *map, cons
 		Form_pg_attribute att = TupleDescAttr(desc, i);
 		HashedColumn *column = &hasher->columns[hasher->ncolumns];
 
-		if (att->attisdropped || att->attgenerated != '\0' || (map && !rp_map_has_column(map, i)))
+		if (!rp_column_is_stored(desc, i) || (map && !rp_map_has_column(map, i)))
 			continue;
 		column->index = i;
 		column->name = NameStr(att->attname);
-		column->is_key = !hasher->has_key || bms_is_member(i + 1, key);
+		column->is_generated = att->attgenerated != '\0';
+		column->is_key = !column->is_generated && (!hasher->has_key || bms_is_member(i + 1, key));
 		column->length = att->attlen;
 		column_prepare(column, att);
 		p2p_short_hash(seed, NameStr(att->attname), strlen(NameStr(att->attname)), column->key);
@@ -201,9 +204,12 @@ half(const uint8 *hash)
 	return number;
 }
 
-/* Add up the hashes of the key's values, and of all values unless all is NULL. */
+/*
+ * Add up the hashes of the key's values, and of all values unless all is NULL. `generated` says
+ * whether these include the generated columns.
+ */
 static void
-values_sum(RpRowHasher *hasher, TupleTableSlot *row, uint64 key[2], uint64 *all)
+values_sum(RpRowHasher *hasher, TupleTableSlot *row, uint64 key[2], uint64 *all, bool generated)
 {
 	MemoryContext old = MemoryContextSwitchTo(hasher->values);
 
@@ -213,7 +219,8 @@ values_sum(RpRowHasher *hasher, TupleTableSlot *row, uint64 key[2], uint64 *all)
 		HashedColumn *column = &hasher->columns[i];
 		uint8 hash[P2P_SHORT_HASH_SIZE];
 
-		if ((all == NULL && !column->is_key) || row->tts_isnull[column->index])
+		if ((all == NULL && !column->is_key) || (column->is_generated && !generated) ||
+			row->tts_isnull[column->index])
 			continue;
 		value_hash(column, row->tts_values[column->index], hash);
 		if (all != NULL)
@@ -240,7 +247,7 @@ rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_
 {
 	uint64 sum[2] = {0, 0};
 
-	values_sum(hasher, row, sum, NULL);
+	values_sum(hasher, row, sum, NULL, false);
 	key_put(sum, key);
 }
 
@@ -261,7 +268,7 @@ rp_row_values_hash(RpRelationMap *map, TupleTableSlot *row)
 		map->hasher = hasher_make(map->desc, NULL, map, seed);
 		MemoryContextSwitchTo(old);
 	}
-	values_sum(map->hasher, row, sum, NULL);
+	values_sum(map->hasher, row, sum, NULL, false);
 	return (RpKeyHash) {sum[0], sum[1]};
 }
 
@@ -305,7 +312,7 @@ rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZ
 		HashedColumn *column = &hasher->columns[i];
 		uint8 hash[P2P_SHORT_HASH_SIZE];
 
-		if (!body_value_hash(hasher, column, &relation, values, hash))
+		if (column->is_generated || !body_value_hash(hasher, column, &relation, values, hash))
 			continue;
 		all += half(hash);
 		if (column->is_key)
@@ -320,14 +327,26 @@ rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZ
 	return p2p_mix(all);
 }
 
-uint64
-rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE])
+static uint64
+row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE], bool generated)
 {
 	uint64 sum[2] = {0, 0};
 	uint64 all = 0;
 
-	values_sum(hasher, row, sum, &all);
+	values_sum(hasher, row, sum, &all, generated);
 	key_put(sum, key);
 	/* the hashes of equal rows are added up: no multiple of a hash may be 0 */
 	return hasher->has_key ? p2p_mix(all) : p2p_mix(all) | 1;
+}
+
+uint64
+rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE])
+{
+	return row_hash(hasher, row, key, false);
+}
+
+uint64
+rp_row_hash_stored(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE])
+{
+	return row_hash(hasher, row, key, true);
 }

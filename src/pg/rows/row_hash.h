@@ -2,8 +2,9 @@
  * row_hash.h
  *	  Hashes of rows that are the same on every node, to compare tables.
  *
- * They depend on the names and the values of the columns, not on the order of the columns, on
- * generated columns, or on where the row is stored.
+ * They depend on the names and the values of the columns, not on the order of the columns, or on
+ * where the row is stored. Only rp_row_hash_stored() covers generated columns, because changes and
+ * encoded rows lack them.
  */
 #ifndef RP_ROWS_ROW_HASH_H
 #define RP_ROWS_ROW_HASH_H
@@ -27,8 +28,11 @@ typedef struct RpRowHasher RpRowHasher;
 RpRowHasher *rp_row_hasher(Relation rel, const uint8 *seed);
 /* Hash the key columns of row, and store the hash in key. */
 void rp_row_hash_key(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
-/* Return a hash of all columns of row, and store the hash of its key columns in key. */
+/* Return a hash of the columns that are sent, and store the hash of the key columns in key. */
 uint64 rp_row_hash(RpRowHasher *hasher, TupleTableSlot *row, uint8 key[P2P_COMPARE_KEY_SIZE]);
+/* Like rp_row_hash(), for a row in its table. The hash covers stored generated columns, too. */
+uint64 rp_row_hash_stored(RpRowHasher *hasher, TupleTableSlot *row,
+						  uint8 key[P2P_COMPARE_KEY_SIZE]);
 /* Like rp_row_hash(), for an encoded row (row_body.h). */
 uint64 rp_row_hash_body(RpRowHasher *hasher, bytea *body, uint8 key[P2P_COMPARE_KEY_SIZE]);
 /*

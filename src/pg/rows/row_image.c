@@ -59,6 +59,23 @@ rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out, Rp
 	return n;
 }
 
+int
+rp_image_generated(TupleDesc desc, TupleTableSlot *slot, RpImageColumn *out)
+{
+	int n = 0;
+
+	slot_getallattrs(slot);
+	for (int a = 0; a < desc->natts; a++)
+	{
+		Form_pg_attribute att = TupleDescAttr(desc, a);
+
+		if (!att->attisdropped && att->attgenerated == ATTRIBUTE_GENERATED_STORED)
+			out[n++] = (RpImageColumn) {NameStr(att->attname), att->atttypid, slot->tts_values[a],
+										slot->tts_isnull[a]};
+	}
+	return n;
+}
+
 static Datum
 json_build(const RpImageColumn *columns, int ncolumns)
 {

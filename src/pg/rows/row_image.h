@@ -51,6 +51,8 @@ typedef struct RpRowImage
  */
 int rp_image_columns(TupleDesc desc, TupleTableSlot *slot, const bool *leave_out,
 					 RpImageColumn *out);
+/* Likewise, for the stored generated columns, which rp_image_columns() leaves out. */
+int rp_image_generated(TupleDesc desc, TupleTableSlot *slot, RpImageColumn *out);
 /*
  * Build *image from the columns of a row, in CurrentMemoryContext. This runs output functions,
  * which may be user-defined. So the caller must have switched to the role that may run that code.

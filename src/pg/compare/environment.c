@@ -1,0 +1,135 @@
+/*
+ * environment.c
+ *	  The versions of extensions and collations, and the settings that should be equal on all nodes.
+ *
+ * Each node computes its indexes and generated columns itself. With another version of a library,
+ * the results can differ. The nodes of a group are upgraded one by one, so another version is only
+ * a reason for a warning. A locale cannot be changed later, so join/fit.c refuses another one.
+ *
+ * Called by join/fit.c before a join, and by health/check_schemas.c afterwards.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+
+#include "compare/environment.h"
+#include "link/answer.h"
+#include "link/session.h"
+#include "query/catalog.h"
+
+/* Run the query for the local parts, and for those in a list. Needs an open catalog. */
+static uint64
+parts_select(const List *wanted)
+{
+	Datum *names = palloc_array(Datum, list_length(wanted) + 1);
+	RpArg arg = {TEXTARRAYOID};
+	const ListCell *cell;
+
+	foreach(cell, wanted)
+		names[foreach_current_index(cell)] = CStringGetTextDatum(((RpPart *) lfirst(cell))->name);
+	arg.value = PointerGetDatum(
+		construct_array(names, list_length(wanted), TEXTOID, -1, false, TYPALIGN_INT));
+	return rp_catalog_run(RP_ENVIRONMENT_SQL("$1::text[]"), SPI_OK_SELECT, &arg, 1);
+}
+
+List *
+rp_environment_add(List *parts, const char *name, const char *version)
+{
+	RpPart *part = palloc0_object(RpPart);
+
+	part->name = pstrdup(name);
+	part->there = pstrdup(version);
+	return lappend(parts, part);
+}
+
+List *
+rp_environment_compare(List *parts)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *different = NIL;
+	RpCatalog catalog;
+	ListCell *cell;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = parts_select(parts);
+	for (uint64 i = 0; i < n; i++)
+	{
+		const char *name = TextDatumGetCString(rp_column(i, 1));
+
+		foreach(cell, parts)
+		{
+			RpPart *part = lfirst(cell);
+
+			if (strcmp(part->name, name) == 0)
+				part->here = MemoryContextStrdup(caller, TextDatumGetCString(rp_column(i, 2)));
+		}
+	}
+	rp_catalog_close(&catalog);
+	foreach(cell, parts)
+	{
+		RpPart *part = lfirst(cell);
+
+		if (part->here == NULL || strcmp(part->here, part->there) != 0)
+			different = lappend(different, part);
+	}
+	return different;
+}
+
+List *
+rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other)
+{
+	RpComparison asking = {.node = node, .me = me, .sessions = CurrentMemoryContext};
+	P2pCompare *request = palloc0_object(P2pCompare);
+	List *parts = NIL;
+	StringInfoData answer;
+	P2pReader r;
+	bool answered;
+
+	request->what = P2P_COMPARE_ENVIRONMENT;
+	answered = rp_comparison_ask(&asking, other, request, &answer);
+	if (other->session != NULL)
+		rp_peer_close(other->session);
+	other->session = NULL;
+	if (!answered)
+		return NIL;
+	p2p_reader_init(&r, answer.data, (size_t) answer.len);
+	do
+	{
+		const char *name = rp_peer_answer_value(&r);
+		const char *version = rp_peer_answer_value(&r);
+
+		if (name == NULL || version == NULL)
+		{
+			other->error = pstrdup("It has sent an invalid answer.");
+			return NIL;
+		}
+		parts = rp_environment_add(parts, name, version);
+	} while (p2p_reader_left(&r) > 0);
+	return parts;
+}
+
+void
+rp_serve_environment(RpNode *node, StringInfo reply)
+{
+	RpCopyAnswer answer;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_exchange_let_go();
+	rp_answer_begin(&answer, node, reply);
+	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
+	rp_catalog_open(&catalog);
+	n = parts_select(NIL);
+	for (uint64 i = 0; i < n; i++)
+	{
+		rp_answer_put_value(&answer, TextDatumGetCString(rp_column(i, 1)));
+		rp_answer_put_value(&answer, TextDatumGetCString(rp_column(i, 2)));
+	}
+	rp_catalog_close(&catalog);
+	rp_exchange_renew_transaction(); /* gives up the snapshot of the catalogs */
+	rp_answer_send_kept(&answer);
+	rp_answer_end(&answer);
+}
