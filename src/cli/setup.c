@@ -14,6 +14,8 @@
 #include "session.h"
 #include "settings.h"
 
+#include "query/locale.h"
+
 #define PEER_ROLE "replp2p_peer"
 
 /* Return a column of replp2p.local_node, or NULL. Unlike the views, it needs no workers. */
@@ -63,14 +65,26 @@ is_created(Session *node, Session *via)
 	return name != NULL;
 }
 
-/* Print what the server says against a new node, and exit if that is CRITICAL. */
+/* Return whether the new node gets the tables of another one. */
+static bool
+is_copying(const Session *via)
+{
+	return via != NULL && (options.role == NULL || strcmp(options.role, "relay") != 0);
+}
+
+/*
+ * Print what the server says against a new node, and exit if that is CRITICAL. The check "dsn"
+ * knows nothing of --copy. join_group() repeats it, and the warnings about versions.
+ */
 static void
-preflight_run(Session *node)
+preflight_run(Session *node, Session *via)
 {
 	const PGresult *findings = sql_rows(node,
-										"SELECT status, detail, hint FROM replp2p.preflight()"
-										" WHERE status <> 'OK' ORDER BY 1",
-										NO_ARGS);
+										"SELECT status, detail, hint FROM replp2p.preflight($1)"
+										" WHERE status <> 'OK' AND check_name <> 'dsn'"
+										" AND (check_name, status) <> ('versions', 'WARNING')"
+										" ORDER BY 1",
+										ARGS(is_copying(via) ? stored_column(via, "dsn") : NULL));
 
 	for (int i = 0; i < PQntuples(findings); i++)
 	{
@@ -107,7 +121,7 @@ server_prepare(Session *node, Session *via)
 		pg_log_info("then run \"SELECT pg_reload_conf()\" there, and this command again");
 		action_await(node, options.name, "needs pg_hba.conf");
 	}
-	preflight_run(node);
+	preflight_run(node, via);
 	pg_log_info("other nodes will connect by \"%s\"", dsn);
 	return dsn;
 }
@@ -152,11 +166,34 @@ command_init(void)
 	return outcome_print(node, options.name, "active");
 }
 
+/* Exit unless the database has the encoding of the group, and its locale if it gets tables. */
+static void
+locale_check(Session *node, Session *via)
+{
+	const PGresult *here = sql_rows(node, RP_LOCALE_SQL, NO_ARGS);
+	const PGresult *there = sql_rows(via, RP_LOCALE_SQL, NO_ARGS);
+	const char *hint =
+		"Create a new database for the node: CREATE DATABASE name TEMPLATE template0";
+	const char *different = NULL;
+
+	for (int i = 0; i < PQntuples(there); i++)
+	{
+		const char *option = PQgetvalue(there, i, 0);
+
+		if (!PQgetisnull(there, i, 1))
+			hint = psprintf("%s %s %s", hint, option, sql_literal(node, PQgetvalue(there, i, 1)));
+		if (different == NULL && strcmp(PQgetvalue(here, i, 2), PQgetvalue(there, i, 2)) != 0 &&
+			(is_copying(via) || strcmp(option, "ENCODING") == 0))
+			different = option;
+	}
+	if (different != NULL)
+		fail(hint, "database %s does not have the %s of the group", session_place(node), different);
+}
+
 /* Exit if the join would fail. The server checks again, but only after a restart. */
 static void
 join_check(Session *node, Session *via)
 {
-	const char *encoding = PQparameterStatus(via->conn, "server_encoding");
 	const char *relation = sql_value(
 		node,
 		"SELECT min(oid::regclass::text) FROM pg_class c"
@@ -182,9 +219,7 @@ join_check(Session *node, Session *via)
 		fail("Create a new database for the node. If this one was a member of the group, or is a "
 			 "copy of a member, use --copy=differences.",
 			 "database %s is not empty: it contains %s", session_place(node), relation);
-	if (strcmp(encoding, PQparameterStatus(node->conn, "server_encoding")) != 0)
-		fail(psprintf("Create a new database with ENCODING '%s' TEMPLATE template0.", encoding),
-			 "database %s does not have the encoding of the group", session_place(node));
+	locale_check(node, via);
 }
 
 static void

@@ -60,9 +60,10 @@ connections_needed(void)
  * them, because more need a restart of each server.
  */
 static RpFacts
-connections_judge(void)
+connections_judge(int joined)
 {
-	RpFacts facts = {.number1 = connections_needed(), .number2 = connections_allowed()};
+	RpFacts facts = {.number1 = connections_needed() + joined * LINKS,
+					 .number2 = connections_allowed()};
 
 	if (facts.number1 >= facts.number2)
 		facts.severity = P2P_SEVERITY_CRITICAL;
@@ -91,7 +92,7 @@ rp_check_settings(RpCheckup *checkup)
 {
 	P2pFinding limits[2];
 	int n = slot_limits(limits);
-	RpFacts connections = connections_judge();
+	RpFacts connections = connections_judge(0);
 	int nodes = 0;
 	int needed;
 
@@ -132,10 +133,10 @@ rp_find_slot_limits(RpFindings *out)
 }
 
 void
-rp_find_connections(RpFindings *out)
+rp_find_connections(RpFindings *out, int joined)
 {
 	const RpKind *kind = rp_kind(P2P_FOUND_FEW_CONNECTIONS);
-	RpFacts facts = connections_judge();
+	RpFacts facts = connections_judge(joined);
 	P2pFinding finding = {.numbers = {facts.number1, facts.number2}};
 	int room = (int) (facts.number2 / 2 - facts.number1);
 
@@ -146,6 +147,9 @@ rp_find_connections(RpFindings *out)
 				   room / LINKS, room / LINKS_WITH_LEADER);
 	else
 		rp_finding(out, facts.severity == P2P_SEVERITY_CRITICAL ? CRITICAL_STATUS : WARNING_STATUS,
-				   rp_kind_text(kind->hint, &finding, NULL), "%s",
-				   rp_kind_text(kind->detail, &finding, NULL));
+				   psprintf("Set max_connections to %d or more and restart the server. That "
+							"leaves %d for the clients.",
+							MaxConnections + (int) (2 * facts.number1 - facts.number2),
+							(int) facts.number1),
+				   "%s", rp_kind_text(kind->detail, &finding, NULL));
 }

@@ -108,8 +108,11 @@ void rp_check_settings(RpCheckup *checkup);
  */
 void rp_find_slot_limits(RpFindings *out);
 
-/* Add a finding if other members need too many connections. Otherwise say how many members fit. */
-void rp_find_connections(RpFindings *out);
+/*
+ * Add a finding if other members need too many connections. Otherwise say how many members fit.
+ * `joined` is the number of members of a group that this database is about to join.
+ */
+void rp_find_connections(RpFindings *out, int joined);
 
 /* check_synchronous.c: commits that wait for other members */
 

@@ -5,7 +5,8 @@
  *
  *	  1. This server meets the prerequisites, and the name is valid.
  *	  2. The invite is well formed, and another database has created it.
- *	  3. This database is not a node yet. Its dsn leads here, and the sponsor's dsn leads to a node.
+ *	  3. This database is not a node yet. Its dsn leads here, and the sponsor's dsn leads to a node
+ *		 with the same locale (fit.c).
  *	  4. The sponsor accepts invite and name. This node asks it over a sealed session (JOIN_CHECK).
  *		 The check does not use up the invite: the join worker does so later, with JOIN.
  *	  5. No relation here has the same name as a relation that the join will copy.
@@ -25,6 +26,7 @@
 
 #include "p2p_token.h"
 
+#include "join/fit.h"
 #include "join/former.h"
 #include "join/join_group.h"
 #include "join/same_relations.h"
@@ -110,7 +112,7 @@ invite_of_oneself_refuse(const P2pInvite *invite)
 
 /* ERROR unless the sponsor's dsn leads to another database that can sponsor this node. */
 static void
-sponsor_probe(const P2pInvite *invite)
+sponsor_probe(const P2pInvite *invite, RpRole role)
 {
 	RpDsnProbe probe;
 
@@ -119,11 +121,9 @@ sponsor_probe(const P2pInvite *invite)
 		probe.fault = RP_DSN_ONESELF;
 	rp_dsn_judge_sponsor(&probe);
 	rp_dsn_require("the sponsor's dsn in the invite", &probe);
-	if (strcmp(probe.encoding, GetDatabaseEncodingName()) != 0)
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("encodings differ: %s here, %s at the sponsor", GetDatabaseEncodingName(),
-					   probe.encoding),
-				errhint("Create this database with ENCODING '%s'.", probe.encoding));
+	/* a relay has no tables, and the sponsor checks its encoding */
+	if (role != RP_ROLE_RELAY)
+		rp_fit_required(invite->dsn);
 }
 
 /* Raise the ERROR for a refusal by the sponsor. */
@@ -185,14 +185,15 @@ sponsor_call(const RpIdentity *me, const P2pInvite *invite, const char *name, co
 						answer, error);
 }
 
-/* Ask the sponsor whether it accepts invite and name; ERROR if not. */
+/* Create the key pair *me. Ask the sponsor whether it accepts invite and name; ERROR if not. */
 static void
-sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
+sponsor_ask(RpIdentity *me, const P2pInvite *invite, const char *name, const char *dsn,
 			P2pJoinReply *reply)
 {
 	StringInfoData answer;
 	char *error = NULL;
 
+	rp_identity_make(&invite->group, me);
 	if (!sponsor_call(me, invite, name, dsn, &answer, &error))
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 				errmsg("cannot join: could not start a session with the sponsor"),
@@ -202,21 +203,9 @@ sponsor_ask(const RpIdentity *me, const P2pInvite *invite, const char *name, con
 	pfree(answer.data);
 }
 
-/*
- * Steps 3 and 4: ERROR unless the sponsor can be reached, and accepts the invite. Creates the key
- * pair *me.
- */
-static void
-sponsor_required(const P2pInvite *invite, const char *name, const char *dsn, RpIdentity *me,
-				 P2pJoinReply *reply)
-{
-	sponsor_probe(invite);
-	rp_identity_make(&invite->group, me);
-	sponsor_ask(me, invite, name, dsn, reply);
-}
-
 void
-rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn)
+rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn,
+				   RpRole role)
 {
 	P2pInvite *invite = rp_secret_alloc(sizeof(P2pInvite));
 	RpIdentity *me = rp_secret_alloc(sizeof(RpIdentity));
@@ -229,7 +218,8 @@ rp_invite_required(const char *text, const P2pId *group, const char *name, const
 				errmsg("the invite is of another group"),
 				errhint("Call replp2p.create_invite() on a member of the group to which this node "
 						"belongs."));
-	sponsor_required(invite, name, dsn, me, &reply);
+	sponsor_probe(invite, role);
+	sponsor_ask(me, invite, name, dsn, &reply);
 }
 
 bool
@@ -341,7 +331,8 @@ rp_join_group(PG_FUNCTION_ARGS)
 	invite_of_oneself_refuse(invite);
 	rp_node_absent_required();
 	rp_dsn_require_own(dsn);
-	sponsor_required(invite, name, dsn, me, &reply);
+	sponsor_probe(invite, role);
+	sponsor_ask(me, invite, name, dsn, &reply);
 	if (role != RP_ROLE_RELAY && !differences)
 		relations_required(invite);
 

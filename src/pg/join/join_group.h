@@ -9,11 +9,15 @@
 
 #include "p2p_token.h"
 
+#include "node/shmem.h"
+
 /*
- * Raise an ERROR unless the invite `text` would let this database join `group` with this name and
- * dsn. Asks the member that created the invite. Changes nothing, and does not use up the invite.
+ * Raise an ERROR unless the invite `text` would let this database join `group` with this name, dsn
+ * and role. Asks the member that created the invite. Changes nothing, and does not use up the
+ * invite. Call this in a transaction.
  */
-void rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn);
+void rp_invite_required(const char *text, const P2pId *group, const char *name, const char *dsn,
+						RpRole role);
 
 /*
  * Rewrite the invite of a rejoin so that it leads to the heir of its sponsor, if there is one.

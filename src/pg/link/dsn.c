@@ -317,16 +317,14 @@ probe_questions(PGconn *conn, RpDsnProbe *probe)
 	PGresult *result;
 	bool installed = false;
 
-	result = rp_dsn_query(conn, "SELECT pg_catalog.current_setting('server_encoding'),"
-								" pg_catalog.pg_is_in_recovery(),"
+	result = rp_dsn_query(conn, "SELECT pg_catalog.pg_is_in_recovery(),"
 								" EXISTS (SELECT FROM pg_catalog.pg_extension"
 								" WHERE extname OPERATOR(pg_catalog.=) 'replp2p')");
 	probe->server_version = PQserverVersion(conn);
 	if (probe_answered(probe, conn, result, RP_DSN_UNREACHABLE))
 	{
-		strlcpy(probe->encoding, PQgetvalue(result, 0, 0), sizeof(probe->encoding));
-		installed = *PQgetvalue(result, 0, 2) == 't';
-		if (*PQgetvalue(result, 0, 1) == 't')
+		installed = *PQgetvalue(result, 0, 1) == 't';
+		if (*PQgetvalue(result, 0, 0) == 't')
 			probe_fault(probe, RP_DSN_STANDBY, NULL);
 		else if (!installed)
 			probe_fault(probe, RP_DSN_NO_EXTENSION, NULL);

@@ -17,9 +17,8 @@ typedef struct RpDsnProbe
 {
 	RpDsnFault fault;
 	char detail[RP_DSN_DETAIL_SIZE]; /* message of libpq or the server; may be empty */
-	/* The next two fields are valid if `fault` is RP_DSN_FINE, or at least RP_DSN_STANDBY. */
+	/* The next field is valid if `fault` is RP_DSN_FINE, or at least RP_DSN_STANDBY. */
 	int server_version; /* as PG_VERSION_NUM */
-	char encoding[32];
 	/* The next field is valid if `fault` is RP_DSN_FINE, or at least RP_DSN_NO_EXECUTE. */
 	bool here; /* the dsn leads to this database of this server */
 } RpDsnProbe;

@@ -254,9 +254,11 @@ invite_get(Rejoin *rejoin)
 		rp_seq_stored_elsewhere(rejoin->node) >= rp_capture_progress(rejoin->node).led_seq;
 	if (invite[0] == '\0')
 		rejoin->is_restored = rp_asking_invite(asking_begin(rejoin), invite);
+	transaction_begin();
 	PG_TRY();
 	{
-		rp_invite_required(invite, &rejoin->group, rejoin->name, rejoin->request.dsn);
+		rp_invite_required(invite, &rejoin->group, rejoin->name, rejoin->request.dsn,
+						   rp_role_required(rejoin->role));
 	}
 	PG_CATCH();
 	{
@@ -266,6 +268,7 @@ invite_get(Rejoin *rejoin)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
+	transaction_end();
 	rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
 	RP_CRASH_POINT("rejoin_has_invite");
 }

@@ -10,6 +10,9 @@
  *	  WARNING	The node works, but perhaps not as the user expects.
  *	  OK		Nothing to do. The row may still say something that is good to know.
  *
+ * If the dsn leads to another database, that is taken for the sponsor of a join, and further checks
+ * compare the two (join/fit.c, join_needs.c).
+ *
  * preflight() writes nothing. So it can run on a server in production, in a read-only transaction,
  * and on a server that has not preloaded the library.
  *
@@ -34,10 +37,12 @@
 
 #include "guard/large_objects.h"
 #include "health/checks.h"
+#include "join/fit.h"
 #include "join/same_relations.h"
 #include "link/dsn.h"
 #include "membership/adopted_roles.h"
 #include "node/identity.h"
+#include "node/prerequisites.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
 #include "query/search_path.h"
@@ -46,6 +51,7 @@
 #include "schema/refusals.h"
 #include "server/compat_decoding.h"
 #include "server/compat_origins.h"
+#include "sql/join_needs.h"
 #include "support/directory.h"
 #include "support/settings.h"
 #include "tables/replicated.h"
@@ -54,7 +60,6 @@
 PG_FUNCTION_INFO_V1(rp_preflight);
 
 /* What a node needs from the server. */
-#define WORKERS_PER_NODE 4 /* capture, gossip, apply, and join or health */
 #define ORIGINS_PER_NODE 3 /* recommended, for a small group: one for each member */
 #define ORIGINS_MIN 2      /* required, for the smallest group */
 /* Age from which running transactions are reported: creating the slot waits for them. */
@@ -65,9 +70,13 @@ PG_FUNCTION_INFO_V1(rp_preflight);
 typedef struct Preflight
 {
 	RpFindings out;
-	const char *dsn; /* NULL: none given */
-	int nodes;       /* nodes in this cluster, without this database's */
-	bool is_node;    /* this database is a node already */
+	const char *dsn;  /* NULL: none given */
+	int nodes;        /* nodes in this cluster, without this database's */
+	bool is_node;     /* this database is a node already */
+	RpDsnProbe probe; /* of the dsn */
+	bool joins;       /* the dsn leads to a sponsor, and the next two fields are set */
+	RpFit fit;
+	RpSponsorSize size;
 } Preflight;
 
 typedef struct PreflightCheck
@@ -75,6 +84,7 @@ typedef struct PreflightCheck
 	const char *name;
 	void (*run)(Preflight *p);
 	const char *fine; /* detail when it finds nothing */
+	bool of_join;     /* it runs only if the dsn leads to a sponsor */
 } PreflightCheck;
 
 static void check_preload(Preflight *p);
@@ -102,6 +112,11 @@ static void check_prepared(Preflight *p);
 static void check_transactions(Preflight *p);
 static void check_dump(Preflight *p);
 static void check_dsn(Preflight *p);
+static void check_locale(Preflight *p);
+static void check_versions(Preflight *p);
+static void check_locks(Preflight *p);
+static void check_disk(Preflight *p);
+static void check_sponsor(Preflight *p);
 
 static const PreflightCheck checks[] = {
 	{"preload", check_preload, "replp2p is in shared_preload_libraries"},
@@ -130,7 +145,26 @@ static const PreflightCheck checks[] = {
 	{"running_transactions", check_transactions, "no transaction has been open for long"},
 	{"pg_dump", check_dump, "other nodes can join by this one"},
 	{"dsn", check_dsn, "a peer can connect with it and call replp2p.exchange"},
+	{"locale", check_locale, "the sponsor has the same encoding and locale", true},
+	{"versions", check_versions, "no extension or collation is known to differ from the sponsor's",
+	 true},
+	{"max_locks_per_transaction", check_locks, "there are enough locks for a join", true},
+	{"disk_space", check_disk, "the disk has room for the copy", true},
+	{"sponsor", check_sponsor, "the sponsor has enough locks, connections and origins", true},
 };
+
+/* Find out where the dsn leads, and what a join by that database would need. */
+static void
+dsn_examine(Preflight *p)
+{
+	rp_dsn_probe(p->dsn, &p->probe);
+	if (p->is_node)
+		return;
+	rp_dsn_judge_sponsor(&p->probe);
+	p->joins = p->probe.fault == RP_DSN_FINE && !p->probe.here;
+	if (p->joins)
+		rp_fit_read(p->dsn, &p->fit, &p->size);
+}
 
 /* Set nodes and is_node. */
 static void
@@ -169,9 +203,11 @@ rp_preflight(PG_FUNCTION_ARGS)
 				errhint("Call replp2p.preflight() without an argument."));
 	rp_row_begin(&p.out.row, fcinfo);
 	nodes_count(&p);
+	if (p.dsn != NULL)
+		dsn_examine(&p);
 	for (size_t i = 0; i < lengthof(checks); i++)
 	{
-		if ((checks[i].run == check_dsn && p.dsn == NULL) ||
+		if ((checks[i].run == check_dsn && p.dsn == NULL) || (checks[i].of_join && !p.joins) ||
 			(checks[i].run == check_dump && !superuser()))
 			continue;
 		CHECK_FOR_INTERRUPTS();
@@ -227,7 +263,7 @@ check_wal_level(Preflight *p)
 static void
 check_workers(Preflight *p)
 {
-	int needed = 1 + (p->nodes + 1) * WORKERS_PER_NODE + 1;
+	int needed = rp_workers_needed(p->nodes + 1);
 
 	if (max_worker_processes < needed)
 		rp_finding(&p->out, CRITICAL_STATUS,
@@ -261,14 +297,16 @@ rows_count(const char *view)
 static void
 check_connections(Preflight *p)
 {
-	rp_find_connections(&p->out);
+	rp_find_connections(&p->out, (int) p->size.members);
 }
 
 static void
 check_slots(Preflight *p)
 {
 	if (!p->is_node && rows_count("pg_replication_slots") >= max_replication_slots)
-		rp_finding(&p->out, CRITICAL_STATUS, "Raise max_replication_slots and restart the server.",
+		rp_finding(&p->out, CRITICAL_STATUS,
+				   psprintf("Set max_replication_slots to %d or more and restart the server.",
+							max_replication_slots + 1),
 				   "all %d replication slots are in use", max_replication_slots);
 }
 
@@ -276,12 +314,13 @@ static void
 check_origins(Preflight *p)
 {
 	int origins = p->is_node ? 0 : rows_count("pg_replication_origin_status");
+	int required = origins + Max(ORIGINS_MIN, (int) p->size.members + 1);
+	int recommended = Max(required, origins + ORIGINS_PER_NODE);
 
-	if (!p->is_node && origins + ORIGINS_PER_NODE > rp_max_origins)
-		rp_finding(&p->out,
-				   origins + ORIGINS_MIN > rp_max_origins ? CRITICAL_STATUS : WARNING_STATUS,
-				   "Set " RP_ORIGINS_SETTING
-				   " to the number of members of all groups, or more, and restart the server.",
+	if (!p->is_node && recommended > rp_max_origins)
+		rp_finding(&p->out, required > rp_max_origins ? CRITICAL_STATUS : WARNING_STATUS,
+				   psprintf("Set " RP_ORIGINS_SETTING " to %d or more and restart the server.",
+							recommended),
 				   "%d of %d replication origins are in use; a node needs one for each member",
 				   origins, rp_max_origins);
 }
@@ -296,7 +335,9 @@ static void
 check_databases(Preflight *p)
 {
 	if (rp_shared != NULL && !p->is_node && p->nodes >= rp_shared->max_nodes)
-		rp_finding(&p->out, CRITICAL_STATUS, "Raise replp2p.max_databases and restart the server.",
+		rp_finding(&p->out, CRITICAL_STATUS,
+				   psprintf("Set replp2p.max_databases to %d or more and restart the server.",
+							p->nodes + 1),
 				   "limit of %d databases reached (replp2p.max_databases)", rp_shared->max_nodes);
 }
 
@@ -721,29 +762,62 @@ find_same_relations(Preflight *p)
 static void
 check_dsn(Preflight *p)
 {
-	RpDsnProbe probe;
+	const RpDsnProbe *probe = &p->probe;
 
-	rp_dsn_probe(p->dsn, &probe);
-	if (!p->is_node)
-		rp_dsn_judge_sponsor(&probe);
-	if (probe.fault != RP_DSN_FINE)
-		rp_finding(&p->out, CRITICAL_STATUS, rp_dsn_fault_hint(probe.fault), "the dsn %s%s%s",
-				   rp_dsn_fault_text(probe.fault), probe.detail[0] != '\0' ? ": " : "",
-				   probe.detail);
-	if (probe.encoding[0] != '\0' && strcmp(probe.encoding, GetDatabaseEncodingName()) != 0)
-		rp_finding(&p->out, CRITICAL_STATUS,
-				   "Create the joining database with the encoding of the group.",
-				   "it leads to a database with encoding %s, but this one has %s", probe.encoding,
-				   GetDatabaseEncodingName());
-	if (p->out.found == 0 && !probe.here && !p->is_node)
+	if (probe->fault != RP_DSN_FINE)
+		rp_finding(&p->out, CRITICAL_STATUS, rp_dsn_fault_hint(probe->fault), "the dsn %s%s%s",
+				   rp_dsn_fault_text(probe->fault), probe->detail[0] != '\0' ? ": " : "",
+				   probe->detail);
+	if (p->joins && p->fit.locale == NULL)
 		find_same_relations(p);
 	if (p->out.found == 0)
 		rp_findings_put(
 			&p->out, OK_STATUS,
-			probe.here ? "it leads to this database, and a peer can "
-						 "connect with it"
-					   : "it leads to another database with the extension, and its role can call "
-						 "replp2p.exchange",
+			probe->here ? "it leads to this database, and a peer can "
+						  "connect with it"
+						: "it leads to another database with the extension, and its role can call "
+						  "replp2p.exchange",
 			NULL);
 	p->out.found++;
+}
+
+static void
+misfit_report(Preflight *p, const RpMisfit *misfit)
+{
+	rp_finding(&p->out, misfit->is_fatal ? CRITICAL_STATUS : WARNING_STATUS, misfit->hint, "%s",
+			   misfit->detail);
+}
+
+static void
+check_locale(Preflight *p)
+{
+	if (p->fit.locale != NULL)
+		misfit_report(p, p->fit.locale);
+}
+
+static void
+check_versions(Preflight *p)
+{
+	const ListCell *cell;
+
+	foreach(cell, p->fit.versions)
+		misfit_report(p, lfirst(cell));
+}
+
+static void
+check_locks(Preflight *p)
+{
+	rp_find_join_locks(&p->out, &p->size);
+}
+
+static void
+check_disk(Preflight *p)
+{
+	rp_find_join_disk(&p->out, &p->size);
+}
+
+static void
+check_sponsor(Preflight *p)
+{
+	rp_find_sponsor_needs(&p->out, &p->size);
 }
