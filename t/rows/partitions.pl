@@ -112,6 +112,30 @@ cases([qw(a b)],
 		}
 	},
 
+	# pg_partman gives each partition the key of a template table, and then attaches it.
+	'Late changes follow their rows into a new partition that has a key of its own' => sub {
+		my ($g) = @_;
+		my $doubted = 'SELECT string_agg(relation::text, $$ $$) FROM replp2p.doubted_tables';
+
+		$g->ddl('CREATE TABLE p (id int NOT NULL, day int, v text) PARTITION BY LIST (day);
+			CREATE TABLE rest PARTITION OF p (PRIMARY KEY (id)) DEFAULT; INSERT INTO p VALUES (9, 9)');
+		$g->ddl_at_once(a => 'CREATE TABLE one (LIKE p, PRIMARY KEY (id)); ALTER TABLE p ATTACH PARTITION one FOR VALUES IN (1)',
+			b => q{INSERT INTO p VALUES (1, 1), (2, 9); UPDATE p SET v = 'new' WHERE id = 1; UPDATE p SET day = 1 WHERE id = 9});
+		is($g->sql($_, 'SELECT tableoid::regclass, * FROM p ORDER BY id'), "one|1|1|new\nrest|2|9|\none|9|1|",
+			"inserted and updated rows are in their partitions on $_") foreach qw(a b);
+		is($g->sql($_, $doubted), '', "$_ doubts no table") foreach qw(a b);
+
+		$g->ddl_at_once(a => 'CREATE TABLE two PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN (2)',
+			b => 'INSERT INTO p VALUES (3, 2), (4, 2), (5, 2); DELETE FROM p WHERE id = 3;
+				UPDATE p SET day = 9 WHERE id = 4; UPDATE p SET id = 6 WHERE id = 5');
+		is($g->sql($_, 'SELECT tableoid::regclass, id FROM p WHERE id BETWEEN 3 AND 6 ORDER BY id'), "rest|4\ntwo|6",
+			"a delete, a new day and a new key find the row on $_") foreach qw(a b);
+
+		$g->ddl_at_once(a => 'CREATE TABLE three PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN (3); INSERT INTO p VALUES (7, 3)',
+			b => q{INSERT INTO p VALUES (7, 3, 'b')});
+		like($g->sql('a', $doubted), qr/three/, 'if both nodes have written the key, health() asks for verify()');
+	},
+
 	'A row that is outside of its partition replaces no row of another one, and a difference is reported' => sub {
 		my ($g) = @_;
 
@@ -137,9 +161,7 @@ cases([qw(a b)],
 		foreach (
 			[ 'a wider partition', 'p', q{1, 'eve'}, reattach('p', 'big', q{'alice', 'bob', 'eve'}) ],
 			[ 'the default partition', 'p', q{2, 'bob'}, reattach('p', 'big', q{'alice', 'eve'}) ],
-			[ 'a partition with a second key', 'q', q{2, 'eve', 'a@x'}, reattach('q', 'q_big', q{'alice', 'eve'}) ],
-			[ 'a partition where its delete would miss it', 'p', q{3, 'dave'},
-				q{CREATE TABLE new PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN ('dave')} ])
+			[ 'a partition with a second key', 'q', q{2, 'eve', 'a@x'}, reattach('q', 'q_big', q{'alice', 'eve'}) ])
 		{
 			my ($what, $parent, $row, $command) = @$_;
 			my $rows = "TABLE $parent ORDER BY id";

@@ -51,8 +51,7 @@ static void slots_clear(RpOpenRelation *open);
 static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row,
 								bool is_schema_change);
 static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map,
-							 const RpPartitions *partitions, P2pTag tag, const P2pValue *old_values,
-							 const P2pValue *new_values);
+							 const RpMovedChange *change);
 static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
 static void old_key_accept(RpOpenRelation *open, bool is_update);
@@ -73,7 +72,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	RpOpenRelation *open = rp_apply_relation_of(txn, map);
 	MemoryContext old = MemoryContextSwitchTo(txn->change_context);
 	TupleTableSlot *published = NULL;
-	RpPartitions partitions;
+	RpMovedChange moved;
 	RpOwner before;
 
 	if (is_published(map) && !map->is_mark)
@@ -99,14 +98,14 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	}
 	if (map->has_key && old_values)
 		old_key_accept(open, new_values != NULL);
+	moved = (RpMovedChange) {tag, old_values, new_values};
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
-	if (tag != P2P_TAG_VALUES &&
-		rp_partitions_differ(txn, open, old_values != NULL, new_values != NULL, &partitions))
+	if (tag != P2P_TAG_VALUES && rp_partitions_differ(txn, open, &moved))
 	{
 		rp_owner_end(&before);
 		ResetPerTupleExprContext(open->estate);
 		MemoryContextSwitchTo(old);
-		change_elsewhere(txn, map, &partitions, tag, old_values, new_values);
+		change_elsewhere(txn, map, &moved);
 		return;
 	}
 	if (txn->is_parallel && map->has_key)
@@ -183,18 +182,19 @@ published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema
 
 /* Apply a change to the partitions to which its rows belong now. */
 static void
-change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions *partitions,
-				 P2pTag tag, const P2pValue *old_values, const P2pValue *new_values)
+change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChange *change)
 {
-	bool divides = old_values && new_values && partitions->old != partitions->new;
+	const P2pValue *old_values = change->old_values;
+	const P2pValue *new_values = change->new_values;
+	bool divides = old_values && new_values && change->old != change->new;
 	RpRelationMap *from = NULL;
 	RpRelationMap *to = NULL;
 
 	rp_apply_alone(txn); /* this may wait for locks */
 	if (old_values && (divides || !new_values))
-		from = rp_translate_map_to(map, partitions->old, &txn->slot_version, txn->deps);
+		from = rp_translate_map_to(map, change->old, &txn->slot_version, txn->deps);
 	if (new_values)
-		to = rp_translate_map_to(map, partitions->new, &txn->slot_version, txn->deps);
+		to = rp_translate_map_to(map, change->new, &txn->slot_version, txn->deps);
 	for (uint32 i = 0; divides && i < map->remote.ncolumns; i++)
 	{
 		if (new_values[i].kind == P2P_VALUE_UNCHANGED)
@@ -212,8 +212,8 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpPartitions
 		rp_apply_change(txn, from, P2P_TAG_DELETE, old_values, NULL);
 	txn->second_half = divides;
 	if (to != NULL)
-		rp_apply_change(txn, to, divides ? P2P_TAG_INSERT : tag, divides ? NULL : old_values,
-						new_values);
+		rp_apply_change(txn, to, divides ? P2P_TAG_INSERT : change->tag,
+						divides ? NULL : old_values, new_values);
 	txn->second_half = false;
 }
 

@@ -11,8 +11,12 @@
  * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
  * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same
  * reason, no row moves into a table where it could replace an older row: one that was attached with
- * rows, or one with a unique key that the other partitions lack. If that is the row's own key, a
- * later delete could not follow the row either.
+ * rows, or an old partition with a unique key that the other partitions lack.
+ *
+ * A new partition can have such a key: pg_partman gives it that of a template table. The key then
+ * need not contain the columns of the bound, so an update or a delete does not say where its row
+ * is. We look for the key in the partitions that the change's origin did not have yet. If the
+ * origin had seen the row that we find there, that row has moved.
  *
  * Called by change.c.
  */
@@ -29,13 +33,26 @@
 
 #include "apply/partition.h"
 #include "conflict/doubts.h"
+#include "node/slot_version.h"
 #include "query/partition_bound.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
+#include "rows/keys.h"
+#include "rows/row.h"
+#include "rows/row_decode.h"
 #include "schema/table_changes.h"
 #include "schema/translate.h"
 #include "server/compat_executor.h"
 #include "tables/placement_label.h"
+#include "versions/row_version.h"
+
+/* What a partition has for the key of a change. */
+typedef enum KeyState
+{
+	KEY_ABSENT,
+	KEY_SEEN, /* a row that the change's origin had seen */
+	KEY_CONCURRENT
+} KeyState;
 
 /*
  * Return whether a row is known to be outside of its partition. It lacks the generated columns, and
@@ -106,13 +123,14 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 {
 	Oid target = partition_find(open, row);
 
-	if (rp_partition_has_own_key(target, open->map->relid) ||
+	if ((rp_partition_has_own_key(target, open->map->relid) &&
+		 !rp_translate_has_missed(target, RP_TABLE_ATTACHED, &txn->slot_version, txn->deps)) ||
 		rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
 		ereport(ERROR, errcode(ERRCODE_CHECK_VIOLATION),
 				errmsg("cannot move a row of table \"%s\" to partition \"%s\"",
 					   RelationGetRelationName(open->rel), get_rel_name(target)),
-				errdetail("That partition was attached meanwhile, or has a unique key of its own. "
-						  "So the change could replace its rows."),
+				errdetail("That partition was attached with rows, or is older and has a unique key "
+						  "of its own. So the change could replace its rows."),
 				errhint(
 					"Call replp2p.skip_failed(). Then compare the partition by replp2p.verify()."));
 	if (rp_table_is_placed(open->map->relid)) /* nodes without a replica have ignored the change */
@@ -120,27 +138,143 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 	return target;
 }
 
+static Oid
+root_of(Oid partition)
+{
+	return llast_oid(get_partition_ancestors(partition));
+}
+
+/* Return the partitions beside `here` that have a key of their own, and are new to the change. */
+static List *
+new_partitions(const RpApplyTransaction *txn, Oid here)
+{
+	List *found = NIL;
+	ListCell *cell;
+
+	foreach(cell, rp_translate_missed_tables(RP_TABLE_ATTACHED, &txn->slot_version, txn->deps))
+	{
+		Oid table = lfirst_oid(cell);
+
+		if (get_rel_relispartition(table) && root_of(table) == root_of(here) &&
+			!rp_translate_has_missed(table, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps) &&
+			rp_partition_has_own_key(table, here))
+			found = lappend_oid(found, table);
+	}
+	return found;
+}
+
+/* Look up a key in a partition. The values are those of a change of the table `sent`. */
+static KeyState
+key_find(RpApplyTransaction *txn, RpRelationMap *sent, Oid partition, const P2pValue *values)
+{
+	RpRelationMap *map = partition == sent->relid
+							 ? sent
+							 : rp_translate_map_to(sent, partition, &txn->slot_version, txn->deps);
+	KeyState state = KEY_ABSENT;
+	RpOpenRelation *open;
+	RpOwner before;
+
+	if (map == NULL || !map->has_key)
+		return KEY_ABSENT;
+	open = rp_relation_open(map);
+	rp_owner_begin(map->role, &before);
+	rp_values_to_slot(map, values, open->image, NULL, NULL);
+	if (rp_key_is_complete(map, open->image) && rp_row_find(open, open->image, open->local))
+	{
+		RpSlotVersion row = rp_row_version(txn, open, open->local);
+		P2pDot dot = rp_version_of(txn->node, &row).dot;
+		bool is_seen = row.seq == 0 || row.slot == txn->slot_version.slot ||
+					   p2p_vector_covers_dot(txn->deps, &dot);
+
+		state = is_seen ? KEY_SEEN : KEY_CONCURRENT;
+	}
+	rp_owner_end(&before);
+	rp_relation_close(open);
+	return state;
+}
+
+/* Return the partition that has the row of a key now, or InvalidOid. */
+static Oid
+holder_find(RpApplyTransaction *txn, RpRelationMap *map, const List *added, const P2pValue *key)
+{
+	const ListCell *cell;
+
+	if (key_find(txn, map, map->relid, key) != KEY_ABSENT)
+		return map->relid;
+	foreach(cell, added)
+	{
+		if (key_find(txn, map, lfirst_oid(cell), key) == KEY_SEEN)
+			return lfirst_oid(cell);
+	}
+	return InvalidOid;
+}
+
+/* Return the values of a row without those that are not in its key, as a delete has them. */
+static const P2pValue *
+key_of(const RpRelationMap *map, const P2pValue *values)
+{
+	P2pValue *key = palloc0_array(P2pValue, map->remote.ncolumns);
+
+	for (uint32 i = 0; i < map->remote.ncolumns; i++)
+	{
+		if ((map->remote.columns[i].flags & P2P_COLUMN_KEY) != 0)
+			key[i] = values[i];
+		else
+			key[i].kind = P2P_VALUE_ABSENT;
+	}
+	return key;
+}
+
+/*
+ * Find the old row of a change by its key. The origin moves its rows without their versions
+ * (schema/partitions.c), so the nodes may decide a conflict about a moved row differently.
+ */
+static void
+keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMovedChange *change)
+{
+	const P2pValue *key = change->old_values;
+	Oid holder;
+
+	rp_apply_alone(txn); /* this may wait for locks */
+	if (list_member_oid(added, change->new) &&
+		key_find(txn, map, change->new, key_of(map, change->new_values)) == KEY_CONCURRENT)
+		rp_doubt(change->new);
+	if (!map->key_was_sent || (key != NULL && change->old != map->relid))
+		return;
+	if (key == NULL)
+		key = key_of(map, change->new_values);
+	holder = holder_find(txn, map, added, key);
+	if (!OidIsValid(holder) || (change->old_values == NULL && holder == change->new))
+		return;
+	if (change->tag == P2P_TAG_INSERT ||
+		(holder != change->new && key_find(txn, map, holder, key) == KEY_CONCURRENT))
+		rp_doubt(holder);
+	if (change->tag == P2P_TAG_INSERT)
+		return;
+	change->old = holder;
+	change->old_values = key;
+}
+
 bool
-rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool has_old,
-					 bool has_new, RpPartitions *found)
+rp_partitions_differ(RpApplyTransaction *txn, RpOpenRelation *open, RpMovedChange *change)
 {
 	Oid here = open->map->relid;
 	bool old_moves;
 	bool new_moves;
+	List *added;
 
 	if (!open->rel->rd_rel->relispartition)
 		return false;
-	old_moves = has_old &&
+	old_moves = change->old_values != NULL &&
 				is_outside(open, open->old, open->map->key_was_sent ? open->old->tts_isnull : NULL);
-	new_moves = has_new && is_outside(open, open->incoming, open->unavailable);
-	if ((!old_moves && !new_moves) ||
+	new_moves = change->new_values != NULL && is_outside(open, open->incoming, open->unavailable);
+	added = change->tag != P2P_TAG_INSERT || new_moves ? new_partitions(txn, here) : NIL;
+	if ((!old_moves && !new_moves && added == NIL) ||
 		rp_translate_has_missed(here, RP_TABLE_ATTACHED, &txn->slot_version, txn->deps))
 		return false;
-	found->old = has_old ? here : InvalidOid;
-	found->new = has_new ? here : InvalidOid;
-	if (old_moves)
-		found->old = target_find(txn, open, open->old);
-	if (new_moves)
-		found->new = target_find(txn, open, open->incoming);
-	return (has_old && found->old != here) || (has_new && found->new != here);
+	change->old = old_moves ? target_find(txn, open, open->old) : here;
+	change->new = new_moves ? target_find(txn, open, open->incoming) : here;
+	if (added != NIL)
+		keys_follow(txn, open->map, added, change);
+	return change->old != here || change->new != here;
 }

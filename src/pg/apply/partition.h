@@ -10,19 +10,22 @@
 #include "rows/relation.h"
 #include "rows/transaction.h"
 
-/* The partitions to which a change belongs. */
-typedef struct RpPartitions
+/* A change, and the partitions to which its rows belong. */
+typedef struct RpMovedChange
 {
-	Oid old; /* partition of the old row; InvalidOid if the change has no old row */
-	Oid new; /* partition of the new row; InvalidOid if the change has no new row */
-} RpPartitions;
+	P2pTag tag;
+	const P2pValue *old_values; /* NULL if the change has no old row */
+	const P2pValue *new_values; /* NULL if the change has no new row */
+	Oid old;                    /* partition of the old row, if there is one */
+	Oid new;                    /* partition of the new row, if there is one */
+} RpMovedChange;
 
 /*
  * Return whether the old row (open->old) or the new row (open->incoming) of a change now belongs to
- * another partition than the open table. has_old and has_new say which rows the change has. If the
- * result is true, *found has the right partitions. The check is cheap if the result is false.
+ * another partition than the open table. The caller sets the tag and the values. If the result is
+ * true, *change has the right partitions. An update also gets an old row, in the current memory
+ * context, if it must leave a partition. The check is cheap unless partitions were added meanwhile.
  */
-bool rp_partitions_differ(const RpApplyTransaction *txn, RpOpenRelation *open, bool has_old,
-						  bool has_new, RpPartitions *found);
+bool rp_partitions_differ(RpApplyTransaction *txn, RpOpenRelation *open, RpMovedChange *change);
 
 #endif /* RP_APPLY_PARTITION_H */

@@ -126,7 +126,7 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 		values_reshaped(&note, note.reshaped);
 	if (IsA(command->statement, RenameStmt) || IsA(command->statement, AlterObjectSchemaStmt))
 		names_follow(&note);
-	if (IsA(command->statement, AlterTableStmt))
+	if (IsA(command->statement, AlterTableStmt) || IsA(command->statement, CreateStmt))
 		attached_note(&note);
 	*volatile_columns = note.volatile_columns;
 	return makeArrayResult(note.values, CurrentMemoryContext);

@@ -45,7 +45,7 @@
  * new name, as text[].
  */
 #define RP_FUNCTION_RENAMED 'f'
-/* The table has become a partition, and was outside of that tree (rp_was_outside_of_tree()). */
+/* The table has become a partition. It is new, or was outside of that tree. */
 #define RP_TABLE_ATTACHED 'p'
 /* It also had rows before the transaction that has attached it. */
 #define RP_ROWS_ATTACHED 'q'

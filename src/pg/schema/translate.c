@@ -639,6 +639,21 @@ rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
 	return false;
 }
 
+List *
+rp_translate_missed_tables(char kind, const RpSlotVersion *version, const P2pVector *deps)
+{
+	List *tables = NIL;
+
+	if (stale)
+		changes_load();
+	for (int i = 0; i < nchanges; i++)
+	{
+		if (changes[i].what.kind == kind && !is_seen(&changes[i], version, deps))
+			tables = lappend_oid(tables, changes[i].relation);
+	}
+	return tables;
+}
+
 bool
 rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
 						 const P2pVector *deps)

@@ -50,6 +50,8 @@ bool rp_translate_was_dropped(const char *subject, const RpSlotVersion *version,
 /* Return whether a transaction had not seen a change of a table (table_changes.h). */
 bool rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
 							 const P2pVector *deps);
+/* Return the tables for which that is so. They may have been dropped since. */
+List *rp_translate_missed_tables(char kind, const RpSlotVersion *version, const P2pVector *deps);
 
 /*
  * Return whether a column was set NOT NULL by a schema change that a transaction had not seen.
