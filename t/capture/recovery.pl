@@ -8,11 +8,56 @@ use Replp2p::Cases;
 use Test::More;
 
 cases([],
+	# The server's own files cost a search of all subtransactions for each one that it writes.
+	'After a restart, capture spools an open transaction again, and decodes none that has ended' => sub {
+		my $g = Replp2p->group([qw(a b)], conf => "max_prepared_transactions = 1\nautovacuum = off\n",
+			schema => 'CREATE TABLE t (id int PRIMARY KEY, v text)');
+		my $import = q{DO $$ BEGIN FOR i IN 1..800 LOOP BEGIN
+			INSERT INTO t SELECT 10 * i + j, repeat('x', 1800) FROM generate_series(0, 9) j; IF i % 100 = 0 THEN RAISE 'no'; END IF;
+			EXCEPTION WHEN raise_exception THEN END; END LOOP; END $$};
+		my $id = 0;
+
+		# Return whether the server has streamed anything to capture since the restart, and whether it has spilled anything.
+		my $restart = sub {
+			my ($meanwhile) = @_;
+
+			$g->sql('a', 'INSERT INTO t VALUES (' . --$id . ')');
+			my $lsn = $g->sql('a', 'SELECT pg_current_wal_lsn()');
+			$g->eventually('a', "SELECT confirmed_lsn >= '$lsn' FROM replp2p.stat_capture") or die 'capture does not confirm its slot';
+			$g->set('a', 'replp2p.crash_point', 'stop:capture_after_spool') if $meanwhile;
+			$g->restart('a', 'immediate');
+			$meanwhile->() if $meanwhile;
+			$g->sql('a', 'INSERT INTO t VALUES (' . --$id . ')');
+			$g->sync;
+			return $g->sql('a', 'SELECT stream_bytes > 0, spill_bytes > 0 FROM pg_stat_replication_slots');
+		};
+
+		my $client = $g->node('a')->background_psql('postgres');
+		$client->query_safe("BEGIN; $import");
+		is($restart->(), 'f|f', 'a transaction that the restart has aborted');
+		eval { $client->quit };
+
+		$g->sql('a', "BEGIN; $import; PREPARE TRANSACTION 'import'");
+		my $ask_health = sub {
+			my $capture = $g->stopped_at('a', 'capture_after_spool');
+			my $xid = $g->sql('a', 'SELECT transaction FROM pg_prepared_xacts');
+
+			like($g->sql('a', q{SELECT detail FROM replp2p.health() WHERE check_name = 'capture' AND heard IS NULL}),
+				qr/reading the WAL at .* in transaction $xid with \d+ subtransactions/, 'health() says what capture is working on');
+			kill 'CONT', $capture;
+		};
+		is($restart->($ask_health), 't|f', 'a prepared transaction');
+		$g->sql('a', q{COMMIT PREPARED 'import'});
+		$g->sync;
+		is($g->sql('b', 'SELECT count(*) FROM t'), 7920 + 4, 'b has each committed row');
+	},
+
 	# After the crash, decoding reaches its memory limit at another place: inside a TOAST value, where the
 	# server would hand over the small transaction instead.
 	'A batch that was served before a crash is made again, although a large transaction was open beside it' => sub {
 		# ANALYZE would change catalogs, and the batch would then wait for its flush
-		my $g = Replp2p->group([qw(a b)], conf => "restart_after_crash = on\nautovacuum = off\n", schema => <<~'SQL');
+		my $g = Replp2p->group([qw(a b)], conf => "restart_after_crash = on\nautovacuum = off\nmax_prepared_transactions = 1\n",
+			schema => <<~'SQL');
 			CREATE TABLE t (id int PRIMARY KEY);
 			CREATE TABLE big (id int PRIMARY KEY, v text);
 			ALTER TABLE big ALTER v SET STORAGE EXTERNAL;
@@ -24,7 +69,8 @@ cases([],
 		  if $g->sql('a', "SELECT count(*) FROM pg_settings WHERE name = 'replp2p.crash_point'") eq '0';
 		append_to_file($stopped, '');
 		$g->set('a', 'replp2p.crash_point', 'stop:capture_after_append');
-		$load->query_safe(q{BEGIN; INSERT INTO big SELECT i, repeat('x', 7550000) FROM generate_series(1, 8) i});
+		$load->query_safe(q{BEGIN; INSERT INTO big VALUES (1, repeat('x', 7000000))});
+		$g->sql('a', q{BEGIN; INSERT INTO big VALUES (2, repeat('x', 1200000)); ROLLBACK}); # counts only the first time
 		my $lsn = $g->sql('a', 'SELECT pg_current_wal_lsn()');
 		$g->sql('a', 'SELECT replp2p.current_token()');
 		$g->eventually('a', "SELECT confirmed_lsn >= '$lsn' FROM replp2p.stat_capture") or die 'capture does not confirm its slot';
@@ -32,10 +78,10 @@ cases([],
 		my $pid = $g->pid('a', 'capture');
 		kill 'STOP', $pid;
 		$small->query_safe('BEGIN; INSERT INTO t VALUES (1)');
-		$load->query_safe(q{INSERT INTO big VALUES (9, repeat('x', 4000000))});
+		$load->query_safe(q{INSERT INTO big VALUES (3, repeat('x', 1200000))});
 		$small->query_safe('INSERT INTO t VALUES (2); COMMIT');
 		$small->quit;
-		$load->query_safe('ROLLBACK');
+		$load->query_safe(q{PREPARE TRANSACTION 'load'});
 		$load->quit;
 		unlink $stopped;
 		kill 'CONT', $pid;

@@ -80,7 +80,7 @@
  *	 order, numbers	 The changes in WAL order, without aborted subtransactions. Not repeatable if
  *	 of tables		 the transaction was spooled: its chunks may describe tables that only aborted
  *					 subtransactions have changed, and whether it is spooled depends on all other
- *					 running transactions. Nothing is spooled the second time (memory.c).
+ *					 running transactions. Nor if it could be spooled the second time (memory.c).
  *	 parts			 A repeatable batch has at most RP_PLAIN_MAX_BODY bytes. No value of
  *					 replp2p.batch_max_size splits that.
  *	 compression	 None up to that size, so a new version of the compression library changes
@@ -104,7 +104,6 @@
 
 #include "capture/batch.h"
 #include "capture/capture.h"
-#include "capture/memory.h"
 #include "node/acks.h"
 #include "node/pollers.h"
 #include "node/progress.h"
@@ -589,7 +588,7 @@ rp_capture_flush(RpCapture *capture)
 	if (capture->unsynced >= RP_UNSYNCED_BATCHES || rp_capture_sync_is_due(capture))
 		rp_capture_sync(capture);
 	if (!capture->started && capture->seq >= capture->start_seq + RP_UNSYNCED_BATCHES)
-		rp_capture_started(capture);
+		capture->started = true;
 	rp_log_prepare(capture->writer);
 	MemoryContextSwitchTo(old);
 }

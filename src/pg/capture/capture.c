@@ -284,8 +284,7 @@ capture_round(RpCapture *capture)
 	else
 		rp_capture_publish(capture);
 	/* An earlier worker has decoded flushed WAL only, so all of that has now been read again. */
-	if (!capture->started)
-		rp_capture_started(capture);
+	capture->started = true;
 	p2p_pace_note(&capture->pace, rp_monotonic_us(), capture->commits - commits);
 	series_note(capture, capture->commits - commits, capture->catalog_commits - catalog_commits);
 	return limit;
@@ -433,9 +432,13 @@ capture_read_wal(RpCapture *capture, XLogRecPtr limit)
 	while (reader->EndRecPtr < limit && rp_wal_record_read(reader, capture->memory))
 	{
 		record_process(capture);
-		if (++records % RP_RECORDS_PER_CHECK == 0)
-			rp_worker_check(capture->node, RP_WORKER_CAPTURE);
+		if (++records % RP_RECORDS_PER_CHECK != 0)
+			continue;
+		rp_feed_show(capture);
+		rp_worker_check(capture->node, RP_WORKER_CAPTURE);
 	}
+	if (records >= RP_RECORDS_PER_CHECK || !capture->started)
+		pg_atomic_write_u64(&capture->node->progress->reading_lsn, InvalidXLogRecPtr);
 	if (!capture->caught_up && reader->EndRecPtr >= capture->start_lsn)
 		start_reached(capture); /* there is no record after the start position yet */
 }
@@ -461,6 +464,7 @@ record_process(RpCapture *capture)
 	rp_commit_record_parse(reader, &capture->commit);
 	is_commit = capture->commit.known;
 	rp_capture_tenure_follow(capture);
+	rp_decoding_memory_limit(capture);
 	rp_feed_record(capture);
 	/* The server may have decoded inside a transaction, which changes both of these. */
 	CurrentResourceOwner = capture->owner;

@@ -8,7 +8,7 @@
  * When callbacks run. The callbacks of a transaction run while capture processes its commit
  * record, because the plugin does not support two-phase decoding. So capture->commit
  * describes the transaction whose changes arrive. There is one exception: when running
- * transactions need more memory than DECODING_MEMORY (memory.c), the server hands over changes
+ * transactions need more memory than the limit (memory.c), the server hands over changes
  * of one of them before it commits, between stream_start and stream_stop. They go to its spool
  * (spool.c).
  *
@@ -68,6 +68,8 @@
 #include "capture/decode_relation.h"
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
+#include "capture/memory.h"
+#include "capture/open_transactions.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
 #include "capture/value_sender.h"
@@ -219,9 +221,9 @@ plugin_begin(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 
 	commit_check(capture, txn);
 	catalog_changes_check(capture, txn);
-	if (changes_catalogs)
+	if (changes_catalogs || !rp_transaction_stays_in_memory(capture, txn->first_lsn))
 		capture->repeatable = false;
-	else if (!is_older_than_catalogs(capture, txn))
+	if (!changes_catalogs && !is_older_than_catalogs(capture, txn))
 		rp_decode_relations_hold();
 }
 
@@ -246,14 +248,17 @@ commit_check(const RpCapture *capture, const ReorderBufferTXN *txn)
  * That is possible if catalogs changed while the transaction ran, in a way that locks on its
  * tables do not prevent: a schema or a type was renamed, for example. The server's caches may then
  * hold entries that are newer than the transaction's snapshot. Afterwards they may hold entries
- * that are too old for the following transactions, until the caches are reset.
+ * that are too old for the following transactions, until the caches are reset. After a start that
+ * is done at once, because peers may have a batch that was made with correct entries.
  */
 static void
 catalog_changes_check(RpCapture *capture, const ReorderBufferTXN *txn)
 {
 	bool older = is_older_than_catalogs(capture, txn);
 
-	if (capture->caches_doubtful && rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US)
+	if (capture->caches_doubtful &&
+		((!capture->started && !older) ||
+		 rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US))
 	{
 		InvalidateSystemCaches();
 		capture->caches_reset_us = rp_monotonic_us();
@@ -455,12 +460,17 @@ change_end(RpCapture *capture, int64 rows)
 		capture->tx.changes += rows;
 }
 
-/* Skip transactions of apply and of joins: other nodes get these changes from their origin. */
+/*
+ * Skip transactions of apply and of joins: other nodes get these changes from their origin. After a
+ * start, also skip those that need no decoding any more.
+ */
 static bool
 plugin_filter_by_origin(LogicalDecodingContext *ctx, RepOriginId origin)
 {
 	RpCapture *capture = ctx->output_plugin_private;
 
+	if (rp_record_is_obsolete(capture))
+		return true;
 	if (origin == InvalidRepOriginId)
 		return false;
 	return origin == RP_COPY_ORIGIN || rp_capture_origin_slot(capture, origin) >= 0;

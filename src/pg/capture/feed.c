@@ -41,6 +41,7 @@
 
 #include "capture/decode_toast.h"
 #include "capture/feed.h"
+#include "capture/open_transactions.h"
 #include "capture/skipped.h"
 #include "node/progress.h"
 #include "server/compat_decoding.h"
@@ -167,15 +168,17 @@ is_xact_record(XLogReaderState *reader, uint8 operation)
 
 /* Feed any other record. */
 static void
-other_feed(LogicalDecodingContext *decoding)
+other_feed(RpCapture *capture)
 {
+	LogicalDecodingContext *decoding = capture->decoding;
 	XLogReaderState *reader = decoding->reader;
 	RpWalNote note;
 
 	if (XLogRecGetRmid(reader) == RM_LOGICALMSG_ID)
 		rp_reorder_message_hide(decoding);
 	LogicalDecodingProcessRecord(decoding, reader);
-	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE)
+	if (rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_VALUE &&
+		!rp_record_is_obsolete(capture))
 		value_note_feed(decoding, &note);
 	if (is_xact_record(reader, XLOG_XACT_INVALIDATIONS))
 		invalidations_shorten(rp_reorder_top_transaction(decoding));
@@ -227,8 +230,19 @@ rp_feed_record(RpCapture *capture)
 	else if (is_xact_record(reader, XLOG_XACT_ABORT))
 		rp_reorder_abort_process(capture->decoding);
 	else
-		other_feed(capture->decoding);
+		other_feed(capture);
 	snapshots_restore(capture->decoding);
 	if (is_xact_record(reader, XLOG_XACT_COMMIT))
 		snapshot_size_publish(capture);
+}
+
+void
+rp_feed_show(const RpCapture *capture)
+{
+	RpProgress *progress = capture->node->progress;
+	const ReorderBufferTXN *top = rp_reorder_top_transaction(capture->decoding);
+
+	pg_atomic_write_u32(&progress->reading_xid, top != NULL ? top->xid : InvalidTransactionId);
+	pg_atomic_write_u32(&progress->reading_subxacts, top != NULL ? top->nsubtxns : 0);
+	pg_atomic_write_u64(&progress->reading_lsn, capture->decoding->reader->ReadRecPtr);
 }

@@ -14,6 +14,8 @@
  * can change the record.
  */
 void rp_feed_record(RpCapture *capture);
+/* Publish the position and the transaction of that record, for health(). */
+void rp_feed_show(const RpCapture *capture);
 /* Note that an abort has ended a run of this top-level transaction. For the output plugin. */
 void rp_feed_run_interrupted(TransactionId xid);
 

@@ -6,32 +6,38 @@
  * transaction, and capture spools them (spool.c). That need not be a large one: the server passes
  * over a transaction that is in the middle of a row.
  *
- * A spooled transaction gives other bytes than one that is decoded as a whole. So after a start,
- * nothing is spooled until capture has reproduced all batches that peers may have. Meanwhile the
- * server writes the excess to files of its own, which changes no byte of a batch.
+ * A spooled transaction gives other bytes than one that is decoded as a whole. So a transaction
+ * that peers got before it was durable (batch.c) must not be spooled when it is decoded again. Two
+ * rules ensure that. Such a transaction lies in a window of the WAL around the last durable
+ * position. And after a start, there is no limit in the window around the start position. That
+ * window reaches twice as far back, because a worker that has failed during its own start may have
+ * advanced the position.
  */
 #include "postgres.h"
 
+#include "replication/reorderbuffer.h"
 #include "utils/guc.h"
 
 #include "capture/memory.h"
-#include "server/reorder_buffer.h"
 
-#define DECODING_MEMORY "8MB"
-/* Higher, because the server's files are slower than a spool. */
-#define START_DECODING_MEMORY "64MB"
+#define DECODING_MEMORY_KB (8 * 1024)
+/* The window reaches so far to each side. Very narrow rows need ten times their WAL in memory. */
+#define WINDOW_BYTES ((XLogRecPtr) 2 * 1024 * 1024)
 
 void
-rp_capture_starting(RpCapture *capture)
+rp_decoding_memory_limit(const RpCapture *capture)
 {
-	SetConfigOption("logical_decoding_work_mem", START_DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
-	rp_reorder_streaming_pause(capture->decoding);
+	const XLogReaderState *reader = capture->decoding->reader;
+	bool is_in_window = !capture->started &&
+						reader->ReadRecPtr + 2 * WINDOW_BYTES >= capture->start_lsn &&
+						reader->EndRecPtr <= capture->start_lsn + WINDOW_BYTES;
+
+	logical_decoding_work_mem = is_in_window ? MAX_KILOBYTES : DECODING_MEMORY_KB;
 }
 
-void
-rp_capture_started(RpCapture *capture)
+bool
+rp_transaction_stays_in_memory(const RpCapture *capture, XLogRecPtr first_lsn)
 {
-	rp_reorder_streaming_resume(capture->decoding);
-	capture->started = true;
-	SetConfigOption("logical_decoding_work_mem", DECODING_MEMORY, PGC_SUSET, PGC_S_OVERRIDE);
+	return first_lsn + WINDOW_BYTES >= capture->synced_lsn &&
+		   capture->decoding->reader->EndRecPtr <= capture->synced_lsn + WINDOW_BYTES;
 }

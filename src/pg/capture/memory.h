@@ -9,12 +9,12 @@
 
 #include "capture/capture.h"
 
-/* Begin the start phase of the capture worker. Call this before it decodes the first record. */
-void rp_capture_starting(RpCapture *capture);
+/* Set the limit for the record that capture has just read. Call this before it is decoded. */
+void rp_decoding_memory_limit(const RpCapture *capture);
 /*
- * End the start phase, and let the server hand over running transactions. Call this when the change
- * log again contains every batch that an earlier worker may have sent to peers.
+ * Return whether the transaction of the current commit record would not be spooled if capture
+ * started again at the last durable position. first_lsn is the start of its first record.
  */
-void rp_capture_started(RpCapture *capture);
+bool rp_transaction_stays_in_memory(const RpCapture *capture, XLogRecPtr first_lsn);
 
 #endif /* RP_CAPTURE_MEMORY_H */

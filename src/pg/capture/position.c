@@ -56,7 +56,7 @@
 #include "capture/captured.h"
 #include "capture/decode.h"
 #include "capture/decode_relation.h"
-#include "capture/memory.h"
+#include "capture/open_transactions.h"
 #include "capture/position.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
@@ -70,6 +70,7 @@
 #include "node/worker.h"
 #include "server/compat_decoding.h"
 #include "server/compat_slots.h"
+#include "server/reorder_buffer.h"
 #include "support/directory.h"
 #include "support/hash_table.h"
 #include "support/monotonic.h"
@@ -139,12 +140,10 @@ rp_capture_open(RpCapture *capture)
 	ConditionVariableBroadcast(&capture->node->status_cv);
 	versions_retain(capture);
 
-	capture->decoding = CreateDecodingContext(capture->start_lsn, NIL, false,
-											  XL_ROUTINE(.page_read = rp_wal_page_read,
-														 .segment_open = wal_segment_open,
-														 .segment_close = wal_segment_close),
-											  NULL, NULL, NULL);
-	rp_capture_starting(capture);
+	rp_open_transactions_find(capture);
+	capture->decoding = rp_reorder_decoding_create(XL_ROUTINE(.page_read = rp_wal_page_read,
+															  .segment_open = wal_segment_open,
+															  .segment_close = wal_segment_close));
 	XLogBeginRead(capture->decoding->reader, MyReplicationSlot->data.restart_lsn);
 	CurrentResourceOwner = capture->owner;
 }

@@ -3,7 +3,7 @@
  *	  Keeps large transactions, which are decoded before they commit, in files.
  *
  * The server keeps the decoded changes of running transactions in memory. When they need more than
- * DECODING_MEMORY (memory.c), the server hands capture the changes of one transaction,
+ * the limit (memory.c), the server hands capture the changes of one transaction,
  * up to the place where the WAL is read. This is a run, and one transaction can have many. Capture
  * encodes the changes at once, and keeps them in a file until the transaction commits or aborts:
  *

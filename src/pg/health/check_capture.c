@@ -72,6 +72,24 @@ catalog_changes_hint(RpNode *node)
 		n);
 }
 
+/* Return a clause that says what capture is working on, or NULL if it is not reading much WAL. */
+static const char *
+work_describe(RpNode *node, XLogRecPtr flushed)
+{
+	XLogRecPtr lsn = pg_atomic_read_u64(&node->progress->reading_lsn);
+	TransactionId xid = pg_atomic_read_u32(&node->progress->reading_xid);
+	uint32 subxacts = pg_atomic_read_u32(&node->progress->reading_subxacts);
+
+	if (XLogRecPtrIsInvalid(lsn))
+		return NULL;
+	return psprintf("; it is reading the WAL at %X/%X, " UINT64_FORMAT " MB before the end%s%s",
+					LSN_FORMAT_ARGS(lsn), (Max(flushed, lsn) - lsn) / BYTES_PER_MB,
+					TransactionIdIsValid(xid) ? psprintf(", in transaction %u", xid) : "",
+					TransactionIdIsValid(xid) && subxacts > 0
+						? psprintf(" with %u subtransactions", subxacts)
+						: "");
+}
+
 /* Is the replication slot usable, and does capture keep up with the WAL? */
 void
 rp_check_capture(RpCheckup *checkup)
@@ -79,6 +97,9 @@ rp_check_capture(RpCheckup *checkup)
 	const RpNodeView *view = checkup->view;
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 	int64 late = rp_view_uncaptured_us(view);
+	const char *failure = view->workers[RP_WORKER_CAPTURE].last_error.message;
+	const char *work =
+		view->workers[RP_WORKER_CAPTURE].pid != 0 ? work_describe(checkup->node, flushed) : NULL;
 	uint64 behind;
 
 	if (rp_is_clone(checkup->node))
@@ -99,6 +120,7 @@ rp_check_capture(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_CAPTURE_LATE,
 				 (RpFacts) {.number1 = late,
 							.since = view->now - late,
+							.more = work,
 							.hint = catalog_changes_hint(checkup->node),
 							.severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL
 																 : P2P_SEVERITY_WARNING});
@@ -107,16 +129,16 @@ rp_check_capture(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_SLOT_NOT_YET, (RpFacts) {0});
 	else if (!view->capture.ready)
 		rp_found(checkup, P2P_FOUND_CAPTURE_STARTS,
-				 (RpFacts) {.more =
-								rp_because(view->workers[RP_WORKER_CAPTURE].last_error.message)});
+				 (RpFacts) {.more = work != NULL ? work : rp_because(failure)});
 	if (view->capture.confirmed_lsn == InvalidXLogRecPtr || view->capture.confirmed_lsn >= flushed)
 		return;
 	behind = flushed - view->capture.confirmed_lsn;
 	if (behind > WAL_WARNING_BYTES)
 		rp_found(checkup, P2P_FOUND_WAL_KEPT,
 				 (RpFacts) {.number1 = (int64) (behind / BYTES_PER_MB),
-							.more = psprintf(", at %X/%X",
-											 LSN_FORMAT_ARGS(view->capture.confirmed_lsn))});
+							.more = psprintf(", at %X/%X%s",
+											 LSN_FORMAT_ARGS(view->capture.confirmed_lsn),
+											 work != NULL ? work : "")});
 }
 
 bool

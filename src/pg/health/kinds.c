@@ -104,16 +104,17 @@ static const RpKind kinds[] = {
 		 "Look for old ones in pg_stat_activity and pg_prepared_xacts."},
 	[P2P_FOUND_CAPTURE_STARTS] =
 		{"capture", UNKNOWN,
-		 "whether new changes reach the other nodes is not known: the capture worker has not read "
-		 "the change log yet{more}",
-		 "This takes a moment after a start. If it stays, see the server log."},
+		 "whether new changes reach the other nodes is not known: the capture worker is still "
+		 "starting{more}",
+		 "After a start, it reads the WAL again from the oldest transaction that was open. If it "
+		 "does not advance, see the server log."},
 	[P2P_FOUND_WAL_KEPT] =
 		{"capture", WARN, "capture is {1} MB of WAL behind{more}",
 		 "The server keeps this WAL until it is captured. See replp2p.stat_capture."},
 	[P2P_FOUND_CAPTURE_LATE] =
 		{"capture", WARN,
 		 "what was committed here does not reach the other nodes: a commit has been waiting for "
-		 "the capture worker for {time 1}",
+		 "the capture worker for {time 1}{more}",
 		 "See replp2p.stat_capture. The worker may be stopped, or wait for a disk or a processor. "
 		 "Nothing is lost while the server keeps its WAL."},
 	[P2P_FOUND_LOG_DAMAGED] =

@@ -140,6 +140,13 @@ typedef struct RpProgress
 	pg_atomic_uint32 marks_current;
 	/* The number of xids in the newest catalog snapshot of decoding. Writer: capture. */
 	pg_atomic_uint32 snapshot_xids;
+	/*
+	 * A recent record, while capture reads much WAL; otherwise the LSN is invalid. The xid is that
+	 * of its top-level transaction, if there is one. Writer: capture.
+	 */
+	pg_atomic_uint64 reading_lsn;
+	pg_atomic_uint32 reading_xid;
+	pg_atomic_uint32 reading_subxacts;
 
 	RpOriginProgress origins[RP_MAX_MEMBERS];
 } RpProgress;

@@ -7,10 +7,11 @@
  * Relies on, in PostgreSQL's reorderbuffer.c: ReorderBufferTXNByXid() remembers its last result.
  * ReorderBufferProcessTXN() discards a speculative row at an INTERNAL_SPEC_ABORT, and executes the
  * array of invalidations as it is. The list tuplecids is in WAL order.
- * ReorderBufferProcessPartialChange() and ReorderBufferTruncateTXN() set the flags of a transaction
- * as the comments below say. SnapBuildSnapDecRefcount() in PostgreSQL's snapbuild.c counts
+ * ReorderBufferTruncateTXN() sets the flags of a transaction as the comment below says.
+ * SnapBuildSnapDecRefcount() in PostgreSQL's snapbuild.c counts
  * references in active_count. logicalmsg_decode() in PostgreSQL's decode.c ignores the messages of
- * other databases.
+ * other databases. CreateDecodingContext() in PostgreSQL's logical.c takes the position before
+ *which transactions are skipped from confirmed_flush, and does not read that field again.
  *
  * If a server differs: capture fails at the same WAL after each restart, or sends rows that were
  * rolled back.
@@ -23,7 +24,9 @@
 #include "access/xact.h"
 #include "replication/decode.h"
 #include "replication/message.h"
+#include "replication/slot.h"
 #include "storage/sinval.h"
+#include "storage/spin.h"
 #include "utils/syscache.h"
 
 #include "server/compat_decoding.h"
@@ -187,22 +190,30 @@ rp_reorder_abort_request(ReorderBufferTXN *txn)
 		txn->txn_flags |= RBTXN_IS_STREAMED;
 }
 
-void
-rp_reorder_streaming_pause(LogicalDecodingContext *decoding)
+static void
+confirmed_flush_set(XLogRecPtr lsn)
 {
-	decoding->streaming = false;
+	SpinLockAcquire(&MyReplicationSlot->mutex);
+	MyReplicationSlot->data.confirmed_flush = lsn;
+	SpinLockRelease(&MyReplicationSlot->mutex);
 }
 
-/*
- * During the pause, the server has not tracked which transactions are in the middle of a row. It
- * clears this flag after the next complete one.
- */
-void
-rp_reorder_streaming_resume(LogicalDecodingContext *decoding)
+/* If a checkpoint saves the slot meanwhile, the next start only puts more version entries again. */
+LogicalDecodingContext *
+rp_reorder_decoding_create(XLogReaderRoutine *routine)
 {
-	dlist_iter running;
+	XLogRecPtr confirmed = MyReplicationSlot->data.confirmed_flush;
+	LogicalDecodingContext *volatile decoding = NULL;
 
-	dlist_foreach(running, &decoding->reorder->toplevel_by_lsn)
-		dlist_container(ReorderBufferTXN, node, running.cur)->txn_flags |= RBTXN_HAS_PARTIAL_CHANGE;
-	decoding->streaming = true;
+	confirmed_flush_set(MyReplicationSlot->data.restart_lsn);
+	PG_TRY();
+	{
+		decoding = CreateDecodingContext(InvalidXLogRecPtr, NIL, false, routine, NULL, NULL, NULL);
+	}
+	PG_FINALLY();
+	{
+		confirmed_flush_set(confirmed);
+	}
+	PG_END_TRY();
+	return decoding;
 }

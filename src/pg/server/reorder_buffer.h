@@ -37,8 +37,10 @@ void rp_reorder_abort_process(LogicalDecodingContext *decoding);
 /* Make sure that the server tells the plugin if this streamed subtransaction aborts. */
 void rp_reorder_abort_request(ReorderBufferTXN *txn);
 
-/* Let the server write large transactions to its own files, or stream them again. */
-void rp_reorder_streaming_pause(LogicalDecodingContext *decoding);
-void rp_reorder_streaming_resume(LogicalDecodingContext *decoding);
+/*
+ * Create the decoding context for the acquired slot. It streams from restart_lsn on, and skips no
+ * transaction, not even one that is confirmed.
+ */
+LogicalDecodingContext *rp_reorder_decoding_create(XLogReaderRoutine *routine);
 
 #endif /* RP_SERVER_REORDER_BUFFER_H */
