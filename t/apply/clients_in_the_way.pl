@@ -1,7 +1,8 @@
 # A client that has a lock holds up only what needs that lock.
 #
 # Apply goes on with the changes of other nodes, names the client, and ends its session if it is idle. It
-# also gets the lock of a row that clients update all the time.
+# also gets the lock of a row that clients update all the time. No worker queues for the lock of a table
+# again and again behind an old transaction.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -16,6 +17,7 @@ CREATE TABLE tracked (id int PRIMARY KEY);
 CREATE TABLE fresh (id int PRIMARY KEY);
 CREATE TABLE u (id int PRIMARY KEY, v int UNIQUE);
 CREATE TABLE free (id int PRIMARY KEY, v int UNIQUE);
+CREATE TABLE dumped (id int PRIMARY KEY); CREATE MATERIALIZED VIEW report AS SELECT 1;
 SQL
 
 # Open a session on b that has run this, and stays as it is.
@@ -34,6 +36,29 @@ sub blocked
 	ok($g->eventually('b', "SELECT state = 'blocked' AND last_error ~ '$error' FROM replp2p.stat_lag WHERE origin = 'a'"), $what)
 		or diag($g->sql('b', 'SELECT * FROM replp2p.stat_lag'));
 }
+
+# An old reader, such as pg_dump, beside short ones. Nobody queues up after a worker that waits for a transaction.
+my $reads = "$PostgreSQL::Test::Utils::tmp_check/reads.sql";
+append_to_file($reads, "SELECT pg_sleep(0.05), (SELECT count(*) FROM dumped);\n");
+my $readers = $g->load('b', $reads, 30, '-c', 2);
+$g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'report'});
+foreach ([ 'dumped', 'ALTER TABLE dumped ADD v int' ], [ 'dumped', 'TRUNCATE dumped' ], [ 'report', 'REFRESH MATERIALIZED VIEW report' ])
+{
+	my ($table, $command) = @$_;
+	my $old = session("BEGIN; SELECT pg_backend_pid() FROM (SELECT count(*) FROM $table) AS s;");
+	my ($pid) = $old->{out} =~ /(\d+)/;
+
+	$g->sql('a', $command);
+	ok($g->eventually('b', "SELECT bool_or(locktype = 'virtualxid' AND $pid = ANY (pg_blocking_pids(pid))) FROM pg_locks WHERE NOT granted"),
+		"$command leaves the queue of the table, and waits for the old transaction");
+	ok($g->eventually('b', "SELECT bool_or(text ~ 'PID $pid') FROM (SELECT detail FROM replp2p.health()
+		UNION ALL SELECT last_error FROM replp2p.stat_lag) AS said (text)"), 'which is named');
+	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 1, 'the command could be skipped') if $command =~ /^ALTER/;
+	$old->{handle}->finish;
+	$g->sync;
+	ok($g->eventually('b', q{SELECT bool_and(state = 'applied') FROM replp2p.schema_changes}), 'then it runs');
+}
+$g->halt($readers);
 
 # The name that it gives itself does not protect it: nodes that connect have such names.
 my $idle = session(q{SET application_name = 'replp2p join c'; BEGIN; UPDATE t SET v = 1 WHERE id = 1;});

@@ -16,7 +16,8 @@
  *	  idle -> held      the stamp of its next transaction is too far ahead of group time
  *	  idle -> paused    by pause_apply()
  *	  applying -> blocked  a client holds a lock that the transaction needs. Apply waits only
- *						   briefly at a time (commit.c), and serves other origins in between
+ *						   briefly at a time (commit.c), and serves other origins in between. For
+ *						   a table it queues only once behind a client (query/old_holders.c)
  *	  applying -> error its transaction failed. It is retried with a growing delay, and
  *	                    listed in failed_changes (failed_changes.c). A timeout in code of a table's
  *	                    owner is a failure, too (overdue.c)
@@ -56,6 +57,7 @@
 #include "node/progress.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "query/old_holders.h"
 #include "rights/actor.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
@@ -63,6 +65,7 @@
 #include "schema/receive.h"
 #include "schema/relax.h"
 #include "schema/translate.h"
+#include "support/attempt.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -82,6 +85,8 @@
 #define IDLE_WAIT_MS 10000
 /* Delay before apply retries a transaction that a client's lock has blocked. */
 #define BLOCKED_RETRY_MS 20
+/* The longest pause between two waits for an old transaction that has such a lock. */
+#define OLD_HOLDER_RETRY_MS 500
 /*
  * If no lock holder is found for this long, assume that code of an owner has raised the lock error.
  */
@@ -109,6 +114,7 @@ static void commits_publish(void);
 static void listening_set(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
+static bool old_holders_are_gone(int slot);
 static int apply_next(int slot);
 static void backlog_serve(RpApplyOrigin *origin);
 static void commit_follow(void);
@@ -268,6 +274,7 @@ members_refresh(void)
 	ConditionVariableBroadcast(&node->progress->applied_cv);
 	for (int slot = 1; slot < nmembers; slot++)
 	{
+		rp_old_holders_forget(RP_TASK_APPLY, slot);
 		if (rp_apply_origins[slot].retry.due_us != 0)
 			/* at once: this may be retry_failed() or skip_failed() */
 			rp_apply_origins[slot].retry.due_us = 1;
@@ -301,6 +308,8 @@ origin_apply_ready(int slot)
 			rp_apply_wake_by(rp_apply_origins[slot].retry.due_us);
 			return false;
 		}
+		if (!old_holders_are_gone(slot))
+			return false;
 		rp_apply_origins[slot].retry.due_us = 0;
 	}
 	while ((done < TURN_TRANSACTIONS || rp_monotonic_us() < until_us) && (n = apply_next(slot)) > 0)
@@ -312,6 +321,46 @@ origin_apply_ready(int slot)
 	if (done > 0)
 		p2p_pace_note(&pace, rp_monotonic_us(), done);
 	return done > 0;
+}
+
+/* Callback of rp_attempt_any(). */
+static void
+old_holders_await(void *slot)
+{
+	rp_old_holders_await(RP_TASK_APPLY, *(int *) slot);
+}
+
+/*
+ * Wait briefly for the transactions that had a strong lock when the last attempt gave up on it.
+ * Return whether they have ended. If not, schedule the next wait.
+ */
+static bool
+old_holders_are_gone(int slot)
+{
+	RpBackoff *retry = &rp_apply_origins[slot].retry;
+	RpOriginStatus status = node->applying->origins[slot];
+	MemoryContext caller = CurrentMemoryContext;
+	bool are_gone;
+
+	if (!rp_old_holders_remain(RP_TASK_APPLY, slot))
+		return true;
+	/* the launcher identifies the holder only in this state */
+	state_set(slot, RP_APPLY_APPLYING, status.next_seq, status.next_stamp);
+	StartTransactionCommand();
+	rp_waits_limit(RP_LOCK_PATIENCE_MS, 0);
+	are_gone = rp_attempt_any(old_holders_await, &slot) == NULL;
+	rp_waits_limit(0, 0);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	state_set(slot, RP_APPLY_BLOCKED, status.next_seq, status.next_stamp);
+	if (!are_gone)
+	{
+		int pause_ms = Min(Max(retry->delay_ms, BLOCKED_RETRY_MS), OLD_HOLDER_RETRY_MS);
+
+		retry->due_us = rp_monotonic_us() + pause_ms * INT64CONST(1000);
+		rp_apply_wake_by(retry->due_us);
+	}
+	return are_gone;
 }
 
 /*
@@ -578,6 +627,7 @@ transaction_failed(int slot, bool overdue)
 
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
+	(void) rp_old_holders_note(RP_TASK_APPLY, slot, error);
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && transaction_blocked(slot))
 	{
 		FreeErrorData(error);

@@ -52,6 +52,7 @@
 #include "node/conflict_counts.h"
 #include "node/leadership.h"
 #include "query/catalog.h"
+#include "query/old_holders.h"
 #include "query/search_path.h"
 #include "rights/owner.h"
 #include "rows/row_decode.h"
@@ -232,7 +233,8 @@ rp_failure_store(int slot, RpFailure *failure)
 	Rendered rendered = {0};
 
 	Assert(!IsTransactionOrTransactionBlock());
-	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error))
+	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error) &&
+		!rp_old_holders_remain(RP_TASK_APPLY, slot)) /* then no further attempt follows soon */
 		return;
 	failure->slot = slot;
 	if (!failure_render(failure, true, &rendered))

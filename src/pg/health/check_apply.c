@@ -85,7 +85,10 @@ rp_check_apply(RpCheckup *checkup)
 			rp_found(checkup, P2P_FOUND_APPLY_FAILS, failure);
 		else if (applying->state == RP_APPLY_HELD)
 			find_held(checkup, &view->members[slot]);
-		if (applying->blocked_us != 0 && view->now_us - applying->blocked_us >= BLOCKED_WARNING_US)
+		/* a schema change that could not get its lock has left an error, and is reported at once */
+		if (applying->blocked_us != 0 &&
+			(applying->error.message[0] != '\0' ||
+			 view->now_us - applying->blocked_us >= BLOCKED_WARNING_US))
 			find_blocker(checkup, &view->members[slot]);
 	}
 }

@@ -34,6 +34,7 @@
 #include "node/pollers.h"
 #include "node/reload.h"
 #include "node/worker.h"
+#include "query/old_holders.h"
 #include "server/compat_settings.h"
 #include "server/setting_records.h"
 #include "support/attempt.h"
@@ -292,6 +293,7 @@ process_begin(void)
 {
 	rp_reload_begin();
 	pqsignal(SIGTERM, die);
+	rp_old_holders_watch();
 	BackgroundWorkerUnblockSignals();
 	rp_in_worker = true;
 	rp_races_count_as_locks();

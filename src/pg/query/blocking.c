@@ -55,6 +55,19 @@ is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
 	return false;
 }
 
+/* Return whether this is the wait of apply for the end of a transaction (old_holders.c). */
+static bool
+is_apply_behind_old_holder(const LockInstanceData *awaited)
+{
+	const char *type;
+
+	if (awaited->locktag.locktag_type != LOCKTAG_VIRTUALTRANSACTION ||
+		awaited->waitLockMode == NoLock)
+		return false;
+	type = GetBackgroundWorkerTypeByPid(awaited->pid);
+	return type != NULL && strcmp(type, WORKER_PREFIX "apply") == 0;
+}
+
 bool
 rp_blocking_schema_change(pid_t holder)
 {
@@ -69,7 +82,7 @@ rp_blocking_schema_change(pid_t holder)
 		const LockInstanceData *awaited = &all->locks[i];
 
 		blocks = (awaited->locktag.locktag_type == LOCKTAG_RELATION ||
-				  rp_lock_is_pin(&awaited->locktag)) &&
+				  rp_lock_is_pin(&awaited->locktag) || is_apply_behind_old_holder(awaited)) &&
 				 awaited->waitLockMode >= ShareLock && awaited->pid != holder &&
 				 is_held_by(all, awaited, holder);
 	}

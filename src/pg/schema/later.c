@@ -37,13 +37,19 @@
 #include "utils/snapmgr.h"
 
 #include "node/worker.h"
+#include "query/old_holders.h"
 #include "query/pinned_name.h"
 #include "rights/command_role.h"
 #include "schema/generations.h"
 #include "schema/later.h"
 #include "schema/pending.h"
+#include "wal/barrier.h"
 
-static void run_one(MemoryContext memory, RpSchemaLine *line);
+/* How long readers of a materialized view wait while its refresh waits for a lock. */
+#define REFRESH_PATIENCE_MS 1000
+
+static bool run_one(MemoryContext memory, RpSchemaLine *line);
+static bool result_record(const RpSchemaLine *line, ErrorData *error);
 static void command_run(RpSchemaLine *line);
 static void view_refresh(const RpSchemaLine *line);
 static RangeVar *unbuilt_find(const RpSchemaLine *line);
@@ -74,15 +80,21 @@ rp_later_main(Datum dboid)
 		CommitTransactionCommand();
 		if (!found)
 			proc_exit(0);
-		run_one(memory, &line);
+		while (!run_one(memory, &line))
+		{
+			StartTransactionCommand();
+			rp_old_holders_await(RP_TASK_COMMAND, (uint32) line.position);
+			CommitTransactionCommand();
+		}
 	}
 }
 
-/* Run a command, and record the result. */
-static void
+/* Run a command, and record the result. Return false if it must run again after a lock timeout. */
+static bool
 run_one(MemoryContext memory, RpSchemaLine *line)
 {
 	ErrorData *volatile error = NULL;
+	bool is_over;
 
 	PG_TRY();
 	{
@@ -100,17 +112,29 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 		AbortOutOfAnyTransaction();
 	}
 	PG_END_TRY();
+	rp_waits_limit(0, 0);
 	StartTransactionCommand();
 	rp_session_role_set(InvalidOid);
-	if (error == NULL || rp_pending_keep(line))
-	{
-		if (error == NULL)
-			rp_pending_done(line);
-		else
-			rp_pending_failed(line, RP_PENDING_WAITING, error);
-		rp_pending_release(line);
-	}
+	is_over = (error != NULL && !rp_pending_keep(line)) || result_record(line, error);
 	CommitTransactionCommand();
+	return is_over;
+}
+
+/* Record the result of a claimed command. Release it and return true, unless it must run again. */
+static bool
+result_record(const RpSchemaLine *line, ErrorData *error)
+{
+	if (error != NULL && rp_old_holders_note(RP_TASK_COMMAND, (uint32) line->position, error))
+	{
+		rp_pending_blocked(line, error);
+		return false;
+	}
+	if (error == NULL)
+		rp_pending_done(line);
+	else
+		rp_pending_failed(line, RP_PENDING_WAITING, error);
+	rp_pending_release(line);
+	return true;
 }
 
 /*
@@ -154,6 +178,8 @@ view_refresh(const RpSchemaLine *line)
 		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
 	else
 		refresh->relation = castNode(CreateTableAsStmt, line->raw->stmt)->into->rel;
+	if (!refresh->concurrent)
+		rp_waits_limit(REFRESH_PATIENCE_MS, 0);
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
 	if (OidIsValid(line->to_build))

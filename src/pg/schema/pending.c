@@ -43,6 +43,7 @@
 
 #include "node/names.h"
 #include "node/worker.h"
+#include "query/old_holders.h"
 #include "schema/generations.h"
 #include "schema/hindrances.h"
 #include "schema/later.h"
@@ -400,6 +401,18 @@ rp_pending_failed(const RpSchemaLine *line, RpPendingState state, const ErrorDat
 	rp_catalog_close(&catalog);
 }
 
+void
+rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error)
+{
+	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_text(error->message),
+					rp_arg_text(rp_pending_hint(error))};
+
+	(void)
+		rp_catalog_execute("UPDATE replp2p.schema_states SET error_message = $5, error_hint = $6,"
+						   " error_quotes_rows = false" RP_SCHEMA_LINE_WHERE,
+						   SPI_OK_UPDATE, args, lengthof(args));
+}
+
 static bool
 is_held_role(const ErrorData *error)
 {
@@ -554,6 +567,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		Retry again = {node, *failed};
 
 		StartTransactionCommand();
+		rp_old_holders_await(RP_TASK_COMMAND, (uint32) failed->position);
 		PushActiveSnapshot(GetTransactionSnapshot());
 		rp_schema_line_load(&again.line);
 		pgstat_report_activity(STATE_RUNNING, again.line.command); /* for health() */
@@ -576,6 +590,7 @@ retry(RpNode *node, const RpSchemaLine *failed)
 		AbortOutOfAnyTransaction();
 		MemoryContextSwitchTo(caller);
 		StartTransactionCommand();
+		(void) rp_old_holders_note(RP_TASK_COMMAND, (uint32) failed->position, error);
 		rp_pending_failed(failed, RP_PENDING_FAILED, error);
 		if (is_held_role(error)) /* its first attempt may have failed for another reason */
 		{

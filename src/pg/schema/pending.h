@@ -85,6 +85,8 @@ void rp_pending_done(const RpSchemaLine *line);
  * next attempt. state is the command's new state, RP_PENDING_WAITING or RP_PENDING_FAILED.
  */
 void rp_pending_failed(const RpSchemaLine *line, RpPendingState state, const ErrorData *error);
+/* Record the lock timeout of a command that stays claimed, and runs again when it can. */
+void rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error);
 
 /*
  * Return the message to store for the error of a schema change. If a row violates a constraint, the

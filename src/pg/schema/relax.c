@@ -54,6 +54,7 @@
 
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "query/old_holders.h"
 #include "query/pinned_name.h"
 #include "query/sql_command.h"
 #include "rights/owner.h"
@@ -596,7 +597,8 @@ alter(Oid relation, const char *change, Oid referenced)
 	Relation rel;
 	RpOwner before;
 
-	if (!ConditionalLockRelationOid(relation, AccessExclusiveLock))
+	if (rp_old_holders_remain(RP_TASK_CONSTRAINT, relation) ||
+		!ConditionalLockRelationOid(relation, AccessExclusiveLock))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not lock table %s", table));
 	rel = table_open(relation, NoLock);
@@ -605,7 +607,17 @@ alter(Oid relation, const char *change, Oid referenced)
 	/* a foreign key also needs a lock on the other table */
 	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	rp_sql_command_run(psprintf("ALTER TABLE %s %s", table, change));
+	PG_TRY();
+	{
+		rp_sql_command_run(psprintf("ALTER TABLE %s %s", table, change));
+	}
+	PG_CATCH();
+	{
+		MemoryContextSwitchTo(TopTransactionContext);
+		(void) rp_old_holders_note(RP_TASK_CONSTRAINT, relation, NULL);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
 	rp_owner_end(&before);
 }
 

@@ -5,11 +5,13 @@
  * Relies on: StatementCancelHandler() and die() in PostgreSQL's postgres.c only set flags, and a
  * session installs them once. ProcessInterrupts() there, and SyncRepWaitForLSN() in
  * PostgreSQL's syncrep.c, act on nothing but these flags. The postmaster itself sends the SIGTERM
- *of a shutdown, and then waits for its children without a time limit.
+ * of a shutdown, and then waits for its children without a time limit. LockTimeoutHandler() in
+ * PostgreSQL's postinit.c raises SIGINT.
  *
  * If a server differs: replp2p.change_timeout does not end a function (support/time_limit.c). A
  * client can end the wait of a leader's commit, which is then visible before it is chosen
- * (leader/commit.c). A fast shutdown leaves the last commits unsent (node/shutdown.c).
+ * (leader/commit.c). A fast shutdown leaves the last commits unsent (node/shutdown.c). Workers
+ * queue again and again behind old transactions (query/old_holders.c).
  *
  * Test: "interrupts" in t/server/private_state.pl. t/leader/lost.pl and t/node/shutdown.pl test the
  * filters.
@@ -26,10 +28,12 @@
 
 static bool (*volatile filter)(int signo) = NULL;
 static bool (*volatile shutdown_filter)(void) = NULL;
+static void (*volatile cancel_watcher)(void) = NULL;
 /* The handlers that were installed before ours. */
 static struct sigaction on_cancel;
 static struct sigaction on_termination;
 static struct sigaction on_shutdown;
+static struct sigaction on_watched_cancel;
 
 void
 rp_cancel_request(void)
@@ -106,4 +110,19 @@ rp_shutdown_signal_filter(bool (*passes)(void))
 		return;
 	shutdown_filter = passes;
 	handler_install(SIGTERM, shutdown_handle, &on_shutdown);
+}
+
+static void
+cancel_handle(int signo, siginfo_t *info, void *context)
+{
+	cancel_watcher();
+	signal_pass(&on_watched_cancel, signo, info, context);
+}
+
+void
+rp_cancel_watch(void (*watcher)(void))
+{
+	Assert(cancel_watcher == NULL);
+	cancel_watcher = watcher;
+	handler_install(SIGINT, cancel_handle, &on_watched_cancel);
 }

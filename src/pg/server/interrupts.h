@@ -26,5 +26,7 @@ void rp_signals_filter(bool (*passes)(int signo));
  * gets one, too. This filter is independent of the other one.
  */
 void rp_shutdown_signal_filter(bool (*passes)(void));
+/* Let a function see each SIGINT, also that of a lock timeout. Call this once. */
+void rp_cancel_watch(void (*watcher)(void));
 
 #endif /* RP_SERVER_INTERRUPTS_H */

@@ -1,0 +1,270 @@
+/*
+ * old_holders.c
+ *	  Keeps a worker from queueing again behind a transaction that has outlasted its lock timeout.
+ *
+ * While a worker waits for a strong lock, all clients that need the table queue up after it. That
+ * is the only way to get the lock of a busy table, so the first attempt does it, until its lock
+ * timeout. But each further attempt behind the same transaction, such as that of pg_dump, would
+ * stall the clients for nothing.
+ *
+ * So the worker remembers the transactions that had the lock at the timeout. Before the next
+ * attempt it waits for their end, as CREATE INDEX CONCURRENTLY does. No client queues up after that
+ * wait. Yet it is a wait for a lock, so other processes find the holder as before: to name it, to
+ * end it if it is idle (node/blockers.c), or to detect a deadlock between nodes.
+ *
+ * Most of these locks are taken inside the server's commands, and the error does not say which one
+ * has timed out. But the timeout raises SIGINT while the process is still in the queue. So a signal
+ * handler copies the tag of the lock.
+ */
+#include "postgres.h"
+
+#include <signal.h>
+
+#include "miscadmin.h"
+#include "storage/lock.h"
+#include "storage/proc.h"
+#include "utils/backend_status.h"
+#include "utils/memutils.h"
+
+#include "query/old_holders.h"
+#include "server/compat_sessions.h"
+#include "server/interrupts.h"
+#include "server/processes.h"
+#include "server/xact_flags.h"
+
+#define TIMEOUT_MESSAGE "canceling statement due to lock timeout"
+
+typedef struct Request
+{
+	LOCKTAG tag;
+	LOCKMODE mode; /* NoLock: the wait has kept no client waiting */
+} Request;
+
+/* The transactions that had a lock when a task gave up waiting for it. */
+typedef struct Holders
+{
+	RpLockTask task;
+	uint32 id;
+	Request request;
+	int n;
+	VirtualTransactionId transactions[FLEXIBLE_ARRAY_MEMBER];
+} Holders;
+
+static volatile Request interrupted;                 /* the wait at the last SIGINT */
+static volatile sig_atomic_t awaits_holders = false; /* in rp_old_holders_await() */
+static List *known = NIL;                            /* Holders *, in TopMemoryContext */
+
+/* Clients also wait for a worker that waits for a weak lock or a row, if it has a strong lock. */
+static void
+cancel_see(void)
+{
+	const volatile PGPROC *self = MyProc;
+	const LOCK *lock = self != NULL ? self->waitLock : NULL;
+	Request request = {0};
+
+	if (lock != NULL && !awaits_holders)
+	{
+		bool is_on_object =
+			lock->tag.locktag_type == LOCKTAG_RELATION || lock->tag.locktag_type == LOCKTAG_OBJECT;
+
+		if ((is_on_object && self->waitLockMode >= ShareLock) || rp_xact_locked_exclusively())
+			request = (Request) {lock->tag, self->waitLockMode};
+	}
+	interrupted = request;
+}
+
+void
+rp_old_holders_watch(void)
+{
+	rp_cancel_watch(cancel_see);
+}
+
+static Holders *
+holders_find(RpLockTask task, uint32 id)
+{
+	ListCell *cell;
+
+	foreach(cell, known)
+	{
+		Holders *holders = lfirst(cell);
+
+		if (holders->task == task && holders->id == id)
+			return holders;
+	}
+	return NULL;
+}
+
+static bool
+holders_include(const Holders *holders, VirtualTransactionId transaction)
+{
+	for (int i = 0; i < holders->n; i++)
+	{
+		if (VirtualTransactionIdEquals(holders->transactions[i], transaction))
+			return true;
+	}
+	return false;
+}
+
+/* Drop the transactions that have released the lock. Return whether any is left. */
+static bool
+holders_refresh(Holders *holders)
+{
+	int n;
+	int kept = 0;
+	VirtualTransactionId *now = GetLockConflicts(&holders->request.tag, holders->request.mode, &n);
+
+	for (int i = 0; i < n; i++)
+	{
+		if (holders_include(holders, now[i]))
+			now[kept++] = now[i];
+	}
+	memcpy(holders->transactions, now, kept * sizeof(*now));
+	holders->n = kept;
+	pfree(now);
+	return kept > 0;
+}
+
+/* Forget the tasks that nothing holds up any more. Some are never attempted again. */
+static void
+known_prune(void)
+{
+	ListCell *cell;
+
+	foreach(cell, known)
+	{
+		if (holders_refresh(lfirst(cell)))
+			continue;
+		pfree(lfirst(cell));
+		known = foreach_delete_current(known, cell);
+	}
+}
+
+static void
+holders_add(RpLockTask task, uint32 id, Request request)
+{
+	int n;
+	VirtualTransactionId *now = GetLockConflicts(&request.tag, request.mode, &n);
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+	Holders *holders = palloc(offsetof(Holders, transactions) + n * sizeof(*now));
+
+	*holders = (Holders) {task, id, request, n};
+	memcpy(holders->transactions, now, n * sizeof(*now));
+	known = lappend(known, holders);
+	MemoryContextSwitchTo(old);
+	pfree(now);
+}
+
+/* Return the start of a process's transaction, or 0 if that is not known. */
+static TimestampTz
+transaction_start(pid_t pid)
+{
+	for (int i = pgstat_fetch_stat_numbackends(); i > 0; i--)
+	{
+		const PgBackendStatus *session = &rp_session_status(i)->backendStatus;
+
+		if (session->st_procpid == pid)
+			return session->st_xact_start_timestamp;
+	}
+	return 0;
+}
+
+/* Describe the oldest holder. The clients that had queued up after the worker have the lock, too.
+ */
+static const char *
+oldest_describe(const Holders *holders)
+{
+	TimestampTz oldest = PG_INT64_MAX;
+	pid_t found = 0;
+
+	rp_sessions_refresh();
+	for (int i = 0; i < rp_process_count(); i++)
+	{
+		const PGPROC *proc = rp_process_at(i);
+		VirtualTransactionId transaction;
+		TimestampTz start;
+
+		GET_VXID_FROM_PGPROC(transaction, *proc);
+		if (proc->pid == 0 || !holders_include(holders, transaction) ||
+			(start = transaction_start(proc->pid)) >= oldest)
+			continue;
+		oldest = start;
+		found = proc->pid;
+	}
+	return found != 0 ? psprintf("the session with PID %d", (int) found) : "a prepared transaction";
+}
+
+/* Call rp_old_holders_note() with a copy of the current error. */
+static bool
+current_error_note(RpLockTask task, uint32 id)
+{
+	ErrorData *error = CopyErrorData();
+	bool noted = rp_old_holders_note(task, id, error);
+
+	FreeErrorData(error);
+	return noted;
+}
+
+bool
+rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
+{
+	Request request = interrupted;
+	const Holders *holders;
+	const char *message;
+
+	if (error == NULL)
+		return current_error_note(task, id);
+	if (error->message_id == NULL || strcmp(error->message_id, TIMEOUT_MESSAGE) != 0)
+		return false;
+	if (request.mode != NoLock)
+	{
+		rp_old_holders_forget(task, id);
+		holders_add(task, id, request);
+	}
+	known_prune();
+	if ((holders = holders_find(task, id)) == NULL)
+		return request.mode != NoLock;
+	message = psprintf("%s; %s has the lock", error->message, oldest_describe(holders));
+	error->message = MemoryContextStrdup(GetMemoryChunkContext(error), message);
+	return true;
+}
+
+bool
+rp_old_holders_remain(RpLockTask task, uint32 id)
+{
+	Holders *holders = holders_find(task, id);
+
+	return holders != NULL && holders_refresh(holders);
+}
+
+void
+rp_old_holders_await(RpLockTask task, uint32 id)
+{
+	while (rp_old_holders_remain(task, id))
+	{
+		Holders *holders = holders_find(task, id);
+
+		awaits_holders = true;
+		PG_TRY();
+		{
+			(void) VirtualXactLock(holders->transactions[holders->n - 1], true);
+		}
+		PG_FINALLY();
+		{
+			awaits_holders = false;
+		}
+		PG_END_TRY();
+		holders->n--;
+	}
+	rp_old_holders_forget(task, id);
+}
+
+void
+rp_old_holders_forget(RpLockTask task, uint32 id)
+{
+	Holders *holders = holders_find(task, id);
+
+	if (holders == NULL)
+		return;
+	known = list_delete_ptr(known, holders);
+	pfree(holders);
+}

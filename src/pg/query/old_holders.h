@@ -1,0 +1,39 @@
+/*
+ * old_holders.h
+ *	  Keeps a worker from queueing again behind a transaction that has outlasted its lock timeout.
+ */
+#ifndef RP_QUERY_OLD_HOLDERS_H
+#define RP_QUERY_OLD_HOLDERS_H
+
+#include "postgres.h"
+
+/* Work that takes strong locks, and is retried. A kind and a number identify one task. */
+typedef enum RpLockTask
+{
+	RP_TASK_APPLY,      /* by the slot of the origin */
+	RP_TASK_COMMAND,    /* by the position of a command that is set aside */
+	RP_TASK_CONSTRAINT, /* this and the following: by the OID of the table */
+	RP_TASK_PLACEMENT,
+	RP_TASK_REPAIR
+} RpLockTask;
+
+/* Begin to watch the lock timeouts of this process. Call this once, when a worker starts. */
+void rp_old_holders_watch(void);
+
+/*
+ * Call this when an attempt has failed. If the error is a lock timeout that may have kept clients
+ * waiting, remember the holders of the lock, name the oldest in the error's message, and return
+ * true. In PG_CATCH(), `error` can be NULL for the current error, which is not changed.
+ */
+bool rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error);
+/* Return whether any of these transactions still has the lock. */
+bool rp_old_holders_remain(RpLockTask task, uint32 id);
+/*
+ * Wait until none has. That keeps nobody waiting, so call it before the next attempt takes any
+ * lock. Needs a transaction. ERROR after lock_timeout.
+ */
+void rp_old_holders_await(RpLockTask task, uint32 id);
+/* Let the next attempt begin at once, because it may need other locks. */
+void rp_old_holders_forget(RpLockTask task, uint32 id);
+
+#endif /* RP_QUERY_OLD_HOLDERS_H */
