@@ -87,10 +87,11 @@ is($g->sql($copier, q{SELECT count(*) FROM replp2p.verify('big')}), 0, 'and is c
 is($g->sql($copier, 'SELECT DISTINCT x, y FROM big'), '2|1', 'the schema change was not applied twice to its rows');
 
 # A node waits to drop its replica, and the client that it waits for changes its mind.
+my $awaits_client = q{SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'replp2p placement' AND wait_event = 'virtualxid'};
 my $reader = $g->node($copier)->background_psql('postgres', on_error_stop => 0);
 $reader->query_safe('BEGIN; SELECT FROM big LIMIT 1');
 $g->sql($donor, q{SELECT replp2p.set_placement('big', 1)});
-$g->eventually($copier, q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'big_1'::regclass AND mode = 'AccessExclusiveLock' AND NOT granted});
+ok($g->eventually($copier, $awaits_client), 'the drop waits for the client, outside of the queue of the table');
 my $reader_pid = $reader->query_safe('SELECT pg_backend_pid()');
 ok($g->eventually($copier, "SELECT count(*) = 1 FROM replp2p.health() WHERE check_name = 'placements' AND detail ~ 'PID $reader_pid holds a lock'"),
 	'health() names the session that the node waits for');
@@ -108,7 +109,7 @@ $g->eventually($copier, q{SELECT pg_relation_size('big_1') = 0});
 my $holder = $g->node($copier)->background_psql('postgres');
 $holder->query_safe('BEGIN; LOCK TABLE big_1 IN ROW EXCLUSIVE MODE');
 $g->sql($donor, "SELECT replp2p.set_placement('big', nodes => '{$donor,$copier}')");
-$g->eventually($copier, q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'big_1'::regclass AND mode = 'ExclusiveLock' AND NOT granted});
+ok($g->eventually($copier, $awaits_client), 'the fill waits for the client, outside of the queue of the table');
 $g->sql($copier, 'SELECT replp2p.pause_apply()');
 app($donor, 'SET app.fast = on; UPDATE big SET x = 5 WHERE id = 1');
 $holder->quit;

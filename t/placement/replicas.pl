@@ -52,13 +52,21 @@ CREATE TRIGGER note_tiny AFTER INSERT OR UPDATE ON acc FOR EACH ROW EXECUTE FUNC
 ALTER TABLE acc ENABLE ALWAYS TRIGGER note_tiny;
 SQL
 $g->sync;
-my $reader = $g->node($first)->background_psql('postgres');
-$reader->query_safe('BEGIN; LOCK TABLE acc IN ACCESS SHARE MODE');
+my @readers = map { $g->node($first)->background_psql('postgres') } 1, 2;
+$readers[0]->query_safe('BEGIN; LOCK TABLE acc IN ACCESS SHARE MODE');
 $g->sql($without, "SELECT replp2p.drain_node('$first')");
-ok($g->eventually($first, q{SELECT count(DISTINCT backend_type) = 2 FROM pg_locks JOIN pg_stat_activity USING (pid)
-	WHERE relation = 'acc'::regclass AND NOT granted AND backend_type IN ('replp2p placement', 'replp2p apply')}),
-	'the drop waits for a reader, and a change for the drop');
-$reader->quit;
+ok($g->wait_until(sub {
+	my $queued = $g->sql($first, q{SELECT count(DISTINCT backend_type) FROM pg_locks JOIN pg_stat_activity USING (pid)
+		WHERE relation = 'acc'::regclass AND NOT granted AND backend_type IN ('replp2p placement', 'replp2p apply')});
+
+	return $queued == 2 if $queued > 0;
+	# The worker queues only once behind a transaction, so the readers take turns.
+	$readers[1]->query_safe('BEGIN; LOCK TABLE acc IN ACCESS SHARE MODE');
+	$readers[0]->query_safe('COMMIT');
+	@readers = reverse @readers;
+	return 0;
+}), 'the drop waits for a reader, and a change for the drop');
+$_->quit foreach @readers;
 @with = settled($g, 'acc', 2);
 unlike("@with", qr/$first/, 'a drained node has no replica');
 ok($g->eventually($without, q{SELECT count(*) = 1 FROM replp2p.health()
