@@ -68,7 +68,8 @@ static void unsent_report(void);
 void
 rp_shutdown_enter_peer(void)
 {
-	entry_get()->is_peer = true;
+	if (rp_shared != NULL) /* a peer can call a server that has not preloaded the library */
+		entry_get()->is_peer = true;
 }
 
 void
