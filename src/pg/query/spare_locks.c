@@ -10,7 +10,8 @@
  * - An ACCESS SHARE lock on an index that is not in use, while its table stays locked.
  *
  * A standby keeps each ACCESS EXCLUSIVE lock until it replays the commit, and stops if its lock
- * table is full. So a server with a standby keeps these locks, too, and is the one that fails.
+ * table is full. So a server with a standby keeps these locks, too, and is the one that fails. The
+ * same holds if it archives its WAL, which a standby or a recovery can replay.
  *
  * Called by join/schema.c, sequences/copy.c and sequences/divide.c.
  */
@@ -19,6 +20,7 @@
 #include "access/genam.h"
 #include "access/table.h"
 #include "access/transam.h"
+#include "access/xlog.h"
 #include "catalog/index.h"
 #include "catalog/objectaddress.h"
 #include "catalog/pg_class.h"
@@ -123,7 +125,8 @@ rp_spare_locks_release(int *calls)
 bool
 rp_server_has_standby(void)
 {
-	return rp_catalog_execute("SELECT FROM pg_replication_slots WHERE slot_type = 'physical'"
+	return XLogArchivingActive() ||
+		   rp_catalog_execute("SELECT FROM pg_replication_slots WHERE slot_type = 'physical'"
 							  " UNION ALL SELECT FROM pg_stat_activity WHERE datid IS NULL"
 							  " AND backend_type = 'walsender' AND application_name <> 'replp2p'",
 							  SPI_OK_SELECT, NULL, 0) > 0;

@@ -14,7 +14,7 @@
 void rp_spare_locks_release(int *calls);
 #define RP_SPARE_LOCKS_CALLS 16
 
-/* Return whether this server has a standby. Then more locks are kept. */
+/* Return whether this server has a standby, or archives its WAL. Then more locks are kept. */
 bool rp_server_has_standby(void);
 
 #endif /* RP_QUERY_SPARE_LOCKS_H */
