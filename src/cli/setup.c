@@ -182,6 +182,9 @@ locale_check(Session *node, Session *via)
 
 		if (!PQgetisnull(there, i, 1))
 			hint = psprintf("%s %s %s", hint, option, sql_literal(node, PQgetvalue(there, i, 1)));
+		/* only the server knows all spellings of this one, so join_group() compares it */
+		if (strcmp(option, "ICU_LOCALE") == 0)
+			continue;
 		if (different == NULL && strcmp(PQgetvalue(here, i, 2), PQgetvalue(there, i, 2)) != 0 &&
 			(is_copying(via) || strcmp(option, "ENCODING") == 0))
 			different = option;

@@ -113,6 +113,18 @@ $g->join('new2', 'new1');
 all_ways('two of each');
 $g->same('bulk', 'what was copied is the same');
 
+# From PostgreSQL 16 on, CREATE DATABASE stores this locale in another spelling.
+if (!grep { !$g->sql($_, q{SELECT count(*) FROM pg_collation WHERE collname = 'de-x-icu'}) } qw(old1 new1))
+{
+	foreach my $name (qw(old1 new1))
+	{
+		$g->sql($name, q{CREATE DATABASE german TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de@collation=phonebook'});
+		Replp2p::create_extension($g->node($name), 'german');
+	}
+	is($g->node('new1')->safe_psql('german', sprintf(q{SELECT status FROM replp2p.preflight('%s') WHERE check_name = 'locale'},
+		Replp2p::dsn($g->node('old1'), 'german'))), 'OK', 'an ICU locale with keywords is the same on both servers');
+}
+
 # 2. Move the clients.
 my $second = application_start('new1');
 ok($g->halt($first), 'the application wrote on old1 up to here');

@@ -23,6 +23,7 @@
 #include "node/names.h"
 #include "query/catalog.h"
 #include "query/locale.h"
+#include "server/compat_values.h"
 
 /* The columns are the fields of RpSponsorSize. A node has an origin for each member. */
 /* clang-format off */
@@ -163,10 +164,14 @@ locale_compare(const List *there)
 		const char *option = TextDatumGetCString(rp_column(i, 1));
 		const char *ours = SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 2);
 		const char *theirs = list_nth(there, 3 * i + 1);
+		bool is_same =
+			strcmp(TextDatumGetCString(rp_column(i, 3)), list_nth(there, 3 * i + 2)) == 0;
 
+		if (strcmp(option, "ICU_LOCALE") == 0 && ours != NULL && theirs[0] != '\0')
+			is_same |= strcmp(ours, rp_icu_locale_stored(theirs)) == 0;
 		if (theirs[0] != '\0')
 			appendStringInfo(&hint, " %s %s", option, quote_literal_cstr(theirs));
-		if (strcmp(TextDatumGetCString(rp_column(i, 3)), list_nth(there, 3 * i + 2)) != 0)
+		if (!is_same)
 			appendStringInfo(&detail, "%s%s is \"%s\" here, but \"%s\" at the sponsor",
 							 detail.len > 0 ? "; " : "", option, ours != NULL ? ours : "", theirs);
 	}

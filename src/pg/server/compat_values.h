@@ -9,6 +9,7 @@
 
 #include "access/htup_details.h"
 #include "funcapi.h"
+#include "utils/pg_locale.h"
 #include "utils/regproc.h"
 #if PG_VERSION_NUM >= 160000
 #include "varatt.h"
@@ -108,5 +109,21 @@ rp_qualified_name(const char *name)
 #else
 #define rp_range_make(type, lower, upper) make_range(type, lower, upper, false)
 #endif
+
+/*
+ * Return an ICU locale as CREATE DATABASE would store it. From PostgreSQL 16 on, that is a language
+ * tag: de-u-co-phonebk for de@collation=phonebook.
+ */
+static inline const char *
+rp_icu_locale_stored(const char *locale)
+{
+#if PG_VERSION_NUM >= 160000 && defined(USE_ICU)
+	const char *tag = icu_language_tag(locale, DEBUG1);
+
+	return tag != NULL ? tag : locale;
+#else
+	return locale;
+#endif
+}
 
 #endif /* RP_SERVER_COMPAT_VALUES_H */
