@@ -14,6 +14,10 @@
  * them. A write never loses to one that it has read. And a bit is missing only if a conflict was
  * reported.
  *
+ * The holder can be lost once, before its change has reached any other node, and can come back.
+ * Meanwhile a second holder answers, which has only the changes of the node. No client waits for
+ * the lost holder. A transaction that has read its change fails, and the client begins a new one.
+ *
  * With `plants`, the program makes mistakes on purpose, one at a time, and must find each.
  *
  * Exit status: 0 if everything is right, 1 if not, with the events that led there.
@@ -39,12 +43,14 @@ typedef enum Plant
 	NO_COMMITTING, /* only the mark of a complete commit is looked at */
 	NO_AWAIT,      /* a client commits before its node has applied what it has read */
 	NO_OLD_ROW,    /* the holder compares only versions */
+	KEEPS_DEBT,    /* a session goes on demanding what a lost holder has shown */
+	FORGETS_OWN,   /* a transaction no longer waits for what a lost holder has shown to it */
 	N_PLANTS
 } Plant;
 
 static const char *const plant_names[N_PLANTS] = {"nothing",    "no_lock",       "no_demand",
 												  "no_refetch", "no_committing", "no_await",
-												  "no_old_row"};
+												  "no_old_row", "keeps_debt",    "forgets_own"};
 
 typedef enum Phase
 {
@@ -64,7 +70,15 @@ typedef struct Client
 	uint8_t phase;
 	uint8_t demanded; /* number of the node's commits that the answer includes */
 	uint8_t read;     /* the bits of the row */
+	uint8_t owes;     /* its session has read the holder's change */
 } Client;
+
+typedef enum Holder
+{
+	RUNS,
+	IS_LOST,
+	IS_BACK
+} Holder;
 
 typedef struct Change
 {
@@ -88,7 +102,8 @@ typedef struct State
 	uint8_t holder_stamp; /* of its own change; 0: not made yet */
 	uint8_t passed;       /* the node has passed over that change */
 	uint8_t conflict;
-	uint8_t unused;
+	uint8_t holder; /* Holder */
+	uint8_t unused[6];
 } State;
 
 _Static_assert(sizeof(State) % 8 == 0, "the hash covers the whole state");
@@ -117,12 +132,42 @@ needed(const State *state)
 																			  : state->marked;
 }
 
+/* Answer the request of a client. Returns false if no holder can. */
+static bool
+answer(const State *state, Client *client)
+{
+	if (state->holder == IS_LOST)
+	{
+		client->read = state->commits > 0 ? state->log[state->commits - 1].bits : 0;
+		return !client->owes;
+	}
+	client->read = state->row;
+	client->owes |= (state->row & HOLDER_BIT) != 0;
+	return state->applied >= client->demanded || model_plant == NO_DEMAND;
+}
+
+/* Deal with what a client has read on the lost holder. Returns false if its transaction fails. */
+static bool
+debt_review(Client *client)
+{
+	if ((client->read & HOLDER_BIT) != 0 && model_plant != FORGETS_OWN)
+	{
+		*client = (Client) {BEGINS, .owes = 1};
+		return false;
+	}
+	client->owes = model_plant == KEEPS_DEBT;
+	return true;
+}
+
 /* Take the next step of a client. Returns false if it has to wait. */
 static bool
 client_step(State *state, int c)
 {
 	Client *client = &state->clients[c];
 
+	if (state->holder == IS_LOST && client->owes && client->phase <= HAS_NEWEST &&
+		!debt_review(client))
+		return true;
 	switch ((Phase) client->phase)
 	{
 		case BEGINS:
@@ -130,9 +175,8 @@ client_step(State *state, int c)
 			break;
 		case ASKS:
 		case ASKS_AGAIN:
-			if (state->applied < client->demanded && model_plant != NO_DEMAND)
+			if (!answer(state, client))
 				return false;
-			client->read = state->row;
 			break;
 		case SCANNED:
 			if (any_in(state, LOCKED, COMMITTING) && model_plant != NO_LOCK)
@@ -144,7 +188,7 @@ client_step(State *state, int c)
 			client->demanded = needed(state);
 			break;
 		case HAS_NEWEST:
-			if ((client->read & HOLDER_BIT) != 0 && !state->passed && model_plant != NO_AWAIT)
+			if (client->owes && !state->passed && model_plant != NO_AWAIT)
 				return false;
 			break;
 		case COMMITTING:
@@ -193,6 +237,7 @@ explore(State state, int depth)
 {
 	State next = state;
 	const char *wrong;
+	bool any_moves = false;
 
 	if (!seen_is_new(&state, sizeof(state)))
 		return true;
@@ -201,9 +246,23 @@ explore(State state, int depth)
 		return model_wrong("an update is lost, and no conflict was reported", depth);
 	for (int c = 0; c < CLIENTS; c++, next = state)
 	{
-		if (client_step(&next, c) && !follow(next, depth, "takes a step", c))
+		if (!client_step(&next, c))
+			continue;
+		any_moves = true;
+		if (!follow(next, depth, "takes a step", c))
 			return false;
 	}
+	if (state.holder == IS_LOST)
+	{
+		if (!any_moves && any_in(&state, BEGINS, VISIBLE))
+			return model_wrong("a client waits for a lost holder", depth);
+		next.holder = IS_BACK;
+		return follow(next, depth, "the holder comes back", -1);
+	}
+	next.holder = IS_LOST;
+	if (state.holder == RUNS && !state.passed && !follow(next, depth, "the holder is lost", -1))
+		return false;
+	next = state;
 	if (state.applied < state.commits && (wrong = holder_apply(&next)) != NULL)
 		return model_wrong(wrong, depth);
 	if (state.applied < state.commits && !follow(next, depth, "the holder applies a change", -1))
