@@ -36,6 +36,24 @@ cases([qw(a b)],
 			'and the holder reports the update that it has not seen');
 	},
 
+	'A client is told to retry if the holder is ahead by a schema change' => sub {
+		my ($g) = @_;
+		my @changes = ('DROP v', 'RENAME v TO w', 'ALTER v TYPE text', 'ALTER id TYPE bigint', 'OWNER TO heir',
+			'DROP id, ADD PRIMARY KEY (v, k)', 'RENAME TO renamed', 'SET SCHEMA elsewhere');
+
+		$g->ddl(join ';', 'CREATE ROLE heir; CREATE SCHEMA elsewhere',
+			map { "CREATE TABLE t$_ (id int PRIMARY KEY, v int, k int); INSERT INTO t$_ VALUES (1, 1, 1)" } keys @changes);
+		place($g, 'a', map { "t$_" } keys @changes);
+		$g->sql('b', 'SELECT replp2p.pause_apply()');
+		while (my ($i, $change) = each @changes)
+		{
+			$g->sql('a', "ALTER TABLE t$i $change");
+			like($g->sql_as('postgres', 'b', "UPDATE t$i SET v = 2 WHERE id = 1; SELECT max(v), max(id) FROM t$i"),
+				qr/(ERROR:  40001.*){2}/s, $change);
+		}
+		$g->sql('b', 'SELECT replp2p.resume_apply()');
+	},
+
 	# Nothing would check its key, and it would replace a row.
 	'A statement routes no row to a shell that is attached while it runs' => sub {
 		my ($g) = @_;

@@ -71,7 +71,8 @@ foreach my $name ($donor, $copier, $third)
 	is(app($name, "SET lock_timeout = '1min'; ALTER TABLE big ADD from_$name int"), "\n", "a schema change on $name does not wait for the copy");
 	$g->sync;
 }
-is($g->sql($third, q{SELECT count(*) FROM replp2p.health() WHERE check_name = 'placements' AND status <> 'OK'}), 0, 'a move is no finding');
+like($g->findings($third, 'placements'), qr/replicas on 1 nodes, and 2 are wanted/, 'a replica counts only when it is complete');
+ok($g->wait_until(sub { $g->findings($copier, 'placements') =~ /has failed \d+ times/ }), 'a copy that keeps giving way is a finding');
 
 # The donor is ahead by a schema change, after which the names of the columns still fit.
 $worker = copying();
@@ -102,7 +103,7 @@ $reader->quit;
 settled('big', 2, 'the node keeps its replica');
 unlike(slurp_file($g->node($copier)->logfile, $logged), qr/deadlock detected/, 'without a deadlock');
 
-# The worker ends before the last step of a fill, for which a writer waits. The next worker needs the writer's lock.
+# A writer waits for the last step of a fill, and another process needs its lock. Then the worker ends.
 $g->sql($donor, "SELECT replp2p.set_placement('big', nodes => '{$donor}')");
 settled('big', 1, 'the replica is dropped');
 $g->eventually($copier, q{SELECT pg_relation_size('big_1') = 0});
@@ -116,11 +117,11 @@ $holder->quit;
 $g->eventually($copier, 'SELECT count(*) = 1 FROM replp2p.aside_tables WHERE copying');
 my $writer = $g->psql($copier, "UPDATE big SET x = 6 WHERE id = 2;\n");
 $g->eventually($copier, "SELECT wait_event_type = 'Extension' FROM pg_stat_activity WHERE application_name = '$writer->{application}'");
+$g->sql($copier, 'BEGIN; LOCK TABLE big_1; COMMIT');
 $g->sql($copier, q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'replp2p placement'});
 $g->sql($copier, 'SELECT replp2p.resume_apply()');
-$g->sql($copier, 'BEGIN; LOCK TABLE big_1; COMMIT');	# as the next worker does, which may start late
 $writer->{handle}->finish;
-like($writer->{output}, qr/Another process needs a lock/, 'a writer that waits for an interrupted fill gives way');
+like($writer->{output}, qr/Another process needs a lock/, 'a writer that waits for a fill gives way');
 settled('big', 2, 'and the next fill is complete');
 
 # A table is locked for longer than the health worker would wait.

@@ -209,7 +209,7 @@ is($g->sql('a', 'SELECT acc.n, plain.n FROM acc, plain WHERE acc.id = 71 AND pla
 
 # A holder whose table is another one.
 $g->ddl_alone($_, 'ALTER TABLE job DROP runs, ADD runs text') foreach 'a', 'b';
-like(on_c('SELECT runs FROM job WHERE id = 1; SELECT max(runs) FROM job'), qr/(42804: table "job" has another definition on node.*){2}/s, 'rows that do not fit are refused');
+like(on_c('SELECT runs FROM job WHERE id = 1; SELECT max(runs) FROM job'), qr/(40001: table "job" has another definition on node.*){2}/s, 'rows that do not fit are refused');
 $g->sql('a', 'DROP TABLE job');
 
 # A holder computes for no client what its collation would sort differently.

@@ -1,6 +1,6 @@
 /*
  * check_placements.c
- *	  Checks whether this node can reach the nodes that have the replicas of placed tables.
+ *	  Checks whether placed tables have all their replicas, and whether this node can reach them.
  */
 #include "postgres.h"
 
@@ -10,7 +10,11 @@
 #include "placement/connection.h"
 #include "placement/places.h"
 #include "placement/shell.h"
+#include "placement/state.h"
 #include "placement/table_lock.h"
+
+/* A step of the placement worker is reported when it has failed so often. */
+#define REPORTED_FAILURES 3
 
 /* What can be wrong with the replicas of a table, the worst first. */
 typedef enum Trouble
@@ -19,7 +23,8 @@ typedef enum Trouble
 	NO_REPLICA,
 	REPLICA_UNREACHABLE,
 	TABLE_LOCKED,
-	TOO_FEW_REPLICAS,
+	TOO_FEW_NODES,
+	REPLICA_MISSING,
 	REPLICA_RETAINED,
 	NO_TROUBLE
 } Trouble;
@@ -33,7 +38,9 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
 	const char *missing = NULL;
 	bool any = !table->is_listed;
-	uint32 replicas = 0;
+	/* this node can be listed with a replica that it lacks */
+	uint32 replicas = rp_places_holders(checkup->view, &table->placement, NULL) -
+					  (table->step == P2P_PLACE_SAY_FILLS);
 	int holder;
 	ListCell *cell;
 
@@ -41,7 +48,6 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	{
 		const RpPlace *place = lfirst(cell);
 
-		replicas += place->mark != P2P_PLACE_NONE && !place->drained;
 		if (place->mark != P2P_PLACE_HOLDS)
 			continue;
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
@@ -87,11 +93,30 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	}
 	*detail = psprintf("table \"%s\" has replicas on %u nodes, and %u are wanted", name, replicas,
 					   table->placement.wanted);
-	/* if there are enough nodes, the missing replicas are about to be filled */
-	return Max(replicas, rp_places_usable(checkup->view, &table->placement)) <
-				   table->placement.wanted
-			   ? TOO_FEW_REPLICAS
-			   : NO_TROUBLE;
+	if (replicas >= table->placement.wanted)
+		return NO_TROUBLE;
+	return rp_places_usable(checkup->view, &table->placement) < table->placement.wanted
+			   ? TOO_FEW_NODES
+			   : REPLICA_MISSING;
+}
+
+/* Report a table for which the placement worker keeps failing. */
+static void
+failure_find(RpCheckup *checkup)
+{
+	RpPlacementFailure failure;
+	const char *name;
+
+	LWLockAcquire(&checkup->node->placement->job.lock, LW_SHARED);
+	failure = checkup->node->placement->failure;
+	LWLockRelease(&checkup->node->placement->job.lock);
+	if (failure.count < REPORTED_FAILURES || (name = get_rel_name(failure.relation)) == NULL)
+		return;
+	rp_error_hide(&failure.error);
+	rp_finding(&checkup->out, WARNING_STATUS,
+			   "Remove the cause: see the server log. This is retried automatically.",
+			   "this node has failed %u times to create or drop a replica of table \"%s\": %s",
+			   failure.count, name, failure.error.message);
 }
 
 /*
@@ -110,9 +135,11 @@ rp_check_placements(RpCheckup *checkup)
 			"Bring that node back. Otherwise another one gets the replica after "
 			"replp2p.replace_after.",
 		[TABLE_LOCKED] = "Let that transaction end. See pg_stat_activity and pg_prepared_xacts.",
-		[TOO_FEW_REPLICAS] =
-			"Add a node, or let a drained one have replicas again: replp2p.drain_node() with "
-			"drained => false.",
+		[TOO_FEW_NODES] =
+			"Add a node, name other nodes in replp2p.set_placement(), or let a drained one have "
+			"replicas again: replp2p.drain_node() with drained => false.",
+		[REPLICA_MISSING] = "replp2p.placements shows which node is to get one. If this stays, see "
+							"replp2p.health() on that node.",
 		[REPLICA_RETAINED] =
 			"Move the publication or subscription to another node. "
 			"This node drops its replica then. Give an excluded table to all nodes again, and "
@@ -138,4 +165,5 @@ rp_check_placements(RpCheckup *checkup)
 					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble])
 										   : "");
 	}
+	failure_find(checkup);
 }

@@ -45,7 +45,7 @@ const RpCheck rp_checks[] = {
 	{"log_size", rp_check_log_size, "the change logs are within replp2p.max_log_size", true},
 	{"tables", rp_check_tables, "all tables are replicated"},
 	{"placements", rp_check_placements,
-	 "all replicas of tables that are not on all nodes can be reached"},
+	 "all replicas of tables that are not on all nodes exist, and can be reached"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},

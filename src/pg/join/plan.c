@@ -188,9 +188,17 @@ table_exclude(Oid relation)
  * active. Needs an open catalog.
  */
 static void
-table_set_aside(Oid relation, bool placed)
+table_set_aside(const RpJoin *join, Oid relation, bool placed)
 {
-	rp_aside_add(relation, placed ? RP_ASIDE_PLACED : RP_ASIDE_BY_REQUEST);
+	RpArg args[] = {rp_arg_oid(relation)};
+
+	if (!placed)
+		rp_aside_add(relation, RP_ASIDE_BY_REQUEST);
+	else if (join->differences || rp_catalog_run("SELECT WHERE pg_catalog.pg_relation_size($1) > 0",
+												 SPI_OK_SELECT, args, lengthof(args)) > 0)
+		rp_aside_add(relation, RP_ASIDE_PLACED);
+	else /* the blocks that clients will add must not pass for rows of a former replica */
+		rp_aside_add(relation, RP_ASIDE_EMPTIED);
 }
 
 /* Compare tables by size. The larger ones come first, and so are copied first. */
@@ -222,7 +230,7 @@ rp_join_plan_make(RpJoin *join, const uint8 hash[P2P_HASH_SIZE], List *tables)
 		if (table->excluded)
 			table_exclude(rp_join_table_here(table));
 		else if (table->aside)
-			table_set_aside(rp_join_table_here(table), table->placed);
+			table_set_aside(join, rp_join_table_here(table), table->placed);
 		else if (!table->of_extension || join->differences)
 			table_plan(table, rp_join_table_here(table));
 	}

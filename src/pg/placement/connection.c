@@ -73,11 +73,17 @@ rp_holder_service(RpNode *node, int slot)
 }
 
 bool
+rp_holder_is_lost(RpNode *node, int slot)
+{
+	return slot <= RP_SELF || node->members[slot].status != RP_MEMBER_ADMITTED ||
+		   rp_peer_is_cut(node->members[slot].name) || rp_detector_has_died(node, slot) ||
+		   rp_holder_service(node, slot) == P2P_SERVICE_NONE;
+}
+
+bool
 rp_holder_is_reachable(RpNode *node, int slot)
 {
-	return slot > RP_SELF && node->members[slot].status == RP_MEMBER_ADMITTED &&
-		   !rp_peer_is_cut(node->members[slot].name) && !rp_detector_has_died(node, slot) &&
-		   rp_holder_service(node, slot) != P2P_SERVICE_NONE &&
+	return !rp_holder_is_lost(node, slot) &&
 		   (connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
 }
 
@@ -115,10 +121,10 @@ connection_close(Connection *connection)
 
 /* Callback of a connection that waits: should it give up? */
 static bool
-holder_is_lost(void *connection)
+wait_is_futile(void *connection)
 {
 	return ProcDiePending ||
-		   rp_detector_has_died(rp_node_current(), (int) ((Connection *) connection - connections));
+		   rp_holder_is_lost(rp_node_current(), (int) ((Connection *) connection - connections));
 }
 
 /* Connect to a member. If that fails, *error says why. */
@@ -143,7 +149,7 @@ connection_open(RpNode *node, int slot, char **error)
 	MemoryContextSwitchTo(old);
 	if (connection->session != NULL)
 	{
-		rp_peer_session_watch(connection->session, holder_is_lost, connection);
+		rp_peer_session_watch(connection->session, wait_is_futile, connection);
 		return true;
 	}
 	*error = pstrdup(*error);

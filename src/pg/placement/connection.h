@@ -23,6 +23,11 @@ typedef struct RpHandle
 } RpHandle;
 
 /*
+ * Return whether the member in `slot` is not worth waiting for: it has died, is cut off, has lost
+ * its state, or is no member any more.
+ */
+bool rp_holder_is_lost(RpNode *node, int slot);
+/*
  * Return whether the member in `slot` is likely to answer a FETCH request. This does not connect to
  * the member.
  */

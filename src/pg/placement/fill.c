@@ -26,6 +26,10 @@
  * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its
  * lock also keeps the table from being rewritten after the second snapshot. A schema change that
  * waits for a lock cancels the copy (node/blockers.c).
+ *
+ * The donor can be lost at any step, so each wait watches it. Up to step 4, the transaction aborts.
+ * In step 5, the rows may contain changes that no other member has. Then they become leftovers,
+ * which the worker drops before it begins again.
  */
 #include "postgres.h"
 
@@ -38,6 +42,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "link/answer.h"
 #include "node/applied.h"
 #include "node/at_commit.h"
 #include "node/fences.h"
@@ -45,7 +50,9 @@
 #include "node/released.h"
 #include "node/worker.h"
 #include "placement/access.h"
+#include "placement/connection.h"
 #include "placement/fill.h"
+#include "placement/order.h"
 #include "placement/shell.h"
 #include "placement/state.h"
 #include "placement/table_lock.h"
@@ -54,6 +61,7 @@
 #include "schema/table_changes.h"
 #include "server/compat_origins.h"
 #include "support/crashpoint.h"
+#include "support/monotonic.h"
 #include "support/wait.h"
 #include "tables/excluded.h"
 #include "tables/repack.h"
@@ -67,6 +75,41 @@
 /* Maximum attempts to get a snapshot of the donor that shows the changes skipped here. */
 #define SNAPSHOTS 100
 #define SNAPSHOT_PAUSE_MS 100
+/* Timeout for each reply of the donor while writers wait for the lock of step 2. */
+#define LOCKED_PATIENCE_MS (3 * RP_ANSWER_PACE_MS)
+/* Interval at which a wait for apply checks the donor. */
+#define WATCH_US 200000
+
+/* Callback of rp_peer_session_watch(). */
+static bool
+donor_is_lost(void *fill)
+{
+	return rp_holder_is_lost(((RpReplicaFill *) fill)->node, ((RpReplicaFill *) fill)->donor);
+}
+
+static void
+donor_open(RpReplicaFill *fill, RpJoin *join)
+{
+	rp_join_donor_open(join);
+	rp_peer_session_watch(join->donor, donor_is_lost, fill);
+}
+
+/* Wait until this node has applied a vector of the donor. ERROR if it is lost with the donor. */
+static void
+donor_await(const RpReplicaFill *fill, const P2pVector *vector)
+{
+	RpNode *node = fill->node;
+
+	while (!rp_captured_vector_await(node, vector, rp_monotonic_us() + WATCH_US))
+	{
+		if (rp_holder_is_lost(node, fill->donor) && !rp_order_can_reach(node, vector))
+			ereport(
+				ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
+				errmsg("node \"%s\" was lost during the copy, with changes that no other node has",
+					   node->members[fill->donor].name),
+				errhint("This is tried again."));
+	}
+}
 
 /* Return the names of the key's columns, quoted and separated by commas. */
 static char *
@@ -88,11 +131,12 @@ key_names(Oid relation)
  * is such a change, apply waits for the lock here, which cancels the copy.
  */
 static void
-definition_await(RpJoin *later)
+definition_await(const RpReplicaFill *fill, RpJoin *later)
 {
 	rp_join_snapshot_take(later, LOCK_WAIT_MS);
 	rp_join_snapshot_end(later);
-	(void) rp_captured_vector_await(later->node, &later->vector, RP_NO_DEADLINE);
+	RP_CRASH_POINT("fill_awaits_donor");
+	donor_await(fill, &later->vector);
 }
 
 /* Take a snapshot that shows everything up to a vector. */
@@ -140,9 +184,10 @@ lock_prepare(RpNode *node)
 }
 
 void
-rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
+rp_replica_fill(RpReplicaFill *fill, Oid relation)
 {
-	RpJoin *first = rp_join_for_member(node, slot);
+	RpNode *node = fill->node;
+	RpJoin *first = rp_join_for_member(node, fill->donor);
 	RpJoin *later = rp_join_for_donor(first, &first->donor_id, first->donor_name, first->donor_dsn);
 	Relation rel = table_open(relation, RowExclusiveLock);
 	P2pCopy *copy = palloc(sizeof(P2pCopy));
@@ -156,7 +201,7 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	(void) rp_name_pin(relation);
 	rp_barrier(node, BARRIER_MS);
 	rp_vector_captured(node, passed);
-	rp_join_donor_open(first);
+	donor_open(fill, first);
 	snapshot_take(first, passed);
 	rp_join_request(copy, P2P_COPY_ROWS, rel);
 	copy->end_block = P2P_COPY_TO_END;
@@ -164,9 +209,10 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 	access = rp_access_begin(relation, RP_ACCESS_FILL);
 	(void) rp_join_copy_rows(first, copy, rel); /* step 1 */
 	rp_access_end(access);
-	rp_join_donor_open(later);
-	definition_await(later);
+	donor_open(fill, later);
+	definition_await(fill, later);
 
+	first->patience_ms = later->patience_ms = LOCKED_PATIENCE_MS;
 	rp_placement_lock(node, relation, ExclusiveLock, lock_prepare);
 	if (rp_repack_trigger(rel) >= 0) /* it has not fired for the copied rows */
 		rp_repack_absent_required();
@@ -185,19 +231,20 @@ rp_replica_fill(RpNode *node, int slot, Oid relation, P2pVector *shown)
 		SPI_OK_UPDATE, args, lengthof(args));
 	rp_shells_changed(relation);
 	table_close(rel, NoLock);
-	*shown = later->vector;
+	fill->shown = later->vector;
 	/* no later change here gets a stamp that is less than those of the rows (join/write.c) */
 	replorigin_session_origin_lsn = (XLogRecPtr) Max(later->stamp, 1);
 	RP_CRASH_POINT("table_copied");
 }
 
 void
-rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
+rp_replica_fill_end(const RpReplicaFill *fill, Oid relation)
 {
+	RpNode *node = fill->node;
 	RpArg args[] = {rp_arg_oid(relation)};
 
 	Assert(!IsTransactionState());
-	(void) rp_captured_vector_await(node, shown, RP_NO_DEADLINE);
+	donor_await(fill, &fill->shown);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* unless somebody has set it aside again */
@@ -206,6 +253,24 @@ rp_replica_fill_end(RpNode *node, Oid relation, const P2pVector *shown)
 	rp_fence_set(RP_FENCE_FILLED);
 	rp_shells_changed(relation);
 	rp_members_changed(node);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	ConditionVariableBroadcast(&node->placement->filled_cv);
+}
+
+/*
+ * This takes no lock, which a reader could deny for hours. So a transaction of apply may still
+ * write to such a table. Its rows are leftovers, too.
+ */
+void
+rp_replica_fills_abandon(RpNode *node)
+{
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (rp_catalog_execute(
+			"UPDATE replp2p.aside_tables SET copying = false WHERE placed AND copying",
+			SPI_OK_UPDATE, NULL, 0) > 0)
+		rp_shells_changed(InvalidOid);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	ConditionVariableBroadcast(&node->placement->filled_cv);

@@ -22,7 +22,13 @@
  * shell, or of schema changes. So the first request of a session demands all commits, and so does
  * the first one after such a change.
  *
- * contrib/sim/fetch tries the first two rules in every order of events.
+ * What a holder has shown to a session is a debt until this node has applied it. Other holders must
+ * apply it before they answer, and the session's writes wait for it. But a holder can be lost with
+ * changes that no other member has. A transaction that has seen these fails. The later transactions
+ * of its session owe only what the other members have applied. Their writes are concurrent with the
+ * lost changes, like those of any other session.
+ *
+ * contrib/sim/fetch tries the first two rules, and the loss of a holder, in every order of events.
  */
 #include "postgres.h"
 
@@ -33,10 +39,13 @@
 #include "nodes/bitmapset.h"
 #include "utils/memutils.h"
 
+#include "membership/member_states.h"
 #include "membership/others.h"
 #include "node/applied.h"
 #include "node/progress.h"
+#include "node/released.h"
 #include "node/schema_state.h"
+#include "placement/connection.h"
 #include "placement/order.h"
 #include "placement/shell.h"
 #include "placement/state.h"
@@ -81,8 +90,16 @@ static struct
 	uint64 catalog_changes;
 } demanded;
 
-/* What this session has seen in answers, and this node may not have applied. */
-static P2pVector owed;
+/* What this session has seen in the answers of one holder, and this node may not have applied. */
+typedef struct Debt
+{
+	P2pOrigin holder;
+	P2pVector vector;
+	bool is_open;    /* false: the entry is unused */
+	bool is_current; /* the current transaction has had an answer */
+} Debt;
+
+static List *debts = NIL; /* in TopMemoryContext */
 
 static uint32
 table_bucket(Oid relid)
@@ -142,6 +159,10 @@ rp_order_prepared(RpNode *node)
 void
 rp_order_commit_end(XLogRecPtr lsn)
 {
+	ListCell *cell;
+
+	foreach(cell, debts)
+		((Debt *) lfirst(cell))->is_current = false;
 	/* the transaction around COMMIT PREPARED can fail after that has been flushed */
 	if (XLogRecPtrIsInvalid(lsn) && bms_is_member(PREPARED_BUCKET, written.buckets))
 		lsn = GetFlushRecPtr(NULL);
@@ -199,6 +220,113 @@ captured_position(RpNode *node)
 	return position;
 }
 
+/*
+ * Collect what this node and the members that are not lost have. Each of them applies changes in
+ * causal order, so *applied includes all that its changes depend on.
+ */
+static void
+survivors_have(RpNode *node, P2pVector *stored, P2pVector *applied)
+{
+	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
+	P2pNodeState *state = palloc_object(P2pNodeState);
+
+	rp_vector_stored(node, stored);
+	rp_vector_applied(node, applied);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		if (rp_holder_is_lost(node, slot) || !rp_state_read(node, slot, memory, state))
+			continue;
+		(void) p2p_vector_merge(stored, &state->stored);
+		(void) p2p_vector_merge(applied, &state->ack);
+	}
+	(void) p2p_vector_merge(stored, applied);
+	pfree(state);
+	pfree(memory);
+}
+
+bool
+rp_order_can_reach(RpNode *node, const P2pVector *vector)
+{
+	P2pVector stored;
+	P2pVector applied;
+
+	survivors_have(node, &stored, &applied);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		const P2pOrigin *origin = &node->members[slot].origin;
+		RpOriginProgress progress = rp_origin_progress(node, slot);
+
+		if (progress.void_seq != 0 && p2p_vector_get(vector, origin) >= progress.void_seq)
+			return false;
+	}
+	return rp_vector_covers(node, &stored, vector);
+}
+
+/* Reduce a debt whose holder is lost to what can still arrive. */
+static void
+debt_reduce(RpNode *node, Debt *debt)
+{
+	P2pVector stored;
+	P2pVector applied;
+
+	if (rp_order_can_reach(node, &debt->vector))
+		return;
+	if (debt->is_current)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("this transaction has read changes that only a lost node has"),
+				errhint("Run the transaction again. Another node with a replica is asked then."));
+	survivors_have(node, &stored, &applied);
+	p2p_vector_meet(&debt->vector, &applied);
+}
+
+/* Close the debts that this node has applied, and merge the others into *owed. */
+static void
+debts_collect(RpNode *node, P2pVector *owed)
+{
+	ListCell *cell;
+
+	foreach(cell, debts)
+	{
+		Debt *debt = lfirst(cell);
+
+		if (debt->is_open && rp_holder_is_lost(node, rp_member_by_origin(node, &debt->holder)))
+			debt_reduce(node, debt);
+		debt->is_open = debt->is_open && rp_others_lacking(node, &debt->vector) > 0;
+		if (debt->is_open && !p2p_vector_merge(owed, &debt->vector))
+			rp_codec_refuse();
+	}
+}
+
+/* Return the open debt to a holder. A new one is empty. */
+static Debt *
+debt_open(const P2pOrigin *holder)
+{
+	Debt *unused = NULL;
+	ListCell *cell;
+
+	foreach(cell, debts)
+	{
+		Debt *debt = lfirst(cell);
+
+		if (!debt->is_open)
+			unused = debt;
+		else if (p2p_origin_equal(&debt->holder, holder))
+			return debt;
+	}
+	if (unused == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		unused = palloc0_object(Debt);
+		debts = lappend(debts, unused);
+		MemoryContextSwitchTo(old);
+	}
+	unused->holder = *holder;
+	unused->is_open = true;
+	p2p_vector_clear(&unused->vector);
+	return unused;
+}
+
 XLogRecPtr
 rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
 {
@@ -218,24 +346,24 @@ rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen)
 	}
 	rp_vector_applied(node, seen);
 	(void) p2p_vector_set(seen, &node->members[RP_SELF].origin, demanded.own.seq);
-	if (owed.count > 0 && rp_others_lacking(node, &owed) == 0)
-		p2p_vector_clear(&owed);
-	(void) p2p_vector_merge(seen, &owed);
+	debts_collect(node, seen);
 	return demanded.own.lsn;
 }
 
 void
-rp_order_answered(RpNode *node, const P2pVector *vector)
+rp_order_answered(RpNode *node, int slot, const P2pVector *vector)
 {
 	uint64 has = p2p_vector_get(vector, &node->members[RP_SELF].origin);
 	Position now = captured_position(node);
+	Debt *debt = debt_open(&node->members[slot].origin);
 
 	if (has >= demanded.next.seq)
 	{
 		demanded.own = has >= now.seq ? now : demanded.next;
 		demanded.next = now;
 	}
-	if (!p2p_vector_merge(&owed, vector))
+	debt->is_current = true;
+	if (!p2p_vector_merge(&debt->vector, vector))
 		rp_codec_refuse();
 }
 
@@ -267,45 +395,61 @@ waits_for_us(pid_t waiting, int depth)
 	return false;
 }
 
-static void
-vector_await(RpNode *node, const P2pVector *vector)
+/*
+ * Wait a moment for this node to apply a vector, and return whether it has. *progress_us: when
+ * apply has last approached the vector.
+ */
+static bool
+vector_poll(RpNode *node, const P2pVector *vector, int64 *progress_us)
 {
-	int64 progress_us = rp_monotonic_us();
-
 	Assert(IsTransactionState()); /* an abort must not wait */
-	while (rp_others_lacking(node, vector) > 0 &&
-		   !rp_applied_await(node, vector, rp_monotonic_us() + DEADLOCK_LOOK_US))
-	{
-		if (rp_apply_works_on(node, vector) &&
-			waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
-			ereport(ERROR, errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
-					errdetail("This transaction has read rows on another node, and waits until "
-							  "this node has applied as much. The apply worker waits for a lock of "
-							  "this transaction."),
-					errhint("Run the transaction again. To avoid this, use tables of which this "
-							"node has no replica before you write to others."));
-		if (rp_apply_approaches(node, vector))
-			progress_us = rp_monotonic_us();
-		if (rp_monotonic_us() - progress_us > RP_ORDER_PATIENCE_US)
-			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("this node lacks changes that this session has read on another node"),
-					errhint("Run the transaction again. replp2p.health() says why changes are not "
-							"applied here."));
-	}
+	if (rp_others_lacking(node, vector) == 0 ||
+		rp_applied_await(node, vector, rp_monotonic_us() + DEADLOCK_LOOK_US))
+		return true;
+	if (rp_apply_works_on(node, vector) &&
+		waits_for_us(node->workers[RP_WORKER_APPLY].pid, MAX_QUEUE))
+		ereport(ERROR, errcode(ERRCODE_T_R_DEADLOCK_DETECTED), errmsg("deadlock detected"),
+				errdetail("This transaction has read rows on another node, and waits until "
+						  "this node has applied as much. The apply worker waits for a lock of "
+						  "this transaction."),
+				errhint("Run the transaction again. To avoid this, use tables of which this "
+						"node has no replica before you write to others."));
+	if (rp_apply_approaches(node, vector))
+		*progress_us = rp_monotonic_us();
+	if (rp_monotonic_us() - *progress_us > RP_ORDER_PATIENCE_US)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("this node lacks changes that this session has read on another node"),
+				errhint("Run the transaction again. replp2p.health() says why changes are not "
+						"applied here."));
+	return false;
 }
 
 void
 rp_order_await(void)
 {
-	RpNode *node = owed.count > 0 ? rp_node_current() : NULL;
+	RpNode *node = debts != NIL ? rp_node_current() : NULL;
+	int64 progress_us;
+	P2pVector owed;
 
-	if (node != NULL)
-		vector_await(node, &owed);
-	p2p_vector_clear(&owed);
+	if (node == NULL)
+	{
+		list_free_deep(debts);
+		debts = NIL;
+		return;
+	}
+	progress_us = rp_monotonic_us();
+	do
+	{
+		p2p_vector_clear(&owed);
+		debts_collect(node, &owed);
+	} while (owed.count > 0 && !vector_poll(node, &owed, &progress_us));
 }
 
 void
 rp_order_await_schema(RpNode *node, const RpReading *reading)
 {
-	vector_await(node, &reading->schema);
+	int64 progress_us = rp_monotonic_us();
+
+	while (!vector_poll(node, &reading->schema, &progress_us))
+		;
 }

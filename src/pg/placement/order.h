@@ -58,14 +58,20 @@ void rp_order_commit_end(XLogRecPtr lsn);
  * Compute the vector that a holder must apply before it answers, and store it in *seen. The vector
  * covers everything that a local client can have seen, and all local commits up to the LSN
  * `needed`. May wait for capture. Returns the LSN up to which *seen actually covers the local
- * commits.
+ * commits. ERROR with SQLSTATE 40001 if the current transaction has seen changes that only lost
+ * members have.
  */
 XLogRecPtr rp_order_demand(RpNode *node, XLogRecPtr needed, P2pVector *seen);
 /*
- * Record that this session has received rows from a holder's snapshot with the given vector.
- * rp_order_await() later waits until this node has applied the vector.
+ * Record that this session has received rows from the holder in `slot`, in a snapshot with the
+ * given vector. rp_order_await() later waits until this node has applied the vector.
  */
-void rp_order_answered(RpNode *node, const P2pVector *vector);
+void rp_order_answered(RpNode *node, int slot, const P2pVector *vector);
+/*
+ * Return whether this node can apply a vector without the members that are lost, as far as the
+ * states of the others tell.
+ */
+bool rp_order_can_reach(RpNode *node, const P2pVector *vector);
 /*
  * Return whether rows that were fetched at `reading` may be stale, because this node has applied a
  * remote transaction that they do not include.
@@ -74,7 +80,8 @@ bool rp_order_is_ahead(RpNode *node, const RpReading *reading);
 /*
  * Wait until this node has applied all transactions that this session has seen in the answers of
  * holders. ERROR with SQLSTATE 40P01 if the apply worker waits for the current transaction, and
- * with 40001 if the apply worker makes no progress.
+ * with 40001 if the apply worker makes no progress, or if the current transaction has seen changes
+ * that only lost members have.
  */
 void rp_order_await(void);
 /*

@@ -278,13 +278,14 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 }
 
 /*
- * Note whether a table can have rows of a former replica. Returns false if a schema change has
- * locked it: its steps can wait. Waiting for the lock would block all other work of the health
- * worker.
+ * Note whether a table can have rows of a former replica. Those of a listed holder may be put to
+ * use, so an empty table does not count there. Returns false if a schema change has locked the
+ * table: its steps can wait. Waiting for the lock would block all other work of the health worker.
  */
 static bool
-rows_look(RpPlacedTable *table)
+rows_look(const RpNodeView *view, RpPlacedTable *table)
 {
+	P2pPlaceMark mark = rp_placement_mark(&table->placement, view->members[RP_SELF].given_name);
 	Relation rel;
 
 	if (!ConditionalLockRelationOid(table->relation, AccessShareLock))
@@ -292,7 +293,7 @@ rows_look(RpPlacedTable *table)
 	rel = try_relation_open(table->relation, NoLock);
 	if (rel != NULL)
 	{
-		table->has_garbage &= RelationGetNumberOfBlocks(rel) > 0;
+		table->has_garbage &= mark != P2P_PLACE_HOLDS || RelationGetNumberOfBlocks(rel) > 0;
 		relation_close(rel, NoLock);
 	}
 	UnlockRelationOid(table->relation, AccessShareLock);
@@ -334,7 +335,7 @@ rp_placed_tables(const RpNodeView *view, bool due)
 	{
 		RpPlacedTable *table = lfirst(cell);
 
-		if (due && !rows_look(table))
+		if (due && !rows_look(view, table))
 			continue;
 		step_find(view, table);
 		if (!due || table->replans || table->step != P2P_PLACE_REST || table->has_garbage ||

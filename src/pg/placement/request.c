@@ -46,6 +46,11 @@
 /* A holder that has just become active, or was just started, is known as such within this time. */
 #define NOTICE_US (2 * USECS_PER_SEC)
 
+/* A holder is usually ahead by a schema change, which waits here for the client's lock. */
+#define SCHEMA_HINT \
+	"Run the transaction again. If this continues, replp2p.health() says why a schema change is " \
+	"not applied here, and replp2p.verify() what differs."
+
 /* The snapshot of a view on one holder. */
 typedef struct Remote
 {
@@ -275,11 +280,10 @@ error_raise(RpRequest *request, P2pFetchResult result, const char *holder)
 	if (fields[0] == NULL || strlen(fields[0]) != 5 || fields[1] == NULL)
 		rp_codec_refuse();
 	if (result == P2P_FETCH_UNFIT)
-		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("table \"%s\" has another definition on node \"%s\"", request->shell->name,
 					   holder),
-				errdetail("That node says: %s.", fields[1]),
-				errhint("Run the statement again when the last schema change has arrived here."));
+				errdetail("That node says: %s.", fields[1]), errhint(SCHEMA_HINT));
 	ereport(ERROR,
 			errcode(MAKE_SQLSTATE(fields[0][0], fields[0][1], fields[0][2], fields[0][3],
 								  fields[0][4])),
@@ -340,7 +344,7 @@ holder_ask(RpNode *node, RpRequest *request, int slot, char **error)
 		return result;
 	}
 	if (is_new)
-		rp_order_answered(node, &reading->vector);
+		rp_order_answered(node, slot, &reading->vector);
 	if (remote != NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(request->view->memory);
@@ -389,6 +393,13 @@ candidates(RpNode *node, const RpShell *shell, bool listed)
 	return slots;
 }
 
+/* Return whether a result means that no member has answered, or none with a replica. */
+static bool
+is_fruitless(P2pFetchResult result)
+{
+	return result == 0 || result == P2P_FETCH_NO_REPLICA;
+}
+
 /* Return whether a result ends the search for a holder. */
 static bool
 is_final(P2pFetchResult result)
@@ -396,11 +407,14 @@ is_final(P2pFetchResult result)
 	return result == P2P_FETCH_ROWS || result == P2P_FETCH_UNFIT || result == P2P_FETCH_FAILED;
 }
 
-/* Ask members until the result is final. Otherwise return the most promising result. */
+/*
+ * Ask members until the result is final. Otherwise return the most promising result, or 0 if none
+ * has answered.
+ */
 static P2pFetchResult
 members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, char **error)
 {
-	P2pFetchResult best = P2P_FETCH_NO_REPLICA;
+	P2pFetchResult best = 0;
 	ListCell *cell;
 
 	foreach(cell, slots)
@@ -409,8 +423,8 @@ members_ask(RpNode *node, RpRequest *request, const List *slots, int *asked, cha
 
 		if (is_final(result))
 			return result;
-		if (result != 0)
-			best = Min(best, result);
+		if (result != 0 && (best == 0 || result < best))
+			best = result;
 	}
 	return best;
 }
@@ -439,6 +453,12 @@ failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 						  rp_holders_text(shell->relid)),
 				errhint("Run the transaction again. replp2p.health() says why changes are not "
 						"applied."));
+	if (best == P2P_FETCH_NO_REPLICA)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("no node that has answered has a replica of table \"%s\"", shell->name),
+				errdetail("The table may have been renamed, moved or dropped there: %s.",
+						  rp_holders_text(shell->relid)),
+				errhint(SCHEMA_HINT));
 	ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 			errmsg("could not reach a node that has a replica of table \"%s\"", shell->name),
 			error != NULL ? errdetail_internal("%s", error) : 0,
@@ -459,11 +479,13 @@ name_check(const RpShell *shell)
 
 /* An error can quote a row, too, but does not say how recent that is. Ask its holder. */
 static const RpReading *
-reading_ask(const RpRequest *failed, int slot)
+reading_ask(RpNode *node, const RpRequest *failed, int slot)
 {
 	RpRequest *request = rp_request_make(failed->shell, P2P_FETCH_OPEN, NIL);
+	char *error = NULL;
 
-	rp_request_send_to(request, slot);
+	if (holder_ask(node, request, slot, &error) != P2P_FETCH_ROWS)
+		loss_report(node, failed->shell, slot, error);
 	return &request->reading;
 }
 
@@ -506,49 +528,42 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 							 bound != NULL ? list_make1_int(bound->handle.slot)
 										   : candidates(node, shell, true),
 							 &slot, &error);
-		if (result == P2P_FETCH_NO_REPLICA && bound != NULL)
+		if (is_fruitless(result) && bound != NULL)
 			loss_report(node, shell, bound->handle.slot, error);
-		if (result == P2P_FETCH_NO_REPLICA)
-			result = members_ask(node, request, candidates(node, shell, false), &slot, &error);
+		if (is_fruitless(result))
+		{
+			P2pFetchResult unlisted =
+				members_ask(node, request, candidates(node, shell, false), &slot, &error);
+
+			result = is_fruitless(unlisted) ? result : unlisted;
+		}
 		if (is_final(result))
 			break;
 		if (result == P2P_FETCH_CATCHING_UP)
 			hope_us = rp_monotonic_us();
-		if (rp_monotonic_us() - hope_us >
-			(result == P2P_FETCH_NO_REPLICA ? NOTICE_US : RP_ORDER_PATIENCE_US))
+		if (rp_monotonic_us() - hope_us > (is_fruitless(result) ? NOTICE_US : RP_ORDER_PATIENCE_US))
 			failure_report(shell, result, error);
-		if (result == P2P_FETCH_NO_REPLICA)
+		if (is_fruitless(result))
 			rp_pause(ASK_AGAIN_MS, RP_WAIT_RETRY);
 	}
 	if (result != P2P_FETCH_UNFIT)
 		answer_check(node, request,
-					 result == P2P_FETCH_ROWS ? &request->reading : reading_ask(request, slot));
+					 result == P2P_FETCH_ROWS ? &request->reading
+											  : reading_ask(node, request, slot));
 	if (result == P2P_FETCH_FAILED || (result == P2P_FETCH_UNFIT && !may_be_unfit))
 		error_raise(request, result, node->members[slot].name);
 	return result == P2P_FETCH_ROWS;
 }
 
-void
-rp_request_send_to(RpRequest *request, int slot)
-{
-	char *error = NULL;
-	RpNode *node = rp_shell_node(request->shell);
-	P2pFetchResult result =
-		rp_holder_is_reachable(node, slot) ? holder_ask(node, request, slot, &error) : 0;
-
-	if (result != P2P_FETCH_ROWS)
-		failure_report(request->shell, result, error);
-}
-
-bool
-rp_is_shell_on(RpShell *shell, int slot)
+P2pFetchResult
+rp_replica_confirm(RpShell *shell, int slot)
 {
 	RpNode *node = rp_shell_node(shell);
 	char *error = NULL;
 
-	return rp_holder_is_reachable(node, slot) &&
-		   holder_ask(node, rp_request_make(shell, P2P_FETCH_CONFIRM, NIL), slot, &error) ==
-			   P2P_FETCH_SHELL;
+	if (!rp_holder_is_reachable(node, slot))
+		return 0;
+	return holder_ask(node, rp_request_make(shell, P2P_FETCH_CONFIRM, NIL), slot, &error);
 }
 
 void

@@ -53,12 +53,10 @@ RpRequest *rp_request_make(RpShell *shell, P2pFetchStep step, const List *column
  */
 bool rp_request_send(RpRequest *request, bool may_be_unfit);
 /*
- * Send a request to the member in `slot`, without trying other holders. ERROR if that member has no
- * replica or does not answer.
+ * Ask the member in `slot` to confirm that it has a replica. Returns P2P_FETCH_ROWS if it does,
+ * P2P_FETCH_SHELL if the table is a shell there, and 0 if it does not answer.
  */
-void rp_request_send_to(RpRequest *request, int slot);
-/* Return whether the member in `slot` answers that a table is a shell there. */
-bool rp_is_shell_on(RpShell *shell, int slot);
+P2pFetchResult rp_replica_confirm(RpShell *shell, int slot);
 /*
  * Fetch the next rows of a query from the holder. The previous answer must have ended with
  * P2P_MARK_MORE.

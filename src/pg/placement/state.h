@@ -19,6 +19,14 @@ typedef struct RpWritten
 	pg_atomic_uint64 lsn;        /* greatest end LSN of a finished commit */
 } RpWritten;
 
+/* A table for which steps of the placement worker have failed. */
+typedef struct RpPlacementFailure
+{
+	Oid relation; /* InvalidOid: there is none */
+	uint32 count;
+	RpError error; /* the last one */
+} RpPlacementFailure;
+
 /* A node's shared memory for placed tables. */
 typedef struct RpPlacementState
 {
@@ -33,6 +41,8 @@ typedef struct RpPlacementState
 	pg_atomic_uint32 filling_xid; /* the transaction that fills a replica, or invalid */
 	/* OID of a table that the placement worker has failed to lock (table_lock.c) */
 	pg_atomic_uint32 blocked_table;
+	uint32 runs;                /* of the placement worker; only that worker uses it */
+	RpPlacementFailure failure; /* under job.lock; writers: the placement and health workers */
 } RpPlacementState;
 
 #endif /* RP_PLACEMENT_STATE_H */

@@ -11,8 +11,9 @@
  *	  - drops the rows here, if this node is not on the list any more. Before that, the nodes on the
  *		list must confirm that they have a replica. They do that by answering a FETCH (serve.c).
  *
- * A step that fails is retried after the health worker's next check. core/p2p_place.c says why no
- * order of events loses the last replica.
+ * A step that fails is retried after the health worker's next check, and health() reports it if
+ * that goes on. Each run of the worker fills from the next donor, so no single one can prevent a
+ * replica. core/p2p_place.c says why no order of events loses the last replica.
  */
 #include "postgres.h"
 
@@ -21,6 +22,7 @@
 #include "catalog/partition.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
+#include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -32,6 +34,7 @@
 #include "node/at_commit.h"
 #include "node/copying.h"
 #include "node/worker.h"
+#include "placement/connection.h"
 #include "placement/fill.h"
 #include "placement/places.h"
 #include "placement/provider.h"
@@ -57,6 +60,9 @@
  */
 #define VIEW_MAX_AGE_US (5 * USECS_PER_SEC)
 
+/* The table for which a step is running, or InvalidOid. */
+static Oid advancing = InvalidOid;
+
 void
 rp_placement_store(Oid relation, const RpPlacement *placement)
 {
@@ -67,11 +73,17 @@ rp_placement_store(Oid relation, const RpPlacement *placement)
 	rp_owner_end(&before);
 }
 
-/* Return whether another node is listed with a replica. ERROR unless each of them confirms that. */
+/*
+ * Return whether the rows here can be dropped. A replica needs the confirmation of all other listed
+ * holders. Leftover rows are no replica, and are of use only if no node has one. So one
+ * confirmation is enough for them, and a lost holder does not keep this node from replacing it.
+ * ERROR if a necessary confirmation is missing. Returns false if there is no member to ask.
+ */
 static bool
-replicas_are_confirmed(RpNode *node, const RpPlacedTable *table)
+replicas_are_confirmed(RpNode *node, const RpNodeView *view, const RpPlacedTable *table)
 {
 	Relation rel = table_open(table->relation, AccessShareLock);
+	const char *silent = NULL;
 	bool any = false;
 	ListCell *cell;
 
@@ -79,12 +91,21 @@ replicas_are_confirmed(RpNode *node, const RpPlacedTable *table)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark != P2P_PLACE_HOLDS || strcmp(place->node, node->members[RP_SELF].name) == 0)
+		if (place->mark != P2P_PLACE_HOLDS ||
+			strcmp(place->node, node->members[RP_SELF].name) == 0 ||
+			(table->has_garbage && (any || !rp_places_is_member(view, place->node))))
 			continue;
-		rp_request_send_to(rp_request_make(rp_shell(rel), P2P_FETCH_CONFIRM, NIL),
-						   rp_member_by_name(node, place->node));
-		any = true;
+		if (rp_replica_confirm(rp_shell(rel), rp_member_by_name(node, place->node)) ==
+			P2P_FETCH_ROWS)
+			any = true;
+		else
+			silent = place->node;
 	}
+	if (silent != NULL && !(table->has_garbage && any))
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("node \"%s\" has not confirmed that it has a replica of table \"%s\"",
+					   silent, RelationGetRelationName(rel)),
+				errdetail("This node keeps its rows until then."));
 	table_close(rel, NoLock);
 	return any;
 }
@@ -109,7 +130,8 @@ is_first_of_shells(RpNode *node, const RpNodeView *view, const RpPlacedTable *ta
 			is_first = place->mark == P2P_PLACE_HOLDS;
 		else if (are_shells && rp_places_is_member(view, place->node))
 			are_shells = (is_first || place->mark != P2P_PLACE_HOLDS) &&
-						 rp_is_shell_on(rp_shell(rel), rp_member_by_name(node, place->node));
+						 rp_replica_confirm(rp_shell(rel), rp_member_by_name(node, place->node)) ==
+							 P2P_FETCH_SHELL;
 	}
 	table_close(rel, AccessShareLock);
 	return is_first && are_shells;
@@ -184,13 +206,30 @@ ancestors_of(Oid relation)
  * other nodes.
  */
 static void
-replica_drop(RpNode *node, const RpPlacedTable *table)
+replica_drop(RpNode *node, const RpNodeView *view, const RpPlacedTable *table)
 {
-	if (table->is_listed && !replicas_are_confirmed(node, table))
+	if (table->is_listed && !replicas_are_confirmed(node, view, table))
 		return;
 	rp_placement_lock_for_drop(node, table->relation, ancestors_of(table->relation));
 	if (list_is_unchanged(table))
 		rows_drop(node, table->relation);
+}
+
+/* Return the slots of the reachable members that are on the list or that are not. */
+static List *
+donors_find(RpNode *node, const RpPlacedTable *table, bool listed)
+{
+	List *slots = NIL;
+
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		const RpMember *member = &node->members[slot];
+
+		if ((rp_placement_mark(&table->placement, member->name) == P2P_PLACE_HOLDS) == listed &&
+			member->role != RP_ROLE_RELAY && rp_holder_is_reachable(node, slot))
+			slots = lappend_int(slots, slot);
+	}
+	return slots;
 }
 
 /*
@@ -198,34 +237,25 @@ replica_drop(RpNode *node, const RpPlacedTable *table)
  * yet.
  */
 static void
-replica_make(RpNode *node, const RpPlacedTable *table, P2pVector *shown)
+replica_make(RpNode *node, const RpPlacedTable *table, RpReplicaFill *fill)
 {
-	int donor = -1;
-	ListCell *cell;
+	List *donors = donors_find(node, table, true);
 
-	foreach(cell, table->placement.nodes)
-	{
-		const RpPlace *place = lfirst(cell);
-
-		if (place->mark == P2P_PLACE_HOLDS && donor < 0 &&
-			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
-			donor = rp_member_by_name(node, place->node);
-	}
-	for (int slot = RP_SELF + 1; slot < node->nmembers && donor < 0; slot++)
-	{
-		if (rp_holder_is_reachable(node, slot))
-			donor = slot;
-	}
+	if (donors == NIL)
+		donors = donors_find(node, table, false);
 	/* this can take hours, and VACUUM must not wait for a snapshot */
 	PopActiveSnapshot();
 	InvalidateCatalogSnapshot();
-	if (donor < 0)
+	if (donors == NIL)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 				errmsg("could not reach a node that has a replica of table \"%s\"",
 					   get_rel_name(table->relation)),
 				errhint("This is tried again."));
-	rp_copying_begin(node, &node->members[donor].origin.id, true);
-	rp_replica_fill(node, donor, table->relation, shown);
+	fill->node = node;
+	fill->donor =
+		list_nth_int(donors, (int) (node->placement->runs % (uint32) list_length(donors)));
+	rp_copying_begin(node, &node->members[fill->donor].origin.id, true);
+	rp_replica_fill(fill, table->relation);
 }
 
 /*
@@ -271,9 +301,9 @@ table_lock(const RpPlacedTable *table)
 													  : ShareUpdateExclusiveLock);
 }
 
-/* Do the next step for a table. *shown: set by rp_replica_fill(), if the step is a fill. */
+/* Do the next step for a table. If it fills the replica, it sets *fill. */
 static void
-table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVector *shown)
+table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, RpReplicaFill *fill)
 {
 	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_FILLS)
 		rp_schema_lock(node); /* nobody else writes a list now */
@@ -288,7 +318,7 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 	if (table->is_only)
 		rows_keep(node, table->relation);
 	else if (table->has_garbage)
-		replica_drop(node, table);
+		replica_drop(node, view, table);
 	if (table->has_garbage)
 		return;
 	switch (table->step)
@@ -298,7 +328,7 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 				rp_statistics_take(table->relation);
 			break;
 		case P2P_PLACE_FILL:
-			replica_make(node, table, shown);
+			replica_make(node, table, fill);
 			break;
 		case P2P_PLACE_SAY_HOLDS:
 			mark_write(view, table, P2P_PLACE_HOLDS);
@@ -307,7 +337,7 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, P2pVec
 			mark_write(view, table, P2P_PLACE_FILLS);
 			break;
 		case P2P_PLACE_DROP:
-			replica_drop(node, table);
+			replica_drop(node, view, table);
 			break;
 	}
 }
@@ -322,17 +352,46 @@ step_context(void *table)
 		((RpPlacedTable *) table)->relation);
 }
 
-/*
- * Do the next step for a table in a transaction of its own. Log an error, and continue: the step is
- * retried later.
- */
+/* Note for health() that the running step has failed, unless another table is noted. */
 static void
+failure_note(RpNode *node, const char *message, bool quotes_rows)
+{
+	RpPlacementFailure *failure = &node->placement->failure;
+
+	LWLockAcquire(&node->placement->job.lock, LW_EXCLUSIVE);
+	if (!OidIsValid(failure->relation))
+		*failure = (RpPlacementFailure) {advancing};
+	if (failure->relation == advancing)
+	{
+		failure->count++;
+		rp_error_set(&failure->error, message, NULL, quotes_rows);
+	}
+	LWLockRelease(&node->placement->job.lock);
+}
+
+/* Exit callback. */
+static void
+worker_exits(int code, Datum node)
+{
+	if (OidIsValid(advancing))
+		failure_note((RpNode *) DatumGetPointer(node),
+					 "the worker was terminated, for example to let a schema change through",
+					 false);
+}
+
+/*
+ * Do the next step for a table in a transaction of its own. After an error, log it and return
+ * false: the step is retried later.
+ */
+static bool
 table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryContext memory)
 {
-	P2pVector *shown = palloc0(sizeof(P2pVector));
+	RpReplicaFill *fill = palloc0_object(RpReplicaFill);
+	ErrorData *volatile error = NULL;
 	ErrorContextCallback context = {error_context_stack, step_context, table};
 
 	error_context_stack = &context;
+	advancing = table->relation;
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	/* capture does not send what these steps do to rows */
@@ -344,18 +403,19 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	}
 	PG_TRY();
 	{
-		table_advance(node, view, table, shown);
+		table_advance(node, view, table, fill);
 		if (ActiveSnapshotSet())
 			PopActiveSnapshot();
 		CommitTransactionCommand();
 		replorigin_session_origin = InvalidRepOriginId;
 		MemoryContextSwitchTo(memory);
-		if (is_copied(table))
-			rp_replica_fill_end(node, table->relation, shown);
+		if (fill->node != NULL)
+			rp_replica_fill_end(fill, table->relation);
 	}
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(memory);
+		error = CopyErrorData();
 		EmitErrorReport();
 		FlushErrorState();
 		AbortOutOfAnyTransaction();
@@ -365,7 +425,33 @@ table_try(RpNode *node, const RpNodeView *view, RpPlacedTable *table, MemoryCont
 	rp_copying_end(node);
 	pg_atomic_write_u32(&node->placement->filling_xid, InvalidTransactionId);
 	replorigin_session_origin = InvalidRepOriginId;
+	if (error != NULL)
+	{
+		failure_note(node, error->message, rp_error_quotes_rows(error->sqlerrcode));
+		rp_replica_fills_abandon(node);
+	}
+	advancing = InvalidOid;
 	MemoryContextSwitchTo(memory);
+	return error == NULL;
+}
+
+/* Set *view, and return the tables with an OID greater than `after` for which a step is due. */
+static List *
+tables_load(Oid after, RpNodeView **view, MemoryContext memory)
+{
+	List *tables;
+
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	MemoryContextSwitchTo(memory);
+	*view = rp_node_view();
+	tables = *view == NULL ? NIL : rp_placed_tables(*view, true);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(memory);
+	while (tables != NIL && ((RpPlacedTable *) linitial(tables))->relation <= after)
+		tables = list_delete_first(tables);
+	return tables;
 }
 
 /* Run the worker. */
@@ -377,22 +463,18 @@ rp_placement_main(Datum dboid)
 		AllocSetContextCreate(TopMemoryContext, "replp2p placement", ALLOCSET_DEFAULT_SIZES);
 	RpNodeView *view;
 	List *tables;
-	ListCell *cell;
 
 	if (!rp_job_reserve(&node->placement->job, 0))
 		return;
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
-	StartTransactionCommand();
-	PushActiveSnapshot(GetTransactionSnapshot());
-	MemoryContextSwitchTo(memory);
-	view = rp_node_view();
-	tables = view == NULL ? NIL : rp_placed_tables(view, true);
-	PopActiveSnapshot();
-	CommitTransactionCommand();
-	MemoryContextSwitchTo(memory);
-	foreach(cell, tables)
+	before_shmem_exit(worker_exits, PointerGetDatum(node));
+	node->placement->runs++;
+	rp_replica_fills_abandon(node); /* an earlier worker may have ended in the last step */
+	tables = tables_load(InvalidOid, &view, memory);
+	while (tables != NIL)
 	{
-		RpPlacedTable *table = lfirst(cell);
+		RpPlacedTable *table = linitial(tables);
+		bool succeeded;
 
 		if (table->lacks_statistics)
 		{
@@ -400,11 +482,40 @@ rp_placement_main(Datum dboid)
 			rp_statistics_postpone(table->relation);
 			CommitTransactionCommand();
 		}
-		table_try(node, view, table, memory);
+		succeeded = table_try(node, view, table, memory);
 		/* a fill may have taken hours: then the view of the members is stale */
-		if (table->step == P2P_PLACE_FILL && rp_monotonic_us() - view->now_us > VIEW_MAX_AGE_US)
-			break;
+		if (table->step != P2P_PLACE_FILL || rp_monotonic_us() - view->now_us <= VIEW_MAX_AGE_US)
+			tables = list_delete_first(tables);
+		else if (succeeded)
+			break; /* the next worker announces the replica first */
+		else
+			tables = tables_load(table->relation, &view, memory);
 	}
+}
+
+/*
+ * Forget the failures of a table whose replica here is as it should be. The tables with a step that
+ * is due would not tell: they lack those for which a schema change waits.
+ */
+static void
+failure_review(RpNode *node, const RpNodeView *view)
+{
+	RpPlacementFailure *failure = &node->placement->failure;
+	Oid relation = ((volatile RpPlacementFailure *) failure)->relation;
+	ListCell *cell;
+
+	if (!OidIsValid(relation))
+		return;
+	foreach(cell, rp_placed_tables(view, false))
+	{
+		const RpPlacedTable *table = lfirst(cell);
+
+		if (table->relation == relation && (table->step != P2P_PLACE_REST || table->replans))
+			return;
+	}
+	LWLockAcquire(&node->placement->job.lock, LW_EXCLUSIVE);
+	memset(failure, 0, sizeof(*failure));
+	LWLockRelease(&node->placement->job.lock);
 }
 
 bool
@@ -413,6 +524,7 @@ rp_placement_start(RpNode *node, const RpNodeView *view)
 	bool is_due = view->status == RP_NODE_ACTIVE && rp_placements_exist() &&
 				  rp_placed_tables(view, true) != NIL;
 
+	failure_review(node, view);
 	if (is_due && !OidIsValid(rp_job_database(&node->placement->job)))
 		(void) rp_worker_start(node->dboid, "placement", "rp_placement_main", 0, NULL);
 	return is_due;

@@ -184,7 +184,8 @@ rp_join_ask(RpJoin *join, const P2pCopy *copy)
 	if (w.overflow)
 		elog(ERROR, "a request for a copy does not fit");
 	join->answered = false;
-	rp_peer_session_ask(join->donor, request, w.length, PATIENCE_MS);
+	rp_peer_session_ask(join->donor, request, w.length,
+						join->patience_ms > 0 ? join->patience_ms : PATIENCE_MS);
 	pfree(request);
 }
 
