@@ -23,7 +23,7 @@ use Torture::Leader::Group;
 use Torture::Nemesis;
 
 my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed);
-my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss);
+my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss Holder);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
 my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
 	LeaderLocks LeaderClone LeaderAddress);

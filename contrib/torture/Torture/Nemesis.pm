@@ -7,6 +7,7 @@
 #	per_round($group)	faults in a round, if the run is counted in rounds
 #	tend($group)	called by the conductor now and then, while clients are at work
 #	heal($group)	mend whatever may be left of it; called by the conductor at the end
+#	is_optional		if it has this method, NEMESES=all leaves it out
 #	schema			SQL, run on the first node before the others join
 #
 # Each runs in a process of its own, so that faults meet. It writes one line for each to its record.

@@ -33,7 +33,8 @@ sub step
 	my $id = "$client->{id}.$client->{step}";
 	my $parts = rand() < 0.05 ? 100 : 2;
 
-	if (rand() < 0.01)
+	# a move would hide a replica that is not replaced: see the nemesis "holder"
+	if (rand() < 0.01 && !grep { $_->is_closed } $client->{group}->clusters)
 	{
 		my $nodes = join ',', (shuffle $client->{group}->names)[ 0, 1 ];
 		$client->read($client->{home}, "SET LOCAL statement_timeout = '2s'; SELECT replp2p.set_placement('placed', nodes => '{$nodes}')");
