@@ -8,10 +8,10 @@
  * ReorderBufferProcessTXN() discards a speculative row at an INTERNAL_SPEC_ABORT, and executes the
  * array of invalidations as it is. The list tuplecids is in WAL order.
  * ReorderBufferTruncateTXN() sets the flags of a transaction as the comment below says.
- * SnapBuildSnapDecRefcount() in PostgreSQL's snapbuild.c counts
- * references in active_count. logicalmsg_decode() in PostgreSQL's decode.c ignores the messages of
- * other databases. CreateDecodingContext() in PostgreSQL's logical.c takes the position before
- *which transactions are skipped from confirmed_flush, and does not read that field again.
+ * SnapBuildSnapDecRefcount() in PostgreSQL's snapbuild.c counts references in active_count.
+ * logicalmsg_decode() in PostgreSQL's decode.c ignores the messages of other databases.
+ * CreateDecodingContext() in PostgreSQL's logical.c skips the transactions before confirmed_flush,
+ * and does not read that field again.
  *
  * If a server differs: capture fails at the same WAL after each restart, or sends rows that were
  * rolled back.
