@@ -9,7 +9,6 @@
 
 #include "access/htup_details.h"
 #include "funcapi.h"
-#include "utils/pg_locale.h"
 #include "utils/regproc.h"
 #if PG_VERSION_NUM >= 160000
 #include "varatt.h"
@@ -108,6 +107,11 @@ rp_qualified_name(const char *name)
 #define rp_range_make(type, lower, upper) make_range(type, lower, upper, false, NULL)
 #else
 #define rp_range_make(type, lower, upper) make_range(type, lower, upper, false)
+#endif
+
+#if PG_VERSION_NUM >= 160000 && defined(USE_ICU)
+/* PostgreSQL's pg_locale.h declares it, but needs the headers of ICU. */
+extern char *icu_language_tag(const char *loc_str, int elevel);
 #endif
 
 /*
