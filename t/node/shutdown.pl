@@ -83,6 +83,7 @@ cases([qw(a b)], { schema => 'CREATE TABLE t (id int PRIMARY KEY)' },
 		is(scalar $client->query("INSERT INTO t VALUES (2);\n\\echo :SQLSTATE\n"), '25006', 'a new write fails');
 		is(scalar $writer->query("COMMIT;\n\\echo :SQLSTATE\n"), '25006', 'and so does an open one');
 		like($writer->{stderr}, qr/its server is shutting down/, 'with the reason');
+		like($g->node('a')->log_text, qr/no other member is connected.*\n.*\n.*HINT: .*fast shutdown/, 'the log says so, too');
 		$_->quit foreach $client, $writer;
 		shutdown_await($g);
 		come_back($g);

@@ -216,10 +216,21 @@ static bool
 node_hand_over(RpNode *node, bool has_clients)
 {
 	static bool has_logged = false;
+	static bool has_warned = false;
 	bool has_others = node_has_others(node);
 	bool is_fetched = has_others && node_is_fetched(node);
 
 	pg_atomic_write_u32(&node->stops_sending, has_others && (!is_fetched || !has_clients));
+	if (has_others && !is_fetched && has_clients && !is_fast && !has_warned)
+	{
+		ereport(LOG, errmsg("a replp2p node refuses writes, because no other member is connected"),
+				errdetail("No member can connect during the shutdown."),
+				errhint("If commits wait for other members, use a fast shutdown."));
+		has_warned = true;
+	}
+	/* from the start, since a member that disconnects confirms nothing any more */
+	if (is_fetched)
+		rp_acks_await(node, RP_ACK_STORED);
 	if (!is_fetched || has_clients)
 		return is_fetched;
 	if (node_is_sent(node))
@@ -228,7 +239,6 @@ node_hand_over(RpNode *node, bool has_clients)
 		ereport(LOG, errmsg("waiting until another replp2p node stores the last transactions"));
 	has_logged = true;
 	rp_worker_wake(node, RP_WORKER_CAPTURE);
-	rp_acks_await(node, RP_ACK_STORED);
 	return true;
 }
 
