@@ -42,22 +42,37 @@ my $reads = "$PostgreSQL::Test::Utils::tmp_check/reads.sql";
 append_to_file($reads, "SELECT pg_sleep(0.05), (SELECT count(*) FROM dumped);\n");
 my $readers = $g->load('b', $reads, 30, '-c', 2);
 $g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'report'});
+$g->set('b', 'log_lock_waits', 'on');
+$g->set('b', 'deadlock_timeout', '900ms');
 foreach ([ 'dumped', 'ALTER TABLE dumped ADD v int' ], [ 'dumped', 'TRUNCATE dumped' ], [ 'report', 'REFRESH MATERIALIZED VIEW report' ])
 {
 	my ($table, $command) = @$_;
 	my $old = session("BEGIN; SELECT pg_backend_pid() FROM (SELECT count(*) FROM $table) AS s;");
 	my ($pid) = $old->{out} =~ /(\d+)/;
 
+	$g->eventually('b', "SELECT xact_start < now() - interval '1 s' FROM pg_stat_activity WHERE pid = $pid");
+	$g->node('b')->log_forget;
 	$g->sql('a', $command);
 	ok($g->eventually('b', "SELECT bool_or(locktype = 'virtualxid' AND $pid = ANY (pg_blocking_pids(pid))) FROM pg_locks WHERE NOT granted"),
 		"$command leaves the queue of the table, and waits for the old transaction");
 	ok($g->eventually('b', "SELECT bool_or(text ~ 'PID $pid') FROM (SELECT detail FROM replp2p.health()
 		UNION ALL SELECT last_error FROM replp2p.stat_lag) AS said (text)"), 'which is named');
+	unlike($g->node('b')->log_text, qr/still waiting for AccessExclusiveLock/, 'its timeout there was shorter than deadlock_timeout');
 	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 1, 'the command could be skipped') if $command =~ /^ALTER/;
 	$old->{handle}->finish;
 	$g->sync;
 	ok($g->eventually('b', q{SELECT bool_and(state = 'applied') FROM replp2p.schema_changes}), 'then it runs');
 }
+$g->halt($readers);
+$g->set('b', $_, undef) foreach qw(log_lock_waits deadlock_timeout);
+
+# Transactions that overlap all the time: only a worker that stays in the queue gets the lock.
+append_to_file("$reads.slow", "SELECT pg_sleep(0.3), (SELECT count(*) FROM dumped);\n");
+$readers = $g->load('b', "$reads.slow", 30, '-c', 4);
+$g->eventually('b', q{SELECT count(*) > 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
+$g->sql('a', 'ALTER TABLE dumped ADD w int');
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_attribute WHERE attrelid = 'dumped'::regclass AND attname = 'w'}),
+	'a schema change gets past young transactions');
 $g->halt($readers);
 
 # The name that it gives itself does not protect it: nodes that connect have such names.

@@ -628,6 +628,14 @@ transaction_failed(int slot, bool overdue)
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
 	(void) rp_old_holders_note(RP_TASK_APPLY, slot, error);
+	if (rp_old_holders_were_none())
+	{
+		FlushErrorState();
+		rp_commit_undo(&commit);
+		MemoryContextSwitchTo(turn_context);
+		FreeErrorData(error);
+		return true;
+	}
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && transaction_blocked(slot))
 	{
 		FreeErrorData(error);

@@ -1,6 +1,6 @@
 /*
  * old_holders.c
- *	  Keeps a worker from queueing again behind a transaction that has outlasted its lock timeout.
+ *	  Keeps a worker from queueing for a lock behind an old transaction.
  *
  * While a worker waits for a strong lock, all clients that need the table queue up after it. That
  * is the only way to get the lock of a busy table, so the first attempt does it, until its lock
@@ -12,6 +12,10 @@
  * wait. Yet it is a wait for a lock, so other processes find the holder as before: to name it, to
  * end it if it is idle (node/blockers.c), or to detect a deadlock between nodes.
  *
+ * A schema change needs a long lock timeout, to get past ordinary transactions and to cancel
+ * autovacuum. So its first attempt is a probe, with a short one. If no holder is old then, the next
+ * attempt follows at once, and has the whole time.
+ *
  * Most of these locks are taken inside the server's commands, and the error does not say which one
  * has timed out. But the timeout raises SIGINT while the process is still in the queue. So a signal
  * handler copies the tag of the lock.
@@ -20,11 +24,13 @@
 
 #include <signal.h>
 
+#include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
 #include "utils/backend_status.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "query/old_holders.h"
 #include "server/compat_sessions.h"
@@ -33,11 +39,15 @@
 #include "server/xact_flags.h"
 
 #define TIMEOUT_MESSAGE "canceling statement due to lock timeout"
+#define PROBE_MS 50
+/* A transaction that began so long ago is unlikely to end within a lock timeout. */
+#define OLD_MS 1000
 
 typedef struct Request
 {
 	LOCKTAG tag;
 	LOCKMODE mode; /* NoLock: the wait has kept no client waiting */
+	bool is_probe;
 } Request;
 
 /* The transactions that had a lock when a task gave up waiting for it. */
@@ -53,6 +63,25 @@ typedef struct Holders
 static volatile Request interrupted;                 /* the wait at the last SIGINT */
 static volatile sig_atomic_t awaits_holders = false; /* in rp_old_holders_await() */
 static List *known = NIL;                            /* Holders *, in TopMemoryContext */
+
+/* The last transaction that has asked for its lock timeout. */
+static struct
+{
+	LocalTransactionId id;
+	bool may_queue; /* it follows a probe that has found no old holder */
+	bool is_probe;
+} attempt;
+static bool were_young = false; /* the holders at the last probe; the next attempt resets it */
+
+static LocalTransactionId
+transaction_id(void)
+{
+	VirtualTransactionId self = {0};
+
+	if (MyProc != NULL)
+		GET_VXID_FROM_PGPROC(self, *MyProc);
+	return self.localTransactionId;
+}
 
 /* Clients also wait for a worker that waits for a weak lock or a row, if it has a strong lock. */
 static void
@@ -70,6 +99,7 @@ cancel_see(void)
 		if ((is_on_object && self->waitLockMode >= ShareLock) || rp_xact_locked_exclusively())
 			request = (Request) {lock->tag, self->waitLockMode};
 	}
+	request.is_probe = attempt.is_probe && attempt.id == transaction_id();
 	interrupted = request;
 }
 
@@ -77,6 +107,30 @@ void
 rp_old_holders_watch(void)
 {
 	rp_cancel_watch(cancel_see);
+}
+
+int
+rp_old_holders_timeout_ms(int longest_ms)
+{
+	int64 worked_ms;
+
+	if (attempt.id != transaction_id())
+	{
+		attempt.id = transaction_id();
+		attempt.may_queue = were_young;
+		were_young = false;
+	}
+	/* a timeout wastes the work of the transaction */
+	worked_ms = TimestampDifferenceMilliseconds(GetCurrentTransactionStartTimestamp(),
+												GetCurrentTimestamp());
+	attempt.is_probe = !attempt.may_queue && worked_ms < longest_ms;
+	return attempt.is_probe ? Max(PROBE_MS, (int) worked_ms) : longest_ms;
+}
+
+bool
+rp_old_holders_were_none(void)
+{
+	return were_young;
 }
 
 static Holders *
@@ -168,29 +222,39 @@ transaction_start(pid_t pid)
 	return 0;
 }
 
-/* Describe the oldest holder. The clients that had queued up after the worker have the lock, too.
+/*
+ * Return the pid of the oldest holder, and set *start to the start of its transaction. Both are 0
+ * if only prepared transactions have the lock. The clients that had queued up after the worker have
+ * the lock, too.
  */
-static const char *
-oldest_describe(const Holders *holders)
+static pid_t
+oldest_find(const Holders *holders, TimestampTz *start)
 {
-	TimestampTz oldest = PG_INT64_MAX;
 	pid_t found = 0;
 
+	*start = PG_INT64_MAX;
 	rp_sessions_refresh();
-	for (int i = 0; i < rp_process_count(); i++)
+	for (int i = 0; i < MaxBackends; i++)
 	{
 		const PGPROC *proc = rp_process_at(i);
 		VirtualTransactionId transaction;
-		TimestampTz start;
+		TimestampTz began;
 
 		GET_VXID_FROM_PGPROC(transaction, *proc);
-		if (proc->pid == 0 || !holders_include(holders, transaction) ||
-			(start = transaction_start(proc->pid)) >= oldest)
+		if (proc->pid == 0 || !holders_include(holders, transaction))
 			continue;
-		oldest = start;
+		began = transaction_start(proc->pid);
+		/* autovacuum gives way to a worker that queues */
+		if (began == 0 || (proc->statusFlags & PROC_IS_AUTOVACUUM) != 0)
+			began = PG_INT64_MAX;
+		if (found != 0 && began >= *start)
+			continue;
+		*start = began;
 		found = proc->pid;
 	}
-	return found != 0 ? psprintf("the session with PID %d", (int) found) : "a prepared transaction";
+	if (found == 0)
+		*start = 0;
+	return found;
 }
 
 /* Call rp_old_holders_note() with a copy of the current error. */
@@ -210,9 +274,12 @@ rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
 	Request request = interrupted;
 	const Holders *holders;
 	const char *message;
+	TimestampTz start;
+	pid_t oldest;
 
 	if (error == NULL)
 		return current_error_note(task, id);
+	were_young = false;
 	if (error->message_id == NULL || strcmp(error->message_id, TIMEOUT_MESSAGE) != 0)
 		return false;
 	if (request.mode != NoLock)
@@ -221,9 +288,16 @@ rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
 		holders_add(task, id, request);
 	}
 	known_prune();
+	were_young = request.is_probe;
 	if ((holders = holders_find(task, id)) == NULL)
-		return request.mode != NoLock;
-	message = psprintf("%s; %s has the lock", error->message, oldest_describe(holders));
+		return request.is_probe || request.mode != NoLock;
+	oldest = oldest_find(holders, &start);
+	were_young &= start > GetCurrentTimestamp() - OLD_MS * INT64CONST(1000);
+	if (were_young)
+		rp_old_holders_forget(task, id);
+	message = oldest != 0 ? psprintf("%s; the session with PID %d has the lock", error->message,
+									 (int) oldest)
+						  : psprintf("%s; a prepared transaction has the lock", error->message);
 	error->message = MemoryContextStrdup(GetMemoryChunkContext(error), message);
 	return true;
 }

@@ -1,6 +1,6 @@
 /*
  * old_holders.h
- *	  Keeps a worker from queueing again behind a transaction that has outlasted its lock timeout.
+ *	  Keeps a worker from queueing for a lock behind an old transaction.
  */
 #ifndef RP_QUERY_OLD_HOLDERS_H
 #define RP_QUERY_OLD_HOLDERS_H
@@ -19,6 +19,14 @@ typedef enum RpLockTask
 
 /* Begin to watch the lock timeouts of this process. Call this once, when a worker starts. */
 void rp_old_holders_watch(void);
+
+/*
+ * Return the lock timeout for a schema change in this transaction: longest_ms, or less if this
+ * attempt is a probe for old holders.
+ */
+int rp_old_holders_timeout_ms(int longest_ms);
+/* Return whether the attempt that was noted last was a probe, and may be repeated at once. */
+bool rp_old_holders_were_none(void);
 
 /*
  * Call this when an attempt has failed. If the error is a lock timeout that may have kept clients

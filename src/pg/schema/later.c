@@ -178,9 +178,10 @@ view_refresh(const RpSchemaLine *line)
 		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
 	else
 		refresh->relation = castNode(CreateTableAsStmt, line->raw->stmt)->into->rel;
-	if (!refresh->concurrent)
-		rp_waits_limit(REFRESH_PATIENCE_MS, 0);
+	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
+	if (!refresh->concurrent)
+		rp_waits_limit(rp_old_holders_timeout_ms(REFRESH_PATIENCE_MS), 0);
 	MemoryContextSwitchTo(memory);
 	if (OidIsValid(line->to_build))
 	{

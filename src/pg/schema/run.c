@@ -53,6 +53,7 @@
 
 #include "node/blockers.h"
 #include "query/catalog.h"
+#include "query/old_holders.h"
 #include "query/published.h"
 #include "rights/actor.h"
 #include "rights/command_role.h"
@@ -73,7 +74,7 @@
  * How long a command waits for a table lock. Then its transaction is rolled back, and retried
  * later.
  */
-#define LOCK_TIMEOUT "1s"
+#define LOCK_TIMEOUT_MS 1000
 
 /* Size of a table, in pages, from which a separate process builds a plain index: 32 MB. */
 #define LARGE_TABLE 4096
@@ -513,8 +514,9 @@ rp_command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstan
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
 	rp_circumstances_set(circumstances, raw->stmt, false);
-	(void) set_config_option("lock_timeout", LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
-							 GUC_ACTION_SAVE, true, 0, false);
+	(void) set_config_option("lock_timeout",
+							 psprintf("%d", rp_old_holders_timeout_ms(LOCK_TIMEOUT_MS)),
+							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	PG_TRY();
