@@ -135,9 +135,9 @@ rp_check_placements(RpCheckup *checkup)
 			"Bring that node back. Otherwise another one gets the replica after "
 			"replp2p.replace_after.",
 		[TABLE_LOCKED] = "Let that transaction end. See pg_stat_activity and pg_prepared_xacts.",
-		[TOO_FEW_NODES] =
-			"Add a node, name other nodes in replp2p.set_placement(), or let a drained one have "
-			"replicas again: replp2p.drain_node() with drained => false.",
+		[TOO_FEW_NODES] = "Start a node that is down, add one, name other nodes in "
+						  "replp2p.set_placement(), or let a drained one have "
+						  "replicas again: replp2p.drain_node() with drained => false.",
 		[REPLICA_MISSING] = "replp2p.placements shows which node is to get one. If this stays, see "
 							"replp2p.health() on that node.",
 		[REPLICA_RETAINED] =

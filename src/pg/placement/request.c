@@ -462,7 +462,7 @@ failure_report(const RpShell *shell, P2pFetchResult best, const char *error)
 	ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 			errmsg("could not reach a node that has a replica of table \"%s\"", shell->name),
 			error != NULL ? errdetail_internal("%s", error) : 0,
-			errhint("These nodes have one: %s. replp2p.health() says what to do.",
+			errhint("These nodes are listed with one: %s. replp2p.health() says what to do.",
 					rp_holders_text(shell->relid)));
 }
 
