@@ -705,18 +705,25 @@ repair_begin(RpNode *node)
 	return repair;
 }
 
+/* This is a function of its own, since the tag must not be a variable beside PG_TRY(). */
+static pg_noinline void
+lockers_await(Oid relid)
+{
+	LOCKTAG table;
+
+	SET_LOCKTAG_RELATION(table, MyDatabaseId, relid);
+	WaitForLockers(table, ExclusiveLock, false);
+}
+
 /* Wait for the transactions that can write to the table now. This keeps no other one waiting. */
 static void
 writers_await(Repair *repair)
 {
-	LOCKTAG table;
-
-	SET_LOCKTAG_RELATION(table, MyDatabaseId, repair->relid);
 	transaction_begin(repair);
 	rp_waits_limit(LOCK_TRIES * BATCH_WAIT_MS, 0);
 	PG_TRY();
 	{
-		WaitForLockers(table, ExclusiveLock, false);
+		lockers_await(repair->relid);
 	}
 	PG_CATCH();
 	{
