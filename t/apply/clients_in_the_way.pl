@@ -50,9 +50,11 @@ foreach ([ 'dumped', 'ALTER TABLE dumped ADD v int' ], [ 'dumped', 'TRUNCATE dum
 	my $old = session("BEGIN; SELECT pg_backend_pid() FROM (SELECT count(*) FROM $table) AS s;");
 	my ($pid) = $old->{out} =~ /(\d+)/;
 
-	$g->eventually('b', "SELECT xact_start < now() - interval '1 s' FROM pg_stat_activity WHERE pid = $pid");
+	$g->sql('b', 'SELECT replp2p.pause_apply()');
+	my $sent_at = $g->sql('a', "$command; SELECT now()");
+	$g->eventually('b', "SELECT now() > timestamptz '$sent_at' + interval '1 s'");
 	$g->node('b')->log_forget;
-	$g->sql('a', $command);
+	$g->sql('b', 'SELECT replp2p.resume_apply()');
 	ok($g->eventually('b', "SELECT bool_or(locktype = 'virtualxid' AND $pid = ANY (pg_blocking_pids(pid))) FROM pg_locks WHERE NOT granted"),
 		"$command leaves the queue of the table, and waits for the old transaction");
 	ok($g->eventually('b', "SELECT bool_or(text ~ 'PID $pid') FROM (SELECT detail FROM replp2p.health()
@@ -68,7 +70,7 @@ $g->set('b', $_, undef) foreach qw(log_lock_waits deadlock_timeout);
 
 # Transactions that overlap all the time: only a worker that stays in the queue gets the lock.
 append_to_file("$reads.slow", "SELECT pg_sleep(0.3), (SELECT count(*) FROM dumped);\n");
-$readers = $g->load('b', "$reads.slow", 30, '-c', 4);
+$readers = $g->load('b', "$reads.slow", 15, '-c', 4);
 $g->eventually('b', q{SELECT count(*) > 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
 $g->sql('a', 'ALTER TABLE dumped ADD w int');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_attribute WHERE attrelid = 'dumped'::regclass AND attname = 'w'}),

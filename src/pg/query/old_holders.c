@@ -24,7 +24,6 @@
 
 #include <signal.h>
 
-#include "access/xact.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
@@ -120,9 +119,9 @@ rp_old_holders_timeout_ms(int longest_ms)
 		attempt.may_queue = were_young;
 		were_young = false;
 	}
-	/* a timeout wastes the work of the transaction */
-	worked_ms = TimestampDifferenceMilliseconds(GetCurrentTransactionStartTimestamp(),
-												GetCurrentTimestamp());
+	/* A timeout wastes the work of the transaction. Its now() is that of the command's origin. */
+	worked_ms =
+		TimestampDifferenceMilliseconds(MyBEEntry->st_xact_start_timestamp, GetCurrentTimestamp());
 	attempt.is_probe = !attempt.may_queue && worked_ms < longest_ms;
 	return attempt.is_probe ? Max(PROBE_MS, (int) worked_ms) : longest_ms;
 }
