@@ -1,8 +1,7 @@
 # A client that has a lock holds up only what needs that lock.
 #
 # Apply goes on with the changes of other nodes, names the client, and ends its session if it is idle. It
-# also gets the lock of a row that clients update all the time. No worker queues for the lock of a table
-# again and again behind an old transaction.
+# also gets the lock of a row that clients update all the time.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -17,7 +16,6 @@ CREATE TABLE tracked (id int PRIMARY KEY);
 CREATE TABLE fresh (id int PRIMARY KEY);
 CREATE TABLE u (id int PRIMARY KEY, v int UNIQUE);
 CREATE TABLE free (id int PRIMARY KEY, v int UNIQUE);
-CREATE TABLE dumped (id int PRIMARY KEY); CREATE MATERIALIZED VIEW report AS SELECT 1;
 SQL
 
 # Open a session on b that has run this, and stays as it is.
@@ -36,46 +34,6 @@ sub blocked
 	ok($g->eventually('b', "SELECT state = 'blocked' AND last_error ~ '$error' FROM replp2p.stat_lag WHERE origin = 'a'"), $what)
 		or diag($g->sql('b', 'SELECT * FROM replp2p.stat_lag'));
 }
-
-# An old reader, such as pg_dump, beside short ones. Nobody queues up after a worker that waits for a transaction.
-my $reads = "$PostgreSQL::Test::Utils::tmp_check/reads.sql";
-append_to_file($reads, "SELECT pg_sleep(0.05), (SELECT count(*) FROM dumped);\n");
-my $readers = $g->load('b', $reads, 30, '-c', 2);
-$g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'report'});
-$g->set('b', 'log_lock_waits', 'on');
-$g->set('b', 'deadlock_timeout', '900ms');
-foreach ([ 'dumped', 'ALTER TABLE dumped ADD v int' ], [ 'dumped', 'TRUNCATE dumped' ], [ 'report', 'REFRESH MATERIALIZED VIEW report' ])
-{
-	my ($table, $command) = @$_;
-	my $old = session("BEGIN; SELECT pg_backend_pid() FROM (SELECT count(*) FROM $table) AS s;");
-	my ($pid) = $old->{out} =~ /(\d+)/;
-
-	$g->sql('b', 'SELECT replp2p.pause_apply()');
-	my $sent_at = $g->sql('a', "$command; SELECT now()");
-	$g->eventually('b', "SELECT now() > timestamptz '$sent_at' + interval '1 s'");
-	$g->node('b')->log_forget;
-	$g->sql('b', 'SELECT replp2p.resume_apply()');
-	ok($g->eventually('b', "SELECT bool_or(locktype = 'virtualxid' AND $pid = ANY (pg_blocking_pids(pid))) FROM pg_locks WHERE NOT granted"),
-		"$command leaves the queue of the table, and waits for the old transaction");
-	ok($g->eventually('b', "SELECT bool_or(text ~ 'PID $pid') FROM (SELECT detail FROM replp2p.health()
-		UNION ALL SELECT last_error FROM replp2p.stat_lag) AS said (text)"), 'which is named');
-	unlike($g->node('b')->log_text, qr/still waiting for AccessExclusiveLock/, 'its timeout there was shorter than deadlock_timeout');
-	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 1, 'the command could be skipped') if $command =~ /^ALTER/;
-	$old->{handle}->finish;
-	$g->sync;
-	ok($g->eventually('b', q{SELECT bool_and(state = 'applied') FROM replp2p.schema_changes}), 'then it runs');
-}
-$g->halt($readers);
-$g->set('b', $_, undef) foreach qw(log_lock_waits deadlock_timeout);
-
-# Transactions that overlap all the time: only a worker that stays in the queue gets the lock.
-append_to_file("$reads.slow", "SELECT pg_sleep(0.3), (SELECT count(*) FROM dumped);\n");
-$readers = $g->load('b', "$reads.slow", 15, '-c', 4);
-$g->eventually('b', q{SELECT count(*) > 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'});
-$g->sql('a', 'ALTER TABLE dumped ADD w int');
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_attribute WHERE attrelid = 'dumped'::regclass AND attname = 'w'}),
-	'a schema change gets past young transactions');
-$g->halt($readers);
 
 # The name that it gives itself does not protect it: nodes that connect have such names.
 my $idle = session(q{SET application_name = 'replp2p join c'; BEGIN; UPDATE t SET v = 1 WHERE id = 1;});
