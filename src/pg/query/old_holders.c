@@ -309,6 +309,22 @@ rp_old_holders_remain(RpLockTask task, uint32 id)
 	return holders != NULL && holders_refresh(holders);
 }
 
+/* Wait for the end of a transaction. */
+static void
+transaction_await(const VirtualTransactionId *transaction)
+{
+	awaits_holders = true;
+	PG_TRY();
+	{
+		(void) VirtualXactLock(*transaction, true);
+	}
+	PG_FINALLY();
+	{
+		awaits_holders = false;
+	}
+	PG_END_TRY();
+}
+
 void
 rp_old_holders_await(RpLockTask task, uint32 id)
 {
@@ -316,16 +332,7 @@ rp_old_holders_await(RpLockTask task, uint32 id)
 	{
 		Holders *holders = holders_find(task, id);
 
-		awaits_holders = true;
-		PG_TRY();
-		{
-			(void) VirtualXactLock(holders->transactions[holders->n - 1], true);
-		}
-		PG_FINALLY();
-		{
-			awaits_holders = false;
-		}
-		PG_END_TRY();
+		transaction_await(&holders->transactions[holders->n - 1]);
 		holders->n--;
 	}
 	rp_old_holders_forget(task, id);
