@@ -20,7 +20,7 @@ sub readers_start
 # Nobody queues up after a worker that waits for a transaction. So that is where the worker must be.
 sub behind_old_holder
 {
-	my ($g, $table, $command) = @_;
+	my ($g, $table, $command, $afterwards) = @_;
 	my $old = $g->node('b')->background_psql('postgres');
 
 	$g->eventually('b', q{SELECT relispopulated FROM pg_class WHERE relname = 'report'});
@@ -39,6 +39,7 @@ sub behind_old_holder
 	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 1, 'the command could be skipped') if $command =~ /^ALTER/;
 	$old->quit;
 	$g->sync;
+	$afterwards->() if $afterwards;
 	ok($g->eventually('b', q{SELECT bool_and(state = 'applied') FROM replp2p.schema_changes}), 'then it runs');
 	$g->halt($readers);
 }
@@ -51,6 +52,24 @@ cases([qw(a b)],
 	'ALTER TABLE waits outside of the queue' => sub { behind_old_holder(@_, 't', 'ALTER TABLE t ADD v int') },
 	'TRUNCATE waits outside of the queue' => sub { behind_old_holder(@_, 't', 'TRUNCATE t') },
 	'REFRESH waits outside of the queue' => sub { behind_old_holder(@_, 'report', 'REFRESH MATERIALIZED VIEW report') },
+
+	'An index build for another table goes on meanwhile' => sub {
+		my ($g) = @_;
+		my $builder = q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'replp2p schema' AND wait_event = 'PgSleep'};
+
+		$g->ddl(q{CREATE TABLE other (id int PRIMARY KEY); INSERT INTO other VALUES (1);
+			CREATE FUNCTION hangs(id int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
+				WHILE NOT pg_try_advisory_xact_lock_shared(1) LOOP PERFORM pg_sleep(0.1); END LOOP; RETURN id; END$$});
+		my $brake = $g->node('b')->background_psql('postgres');
+		$brake->query_safe('SELECT pg_advisory_lock(1)');
+		$g->ddl('CREATE INDEX CONCURRENTLY ON other (hangs(id))');
+		$g->eventually('b', "SELECT EXISTS ($builder)");
+		my $pid = $g->sql('b', $builder =~ s/ AND .*//r);
+		behind_old_holder($g, 't', 'ALTER TABLE t ADD v int', sub {
+			ok(!$g->is_gone($pid), 'the build was not interrupted');
+			$brake->quit;
+		});
+	},
 
 	# The transactions overlap all the time, so only a worker that stays in the queue gets the lock.
 	'A schema change gets past young transactions' => sub {

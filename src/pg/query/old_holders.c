@@ -27,6 +27,7 @@
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/proc.h"
+#include "storage/procarray.h"
 #include "utils/backend_status.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
@@ -307,6 +308,19 @@ rp_old_holders_remain(RpLockTask task, uint32 id)
 	Holders *holders = holders_find(task, id);
 
 	return holders != NULL && holders_refresh(holders);
+}
+
+bool
+rp_old_holders_exclude(RpLockTask task, uint32 id, pid_t pid)
+{
+	const Holders *holders = holders_find(task, id);
+	const PGPROC *proc = BackendPidGetProc(pid);
+	VirtualTransactionId transaction;
+
+	if (holders == NULL || proc == NULL)
+		return false;
+	GET_VXID_FROM_PGPROC(transaction, *proc);
+	return !holders_include(holders, transaction);
 }
 
 /* Wait for the end of a transaction. */

@@ -36,9 +36,11 @@ bool rp_old_holders_were_none(void);
 bool rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error);
 /* Return whether any of these transactions still has the lock. */
 bool rp_old_holders_remain(RpLockTask task, uint32 id);
+/* Return whether the holders are known, and the process with this pid is none of them. */
+bool rp_old_holders_exclude(RpLockTask task, uint32 id, pid_t pid);
 /*
- * Wait until none has. That keeps nobody waiting, so call it before the next attempt takes any
- * lock. Needs a transaction. ERROR after lock_timeout.
+ * Wait until none has the lock. That keeps nobody waiting, so call it before the next attempt takes
+ * any lock. Needs a transaction. ERROR after lock_timeout.
  */
 void rp_old_holders_await(RpLockTask task, uint32 id);
 /* Let the next attempt begin at once, because it may need other locks. */

@@ -467,12 +467,15 @@ rp_pending_hint_with_cause(const ErrorData *error)
 }
 
 void
-rp_pending_yield(void)
+rp_pending_yield(int slot)
 {
 	Assert(rp_worker_is(RP_WORKER_APPLY));
 	for (int i = 0; i < PROCESSES; i++)
 	{
-		if (processes[i] == NULL)
+		pid_t pid;
+
+		if (processes[i] == NULL || GetBackgroundWorkerPid(processes[i], &pid) != BGWH_STARTED ||
+			rp_old_holders_exclude(RP_TASK_APPLY, slot, pid))
 			continue;
 		TerminateBackgroundWorker(processes[i]);
 		start_us = rp_monotonic_us() + YIELD_MS * INT64CONST(1000);

@@ -101,10 +101,11 @@ const char *rp_pending_hint(const ErrorData *error);
 const char *rp_pending_hint_with_cause(const ErrorData *error);
 
 /*
- * Terminate the schema workers, because they may hold a lock that apply needs. Their commands start
- * again from the beginning after some seconds. Only the apply worker may call this.
+ * Terminate the schema workers that may hold the lock for which apply has just waited in vain.
+ * slot: of the origin of its command. Their commands start again from the beginning after some
+ * seconds. Only the apply worker may call this.
  */
-void rp_pending_yield(void);
+void rp_pending_yield(int slot);
 
 /*
  * Retry failed commands, and start a schema worker for waiting commands. The apply worker calls

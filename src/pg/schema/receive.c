@@ -233,6 +233,8 @@ rp_schema_failure_explain(ErrorData *error)
 	last.aborting = NULL;
 	if (failed == NULL)
 		return false;
+	if (failed->is_lock)
+		rp_pending_yield(last.slot);
 	StartTransactionCommand();
 	hindrance = rp_hindrance_find(error);
 	if (hindrance.hint != NULL)
@@ -316,8 +318,6 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 					  error->sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
 		failed->remedy = remedy_for(failed, line, error->sqlerrcode);
-	if (failed->is_lock)
-		rp_pending_yield();
 	if (failed->error != NULL)
 		FreeErrorData(failed->error);
 	failed->error = error;
