@@ -109,11 +109,6 @@ rp_qualified_name(const char *name)
 #define rp_range_make(type, lower, upper) make_range(type, lower, upper, false)
 #endif
 
-#if PG_VERSION_NUM >= 160000 && defined(USE_ICU)
-/* PostgreSQL's pg_locale.h declares it, but needs the headers of ICU. */
-extern char *icu_language_tag(const char *loc_str, int elevel);
-#endif
-
 /*
  * Return an ICU locale as CREATE DATABASE would store it. From PostgreSQL 16 on, that is a language
  * tag: de-u-co-phonebk for de@collation=phonebook.
@@ -122,6 +117,8 @@ static inline const char *
 rp_icu_locale_stored(const char *locale)
 {
 #if PG_VERSION_NUM >= 160000 && defined(USE_ICU)
+	/* PostgreSQL's pg_locale.h declares it, but needs the headers of ICU */
+	extern char *icu_language_tag(const char *loc_str, int elevel);
 	const char *tag = icu_language_tag(locale, DEBUG1);
 
 	return tag != NULL ? tag : locale;
