@@ -101,7 +101,11 @@ prepare('lisbon', @{ $add{lisbon} });
 my $hba = $server{berlin}->data_dir . '/pg_hba.conf';
 sub hba_prepend { my $rules = slurp_file($hba); unlink $hba; append_to_file($hba, "$_[0]\n$rules"); restart('berlin') }
 hba_prepend('local app all scram-sha-256');
-hba_prepend(program_like($add{lisbon}, 2, qr/node "berlin", add this/, 'the line for pg_dump on the sponsor')->{err} =~ /^(local .*)/m);
+my ($local) = program_like($add{lisbon}, 2, qr/node "berlin", add this/, 'the line for pg_dump on the sponsor')->{err} =~ /^(local .*)/m;
+# the manual asks for a map if the system user has another name than the superuser
+my $system_user = getpwuid($>);
+append_to_file($server{berlin}->data_dir . '/pg_ident.conf', "own $system_user postgres\n");
+hba_prepend($system_user eq 'postgres' ? $local : "$local map=own");
 is_deeply(decode_json(program(@{ $add{lisbon} }, '--json')->{out}), { node_name => 'lisbon', state => 'active' }, "add, run $_") foreach 1, 2;
 
 $server{oslo}->append_conf('postgresql.conf', "replp2p.crash_point = 'stop:join_before_piece'\nreplp2p.join_workers = 1\n");
