@@ -7,6 +7,9 @@
 #   make exhaustive-plants     does that find each of its planted bugs?
 #   make terms                 the election of a leader; SEEDS= and DEPTH= say how much is tried
 #   make terms-plants          does that notice if one of its rules is broken?
+#   make turn                  the turn for schema changes; SEEDS= says how much is tried
+#   make turn-search           the same in every order of events
+#   make turn-plants           do the random histories notice if one of its rules is broken?
 #   make parallel              parallel apply with four workers; SEEDS= and PLANT= as above
 #   make parallel-plants       does that find each of its planted bugs?
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
@@ -107,6 +110,15 @@ $(BUILD)/terms: terms/seeds.c random.c $(TERMS) | $(FOLDERS)
 $(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
 
+TURN := turn/group.c turn/group.h $(patsubst %,$(CORE)/p2p_%,turn.c turn.h types.c types.h)
+
+$(BUILD)/turn: turn/seeds.c random.c $(TURN) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=5 $(filter %.c,$^) -o $@
+
+# with short logs and without late ballots, so that its states are small
+$(BUILD)/turn_search: turn/search.c $(MODEL) $(TURN) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=2 -DRECORDS=12 -DBALLOTS=1 $(filter %.c,$^) -o $@
+
 $(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
 		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
@@ -170,6 +182,15 @@ terms: $(BUILD)/terms $(BUILD)/terms_search
 terms-plants: | $(FOLDERS)
 	@terms/plants $(BUILD)/planted terms/seeds.c random.c random.h $(TERMS)
 
+turn: $(BUILD)/turn
+	@$(BUILD)/turn $(subst .., ,$(SEEDS))
+
+turn-search: $(BUILD)/turn_search
+	@$(BUILD)/turn_search
+
+turn-plants: | $(FOLDERS)
+	@turn/plants $(BUILD)/turn_planted turn/seeds.c random.c random.h $(TURN)
+
 parallel: $(BUILD)/parallel
 	@$(BUILD)/parallel $(subst .., ,$(SEEDS)) $(PLANT)
 
@@ -189,4 +210,4 @@ clean:
 -include $(wildcard $(BUILD)/*/*.d)
 
 .SECONDARY:
-.PHONY: all parallel parallel-plants terms terms-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean
+.PHONY: all parallel parallel-plants terms terms-plants turn turn-search turn-plants sim plants exhaustive exhaustive-plants gossip gossip-plants clean

@@ -1,0 +1,475 @@
+/*
+ * p2p_turn.c
+ *	  The turn: all nodes run the same schema changes in the same order.
+ *
+ * Causal delivery gives that order if each author has applied all earlier schema changes. So there
+ * is one holder for each turn, and it has applied the end of the turn before.
+ *
+ *	  IDLE --a wish--> ASKING --a quorum--> HOLDING --has committed--> ENDING --its end--> IDLE
+ *						  |					   |
+ *						  +------withdraws-----+-----> IDLE
+ *
+ * One holder. A member has one vote for each number, and flushes it before it says so. A quorum is
+ * more than half of the voters, or exactly half with the heir. Only the end of a turn changes
+ * these, so all requests for one number count the same voters, and two quorums have one in common.
+ * That voter takes its vote back only when the request can have no effect any more:
+ *
+ *	  withdrawn		A later ballot of the requester is not open, and does not call the turn used.
+ *					A node that has committed a command calls it used, also after a restart.
+ *	  evicted		The eviction is settled. So the voter has applied all commands of that node
+ *					that will ever count, and knows whether the turn is used.
+ *
+ * The votes of all members are a quorum, too, once all evictions are settled. This frees a group
+ * that has lost most of its voters.
+ *
+ * A turn never expires. The server commits before any other node has the command, so a fence could
+ * reject that commit only afterwards, with all later transactions of its node.
+ *
+ * A voter need not have applied the earlier turns: a command can take an hour there. It keeps only
+ * the last ballot of each member. If that has a greater number, an earlier vote for that member may
+ * have been used, so the voter refuses the lower number. Its requester will learn that the turn is
+ * over. This must not outlast an eviction, as the rule of Raft would: the survivors may need a
+ * number again that only the evicted node had used.
+ *
+ * Progress. The node whose transaction has waited longest goes first. The others withdraw, and a
+ * holder ends its turn. That also resolves split votes. A node takes a turn without a transaction
+ * if the voters are outdated, or if it retires while it is the heir of an even number of voters.
+ *
+ * A forced turn needs no votes, so two nodes can then commit commands concurrently. Apply must
+ * notice that: the deps of a command must cover all commands that its node has applied.
+ */
+#include <assert.h>
+#include <string.h>
+
+#include "p2p_turn.h"
+
+static P2pTurnNumber next_number(const P2pTurnHistory *history);
+static bool is_open(const P2pTurnHistory *history);
+static bool is_own_open(const P2pTurnFacts *facts);
+static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
+static bool is_present(const P2pTurnFacts *facts, const P2pOrigin *origin);
+static bool is_alive(const P2pTurnFacts *facts, const P2pOrigin *origin);
+static bool is_voter(const P2pTurnEnd *end, const P2pOrigin *origin);
+static int peer_find(const P2pTurn *turn, const P2pOrigin *origin);
+static void peers_forget(P2pTurn *turn, const P2pTurnFacts *facts);
+static P2pTurnPhase phase_next(P2pTurn *turn, const P2pTurnFacts *facts);
+static bool asks(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool should_ask(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool wants_end(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool voters_are_outdated(const P2pTurnFacts *facts);
+static const P2pOrigin *heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool vote_is_free(const P2pTurn *turn, const P2pTurnFacts *facts,
+						 const P2pTurnNumber *number);
+static bool has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool has_vote_of(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin);
+static void votes_give(P2pTurn *turn, const P2pTurnFacts *facts);
+
+int
+p2p_turn_compare(const P2pTurnNumber *a, const P2pTurnNumber *b)
+{
+	int order = p2p_id_compare(&a->forcer, &b->forcer);
+
+	if (a->rank != b->rank)
+		return a->rank < b->rank ? -1 : 1;
+	return order != 0 ? order : (a->count > b->count) - (a->count < b->count);
+}
+
+void
+p2p_turn_note_command(P2pTurnHistory *history, const P2pTurnNumber *number, const P2pOrigin *author)
+{
+	if (p2p_turn_compare(number, &history->used) <= 0)
+		return;
+	history->used = *number;
+	history->user = *author;
+}
+
+void
+p2p_turn_note_end(P2pTurnHistory *history, const P2pTurnEnd *end)
+{
+	if (p2p_turn_compare(&end->number, &history->end.number) >= 0)
+		history->end = *end;
+}
+
+/* Return the first turn that has neither a command nor an end. */
+static P2pTurnNumber
+next_number(const P2pTurnHistory *history)
+{
+	P2pTurnNumber number = is_open(history) ? history->used : history->end.number;
+
+	number.count++;
+	return number;
+}
+
+/* Return whether the last turn has a command, but no end. */
+static bool
+is_open(const P2pTurnHistory *history)
+{
+	return p2p_turn_compare(&history->used, &history->end.number) > 0;
+}
+
+static bool
+is_own_open(const P2pTurnFacts *facts)
+{
+	return is_open(&facts->history) && p2p_origin_equal(&facts->history.user, &facts->self);
+}
+
+static const P2pTurnMember *
+member_find(const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	for (uint32_t i = 0; i < facts->nmembers; i++)
+	{
+		if (p2p_origin_equal(&facts->members[i].origin, origin))
+			return &facts->members[i];
+	}
+	return NULL;
+}
+
+static bool
+is_present(const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	const P2pTurnMember *member = member_find(facts, origin);
+
+	return member != NULL && !member->is_gone;
+}
+
+static bool
+is_alive(const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	return is_present(facts, origin) && member_find(facts, origin)->is_alive;
+}
+
+static bool
+is_voter(const P2pTurnEnd *end, const P2pOrigin *origin)
+{
+	for (uint32_t i = 0; i < end->nvoters; i++)
+	{
+		if (p2p_origin_equal(&end->voters[i], origin))
+			return true;
+	}
+	return false;
+}
+
+/* Return the index of a member in the record, or -1 if nothing was heard from it. */
+static int
+peer_find(const P2pTurn *turn, const P2pOrigin *origin)
+{
+	for (uint32_t i = 0; i < turn->record.npeers; i++)
+	{
+		if (p2p_origin_equal(&turn->record.peers[i].origin, origin))
+			return (int) i;
+	}
+	return -1;
+}
+
+/* Remove the released members from the record. */
+static void
+peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	P2pTurnRecord *record = &turn->record;
+
+	for (uint32_t i = record->npeers; i > 0; i--)
+	{
+		if (member_find(facts, &record->peers[i - 1].origin) == NULL)
+			record->peers[i - 1] = record->peers[--record->npeers];
+	}
+}
+
+void
+p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
+			  const P2pTurnBallot *ballot)
+{
+	P2pTurnRecord *record = &turn->record;
+	P2pTurnPeer *peer;
+
+	if (!is_present(facts, from) || p2p_origin_equal(from, &facts->self))
+		return;
+	peers_forget(turn, facts);
+	if (peer_find(turn, from) < 0)
+	{
+		assert(record->npeers < P2P_MAX_MEMBERS);
+		memset(&record->peers[record->npeers], 0, sizeof(*peer));
+		record->peers[record->npeers++].origin = *from;
+	}
+	peer = &record->peers[peer_find(turn, from)];
+	/* a request is open first, and closed later */
+	if (ballot->request < peer->request ||
+		(ballot->request == peer->request && ballot->asks && !peer->asks))
+		return;
+	peer->has_our_vote &= ballot->asks && ballot->request == peer->request;
+	peer->next = ballot->next;
+	peer->request = ballot->request;
+	peer->asks = ballot->asks;
+	peer->waits_since = ballot->waits_since;
+	peer->retires = ballot->retires;
+	for (uint32_t i = 0; i < ballot->nvotes; i++)
+	{
+		if (p2p_origin_equal(&ballot->votes[i].member, &facts->self) &&
+			ballot->votes[i].request > peer->voted_request)
+			peer->voted_request = ballot->votes[i].request;
+	}
+}
+
+void
+p2p_turn_step(P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	P2pTurnPhase next;
+
+	/* at most to IDLE, and from there to the end of a new turn */
+	for (int i = 0; i <= P2P_TURN_ENDING + 1 && (next = phase_next(turn, facts)) != turn->phase;
+		 i++)
+		turn->phase = next;
+	votes_give(turn, facts);
+}
+
+/* Return the phase that follows the present one now. */
+static P2pTurnPhase
+phase_next(P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	switch (turn->phase)
+	{
+		case P2P_TURN_IDLE:
+			if (is_own_open(facts)) /* after a restart */
+			{
+				turn->number = facts->history.used;
+				return P2P_TURN_ENDING;
+			}
+			if (!should_ask(turn, facts))
+				return P2P_TURN_IDLE;
+			turn->number = next_number(&facts->history);
+			turn->record.request++;
+			turn->is_dirty = true;
+			return P2P_TURN_ASKING;
+		case P2P_TURN_ASKING:
+			if (!asks(turn, facts) || !should_ask(turn, facts))
+				return P2P_TURN_IDLE;
+			return has_quorum(turn, facts) ? P2P_TURN_HOLDING : P2P_TURN_ASKING;
+		case P2P_TURN_HOLDING:
+			if (facts->is_busy)
+				return P2P_TURN_HOLDING;
+			if (!p2p_turn_may_enter(turn, facts))
+				return P2P_TURN_IDLE;
+			if (!is_preceded(turn, facts) &&
+				(facts->waits_since != 0 || !(facts->is_idle || facts->retires)))
+				return P2P_TURN_HOLDING;
+			return is_own_open(facts) || wants_end(turn, facts) ? P2P_TURN_ENDING : P2P_TURN_IDLE;
+		case P2P_TURN_ENDING:
+			break;
+	}
+	return p2p_turn_compare(&facts->history.end.number, &turn->number) >= 0 ? P2P_TURN_IDLE
+																			: P2P_TURN_ENDING;
+}
+
+/* Return whether the request of this node is open: its turn has no record yet. */
+static bool
+asks(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	P2pTurnNumber next = next_number(&facts->history);
+
+	return turn->phase != P2P_TURN_IDLE && p2p_turn_compare(&turn->number, &next) == 0;
+}
+
+/* Return whether this node wants the next turn, and nothing keeps it from asking. */
+static bool
+should_ask(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	const P2pTurnHistory *history = &facts->history;
+	P2pTurnNumber next = next_number(history);
+
+	/* a settled eviction ends the turn of that node */
+	if (is_open(history) && (is_present(facts, &history->user) || !facts->is_settled))
+		return false;
+	return (facts->waits_since != 0 || wants_end(turn, facts)) && !is_preceded(turn, facts) &&
+		   vote_is_free(turn, facts, &next);
+}
+
+/*
+ * Return whether a living member goes first. Of two nodes without a waiting transaction, the lower
+ * one does so, but only while it asks for the same turn: it may be too far behind to get one.
+ */
+static bool
+is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	P2pTurnNumber next = next_number(&facts->history);
+
+	for (uint32_t i = 0; i < turn->record.npeers; i++)
+	{
+		const P2pTurnPeer *peer = &turn->record.peers[i];
+		bool is_rival =
+			peer->waits_since != 0 || (peer->asks && p2p_turn_compare(&peer->next, &next) == 0);
+
+		if (!is_rival || !is_alive(facts, &peer->origin))
+			continue;
+		if (peer->waits_since == facts->waits_since
+				? p2p_origin_compare(&peer->origin, &facts->self) < 0
+				: peer->waits_since != 0 &&
+					  (facts->waits_since == 0 || peer->waits_since < facts->waits_since))
+			return true;
+	}
+	return false;
+}
+
+/* Return whether the group needs an end of this node, even of a turn without a command. */
+static bool
+wants_end(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	const P2pTurnEnd *end = &facts->history.end;
+
+	return voters_are_outdated(facts) ||
+		   (end->nvoters % 2 == 0 && p2p_origin_equal(&end->heir, &facts->self) &&
+			heir_choose(turn, facts) != &facts->self);
+}
+
+/* Voters are added and removed only once each. So nodes that disagree cannot undo each other. */
+static bool
+voters_are_outdated(const P2pTurnFacts *facts)
+{
+	const P2pTurnEnd *end = &facts->history.end;
+	bool is_outdated = false;
+
+	for (uint32_t i = 0; i < end->nvoters; i++)
+		is_outdated |= !is_present(facts, &end->voters[i]);
+	for (uint32_t i = 0; i < facts->nmembers; i++)
+	{
+		const P2pTurnMember *member = &facts->members[i];
+
+		is_outdated |= !member->is_gone && member->can_vote && !is_voter(end, &member->origin);
+	}
+	return is_outdated;
+}
+
+/* Return this node, or, if it retires, a living voter that does not. */
+static const P2pOrigin *
+heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	for (uint32_t i = 0; i < turn->record.npeers && facts->retires; i++)
+	{
+		const P2pTurnPeer *peer = &turn->record.peers[i];
+
+		if (!peer->retires && is_alive(facts, &peer->origin) &&
+			(member_find(facts, &peer->origin)->can_vote ||
+			 is_voter(&facts->history.end, &peer->origin)))
+			return &peer->origin;
+	}
+	return &facts->self;
+}
+
+/* Return whether no other member has this node's vote for a turn, or may have used it. */
+static bool
+vote_is_free(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pTurnNumber *number)
+{
+	for (uint32_t i = 0; i < turn->record.npeers; i++)
+	{
+		const P2pTurnPeer *peer = &turn->record.peers[i];
+		int order = p2p_turn_compare(&peer->next, number);
+
+		if (!is_present(facts, &peer->origin) && facts->is_settled)
+			continue;
+		if (order > 0 || (order == 0 && peer->has_our_vote))
+			return false;
+	}
+	return true;
+}
+
+static bool
+has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	const P2pTurnEnd *end = &facts->history.end;
+	uint32_t votes = 0;
+	bool has_all = facts->is_settled;
+
+	for (uint32_t i = 0; i < end->nvoters; i++)
+		votes += has_vote_of(turn, facts, &end->voters[i]);
+	for (uint32_t i = 0; i < facts->nmembers; i++)
+		has_all &= facts->members[i].is_gone || has_vote_of(turn, facts, &facts->members[i].origin);
+	return has_all || 2 * votes > end->nvoters ||
+		   (2 * votes == end->nvoters && has_vote_of(turn, facts, &end->heir));
+}
+
+static bool
+has_vote_of(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	int i = peer_find(turn, origin);
+
+	return p2p_origin_equal(origin, &facts->self) ||
+		   (i >= 0 && turn->record.peers[i].voted_request == turn->record.request);
+}
+
+/* Vote for each open request of a living member, if the vote for its turn is free. */
+static void
+votes_give(P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	P2pTurnNumber next = next_number(&facts->history);
+
+	for (uint32_t i = 0; i < turn->record.npeers; i++)
+	{
+		P2pTurnPeer *peer = &turn->record.peers[i];
+		int order = p2p_turn_compare(&peer->next, &next);
+
+		if (!peer->asks || !is_alive(facts, &peer->origin) || order < 0 ||
+			(order == 0 && asks(turn, facts)) || !vote_is_free(turn, facts, &peer->next))
+			continue;
+		peer->has_our_vote = true;
+		turn->is_dirty = true;
+	}
+}
+
+void
+p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *ballot)
+{
+	assert(!turn->is_dirty);
+	memset(ballot, 0, sizeof(*ballot));
+	ballot->next = next_number(&facts->history);
+	ballot->request = turn->record.request;
+	ballot->asks = asks(turn, facts);
+	ballot->waits_since = facts->waits_since;
+	ballot->retires = facts->retires;
+	for (uint32_t i = 0; i < turn->record.npeers; i++)
+	{
+		const P2pTurnPeer *peer = &turn->record.peers[i];
+
+		if (!peer->has_our_vote || !is_present(facts, &peer->origin))
+			continue;
+		ballot->votes[ballot->nvotes].member = peer->origin;
+		ballot->votes[ballot->nvotes++].request = peer->request;
+	}
+}
+
+bool
+p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	const P2pTurnHistory *history = &facts->history;
+
+	/* a forced turn of another node can overtake it */
+	return turn->phase == P2P_TURN_HOLDING &&
+		   p2p_turn_compare(&turn->number, &history->used) >= 0 &&
+		   p2p_turn_compare(&turn->number, &history->end.number) > 0;
+}
+
+void
+p2p_turn_force(P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	if (p2p_turn_may_enter(turn, facts))
+		return;
+	turn->number = next_number(&facts->history);
+	turn->number.rank++;
+	turn->number.forcer = facts->self.id;
+	turn->phase = P2P_TURN_HOLDING;
+}
+
+void
+p2p_turn_end(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnEnd *end)
+{
+	assert(turn->phase == P2P_TURN_ENDING);
+	memset(end, 0, sizeof(*end));
+	end->number = turn->number;
+	end->heir = *heir_choose(turn, facts);
+	for (uint32_t i = 0; i < facts->nmembers; i++)
+	{
+		const P2pTurnMember *member = &facts->members[i];
+
+		if (!member->is_gone &&
+			(member->can_vote || is_voter(&facts->history.end, &member->origin)))
+			end->voters[end->nvoters++] = member->origin;
+	}
+}
