@@ -1689,11 +1689,18 @@ COMMENT ON FUNCTION replp2p._adopted_roles IS
 -- The list starts with the marked roles, and with the roles that own an object or have a privilege
 -- here. The members of those roles are added. Then every role is added that is granted to a listed
 -- role. Predefined roles and the roles for peers are excluded.
-CREATE FUNCTION replp2p._needed_roles()
+--
+-- A predefined role, such as pg_monitor, gives its rights in each database of the server. So its
+-- members count only for a new group: a server that joins may have such roles of its own.
+CREATE FUNCTION replp2p._needed_roles(for_new_group boolean DEFAULT false)
 RETURNS TABLE (role oid)
 LANGUAGE sql STABLE AS $$
 	WITH RECURSIVE here AS (
 		SELECT oid FROM pg_database WHERE datname = current_database()
+	), of_predefined (member) AS (
+		SELECT member FROM pg_auth_members WHERE roleid < 16384
+		UNION
+		SELECT m.member FROM of_predefined p JOIN pg_auth_members m ON m.roleid = p.member
 	), used (role) AS (
 		SELECT refobjid
 		FROM pg_shdepend
@@ -1701,6 +1708,9 @@ LANGUAGE sql STABLE AS $$
 		  AND (dbid = (TABLE here) OR classid = 'pg_database'::regclass AND objid = (TABLE here))
 		UNION
 		SELECT role FROM here, replp2p._marked_roles(here.oid)
+		UNION
+		SELECT member FROM of_predefined
+		WHERE for_new_group AND member >= 16384 AND has_database_privilege(member, (TABLE here), 'CONNECT')
 		UNION
 		SELECT member FROM used JOIN pg_auth_members ON roleid = role AND role >= 16384
 	), granted (role) AS (

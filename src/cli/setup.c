@@ -152,6 +152,36 @@ ready_await(Session *node)
 	node->progress = NULL;
 }
 
+/* Print the roles that are adopted, or those that are not, each with the command that changes it.
+ */
+static void
+roles_print(Session *node, bool adopted, const char *heading)
+{
+	const PGresult *commands =
+		sql_rows(node,
+				 "SELECT format('ALTER ROLE %I IN DATABASE %I %s;', rolname, current_database(),"
+				 "  CASE WHEN $1 THEN 'RESET replp2p.adopted' ELSE 'SET replp2p.adopted = on' END)"
+				 " FROM pg_roles WHERE oid >= 16384 AND NOT replp2p._is_peer_role(oid)"
+				 " AND (oid IN (SELECT role FROM replp2p._adopted_roles())) = $1"
+				 " AND current_setting('replp2p.replicate_roles')::boolean ORDER BY rolname",
+				 ARGS(adopted ? "true" : "false"));
+
+	if (PQntuples(commands) > 0)
+		pg_log_info("%s", heading);
+	for (int i = 0; i < PQntuples(commands); i++)
+		fprintf(stderr, "    %s\n", text_clean(PQgetvalue(commands, i, 0)));
+}
+
+static void
+roles_report(Session *node)
+{
+	if (options.dry_run)
+		return;
+	roles_print(node, true, "these roles belong to the group; to leave one out, run its command:");
+	roles_print(node, false,
+				"these roles stay on this server alone; to adopt one, run its command:");
+}
+
 int
 command_init(void)
 {
@@ -163,6 +193,7 @@ command_init(void)
 							sql_literal(node, server_prepare(node, NULL))),
 				   NO_ARGS);
 	ready_await(node);
+	roles_report(node);
 	return outcome_print(node, options.name, "active");
 }
 
@@ -255,6 +286,7 @@ command_add(void)
 	ready_await(node);
 	if (node_column(options.dry_run ? via : node, "term") != NULL)
 		candidate_prepare(node);
+	roles_report(node);
 	return outcome_print(node, options.name, "active");
 }
 

@@ -84,7 +84,10 @@ is_untouched('berlin');
 prepare('berlin', @init);
 is($server{berlin}->safe_psql('app', 'SHOW shared_preload_libraries'), 'plpgsql, replp2p', 'other libraries stay');
 program_like([ @init, '--peer-dsn', 'port=1' ], 1, qr/cannot use .*--peer-dsn/s, 'a wrong address for peers');
-program_like(\@init, 0, qr/node "berlin" is active/, "init, run $_") foreach 1, 2;
+$server{berlin}->safe_psql('app', 'CREATE ROLE watcher LOGIN IN ROLE pg_monitor');
+my ($initialized) = map { program_like(\@init, 0, qr/node "berlin" is active/, "init, run $_") } 1, 2;
+like($initialized->{err}, qr/belong to the group;.*\n +ALTER ROLE dba .*\n +ALTER ROLE watcher IN DATABASE app RESET replp2p.adopted;\n.* alone;/, 'it lists the adopted roles');
+like($initialized->{err}, qr/ alone;.*\n +ALTER ROLE plain IN DATABASE app SET replp2p.adopted = on;\n[^ ]/, 'and the others');
 program_like([ @init, '--name', 'other' ], 1, qr/already node "berlin"/, 'but not with another name');
 
 program_like([ @init, '--peer-dsn', 'sslmode=verify-full' ], 1, qr/set_node_dsn/, 'nor with another address');
@@ -116,7 +119,7 @@ unlike(slurp_file("/proc/$adding->{pid}/cmdline"), qr/secret/, 'the process list
 is(program_stop($adding, 'INT')->{status}, 130, 'Ctrl-C during the copy');
 like($adding->{err}, qr/continues in the background/, 'says what goes on');
 kill 'CONT', $server{oslo}->stopped_at('join_before_piece');
-program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it');
+like(program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it')->{err}, qr/ROLE watcher .* RESET/, 'and lists the roles');
 
 $server{oslo}->safe_psql('app', 'INSERT INTO item DEFAULT VALUES');
 ok($server{lisbon}->poll_query_until('app', 'SELECT count(*) = 2 FROM item'), 'the group replicates');

@@ -8,6 +8,21 @@ use Replp2p::Cases;
 use Test::More;
 
 cases([],
+	'A new group adopts the roles that have rights through a predefined role' => sub {
+		my $g = Replp2p->group([qw(a b)], schema => <<~'SQL');
+			CREATE ROLE watcher LOGIN IN ROLE pg_monitor; CREATE ROLE readers IN ROLE pg_read_all_data;
+			CREATE ROLE reports LOGIN IN ROLE readers; CREATE ROLE elsewhere LOGIN IN ROLE pg_monitor; CREATE ROLE plain LOGIN;
+			REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO peer, pg_read_all_data;
+			CREATE ROLE staff ROLE watcher; GRANT CONNECT ON DATABASE postgres TO staff;
+			SQL
+
+		is($g->sql('b', q{SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles WHERE rolcanlogin AND oid > 10}),
+			'peer reports watcher', 'the new node has those that can connect');
+		is($g->sql('b', q{SELECT pg_has_role('reports', 'pg_read_all_data', 'USAGE')}), 't', 'with their rights');
+		$g->sql('b', q{SET replp2p.replicate_ddl = off; CREATE ROLE agent LOGIN IN ROLE pg_read_all_data});
+		is($g->sql('b', q{SELECT status FROM replp2p.preflight() WHERE check_name = 'roles'}), 'OK', 'a node can have such a role of its own');
+	},
+
 	# It owns the members of trusted extensions.
 	'The superuser that initdb has created can have another name on each server' => sub {
 		my $g = Replp2p->group(['a'], schema => <<~'SQL');

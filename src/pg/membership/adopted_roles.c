@@ -110,7 +110,7 @@ rp_roles_adopt_needed(void)
 	ListCell *cell;
 
 	rp_catalog_open(&catalog);
-	roles = rp_column_oids(rp_catalog_run("SELECT role FROM replp2p._needed_roles() ORDER BY 1",
+	roles = rp_column_oids(rp_catalog_run("SELECT role FROM replp2p._needed_roles(true) ORDER BY 1",
 										  SPI_OK_SELECT, NULL, 0),
 						   caller);
 	rp_catalog_close(&catalog);

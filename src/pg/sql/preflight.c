@@ -640,7 +640,8 @@ check_roles(Preflight *p)
 	if (superuser())
 		names_check(p,
 					"SELECT rolname::text AS name FROM pg_authid a"
-					" JOIN replp2p._needed_roles() ON a.oid = role WHERE rolpassword LIKE 'md5%'",
+					" JOIN replp2p._needed_roles(NOT EXISTS (SELECT FROM replp2p.local_node))"
+					" ON a.oid = role WHERE rolpassword LIKE 'md5%'",
 					WARNING_STATUS,
 					"roles have a password as an MD5 hash, which a joining node does not get",
 					"Set the passwords again while password_encryption is scram-sha-256.");
