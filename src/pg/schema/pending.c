@@ -6,7 +6,8 @@
  *				 comment, a privilege. It is retried.
  *	  waiting	 The command takes long: CREATE INDEX CONCURRENTLY, REFRESH. A process of its own
  *				 runs such commands one after the other (later.c). Meanwhile its state is "running".
- *				 If one takes very long, another process runs the rest.
+ *				 If one takes very long, another process runs the rest. The indexes of one table
+ *				 are always built one at a time.
  *	  ignored	 replp2p.apply_ddl is off.
  *
  * Commands that touch the same object run in the order of their versions: the later one waits until
@@ -308,15 +309,16 @@ next_find(bool later, int skip, RpSchemaLine *line)
 
 /*
  * Return a lock that stands for the command. The process holds it across all transactions of the
- * command.
+ * command. All indexes of a table have the same one: two builds would wait for each other.
  */
 static LOCKTAG
 line_tag(const RpSchemaLine *line)
 {
+	bool is_index = OidIsValid(line->built_on);
 	LOCKTAG tag;
 
 	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, rp_catalog_table("schema_states"),
-					   (uint32) line->position, 0);
+					   is_index ? line->built_on : (uint32) line->position, is_index);
 	return tag;
 }
 
@@ -640,8 +642,8 @@ processes_start(RpNode *node)
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	(void) rp_catalog_run(
-		"SELECT count(*) FILTER (WHERE s.state IN ('waiting', 'running')"
-		"  AND replp2p._is_due(s.next_attempt)),"
+		"SELECT count(DISTINCT coalesce(s.built_on::bigint, -s.position))"
+		"  FILTER (WHERE s.state IN ('waiting', 'running') AND replp2p._is_due(s.next_attempt)),"
 		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE
 		"),"
 		" count(*) FROM replp2p.schema_states s WHERE s.state <> 'ignored'",

@@ -46,6 +46,7 @@
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -506,6 +507,29 @@ detached_check_drop(const RpOutgoing *command)
 	}
 }
 
+/*
+ * Adjust the replica identities after a command that was sent. After CREATE UNIQUE INDEX
+ * CONCURRENTLY, that has a transaction of its own. Other nodes can then commit the index first, and
+ * build it without keeping writers away.
+ */
+static void
+key_indexes_follow(const RpOutgoing *command, bool has_committed)
+{
+	const IndexStmt *index = (const IndexStmt *) command->statement;
+	List *relations = command->touched.relations;
+
+	if (has_committed && IsA(index, IndexStmt) && index->unique)
+	{
+		MemoryContextSwitchTo(PortalContext);
+		relations = list_copy(relations);
+		PopActiveSnapshot();
+		CommitTransactionCommand();
+		StartTransactionCommand();
+		PushActiveSnapshot(GetTransactionSnapshot());
+	}
+	rp_key_indexes_follow(command->statement, relations);
+}
+
 /* The work of command_publish(). */
 static void
 command_send(RpOutgoing *command)
@@ -546,7 +570,7 @@ command_send(RpOutgoing *command)
 		command->verifier = rp_password_take(command->statement, &command->text, command->location);
 		rp_circumstances_check_text(command->settings, command->text, command->statement);
 		rp_outgoing_insert(command, command->text, send_all);
-		rp_key_indexes_follow(command->statement, touched->relations);
+		key_indexes_follow(command, needs_snapshot);
 	}
 	if (needs_snapshot)
 		PopActiveSnapshot();
