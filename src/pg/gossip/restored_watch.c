@@ -70,6 +70,8 @@ typedef struct Question
 	uint64 own_seq; /* of this node's last transaction */
 	bool is_ahead;  /* the member says that it has more than this node */
 	uint64 decided; /* RpClones.decided when it was asked */
+	uint64 opened;  /* RpLogExtent.opened of the own log at that time */
+	bool is_void;   /* capture has cut the log back since, and produces its end again */
 	bool is_answered;
 } Question;
 
@@ -93,6 +95,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	bool is_asked = decided != 0;
 	XLogRecPtr captured_lsn;
 	uint64 own_seq;
+	uint64 opened;
 	uint64 told_seq = 0;
 	bool is_ahead;
 	int slot;
@@ -108,6 +111,7 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	captured_lsn =
 		node->progress->capture.ready ? node->progress->capture.captured_lsn : InvalidXLogRecPtr;
 	own_seq = node->progress->origins[RP_SELF].written_seq;
+	opened = node->progress->origins[RP_SELF].opened;
 	LWLockRelease(&node->progress->lock);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
 		told[i].is_equal = false; /* a clone may have written since the last answer */
@@ -130,7 +134,8 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 						   .after_seq = told_seq == 0 ? own_seq : Min(told_seq - 1, own_seq),
 						   .own_seq = own_seq,
 						   .is_ahead = told_seq > own_seq,
-						   .decided = decided};
+						   .decided = decided,
+						   .opened = opened};
 	question_begin(node, me);
 	return !is_asked;
 }
@@ -267,7 +272,8 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 				question_send(me);
 				return;
 			}
-			question.is_answered = true; /* also without a batch, since its log may be trimmed */
+			/* also without a batch, since its log may be trimmed */
+			question.is_answered = !question.is_void;
 			break;
 		case RP_LINK_FAILED:
 			break;
@@ -291,11 +297,18 @@ question_send(const RpIdentity *me)
 static void
 batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch)
 {
-	uint64 own_seq;
-
 	/* this node may have written transactions with these numbers meanwhile */
-	own_seq = rp_origin_progress(node, RP_SELF).written_seq;
-	if (batch->span.first_seq > own_seq || !rp_own_batch_is_same(node, me, batch, own_seq))
+	uint64 own_seq = rp_origin_progress(node, RP_SELF).written_seq;
+	bool is_lost =
+		batch->span.first_seq > own_seq || !rp_own_batch_is_same(node, me, batch, own_seq);
+
+	if (is_lost &&
+		(own_seq < question.own_seq || rp_origin_progress(node, RP_SELF).opened != question.opened))
+	{
+		question.is_void = true;
+		told[question.slot].ask_us = rp_monotonic_us() + ASK_SOON_US;
+	}
+	else if (is_lost)
 		restored_found(node, question.slot);
 	else if (question.is_ahead)
 		told[question.slot].ask_us = rp_monotonic_us() + ASK_SOON_US;
