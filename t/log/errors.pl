@@ -83,6 +83,59 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 		}
 	},
 
+	'A node whose capture worker cuts its log back after an error is not taken for a restored backup' => sub {
+		my ($g) = @_;
+		my $markers = $g->node('a')->data_dir . '/replp2p/stopped_at';
+		my $restored = "SELECT count(*) FROM replp2p.health() WHERE detail LIKE '%older backup%'";
+
+		my sub seq { return $g->sql($_[0], "SELECT $_[1]_seq FROM replp2p.stat_log WHERE origin = 'a'") }
+
+		$g->ddl('CREATE TABLE t (id serial PRIMARY KEY)');
+
+		# A new gossip worker will ask b for the last batch of a. Hold it until that batch is one that a can lose.
+		$g->set('a', 'replp2p.crash_point', 'stop:gossip_after_barrier');
+		kill 'TERM', $g->pid('a', 'gossip');
+		my $gossip = $g->stopped_at('a', 'gossip_after_barrier');
+		$g->sql('a', 'SELECT replp2p.current_token()');    # capture has read that barrier
+		$g->set('a', 'replp2p.crash_point', 'stop:capture_after_append');
+		my $capture;
+		$g->wait_until(sub {
+			$g->sql('a', 'INSERT INTO t DEFAULT VALUES');
+			$capture = $g->stopped_at('a', 'capture_after_append');
+			return 1 if seq('a', 'stored') > seq('a', 'durable');
+			unlink "${markers}_capture_after_append";
+			kill 'CONT', $capture;
+			return 0;
+		}) or die 'no batch is served before it is durable';
+		my $served = seq('a', 'stored');
+		$g->wait_until(sub { seq('b', 'durable') == $served }) or die 'b does not get the batch';
+		$g->set('a', 'replp2p.crash_point', 'stop:gossip_after_barrier,stop:gossip_before_question,stop:capture_before_round');
+		kill 'CONT', $gossip;
+		$g->stopped_at('a', 'gossip_before_question');
+
+		# prlimit stands for a full disk.
+		system_or_bail('prlimit', '--fsize=0', "--pid=$capture");
+		kill 'CONT', $capture;
+		$capture = $g->stopped_at('a', 'capture_before_round');
+		cmp_ok(seq('a', 'stored'), '<', $served, 'the next capture worker has removed the batch');
+
+		# Gossip inserts its next barrier only when it has dealt with the answer.
+		unlink "${markers}_gossip_after_barrier";
+		kill 'CONT', $gossip;
+		$g->wait_until(sub { -s "${markers}_gossip_after_barrier" || $g->sql('a', $restored) }) or die 'b does not answer';
+		is($g->sql('a', $restored), 0, 'the answer of b proves no loss');
+
+		unlink "${markers}_gossip_before_question";
+		kill 'CONT', $gossip, $capture;
+		ok($g->stopped_at('a', 'gossip_before_question'), 'b is asked again');
+		cmp_ok(seq('a', 'stored'), '>=', $served, 'when the batch is back');
+		$g->set('a', 'replp2p.crash_point', undef);
+		kill 'CONT', $gossip;
+		$g->sql('a', 'INSERT INTO t DEFAULT VALUES');
+		$g->sync;
+		$g->same('t', 'the node goes on');
+	},
+
 	'A command that would take away what a rule needs is refused' => sub {
 		my ($g) = @_;
 

@@ -3,9 +3,11 @@
  *	  Detects that this node runs on a restored data directory.
  *
  * A member says in its state how many transactions it has of this node. If these are more than the
- * node has itself, the end of its log may only be missing: after a crash, capture produces the last
- * batches again from the WAL. If they are still missing when capture has read all WAL, the node has
- * lost them.
+ * node has itself, the end of its log may only be missing: a capture worker that starts can cut the
+ * log back, and then produces the last batches again from the WAL. So the log counts as complete
+ * only when capture has read a barrier that was inserted after it opened the log. No member is
+ * asked before that. If the log is opened again, all answers so far are void, and members are asked
+ * again. That also covers an answer that was compared while the file was being cut.
  *
  * If a restored node has written as many new transactions as it lost, the seqs match but the
  * transactions differ. So after each start it also asks each member for the last transaction of
@@ -39,6 +41,7 @@
 #include "node/faults.h"
 #include "node/incarnation.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -70,11 +73,18 @@ typedef struct Question
 	uint64 own_seq; /* of this node's last transaction */
 	bool is_ahead;  /* the member says that it has more than this node */
 	uint64 decided; /* RpClones.decided when it was asked */
-	uint64 opened;  /* RpLogExtent.opened of the own log at that time */
-	bool is_void;   /* capture has cut the log back since, and produces its end again */
 	bool is_answered;
 } Question;
 
+/* The own log has all that was ever served from it, once capture has read up to lsn. */
+typedef struct Opening
+{
+	uint64 opened; /* RpLogExtent.opened; lsn counts only while it has this value */
+	XLogRecPtr lsn;
+} Opening;
+
+static void opening_note(RpNode *node, uint64 opened);
+static bool log_is_reopened(RpNode *node);
 static bool contact_is_due(RpNode *node);
 static int member_choose(RpNode *node, const RpIdentity *me, uint64 own_seq, bool is_asked,
 						 bool *any_ahead, uint64 *told_seq);
@@ -85,12 +95,11 @@ static void restored_found(RpNode *node, int slot);
 
 static Told told[RP_MAX_MEMBERS];
 static Question question; /* the present one, or the last */
+static Opening opening;   /* does not change while a member is asked */
 
 bool
 rp_restored_watch(RpNode *node, const RpIdentity *me)
 {
-	/* end of the WAL when the difference was seen first */
-	static XLogRecPtr seen_lsn = InvalidXLogRecPtr;
 	uint64 decided = pg_atomic_read_u64(&node->clones->decided);
 	bool is_asked = decided != 0;
 	XLogRecPtr captured_lsn;
@@ -113,31 +122,46 @@ rp_restored_watch(RpNode *node, const RpIdentity *me)
 	own_seq = node->progress->origins[RP_SELF].written_seq;
 	opened = node->progress->origins[RP_SELF].opened;
 	LWLockRelease(&node->progress->lock);
+	if (opened != opening.opened)
+		opening_note(node, opened);
 	for (int i = 0; is_asked && i < RP_MAX_MEMBERS; i++)
 		told[i].is_equal = false; /* a clone may have written since the last answer */
 	slot = member_choose(node, me, own_seq, is_asked, &is_ahead, &told_seq);
-	if (!is_ahead && !is_asked)
-		seen_lsn = InvalidXLogRecPtr;
-	else if (seen_lsn == InvalidXLogRecPtr)
-		seen_lsn = rp_barrier_insert(); /* the flushed WAL can end inside a record */
 	/*
 	 * capture begins only after the decision if another server may use the change logs
 	 * (log/log_dir.c)
 	 */
 	if (captured_lsn == InvalidXLogRecPtr)
 		return !is_asked || rp_logs_may_be_shared(node->dboid);
-	if (captured_lsn < seen_lsn)
-		return false;
+	if (captured_lsn < opening.lsn)
+		return !is_asked && !is_ahead;
 	if (slot < 0)
 		return true;
 	question = (Question) {.slot = slot,
 						   .after_seq = told_seq == 0 ? own_seq : Min(told_seq - 1, own_seq),
 						   .own_seq = own_seq,
 						   .is_ahead = told_seq > own_seq,
-						   .decided = decided,
-						   .opened = opened};
+						   .decided = decided};
 	question_begin(node, me);
 	return !is_asked;
+}
+
+/* Begin again, because capture has opened the own log. */
+static void
+opening_note(RpNode *node, uint64 opened)
+{
+	/* a barrier, because the flushed WAL can end inside a record */
+	opening = (Opening) {.opened = opened, .lsn = rp_barrier_insert()};
+	rp_worker_wake(node, RP_WORKER_CAPTURE);
+	memset(told, 0, sizeof(told));
+	RP_CRASH_POINT("gossip_after_barrier");
+}
+
+/* Has capture opened the own log again since the present question began? */
+static bool
+log_is_reopened(RpNode *node)
+{
+	return rp_origin_progress(node, RP_SELF).opened != opening.opened;
 }
 
 /*
@@ -273,7 +297,7 @@ rp_restored_continue(RpNode *node, const RpIdentity *me, bool socket_ready)
 				return;
 			}
 			/* also without a batch, since its log may be trimmed */
-			question.is_answered = !question.is_void;
+			question.is_answered = !log_is_reopened(node);
 			break;
 		case RP_LINK_FAILED:
 			break;
@@ -302,13 +326,10 @@ batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch)
 	bool is_lost =
 		batch->span.first_seq > own_seq || !rp_own_batch_is_same(node, me, batch, own_seq);
 
-	if (is_lost &&
-		(own_seq < question.own_seq || rp_origin_progress(node, RP_SELF).opened != question.opened))
-	{
-		question.is_void = true;
-		told[question.slot].ask_us = rp_monotonic_us() + ASK_SOON_US;
-	}
-	else if (is_lost)
+	/* only now, because the log can be cut back during the comparison */
+	if (log_is_reopened(node))
+		return;
+	if (is_lost)
 		restored_found(node, question.slot);
 	else if (question.is_ahead)
 		told[question.slot].ask_us = rp_monotonic_us() + ASK_SOON_US;
