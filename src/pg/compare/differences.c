@@ -398,6 +398,18 @@ rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *re
 	return request_send(comparison, other, request) && answer_wait(comparison, other, answer);
 }
 
+bool
+rp_comparison_ask_once(const RpComparison *comparison, RpOther *other, P2pCompare *request,
+					   StringInfo answer)
+{
+	bool answered = rp_comparison_ask(comparison, other, request, answer);
+
+	if (other->session != NULL)
+		rp_peer_close(other->session);
+	other->session = NULL;
+	return answered;
+}
+
 /* The member has another order of keys. So compare the table as a whole. */
 static int
 order_give_up(RpComparison *comparison, RpOther *other)

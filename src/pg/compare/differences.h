@@ -138,5 +138,8 @@ bool rp_list_row_is_equal(const RpList *here, const RpList *there, const uint8 *
  */
 bool rp_comparison_ask(const RpComparison *comparison, RpOther *other, P2pCompare *request,
 					   StringInfo answer);
+/* The same for the only request to a member: the session is closed afterwards. */
+bool rp_comparison_ask_once(const RpComparison *comparison, RpOther *other, P2pCompare *request,
+							StringInfo answer);
 
 #endif /* RP_COMPARE_DIFFERENCES_H */

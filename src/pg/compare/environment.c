@@ -11,26 +11,25 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
-#include "utils/array.h"
 #include "utils/builtins.h"
 
 #include "compare/environment.h"
 #include "link/answer.h"
 #include "link/session.h"
 #include "query/catalog.h"
+#include "support/texts.h"
 
 /* Run the query for the local parts, and for those in a list. Needs an open catalog. */
 static uint64
 parts_select(const List *wanted)
 {
-	Datum *names = palloc_array(Datum, list_length(wanted) + 1);
+	List *names = NIL;
 	RpArg arg = {TEXTARRAYOID};
 	const ListCell *cell;
 
 	foreach(cell, wanted)
-		names[foreach_current_index(cell)] = CStringGetTextDatum(((RpPart *) lfirst(cell))->name);
-	arg.value = PointerGetDatum(
-		construct_array(names, list_length(wanted), TEXTOID, -1, false, TYPALIGN_INT));
+		names = lappend(names, unconstify(char *, ((RpPart *) lfirst(cell))->name));
+	arg.value = rp_texts_array(names);
 	return rp_catalog_run(RP_ENVIRONMENT_SQL("$1::text[]"), SPI_OK_SELECT, &arg, 1);
 }
 
@@ -86,14 +85,9 @@ rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other)
 	List *parts = NIL;
 	StringInfoData answer;
 	P2pReader r;
-	bool answered;
 
 	request->what = P2P_COMPARE_ENVIRONMENT;
-	answered = rp_comparison_ask(&asking, other, request, &answer);
-	if (other->session != NULL)
-		rp_peer_close(other->session);
-	other->session = NULL;
-	if (!answered)
+	if (!rp_comparison_ask_once(&asking, other, request, &answer))
 		return NIL;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	do

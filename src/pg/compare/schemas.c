@@ -105,11 +105,7 @@ member_ask(RpSchemaComparison *comparison, const RpIdentity *me, RpOther *other)
 	p2p_put_u64(&seed, comparison->digest);
 	request->what = P2P_COMPARE_SCHEMA;
 	request->covers = comparison->since;
-	answered = rp_comparison_ask(&asking, other, request, &answer);
-	if (other->session != NULL)
-		rp_peer_close(other->session);
-	other->session = NULL;
-	if (!answered)
+	if (!rp_comparison_ask_once(&asking, other, request, &answer))
 		return RP_SCHEMA_NO_ANSWER;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	p2p_get_vector(&r, &comparison->there.vector);
