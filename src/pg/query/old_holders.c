@@ -13,8 +13,9 @@
  * end it if it is idle (node/blockers.c), or to detect a deadlock between nodes.
  *
  * A schema change needs a long lock timeout, to get past ordinary transactions and to cancel
- * autovacuum. So its first attempt is a probe, with a short one. If no holder is old then, the next
- * attempt follows at once, and has the whole time.
+ * autovacuum. So its first attempt is a probe, with a short one: PROBE_MS, or as long as its
+ * transaction has worked, because a timeout wastes that work. If no holder is older than OLD_MS
+ * then, the worker remembers none. The next attempt follows at once, and has the whole time.
  *
  * Most of these locks are taken inside the server's commands, and the error does not say which one
  * has timed out. But the timeout raises SIGINT while the process is still in the queue. So a signal
