@@ -48,6 +48,7 @@
 #include "leader/writable.h"
 #include "node/drops.h"
 #include "node/worker.h"
+#include "placement/absent.h"
 #include "placement/placement_sql.h"
 #include "placement/plan.h"
 #include "placement/restored.h"
@@ -68,6 +69,7 @@
 #include "sequences/setval.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
+#include "server/compat_statements.h"
 #include "server/replica_identity.h"
 #include "server/xact_flags.h"
 #include "subjects.h"
@@ -98,7 +100,141 @@ static struct
 
 /*
  * Utility statements
+ *
+ * A statement runs through steps, each inside the one before it (support/utility_call.h).
+ * steps_list() names the steps that all statements have. It leaves three places for the steps of
+ * the statement's type, which are in a row of steps_by_type.
+ *
+ * The server also calls the hook for the parts of a command, such as the index of CREATE TABLE or
+ * the tables of CREATE SCHEMA. Each part has the steps of its own type. It does not call the hook
+ * for the command in EXPLAIN ANALYZE.
  */
+
+#define MAX_STEPS_IN_PLACE 4
+#define COMMON_STEPS 8
+#define MAX_STEPS (COMMON_STEPS + 3 * MAX_STEPS_IN_PLACE)
+
+/* The steps that only one type of statement has. Each list begins with its outermost step. */
+typedef struct TypeSteps
+{
+	NodeTag type;
+	bool (*only_if)(const Node *statement); /* NULL: all statements of the type */
+	/* These begin before the schema lock is taken, and end when all other steps have finished. */
+	RpUtilityStep outer[MAX_STEPS_IN_PLACE];
+	/* These begin before the schema lock is taken, too, but end before sequences are adapted. */
+	RpUtilityStep middle[MAX_STEPS_IN_PLACE];
+	/*
+	 * A schema change has the schema lock here, and other nodes do not get what these change in the
+	 * statement. A step that stops the workers is the last one, because no step that can refuse the
+	 * statement or wait for them may follow.
+	 */
+	RpUtilityStep inner[MAX_STEPS_IN_PLACE];
+} TypeSteps;
+
+static bool
+is_copy_from(const Node *statement)
+{
+	return ((const CopyStmt *) statement)->is_from;
+}
+
+/* The first row that matches counts. A type without a row has only the common steps. */
+/* clang-format off */
+static const TypeSteps steps_by_type[] = {
+	/* Rows. The names are qualified first, so that all steps check what the server will write. */
+	{T_CopyStmt, is_copy_from,
+		.outer = {rp_targets_qualify_utility, rp_shell_copy_from_utility},
+		.middle = {rp_write_guard_copy_utility},
+		.inner = {rp_row_loads_utility}},
+	{T_CopyStmt,
+		.outer = {rp_shell_copy_to_utility}},
+	{T_TruncateStmt,
+		.outer = {rp_targets_qualify_utility, rp_shell_truncate_utility},
+		.middle = {rp_write_guard_truncate_utility},
+		.inner = {rp_join_guard_truncate_utility, rp_deletes_truncate_utility}},
+
+	/* Tables, and what belongs to them */
+	{T_CreateStmt,
+		.outer = {rp_writable_utility, rp_placement_guard_utility, rp_shell_rows_utility},
+		.middle = {rp_repack_table_utility}},
+	{T_CreateTableAsStmt,
+		.middle = {rp_repack_table_utility}},
+	{T_AlterTableStmt,
+		/* a restored table gets its handler after its key was checked and sent */
+		.outer = {rp_writable_utility, rp_restored_key_utility, rp_placement_guard_utility,
+				  rp_shell_rows_utility},
+		.middle = {rp_sequences_logged_utility}},
+	{T_IndexStmt,
+		.outer = {rp_placement_guard_utility, rp_shell_rows_utility}},
+	{T_CreateTrigStmt,
+		.outer = {rp_placement_guard_utility},
+		.middle = {rp_repack_trigger_utility},
+		.inner = {rp_trigger_guard_utility}},
+	{T_SecLabelStmt,
+		/* a restored label goes no further, so it is not sent */
+		.outer = {rp_writable_utility, rp_restored_label_utility}},
+	{T_AlterDomainStmt,
+		.outer = {rp_shell_rows_utility}},
+	{T_AlterSeqStmt,
+		/* locks the sequence, so the schema lock must be held already */
+		.inner = {rp_sequences_alter_utility}},
+	{T_CreatePublicationStmt,
+		.outer = {rp_shell_publication_utility}},
+	{T_AlterPublicationStmt,
+		.outer = {rp_shell_publication_utility}},
+
+	/* Commands that can drop or update our extension */
+	{T_DropStmt,
+		.outer = {rp_uninstall_utility},
+		.inner = {rp_drops_extension_utility}},
+	{T_DropOwnedStmt,
+		.outer = {rp_uninstall_utility},
+		.inner = {rp_drops_extension_utility}},
+	{T_AlterExtensionStmt,
+		.inner = {rp_extension_update_utility}},
+
+	/* Commands that can need a database without sessions */
+	{T_CreatedbStmt,
+		.inner = {rp_drops_database_utility}},
+	{T_AlterDatabaseStmt,
+		.inner = {rp_drops_database_utility}},
+	{T_RenameStmt,
+		.inner = {rp_drops_database_utility}},
+	{T_DropdbStmt,
+		.inner = {rp_drops_database_utility}},
+
+	/* Maintenance and sessions */
+	{T_VacuumStmt,
+		.outer = {rp_shell_vacuum_utility}},
+	{RP_T_REPACK_STMT,
+		.inner = {rp_rewrite_guard_utility}},
+	{T_ListenStmt,
+		.outer = {rp_leader_listen_utility}},
+};
+/* clang-format on */
+
+static const TypeSteps *
+type_steps_find(const Node *statement)
+{
+	static const TypeSteps none = {T_Invalid};
+
+	for (size_t i = 0; i < lengthof(steps_by_type); i++)
+	{
+		const TypeSteps *row = &steps_by_type[i];
+
+		if (row->type == nodeTag(statement) && (row->only_if == NULL || row->only_if(statement)))
+			return row;
+	}
+	return &none;
+}
+
+/* Copy one list of a row to `next`, and return the position after it. */
+static RpUtilityStep *
+steps_append(RpUtilityStep *next, const RpUtilityStep *list)
+{
+	for (int i = 0; i < MAX_STEPS_IN_PLACE && list[i] != NULL; i++)
+		*next++ = list[i];
+	return next;
+}
 
 static void
 utility_execute(RpUtilityCall *call)
@@ -107,57 +243,45 @@ utility_execute(RpUtilityCall *call)
 					 call->environment, call->dest, call->completion);
 }
 
-/* From the outermost step to the innermost. */
-static const RpUtilityStep utility_steps[] = {
+/*
+ * List the steps of a statement, from the outermost to the innermost. A common step that acts on
+ * schema changes asks rp_command_kind(), so that their types are listed in one place only.
+ */
+static void
+steps_list(const Node *statement, RpUtilityStep steps[MAX_STEPS])
+{
+	const TypeSteps *own = type_steps_find(statement);
+	RpUtilityStep *next = steps;
+
 	/* may sleep, so it precedes all checks and locks */
-	rp_delay_utility,
+	*next++ = rp_delay_utility;
 	/* may end the session */
-	rp_leader_utility,
-	rp_writable_utility,
-	/* lets all other steps check the tables that the server will write */
-	rp_targets_qualify_utility,
-	/* keeps a restored label from being sent; sets handlers after the key was sent */
-	rp_restored_utility,
-	/* checks the table when all other steps have finished with it */
-	rp_placement_guard_utility,
-	/* turns a COPY TO command for a shell into a query, which the next steps must see */
-	rp_shell_utility,
-	/* acts only after DROP EXTENSION */
-	rp_uninstall_utility,
+	*next++ = rp_leader_utility;
+	next = steps_append(next, own->outer);
 	/* adapts sequences after the command was sent, because other nodes have other values */
-	rp_sequences_utility,
+	*next++ = rp_sequences_utility;
 	/* refuses a statement before it can take the schema lock */
-	rp_write_guard_utility,
-	/* acts after commands that the next step does not send */
-	rp_repack_utility,
+	*next++ = rp_write_guard_utility;
+	next = steps_append(next, own->middle);
 	/* takes the schema lock, and sends the statement as the client wrote it */
-	rp_publish_utility,
-	/* locks the sequence, so the schema lock must be held already */
-	rp_sequences_alter_utility,
-	/* these only refuse statements, in any order */
-	rp_rewrite_guard_utility,
-	rp_join_guard_utility,
-	/* acts only in workers, around the script of an extension */
-	rp_script_settings_utility,
-	/* changes a name in the statement, so the steps that read it come before it */
-	rp_trigger_guard_utility,
-	/* adds a condition to COPY, which no other step needs to see */
-	rp_row_loads_utility,
-	/* stops the workers, so no step that can refuse the statement or wait for them may follow */
-	rp_drops_utility,
-	rp_deletes_utility,
-	utility_execute,
-};
+	*next++ = rp_publish_utility;
+	*next++ = rp_join_guard_utility;
+	/* acts only in workers, around the script of an extension and for each command in it */
+	*next++ = rp_script_settings_utility;
+	next = steps_append(next, own->inner);
+	*next++ = utility_execute;
+	Assert(next - steps <= MAX_STEPS);
+}
 
 /*
- * The steps for BEGIN, COMMIT, SAVEPOINT and the like. Before and after these statements, the
+ * All steps of BEGIN, COMMIT, SAVEPOINT and the like. Before and after these statements, the
  * transaction can be in a state in which no catalog may be read.
  */
 static const RpUtilityStep transaction_steps[] = {
 	rp_leader_utility,
 	rp_shell_transaction_utility,
 	/* needs the position of the WAL directly after COMMIT PREPARED */
-	rp_deletes_utility,
+	rp_deletes_transaction_utility,
 	utility_execute,
 };
 
@@ -166,17 +290,14 @@ process_utility(PlannedStmt *planned, const char *query, bool read_only_tree,
 				ProcessUtilityContext context, ParamListInfo params, QueryEnvironment *environment,
 				DestReceiver *dest, QueryCompletion *completion)
 {
-	RpUtilityCall call = {planned,
-						  query,
-						  read_only_tree,
-						  context,
-						  params,
-						  environment,
-						  dest,
-						  completion,
-						  IsA(planned->utilityStmt, TransactionStmt) ? transaction_steps
-																	 : utility_steps};
+	RpUtilityStep steps[MAX_STEPS];
+	RpUtilityCall call = {planned,     query, read_only_tree, context, params,
+						  environment, dest,  completion,     steps};
 
+	if (IsA(planned->utilityStmt, TransactionStmt))
+		call.remaining = transaction_steps;
+	else
+		steps_list(planned->utilityStmt, steps);
 	rp_utility_continue(&call);
 }
 

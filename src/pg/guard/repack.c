@@ -55,7 +55,7 @@ static Oid former_file(Oid relid);
 static void swap_accept(Oid relid, Oid former, TransactionId xid);
 
 void
-rp_repack_utility(RpUtilityCall *call)
+rp_repack_table_utility(RpUtilityCall *call)
 {
 	Node *statement = call->planned->utilityStmt;
 	bool is_its = rp_is_repack_command(statement) && rp_local_node_exists();
@@ -64,13 +64,21 @@ rp_repack_utility(RpUtilityCall *call)
 	if (!is_its)
 		return;
 	CommandCounterIncrement();
-	if (IsA(statement, CreateStmt))
-		table_exclude(((CreateStmt *) statement)->relation);
-	else if (IsA(statement, CreateTableAsStmt))
-		table_exclude(((CreateTableAsStmt *) statement)->into->rel);
-	else if (IsA(statement, CreateTrigStmt))
-		repackable_required(
-			RangeVarGetRelid(((CreateTrigStmt *) statement)->relation, NoLock, false));
+	table_exclude(IsA(statement, CreateStmt) ? ((CreateStmt *) statement)->relation
+											 : castNode(CreateTableAsStmt, statement)->into->rel);
+}
+
+void
+rp_repack_trigger_utility(RpUtilityCall *call)
+{
+	CreateTrigStmt *create = castNode(CreateTrigStmt, call->planned->utilityStmt);
+	bool is_its = rp_is_repack_command((Node *) create) && rp_local_node_exists();
+
+	rp_utility_continue(call);
+	if (!is_its)
+		return;
+	CommandCounterIncrement();
+	repackable_required(RangeVarGetRelid(create->relation, NoLock, false));
 }
 
 void

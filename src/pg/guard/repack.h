@@ -11,8 +11,10 @@
 
 #include "support/utility_call.h"
 
-/* Exclude the tables that pg_repack creates. Refuse a table that it must not copy. */
-void rp_repack_utility(RpUtilityCall *call);
+/* Step for CREATE TABLE and CREATE TABLE AS: exclude a table that pg_repack creates. */
+void rp_repack_table_utility(RpUtilityCall *call);
+/* Step for CREATE TRIGGER: refuse the trigger of pg_repack on a table that it must not copy. */
+void rp_repack_trigger_utility(RpUtilityCall *call);
 /* Before a commit, check each table whose file the transaction has replaced. */
 void rp_files_xact_event(XactEvent event);
 

@@ -33,17 +33,16 @@ typedef struct Receiver
 void
 rp_row_loads_utility(RpUtilityCall *call)
 {
-	CopyStmt *copy = (CopyStmt *) call->planned->utilityStmt;
-
-	if (IsA(copy, CopyStmt) && copy->is_from && !rp_in_worker && rp_shared != NULL &&
-		rp_node_current() != NULL && OidIsValid(rp_schema_oid()))
+	if (!rp_in_worker && rp_shared != NULL && rp_node_current() != NULL &&
+		OidIsValid(rp_schema_oid()))
 	{
 		Node *check =
 			(Node *) makeFuncCall(list_make2(makeString(RP_SCHEMA), makeString("check_copied_row")),
 								  NIL, COERCE_EXPLICIT_CALL, -1);
+		CopyStmt *copy;
 
 		call->planned = copyObject(call->planned);
-		copy = (CopyStmt *) call->planned->utilityStmt;
+		copy = castNode(CopyStmt, call->planned->utilityStmt);
 		copy->whereClause = copy->whereClause == NULL
 								? check
 								: (Node *) make_andclause(list_make2(copy->whereClause, check));

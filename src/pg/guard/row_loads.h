@@ -11,7 +11,7 @@
 
 #include "support/utility_call.h"
 
-/* Run a statement. If it is a client's COPY FROM, let it check each row. */
+/* Step for COPY FROM: let a client's command check each row. */
 void rp_row_loads_utility(RpUtilityCall *call);
 /* Call this before ExecutorRun(). If the query fills a new table, it then checks each row. */
 void rp_row_loads_run(QueryDesc *query);

@@ -17,12 +17,10 @@
 void
 rp_uninstall_utility(RpUtilityCall *call)
 {
-	Node *statement = call->planned->utilityStmt;
-	bool may_drop =
-		(IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)) && rp_extension_exists();
+	bool existed = rp_extension_exists();
 
 	rp_utility_continue(call);
-	if (may_drop && !rp_extension_exists())
+	if (existed && !rp_extension_exists())
 	{
 		rp_sequences_restore();
 		rp_placements_forget();

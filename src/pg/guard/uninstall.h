@@ -10,8 +10,8 @@
 #include "support/utility_call.h"
 
 /*
- * Run a utility command. If it has dropped our extension, restore the original sequence definitions
- * and remove the lists of replicas. This is a step of the ProcessUtility hook.
+ * Step for DROP and DROP OWNED: if the command has dropped our extension, restore the original
+ * sequence definitions and remove the lists of replicas.
  */
 void rp_uninstall_utility(RpUtilityCall *call);
 

@@ -306,7 +306,6 @@ void
 rp_write_guard_utility(RpUtilityCall *call)
 {
 	Node *statement = call->planned->utilityStmt;
-	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
 
 	if (!only_reads(statement))
 		peer_code_check(statement);
@@ -316,26 +315,37 @@ rp_write_guard_utility(RpUtilityCall *call)
 				errmsg("code that runs for a change of another node cannot change the schema"),
 				errdetail("The other nodes would not get this command."),
 				errhint("Run the command in a client's session."));
-	if (copies || IsA(statement, TruncateStmt))
-	{
-		const RpWriteRefusal *refusal = client_refusal();
-		RangeVar *first = copies ? ((CopyStmt *) statement)->relation
-								 : linitial(((TruncateStmt *) statement)->relations);
-		Oid relid = RangeVarGetRelid(first, NoLock, true);
-		bool refused =
-			refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
-		ListCell *cell;
+	rp_utility_continue(call);
+}
 
-		if (copies)
-			target_check(relid, true);
-		if (refused && copies)
-			tree_check(relid, refusal);
-		foreach(cell, copies ? NIL : truncated_tables((TruncateStmt *) statement))
-		{
-			target_check(lfirst_oid(cell), false);
-			if (refused)
-				table_check(lfirst_oid(cell), refusal);
-		}
+void
+rp_write_guard_copy_utility(RpUtilityCall *call)
+{
+	const CopyStmt *copy = castNode(CopyStmt, call->planned->utilityStmt);
+	const RpWriteRefusal *refusal = client_refusal();
+	Oid relid = RangeVarGetRelid(copy->relation, NoLock, true);
+	bool refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
+
+	target_check(relid, true);
+	if (refused)
+		tree_check(relid, refusal);
+	rp_utility_continue(call);
+}
+
+void
+rp_write_guard_truncate_utility(RpUtilityCall *call)
+{
+	TruncateStmt *truncate = castNode(TruncateStmt, call->planned->utilityStmt);
+	const RpWriteRefusal *refusal = client_refusal();
+	Oid first = RangeVarGetRelid(linitial_node(RangeVar, truncate->relations), NoLock, true);
+	bool refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, first));
+	ListCell *cell;
+
+	foreach(cell, truncated_tables(truncate))
+	{
+		target_check(lfirst_oid(cell), false);
+		if (refused)
+			table_check(lfirst_oid(cell), refusal);
 	}
 	rp_utility_continue(call);
 }
@@ -343,13 +353,12 @@ rp_write_guard_utility(RpUtilityCall *call)
 void
 rp_trigger_guard_utility(RpUtilityCall *call)
 {
-	if (IsA(call->planned->utilityStmt, CreateTrigStmt) && !superuser() &&
-		OidIsValid(rp_schema_oid()))
+	if (!superuser() && OidIsValid(rp_schema_oid()))
 	{
 		/* the server must find the table that is checked here */
 		call->planned = copyObject(call->planned);
 		rp_own_table_check(
-			rp_name_qualify(((CreateTrigStmt *) call->planned->utilityStmt)->relation));
+			rp_name_qualify(castNode(CreateTrigStmt, call->planned->utilityStmt)->relation));
 	}
 	rp_utility_continue(call);
 }

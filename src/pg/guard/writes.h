@@ -19,14 +19,17 @@
 void rp_own_table_check(Oid relid);
 
 /*
- * Refuse COPY FROM, TRUNCATE or a schema change if its effects could not be replicated. Otherwise
- * run the command. This is a step of the ProcessUtility hook.
+ * Step for every utility statement: refuse it if code that runs for another node must not run such
+ * a command.
  */
 void rp_write_guard_utility(RpUtilityCall *call);
+/* Steps for COPY FROM and TRUNCATE: refuse the command if its effects could not be replicated. */
+void rp_write_guard_copy_utility(RpUtilityCall *call);
+void rp_write_guard_truncate_utility(RpUtilityCall *call);
 
 /*
- * Refuse an ordinary role's trigger on one of our tables, because it would fire as a superuser.
- * This is a step of the ProcessUtility hook, too.
+ * Step for CREATE TRIGGER: refuse an ordinary role's trigger on one of our tables, because it would
+ * fire as a superuser.
  */
 void rp_trigger_guard_utility(RpUtilityCall *call);
 

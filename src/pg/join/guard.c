@@ -274,16 +274,22 @@ rp_join_guard_planned(const RangeTblEntry *entry)
 void
 rp_join_guard_utility(RpUtilityCall *call)
 {
-	ListCell *cell;
-
-	if (IsA(call->planned->utilityStmt, TruncateStmt) && (may_be_joining() || rows_are_outdated()))
-	{
-		foreach(cell, ((TruncateStmt *) call->planned->utilityStmt)->relations)
-			table_check(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true));
-	}
 	if (!passes_next && call->context != PROCESS_UTILITY_SUBCOMMAND)
 		schema_change_check(call->planned->utilityStmt);
 	passes_next = false;
+	rp_utility_continue(call);
+}
+
+void
+rp_join_guard_truncate_utility(RpUtilityCall *call)
+{
+	ListCell *cell;
+
+	if (may_be_joining() || rows_are_outdated())
+	{
+		foreach(cell, castNode(TruncateStmt, call->planned->utilityStmt)->relations)
+			table_check(RangeVarGetRelid(lfirst_node(RangeVar, cell), NoLock, true));
+	}
 	rp_utility_continue(call);
 }
 

@@ -24,11 +24,10 @@ void rp_join_guard_tables(List *range_table);
 /* Likewise in the planner, which shows values of the statistics to the operators of users. */
 void rp_join_guard_planned(const RangeTblEntry *entry);
 
-/*
- * Utility hook: during a join, raise an ERROR for TRUNCATE of a table that is being copied, and for
- * schema changes by non-superusers. Other statements continue to run.
- */
+/* Step for every utility statement: during a join, refuse schema changes by non-superusers. */
 void rp_join_guard_utility(RpUtilityCall *call);
+/* Step for TRUNCATE: refuse a table that a join is still copying. */
+void rp_join_guard_truncate_utility(RpUtilityCall *call);
 
 /* Return whether a join can create or fill a relation. */
 bool rp_join_concerns(Oid relation);

@@ -129,18 +129,24 @@ hidden_refuse(void)
 void
 rp_leader_utility(RpUtilityCall *call)
 {
-	bool listens = IsA(call->planned->utilityStmt, ListenStmt) && is_client();
-
 	/* an aborted transaction has had its callback */
 	if (IsTransactionState())
 	{
 		rp_leader_statement();
 		rp_catalog_upkeep_note(call->planned->utilityStmt);
 	}
-	if (listens && was_hidden)
-		hidden_refuse();
-	if (listens)
+	rp_utility_continue(call);
+}
+
+void
+rp_leader_listen_utility(RpUtilityCall *call)
+{
+	if (is_client())
+	{
+		if (was_hidden)
+			hidden_refuse();
 		rp_session()->listens = true;
+	}
 	rp_utility_continue(call);
 }
 

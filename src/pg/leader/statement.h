@@ -24,6 +24,8 @@ RpGate rp_leader_enter(RpNode *node);
 void rp_leader_statement(void);
 /* The same as a step for utility statements. */
 void rp_leader_utility(RpUtilityCall *call);
+/* Step for LISTEN: note that the session listens, or refuse the command. */
+void rp_leader_listen_utility(RpUtilityCall *call);
 /* ERROR if a client must not see these relations, because they may have void rows. */
 void rp_leader_guard_tables(const List *range_table);
 /* The same for a parallel plan. Its workers check nothing, and its functions can read any table. */

@@ -129,9 +129,9 @@ rp_writable_utility(RpUtilityCall *call)
 {
 	const Node *statement = call->planned->utilityStmt;
 
-	is_unchecked |=
-		IsA(statement, AlterTableStmt) || IsA(statement, SecLabelStmt) ||
-		(IsA(statement, CreateStmt) && ((const CreateStmt *) statement)->partbound != NULL);
+	/* a new table counts only if it is a partition */
+	if (!IsA(statement, CreateStmt) || ((const CreateStmt *) statement)->partbound != NULL)
+		is_unchecked = true;
 	rp_utility_continue(call);
 }
 

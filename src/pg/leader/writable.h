@@ -19,7 +19,7 @@ bool rp_is_writable_anywhere(Oid table);
 void rp_writable_tables_report(void);
 /* Transaction callback: ERROR if a foreign key now connects the two kinds of tables. */
 void rp_writable_xact_event(XactEvent event);
-/* Step for utility statements, which notes whether that must be checked. */
+/* Step for CREATE TABLE, ALTER TABLE and SECURITY LABEL: note that the commit must check that. */
 void rp_writable_utility(RpUtilityCall *call);
 
 #endif /* RP_LEADER_WRITABLE_H */

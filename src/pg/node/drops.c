@@ -240,7 +240,7 @@ command_drops_extension(Node *statement)
 {
 	Oid extension;
 
-	if (rp_shared == NULL || !(IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt)))
+	if (rp_shared == NULL)
 		return false;
 	extension = get_extension_oid(EXTENSION_NAME, true);
 	if (!OidIsValid(extension))
@@ -252,7 +252,7 @@ command_drops_extension(Node *statement)
 	{
 		Oid owner = extension_owner(extension);
 
-		return list_member_oid(roleSpecsToIds(((DropOwnedStmt *) statement)->roles), owner) &&
+		return list_member_oid(roleSpecsToIds(castNode(DropOwnedStmt, statement)->roles), owner) &&
 			   has_privs_of_role(GetUserId(), owner);
 	}
 }
@@ -338,31 +338,37 @@ extension_drop_begin(Node *statement)
 	return true;
 }
 
-/* Return whether the command updates our extension. */
-static bool
-command_updates_extension(Node *statement)
+void
+rp_drops_extension_utility(RpUtilityCall *call)
 {
-	return IsA(statement, AlterExtensionStmt) &&
-		   strcmp(((AlterExtensionStmt *) statement)->extname, EXTENSION_NAME) == 0;
+	bool stopped = extension_drop_begin(call->planned->utilityStmt);
+
+	if (stopped)
+		rp_commit_waits_for_nobody(); /* capture is stopped, so nobody could acknowledge it */
+	rp_utility_continue(call);
+	if (stopped && dropped_extension_in == InvalidSubTransactionId)
+		stopped_allow();
 }
 
 void
-rp_drops_utility(RpUtilityCall *call)
+rp_extension_update_utility(RpUtilityCall *call)
+{
+	const AlterExtensionStmt *update = castNode(AlterExtensionStmt, call->planned->utilityStmt);
+
+	rp_utility_continue(call);
+	if (strcmp(update->extname, EXTENSION_NAME) == 0)
+		rp_members_changed(NULL);
+}
+
+void
+rp_drops_database_utility(RpUtilityCall *call)
 {
 	Node *statement = call->planned->utilityStmt;
 	Oid dboid = command_node(statement);
 
 	if (!OidIsValid(dboid))
 	{
-		bool stopped = extension_drop_begin(statement);
-
-		if (stopped)
-			rp_commit_waits_for_nobody(); /* capture is stopped, so nobody could acknowledge it */
 		rp_utility_continue(call);
-		if (stopped && dropped_extension_in == InvalidSubTransactionId)
-			stopped_allow();
-		if (command_updates_extension(statement))
-			rp_members_changed(NULL);
 		return;
 	}
 	if (IsA(statement, DropdbStmt))

@@ -13,12 +13,15 @@
 #include "support/utility_call.h"
 
 /*
- * ProcessUtility hook: run the command, and stop the node's workers first if they would be in its
- * way. This concerns commands that drop, rename, move or copy the node's database, or drop the
- * extension. Raise an ERROR if the command would drop a node that is still a member, unless the
- * user forces it.
+ * Step for commands that drop, rename, move or copy a database: if it is a node, stop its workers
+ * first. Raise an ERROR if the command would drop a node that is still a member, unless the user
+ * forces it.
  */
-void rp_drops_utility(RpUtilityCall *call);
+void rp_drops_database_utility(RpUtilityCall *call);
+/* Step for DROP and DROP OWNED: the same if the command drops our extension. */
+void rp_drops_extension_utility(RpUtilityCall *call);
+/* Step for ALTER EXTENSION UPDATE: after an update of ours, let the workers reload the members. */
+void rp_extension_update_utility(RpUtilityCall *call);
 
 /* Object access hook: record that the current transaction drops the extension. */
 void rp_drops_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);

@@ -244,8 +244,9 @@ needs_all_nodes(Node *statement)
 	return NULL;
 }
 
-void
-rp_rows_required(Node *statement)
+/* Raise the errors of rp_shell_rows_utility(). */
+static void
+rows_required(Node *statement)
 {
 	List *tables;
 	ListCell *cell;
@@ -287,6 +288,14 @@ rp_rows_required(Node *statement)
 	}
 }
 
+void
+rp_shell_rows_utility(RpUtilityCall *call)
+{
+	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
+		rows_required(call->planned->utilityStmt);
+	rp_utility_continue(call);
+}
+
 /* Return the columns that a COPY command reads, as a SELECT list. */
 static char *
 copy_columns(Oid relation, List *names)
@@ -304,7 +313,7 @@ copy_columns(Oid relation, List *names)
 }
 
 void
-rp_copy_to_run(RpUtilityCall *call)
+rp_shell_copy_to_utility(RpUtilityCall *call)
 {
 	PlannedStmt *pstmt = call->planned;
 	const CopyStmt *copy = castNode(CopyStmt, pstmt->utilityStmt);
@@ -339,10 +348,11 @@ rp_copy_to_run(RpUtilityCall *call)
 }
 
 void
-rp_publications_check(void)
+rp_shell_publication_utility(RpUtilityCall *call)
 {
 	RpCatalog catalog;
 
+	rp_utility_continue(call);
 	if (!rp_shells_exist())
 		return;
 	rp_catalog_open(&catalog);

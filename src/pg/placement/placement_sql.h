@@ -10,8 +10,8 @@
 #include "support/utility_call.h"
 
 /*
- * Run a utility command, and then raise an ERROR if it has given a placed table a definition that
- * is supported only for tables on all nodes. This is a step of the ProcessUtility hook.
+ * Step for commands that define a table, its indexes or its triggers: afterwards, raise an ERROR if
+ * a placed table has a definition that is supported only for tables on all nodes.
  */
 void rp_placement_guard_utility(RpUtilityCall *call);
 

@@ -62,19 +62,29 @@ rp_restored_bind(PG_FUNCTION_ARGS)
 													 &relation, &(bool) {relation == 0}));
 }
 
-void
-rp_restored_utility(RpUtilityCall *call)
+/* Return whether a command can be part of a restore. */
+static bool
+may_restore(const RpUtilityCall *call)
 {
-	Node *statement = call->planned->utilityStmt;
-	bool may_restore = (IsA(statement, SecLabelStmt) || IsA(statement, AlterTableStmt)) &&
-					   call->context == PROCESS_UTILITY_TOPLEVEL && !rp_in_worker && superuser() &&
-					   rp_node_current() != NULL;
+	return call->context == PROCESS_UTILITY_TOPLEVEL && !rp_in_worker && superuser() &&
+		   rp_node_current() != NULL;
+}
 
-	if (may_restore && IsA(statement, SecLabelStmt) && label_keep((SecLabelStmt *) statement))
-		return;
+void
+rp_restored_label_utility(RpUtilityCall *call)
+{
+	if (!may_restore(call) || !label_keep(castNode(SecLabelStmt, call->planned->utilityStmt)))
+		rp_utility_continue(call);
+}
+
+void
+rp_restored_key_utility(RpUtilityCall *call)
+{
+	bool restores = may_restore(call);
+
 	rp_utility_continue(call);
-	if (may_restore && IsA(statement, AlterTableStmt))
-		table_restore((AlterTableStmt *) statement);
+	if (restores)
+		table_restore(castNode(AlterTableStmt, call->planned->utilityStmt));
 }
 
 void

@@ -10,8 +10,10 @@
 #include "node/shmem.h"
 #include "support/utility_call.h"
 
-/* Keep the label of a restored table. Set its handler and merges when it has a key. */
-void rp_restored_utility(RpUtilityCall *call);
+/* Step for SECURITY LABEL: store the placement of a restored table instead of running it. */
+void rp_restored_label_utility(RpUtilityCall *call);
+/* Step for ALTER TABLE: set the handler and the merges of a restored table when it has a key. */
+void rp_restored_key_utility(RpUtilityCall *call);
 /* Try all settings that are not in force yet. Call this regularly, outside a transaction. */
 void rp_restored_upkeep(RpNode *node);
 /* Forget a setting of the dump, because it is being set. column is "" except for a merge. */

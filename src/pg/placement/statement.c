@@ -35,7 +35,6 @@
 #include "utils/syscache.h"
 
 #include "node/status_wait.h"
-#include "placement/absent.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/overlay.h"
@@ -474,9 +473,9 @@ truncate_end(const TruncateStmt *truncate)
 	}
 }
 
-/* Run a TRUNCATE. Its triggers can use the shells that it has emptied. */
-static void
-truncate_run(RpUtilityCall *call)
+/* The triggers of the command can use the shells that it has emptied. */
+void
+rp_shell_truncate_utility(RpUtilityCall *call)
 {
 	const TruncateStmt *truncate = castNode(TruncateStmt, call->planned->utilityStmt);
 	List *outer = rp_truncating;
@@ -522,6 +521,15 @@ copy_from_run(RpUtilityCall *call)
 }
 
 void
+rp_shell_copy_from_utility(RpUtilityCall *call)
+{
+	if (RecoveryInProgress())
+		rp_utility_continue(call);
+	else
+		copy_from_run(call);
+}
+
+void
 rp_shell_transaction_utility(RpUtilityCall *call)
 {
 	RpNode *node;
@@ -534,26 +542,13 @@ rp_shell_transaction_utility(RpUtilityCall *call)
 }
 
 void
-rp_shell_utility(RpUtilityCall *call)
+rp_shell_vacuum_utility(RpUtilityCall *call)
 {
-	Node *command = call->planned->utilityStmt;
-
-	if (call->context != PROCESS_UTILITY_SUBCOMMAND)
-		rp_rows_required(command);
-	if (IsA(command, TruncateStmt))
-		truncate_run(call);
-	else if (IsA(command, CopyStmt) && !((CopyStmt *) command)->is_from)
-		rp_copy_to_run(call);
-	else if (IsA(command, CopyStmt) && !RecoveryInProgress())
-		copy_from_run(call);
-	else
-		rp_utility_continue(call);
-	if (IsA(command, CreatePublicationStmt) || IsA(command, AlterPublicationStmt))
-		rp_publications_check();
+	rp_utility_continue(call);
 	/* a transaction block would keep the updated rows of aside_tables locked */
-	if (IsA(command, VacuumStmt) && call->context == PROCESS_UTILITY_TOPLEVEL &&
-		!IsTransactionBlock() && !XactReadOnly && rp_shells_exist())
-		rp_statistics_expire((VacuumStmt *) command);
+	if (call->context == PROCESS_UTILITY_TOPLEVEL && !IsTransactionBlock() && !XactReadOnly &&
+		rp_shells_exist())
+		rp_statistics_expire(castNode(VacuumStmt, call->planned->utilityStmt));
 }
 
 /*

@@ -62,11 +62,11 @@ void rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query
  */
 void rp_shell_statement_end(QueryDesc *query, void (*end)(QueryDesc *query));
 
-/*
- * Run a utility command with the extra work that shells need, for example for the COPY command and
- * TRUNCATE. This is a step of the ProcessUtility hook.
- */
-void rp_shell_utility(RpUtilityCall *call);
+/* Steps for TRUNCATE and COPY FROM: run the command with the extra work that shells need. */
+void rp_shell_truncate_utility(RpUtilityCall *call);
+void rp_shell_copy_from_utility(RpUtilityCall *call);
+/* Step for VACUUM and ANALYZE: calls rp_statistics_expire() afterwards. */
+void rp_shell_vacuum_utility(RpUtilityCall *call);
 /* The step for a transaction statement: calls rp_order_prepared() before COMMIT PREPARED. */
 void rp_shell_transaction_utility(RpUtilityCall *call);
 

@@ -60,16 +60,15 @@ rp_name_qualify(RangeVar *name)
 void
 rp_targets_qualify_utility(RpUtilityCall *call)
 {
-	Node *statement = call->planned->utilityStmt;
-	bool copies = IsA(statement, CopyStmt) && ((CopyStmt *) statement)->is_from;
-	ListCell *cell;
-
-	if ((copies || IsA(statement, TruncateStmt)) && OidIsValid(rp_schema_oid()))
+	if (OidIsValid(rp_schema_oid()))
 	{
+		Node *statement;
+		ListCell *cell;
+
 		call->planned = copyObject(call->planned);
 		statement = call->planned->utilityStmt;
-		foreach(cell, copies ? list_make1(((CopyStmt *) statement)->relation)
-							 : ((TruncateStmt *) statement)->relations)
+		foreach(cell, IsA(statement, CopyStmt) ? list_make1(((CopyStmt *) statement)->relation)
+											   : castNode(TruncateStmt, statement)->relations)
 			(void) rp_name_qualify(lfirst(cell));
 	}
 	rp_utility_continue(call);

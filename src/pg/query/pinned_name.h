@@ -19,7 +19,7 @@ bool rp_name_pin(Oid relation);
 char *rp_pinned_name(Oid relation);
 /* Find a relation without locking it, and add its pinned schema to the name. ERROR if none. */
 Oid rp_name_qualify(RangeVar *name);
-/* Qualify the tables of COPY FROM and TRUNCATE. */
+/* Step for COPY FROM and TRUNCATE: qualify their tables, so the server finds those we check. */
 void rp_targets_qualify_utility(RpUtilityCall *call);
 /* Let ALTER SCHEMA and DROP SCHEMA wait for the pins. Called from the object access hook. */
 void rp_pinned_names_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id,

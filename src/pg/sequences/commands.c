@@ -255,8 +255,7 @@ alter_prepare(PlannedStmt *pstmt)
 void
 rp_sequences_alter_utility(RpUtilityCall *call)
 {
-	if (IsA(call->planned->utilityStmt, AlterSeqStmt) && !creating_extension &&
-		rp_node_current() != NULL)
+	if (!creating_extension && rp_node_current() != NULL)
 		call->planned = alter_prepare(call->planned);
 	rp_utility_continue(call);
 }
@@ -286,6 +285,16 @@ logged_note(Oid relation)
 }
 
 void
+rp_sequences_logged_utility(RpUtilityCall *call)
+{
+	const AlterTableStmt *alter = castNode(AlterTableStmt, call->planned->utilityStmt);
+
+	rp_utility_continue(call);
+	if (has_part((const Node *) alter, AT_SetLogged))
+		logged_note(RangeVarGetRelid(alter->relation, NoLock, true));
+}
+
+void
 rp_sequences_utility(RpUtilityCall *call)
 {
 	static bool adding = false; /* the last command that is no part of another one adds a column */
@@ -296,8 +305,6 @@ rp_sequences_utility(RpUtilityCall *call)
 	if (is_complete)
 		adding = has_part(statement, AT_AddColumn);
 	rp_utility_continue(call);
-	if (has_part(statement, AT_SetLogged))
-		logged_note(RangeVarGetRelid(((AlterTableStmt *) statement)->relation, NoLock, true));
 	/* rows that the script of an extension inserts have the same ids on all nodes */
 	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
 		!creating_extension)

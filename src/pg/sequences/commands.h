@@ -27,6 +27,9 @@ void rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, i
  */
 void rp_sequences_alter_utility(RpUtilityCall *call);
 
+/* Step for ALTER TABLE: after SET LOGGED, remember its sequences for rp_sequences_utility(). */
+void rp_sequences_logged_utility(RpUtilityCall *call);
+
 /*
  * Run a utility command, and then restrict the sequences that it has created or altered to the
  * values reserved for this node. This is a step of the ProcessUtility hook.

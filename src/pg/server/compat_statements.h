@@ -67,6 +67,13 @@ rp_constraint_enforce(Constraint *constraint)
 #endif
 }
 
+/* The statement type of CLUSTER. PostgreSQL 19 has renamed it, and uses it for REPACK, too. */
+#if PG_VERSION_NUM >= 190000
+#define RP_T_REPACK_STMT T_RepackStmt
+#else
+#define RP_T_REPACK_STMT T_ClusterStmt
+#endif
+
 /*
  * Return the table of a REPACK (CONCURRENTLY) command, or NULL for any other command. REPACK
  * (CONCURRENTLY) exists in PostgreSQL 19, and gives the rewritten rows a new xmin. Plain REPACK,

@@ -2,8 +2,8 @@
  * utility_call.h
  *	  A utility statement on its way through our ProcessUtility hook.
  *
- * The hook consists of steps, which hooks.c lists. Each step runs inside the one before it. So a
- * step can work before and after the statement, and can catch its errors.
+ * The hook consists of steps, which hooks.c lists for each type of statement. Each step runs inside
+ * the one before it. So a step can work before and after the statement, and can catch its errors.
  */
 #ifndef RP_SUPPORT_UTILITY_CALL_H
 #define RP_SUPPORT_UTILITY_CALL_H

@@ -291,25 +291,26 @@ rp_deletes_started(QueryDesc *query, int eflags)
 	announce_statement(query);
 }
 
-/* Return whether a statement can commit a prepared transaction. */
-static bool
-is_commit_prepared(const Node *statement)
+void
+rp_deletes_truncate_utility(RpUtilityCall *call)
 {
-	return max_prepared_xacts > 0 && IsA(statement, TransactionStmt) &&
-		   ((const TransactionStmt *) statement)->kind == TRANS_STMT_COMMIT_PREPARED;
+	if (rp_shared != NULL)
+		rp_deletes_announce(InvalidOid);
+	rp_utility_continue(call);
 }
 
 void
-rp_deletes_utility(RpUtilityCall *call)
+rp_deletes_transaction_utility(RpUtilityCall *call)
 {
-	bool commit_prepared = is_commit_prepared(call->planned->utilityStmt);
+	const TransactionStmt *statement = castNode(TransactionStmt, call->planned->utilityStmt);
+	bool commit_prepared = max_prepared_xacts > 0 && statement->kind == TRANS_STMT_COMMIT_PREPARED;
 
-	if (rp_shared != NULL && (commit_prepared || IsA(call->planned->utilityStmt, TruncateStmt)))
+	if (rp_shared != NULL && commit_prepared)
 	{
 		RpNode *node = rp_node_current();
 
 		rp_deletes_announce(InvalidOid);
-		if (commit_prepared && node != NULL && announced.any && announced.raised == NULL)
+		if (node != NULL && announced.any && announced.raised == NULL)
 			announced_raise(node);
 	}
 	rp_utility_continue(call);

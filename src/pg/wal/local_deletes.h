@@ -62,12 +62,10 @@ void rp_deletes_announce(Oid table);
  */
 void rp_deletes_started(QueryDesc *query, int eflags);
 
-/*
- * For TRUNCATE and COMMIT PREPARED, record that the transaction may delete from any table
- * (rp_deletes_announce). This is a step of our ProcessUtility hook, so it then runs the remaining
- * steps.
- */
-void rp_deletes_utility(RpUtilityCall *call);
+/* Step for TRUNCATE: record that the transaction may delete from any table. */
+void rp_deletes_truncate_utility(RpUtilityCall *call);
+/* Step for a transaction statement: the same for COMMIT PREPARED. */
+void rp_deletes_transaction_utility(RpUtilityCall *call);
 
 /*
  * Update RpDeletes for the tables from which the current transaction may have deleted, before its
