@@ -165,7 +165,7 @@ DATA = $(wildcard sql/replp2p--*.sql)
 DOCS = $(wildcard contrib/docs/*)
 
 CORE_OBJS = $(patsubst %.c,%.o,$(wildcard src/core/*.c))
-PG_OBJS = $(patsubst %.c,%.o,$(wildcard src/pg/*.c src/pg/*/*.c))
+PG_OBJS = $(patsubst %.c,%.o,$(wildcard src/pg/*.c src/pg/*/*.c src/pg/*/*/*.c))
 OBJS = $(CORE_OBJS) $(PG_OBJS)
 CLI = src/cli/replp2p
 CLI_OBJS = $(patsubst %.c,%.o,$(wildcard src/cli/*.c))

@@ -187,29 +187,27 @@ CREATE TABLE replp2p.schema_log (
 	role_name name NOT NULL,				-- that ran it
 	settings text[] NOT NULL,				-- {name, value, ...}: those that change its meaning
 	began_at timestamptz NOT NULL,			-- now() of the command
-	subjects text[] NOT NULL,				-- the objects and columns that it has touched
-	definitions jsonb NOT NULL,				-- of these objects afterwards (src/pg/schema/definitions.c)
-	added_values text[] NOT NULL,			-- of added columns (src/pg/schema/table_changes.c)
+	kind "char" NOT NULL,					-- o: a schema change; see RpCommandKind in src/pg/schema/command.h
+	relation_schema name NOT NULL,			-- with the next: the relation of a command of another kind; else ''
+	relation_name name NOT NULL,
+	definitions jsonb NOT NULL,				-- of its objects afterwards (src/pg/schema/definitions.c)
+	added_values text[] NOT NULL,			-- of added columns (src/pg/schema/late_rows/table_changes.c)
 	index_name name NOT NULL,				-- of CREATE INDEX; else ''
 	on_request boolean NOT NULL,			-- by replicate_ddl()
-	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/run.h)
-	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of a raised sequence; else ''
-	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/password.c)
-	spares_rows boolean NOT NULL DEFAULT false,	-- it changes neither a table nor its rows (src/pg/schema/outgoing.c)
-	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/generations.c)
+	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/circumstances.h)
+	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of that relation; else ''
+	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/roles/password.c)
+	spares_rows boolean NOT NULL DEFAULT false,	-- it changes neither a table nor its rows (src/pg/schema/send/outgoing.c)
+	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/roles/generations.c)
 	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c), or computed bounds of partitions
-	schema_renames integer NOT NULL DEFAULT 0,	-- that it has seen (src/pg/schema/schema_renames.c)
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
-	is_raise boolean NOT NULL DEFAULT false,	-- it replicates setval() (src/pg/schema/raises.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
-	twin_id bigint NOT NULL DEFAULT 0,		-- random, or that of its twin on this node; 0: none (src/pg/schema/twins.c)
 	named_powers jsonb,						-- like role_power, for the other roles that it names
-	dropped_subjects text[] NOT NULL DEFAULT '{}',	-- that a GRANT or REVOKE leaves out on this node (src/pg/schema/overlap.c)
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);
 
--- How often the group has dropped or renamed a role of each name (src/pg/schema/generations.c).
+-- How often the group has dropped or renamed a role of each name (src/pg/schema/roles/generations.c).
 -- Each node derives the rows from schema_log. A join copies them.
 CREATE TABLE replp2p.role_generations (
 	id uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),	-- a publication needs a replica identity
@@ -223,14 +221,25 @@ CREATE TABLE replp2p.role_generations (
 );
 CREATE INDEX ON replp2p.role_generations (role_name);
 
--- The names that ALTER SCHEMA has given (src/pg/schema/schema_renames.c). A join copies the rows.
-CREATE TABLE replp2p.renamed_schemas (
-	id uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),
-	number integer NOT NULL,				-- of the rename in the group, from 1
-	schema_name name						-- NULL: the command was skipped here
+-- Which turns for schema changes were used and ended (src/pg/schema/turn/history.c): replicated in the stream.
+CREATE TABLE replp2p.turns (
+	author_id bytea NOT NULL,
+	author_epoch integer NOT NULL,
+	xid bigint NOT NULL,					-- of its transaction at the author
+	rank bigint NOT NULL,					-- with the next two: the number of the turn
+	forcer bytea NOT NULL,
+	count bigint NOT NULL,
+	members bytea NOT NULL,					-- of an end: the heir, and the voters of the next turn; else empty
+	PRIMARY KEY (author_id, author_epoch, xid)
 );
 
--- Up to here, names in the change log of a member may denote other tables by now (src/pg/schema/translate.c).
+-- A row for each schema change that skip_failed() has skipped, until verify() finds the schema equal.
+-- A join copies the rows.
+CREATE TABLE replp2p.skipped_commands (
+	id uuid PRIMARY KEY
+);
+
+-- Up to here, names in the change log of a member may denote other tables by now (src/pg/schema/late_rows/translate.c).
 -- A join copies the rows.
 CREATE TABLE replp2p.forgotten_seqs (
 	node_id bytea PRIMARY KEY,
@@ -242,7 +251,7 @@ CREATE TABLE replp2p.forgotten_seqs (
 CREATE TABLE replp2p.table_changes (
 	position bigint GENERATED BY DEFAULT AS IDENTITY PRIMARY KEY,
 	relation regclass NOT NULL,				-- 0: dropped
-	change "char" NOT NULL CHECK (change IN ('m', 'x', 'a', 'd', 'r', 'n', 'o', 't', 'w', 'u', 'k', 'f', 'p', 'q')),	-- src/pg/schema/table_changes.h
+	change "char" NOT NULL CHECK (change IN ('m', 'x', 'a', 'd', 'r', 'n', 'o', 't', 'w', 'u', 'k', 'f', 'p', 'q')),	-- src/pg/schema/late_rows/table_changes.h
 	schema_name name NOT NULL,				-- of the table before the change
 	table_name name NOT NULL,
 	column_name name NOT NULL,
@@ -328,7 +337,7 @@ CREATE TABLE replp2p.failed_transactions (
 	last_attempt timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 
--- Schema changes that are not applied on this node, or not as they are. Not replicated.
+-- Commands whose index or view is not filled yet, and those that this node has ignored. Not replicated.
 CREATE TABLE replp2p.schema_states (
 	author_id bytea NOT NULL,
 	author_epoch integer NOT NULL,
@@ -336,9 +345,7 @@ CREATE TABLE replp2p.schema_states (
 	number integer NOT NULL,
 	-- the order in which they arrived; skip_failed() finds both kinds by their number
 	position bigint NOT NULL DEFAULT nextval('replp2p.failed_transactions_id_seq'),
-	-- applied: noted only because an earlier command for the same object has failed (src/pg/schema/passed.c)
-	state text NOT NULL CHECK (state IN ('waiting', 'running', 'failed', 'ignored', 'applied')),
-	stamp bigint NOT NULL DEFAULT 0,				-- of its transaction
+	state text NOT NULL CHECK (state IN ('waiting', 'running', 'ignored')),
 	to_build oid,									-- an index that is in the catalog only, or a materialized view
 	built_on oid,									-- the table of this index
 	pid integer,									-- of the process that runs it
@@ -629,7 +636,8 @@ COMMENT ON TABLE replp2p.handler_changes IS 'changes of conflict handlers and co
 COMMENT ON TABLE replp2p.table_handlers IS 'the conflict handlers and column merges that are in force on this node, and their versions; internal, see the view tables';
 COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.forgotten_seqs IS 'how far the change logs are older than the schema changes that this node remembers; internal';
-COMMENT ON TABLE replp2p.renamed_schemas IS 'the names that ALTER SCHEMA has given; internal';
+COMMENT ON TABLE replp2p.turns IS 'the turns in which nodes change the schema, replicated to every node; internal, see the view schema_turn';
+COMMENT ON TABLE replp2p.skipped_commands IS 'schema changes that this node has skipped since its schema was last found equal; internal';
 COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
 COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
@@ -1504,8 +1512,7 @@ CREATE VIEW replp2p.schema_changes AS
 			   s.position AS id
 		FROM replp2p.schema_log l
 			 LEFT JOIN replp2p.member_names m ON m.node_id = l.author_id AND m.epoch = l.author_epoch
-			 LEFT JOIN (SELECT * FROM replp2p.schema_states WHERE state <> 'applied') s
-				  USING (author_id, author_epoch, xid, number)
+			 LEFT JOIN replp2p.schema_states s USING (author_id, author_epoch, xid, number)
 		UNION ALL
 		SELECT m.node_name,
 			   (f.remote_row ->> 'role_name')::name,
@@ -1522,7 +1529,17 @@ CREATE VIEW replp2p.schema_changes AS
 	) c
 		 CROSS JOIN (SELECT pg_has_role('pg_read_all_data', 'USAGE') AS may_read) r;
 COMMENT ON VIEW replp2p.schema_changes IS
-'the schema changes of all nodes, and their state on this node: applied; waiting or running, in a process of its own; failed, but retried while other changes are applied; blocked, and nothing more of its origin is applied; or ignored, by replp2p.apply_ddl; since is the time of that state';
+'the schema changes of all nodes, and their state on this node: applied; waiting or running, in a process of its own; blocked, and nothing that follows it is applied; or ignored, by replp2p.apply_ddl; since is the time of that state';
+
+CREATE FUNCTION replp2p.get_schema_turn(OUT turn bigint, OUT holder name, OUT voters name[], OUT tie_breaker name)
+RETURNS SETOF record
+LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 1 AS 'MODULE_PATHNAME', 'rp_get_schema_turn';
+COMMENT ON FUNCTION replp2p.get_schema_turn() IS 'the row behind the view schema_turn';
+
+CREATE VIEW replp2p.schema_turn AS
+	SELECT * FROM replp2p.get_schema_turn();
+COMMENT ON VIEW replp2p.schema_turn IS
+'which node may change the schema now, and whose votes the next one needs, as far as this node knows';
 
 --
 -- Consistency.
@@ -2092,11 +2109,12 @@ LANGUAGE sql STABLE AS $$
 		VALUES ('replp2p.forgotten_seqs'::regclass, ''),
 			   ('replp2p.handler_changes', ''),
 			   ('replp2p.membership', ''),
-			   ('replp2p.renamed_schemas', ''),
 			   ('replp2p.role_generations', ''),
 			   ('replp2p.schema_log', ''),
 			   ('replp2p.schema_states', 'WHERE state <> ''ignored'''),
-			   ('replp2p.table_changes', 'WHERE change <> ''w''')
+			   ('replp2p.skipped_commands', ''),
+			   ('replp2p.table_changes', 'WHERE change <> ''w'''),
+			   ('replp2p.turns', '')
 		UNION ALL
 		SELECT unnest('{replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
@@ -2455,44 +2473,19 @@ $$;
 COMMENT ON FUNCTION replp2p._is_due IS
 'whether a row of schema_states can be tried again; internal';
 
--- Any role can leave thousands of commands. So the query finds the earliest command of each object
--- by sorting, and does not compare each command with all others.
-CREATE FUNCTION replp2p._next_command(for_schema_worker boolean, skipped integer)
+-- Of the commands that fill the same view, only the earliest can run.
+CREATE FUNCTION replp2p._next_command(skipped integer)
 RETURNS TABLE (author_id bytea, author_epoch integer, xid bigint, number integer, "position" bigint,
-			   to_build oid, built_on oid, stamp bigint)
+			   to_build oid, built_on oid)
 LANGUAGE sql STABLE AS $$
-	WITH due AS (
-		SELECT stamp, position
-		FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
-		WHERE state = ANY (CASE WHEN for_schema_worker THEN '{waiting,running}' ELSE '{failed}' END::text[])
-		  AND replp2p._is_due(next_attempt)
-	), touches AS (
-		SELECT stamp, position, unnest(subjects) AS subject, to_build IS NULL AS counts,
-			   row_number() OVER (ORDER BY stamp, position) AS turn
-		FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
-		WHERE state NOT IN ('applied', 'ignored')
-	), turns AS (
-		SELECT stamp, position, turn,
-			   min(turn) FILTER (WHERE counts) OVER (PARTITION BY subject COLLATE "C") AS earliest
-		FROM touches
-	), builds AS (
-		SELECT stamp, position, rank() OVER (PARTITION BY to_build ORDER BY stamp, position)
-		FROM replp2p.schema_states
-		WHERE state <> 'ignored' AND to_build IS NOT NULL
-	), free AS (
-		TABLE due
-		-- an earlier command touches one of its objects, as in rp_pending_overlaps()
-		EXCEPT SELECT stamp, position FROM turns WHERE earliest < turn
-		-- an earlier command fills the same index or view
-		EXCEPT SELECT stamp, position FROM builds WHERE rank > 1
-	)
-	SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid),
-		   coalesce(built_on, 0::oid), stamp
-	FROM replp2p.schema_states JOIN replp2p.schema_log USING (author_id, author_epoch, xid, number)
-	WHERE position = (SELECT position FROM free ORDER BY stamp, position LIMIT 1 OFFSET skipped)
+	SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid), coalesce(built_on, 0::oid)
+	FROM (SELECT *, rank() OVER (PARTITION BY to_build ORDER BY position)
+		  FROM replp2p.schema_states WHERE state <> 'ignored') s
+	WHERE rank = 1 AND replp2p._is_due(next_attempt)
+	ORDER BY position LIMIT 1 OFFSET skipped
 $$;
 COMMENT ON FUNCTION replp2p._next_command IS
-'the next failed or waiting command to try now, after some candidates; internal';
+'the next command for a schema worker, after some candidates; internal';
 
 -- A leftover is on the same table as the wanted index, and its name is derived from the present or
 -- the original name of that index. It is invalid, unless the table was rewritten in the meantime. A
@@ -2776,10 +2769,14 @@ COMMENT ON COLUMN replp2p.placements.state IS 'active: it has a complete replica
 COMMENT ON COLUMN replp2p.placements.since IS 'Time of that state.';
 COMMENT ON COLUMN replp2p.placements.bytes IS 'Size of the table with its indexes on this node; NULL for other nodes.';
 
+COMMENT ON COLUMN replp2p.schema_turn.turn IS 'The number of the first turn that has not ended.';
+COMMENT ON COLUMN replp2p.schema_turn.holder IS 'The node that has this turn, or votes for it. NULL if the turn is free.';
+COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node gets the turn with the votes of more than half of these.';
+COMMENT ON COLUMN replp2p.schema_turn.tie_breaker IS 'Exactly half of the votes are enough if they include that of this node.';
 COMMENT ON COLUMN replp2p.schema_changes.origin IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
 COMMENT ON COLUMN replp2p.schema_changes.role IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
 COMMENT ON COLUMN replp2p.schema_changes.command IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
-COMMENT ON COLUMN replp2p.schema_changes.state IS 'On this node. applied. waiting or running: a process of its own runs the command. failed: retried, while other changes are applied. blocked: nothing more of the origin is applied until the command succeeds. ignored: replp2p.apply_ddl is off, or skip_failed() was called.';
+COMMENT ON COLUMN replp2p.schema_changes.state IS 'On this node. applied. waiting or running: a process of its own runs the command. blocked: nothing that follows the command is applied until the command succeeds. ignored: replp2p.apply_ddl is off, or skip_failed() was called.';
 COMMENT ON COLUMN replp2p.schema_changes.error IS 'Why it was not applied, and what to do.';
 COMMENT ON COLUMN replp2p.schema_changes.hint IS 'Why it was not applied, and what to do.';
 COMMENT ON COLUMN replp2p.schema_changes.since IS 'Time of that state.';
@@ -2994,7 +2991,8 @@ ALTER TABLE replp2p.handler_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_handlers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.schema_log ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.forgotten_seqs ENABLE ROW LEVEL SECURITY;
-ALTER TABLE replp2p.renamed_schemas ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.turns ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.skipped_commands ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.role_generations ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.relaxed_constraints ENABLE ROW LEVEL SECURITY;
@@ -3061,7 +3059,8 @@ GRANT EXECUTE ON FUNCTION
 	replp2p.get_stat_join(),
 	replp2p.get_stat_conflicts(),
 	replp2p.get_stat_verify(),
-	replp2p.get_stat_repair()
+	replp2p.get_stat_repair(),
+	replp2p.get_schema_turn()
 	TO pg_monitor;
 GRANT SELECT ON
 	replp2p.stat_members,
@@ -3077,6 +3076,7 @@ GRANT SELECT ON
 	replp2p.stat_verify,
 	replp2p.stat_repair,
 	replp2p.schema_changes,
+	replp2p.schema_turn,
 	replp2p.member_names
 	TO pg_monitor;
 

@@ -200,7 +200,19 @@ sub group
 			$self->join($name, $self->{names}[0]);
 		}
 	}
+	$self->turn_is_free($names->[0]) if @$names > 1;
 	return $self;
+}
+
+# Wait until a node knows that no node has the turn for schema changes, and that all members vote.
+# Each turn ends with a transaction of its holder, a second after its last command.
+sub turn_is_free
+{
+	my ($self, $name) = @_;
+	$self->eventually($name, q{SELECT holder IS NULL AND voters::text[] @> members AND voters::text[] <@ members
+		FROM replp2p.schema_turn, (SELECT array_agg(node_name::text) FROM replp2p.stat_members
+			WHERE state NOT IN ('left', 'evicted')) m (members)})
+	  or confess "the turn does not end on $name";
 }
 
 # Let a cluster that is already in nodes join the group by an invite of sponsor, and wait until it
@@ -277,6 +289,7 @@ sub ddl_alone
 }
 
 # Run pairs of a node and its SQL, so that none of them has seen another one. Do not wait for apply.
+# Only one of them may change the schema.
 sub write_at_once
 {
 	my ($self, @commands) = @_;
@@ -284,7 +297,7 @@ sub write_at_once
 	$self->sql_all('SELECT replp2p.pause_apply()');
 	while (my ($name, $sql) = splice @commands, 0, 2)
 	{
-		$self->sql($name, "SET replp2p.ddl_lock = off;\n$sql");
+		$self->sql($name, "SET replp2p.ddl_lock = force;\n$sql");
 	}
 	$self->sql_all('SELECT replp2p.resume_apply()');
 }

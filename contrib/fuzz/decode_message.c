@@ -113,13 +113,6 @@ fuzz_message(const uint8_t *bytes, size_t length)
 		case P2P_MSG_COPY_REPLY:
 			copy_reply(bytes, length);
 			break;
-		case P2P_MSG_LOCK:
-			ROUND_TRIP(P2pLockAsk, p2p_get_lock, p2p_put_lock, P2P_LOCK_MESSAGE_SIZE);
-			break;
-		case P2P_MSG_LOCK_REPLY:
-			ROUND_TRIP(P2pLockAnswer, p2p_get_lock_reply, p2p_put_lock_reply,
-					   P2P_LOCK_MESSAGE_SIZE);
-			break;
 		case P2P_MSG_COMPARE:
 			ROUND_TRIP(P2pCompare, p2p_get_compare, p2p_put_compare, P2P_COMPARE_MAX_SIZE);
 			break;

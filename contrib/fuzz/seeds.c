@@ -363,10 +363,6 @@ seed_requests(void)
 	fill_vector(&fetch.seen, 2);
 	p2p_put_fetch(&w, &fetch);
 	put_message(&w);
-	p2p_put_lock(&w, &(P2pLockAsk) {1000, 500});
-	put_message(&w);
-	p2p_put_lock_reply(&w, &(P2pLockAnswer) {false, 7, {4711, true, 9000, "alice"}});
-	put_message(&w);
 	p2p_put_acks(&w, &(P2pAcks) {1, 2, 3, 4, 5});
 	put_message(&w);
 	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}, 3, true, false});

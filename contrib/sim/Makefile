@@ -15,7 +15,7 @@
 #   make gossip                failure detection and gossip; NODES=, LOSS=, SEED= and HOURS= change the groups
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
-# The exhaustive goals also try the schema lock, clones of a node, waiting commits, the repair and comparison of rows,
+# The exhaustive goals also try clones of a node, waiting commits, the repair and comparison of rows,
 # the replicas of tables, rows without a key, added columns, and names of roles in every order of events.
 #
 # The Makefile at the top has goals sim, sim-plants, sim-parallel and sim-gossip for these.
@@ -34,7 +34,7 @@ EXHAUSTIVE_OBJECTS := $(patsubst exhaustive/%.c,$(BUILD)/exhaustive_objects/%.o,
 SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard swim/*.c)))
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
-all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
+all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
 		$(BUILD)/release $(BUILD)/unsent
 
@@ -62,9 +62,6 @@ $(BUILD)/swim: $(SWIM_OBJECTS) $(BUILD)/sim_objects/random.o $(BUILD)/core/p2p_s
 MODEL := model/model.c model/model.h model/seen.c model/seen.h
 
 # with few requests, so that its states are small
-$(BUILD)/lock: lock/lock.c $(MODEL) $(CORE)/p2p_lock.c $(CORE)/p2p_types.c $(CORE)/p2p_lock.h | $(FOLDERS)
-	@$(CC) $(CFLAGS) -Imodel -DP2P_LOCK_REQUESTS=4 $(filter %.c,$^) -o $@
-
 # the same
 $(BUILD)/incarnation: incarnation/incarnation.c $(MODEL) $(CORE)/p2p_incarnation.c \
 		$(CORE)/p2p_buf.c $(CORE)/p2p_types.c $(CORE)/p2p_incarnation.h | $(FOLDERS)
@@ -138,10 +135,9 @@ plants: $(BUILD)/sim
 # tries the third tenth of the histories of OPS operations
 OPS = 3
 MODE = claims
-exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
+exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
 		$(BUILD)/release $(BUILD)/unsent
-	@$(BUILD)/lock
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
@@ -157,10 +153,9 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/awai
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
-exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/lock $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
+exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
 		$(BUILD)/release $(BUILD)/unsent
-	@$(BUILD)/lock plants
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants

@@ -14,8 +14,6 @@
  *	  ACKS            u64 incarnation, u64 counter, u64 stored_seq, u64 applied_seq, i64 yields_to
  *	  JOIN(_CHECK)    32 secret, text name, text dsn, u32 server_version, text encoding
  *	  JOIN_REPLY      text group_name, sponsor (origin), text sponsor_name, u64 admission_seq
- *	  LOCK            i64 stamp, u32 wait_ms
- *	  LOCK_REPLY      u8 permitted, u64 schema_seq, u32 pid, u8 idle, u64 since_us, text role
  *	  REJOIN          u64 incarnation, 32 secret_hash
  *	  EVICTED         group id, u8 change, origin (subject), the rest of the row, 64 signature
  *	  ERROR           u16 code, text
@@ -62,6 +60,34 @@ phase_known(uint8_t phase)
 	return phase >= P2P_PHASE_JOINING && phase <= P2P_PHASE_LEAVING;
 }
 
+static void
+put_turn_ballot(P2pWriter *w, const P2pTurnBallot *ballot)
+{
+	p2p_put_varint(w, ballot->next.rank);
+	p2p_put_id(w, &ballot->next.forcer);
+	p2p_put_varint(w, ballot->next.count);
+	p2p_put_varint(w, ballot->request);
+	p2p_put_u8(w, ballot->asks);
+	p2p_put_i64(w, ballot->waits_since);
+	p2p_put_u8(w, ballot->retires);
+	p2p_put_origin(w, &ballot->vote.member);
+	p2p_put_varint(w, ballot->vote.request);
+}
+
+static void
+get_turn_ballot(P2pReader *r, P2pTurnBallot *ballot)
+{
+	ballot->next.rank = p2p_get_varint(r);
+	p2p_get_id(r, &ballot->next.forcer);
+	ballot->next.count = p2p_get_varint(r);
+	ballot->request = p2p_get_varint(r);
+	ballot->asks = p2p_get_bool(r);
+	ballot->waits_since = p2p_get_i64(r);
+	ballot->retires = p2p_get_bool(r);
+	p2p_get_origin(r, &ballot->vote.member);
+	ballot->vote.request = p2p_get_varint(r);
+}
+
 /* Encode the part of a state that is signed. */
 static P2pWriter
 state_encode(const P2pNodeState *state, const P2pId *group, uint8_t *memory, size_t capacity)
@@ -86,6 +112,8 @@ state_encode(const P2pNodeState *state, const P2pId *group, uint8_t *memory, siz
 	p2p_put_text_field(&w, state->location, sizeof(state->location));
 	p2p_put_i64(&w, state->yields_to);
 	p2p_put_u8(&w, (uint8_t) state->service);
+	put_turn_ballot(&w, &state->ballot);
+	p2p_put_u32(&w, state->holder_pid);
 	p2p_put_u64(&w, state->same_since);
 	return w;
 }
@@ -134,6 +162,8 @@ p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 	p2p_get_text(&r, state->location, sizeof(state->location));
 	state->yields_to = p2p_get_i64(&r);
 	state->service = (P2pService) p2p_get_u8(&r);
+	get_turn_ballot(&r, &state->ballot);
+	state->holder_pid = p2p_get_u32(&r);
 	state->same_since = p2p_get_u64(&r);
 	(void) p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);
 	if (finish(&r) != P2P_OK)
@@ -519,46 +549,6 @@ p2p_get_join_reply(P2pReader *r, P2pJoinReply *reply)
 	p2p_get_origin(r, &reply->sponsor);
 	p2p_get_text(r, reply->sponsor_name, sizeof(reply->sponsor_name));
 	reply->admission_seq = p2p_get_u64(r);
-	return finish(r);
-}
-
-void
-p2p_put_lock(P2pWriter *w, const P2pLockAsk *ask)
-{
-	p2p_put_u8(w, P2P_MSG_LOCK);
-	p2p_put_i64(w, ask->stamp);
-	p2p_put_u32(w, ask->wait_ms);
-}
-
-P2pStatus
-p2p_get_lock(P2pReader *r, P2pLockAsk *ask)
-{
-	ask->stamp = p2p_get_i64(r);
-	ask->wait_ms = p2p_get_u32(r);
-	return finish(r);
-}
-
-void
-p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer)
-{
-	p2p_put_u8(w, P2P_MSG_LOCK_REPLY);
-	p2p_put_u8(w, answer->permitted);
-	p2p_put_u64(w, answer->schema_seq);
-	p2p_put_u32(w, answer->holder.pid);
-	p2p_put_u8(w, answer->holder.idle);
-	p2p_put_u64(w, answer->holder.since_us);
-	p2p_put_text_field(w, answer->holder.role, sizeof(answer->holder.role));
-}
-
-P2pStatus
-p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer)
-{
-	answer->permitted = p2p_get_bool(r);
-	answer->schema_seq = p2p_get_u64(r);
-	answer->holder.pid = p2p_get_u32(r);
-	answer->holder.idle = p2p_get_bool(r);
-	answer->holder.since_us = p2p_get_u64(r);
-	p2p_get_text(r, answer->holder.role, sizeof(answer->holder.role));
 	return finish(r);
 }
 

@@ -16,7 +16,6 @@
  *	  COMPARE      a table that is to be compared (p2p_compare.h); any number of COPY_REPLY
  *	  FETCH        rows of a table of which the sender has no replica (p2p_fetch.h); any number of
  *				   COPY_REPLY
- *	  LOCK         asks for the permission to change the schema (p2p_lock.h); reply LOCK_REPLY
  *	  REJOIN       a member that has lost its state asks to be evicted and invited again; the reply
  *				   is the kind REJOIN alone
  *	  EVICTED      the reply to GOSSIP of an evicted node: a signed freeze of this node
@@ -38,6 +37,7 @@
 #include "p2p_finding.h"
 #include "p2p_incarnation.h"
 #include "p2p_swim.h"
+#include "p2p_turn.h"
 #include "p2p_vector.h"
 
 /*
@@ -56,8 +56,6 @@ typedef enum P2pMessageKind
 	P2P_MSG_ERROR = 8,
 	P2P_MSG_COPY = 9,
 	P2P_MSG_COPY_REPLY = 10,
-	P2P_MSG_LOCK = 11,
-	P2P_MSG_LOCK_REPLY = 12,
 	P2P_MSG_COMPARE = 13,
 	P2P_MSG_EVICTED = 14,
 	P2P_MSG_REJOIN = 15,
@@ -114,6 +112,8 @@ typedef struct P2pNodeState
 	 */
 	P2pStamp yields_to;
 	P2pService service;
+	P2pTurnBallot ballot; /* its part in the turn for schema changes */
+	uint32_t holder_pid;  /* the session that has the turn while another member waits; or 0 */
 	/* All states from this counter on differ only in counter and report.age_s; 0 = not known. */
 	uint64_t same_since;
 	/* the signed bytes, as received or sealed */
@@ -125,11 +125,12 @@ typedef struct P2pNodeState
  * Maximum size in bytes of an encoded state. The format is: u8 protocol, group id, u8 reads, node
  * (id, u32 epoch), u64 counter, u8 phase, u64 log_bytes, vectors stored, oldest, ack, u64
  * dsn_serial, text dsn, incarnation, report (p2p_finding.h), text location, i64 yields_to, u8
- * service, u64 same_since; then a signature of 64 bytes over everything before it. ONLY APPEND to
- * phases.
+ * service, ballot, u32 holder_pid, u64 same_since; then a signature of 64 bytes over everything
+ * before it. A ballot is: varint rank, id forcer, varint count, varint request, u8 asks, i64
+ * waits_since, u8 retires, and the vote: origin, varint request. ONLY APPEND to phases.
  */
 #define P2P_STATE_MAX_SIZE \
-	(99 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \
+	(189 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \
 	 P2P_REPORT_MAX_SIZE + P2P_LOCATION_SIZE + P2P_SIGNATURE_SIZE)
 
 /*
@@ -336,45 +337,6 @@ typedef struct P2pJoinReply
 
 void p2p_put_join_reply(P2pWriter *w, const P2pJoinReply *reply);
 P2pStatus p2p_get_join_reply(P2pReader *r, P2pJoinReply *reply);
-
-/* A LOCK request, which asks another node for the permission to change the schema (p2p_lock.h). */
-typedef struct P2pLockAsk
-{
-	P2pStamp stamp;   /* stamp of the request, which orders it among other requests */
-	uint32_t wait_ms; /* the other node refuses if it cannot permit within this time */
-} P2pLockAsk;
-
-/* The session that holds the schema lock. */
-typedef struct P2pLockHolder
-{
-	uint32_t pid;      /* 0 = not known; the other fields are then 0, too */
-	bool idle;         /* the session is idle in its transaction */
-	uint64_t since_us; /* for how long it has been idle, or running a command */
-	char role[64];
-} P2pLockHolder;
-
-/* A LOCK_REPLY, in which a node gives or refuses its permission to change the schema. */
-typedef struct P2pLockAnswer
-{
-	bool permitted;
-	uint64_t schema_seq;  /* no later transaction of the answering node has changed the schema */
-	P2pLockHolder holder; /* the session that holds the lock, if the permission is refused */
-} P2pLockAnswer;
-
-/* Size in bytes of a buffer for a LOCK or LOCK_REPLY message. */
-#define P2P_LOCK_MESSAGE_SIZE 96
-
-/* Write a LOCK request. */
-void p2p_put_lock(P2pWriter *w, const P2pLockAsk *ask);
-
-/* Read a LOCK request. r must be positioned after the kind byte. */
-P2pStatus p2p_get_lock(P2pReader *r, P2pLockAsk *ask);
-
-/* Write a LOCK_REPLY message. */
-void p2p_put_lock_reply(P2pWriter *w, const P2pLockAnswer *answer);
-
-/* Read a LOCK_REPLY message. r must be positioned after the kind byte. */
-P2pStatus p2p_get_lock_reply(P2pReader *r, P2pLockAnswer *answer);
 
 /*
  * A REJOIN request, with which a member that has lost its state asks to be evicted and invited

@@ -58,6 +58,7 @@ static bool should_ask(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool wants_end(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool voters_are_outdated(const P2pTurnFacts *facts);
+static bool heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts);
 static const P2pOrigin *heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool vote_is_free(const P2pTurn *turn, const P2pTurnFacts *facts,
 						 const P2pTurnNumber *number);
@@ -202,12 +203,9 @@ p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
 	peer->asks = ballot->asks;
 	peer->waits_since = ballot->waits_since;
 	peer->retires = ballot->retires;
-	for (uint32_t i = 0; i < ballot->nvotes; i++)
-	{
-		if (p2p_origin_equal(&ballot->votes[i].member, &facts->self) &&
-			ballot->votes[i].request > peer->voted_request)
-			peer->voted_request = ballot->votes[i].request;
-	}
+	if (p2p_origin_equal(&ballot->vote.member, &facts->self) &&
+		ballot->vote.request > peer->voted_request)
+		peer->voted_request = ballot->vote.request;
 }
 
 void
@@ -338,6 +336,17 @@ voters_are_outdated(const P2pTurnFacts *facts)
 	return is_outdated;
 }
 
+/* Return whether the heir stays, because this turn only renews the voters. */
+static bool
+heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts)
+{
+	const P2pOrigin *heir = &facts->history.end.heir;
+	int i = peer_find(turn, heir);
+
+	return !is_open(&facts->history) && i >= 0 && is_alive(facts, heir) &&
+		   !turn->record.peers[i].retires;
+}
+
 /* Return this node, or, if it retires, a living voter that does not. */
 static const P2pOrigin *
 heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
@@ -417,6 +426,8 @@ votes_give(P2pTurn *turn, const P2pTurnFacts *facts)
 void
 p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *ballot)
 {
+	const P2pTurnPeer *chosen = NULL;
+
 	assert(!turn->is_dirty);
 	memset(ballot, 0, sizeof(*ballot));
 	ballot->next = next_number(&facts->history);
@@ -428,11 +439,20 @@ p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *b
 	{
 		const P2pTurnPeer *peer = &turn->record.peers[i];
 
-		if (!peer->has_our_vote || !is_present(facts, &peer->origin))
-			continue;
-		ballot->votes[ballot->nvotes].member = peer->origin;
-		ballot->votes[ballot->nvotes++].request = peer->request;
+		if (peer->has_our_vote && is_present(facts, &peer->origin) &&
+			p2p_turn_compare(&peer->next, chosen != NULL ? &chosen->next : &ballot->next) >= 0)
+			chosen = peer;
 	}
+	if (chosen != NULL)
+		ballot->vote = (P2pTurnVote) {chosen->origin, chosen->request};
+}
+
+bool
+p2p_turn_ballots_equal(const P2pTurnBallot *a, const P2pTurnBallot *b)
+{
+	return p2p_turn_compare(&a->next, &b->next) == 0 && a->request == b->request &&
+		   a->asks == b->asks && a->waits_since == b->waits_since && a->retires == b->retires &&
+		   p2p_origin_equal(&a->vote.member, &b->vote.member) && a->vote.request == b->vote.request;
 }
 
 bool
@@ -444,6 +464,12 @@ p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts)
 	return turn->phase == P2P_TURN_HOLDING &&
 		   p2p_turn_compare(&turn->number, &history->used) >= 0 &&
 		   p2p_turn_compare(&turn->number, &history->end.number) > 0;
+}
+
+const P2pOrigin *
+p2p_turn_user(const P2pTurnHistory *history)
+{
+	return is_open(history) ? &history->user : NULL;
 }
 
 void
@@ -463,7 +489,7 @@ p2p_turn_end(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnEnd *end)
 	assert(turn->phase == P2P_TURN_ENDING);
 	memset(end, 0, sizeof(*end));
 	end->number = turn->number;
-	end->heir = *heir_choose(turn, facts);
+	end->heir = heir_stays(turn, facts) ? facts->history.end.heir : *heir_choose(turn, facts);
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts->members[i];

@@ -61,8 +61,7 @@ typedef struct P2pTurnBallot
 	bool asks;            /* the last one is open, and is for `next` */
 	P2pStamp waits_since; /* see P2pTurnFacts */
 	bool retires;
-	uint32_t nvotes;
-	P2pTurnVote votes[P2P_MAX_MEMBERS];
+	P2pTurnVote vote; /* for the greatest turn, since the others are over; request 0 = none */
 } P2pTurnBallot;
 
 /* What a node has heard from another member. The first five fields are those of its ballot. */
@@ -121,8 +120,7 @@ typedef struct P2pTurnFacts
 	P2pTurnMember members[P2P_MAX_MEMBERS]; /* with this node; without released members */
 	/* No member will apply more transactions of those that are gone than this node has applied. */
 	bool is_settled;
-	/* When the earliest transaction began to wait for the turn; 0 = none waits. Any clock will do.
-	 */
+	/* Since when a transaction has waited for the turn; 0 = none waits. Any clock will do. */
 	P2pStamp waits_since;
 	bool is_busy; /* a transaction has entered the turn, and `history` may lack its commands */
 	bool is_idle; /* none has done so for a while */
@@ -145,9 +143,13 @@ void p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *fr
 void p2p_turn_step(P2pTurn *turn, const P2pTurnFacts *facts);
 /* Fill in this node's ballot. Call it only after p2p_turn_step(), and not while is_dirty is set. */
 void p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *ballot);
+/* Return whether two ballots say the same. */
+bool p2p_turn_ballots_equal(const P2pTurnBallot *a, const P2pTurnBallot *b);
 
 /* Return whether a schema transaction may begin. Its commands then name turn->number. */
 bool p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts);
+/* Return the holder of the last turn if that has a command, but no end. Otherwise NULL. */
+const P2pOrigin *p2p_turn_user(const P2pTurnHistory *history);
 /* Take a turn without votes, unless this node has one. It ranks above all that the node knows. */
 void p2p_turn_force(P2pTurn *turn, const P2pTurnFacts *facts);
 /* Fill in the record that ends the turn. The phase must be P2P_TURN_ENDING. */

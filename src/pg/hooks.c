@@ -57,14 +57,14 @@
 #include "query/partition_bound.h"
 #include "query/pinned_name.h"
 #include "rights/calls.h"
-#include "schema/early_commands.h"
-#include "schema/lock.h"
-#include "schema/name_locks.h"
-#include "schema/publish.h"
-#include "schema/query_watch.h"
-#include "schema/raises.h"
-#include "schema/script_settings.h"
+#include "schema/run/script_settings.h"
+#include "schema/send/early_commands.h"
+#include "schema/send/publish.h"
+#include "schema/send/query_watch.h"
+#include "schema/send/raises.h"
 #include "schema/touched.h"
+#include "schema/turn/history.h"
+#include "schema/turn/lock.h"
 #include "sequences/commands.h"
 #include "sequences/setval.h"
 #include "server/compat_executor.h"
@@ -509,9 +509,9 @@ xact_event(XactEvent event, void *arg)
 	rp_write_guard_xact_event(event);
 	rp_sequences_xact_event(event);
 	rp_delay_xact_event(event);
-	/* counts a schema change before the next line lets another one begin */
+	/* these two count a schema change before the third leaves the turn */
 	rp_publish_xact_event(event);
-	rp_name_locks_xact_event(event);
+	rp_turns_xact_event(event);
 	rp_schema_lock_xact_event(event);
 	rp_drops_xact_event(event);
 	/* apply waits for this transaction from here on, so nothing may wait for apply */
@@ -528,13 +528,6 @@ subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
 	rp_identity_marks_subxact_event(event);
-}
-
-static void
-resources_released(ResourceReleasePhase phase, bool is_commit, bool is_top_level, void *arg)
-{
-	if (phase == RESOURCE_RELEASE_AFTER_LOCKS)
-		rp_name_locks_released();
 }
 
 /*
@@ -598,5 +591,4 @@ rp_hooks_install(void)
 	INSTALL(shmem_startup_hook, shmem_startup, previous.shmem_startup, NULL);
 	RegisterXactCallback(xact_event, NULL);
 	RegisterSubXactCallback(subxact_event, NULL);
-	RegisterResourceReleaseCallback(resources_released, NULL);
 }

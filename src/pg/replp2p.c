@@ -24,7 +24,7 @@
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
-#include "schema/script_settings.h"
+#include "schema/run/script_settings.h"
 #include "server/replica_identity.h"
 #include "support/settings.h"
 

@@ -198,7 +198,7 @@ node_reset(RpNode *node)
 	RESET(node->flow, lock, max_lag_ms);
 	RESET(node->leadership, lock, outcome);
 	RESET(node->copying, lock, entries);
-	RESET(node->schema, lock, group_lock);
+	RESET(node->schema, lock, turn);
 	RESET(node->join, lock, phase);
 	RESET(node->health, lock, checked_us);
 	RESET(node->repair, job.lock, job.dboid);

@@ -33,7 +33,7 @@ my @acknowledged;    # ids in table once
 # Return the names of the crash points, sorted.
 sub crash_points
 {
-	my %points = map { $_ => 1 } map { slurp_file($_) =~ /RP_CRASH_POINT\("(\w+)"\)/g } glob('src/pg/*.c src/pg/*/*.c src/core/*.c');
+	my %points = map { $_ => 1 } map { slurp_file($_) =~ /RP_CRASH_POINT\("(\w+)"\)/g } glob('src/pg/*.c src/pg/*/*.c src/pg/*/*/*.c src/core/*.c');
 
 	delete @points{@ELSEWHERE};
 	return sort keys %points;

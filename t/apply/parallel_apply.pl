@@ -43,7 +43,7 @@ is(value(201), '', 'an older insert loses to that delete');
 is(value(202), '', 'and to a local delete');
 is($g->sql('b', 'SELECT count(*) FROM emptied'), 0, 'and to a TRUNCATE');
 
-$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE rewritten ALTER v TYPE bigint;' . filler(200) . 'UPDATE rewritten SET v = 1');
+$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE rewritten ALTER v TYPE bigint;' . filler(200) . 'UPDATE rewritten SET v = 1');
 $g->sql('b', 'UPDATE rewritten SET v = 2');
 drain($g, 'b', 'a');
 is($g->sql('b', 'SELECT v FROM rewritten'), 2, 'a row keeps its version when its table is rewritten');

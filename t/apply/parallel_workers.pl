@@ -94,7 +94,7 @@ cases([],
 			"1\n100", 'the indexes are right');
 
 		# After a wraparound, the version of a frozen row is checked in the log, which has the former name.
-		$g->sql('a', 'SET replp2p.ddl_lock = off;
+		$g->sql('a', 'SET replp2p.ddl_lock = force;
 			ALTER TABLE t RENAME TO renamed;' . filler(200) . "UPDATE renamed SET v = 'earlier'");
 		$g->sql('b', "UPDATE t SET v = 'later'");
 		$g->sql('b', 'VACUUM FREEZE t')

@@ -22,8 +22,6 @@
  *	  boast ORIGIN EPOCH OF EPOCH
  *	                          send a state of ORIGIN that claims to store everything of OF, and that
  *	                          no later state replaces
- *	  lock STAMP              ask for the permission to change the schema, by a request of this
- *							  stamp
  *	  copy EPOCH              send a state in which this peer is joining, and begin to copy the node
  *	  complain EPOCH CODE[:TIME] NAME
  *	                          send a state of this peer that reports a finding with this code about
@@ -39,9 +37,9 @@
  *	  group HEX, claim HEX    use this group or this public key from the next hello on
  *	  sql QUERY               the first value of a query on the same connection
  *
- * Answers: "welcome", "gossip STATES", "batches COUNT", "admitted", "copying", "lock yes", "lock
- * no", "signature HEX", "fetched RESULT", "error CODE TEXT" (sealed), "refused TEXT" (the session
- * is over), "sql STATE TEXT", "local TEXT".
+ * Answers: "welcome", "gossip STATES", "batches COUNT", "admitted", "copying", "signature HEX",
+ * "fetched RESULT", "error CODE TEXT" (sealed), "refused TEXT" (the session is over),
+ * "sql STATE TEXT", "local TEXT".
  */
 #include <libpq-fe.h>
 #include <sodium.h>
@@ -138,7 +136,6 @@ answer_plain(const uint8_t *plain, size_t length)
 {
 	static P2pGossip gossip;
 	P2pJoinReply joined;
-	P2pLockAnswer lock;
 	P2pErrorCode code;
 	P2pReader r;
 	P2pBlock block;
@@ -170,11 +167,6 @@ answer_plain(const uint8_t *plain, size_t length)
 			(void) p2p_get_u8(&r);
 			snprintf(line, sizeof(line), "%d", p2p_get_u8(&r));
 			answer(fetches ? "fetched" : "copying", fetches ? line : "");
-			return;
-		case P2P_MSG_LOCK_REPLY:
-			if (p2p_get_lock_reply(&r, &lock) != P2P_OK)
-				break;
-			answer("lock", lock.permitted ? "yes" : "no");
 			return;
 		case P2P_MSG_ERROR:
 			if (p2p_get_error(&r, &code, text) != P2P_OK)
@@ -337,18 +329,6 @@ command_pull(const char *id, const char *epoch, const char *seq)
 	pull.wants[0].after_seq = strtoull(seq, NULL, 10);
 	p2p_writer_init(&w, memory, sizeof(memory));
 	p2p_put_pull(&w, &pull);
-	call_sealed(memory, w.length);
-}
-
-static void
-command_lock(const char *stamp)
-{
-	P2pLockAsk ask = {.stamp = strtoll(stamp, NULL, 10)};
-	uint8_t memory[P2P_LOCK_MESSAGE_SIZE];
-	P2pWriter w;
-
-	p2p_writer_init(&w, memory, sizeof(memory));
-	p2p_put_lock(&w, &ask);
 	call_sealed(memory, w.length);
 }
 
@@ -653,8 +633,6 @@ obey(char *line)
 		command_gossip(-1);
 	else if (strcmp(name, "pull") == 0)
 		command_pull(arg[0], arg[1], arg[2]);
-	else if (strcmp(name, "lock") == 0)
-		command_lock(arg[0]);
 	else if (strcmp(name, "join") == 0)
 		command_join(arg[0], arg[1], arg[2]);
 	else if (strcmp(name, "state") == 0)

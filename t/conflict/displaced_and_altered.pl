@@ -26,7 +26,7 @@ cases([qw(a b)],
 
 			$g->sql_all('SELECT replp2p.pause_apply()');
 			$g->sql('b', "INSERT INTO $table VALUES (1, 1, -1)");
-			$g->sql('a', "INSERT INTO $table VALUES (2, 1, 5); SET replp2p.ddl_lock = off; $command");
+			$g->sql('a', "INSERT INTO $table VALUES (2, 1, 5); SET replp2p.ddl_lock = force; $command");
 			$g->sql_all('SELECT replp2p.resume_apply()');
 		}
 

@@ -184,17 +184,17 @@ all_have('SELECT count(*) FROM t', 0, 'and then removes it');
 #
 
 $g->sql('a', 'CREATE TABLE changing (a int, b int); INSERT INTO changing VALUES (1, 1), (2, 1), (2, 2), (3, 3)');
-apart('a: SET replp2p.ddl_lock = off; ALTER TABLE changing ADD c int DEFAULT 7; ALTER TABLE changing RENAME a TO z',
+apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing ADD c int DEFAULT 7; ALTER TABLE changing RENAME a TO z',
 	'b: DELETE FROM changing WHERE a = 1');
 all_have('SELECT count(*), sum(c) FROM changing', '3|21', 'a delete finds its row after a column was added or renamed');
 is($g->findings('a', 'equality'), '', 'without a doubt');
-apart('a: SET replp2p.ddl_lock = off; ALTER TABLE changing DROP b', map { "$_: DELETE FROM changing WHERE (z, b) = (2, 1)" } 'b', 'c');
+apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing DROP b', map { "$_: DELETE FROM changing WHERE (z, b) = (2, 1)" } 'b', 'c');
 like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'if a dropped column has made rows equal, health() says so');
 $g->sql('a', 'TRUNCATE changing; INSERT INTO changing VALUES (1), (2)');
 $g->sync;
 is($g->sql($_, q{SELECT count(*) FROM replp2p.verify('changing')}) . $g->findings($_, 'equality'), 0,
 	"until verify() finds it equal on $_") foreach $g->names;
-apart('a: SET replp2p.ddl_lock = off; ALTER TABLE changing ADD PRIMARY KEY (z)', 'b: DELETE FROM changing WHERE z = 1');
+apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing ADD PRIMARY KEY (z)', 'b: DELETE FROM changing WHERE z = 1');
 all_have('SELECT z FROM changing', 2, 'a delete finds its row after the table has got a key');
 like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'with a doubt');
 $g->sql('a', 'DROP TABLE changing');
@@ -214,7 +214,7 @@ foreach my $constraint ('UNIQUE (u)', 'PRIMARY KEY (u) DEFERRABLE', 'EXCLUDE (u 
 }
 
 $g->ddl(q{CREATE TABLE once (u int, v text); INSERT INTO once VALUES (1, 'old')});
-apart('a: SET replp2p.ddl_lock = off; ALTER TABLE once ADD UNIQUE (u) DEFERRABLE', q{b: INSERT INTO once VALUES (1, 'new')});
+apart('a: SET replp2p.ddl_lock = force; ALTER TABLE once ADD UNIQUE (u) DEFERRABLE', q{b: INSERT INTO once VALUES (1, 'new')});
 all_have('SELECT v FROM once', 'new', 'a new constraint keeps the later row, too');
 $g->ddl('DROP TABLE once');
 

@@ -66,6 +66,12 @@ describe_state(P2pNodeState *state, uint32_t n)
 	strcpy(state->location, "lisbon");
 	state->yields_to = 66;
 	state->service = P2P_SERVICE_BEHIND;
+	state->ballot = (P2pTurnBallot) {.next = {UINT64_MAX, {{1}}, UINT64_MAX - 1},
+									 .request = UINT64_MAX - 2,
+									 .asks = true,
+									 .waits_since = 77,
+									 .vote = {{{{2}}, 3}, UINT64_MAX - 3}};
+	state->holder_pid = 4711;
 	for (int i = 0; i < P2P_INCARNATION_EARLIER + 2; i++)
 		p2p_incarnation_next(&state->incarnation, 100 + (uint64_t) i);
 	state->incarnation.decided = 77;
@@ -114,6 +120,8 @@ test_message_state_round_trips_and_verifies(void **unused)
 	assert_string_equal(found.location, state.location);
 	assert_int_equal(found.yields_to, 66);
 	assert_int_equal(found.service, P2P_SERVICE_BEHIND);
+	assert_true(p2p_turn_ballots_equal(&found.ballot, &state.ballot));
+	assert_int_equal(found.holder_pid, 4711);
 	assert_memory_equal(&found.incarnation, &state.incarnation, sizeof(P2pIncarnation));
 	assert_int_equal(found.report.age_s, 3);
 	assert_true(p2p_report_equal(&found.report, &state.report));
@@ -558,42 +566,6 @@ test_message_join_reply_round_trips(void **unused)
 }
 
 static void
-test_message_lock_round_trips(void **unused)
-{
-	P2pLockAsk ask = {INT64_MAX / 3, UINT32_MAX};
-	P2pLockAnswer answer = {true, UINT64_MAX - 1, {UINT32_MAX, true, UINT64_MAX - 2, ""}};
-	P2pWriter w = start();
-	P2pReader r;
-
-	(void) unused;
-	p2p_put_lock(&w, &ask);
-	assert_true(w.length <= P2P_LOCK_MESSAGE_SIZE);
-	r = behind_kind(&w, P2P_MSG_LOCK);
-	memset(&ask, 0, sizeof(ask));
-	assert_int_equal(p2p_get_lock(&r, &ask), P2P_OK);
-	assert_true(ask.stamp == INT64_MAX / 3 && ask.wait_ms == UINT32_MAX);
-
-	memset(answer.holder.role, 'r', sizeof(answer.holder.role) - 1);
-	w = start();
-	p2p_put_lock_reply(&w, &answer);
-	assert_true(w.length <= P2P_LOCK_MESSAGE_SIZE);
-	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
-	memset(&answer, 0, sizeof(answer));
-	assert_int_equal(p2p_get_lock_reply(&r, &answer), P2P_OK);
-	assert_true(answer.permitted && answer.schema_seq == UINT64_MAX - 1);
-	assert_true(answer.holder.pid == UINT32_MAX && answer.holder.idle &&
-				answer.holder.since_us == UINT64_MAX - 2);
-	assert_int_equal(strlen(answer.holder.role), sizeof(answer.holder.role) - 1);
-	p2p_put_u8(&w, 0);
-	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
-	assert_int_not_equal(p2p_get_lock_reply(&r, &answer), P2P_OK);
-	w.length--;
-	w.data[1] = 2; /* no permission, as it is neither yes nor no */
-	r = behind_kind(&w, P2P_MSG_LOCK_REPLY);
-	assert_int_equal(p2p_get_lock_reply(&r, &answer), P2P_CORRUPT);
-}
-
-static void
 test_message_acks_round_trip(void **unused)
 {
 	P2pAcks acks = {UINT64_MAX, UINT64_MAX - 1, UINT64_MAX - 2, UINT64_MAX - 3, INT64_MIN};
@@ -701,8 +673,6 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			if (p2p_get_error(&r, &code, text) == P2P_OK)
 				assert_true(strlen(text) < sizeof(text));
 			break;
-		case P2P_MSG_LOCK:
-		case P2P_MSG_LOCK_REPLY:
 		case P2P_MSG_ACKS:
 			break; /* numbers only */
 		case P2P_MSG_COPY:
@@ -836,7 +806,6 @@ main(void)
 		cmocka_unit_test(test_message_pull_reply_yields_its_batches),
 		cmocka_unit_test(test_message_join_round_trips_within_its_size),
 		cmocka_unit_test(test_message_join_reply_round_trips),
-		cmocka_unit_test(test_message_lock_round_trips),
 		cmocka_unit_test(test_message_acks_round_trip),
 		cmocka_unit_test(test_message_error_round_trips_and_is_cut_between_characters),
 		cmocka_unit_test(test_message_hostile_bytes_do_no_harm),

@@ -101,7 +101,7 @@ is(outcome($superuser, $INSERT), 'waits', 'the writes of a superuser wait, too')
 is(outcome($superuser, $_), 'runs', "but not: $_") foreach 'SELECT replp2p.create_invite()',
   'SELECT replp2p.pause_apply(); SELECT replp2p.resume_apply()', "BEGIN; CREATE TABLE locking (); $INSERT; COMMIT";
 
-ends_wait('apply needs its lock', sub { $g->sql('b', 'SET replp2p.ddl_lock = off; TRUNCATE emptied') });
+ends_wait('apply needs its lock', sub { $g->sql('b', 'SET replp2p.ddl_lock = force; TRUNCATE emptied') });
 like($g->findings('a', 'flow_control'), qr/slowed down for node "b", which needs .* waits 00:/, 'health() reports the delay');
 ok($g->eventually('b', "SELECT node_name FROM replp2p.health() WHERE check_name = 'flow_control' AND status = 'WARNING'", 'a'),
 	'also on the other node');

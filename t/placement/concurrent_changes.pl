@@ -246,7 +246,7 @@ cases([qw(a b)],
 		{
 			my ($function, $missed, $locking) = @$_;
 
-			b_loses_slot("SET replp2p.ddl_lock = off; $missed");
+			b_loses_slot("SET replp2p.ddl_lock = force; $missed");
 			$g->node('a')->stop if $function eq 'restore_group';
 			my $holder = session("SET application_name = holder; BEGIN; PREPARE p AS $locking");
 			my $caller = session('SELECT 1');

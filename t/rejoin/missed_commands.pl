@@ -24,7 +24,7 @@ cases([],
 		$g->sql('b', join '', map { "ALTER TABLE t RENAME c@{[ $_ - 1 ]} TO c$_;" } 1 .. $kept);
 		$g->sync;
 		$g->set('b', 'replp2p.unreachable_peers', 'a');
-		$g->sql('a', 'SET replp2p.ddl_lock = off; CREATE TABLE unsent (id int PRIMARY KEY)');
+		$g->sql('a', 'SET replp2p.ddl_lock = force; CREATE TABLE unsent (id int PRIMARY KEY)');
 		# as the apply worker does at its next upkeep
 		$g->sql('a', q{DELETE FROM replp2p.schema_log WHERE command ~ 'c0 TO'});
 		$g->lose_slot('a');
@@ -41,7 +41,7 @@ cases([],
 		$g->sql('a', join '', map { "ALTER TABLE t RENAME c@{[ $_ - 1 ]} TO c$_;" } $kept + 1 .. 2 * $kept);
 		$g->sync;
 		$g->set('b', 'replp2p.unreachable_peers', 'a');
-		$g->sql('b', "SET replp2p.ddl_lock = off; DROP TABLE unsent; DELETE FROM replp2p.schema_log WHERE command ~ 'c$kept TO'");
+		$g->sql('b', "SET replp2p.ddl_lock = force; DROP TABLE unsent; DELETE FROM replp2p.schema_log WHERE command ~ 'c$kept TO'");
 		$g->lose_slot('a');
 		$g->set('b', 'replp2p.unreachable_peers', undef);
 		$g->sql('a', 'SELECT replp2p.rejoin()');

@@ -110,12 +110,12 @@ kill 'CONT', $join;
 ends_with($none, 'a delete during the join is not undone');
 $g->set('a', 'replp2p.crash_point', undef);
 
-diverge(0, 'SET replp2p.ddl_lock = off; CREATE TABLE unrelated ()', 'DELETE FROM t WHERE id = 2; DELETE FROM keyless');
+diverge(0, 'SET replp2p.ddl_lock = force; CREATE TABLE unrelated ()', 'DELETE FROM t WHERE id = 2; DELETE FROM keyless');
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ends_with($none, 'after a schema change, deletes look like inserts of the group');
 is($g->sql('a', "SELECT relation::text $replaced AND message ~ 'may be back' ORDER BY 1"), "keyless\nt", 'their tables are named');
 
-diverge(1, 'SELECT', 'SET replp2p.ddl_lock = off; ALTER TABLE keyless DROP v, ADD v text; CREATE TABLE unsent (id int PRIMARY KEY); INSERT INTO unsent VALUES (1)');
+diverge(1, 'SELECT', 'SET replp2p.ddl_lock = force; ALTER TABLE keyless DROP v, ADD v text; CREATE TABLE unsent (id int PRIMARY KEY); INSERT INTO unsent VALUES (1)');
 $g->sql('a', 'SELECT replp2p.rejoin()');
 ok($g->eventually('a', "SELECT count(*) = 2 $replaced AND message ~ 'the group lacks, as role .* TABLE'"), 'unsent schema changes are listed');
 $g->sql('b', 'CREATE TABLE unsent (id int PRIMARY KEY)');

@@ -131,7 +131,7 @@ cases([qw(a b)],
 			my ($row, $commands) = @_;
 
 			$g->sql('b', 'SELECT replp2p.pause_apply()');
-			$g->sql('a', "SET replp2p.ddl_lock = off; $commands");
+			$g->sql('a', "SET replp2p.ddl_lock = force; $commands");
 			$g->sql('b', "INSERT INTO $row; SELECT replp2p.resume_apply()");
 		}
 

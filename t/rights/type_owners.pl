@@ -231,7 +231,7 @@ cases([],
 		$g->ddl_alone('a', $convert);
 		my $standby = standby_add($g, 'standby');
 		sends_nothing($g);
-		$g->sql('a', q{INSERT INTO other VALUES (1); SET replp2p.ddl_lock = off; SET SESSION AUTHORIZATION nemo;
+		$g->sql('a', q{INSERT INTO other VALUES (1); SET replp2p.ddl_lock = force; SET SESSION AUTHORIZATION nemo;
 			ALTER ROLE nemo SET work_mem = '5MB'});
 		$g->node('a')->stop('immediate');
 		$g->sql('b', $insert . <<~'SQL');

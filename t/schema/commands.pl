@@ -462,7 +462,7 @@ same_schema('replica identities');
 
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'CREATE TABLE manual (id int PRIMARY KEY); ALTER TABLE manual ADD c int DEFAULT 3; INSERT INTO manual VALUES (1)');
-$g->sql('b', 'SET replp2p.ddl_lock = off; CREATE TABLE manual (id int PRIMARY KEY); ALTER TABLE manual ADD c int DEFAULT 3; INSERT INTO manual VALUES (2)');
+$g->sql('b', 'SET replp2p.ddl_lock = force; CREATE TABLE manual (id int PRIMARY KEY); ALTER TABLE manual ADD c int DEFAULT 3; INSERT INTO manual VALUES (2)');
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 same_schema('a table that was created by hand on each node');
 $g->same('manual', 'its rows');

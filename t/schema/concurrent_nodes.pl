@@ -176,7 +176,7 @@ cases([qw(a b)],
 			'COMMENT ON FUNCTION f() IS $$of b$$';
 		$g->sql('b', 'COMMENT ON TABLE t IS $$of b$$');
 		$g->sql('a', 'COMMENT ON TABLE t IS $$of a$$');
-		$g->sql($_, "SET replp2p.ddl_lock = off; ALTER TYPE kind ADD VALUE '$_'") foreach 'a', 'b';
+		$g->sql($_, "SET replp2p.ddl_lock = force; ALTER TYPE kind ADD VALUE '$_'") foreach 'a', 'b';
 		$g->add_cluster('c');
 		$g->join('c', 'a');
 		$g->sql_all('SELECT replp2p.resume_apply()');

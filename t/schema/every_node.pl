@@ -55,7 +55,7 @@ SQL
 $g->ddl('CREATE TABLE price (id int PRIMARY KEY, v numeric DEFAULT 0 CHECK (v >= 0)); INSERT INTO price VALUES (1, 1.6)');
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 $g->sql('b', 'INSERT INTO price VALUES (2, 2.6)');
-$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE price ALTER v TYPE numeric USING v::int; SELECT replp2p.resume_apply()');
+$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE price ALTER v TYPE numeric USING v::int; SELECT replp2p.resume_apply()');
 $g->sync;
 is($g->sql($_, 'SELECT array_agg(v ORDER BY id) FROM price'), '{2,3}', "USING keeps the type, and converts old and late rows: $_")
   foreach $g->names;
@@ -177,7 +177,7 @@ my $required = q{SELECT attnotnull, (SELECT count(*) FROM pg_constraint WHERE co
 	FROM pg_attribute WHERE attrelid = 'mail'::regclass AND attname = 'address'};
 $g->sql('a', 'SELECT replp2p.pause_apply()');
 $g->sql('b', 'INSERT INTO mail VALUES (5, NULL)');
-$g->sql('a', 'SET replp2p.ddl_lock = off;' . join '', map { "ALTER TABLE mail ALTER address $_ NOT NULL;" } qw(SET DROP SET SET));
+$g->sql('a', 'SET replp2p.ddl_lock = force;' . join '', map { "ALTER TABLE mail ALTER address $_ NOT NULL;" } qw(SET DROP SET SET));
 $g->sql('a', 'SELECT replp2p.resume_apply()');
 $g->sync;
 is($g->sql($_, $required), 'f|1', "SET NOT NULL, again and again: $_") foreach $g->names;

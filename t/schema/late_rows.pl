@@ -171,7 +171,7 @@ $g->sql_all('SELECT replp2p.pause_apply()');
 foreach my $name ('a', 'b')
 {
 	# under the new schema, also a write that both must compare with one of the other node
-	$g->sql($name, join ';', 'SET replp2p.ddl_lock = off', (map { (sprintf($_->{do}, $_->{table}), 'RESET TimeZone; RESET DateStyle',
+	$g->sql($name, join ';', 'SET replp2p.ddl_lock = force', (map { (sprintf($_->{do}, $_->{table}), 'RESET TimeZone; RESET DateStyle',
 		$_->{kind} =~ /bigint|add column|type/ ? "UPDATE $_->{table} SET n = n WHERE id = 1" : ()) } grep { $_->{at} eq $name } @cases), of($name, <<'SQL'));
 ALTER TABLE strict_$ ALTER v SET NOT NULL;
 INSERT INTO child_$ VALUES (1, 1);
@@ -274,7 +274,7 @@ $g->sql('a', 'CREATE TABLE retyped (id int PRIMARY KEY, u int UNIQUE, v int); CR
 $g->sync;
 $g->sql_all('SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO retyped VALUES (1, 10, 100), (3, 30, 300); INSERT INTO rekeyed VALUES (1, 10, 100)');
-$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER TABLE retyped ALTER id TYPE text, ALTER v TYPE bigint; ALTER TABLE rekeyed DROP CONSTRAINT rekeyed_pkey, ADD PRIMARY KEY (v)');
+$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE retyped ALTER id TYPE text, ALTER v TYPE bigint; ALTER TABLE rekeyed DROP CONSTRAINT rekeyed_pkey, ADD PRIMARY KEY (v)');
 $g->sql('b', 'INSERT INTO retyped VALUES (2, 10, 200), (4, 30, 400); INSERT INTO rekeyed VALUES (2, 10, 200)');
 $g->sql_all('SELECT replp2p.resume_apply()');
 $g->sync;

@@ -183,7 +183,7 @@ SQL
 
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY)');
 		my $pid = $session->query_safe('CREATE TEMP VIEW v AS TABLE t; SELECT pg_backend_pid()');
-		$g->sql('a', 'SET replp2p.ddl_lock = off; DROP TABLE t');
+		$g->sql('a', 'SET replp2p.ddl_lock = force; DROP TABLE t');
 		ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() WHERE hint ~ 'PID $pid has'"), 'it prevents DROP TABLE');
 		$session->quit;
 		$g->sync;

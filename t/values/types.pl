@@ -105,7 +105,7 @@ cases([qw(a b)],
 
 		$g->sql_all('SELECT replp2p.pause_apply()');
 		$g->sql('b', 'INSERT INTO late VALUES (1, -1)');
-		$g->sql('a', 'SET replp2p.ddl_lock = off; ALTER DOMAIN price ADD CHECK (VALUE > 0)');
+		$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER DOMAIN price ADD CHECK (VALUE > 0)');
 		$g->sql_all('SELECT replp2p.resume_apply()');
 		ok($g->eventually('b', q{SELECT error_message ~ 'violate the new constraint' FROM replp2p.failed_changes}),
 			'a row that violates a concurrent condition is reported');

@@ -1,6 +1,7 @@
 /*
  * roles.c
- *	  The generations of a role's name (src/pg/schema/generations.c), in every order of events.
+ *	  The generations of a role's name (src/pg/schema/roles/generations.c), in every order of
+ *events.
  *
  * usage: roles [plants]
  *

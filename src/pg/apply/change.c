@@ -41,8 +41,9 @@
 #include "rows/row.h"
 #include "rows/row_decode.h"
 #include "rows/triggers.h"
-#include "schema/receive.h"
-#include "schema/translate.h"
+#include "schema/late_rows/translate.h"
+#include "schema/run/receive.h"
+#include "schema/turn/history.h"
 #include "sequences/marks.h"
 #include "wal/barrier.h"
 
@@ -62,7 +63,8 @@ static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag
 static inline bool
 is_published(const RpRelationMap *map)
 {
-	return map->is_membership || map->is_handler_change || map->is_schema_change || map->is_mark;
+	return map->is_membership || map->is_handler_change || map->is_schema_change || map->is_turn ||
+		   map->is_mark;
 }
 
 void
@@ -117,6 +119,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 
 	if (map->is_mark)
 		rp_mark_receive(open->incoming);
+	if (map->is_turn)
+		rp_turns_received();
 	if (map->is_membership)
 		membership_register(txn, open->incoming);
 	if (map->is_handler_change || map->is_schema_change)
@@ -276,7 +280,7 @@ published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag)
 	}
 	else if (open->map->is_handler_change)
 		rp_handlers_accept(txn, open->incoming);
-	/* schema/receive.c checks schema changes */
+	/* schema/run/receive.c checks schema changes */
 }
 
 /*

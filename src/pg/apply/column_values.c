@@ -17,8 +17,8 @@
  *
  * So the last writer of each row decides, and a row that existed keeps the value from step 1.
  * contrib/sim/added tries this in every order of events. If a member leaves before it has sent what
- * it owes (schema/translate.c), or if a further command has given the row another key or partition,
- * health() asks for a call of verify().
+ * it owes (schema/late_rows/translate.c), or if a further command has given the row another key or
+ *partition, health() asks for a call of verify().
  *
  * Called by change.c and apply.c.
  */
@@ -45,8 +45,8 @@
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rows/row.h"
-#include "schema/table_changes.h"
-#include "schema/translate.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/late_rows/translate.h"
 #include "support/monotonic.h"
 #include "versions/log_pass.h"
 #include "versions/row_version.h"

@@ -344,7 +344,7 @@ items_apply(RpCommit *commit)
 		else if (item.tag == P2P_TAG_TRUNCATE)
 			rp_apply_truncate(txn, item.truncated, item.truncate_flags);
 		else if (item.map == NULL)
-			txn->changes++; /* its table was dropped (schema/translate.c) */
+			txn->changes++; /* its table was dropped (schema/late_rows/translate.c) */
 		else
 			rp_apply_change(txn, item.map, item.tag, item.old_values, item.new_values);
 		if (commit->seq == commit->origin->suspect_seq)

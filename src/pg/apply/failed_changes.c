@@ -57,7 +57,7 @@
 #include "rights/owner.h"
 #include "rows/row_decode.h"
 #include "rows/row_image.h"
-#include "schema/translate.h"
+#include "schema/late_rows/translate.h"
 #include "support/error_text.h"
 #include "support/time_limit.h"
 
@@ -663,6 +663,12 @@ rp_failure_skip(RpApplyTransaction *txn, uint64 change)
 		SPI_OK_INSERT_RETURNING, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 		rp_conflict_count(txn->node, DatumGetObjectId(rp_column(i, 1)), "skipped");
+	/* schema/turn/lock.c */
+	(void)
+		rp_catalog_run("INSERT INTO replp2p.skipped_commands SELECT gen_random_uuid()"
+					   " FROM replp2p.skipped_changes WHERE slot = $1 AND seq = $2 AND change = $3"
+					   " AND relation = 'replp2p.schema_log'::regclass",
+					   SPI_OK_INSERT, args, 3);
 	/* leader/takeover.c */
 	if (rp_election_runs(txn->node))
 		(void) rp_catalog_run(

@@ -18,7 +18,7 @@
  * To compare a former change, its key is looked up in two places:
  *
  *	  key index		 has the greatest unstable version of each former key. That includes the
- *					 versions of rows, as for rewritten tables (schema/translate.c)
+ *					 versions of rows, as for rewritten tables (schema/late_rows/translate.c)
  *	  the table		 may have a row of the former generation with this former key
  *					 (versions/row_version.h), possibly as a displaced row. There is at most one
  *					 such row. It is replaced or removed

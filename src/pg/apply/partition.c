@@ -6,7 +6,8 @@
  * partition which takes values away from the default one, or given a partition other bounds. If the
  * row were stored in its original partition, queries that search for it by its value would not find
  * it: the server reads only the partition that can have this value. So the row goes to that
- * partition, as it does on its origin when the schema change arrives there (schema/partitions.c).
+ * partition, as it does on its origin when the schema change arrives there
+ *(schema/late_rows/partitions.c).
  *
  * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
  * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same
@@ -40,8 +41,8 @@
 #include "rows/keys.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
-#include "schema/table_changes.h"
-#include "schema/translate.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/late_rows/translate.h"
 #include "server/compat_executor.h"
 #include "tables/placement_label.h"
 #include "versions/row_version.h"
@@ -227,7 +228,8 @@ key_of(const RpRelationMap *map, const P2pValue *values)
 
 /*
  * Find the old row of a change by its key. The origin moves its rows without their versions
- * (schema/partitions.c), so the nodes may decide a conflict about a moved row differently.
+ * (schema/late_rows/partitions.c), so the nodes may decide a conflict about a moved row
+ * differently.
  */
 static void
 keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMovedChange *change)

@@ -24,7 +24,7 @@
 #include "rights/table_role.h"
 #include "rows/keys.h"
 #include "rows/triggers.h"
-#include "schema/translate.h"
+#include "schema/late_rows/translate.h"
 #include "tables/repack.h"
 
 /* What the definition of a table allows: RpRelationMap.simplicity. */

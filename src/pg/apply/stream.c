@@ -34,7 +34,7 @@
 #include "apply/stream.h"
 #include "log/changelog.h"
 #include "node/progress.h"
-#include "schema/translate.h"
+#include "schema/late_rows/translate.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 #include "wal/batch_note.h"

@@ -3,7 +3,7 @@
  *	  The periodic work of the apply worker, done between transactions.
  *
  *	  settle	 check whether a change of conflict handlers is settled
- *	  schema	 retry schema changes that were set aside, restore relaxed constraints, and forget
+ *	  schema	 start the builds of indexes and views, restore relaxed constraints, and forget
  *				 old commands
  *	  dropped	 delete the rows of our catalog tables that name dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
@@ -36,10 +36,10 @@
 #include "membership/origins.h"
 #include "membership/release.h"
 #include "node/progress.h"
-#include "schema/overlap.h"
-#include "schema/pending.h"
-#include "schema/relax.h"
-#include "schema/translate.h"
+#include "schema/late_rows/relax.h"
+#include "schema/late_rows/translate.h"
+#include "schema/run/pending.h"
+#include "schema/run/seen.h"
 #include "support/monotonic.h"
 #include "tables/dropped.h"
 #include "versions/key_index.h"
@@ -104,7 +104,7 @@ schema_upkeep(RpNode *node)
 	int64 due_us = rp_pending_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);
-	rp_overlap_upkeep(node);
+	rp_commands_upkeep(node);
 	if (translate_us != 0)
 		rp_apply_wake_by(translate_us);
 	if (due_us != 0)

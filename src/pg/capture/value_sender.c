@@ -7,7 +7,7 @@
  * the value. They are deleted there at once. Capture finds them in the WAL, at their place in the
  * transaction. A message in the WAL would not do, because every user can write one.
  *
- * Called by schema/publish.c and apply/column_values.c.
+ * Called by schema/send/publish.c and apply/column_values.c.
  */
 #include "postgres.h"
 

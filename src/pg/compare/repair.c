@@ -77,7 +77,7 @@
 #include "rows/deferred.h"
 #include "rows/row.h"
 #include "rows/triggers.h"
-#include "schema/translate.h"
+#include "schema/late_rows/translate.h"
 #include "server/compat_origins.h"
 #include "server/compat_version.h"
 #include "support/crashpoint.h"

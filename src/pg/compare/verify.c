@@ -666,23 +666,34 @@ copies_required(const List *tables)
 	}
 }
 
-/* Compare the schema with the members that are left. */
+/* Compare the schema with the members that are left. If it is equal, skipped commands are settled.
+ */
 static void
 schema_verify(Verify *verify)
 {
+	/* a command that is skipped during the comparison stays listed */
+	RpArg skipped = rp_arg_text(
+		rp_catalog_text("SELECT ARRAY(SELECT id FROM replp2p.skipped_commands)::text", NULL, 0));
+	uint64 found = rp_verify_schema(verify->node, &verify->me, verify->others, &verify->out);
+	bool was_compared = verify->others == NIL && !verify->gave_up;
 	ListCell *cell;
 
-	verify->found += rp_verify_schema(verify->node, &verify->me, verify->others, &verify->out);
+	verify->found += found;
 	foreach(cell, verify->others)
 	{
 		const RpOther *other = lfirst(cell);
 
+		was_compared |= other->error == NULL;
 		if (other->error != NULL && !other->incomplete)
 			verify->incomplete =
 				psprintf("%s%sNode \"%s\", schema: %s",
 						 verify->incomplete == NULL ? "" : verify->incomplete,
 						 verify->incomplete == NULL ? "" : "\n", other->name, other->error);
 	}
+	if (was_compared && found == 0 && !XactReadOnly && rp_catalog_has_row("skipped_commands"))
+		(void)
+			rp_catalog_execute("DELETE FROM replp2p.skipped_commands WHERE id = ANY ($1::uuid[])",
+							   SPI_OK_DELETE, &skipped, 1);
 }
 
 /* Compare these tables. */

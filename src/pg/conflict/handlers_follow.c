@@ -14,9 +14,9 @@
  * The function of a handler is renamed. Entries store its name, because the function may be created
  * after the entry, or dropped and created again. So the transaction that renames it changes the
  * entries, on each node. A change of the handler that had not seen the rename gets the new name
- * when it arrives (schema/translate.c).
+ * when it arrives (schema/late_rows/translate.c).
  *
- * Called by apply/upkeep.c and schema/renamed.c.
+ * Called by apply/upkeep.c and schema/late_rows/renamed.c.
  */
 #include "postgres.h"
 

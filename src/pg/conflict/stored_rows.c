@@ -7,7 +7,8 @@
  * value of a renamed column, or could not return, because the type of a column does not accept the
  * text any more. And the server forgets at VACUUM FULL which value a new column has in old rows.
  *
- * Called by schema/table_changes.c, on the node that changes the schema and on all others.
+ * Called by schema/late_rows/table_changes.c, on the node that changes the schema and on all
+ *others.
  */
 #include "postgres.h"
 

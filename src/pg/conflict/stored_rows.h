@@ -11,8 +11,8 @@
  * Rewrite the encoded rows and keys that the extension keeps for a table, after a schema change of
  * one column. These are displaced rows, their pins, and the keys of siblings. new_name is the
  * column's new name, or "" if it was dropped. change describes the column's change of type
- * (schema/retype.c), or is NULL. For a new column, `column` is NULL, and `change` is its value as
- * for rp_rowbody_add(). The caller must have called rp_catalog_open().
+ * (schema/late_rows/retype.c), or is NULL. For a new column, `column` is NULL, and `change` is its
+ * value as for rp_rowbody_add(). The caller must have called rp_catalog_open().
  */
 void rp_stored_rows_alter(Oid relation, const char *column, const char *new_name,
 						  const char *change);

@@ -16,7 +16,7 @@
  *
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
- *	  member		GOSSIP, PULL, LOCK, JOIN_CHECK, JOIN (again), COPY (only while it joins:
+ *	  member		GOSSIP, PULL, JOIN_CHECK, JOIN (again), COPY (only while it joins:
  *					transfer/serve.c), COMPARE, FETCH, BALLOT
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
@@ -79,7 +79,6 @@
 #include "node/stats.h"
 #include "node/worker.h"
 #include "placement/serve.h"
-#include "schema/lock_serve.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
@@ -137,7 +136,6 @@ static bool may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo rep
 static void eviction_tell(const Peer *peer, uint8 kind, StringInfo reply);
 static P2pStatus answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply);
-static P2pStatus answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply);
 static P2pStatus answer_copy(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_compare(RpNode *node, P2pReader *r, StringInfo reply);
 static P2pStatus answer_fetch(RpNode *node, P2pReader *r, StringInfo reply);
@@ -397,8 +395,6 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 			return answer_gossip(node, &peer, &r, reply);
 		case P2P_MSG_PULL:
 			return answer_pull(node, &peer, &r, reply);
-		case P2P_MSG_LOCK:
-			return answer_lock(node, &peer, &r, reply);
 		case P2P_MSG_COPY:
 			Assert(peer.standing == STANDING_MEMBER);
 			return answer_copy(node, &r, reply);
@@ -544,20 +540,6 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	}
 	MemoryContextSwitchTo(old);
 	return P2P_OK;
-}
-
-static P2pStatus
-answer_lock(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
-{
-	P2pLockAsk ask;
-	P2pStatus status = p2p_get_lock(r, &ask);
-
-	Assert(peer->standing == STANDING_MEMBER);
-	if (status == P2P_OK && peer->slot > RP_SELF)
-		rp_serve_lock(node, peer->slot, &ask, reply);
-	else if (status == P2P_OK)
-		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE, "you are not a member of the group");
-	return status;
 }
 
 static P2pStatus

@@ -59,6 +59,7 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "schema/turn/ballots.h"
 #include "sequences/divide.h"
 #include "sequences/numbers.h"
 #include "support/crashpoint.h"
@@ -252,6 +253,8 @@ static void
 gossip_exchange_messages(Gossip *gossip)
 {
 	bool changed = false;
+	bool is_tick;
+	bool has_new_ballot;
 	int64 due_us;
 	int64 left_us;
 	const char *evicted_by;
@@ -265,11 +268,15 @@ gossip_exchange_messages(Gossip *gossip)
 		rp_pull_commit(gossip->pull); /* it acknowledges what is stored, and not yet applied */
 	if (gossip_absorb_states(gossip, &changed))
 		rp_majority_update(gossip->node);
-	if (rp_monotonic_us() >= gossip->tick_due_us)
+	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
+	has_new_ballot = rp_ballots_step(gossip->node, changed || is_tick);
+	if (is_tick)
 	{
 		gossip_run_interval(gossip);
 		changed = true;
 	}
+	else if (has_new_ballot)
+		changed |= gossip_publish_state(gossip, false);
 	else if (rp_acks_wanted(gossip->node, RP_ACK_STATE) || rp_detector_is_doubted(gossip->node))
 		changed |= gossip_publish_state(gossip, !rp_detector_is_doubted(gossip->node));
 	if (changed && !gossip->has_left)
@@ -278,7 +285,7 @@ gossip_exchange_messages(Gossip *gossip)
 	rp_pull_store(gossip->pull);
 	rp_pull_prepare(gossip->pull);
 
-	due_us = gossip->tick_due_us;
+	due_us = Min(gossip->tick_due_us, rp_ballots_due_us());
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();
@@ -408,6 +415,7 @@ gossip_absorb_states(Gossip *gossip, bool *any_differs)
 		*any_differs |= state.same_since == 0 || state.same_since > gossip->seen[slot];
 		gossip->seen[slot] = state.counter;
 		rp_pull_heard(gossip->pull, slot, &state);
+		rp_ballots_hear(slot, &state.ballot);
 		rp_released_strip(node, &state.ack); /* the next ack must cover this one */
 		rp_stability_hear(gossip->stability, slot, &state.node, &state.ack);
 		any = true;

@@ -35,6 +35,7 @@
 #include "membership/membership.h"
 #include "node/acks.h"
 #include "node/contacts.h"
+#include "node/schema_state.h"
 #include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -448,12 +449,13 @@ peers_renew_plan(RpPeers *peers)
 /*
  * Return whether the states of others are sent to members that may have them already. Each member
  * sends its own state to all that it can reach. The remaining members get it from a third member,
- * when it is their turn. If a client waits for states, that is too late.
+ * when it is their turn. If a client waits for states or votes, that is too late.
  */
 static bool
 states_are_urgent(RpNode *node)
 {
-	return rp_acks_wanted(node, RP_ACK_STATE) || rp_acks_awaited(node, RP_ACK_STATE);
+	return rp_acks_wanted(node, RP_ACK_STATE) || rp_acks_awaited(node, RP_ACK_STATE) ||
+		   pg_atomic_read_u32(&node->schema->is_urgent) != 0;
 }
 
 /* Send GOSSIP: our clock, a digest of the states known here, and the states that the peer lacks. */

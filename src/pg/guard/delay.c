@@ -29,7 +29,7 @@
 #include "query/blocking.h"
 #include "rights/actor.h"
 #include "schema/command.h"
-#include "schema/lock.h"
+#include "schema/turn/lock.h"
 #include "support/wait.h"
 #include "tables/tables.h"
 
@@ -102,7 +102,7 @@ turn_await(RpFlow *flow)
 static void
 transaction_admit(RpFlow *flow)
 {
-	if (rp_flow_is_limited(flow) && !rp_schema_lock_is_held())
+	if (rp_flow_is_limited(flow) && !rp_schema_has_turn())
 		turn_await(flow);
 	admitted = flow;
 	records_before = pgWalUsage.wal_records;

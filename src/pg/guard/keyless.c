@@ -8,7 +8,7 @@
  * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
  * its updates and deletes as skipped, and health() reports them.
  *
- * schema/key_index.c gives a key to tables that have a suitable index.
+ * schema/send/key_index.c gives a key to tables that have a suitable index.
  */
 #include "postgres.h"
 

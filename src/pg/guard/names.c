@@ -20,7 +20,7 @@
 
 #include "guard/names.h"
 #include "query/catalog.h"
-#include "schema/publish.h"
+#include "schema/send/publish.h"
 #include "support/depend.h"
 #include "tables/placement_label.h"
 

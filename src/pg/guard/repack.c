@@ -6,10 +6,11 @@
  * to repack.log_N, from where they get into the copy. At last it swaps the files of the two tables
  * in pg_class. On a node:
  *
- * - Its commands are not sent (schema/repack_commands.c), and its tables are excluded.
+ * - Its commands are not sent (schema/send/repack_commands.c), and its tables are excluded.
  * - Apply fires its trigger for every row that it writes, or fails (rows/triggers.c).
  * - The copied rows have the xids of pg_repack. So the table is noted as rewritten, and apply finds
- *   the versions in the logs (schema/translate.c). Where that is impossible, the table is refused.
+ *   the versions in the logs (schema/late_rows/translate.c). Where that is impossible, the table is
+ *refused.
  *
  * No hook sees a swap of files. But each change of pg_class causes an invalidation, and the server
  * marks a relation when its own commands give it a new file. So a transaction cannot commit if it
@@ -33,9 +34,9 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "schema/repack_commands.h"
-#include "schema/rewrite.h"
-#include "schema/table_changes.h"
+#include "schema/late_rows/rewrite.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/send/repack_commands.h"
 #include "server/compat_tables.h"
 #include "tables/excluded.h"
 #include "tables/repack.h"

@@ -16,7 +16,7 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "schema/publish.h"
+#include "schema/send/publish.h"
 #include "server/copy_state.h"
 
 PG_FUNCTION_INFO_V1(rp_check_copied_row);

@@ -14,8 +14,10 @@
 #include "node/apply_status.h"
 #include "node/blockers.h"
 #include "node/conflict_counts.h"
+#include "node/leadership.h"
 #include "node/stats.h"
 #include "query/catalog.h"
+#include "schema/turn/holder.h"
 #include "support/error_text.h"
 #include "support/settings.h"
 #include "tables/tables.h"
@@ -133,6 +135,19 @@ rp_check_triggers(RpCheckup *checkup)
 	rp_catalog_close(&catalog);
 }
 
+/* Report what keeps this node from changing the schema until somebody acts. */
+static void
+find_turn_obstacles(RpCheckup *checkup)
+{
+	int slot = rp_turn_lost_holder(checkup->node);
+
+	if (slot >= 0 && slot < checkup->view->nmembers && rp_gate(checkup->node).duty == P2P_DUTY_FREE)
+		rp_found(checkup, P2P_FOUND_TURN_LOST,
+				 (RpFacts) {.a = checkup->view->members[slot].m.name});
+	if (rp_catalog_has_row("skipped_commands"))
+		rp_found(checkup, P2P_FOUND_COMMAND_SKIPPED, (RpFacts) {0});
+}
+
 /* Report a client that holds the schema lock while it is idle. */
 static void
 find_schema_lock(RpCheckup *checkup)
@@ -214,6 +229,7 @@ void
 rp_check_schema(RpCheckup *checkup)
 {
 	find_schema_lock(checkup);
+	find_turn_obstacles(checkup);
 	/* apply runs it itself, and everything else waits. Its query_start is a time of the origin */
 	find_long_commands(
 		checkup, P2P_FOUND_SLOW_COMMAND,

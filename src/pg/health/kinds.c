@@ -383,6 +383,14 @@ static const RpKind kinds[] = {
 		 "idle in its transaction for {time 1}",
 		 "Its client has left a transaction open. To end the session: SELECT "
 		 "pg_terminate_backend({2})"},
+	[P2P_FOUND_TURN_LOST] = {"schema", WARN,
+							 "no node can change the schema: node {a} has the turn, and cannot be "
+							 "reached",
+							 "Start its server, or repair the connection. " GONE_HINT},
+	[P2P_FOUND_COMMAND_SKIPPED] =
+		{"schema", WARN, "this node cannot change the schema, because it has skipped a command",
+		 "Call replp2p.verify() there. Make the objects that it lists as on the other nodes, with "
+		 "replp2p.replicate_ddl set to \"off\", and call it again."},
 	[P2P_FOUND_NOT_VALID] =
 		{"schema", WARN,
 		 "constraints that are not valid yet, because rows were written before they were set: "

@@ -11,16 +11,17 @@
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_proc.h"
-#include "query/acl.h"
+#include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
 #include "join/acl.h"
-#include "schema/granted.h"
+#include "query/acl.h"
 #include "support/depend.h"
 
 /* Return the ACL that a null value stands for. */
@@ -86,7 +87,7 @@ column_number(Oid relation, const char *name)
 void
 rp_join_grant_as(const GrantStmt *grant, Oid grantor)
 {
-	ObjectAddress object = rp_granted_object(grant, linitial(grant->objects), false);
+	ObjectAddress object = rp_granted_object(grant, false);
 	const ListCell *cell;
 
 	if (grant->privileges == NIL)
@@ -100,4 +101,18 @@ rp_join_grant_as(const GrantStmt *grant, Oid grantor)
 								 : 0;
 		privilege_store(grant, grantor, &object, privilege->priv_name);
 	}
+}
+
+ObjectAddress
+rp_granted_object(const GrantStmt *grant, bool missing_ok)
+{
+	Node *name = linitial(grant->objects);
+	Relation none = NULL;
+
+	if (IsA(name, RangeVar))
+		return (ObjectAddress) {RelationRelationId,
+								RangeVarGetRelid((RangeVar *) name, NoLock, missing_ok)};
+	if (IsA(name, List))
+		name = (Node *) makeTypeNameFromNameList((List *) name);
+	return get_object_address(grant->objtype, name, &none, AccessShareLock, missing_ok);
 }

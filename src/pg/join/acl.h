@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "catalog/objectaddress.h"
 #include "nodes/parsenodes.h"
 
 /*
@@ -14,5 +15,11 @@
  * it must name one object, one grantee, and at most one column for each privilege.
  */
 void rp_join_grant_as(const GrantStmt *grant, Oid grantor);
+
+/*
+ * Return the first object that a GRANT names. If there is none, raise an ERROR, or with missing_ok
+ * return an invalid OID.
+ */
+ObjectAddress rp_granted_object(const GrantStmt *grant, bool missing_ok);
 
 #endif /* RP_JOIN_ACL_H */

@@ -44,7 +44,7 @@
 #include "node/names.h"
 #include "node/progress.h"
 #include "query/catalog.h"
-#include "schema/early_commands.h"
+#include "schema/send/early_commands.h"
 #include "sequences/numbers.h"
 #include "server/compat_version.h"
 #include "support/own_lock.h"

@@ -10,7 +10,7 @@
  * The table replp2p.join_tables lists the tables that are being copied. The hooks in this file
  * raise an ERROR where the server checks the privileges for a query or COPY command, and at the
  * start of a TRUNCATE. They ignore our own workers. Schema changes are refused elsewhere
- * (schema/publish.c), but only while replp2p.replicate_ddl is on. If it is off and a table is
+ * (schema/send/publish.c), but only while replp2p.replicate_ddl is on. If it is off and a table is
  * dropped, the next attempt to join starts over.
  *
  * A snapshot from before the last transaction is refused afterwards, too.

@@ -24,12 +24,13 @@
 #include "transfer/lists.h"
 #include "transfer/receive_table.h"
 
-/* Return whether a table contains the history of members or handlers, which a relay needs, too. */
+/* Return whether a table contains the history of members, handlers or turns. A relay needs it. */
 static bool
 is_about_group(const char *schema, const char *table)
 {
 	return strcmp(schema, RP_SCHEMA) == 0 &&
-		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0);
+		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0 ||
+			strcmp(table, RP_TURNS) == 0);
 }
 
 /* Delete the rows of a table of replp2p that are about to be copied. */
@@ -68,9 +69,8 @@ static void
 schema_states_take_over(void)
 {
 	(void) rp_catalog_execute(
-		"UPDATE replp2p.schema_states SET state = CASE WHEN state = 'applied' THEN state"
-		"  WHEN state = 'failed' OR built_on IS NOT NULL THEN 'failed'"
-		" ELSE 'waiting' END, to_build = NULL, built_on = NULL, pid = NULL",
+		"UPDATE replp2p.schema_states SET state = 'waiting', to_build = NULL, built_on = NULL,"
+		" pid = NULL",
 		SPI_OK_UPDATE, NULL, 0);
 	(void) rp_catalog_execute("SELECT setval('replp2p.failed_transactions_id_seq', max(position))"
 							  " FROM replp2p.schema_states",

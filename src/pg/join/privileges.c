@@ -20,9 +20,9 @@
  */
 #include "postgres.h"
 
+#include "join/acl.h"
 #include "join/privileges.h"
 #include "join/schema.h"
-#include "schema/granted.h"
 
 static Node *
 tree_at(const RpPrivileges *privileges, int position)
@@ -56,7 +56,7 @@ object_name(const Node *object)
 static bool
 object_exists(const GrantStmt *grant)
 {
-	return OidIsValid(rp_granted_object(grant, linitial(grant->objects), true).objectId);
+	return OidIsValid(rp_granted_object(grant, true).objectId);
 }
 
 /* Return whether a GRANT or REVOKE has become possible just before this position. */

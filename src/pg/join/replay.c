@@ -55,11 +55,13 @@
 #include "query/sql_command.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
-#include "schema/generations.h"
-#include "schema/hindrances.h"
 #include "schema/line.h"
-#include "schema/named_roles.h"
-#include "schema/overlap.h"
+#include "schema/roles/generations.h"
+#include "schema/roles/named_roles.h"
+#include "schema/run/adapt.h"
+#include "schema/run/hindrances.h"
+#include "schema/run/run.h"
+#include "schema/run/seen.h"
 #include "server/compat_version.h"
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
@@ -477,8 +479,8 @@ equal_scope(const List *lines)
 
 	/* the join copies all sequences */
 	foreach(cell, lines)
-		is_behind |=
-			line_scope(lfirst(cell)) > SCOPE_CONTENTS && !((RpSchemaLine *) lfirst(cell))->is_raise;
+		is_behind |= line_scope(lfirst(cell)) > SCOPE_CONTENTS &&
+					 ((RpSchemaLine *) lfirst(cell))->kind != RP_COMMAND_RAISE;
 	if (!is_behind || !rp_catalog_has_row("former_node"))
 		return SCOPE_CONTENTS;
 	return commands_are_known() ? SCOPE_ALL : SCOPE_RIGHTS;
@@ -526,7 +528,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		RpSchemaLine *line = lfirst(cell);
 		bool may_fail;
 
-		if (!line_is_due(line, scope) || line->is_raise)
+		if (!line_is_due(line, scope) || line->kind == RP_COMMAND_RAISE)
 			continue;
 		if (line_scope(line) > SCOPE_CONTENTS)
 			rp_join_guard_all();

@@ -25,7 +25,7 @@
 #include "membership/setup.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
-#include "schema/publish.h"
+#include "schema/send/publish.h"
 #include "tables/placement_label.h"
 #include "tables/replicated.h"
 

@@ -13,7 +13,7 @@
  * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
  * server has its own password for it.
  *
- * Called by schema/roles.c and join/roles.c, and by create_group().
+ * Called by schema/roles/roles.c and join/roles.c, and by create_group().
  */
 #include "postgres.h"
 

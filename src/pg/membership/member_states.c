@@ -34,6 +34,7 @@
 #include "node/health_state.h"
 #include "node/progress.h"
 #include "node/protocol.h"
+#include "node/schema_state.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/monotonic.h"
@@ -52,6 +53,7 @@
 
 static uint64 measured_log_bytes(RpNode *node);
 static void own_address(RpNode *node, P2pNodeState *state);
+static void own_ballot(RpNode *node, P2pNodeState *state);
 static void own_report(RpNode *node, P2pReport *report);
 static P2pNodePhase own_phase(RpNode *node);
 static bool has_awaited_news(RpNode *node, const P2pNodeState *state, const P2pNodeState *before);
@@ -309,6 +311,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	state.log_bytes = measured_log_bytes(node);
 	own_address(node, &state);
 	own_report(node, &state.report);
+	own_ballot(node, &state);
 	strlcpy(state.location, rp_location, sizeof(state.location));
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	state.yields_to = node->progress->yields_to;
@@ -441,6 +444,15 @@ own_address(RpNode *node, P2pNodeState *state)
 	state->dsn_serial = node->members[RP_SELF].dsn_serial;
 	strlcpy(state->dsn, node->members[RP_SELF].dsn, sizeof(state->dsn));
 	LWLockRelease(&node->lock);
+}
+
+static void
+own_ballot(RpNode *node, P2pNodeState *state)
+{
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	state->ballot = node->schema->ballot;
+	state->holder_pid = node->schema->is_wanted ? (uint32) node->schema->holder_pid : 0;
+	LWLockRelease(&node->schema->lock);
 }
 
 /* Copy what this node has found wrong with itself. */

@@ -45,7 +45,6 @@
 #include "node/identity.h"
 #include "node/names.h"
 #include "node/progress.h"
-#include "node/schema_state.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
@@ -646,8 +645,4 @@ rp_member_forget(RpNode *node, int slot)
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	node->contacts->members[slot] = RP_NO_CONTACT;
 	LWLockRelease(&node->contacts->lock);
-	LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
-	node->schema->known_seqs[slot] = 0;
-	node->schema->group_lock.permitted[slot] = false;
-	LWLockRelease(&node->schema->lock);
 }

@@ -243,7 +243,7 @@ schema_log_clear(bool keeps_tables)
 
 	rp_catalog_run("DELETE FROM replp2p.schema_log l WHERE NOT $1"
 				   " OR EXISTS (SELECT FROM replp2p.schema_states s"
-				   " WHERE s.state <> 'applied' AND (s.author_id, s.author_epoch, s.xid, s.number)"
+				   " WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
 				   "  = (l.author_id, l.author_epoch, l.xid, l.number))",
 				   SPI_OK_DELETE, args, lengthof(args));
 }
@@ -258,15 +258,30 @@ rp_setup_insert(const RpNewNode *node)
 	 * have committed some even after the node had left. But rows that an earlier join has replaced
 	 * may be nowhere else.
 	 */
-	static const char *const former[] = {
-		"members",          "membership",          "handler_changes",
-		"table_handlers",   "failed_transactions", "skipped_changes",
-		"displaced_rows",   "displacing_rows",     "sibling_rows",
-		"schema_states",    "table_changes",       "verified_tables",
-		"violated_keys",    "rejoining",           "truncated_tables",
-		"sequence_marks",   "doubted_tables",      "owed_values",
-		"role_generations", "renamed_schemas",     "forgotten_seqs",
-		"sent_mark",        "included_tables"};
+	static const char *const former[] = {"members",
+										 "membership",
+										 "handler_changes",
+										 "table_handlers",
+										 "failed_transactions",
+										 "skipped_changes",
+										 "displaced_rows",
+										 "displacing_rows",
+										 "sibling_rows",
+										 "schema_states",
+										 "table_changes",
+										 "verified_tables",
+										 "violated_keys",
+										 "rejoining",
+										 "truncated_tables",
+										 "sequence_marks",
+										 "doubted_tables",
+										 "owed_values",
+										 "role_generations",
+										 "turns",
+										 "skipped_commands",
+										 "forgotten_seqs",
+										 "sent_mark",
+										 "included_tables"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

@@ -13,11 +13,11 @@
  * build of an index for which apply waits.
  *
  * The timeout also applies to a session that has changed the schema and left its transaction open:
- * no other node can change the schema meanwhile (schema/lock.c). The backend that serves a waiting
- * node searches for that session.
+ * no other node can change the schema meanwhile (schema/turn). Gossip looks at that session
+ * while another node waits.
  *
- * A temporary object can prevent a schema change (schema/hindrances.c). It outlasts transactions,
- * so its session also counts as idle outside of one.
+ * A temporary object can prevent a schema change (schema/run/hindrances.c). It outlasts
+ *transactions, so its session also counts as idle outside of one.
  *
  * Filling a replica (placement/fill.c) can take hours, and keeps the table locked here and on the
  * other node. So the copy is canceled as soon as it blocks a schema change, as autovacuum is, and
@@ -385,47 +385,24 @@ session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocke
 bool
 rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
 {
-	pid_t pids[P2P_LOCK_REQUESTS];
-	int n = 0;
-
-	memset(holder, 0, sizeof(*holder));
-	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	for (int i = 0; i < P2P_LOCK_REQUESTS; i++)
-	{
-		if (node->schema->group_lock.requests[i].entered)
-			pids[n++] = node->schema->pids[i];
-	}
-	LWLockRelease(&node->schema->lock);
-	for (int i = 0; i < n; i++)
-	{
-		RpBlocker session = {pids[i]};
-
-		if (session_read(node, pids[i], &session) &&
-			(holder->pid == 0 ||
-			 (session.idle && (!holder->idle || session.state_since < holder->state_since))))
-			*holder = session;
-	}
-	return holder->pid != 0;
+	*holder = (RpBlocker) {((volatile RpSchemaState *) node->schema)->holder_pid};
+	return holder->pid != 0 && session_read(node, holder->pid, holder);
 }
 
 void
-rp_blockers_schema_lock_wanted(RpNode *node, int slot)
+rp_blockers_schema_lock_wanted(RpNode *node)
 {
 	RpBlocker holder;
 	TimestampTz now = GetCurrentTimestamp();
-	char name[NAMEDATALEN];
 
 	if (!rp_blockers_schema_lock(node, &holder) ||
 		!may_terminate(&holder, now - holder.state_since))
 		return;
-	LWLockAcquire(&node->lock, LW_SHARED);
-	strlcpy(name, node->members[slot].name, NAMEDATALEN);
-	LWLockRelease(&node->lock);
 	ereport(LOG,
 			errmsg("terminating session with PID %d, which has changed the schema, and has been "
 				   "idle in its transaction for %d s",
 				   (int) holder.pid, (int) ((now - holder.state_since) / USECS_PER_SEC)),
-			errdetail("Node \"%s\" waits to change the schema.", name),
+			errdetail("Another node waits to change the schema."),
 			errhint("replp2p.blocker_timeout sets after which time this happens."));
 	(void) kill(holder.pid, SIGTERM);
 }

@@ -25,21 +25,16 @@ void rp_blockers_rejoin_begin(void);
 /* Return the process for whose lock the join worker waits, -1 for a prepared transaction, or 0. */
 pid_t rp_blocker_of_join(RpNode *node);
 
-/*
- * Set *holder to the local session that holds the group's schema lock (schema/lock.c). If there are
- * several, choose the one that has been idle longest. Return false if there is none.
+/* Set *holder to the local session that works in this node's turn. Return false if there is none.
  */
 bool rp_blockers_schema_lock(RpNode *node, RpBlocker *holder);
-/*
- * Terminate the local session that holds the group's schema lock, if it has been idle for
- * replp2p.blocker_timeout. `slot` is the member that waits for the lock, for the log message.
- */
-void rp_blockers_schema_lock_wanted(RpNode *node, int slot);
+/* Terminate that session if it has been idle for replp2p.blocker_timeout. Another node waits. */
+void rp_blockers_schema_lock_wanted(RpNode *node);
 
 /*
- * Call this whenever apply must wait for an index or a REFRESH (schema/later.c). It terminates the
- * sessions that hold these up and have been idle for replp2p.blocker_timeout. Returns a clause for
- * the error message that names one such session, idle or not, or "".
+ * Call this whenever apply must wait for an index or a REFRESH (schema/run/later.c). It terminates
+ * the sessions that hold these up and have been idle for replp2p.blocker_timeout. Returns a clause
+ * for the error message that names one such session, idle or not, or "".
  */
 const char *rp_blockers_builds_wanted(void);
 

@@ -8,42 +8,40 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
-#include "p2p_lock.h"
+#include "p2p_turn.h"
 
-/* A command fails if other sessions rename more objects than this while it runs. */
-#define RP_KEPT_RENAMES 1024
-
-typedef struct RpRename
-{
-	Oid class_id;
-	Oid object_id;
-	uint64 number; /* RpRenames.count after the last transaction that has renamed it */
-} RpRename;
-
-/* The objects that local transactions have renamed (schema/name_locks.c). Never reset. */
-typedef struct RpRenames
-{
-	uint64 count;   /* of these transactions */
-	uint64 settled; /* `count` when `committing` was last 0 */
-	int committing; /* those that still have their locks */
-	uint64 lost;    /* the number of the last entry that was replaced by another object */
-	RpRename objects[RP_KEPT_RENAMES];
-} RpRenames;
-
-/* The group's schema lock and the counters of schema changes, in shared memory. */
+/* This node's part in the turn (schema/turn), and the counters of schema changes. */
 typedef struct RpSchemaState
 {
 	LWLock lock;                  /* for all fields that are not atomic */
-	ConditionVariable changed_cv; /* group_lock has changed */
-	RpRenames renames;            /* Writers: backends that commit a rename. */
+	ConditionVariable changed_cv; /* gossip has taken a step */
 
-	/* The schema lock of the group. Writers: backends that change the schema, or serve peers. */
-	P2pLock group_lock;
-	pid_t pids[P2P_LOCK_REQUESTS]; /* the backend of each local request */
-	/* by slot; seq of the last schema change that the member reported */
-	uint64 known_seqs[RP_MAX_MEMBERS];
+	/* Writer: gossip. A backend that forces a turn also writes `turn` and is_forced. */
+	P2pTurn turn;
+	P2pTurnFacts facts;    /* at the last step */
+	P2pTurnBallot ballot;  /* for the signed state */
+	bool has_record;       /* turn.record was read from its file */
+	bool is_damaged;       /* that file, so the node must not vote */
+	bool is_voting;        /* the node takes part; otherwise the fields above are stale */
+	bool is_open;          /* a transaction may enter the turn without waiting */
+	bool is_forced;        /* only transactions that force a turn may enter this one */
+	bool is_wanted;        /* a transaction of another member waits for the turn */
+	uint64 admissions;     /* how often the waiting transactions were let in */
+	uint64 loaded_records; /* the value of `records` that facts.history includes */
 
-	/* Number of local transactions that have sent a schema change: schema/translate.c. */
+	/* Writers: the transactions that change the schema. Gossip moves those that it lets in. */
+	int nwaiting;
+	int nentered;
+	P2pStamp waits_since; /* of the transaction that has waited longest, in group time; or 0 */
+	int64 left_us;        /* when the last one has left the turn; monotonic */
+	pid_t holder_pid;     /* of the last one that has got the schema lock in the turn; or 0 */
+
+	/* Number of commits with a row of replp2p.turns. Writers: clients, gossip and apply. */
+	uint64 records;
+
+	/* 1 while any member asks for the turn. Then states travel at once. Writer: gossip. */
+	pg_atomic_uint32 is_urgent;
+	/* Number of local transactions that have sent a schema change. */
 	pg_atomic_uint64 schema_changes;
 	/*
 	 * Number of transactions that have changed the schema here. This includes changes that came

@@ -5,7 +5,8 @@
  * A standby gets all commits of a server that stops cleanly, because the postmaster ends WAL
  * senders last. Our peers are ordinary sessions, and capture is an ordinary worker. So the launcher
  * puts their end in order. The handover of a node is complete when no client is left, capture has
- * read all commits, and another member stores them. That member passes them on.
+ * read all commits, and another member stores them. That member passes them on. The last commit
+ *gives the turn for schema changes away (schema/turn).
  *
  *	  smart		The postmaster accepts no new connection, and waits until all sessions have ended.
  *				The launcher learns of that from postmaster.pid. It ends the sessions of peers after
@@ -34,6 +35,7 @@
 #include "node/acks.h"
 #include "node/faults.h"
 #include "node/progress.h"
+#include "node/schema_state.h"
 #include "node/shutdown.h"
 #include "server/interrupts.h"
 #include "server/processes.h"
@@ -41,6 +43,8 @@
 
 /* Containers get SIGKILL after 10 seconds, and the server needs time for its checkpoint, too. */
 #define FAST_PATIENCE_US (5 * USECS_PER_SEC)
+/* Naming an heir needs votes, which may never come. */
+#define TURN_PATIENCE_US (2 * USECS_PER_SEC)
 /* How often the launcher looks for a smart shutdown, and for the progress of a handover. */
 #define BEGIN_LOOK_US 250000
 #define HANDOVER_LOOK_US 10000
@@ -57,6 +61,7 @@ static bool termination_note(void);
 static bool postmaster_is_stopping(void);
 static bool any_client(void);
 static bool node_hand_over(RpNode *node, bool has_clients);
+static bool turn_is_awaited(RpNode *node);
 static bool node_has_others(RpNode *node);
 static bool node_is_fetched(RpNode *node);
 static bool node_is_captured(RpNode *node);
@@ -233,13 +238,31 @@ node_hand_over(RpNode *node, bool has_clients)
 		rp_acks_await(node, RP_ACK_STORED);
 	if (!is_fetched || has_clients)
 		return is_fetched;
-	if (node_is_sent(node))
+	if (!turn_is_awaited(node) && node_is_sent(node))
 		return false;
 	if (!has_logged)
 		ereport(LOG, errmsg("waiting until another replp2p node stores the last transactions"));
 	has_logged = true;
 	rp_worker_wake(node, RP_WORKER_CAPTURE);
 	return true;
+}
+
+/* Return whether gossip has yet to end this node's turn for schema changes, or to name an heir. */
+static bool
+turn_is_awaited(RpNode *node)
+{
+	static int64 until_us = 0;
+	bool is_awaited;
+
+	if (until_us == 0)
+		until_us = rp_monotonic_us() + TURN_PATIENCE_US;
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	is_awaited = node->schema->is_voting &&
+				 (!node->schema->facts.retires || node->schema->turn.phase != P2P_TURN_IDLE);
+	LWLockRelease(&node->schema->lock);
+	if (is_awaited)
+		rp_worker_wake(node, RP_WORKER_GOSSIP);
+	return is_awaited && rp_monotonic_us() < until_us;
 }
 
 /* Return whether clients can have written on this node, and there are members to get that. */

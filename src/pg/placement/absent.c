@@ -14,7 +14,7 @@
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "parser/parse_type.h"
-#include "schema/domain_rows.h"
+#include "schema/late_rows/domain_rows.h"
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
@@ -32,7 +32,7 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/owner.h"
-#include "schema/if_exists.h"
+#include "schema/send/if_exists.h"
 #include "server/compat_statements.h"
 #include "server/compat_version.h"
 

@@ -21,7 +21,7 @@
  *
  * All rows have the xid of this transaction, which says nothing about their versions. So the table
  * is noted as rewritten: apply then finds the versions in the change logs here
- * (schema/translate.c). The logs contain every transaction that is not stable.
+ * (schema/late_rows/translate.c). The logs contain every transaction that is not stable.
  *
  * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its
  * lock also keeps the table from being rewritten after the second snapshot. A schema change that
@@ -58,7 +58,7 @@
 #include "placement/table_lock.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
-#include "schema/table_changes.h"
+#include "schema/late_rows/table_changes.h"
 #include "server/compat_origins.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"

@@ -30,7 +30,7 @@
 #include "placement/shell.h"
 #include "placement/worker.h"
 #include "query/catalog.h"
-#include "schema/lock.h"
+#include "schema/turn/lock.h"
 #include "support/row_builder.h"
 #include "tables/tables.h"
 #include "values/codec.h"
@@ -286,7 +286,7 @@ rp_set_placement(PG_FUNCTION_ARGS)
 	ReleaseSysCache(rp_own_relation(relation));
 	allowed = PG_ARGISNULL(2) ? NIL : nodes_read(node, PG_GETARG_ARRAYTYPE_P(2));
 	replicas = replicas > 0 ? replicas : list_length(allowed);
-	rp_schema_lock(node); /* nobody else writes a list now */
+	rp_schema_lock(node, RP_SCHEMA_LIST); /* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
 	/* rp_verify_table() would refuse some of these tables for another reason */
 	if (replicas > 0 && get_rel_relkind(relation) == RELKIND_RELATION &&
@@ -316,7 +316,7 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.drain_node()");
 	node = rp_active_node_required("replp2p.drain_node()");
 	(void) rp_member_of_name(node, name);
-	rp_schema_lock(node);
+	rp_schema_lock(node, RP_SCHEMA_LIST);
 	view = rp_node_view_required();
 	foreach(cell, rp_placed_tables(view, false))
 	{

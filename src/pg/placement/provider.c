@@ -20,8 +20,8 @@
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/actor.h"
-#include "schema/publish.h"
-#include "schema/run.h"
+#include "schema/run/run.h"
+#include "schema/send/publish.h"
 #include "tables/excluded.h"
 
 /* The table whose list this process is writing. */

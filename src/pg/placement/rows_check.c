@@ -5,7 +5,7 @@
  * A partitioned table can have its partitions on different nodes, so that no node has all rows.
  * Each partition is then checked by a query here, which fetches its rows like any other query. A
  * row that is written between the query and the change is treated like a concurrent write of
- * another node (schema/relax.c).
+ * another node (schema/late_rows/relax.c).
  */
 #include "postgres.h"
 

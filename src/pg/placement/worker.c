@@ -47,7 +47,7 @@
 #include "rights/command_role.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
-#include "schema/lock.h"
+#include "schema/turn/lock.h"
 #include "server/compat_origins.h"
 #include "server/compat_tables.h"
 #include "support/crashpoint.h"
@@ -306,7 +306,7 @@ static void
 table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, RpReplicaFill *fill)
 {
 	if (table->replans || table->step == P2P_PLACE_SAY_HOLDS || table->step == P2P_PLACE_SAY_FILLS)
-		rp_schema_lock(node); /* nobody else writes a list now */
+		rp_schema_lock(node, RP_SCHEMA_LIST); /* nobody else writes a list now */
 	if (table->has_garbage && !table->is_only)
 		table->is_only = is_first_of_shells(node, view, table);
 	table_lock(table);

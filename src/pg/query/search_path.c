@@ -11,7 +11,7 @@
  *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path =
  *	  public, pg_temp
  *
- * Called when a change or a join fails, by sql/preflight.c, and by schema/refusals.c.
+ * Called when a change or a join fails, by sql/preflight.c, and by schema/send/refusals.c.
  */
 #include "postgres.h"
 

@@ -5,7 +5,7 @@
  * The server writes such a clause as it was typed. So its text has another meaning with another
  * search_path: citext is then compared as text, without an error.
  *
- * Called by transfer/misread.c and schema/using.c.
+ * Called by transfer/misread.c and schema/late_rows/using.c.
  */
 #include "postgres.h"
 

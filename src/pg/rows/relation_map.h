@@ -45,8 +45,8 @@ typedef struct RpFill
 
 /*
  * How a table, as an origin's transaction knew it, corresponds to the present local table.
- * schema/translate.c makes one if the table was altered by schema changes that the transaction had
- * not seen.
+ * schema/late_rows/translate.c makes one if the table was altered by schema changes that the
+ * transaction had not seen.
  */
 typedef struct RpTranslation
 {
@@ -107,6 +107,7 @@ typedef struct RpRelationMap
 	bool is_membership;     /* the table is replp2p.membership */
 	bool is_handler_change; /* the table is replp2p.handler_changes */
 	bool is_schema_change;  /* the table is replp2p.schema_log */
+	bool is_turn;           /* the table is replp2p.turns */
 	int nrequired; /* number of local columns that are NOT NULL, listed in required_attnos */
 	int *required_attnos;
 	/* number of local columns that the origin's table lacks, listed in default_attnos */

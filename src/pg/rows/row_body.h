@@ -60,8 +60,8 @@ RpKeyHash rp_rowbody_key_hash(RpRelationMap *map, bytea *bytes, TupleTableSlot *
 /*
  * Return a copy of the encoded row in bytes, adapted to a schema change of one column. The column
  * is renamed to new_name, or removed if new_name is empty. If its type has changed, change is the
- * description from schema/retype.c, and the value is converted to the type of att. The caller must
- * then have switched to the table's owner. Otherwise change is NULL.
+ * description from schema/late_rows/retype.c, and the value is converted to the type of att. The
+ * caller must then have switched to the table's owner. Otherwise change is NULL.
  */
 bytea *rp_rowbody_alter(bytea *bytes, const char *column, const char *new_name, const char *change,
 						Form_pg_attribute att);

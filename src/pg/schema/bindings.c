@@ -2,9 +2,8 @@
  * bindings.c
  *	  Checks that the names in a command denote the same objects as on its origin.
  *
- * A command travels as text, and each node looks its names up again. An object that was created,
- * moved or dropped meanwhile can change the result: a table earlier in the search_path, or a
- * function that fits better. No lock covers an object that does not exist yet.
+ * A command travels as text, and each node looks its names up again. An object that only one node
+ * has can change the result: a table earlier in the search_path, or a function that fits better.
  *
  * So the origin sends the bindings of the command: the objects that it has touched, and those that
  * these use. Another node runs the command, and rolls it back in two cases:
@@ -14,8 +13,6 @@
  *
  * All else may differ. For example, DROP can cascade to a view that only this node has, and a new
  * partition gets the triggers that its parent has here.
- *
- * Called by touched.c, by publish.c on the origin, and by line.c on other nodes.
  */
 #include "postgres.h"
 
@@ -23,11 +20,13 @@
 
 #include "access/transam.h"
 #include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_statistic_ext.h"
 #include "catalog/pg_type.h"
+#include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/formatting.h"
@@ -110,9 +109,9 @@ rp_binding_add(List *bindings, const ObjectAddress *object)
 }
 
 Datum
-rp_bindings_find(const RpOutgoing *command)
+rp_bindings_find(const Node *statement, const char *text, const RpTouched *touched,
+				 CommandId before)
 {
-	const Node *statement = command->statement;
 	List *bindings;
 	RpScratch scratch;
 	ListCell *cell;
@@ -123,10 +122,9 @@ rp_bindings_find(const RpOutgoing *command)
 		 ((const GrantStmt *) statement)->targtype == ACL_TARGET_ALL_IN_SCHEMA))
 		return (Datum) 0;
 	scratch = rp_scratch_begin();
-	bindings =
-		list_concat(bindings_of_touched(&command->touched), bindings_of_used(&command->touched));
+	bindings = list_concat(bindings_of_touched(touched), bindings_of_used(touched));
 	/* a built-in one could take its place, and the server records no use of that */
-	foreach(cell, named_uses(&command->touched, command->text, command->before))
+	foreach(cell, named_uses(touched, text, before))
 	{
 		const List *binding = rp_binding_add(NIL, lfirst(cell));
 
@@ -137,9 +135,9 @@ rp_bindings_find(const RpOutgoing *command)
 }
 
 void
-rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId before)
+rp_bindings_check(Datum bindings, const char *text, const RpTouched *touched, CommandId before)
 {
-	const List *there = rp_texts_list(line->bindings);
+	const List *there = rp_texts_list(bindings);
 	const List *here;
 	const List *known;
 	const List *missing;
@@ -151,7 +149,7 @@ rp_bindings_check(const RpSchemaLine *line, const RpTouched *touched, CommandId 
 	scratch = rp_scratch_begin();
 	here = bindings_of_touched(touched);
 	known = rp_texts_sorted(list_concat_copy(there, here));
-	foreach(cell, named_uses(touched, line->command, before))
+	foreach(cell, named_uses(touched, text, before))
 	{
 		const List *binding = rp_binding_add(NIL, lfirst(cell));
 
@@ -358,7 +356,7 @@ binding_refuse(const char *identity, bool is_used_here)
 			is_used_here
 				? errmsg("a schema change would use %s here, unlike on its own node", identity)
 				: errmsg("a schema change would not use %s here, unlike on its own node", identity),
-			errdetail("An object of that name was created, moved or dropped at the same time."),
+			errdetail("An object of that name exists on only one of the two nodes."),
 			errhint("Find out which object the command has used on its own node. Run it here for "
 					"that object, with replp2p.replicate_ddl set to \"off\". If it is still listed "
 					"then, call replp2p.skip_failed()."));

@@ -1,16 +1,9 @@
 /*
  * command.c
- *	  Which statements are schema changes, and what may go wrong with them on other nodes.
+ *	  Which statements are replicated, and what their text says.
  *
  * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and
- * REINDEX change no schema. These are never sent automatically. For roles, see roles.c.
- *
- * If a command fails on another node, its kind decides what happens there. Rows that arrive later
- * may need a table, a type or a unique index. So if a command for one of these fails, all later
- * changes of its origin wait until it succeeds. No row needs a view or a comment, so a failed
- * command for one of these is set aside (pending.c).
- *
- * Called by publish.c for commands of this node, and by receive.c for commands of other nodes.
+ * REINDEX change no schema. These are never sent automatically. For roles, see roles/roles.c.
  */
 #include "postgres.h"
 
@@ -21,11 +14,10 @@
 
 #include "schema/command.h"
 #include "server/compat_statements.h"
+#include "tables/placement_label.h"
 
 static RpCommandKind kind_of_object(ObjectType type);
-static RpCommandKind loose_if_sent(ObjectType type);
-static RpCommandKind kind_of_alter_table(const AlterTableStmt *statement);
-static bool alter_is_setting(const AlterTableStmt *statement);
+static RpCommandKind kind_of_label(const SecLabelStmt *label);
 static List *relation_if_named(RangeVar *relation);
 static List *relation_of_part(ObjectType type, Node *name);
 static List *relations_of_grant(GrantStmt *statement);
@@ -36,7 +28,7 @@ RpCommandKind
 rp_command_kind(Node *statement)
 {
 	if (rp_command_is_about_roles(statement))
-		return RP_COMMAND_LOOSE;
+		return RP_COMMAND_ORDERED;
 	switch (nodeTag(statement))
 	{
 		case T_CreateStmt:
@@ -64,24 +56,9 @@ rp_command_kind(Node *statement)
 		case T_CreateAmStmt:
 		case T_DropOwnedStmt:
 		case T_ReassignOwnedStmt:
-			return RP_COMMAND_STRICT;
 		case T_AlterTableStmt:
-			return kind_of_alter_table((AlterTableStmt *) statement);
-		case T_RenameStmt:
-			return kind_of_object(((RenameStmt *) statement)->renameType);
-		case T_AlterObjectSchemaStmt:
-			return kind_of_object(((AlterObjectSchemaStmt *) statement)->objectType);
-		case T_AlterOwnerStmt:
-			return kind_of_object(((AlterOwnerStmt *) statement)->objectType);
-		case T_DropStmt:
-			return kind_of_object(((DropStmt *) statement)->removeType);
 		case T_IndexStmt:
-			return ((IndexStmt *) statement)->unique ? RP_COMMAND_STRICT : RP_COMMAND_LOOSE;
 		case T_CreateTableAsStmt:
-			return ((CreateTableAsStmt *) statement)->objtype == OBJECT_MATVIEW ? RP_COMMAND_LOOSE
-																				: RP_COMMAND_STRICT;
-		case T_RefreshMatViewStmt:
-			return RP_COMMAND_LATER;
 		case T_ViewStmt:
 		case T_RuleStmt:
 		case T_CreateFunctionStmt:
@@ -108,19 +85,29 @@ rp_command_kind(Node *statement)
 		case T_DropUserMappingStmt:
 		case T_CreateForeignTableStmt:
 		case T_ImportForeignSchemaStmt:
-			return RP_COMMAND_LOOSE;
+			return RP_COMMAND_ORDERED;
+		case T_RefreshMatViewStmt:
+			return RP_COMMAND_REFRESH;
+		case T_RenameStmt:
+			return kind_of_object(((RenameStmt *) statement)->renameType);
+		case T_AlterObjectSchemaStmt:
+			return kind_of_object(((AlterObjectSchemaStmt *) statement)->objectType);
+		case T_AlterOwnerStmt:
+			return kind_of_object(((AlterOwnerStmt *) statement)->objectType);
+		case T_DropStmt:
+			return kind_of_object(((DropStmt *) statement)->removeType);
 		case T_CommentStmt:
-			return loose_if_sent(((CommentStmt *) statement)->objtype);
+			return kind_of_object(((CommentStmt *) statement)->objtype);
 		case T_SecLabelStmt:
-			return loose_if_sent(((SecLabelStmt *) statement)->objtype);
+			return kind_of_label((SecLabelStmt *) statement);
 		case T_GrantStmt:
-			return loose_if_sent(((GrantStmt *) statement)->objtype);
+			return kind_of_object(((GrantStmt *) statement)->objtype);
 		default:
 			return RP_COMMAND_OTHER;
 	}
 }
 
-/* Return the kind of a command that renames, moves or drops an object of this type. */
+/* Return the kind of a command for an object of this type. */
 static RpCommandKind
 kind_of_object(ObjectType type)
 {
@@ -136,54 +123,17 @@ kind_of_object(ObjectType type)
 		case OBJECT_SUBSCRIPTION:
 		case OBJECT_TABLESPACE:
 			return RP_COMMAND_OTHER;
-		case OBJECT_ATTRIBUTE:
-		case OBJECT_CAST:
-		case OBJECT_COLLATION:
-		case OBJECT_COLUMN:
-		case OBJECT_DOMAIN:
-		case OBJECT_DOMCONSTRAINT:
-		case OBJECT_EXTENSION:
-		case OBJECT_OPCLASS:
-		case OBJECT_OPERATOR:
-		case OBJECT_OPFAMILY:
-		case OBJECT_SCHEMA:
-		case OBJECT_SEQUENCE:
-		case OBJECT_TABCONSTRAINT:
-		case OBJECT_TABLE:
-		case OBJECT_TYPE:
-			return RP_COMMAND_STRICT;
 		default:
-			return RP_COMMAND_LOOSE;
+			return RP_COMMAND_ORDERED;
 	}
 }
 
-/* Return the kind of a comment, label or privilege of an object of this type. */
 static RpCommandKind
-loose_if_sent(ObjectType type)
+kind_of_label(const SecLabelStmt *label)
 {
-	return kind_of_object(type) == RP_COMMAND_OTHER ? RP_COMMAND_OTHER : RP_COMMAND_LOOSE;
-}
-
-/* ALTER TABLE is also the form of ALTER VIEW, ALTER INDEX, ALTER TYPE and others. */
-static RpCommandKind
-kind_of_alter_table(const AlterTableStmt *statement)
-{
-	/* relax.c may have removed the only subcommand */
-	const AlterTableCmd *first = statement->cmds != NIL ? linitial(statement->cmds) : NULL;
-
-	/* the mark of an index can be set only when the index is built */
-	if (list_length(statement->cmds) == 1 &&
-		(first->subtype == AT_ClusterOn || first->subtype == AT_DropCluster))
-		return RP_COMMAND_LOOSE;
-	switch (statement->objtype)
-	{
-		case OBJECT_TABLE:
-		case OBJECT_TYPE:
-		case OBJECT_SEQUENCE:
-			return RP_COMMAND_STRICT;
-		default:
-			return RP_COMMAND_LOOSE;
-	}
+	return label->provider != NULL && strcmp(label->provider, RP_LABEL_PROVIDER) == 0
+			   ? RP_COMMAND_LIST
+			   : kind_of_object(label->objtype);
 }
 
 bool
@@ -234,132 +184,9 @@ rp_command_may_be_requested(Node *statement)
 }
 
 bool
-rp_command_is_setting(Node *statement)
-{
-	switch (nodeTag(statement))
-	{
-		case T_AlterTableStmt:
-			return alter_is_setting((AlterTableStmt *) statement);
-		case T_ViewStmt:
-			return ((ViewStmt *) statement)->replace;
-		case T_CreateFunctionStmt:
-			return ((CreateFunctionStmt *) statement)->replace;
-		case T_AlterFunctionStmt:
-		case T_AlterOwnerStmt:
-		case T_AlterRoleStmt:
-		case T_AlterRoleSetStmt:
-		case T_GrantRoleStmt:
-		case T_AlterPolicyStmt:
-		case T_AlterDefaultPrivilegesStmt:
-		case T_CommentStmt:
-		case T_SecLabelStmt:
-		case T_GrantStmt:
-			return true;
-		default:
-			return false;
-	}
-}
-
-bool
 rp_command_is_beside(const Node *statement)
 {
 	return IsA(statement, CommentStmt) || IsA(statement, SecLabelStmt) || IsA(statement, GrantStmt);
-}
-
-bool
-rp_command_may_revoke(const Node *statement)
-{
-	return (IsA(statement, GrantStmt) && !((const GrantStmt *) statement)->is_grant) ||
-		   (IsA(statement, GrantRoleStmt) && !((const GrantRoleStmt *) statement)->is_grant) ||
-		   IsA(statement, AlterRoleStmt);
-}
-
-bool
-rp_command_changes_owner(const Node *statement)
-{
-	ListCell *cell;
-
-	if (!IsA(statement, AlterTableStmt))
-		return IsA(statement, AlterOwnerStmt) && !rp_command_is_about_database(statement);
-	foreach(cell, ((const AlterTableStmt *) statement)->cmds)
-	{
-		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_ChangeOwner)
-			return true;
-	}
-	return false;
-}
-
-bool
-rp_command_drops(const Node *statement)
-{
-	return IsA(statement, DropStmt) || IsA(statement, DropOwnedStmt) ||
-		   IsA(statement, DropRoleStmt);
-}
-
-bool
-rp_command_takes_name(const Node *statement)
-{
-	return rp_command_drops(statement) || IsA(statement, RenameStmt) ||
-		   IsA(statement, AlterObjectSchemaStmt);
-}
-
-bool
-rp_command_adds_values(const Node *a, const Node *b)
-{
-	const AlterEnumStmt *left = (const AlterEnumStmt *) a;
-	const AlterEnumStmt *right = (const AlterEnumStmt *) b;
-
-	return IsA(a, AlterEnumStmt) && IsA(b, AlterEnumStmt) && left->oldVal == NULL &&
-		   right->oldVal == NULL && strcmp(left->newVal, right->newVal) != 0;
-}
-
-bool
-rp_command_order_matters(const Node *a, const Node *b)
-{
-	if (rp_command_adds_values(a, b))
-		return false;
-	return nodeTag(a) == nodeTag(b) || rp_command_takes_name(a) || rp_command_takes_name(b) ||
-		   (!rp_command_is_beside(a) && !rp_command_is_beside(b));
-}
-
-/* Return whether every part of an ALTER TABLE only sets something. */
-static bool
-alter_is_setting(const AlterTableStmt *statement)
-{
-	ListCell *cell;
-
-	foreach(cell, statement->cmds)
-	{
-		switch (((AlterTableCmd *) lfirst(cell))->subtype)
-		{
-			case AT_ColumnDefault:
-			case AT_DropNotNull:
-			case AT_SetNotNull:
-			case AT_SetStatistics:
-			case AT_SetOptions:
-			case AT_ResetOptions:
-			case AT_SetStorage:
-			case AT_SetCompression:
-			case AT_ChangeOwner:
-			case AT_ClusterOn:
-			case AT_DropCluster:
-			case AT_SetRelOptions:
-			case AT_ResetRelOptions:
-			case AT_EnableTrig:
-			case AT_EnableAlwaysTrig:
-			case AT_EnableReplicaTrig:
-			case AT_DisableTrig:
-			case AT_EnableRowSecurity:
-			case AT_DisableRowSecurity:
-			case AT_ForceRowSecurity:
-			case AT_NoForceRowSecurity:
-			case AT_ReplicaIdentity:
-				break;
-			default:
-				return false;
-		}
-	}
-	return true;
 }
 
 /* Return whether an expression calls a function. */

@@ -1,6 +1,6 @@
 /*
  * command.h
- *	  Which statements are schema changes, and what may go wrong with them on other nodes.
+ *	  Which statements are replicated, and what their text says.
  */
 #ifndef RP_SCHEMA_COMMAND_H
 #define RP_SCHEMA_COMMAND_H
@@ -9,27 +9,22 @@
 
 #include "nodes/parsenodes.h"
 
-/* Whether a statement is a schema change, and how other nodes run it. */
+/* Whether and how a command is replicated. The letters are in replp2p.schema_log: ONLY APPEND. */
 typedef enum RpCommandKind
 {
-	RP_COMMAND_OTHER = 0, /* not a schema change, or one that is never sent automatically */
-	/* rows may depend on the command; if it fails, all later changes of its origin wait */
-	RP_COMMAND_STRICT,
-	/* no row depends on the command; if it fails, it is retried while apply continues */
-	RP_COMMAND_LOOSE,
-	RP_COMMAND_LATER /* the command takes long, so a schema worker runs it after the transaction */
+	RP_COMMAND_OTHER = 0, /* it is never sent automatically */
+	RP_COMMAND_ORDERED =
+		'o', /* a schema change: it needs the turn, and all nodes run it in order */
+	/* The others find their relation as a late row does: run/unordered.c. */
+	RP_COMMAND_REFRESH = 'r',
+	RP_COMMAND_LIST = 'l', /* it sets the list of a table's replicas */
+	RP_COMMAND_RAISE = 's' /* setval(), which is no statement of its own */
 } RpCommandKind;
 
 /* Classify a parsed statement. Returns RP_COMMAND_OTHER if it is not sent automatically. */
 RpCommandKind rp_command_kind(Node *statement);
 /* Return whether a statement is a schema change, or EXPLAIN ANALYZE of one. */
 bool rp_command_changes_schema(Node *statement);
-
-/*
- * Return whether the command only sets a property to a value. Such a command is idempotent, and the
- * last of several wins.
- */
-bool rp_command_is_setting(Node *statement);
 
 /* Return whether the command sets a comment, a security label or a privilege of an object. */
 bool rp_command_is_beside(const Node *statement);
@@ -42,26 +37,6 @@ bool rp_command_computes(Node *statement);
 
 /* Return whether the command is an ALTER TABLE that adds a primary key. */
 bool rp_command_adds_primary_key(Node *statement);
-
-/* Return whether the command can revoke a privilege, and is safe to run twice. */
-bool rp_command_may_revoke(const Node *statement);
-
-/* Return whether the command gives an object in the database to another role. */
-bool rp_command_changes_owner(const Node *statement);
-
-/* Return whether the command is DROP of an object, DROP OWNED or DROP ROLE. */
-bool rp_command_drops(const Node *statement);
-/* Return whether the name of the object denotes no object, or another one, after the command. */
-bool rp_command_takes_name(const Node *statement);
-
-/* Return whether both commands add a value to an enum, and the values differ. */
-bool rp_command_adds_values(const Node *a, const Node *b);
-
-/*
- * Return whether the result of two commands that touch the same object can depend on their order.
- * Comments, labels and privileges do not depend on the other properties of the object.
- */
-bool rp_command_order_matters(const Node *a, const Node *b);
 
 /*
  * Return whether the command has ALTER COLUMN ... TYPE ... USING for the named column. If column is

@@ -119,15 +119,3 @@ rp_definitions_are_here(Datum definitions)
 	rp_catalog_close(&catalog);
 	return here;
 }
-
-bool
-rp_definitions_lack_relation(Datum definitions, const char *identity)
-{
-	const char *key = psprintf("r:%s", identity);
-	Jsonb *all = DatumGetJsonbP(definitions);
-	JsonbValue digest;
-
-	return JB_ROOT_IS_OBJECT(all) &&
-		   getKeyJsonValueFromContainer(&all->root, key, (int) strlen(key), &digest) != NULL &&
-		   digest.type == jbvNull;
-}

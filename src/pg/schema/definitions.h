@@ -20,7 +20,4 @@ Datum rp_definitions(Datum keys);
  */
 bool rp_definitions_are_here(Datum definitions);
 
-/* Return whether a result of rp_definitions() says that a relation does not exist. */
-bool rp_definitions_lack_relation(Datum definitions, const char *identity);
-
 #endif /* RP_SCHEMA_DEFINITIONS_H */

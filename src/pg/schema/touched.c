@@ -6,13 +6,6 @@
  * report some changes of a relation's properties, comments and privileges, so the relations that
  * the statement names are added.
  *
- * Names. Other nodes are told names, since oids differ:
- *
- *	  subjects	 the objects and columns that the command touched, as the server writes an object's
- *				 identity. Two concurrent commands overlap if they
- *				 have a subject in common (overlap.c)
- *	  keys		 a letter for the kind of object and its identity, for definitions.c
- *
  * Excluded tables and objects of the whole server count as local. So do objects that end with the
  * session (temporary.c). A command that touches only local objects is not sent.
  */
@@ -68,13 +61,11 @@ static void object_add(RpTouched *touched, ObjectAccessType access, const Object
 					   void *arg);
 static bool is_new(const RpTouched *touched, const ObjectAddress *object);
 static void relation_add(RpTouched *touched, Oid relation, const Node *statement);
-static List *default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement);
 static void granted_add(RpTouched *touched, const GrantStmt *statement);
 static void named_add(RpTouched *touched, ObjectType type, Node *name);
 static void dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement);
 static void members_add(RpTouched *touched, ObjectType type, Oid schema);
 static void target_add(RpTouched *touched, const ObjectAddress *object);
-static void former_name_add(RpTouched *touched, Node *statement);
 static void place_count(RpTouched *touched, Place place);
 static Place place_of(const ObjectAddress *object);
 static Place place_of_relation(Oid relation);
@@ -102,8 +93,7 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 	/* the server reports nothing of what these do; DROP OWNED also takes privileges away */
 	touched->permanent |=
 		IsA(statement, AlterDefaultPrivilegesStmt) || IsA(statement, DropOwnedStmt);
-	touched->named = touched->subjects;
-	touched->subjects = NIL;
+	touched->names_relation = touched->keys != NIL;
 	if (IsA(statement, GrantStmt) && names == NIL)
 		granted_add(touched, (GrantStmt *) statement);
 	if (IsA(statement, CommentStmt) && names == NIL)
@@ -114,47 +104,11 @@ rp_touched_begin(RpTouched *touched, Node *statement)
 				  ((SecLabelStmt *) statement)->object);
 	if (IsA(statement, AlterObjectDependsStmt))
 		dependent_add(touched, (AlterObjectDependsStmt *) statement);
-	if (IsA(statement, AlterDefaultPrivilegesStmt))
-		touched->subjects = default_privileges_subjects((AlterDefaultPrivilegesStmt *) statement);
-	foreach(cell, IsA(statement, DropOwnedStmt) ? ((DropOwnedStmt *) statement)->roles : NIL)
-		touched->subjects = lappend(touched->subjects,
-									rp_privileges_subject(get_rolespec_oid(lfirst(cell), false)));
-	former_name_add(touched, statement);
 	touched->redefined = rp_command_redefined_columns(statement);
 	touched->models = rp_command_models(statement);
 	foreach(cell, touched->models)
 		touched->bindings = rp_binding_add(touched->bindings,
 										   &(ObjectAddress) {RelationRelationId, lfirst_oid(cell)});
-}
-
-char *
-rp_privileges_subject(Oid role)
-{
-	return psprintf("privileges of %s", GetUserNameFromId(role, false));
-}
-
-/*
- * Return a subject for each role whose default privileges change. So a failed command for one role
- * does not block the commands for another role.
- */
-static List *
-default_privileges_subjects(const AlterDefaultPrivilegesStmt *statement)
-{
-	List *subjects = NIL;
-	ListCell *option;
-	ListCell *role;
-
-	foreach(option, statement->options)
-	{
-		const DefElem *element = lfirst(option);
-
-		foreach(role, strcmp(element->defname, "roles") == 0 ? (List *) element->arg : NIL)
-			subjects = lappend(subjects, psprintf("default privileges of %s",
-												  get_rolespec_name(lfirst(role))));
-	}
-	return subjects != NIL ? subjects
-						   : list_make1(psprintf("default privileges of %s",
-												 GetUserNameFromId(GetUserId(), false)));
 }
 
 /* Add a relation that the statement names, if it exists. */
@@ -168,11 +122,7 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	/*
 	 * the definition of a system table belongs to each server, but its privileges to the database
 	 */
-	if (relation < FirstNormalObjectId && rp_command_is_beside(statement))
-	{
-		touched->permanent = true;
-		touched->subjects = append_new(touched->subjects, rp_relation_name(relation));
-	}
+	touched->permanent |= relation < FirstNormalObjectId && rp_command_is_beside(statement);
 	place_count(touched, place_of_relation(relation));
 	touched->relations = list_append_unique_oid(touched->relations, relation);
 	if (IsA(statement, AlterTableStmt) && get_rel_relkind(relation) == RELKIND_RELATION &&
@@ -181,11 +131,7 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	target_add(touched, &object);
 }
 
-/*
- * Add the objects of a GRANT or REVOKE that names no relations. So commands about the same object
- * keep their order, and wait for its CREATE: where that has failed, there can be an object of the
- * same name that belongs to somebody else.
- */
+/* Add the objects of a GRANT or REVOKE that names no relations. */
 static void
 granted_add(RpTouched *touched, const GrantStmt *statement)
 {
@@ -247,8 +193,9 @@ dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement)
 		named_add(touched, statement->objectType, statement->object);
 }
 
-List *
-rp_schema_members(ObjectType type, Oid schema)
+/* Return what GRANT ... ON ALL ... IN SCHEMA concerns in one schema: ObjectAddress *. */
+static List *
+schema_members(ObjectType type, Oid schema)
 {
 	bool are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
 	const char *kinds = type == OBJECT_TABLE       ? "rpvmf"
@@ -289,7 +236,7 @@ members_add(RpTouched *touched, ObjectType type, Oid schema)
 	ListCell *cell;
 
 	place_count(touched, isAnyTempNamespace(schema) ? TEMPORARY : EVERYWHERE);
-	foreach(cell, rp_schema_members(type, schema))
+	foreach(cell, schema_members(type, schema))
 		target_add(touched, lfirst(cell));
 }
 
@@ -303,55 +250,6 @@ target_add(RpTouched *touched, const ObjectAddress *object)
 	touched->targets = lappend(touched->targets, copy);
 	touched->bindings = rp_binding_add(touched->bindings, object);
 	name_add(touched, object);
-}
-
-/*
- * Return the identity of the object that a command renames or moves, unless it is a relation or
- * belongs to one.
- */
-static char *
-renamed_identity(Node *statement)
-{
-	const RenameStmt *rename = IsA(statement, RenameStmt) ? (RenameStmt *) statement : NULL;
-	const AlterObjectSchemaStmt *move =
-		IsA(statement, AlterObjectSchemaStmt) ? (AlterObjectSchemaStmt *) statement : NULL;
-	ObjectType type = rename != NULL ? rename->renameType
-					  : move != NULL ? move->objectType
-									 : OBJECT_TABLE;
-	Node *name = rename != NULL ? rename->object : move != NULL ? move->object : NULL;
-	Relation none = NULL;
-	ObjectAddress object;
-
-	if (type == OBJECT_SCHEMA)
-		name = (Node *) makeString(rename->subname);
-	if (name == NULL || type == OBJECT_DOMCONSTRAINT)
-		return NULL;
-	if (type == OBJECT_TYPE || type == OBJECT_DOMAIN)
-		name = (Node *) makeTypeNameFromNameList((List *) name);
-	object = get_object_address(type, name, &none, AccessShareLock, true);
-	return OidIsValid(object.objectId) ? getObjectIdentity(&object, true) : NULL;
-}
-
-/* A command that renames something also touches its former name. */
-static void
-former_name_add(RpTouched *touched, Node *statement)
-{
-	const char *relation;
-
-	if (touched->named == NIL)
-	{
-		char *identity = renamed_identity(statement);
-
-		if (identity != NULL)
-			touched->subjects = list_make1(identity);
-		return;
-	}
-	relation = linitial(touched->named);
-	if (IsA(statement, RenameStmt) && ((RenameStmt *) statement)->renameType == OBJECT_COLUMN)
-		touched->subjects = list_make1(
-			psprintf("%s.%s", relation, quote_identifier(((RenameStmt *) statement)->subname)));
-	else if (IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt))
-		touched->subjects = list_copy(touched->named);
 }
 
 RpTouched *
@@ -484,15 +382,13 @@ rp_touched_finish(RpTouched *touched)
 		name_add(touched, object);
 		temporary_use_note(touched, object);
 		/* the server also creates indexes on the partitions of the table */
-		if (object->classId == RelationRelationId && touched->named != NIL &&
+		if (object->classId == RelationRelationId && touched->names_relation &&
 			(get_rel_relkind(object->objectId) == RELKIND_INDEX ||
 			 get_rel_relkind(object->objectId) == RELKIND_PARTITIONED_INDEX) &&
 			IndexGetRelation(object->objectId, true) == linitial_oid(touched->relations))
 			touched->index = get_rel_name(object->objectId);
 	}
 	touched->objects = NIL;
-	if (touched->subjects == NIL)
-		touched->subjects = touched->named;
 	MemoryContextSwitchTo(old);
 }
 
@@ -647,8 +543,9 @@ has_identity(const ObjectAddress *object)
 	return true;
 }
 
-char *
-rp_subject_of(const ObjectAddress *object)
+/* Return the name by which other nodes are told of an object, or NULL if it is gone. */
+static char *
+identity_of(const ObjectAddress *object)
 {
 	bool quote = quote_all_identifiers;
 	char *identity;
@@ -659,60 +556,40 @@ rp_subject_of(const ObjectAddress *object)
 	return identity;
 }
 
-List *
-rp_subjects_of(const List *objects)
+/* Return the letter for the kind of an object in RpTouched.keys, or 0 if it has no definition. */
+static char
+key_kind(Oid class_id, Place place)
 {
-	List *subjects = NIL;
-	const ListCell *cell;
-
-	foreach(cell, objects)
+	switch (class_id)
 	{
-		char *subject = rp_subject_of(lfirst(cell));
-
-		if (subject != NULL)
-			subjects = lappend(subjects, subject);
+		case RelationRelationId:
+			return 'r';
+		case TypeRelationId:
+			return place == PART ? '\0' : 't'; /* nothing sets anything of an array or row type */
+		case ProcedureRelationId:
+			return 'f';
+		case NamespaceRelationId:
+			return 'n';
+		case ExtensionRelationId:
+			return 'e';
+		default:
+			return '\0';
 	}
-	return subjects;
 }
 
-/* Add the names of an object to those that other nodes are told. */
+/* Add an object to those whose definitions other nodes are told. */
 static void
 name_add(RpTouched *touched, const ObjectAddress *object)
 {
 	MemoryContext old = MemoryContextSwitchTo(touched->memory);
 	ObjectAddress whole = {object->classId, object->objectId, 0};
 	Place place = place_of(object);
-	char kind = '\0';
+	char kind = key_kind(object->classId, place);
 	char *identity;
 
-	if (is_objectclass_supported(object->classId) && (place == EVERYWHERE || place == PART) &&
-		!rp_is_of_a_session(object) && has_identity(object) &&
-		(identity = rp_subject_of(object)) != NULL)
-	{
-		touched->subjects = append_new(touched->subjects, identity);
-		switch (object->classId)
-		{
-			case RelationRelationId:
-				kind = 'r';
-				break;
-			case TypeRelationId:
-				/* nothing sets anything of an array or row type */
-				kind = place == PART ? '\0' : 't';
-				break;
-			case ProcedureRelationId:
-				kind = 'f';
-				break;
-			case NamespaceRelationId:
-				kind = 'n';
-				break;
-			case ExtensionRelationId:
-				kind = 'e';
-				break;
-		}
-		if (kind != '\0')
-			touched->keys =
-				append_new(touched->keys, psprintf("%c:%s", kind, rp_subject_of(&whole)));
-	}
+	if (kind != '\0' && (place == EVERYWHERE || place == PART) && !rp_is_of_a_session(object) &&
+		has_identity(object) && (identity = identity_of(&whole)) != NULL)
+		touched->keys = append_new(touched->keys, psprintf("%c:%s", kind, identity));
 	MemoryContextSwitchTo(old);
 }
 

@@ -26,14 +26,9 @@ typedef struct RpTouched
 	List *formerly_used;  /* Form_pg_depend: what the dropped objects have used */
 	List *bindings;       /* of targets and dropped objects, before the command (bindings.h) */
 	List *schemas;        /* Oids of altered schemas */
-	/*
-	 * Identities (char *) of the touched objects and columns, by which other nodes detect
-	 * concurrent changes. This list and the next are complete after rp_touched_finish(). See
-	 * "Names" in touched.c.
-	 */
-	List *subjects;
-	List *keys;        /* char *: kind and identity of each object, for rp_definitions() */
-	List *named;       /* relations that the statement names, char * */
+	/* char *: kind and identity of each object, for rp_definitions(); see rp_touched_finish() */
+	List *keys;
+	bool names_relation; /* the statement names a relation that all nodes have */
 	const char *index; /* name of the last index created or altered on the named table; "" = none */
 	bool permanent;    /* the command touched an object that all nodes have */
 	/* the command touched an object that only this node has, such as a temporary table */
@@ -83,16 +78,5 @@ bool rp_touched_is_here_only(Oid relation);
  * rp_touched_watch(), if any.
  */
 void rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
-
-/* Return what GRANT ... ON ALL ... IN SCHEMA concerns in one schema: ObjectAddress *. */
-List *rp_schema_members(ObjectType type, Oid schema);
-
-/* Return the name by which other nodes are told of an object, or NULL if it is gone. */
-char *rp_subject_of(const ObjectAddress *object);
-/* Return the subjects (char *) of those objects (ObjectAddress *) that have one. */
-List *rp_subjects_of(const List *objects);
-
-/* Return the subject that DROP OWNED has for each of its roles. */
-char *rp_privileges_subject(Oid role);
 
 #endif /* RP_SCHEMA_TOUCHED_H */

@@ -3,7 +3,7 @@
  *	  retry_failed() and skip_failed(): SQL functions for transactions that the apply worker cannot
  *	  apply (apply/failed_changes.c).
  *
- * skip_failed() also skips a schema change that is set aside (schema/pending.c).
+ * skip_failed() also ends the build of an index or view (schema/run/pending.c).
  *
  * Both functions take effect when the caller's transaction commits. The apply worker then wakes up
  * and retries all blocked origins.
@@ -124,8 +124,8 @@ rp_skip_failed(PG_FUNCTION_ARGS)
 }
 
 /*
- * If this is the id of a schema change that is set aside, let it be ignored, and return true. Only
- * a superuser can do that.
+ * If this is the id of a command that a schema worker completes, let it be ignored, and return
+ * true. Only a superuser can do that.
  */
 static bool
 schema_change_ignore(int64 id)
@@ -133,7 +133,7 @@ schema_change_ignore(int64 id)
 	RpArg args[] = {rp_arg_int8(id)};
 
 	if (rp_catalog_execute("SELECT FROM replp2p.schema_states WHERE position = $1"
-						   " AND state NOT IN ('applied', 'ignored')",
+						   " AND state <> 'ignored'",
 						   SPI_OK_SELECT, args, lengthof(args)) == 0)
 		return false;
 	superuser_required();

@@ -51,7 +51,8 @@
 #include "query/catalog.h"
 #include "rejoin/automatic.h"
 #include "rejoin/rejoin.h"
-#include "schema/key_index.h"
+#include "schema/send/key_index.h"
+#include "schema/turn/history.h"
 #include "sequences/numbers.h"
 #include "support/monotonic.h"
 #include "support/random.h"
@@ -111,6 +112,7 @@ rp_create_group(PG_FUNCTION_ARGS)
 	self_describe(me, name, dsn, &row);
 	row.change = RP_MEMBERSHIP_CREATE;
 	rp_membership_add(NULL, me, &row);
+	rp_turns_begin(&me->self);
 	rp_numbers_use(false);
 	rp_placements_forget();
 	rp_key_indexes_set();

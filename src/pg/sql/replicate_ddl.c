@@ -10,7 +10,7 @@
 #include "membership/setup.h"
 #include "node/shmem.h"
 #include "schema/command.h"
-#include "schema/publish.h"
+#include "schema/send/publish.h"
 
 PG_FUNCTION_INFO_V1(rp_sql_replicate_ddl);
 

@@ -2,7 +2,8 @@
  * set_sequence.c
  *	  set_sequence(), which the planner calls in place of setval().
  *
- * sequences/setval.c chooses the value for this node, and schema/raises.c tells the other nodes.
+ * sequences/setval.c chooses the value for this node, and schema/send/raises.c tells the other
+ *nodes.
  */
 #include "postgres.h"
 
@@ -12,8 +13,8 @@
 #include "utils/fmgroids.h"
 
 #include "guard/writes.h"
-#include "schema/publish.h"
-#include "schema/raises.h"
+#include "schema/send/publish.h"
+#include "schema/send/raises.h"
 #include "sequences/setval.h"
 #include "server/compat_rights.h"
 

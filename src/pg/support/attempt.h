@@ -46,7 +46,8 @@ bool rp_is_no_cancellation(int sqlerrcode);
  * waits. The error never reaches a client.
  */
 #define RP_CAPTURE_IS_LATE MAKE_SQLSTATE('5', '5', 'P', '9', '9')
-/* SQLSTATE of guard/reads.c and schema/unseen_rows.c. Its class is "feature not supported". */
+/* SQLSTATE of guard/reads.c and schema/late_rows/unseen_rows.c. Its class is "feature not
+ * supported". */
 #define RP_ROWS_ARE_INCOMPLETE MAKE_SQLSTATE('0', 'A', 'P', '0', '1')
 
 /* Return whether a later attempt would probably raise the same ERROR. */

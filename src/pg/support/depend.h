@@ -59,10 +59,4 @@ const char *rp_object_name(Oid class_id, Oid object_id);
 /* Return whether a role has the rights of the owner of an object, or of one that it depends on. */
 bool rp_depends_on_role(const ObjectAddress *object, Oid role);
 
-/*
- * Return the names of all objects that the given objects use, directly or indirectly. objects is a
- * list of ObjectAddress *. The result is a list of object identities (char *).
- */
-List *rp_used_names(const List *objects);
-
 #endif /* RP_SUPPORT_DEPEND_H */

@@ -38,8 +38,14 @@ rp_own_lock_try(RpOwnLock lock, LOCKMODE mode)
 }
 
 void
+rp_own_unlock(RpOwnLock lock, LOCKMODE mode)
+{
+	UnlockDatabaseObject(ExtensionRelationId, InvalidOid, lock, mode);
+}
+
+void
 rp_own_lock_await(RpOwnLock lock)
 {
 	rp_own_lock(lock, RP_SHARED);
-	UnlockDatabaseObject(ExtensionRelationId, InvalidOid, lock, RP_SHARED);
+	rp_own_unlock(lock, RP_SHARED);
 }

@@ -26,8 +26,8 @@ typedef enum RpOwnLock
 	RP_LOCK_HANDLERS,
 	/* Exclusive: to drop what a join has created. Shared: each transaction of the join. */
 	RP_LOCK_JOIN,
-	/* Exclusive: to give a number to the rename of a schema. */
-	RP_LOCK_RENAMES,
+	/* Exclusive: to change the schema. Shared: to create an index (schema/turn/lock.c). */
+	RP_LOCK_SCHEMA,
 	/* Exclusive: to admit the first peer. Shared: to commit a command that it must copy. */
 	RP_LOCK_FIRST_PEER
 } RpOwnLock;
@@ -40,6 +40,9 @@ typedef enum RpOwnLock
 void rp_own_lock(RpOwnLock lock, LOCKMODE mode);
 /* Like rp_own_lock(), but return false instead of waiting. */
 bool rp_own_lock_try(RpOwnLock lock, LOCKMODE mode);
+/* Undo one call of rp_own_lock() of the current statement. */
+void rp_own_unlock(RpOwnLock lock, LOCKMODE mode);
+
 /* Wait until no other transaction holds a lock exclusively. Does not keep the lock. */
 void rp_own_lock_await(RpOwnLock lock);
 

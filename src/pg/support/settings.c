@@ -47,7 +47,7 @@ char *rp_log_directory = NULL;
 bool rp_replicate_ddl = true;
 bool rp_replicate_roles = true;
 static bool role_is_adopted = false; /* a mark: membership/adopted_roles.c */
-static int role_generation = 0;      /* a mark: schema/generations.c */
+static int role_generation = 0;      /* a mark: schema/roles/generations.c */
 bool rp_apply_ddl = true;
 bool rp_allow_lost_writes = false;
 int rp_topology = P2P_TOPOLOGY_MESH;
@@ -59,7 +59,7 @@ int rp_minority_writes = RP_MINORITY_WRITES_ALLOW;
 int rp_log_limit_action = RP_LOG_LIMIT_WARN;
 int rp_rejoin_mode = RP_REJOIN_FAILOVER;
 int rp_blocker_timeout_ms = 30000;
-int rp_ddl_lock = RP_DDL_LOCK_REACHABLE;
+int rp_ddl_lock = RP_DDL_LOCK_MAJORITY;
 int rp_ddl_lock_timeout_ms = 10000;
 int rp_replace_after_s = 600;
 char *rp_crash_point = NULL;
@@ -175,11 +175,19 @@ static const struct config_enum_entry minority_writes_values[] = {
 	{"reject", RP_MINORITY_WRITES_REJECT, false},
 	{NULL, 0, false}};
 
-static const struct config_enum_entry ddl_lock_values[] = {{"off", RP_DDL_LOCK_OFF, false},
-														   {"reachable", RP_DDL_LOCK_REACHABLE,
+static const struct config_enum_entry ddl_lock_values[] = {{"majority", RP_DDL_LOCK_MAJORITY,
 															false},
-														   {"all", RP_DDL_LOCK_ALL, false},
+														   {"force", RP_DDL_LOCK_FORCE, false},
 														   {NULL, 0, false}};
+
+static bool
+ddl_lock_check(int *value, void **extra, GucSource source)
+{
+	if (*value != RP_DDL_LOCK_FORCE || source == PGC_S_CLIENT || source == PGC_S_SESSION)
+		return true;
+	GUC_check_errhint("Force a turn only in one session, by SET.");
+	return false;
+}
 
 static void
 settings_define_int(const IntSetting *setting)
@@ -318,12 +326,12 @@ schema_settings_define(void)
 							 "Whether this node applies the schema changes of other nodes.",
 							 "They run as the role that has made them, also if it is a superuser.",
 							 &rp_apply_ddl, true, PGC_SIGHUP, 0, NULL, NULL, NULL);
-	DefineCustomEnumVariable(
-		"replp2p.ddl_lock",
-		"Which other nodes a schema change locks out, so that only one node at a "
-		"time changes the schema.",
-		"With all, a schema change fails if a member cannot be reached.", &rp_ddl_lock,
-		RP_DDL_LOCK_REACHABLE, ddl_lock_values, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomEnumVariable("replp2p.ddl_lock",
+							 "Whether a schema change needs the votes of a majority.",
+							 "With force it needs none. If another node changes the schema "
+							 "meanwhile, replication stops.",
+							 &rp_ddl_lock, RP_DDL_LOCK_MAJORITY, ddl_lock_values, PGC_SUSET, 0,
+							 ddl_lock_check, NULL, NULL);
 	DefineCustomIntVariable("replp2p.ddl_lock_timeout",
 							"Maximum time that a schema change waits for those of other nodes.",
 							NULL, &rp_ddl_lock_timeout_ms, rp_ddl_lock_timeout_ms, 0, 3600000,

@@ -97,7 +97,7 @@ extern int rp_minority_writes;
  * apply needs. 0 = never (sighup, default 30000).
  */
 extern int rp_blocker_timeout_ms;
-/* Which members must grant the schema lock, as an RpDdlLock (superuser, default reachable). */
+/* How a schema change gets its turn, as an RpDdlLock (superuser, default majority). */
 extern int rp_ddl_lock;
 /* Maximum time that a schema change waits for those of other nodes (any user, default 10000). */
 extern int rp_ddl_lock_timeout_ms;
@@ -141,12 +141,11 @@ typedef enum RpRejoinMode
 	RP_REJOIN_AUTO      /* also the node itself, at most once a day */
 } RpRejoinMode;
 
-/* Which members must grant the schema lock before a schema change. */
+/* How a schema change gets its turn. */
 typedef enum RpDdlLock
 {
-	RP_DDL_LOCK_OFF,       /* none */
-	RP_DDL_LOCK_REACHABLE, /* all members that this node can reach */
-	RP_DDL_LOCK_ALL        /* all members: fails if one is unreachable */
+	RP_DDL_LOCK_MAJORITY, /* by votes */
+	RP_DDL_LOCK_FORCE /* at once, at the risk of two nodes that change the schema concurrently */
 } RpDdlLock;
 
 /* Define all settings. Called by _PG_init. */

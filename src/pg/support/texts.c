@@ -77,18 +77,3 @@ rp_texts_contain(const List *sorted, const char *text)
 	return sorted != NIL && bsearch(text, list_head(sorted), list_length(sorted), sizeof(ListCell),
 									text_search) != NULL;
 }
-
-List *
-rp_texts_except(const List *texts, const List *others)
-{
-	const List *sorted = rp_texts_sorted(others);
-	List *rest = NIL;
-	const ListCell *cell;
-
-	foreach(cell, texts)
-	{
-		if (!rp_texts_contain(sorted, lfirst(cell)))
-			rest = lappend(rest, lfirst(cell));
-	}
-	return rest;
-}

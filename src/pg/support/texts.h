@@ -26,7 +26,5 @@ int rp_texts_compare(const ListCell *a, const ListCell *b);
 List *rp_texts_sorted(const List *texts);
 /* Return whether a result of rp_texts_sorted() contains a text. */
 bool rp_texts_contain(const List *sorted, const char *text);
-/* Return the C strings of a list that are not among the others, in their order. */
-List *rp_texts_except(const List *texts, const List *others);
 
 #endif /* RP_SUPPORT_TEXTS_H */

@@ -15,6 +15,7 @@
 #define RP_MEMBERSHIP_LOG "membership"
 #define RP_HANDLER_LOG "handler_changes"
 #define RP_SCHEMA_LOG "schema_log"
+#define RP_TURNS "turns"
 #define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
 /*

@@ -18,7 +18,7 @@
 #include "utils/snapmgr.h"
 
 #include "query/catalog.h"
-#include "schema/table_changes.h"
+#include "schema/late_rows/table_changes.h"
 #include "transfer/altered.h"
 #include "transfer/snapshot.h"
 

@@ -23,7 +23,7 @@
 
 #include "query/catalog.h"
 #include "query/role_power.h"
-#include "schema/password.h"
+#include "schema/roles/password.h"
 #include "sequences/divide.h"
 #include "transfer/lists.h"
 
@@ -64,8 +64,8 @@ static const char special_tables_sql[] = "SELECT * FROM replp2p._special_tables(
 static const char schema_changes_sql[] =
 	"SELECT to_json(l), encode(author_id, 'hex'), author_epoch, xid, number"
 	" FROM replp2p.schema_log l"
-	" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s WHERE s.state <> 'applied'"
-	"  AND (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid,"
+	" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s"
+	"  WHERE (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid,"
 	" l.number))"
 	" ORDER BY logical_time, began_at, number";
 

@@ -18,9 +18,9 @@ typedef struct RpConversion RpConversion;
 /*
  * Prepare the conversion of values from the type of the origin's column `sent` to the type of the
  * local column att, in CurrentMemoryContext. changes lists the column's later type changes in
- * order, as descriptions (char *) that schema/retype.c has written. Return NULL if the input
- * functions of att can read the values directly. That is the case if the type is unchanged, or the
- * sent type does not exist here.
+ * order, as descriptions (char *) that schema/late_rows/retype.c has written. Return NULL if the
+ * input functions of att can read the values directly. That is the case if the type is unchanged,
+ * or the sent type does not exist here.
  */
 RpConversion *rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute att);
 /*

@@ -6,7 +6,7 @@
  * labels or attributes under the same name. The expression would then compute something else
  * without an error. For example, an enum does not sort as its labels do.
  *
- * Called by schema/using.c and conversion.c.
+ * Called by schema/late_rows/using.c and conversion.c.
  */
 #include "postgres.h"
 

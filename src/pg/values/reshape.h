@@ -20,8 +20,8 @@ typedef struct RpShape RpShape;
 
 /*
  * Parse the description of a type change into an RpShape in CurrentMemoryContext. description is
- * the text form of a text[] that schema/retype.c has written. Return NULL if it does not begin with
- * RP_RESHAPE. Raises an ERROR if it is malformed.
+ * the text form of a text[] that schema/late_rows/retype.c has written. Return NULL if it does not
+ * begin with RP_RESHAPE. Raises an ERROR if it is malformed.
  */
 RpShape *rp_shape_of(const char *description);
 /*

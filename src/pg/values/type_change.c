@@ -2,9 +2,9 @@
  * type_change.c
  *	  Reads the description of how the type of a column was changed.
  *
- * schema/retype.c writes it, and has the format.
+ * schema/late_rows/retype.c writes it, and has the format.
  *
- * Called by conversion.c and schema/translation.c.
+ * Called by conversion.c and schema/late_rows/translation.c.
  */
 #include "postgres.h"
 

@@ -13,7 +13,7 @@
 
 /*
  * Special names in the description of a column's type change, which is a list of names and values
- * (schema/retype.c).
+ * (schema/late_rows/retype.c).
  *
  * RP_CHANGE_TIME is followed by the time of the command, and RP_CAST_CODE by
  * rp_cast_code_of_types(). RP_USING is followed by the USING expression, RP_USING_CODE by its
@@ -21,9 +21,10 @@
  * collations of its parameters, and RP_USING_ROLE by the name of its author. RP_USING_INPUT stands
  * for another column that the expression reads.
  *
- * schema/translation.c replaces each RP_USING_INPUT by an RP_USING_SOURCE, which says where the
- * value comes from. Its value is {type, number of the sent column, its type, its changes ...}. For
- * a column that the row did not have, it is {type, "", the value as an array or "", its changes
+ * schema/late_rows/translation.c replaces each RP_USING_INPUT by an RP_USING_SOURCE, which says
+ * where the value comes from. Its value is {type, number of the sent column, its type, its changes
+ * ...}. For a column that the row did not have, it is {type, "", the value as an array or "", its
+ * changes
  * ...}.
  */
 #define RP_CHANGE_TIME "=now"
@@ -44,7 +45,7 @@ typedef struct RpChangedType
 	bool stands_in; /* this is the text of a value whose type is gone or does not count */
 } RpChangedType;
 
-/* A type change, as schema/retype.c has written it. */
+/* A type change, as schema/late_rows/retype.c has written it. */
 typedef struct RpTypeChange
 {
 	RpShape *shape;     /* how the text of values has changed; if set, no other field is */
@@ -67,13 +68,13 @@ typedef struct RpTypeChange
 void rp_type_change_read(const char *description, Oid table, RpTypeChange *change);
 /*
  * Return whether a type change has a USING expression that calls a user-defined function.
- * description is the text that schema/retype.c has written for the change.
+ * description is the text that schema/late_rows/retype.c has written for the change.
  */
 bool rp_change_calls_functions(const char *description);
 /*
- * Split the description of a type change (schema/retype.c) into a list of alternating names and
- * values. Return NIL if it describes changed enum labels or attributes (reshape.h). Such a
- * description has no pairs, and its labels can be any text.
+ * Split the description of a type change (schema/late_rows/retype.c) into a list of alternating
+ * names and values. Return NIL if it describes changed enum labels or attributes (reshape.h). Such
+ * a description has no pairs, and its labels can be any text.
  */
 List *rp_change_pairs(const char *description);
 

@@ -102,7 +102,7 @@ typedef const RpTranslation *(*RpPassTranslate)(const P2pRelation *described,
 												const P2pVector *deps);
 /*
  * The callback that translates each table description when a log is read. The apply worker sets it
- * (schema/translate.c). If it is NULL, descriptions are used as they are.
+ * (schema/late_rows/translate.c). If it is NULL, descriptions are used as they are.
  */
 extern RpPassTranslate rp_pass_translate;
 

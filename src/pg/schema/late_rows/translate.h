@@ -1,0 +1,84 @@
+/*
+ * translate.h
+ *	  Converts changes of rows that were written under an earlier schema to the present form. Only
+ *	  the apply worker and the repair worker use this file.
+ */
+#ifndef RP_SCHEMA_LATE_ROWS_TRANSLATE_H
+#define RP_SCHEMA_LATE_ROWS_TRANSLATE_H
+
+#include "postgres.h"
+
+#include "p2p_vector.h"
+
+#include "node/shmem.h"
+#include "node/slot_version.h"
+#include "rows/relation.h"
+
+/*
+ * Prepare this process for converting rows that were written under an earlier schema. Call this
+ * once when the worker starts, before it reads any change log.
+ */
+void rp_translate_init(RpNode *node);
+
+/*
+ * Find and lock the local table for a table description in another node's transaction, and return
+ * its column map (see rp_relation_map()). The map accounts for the schema changes that the
+ * transaction, given by version and deps, had not seen.
+ *
+ * Returns NULL if the changes to the table must be skipped. That happens if one of those schema
+ * changes dropped the table, if the table is set aside, or if this node is a relay.
+ */
+RpRelationMap *rp_translate_map(const P2pRelation *described, const RpSlotVersion *version,
+								const P2pVector *deps, LOCKMODE lock, bool may_wait);
+
+/*
+ * Return a map like `map`, but for the table `partition`. Use this if a row now belongs to a
+ * different partition than the one that its transaction names. May wait for a lock. Returns NULL if
+ * the changes to the partition must be skipped, as rp_translate_map() does.
+ */
+RpRelationMap *rp_translate_map_to(const RpRelationMap *map, Oid partition,
+								   const RpSlotVersion *version, const P2pVector *deps);
+
+/* Return whether a transaction had not seen a change of a table (table_changes.h). */
+bool rp_translate_has_missed(Oid relation, char kind, const RpSlotVersion *version,
+							 const P2pVector *deps);
+/* Return the tables for which that is so. They may have been dropped since. */
+List *rp_translate_missed_tables(char kind, const RpSlotVersion *version, const P2pVector *deps);
+
+/*
+ * Return whether a column was set NOT NULL by a schema change that a transaction had not seen.
+ * version and deps describe the transaction. column is the column's name on this node.
+ */
+bool rp_translate_may_be_null(Oid relation, const char *column, const RpSlotVersion *version,
+							  const P2pVector *deps);
+
+/*
+ * Delete the rows of replp2p.table_changes once no row in an older form can arrive any more. Pass
+ * may_forget = false if the caller still needs them. Returns the monotonic time of the next call in
+ * microseconds, or 0 if the table is empty; the call is cheap then. Call this outside a
+ * transaction.
+ */
+int64 rp_translate_upkeep(bool may_forget);
+
+/*
+ * Load the row versions of rewritten tables from the change logs into the key index, unless that is
+ * done already. A rewrite gives the rows a new xmin, so the version index cannot find their
+ * versions. rp_translate_map() calls this function itself.
+ */
+void rp_translate_versions(void);
+
+/*
+ * Return the local table that rp_translate_map() would use, without a lock. Returns InvalidOid if
+ * there is none, or if it has another owner. The columns of `described` are not read.
+ */
+Oid rp_translate_table(const P2pRelation *described, const RpSlotVersion *version,
+					   const P2pVector *deps);
+
+/*
+ * Like rp_translate_map() for writing rows, without waiting. Also returns NULL if the transaction
+ * may have missed a schema change of the table.
+ */
+RpRelationMap *rp_translate_map_if_current(const P2pRelation *described,
+										   const RpSlotVersion *version, const P2pVector *deps);
+
+#endif /* RP_SCHEMA_LATE_ROWS_TRANSLATE_H */

@@ -1,0 +1,42 @@
+/*
+ * named_roles.h
+ *	  The roles that the text of a command names.
+ */
+#ifndef RP_SCHEMA_ROLES_NAMED_ROLES_H
+#define RP_SCHEMA_ROLES_NAMED_ROLES_H
+
+#include "postgres.h"
+
+#include "nodes/parsenodes.h"
+
+/*
+ * Return the existing roles that a command about roles alters, or whose memberships it changes, as
+ * a list of RoleSpec *. Returns NIL for other commands.
+ */
+List *rp_command_roles(Node *statement);
+
+/* Return whether the command drops or renames a role, so that another role can get its name. */
+bool rp_command_frees_role_name(const Node *statement);
+
+/* Return the name that CREATE ROLE or ALTER ROLE ... RENAME gives to a role; otherwise NULL. */
+char *rp_command_new_role_name(Node *statement);
+
+/*
+ * Return all roles that a command names, as a list of RoleSpec *: those of rp_command_roles(), a
+ * role's new name, grantees, owners, and so on.
+ */
+List *rp_command_named_roles(Node *statement);
+
+/*
+ * Return the RoleSpec nodes of the statement that say SESSION_USER. The list points into the
+ * statement, so the caller can modify the nodes.
+ */
+List *rp_command_session_users(Node *statement);
+
+/*
+ * Return those of rp_command_named_roles() whose power the command can make available to others.
+ * Only roles that merely get or lose a right are left out.
+ */
+List *rp_command_lending_roles(Node *statement);
+
+#endif /* RP_SCHEMA_ROLES_NAMED_ROLES_H */

@@ -1,0 +1,244 @@
+/*
+ * roles.c
+ *	  Commands about roles, and about the owner and the privileges of the database.
+ *
+ * A schema change runs as the role of the same name, and needs the same privileges on each node. So
+ * these commands travel like schema changes, if a client runs them in the database of a node.
+ *
+ * Both the sender and the receiver check whether the roles belong to the group
+ * (membership/adopted_roles.c). The origin sends no command about other roles, and a receiver
+ * refuses any command that would alter one.
+ *
+ * Settings of the database are not sent, because administrators use them for a single node. A join
+ * copies them once (join/roles.c). password.c keeps passwords out of the commands.
+ *
+ * Called by publish.c for commands of this node, and by run/ for commands of other
+ * nodes.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "access/xact.h"
+#include "commands/dbcommands.h"
+#include "miscadmin.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+
+#include "membership/adopted_roles.h"
+#include "query/catalog.h"
+#include "schema/command.h"
+#include "schema/roles/named_roles.h"
+#include "schema/roles/roles.h"
+
+/* The existing roles that a command alters, or whose members it changes. */
+typedef struct Named
+{
+	int adopted;
+	char *foreign;       /* the name of one that does not belong to the group, or NULL */
+	bool can_be_adopted; /* that one */
+} Named;
+
+static Named named_find(Node *statement);
+static void databases_touch(RpTouched *touched, Node *statement);
+static void rename_check(const RenameStmt *statement);
+static bool owns_replicated_table(Oid role);
+static void peers_admit(void);
+
+bool
+rp_roles_are_local(Node *statement)
+{
+	RpTouched touched = {0};
+
+	databases_touch(&touched, statement);
+	return (touched.local && !touched.permanent) || named_find(statement).foreign != NULL;
+}
+
+void
+rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
+{
+	Named named = named_find(statement);
+	bool is_ours = named.adopted > 0 || IsA(statement, CreateRoleStmt);
+
+	databases_touch(touched, statement);
+	if (rp_command_new_role_name(statement) != NULL)
+		touched->keys =
+			list_make1(psprintf("u:%s", quote_identifier(rp_command_new_role_name(statement))));
+	if (on_request || rp_command_is_about_database(statement) || touched->local)
+		return;
+	touched->permanent = is_ours && named.foreign == NULL;
+	touched->local = !touched->permanent;
+	/* a single membership with a foreign role is a matter of this server */
+	if (named.foreign != NULL && is_ours &&
+		!(IsA(statement, GrantRoleStmt) && list_length(rp_command_roles(statement)) == 2))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command for both replicated and local roles"),
+				errdetail("Role \"%s\" does not belong to the group.", named.foreign),
+				errhint("Use a command of its own for this role."));
+	if (touched->permanent && IsA(statement, RenameStmt))
+		rename_check((RenameStmt *) statement);
+	if (named.can_be_adopted && !IsA(statement, AlterRoleSetStmt))
+		ereport(NOTICE,
+				errmsg("this command is not replicated, because role \"%s\" does not belong to the "
+					   "group",
+					   named.foreign));
+}
+
+/* Return the role that a command names; InvalidOid for PUBLIC, and if it does not exist. */
+static Oid
+role_of(const RoleSpec *spec)
+{
+	return spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
+}
+
+/* Sort the roles that a command names. The server's own roles can get and give memberships. */
+static Named
+named_find(Node *statement)
+{
+	bool is_membership = IsA(statement, GrantRoleStmt) || IsA(statement, CreateRoleStmt);
+	Named named = {0};
+	ListCell *cell;
+
+	foreach(cell, rp_command_roles(statement))
+	{
+		Oid role = role_of(lfirst(cell));
+
+		if (!OidIsValid(role) || (role < FirstNormalObjectId && is_membership))
+			continue;
+		if (rp_role_is_adopted(role))
+			named.adopted++;
+		else
+		{
+			named.foreign = GetUserNameFromId(role, false);
+			named.can_be_adopted = role >= FirstNormalObjectId && !rp_role_is_for_peers(role);
+		}
+	}
+	return named;
+}
+
+/* Return where a command names databases: pointers to these names, char **. */
+static List *
+database_names(Node *statement)
+{
+	List *names = NIL;
+	ListCell *cell;
+
+	if (IsA(statement, AlterRoleSetStmt) && ((AlterRoleSetStmt *) statement)->database != NULL)
+		return list_make1(&((AlterRoleSetStmt *) statement)->database);
+	if (IsA(statement, AlterDatabaseSetStmt))
+		return list_make1(&((AlterDatabaseSetStmt *) statement)->dbname);
+	if (!rp_command_is_about_database(statement))
+		return NIL;
+	if (IsA(statement, AlterOwnerStmt))
+		return list_make1(&strVal(((AlterOwnerStmt *) statement)->object));
+	foreach(cell, castNode(GrantStmt, statement)->objects)
+		names = lappend(names, &strVal(lfirst(cell)));
+	return names;
+}
+
+/* Note whether the command is about this database, or about others. */
+static void
+databases_touch(RpTouched *touched, Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, database_names(statement))
+	{
+		if (strcmp(*(char **) lfirst(cell), get_database_name(MyDatabaseId)) != 0)
+			touched->local = true;
+		else if (rp_command_is_about_database(statement))
+			touched->permanent = true;
+	}
+}
+
+/*
+ * Check a role that is being renamed. Each change of a row names the owner of its table, including
+ * changes that are still in transit.
+ */
+static void
+rename_check(const RenameStmt *statement)
+{
+	if (owns_replicated_table(get_role_oid(statement->subname, false)))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot rename role \"%s\" while it owns replicated tables",
+					   statement->subname),
+				errdetail("Other nodes may be writing rows that name it as the owner of their "
+						  "table."),
+				errhint("Create a role with the new name, and use REASSIGN OWNED."));
+}
+
+static bool
+owns_replicated_table(Oid role)
+{
+	RpArg args[] = {rp_arg_oid(role)};
+
+	return rp_catalog_execute("SELECT FROM replp2p.tables t JOIN pg_class c ON c.oid = t.relation"
+							  " WHERE t.replicated AND c.relowner = $1 LIMIT 1",
+							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+bool
+rp_roles_concern_server(Node *statement)
+{
+	return rp_command_is_about_roles(statement) && database_names(statement) == NIL;
+}
+
+void
+rp_roles_localize(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, database_names(statement))
+		*(char **) lfirst(cell) = get_database_name(MyDatabaseId);
+}
+
+void
+rp_roles_guard(Node *statement)
+{
+	const char *created =
+		IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->role : NULL;
+	Oid existing = created != NULL ? get_role_oid(created, true) : InvalidOid;
+	Named named = named_find(statement);
+
+	if (OidIsValid(existing) && !rp_role_is_adopted(existing))
+		named.foreign = pstrdup(created);
+	if (named.foreign != NULL)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("role \"%s\" of this server does not belong to the group", named.foreign),
+				errdetail("Other databases may use it, so other nodes cannot alter it."),
+				errhint("If it is the same role, run: %s Otherwise call replp2p.skip_failed() for "
+						"the command.",
+						rp_role_adoption_command(named.foreign)));
+}
+
+void
+rp_roles_follow(Node *statement)
+{
+	const AlterRoleSetStmt *alter = (AlterRoleSetStmt *) statement;
+
+	CommandCounterIncrement();
+	if (IsA(statement, CreateRoleStmt))
+		rp_role_adopt(rp_node_current(), get_role_oid(((CreateRoleStmt *) statement)->role, false));
+	/* RESET ALL must not remove the setting that marks the role as adopted */
+	if (IsA(statement, AlterRoleSetStmt) && alter->role != NULL && alter->database != NULL &&
+		alter->setstmt->kind == VAR_RESET_ALL)
+		rp_role_adopt(rp_node_current(), get_rolespec_oid(alter->role, false));
+	if (rp_command_is_about_database(statement))
+		peers_admit();
+}
+
+/*
+ * Let the roles for peers connect, also after REVOKE CONNECT ... FROM PUBLIC. Each server has its
+ * own.
+ */
+static void
+peers_admit(void)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run("SELECT * FROM replp2p._peer_connect_command()", SPI_OK_SELECT, NULL, 0) > 0)
+		ExecuteGrantStmt(
+			castNode(GrantStmt, rp_command_parse(TextDatumGetCString(rp_column(0, 1)))->stmt));
+	rp_catalog_close(&catalog);
+}

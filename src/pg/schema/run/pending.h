@@ -1,0 +1,61 @@
+/*
+ * pending.h
+ *	  The work that commands of other nodes leave to processes of their own.
+ */
+#ifndef RP_SCHEMA_RUN_PENDING_H
+#define RP_SCHEMA_RUN_PENDING_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "schema/line.h"
+
+/* Let a schema worker fill line->to_build. Call this in the transaction that applies the command.
+ */
+void rp_pending_add(const RpSchemaLine *line);
+
+/* The same for a REFRESH. It replaces the earlier ones of its view that still wait. */
+void rp_pending_refresh(const RpSchemaLine *line);
+
+/* List a command that this node does not run, because of its settings. */
+void rp_pending_ignore(const RpSchemaLine *line);
+
+/*
+ * Claim a waiting command for this schema worker, and identify the command in *line. The command
+ * stays locked until rp_pending_release(). Returns false if no waiting command is free. Call this
+ * in a transaction.
+ */
+bool rp_pending_claim(RpSchemaLine *line);
+
+/* Release the lock that rp_pending_claim() or rp_pending_keep() has taken on a command. */
+void rp_pending_release(const RpSchemaLine *line);
+
+/*
+ * Lock a command from rp_pending_claim() again, after an abort has released the lock. Returns false
+ * if another process has claimed the command in the meantime.
+ */
+bool rp_pending_keep(const RpSchemaLine *line);
+
+/* Remove a command from the list, because its work is done or no longer needed. */
+void rp_pending_done(const RpSchemaLine *line);
+
+/* Record that an attempt has failed, and schedule the next one. */
+void rp_pending_failed(const RpSchemaLine *line, const ErrorData *error);
+
+/* Record the lock timeout of a command that stays claimed, and runs again when it can. */
+void rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error);
+
+/*
+ * Terminate the schema workers that may hold the lock for which apply has just waited in vain.
+ * slot: of the origin of its command. Their commands start again from the beginning after some
+ * seconds. Only the apply worker may call this.
+ */
+void rp_pending_yield(int slot);
+
+/*
+ * Start a schema worker for waiting commands. The apply worker calls this between transactions.
+ * Returns the monotonic time of the next call in microseconds, or 0 if no work is left.
+ */
+int64 rp_pending_upkeep(RpNode *node);
+
+#endif /* RP_SCHEMA_RUN_PENDING_H */

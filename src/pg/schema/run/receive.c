@@ -1,0 +1,400 @@
+/*
+ * receive.c
+ *	  Applies the schema changes of other nodes.
+ *
+ * A schema change is a row of replp2p.schema_log in order with the other changes of its
+ * transaction. Apply stores the row, and this file runs its command in the same local transaction.
+ * So the command, the rows around it and the replication progress commit together, and each command
+ * runs exactly once, even across a crash. Apply never combines this transaction with others in one
+ * local commit.
+ *
+ *	  it is no schema change			 unordered.c
+ *	  its origin had missed a command	 apply stops (seen.c)
+ *	  it succeeds						 what it did to tables is recorded (late_rows/)
+ *	  it leaves an index or view empty	 a process of its own fills that (pending.c)
+ *	  it fails, and its result is here	 it counts as done (definitions.c)
+ *	  it fails otherwise				 apply stops at its transaction, and retries
+ *
+ * Nothing passes a command that has failed. If older rows violate its constraints, the next attempt
+ * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
+ * partition (partitions.c). That is not done for rows of unlogged tables. Otherwise the view
+ * failed_changes shows the command until it succeeds, or until skip_failed() skips it.
+ *
+ * Called by apply/change.c and apply/apply.c.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "pgstat.h"
+#include "utils/backend_status.h"
+#include "utils/memutils.h"
+#include "utils/timestamp.h"
+
+#include "membership/adopted_roles.h"
+#include "node/blockers.h"
+#include "node/progress.h"
+#include "node/worker.h"
+#include "rights/owner.h"
+#include "schema/late_rows/duplicates.h"
+#include "schema/late_rows/partitions.h"
+#include "schema/late_rows/proofs.h"
+#include "schema/late_rows/relax.h"
+#include "schema/late_rows/rewrite.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/late_rows/unseen_rows.h"
+#include "schema/line.h"
+#include "schema/roles/generations.h"
+#include "schema/roles/roles.h"
+#include "schema/run/adapt.h"
+#include "schema/run/hindrances.h"
+#include "schema/run/pending.h"
+#include "schema/run/receive.h"
+#include "schema/run/run.h"
+#include "schema/run/seen.h"
+#include "schema/run/unordered.h"
+#include "schema/touched.h"
+#include "support/crashpoint.h"
+#include "support/own_lock.h"
+#include "support/settings.h"
+#include "wal/barrier.h"
+
+/* How to make a command succeed that older rows do not allow. */
+typedef enum Remedy
+{
+	NO_REMEDY = 0,
+	RELAX,    /* let its constraints hold for new rows only (relax.c) */
+	DISPLACE, /* displace rows that conflict (duplicates.c) */
+	MOVE      /* move rows to another partition (partitions.c) */
+} Remedy;
+
+/* A command that has failed in the last attempt of its transaction. */
+typedef struct Failed
+{
+	int32 number;               /* of the command in its transaction */
+	Remedy remedy;              /* for the next attempt */
+	bool is_lock;               /* it could not get a lock */
+	TimestampTz hindered_since; /* by temporary objects, or 0 */
+} Failed;
+
+/* One attempt to run a command. */
+typedef struct Attempt
+{
+	RpApplyTransaction *txn;
+	RpSchemaLine *line;
+	Remedy remedy;
+} Attempt;
+
+/* The failed commands of the transaction that apply is retrying. In TopMemoryContext. */
+static struct
+{
+	uint16 slot;
+	uint64 seq;
+	List *commands;
+	Failed *aborting; /* the one whose error has aborted the transaction, or NULL */
+} last;
+
+static void ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line);
+static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
+static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
+static void hint_add(void);
+static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode);
+static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
+static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
+
+void
+rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
+{
+	RpSchemaLine line;
+
+	Assert(rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
+	Assert(txn->opened == NIL);
+	rp_schema_line_read(row, &line);
+	if (!p2p_origin_equal(&line.author, &txn->version.dot.origin))
+		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("rejected a schema change"),
+				errdetail("Its author is not the node that published it."),
+				errhint("Check whether replp2p.schema_log was modified manually on the node that "
+						"published the change."));
+	if (rp_node_is_relay(txn->node))
+		return;
+	rp_progress_write_begin(txn->node);
+	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
+	rp_progress_write_end(txn->node);
+	if (line.kind == RP_COMMAND_LIST)
+		rp_commands_seen_required(txn, &line);
+	if (line.kind == RP_COMMAND_ORDERED)
+		ordered_apply(txn, &line);
+	else if (rp_apply_ddl || line.kind == RP_COMMAND_LIST)
+		rp_unordered_apply(txn, &line);
+	else
+		rp_pending_ignore(&line);
+	RP_CRASH_POINT("schema_after_command");
+}
+
+/* Run a schema change, unless this node leaves it to others. */
+static void
+ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
+{
+	Node *statement = line->raw->stmt;
+	const Failed *failed = failed_find(txn, line->number);
+
+	rp_generations_note(line);
+	if (!rp_apply_ddl ||
+		(!rp_replicate_roles && !line->on_request && rp_command_is_about_roles(statement)))
+	{
+		rp_pending_ignore(line);
+		return;
+	}
+	/* a client can be in a forced turn, and its commit would claim to have seen this command */
+	rp_own_lock(RP_LOCK_SCHEMA, RP_EXCLUSIVE);
+	rp_commands_seen_required(txn, line);
+	if ((rp_roles_concern_server(statement) && !rp_roles_are_our_task(txn->node, &line->author)) ||
+		!rp_generations_prune(line))
+		return;
+	command_try(txn, line, failed != NULL ? failed->remedy : NO_REMEDY);
+	if (OidIsValid(line->to_build))
+		rp_pending_add(line);
+}
+
+bool
+rp_schema_failure_explain(ErrorData *error)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	Failed *failed = last.aborting;
+	RpHindrance hindrance;
+	ListCell *cell;
+
+	last.aborting = NULL;
+	if (failed == NULL)
+		return false;
+	if (failed->is_lock)
+		rp_pending_yield(last.slot);
+	StartTransactionCommand();
+	hindrance = rp_hindrance_find(error);
+	if (hindrance.hint != NULL)
+		error->hint = MemoryContextStrdup(GetMemoryChunkContext(error), hindrance.hint);
+	/* a relaxed constraint would make later commands fail that rely on it */
+	if (hindrance.kind == RP_HINDRANCE_ROWS && failed->remedy != MOVE)
+		failed->remedy = NO_REMEDY;
+	if (hindrance.kind == RP_HINDRANCE_TEMPORARY && failed->hindered_since == 0)
+		failed->hindered_since = GetCurrentTimestamp();
+	foreach(cell, hindrance.sessions)
+		rp_blockers_temporary_wanted(lfirst_int(cell), failed->hindered_since);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	return hindrance.kind != RP_HINDRANCE_NONE;
+}
+
+/* Return what is remembered of a command's last attempt, or NULL. */
+static Failed *
+failed_find(const RpApplyTransaction *txn, int32 number)
+{
+	ListCell *cell;
+
+	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
+		return NULL;
+	foreach(cell, last.commands)
+	{
+		if (((Failed *) lfirst(cell))->number == number)
+			return lfirst(cell);
+	}
+	return NULL;
+}
+
+/* Remember the current error of a command for the next attempt. */
+static void
+failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
+{
+	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+	int sqlerrcode = geterrcode();
+	Failed *failed = failed_find(txn, line->number);
+
+	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
+	{
+		list_free_deep(last.commands);
+		last.commands = NIL;
+	}
+	last.slot = txn->slot_version.slot;
+	last.seq = txn->slot_version.seq;
+	if (failed == NULL)
+	{
+		failed = palloc0_object(Failed);
+		failed->number = line->number;
+		last.commands = lappend(last.commands, failed);
+	}
+	failed->is_lock =
+		sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE || sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
+	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
+		failed->remedy = remedy_for(failed, line, sqlerrcode);
+	last.aborting = failed;
+	MemoryContextSwitchTo(old);
+}
+
+/* Throw the current error with a hint, unless it has one. */
+static void
+hint_add(void)
+{
+	ErrorData *error;
+
+	MemoryContextSwitchTo(TopTransactionContext);
+	error = CopyErrorData();
+	if (error->hint != NULL || error->elevel != ERROR)
+		return;
+	FlushErrorState();
+	error->hint = pstrdup(rp_command_hint(error));
+	ReThrowError(error);
+}
+
+/* Choose what the next attempt does. A remedy that was tried does not help a second time. */
+static Remedy
+remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode)
+{
+	if (failed->remedy != NO_REMEDY)
+		return NO_REMEDY;
+	if (rp_duplicates_help(line->raw->stmt, sqlerrcode))
+		return DISPLACE;
+	if (rp_partitions_help(line->raw->stmt, sqlerrcode))
+		return MOVE;
+	return rp_relax_helps(line->raw->stmt, sqlerrcode) ? RELAX : NO_REMEDY;
+}
+
+/* Callback of rp_schema_line_complete(). */
+static void
+attempt_run(void *arg)
+{
+	const Attempt *attempt = arg;
+
+	rp_generations_check(attempt->line);
+	command_apply(attempt->txn, attempt->line, attempt->remedy);
+}
+
+/* Run a command. If it fails, remember that for the next attempt. */
+static void
+command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
+{
+	Attempt attempt = {txn, line, remedy};
+
+	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
+	PG_TRY();
+	{
+		rp_schema_line_complete(line, attempt_run, &attempt);
+	}
+	PG_CATCH();
+	{
+		pgstat_report_activity(STATE_IDLE, "");
+		if (geterrcode() != RP_CAPTURE_IS_LATE)
+		{
+			failed_note(txn, line);
+			hint_add();
+		}
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	pgstat_report_activity(STATE_IDLE, "");
+}
+
+/* Error context callback: name the command. */
+static void
+command_context(void *arg)
+{
+	errcontext("schema change \"%s\"", ((const RpSchemaLine *) arg)->command);
+}
+
+/* Note that this node owes values for the rows that it has written without these columns. */
+static void
+values_owe(RpApplyTransaction *txn, const List *columns)
+{
+	uint64 seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
+	const ListCell *cell;
+
+	foreach(cell, columns)
+	{
+		const RpColumn *column = lfirst(cell);
+		RpArg args[] = {rp_arg_oid(column->relation), rp_arg_int4(column->number),
+						rp_arg_int8((int64) seen)};
+
+		(void) rp_catalog_run("INSERT INTO replp2p.owed_values VALUES ($1, $2, $3)", SPI_OK_INSERT,
+							  args, lengthof(args));
+	}
+}
+
+/* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
+static RpUnseenRows
+unseen_rows_find(const RpSchemaLine *line, const List *narrowed)
+{
+	const Node *statement = line->raw->stmt;
+	bool has_names = IsA(statement, AlterTableStmt) || IsA(statement, AlterDomainStmt);
+	RpOwner before;
+	int level = has_names ? rp_circumstances_begin(&line->circumstances, NULL, &before) : 0;
+	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
+
+	if (has_names)
+		rp_circumstances_end(level, &before);
+	return unseen;
+}
+
+/* Run a command, and check the rows that the server has not. Returns what remains to be checked. */
+static RpUnseenRows
+command_run_checked(RpSchemaLine *line, RpTouched *touched, List **narrowed)
+{
+	CommandId before = GetCurrentCommandId(false);
+	RpUnseenRows unseen;
+
+	rp_schema_line_run(line, touched);
+	*narrowed = rp_narrowed_partitions(touched->inheriting);
+	unseen = unseen_rows_find(line, *narrowed);
+	rp_unseen_rows_refuse(unseen.by_check);
+	rp_proofs_check_bounds(*narrowed);
+	if (IsA(line->raw->stmt, AlterTableStmt))
+		rp_proofs_check_not_null(touched->relations, before);
+	rp_rewrite_refuse_local_rows(touched->unlogged);
+	return unseen;
+}
+
+/* Run the command, and record what it does to tables. */
+static void
+command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
+{
+	ErrorContextCallback callback = {error_context_stack, command_context, line};
+	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
+						   line->circumstances.settings, GetCurrentCommandId(false)};
+	List *volatile_columns;
+	RpTouched touched;
+	RpUnseenRows unseen;
+	RpTakenRows *taken = NULL;
+	List *keys = NIL;
+	RpCatalog catalog;
+
+	error_context_stack = &callback;
+	if (remedy == DISPLACE)
+	{
+		rp_duplicates_displace(txn, line);
+		/* its other constraints would miss these rows */
+		unseen = unseen_rows_find(line, NIL);
+		if (IsA(line->raw->stmt, AlterTableStmt) &&
+			(unseen.by_check != NIL || unseen.by_value != NIL))
+			remedy = RELAX;
+	}
+	if (remedy == MOVE)
+		taken = rp_partition_rows_take(line);
+	if (remedy == RELAX)
+		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
+								rp_command_table(line->raw->stmt, &line->circumstances,
+												 AccessExclusiveLock));
+	unseen = command_run_checked(line, &touched, &done.narrowed);
+	rp_relax_end(line->raw->stmt, &touched);
+	if (remedy == RELAX)
+		rp_relax_note(&touched, keys);
+	if (remedy == MOVE)
+		rp_partition_rows_put(txn, taken);
+	rp_catalog_open(&catalog);
+	done.relations = touched.relations;
+	done.schemas = touched.schemas;
+	done.began_at = line->circumstances.began_at;
+	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values,
+								 &volatile_columns);
+	values_owe(txn, volatile_columns);
+	rp_catalog_close(&catalog);
+	rp_unseen_rows_check(unseen.by_value);
+	error_context_stack = callback.previous;
+}

@@ -1,0 +1,405 @@
+/*
+ * run.c
+ *	  Runs a command that another node has sent, as the role that ran it there.
+ *
+ * Code that the command calls cannot switch back to the superuser that owns the process
+ * (rights/command_role.h). Scripts of extensions may leave state in the session, since some use
+ * temporary tables. They are trusted because this server's administrator has installed them. But a
+ * script can fire triggers of the role, so whatever these defer to the commit is finished earlier
+ * (rp_role_finish()).
+ *
+ * The command sees the now() of the transaction that ran it first, so a default such as now() gives
+ * existing rows the same value everywhere.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/relation.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_index.h"
+#include "commands/tablecmds.h"
+#include "miscadmin.h"
+#include "parser/parse_utilcmd.h"
+#include "storage/bufmgr.h"
+#include "storage/proc.h"
+#include "tcop/dest.h"
+#include "tcop/tcopprot.h"
+#include "tcop/utility.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "node/blockers.h"
+#include "query/catalog.h"
+#include "query/old_holders.h"
+#include "rights/command_role.h"
+#include "rights/owner.h"
+#include "schema/bindings.h"
+#include "schema/command.h"
+#include "schema/definitions.h"
+#include "schema/roles/generations.h"
+#include "schema/roles/role_setting.h"
+#include "schema/roles/roles.h"
+#include "schema/run/hindrances.h"
+#include "schema/run/run.h"
+#include "schema/stored_settings.h"
+#include "server/compat_indexes.h"
+#include "server/compat_version.h"
+#include "server/now.h"
+#include "support/attempt.h"
+
+/*
+ * How long a command waits for a table lock. Then its transaction is rolled back, and retried
+ * later.
+ */
+#define LOCK_TIMEOUT_MS 1000
+
+/* Size of a table, in pages, from which a separate process builds a plain index: 32 MB. */
+#define LARGE_TABLE 4096
+
+/*
+ * Enter an index into the catalog without building it. Commands that follow see it, and can rename
+ * a column of it, for example. Until it is built, nobody uses it or inserts into it.
+ */
+static Oid
+index_enter(const char *text, IndexStmt *statement)
+{
+	Oid table = RangeVarGetRelidExtended(statement->relation, ShareLock, 0,
+										 RangeVarCallbackOwnsRelation, NULL);
+	IndexStmt *index = transformIndexStmt(table, copyObject(statement), text);
+	Relation catalog;
+	HeapTuple tuple;
+	Oid id;
+
+	index->concurrent = false;
+	id = rp_index_define_empty(table, index).objectId;
+	if (!OidIsValid(id))
+		return id; /* IF NOT EXISTS, and the index exists */
+	CommandCounterIncrement();
+	catalog = table_open(IndexRelationId, RowExclusiveLock);
+	tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(id));
+	((Form_pg_index) GETSTRUCT(tuple))->indisvalid = false;
+	((Form_pg_index) GETSTRUCT(tuple))->indisready = false;
+	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
+	table_close(catalog, RowExclusiveLock);
+	CacheInvalidateRelcacheByRelid(table);
+	return id;
+}
+
+/*
+ * Return whether a separate process builds an index later. It does if the origin built the index
+ * concurrently, if the build takes long, or if the index runs functions of a role that is not a
+ * superuser. No row depends on an index that is not unique. A unique one of an unlogged table is
+ * built at once, so that its duplicates are reported before a constraint needs it.
+ */
+static bool
+is_built_later(const IndexStmt *statement)
+{
+	bool has_code = statement->whereClause != NULL;
+	Relation table;
+	bool large;
+	ListCell *cell;
+
+	if (statement->concurrent)
+		return !statement->unique ||
+			   get_rel_persistence(RangeVarGetRelid(statement->relation, AccessShareLock, false)) !=
+				   RELPERSISTENCE_UNLOGGED;
+	if (statement->unique || statement->excludeOpNames != NIL)
+		return false;
+	table = relation_openrv(statement->relation, AccessShareLock);
+	large = table->rd_rel->relkind == RELKIND_RELATION &&
+			RelationGetNumberOfBlocks(table) > LARGE_TABLE;
+	foreach(cell, statement->indexParams)
+		has_code |= ((IndexElem *) lfirst(cell))->expr != NULL;
+	has_code &= table->rd_rel->relkind == RELKIND_RELATION && !superuser();
+	relation_close(table, AccessShareLock);
+	return large || has_code;
+}
+
+/* Return the name of the index that a part of ALTER TABLE or ALTER INDEX makes use of, or NULL. */
+static const char *
+used_index(const AlterTableStmt *statement, const AlterTableCmd *part)
+{
+	switch (part->subtype)
+	{
+		case AT_AttachPartition:
+			return statement->objtype == OBJECT_INDEX ? ((PartitionCmd *) part->def)->name->relname
+													  : NULL;
+		case AT_AddConstraint:
+			return castNode(Constraint, part->def)->indexname;
+		case AT_ReplicaIdentity:
+			return ((ReplicaIdentityStmt *) part->def)->name;
+		default:
+			return NULL;
+	}
+}
+
+/*
+ * ERROR if the command uses an index that is not built yet. Without this, the command would take
+ * the lock of the table from the process that builds it, again and again. And the index of a
+ * partitioned table would never become valid.
+ */
+static void
+used_indexes_check(const AlterTableStmt *statement)
+{
+	Oid relation = RangeVarGetRelid(statement->relation, NoLock, true);
+	ListCell *cell;
+
+	foreach(cell, statement->cmds)
+	{
+		const char *name = used_index(statement, lfirst(cell));
+		Oid index =
+			name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
+		const char *cause;
+
+		/* a partitioned index is never built; it is invalid until all partitions have theirs */
+		if (get_rel_relkind(index) != RELKIND_INDEX || get_index_isvalid(index))
+			continue;
+		cause = rp_blockers_builds_wanted();
+		ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+				errmsg("index \"%s\" is not built yet%s", name, cause),
+				errhint("The command runs automatically when it is. "
+						"pg_stat_progress_create_index shows the progress."));
+	}
+}
+
+/* Return the name of the materialized view that the statement creates and fills, or NULL. */
+static IntoClause *
+filled_view(Node *statement)
+{
+	CreateTableAsStmt *create =
+		IsA(statement, CreateTableAsStmt) ? (CreateTableAsStmt *) statement : NULL;
+
+	return create != NULL && create->objtype == OBJECT_MATVIEW && !create->into->skipData
+			   ? create->into
+			   : NULL;
+}
+
+/*
+ * Analyze a command, and pass it to the server like one that a client sends. Return the index or
+ * materialized view that remains to be filled: a query can take long, and apply has other things to
+ * do.
+ */
+static Oid
+statement_process(const char *text, RawStmt *raw)
+{
+	List *queries = pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL);
+	Query *query = linitial_node(Query, queries);
+	PlannedStmt *planned = makeNode(PlannedStmt);
+	IntoClause *view;
+	Node *settings;
+
+	Assert(query->commandType == CMD_UTILITY);
+	if (rp_role_setting_run(query->utilityStmt))
+		return InvalidOid;
+	if (IsA(query->utilityStmt, CreateFunctionStmt))
+		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
+	settings = rp_role_setting_split(query->utilityStmt);
+	if (IsA(query->utilityStmt, AlterTableStmt))
+		used_indexes_check((AlterTableStmt *) query->utilityStmt);
+	if (IsA(query->utilityStmt, IndexStmt))
+	{
+		if (is_built_later((IndexStmt *) query->utilityStmt))
+			return index_enter(text, (IndexStmt *) query->utilityStmt);
+		((IndexStmt *) query->utilityStmt)->concurrent = false;
+	}
+	view = filled_view(query->utilityStmt);
+	if (view != NULL)
+		view->skipData = true;
+	planned->commandType = CMD_UTILITY;
+	planned->canSetTag = true;
+	planned->utilityStmt = query->utilityStmt;
+	planned->stmt_location = query->stmt_location;
+	planned->stmt_len = query->stmt_len;
+	ProcessUtility(planned, text, false, PROCESS_UTILITY_QUERY, NULL, NULL, None_Receiver, NULL);
+	if (settings != NULL)
+	{
+		CommandCounterIncrement();
+		(void) rp_role_setting_run(settings);
+	}
+	return view != NULL ? RangeVarGetRelid(view->rel, NoLock, true) : InvalidOid;
+}
+
+const Node *rp_command_running = NULL;
+
+/* Run a command. Returns the index or materialized view that remains to be filled, if any. */
+static Oid
+command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances)
+{
+	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
+	TimestampTz statement = GetCurrentStatementStartTimestamp();
+	Oid role = rp_circumstances_role(circumstances);
+	bool is_script = rp_command_runs_script(raw->stmt);
+	Oid to_build = InvalidOid;
+	int settings_level;
+	RpOwner before;
+
+	Assert(IsTransactionState());
+	Assert(rp_command_running == NULL);
+	rp_stored_settings_load(raw->stmt, role);
+	rp_role_begin(role, !is_script, &before);
+	/* stays when statements on our own tables interrupt the command */
+	settings_level = NewGUCNestLevel();
+	rp_circumstances_set(circumstances, raw->stmt, false);
+	(void) set_config_option("lock_timeout",
+							 psprintf("%d", rp_old_holders_timeout_ms(LOCK_TIMEOUT_MS)),
+							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
+	CommandCounterIncrement();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	PG_TRY();
+	{
+		rp_now_set(circumstances->began_at, circumstances->began_at);
+		rp_command_running = raw->stmt;
+		rp_roles_guard(raw->stmt);
+		to_build = statement_process(text, raw);
+		rp_roles_follow(raw->stmt);
+		if (is_script)
+			rp_role_finish();
+	}
+	PG_FINALLY();
+	{
+		rp_now_set(transaction, statement);
+		rp_command_running = NULL;
+	}
+	PG_END_TRY();
+	PopActiveSnapshot();
+	CommandCounterIncrement();
+	AtEOXact_GUC(false, settings_level);
+	rp_owner_end(&before);
+	return to_build;
+}
+
+/* Let REVOKE and DROP OWNED ignore the roles that this node lacks. These have nothing here. */
+static void
+missing_roles_remove(Node *statement)
+{
+	List **roles;
+	ListCell *cell;
+
+	if (IsA(statement, DropOwnedStmt))
+		roles = &((DropOwnedStmt *) statement)->roles;
+	else if (IsA(statement, GrantStmt) && !((GrantStmt *) statement)->is_grant)
+		roles = &((GrantStmt *) statement)->grantees;
+	else
+		return;
+	foreach(cell, *roles)
+	{
+		const RoleSpec *role = lfirst_node(RoleSpec, cell);
+
+		if (role->roletype == ROLESPEC_CSTRING && !OidIsValid(get_role_oid(role->rolename, true)))
+			*roles = foreach_delete_current(*roles, cell);
+	}
+}
+
+/*
+ * CREATE OR REPLACE does not change the owner of a function or view. ERROR if the owner here
+ * differs from the owner on the origin: the object would run with the wrong role's rights, and that
+ * role could change it again.
+ */
+static void
+owner_check(const RpSchemaLine *line, const RpTouched *touched)
+{
+	Oid owner = line->owner[0] != '\0' ? rp_touched_owner(touched) : InvalidOid;
+
+	if (OidIsValid(owner) && strcmp(GetUserNameFromId(owner, false), line->owner) != 0)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("what the command replaces belongs to role \"%s\" here, and to \"%s\" on "
+					   "the other node",
+					   GetUserNameFromId(owner, false), line->owner),
+				errhint("Give the object to the same role with ALTER ... "
+						"OWNER TO; or set replp2p.replicate_ddl to \"off\", and drop it on this "
+						"node only. The command is then run automatically."));
+}
+
+/* Run the command, and record the objects that it touches. */
+static void
+command_watch(RpSchemaLine *line, RpTouched *touched)
+{
+	RpOwner before;
+	int level;
+
+	/* the names depend on search_path, and "$user" there on the role */
+	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
+	rp_touched_begin(touched, line->raw->stmt);
+	rp_circumstances_end(level, &before);
+	(void) rp_touched_watch(touched);
+	line->to_build = command_run(line->command, line->raw, &line->circumstances);
+}
+
+void
+rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
+{
+	RpTouched *watched;
+	CommandId first;
+
+	missing_roles_remove(line->raw->stmt);
+	first = GetCurrentCommandId(false);
+	watched = rp_touched_watch(NULL);
+	PG_TRY();
+	{
+		command_watch(line, touched);
+	}
+	PG_CATCH();
+	{
+		(void) rp_touched_watch(watched);
+		rp_hindrance_note(line);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+	(void) rp_touched_watch(watched);
+	owner_check(line, touched);
+	rp_bindings_check(line->bindings, line->command, touched, first);
+	rp_generation_mark(line);
+}
+
+static void
+login_revoke(void *arg)
+{
+	const RpSchemaLine *line = arg;
+
+	(void) command_run(line->command, rp_command_parse(line->command), &line->circumstances);
+}
+
+void
+rp_schema_line_revoke_logins(const RpSchemaLine *line)
+{
+	const DropRoleStmt *drop = (const DropRoleStmt *) line->raw->stmt;
+	const ListCell *cell;
+
+	foreach(cell, IsA(drop, DropRoleStmt) ? drop->roles : NIL)
+	{
+		const char *name = lfirst_node(RoleSpec, cell)->rolename;
+		RpSchemaLine alter = *line;
+
+		if (name == NULL) /* the server drops only roles that are given by name */
+			continue;
+		alter.command = psprintf("ALTER ROLE %s NOLOGIN", quote_identifier(name));
+		(void) rp_attempt_if(login_revoke, &alter, rp_is_no_cancellation);
+	}
+}
+
+bool
+rp_schema_line_has_result(const RpSchemaLine *line)
+{
+	/* a role that is still to be dropped can look like its successor */
+	return rp_definitions_are_here(line->definitions) && !rp_generations_are_awaited(line);
+}
+
+void
+rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
+{
+	Oid to_build = line->to_build;
+
+	if (!rp_schema_line_has_result(line))
+		run(arg);
+	else if (!rp_attempt(run, arg))
+		line->to_build = to_build;
+}

@@ -1,0 +1,193 @@
+/*
+ * outgoing.c
+ *	  Writes the row of replp2p.schema_log for a schema change of this node.
+ *
+ * The row has all that another node needs to run the command with the same meaning; line.c reads
+ * it. publish.c decides whether and when a command is sent.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_type.h"
+#include "executor/spi.h"
+#include "mb/pg_wchar.h"
+#include "miscadmin.h"
+#include "utils/lsyscache.h"
+
+#include "capture/value_sender.h"
+#include "query/catalog.h"
+#include "query/pinned_name.h"
+#include "schema/command.h"
+#include "schema/computed_bounds.h"
+#include "schema/definitions.h"
+#include "schema/late_rows/proofs.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/roles/generations.h"
+#include "schema/send/outgoing.h"
+#include "schema/turn/lock.h"
+#include "support/pinned_settings.h"
+#include "support/texts.h"
+
+/* The row of a command must be small enough to be sent. */
+#define MAX_COMMAND_BYTES (256 * 1024 * 1024)
+
+static int inserted = 0; /* rows, in the current transaction */
+
+/* ERROR if other nodes would reject a text. The server does not check the options of a client. */
+static void
+encoding_check(const RpArg *arg)
+{
+	Oid output;
+	bool is_varlena;
+	const char *text;
+
+	getTypeOutputInfo(arg->type, &output, &is_varlena);
+	text = OidOutputFunctionCall(output, arg->value);
+	if (!pg_verifymbstr(text, (int) strlen(text), true))
+		ereport(ERROR, errcode(ERRCODE_CHARACTER_NOT_IN_REPERTOIRE),
+				errmsg("cannot replicate a command with bytes that are invalid in encoding \"%s\"",
+					   GetDatabaseEncodingName()),
+				errhint(
+					"Check the command, and the settings with which the client has connected."));
+}
+
+/* Return the definitions by which another node can tell that it has the result already. */
+static Datum
+definitions_of(const RpOutgoing *command)
+{
+	Node *statement = command->statement;
+	bool repeats = command->touched.repeats || IsA(statement, RenameStmt) ||
+				   IsA(statement, AlterObjectSchemaStmt) || IsA(statement, AlterEnumStmt);
+
+	return rp_definitions(rp_texts_array(
+		repeats && !rp_command_has_hidden_result(statement) ? command->touched.keys : NIL));
+}
+
+/*
+ * Return whether a command is one of those that applications run all day, and that change neither a
+ * table nor its rows. After a failover, these must not keep unsent writes from being published.
+ */
+static bool
+spares_rows(const RpOutgoing *command)
+{
+	const Node *statement = command->statement;
+
+	return command->kind == RP_COMMAND_RAISE || IsA(statement, AlterRoleStmt) ||
+		   IsA(statement, AlterRoleSetStmt) ||
+		   (IsA(statement, RefreshMatViewStmt) &&
+			!((const RefreshMatViewStmt *) statement)->skipData);
+}
+
+/* Insert the row of a command. Returns false if this database is no node. */
+static bool
+row_insert(const RpOutgoing *command, const RpSchemaLine *line)
+{
+	static RpStatement insert = {
+		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
+		" settings, began_at, kind, relation_schema, relation_name, definitions, added_values,"
+		" index_name, on_request, role_power, owner_name, verifier, spares_rows, generations,"
+		" stored_values, bindings, logical_time, named_powers)"
+		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
+		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
+		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
+		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
+			"a.oid") ") FROM pg_authid a"
+					 "  WHERE $17 ? rolname AND rolname <> $3)"
+					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
+		SPI_OK_INSERT_RETURNING};
+	const RpTouched *touched = &command->touched;
+	Oid relation = command->relation;
+	Oid owner = OidIsValid(relation) ? rp_table_owner(relation) : command->owner;
+	RpArg args[] = {
+		rp_arg_int4(line->number),
+		rp_arg_text(line->command),
+		rp_arg_name(line->circumstances.role),
+		{TEXTARRAYOID, command->settings, false},
+		rp_arg_time(GetCurrentTransactionStartTimestamp()),
+		rp_arg_char((char) command->kind),
+		rp_arg_name(OidIsValid(relation) ? get_namespace_name(get_rel_namespace(relation)) : ""),
+		rp_arg_name(OidIsValid(relation) ? get_rel_name(relation) : ""),
+		{JSONBOID, definitions_of(command), false},
+		{TEXTARRAYOID, line->added_values, false},
+		rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
+		rp_arg_bool(line->on_request),
+		rp_arg_int4(command->power),
+		rp_arg_name(OidIsValid(owner) ? GetUserNameFromId(owner, false) : ""),
+		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
+		rp_arg_bool(spares_rows(command)),
+		{JSONBOID, line->generations, false},
+		{TEXTARRAYOID, command->stored_values, false},
+		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
+		 false},
+	};
+
+	for (size_t i = 0; i < lengthof(args); i++)
+		encoding_check(&args[i]);
+	return rp_statement_run(&insert, args, lengthof(args)) > 0;
+}
+
+void
+rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
+{
+	const RpTouched *touched = &command->touched;
+	RawStmt raw = {T_RawStmt, command->statement};
+	RpSchemaLine line = {.raw = &raw,
+						 .command = unconstify(char *, text),
+						 .number = ++inserted,
+						 .on_request = on_request,
+						 .generations = command->generations};
+	RpTableCommand done = {command->statement,
+						   command->role,
+						   command->settings,
+						   command->before,
+						   touched->relations,
+						   touched->schemas,
+						   GetCurrentTransactionStartTimestamp(),
+						   rp_narrowed_partitions(touched->inheriting)};
+	List *volatile_columns;
+	ListCell *cell;
+	RpCatalog catalog;
+
+	if (strlen(text) > MAX_COMMAND_BYTES)
+		ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				errmsg("this command is too large to be replicated"),
+				errhint("Use shorter commands."));
+	if (command->kind == RP_COMMAND_ORDERED || command->kind == RP_COMMAND_LIST)
+		rp_schema_turn_use();
+	if (OidIsValid(command->relation))
+		(void) rp_name_pin(command->relation);
+	strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
+	if (line.generations == (Datum) 0)
+		line.generations = rp_generations_of(command->statement, line.circumstances.role);
+	if (rp_computes_bounds(command->statement))
+		command->stored_values = rp_computed_bounds(command->statement, touched->inheriting);
+	if (command->stored_values == (Datum) 0)
+		command->stored_values = rp_texts_array(NIL);
+	rp_catalog_open(&catalog);
+	/* values and definitions must have the same text as in the apply worker */
+	rp_pinned_settings_lend();
+	rp_setting_lend("quote_all_identifiers", "off");
+	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
+	if (row_insert(command, &line))
+	{
+		rp_schema_line_identify(&line, 0);
+		rp_generations_end(&line);
+		rp_generation_mark(&line);
+	}
+	foreach(cell, volatile_columns)
+		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
+						   ((RpColumn *) lfirst(cell))->number);
+	rp_catalog_close(&catalog);
+}
+
+int
+rp_outgoing_count(void)
+{
+	return inserted;
+}
+
+void
+rp_outgoing_reset(void)
+{
+	inserted = 0;
+}

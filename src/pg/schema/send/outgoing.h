@@ -1,0 +1,64 @@
+/*
+ * outgoing.h
+ *	  A schema change of this node, and its row in replp2p.schema_log.
+ */
+#ifndef RP_SCHEMA_SEND_OUTGOING_H
+#define RP_SCHEMA_SEND_OUTGOING_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "query/role_power.h"
+#include "schema/command.h"
+#include "schema/send/effect.h"
+#include "schema/touched.h"
+#include "schema/turn/lock.h"
+
+/* A schema change that is running in this process. */
+typedef struct RpOutgoing
+{
+	struct RpOutgoing *outer; /* the enclosing command, or NULL */
+	RpNode *node;             /* NULL: the node of this database is just being started */
+	Node *statement;
+	RpCommandKind kind;
+	Oid relation; /* of a command that is not ordered; otherwise InvalidOid */
+	char *text;
+	int location;         /* of the text in the client's string */
+	const char *verifier; /* of the password that it sets, or NULL */
+	CommandId before;     /* the transaction's command id when it began */
+	RpTouched touched;
+	Datum bindings; /* from rp_bindings_find() */
+	bool idle;      /* it changes nothing: if_exists.c */
+	bool published;
+	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
+	int sent_at;           /* touched.naccesses at that time, or 0 */
+	RpEffect effect;
+	RpSchemaLockMode lock_mode;
+	bool has_locked; /* it has taken the schema lock, and releases it if nothing is sent */
+	bool had_turn;   /* its transaction was in the turn before */
+	bool lacks_turn; /* it has waited in vain, and runs because it may change nothing */
+	int sent_before; /* rows that the transaction had inserted */
+	Oid owner;       /* as in RpSchemaLine, or InvalidOid */
+	/* only with CONCURRENTLY: the schema of its relation, and RpSchemaState.schema_changes */
+	Oid schema;
+	char *schema_name;
+	uint64 schema_changes;
+	/* as they were when it began, because code that it calls may run as somebody else */
+	Oid role;
+	RpPower power;    /* the command can take it away */
+	bool may_be_sent; /* it can be about replicated objects */
+	bool node_sends;  /* when the command began; otherwise it is not checked, and cannot be sent */
+	Datum settings;
+	Datum stored_values; /* or 0: there are none */
+	Datum generations;   /* only of a command about roles, which can change them */
+	Oid table_schema;    /* in which CREATE TABLE AS has announced its table, or InvalidOid */
+} RpOutgoing;
+
+/* Insert the row of a command. on_request says that replicate_ddl() has sent it. */
+void rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request);
+/* Return how many rows this transaction has inserted, including those that were rolled back. */
+int rp_outgoing_count(void);
+/* Call this at the end of a transaction. */
+void rp_outgoing_reset(void);
+
+#endif /* RP_SCHEMA_SEND_OUTGOING_H */

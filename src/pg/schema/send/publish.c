@@ -1,0 +1,700 @@
+/*
+ * publish.c
+ *	  Sends the schema changes of this node to the others.
+ *
+ * A hook sees every utility statement exactly once, whether a client sends it alone or among others
+ * in one string, or a function or DO block runs it. Statements that are part of another one, such
+ * as the sequence of a serial column, are skipped, and so are those in the script of an extension:
+ * only the outer statement is sent.
+ *
+ * A schema change first takes the schema lock (turn/lock.c), and only then looks at the catalogs.
+ * So it sees all earlier schema changes of the group, and no other one can come between it and its
+ * commit.
+ *
+ * When a schema change has succeeded, and has touched something that the other nodes have, too, the
+ * same transaction inserts a row into replp2p.schema_log. Capture sends it in order with the other
+ * changes of the transaction, and receive.c runs the command on the other nodes. So a transaction
+ * that creates a table and fills it arrives in this order.
+ *
+ * These cases differ:
+ *
+ *	  CREATE TABLE AS		 A plain CREATE TABLE is sent before the statement runs (table_as.c).
+ *	  event triggers		 may run further commands for an object that a command has just created.
+ *							 So what that command has done is sent before them.
+ *	  CONCURRENTLY			 It commits in between, and keeps only the turn (concurrently.c).
+ *	  CLUSTER				 Only the mark of the index is sent (clustered.c).
+ *	  extensions			 Their scripts also write to their tables, and run on each node. So
+ *							 these rows are not sent.
+ *
+ * A transaction without schema changes costs one check of the kind of each utility statement.
+ */
+#include "postgres.h"
+
+#include "access/parallel.h"
+#include "access/transam.h"
+#include "access/xact.h"
+#include "catalog/index.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_proc.h"
+#include "commands/extension.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "parser/analyze.h"
+#include "replication/origin.h"
+#include "tcop/utility.h"
+#include "utils/array.h"
+#include "utils/builtins.h"
+#include "utils/fmgroids.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+#include "utils/snapmgr.h"
+
+#include "membership/write_refusal.h"
+#include "node/local_node.h"
+#include "node/schema_state.h"
+#include "node/shmem.h"
+#include "node/worker.h"
+#include "query/catalog.h"
+#include "query/sql_command.h"
+#include "rights/calls.h"
+#include "schema/bindings.h"
+#include "schema/circumstances.h"
+#include "schema/command.h"
+#include "schema/late_rows/relax.h"
+#include "schema/late_rows/rewrite.h"
+#include "schema/late_rows/table_changes.h"
+#include "schema/roles/generations.h"
+#include "schema/roles/named_roles.h"
+#include "schema/roles/password.h"
+#include "schema/roles/roles.h"
+#include "schema/send/clustered.h"
+#include "schema/send/concurrently.h"
+#include "schema/send/early_commands.h"
+#include "schema/send/effect.h"
+#include "schema/send/if_exists.h"
+#include "schema/send/key_index.h"
+#include "schema/send/local_commands.h"
+#include "schema/send/outgoing.h"
+#include "schema/send/publish.h"
+#include "schema/send/query_watch.h"
+#include "schema/send/raises.h"
+#include "schema/send/refusals.h"
+#include "schema/send/repack_commands.h"
+#include "schema/send/table_as.h"
+#include "schema/stored_settings.h"
+#include "schema/touched.h"
+#include "schema/turn/holder.h"
+#include "support/settings.h"
+#include "support/texts.h"
+
+static RpOutgoing *current = NULL;
+static bool send_all = false;         /* the next command is sent whatever it is */
+static bool changes_catalogs = false; /* the current transaction has run a schema change */
+
+static void statement_publish(RpUtilityCall *call);
+static void command_begin(RpOutgoing *command);
+static RpSchemaLockMode lock_mode_of(const RpOutgoing *command);
+static void command_lock(RpOutgoing *command);
+static void view_reanalyze(RpUtilityCall *call, RpOutgoing *command);
+static void command_end(RpOutgoing *command);
+static void mark_publish(RpNode *node, Oid index);
+static void statement_run(const RpUtilityCall *call);
+static void touched_begin(RpOutgoing *command);
+static bool node_sends(RpNode *node);
+static bool is_replicated(Node *statement);
+static bool is_before_group(void);
+static bool is_sent(Node *statement, RpNode **node);
+static void session_user_check(const RpOutgoing *command);
+static char *statement_text(const PlannedStmt *pstmt, const char *query);
+static void command_publish(RpOutgoing *command);
+static void outer_publish(RpOutgoing *command);
+static void table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create);
+static bool is_node(const RpOutgoing *command);
+
+void
+rp_publish_utility(RpUtilityCall *call)
+{
+	Node *statement = call->planned->utilityStmt;
+	bool is_early;
+
+	changes_catalogs |=
+		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
+	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
+		rp_refuse_reindex((ReindexStmt *) statement);
+	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
+		rp_publish_is_on())
+		rp_refuse_explained(rp_command_explained(statement));
+	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_replicated(statement))
+	{
+		statement_run(call);
+		return;
+	}
+	is_early = is_before_group();
+	if (is_early)
+		rp_early_command_note();
+	statement_publish(call);
+	if (is_early) /* CONCURRENTLY ends in another transaction */
+		rp_early_command_note();
+}
+
+/* Run a statement of a kind that is replicated, and send it if the node's state allows that. */
+static void
+statement_publish(RpUtilityCall *call)
+{
+	RpOutgoing command = {0};
+	RpTouched *watched;
+	Node *statement = call->planned->utilityStmt;
+
+	if (!is_sent(statement, &command.node))
+	{
+		statement_run(call);
+		return;
+	}
+	if (rp_clustered_by(statement))
+	{
+		List *candidates = rp_clustered_candidates(statement);
+		ListCell *cell;
+
+		statement_run(call);
+		foreach(cell, candidates)
+			mark_publish(command.node, lfirst_oid(cell));
+		return;
+	}
+	/* an event trigger has run this command for what the outer one has done */
+	if (current != NULL && !current->published && current->touched.objects != NIL)
+		outer_publish(current);
+
+	command.outer = current;
+	command.statement = copyObject(statement); /* running it may change the original */
+	command.text = statement_text(call->planned, call->query);
+	command.location = Max(call->planned->stmt_location, 0);
+	command.role = GetUserId();
+	command.settings = rp_circumstances_settings(command.statement);
+	command.stored_values = rp_stored_values(command.statement);
+	command.idle = !send_all && rp_if_exists_is_idle(statement);
+	command_begin(&command);
+	if (command.has_locked && IsA(statement, CreateTableAsStmt) &&
+		rp_command_table_as(statement) == NULL)
+		view_reanalyze(call, &command);
+	if (command.has_locked && rp_runs_concurrently(statement))
+		rp_concurrently_begin(&command);
+	if (!command.idle && rp_command_table_as(statement) != NULL)
+		table_as_publish(&command, rp_command_table_as(statement));
+	command.effect = rp_effect_begin();
+	current = &command;
+	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
+	watched = rp_touched_watch(
+		command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
+	PG_TRY();
+	{
+		statement_run(call);
+		Assert(current == &command);
+	}
+	PG_FINALLY();
+	{
+		current = command.outer;
+		if (rp_runs_concurrently(command.statement))
+			rp_schema_turn_keep(false);
+		(void) rp_touched_watch(watched);
+	}
+	PG_END_TRY();
+	command_end(&command);
+}
+
+/* Prepare to send a command. Its node, statement, text, role and settings must be set. */
+static void
+command_begin(RpOutgoing *command)
+{
+	Node *statement = command->statement;
+	RpCommandKind kind = rp_command_kind(statement);
+
+	command->kind = kind != RP_COMMAND_OTHER ? kind : RP_COMMAND_ORDERED;
+	command->lock_mode = lock_mode_of(command);
+	command->had_turn = rp_schema_has_turn();
+	command->node_sends = node_sends(command->node);
+	command->may_be_sent =
+		command->node_sends && !command->idle && (send_all || !rp_is_surely_local(statement));
+	if (command->may_be_sent)
+	{
+		rp_write_require();
+		session_user_check(command);
+		if (command->kind != RP_COMMAND_REFRESH)
+			command_lock(command);
+	}
+	command->before = GetCurrentCommandId(false);
+	command->power = rp_role_power(command->role);
+	touched_begin(command);
+	if (command->may_be_sent)
+	{
+		if (command->touched.permanent) /* CONCURRENTLY commits before command_send() */
+			rp_refuse_predefined(command->role);
+		rp_reset_settings_load(statement, command->role);
+		rp_raises_send(); /* it may alter one of these sequences */
+	}
+	command->sent_before = rp_outgoing_count();
+}
+
+/*
+ * Two transactions that share the lock would deadlock if both needed it exclusively afterwards. A
+ * unique index can become the replica identity of its table (key_index.c).
+ */
+static RpSchemaLockMode
+lock_mode_of(const RpOutgoing *command)
+{
+	const IndexStmt *index = (const IndexStmt *) command->statement;
+
+	if (command->kind == RP_COMMAND_LIST)
+		return RP_SCHEMA_LIST;
+	return IsA(index, IndexStmt) && !IsTransactionBlock() && (!index->unique || index->concurrent)
+			   ? RP_SCHEMA_INDEX
+			   : RP_SCHEMA_ALL;
+}
+
+/* Take the schema lock. Without a turn, only a command goes on that may well change nothing. */
+static void
+command_lock(RpOutgoing *command)
+{
+	command->has_locked = rp_schema_lock_try(command->node, command->lock_mode);
+	command->lacks_turn = !command->has_locked;
+	if (command->lacks_turn && !rp_may_change_nothing(command->statement))
+		rp_turn_refuse(command->node);
+	/* another command may have done its work meanwhile */
+	command->idle = !send_all && rp_if_exists_is_idle(command->statement);
+}
+
+/* The server has looked up the names in the query of a materialized view before it had the lock. */
+static void
+view_reanalyze(RpUtilityCall *call, RpOutgoing *command)
+{
+	Query *query =
+		parse_analyze_fixedparams(rp_command_parse(command->text), command->text, NULL, 0, NULL);
+
+	call->planned = copyObject(call->planned);
+	call->planned->utilityStmt = query->utilityStmt;
+	call->planned->stmt_location = call->planned->stmt_len = 0;
+	call->query = command->text;
+	command->statement = copyObject(query->utilityStmt);
+}
+
+/* ERROR unless a command has ended as it was when outer_publish() checked it. */
+static void
+outer_check(RpOutgoing *command)
+{
+	rp_touched_finish(&command->touched);
+	if (command->touched.naccesses > command->sent_at && command->touched.permanent)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg(
+					"cannot replicate a command whose code changes the schema in the middle of it"),
+				errhint("Run the inner command separately, or in a trigger on ddl_command_end."));
+	if (TransactionIdIsValid(command->sent_in) && TransactionIdDidAbort(command->sent_in))
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate a command whose code has rolled back a schema change"),
+				errhint("In its functions and event triggers, use IF EXISTS or IF NOT EXISTS "
+						"instead of an EXCEPTION clause."));
+}
+
+/* Send a command that has succeeded. Release the schema lock if nothing was sent. */
+static void
+command_end(RpOutgoing *command)
+{
+	if (command->sent_at > 0)
+		outer_check(command);
+	if (rp_command_table_as(command->statement) != NULL)
+		rp_table_as_check(command->table_schema, command->touched.relations);
+	if (!command->published)
+		command_publish(command);
+	if (command->has_locked && rp_outgoing_count() == command->sent_before)
+		rp_schema_unlock(command->lock_mode, command->had_turn);
+}
+
+/* After CLUSTER, send the mark of an index, if the command has set one. */
+static void
+mark_publish(RpNode *node, Oid index)
+{
+	RpOutgoing command = {.node = node, .text = rp_clustered_command(index)};
+	RpTouched *watched;
+
+	if (command.text == NULL)
+		return;
+	command.statement = rp_command_parse(command.text)->stmt;
+	command.role = rp_clustered_author(index);
+	command.settings = rp_texts_array(NIL); /* the caller's must not reach the owner's code */
+	command_begin(&command);
+	watched = rp_touched_watch(&command.touched);
+	rp_touched_access(OAT_POST_ALTER, RelationRelationId, IndexGetRelation(index, false), 0, NULL);
+	(void) rp_touched_watch(watched);
+	command_end(&command);
+}
+
+/* Pass a statement on. */
+static void
+statement_run(const RpUtilityCall *call)
+{
+	rp_query_watch_run(call, current != NULL && current->may_be_sent);
+}
+
+/* Note what the statement itself names. */
+static void
+touched_begin(RpOutgoing *command)
+{
+	bool is_about_roles = rp_command_is_about_roles(command->statement);
+
+	AcceptInvalidationMessages(); /* a lookup without a lock does not */
+	rp_touched_begin(&command->touched,
+					 command->idle || is_about_roles ? NULL : command->statement);
+	if (!is_about_roles)
+		return;
+	rp_roles_touch(&command->touched, command->statement, send_all);
+	command->generations =
+		rp_generations_of(command->statement, GetUserNameFromId(command->role, false));
+}
+
+/* Return whether a node is in a state in which its commands reach the others. It may be NULL. */
+static bool
+node_sends(RpNode *node)
+{
+	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
+
+	/* shared memory learns later that the node has left */
+	return status == RP_NODE_ACTIVE || (status == RP_NODE_LEAVING && rp_local_node_exists());
+}
+
+bool
+rp_publish_is_on(void)
+{
+	return rp_shared != NULL && !rp_in_worker && rp_replicate_ddl &&
+		   node_sends(rp_node_current()) && rp_local_node_exists();
+}
+
+/* Return whether a command about roles is for the group. A joining node may need local ones. */
+static bool
+has_group_roles(RpNode *node, Node *statement)
+{
+	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
+
+	if (!rp_local_node_exists_or_rejoins())
+		return false;
+	/* a new password must not stay on this node, and the group may have revoked CREATEROLE */
+	if (!superuser() || (status != RP_NODE_JOINING && status != RP_NODE_CATCHUP &&
+						 status != RP_NODE_EVICTED && rp_local_node_exists()))
+		return true;
+	if (!IsA(statement, CreateRoleStmt))
+		ereport(WARNING,
+				errmsg("this command acts only on this server, because the node is not ready"),
+				errhint(
+					"A join can undo it. If it is meant for the group, run it on another node."));
+	return false;
+}
+
+/* Return whether an active node would send the statement, if it touches a permanent object. */
+static bool
+is_replicated(Node *statement)
+{
+	if (rp_shared == NULL || creating_extension || IsParallelWorker())
+		return false;
+	if (send_all)
+		return !rp_is_about_extension(statement);
+	return (rp_command_kind(statement) != RP_COMMAND_OTHER ||
+			rp_command_table_as(statement) != NULL || rp_clustered_by(statement)) &&
+		   !rp_in_worker && rp_replicate_ddl && !rp_is_about_extension(statement) &&
+		   !rp_is_repack_command(statement);
+}
+
+/*
+ * Return whether this database is no node, or a new group that is not active yet. This first waits
+ * until the workers have checked the node.
+ */
+static bool
+is_before_group(void)
+{
+	RpNode *node;
+
+	if (rp_write_refusal() != NULL)
+		return false;
+	node = rp_node_current();
+	return node == NULL || !(node_sends(node) || rp_node_status(node) == RP_NODE_EVICTED);
+}
+
+/* Return whether other nodes may have to be told of the statement in the node's present state. */
+static bool
+is_sent(Node *statement, RpNode **node)
+{
+	*node = rp_node_current();
+	if (rp_command_is_about_roles(statement) && !send_all)
+		return rp_replicate_roles && has_group_roles(*node, statement);
+	if (*node == NULL)
+		return rp_write_refusal_now() != NULL;
+	switch (rp_node_status(*node))
+	{
+		case RP_NODE_NONE:
+		case RP_NODE_JOINING:
+		case RP_NODE_CATCHUP:
+		case RP_NODE_ACTIVE:
+		case RP_NODE_LEAVING:
+			return true;
+		case RP_NODE_GONE:
+		case RP_NODE_EVICTED: /* is_node() refuses what would hinder its next join */
+			return rp_write_refusal_now() != NULL;
+		case RP_NODE_CREATING: /* it has no peers, and nodes that join later copy its schema */
+			break;
+	}
+	return false;
+}
+
+/*
+ * ERROR if SESSION_USER differs from the role of the command, which is the only role that other
+ * nodes are told.
+ */
+static void
+session_user_check(const RpOutgoing *command)
+{
+	if (command->role != GetSessionUserId() && rp_command_session_users(command->statement) != NIL)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate SESSION_USER after SET ROLE"),
+				errhint("Write the name of the role."));
+}
+
+/* Return the text of a statement, without the others in the same string. */
+static char *
+statement_text(const PlannedStmt *pstmt, const char *query)
+{
+	int start = Max(pstmt->stmt_location, 0);
+	int length = pstmt->stmt_len > 0 ? pstmt->stmt_len : (int) strlen(query + start);
+
+	return pnstrdup(query + start, length);
+}
+
+/*
+ * Adjust the replica identities after a command that was sent. After CREATE UNIQUE INDEX
+ * CONCURRENTLY, that has a transaction of its own. Other nodes can then commit the index first, and
+ * build it without keeping writers away.
+ */
+static void
+key_indexes_follow(const RpOutgoing *command, bool has_committed)
+{
+	const IndexStmt *index = (const IndexStmt *) command->statement;
+	List *relations = command->touched.relations;
+
+	if (has_committed && IsA(index, IndexStmt) && index->unique)
+	{
+		MemoryContextSwitchTo(PortalContext);
+		relations = list_copy(relations);
+		PopActiveSnapshot();
+		CommitTransactionCommand();
+		StartTransactionCommand();
+		PushActiveSnapshot(GetTransactionSnapshot());
+	}
+	rp_key_indexes_follow(command->statement, relations);
+}
+
+/* ERROR if a command has changed something, although IF EXISTS had found nothing to do. */
+static void
+idle_check(const RpOutgoing *command)
+{
+	if ((command->touched.permanent || command->touched.parts ||
+		 !rp_if_exists_is_idle(command->statement)) &&
+		is_node(command))
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("another session has changed the schema at the same time"),
+				errhint("Run the command again."));
+}
+
+/* Check a command that has changed something of the group, and insert its row. */
+static void
+command_insert(RpOutgoing *command)
+{
+	RpTouched *touched = &command->touched;
+
+	if (command->lacks_turn)
+		rp_turn_refuse(command->node);
+	/* a command for a local object can reach others, for example by CASCADE */
+	if (!command->has_locked && command->kind != RP_COMMAND_REFRESH)
+		rp_schema_lock(command->node, command->lock_mode);
+	if (command->kind != RP_COMMAND_ORDERED)
+		command->relation = linitial_oid(touched->relations);
+	rp_refuse_predefined(command->role);
+	rp_effect_check_grantor(&command->effect, command->statement, touched);
+	rp_refuse_command(command->statement, touched, command->before);
+	rp_relax_end(command->statement, touched);
+	command->verifier = rp_password_take(command->statement, &command->text, command->location);
+	rp_circumstances_check_text(command->settings, command->text, command->statement);
+	rp_outgoing_insert(command, command->text, send_all);
+}
+
+/* The work of command_publish(). */
+static void
+command_send(RpOutgoing *command)
+{
+	RpTouched *touched = &command->touched;
+	bool has_committed = !ActiveSnapshotSet(); /* after CONCURRENTLY */
+	bool is_void;
+	bool matters;
+
+	if (has_committed)
+		PushActiveSnapshot(GetTransactionSnapshot());
+	command->published = true;
+	is_void = rp_effect_is_none(&command->effect, command->statement, touched);
+	if (has_committed)
+		rp_concurrently_end(command);
+	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
+		command->owner = rp_touched_owner(touched);
+	command->bindings =
+		rp_bindings_find(command->statement, command->text, touched, command->before);
+	rp_touched_finish(touched);
+	if (command->idle && !is_void)
+		idle_check(command);
+	matters = send_all || (touched->permanent && !is_void);
+	if (matters)
+		rp_roles_follow(command->statement);
+	if (matters && is_node(command))
+	{
+		command_insert(command);
+		command->has_locked = false; /* from now on, the lock belongs to the transaction */
+		key_indexes_follow(command, has_committed);
+	}
+	if (has_committed)
+		PopActiveSnapshot();
+}
+
+/* Send a command that has succeeded, unless it has touched only what belongs to this node. */
+static void
+command_publish(RpOutgoing *command)
+{
+	RpTouched *watched = rp_touched_watch(NULL);
+
+	/* code of the outer command can catch an error */
+	PG_TRY();
+	{
+		command_send(command);
+	}
+	PG_FINALLY();
+	{
+		(void) rp_touched_watch(watched);
+	}
+	PG_END_TRY();
+}
+
+/* Send a command that is still running. Its code can roll that back, and continue. */
+static void
+outer_publish(RpOutgoing *command)
+{
+	int before = rp_outgoing_count();
+
+	command->sent_in = GetCurrentTransactionId();
+	command->sent_at = command->touched.naccesses;
+	command_publish(command);
+	if (rp_outgoing_count() == before)
+		command->sent_in = InvalidTransactionId;
+}
+
+/* Return whether this database is a node; ERROR unless it can replicate a schema change now. */
+static bool
+is_node(const RpOutgoing *command)
+{
+	/*
+	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
+	 * extension
+	 */
+	if (!rp_local_node_exists_or_rejoins())
+		return false;
+	if (command->node_sends && node_sends(command->node))
+		return true;
+	/* a new group has no peers yet, also before its status is in shared memory */
+	if (rp_local_node_status() == RP_NODE_CREATING)
+		return false;
+	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+			errmsg("cannot change the schema: this node is not ready"),
+			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "
+					"To remove only what hinders a join, run SET replp2p.replicate_ddl = off "
+					"first."));
+}
+
+/* Send CREATE TABLE AS as a plain CREATE TABLE, before its rows. */
+static void
+table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
+{
+	command->published = true;
+	/* in a read-only transaction, the server refuses the command itself */
+	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
+	if (!OidIsValid(command->table_schema) || !is_node(command))
+		return;
+	rp_refuse_predefined(command->role);
+	rp_outgoing_insert(command, rp_table_as_command(create), send_all);
+}
+
+/*
+ * A schema change cannot be prepared. A prepared transaction keeps its locks across a restart and
+ * ends in another session, and every node would wait for it until then.
+ */
+void
+rp_publish_xact_event(XactEvent event)
+{
+	RpNode *node = rp_outgoing_count() > 0 || changes_catalogs ? rp_node_current() : NULL;
+
+	if (event == XACT_EVENT_PRE_PREPARE && rp_outgoing_count() > 0)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot PREPARE a transaction that has changed the schema"),
+				errhint("Use COMMIT, or change the schema in a transaction of its own."));
+	if (event == XACT_EVENT_COMMIT && rp_outgoing_count() > 0 && node != NULL)
+	{
+		pg_atomic_fetch_add_u64(&node->schema->schema_changes, 1);
+		/* apply stores the seq of the change, which a joining node needs */
+		rp_worker_wake(node, RP_WORKER_APPLY);
+	}
+	if (event == XACT_EVENT_COMMIT && node != NULL)
+		pg_atomic_fetch_add_u64(&node->schema->catalog_changes, 1);
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+	{
+		rp_outgoing_reset();
+		rp_raises_reset();
+		changes_catalogs = false;
+	}
+}
+
+bool
+rp_publish_forbids_inlining(Oid function)
+{
+	return current != NULL && current->may_be_sent &&
+		   (IsA(current->statement, IndexStmt) || IsA(current->statement, CreateStmt) ||
+			IsA(current->statement, AlterTableStmt)) &&
+		   OidIsValid(rp_function_ordinary_owner(function)) &&
+		   func_volatile(function) != PROVOLATILE_IMMUTABLE;
+}
+
+bool
+rp_publish_current(RpTableCommand *command)
+{
+	if (current != NULL)
+		*command = (RpTableCommand) {current->statement, current->role, current->settings,
+									 current->before};
+	return current != NULL;
+}
+
+const char *
+rp_publish_filled_table(void)
+{
+	const RangeVar *name;
+
+	if (current == NULL || !OidIsValid(current->table_schema))
+		return NULL;
+	name = rp_command_table_as(current->statement)->into->rel;
+	return name->relpersistence == RELPERSISTENCE_PERMANENT ? name->relname : NULL;
+}
+
+void
+rp_publish_command(const char *text)
+{
+	send_all = true;
+	PG_TRY();
+	{
+		rp_sql_command_run(text);
+	}
+	PG_FINALLY();
+	{
+		send_all = false;
+	}
+	PG_END_TRY();
+}

@@ -1,0 +1,291 @@
+/*
+ * ballots.c
+ *	  Asks for the turn, votes, and ends the turn: runs core/p2p_turn.c for this node.
+ *
+ * A ballot is a part of the member's signed state, so other members pass it on. One step is:
+ *
+ *	  read the history and the members -> hear the ballots -> step -> let waiting transactions in
+ *		  -> flush the votes -> make the ballot; if the turn is over, commit its end and repeat
+ *
+ * The gossip worker does all that. It never waits for apply, and it still runs during a shutdown.
+ * Its P2pTurn is in shared memory, because transactions can be in the turn while it restarts.
+ *
+ * The history and the members must be of the same moment. An end can name a member that is not
+ * loaded yet, and a settled eviction is of use only with all commands of that member. So a step is
+ * left out if either has a commit that is not loaded. That commit wakes this worker again.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+
+#include "membership/evict.h"
+#include "node/blockers.h"
+#include "node/contacts.h"
+#include "node/faults.h"
+#include "node/maintenance.h"
+#include "node/schema_state.h"
+#include "node/shutdown.h"
+#include "schema/turn/ballots.h"
+#include "schema/turn/history.h"
+#include "schema/turn/votes_file.h"
+#include "support/crashpoint.h"
+#include "support/monotonic.h"
+#include "support/wait.h"
+
+/* A turn ends when no transaction has been in it for so long. */
+#define IDLE_US USECS_PER_SEC
+
+static P2pTurnBallot heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
+static P2pTurnFacts facts;
+static int slots[RP_MAX_MEMBERS];              /* of facts.members */
+static uint64 history_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.history */
+static bool is_step_owed = true;
+static int64 due_us = RP_NO_DEADLINE;
+
+static bool has_work(RpNode *node);
+static bool may_vote(RpNode *node);
+static void history_follow(RpNode *node);
+static bool members_read(RpNode *node);
+static bool turn_advance(RpNode *node, P2pTurnEnd *end);
+static void ballots_take(RpSchemaState *state);
+static void waiters_admit(RpSchemaState *state);
+static bool ballot_make(RpSchemaState *state);
+static void end_commit(const P2pTurnEnd *end);
+
+void
+rp_ballots_hear(int slot, const P2pTurnBallot *ballot)
+{
+	heard[slot] = *ballot;
+}
+
+int64
+rp_ballots_due_us(void)
+{
+	return due_us;
+}
+
+bool
+rp_ballots_step(RpNode *node, bool is_due)
+{
+	RpSchemaState *state = node->schema;
+	bool was_wanted = state->is_wanted;
+	P2pTurnEnd end;
+	bool is_news;
+
+	if (!is_due && !has_work(node))
+		return false;
+	due_us = RP_NO_DEADLINE;
+	is_step_owed = true;
+	if (!may_vote(node))
+		return false;
+	history_follow(node);
+	if (!members_read(node) || !turn_advance(node, &end))
+		return false;
+	is_step_owed = false;
+	if (state->turn.is_dirty)
+	{
+		rp_votes_write(&state->turn.record);
+		state->turn.is_dirty = false;
+		RP_CRASH_POINT("turn_after_vote");
+	}
+	/* the state also names the session for which another member waits */
+	is_news = ballot_make(state) || (facts.is_busy && state->is_wanted != was_wanted);
+	if (end.nvoters > 0)
+		end_commit(&end); /* the commit wakes this process for the next step */
+	if (is_due && state->is_wanted && facts.is_busy)
+		rp_blockers_schema_lock_wanted(node);
+	return is_news;
+}
+
+/* Return whether a step can change something. Reads without a lock: each writer wakes gossip. */
+static bool
+has_work(RpNode *node)
+{
+	const volatile RpSchemaState *state = node->schema;
+
+	return is_step_owed || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
+		   state->waits_since != state->ballot.waits_since || state->records != history_records ||
+		   rp_shutdown_has_begun() || facts.retires != rp_is_in_maintenance(node);
+}
+
+/*
+ * Return whether this node takes part, and publish that. A node that may be a clone, or a restored
+ * backup, could vote a second time.
+ */
+static bool
+may_vote(RpNode *node)
+{
+	RpSchemaState *state = node->schema;
+	bool may = rp_node_faults(node) == 0 && pg_atomic_read_u32(&node->checked_by) != 0 &&
+			   pg_atomic_read_u32(&node->leaves) == 0;
+
+	if (!state->has_record)
+		state->is_damaged = !rp_votes_read(&state->turn.record);
+	state->has_record = true;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	may &= (node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) &&
+		   node->members[RP_SELF].incarnation.standing == P2P_INCARNATION_SETTLED &&
+		   !state->is_damaged;
+	LWLockRelease(&node->lock);
+	if (!may && state->is_voting)
+	{
+		LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+		state->is_voting = state->is_open = false;
+		LWLockRelease(&state->lock);
+	}
+	return may;
+}
+
+/* Read the history if it has a new record. */
+static void
+history_follow(RpNode *node)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	uint64 records;
+
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	records = node->schema->records;
+	LWLockRelease(&node->schema->lock);
+	if (records == history_records)
+		return;
+	StartTransactionCommand();
+	rp_turns_read(&facts.history);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	history_records = records;
+}
+
+/* Copy the members to the facts. Returns false if shared memory lacks a change of them. */
+static bool
+members_read(RpNode *node)
+{
+	bool is_current;
+
+	facts.retires = rp_shutdown_has_begun() || rp_is_in_maintenance(node);
+	facts.nmembers = 0;
+	LWLockAcquire(&node->lock, LW_SHARED);
+	is_current = pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
+	facts.self = node->members[RP_SELF].origin;
+	facts.is_settled = rp_evict_is_settled(node);
+	LWLockAcquire(&node->contacts->lock, LW_SHARED);
+	for (int slot = 0; slot < node->nmembers; slot++)
+	{
+		if (node->members[slot].status == RP_MEMBER_FREE)
+			continue;
+		slots[facts.nmembers] = slot;
+		facts.members[facts.nmembers++] =
+			(P2pTurnMember) {.origin = node->members[slot].origin,
+							 .is_gone = rp_member_is_former(&node->members[slot]),
+							 .is_alive = slot == RP_SELF ||
+										 node->contacts->swim.members[slot].state == P2P_SWIM_ALIVE,
+							 .can_vote =
+								 slot == RP_SELF ||
+								 node->contacts->members[slot].heard_phase == P2P_PHASE_ACTIVE};
+	}
+	LWLockRelease(&node->contacts->lock);
+	LWLockRelease(&node->lock);
+	return is_current;
+}
+
+/*
+ * Take a step, unless the history has a new record by now. If the turn is over, *end is its end.
+ * Otherwise *end has no voters.
+ */
+static bool
+turn_advance(RpNode *node, P2pTurnEnd *end)
+{
+	RpSchemaState *state = node->schema;
+	int64 now_us = rp_monotonic_us();
+
+	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+	if (state->records != history_records)
+	{
+		LWLockRelease(&state->lock);
+		return false;
+	}
+	ballots_take(state);
+	facts.is_busy = state->nentered > 0;
+	/* an ordinary transaction does not use a forced turn, so that ends for it */
+	facts.is_idle = now_us >= state->left_us + IDLE_US || (state->is_forced && state->nwaiting > 0);
+	facts.waits_since = state->is_forced ? 0 : state->waits_since;
+	p2p_turn_step(&state->turn, &facts);
+	state->is_forced &= state->turn.phase == P2P_TURN_HOLDING;
+	waiters_admit(state);
+	end->nvoters = 0;
+	if (state->turn.phase == P2P_TURN_ENDING)
+		p2p_turn_end(&state->turn, &facts, end);
+	if (state->turn.phase == P2P_TURN_HOLDING)
+		due_us = (facts.is_busy || facts.is_idle ? now_us : state->left_us) + IDLE_US;
+	state->facts = facts;
+	state->loaded_records = history_records;
+	state->is_voting = true;
+	LWLockRelease(&state->lock);
+	ConditionVariableBroadcast(&state->changed_cv);
+	return true;
+}
+
+/* Pass the last ballot of each member to the rules, and note what the living ones want. */
+static void
+ballots_take(RpSchemaState *state)
+{
+	bool is_urgent = state->nwaiting > 0;
+
+	state->is_wanted = false;
+	for (uint32 i = 0; i < facts.nmembers; i++)
+	{
+		const P2pTurnMember *member = &facts.members[i];
+		const P2pTurnBallot *ballot = &heard[slots[i]];
+
+		/* the first turn has the number 1, so a member with 0 has not taken a step yet */
+		if (ballot->next.count > 0)
+			p2p_turn_hear(&state->turn, &facts, &member->origin, ballot);
+		if (member->is_alive && !member->is_gone)
+		{
+			state->is_wanted |= ballot->waits_since != 0;
+			is_urgent |= ballot->asks;
+		}
+	}
+	pg_atomic_write_u32(&state->is_urgent, is_urgent || state->is_wanted);
+}
+
+/*
+ * Let the waiting transactions in, if this node has the turn. While another member waits, that
+ * happens only when the turn is empty, because only then can the rules give it away.
+ */
+static void
+waiters_admit(RpSchemaState *state)
+{
+	bool may_enter = p2p_turn_may_enter(&state->turn, &facts) && !state->is_forced;
+
+	state->is_open = may_enter && !state->is_wanted;
+	if (!may_enter || state->nwaiting == 0 || (state->is_wanted && facts.is_busy))
+		return;
+	state->nentered += state->nwaiting;
+	state->nwaiting = 0;
+	state->waits_since = facts.waits_since = 0;
+	state->admissions++;
+}
+
+/* Put the ballot into shared memory, and return whether it has changed. The votes are flushed. */
+static bool
+ballot_make(RpSchemaState *state)
+{
+	P2pTurnBallot before = state->ballot;
+
+	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+	p2p_turn_ballot(&state->turn, &facts, &state->ballot);
+	LWLockRelease(&state->lock);
+	return !p2p_turn_ballots_equal(&before, &state->ballot);
+}
+
+static void
+end_commit(const P2pTurnEnd *end)
+{
+	MemoryContext caller = CurrentMemoryContext;
+
+	RP_CRASH_POINT("turn_before_end");
+	StartTransactionCommand();
+	rp_turns_add_end(end);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+}

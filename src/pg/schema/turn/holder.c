@@ -1,0 +1,263 @@
+/*
+ * holder.c
+ *	  Who has the turn, and why this node does not get it: for errors, health() and the view
+ *	  schema_turn.
+ *
+ * This is what the last step of gossip and the members' last ballots say. No rule depends on it.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "fmgr.h"
+#include "lib/stringinfo.h"
+#include "utils/array.h"
+
+#include "membership/member_states.h"
+#include "node/schema_state.h"
+#include "schema/turn/holder.h"
+#include "support/row_builder.h"
+
+#define FORCE_HINT \
+	"A superuser can set replp2p.ddl_lock to \"force\", but only if no other node changes the " \
+	"schema meanwhile."
+
+/* What is known of the turn. */
+typedef struct Standing
+{
+	bool is_voting;
+	bool is_ours;
+	P2pTurnFacts facts;
+	P2pTurnNumber next;
+	const P2pTurnMember *holder; /* in facts; NULL: the turn is free, as far as is known */
+	const P2pTurnMember *rival;  /* a living member in whose turn a session works, or that waits */
+	uint32 rival_pid;            /* that session, or 0 */
+	bool is_behind;              /* a living member has applied a later turn */
+} Standing;
+
+PG_FUNCTION_INFO_V1(rp_get_schema_turn);
+
+static Standing *standing_find(RpNode *node);
+static void ballot_consider(Standing *standing, const P2pTurnMember *member,
+							const P2pNodeState *state);
+static void holder_consider(Standing *standing, const P2pOrigin *origin);
+static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
+static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
+static const char *name_of(RpNode *node, const P2pOrigin *origin);
+
+int
+rp_turn_lost_holder(RpNode *node)
+{
+	const Standing *standing = standing_find(node);
+	const P2pTurnMember *holder = standing->holder;
+
+	if (!standing->is_voting || standing->is_behind || holder == NULL || holder->is_alive ||
+		holder->is_gone)
+		return -1;
+	return rp_member_by_origin(node, &holder->origin);
+}
+
+bool
+rp_turn_is_elsewhere(RpNode *node)
+{
+	Standing *standing = standing_find(node);
+	bool is_elsewhere = standing->is_behind || (standing->holder != NULL && !standing->is_ours);
+
+	pfree(standing);
+	return is_elsewhere;
+}
+
+void
+rp_turn_refuse(RpNode *node)
+{
+	const Standing *standing = standing_find(node);
+	const P2pTurnMember *holder = standing->is_behind ? NULL : standing->holder;
+	const char *missing = missing_voters(node, &standing->facts);
+
+	if (!standing->is_voting)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot change the schema: this node does not vote now"),
+				errhint("See replp2p.health() and the server log, or use another node."));
+	if (holder != NULL && holder->is_gone)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot change the schema: node \"%s\" has the turn, and its eviction is "
+					   "not complete",
+					   name_of(node, &holder->origin)),
+				errhint("replp2p.health() says what the eviction waits for."));
+	if (holder != NULL && !holder->is_alive)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot change the schema: node \"%s\" has the turn, and cannot be reached",
+					   name_of(node, &holder->origin)),
+				errdetail("It may have committed a schema change that no other node has."),
+				errhint("Bring that node back. If it is gone for good, call "
+						"replp2p.evict_node() for it. " FORCE_HINT));
+	if (standing->rival_pid != 0)
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("node \"%s\" is changing the schema",
+					   name_of(node, &standing->rival->origin)),
+				errdetail("The session with PID %u there has not ended its transaction.",
+						  standing->rival_pid),
+				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
+	if (missing != NULL && holder == NULL && !standing->is_behind)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot change the schema: too few nodes can be reached"),
+				errdetail("A schema change needs the votes of a majority. These are missing: %s.",
+						  missing),
+				errhint(
+					"Bring a node back, or run the command on the side that has the majority. "
+					"If a node is gone for good, call replp2p.evict_node() for it. " FORCE_HINT));
+	if (standing->rival != NULL && holder == NULL && !standing->is_behind)
+		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+				errmsg("node \"%s\" has waited longer to change the schema",
+					   name_of(node, &standing->rival->origin)),
+				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
+	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+			standing->is_behind || (holder != NULL && !standing->is_ours)
+				? errmsg("cannot change the schema: earlier changes of other nodes are not "
+						 "applied here yet")
+				: errmsg("cannot change the schema: this node has not got the turn in time"),
+			errhint("See replp2p.health(), replp2p.schema_changes and replp2p.stat_lag. Run the "
+					"command again, or raise replp2p.ddl_lock_timeout."));
+}
+
+/* SQL: the view schema_turn. */
+Datum
+rp_get_schema_turn(PG_FUNCTION_ARGS)
+{
+	RpNode *node = rp_node_current();
+	const Standing *standing = node != NULL ? standing_find(node) : NULL;
+	ArrayBuildState *voters = initArrayResult(NAMEOID, CurrentMemoryContext, false);
+	const P2pTurnEnd *end;
+	RpRow out;
+
+	rp_row_begin(&out, fcinfo);
+	if (standing == NULL || !standing->is_voting)
+		return (Datum) 0;
+	end = &standing->facts.history.end;
+	for (uint32 i = 0; i < end->nvoters; i++)
+		(void) accumArrayResult(voters, CStringGetDatum(name_of(node, &end->voters[i])), false,
+								NAMEOID, CurrentMemoryContext);
+	rp_row_int64(&out, (int64) end->number.count + 1);
+	if (standing->holder != NULL)
+		rp_row_name(&out, name_of(node, &standing->holder->origin));
+	else
+		rp_row_null(&out);
+	rp_row_datum(&out, makeArrayResult(voters, CurrentMemoryContext), false);
+	rp_row_name(&out, name_of(node, &end->heir));
+	rp_row_end(&out);
+	return (Datum) 0;
+}
+
+static Standing *
+standing_find(RpNode *node)
+{
+	Standing *standing = palloc0_object(Standing);
+	const P2pTurnFacts *facts = &standing->facts;
+	P2pTurnBallot own;
+
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	standing->is_voting = node->schema->is_voting;
+	standing->is_ours = node->schema->turn.phase >= P2P_TURN_HOLDING;
+	standing->facts = node->schema->facts;
+	own = node->schema->ballot;
+	LWLockRelease(&node->schema->lock);
+	standing->next = own.next;
+	holder_consider(standing, standing->is_ours ? &facts->self : p2p_turn_user(&facts->history));
+	holder_consider(standing, own.vote.request != 0 ? &own.vote.member : NULL);
+	for (const P2pTurnMember *member = facts->members; member < facts->members + facts->nmembers;
+		 member++)
+	{
+		int slot = rp_member_by_origin(node, &member->origin);
+		uint8 memory[P2P_STATE_MAX_SIZE];
+		P2pNodeState state;
+
+		if (slot > RP_SELF && !member->is_gone && rp_state_read(node, slot, memory, &state))
+			ballot_consider(standing, member, &state);
+	}
+	return standing;
+}
+
+/* Add what the last state of another member says. */
+static void
+ballot_consider(Standing *standing, const P2pTurnMember *member, const P2pNodeState *state)
+{
+	const P2pTurnBallot *ballot = &state->ballot;
+	int order = p2p_turn_compare(&ballot->next, &standing->next);
+
+	if (!member->is_alive)
+	{
+		/* it has used a turn, and the command has not arrived */
+		holder_consider(standing, order > 0 ? &member->origin : NULL);
+		return;
+	}
+	standing->is_behind |= order > 0;
+	if (order == 0 && ballot->vote.request != 0 &&
+		!p2p_origin_equal(&ballot->vote.member, &standing->facts.self))
+		holder_consider(standing, &ballot->vote.member);
+	if (standing->rival_pid == 0 && (state->holder_pid != 0 || ballot->waits_since != 0))
+	{
+		standing->rival = member;
+		standing->rival_pid = state->holder_pid;
+	}
+}
+
+/* Take a member as the holder, unless one is known. origin may be NULL. */
+static void
+holder_consider(Standing *standing, const P2pOrigin *origin)
+{
+	const P2pTurnMember *member = origin != NULL ? member_find(&standing->facts, origin) : NULL;
+
+	if (standing->holder == NULL && member != NULL &&
+		!(member->is_gone && standing->facts.is_settled))
+		standing->holder = member;
+}
+
+static const P2pTurnMember *
+member_find(const P2pTurnFacts *facts, const P2pOrigin *origin)
+{
+	for (uint32 i = 0; i < facts->nmembers; i++)
+	{
+		if (p2p_origin_equal(&facts->members[i].origin, origin))
+			return &facts->members[i];
+	}
+	return NULL;
+}
+
+/* Return the names of the members that cannot vote now, or NULL if the others are a quorum. */
+static char *
+missing_voters(RpNode *node, const P2pTurnFacts *facts)
+{
+	const P2pTurnEnd *end = &facts->history.end;
+	StringInfo names = makeStringInfo();
+	uint32 halves = 0; /* the heir has half a vote more */
+
+	for (uint32 i = 0; i < end->nvoters; i++)
+	{
+		const P2pTurnMember *voter = member_find(facts, &end->voters[i]);
+
+		if (voter != NULL && !voter->is_gone && voter->is_alive)
+			halves += 2 + p2p_origin_equal(&voter->origin, &end->heir);
+	}
+	for (uint32 i = 0; i < facts->nmembers; i++)
+	{
+		const P2pTurnMember *member = &facts->members[i];
+
+		if (!member->is_gone && !(member->is_alive && member->can_vote))
+			appendStringInfo(names, "%s\"%s\"", names->len > 0 ? ", " : "",
+							 name_of(node, &member->origin));
+	}
+	return halves <= end->nvoters && names->len > 0 ? names->data : NULL;
+}
+
+/* Return the name of a member in NAMEDATALEN bytes. It is empty if the member was released. */
+static const char *
+name_of(RpNode *node, const P2pOrigin *origin)
+{
+	char *name = palloc0(NAMEDATALEN);
+	int slot = rp_member_by_origin(node, origin);
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	if (slot >= 0)
+		rp_member_label(node, slot, name);
+	LWLockRelease(&node->lock);
+	return name;
+}

@@ -1,0 +1,22 @@
+/*
+ * holder.h
+ *	  Who has the turn, and why this node does not get it.
+ */
+#ifndef RP_SCHEMA_TURN_HOLDER_H
+#define RP_SCHEMA_TURN_HOLDER_H
+
+#include "postgres.h"
+
+#include "node/shmem.h"
+#include "server/compat_version.h"
+
+/* Return the slot of a member that has the turn or its votes, and cannot be reached; or -1. */
+int rp_turn_lost_holder(RpNode *node);
+
+/* Return whether this node must apply something of another node before it can have the turn. */
+bool rp_turn_is_elsewhere(RpNode *node);
+
+/* Raise the ERROR for a command that has waited for the turn in vain. */
+pg_noreturn void rp_turn_refuse(RpNode *node);
+
+#endif /* RP_SCHEMA_TURN_HOLDER_H */
