@@ -72,7 +72,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_LOG_SIZE_HELD = 41,       /* a: member; 1: MB, 2: limit */
 	P2P_FOUND_TABLES = 42,              /* a: hash of the table names; 1: tables */
 	P2P_FOUND_UNREPLICATED = 43,        /* 1: changes */
-	P2P_FOUND_SCHEMA_FAILS = 44,        /* 1: changes */
+	P2P_FOUND_SCHEMA_FAILS = 44,        /* 1: indexes and views */
 	P2P_FOUND_NOT_VALID = 45,           /* a: hash of the constraint names; 1: constraints */
 	P2P_FOUND_SEQUENCES_COLLIDE = 46,   /* a: hash of the sequence names; 1: sequences */
 	P2P_FOUND_SEQUENCES_END = 47,       /* as for SEQUENCES_COLLIDE */

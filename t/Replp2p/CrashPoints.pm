@@ -25,7 +25,8 @@ my @ELSEWHERE = qw(
   copy_before_snapshot fill_awaits_donor gossip_after_barrier gossip_before_incarnation gossip_before_question
   join_before_differences leader_before_round leave_after_row leave_before_row parallel_before_write
   parallel_certified parallel_written placement_drop rejoin_has_asked rejoin_has_invite rejoin_has_left
-  release_after_clear release_before_clear repair_before_adopt repair_before_commit table_copied);
+  release_after_clear release_before_clear repair_before_adopt repair_before_commit table_copied
+  turn_before_end);
 
 my $last_id = 0;
 my @acknowledged;    # ids in table once

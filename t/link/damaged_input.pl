@@ -210,7 +210,7 @@ Replp2p::figure('damaged messages of COMPARE: ' . garbled());
 sub line
 {
 	my %line = (role_name => $superuser, began_at => 'now', index_name => '', on_request => 'f',
-		role_power => 2, owner_name => '', verifier => '', @_);
+		role_power => 2, owner_name => '', verifier => '', kind => 'o', relation_schema => 'public', relation_name => '', @_);
 	my @columns = sort keys %line;
 
 	return 'INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, '
@@ -226,7 +226,8 @@ my %odd_fields = (
 		'{"r:a.b.c.d": ""}', '{"t:(": ""}', '{"f:x(": null}', '{"n:\"": null}', '{"?:x": null}' ],
 	index_name => [ 'alive', '"' ],
 	on_request => ['t'],
-	is_raise => ['t'],
+	kind => [ 's', 'r', 'l', '?' ],
+	relation_name => [ 'changed', 'counted_id_seq', 'nothing' ],
 	role_power => [ -1, 0, 2147483647 ],
 	owner_name => [ 'none', 'alice' ],
 	verifier => [ 'x', 'SCRAM-SHA-256$0:$:' ],
@@ -249,7 +250,6 @@ sub valid_line
 			"ALTER SEQUENCE public.counted_id_seq RESTART $n",
 			"ALTER ROLE alice PASSWORD NULL"),
 		settings => [ 'search_path', 'public', 'TimeZone', 'UTC', 'DateStyle', 'ISO, MDY', 'x.y', 1 ],
-		subjects => [ 'public.changed', "public.changed.c$n" ],
 		added_values => [ 'public', 'changed', "c$n", 'known', '{1}' ],
 		definitions => '{"r:public.changed": "0"}');
 }
@@ -258,7 +258,7 @@ sub valid_line
 sub damaged_line
 {
 	my %line = valid_line();
-	my $field = pick('command', ('settings', 'subjects', 'added_values') x 2, sort keys %odd_fields);
+	my $field = pick('command', ('settings', 'added_values') x 2, sort keys %odd_fields);
 
 	$line{$field} = ref $line{$field} ? [ damaged_list(@{ $line{$field} }) ] :
 	  $field eq 'command' && rand() < 0.7 ? damaged_text($line{command}) : pick(@{ $odd_fields{$field} });

@@ -460,10 +460,9 @@ same_schema('replica identities');
 # Run by hand, too.
 #
 
-$g->sql('b', 'SELECT replp2p.pause_apply()');
-$g->sql('a', 'CREATE TABLE manual (id int PRIMARY KEY); ALTER TABLE manual ADD c int DEFAULT 3; INSERT INTO manual VALUES (1)');
-$g->sql('b', 'SET replp2p.ddl_lock = force; CREATE TABLE manual (id int PRIMARY KEY); ALTER TABLE manual ADD c int DEFAULT 3; INSERT INTO manual VALUES (2)');
-$g->sql('b', 'SELECT replp2p.resume_apply()');
+my $manual = 'CREATE TABLE manual (id int PRIMARY KEY, c int DEFAULT 3)';
+$g->ddl_alone('b', $manual);
+$g->sql('a', "$manual; INSERT INTO manual VALUES (1)");
 same_schema('a table that was created by hand on each node');
 $g->same('manual', 'its rows');
 

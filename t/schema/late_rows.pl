@@ -4,8 +4,8 @@
 # the old schema. Then the nodes exchange their changes. So the rows come before the schema change on one node,
 # and after it on the other. Both end with equal rows, or stop with the error that is expected for this kind.
 #
-# All cases are tried at once. Each kind has two tables, one for either node that makes the change. Node a
-# restarts before it sees anything of b. So each order is tried with and without a restart between.
+# Each kind has two tables, one for either node that makes the change. The changes of one node are all tried at
+# once. Node a restarts before it sees the rows of b, and b does not.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -167,9 +167,11 @@ CREATE TABLE ruled_$ (id int PRIMARY KEY, v int NOT NULL);
 CREATE TABLE gone_$ (id int PRIMARY KEY);
 SQL
 $g->sync;
-$g->sql_all('SELECT replp2p.pause_apply()');
 foreach my $name ('a', 'b')
 {
+	my $other = $name eq 'a' ? 'b' : 'a';
+
+	$g->sql_all('SELECT replp2p.pause_apply()');
 	# under the new schema, also a write that both must compare with one of the other node
 	$g->sql($name, join ';', 'SET replp2p.ddl_lock = force', (map { (sprintf($_->{do}, $_->{table}), 'RESET TimeZone; RESET DateStyle',
 		$_->{kind} =~ /bigint|add column|type/ ? "UPDATE $_->{table} SET n = n WHERE id = 1" : ()) } grep { $_->{at} eq $name } @cases), of($name, <<'SQL'));
@@ -185,23 +187,22 @@ ALTER TABLE ruled_new_$ OWNER TO clerk;
 DROP TABLE gone_$;
 CREATE TABLE gone_$ (id int PRIMARY KEY);
 SQL
-}
-foreach my $name ('a', 'b')
-{
-	my $other = $name eq 'a' ? 'b' : 'a';
-	$g->sql($name, join ';', (map { sprintf($writes, $_->{table}) } grep { $_->{at} eq $other } @cases), of($other, <<'SQL'));
+	$g->sql($other, join ';', (map { sprintf($writes, $_->{table}) } grep { $_->{at} eq $name } @cases), of($name, <<'SQL'));
 INSERT INTO strict_$ VALUES (1);
 DELETE FROM mother_$ WHERE id = 1;
 SELECT replp2p.set_conflict_handler('ruled_$', 'vector_clock'), replp2p.set_column_merge('ruled_$', 'v', 'max'),
 	replp2p.set_conflict_handler('gone_$', 'vector_clock');
 SQL
+	if ($name eq 'a')
+	{
+		$g->restart('a', 'immediate');
+		$g->up('a');
+	}
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	$g->sync;
 }
-$g->sql('a', q{INSERT INTO shown VALUES (1, 7, 'first', 'red', '(1)', 5)});
-$g->sql('b', q{INSERT INTO shown VALUES (2, 7, 'second', 'blue', '(2)', 5)});
-$g->restart('a', 'immediate');
-$g->up('a');
-$g->sql_all('SELECT replp2p.resume_apply()');
-$g->sync;
+$g->ddl_at_once(a => q{INSERT INTO shown VALUES (1, 7, 'first', 'red', '(1)', 5)},
+	b => q{INSERT INTO shown VALUES (2, 7, 'second', 'blue', '(2)', 5)});
 
 # Return what is in the tables of all cases on a node.
 sub contents

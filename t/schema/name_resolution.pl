@@ -17,19 +17,21 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 			CREATE FUNCTION fire() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 			SQL
 		my $path = 'SET search_path = e, public;';
-		my $unapplied = q{FROM replp2p.schema_changes WHERE state IN ('failed', 'blocked')};
+		my $unapplied = q{FROM replp2p.schema_changes WHERE state = 'blocked'};
 
-		# Test that b refuses the command of an administrator after that of eve, and names an object.
+		# Test that b refuses the command of an administrator, and names an object of eve that only b has.
 		my sub refused
 		{
 			my ($command, $of_eve, $object) = @_;
 
-			$g->ddl_at_once(b => "SET ROLE eve; $of_eve", a => "$path $command");
-			like($g->sql('b', "SELECT error $unapplied"), qr/would use \Q$object\E here/, $command);
-			$g->sql($_, "SELECT replp2p.skip_failed(id) $unapplied") foreach qw(a b);
+			$g->ddl_alone('b', "SET ROLE eve; $of_eve");
+			$g->sql('a', "$path $command");
+			ok($g->eventually('b', "SELECT strpos(error, 'would use $object here') > 0 $unapplied"), $command);
+			$g->sql('b', "SELECT replp2p.skip_failed(id) $unapplied");
+			$g->sync;
 		}
 
-		refused('ALTER FUNCTION f OWNER TO postgres; ALTER FUNCTION f SECURITY DEFINER',
+		refused('ALTER FUNCTION f SECURITY DEFINER',
 			'CREATE FUNCTION e.f() RETURNS int RETURN 2', 'function e.f()');
 		refused('CREATE POLICY few ON t USING (ALLOWS(id))', 'CREATE FUNCTION allows(int) RETURNS bool RETURN true',
 			'function public.allows(pg_catalog.int4)');
@@ -40,14 +42,15 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 				CREATE OPERATOR ~~ (leftarg = varchar, rightarg = varchar, function = yes)',
 			'operator public.~~(pg_catalog.varchar,pg_catalog.varchar)');
 		refused('GRANT SELECT ON secret TO PUBLIC', 'CREATE VIEW e.secret AS TABLE public.secret', 'relation e.secret');
-		$g->ddl_at_once(b => 'ALTER FUNCTION lower(varchar) RENAME TO gone', a => 'CREATE VIEW masked AS SELECT lower(v) FROM t');
-		like($g->sql('b', "SELECT error $unapplied"), qr/would not use function public.lower/,
+		$g->ddl_alone('a', q{CREATE FUNCTION upper(varchar) RETURNS text RETURN ''});
+		$g->sql('a', 'CREATE VIEW masked AS SELECT upper(v) FROM t');
+		ok($g->eventually('b', "SELECT error ~ 'would not use function public.upper' $unapplied"),
 			'a built-in function does not stand in for a missing one');
 		$g->sql('b', "SELECT replp2p.skip_failed(id) $unapplied");
 
 		# Objects that a command does not name may differ.
-		$g->ddl_at_once(b => 'CREATE TRIGGER fire BEFORE INSERT ON p FOR EACH ROW EXECUTE FUNCTION fire()',
-			a => 'CREATE TABLE fire PARTITION OF p DEFAULT');
+		$g->ddl_alone('b', 'CREATE TRIGGER fire BEFORE INSERT ON p FOR EACH ROW EXECUTE FUNCTION fire()');
+		$g->ddl('CREATE TABLE fire PARTITION OF p DEFAULT');
 		is($g->sql('b', "SELECT count(*) $unapplied"), 0, 'a new partition gets a trigger that its origin did not have');
 		$g->ddl('CREATE FUNCTION slug(text) RETURNS text IMMUTABLE RETURN $1; CREATE TABLE pages (slug varchar(9))');
 		foreach my $node (qw(a b))
@@ -58,20 +61,13 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 			is($g->sql('b', "SELECT count(*) $unapplied"), 0, "commands rebuild and copy an index that only $node has");
 			$g->ddl_alone($node, 'DROP INDEX own');
 		}
-		$g->ddl_alone('a', 'DROP VIEW e.secret');
 		$g->ddl('DROP TABLE secret CASCADE');
 		is($g->sql('b', q{SELECT count(*) FROM pg_class WHERE relname = 'secret'}), 0,
 			'DROP cascades to an object of the same name');
 
-		# The same can happen on one node, because other nodes follow the order of commits.
-		my $open = $g->node('a')->background_psql('postgres');
-		$open->query_safe("BEGIN; $path ALTER TABLE u ADD n int");
-		$g->sql('a', 'CREATE TABLE e.u (id int PRIMARY KEY)');
-		$open->query_safe('COMMIT');
-		$open->quit;
-		Test::More->builder->is_passing or die 'names are not checked';
-		ok($g->eventually('b', "SELECT error ~ 'would use relation e.u here' $unapplied"),
-			'a command does not alter a table that is newer than itself');
+		$g->ddl_alone('b', 'CREATE TABLE e.u (id int PRIMARY KEY)');
+		$g->sql('a', "$path ALTER TABLE u ADD n int");
+		ok($g->eventually('b', "SELECT error ~ 'would use relation e.u here' $unapplied"), 'a command does not alter another table');
 		$g->ddl_alone('b', 'ALTER TABLE public.u ADD n int');
 		$g->sync;
 		is($g->sql('b', q{SELECT attrelid::regclass FROM pg_attribute WHERE attname = 'n'}), 'u',
@@ -144,35 +140,6 @@ cases([qw(a b)], { conf => "replp2p.dead_after = 1\n" },
 		$g->lose_slot('b');
 		$g->sql('b', 'SELECT replp2p.rejoin()');
 		ok($g->eventually('b', 'SELECT replp2p.is_ready(true)'), 'her sequences do not prevent rejoin()');
-	});
-
-cases([qw(a b)],
-	'A command fails for a schema that has got the name of its own' => sub {
-		my ($g) = @_;
-
-		$g->ddl(<<~'SQL');
-			CREATE ROLE mallory LOGIN; CREATE SCHEMA demo AUTHORIZATION mallory; CREATE SCHEMA app AUTHORIZATION mallory;
-			CREATE TABLE demo.t (id int PRIMARY KEY); CREATE TABLE app.t (id int PRIMARY KEY);
-			CREATE TABLE other (id serial PRIMARY KEY);
-			SQL
-
-		# b keeps the permission for the schema lock.
-		$g->sql('b', 'CREATE SCHEMA spare; SELECT replp2p.pause_apply()');
-		$g->sql('a', 'GRANT SELECT ON demo.t TO mallory; SET search_path = public, demo; CREATE VIEW shown AS TABLE t;
-			GRANT SELECT ON other TO mallory');
-		$g->sql('b', 'ALTER SCHEMA demo RENAME TO old; ALTER SCHEMA app RENAME TO demo');
-		$g->sql('b', 'SELECT replp2p.resume_apply()');
-		$g->sync;
-		ok($g->eventually('b',
-			q{SELECT count(*) FROM replp2p.schema_states WHERE error_message ~ 'has got that name' AND attempts > 1}, 2),
-			'commands fail for a schema that has got the name of theirs, also when they are retried');
-		is($g->sql('b', q{SELECT has_table_privilege('mallory', 'demo.t', 'SELECT'),
-			has_table_privilege('mallory', 'other', 'SELECT')}), 'f|t', 'but not for other schemas');
-		$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
-		$g->add_cluster('c');
-		$g->join('c', 'a');
-		$g->sql('c', 'GRANT INSERT ON demo.t TO mallory');
-		ok($g->eventually('b', q{SELECT has_table_privilege('mallory', 'demo.t', 'INSERT')}), 'a new node has seen the renames');
 	});
 
 done_testing();

@@ -1,160 +1,231 @@
-# Only one node at a time changes the schema.
-#
-# While a transaction changes the schema, those of other nodes wait, or fail after a while. So commands
-# that could not be merged never meet, and the columns have the same order everywhere.
+# A node changes the schema only in its turn, so all nodes run the same commands in the same order.
 use strict;
 use warnings;
-use PostgreSQL::Test::Cluster;
-use PostgreSQL::Test::Utils;
-use Test::More;
 use Replp2p;
+use Replp2p::Cases;
+use Test::More;
 
-my $g = Replp2p->group([ 'a', 'b', 'c' ],
-	schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i FROM generate_series(1, 10) i');
+my $schema = 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 7)';
+my $columns = q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't'::regclass AND attnum > 0};
+my $blocked = q{FROM replp2p.schema_changes WHERE state = 'blocked'};
 
-# A statement fails on this node with this message.
+# Run SQL that waits only briefly for the turn. Return its errors.
+sub impatient
+{
+	my ($g, $name, $sql) = @_;
+	return $g->sql_as($g->sql($name, 'SELECT current_user'), $name, "SET replp2p.ddl_lock_timeout = 500; $sql");
+}
+
+# Test that a command is refused like this, as soon as the node has noticed what has happened.
 sub refused
 {
-	my ($name, $sql, $message, $what) = @_;
-	my $status = $g->node($name)->psql('postgres', $sql, on_error_stop => 1, stderr => \my $stderr);
-	ok($status != 0 && $stderr =~ $message, $what) or diag($stderr);
+	my ($g, $name, $expected, $what) = @_;
+	my $said;
+
+	$g->wait_until(sub { ($said = impatient($g, $name, 'BEGIN; ALTER TABLE t ADD refused int; ROLLBACK')) =~ $expected });
+	like($said, $expected, $what);
 }
 
-# A session that has changed the schema, and waits for its next command.
-my ($in, $out) = ('', '');
-my $session = IPC::Run::start([ 'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', $g->node('a')->connstr('postgres') ],
-	'<', \$in, '>', \$out, '2>&1');
-$in = "BEGIN; ALTER TABLE t ADD first int;\n\\echo changed\n";
-$session->pump until $out =~ /changed/;
-
-refused('b', 'SET replp2p.ddl_lock_timeout = 500; ALTER TABLE t ADD second int', qr/node "a" is changing the schema/,
-	'another node cannot change the schema at the same time');
-my ($pid) = $g->sql('a', q{SELECT pid FROM pg_stat_activity WHERE query LIKE 'BEGIN; ALTER%' OR query LIKE 'ALTER TABLE t ADD first%'});
-refused('b', 'SET replp2p.ddl_lock_timeout = 500; ALTER TABLE t ADD second int',
-	qr/session with PID $pid of user ".+" there has changed the schema, and has been idle in its transaction for /, 'the message names the session');
-$g->sql('b', "SET replp2p.ddl_lock_timeout = 0; $_") foreach split /\n/, <<'SQL';
-DROP TABLE IF EXISTS nosuch, nor.this; DROP TYPE IF EXISTS nosuch; DROP SCHEMA IF EXISTS nosuch; DROP EXTENSION IF EXISTS nosuch
-CREATE TABLE IF NOT EXISTS t (id int); CREATE TABLE IF NOT EXISTS t AS SELECT 1; CREATE SCHEMA IF NOT EXISTS public
-CREATE UNIQUE INDEX IF NOT EXISTS t_pkey ON t (v); CREATE EXTENSION IF NOT EXISTS plpgsql
-ALTER TABLE IF EXISTS nosuch ADD x int; ALTER TABLE t ADD IF NOT EXISTS v int, DROP IF EXISTS nosuch, DROP CONSTRAINT IF EXISTS nosuch
-ALTER TABLE IF EXISTS nosuch RENAME TO other; ALTER TABLE IF EXISTS nosuch SET SCHEMA nosuch; ALTER SEQUENCE IF EXISTS nosuch RESTART
-SQL
-pass('commands that change nothing because of IF EXISTS do not wait');
-$g->sql('b', 'INSERT INTO t VALUES (11, 1); CREATE TEMP TABLE mine (id int); ALTER TABLE mine ADD x int');
-pass('but it can write rows, and change temporary tables');
-my $waiting = $g->client('b', '', 'psql', '-XAtqc', 'ALTER TABLE t ADD second int');
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'ALTER TABLE t ADD second%' AND wait_event_type = 'Extension'}),
-	'it waits');
-$in .= "COMMIT;\n\\q\n";
-$session->finish;
-is($g->succeeded($waiting), 1, 'and goes on when the other one has committed');
-$g->sync;
-$g->same_database('one after the other');
-is($g->sql('c', q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 't'::regclass AND attnum > 0}),
-	'id v first second', 'in this order');
-
-# A client that has changed the schema, and does nothing more, does not lock out the other nodes for ever.
-$g->set('a', 'replp2p.blocker_timeout', '1s');
-($in, $out) = ("BEGIN; ALTER TABLE t ALTER v SET DEFAULT 1;\n\\echo changed\n", '');
-$session = IPC::Run::start([ 'psql', '-XAtq', $g->node('a')->connstr('postgres') ], '<', \$in, '>', \$out, '2>&1');
-$session->pump until $out =~ /changed/;
-$g->sql('b', 'ALTER TABLE t ALTER v SET DEFAULT 2');
-pass('the session of an idle client is ended when another node changes the schema');
-$in = "\\q\n";
-$session->finish;
-$g->set('a', 'replp2p.blocker_timeout', '30s');
-$g->sync;
-is($g->sql('a', 'INSERT INTO t VALUES (12); SELECT v FROM t WHERE id = 12'), 2, 'the command of the other node counts');
-
-# What changes nothing is not sent: it could drop what another node has just created.
-$g->sql('a', 'CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$');
-$g->sync;
-$g->sql('a', 'SELECT replp2p.pause_apply()');
-$g->sql('b', 'CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f(); CREATE TABLE new (id int PRIMARY KEY)');
-$g->sql('a', 'DROP TRIGGER IF EXISTS g ON t; DROP TABLE IF EXISTS new');
-$g->sql('a', 'SELECT replp2p.resume_apply()');
-$g->sync;
-$g->same_database('DROP IF EXISTS of what another node has just created');
-is($g->sql('a', q{SELECT count(*) FROM pg_trigger WHERE tgname = 'g'}), 1, 'it stays');
-$g->sql('a', 'DROP FUNCTION f CASCADE; DROP TABLE new');
-
-# All nodes change the same table, as fast as they can.
-my @runs;
-foreach my $name ($g->names)
+# Return a session that has run SQL in a transaction, and keeps that open.
+sub begun
 {
-	my $script = "$PostgreSQL::Test::Utils::tmp_check/alter_$name.sql";
-	append_to_file($script, "BEGIN; ALTER TABLE t RENAME v TO w; ALTER TABLE t ADD $name$_ int DEFAULT $_; ALTER TABLE t RENAME w TO v; COMMIT;\n")
-	  foreach 1 .. 15;
-	push @runs, $g->client($name, '', 'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-f', $script);
+	my ($g, $name, $sql) = @_;
+	my $session = $g->node($name)->background_psql('postgres', on_error_stop => 0);
+
+	$session->query_safe("BEGIN; $sql");
+	return $session;
 }
-is($g->succeeded(@runs), 3, 'all nodes change the same table, and no command fails');
-$g->sync;
-$g->same_database('after many changes of one table');
-is($g->sql($_, q{SELECT count(*) FROM replp2p.schema_changes WHERE state <> 'applied'}), 0, "nothing is in conflict on $_")
-  foreach $g->names;
 
-# All nodes set the same sequence at the same time. The greatest value counts, whichever is the last one. So that
-# needs no lock.
-$g->sql('a', 'CREATE TABLE counted (id serial PRIMARY KEY); CREATE SEQUENCE gone');
-$g->sync;
-$g->sql_all('SELECT replp2p.pause_apply()');
-$g->sql('b', q{SELECT setval('counted_id_seq', 5000); SET replp2p.ddl_lock = force; DROP SEQUENCE gone});
-$g->sql('a', q{SELECT setval('counted_id_seq', 1000), setval('gone', 100)});
-$g->sql('c', q{SELECT setval('counted_id_seq', 3000); GRANT USAGE ON SEQUENCE counted_id_seq TO PUBLIC});
-$g->sql_all('SELECT replp2p.resume_apply()');
-ok($g->eventually($_, q{SELECT last_value BETWEEN 5000 AND 5100 FROM counted_id_seq}), "setval() on all nodes: $_ has the greatest value")
-  or diag($g->sql($_, 'SELECT command, error FROM replp2p.schema_changes WHERE state = $$blocked$$')) foreach $g->names;
-$g->sync;
-$g->same_database('after setval() on all nodes');
-
-# Without the lock, two nodes give the same column two names.
-my $both = qr/Node "[ab]" ran: ALTER TABLE t RENAME v TO .*Node "[ab]" ran: ALTER TABLE t RENAME v TO /s;
-$g->sql($_, 'SELECT replp2p.pause_apply()') foreach 'a', 'b';
-$g->sql($_, "SET replp2p.ddl_lock = force; ALTER TABLE t RENAME v TO of_$_") foreach 'a', 'b';
-$g->sql($_, 'SELECT replp2p.resume_apply()') foreach 'a', 'b';
-foreach my $name ('a', 'b')
+# Start a client with a command, and return it when it waits for the turn.
+sub waiting
 {
-	ok($g->eventually($name, 'SELECT count(*) = 1 FROM replp2p.failed_changes'), "$name stops at the change of the other one");
-	like($g->sql($name, 'SELECT error_detail FROM replp2p.failed_changes'), $both, 'and names both commands');
+	my ($g, $name, $sql) = @_;
+	my $client = $g->psql($name, "SET replp2p.ddl_lock_timeout = '10min';\n\\set VERBOSITY verbose\n$sql;\n");
+
+	$g->eventually($name, "SELECT wait_event_type = 'Extension' FROM pg_stat_activity WHERE application_name = '$client->{application}'")
+	  or die "$sql does not wait";
+	return $client;
 }
-# An administrator decides for the name of a. The third node has one of the two names.
-ok($g->eventually('c', 'SELECT count(*) = 1 FROM replp2p.failed_changes'), 'c stops, too');
-foreach my $name ($g->names)
-{
-	$g->ddl_alone($name, 'ALTER TABLE t RENAME of_b TO of_a')
-		if $g->sql($name, q{SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'of_b'});
-	$g->sql($name, q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'blocked' AND command LIKE '%of_b'});
-}
-$g->sync;
-$g->same_database('after a decision');
 
-# A transaction whose lock an earlier schema change needs.
-($in, $out) = ("BEGIN; LOCK t IN ROW EXCLUSIVE MODE;\n\\echo locked\n", '');
-$session = IPC::Run::start([ 'psql', '-XAtq', $g->node('b')->connstr('postgres') ], '<', \$in, '>', \$out, '2>&1');
-$session->pump until $out =~ /locked/;
-$g->sql('a', 'ALTER TABLE t ADD third int');
-$in .= "ALTER TABLE t ADD fourth int;\n\\q\n";
-$session->finish;
-like($out, qr/this transaction blocks an earlier schema change/, 'a transaction that is in the way of an earlier change');
-$g->sync;
-$g->same_database('afterwards');
+cases([qw(a b c)], { schema => $schema },
+	'The command of a second node waits, and sees the result of the first' => sub {
+		my ($g) = @_;
 
-# A node that is late does not forget what it has to wait for.
-$g->sql('b', 'SELECT replp2p.pause_apply()');
-$g->sql('a', 'ALTER TABLE t ADD late int');
-refused('b', 'SET replp2p.ddl_lock_timeout = 500; ALTER TABLE t ADD later int', qr/an earlier schema change of node "a" is not applied here yet/, $_)
-  foreach 'a node that has not applied the last change', 'also when it tries again';
-$g->sql('b', 'SELECT replp2p.resume_apply()');
-$g->sync;
+		$g->ddl('CREATE SEQUENCE s; CREATE MATERIALIZED VIEW m AS SELECT 1; GRANT SELECT ON m TO PUBLIC');
+		my $first = begun($g, 'a', 'ALTER TABLE t ADD first int; CREATE FUNCTION f() RETURNS int RETURN 1');
+		my $pid = $first->query_safe('SELECT pg_backend_pid()');
 
-# Without one of the nodes.
-$g->node('c')->stop('immediate');
-ok($g->eventually('a', q{SELECT NOT connected FROM replp2p.stat_links WHERE node_name = 'c'}), 'a node is down');
-refused('a', q{SET replp2p.ddl_lock = 'all'; ALTER TABLE t ADD fifth int}, qr/node "c" cannot be reached/, 'with ddl_lock = all, nobody changes the schema');
-$g->sql('a', 'ALTER TABLE t ADD fifth int');
-$g->node('c')->start;
-$g->up('c');
-$g->sync;
-$g->same_database('when it is back');
+		refused($g, 'b', qr/55P03: node "a" is changing the schema\nDETAIL:  The session with PID $pid there/,
+			'after its timeout, the error names the session');
+		is($g->sql('b', 'SELECT holder, voters::text[] @> $${a,b,c}$$ FROM replp2p.schema_turn'), 'a|t', 'a view shows the holder');
+		unlike(impatient($g, 'b', <<~'SQL'), qr/ERROR/, 'what is no schema change of the group needs no turn');
+			DROP TABLE IF EXISTS nosuch, nor.this; DROP TYPE IF EXISTS nosuch; DROP FUNCTION IF EXISTS nosuch;
+			CREATE TABLE IF NOT EXISTS t (id int); CREATE TABLE IF NOT EXISTS t AS SELECT 1; CREATE SCHEMA IF NOT EXISTS public;
+			CREATE UNIQUE INDEX IF NOT EXISTS t_pkey ON t (v); CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT SELECT ON m TO PUBLIC;
+			ALTER TABLE IF EXISTS nosuch ADD x int; ALTER TABLE t ADD IF NOT EXISTS v int, DROP CONSTRAINT IF EXISTS nosuch;
+			INSERT INTO t VALUES (2, 1); SELECT setval('s', 100); REFRESH MATERIALIZED VIEW m;
+			CREATE TEMP TABLE mine (id int); ALTER TABLE mine ADD x int; CREATE TEMP VIEW seen AS TABLE mine;
+			CREATE FUNCTION pg_temp.g() RETURNS int RETURN 1; DROP FUNCTION pg_temp.g
+			SQL
+		like(impatient($g, 'b', 'GRANT INSERT ON m TO PUBLIC'), qr/55P03/, 'but a GRANT that changes something does');
+		my @clients = (waiting($g, 'b', 'ALTER TABLE t RENAME first TO second'), waiting($g, 'c', 'COMMENT ON FUNCTION f IS $$x$$'));
+		$first->query_safe('COMMIT');
+		$first->quit;
+		is($g->succeeded(@clients), 2, 'the commands find the new column and function');
+		$g->sync;
+		is($g->sql($_, $columns), 'id v second', "on $_") foreach $g->names;
+	},
+
+	'A transaction that blocks an earlier change fails, and an idle one is ended' => sub {
+		my ($g) = @_;
+		my $first = begun($g, 'a', 'ALTER TABLE t ADD first int');
+		my $writer = waiting($g, 'b', 'BEGIN; UPDATE t SET v = 8; ALTER TABLE t ADD second int');
+
+		$first->query_safe('COMMIT');
+		$writer->{handle}->finish;
+		like($writer->{output}, qr/40001: cannot change the schema: this transaction blocks/, 'the writer can retry');
+		$g->set('a', 'replp2p.blocker_timeout', '1s');
+		$first->query_safe('BEGIN; ALTER TABLE t ADD idle int');
+		$g->sql('b', 'ALTER TABLE t ADD third int');
+		eval { $first->quit };
+		$g->sync;
+		is($g->sql($_, "$columns AND NOT attisdropped"), 'id v first third', "on $_") foreach $g->names;
+	},
+
+	'All nodes change one table as fast as they can, and a series of commands takes one turn' => sub {
+		my ($g) = @_;
+		my $turn = 'SELECT turn FROM replp2p.schema_turn';
+		my @clients = map {
+			my $name = $_;
+			$g->psql($name, join '', map { "BEGIN; ALTER TABLE t RENAME v TO w; ALTER TABLE t ALTER w TYPE numeric USING w * 2 + ascii('$name');
+				ALTER TABLE t RENAME w TO v; COMMIT;\n" } 1 .. 8)
+		} $g->names;
+
+		is($g->succeeded(@clients), 3, 'no command fails');
+		$g->sync;
+		$g->same('t', 'the result is the same');
+		$g->turn_is_free('a');
+		my $before = $g->sql('a', $turn);
+		$g->sql('a', 'COMMENT ON TABLE t IS $$x$$;' x 40);
+		cmp_ok($g->sql('a', $turn), '<=', $before + 5, 'the turn stays with its holder');
+	},
+
+	'Nothing passes a command that fails, and a node that skips it gets no turn until it is verified' => sub {
+		my ($g) = @_;
+
+		$g->ddl_alone('b', 'CREATE VIEW shown AS SELECT 1 AS x');
+		$g->sql('a', 'CREATE VIEW shown AS SELECT 2 AS y');
+		$g->sql('a', 'INSERT INTO t VALUES (2)');
+		ok($g->eventually('b', "SELECT error ~ 'already exists' $blocked"), 'a view is blocked');
+		ok($g->eventually('c', q{SELECT count(*) > 0 FROM replp2p.health()
+			WHERE node_name = 'b' AND status = 'CRITICAL' AND check_name = 'apply'}), 'the other nodes show that');
+		is($g->sql('b', 'SELECT count(*) FROM t'), 1, 'the next row waits');
+		refused($g, 'b', qr/earlier changes of other nodes are not applied here yet/, 'and so do the commands of that node');
+		$g->sql('c', 'COMMENT ON TABLE t IS $$it still votes$$');
+		$g->sql('b', "SELECT replp2p.skip_failed(id) $blocked");
+		$g->sync;
+		like($g->sql('b', 'SELECT key FROM replp2p.verify()'), qr/shown/, 'verify() finds the view');
+		refused($g, 'b', qr/this node has skipped a schema change/, 'the node gets no turn');
+		like($g->findings('b', 'schema'), qr/has skipped a command/, 'health() says so');
+		$g->ddl_alone('b', 'DROP VIEW shown; CREATE VIEW shown AS SELECT 2 AS y');
+		is($g->sql('b', 'SELECT key FROM replp2p.verify()'), '', 'the schema is equal');
+		$g->sql('b', 'DROP VIEW shown');
+		$g->sync;
+	},
+
+	'Requests and votes pass through a third node, and a node that is cut off is refused' => sub {
+		my ($g) = @_;
+
+		$g->set('a', 'replp2p.unreachable_peers', 'c');
+		$g->set('c', 'replp2p.unreachable_peers', 'a');
+		my $first = begun($g, 'a', 'ALTER TABLE t ADD first int');
+		my $second = waiting($g, 'c', 'ALTER TABLE t RENAME first TO second');
+		$first->query_safe('COMMIT');
+		$first->quit;
+		is($g->succeeded($second), 1, 'the two ends take turns');
+		$g->turn_is_free($_) foreach $g->names;
+		$g->set('c', 'replp2p.unreachable_peers', 'a,b');
+		refused($g, 'c', qr/too few nodes can be reached\nDETAIL:.* missing: "[ab]", "[ab]"\.\nHINT:.*evict_node.*force/, 'the minority');
+		$g->sql('b', 'ALTER TABLE t ADD third int');
+		$g->set($_, 'replp2p.unreachable_peers', undef) foreach 'a', 'c';
+		$g->sync;
+		is($g->sql($_, $columns), 'id v second third', "on $_") foreach $g->names;
+	},
+
+	'A vote survives a crash, and the turn of a lost node ends only by its return or its eviction' => sub {
+		my ($g) = @_;
+		my $lost = qr/node "c" has the turn, and cannot be reached/;
+
+		# Only b knows of the turn of c, and forgets all but its vote.
+		$g->turn_is_free($_) foreach $g->names;
+		$g->set('a', 'replp2p.unreachable_peers', 'b,c');
+		my $session = begun($g, 'c', 'ALTER TABLE t ADD first int');
+		$g->set('c', 'replp2p.unreachable_peers', 'a,b');
+		$g->set('b', 'replp2p.unreachable_peers', 'c');
+		$session->query_safe('COMMIT');
+		$session->quit;
+		$g->node('c')->stop('immediate');
+		$g->restart('b', 'immediate');
+		$g->set('a', 'replp2p.unreachable_peers', undef);
+		refused($g, $_, $lost, "$_ gets no turn") foreach 'b', 'a';
+		like($g->findings('a', 'schema'), qr/node "c" has the turn/, 'health() names the holder');
+		$g->node('c')->start;
+		$g->set($_, 'replp2p.unreachable_peers', undef) foreach 'b', 'c';
+		$g->sql('a', q{SET replp2p.ddl_lock_timeout = '10min'; ALTER TABLE t RENAME first TO second});
+
+		$g->set('c', 'replp2p.crash_point', 'stop:turn_before_end');
+		$g->sql('c', 'ALTER TABLE t ADD third int');
+		$g->stopped_at('c', 'turn_before_end');
+		$g->eventually('a', $columns, 'id v second third') or die;
+		$g->node('c')->stop('immediate');
+		refused($g, 'a', $lost, 'a turn without an end');
+		$g->sql('a', q{INSERT INTO t VALUES (2); SELECT replp2p.evict_node('c')});
+		$g->sql('b', q{SET replp2p.ddl_lock_timeout = '10min'; ALTER TABLE t DROP third});
+		ok($g->eventually('a', "$columns AND NOT attisdropped", 'id v second'), 'the eviction ends it');
+	});
+
+cases([qw(a b)], { schema => $schema },
+	'After force on both sides, apply stops and names both commands, even if they are equal' => sub {
+		my ($g) = @_;
+		my $cents = 'ALTER TABLE t ALTER v TYPE bigint USING v * 100';
+
+		like(impatient($g, 'a', 'ALTER SYSTEM SET replp2p.ddl_lock = force'), qr/only in one session/, 'no server always forces');
+		$g->write_at_once(map { $_ => "$cents; INSERT INTO t VALUES (ascii('$_'), 700)" } 'a', 'b');
+		foreach my $name ($g->names)
+		{
+			ok($g->eventually($name, "SELECT count(*) = 1 $blocked"), "$name stops");
+			like($g->sql($name, 'SELECT error_detail FROM replp2p.failed_changes'), qr/^(Node "[ab]" ran: \Q$cents\E\n?){2}$/,
+				'and names both commands');
+			is($g->sql($name, 'SELECT array_agg(DISTINCT v) FROM t'), '{700}', 'no price is converted twice');
+		}
+	},
+
+	'Of two nodes, the last holder can go on alone, and so can the one that stays when the other is stopped' => sub {
+		my ($g) = @_;
+		my $tie_breaker = 'SELECT tie_breaker FROM replp2p.schema_turn WHERE holder IS NULL';
+
+		$g->sql('b', 'ALTER TABLE t ADD first int');
+		ok($g->eventually('a', $tie_breaker, 'b'), 'the last holder breaks a tie');
+		$g->set('a', 'replp2p.unreachable_peers', 'b');
+		refused($g, 'a', qr/too few nodes can be reached\nDETAIL:.* missing: "b"/, 'the other one is refused');
+		$g->sql('b', 'ALTER TABLE t ADD second int');
+		$g->set('a', 'replp2p.unreachable_peers', undef);
+		$g->sql('b', 'SELECT replp2p.set_maintenance(true)');
+		ok($g->eventually('a', $tie_breaker, 'a'), 'a node in maintenance names the other one');
+		$g->sql('b', 'SELECT replp2p.set_maintenance(false)');
+		foreach my $mode (qw(fast smart))
+		{
+			$g->sync;
+			$g->sql('b', "ALTER TABLE t ADD b_$mode int");
+			$g->node('b')->stop($mode);
+			$g->sql('a', "ALTER TABLE t ADD a_$mode int");
+			$g->node('b')->start;
+			$g->eventually('b', q{SELECT connected FROM replp2p.stat_links}) or die;
+			$g->sql('a', 'INSERT INTO t SELECT max(id) + 1 FROM t');
+			$g->sql('b', 'INSERT INTO t SELECT min(id) - 1 FROM t');
+		}
+		$g->sync;
+		is($g->sql($_, $columns), 'id v first second b_fast a_fast b_smart a_smart', "on $_") foreach $g->names;
+	});
 
 done_testing();

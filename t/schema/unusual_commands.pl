@@ -187,9 +187,7 @@ cases([qw(a b)],
 		$g->ddl_alone('b', 'DROP SEQUENCE replaced; CREATE SEQUENCE replaced; ALTER SEQUENCE replaced OWNER TO owner');
 		$g->sql_as('eve', 'a', q{SELECT setval('replaced', 5000)});
 		$g->sync;
-		is($g->sql('b', q{SELECT last_value < 5000, role FROM replaced, replp2p.schema_changes WHERE state = 'failed'}), 't|eve',
-			'setval() does not reach another sequence of that name');
-		$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+		is($g->sql('b', 'SELECT last_value < 5000 FROM replaced'), 't', "setval() does not reach another role's sequence of that name");
 		like(eval { $g->sql('a', 'SET ROLE pg_database_owner; CREATE TABLE made AS SELECT 1 AS id') } // $@, qr/predefined role/,
 			'a predefined role creates no table');
 		$g->ddl('CREATE TABLE owned (id int PRIMARY KEY); ALTER TABLE owned OWNER TO pg_database_owner');

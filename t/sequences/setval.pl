@@ -79,47 +79,35 @@ cases([qw(a b)],
 		}
 	},
 
-	'setval() is never lost in silence because another node renames the sequence' => sub {
+	'setval() and REFRESH follow a concurrent rename, and reach no new object of that name' => sub {
 		my ($g) = @_;
+		my $n = 0;
 
-		$g->ddl('CREATE ROLE app; CREATE SCHEMA attic; ALTER DEFAULT PRIVILEGES GRANT UPDATE ON SEQUENCES TO app');
-
-		# Run a command on b, while a sets the sequence of table t.
-		my sub race
+		$g->ddl('CREATE ROLE app; CREATE SCHEMA attic; CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)');
+		foreach my $case (
+			[ 'ALTER SEQUENCE s@.s RENAME TO s2; ALTER MATERIALIZED VIEW s@.m RENAME TO m2; #', 's@.s2 s@.m2' ],
+			[ 'ALTER SEQUENCE s@.s SET SCHEMA attic; ALTER MATERIALIZED VIEW s@.m SET SCHEMA attic; #', 'attic.s attic.m' ],
+			[ 'ALTER SCHEMA s@ RENAME TO old@; CREATE SCHEMA s@; #', 'old@.s old@.m' ],
+			[ 'ALTER SEQUENCE s@.s OWNER TO app; GRANT SELECT ON t TO app; ALTER MATERIALIZED VIEW s@.m OWNER TO app', 's@.s s@.m' ],
+			[ 'DROP SEQUENCE s@.s; DROP MATERIALIZED VIEW s@.m; #', '' ])
 		{
-			$g->ddl('DROP TABLE IF EXISTS t, attic.t; DROP SEQUENCE IF EXISTS t_id_seq; CREATE TABLE t (id serial PRIMARY KEY)');
-			$g->ddl_at_once(b => $_[1], a => "SET ROLE $_[0]; SELECT setval('t_id_seq', 5000)");
-		}
+			$n++;
+			my $create = "CREATE SEQUENCE s$n.s; CREATE MATERIALIZED VIEW s$n.m AS TABLE t WITH NO DATA";
+			my ($command, $expected) = map { s/@/$n/gr =~ s/#/$create/r } @$case;
 
-		my $raised = q{SELECT count(*) FROM pg_sequences WHERE last_value >= 5000 AND schemaname <> 'replp2p'};
-		my $listed = q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed'};
-		for my $case (
-			[ app => 'ALTER SEQUENCE t_id_seq RENAME TO renamed' ],
-			[ app => 'ALTER TABLE t SET SCHEMA attic' ],
-			[ NONE => 'ALTER SEQUENCE t_id_seq RENAME TO renamed; CREATE SEQUENCE t_id_seq' ],
-			[ app => 'ALTER TABLE t SET SCHEMA attic; CREATE TABLE t (id serial PRIMARY KEY)' ])
-		{
-			race(@$case);
-			is($g->sql('b', $listed), 1, "setval() is listed as failed after: $case->[1]") or next;
-			ok($g->eventually('b', q{SELECT error_hint ~ 'setval' FROM replp2p.schema_states
-				WHERE state = 'failed' AND attempts > 1}, 't'), 'the retry fails, too, with a hint');
-			is($g->sql('b', $raised), 0, 'no other sequence is raised');
-			$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = $$failed$$');
+			$g->ddl("CREATE SCHEMA s$n; $create");
+			$g->ddl_at_once(b => $command, a => "SELECT setval('s$n.s', $n * 5000); REFRESH MATERIALIZED VIEW s$n.m");
+			$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'}) or die;
+			is($g->sql($_, <<~"SQL"), $expected, "$command: on $_") foreach $g->names;
+				SELECT concat_ws(' ', (SELECT string_agg(schemaname || '.' || sequencename, ' ') FROM pg_sequences WHERE last_value >= $n * 5000
+						AND schemaname <> 'replp2p'),
+					(SELECT string_agg(schemaname || '.' || matviewname, ' ') FROM pg_matviews WHERE ispopulated))
+				SQL
+			$g->ddl('DROP MATERIALIZED VIEW ' . (split / /, $expected)[1]) if $expected;
 		}
-
-		race(app => 'DROP TABLE t');
-		is($g->sql('b', $listed), 0, 'a concurrent DROP overrules setval()');
-		race(app => q{ALTER TABLE t RENAME TO u; ALTER SEQUENCE t_id_seq CACHE 2; SELECT setval('t_id_seq', 3000)});
-		is($g->sql('b', "SELECT ($listed), nextval('t_id_seq') > 5000"), '0|t', 'commands that keep the name do not');
-
-		for my $migration ('CREATE TABLE m (id serial PRIMARY KEY)', 'DROP TABLE m; CREATE TABLE m (id serial PRIMARY KEY)')
-		{
-			$g->ddl_at_once(b => $migration, a => "$migration; SELECT setval('m_id_seq', 5000)");
-			is($g->sql('b', "SELECT ($listed), nextval('m_id_seq') > 5000"), '0|t',
-				"nor does a migration that both nodes run: $migration");
-		}
-		is(join(' ', $g->sql_all('SELECT relation FROM replp2p.doubted_tables')), 'm m',
-			'rows of the new table may be missing, which both nodes record');
+		$g->ddl('CREATE SEQUENCE s');
+		$g->ddl_at_once(a => q{SELECT setval('s', 5000)}, b => q{SELECT setval('s', 3000)});
+		is($g->sql($_, q{SELECT nextval('s') BETWEEN 5000 AND 5100}), 't', "the greatest value wins on $_") foreach $g->names;
 	},
 
 	'setval() reaches the other nodes when it is repeated, and has no effect when it is refused' => sub {

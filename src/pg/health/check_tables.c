@@ -192,10 +192,7 @@ find_long_commands(RpCheckup *checkup, P2pFindingCode code, const char *query)
 	rp_catalog_close(&catalog);
 }
 
-/*
- * Report schema changes that have failed. The first one has failed because of itself, and others
- * may wait for it.
- */
+/* Report the commands that have failed in the background, with the error of the first one. */
 static void
 find_failed_commands(RpCheckup *checkup)
 {

@@ -366,7 +366,7 @@ static const RpKind kinds[] = {
 		 "Correct the trigger or its function on this node, and repeat its work if necessary. "
 		 "Then call replp2p.stat_reset()."},
 	[P2P_FOUND_SCHEMA_FAILS] =
-		{"schema", WARN, "schema changes of other nodes that have failed on this node: {1}{more}",
+		{"schema", WARN, "indexes and views of other nodes that could not be filled: {1}{more}",
 		 "Remove the cause. They are retried automatically. See replp2p.schema_changes."},
 	[P2P_FOUND_SLOW_COMMAND] =
 		{"schema", WARN, "a schema change of another node has been running for {time 1}{more}",

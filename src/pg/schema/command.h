@@ -12,9 +12,8 @@
 /* Whether and how a command is replicated. The letters are in replp2p.schema_log: ONLY APPEND. */
 typedef enum RpCommandKind
 {
-	RP_COMMAND_OTHER = 0, /* it is never sent automatically */
-	RP_COMMAND_ORDERED =
-		'o', /* a schema change: it needs the turn, and all nodes run it in order */
+	RP_COMMAND_OTHER = 0,     /* it is never sent automatically */
+	RP_COMMAND_ORDERED = 'o', /* a schema change: all nodes run it in the order of the turns */
 	/* The others find their relation as a late row does: run/unordered.c. */
 	RP_COMMAND_REFRESH = 'r',
 	RP_COMMAND_LIST = 'l', /* it sets the list of a table's replicas */

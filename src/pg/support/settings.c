@@ -175,10 +175,11 @@ static const struct config_enum_entry minority_writes_values[] = {
 	{"reject", RP_MINORITY_WRITES_REJECT, false},
 	{NULL, 0, false}};
 
-static const struct config_enum_entry ddl_lock_values[] = {{"majority", RP_DDL_LOCK_MAJORITY,
-															false},
-														   {"force", RP_DDL_LOCK_FORCE, false},
-														   {NULL, 0, false}};
+static const struct config_enum_entry ddl_lock_values[] = {
+	{"majority", RP_DDL_LOCK_MAJORITY, false},
+	{"force", RP_DDL_LOCK_FORCE, false},
+	{NULL, 0, false},
+};
 
 static bool
 ddl_lock_check(int *value, void **extra, GucSource source)

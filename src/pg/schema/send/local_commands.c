@@ -9,6 +9,7 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_class.h"
 #include "nodes/makefuncs.h"
 #include "utils/inval.h"
 
@@ -118,6 +119,25 @@ object_name(const Node *statement)
 		default:
 			return NIL;
 	}
+}
+
+bool
+rp_names_replicated_relation(Node *statement)
+{
+	ListCell *cell;
+
+	/* these can uncover a relation that is later in the search_path */
+	if (IsA(statement, DropStmt) || IsA(statement, RenameStmt) ||
+		IsA(statement, AlterObjectSchemaStmt))
+		return false;
+	foreach(cell, rp_command_relations(statement))
+	{
+		Oid relation = RangeVarGetRelid(lfirst(cell), NoLock, true);
+
+		if (rp_touched_is_everywhere(&(ObjectAddress) {RelationRelationId, relation}))
+			return true;
+	}
+	return false;
 }
 
 bool

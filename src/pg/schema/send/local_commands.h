@@ -15,6 +15,9 @@ bool rp_is_about_extension(Node *statement);
 /* Return whether a command names only objects that other nodes lack. Takes no lock. */
 bool rp_is_surely_local(Node *statement);
 
+/* Return whether a command that has just run names a relation that all nodes have. */
+bool rp_names_replicated_relation(Node *statement);
+
 /* Return whether a command is quick, and often changes nothing that other nodes have. */
 bool rp_may_change_nothing(const Node *statement);
 

@@ -490,16 +490,19 @@ key_indexes_follow(const RpOutgoing *command, bool has_committed)
 	rp_key_indexes_follow(command->statement, relations);
 }
 
-/* ERROR if a command has changed something, although IF EXISTS had found nothing to do. */
-static void
-idle_check(const RpOutgoing *command)
+/*
+ * Return whether a command without the schema lock has found other objects than we did just before.
+ * The server does not report all that it may have done to them.
+ */
+static bool
+was_overtaken(const RpOutgoing *command)
 {
-	if ((command->touched.permanent || command->touched.parts ||
-		 !rp_if_exists_is_idle(command->statement)) &&
-		is_node(command))
-		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				errmsg("another session has changed the schema at the same time"),
-				errhint("Run the command again."));
+	const RpTouched *touched = &command->touched;
+
+	if (command->idle)
+		return touched->permanent || touched->parts || !rp_if_exists_is_idle(command->statement);
+	return !command->may_be_sent && !touched->permanent &&
+		   rp_names_replicated_relation(command->statement);
 }
 
 /* Check a command that has changed something of the group, and insert its row. */
@@ -544,8 +547,10 @@ command_send(RpOutgoing *command)
 	command->bindings =
 		rp_bindings_find(command->statement, command->text, touched, command->before);
 	rp_touched_finish(touched);
-	if (command->idle && !is_void)
-		idle_check(command);
+	if (!is_void && was_overtaken(command) && is_node(command))
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("another session has changed the schema at the same time"),
+				errhint("Run the command again."));
 	matters = send_all || (touched->permanent && !is_void);
 	if (matters)
 		rp_roles_follow(command->statement);

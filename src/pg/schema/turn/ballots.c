@@ -86,7 +86,6 @@ rp_ballots_step(RpNode *node, bool is_due)
 	{
 		rp_votes_write(&state->turn.record);
 		state->turn.is_dirty = false;
-		RP_CRASH_POINT("turn_after_vote");
 	}
 	/* the state also names the session for which another member waits */
 	is_news = ballot_make(state) || (facts.is_busy && state->is_wanted != was_wanted);

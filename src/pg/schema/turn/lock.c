@@ -186,8 +186,7 @@ turn_enter(RpNode *node)
 	return has_entered;
 }
 
-/* Return whether a transaction need not wait for gossip. It forces a turn if its session says so.
- */
+/* Return whether a transaction need not wait for gossip. Force a turn if its session says so. */
 static bool
 entry_is_free(RpSchemaState *state)
 {
