@@ -184,7 +184,7 @@ cases([qw(a b)],
 			SELECT setval('busy', 3000000)});
 		nothing_fails('or exist on one node only');
 
-		$g->ddl_alone('b', 'DROP SEQUENCE replaced; CREATE SEQUENCE replaced; ALTER SEQUENCE replaced OWNER TO owner');
+		$g->ddl_alone('b', 'DROP SEQUENCE replaced; CREATE SEQUENCE replaced; ALTER SEQUENCE replaced OWNER TO eve');
 		$g->sql_as('eve', 'a', q{SELECT setval('replaced', 5000)});
 		$g->sync;
 		is($g->sql('b', 'SELECT last_value < 5000 FROM replaced'), 't', "setval() does not reach another role's sequence of that name");

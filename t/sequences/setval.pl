@@ -99,8 +99,8 @@ cases([qw(a b)],
 			$g->ddl_at_once(b => $command, a => "SELECT setval('s$n.s', $n * 5000); REFRESH MATERIALIZED VIEW s$n.m");
 			$g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'}) or die;
 			is($g->sql($_, <<~"SQL"), $expected, "$command: on $_") foreach $g->names;
-				SELECT concat_ws(' ', (SELECT string_agg(schemaname || '.' || sequencename, ' ') FROM pg_sequences WHERE last_value >= $n * 5000
-						AND schemaname <> 'replp2p'),
+				SELECT concat_ws(' ', (SELECT string_agg(schemaname || '.' || sequencename, ' ') FROM pg_sequences
+						WHERE CASE WHEN schemaname <> 'replp2p' THEN nextval(schemaname || '.' || sequencename) >= $n * 5000 END),
 					(SELECT string_agg(schemaname || '.' || matviewname, ' ') FROM pg_matviews WHERE ispopulated))
 				SQL
 			$g->ddl('DROP MATERIALIZED VIEW ' . (split / /, $expected)[1]) if $expected;
