@@ -184,7 +184,7 @@ CREATE TABLE replp2p.schema_log (
 	xid bigint NOT NULL,					-- of its transaction at the author
 	number integer NOT NULL,				-- within that, from 1
 	command text NOT NULL,
-	role_name name NOT NULL,				-- that ran it
+	role_name name NOT NULL,				-- that ran it; '': it brings a role (src/pg/schema/send/bring_roles.c)
 	settings text[] NOT NULL,				-- {name, value, ...}: those that change its meaning
 	began_at timestamptz NOT NULL,			-- now() of the command
 	kind "char" NOT NULL,					-- o: a schema change; see RpCommandKind in src/pg/schema/command.h
@@ -198,28 +198,13 @@ CREATE TABLE replp2p.schema_log (
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of that relation; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/roles/password.c)
 	spares_rows boolean NOT NULL DEFAULT false,	-- it changes neither a table nor its rows (src/pg/schema/send/outgoing.c)
-	generations jsonb NOT NULL DEFAULT '{}',	-- of the roles that it names (src/pg/schema/roles/generations.c)
+	roles text[] NOT NULL DEFAULT '{}',		-- those that it uses (src/pg/schema/roles/identities.c)
 	stored_values text[] NOT NULL DEFAULT '{}',	-- of SET ... FROM CURRENT (src/pg/schema/stored_settings.c), or computed bounds of partitions
 	bindings text[] NOT NULL DEFAULT '{}',	-- the objects that its names denote (src/pg/schema/bindings.c)
 	logical_time bigint NOT NULL DEFAULT 0,	-- greater than that of each command that it has seen (a Lamport clock)
-	named_powers jsonb,						-- like role_power, for the other roles that it names
 	PRIMARY KEY (author_id, author_epoch, xid, number)
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);
-
--- How often the group has dropped or renamed a role of each name (src/pg/schema/roles/generations.c).
--- Each node derives the rows from schema_log. A join copies them.
-CREATE TABLE replp2p.role_generations (
-	id uuid PRIMARY KEY DEFAULT pg_catalog.gen_random_uuid(),	-- a publication needs a replica identity
-	role_name text COLLATE "C" NOT NULL,
-	generation integer NOT NULL,			-- that has begun
-	is_dropped boolean NOT NULL,			-- DROP ROLE has ended the one before, and not RENAME
-	author_id bytea,						-- with the next three: that command; NULL: it was skipped here
-	author_epoch integer,
-	xid bigint,
-	number integer
-);
-CREATE INDEX ON replp2p.role_generations (role_name);
 
 -- Which turns for schema changes were used and ended (src/pg/schema/turn/history.c): replicated in the stream.
 CREATE TABLE replp2p.turns (
@@ -638,7 +623,6 @@ COMMENT ON TABLE replp2p.schema_log IS 'schema changes, replicated to every node
 COMMENT ON TABLE replp2p.forgotten_seqs IS 'how far the change logs are older than the schema changes that this node remembers; internal';
 COMMENT ON TABLE replp2p.turns IS 'the turns in which nodes change the schema, replicated to every node; internal, see the view schema_turn';
 COMMENT ON TABLE replp2p.skipped_commands IS 'schema changes that this node has skipped since its schema was last found equal; internal';
-COMMENT ON TABLE replp2p.role_generations IS 'how often the group has dropped or renamed a role of each name; internal';
 COMMENT ON TABLE replp2p.schema_states IS 'schema changes that are not yet applied on this node; internal, see the view schema_changes';
 COMMENT ON TABLE replp2p.table_changes IS 'what schema changes have done to tables, to translate rows that were written before; internal';
 COMMENT ON TABLE replp2p.relaxed_constraints IS 'constraints that are not valid yet, because rows that were written before violate them; internal';
@@ -1687,7 +1671,7 @@ LANGUAGE sql STABLE AS $$
 	FROM pg_db_role_setting
 	WHERE setdatabase = database AND setrole <> 0
 	  AND EXISTS (SELECT FROM unnest(setconfig) setting
-				  WHERE setting ~* '^replp2p[.]adopted=(on|t.*|y.*|1)$')
+				  WHERE setting ~* '^replp2p[.]adopted=(on|group|true|yes|1)$')
 $$;
 COMMENT ON FUNCTION replp2p._marked_roles IS
 'the roles for which replp2p.adopted is on in a database; internal';
@@ -1702,6 +1686,16 @@ LANGUAGE sql STABLE AS $$
 $$;
 COMMENT ON FUNCTION replp2p._adopted_roles IS
 'the roles that commands of other nodes may alter; internal';
+
+CREATE FUNCTION replp2p._dropped_roles()
+RETURNS TABLE (role oid)
+LANGUAGE sql STABLE AS $$
+	SELECT setrole
+	FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
+	WHERE datname = current_database() AND 'replp2p.adopted=dropped' = ANY (setconfig)
+$$;
+COMMENT ON FUNCTION replp2p._dropped_roles IS
+'the roles that the group has dropped, and that this server has only disabled; internal';
 
 -- The list starts with the marked roles, and with the roles that own an object or have a privilege
 -- here. The members of those roles are added. Then every role is added that is granted to a listed
@@ -2109,7 +2103,6 @@ LANGUAGE sql STABLE AS $$
 		VALUES ('replp2p.forgotten_seqs'::regclass, ''),
 			   ('replp2p.handler_changes', ''),
 			   ('replp2p.membership', ''),
-			   ('replp2p.role_generations', ''),
 			   ('replp2p.schema_log', ''),
 			   ('replp2p.schema_states', 'WHERE state <> ''ignored'''),
 			   ('replp2p.skipped_commands', ''),
@@ -2993,7 +2986,6 @@ ALTER TABLE replp2p.schema_log ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.forgotten_seqs ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.turns ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.skipped_commands ENABLE ROW LEVEL SECURITY;
-ALTER TABLE replp2p.role_generations ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.table_changes ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.relaxed_constraints ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.conflict_history ENABLE ROW LEVEL SECURITY;

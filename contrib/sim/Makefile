@@ -16,7 +16,7 @@
 #   make gossip-plants         does that notice if a rule of the algorithm is left out?
 #
 # The exhaustive goals also try clones of a node, waiting commits, the repair and comparison of rows,
-# the replicas of tables, rows without a key, added columns, and names of roles in every order of events.
+# the replicas of tables, rows without a key, and added columns in every order of events.
 #
 # The Makefile at the top has goals sim, sim-plants, sim-parallel and sim-gossip for these.
 
@@ -35,7 +35,7 @@ SWIM_OBJECTS := $(patsubst swim/%.c,$(BUILD)/swim_objects/%.o,$(sort $(wildcard 
 FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUILD)/swim_objects
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
 		$(BUILD)/release $(BUILD)/unsent
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
@@ -92,9 +92,6 @@ $(BUILD)/keyless: keyless/keyless.c $(MODEL) $(BUILD)/core/p2p_bag.o | $(FOLDERS
 $(BUILD)/added: added/added.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
-$(BUILD)/roles: roles/roles.c $(MODEL) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
-
 $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
@@ -136,7 +133,7 @@ plants: $(BUILD)/sim
 OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
 		$(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
@@ -147,14 +144,13 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/fetch
 	@$(BUILD)/keyless
 	@$(BUILD)/added
-	@$(BUILD)/roles
 	@$(BUILD)/release
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
-		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added $(BUILD)/roles \
+		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
 		$(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
@@ -165,7 +161,6 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/fetch plants
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
-	@$(BUILD)/roles plants
 	@$(BUILD)/release plants
 	@$(BUILD)/exhaustive plants
 

@@ -157,14 +157,14 @@ ready_await(Session *node)
 static void
 roles_print(Session *node, bool adopted, const char *heading)
 {
-	const PGresult *commands =
-		sql_rows(node,
-				 "SELECT format('ALTER ROLE %I IN DATABASE %I %s;', rolname, current_database(),"
-				 "  CASE WHEN $1 THEN 'RESET replp2p.adopted' ELSE 'SET replp2p.adopted = on' END)"
-				 " FROM pg_roles WHERE oid >= 16384 AND NOT replp2p._is_peer_role(oid)"
-				 " AND (oid IN (SELECT role FROM replp2p._adopted_roles())) = $1"
-				 " AND current_setting('replp2p.replicate_roles')::boolean ORDER BY rolname",
-				 ARGS(adopted ? "true" : "false"));
+	const PGresult *commands = sql_rows(
+		node,
+		"SELECT format('ALTER ROLE %I IN DATABASE %I %s;', rolname, current_database(),"
+		"  CASE WHEN $1 THEN 'SET replp2p.adopted = off' ELSE 'SET replp2p.adopted = on' END)"
+		" FROM pg_roles WHERE oid >= 16384 AND NOT replp2p._is_peer_role(oid)"
+		" AND (oid IN (SELECT role FROM replp2p._adopted_roles())) = $1"
+		" AND current_setting('replp2p.replicate_roles')::boolean ORDER BY rolname",
+		ARGS(adopted ? "true" : "false"));
 
 	if (PQntuples(commands) > 0)
 		pg_log_info("%s", heading);

@@ -30,6 +30,8 @@
  *				  with the digest of the asking node's schema, a u64
  *	  ENVIRONMENT no vector; as values, the name and the version of each extension, collation and
  *				  setting that should be equal on all nodes. This request names no table
+ *	  ROLE		  no vector; which members have the role that `table` names. `keys` has the ids of
+ *				  the members that are asked already (pg/schema/roles/ask_members.c)
  *
  * A place is the location of a row on the answering node, and lets that node find the row again
  * quickly. The lowest 16 bits are 0 for a displaced row. The rest has no meaning on any other node.
@@ -51,7 +53,8 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_ROWS = 3,
 	P2P_COMPARE_FETCH = 4,
 	P2P_COMPARE_SCHEMA = 5,
-	P2P_COMPARE_ENVIRONMENT = 6
+	P2P_COMPARE_ENVIRONMENT = 6,
+	P2P_COMPARE_ROLE = 7
 } P2pCompareWhat;
 
 /*

@@ -125,14 +125,12 @@ cases([],
 		my $carl = $g->sql('a', q{SELECT 'carl'::regrole::oid});
 		$g->node('a')->safe_psql('template1', 'SET ROLE carl; SELECT lo_create(0)');
 		rejoin_after(sprintf($renew, 'carl'));
-		$g->eventually('a', q{SELECT last_error ~ '"carl"' FROM replp2p.stat_join}) or die;
+		$g->eventually('a', "SELECT replp2p.is_ready() AND 'carl'::regrole <> $carl") or die;
 		is($g->sql('a', "SELECT rolcanlogin, has_function_privilege(oid, 'pg_read_file(text)', 'EXECUTE') FROM pg_roles
 			WHERE oid = $carl"), 'f|f', 'a role that cannot be dropped loses its login, and gets nothing of its successor');
-		$g->sql('a', 'SET client_min_messages = error; ALTER ROLE carl RENAME TO former_carl');
-		ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'the join continues when it is renamed') or die;
 		is($g->sql('a', "SELECT has_function_privilege(oid, 'pg_read_file(text)', 'EXECUTE') FROM pg_roles WHERE rolname ~ 'carl'
 			ORDER BY rolname"),
-			"t\nf", 'and creates the successor');
+			"t\nf", 'the join creates the successor');
 
 		$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE taken');
 		my $former = $g->sql('a', q{SELECT 'nobody'::regrole::oid});

@@ -257,17 +257,6 @@ foreach my $case (
 $g->sql_as('mallory', 'a', 'GRANT UPDATE (id) ON m.t TO alice');
 ok($g->eventually('b', q{SELECT has_column_privilege('alice', 'm.t', 'id', 'UPDATE')}), 'a privilege on one column is sent');
 
-$g->ddl('CREATE ROLE viewer LOGIN; CREATE VIEW seen AS SELECT 1 n; ALTER VIEW seen OWNER TO viewer');
-$g->ddl_alone('a', 'CREATE SEQUENCE only_here');
-$g->sql_as('viewer', 'a', q{ALTER VIEW seen ALTER n SET DEFAULT nextval('only_here')});
-$g->sql('a', 'INSERT INTO m.t VALUES (1)');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM m.t'), 'the owner of a view holds up no row');
-
-$g->sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE of_b; GRANT SELECT ON apart TO alice, of_b');
-$g->sync;
-$g->sql('a', 'REVOKE SELECT ON apart FROM alice');
-ok($g->eventually('b', q{SELECT NOT has_table_privilege('alice', 'apart', 'SELECT')}), 'REVOKE is sent if a GRANT has not succeeded here yet');
-
 $g->sql('a', <<'SQL');
 CREATE FUNCTION pg_temp.refused() RETURNS event_trigger LANGUAGE plpgsql AS $$
 BEGIN
@@ -282,40 +271,7 @@ CREATE TABLE outer_one ();
 SQL
 ok($g->eventually('b', q{SELECT to_regclass('outer_one') IS NOT NULL}), 'a command is sent after an inner one was refused');
 
-# The rest of a transaction must not use the object that was to be dropped.
-my $migration = <<'SQL';
-BEGIN; DROP FUNCTION visible; CREATE FUNCTION visible() RETURNS bool RETURN false;
-CREATE POLICY p ON secret USING (visible()); COMMIT
-SQL
-my $sees = 'SET ROLE nobody; SELECT count(*) FROM secret';
-
-$g->ddl(<<'SQL');
-CREATE FUNCTION visible() RETURNS bool RETURN true; CREATE VIEW shape AS SELECT 1 id;
-CREATE TABLE secret (id int PRIMARY KEY); ALTER TABLE secret ENABLE ROW LEVEL SECURITY; GRANT SELECT ON secret TO nobody;
-SQL
-$g->sql('a', 'INSERT INTO secret VALUES (1)');
-$g->ddl_alone('b', 'CREATE VIEW keeps AS SELECT visible() FROM shape');
-$g->ddl($migration);
-is($g->sql('b', $sees), 0, 'if the former function has to stay, the policy waits');
-$g->sql('a', q{BEGIN; DROP VIEW shape; CREATE VIEW shape AS SELECT 1 id, 2 note; CREATE TABLE shaped (LIKE shape); COMMIT});
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'an object that it uses'}), 'so does LIKE');
-$g->ddl_alone('b', 'DROP VIEW keeps');
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied' AND command ~ 'visible|shape'}), 'until the function is dropped');
-$g->sync;
-is($g->sql('b', 'SELECT count(note) FROM shaped'), 0, 'the table has the columns of the new view');
-
-$g->ddl('CREATE FUNCTION initial(n int DEFAULT 0) RETURNS int IMMUTABLE RETURN 1');
-$g->ddl_alone('b', 'ALTER FUNCTION initial OWNER TO alice');
-$g->sql('a', 'CREATE OR REPLACE FUNCTION initial(n int DEFAULT 0) RETURNS int IMMUTABLE RETURN 2; ALTER TABLE shaped ALTER id SET DEFAULT initial()');
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'an object that it uses'}), 'a default waits for its function');
-$g->ddl_alone('b', 'ALTER FUNCTION initial OWNER TO CURRENT_USER');
-$g->sync;
-
-# Other roles run commands at the same time as the administrator.
-$g->ddl('CREATE ROLE bob LOGIN; CREATE ROLE carl');
-$g->ddl('CREATE TABLE passed (id int PRIMARY KEY); GRANT SELECT ON passed TO bob WITH GRANT OPTION');
-$g->ddl_at_once(a => 'REVOKE SELECT ON passed FROM bob', b => 'SET ROLE bob; GRANT SELECT ON passed TO carl');
-is($g->sql('b', q{SELECT has_table_privilege('bob', 'passed', 'SELECT'), has_table_privilege('carl', 'passed', 'SELECT')}), 'f|f', 'a GRANT of theirs does not stop a REVOKE');
+$g->ddl('CREATE ROLE bob LOGIN');
 $g->restart('b', 'fast');
 $g->ddl(q{SET ROLE bob; DO 'BEGIN END'; ALTER ROLE bob SET "PLpgsql.extra_warnings" = 'all'});
 is($g->sql('b', q{SELECT rolconfig FROM pg_roles WHERE rolname = 'bob'}), '{plpgsql.extra_warnings=all}', 'a setting of a module is stored on a node that has not loaded the module');
@@ -340,6 +296,7 @@ like($g->sql_as('loader', 'a', $_), qr/42501: permission denied for table/, "ref
 # The schema lock
 #
 
+$g->sql('b', 'DELETE FROM replp2p.skipped_commands');
 foreach my $sql ('SAVEPOINT s; DROP TABLE t; ROLLBACK TO s', 'CREATE TEMP VIEW mine AS SELECT')
 {
 	my $session = $g->node('a')->background_psql('postgres', on_error_stop => 0);

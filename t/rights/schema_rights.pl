@@ -1,5 +1,4 @@
-# No schema change gives a role more rights on another node than it has there, and nobody can stop
-# replication, or keep a privilege, by a command that fails there.
+# No schema change gives a role more rights on another node than it has there.
 #
 # alice owns a table, and bob may pass on privileges of it. Some commands are what a hostile member could
 # send: rows of replp2p.schema_log that no command has written.
@@ -17,6 +16,7 @@ my $g = Replp2p->group([ 'a' ], schema => <<"SQL");
 $roles;
 SET ROLE alice;
 CREATE TABLE t (id int PRIMARY KEY, v int);
+INSERT INTO t VALUES (1, 1);
 CREATE SEQUENCE s;
 GRANT UPDATE ON SEQUENCE s TO bob;
 GRANT SELECT ON t TO bob WITH GRANT OPTION;
@@ -31,45 +31,27 @@ sub as
 	return $g->node('a')->safe_psql('postgres', $sql, extra_params => [ '-U', $role ]);
 }
 
+# Test that b stops with an error, and skip the command there.
+sub skipped
+{
+	my ($error, $what) = @_;
+
+	ok($g->eventually('b', 'SELECT count(*) > 0 FROM replp2p.failed_changes'), "$what: refused");
+	like($g->sql('b', 'SELECT error_message FROM replp2p.failed_changes'), $error, "$what: the error says why");
+	$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+	$g->sync;
+}
+
 # Send a command that nobody has run on a, perhaps with values that rows have in added columns. Test that
 # b refuses it with this error.
 sub refused
 {
 	my ($role, $command, $index, $error, $what, $added) = @_;
-	my $failed = "FROM replp2p.schema_changes WHERE state IN ('blocked', 'failed')";
 
 	$g->sql('a', 'INSERT INTO replp2p.schema_log SELECT author_id, author_epoch, txid_current(), 1,'
-		  . " '$command', '$role', settings, now(), '{}', '{}', '" . ($added // '{}') . "', '$index', false, 2 FROM replp2p.schema_log LIMIT 1");
-	ok($g->eventually('b', "SELECT count(*) > 0 $failed"), "$what: refused");
-	like($g->sql('b', "SELECT error $failed"), $error, "$what: the error says why");
-	$g->sql('b', "SELECT replp2p.skip_failed(id) $failed");
-	$g->sync;
+		  . " '$command', '$role', settings, now(), 'o', '', '', '{}', '" . ($added // '{}') . "', '$index', false, 2 FROM replp2p.schema_log LIMIT 1");
+	skipped($error, $what);
 }
-
-# bob grants a privilege to a role that b does not have.
-$g->ddl_alone('a', 'CREATE ROLE only_here');
-as('bob', 'GRANT SELECT ON t TO only_here');
-ok($g->eventually('b', "SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed'"),
-	'the GRANT of bob fails on b');
-$g->sql('b', 'CREATE ROLE watcher LOGIN IN ROLE pg_monitor');
-# in one transaction, since the next attempt sets the flag again
-my $quoting = 'BEGIN; UPDATE replp2p.schema_states SET error_quotes_rows = true';
-my $shown = q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'; ROLLBACK};
-is($g->sql('b', "$quoting; SET LOCAL SESSION AUTHORIZATION watcher; $shown"), '<insufficient privilege>',
-	'who may not read rows does not see an error that quotes them');
-is($g->sql('b', "$quoting; $shown"), 'role "only_here" does not exist', 'a superuser does');
-as('alice', 'REVOKE SELECT ON t FROM carol');
-ok($g->eventually('b', "SELECT NOT has_table_privilege('carol', 't', 'SELECT')"),
-	'the REVOKE of alice does not wait for it');
-as('alice', 'ALTER TABLE t RENAME v TO x; ALTER TABLE t RENAME x TO v');
-as('alice', 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO only_here; ALTER TABLE t ADD w int; INSERT INTO t VALUES (1, 1, 1)');
-$g->sync;
-is($g->sql('b', 'SELECT w FROM t'), 1, 'nor do changes of the table');
-$g->ddl_alone('b', 'CREATE ROLE only_here');
-ok($g->eventually('b', "SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'"),
-	'all succeed when b has the role');
-my $acl = "SELECT relacl FROM pg_class WHERE relname = 't'";
-is($g->sql('b', $acl), $g->sql('a', $acl), 'and the privileges are the same');
 
 # Members of pg_monitor can see what workers do.
 $g->sql('a', q{SELECT replp2p.replicate_ddl('ALTER ROLE bob PASSWORD ''secret''')});
@@ -93,23 +75,13 @@ my $acls = q{SELECT concat_ws(' ', (SELECT nspacl FROM pg_namespace WHERE nspnam
 	(SELECT typacl FROM pg_type WHERE typname = 'mood'), (SELECT relacl FROM pg_class WHERE relname = 'q'))};
 $g->ddl_alone($_->[0], "GRANT CREATE ON DATABASE postgres TO $_->[1]; SET ROLE $_->[1]; $theirs")
   foreach [ 'a', 'alice' ], [ 'b', 'carol' ];
-as('alice', "$_ bob") foreach 'GRANT ALL ON SCHEMA s TO', 'GRANT ALL ON FUNCTION s.f TO', 'GRANT ALL ON TYPE s.mood TO', 'GRANT ALL ON SEQUENCE s.q TO';
-as('alice', 'REVOKE ALL ON FUNCTION s.f FROM PUBLIC; REVOKE ALL ON TYPE s.mood FROM PUBLIC');
-$g->sync;
-like($g->sql('a', $acls), qr/bob=UC.*bob=X.*bob=U.*bob=rwU/, 'alice grants privileges');
-is($g->sql('b', $acls), '', 'but not on what belongs to carol');
-# The CREATE FUNCTION of alice fails on b, so the GRANT of a superuser for that function waits.
-$g->sql('a', 'GRANT CREATE ON SCHEMA public TO carol');
-$g->sync;
-my $function = 'CREATE FUNCTION public.g() RETURNS int LANGUAGE sql AS';
-$g->ddl_alone('b', "SET ROLE carol; $function 'SELECT 2'");
-as('alice', "$function 'SELECT 1'");
-$g->sql('a', 'GRANT EXECUTE ON FUNCTION public.g TO bob');
-$g->sync;
-is($g->sql('b', q{SELECT proacl IS NULL FROM pg_proc WHERE proname = 'g'}), 't', 'nor does a superuser by mistake');
-$g->sql('a', 'DROP FUNCTION public.g; DROP SCHEMA s CASCADE');
-$g->sync;
-is($g->sql('b', q{SELECT string_agg(command, '; ') FROM replp2p.schema_changes WHERE state NOT IN ('applied', 'ignored')}), '', 'nothing remains to be done for dropped objects');
+foreach my $command (map({ "GRANT ALL ON $_ TO bob" } 'SCHEMA s', 'FUNCTION s.f', 'TYPE s.mood', 'SEQUENCE s.q'), 'REVOKE ALL ON FUNCTION s.f FROM PUBLIC')
+{
+	as('alice', $command);
+	skipped(qr/permission denied/, $command);
+}
+is($g->sql('b', $acls), '', 'alice grants nothing on what belongs to carol');
+$g->ddl_alone($_, 'DROP SCHEMA s CASCADE') foreach $g->names;
 
 # SESSION_USER is the role of the command, and not that of a worker.
 as('alice', 'CREATE TABLE public.hers (id int PRIMARY KEY); ALTER TABLE public.hers OWNER TO SESSION_USER; GRANT SELECT ON public.hers TO SESSION_USER');
@@ -121,6 +93,11 @@ like($error, qr/cannot replicate SESSION_USER after SET ROLE/, 'unless it is ano
 # Somebody who may create roles makes up one that is a superuser on the other node.
 $g->ddl_alone('b', 'CREATE ROLE boss SUPERUSER');
 $g->node('a')->safe_psql('template1', 'CREATE ROLE boss LOGIN IN ROLE creators', extra_params => [ '-U', 'creator' ]);
+like($g->sql_as('boss', 'a', 'CREATE TABLE of_boss (id int PRIMARY KEY)'), qr/unrelated role "boss"/, 'its command is refused');
+$g->ddl_alone('b', 'ALTER ROLE boss NOSUPERUSER');
+$g->ddl_alone($_, 'ALTER ROLE boss IN DATABASE postgres SET replp2p.adopted = on') foreach $g->names;
+$g->ddl('GRANT SELECT ON t TO boss');
+$g->ddl_alone('b', 'ALTER ROLE boss SUPERUSER');
 as('boss', 'CREATE TABLE of_boss (id int PRIMARY KEY)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message LIKE '%"boss" are not accepted'}),
 	'a role is no superuser because of its name');
@@ -131,7 +108,7 @@ pass('replication goes on when the command was run by hand');
 # Somebody who may write all data makes up a command of a superuser.
 $g->ddl_alone($_, 'CREATE ROLE loader LOGIN IN ROLE pg_read_all_data, pg_write_all_data') foreach $g->names;
 $g->node('a')->psql('postgres', q{INSERT INTO replp2p.schema_log SELECT author_id, author_epoch, txid_current(), 1, 'ALTER ROLE loader SUPERUSER',
-	'postgres', settings, now(), '{}', '{}', '{}', '', true, 2 FROM replp2p.schema_log LIMIT 1}, extra_params => [ '-U', 'loader' ]);
+	'postgres', settings, now(), 'o', '', '', '{}', '{}', '', true, 2 FROM replp2p.schema_log LIMIT 1}, extra_params => [ '-U', 'loader' ]);
 $g->sync;
 is($g->sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'loader'}), 'f', 'nobody but the extension writes to the list of commands');
 
@@ -163,23 +140,17 @@ is($g->sql($_, 'SELECT v FROM doc'), 'late', "$_ converts a row that was written
 unlike(slurp_file($g->node($_)->logfile), qr/a condition runs as/, "$_: not by a type that somebody else has created since")
   foreach $g->names;
 
-# bob creates a function on b, and a superuser one of the same name on a, before either node knows of the other.
-# The superuser uses it in a table of his own.
+# A function of a superuser belongs to bob on b. The superuser uses it in a table of his own.
 my $body = 'RETURNS int IMMUTABLE LANGUAGE plpgsql AS';
-$g->sql_all('SELECT replp2p.pause_apply()');
-$g->sql('a', "CREATE OR REPLACE FUNCTION public.one() $body 'BEGIN RETURN 1; END'");
-$g->node('b')->safe_psql('postgres', "CREATE FUNCTION public.one() $body 'BEGIN RETURN 2; END'", extra_params => [ '-U', 'bob' ]);
-$g->sql_all('SELECT replp2p.resume_apply()');
-$g->sync;
-$g->node('b')->safe_psql('postgres', "CREATE OR REPLACE FUNCTION public.one() $body 'BEGIN RAISE LOG ''one() runs as %'', current_user; RETURN 1; END'",
-	extra_params => [ '-U', 'bob' ]);
+$g->ddl("CREATE FUNCTION public.one() $body 'BEGIN RETURN 1; END'");
+$g->ddl_alone('b', "CREATE OR REPLACE FUNCTION public.one() $body 'BEGIN RAISE LOG ''one() runs as %'', current_user; RETURN 1; END'");
+$g->ddl_alone('b', 'ALTER FUNCTION public.one OWNER TO bob');
 $g->sql('a', 'CREATE TABLE uses_one (id int PRIMARY KEY); CREATE INDEX ON uses_one ((id + public.one())); INSERT INTO uses_one VALUES (1)');
 $g->sync;
 my %users = map { $_ => 1 } slurp_file($g->node('b')->logfile) =~ /replp2p \w+ LOG: +one\(\) runs as (\w+)/g;
 is(join(' ', sort keys %users), 'bob', 'a function of bob runs as bob, also for a table of a superuser');
 $g->sql('a', 'DROP TABLE uses_one');
 $g->sync;
-$g->sql_all(q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
 $g->sql_all('SET replp2p.replicate_ddl = off; DROP FUNCTION public.one()');
 
 # What alice leaves behind for the commit, and an operator of hers that somebody's event trigger uses on b. Neither
@@ -234,18 +205,18 @@ my $made = sub { "FUNCTION public.number() RETURNS int LANGUAGE sql AS 'SELECT $
 my $numbers = 'SELECT public.number(), n FROM public.numbers';
 $g->ddl_alone('b', 'SET ROLE bob; CREATE ' . $made->(2));
 $g->sql('a', 'CREATE OR REPLACE ' . $made->(1));
-ok($g->eventually('b', q{SELECT count(*) = 2 FROM replp2p.schema_changes WHERE state = 'failed'
-	AND error = format('what the command replaces belongs to role "bob" here, and to "%s" on the other node', current_user)}), 'nobody replaces what belongs to another role here');
+ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes
+	WHERE error_message = format('what the command replaces belongs to role "bob" here, and to "%s" on the other node', current_user)}), 'nobody replaces what belongs to another role here');
 is($g->sql('b', $numbers), '2|2', 'it stays as it is');
 $g->ddl_alone('b', 'ALTER FUNCTION public.number OWNER TO CURRENT_USER; ALTER VIEW public.numbers OWNER TO CURRENT_USER');
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state = 'failed'}), 'until it has the same owner');
-is($g->sql('b', $numbers), '1|1', 'then it is replaced');
+$g->sync;
+is($g->sql('b', $numbers), '1|1', 'until it has the same owner');
 
 # alice runs a command that does not end on b. An operator can end it for good.
 as('alice', 'CREATE TABLE endless (id int PRIMARY KEY); INSERT INTO endless VALUES (1)');
 as('alice', sprintf(q{ALTER TABLE endless ADD CHECK (CASE current_setting('port') WHEN '%d' THEN pg_sleep(10000)::text = '' ELSE true END)},
 	$g->node('b')->port));
-ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /^a schema change of another node has been running/ }), 'health() names a command that does not end');
+ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /a schema change of another node has been running/ }), 'health() names a command that does not end');
 $g->sql('b', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p apply'");
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'terminated during this schema change'}), 'it fails when apply is ended')
   or diag($g->sql('b', 'TABLE replp2p.failed_changes'));

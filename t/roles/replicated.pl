@@ -56,7 +56,7 @@ sub same_roles
 SELECT to_jsonb(r) - 'oid', ARRAY(SELECT roleid::regrole || ' ' || admin_option FROM pg_auth_members WHERE member = r.oid ORDER BY 1),
 	ARRAY(SELECT (setdatabase = 0) || ' ' || unnest(setconfig) FROM pg_db_role_setting s LEFT JOIN pg_database d ON d.oid = setdatabase
 		WHERE setrole = r.oid AND coalesce(datname = current_database(), true) ORDER BY 1)
-FROM pg_authid r WHERE oid >= 16384 AND rolname NOT IN ('unrelated', 'namesake', 'outsider', 'peer') AND rolname !~ '^twin_dropped' ORDER BY rolname;
+FROM pg_authid r WHERE oid >= 16384 AND rolname NOT IN ('unrelated', 'namesake', 'outsider', 'peer') ORDER BY rolname;
 SELECT datdba::regrole, ARRAY(SELECT e::text FROM unnest(datacl) e ORDER BY 1),
 	(SELECT setconfig FROM pg_db_role_setting WHERE setrole = 0 AND setdatabase = d.oid)
 FROM pg_database d WHERE datname = current_database();
@@ -121,21 +121,16 @@ everywhere('a', q{ALTER ROLE peer IN DATABASE postgres SET replp2p.adopted = on;
 is(sql('b', "$peer; $failed"), "$peer_before\n0", 'the role for peers is never replicated');
 sql('a', 'ALTER ROLE ALL RESET app.x');
 
-everywhere('a', q{ALTER ROLE namesake PASSWORD 'eighth secret'; GRANT staff TO namesake; REVOKE staff FROM ana; INSERT INTO item VALUES (1)});
-is(sql('b', q{SELECT pg_has_role('ana', 'staff', 'MEMBER')}), 'f', 'REVOKE does not wait for a command that fails');
+everywhere('b', 'GRANT INSERT ON item TO namesake');
+is(sql('a', q{SELECT has_table_privilege('namesake', 'item', 'INSERT')}), 't', 'a server can use a role that it had before its join');
+sql('a', q{ALTER ROLE namesake PASSWORD 'eighth secret'});
+ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ '"namesake" of this server does not belong'}),
+	'a command about that role stops there');
 my $has_password = q{SELECT rolpassword IS NOT NULL FROM pg_authid WHERE rolname = 'namesake'};
-is(sql('b', "$has_password; SELECT count(*) FROM item"), "f\n1", 'a role of the same name is not altered, and rows do not wait');
-like(sql('b', q{SELECT error FROM replp2p.schema_changes WHERE state = 'failed'}), qr/"namesake" of this server does not belong/, 'the command says why');
+is(sql('b', $has_password), 'f', 'that role is not altered');
 sql('b', sql('b', $findings) =~ /run: (.*;)/);
 ok(soon('b', $has_password), 'it is, after the command that preflight() names');
 
-sql('b', 'SET replp2p.replicate_roles = off; CREATE ROLE twin');
-everywhere('a', 'CREATE ROLE twin; ALTER ROLE twin LOGIN');
-is(sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'twin'}), 'f', 'CREATE ROLE does not adopt a role that looks the same');
-sql('b', 'ALTER ROLE twin IN DATABASE shop SET replp2p.adopted = on');
-ok(soon('b', "SELECT ($failed) = 0"), 'a superuser does');
-
-everywhere('a', 'DROP ROLE twin');
 same_roles('at the end');
 
 #
@@ -153,35 +148,30 @@ same_roles('the nodes of a server share their roles');
 
 # One of the two nodes is behind, while a name passes to another role. b runs the commands about roles.
 sub reach { my ($name) = @_; sql($name, sprintf q{SELECT replp2p.wait_for_token('%s', '1 minute')}, sql('a', 'SELECT replp2p.current_token()')) }
+sub waits { return soon($_[0], "SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ '$_[1]'") }
 
 everywhere('a', 'CREATE ROLE first; CREATE ROLE maker; CREATE SCHEMA made; GRANT ALL ON SCHEMA made TO PUBLIC; CREATE ROLE heir');
 sql('b', 'SELECT replp2p.pause_apply()');
 sql('a', 'ALTER ROLE first RENAME TO former; CREATE ROLE first; GRANT SELECT ON item TO first');
-reach('c');
+ok(waits('c', '"first" of this server is not the one'), 'a node that is ahead waits for the new role');
 sql('b', 'SELECT replp2p.resume_apply()');
-ok(soon('c', q{SELECT count(*) = 1 FROM pg_roles WHERE rolname IN ('first', 'former') AND has_table_privilege(oid, 'item', 'SELECT')
-	HAVING bool_and(rolname = 'first') AND to_regrole('former') IS NOT NULL}), 'a node that is ahead waits for the new role');
+reach('c');
+is(sql('c', q{SELECT has_table_privilege('first', 'item', 'SELECT'), has_table_privilege('former', 'item', 'SELECT')}), 't|f', 'which gets the right');
 
 sql('c', 'SELECT replp2p.pause_apply()');
 sql('a', 'SET ROLE maker; CREATE FUNCTION made.f() RETURNS int SECURITY DEFINER RETURN 1; RESET ROLE; ALTER ROLE maker RENAME TO made; CREATE ROLE maker');
-reach('b');
+ok(waits('b', 'waits for node "c"'), 'a role stays as it is for a node that is behind');
 sql('c', 'SELECT replp2p.resume_apply()');
-reach('c');
-is(sql('c', "SELECT to_regproc('made.f'); $failed"), "\n1", 'a node that is behind does not run a command as the new role');
-sql('c', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed'});
+reach($_) foreach qw(b c);
+is(sql('c', q{SELECT proowner::regrole FROM pg_proc WHERE proname = 'f'}), 'made', 'so its command runs as the right role');
 
 everywhere('a', 'CREATE TABLE left_over (id int PRIMARY KEY); ALTER TABLE left_over OWNER TO first');
 sql('c', 'SELECT replp2p.pause_apply()');
-sql('a', 'REASSIGN OWNED BY first TO heir; DROP OWNED BY first; DROP ROLE first');
+sql('a', 'BEGIN; REASSIGN OWNED BY first TO heir; DROP OWNED BY first; DROP ROLE first; COMMIT');
 reach('b');
 sql('c', 'SELECT replp2p.resume_apply()');
-ok(soon('b', q{SELECT count(*) = 0 FROM pg_roles WHERE rolname ~ '^first'}), 'DROP ROLE waits until it has reassigned the objects');
-
-sql('c', 'SET replp2p.replicate_ddl = off; CREATE VIEW kept AS SELECT; ALTER VIEW kept OWNER TO former');
-everywhere('a', 'DROP ROLE former');
-ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE error ~ '"former" cannot be dropped'}), 'it is listed if something remains there');
-sql('c', 'SET replp2p.replicate_ddl = off; DROP VIEW kept');
-ok(soon('b', q{SELECT to_regrole('former') IS NULL}), 'until that is gone');
+reach('c');
+is(sql('b', q{SELECT count(*) FROM pg_roles WHERE rolname ~ '^first'}), 0, 'the last node that needs a role drops it');
 
 everywhere('a', 'CREATE ROLE modest SUPERUSER; SET ROLE modest; ALTER ROLE modest NOSUPERUSER; RESET ROLE');
 is(sql('b', q{SELECT rolsuper FROM pg_roles WHERE rolname = 'modest'}), 'f', 'a superuser can give up his own power');

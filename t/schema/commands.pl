@@ -336,56 +336,9 @@ refused('a', 'ALTER TABLE bag ADD id int GENERATED ALWAYS AS IDENTITY', qr/volat
 ok(eval { $g->ddl('CREATE TABLE empty_bag (v int); ALTER TABLE empty_bag ADD id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY'); 1 },
 	'an empty table takes one');
 
-$g->sql('a', 'GRANT CREATE ON SCHEMA public TO only_here');
-$g->sql('a', 'SET ROLE only_here; CREATE TABLE theirs (id int PRIMARY KEY); INSERT INTO theirs VALUES (1)');
-ok($g->eventually('b', q{SELECT error LIKE 'role "only_here" does not exist here' FROM replp2p.schema_changes WHERE state = 'blocked'}),
-	'a command of a missing role waits');
-ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.schema_changes WHERE state = 'failed' AND command LIKE 'GRANT%'}),
-	'a privilege for it is set aside');
-$g->ddl_alone('b', 'CREATE ROLE only_here');
-$g->sync;
-$g->same('theirs', 'the command runs when the role exists');
-is($g->sql('b', q{SELECT tableowner FROM pg_tables WHERE tablename = 'theirs'}), 'only_here', 'as that role');
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state <> 'applied'}), 'and so does the other');
-
-# Privileges cannot hold up rows.
-my $errors = $g->sql('b', 'SELECT errors FROM replp2p.stat_apply');
-$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE nowhere_else; GRANT SELECT ON theirs TO nowhere_else; COMMENT ON TABLE theirs IS $$x$$; INSERT INTO theirs VALUES (2)');
-$g->sync;
-is($g->sql('b', q{SELECT string_agg(state, ' ') FROM replp2p.schema_changes WHERE state <> 'applied'}), 'failed failed',
-	'a privilege of a missing role is set aside at once, and so is what follows for its table');
-is($g->sql('b', 'SELECT errors FROM replp2p.stat_apply'), $errors, 'apply does not fail');
-like($g->sql('b', q{SELECT status, detail, hint FROM replp2p.health() WHERE check_name = 'schema'}),
-	qr/^WARNING.*: 2 \(role "nowhere_else" does not exist\)\|.*CREATE ROLE/, 'it names the cause, and what to do');
-$g->sql('b', q{SELECT replp2p.skip_failed(id) FROM replp2p.schema_changes WHERE state = 'failed' AND command LIKE 'GRANT%'});
-is($g->sql('b', q{SELECT state FROM replp2p.schema_changes WHERE command LIKE '%nowhere_else'}), 'ignored', 'skip_failed() skips it');
-ok($g->eventually('b', q{SELECT obj_description('theirs'::regclass) = 'x'}), 'and what has waited for it runs');
-$g->sql('a', 'REVOKE SELECT ON theirs FROM nowhere_else');
-
-# DROP OWNED takes privileges away, also where they could not be granted yet.
-$g->ddl('CREATE ROLE reader');
-$g->sql('a', 'GRANT SELECT ON pair TO reader; GRANT SELECT ON chosen TO nowhere_else; GRANT CREATE ON SCHEMA public TO nowhere_else');
-$g->sql('a', 'SET ROLE nowhere_else; CREATE VIEW theirs_only AS SELECT 1 AS x');
-ok($g->eventually('b', q{SELECT count(*) = 3 FROM replp2p.schema_changes WHERE state = 'failed' AND command ~ '^(GRANT|CREATE)'}), 'one of two roles is missing');
-is($g->sql('b', q{SELECT has_table_privilege('reader', 'pair', 'SELECT')}), 't', 'the other one may read a table');
-$g->sql('a', 'DROP OWNED BY reader, nowhere_else');
-$g->sync;
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE state IN ('failed', 'blocked')}), 'DROP OWNED: nothing is left to be granted or created');
-same_schema('DROP OWNED');
-
-# A command that was set aside succeeds after later ones for the same objects. All nodes keep what the later ones did.
-$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE ghost SUPERUSER; CREATE VIEW shown AS SELECT 0 AS x; CREATE VIEW unseen AS SELECT 0 AS x; CREATE VIEW gone AS SELECT 0 AS x');
-$g->sql('a', q{SET ROLE ghost; COMMENT ON TABLE theirs IS 'earlier'; GRANT SELECT ON theirs TO reader; CREATE OR REPLACE VIEW shown AS SELECT 1 AS x;
-	CREATE OR REPLACE VIEW unseen AS SELECT 1 AS x; DROP VIEW gone});
-$g->sync;
-is($g->sql('b', q{SELECT count(*) FROM replp2p.schema_changes WHERE state = 'failed'}), 5, 'commands of a missing role are set aside');
-$g->sql('b', q{COMMENT ON TABLE theirs IS 'later'; GRANT INSERT ON theirs TO reader; CREATE OR REPLACE VIEW shown AS SELECT 2 AS x;
-	DROP VIEW unseen; CREATE OR REPLACE VIEW gone AS SELECT 2 AS x});
-$g->sync;
-$g->ddl_alone('b', 'CREATE ROLE ghost SUPERUSER');
-ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_states WHERE state <> 'ignored'}), 'they succeed when the role exists')
-  or diag($g->sql('b', q{SELECT command, error FROM replp2p.schema_changes WHERE state <> 'applied'}));
-same_schema('commands that have succeeded after later ones');
+$g->ddl('GRANT CREATE ON SCHEMA public TO only_here; CREATE ROLE reader');
+$g->ddl('SET ROLE only_here; CREATE TABLE theirs (id int PRIMARY KEY); INSERT INTO theirs VALUES (1)');
+is($g->sql('b', q{SELECT tableowner FROM pg_tables WHERE tablename = 'theirs'}), 'only_here', 'a command runs as its role');
 
 # A role has only its own rights, whatever its command does.
 $g->sql('a', <<'SQL');

@@ -294,6 +294,7 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 			break;
 		case P2P_COMPARE_SCHEMA:
 		case P2P_COMPARE_ENVIRONMENT:
+		case P2P_COMPARE_ROLE:
 			elog(ERROR, "this request is not about a table");
 	}
 }

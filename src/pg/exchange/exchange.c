@@ -79,6 +79,7 @@
 #include "node/stats.h"
 #include "node/worker.h"
 #include "placement/serve.h"
+#include "schema/roles/ask_members.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
@@ -563,6 +564,8 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 		rp_serve_schema(node, compare, reply);
 	else if (status == P2P_OK && compare->what == P2P_COMPARE_ENVIRONMENT)
 		rp_serve_environment(node, reply);
+	else if (status == P2P_OK && compare->what == P2P_COMPARE_ROLE)
+		rp_serve_role(node, compare, reply);
 	else if (status == P2P_OK)
 		rp_serve_compare(node, compare, reply);
 	return status;

@@ -218,6 +218,29 @@ find_failed_commands(RpCheckup *checkup)
 	rp_catalog_close(&catalog);
 }
 
+/* Find the roles that schema/roles/dropped_roles.c has disabled. */
+static void
+find_dropped_roles(RpCheckup *checkup)
+{
+	const char *roles = rp_catalog_text(
+		"SELECT coalesce(string_agg(setrole::regrole || coalesce(' (in ' || ("
+		"  SELECT string_agg(DISTINCT quote_ident(d.datname), ', ') FROM pg_shdepend"
+		"  JOIN pg_database d ON d.oid = CASE dbid WHEN 0 THEN objid ELSE dbid END"
+		"  WHERE refclassid = 'pg_authid'::regclass AND refobjid = setrole) || ')', ''),"
+		" ', ' ORDER BY setrole), '')"
+		" FROM replp2p._dropped_roles() r (setrole)",
+		NULL, 0);
+
+	if (roles[0] != '\0')
+		rp_finding(
+			&checkup->out, WARNING_STATUS,
+			"They can no longer log in. In each of these databases, run REASSIGN OWNED to "
+			"keep their objects, and then DROP OWNED for their privileges. Then run DROP "
+			"ROLE on this server.",
+			"the group has dropped roles that other databases of this server have needed: %s",
+			roles);
+}
+
 /*
  * Which schema changes of other nodes have failed here, or take long? Does a client keep others
  * from changing the schema? Which constraints do old rows violate?
@@ -236,6 +259,7 @@ rp_check_schema(RpCheckup *checkup)
 		" AND datname = current_database() AND state = 'active'"
 		" AND clock_timestamp() - state_change > interval '10 s'");
 	find_failed_commands(checkup);
+	find_dropped_roles(checkup);
 	rp_schemas_find(checkup);
 	/* a process of its own runs it */
 	find_long_commands(

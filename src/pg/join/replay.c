@@ -56,7 +56,7 @@
 #include "schema/definitions.h"
 #include "schema/digest.h"
 #include "schema/line.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"
@@ -135,10 +135,7 @@ line_run(void *arg)
 	RpTouched touched;
 	int level;
 
-	rp_generations_note(line);
-	if (!rp_generations_prune(line))
-		return;
-	rp_generations_check(line);
+	rp_identities_require(line);
 	if (IsA(line->raw->stmt, RefreshMatViewStmt))
 	{
 		line->to_build = relation_find(line, ((RefreshMatViewStmt *) line->raw->stmt)->relation);
@@ -254,7 +251,7 @@ failure_report(const RpSchemaLine *line, ErrorData *error, const char *differenc
 
 /*
  * Run a command that may have run here before. Then it changes nothing, or fails, because its
- * object exists. ERROR if it must wait for temporary objects, or until a former role is gone.
+ * object exists. ERROR if it must wait for temporary objects.
  */
 static void
 line_try(void *line)
@@ -265,15 +262,6 @@ line_try(void *line)
 		return;
 	if (rp_hindrance_find(error).kind == RP_HINDRANCE_TEMPORARY)
 		ReThrowError(error);
-	if (rp_command_new_role_name(((RpSchemaLine *) line)->raw->stmt) != NULL &&
-		rp_generations_are_awaited(line))
-	{
-		error->hint = "The server log says why the former role could not be dropped or renamed. "
-					  "Drop or rename it here. The join then continues.";
-		ReThrowError(error);
-	}
-	rp_generations_keep(line);
-	rp_schema_line_revoke_logins(line);
 	ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
 			errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
 }

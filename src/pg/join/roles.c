@@ -47,7 +47,8 @@
 #include "query/catalog.h"
 #include "query/role_power.h"
 #include "schema/command.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/dropped_roles.h"
+#include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
 #include "schema/roles/password.h"
 #include "schema/roles/roles.h"
@@ -83,8 +84,10 @@ role_create(const char *name)
 static Oid
 role_take(RpNode *node, const RoleSpec *spec, bool is_adopted_there)
 {
-	Oid role = get_rolespec_oid(spec, true);
+	Oid role;
 
+	rp_dropped_role_free_name(spec->rolename);
+	role = get_rolespec_oid(spec, true);
 	if (!OidIsValid(role))
 		role = role_create(spec->rolename);
 	else if (!rp_role_is_adopted(role) &&
@@ -168,12 +171,7 @@ grant_try(const Command *command)
 static void
 setting_try(Command *command)
 {
-	VariableSetStmt *set = linitial(rp_stored_settings(command->statement));
-	const A_Const *whole = set->kind == VAR_SET_VALUE ? linitial(set->args) : NULL;
-
-	/* a search_path comes as one text, which the server would take for the name of one schema */
-	if (whole != NULL && IsA(whole, A_Const) && IsA(&whole->val, String))
-		rp_stored_value_put(set, whole->val.sval.sval);
+	rp_stored_value_keep_whole(linitial(rp_stored_settings(command->statement)));
 	if (!rp_attempt_once(command_run, command))
 		ereport(WARNING, errmsg("could not take over a setting of the sponsor"),
 				errdetail("The command is: %s", command->text),
@@ -427,10 +425,11 @@ reused_names(const RpJoinRows *rows)
 	{
 		Node *statement = rp_command_parse(rp_join_text(rows, i, RP_LIST_ROLE_COMMAND))->stmt;
 		char *name = marked_role(statement);
+		Oid role = name != NULL ? get_role_oid(name, true) : InvalidOid;
 
-		if (name != NULL &&
+		if (OidIsValid(role) &&
 			pg_strtoint32(ExtractSetVariableArgs(((AlterRoleSetStmt *) statement)->setstmt)) >
-				rp_generation_marked(name))
+				rp_generation_of(role))
 			names = lappend(names, name);
 	}
 	return names;

@@ -4,8 +4,8 @@
  *
  * A role belongs to the whole server, and other databases may use one that has the same name as a
  * role of the group. So a command of another node alters only a role that is adopted here: one that
- * the group has created, that the first node used when the group began, or that a superuser has
- * adopted by
+ * the group has created, that the first node used when the group began, that a command has brought
+ * along, or that a superuser has adopted by
  *
  *	  ALTER ROLE name IN DATABASE database SET replp2p.adopted = on
  *
@@ -13,24 +13,31 @@
  * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
  * server has its own password for it.
  *
- * Called by schema/roles/roles.c and join/roles.c, and by create_group().
+ * Called by schema/ and join/roles.c, and by create_group().
  */
 #include "postgres.h"
 
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/pg_db_role_setting.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "utils/builtins.h"
+#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "membership/adopted_roles.h"
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
+#include "support/texts.h"
 
-static List *nodes_beside(const RpNode *node);
+static char *mark_get(Oid database, Oid role, const char *name);
 static void mark_set(Oid database, Oid role, char *name, char *value);
 
 bool
@@ -40,6 +47,28 @@ rp_role_is_adopted(Oid role)
 
 	return rp_catalog_execute("SELECT FROM replp2p._adopted_roles() WHERE role = $1", SPI_OK_SELECT,
 							  args, lengthof(args)) > 0;
+}
+
+RpAdoption
+rp_role_adoption(Oid role)
+{
+	const char *mark = rp_role_mark_get(role, RP_ADOPTED_SETTING);
+	bool is_on;
+
+	if (mark == NULL)
+		return RP_ADOPTION_NONE;
+	if (parse_bool(mark, &is_on))
+		return is_on ? RP_ADOPTION_ON : RP_ADOPTION_OFF;
+	return pg_strcasecmp(mark, "group") == 0 ? RP_ADOPTION_GROUP : RP_ADOPTION_DROPPED;
+}
+
+bool
+rp_role_can_be_adopted(Oid role)
+{
+	RpAdoption adoption = rp_role_adoption(role);
+
+	return role >= FirstNormalObjectId && adoption != RP_ADOPTION_OFF &&
+		   adoption != RP_ADOPTION_DROPPED && !rp_role_is_for_peers(role);
 }
 
 bool
@@ -66,7 +95,7 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 {
 	ListCell *cell;
 
-	foreach(cell, nodes_beside(node))
+	foreach(cell, rp_nodes_beside(node))
 	{
 		if (role_is_marked(lfirst(cell), role))
 			return true;
@@ -77,7 +106,7 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 void
 rp_role_adopt(RpNode *node, Oid role)
 {
-	rp_role_mark(node, role, RP_ADOPTED_SETTING, "on");
+	rp_role_mark(node, role, RP_ADOPTED_SETTING, "group");
 }
 
 void
@@ -85,19 +114,24 @@ rp_role_mark(RpNode *node, Oid role, char *name, char *value)
 {
 	ListCell *cell;
 
-	foreach(cell, lcons_oid(MyDatabaseId, rp_databases_beside(node)))
-		mark_set(lfirst_oid(cell), role, name, value);
+	mark_set(MyDatabaseId, role, name, value);
+	foreach(cell, rp_nodes_beside(node))
+		mark_set(((RpNode *) lfirst(cell))->dboid, role, name, value);
 }
 
-List *
-rp_databases_beside(const RpNode *node)
+char *
+rp_role_mark_get(Oid role, const char *name)
 {
-	List *databases = NIL;
+	char *value = mark_get(MyDatabaseId, role, name);
 	ListCell *cell;
 
-	foreach(cell, nodes_beside(node))
-		databases = lappend_oid(databases, ((RpNode *) lfirst(cell))->dboid);
-	return databases;
+	/* a database that is joining has no marks yet */
+	foreach(cell, value == NULL ? rp_nodes_beside(rp_node_current()) : NIL)
+	{
+		if (value == NULL)
+			value = mark_get(((RpNode *) lfirst(cell))->dboid, role, name);
+	}
+	return value;
 }
 
 void
@@ -122,12 +156,11 @@ rp_roles_adopt_needed(void)
 						 quote_identifier(GetUserNameFromId(lfirst_oid(cell), false)));
 	}
 	if (roles != NIL)
-		ereport(
-			NOTICE, errmsg("these roles belong to the group now: %s", names.data),
-			errdetail("Nodes that join get them, and can alter them."),
-			errhint(
-				"To keep a role out, run ALTER ROLE ... IN DATABASE ... RESET " RP_ADOPTED_SETTING
-				"."));
+		ereport(NOTICE, errmsg("these roles belong to the group now: %s", names.data),
+				errdetail("Nodes that join get them, and can alter them."),
+				errhint(
+					"To keep a role out, run ALTER ROLE ... IN DATABASE ... SET " RP_ADOPTED_SETTING
+					" = off."));
 }
 
 char *
@@ -142,7 +175,7 @@ rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 {
 	ListCell *cell;
 
-	foreach(cell, nodes_beside(node))
+	foreach(cell, rp_nodes_beside(node))
 	{
 		RpNode *other = lfirst(cell);
 
@@ -154,9 +187,8 @@ rp_roles_are_our_task(RpNode *node, const P2pOrigin *author)
 	return true;
 }
 
-/* Return the other nodes of a node's group on this server, RpNode *. */
-static List *
-nodes_beside(const RpNode *node)
+List *
+rp_nodes_beside(const RpNode *node)
 {
 	List *found = NIL;
 
@@ -170,6 +202,39 @@ nodes_beside(const RpNode *node)
 			found = lappend(found, other);
 	}
 	return found;
+}
+
+/* Return the value of a mark in one database, or NULL. */
+static char *
+mark_get(Oid database, Oid role, const char *name)
+{
+	Relation catalog = table_open(DbRoleSettingRelationId, AccessShareLock);
+	const char *prefix = psprintf("%s=", name);
+	char *value = NULL;
+	bool isnull = true;
+	Datum pairs = (Datum) 0;
+	ScanKeyData keys[2];
+	SysScanDesc scan;
+	HeapTuple tuple;
+	ListCell *cell;
+
+	ScanKeyInit(&keys[0], Anum_pg_db_role_setting_setdatabase, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(database));
+	ScanKeyInit(&keys[1], Anum_pg_db_role_setting_setrole, BTEqualStrategyNumber, F_OIDEQ,
+				ObjectIdGetDatum(role));
+	scan = systable_beginscan(catalog, DbRoleSettingDatidRolidIndexId, true, NULL, 2, keys);
+	tuple = systable_getnext(scan);
+	if (HeapTupleIsValid(tuple))
+		pairs = heap_getattr(tuple, Anum_pg_db_role_setting_setconfig, RelationGetDescr(catalog),
+							 &isnull);
+	foreach(cell, isnull ? NIL : rp_texts_list(pairs))
+	{
+		if (strncmp(lfirst(cell), prefix, strlen(prefix)) == 0)
+			value = (char *) lfirst(cell) + strlen(prefix);
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
+	return value;
 }
 
 /* Set or reset a mark. This runs no utility command, so no hook sees it. */

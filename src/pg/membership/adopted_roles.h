@@ -15,6 +15,21 @@
  */
 #define RP_ADOPTED_SETTING "replp2p.adopted"
 
+/* What that mark says. */
+typedef enum RpAdoption
+{
+	RP_ADOPTION_NONE,   /* no mark: the first command that needs the role adopts it */
+	RP_ADOPTION_OFF,    /* an administrator keeps the role out */
+	RP_ADOPTION_ON,     /* an administrator has adopted it, but other nodes may lack it */
+	RP_ADOPTION_GROUP,  /* it is adopted, and all nodes have it */
+	RP_ADOPTION_DROPPED /* the group has dropped it: schema/roles/dropped_roles.c */
+} RpAdoption;
+
+/* Return the mark of a role in this database. This runs no query. */
+RpAdoption rp_role_adoption(Oid role);
+/* Return whether a role is adopted, or a command that needs it may adopt it. */
+bool rp_role_can_be_adopted(Oid role);
+
 /*
  * Return whether the role is adopted in this database, which allows commands from other nodes to
  * alter it. Call all functions of this header in a transaction.
@@ -36,8 +51,10 @@ void rp_role_adopt(RpNode *node, Oid role);
 /* Store a setting for the role in the same databases as rp_role_adopt(). value = NULL removes it.
  */
 void rp_role_mark(RpNode *node, Oid role, char *name, char *value);
-/* Return the OIDs of the databases of the group's other nodes on this server. node may be NULL. */
-List *rp_databases_beside(const RpNode *node);
+/* Return such a setting of a role, palloc'd, or NULL. */
+char *rp_role_mark_get(Oid role, const char *name);
+/* Return the group's other nodes on this server, as RpNode *. node may be NULL. */
+List *rp_nodes_beside(const RpNode *node);
 /*
  * Mark all roles that this database needs (replp2p._needed_roles()) as adopted, and list them in a
  * NOTICE. create_group() calls this.

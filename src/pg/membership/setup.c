@@ -258,30 +258,15 @@ rp_setup_insert(const RpNewNode *node)
 	 * have committed some even after the node had left. But rows that an earlier join has replaced
 	 * may be nowhere else.
 	 */
-	static const char *const former[] = {"members",
-										 "membership",
-										 "handler_changes",
-										 "table_handlers",
-										 "failed_transactions",
-										 "skipped_changes",
-										 "displaced_rows",
-										 "displacing_rows",
-										 "sibling_rows",
-										 "schema_states",
-										 "table_changes",
-										 "verified_tables",
-										 "violated_keys",
-										 "rejoining",
-										 "truncated_tables",
-										 "sequence_marks",
-										 "doubted_tables",
-										 "owed_values",
-										 "role_generations",
-										 "turns",
-										 "skipped_commands",
-										 "forgotten_seqs",
-										 "sent_mark",
-										 "included_tables"};
+	static const char *const former[] = {
+		"members",        "membership",          "handler_changes",
+		"table_handlers", "failed_transactions", "skipped_changes",
+		"displaced_rows", "displacing_rows",     "sibling_rows",
+		"schema_states",  "table_changes",       "verified_tables",
+		"violated_keys",  "rejoining",           "truncated_tables",
+		"sequence_marks", "doubted_tables",      "owed_values",
+		"turns",          "skipped_commands",    "forgotten_seqs",
+		"sent_mark",      "included_tables"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "catalog/namespace.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_type.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
@@ -87,7 +88,8 @@ rp_circumstances_settings(Node *statement)
 Oid
 rp_circumstances_role(const RpCircumstances *circumstances)
 {
-	Oid role = get_role_oid(circumstances->role, true);
+	Oid role = circumstances->role[0] != '\0' ? get_role_oid(circumstances->role, true)
+											  : BOOTSTRAP_SUPERUSERID;
 
 	if (!OidIsValid(role))
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),

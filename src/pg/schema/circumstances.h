@@ -29,10 +29,10 @@
  */
 typedef struct RpCircumstances
 {
-	char role[NAMEDATALEN];
-	RpPower power;        /* how privileged the role was on the origin */
-	TimestampTz began_at; /* now() of the command */
-	Datum settings;       /* text[]: name, value, name, value ... */
+	char role[NAMEDATALEN]; /* "": the first superuser of each server */
+	RpPower power;          /* how privileged the role was on the origin */
+	TimestampTz began_at;   /* now() of the command */
+	Datum settings;         /* text[]: name, value, name, value ... */
 } RpCircumstances;
 
 /*

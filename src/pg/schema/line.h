@@ -33,7 +33,7 @@ typedef struct RpSchemaLine
 	/* owner of the function or view that it has defined, or of that relation; "" = none */
 	char owner[NAMEDATALEN];
 	char *verifier;      /* SCRAM verifier of the password that the command sets; "" = none */
-	Datum generations;   /* jsonb: of the roles that it names (generations.c) */
+	Datum roles;         /* text[]: those that it uses (roles/identities.c) */
 	Datum stored_values; /* text[]: see stored_settings.c and computed_bounds.c */
 	Datum bindings;      /* text[]: the objects that its names denote (bindings.h) */
 	/* The next three fields are for the work that is left to a process of its own (pending.c). */
@@ -42,6 +42,13 @@ typedef struct RpSchemaLine
 	Oid built_on;   /* table of the index to_build */
 	RawStmt *raw;   /* the parsed command */
 } RpSchemaLine;
+
+/* Return whether a command brings a role for a later one (send/bring_roles.c). */
+static inline bool
+rp_schema_line_brings_role(const RpSchemaLine *line)
+{
+	return line->circumstances.role[0] == '\0';
+}
 
 /*
  * Set line->author, line->xid and line->number from row number `row` of SPI_tuptable. The first

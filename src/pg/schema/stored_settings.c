@@ -64,6 +64,15 @@ rp_stored_values(Node *statement)
 }
 
 void
+rp_stored_value_keep_whole(VariableSetStmt *setting)
+{
+	const A_Const *whole = setting->kind == VAR_SET_VALUE ? linitial(setting->args) : NULL;
+
+	if (whole != NULL && IsA(whole, A_Const) && IsA(&whole->val, String))
+		rp_stored_value_put(setting, whole->val.sval.sval);
+}
+
+void
 rp_stored_values_put(Node *statement, Datum values)
 {
 	Datum *texts;

@@ -24,6 +24,12 @@ void rp_stored_values_put(Node *statement, Datum values);
 /* Let a clause SET store exactly this text, even if the setting is a list of names. */
 void rp_stored_value_put(VariableSetStmt *setting, const char *value);
 
+/*
+ * Do that for a clause of replp2p._role_commands(). It has a search_path as one text, which the
+ * server would take for the name of one schema.
+ */
+void rp_stored_value_keep_whole(VariableSetStmt *setting);
+
 /* Raise an ERROR if a command stores a setting that the workers of other nodes could not store. */
 void rp_stored_settings_check(Node *statement);
 

@@ -46,8 +46,8 @@ int rp_synchronous_timeout_ms = 0;
 char *rp_log_directory = NULL;
 bool rp_replicate_ddl = true;
 bool rp_replicate_roles = true;
-static bool role_is_adopted = false; /* a mark: membership/adopted_roles.c */
-static int role_generation = 0;      /* a mark: schema/roles/generations.c */
+static int role_adoption = 0;   /* a mark: membership/adopted_roles.c */
+static int role_generation = 0; /* a mark: schema/roles/identities.c */
 bool rp_apply_ddl = true;
 bool rp_allow_lost_writes = false;
 int rp_topology = P2P_TOPOLOGY_MESH;
@@ -154,6 +154,12 @@ static const IntSetting int_settings[] = {
 	 "node joins.",
 	 &rp_join_donors, 1, RP_JOIN_DONORS_LIMIT, 0},
 };
+
+/* Only the stored text counts: membership/adopted_roles.c. */
+static const struct config_enum_entry adoption_values[] = {
+	{"off", 0, false},  {"on", 1, false}, {"group", 2, false}, {"dropped", 3, false},
+	{"false", 0, true}, {"no", 0, true},  {"0", 0, true},      {"true", 1, true},
+	{"yes", 1, true},   {"1", 1, true},   {NULL, 0, false}};
 
 static const struct config_enum_entry topology_values[] = {{"mesh", P2P_TOPOLOGY_MESH, false},
 														   {"ring", P2P_TOPOLOGY_RING, false},
@@ -316,11 +322,11 @@ schema_settings_define(void)
 							 "Replicates roles, and the owner and the privileges of the database.",
 							 "If this is off, a node neither sends nor applies such commands.",
 							 &rp_replicate_roles, true, PGC_SUSET, 0, NULL, NULL, NULL);
-	DefineCustomBoolVariable("replp2p.adopted", "Marks a role as one that other nodes may alter.",
+	DefineCustomEnumVariable("replp2p.adopted", "Marks a role as one that other nodes may alter.",
 							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
-							 &role_is_adopted, false, PGC_SUSET, 0, NULL, NULL, NULL);
+							 &role_adoption, 0, adoption_values, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable("replp2p.generation",
-							"Marks how many former roles of the group had the name of a role.",
+							"Tells a role from former roles of the group that had its name.",
 							"The extension sets it by ALTER ROLE ... IN DATABASE ... SET.",
 							&role_generation, 0, 0, INT_MAX, PGC_SUSET, 0, NULL, NULL, NULL);
 	DefineCustomBoolVariable("replp2p.apply_ddl",

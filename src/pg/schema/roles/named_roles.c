@@ -7,6 +7,8 @@
  */
 #include "postgres.h"
 
+#include "utils/acl.h"
+
 #include "schema/command.h"
 #include "schema/roles/named_roles.h"
 
@@ -46,13 +48,6 @@ rp_command_roles(Node *statement)
 		default:
 			return NIL;
 	}
-}
-
-bool
-rp_command_frees_role_name(const Node *statement)
-{
-	return IsA(statement, DropRoleStmt) ||
-		   (IsA(statement, RenameStmt) && rp_command_is_about_roles(statement));
 }
 
 char *
@@ -213,4 +208,40 @@ rp_command_lending_roles(Node *statement)
 		default:
 			return named;
 	}
+}
+
+List **
+rp_command_losing_roles(Node *statement)
+{
+	switch (nodeTag(statement))
+	{
+		case T_DropOwnedStmt:
+			return &((DropOwnedStmt *) statement)->roles;
+		case T_ReassignOwnedStmt:
+			return &((ReassignOwnedStmt *) statement)->roles;
+		case T_GrantStmt:
+			return ((GrantStmt *) statement)->is_grant ? NULL
+													   : &((GrantStmt *) statement)->grantees;
+		default:
+			return NULL;
+	}
+}
+
+List *
+rp_roles_existing(const List *roles, Oid author)
+{
+	List *found = OidIsValid(author) ? list_make1_oid(author) : NIL;
+	const ListCell *cell;
+
+	foreach(cell, roles)
+	{
+		const RoleSpec *spec = lfirst(cell);
+		/* CURRENT_USER and the like denote the author */
+		Oid role =
+			spec->roletype == ROLESPEC_CSTRING ? get_role_oid(spec->rolename, true) : InvalidOid;
+
+		if (OidIsValid(role))
+			found = list_append_unique_oid(found, role);
+	}
+	return found;
 }

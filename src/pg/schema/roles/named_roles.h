@@ -15,9 +15,6 @@
  */
 List *rp_command_roles(Node *statement);
 
-/* Return whether the command drops or renames a role, so that another role can get its name. */
-bool rp_command_frees_role_name(const Node *statement);
-
 /* Return the name that CREATE ROLE or ALTER ROLE ... RENAME gives to a role; otherwise NULL. */
 char *rp_command_new_role_name(Node *statement);
 
@@ -38,5 +35,17 @@ List *rp_command_session_users(Node *statement);
  * Only roles that merely get or lose a right are left out.
  */
 List *rp_command_lending_roles(Node *statement);
+
+/*
+ * Return the list of the roles from which a command only takes something, or NULL. A node that
+ * lacks such a role can leave it out.
+ */
+List **rp_command_losing_roles(Node *statement);
+
+/*
+ * Return the OIDs of the author and of the existing roles in a list of RoleSpec *, each once.
+ * author may be InvalidOid.
+ */
+List *rp_roles_existing(const List *roles, Oid author);
 
 #endif /* RP_SCHEMA_ROLES_NAMED_ROLES_H */

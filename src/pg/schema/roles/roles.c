@@ -7,7 +7,8 @@
  *
  * Both the sender and the receiver check whether the roles belong to the group
  * (membership/adopted_roles.c). The origin sends no command about other roles, and a receiver
- * refuses any command that would alter one.
+ * refuses any command that would alter one. But a new membership that links such a role to the
+ * group brings it along (send/bring_roles.c).
  *
  * Settings of the database are not sent, because administrators use them for a single node. A join
  * copies them once (join/roles.c). password.c keeps passwords out of the commands.
@@ -39,7 +40,7 @@ typedef struct Named
 	bool can_be_adopted; /* that one */
 } Named;
 
-static Named named_find(Node *statement);
+static Named named_find(Node *statement, bool is_origin);
 static void databases_touch(RpTouched *touched, Node *statement);
 static void rename_check(const RenameStmt *statement);
 static bool owns_replicated_table(Oid role);
@@ -51,13 +52,19 @@ rp_roles_are_local(Node *statement)
 	RpTouched touched = {0};
 
 	databases_touch(&touched, statement);
-	return (touched.local && !touched.permanent) || named_find(statement).foreign != NULL;
+	return (touched.local && !touched.permanent) || named_find(statement, true).foreign != NULL;
+}
+
+bool
+rp_roles_name_foreign(Node *statement)
+{
+	return named_find(statement, false).foreign != NULL;
 }
 
 void
 rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
 {
-	Named named = named_find(statement);
+	Named named = named_find(statement, true);
 	bool is_ours = named.adopted > 0 || IsA(statement, CreateRoleStmt);
 
 	databases_touch(touched, statement);
@@ -91,28 +98,53 @@ role_of(const RoleSpec *spec)
 	return spec->roletype == ROLESPEC_PUBLIC ? InvalidOid : get_rolespec_oid(spec, true);
 }
 
-/* Sort the roles that a command names. The server's own roles can get and give memberships. */
-static Named
-named_find(Node *statement)
+/* Return 1 if a command can add memberships, -1 if it removes some, and otherwise 0. */
+static int
+membership_action(const Node *statement)
 {
-	bool is_membership = IsA(statement, GrantRoleStmt) || IsA(statement, CreateRoleStmt);
+	const AlterRoleStmt *alter = (const AlterRoleStmt *) statement;
+
+	if (IsA(statement, GrantRoleStmt))
+		return ((const GrantRoleStmt *) statement)->is_grant ? 1 : -1;
+	if (IsA(alter, AlterRoleStmt) && list_length(alter->options) == 1 &&
+		strcmp(linitial_node(DefElem, alter->options)->defname, "rolemembers") == 0)
+		return alter->action;
+	return IsA(statement, CreateRoleStmt) ? 1 : 0;
+}
+
+/*
+ * Sort the roles that a command names. The server's own roles and its superusers can get and give
+ * memberships without being adopted. On the origin, the roles that the command brings along are not
+ * foreign.
+ */
+static Named
+named_find(Node *statement, bool is_origin)
+{
+	int action = membership_action(statement);
 	Named named = {0};
+	char *brought = NULL;
 	ListCell *cell;
 
 	foreach(cell, rp_command_roles(statement))
 	{
 		Oid role = role_of(lfirst(cell));
 
-		if (!OidIsValid(role) || (role < FirstNormalObjectId && is_membership))
+		if (!OidIsValid(role))
 			continue;
 		if (rp_role_is_adopted(role))
 			named.adopted++;
+		else if (action != 0 && (role < FirstNormalObjectId || superuser_arg(role)))
+			continue;
+		else if (action > 0 && is_origin && rp_role_can_be_adopted(role))
+			brought = GetUserNameFromId(role, false);
 		else
 		{
 			named.foreign = GetUserNameFromId(role, false);
-			named.can_be_adopted = role >= FirstNormalObjectId && !rp_role_is_for_peers(role);
+			named.can_be_adopted = rp_role_can_be_adopted(role);
 		}
 	}
+	if (brought != NULL && named.adopted == 0 && !IsA(statement, CreateRoleStmt))
+		return (Named) {0, brought, true};
 	return named;
 }
 
@@ -195,10 +227,9 @@ rp_roles_localize(Node *statement)
 void
 rp_roles_guard(Node *statement)
 {
-	const char *created =
-		IsA(statement, CreateRoleStmt) ? ((CreateRoleStmt *) statement)->role : NULL;
+	const char *created = rp_command_new_role_name(statement);
 	Oid existing = created != NULL ? get_role_oid(created, true) : InvalidOid;
-	Named named = named_find(statement);
+	Named named = named_find(statement, false);
 
 	if (OidIsValid(existing) && !rp_role_is_adopted(existing))
 		named.foreign = pstrdup(created);
@@ -206,8 +237,9 @@ rp_roles_guard(Node *statement)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("role \"%s\" of this server does not belong to the group", named.foreign),
 				errdetail("Other databases may use it, so other nodes cannot alter it."),
-				errhint("If it is the same role, run: %s Otherwise call replp2p.skip_failed() for "
-						"the command.",
+				errhint("If it is the same role, run: %s Otherwise rename it here. If the group "
+						"had the role before, also create it here, with replp2p.replicate_roles "
+						"set to \"off\", and adopt it. The command is retried automatically.",
 						rp_role_adoption_command(named.foreign)));
 }
 

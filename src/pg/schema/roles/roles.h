@@ -22,6 +22,9 @@ void rp_roles_touch(RpTouched *touched, Node *statement, bool on_request);
 /* Return whether a client's command is for another database, or for a role of this server only. */
 bool rp_roles_are_local(Node *statement);
 
+/* Return whether rp_roles_guard() would refuse a command for one of the roles that it alters. */
+bool rp_roles_name_foreign(Node *statement);
+
 /* Return whether the command is about roles, and affects all databases of the server. */
 bool rp_roles_concern_server(Node *statement);
 

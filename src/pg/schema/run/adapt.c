@@ -42,7 +42,7 @@ enum
 	LINE_OWNER,
 	LINE_VERIFIER,
 	LINE_SPARES_ROWS,
-	LINE_GENERATIONS,
+	LINE_ROLES,
 	LINE_STORED_VALUES,
 	LINE_BINDINGS
 };
@@ -85,7 +85,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_published_column(slot, LINE_ROLE_POWER));
 	name_read(slot, LINE_OWNER, line->owner);
 	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
-	line->generations = rp_published_column(slot, LINE_GENERATIONS);
+	line->roles = rp_published_column(slot, LINE_ROLES);
 	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
 	line->bindings = rp_published_column(slot, LINE_BINDINGS);
 	line_parse(line);
@@ -104,7 +104,7 @@ rp_schema_line_load(RpSchemaLine *line)
 		if (rp_catalog_run("SELECT command, role_name, settings, began_at, kind, definitions,"
 						   " added_values,"
 						   " index_name, on_request, role_power, owner_name, verifier,"
-						   " generations, stored_values, bindings FROM "
+						   " roles, stored_values, bindings FROM "
 						   "replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 						   SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -123,7 +123,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, line->owner);
 	line->verifier = TextDatumGetCString(rp_column(0, 12));
-	line->generations = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 13)));
+	line->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));
 	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 14)));
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
 	rp_catalog_close(&catalog);
@@ -164,6 +164,8 @@ line_parse(RpSchemaLine *line)
 		((RoleSpec *) lfirst(cell))->roletype = ROLESPEC_CURRENT_USER;
 	rp_password_put(statement, line->verifier);
 	rp_stored_values_put(statement, line->stored_values);
+	if (rp_schema_line_brings_role(line) && IsA(statement, AlterRoleSetStmt))
+		rp_stored_value_keep_whole(((AlterRoleSetStmt *) statement)->setstmt);
 	if (rp_computes_bounds(statement))
 		rp_computed_bounds_put(statement, line->stored_values);
 	if (!line->on_request)

@@ -338,14 +338,6 @@ has_unlogged_rows(Oid table)
 	return found;
 }
 
-static bool
-is_held_role(const ErrorData *error)
-{
-	return error->message_id != NULL &&
-		   strcmp(error->message_id,
-				  "role \"%s\" cannot be dropped because some objects depend on it") == 0;
-}
-
 const char *
 rp_command_hint(const ErrorData *error)
 {
@@ -361,10 +353,6 @@ rp_command_hint(const ErrorData *error)
 	if (error->message_id != NULL && strcmp(error->message_id, "role \"%s\" does not exist") == 0)
 		return "Run CREATE ROLE on this node, with replp2p.replicate_roles set to \"off\". "
 			   "The command is then run automatically.";
-	if (is_held_role(error))
-		return "The role can no longer log in here. In each database that has objects of it, run "
-			   "SET replp2p.replicate_ddl = off, then REASSIGN OWNED to keep the objects, and then "
-			   "DROP OWNED for the privileges. The role is then dropped automatically.";
 	if (error->sqlerrcode == ERRCODE_INSUFFICIENT_PRIVILEGE)
 		return "Grant the missing privilege on this node, with replp2p.replicate_ddl set to "
 			   "\"off\". The command is then run automatically.";

@@ -31,7 +31,6 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "membership/adopted_roles.h"
 #include "node/blockers.h"
 #include "node/progress.h"
 #include "node/worker.h"
@@ -44,7 +43,7 @@
 #include "schema/late_rows/table_changes.h"
 #include "schema/late_rows/unseen_rows.h"
 #include "schema/line.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/identities.h"
 #include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"
@@ -52,6 +51,7 @@
 #include "schema/run/receive.h"
 #include "schema/run/run.h"
 #include "schema/run/seen.h"
+#include "schema/run/shared_roles.h"
 #include "schema/run/unordered.h"
 #include "schema/touched.h"
 #include "support/crashpoint.h"
@@ -138,7 +138,6 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
 	Node *statement = line->raw->stmt;
 	const Failed *failed = failed_find(txn, line->number);
 
-	rp_generations_note(line);
 	if (!rp_apply_ddl ||
 		(!rp_replicate_roles && !line->on_request && rp_command_is_about_roles(statement)))
 	{
@@ -148,8 +147,7 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
 	/* a client can be in a forced turn, and its commit would claim to have seen this command */
 	rp_own_lock(RP_LOCK_SCHEMA, RP_EXCLUSIVE);
 	rp_commands_seen_required(txn, line);
-	if ((rp_roles_concern_server(statement) && !rp_roles_are_our_task(txn->node, &line->author)) ||
-		!rp_generations_prune(line))
+	if (rp_roles_concern_server(statement) && !rp_shared_roles_take(txn, line))
 		return;
 	command_try(txn, line, failed != NULL ? failed->remedy : NO_REMEDY);
 	if (OidIsValid(line->to_build))
@@ -264,7 +262,7 @@ attempt_run(void *arg)
 {
 	const Attempt *attempt = arg;
 
-	rp_generations_check(attempt->line);
+	rp_identities_require(attempt->line);
 	command_apply(attempt->txn, attempt->line, attempt->remedy);
 }
 

@@ -37,6 +37,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "membership/adopted_roles.h"
 #include "node/blockers.h"
 #include "query/catalog.h"
 #include "query/old_holders.h"
@@ -45,7 +46,9 @@
 #include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/definitions.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/dropped_roles.h"
+#include "schema/roles/identities.h"
+#include "schema/roles/named_roles.h"
 #include "schema/roles/role_setting.h"
 #include "schema/roles/roles.h"
 #include "schema/run/hindrances.h"
@@ -200,6 +203,8 @@ statement_process(const char *text, RawStmt *raw)
 	Assert(query->commandType == CMD_UTILITY);
 	if (rp_role_setting_run(query->utilityStmt))
 		return InvalidOid;
+	if (IsA(query->utilityStmt, DropRoleStmt))
+		query->utilityStmt = (Node *) rp_dropped_roles_disable((DropRoleStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
 		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
 	settings = rp_role_setting_split(query->utilityStmt);
@@ -258,6 +263,7 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
 		rp_command_running = raw->stmt;
+		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
 		to_build = statement_process(text, raw);
 		rp_roles_follow(raw->stmt);
@@ -277,20 +283,14 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 	return to_build;
 }
 
-/* Let REVOKE and DROP OWNED ignore the roles that this node lacks. These have nothing here. */
+/* A role that only loses something is not brought along. If it is missing, it has nothing here. */
 static void
 missing_roles_remove(Node *statement)
 {
-	List **roles;
+	List **roles = rp_command_losing_roles(statement);
 	ListCell *cell;
 
-	if (IsA(statement, DropOwnedStmt))
-		roles = &((DropOwnedStmt *) statement)->roles;
-	else if (IsA(statement, GrantStmt) && !((GrantStmt *) statement)->is_grant)
-		roles = &((GrantStmt *) statement)->grantees;
-	else
-		return;
-	foreach(cell, *roles)
+	foreach(cell, roles != NULL ? *roles : NIL)
 	{
 		const RoleSpec *role = lfirst_node(RoleSpec, cell);
 
@@ -360,37 +360,16 @@ rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
 	rp_generation_mark(line);
 }
 
-static void
-login_revoke(void *arg)
-{
-	const RpSchemaLine *line = arg;
-
-	(void) command_run(line->command, rp_command_parse(line->command), &line->circumstances);
-}
-
-void
-rp_schema_line_revoke_logins(const RpSchemaLine *line)
-{
-	const DropRoleStmt *drop = (const DropRoleStmt *) line->raw->stmt;
-	const ListCell *cell;
-
-	foreach(cell, IsA(drop, DropRoleStmt) ? drop->roles : NIL)
-	{
-		const char *name = lfirst_node(RoleSpec, cell)->rolename;
-		RpSchemaLine alter = *line;
-
-		if (name == NULL) /* the server drops only roles that are given by name */
-			continue;
-		alter.command = psprintf("ALTER ROLE %s NOLOGIN", quote_identifier(name));
-		(void) rp_attempt_if(login_revoke, &alter, rp_is_no_cancellation);
-	}
-}
-
 bool
 rp_schema_line_has_result(const RpSchemaLine *line)
 {
-	/* a role that is still to be dropped can look like its successor */
-	return rp_definitions_are_here(line->definitions) && !rp_generations_are_awaited(line);
+	const char *name = rp_command_new_role_name(line->raw->stmt);
+	Oid role = name != NULL ? get_role_oid(name, true) : InvalidOid;
+
+	if (!rp_schema_line_brings_role(line))
+		return rp_definitions_are_here(line->definitions);
+	/* the next commands define the role. As in a join, this server need not accept each setting */
+	return (OidIsValid(role) && rp_role_is_adopted(role)) || IsA(line->raw->stmt, AlterRoleSetStmt);
 }
 
 void
@@ -401,5 +380,8 @@ rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
 	if (!rp_schema_line_has_result(line))
 		run(arg);
 	else if (!rp_attempt(run, arg))
+	{
 		line->to_build = to_build;
+		rp_generation_mark(line);
+	}
 }

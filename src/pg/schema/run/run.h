@@ -21,13 +21,6 @@ extern const Node *rp_command_running;
 void rp_schema_line_run(RpSchemaLine *line, RpTouched *touched);
 
 /*
- * Call this when a command has failed. If it is a DROP ROLE, run ALTER ROLE ... NOLOGIN for each of
- * its roles, as far as the role of the command may. Objects in any database can prevent a DROP
- * ROLE, and no role may keep its login by that.
- */
-void rp_schema_line_revoke_logins(const RpSchemaLine *line);
-
-/*
  * Return whether this node already has the result of the command in `line`. Each object that the
  * command created, dropped or renamed must be defined here as it was on the origin after the
  * command. Returns false if the origin sent no definitions.

@@ -22,7 +22,7 @@
 #include "schema/definitions.h"
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/table_changes.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/identities.h"
 #include "schema/send/outgoing.h"
 #include "schema/turn/lock.h"
 #include "support/pinned_settings.h"
@@ -85,16 +85,13 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, kind, relation_schema, relation_name, definitions, added_values,"
-		" index_name, on_request, role_power, owner_name, verifier, spares_rows, generations,"
-		" stored_values, bindings, logical_time, named_powers)"
+		" index_name, on_request, role_power, owner_name, verifier, spares_rows, roles,"
+		" stored_values, bindings, logical_time)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
-		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log),"
-		" (SELECT jsonb_object_agg(rolname, " RP_POWER_OF(
-			"a.oid") ") FROM pg_authid a"
-					 "  WHERE $17 ? rolname AND rolname <> $3)"
-					 " FROM replp2p.local_node RETURNING author_id, author_epoch, xid, number",
-		SPI_OK_INSERT_RETURNING};
+		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log)"
+		" FROM replp2p.local_node",
+		SPI_OK_INSERT};
 	const RpTouched *touched = &command->touched;
 	Oid relation = command->relation;
 	Oid owner = OidIsValid(relation) ? rp_table_owner(relation) : command->owner;
@@ -115,7 +112,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		rp_arg_name(OidIsValid(owner) ? GetUserNameFromId(owner, false) : ""),
 		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 		rp_arg_bool(spares_rows(command)),
-		{JSONBOID, line->generations, false},
+		{TEXTARRAYOID, line->roles, false},
 		{TEXTARRAYOID, command->stored_values, false},
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
@@ -135,7 +132,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 						 .command = unconstify(char *, text),
 						 .number = ++inserted,
 						 .on_request = on_request,
-						 .generations = command->generations};
+						 .roles = command->roles};
 	RpTableCommand done = {command->statement,
 						   command->role,
 						   command->settings,
@@ -156,9 +153,11 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 		rp_schema_turn_use();
 	if (OidIsValid(command->relation))
 		(void) rp_name_pin(command->relation);
-	strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
-	if (line.generations == (Datum) 0)
-		line.generations = rp_generations_of(command->statement, line.circumstances.role);
+	if (!command->brings_role)
+		strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
+	if (line.roles == (Datum) 0)
+		line.roles =
+			rp_identities_of(command->statement, command->brings_role ? InvalidOid : command->role);
 	if (rp_computes_bounds(command->statement))
 		command->stored_values = rp_computed_bounds(command->statement, touched->inheriting);
 	if (command->stored_values == (Datum) 0)
@@ -169,11 +168,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	rp_setting_lend("quote_all_identifiers", "off");
 	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 	if (row_insert(command, &line))
-	{
-		rp_schema_line_identify(&line, 0);
-		rp_generations_end(&line);
 		rp_generation_mark(&line);
-	}
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);

@@ -50,7 +50,8 @@ typedef struct RpOutgoing
 	bool node_sends;  /* when the command began; otherwise it is not checked, and cannot be sent */
 	Datum settings;
 	Datum stored_values; /* or 0: there are none */
-	Datum generations;   /* only of a command about roles, which can change them */
+	Datum roles;         /* from rp_identities_of(), or 0: not known yet */
+	bool brings_role;    /* bring_roles.c has made it for another command */
 	Oid table_schema;    /* in which CREATE TABLE AS has announced its table, or InvalidOid */
 } RpOutgoing;
 

@@ -66,10 +66,12 @@
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
-#include "schema/roles/generations.h"
+#include "schema/roles/dropped_roles.h"
+#include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
 #include "schema/roles/password.h"
 #include "schema/roles/roles.h"
+#include "schema/send/bring_roles.h"
 #include "schema/send/clustered.h"
 #include "schema/send/concurrently.h"
 #include "schema/send/early_commands.h"
@@ -96,6 +98,7 @@ static bool changes_catalogs = false; /* the current transaction has run a schem
 
 static void statement_publish(RpUtilityCall *call);
 static void command_begin(RpOutgoing *command);
+static void roles_begin(RpOutgoing *command);
 static RpSchemaLockMode lock_mode_of(const RpOutgoing *command);
 static void command_lock(RpOutgoing *command);
 static void view_reanalyze(RpUtilityCall *call, RpOutgoing *command);
@@ -235,6 +238,25 @@ command_begin(RpOutgoing *command)
 		rp_raises_send(); /* it may alter one of these sequences */
 	}
 	command->sent_before = rp_outgoing_count();
+	roles_begin(command);
+}
+
+/*
+ * A command about roles changes what it needs, so it brings that along before it runs. Other
+ * commands do so when they are sent, but CONCURRENTLY could not be undone by then.
+ */
+static void
+roles_begin(RpOutgoing *command)
+{
+	bool is_for_group = command->has_locked && (send_all || command->touched.permanent);
+
+	if (is_for_group && rp_runs_concurrently(command->statement))
+		rp_roles_bring_check(command);
+	if (!is_for_group || !rp_command_is_about_roles(command->statement))
+		return;
+	rp_dropped_role_free_name(rp_command_new_role_name(command->statement));
+	rp_roles_bring(command);
+	command->roles = rp_identities_of(command->statement, command->role);
 }
 
 /*
@@ -345,11 +367,8 @@ touched_begin(RpOutgoing *command)
 	AcceptInvalidationMessages(); /* a lookup without a lock does not */
 	rp_touched_begin(&command->touched,
 					 command->idle || is_about_roles ? NULL : command->statement);
-	if (!is_about_roles)
-		return;
-	rp_roles_touch(&command->touched, command->statement, send_all);
-	command->generations =
-		rp_generations_of(command->statement, GetUserNameFromId(command->role, false));
+	if (is_about_roles)
+		rp_roles_touch(&command->touched, command->statement, send_all);
 }
 
 /* Return whether a node is in a state in which its commands reach the others. It may be NULL. */
@@ -524,6 +543,10 @@ command_insert(RpOutgoing *command)
 	rp_relax_end(command->statement, touched);
 	command->verifier = rp_password_take(command->statement, &command->text, command->location);
 	rp_circumstances_check_text(command->settings, command->text, command->statement);
+	if (rp_command_is_about_roles(command->statement))
+		rp_new_role_check(command, send_all);
+	else if (command->kind == RP_COMMAND_ORDERED)
+		rp_roles_bring(command);
 	rp_outgoing_insert(command, command->text, send_all);
 }
 
@@ -627,6 +650,7 @@ table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 	if (!OidIsValid(command->table_schema) || !is_node(command))
 		return;
 	rp_refuse_predefined(command->role);
+	rp_roles_bring(command);
 	rp_outgoing_insert(command, rp_table_as_command(create), send_all);
 }
 

@@ -12,7 +12,6 @@
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
-#include "utils/fmgrprotos.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
@@ -60,7 +59,7 @@ raise_send(Raise *raise)
 	command.role =
 		GetUserNameFromId(raise->role, true) != NULL ? raise->role : rp_table_owner(sequence);
 	/* it counts even if other nodes lack the role, or have dropped it */
-	command.generations = DirectFunctionCall1(jsonb_in, CStringGetDatum("{}"));
+	command.roles = rp_texts_array(NIL);
 	command.power = rp_role_power(command.role);
 	command.settings = rp_texts_array(NIL);
 	name = rp_relation_name(sequence);

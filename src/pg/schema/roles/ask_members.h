@@ -1,0 +1,43 @@
+/*
+ * ask_members.h
+ *	  Finds out which members have a role of some name.
+ */
+#ifndef RP_SCHEMA_ROLES_ASK_MEMBERS_H
+#define RP_SCHEMA_ROLES_ASK_MEMBERS_H
+
+#include "postgres.h"
+
+#include "lib/stringinfo.h"
+
+#include "p2p_compare.h"
+
+#include "node/shmem.h"
+#include "query/role_power.h"
+
+/* What a member says about the name of a role. These bits are sent: ONLY APPEND. */
+#define RP_ROLE_APPLIES 0x01    /* the member runs the schema changes of others */
+#define RP_ROLE_REPLICATES 0x02 /* also those about roles */
+#define RP_ROLE_EXISTS 0x04     /* its server has such a role, which the group has not dropped */
+#define RP_ROLE_ADOPTED 0x08
+#define RP_ROLE_SUPERUSER 0x10
+
+/* The answer of one member. */
+typedef struct RpRoleAnswer
+{
+	P2pId member;
+	char *member_name;
+	char *database;
+	uint32 flags;
+	RpPower power;
+} RpRoleAnswer;
+
+/*
+ * Ask the members on other servers about the name of a role. Returns a list of RpRoleAnswer *,
+ * which lacks the members that nobody reaches.
+ */
+List *rp_members_ask_role(RpNode *node, const char *name);
+
+/* Answer another member's request P2P_COMPARE_ROLE. */
+void rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply);
+
+#endif /* RP_SCHEMA_ROLES_ASK_MEMBERS_H */
