@@ -5,9 +5,10 @@ use Test::More;
 use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Leader;
+use Replp2p::Placement;
 
 cases([qw(a b c)], { conf => $LEADER_CONF },
-	# The leader has taken no schema lock.
+	# The leader has taken no turn.
 	'After the leader is switched off, a schema change waits for those of the leader' => sub {
 		my ($g) = @_;
 
@@ -19,9 +20,34 @@ cases([qw(a b c)], { conf => $LEADER_CONF },
 		$g->sql('a', 'ALTER TABLE t ADD n int; SELECT replp2p.set_leader()');
 		$g->eventually('b', 'SHOW transaction_read_only', 'off') or die leader_report($g);
 		like(refusal($g, 'b', q{SET replp2p.ddl_lock_timeout = '1s'; ALTER TABLE t ADD n text}),
-			qr/of node "a" is not applied here yet/, 'a node that lags waits');
+			qr/earlier changes of other nodes are not applied here yet/, 'a node that lags waits');
+		my $writer = $g->node('b')->background_psql('postgres', on_error_stop => 0);
+		$writer->query_safe('BEGIN; INSERT INTO t VALUES (1)');
 		$g->sql('b', 'SELECT replp2p.resume_apply()');
+		$writer->query('CREATE TABLE u ()');
+		like($writer->{stderr}, qr/blocks an earlier change/, 'except in a transaction that is in the way');
+		$writer->quit;
 		unlike(refusal($g, 'b', 'ALTER TABLE t DROP n'), qr/ERROR/, 'until it has caught up');
+	},
+
+	'The list of replicas of a follower follows a table that the leader has renamed or dropped meanwhile' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (LIKE t INCLUDING ALL)');
+		place($g, 'a', qw(t u));
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->sql('a', q{SELECT replp2p.pause_apply();
+			SELECT replp2p.set_placement(t::regclass, nodes => '{a,b}') FROM unnest(ARRAY['t', 'u']) t});
+		$g->eventually('c', q{SELECT count(*) = 2 FROM replp2p.placements WHERE node_name = 'b' AND state = 'active'})
+		  or die 'b writes no list';
+		$g->sql('a', 'ALTER TABLE t RENAME TO renamed; DROP TABLE u; CREATE TABLE t (id int PRIMARY KEY)');
+		$g->sql('a', 'SELECT replp2p.resume_apply()');
+		$g->sync;
+		is_deeply([ $g->sql_all(q{SELECT relation, node_name, state FROM replp2p.placements ORDER BY 2}) ],
+			[ ("renamed|a|active\nrenamed|b|active") x 3 ], 'all nodes have the list for the new name');
+		like($g->node('a')->log_text, qr/discarding a command .* "public.u" is gone/, 'the leader discards the other one');
+		$g->sql('a', 'SELECT replp2p.set_leader()');
 	},
 
 	'Flow control is on by default on the leader, and only there' => sub {

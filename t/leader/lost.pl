@@ -85,9 +85,10 @@ foreach my $how ('kill', 'fast', 'immediate')
 {
 	$ledger->advances or die leader_report($g);
 	$leader = leader_await($g, $g->names);
+	$g->sql($leader, "CREATE TABLE before_$how ()");
 	my $began = time;
 	$how eq 'kill' ? $g->kill_postmaster($leader) : $g->node($leader)->stop($how);
-	$g->sql(leader_await($g, others($leader)), "CREATE TABLE after_$how ()");
+	$g->sql(leader_await($g, others($leader)), "ALTER TABLE before_$how RENAME TO after_$how");
 	Replp2p::figure(sprintf('seconds from the end of the leader (%s) until the next commit: %.2f', $how, time - $began));
 	ok($ledger->advances, "$how: clients write again");
 	$g->node($leader)->start;
@@ -96,4 +97,5 @@ foreach my $how ('kill', 'fast', 'immediate')
 $ledger->stop;
 $ledger->kept($g, 'after three failovers');
 $g->same('ledger', 'the nodes are equal');
+is($g->sql('a', q{SELECT count(*) FROM replp2p.turns WHERE members = ''}), 0, 'no leader has used a turn for its schema changes');
 done_testing();

@@ -240,13 +240,16 @@ cases([qw(a b c)], { %options, schema => $TABLES },
 		are_active($g);
 	},
 
-	'A node that has joined later, and has written to the table, replaces an evicted holder' => sub {
+	'A node that has joined later, and has written to the table, replaces a holder that died in its turn' => sub {
 		my ($g) = @_;
 
 		place_on_a_and_b($g);
 		$g->add_cluster('d', %options);
 		$g->join('d', 'a');
+		my $migration = $g->node('b')->background_psql('postgres');
+		$migration->query_safe('BEGIN; CREATE TABLE never ()');
 		$g->node('b')->stop('immediate');
+		$migration->{run}->kill_kill;
 		$g->sql('d', 'UPDATE t SET v = 1');
 		$g->sql('a', q{SELECT replp2p.evict_node('b')});
 		is_finding($g, 'a', qr/table "t" has replicas on 1 nodes, and 2 are wanted/, 'health() says that a replica is missing');

@@ -3,7 +3,8 @@
  *	  Who has the turn, and why this node does not get it: for errors, health() and the view
  *	  schema_turn.
  *
- * This is what the last step of gossip and the members' last ballots say. No rule depends on it.
+ * This is what the last step of gossip and the members' last ballots say. No rule depends on it,
+ * except on the commits of former leaders.
  */
 #include "postgres.h"
 
@@ -12,7 +13,10 @@
 #include "lib/stringinfo.h"
 #include "utils/array.h"
 
+#include "membership/evict.h"
 #include "membership/member_states.h"
+#include "node/leadership.h"
+#include "node/progress.h"
 #include "node/schema_state.h"
 #include "schema/turn/holder.h"
 #include "support/row_builder.h"
@@ -31,7 +35,7 @@ typedef struct Standing
 	const P2pTurnMember *holder; /* in facts; NULL: the turn is free, as far as is known */
 	const P2pTurnMember *rival;  /* a living member in whose turn a session works, or that waits */
 	uint32 rival_pid;            /* that session, or 0 */
-	bool is_behind;              /* a living member has applied a later turn */
+	bool is_behind; /* a living member has applied a later turn, or a leader's commit */
 } Standing;
 
 PG_FUNCTION_INFO_V1(rp_get_schema_turn);
@@ -43,6 +47,27 @@ static void holder_consider(Standing *standing, const P2pOrigin *origin);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
 static const char *name_of(RpNode *node, const P2pOrigin *origin);
+
+bool
+rp_turn_leaders_are_applied(RpNode *node)
+{
+	RpOutcome *outcome = rp_outcome(node);
+	bool are_applied = true;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		const RpMember *member = &node->members[slot];
+
+		if (member->status == RP_MEMBER_ADMITTED ||
+			(member->status == RP_MEMBER_EVICTED && !rp_evict_is_settled(node)))
+			are_applied &= rp_origin_progress(node, slot).applied_seq >=
+						   p2p_vector_get(&outcome->record.history.cuts, &member->origin);
+	}
+	LWLockRelease(&node->lock);
+	pfree(outcome);
+	return are_applied;
+}
 
 int
 rp_turn_lost_holder(RpNode *node)
@@ -161,6 +186,7 @@ standing_find(RpNode *node)
 	own = node->schema->ballot;
 	LWLockRelease(&node->schema->lock);
 	standing->next = own.next;
+	standing->is_behind = !rp_turn_leaders_are_applied(node);
 	holder_consider(standing, standing->is_ours ? &facts->self : p2p_turn_user(&facts->history));
 	holder_consider(standing, own.vote.request != 0 ? &own.vote.member : NULL);
 	for (const P2pTurnMember *member = facts->members; member < facts->members + facts->nmembers;

@@ -19,4 +19,7 @@ bool rp_turn_is_elsewhere(RpNode *node);
 /* Raise the ERROR for a command that has waited for the turn in vain. */
 pg_noreturn void rp_turn_refuse(RpNode *node);
 
+/* Return whether this node has applied all that the former leaders of the group have committed. */
+bool rp_turn_leaders_are_applied(RpNode *node);
+
 #endif /* RP_SCHEMA_TURN_HOLDER_H */

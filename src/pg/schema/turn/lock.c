@@ -21,10 +21,8 @@
 #include "miscadmin.h"
 #include "utils/timestamp.h"
 
-#include "membership/evict.h"
 #include "node/contacts.h"
 #include "node/leadership.h"
-#include "node/progress.h"
 #include "node/schema_state.h"
 #include "query/blocking.h"
 #include "query/catalog.h"
@@ -58,7 +56,6 @@ static struct
 static RpNode *led_node = NULL; /* set if the transaction has taken the lock as a leader */
 
 static bool turn_await(RpNode *node);
-static bool leaders_are_applied(RpNode *node);
 static bool turn_enter(RpNode *node);
 static bool entry_is_free(RpSchemaState *state);
 static void apply_unblocked_required(RpNode *node);
@@ -112,7 +109,7 @@ turn_await(RpNode *node)
 	ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 	for (;;)
 	{
-		may_ask = may_ask || leaders_are_applied(node);
+		may_ask = may_ask || rp_turn_leaders_are_applied(node);
 		has_entered = may_ask && turn_enter(node);
 		if (has_entered || rp_monotonic_us() >= deadline_us)
 			break;
@@ -124,28 +121,6 @@ turn_await(RpNode *node)
 	if (!has_entered)
 		turn_leave();
 	return has_entered;
-}
-
-/* Return whether this node has applied all that the former leaders of the group have committed. */
-static bool
-leaders_are_applied(RpNode *node)
-{
-	RpOutcome *outcome = rp_outcome(node);
-	bool are_applied = true;
-
-	LWLockAcquire(&node->lock, LW_SHARED);
-	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-	{
-		const RpMember *member = &node->members[slot];
-
-		if (member->status == RP_MEMBER_ADMITTED ||
-			(member->status == RP_MEMBER_EVICTED && !rp_evict_is_settled(node)))
-			are_applied &= rp_origin_progress(node, slot).applied_seq >=
-						   p2p_vector_get(&outcome->record.history.cuts, &member->origin);
-	}
-	LWLockRelease(&node->lock);
-	pfree(outcome);
-	return are_applied;
 }
 
 /* Enter the turn if that is possible now. Otherwise count as waiting, and return false. */
