@@ -12,6 +12,7 @@ use warnings;
 use Cwd qw(abs_path);
 use File::Basename qw(dirname);
 use Getopt::Long;
+use List::Util qw(uniq);
 use POSIX ();
 use Time::HiRes qw(sleep time);
 
@@ -22,8 +23,9 @@ use Torture::Leader::Client;
 use Torture::Leader::Group;
 use Torture::Nemesis;
 
-my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed);
-my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss Holder);
+my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed Prices Deploys);
+my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss Holder
+	Evict Force);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
 my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
 	LeaderLocks LeaderClone LeaderAddress);
@@ -67,7 +69,7 @@ sub classes
 	{
 		$class{$_} or die "there is no $_, but: " . join(', ', sort keys %class) . "\n";
 	}
-	return map { $class{$_} } @names;
+	return map { $class{$_} } uniq map { ($class{$_}->can('needs') ? $class{$_}->needs : (), $_) } @names;
 }
 
 # Compile what is written in C; return the library that fakes clocks, if it is there.
@@ -110,12 +112,12 @@ sub clients_start
 	mkdir "$option{work}/clients";
 	foreach my $workload (@workloads)
 	{
-		my @homes = $group->names;
+		my @homes = ($group->names) x $workload->sessions;
 		foreach my $n (0 .. $#homes)
 		{
 			my %client = (workload => $workload, group => $group, home => $homes[$n], number => $n,
 				count => scalar @homes, seed => $option{seed} * 1000 + $number++,
-				journal => "$option{work}/clients/" . $workload->name . ".$homes[$n]");
+				journal => "$option{work}/clients/" . $workload->name . ".$homes[$n]$n");
 			push @clients, { journal => $client{journal},
 				pid => process(sub { "${family}::Client"->new(%client)->run }) };
 		}
@@ -330,7 +332,7 @@ my %asked = map { $_->name => 1 } @nemeses;
 my @lines;
 $group = "${family}::Group"->new(work => $option{work}, bin => $option{bin}, tools => $tools, nodes => $option{nodes},
 	schema => join('', map { $_->schema } @workloads, @nemeses), faked_clock => $asked{clock} ? $faketime : undef,
-	conf => $option{conf}, disks => $asked{disk} ? $option{disks} : undef);
+	conf => $option{conf}, disks => $asked{disk} ? $option{disks} : undef, workloads => [ map { $_->name } @workloads ]);
 @nemeses = grep {
 	my $lacking = $_->lacking($group);
 	push @lines, sprintf("%-12s %8s  %s", $_->name, 'skipped', $lacking) if $lacking;
@@ -358,6 +360,7 @@ if (eval { $group->sync(@failures ? 10 : $SYNC_SECONDS); 1 })
 	push @lines, sprintf('%.1f s after all was healed every node had everything', time - $healed);
 	say_progress('all nodes have everything; looking');
 	($found, $journal) = judge();
+	push @lines, map { $_->summary($journal->{ $_->name }) } @workloads;
 }
 else
 {

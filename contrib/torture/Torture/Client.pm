@@ -10,6 +10,7 @@
 # It is everywhere or nowhere. Beside that
 #
 #	= key value		a note for the checker; the last one of a key holds
+#	# event			something that is counted for the report
 #	! text			what no client may ever see
 package Torture::Client;
 
@@ -48,7 +49,7 @@ sub run
 	until ($over || getppid() != $parent)
 	{
 		$self->{step}++;
-		$self->{group}->gate('writes')->pass(sub { $self->{workload}->step($self) });
+		$self->{group}->gate($self->{workload}->gate)->pass(sub { $self->{workload}->step($self) });
 		sleep rand($PAUSE_MS) / 1000;
 	}
 }
@@ -58,6 +59,13 @@ sub others
 {
 	my ($self, $name) = @_;
 	return grep { $_ ne $name } $self->{group}->names;
+}
+
+# An id for this step that also says on which server of its node it ran.
+sub mortal_id
+{
+	my ($self) = @_;
+	return join '.', $self->{home}, $self->{group}->cluster($self->{home})->life, $self->{number}, $self->{step};
 }
 
 # Seconds after which a silent node counts as lost; undef: never.
@@ -90,7 +98,7 @@ sub transact
 	return $outcome;
 }
 
-# Run SQL that changes nothing: its rows, or undef.
+# Run SQL that the journal need not know: its rows, or undef.
 sub read
 {
 	my ($self, $name, $sql) = @_;
@@ -120,6 +128,8 @@ sub note
 	syswrite($self->{file}, "$line\n") // die "$self->{journal}: $!\n";
 }
 
+sub count { return $_[0]->note("# $_[1]") }
+
 # What no client may see.
 sub violation
 {
@@ -131,11 +141,11 @@ sub violation
 # What checkers read.
 #
 
-# Read journals: { ok, failed, unknown: lists of ids; notes: hash; violations: list }.
+# Read journals: { ok, failed, unknown: lists of ids; notes, counts: hashes; violations: list }.
 sub journals
 {
 	my (@paths) = @_;
-	my %found = (ok => [], failed => [], unknown => [], notes => {}, violations => []);
+	my %found = (ok => [], failed => [], unknown => [], notes => {}, counts => {}, violations => []);
 
 	foreach my $path (@paths)
 	{
@@ -148,6 +158,7 @@ sub journals
 			elsif ($1 eq '+') { push @{ $found{ok} }, $2; delete $open{$2} }
 			elsif ($1 eq '-') { push @{ $found{failed} }, $2; delete $open{$2} }
 			elsif ($1 eq '=') { $found{notes}{$2} = $3 }
+			elsif ($1 eq '#') { $found{counts}{"$2 $3"}++ }
 			elsif ($1 eq '!') { push @{ $found{violations} }, "$2 $3" }
 		}
 		push @{ $found{unknown} }, keys %open;

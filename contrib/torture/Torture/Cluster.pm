@@ -54,6 +54,9 @@ sub new
 sub name { return $_[0]{name} }
 sub port { return $_[0]->noted('port') }
 
+# How many servers of this name were lost with commits that no other node may have.
+sub life { return $_[0]->noted('life') // 0 }
+
 # Let all processes know something of this cluster.
 sub note
 {

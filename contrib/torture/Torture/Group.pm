@@ -12,10 +12,12 @@ use Torture::Links;
 
 # Seconds that clients get to end what they are doing. Longer ones wait for a lock.
 use constant WRITE_SECONDS => 5;
+# Without faults, the group must recover in this time.
+use constant RECOVERY_SECONDS => 90;
 
 # Make clusters and group. Options: work, bin, tools (folder of compiled helpers), nodes
 # (their number), schema (SQL), faked_clock (the library, if the servers' clocks are to be set), disks (folder
-# of small file systems for their change logs), conf (lines of their configuration).
+# of small file systems for their change logs), conf (lines of their configuration), workloads (names).
 sub new
 {
 	my ($class, %option) = @_;
@@ -24,7 +26,7 @@ sub new
 
 	mkdir "$self->{work}/nodes" or die "$self->{work}/nodes: $!\n";
 	$self->{clusters} = [ map { $self->cluster_new($_) } @names ];
-	$self->{gates} = { map { $_ => Torture::Gate->new("$self->{work}/$_") } qw(writes faults mishaps) };
+	$self->{gates} = { map { $_ => Torture::Gate->new("$self->{work}/$_") } qw(writes deploys faults mishaps) };
 	$self->{by_name} = { map { $_->name => $_ } @{ $self->{clusters} } };
 	$_->make($self->conf) foreach $self->clusters;
 	$self->{links} = Torture::Links->new("$self->{tools}/links", $self->{clusters});
@@ -49,11 +51,16 @@ sub victim { return $_[0]{clusters}[ rand $_[0]{nodes} ] }
 sub writer { return $_[0]->victim }
 sub kinds { return ('postmaster', sort keys %Torture::Cluster::KIND) }
 
-# The gate for "writes", the steps of clients; for "faults", which mend themselves; for "mishaps".
+# The gate for "writes" or "deploys", the steps of clients; for "faults", which mend themselves; for "mishaps".
 sub gate { return $_[0]{gates}{ $_[1] } }
 
 # Run code while no client writes, and while no faults are made.
-sub without_writes { return $_[0]->gate('writes')->shut($_[1], WRITE_SECONDS) }
+sub without_writes
+{
+	my ($self, $code) = @_;
+	return $self->gate('deploys')->shut(sub { $self->gate('writes')->shut($code, WRITE_SECONDS) }, WRITE_SECONDS);
+}
+
 sub without_faults { return $_[0]->gate('faults')->shut($_[1]) }
 
 sub conf
@@ -204,14 +211,15 @@ sub linked
 }
 
 # Wait until every node has applied what every other has committed by now; dies if one
-# has not after so many seconds.
+# has not after so many seconds. With names, only these nodes count.
 sub sync
 {
-	my ($self, $seconds) = @_;
+	my ($self, $seconds, @names) = @_;
+	my @clusters = @names ? map { $self->cluster($_) } @names : $self->clusters;
 	my $deadline = time + $seconds;
-	my %token = map { $_->name => $self->insist($_, 'SELECT replp2p.current_token()', $deadline) } $self->clusters;
+	my %token = map { $_->name => $self->insist($_, 'SELECT replp2p.current_token()', $deadline) } @clusters;
 
-	foreach my $cluster ($self->clusters)
+	foreach my $cluster (@clusters)
 	{
 		foreach my $from (grep { $_ ne $cluster->name } sort keys %token)
 		{
@@ -220,6 +228,23 @@ sub sync
 				or die "after $seconds s node " . $cluster->name . " lacks what $from has committed: $@";
 		}
 	}
+}
+
+# Repeat code until it returns something true, and return that.
+sub retry
+{
+	my ($self, $complaint, $code, $seconds) = @_;
+	my $deadline = time + ($seconds //= RECOVERY_SECONDS);
+	my $result;
+
+	until ($result = eval { $code->() })
+	{
+		chomp(my $error = $@);
+		die join("\n  ", "after $seconds s, $complaint: $error", $self->all_findings) . "\n" if time > $deadline;
+		$self->keep_running;
+		sleep 0.2;
+	}
+	return $result;
 }
 
 # Is there a function or view of this name in this version of replp2p?
@@ -307,11 +332,11 @@ sub difference
 	return 'tables differ: ' . join(', ', map { "$_->[0] of $_->[1]" } @different);
 }
 
-# A digest of a table's content, independent of order.
+# A digest of a table's content, independent of order. It uses text, because the hash of an enum is that of an OID.
 sub digest
 {
 	my ($cluster, $table) = @_;
-	return $cluster->value("SELECT concat_ws(' ', count(*), sum(hash_record_extended(t, 0)), sum(hash_record_extended(t, 1))) FROM $table t");
+	return $cluster->value("SELECT concat_ws(' ', count(*), sum(hashtextextended(r, 0)), sum(hashtextextended(r, 1))) FROM (SELECT t::text AS r FROM $table t) s");
 }
 
 # What health() of a node reports, one finding in a line: the node that it is about, check, status, detail, hint.

@@ -9,13 +9,14 @@ package Torture::Links;
 use strict;
 use warnings;
 
+use Fcntl qw(LOCK_EX);
 use IO::Handle;
 use IPC::Open2;
 
 sub new
 {
 	my ($class, $program, $clusters) = @_;
-	my $self = bless { names => [ map { $_->name } @$clusters ] }, $class;
+	my $self = bless { program => $program, names => [ map { $_->name } @$clusters ] }, $class;
 	my %port = map { $_->name => $_->port } @$clusters;
 	my @pairs = $self->pairs;
 
@@ -50,12 +51,14 @@ sub lead_to_port
 	$self->command("lead $to $port");
 }
 
-# Give a command and return the answer.
+# Give a command and return the answer. Several processes share the two pipes.
 sub command
 {
 	my ($self, $command) = @_;
 	my ($answers, $commands) = @$self{qw(answers commands)};
 
+	open my $lock, '<', $self->{program} or die "$self->{program}: $!\n";
+	1 until flock($lock, LOCK_EX) || !$!{EINTR};
 	print $commands "$command\n";
 	$commands->flush;
 	my $answer = <$answers> // die "links are gone\n";

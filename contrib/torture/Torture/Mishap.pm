@@ -53,7 +53,7 @@ sub fault
 	return $fault->{what};
 }
 
-# In a group with a leader: repeat a step for some seconds beside the other nemeses, and then without them.
+# Repeat a step for some seconds beside the other nemeses, and then without them.
 sub insist
 {
 	my ($self, $group, $step, $code) = @_;

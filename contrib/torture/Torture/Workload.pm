@@ -8,6 +8,10 @@
 #					after the end, all nodes having everything
 #	unshared		its tables whose rows only one client ever writes, or only with what it
 #					has seen: any entry in the view "conflicts" is a false one
+#	sessions		how many clients each node has
+#	gate			the gate of Torture::Group that stops them
+#	needs			the names of other workloads, without which it cannot run
+#	summary($journal)	lines for the report
 #	is_optional		if it has this method, WORKLOADS=all leaves it out
 #
 # That all tables are equal on all nodes is checked for all workloads alike.
@@ -22,6 +26,10 @@ sub new { return bless {}, $_[0] }
 sub prepare { }
 sub check { }
 sub unshared { return () }
+sub sessions { 1 }
+sub gate { 'writes' }
+sub needs { return () }
+sub summary { return () }
 
 # The checks of all workloads alike, and its own.
 sub judge
@@ -39,6 +47,20 @@ sub judge
 		}
 	}
 	$self->check($group, $journal, $found);
+}
+
+# Compare the journal with a query for ids of Torture::Client::mortal_id. A server that was lost can take commits with it.
+sub ids_check
+{
+	my ($self, $group, $cluster, $query, $journal, $found) = @_;
+	my $name = $cluster->name;
+	my %life = map { $_->name => $_->life } $group->clusters;
+	my %rows;
+
+	$rows{ $_->[0] }++ foreach $cluster->query($query);
+	$found->add('lost', "$_, on $name") foreach grep { !$rows{$_} && /^(\w+)\.(\d+)/ && $life{$1} == $2 } @{ $journal->{ok} };
+	$found->add('duplicated', "$_, on $name") foreach grep { ($rows{$_} // 0) > 1 } @{ $journal->{ok} };
+	$found->add('dirty', "$_ was refused, and is on $name") foreach grep { $rows{$_} } @{ $journal->{failed} };
 }
 
 1;

@@ -14,8 +14,6 @@ use Time::HiRes qw(sleep time);
 
 # Half of the default, so that most faults outlast it.
 use constant LEASE_MS => 1500;
-# Without faults, the group must recover in this time.
-use constant RECOVERY_SECONDS => 90;
 
 sub new
 {
@@ -135,23 +133,6 @@ sub set_only_writer
 
 	unlink "$self->{work}/only_writer";
 	!$name or symlink($name, "$self->{work}/only_writer") or die "only_writer: $!\n";
-}
-
-# Repeat code until it returns something true, and return that.
-sub retry
-{
-	my ($self, $complaint, $code, $seconds) = @_;
-	my $deadline = time + ($seconds //= RECOVERY_SECONDS);
-	my $result;
-
-	until ($result = eval { $code->() })
-	{
-		chomp(my $error = $@);
-		die join("\n  ", "after $seconds s, $complaint: $error", $self->all_findings) . "\n" if time > $deadline;
-		$self->keep_running;
-		sleep 0.2;
-	}
-	return $result;
 }
 
 # Wait until all nodes are active, vote, show their tables and know a leader.
