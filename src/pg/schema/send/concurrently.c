@@ -7,24 +7,29 @@
  * would deadlock with it.
  *
  * So the command takes its place in the order when it ends. If the schema has changed since it
- * began, its names may be outdated. A new index is then sent by its present definition. The other
- * two commands name only relations that they keep locked, so only the schema can have another name.
+ * began, its names may be outdated. It is then sent with the present ones.
  */
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/xact.h"
 #include "catalog/dependency.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "utils/builtins.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
 #include "node/schema_state.h"
+#include "query/pinned_name.h"
 #include "schema/send/concurrently.h"
 
-static bool detaches(const Node *statement);
-static void index_redefine(RpOutgoing *command);
+static const PartitionCmd *detach_of(const Node *statement);
+static char *present_text(const RpOutgoing *command);
+static char *index_text(const RpOutgoing *command);
 static void detached_check_drop(const RpOutgoing *command);
 
 bool
@@ -32,58 +37,76 @@ rp_runs_concurrently(const Node *statement)
 {
 	return (IsA(statement, IndexStmt) && ((const IndexStmt *) statement)->concurrent) ||
 		   (IsA(statement, DropStmt) && ((const DropStmt *) statement)->concurrent) ||
-		   detaches(statement);
+		   detach_of(statement) != NULL;
 }
 
-static bool
-detaches(const Node *statement)
+/* Return the part of a DETACH PARTITION CONCURRENTLY, or NULL for another statement. */
+static const PartitionCmd *
+detach_of(const Node *statement)
 {
 	const AlterTableStmt *alter = (const AlterTableStmt *) statement;
 	const AlterTableCmd *part =
 		IsA(alter, AlterTableStmt) && alter->cmds != NIL ? linitial(alter->cmds) : NULL;
 
-	return part != NULL && part->subtype == AT_DetachPartition &&
-		   ((PartitionCmd *) part->def)->concurrent;
+	if (part == NULL || part->subtype != AT_DetachPartition)
+		return NULL;
+	return ((PartitionCmd *) part->def)->concurrent ? (PartitionCmd *) part->def : NULL;
 }
 
 void
 rp_concurrently_begin(RpOutgoing *command)
 {
+	const PartitionCmd *detach = detach_of(command->statement);
+
 	if (command->touched.relations == NIL)
 		return; /* it will fail, or do nothing */
 	rp_schema_turn_keep(true);
 	command->schema = get_rel_namespace(linitial_oid(command->touched.relations));
-	command->schema_name = get_namespace_name(command->schema);
+	if (detach != NULL)
+		command->partition = RangeVarGetRelid(detach->name, NoLock, true);
 	command->schema_changes = pg_atomic_read_u64(&command->node->schema->schema_changes);
 }
 
 void
 rp_concurrently_end(RpOutgoing *command)
 {
-	const char *schema_name;
-
-	if (detaches(command->statement))
+	if (detach_of(command->statement) != NULL)
 		detached_check_drop(command);
 	command->has_locked = false;
-	if (command->schema_name == NULL)
+	if (!OidIsValid(command->schema))
 		return;
 	rp_schema_lock(command->node, command->lock_mode);
 	command->has_locked = true;
 	if (pg_atomic_read_u64(&command->node->schema->schema_changes) == command->schema_changes)
 		return;
-	schema_name = get_namespace_name(command->schema);
-	if (IsA(command->statement, IndexStmt))
-		index_redefine(command);
-	else if (schema_name == NULL || strcmp(schema_name, command->schema_name) != 0)
-		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-				errmsg("another session has renamed schema \"%s\" during the command",
-					   command->schema_name),
-				errhint("Run the command again. Complete a DETACH PARTITION with FINALIZE."));
+	AcceptInvalidationMessages();
+	CommandCounterIncrement();
+	command->text = present_text(command);
+	command->statement = rp_command_parse(command->text)->stmt;
+	command->touched.bindings = NIL; /* they have the former names */
 }
 
-/* Replace a CREATE INDEX CONCURRENTLY by one with the present names. */
-static void
-index_redefine(RpOutgoing *command)
+/* Return the text of a command with the present names. */
+static char *
+present_text(const RpOutgoing *command)
+{
+	const DropStmt *drop = (const DropStmt *) command->statement;
+
+	if (IsA(command->statement, IndexStmt))
+		return index_text(command);
+	/* the index was locked all the time, so only its schema can have another name */
+	if (IsA(drop, DropStmt))
+		return psprintf("DROP INDEX CONCURRENTLY %s",
+						quote_qualified_identifier(get_namespace_name(command->schema),
+												   strVal(
+													   llast(linitial_node(List, drop->objects)))));
+	return psprintf("ALTER TABLE %s DETACH PARTITION %s CONCURRENTLY",
+					rp_pinned_name(linitial_oid(command->touched.relations)),
+					rp_pinned_name(command->partition));
+}
+
+static char *
+index_text(const RpOutgoing *command)
 {
 	const ListCell *cell;
 
@@ -98,12 +121,9 @@ index_redefine(RpOutgoing *command)
 			continue;
 		definition = pg_get_indexdef_string(object->objectId);
 		name = strstr(definition, "INDEX ") + strlen("INDEX ");
-		command->text =
-			psprintf("%.*sCONCURRENTLY %s", (int) (name - definition), definition, name);
-		command->statement = rp_command_parse(command->text)->stmt;
-		command->touched.bindings = NIL; /* they have the former names */
-		return;
+		return psprintf("%.*sCONCURRENTLY %s", (int) (name - definition), definition, name);
 	}
+	return command->text; /* IF NOT EXISTS has found the index */
 }
 
 /*

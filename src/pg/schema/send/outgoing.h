@@ -39,9 +39,9 @@ typedef struct RpOutgoing
 	bool lacks_turn; /* it has waited in vain, and runs because it may change nothing */
 	int sent_before; /* rows that the transaction had inserted */
 	Oid owner;       /* as in RpSchemaLine, or InvalidOid */
-	/* only with CONCURRENTLY: the schema of its relation, and RpSchemaState.schema_changes */
-	Oid schema;
-	char *schema_name;
+	/* only with CONCURRENTLY, as they were when it began */
+	Oid schema;    /* of its relation; InvalidOid: it does not keep the turn */
+	Oid partition; /* that it detaches */
 	uint64 schema_changes;
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;

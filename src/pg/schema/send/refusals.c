@@ -45,6 +45,7 @@
 
 static bool is_mixed(const Node *statement, const RpTouched *touched);
 static void likeness_check(const CreateStmt *create);
+static void unfinished_check(const Node *statement, const RpTouched *touched);
 static bool brings_columns(const Node *statement);
 static void table_check(Oid relation, bool new_columns, bool new_index);
 static bool brings_expressions(const Node *statement);
@@ -140,6 +141,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 				errhint("Use CREATE OR REPLACE VIEW."));
 	if (IsA(statement, CreateStmt))
 		likeness_check((const CreateStmt *) statement);
+	unfinished_check(statement, touched);
 	constraints_check(statement, touched, before);
 	foreach(cell, touched->created)
 		hash_check(lfirst(cell));
@@ -394,15 +396,66 @@ static const char unfinished_sql[] =
 	" JOIN replp2p.tables t ON t.relation = i.indrelid"
 	" WHERE NOT i.indisvalid AND c.relkind = 'i' AND t.replicated"
 	" AND NOT EXISTS (SELECT FROM replp2p.schema_states s"
-	"  WHERE s.to_build = c.oid OR s.built_on = i.indrelid AND s.state <> 'ignored')"
+	"  WHERE s.to_build = c.oid)"
 	" AND ($1 IS NULL OR $1 IN (c.oid, i.indrelid, c.relnamespace)"
 	"  OR $1 IN (SELECT pg_partition_ancestors(i.indrelid)::oid)) ORDER BY 1";
+
+/* ERROR if unfinished_sql finds an index. action: what the command would do with it. */
+static void
+unfinished_refuse(RpArg named, const char *action)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	if (rp_catalog_run(unfinished_sql, SPI_OK_SELECT, &named, 1) > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot %s invalid index %s", action, TextDatumGetCString(rp_column(0, 1))),
+				errdetail("A command with CONCURRENTLY has not completed it, so other nodes may "
+						  "not have it."),
+				errhint("If that command has ended, drop the index, and create it again."));
+	rp_catalog_close(&catalog);
+}
+
+/* ERROR if a partition is being detached. Commands pass it over here, but not on other nodes. */
+static void
+detaching_refuse(Oid table)
+{
+	RpArg args[] = {rp_arg_oid(table)};
+
+	if (rp_catalog_execute("SELECT FROM pg_inherits WHERE inhdetachpending"
+						   " AND $1 IN (SELECT pg_partition_ancestors(inhparent)::oid)",
+						   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot alter table %s while a partition is being detached",
+					   rp_relation_name(table)),
+				errdetail("The partition is still attached on the other nodes."),
+				errhint("Wait for the end of DETACH PARTITION, or complete it with FINALIZE."));
+}
+
+/* ERROR if a command names a relation with which a command with CONCURRENTLY is not finished. */
+static void
+unfinished_check(const Node *statement, const RpTouched *touched)
+{
+	bool reaches_partitions = IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt) ||
+							  IsA(statement, CreateTrigStmt) || IsA(statement, RenameStmt);
+	const ListCell *cell;
+
+	foreach(cell, touched->targets)
+	{
+		const ObjectAddress *object = lfirst(cell);
+		char kind = object->classId == RelationRelationId ? get_rel_relkind(object->objectId) : 0;
+
+		if (kind == RELKIND_INDEX && !get_index_isvalid(object->objectId))
+			unfinished_refuse(rp_arg_oid(object->objectId), "alter");
+		if (kind == RELKIND_PARTITIONED_TABLE && reaches_partitions)
+			detaching_refuse(object->objectId);
+	}
+}
 
 void
 rp_refuse_reindex(const ReindexStmt *statement)
 {
-	RpArg args[] = {{OIDOID, (Datum) 0, statement->kind == REINDEX_OBJECT_DATABASE}};
-	RpCatalog catalog;
+	RpArg named = {OIDOID, (Datum) 0, statement->kind == REINDEX_OBJECT_DATABASE};
 	ListCell *cell;
 
 	/* with CONCURRENTLY, the server leaves out invalid indexes that the command does not name */
@@ -413,17 +466,10 @@ rp_refuse_reindex(const ReindexStmt *statement)
 			return;
 	}
 	if (statement->relation != NULL)
-		args[0].value = ObjectIdGetDatum(RangeVarGetRelid(statement->relation, NoLock, true));
+		named.value = ObjectIdGetDatum(RangeVarGetRelid(statement->relation, NoLock, true));
 	else if (statement->kind == REINDEX_OBJECT_SCHEMA)
-		args[0].value = ObjectIdGetDatum(get_namespace_oid(statement->name, true));
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(unfinished_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("cannot rebuild invalid index %s", TextDatumGetCString(rp_column(0, 1))),
-				errdetail("A command with CONCURRENTLY has not completed it, so other nodes may "
-						  "not have it."),
-				errhint("If that command has ended, drop the index, and create it again."));
-	rp_catalog_close(&catalog);
+		named.value = ObjectIdGetDatum(get_namespace_oid(statement->name, true));
+	unfinished_refuse(named, "rebuild");
 }
 
 /* Return whether a prepared statement is a command, which EXPLAIN would run without our hook. */

@@ -1,0 +1,123 @@
+# A command with CONCURRENTLY keeps the turn, and lets other sessions of its node change the schema. It is sent
+# when it has succeeded, with the names that its objects have then.
+use strict;
+use warnings;
+
+use Replp2p;
+use Replp2p::Cases;
+use Test::More;
+
+my $SCHEMA = <<'SQL';
+CREATE SCHEMA s;
+CREATE FUNCTION s.f(int) RETURNS int IMMUTABLE RETURN $1;
+CREATE TABLE s.parent (id int PRIMARY KEY, v int) PARTITION BY RANGE (id);
+CREATE TABLE s.t PARTITION OF s.parent FOR VALUES FROM (0) TO (9);
+CREATE INDEX old ON s.t (v);
+INSERT INTO s.t VALUES (1, 1), (2, 1);
+SQL
+my $CREATE = 'CREATE INDEX CONCURRENTLY i ON s.t (s.f(v))';
+my $DROP = 'DROP INDEX CONCURRENTLY s.old';
+my $DETACH = 'ALTER TABLE s.parent DETACH PARTITION s.t CONCURRENTLY';
+my $WAITS = q{FROM pg_stat_activity WHERE query ~ 'CONCURRENTLY' AND wait_event = 'virtualxid'};
+
+# Begin a command on a. Return its client, and the session whose transaction it waits for.
+sub begun
+{
+	my ($g, $command) = @_;
+	my $writer = $g->node('a')->background_psql('postgres');
+
+	$writer->query_safe('BEGIN; LOCK ' . ($command eq $DETACH ? 'ONLY s.parent IN ACCESS SHARE MODE' : 's.t IN ROW EXCLUSIVE MODE'));
+	my $client = $g->psql('a', "$command;\n\\q\n");
+
+	$g->eventually('a', "SELECT count(*) = 1 $WAITS") or die 'the command does not wait';
+	return ($client, $writer);
+}
+
+sub ends_equal
+{
+	my ($g, $name) = @_;
+
+	$g->sync;
+	ok($g->eventually($name, q{SELECT bool_and(state = 'applied') FROM replp2p.schema_changes}), "$name has applied all");
+	is($g->schema($name), $g->schema('a'), 'the schemas are equal');
+}
+
+sub meanwhile_case
+{
+	my ($command, $other) = @{ $_[0] };
+
+	return "$command, and meanwhile $other" => sub {
+		my ($g) = @_;
+		my ($client, $writer) = begun($g, $command);
+
+		$g->sql('a', $other);
+		$writer->quit;
+		is($g->succeeded($client), 1, 'both succeed');
+		ends_equal($g, 'b');
+	};
+}
+
+cases([qw(a b)], { schema => $SCHEMA },
+	(map { meanwhile_case($_) }
+		[ $CREATE, 'ALTER FUNCTION s.f RENAME TO g; ALTER SCHEMA s RENAME TO r' ],
+		[ $DROP, 'ALTER SCHEMA s RENAME TO r' ],
+		[ $DETACH, 'ALTER TABLE s.t RENAME TO u; ALTER SCHEMA s RENAME TO r' ]),
+
+	'A table is renamed just as its index is complete' => sub {
+		my ($g) = @_;
+		my ($client, $writer) = begun($g, $CREATE);
+		my $other = $g->node('a')->background_psql('postgres');
+
+		$other->query_safe('BEGIN; CREATE SCHEMA r');
+		$writer->quit;
+		ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query ~ 'CONCURRENTLY' AND wait_event = 'object'}),
+			'the command waits for the schema lock');
+		$other->query_safe('ALTER TABLE s.t RENAME TO u; COMMIT');
+		$other->quit;
+		is($g->succeeded($client), 1, 'both succeed');
+		ends_equal($g, 'b');
+	},
+
+	'A canceled command has kept the turn, and is not sent' => sub {
+		my ($g) = @_;
+		my $user = $g->sql('a', 'SELECT user');
+		my ($client, $writer) = begun($g, $CREATE);
+
+		like($g->sql_as($user, 'b', q{SET replp2p.ddl_lock_timeout = '1500ms'; CREATE SCHEMA r}), qr/ERROR/, 'b gets no turn');
+		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
+		$client->{handle}->finish;
+		$writer->quit;
+		$g->sql('b', 'CREATE SCHEMA r');
+		is($g->sql('b', q{SELECT to_regclass('s.i')}), '', 'afterwards it does, and has no index');
+		like($g->sql_as($user, 'a', $_), qr/cannot alter invalid index/, "$_ is refused")
+		  foreach 'ALTER INDEX s.i RENAME TO j', q{COMMENT ON INDEX s.i IS 'new'};
+		$g->sql('a', $_) foreach 'DROP INDEX s.i', $CREATE;
+		ends_equal($g, 'b');
+	},
+
+	'The parent of a partition cannot be altered until that is detached' => sub {
+		my ($g) = @_;
+		my ($client, $writer) = begun($g, $DETACH);
+
+		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
+		$client->{handle}->finish;
+		$writer->quit;
+		like($g->sql_as($g->sql('a', 'SELECT user'), 'a', 'ALTER TABLE s.parent ADD w int'), qr/is being detached/, 'it is refused');
+		$g->sql('a', 'ALTER TABLE s.parent DETACH PARTITION s.t FINALIZE');
+		# the interrupted command has left this on its origin
+		$g->sql('a', 'ALTER TABLE s.t DROP CONSTRAINT IF EXISTS t_id_check');
+		ends_equal($g, 'b');
+	},
+
+	'A node joins by the origin of an index that is not complete' => sub {
+		my ($g) = @_;
+		my ($client, $writer) = begun($g, $CREATE);
+
+		$g->add_cluster('c');
+		$g->join('c', 'a');
+		$writer->quit;
+		is($g->succeeded($client), 1, 'the command succeeds');
+		ends_equal($g, 'c');
+	});
+
+done_testing();
