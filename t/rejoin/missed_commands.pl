@@ -51,6 +51,35 @@ cases([],
 			'and asks nobody to repeat an old one');
 	},
 
+	'After forced turns on both sides of a split, one side joins again' => sub {
+		my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n",
+			schema => 'CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)');
+
+		$g->turn_is_free('a');
+		$g->set('a', 'replp2p.unreachable_peers', 'b');
+		$g->set('b', 'replp2p.unreachable_peers', 'a');
+		$g->sql($_, "SET replp2p.ddl_lock = force; ALTER TABLE t ADD of_$_ int") foreach qw(a b);
+		$g->sql('a', 'INSERT INTO t VALUES (2)');
+		$g->sql('b', 'INSERT INTO t VALUES (3, 3)');
+		$g->set($_, 'replp2p.unreachable_peers', undef) foreach qw(a b);
+		ok($g->eventually($_, q{SELECT error_detail ~ 'of_a' AND error_detail ~ 'of_b' AND error_hint ~ 'evict_node.*rejoin'
+			FROM replp2p.failed_changes}), "apply stops on $_, and names both commands") foreach qw(a b);
+
+		$g->sql('b', q{SELECT replp2p.evict_node('a'); SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes});
+		ok($g->eventually('b', q{SELECT error_message ~ 'no column "of_a"' FROM replp2p.failed_changes}), 'a row of that side does not fit');
+		$g->sql('b', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
+		$g->sql('a', sprintf("SELECT replp2p.rejoin('%s')", $g->sql('b', 'SELECT replp2p.create_invite()')));
+		ok($g->eventually('a', q{SELECT last_error ~ 'another schema' FROM replp2p.stat_join}), 'the join waits for help');
+		$g->ddl_alone('a', 'ALTER TABLE t DROP of_a');
+		ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'and then ends') or diag $g->findings('a', 'ready');
+		$g->sync;
+		$g->sql_all('SELECT replp2p.verify()');
+		$g->sql($_, "CREATE TABLE later_$_ ()") foreach qw(a b);
+		$g->sync;
+		is($g->sql($_, 'TABLE replp2p.failed_changes'), '', "nothing fails on $_") foreach qw(a b);
+		$g->same_database;
+	},
+
 	'Each missed command runs, whatever pg_dump shows, and no table of this node alone is emptied' => sub {
 		my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n", schema => <<~'SQL');
 			CREATE ROLE mallory LOGIN; CREATE SCHEMA AUTHORIZATION mallory; CREATE EXTENSION pg_buffercache;
@@ -89,7 +118,7 @@ cases([],
 
 		$g->ddl('GRANT SELECT ON information_schema._pg_user_mappings TO mallory');
 		miss('REVOKE SELECT ON information_schema._pg_user_mappings FROM mallory',
-			q{SET ROLE mallory; ALTER ROLE mallory SET work_mem = '5MB'});
+			q{SET replp2p.ddl_lock = force; SET ROLE mallory; ALTER ROLE mallory SET work_mem = '5MB'});
 		$g->ready('a');
 		is($g->sql('a', q{SELECT has_table_privilege('mallory', 'information_schema._pg_user_mappings', 'SELECT')}), 'f',
 			'also after an unsent command');

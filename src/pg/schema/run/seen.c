@@ -74,7 +74,8 @@ rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line)
 			errhint("A turn was forced. Make the objects the same on all nodes, with "
 					"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for "
 					"each such command, and replp2p.verify(). Or save what only one side has, and "
-					"call replp2p.rejoin() on its nodes."));
+					"give it up: call replp2p.evict_node() for its nodes, skip their failed "
+					"changes, and call replp2p.rejoin() there with an invite."));
 }
 
 /* Return the first command here that txn has not seen, not loaded yet, and its origin; or NULL. */
