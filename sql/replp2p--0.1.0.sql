@@ -331,7 +331,7 @@ CREATE TABLE replp2p.schema_states (
 	-- the order in which they arrived; skip_failed() finds both kinds by their number
 	position bigint NOT NULL DEFAULT nextval('replp2p.failed_transactions_id_seq'),
 	state text NOT NULL CHECK (state IN ('waiting', 'running', 'ignored')),
-	to_build oid,									-- an index that is in the catalog only, or a materialized view
+	to_build regclass,								-- an index that is in the catalog only, or a materialized view
 	built_on oid,									-- the table of this index
 	pid integer,									-- of the process that runs it
 	error_message text,
@@ -2104,7 +2104,8 @@ LANGUAGE sql STABLE AS $$
 			   ('replp2p.handler_changes', ''),
 			   ('replp2p.membership', ''),
 			   ('replp2p.schema_log', ''),
-			   ('replp2p.schema_states', 'WHERE state <> ''ignored'''),
+			   ('replp2p.schema_states', 'WHERE state <> ''ignored'' AND EXISTS (SELECT FROM pg_catalog.pg_class k
+											WHERE k.oid = to_build AND k.relkind = ''m'')'),
 			   ('replp2p.skipped_commands', ''),
 			   ('replp2p.table_changes', 'WHERE change <> ''w'''),
 			   ('replp2p.turns', '')
@@ -2131,7 +2132,8 @@ CREATE FUNCTION replp2p._dumped_expressions(pattern text, with_extensions boolea
 RETURNS TABLE (class oid, id oid, tree text)
 LANGUAGE sql STABLE AS $$
 	WITH indexes AS (
-		SELECT i.* FROM pg_index i JOIN pg_class c ON c.oid = indexrelid WHERE indisvalid OR relkind = 'I'
+		SELECT i.* FROM pg_index i JOIN pg_class c ON c.oid = indexrelid
+		WHERE indisvalid OR relkind = 'I' OR c.oid IN (SELECT to_build FROM replp2p.schema_states WHERE state <> 'ignored')
 	), part (class, id, relation, schema, tree) AS (
 		SELECT tableoid, oid, ev_class, 0::oid, ev_action FROM pg_rewrite
 		UNION ALL SELECT tableoid, oid, ev_class, 0, ev_qual FROM pg_rewrite
@@ -2471,7 +2473,7 @@ CREATE FUNCTION replp2p._next_command(skipped integer)
 RETURNS TABLE (author_id bytea, author_epoch integer, xid bigint, number integer, "position" bigint,
 			   to_build oid, built_on oid)
 LANGUAGE sql STABLE AS $$
-	SELECT author_id, author_epoch, xid, number, position, coalesce(to_build, 0::oid), coalesce(built_on, 0::oid)
+	SELECT author_id, author_epoch, xid, number, position, to_build::oid, coalesce(built_on, 0::oid)
 	FROM (SELECT *, rank() OVER (PARTITION BY to_build ORDER BY position)
 		  FROM replp2p.schema_states WHERE state <> 'ignored') s
 	WHERE rank = 1 AND replp2p._is_due(next_attempt)
@@ -2480,35 +2482,30 @@ $$;
 COMMENT ON FUNCTION replp2p._next_command IS
 'the next command for a schema worker, after some candidates; internal';
 
--- A leftover is on the same table as the wanted index, and its name is derived from the present or
--- the original name of that index. It is invalid, unless the table was rewritten in the meantime. A
--- valid index counts as a leftover if it duplicates another valid index, or if the wanted index was
--- dropped. If the wanted index itself is called "_ccold" now, another index has replaced it.
-CREATE FUNCTION replp2p._leftover_indexes(built_on oid, wanted oid, original_name text)
-RETURNS TABLE (schema_name name, index_name name)
+CREATE FUNCTION replp2p._unbuilt_index_dumps()
+RETURNS SETOF text
 LANGUAGE sql STABLE AS $$
-	SELECT n.nspname, c.relname
-	FROM pg_index i
-		 JOIN pg_class c ON c.oid = i.indexrelid
-		 JOIN pg_namespace n ON n.oid = c.relnamespace,
-		 regexp_replace(c.relname, '_cc(new|old)[0-9]*$', '') AS stem
-	WHERE i.indrelid = built_on AND stem <> c.relname
-	  AND (c.oid = wanted
-		   OR EXISTS (SELECT
-					  FROM (VALUES (original_name), ((SELECT relname::text FROM pg_class WHERE oid = wanted))) v (name)
-					  -- the server shortens a long name
-					  WHERE name = stem OR (octet_length(stem) > 50 AND starts_with(name, stem))))
-	  AND (NOT i.indisvalid
-		   OR (c.oid = wanted AND c.relname ~ '_ccold[0-9]*$' AND original_name !~ '_ccold[0-9]*$')
-		   OR NOT EXISTS (SELECT FROM pg_class WHERE oid = wanted)
-		   OR EXISTS (SELECT FROM pg_index s JOIN pg_class d ON d.oid = s.indexrelid
-					  WHERE s.indrelid = built_on AND s.indexrelid <> c.oid AND s.indisvalid
-						AND pg_get_indexdef(d.oid) = replace(pg_get_indexdef(c.oid),
-															 quote_ident(c.relname) || ' ON ',
-															 quote_ident(d.relname) || ' ON ')))
+	SELECT concat(
+		E'\n-- Name: ', translate(c.relname, E'\n\r', '  '), '; Type: INDEX', place, pg_get_indexdef(c.oid), ';',
+		(SELECT string_agg(format(E'\nALTER INDEX %s ALTER COLUMN %s SET STATISTICS %s;', name, attnum, attstattarget),
+						   '' ORDER BY attnum)
+		 FROM pg_attribute WHERE attrelid = c.oid AND attstattarget >= 0),
+		(SELECT string_agg(format(E'\nALTER INDEX %s DEPENDS ON EXTENSION %I;', name, extname), '' ORDER BY extname)
+		 FROM pg_depend JOIN pg_extension e ON (e.tableoid, e.oid) = (refclassid, refobjid)
+		 WHERE (classid, objid, deptype) = (c.tableoid, c.oid, 'x')),
+		(SELECT concat(E'\n-- Name: INDEX ', translate(quote_ident(c.relname), E'\n\r', '  '), '; Type: COMMENT', place,
+					   'COMMENT ON INDEX ', name, ' IS ''', replace(description, '''', ''''''), ''';')
+		 FROM pg_description WHERE (classoid, objoid) = (c.tableoid, c.oid)))
+	FROM replp2p.schema_states
+		 JOIN pg_index ON indexrelid = to_build
+		 JOIN pg_class c ON c.oid = indexrelid
+		 JOIN pg_namespace n ON n.oid = relnamespace,
+		 format('%I.%I', nspname, c.relname) AS name,
+		 concat(translate(concat('; Schema: ', nspname, '; Owner: ', pg_get_userbyid(relowner)), E'\n\r', '  '), E'\n') AS place
+	WHERE state <> 'ignored' AND NOT indisvalid
 $$;
-COMMENT ON FUNCTION replp2p._leftover_indexes IS
-'the indexes that earlier attempts to build an index concurrently have left behind; internal';
+COMMENT ON FUNCTION replp2p._unbuilt_index_dumps IS
+'what pg_dump will write for each index that a schema worker has still to build; internal';
 
 CREATE FUNCTION replp2p._not_null_stand_ins(parent oid, with_children boolean, of_column name)
 RETURNS TABLE (stand_in oid)

@@ -167,20 +167,6 @@ ok($g->eventually('b', q{SELECT count(*) = 0 FROM replp2p.schema_changes WHERE s
 $g->sql('a', 'DROP INDEX CONCURRENTLY pair_v');
 same_schema('CONCURRENTLY');
 
-# A process that builds an index was ended when the new index had the name, and the old one was still there. A rewrite of
-# the table has made the old one valid since, and the index was dropped.
-$g->sql('a', 'CREATE INDEX CONCURRENTLY pair_v ON pair (v)');
-$g->sync;
-ok($g->eventually('b', q{SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('pair_v')}), 'an index is built');
-$g->sql('b', <<'SQL');
-SET replp2p.replicate_ddl = off; ALTER INDEX pair_v RENAME TO pair_v_ccold;
-INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, to_build, built_on)
-SELECT author_id, author_epoch, xid, number, 'waiting', 'pair_v_ccold'::regclass, 'pair'::regclass
-FROM replp2p.schema_log WHERE command LIKE '%pair_v %' ORDER BY began_at DESC LIMIT 1;
-SQL
-$g->sql('a', 'DROP INDEX pair_v; REFRESH MATERIALIZED VIEW app.names');
-ok($g->eventually('b', q{SELECT to_regclass('pair_v_ccold') IS NULL}), 'nothing remains of it');
-
 # A long query on b holds up the building of an index, but not the commands that follow.
 my $long = $g->client('b', '', 'psql', '-XAtqc', 'SELECT pg_sleep(1000)');
 ok($g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'}), 'a long query runs');

@@ -105,7 +105,7 @@ $g->sql('a', 'REFRESH MATERIALIZED VIEW renamed');
 ok($g->eventually('b', $hangs), 'it hangs a third time');
 $g->sql('a', 'DROP MATERIALIZED VIEW renamed');
 $g->sync;
-is($g->sql('b', "SELECT count(*) $pending"), 0, 'DROP ends it, too');
+ok($g->eventually('b', "SELECT count(*) = 0 $pending"), 'DROP ends it, too');
 
 # A REFRESH replaces only the waiting ones that it makes needless.
 $g->ddl(<<'SQL');

@@ -64,6 +64,7 @@
 #include "rows/triggers.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/translate.h"
+#include "schema/run/pending.h"
 #include "schema/run/receive.h"
 #include "support/attempt.h"
 #include "support/error_text.h"
@@ -638,6 +639,8 @@ transaction_failed(int slot, bool overdue)
 	}
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && transaction_blocked(slot))
 	{
+		if (rp_old_holders_remain(RP_TASK_APPLY, slot))
+			rp_pending_yield(slot); /* TRUNCATE does not wait for the build of an index */
 		FreeErrorData(error);
 		return false;
 	}

@@ -538,6 +538,7 @@ rp_join_differences_copy(RpJoin *join)
 	rp_repack_remains_drop();
 	rp_join_write_commit(join);
 	rp_join_unsent_commands_save(join);
+	rp_join_pending_finish(join);
 	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
 	schema_match(join, post_data, hash);
 	tables = rp_join_tables(join);

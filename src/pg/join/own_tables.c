@@ -61,16 +61,16 @@ table_changes_take_over(void)
 }
 
 /*
- * Adapt the copied table schema_states to this node. A schema change that has not succeeded on the
- * sponsor yet is missing from the copied schema, so this node must run it, too. The copied schema
- * lacks an index that is not built yet, but contains a materialized view that is not filled yet.
+ * Adapt the copied table schema_states to this node. Its rows are the materialized views that the
+ * sponsor has still to fill, so this node must do that, too. An index that the sponsor has still to
+ * build is a part of the copied schema (transfer/undumped.c).
  */
 static void
 schema_states_take_over(void)
 {
 	(void) rp_catalog_execute(
-		"UPDATE replp2p.schema_states SET state = 'waiting', to_build = NULL, built_on = NULL,"
-		" pid = NULL",
+		"UPDATE replp2p.schema_states SET state = 'waiting', pid = NULL, error_message = NULL,"
+		" error_hint = NULL, attempts = 0, next_attempt = now(), since = now()",
 		SPI_OK_UPDATE, NULL, 0);
 	(void) rp_catalog_execute("SELECT setval('replp2p.failed_transactions_id_seq', max(position))"
 							  " FROM replp2p.schema_states",

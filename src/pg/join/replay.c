@@ -150,6 +150,20 @@ line_run(void *arg)
 		rp_join_reindex(line->to_build);
 }
 
+/* Empty a table or a materialized view. The join then copies it as a whole. */
+static void
+relation_empty(RpJoin *join, Oid relation)
+{
+	if (get_rel_relkind(relation) == RELKIND_MATVIEW)
+	{
+		rp_join_table_clear(relation);
+		rp_join_view_outdate(relation);
+	}
+	else
+		rp_join_table_empty(join, relation);
+	CommandCounterIncrement();
+}
+
 /*
  * Empty the table whose rows may keep a command from succeeding. Returns false if the command
  * concerns no table.
@@ -167,14 +181,7 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 		table = rp_command_table(statement, &line->circumstances, AccessExclusiveLock);
 	else
 		return false;
-	if (get_rel_relkind(table) == RELKIND_MATVIEW)
-	{
-		rp_join_table_clear(table);
-		rp_join_view_outdate(table);
-	}
-	else
-		rp_join_table_empty(join, table);
-	CommandCounterIncrement();
+	relation_empty(join, table);
 	return true;
 }
 
@@ -325,6 +332,44 @@ state_forget(void)
 {
 	(void) rp_catalog_execute("UPDATE replp2p.former_node SET applied = ''", SPI_OK_UPDATE, NULL,
 							  0);
+}
+
+/* Callback of rp_attempt_on_rows(). */
+static void
+index_complete(void *index)
+{
+	rp_join_reindex(*(Oid *) index);
+}
+
+void
+rp_join_pending_finish(RpJoin *join)
+{
+	RpCatalog catalog;
+	List *relations;
+	ListCell *cell;
+
+	rp_join_write_begin(join);
+	rp_catalog_open(&catalog);
+	relations =
+		rp_column_oids(rp_catalog_run("DELETE FROM replp2p.schema_states RETURNING to_build::oid",
+									  SPI_OK_DELETE_RETURNING, NULL, 0),
+					   join->memory);
+	rp_catalog_close(&catalog);
+	foreach(cell, relations)
+	{
+		Oid relation = lfirst_oid(cell);
+
+		if (get_rel_relkind(relation) != RELKIND_INDEX)
+			rp_join_view_outdate(relation);
+		else if (!get_index_isvalid(relation) && !rp_attempt_on_rows(index_complete, &relation))
+		{
+			state_forget();
+			relation_empty(join, IndexGetRelation(relation, false));
+			rp_join_reindex(relation);
+		}
+		CommandCounterIncrement();
+	}
+	rp_join_write_commit(join);
 }
 
 /* Record that the list here no longer says which schema this database has. */

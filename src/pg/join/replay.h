@@ -18,6 +18,12 @@ bool rp_join_replay(RpJoin *join, const char *difference);
 	"Otherwise save the data that only this database has. Make the schema here like that of " \
 	"the sponsor, in a session with SET replp2p.replicate_ddl = off. The join then continues."
 
+/*
+ * Do the work that the schema workers of the former member have left: build its indexes, and mark
+ * its views as empty, so that they get the rows of the sponsor.
+ */
+void rp_join_pending_finish(RpJoin *join);
+
 /* Move the former member's schema changes that the sponsor lacks to the conflict history. */
 void rp_join_unsent_commands_save(RpJoin *join);
 

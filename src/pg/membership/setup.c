@@ -234,7 +234,8 @@ rp_setup_begin(void)
 
 /*
  * Delete the schema changes of a former group. If this database keeps its tables, those that it has
- * applied remain: the join runs the others (join/replay.c). Needs an open catalog.
+ * applied remain: the join completes these, and runs the others (join/replay.c). Needs an open
+ * catalog.
  */
 static void
 schema_log_clear(bool keeps_tables)
@@ -244,7 +245,9 @@ schema_log_clear(bool keeps_tables)
 	rp_catalog_run("DELETE FROM replp2p.schema_log l WHERE NOT $1"
 				   " OR EXISTS (SELECT FROM replp2p.schema_states s"
 				   " WHERE (s.author_id, s.author_epoch, s.xid, s.number)"
-				   "  = (l.author_id, l.author_epoch, l.xid, l.number))",
+				   "  = (l.author_id, l.author_epoch, l.xid, l.number) AND s.state = 'ignored')",
+				   SPI_OK_DELETE, args, lengthof(args));
+	rp_catalog_run("DELETE FROM replp2p.schema_states WHERE NOT $1 OR state = 'ignored'",
 				   SPI_OK_DELETE, args, lengthof(args));
 }
 
@@ -259,14 +262,14 @@ rp_setup_insert(const RpNewNode *node)
 	 * may be nowhere else.
 	 */
 	static const char *const former[] = {
-		"members",        "membership",          "handler_changes",
-		"table_handlers", "failed_transactions", "skipped_changes",
-		"displaced_rows", "displacing_rows",     "sibling_rows",
-		"schema_states",  "table_changes",       "verified_tables",
-		"violated_keys",  "rejoining",           "truncated_tables",
-		"sequence_marks", "doubted_tables",      "owed_values",
-		"turns",          "skipped_commands",    "forgotten_seqs",
-		"sent_mark",      "included_tables"};
+		"members",          "membership",          "handler_changes",
+		"table_handlers",   "failed_transactions", "skipped_changes",
+		"displaced_rows",   "displacing_rows",     "sibling_rows",
+		"table_changes",    "verified_tables",     "violated_keys",
+		"rejoining",        "truncated_tables",    "sequence_marks",
+		"doubted_tables",   "owed_values",         "turns",
+		"skipped_commands", "forgotten_seqs",      "sent_mark",
+		"included_tables"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

@@ -66,7 +66,7 @@ static const char schema_changes_sql[] =
 	" FROM replp2p.schema_log l"
 	" WHERE NOT EXISTS (SELECT FROM replp2p.schema_states s"
 	"  WHERE (s.author_id, s.author_epoch, s.xid, s.number) = (l.author_id, l.author_epoch, l.xid,"
-	" l.number))"
+	" l.number) AND s.state = 'ignored')"
 	" ORDER BY logical_time, began_at, number";
 
 /* Columns: schema, table, column. pg_dump keeps the order of the columns of partitions. */

@@ -1,6 +1,6 @@
 /*
  * undumped.c
- *	  Describes the parts of a schema that pg_dump omits, but on which rights depend.
+ *	  Describes the parts of a schema that pg_dump omits, but that a new node needs.
  *
  * pg_dump omits what was changed in the members of an extension. Such commands are replicated, so a
  * new node needs their results. For owners and privileges, see join/rights.c.
@@ -8,6 +8,9 @@
  * The statements describe a state, and not what has changed since CREATE EXTENSION. So they are the
  * same on all nodes, and join/differences.c can compare them. Other changes of members cannot be
  * told from what another version of the extension does. join/extensions.c only checks these.
+ *
+ * pg_dump also omits an index that a schema worker has not built yet. It is described with the very
+ * lines that pg_dump writes afterwards, so the dumps of two nodes are equal meanwhile.
  *
  * Called by dump.c.
  */
@@ -57,5 +60,6 @@ rp_undumped_pre_data(void)
 char *
 rp_undumped_post_data(void)
 {
-	return statements("SELECT * FROM replp2p._extension_policies()");
+	return psprintf("%s%s", statements("SELECT * FROM replp2p._extension_policies()"),
+					statements("SELECT * FROM replp2p._unbuilt_index_dumps()"));
 }

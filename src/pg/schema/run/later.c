@@ -7,27 +7,22 @@
  * pg_stat_progress_create_index shows the progress of an index. If a command takes very long, a
  * second process runs the remaining commands (pending.c).
  *
- * Apply has already entered a new index or view into the catalog (run.c), and other commands may
- * have renamed or dropped it since. So it is identified by its OID. REINDEX CONCURRENTLY builds an
- * index: the server creates a second index whose name ends in "_ccnew", and swaps the two. If the
- * process is interrupted, the second index remains, and is invalid. The next attempt drops it
- * first.
+ * Apply has already entered a new index or view into the catalog (run.c). Other commands may have
+ * renamed or dropped it since, or given it to another role. So it is identified by its OID, and is
+ * filled as its present owner.
  *
- * REINDEX CONCURRENTLY needs several transactions of its own, so this process assumes the command's
- * role for its whole session rather than for a transaction. The command cannot switch back
- * (rights/command_role.c). The server's own protection is not enough: it covers the code that runs
- * for an index or a materialized view, but not an event trigger, for example.
+ * An index needs several transactions (build.c), so this process assumes that role for its whole
+ * session. The command cannot switch back (rights/command_role.c). The server's own protection is
+ * not enough: it covers the code that runs for an index or a materialized view, but not an event
+ * trigger, for example.
  */
 #include "postgres.h"
 
 #include "access/xact.h"
-#include "catalog/namespace.h"
-#include "commands/defrem.h"
-#include "executor/spi.h"
+#include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "storage/ipc.h"
-#include "storage/lmgr.h"
 #include "tcop/dest.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
@@ -41,8 +36,10 @@
 #include "query/pinned_name.h"
 #include "rights/command_role.h"
 #include "schema/run/adapt.h"
+#include "schema/run/build.h"
 #include "schema/run/later.h"
 #include "schema/run/pending.h"
+#include "support/depend.h"
 #include "wal/barrier.h"
 
 /* How long readers of a materialized view wait while its refresh waits for a lock. */
@@ -51,13 +48,10 @@
 static bool run_one(MemoryContext memory, RpSchemaLine *line);
 static bool result_record(const RpSchemaLine *line, ErrorData *error);
 static void command_run(RpSchemaLine *line);
+static void index_fill(const RpSchemaLine *line);
 static void view_refresh(const RpSchemaLine *line);
-static RangeVar *unbuilt_find(const RpSchemaLine *line);
-static RangeVar *leftover_find(const RpSchemaLine *line);
-static RangeVar *index_select(const char *query, const RpArg *args, int nargs);
-static Node *index_build_concurrently(RangeVar *index);
-static Node *index_drop_concurrently(RangeVar *index);
-static bool index_step(const RpSchemaLine *line, bool *builds);
+static Oid refresher_of(const RpSchemaLine *line);
+static void role_assume(const RpSchemaLine *line, Oid role);
 static void statement_process(Node *statement, const char *text);
 
 void
@@ -145,165 +139,82 @@ static void
 command_run(RpSchemaLine *line)
 {
 	MemoryContext memory = CurrentMemoryContext;
-	bool builds = false;
 
 	Assert(!IsTransactionOrTransactionBlock());
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
 	rp_schema_line_load(line);
-	rp_session_role_set(rp_circumstances_role(&line->circumstances));
-	rp_circumstances_set(&line->circumstances, line->raw->stmt, true);
 	CommitTransactionCommand();
 
-	MemoryContextSwitchTo(memory);
-	if (!OidIsValid(line->built_on))
-	{
+	SetCurrentStatementStartTimestamp();
+	StartTransactionCommand();
+	if (OidIsValid(line->built_on))
+		index_fill(line);
+	else
 		view_refresh(line);
-		return;
-	}
-	while (index_step(line, &builds))
-		;
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(memory);
+}
+
+static void
+index_fill(const RpSchemaLine *line)
+{
+	Oid owner;
+
+	rp_index_build_lock(line->built_on);
+	owner = rp_object_owner(RelationRelationId, line->built_on);
+	if (OidIsValid(owner))
+		role_assume(line, owner);
+	rp_index_build(line->built_on, line->to_build);
 }
 
 /* Fill a materialized view, unless it was dropped. */
 static void
 view_refresh(const RpSchemaLine *line)
 {
-	MemoryContext memory = CurrentMemoryContext;
 	RefreshMatViewStmt *refresh = makeNode(RefreshMatViewStmt);
 
 	if (IsA(line->raw->stmt, RefreshMatViewStmt))
 		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
-	else
-		refresh->relation = castNode(CreateTableAsStmt, line->raw->stmt)->into->rel;
-	SetCurrentStatementStartTimestamp();
-	StartTransactionCommand();
 	if (!refresh->concurrent)
 		rp_waits_limit(rp_old_holders_timeout_ms(REFRESH_PATIENCE_MS), 0);
-	MemoryContextSwitchTo(memory);
-	if (OidIsValid(line->to_build))
-	{
-		if (rp_name_pin(line->to_build) && get_rel_relkind(line->to_build) == RELKIND_MATVIEW)
-			refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(line->to_build)),
-											 get_rel_name(line->to_build), -1);
-		else
-			refresh = NULL;
-	}
-	if (refresh != NULL)
-		statement_process((Node *) refresh, line->command);
-	CommitTransactionCommand();
+	if (!rp_name_pin(line->to_build) || get_rel_relkind(line->to_build) != RELKIND_MATVIEW)
+		return;
+	refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(line->to_build)),
+									 get_rel_name(line->to_build), -1);
+	role_assume(line, refresher_of(line));
+	statement_process((Node *) refresh, line->command);
 }
 
-/*
- * Return the index that is still to be built, or NULL if it was dropped, or built in another way.
- */
-static RangeVar *
-unbuilt_find(const RpSchemaLine *line)
+/* Return the owner of a view. If that may not use its schema, only another role can name it. */
+static Oid
+refresher_of(const RpSchemaLine *line)
 {
-	RpArg args[] = {rp_arg_oid(line->to_build)};
+	Oid owner = rp_object_owner(RelationRelationId, line->to_build);
+	Datum may_name = DirectFunctionCall3(has_schema_privilege_id_id, ObjectIdGetDatum(owner),
+										 ObjectIdGetDatum(get_rel_namespace(line->to_build)),
+										 CStringGetTextDatum("USAGE"));
 
-	return index_select(
-		"SELECT n.nspname, c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid"
-		" JOIN pg_namespace n ON n.oid = c.relnamespace"
-		" WHERE i.indexrelid = $1 AND NOT i.indisvalid",
-		args, lengthof(args));
+	return DatumGetBool(may_name) ? owner : rp_circumstances_role(&line->circumstances);
 }
 
-/* Return an index that an earlier attempt has left behind, or NULL. */
-static RangeVar *
-leftover_find(const RpSchemaLine *line)
+/* Let the session have a role, and the settings of a command. */
+static void
+role_assume(const RpSchemaLine *line, Oid role)
 {
-	RpArg args[] = {rp_arg_oid(line->built_on), rp_arg_oid(line->to_build),
-					rp_arg_text(line->index_name)};
-
-	return index_select("SELECT * FROM replp2p._leftover_indexes($1, $2, $3) LIMIT 1", args,
-						lengthof(args));
+	rp_session_role_set(role);
+	rp_circumstances_set(&line->circumstances, line->raw->stmt, true);
 }
 
-/* Return the index that a query finds, in the caller's memory. */
-static RangeVar *
-index_select(const char *query, const RpArg *args, int nargs)
-{
-	MemoryContext memory = CurrentMemoryContext;
-	RangeVar *index = NULL;
-	RpCatalog catalog;
-
-	rp_catalog_open(&catalog);
-	if (rp_catalog_run(query, SPI_OK_SELECT, args, nargs) > 0)
-	{
-		MemoryContextSwitchTo(memory);
-		index = makeRangeVar(pstrdup(NameStr(*DatumGetName(rp_column(0, 1)))),
-							 pstrdup(NameStr(*DatumGetName(rp_column(0, 2)))), -1);
-	}
-	rp_catalog_close(&catalog);
-	MemoryContextSwitchTo(memory);
-	return index;
-}
-
-static Node *
-index_build_concurrently(RangeVar *index)
-{
-	ReindexStmt *reindex = makeNode(ReindexStmt);
-
-	reindex->kind = REINDEX_OBJECT_INDEX;
-	reindex->relation = index;
-	reindex->params = list_make1(makeDefElem("concurrently", (Node *) makeString("on"), -1));
-	return (Node *) reindex;
-}
-
-static Node *
-index_drop_concurrently(RangeVar *index)
-{
-	DropStmt *drop = makeNode(DropStmt);
-
-	drop->removeType = OBJECT_INDEX;
-	drop->objects =
-		list_make1(list_make2(makeString(index->schemaname), makeString(index->relname)));
-	drop->behavior = DROP_RESTRICT;
-	drop->missing_ok = true;
-	drop->concurrent = true;
-	return (Node *) drop;
-}
-
-/*
- * Drop one leftover. If none is left, build the index, and set *builds. Returns false if nothing
- * was to be done. The index is built once, unless its name is given to another index concurrently.
- */
-static bool
-index_step(const RpSchemaLine *line, bool *builds)
-{
-	MemoryContext memory = CurrentMemoryContext;
-	RangeVar *index;
-
-	StartTransactionCommand();
-	MemoryContextSwitchTo(memory);
-	(void) rp_name_pin(line->built_on);
-	if (!*builds && (index = leftover_find(line)) != NULL)
-		statement_process(index_drop_concurrently(index), "DROP INDEX CONCURRENTLY");
-	else if ((index = unbuilt_find(line)) != NULL)
-	{
-		*builds = true;
-		statement_process(index_build_concurrently(index), "REINDEX INDEX CONCURRENTLY");
-	}
-	CommitTransactionCommand();
-	MemoryContextSwitchTo(memory);
-	return index != NULL;
-}
-
-/*
- * Run a statement in the present transaction. The statement may commit and start new transactions.
- */
 static void
 statement_process(Node *statement, const char *text)
 {
 	PlannedStmt *planned = makeNode(PlannedStmt);
 
-	Assert(IsTransactionState() && !IsTransactionBlock());
 	planned->commandType = CMD_UTILITY;
 	planned->canSetTag = true;
 	planned->utilityStmt = statement;
 	PushActiveSnapshot(GetTransactionSnapshot());
 	ProcessUtility(planned, text, false, PROCESS_UTILITY_TOPLEVEL, NULL, NULL, None_Receiver, NULL);
-	if (ActiveSnapshotSet()) /* REINDEX CONCURRENTLY has ended the transaction that had it */
-		PopActiveSnapshot();
+	PopActiveSnapshot();
 }

@@ -11,7 +11,7 @@
  *		 +------failed--------+		 the delay grows with each failure, up to a minute
  *
  * One worker takes the commands in their order. If one takes very long, another worker takes the
- * rest. The indexes of one table are always built one at a time.
+ * rest. The commands for one table or view always run one at a time.
  *
  * The table also lists the commands that a node has ignored because of its settings, and those that
  * skip_failed() has ended.
@@ -137,16 +137,16 @@ next_find(int skip, RpSchemaLine *line)
 
 /*
  * Return a lock that stands for the command. The process holds it across all transactions of the
- * command. All indexes of a table have the same one: two builds would wait for each other.
+ * command. All commands for a relation have the same one: a build waits for the snapshot of
+ * another command, which would wait for the lock of the build.
  */
 static LOCKTAG
 line_tag(const RpSchemaLine *line)
 {
-	bool is_index = OidIsValid(line->built_on);
 	LOCKTAG tag;
 
 	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, rp_catalog_table("schema_states"),
-					   is_index ? line->built_on : (uint32) line->position, is_index);
+					   OidIsValid(line->built_on) ? line->built_on : line->to_build, 0);
 	return tag;
 }
 
@@ -257,6 +257,12 @@ rp_pending_yield(int slot)
 	}
 }
 
+void
+rp_pending_resume(void)
+{
+	start_us = 0;
+}
+
 int64
 rp_pending_upkeep(RpNode *node)
 {
@@ -303,7 +309,7 @@ processes_start(RpNode *node)
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	(void) rp_catalog_run(
-		"SELECT count(DISTINCT coalesce(s.built_on::bigint, -s.position))"
+		"SELECT count(DISTINCT coalesce(s.built_on, s.to_build::oid))"
 		"  FILTER (WHERE s.state IN ('waiting', 'running') AND replp2p._is_due(s.next_attempt)),"
 		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE
 		"),"

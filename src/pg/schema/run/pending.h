@@ -10,8 +10,7 @@
 #include "node/shmem.h"
 #include "schema/line.h"
 
-/* Let a schema worker fill line->to_build. Call this in the transaction that applies the command.
- */
+/* Let a schema worker fill line->to_build. Call this in the transaction of the command. */
 void rp_pending_add(const RpSchemaLine *line);
 
 /* The same for a REFRESH. It replaces the earlier ones of its view that still wait. */
@@ -51,6 +50,9 @@ void rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error);
  * seconds. Only the apply worker may call this.
  */
 void rp_pending_yield(int slot);
+
+/* Let these commands start again at once, because apply waits for one of them now. */
+void rp_pending_resume(void);
 
 /*
  * Start a schema worker for waiting commands. The apply worker calls this between transactions.

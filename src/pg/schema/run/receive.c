@@ -12,6 +12,7 @@
  *	  its origin had missed a command	 apply stops (seen.c)
  *	  it succeeds						 what it did to tables is recorded (late_rows/)
  *	  it leaves an index or view empty	 a process of its own fills that (pending.c)
+ *	  it needs an index that is empty	 apply waits for the build (needed.c)
  *	  it fails, and its result is here	 it counts as done (definitions.c)
  *	  it fails otherwise				 apply stops at its transaction, and retries
  *
@@ -47,6 +48,7 @@
 #include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"
+#include "schema/run/needed.h"
 #include "schema/run/pending.h"
 #include "schema/run/receive.h"
 #include "schema/run/run.h"
@@ -95,6 +97,7 @@ static struct
 } last;
 
 static void ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line);
+static void list_apply(RpApplyTransaction *txn, RpSchemaLine *line);
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
 static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
 static void hint_add(void);
@@ -120,11 +123,11 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	rp_progress_write_begin(txn->node);
 	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
 	rp_progress_write_end(txn->node);
-	if (line.kind == RP_COMMAND_LIST)
-		rp_commands_seen_required(txn, &line);
 	if (line.kind == RP_COMMAND_ORDERED)
 		ordered_apply(txn, &line);
-	else if (rp_apply_ddl || line.kind == RP_COMMAND_LIST)
+	else if (line.kind == RP_COMMAND_LIST)
+		list_apply(txn, &line);
+	else if (rp_apply_ddl)
 		rp_unordered_apply(txn, &line);
 	else
 		rp_pending_ignore(&line);
@@ -154,6 +157,23 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
 		rp_pending_add(line);
 }
 
+/* Set a list of replicas. Like a schema change, it does not wait for the lock of a build. */
+static void
+list_apply(RpApplyTransaction *txn, RpSchemaLine *line)
+{
+	rp_commands_seen_required(txn, line);
+	PG_TRY();
+	{
+		rp_unordered_apply(txn, line);
+	}
+	PG_CATCH();
+	{
+		failed_note(txn, line);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
 bool
 rp_schema_failure_explain(ErrorData *error)
 {
@@ -163,6 +183,11 @@ rp_schema_failure_explain(ErrorData *error)
 	ListCell *cell;
 
 	last.aborting = NULL;
+	if (rp_needed_take_failure())
+	{
+		rp_pending_resume();
+		return true;
+	}
 	if (failed == NULL)
 		return false;
 	if (failed->is_lock)
@@ -261,9 +286,20 @@ static void
 attempt_run(void *arg)
 {
 	const Attempt *attempt = arg;
+	const List *unbuilt = rp_unbuilt_indexes();
 
 	rp_identities_require(attempt->line);
-	command_apply(attempt->txn, attempt->line, attempt->remedy);
+	PG_TRY();
+	{
+		command_apply(attempt->txn, attempt->line, attempt->remedy);
+		rp_needed_check(unbuilt);
+	}
+	PG_CATCH();
+	{
+		rp_needed_note(attempt->line, unbuilt);
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
 }
 
 /* Run a command. If it fails, remember that for the next attempt. */
@@ -272,6 +308,7 @@ command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 {
 	Attempt attempt = {txn, line, remedy};
 
+	rp_needed_built_required(line);
 	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
 	PG_TRY();
 	{

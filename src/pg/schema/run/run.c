@@ -13,16 +13,10 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "access/relation.h"
-#include "access/table.h"
 #include "access/xact.h"
-#include "catalog/indexing.h"
 #include "catalog/namespace.h"
-#include "catalog/pg_index.h"
-#include "commands/tablecmds.h"
 #include "miscadmin.h"
-#include "parser/parse_utilcmd.h"
 #include "storage/bufmgr.h"
 #include "storage/proc.h"
 #include "tcop/dest.h"
@@ -31,14 +25,11 @@
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
-#include "utils/syscache.h"
 
 #include "membership/adopted_roles.h"
-#include "node/blockers.h"
 #include "query/catalog.h"
 #include "query/old_holders.h"
 #include "rights/command_role.h"
@@ -51,10 +42,11 @@
 #include "schema/roles/named_roles.h"
 #include "schema/roles/role_setting.h"
 #include "schema/roles/roles.h"
+#include "schema/run/build.h"
 #include "schema/run/hindrances.h"
+#include "schema/run/needed.h"
 #include "schema/run/run.h"
 #include "schema/stored_settings.h"
-#include "server/compat_indexes.h"
 #include "server/compat_version.h"
 #include "server/now.h"
 #include "support/attempt.h"
@@ -67,35 +59,6 @@
 
 /* Size of a table, in pages, from which a separate process builds a plain index: 32 MB. */
 #define LARGE_TABLE 4096
-
-/*
- * Enter an index into the catalog without building it. Commands that follow see it, and can rename
- * a column of it, for example. Until it is built, nobody uses it or inserts into it.
- */
-static Oid
-index_enter(const char *text, IndexStmt *statement)
-{
-	Oid table = RangeVarGetRelidExtended(statement->relation, ShareLock, 0,
-										 RangeVarCallbackOwnsRelation, NULL);
-	IndexStmt *index = transformIndexStmt(table, copyObject(statement), text);
-	Relation catalog;
-	HeapTuple tuple;
-	Oid id;
-
-	index->concurrent = false;
-	id = rp_index_define_empty(table, index).objectId;
-	if (!OidIsValid(id))
-		return id; /* IF NOT EXISTS, and the index exists */
-	CommandCounterIncrement();
-	catalog = table_open(IndexRelationId, RowExclusiveLock);
-	tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(id));
-	((Form_pg_index) GETSTRUCT(tuple))->indisvalid = false;
-	((Form_pg_index) GETSTRUCT(tuple))->indisready = false;
-	CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
-	table_close(catalog, RowExclusiveLock);
-	CacheInvalidateRelcacheByRelid(table);
-	return id;
-}
 
 /*
  * Return whether a separate process builds an index later. It does if the origin built the index
@@ -127,53 +90,6 @@ is_built_later(const IndexStmt *statement)
 	return large || has_code;
 }
 
-/* Return the name of the index that a part of ALTER TABLE or ALTER INDEX makes use of, or NULL. */
-static const char *
-used_index(const AlterTableStmt *statement, const AlterTableCmd *part)
-{
-	switch (part->subtype)
-	{
-		case AT_AttachPartition:
-			return statement->objtype == OBJECT_INDEX ? ((PartitionCmd *) part->def)->name->relname
-													  : NULL;
-		case AT_AddConstraint:
-			return castNode(Constraint, part->def)->indexname;
-		case AT_ReplicaIdentity:
-			return ((ReplicaIdentityStmt *) part->def)->name;
-		default:
-			return NULL;
-	}
-}
-
-/*
- * ERROR if the command uses an index that is not built yet. Without this, the command would take
- * the lock of the table from the process that builds it, again and again. And the index of a
- * partitioned table would never become valid.
- */
-static void
-used_indexes_check(const AlterTableStmt *statement)
-{
-	Oid relation = RangeVarGetRelid(statement->relation, NoLock, true);
-	ListCell *cell;
-
-	foreach(cell, statement->cmds)
-	{
-		const char *name = used_index(statement, lfirst(cell));
-		Oid index =
-			name != NULL ? get_relname_relid(name, get_rel_namespace(relation)) : InvalidOid;
-		const char *cause;
-
-		/* a partitioned index is never built; it is invalid until all partitions have theirs */
-		if (get_rel_relkind(index) != RELKIND_INDEX || get_index_isvalid(index))
-			continue;
-		cause = rp_blockers_builds_wanted();
-		ereport(ERROR, errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-				errmsg("index \"%s\" is not built yet%s", name, cause),
-				errhint("The command runs automatically when it is. "
-						"pg_stat_progress_create_index shows the progress."));
-	}
-}
-
 /* Return the name of the materialized view that the statement creates and fills, or NULL. */
 static IntoClause *
 filled_view(Node *statement)
@@ -192,7 +108,7 @@ filled_view(Node *statement)
  * do.
  */
 static Oid
-statement_process(const char *text, RawStmt *raw)
+statement_process(const char *text, RawStmt *raw, bool builds_at_once)
 {
 	List *queries = pg_analyze_and_rewrite_fixedparams(raw, text, NULL, 0, NULL);
 	Query *query = linitial_node(Query, queries);
@@ -208,12 +124,10 @@ statement_process(const char *text, RawStmt *raw)
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
 		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
 	settings = rp_role_setting_split(query->utilityStmt);
-	if (IsA(query->utilityStmt, AlterTableStmt))
-		used_indexes_check((AlterTableStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, IndexStmt))
 	{
-		if (is_built_later((IndexStmt *) query->utilityStmt))
-			return index_enter(text, (IndexStmt *) query->utilityStmt);
+		if (!builds_at_once && is_built_later((IndexStmt *) query->utilityStmt))
+			return rp_index_enter(text, (IndexStmt *) query->utilityStmt);
 		((IndexStmt *) query->utilityStmt)->concurrent = false;
 	}
 	view = filled_view(query->utilityStmt);
@@ -237,7 +151,8 @@ const Node *rp_command_running = NULL;
 
 /* Run a command. Returns the index or materialized view that remains to be filled, if any. */
 static Oid
-command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances)
+command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances,
+			bool builds_at_once)
 {
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
@@ -265,7 +180,7 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 		rp_command_running = raw->stmt;
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
-		to_build = statement_process(text, raw);
+		to_build = statement_process(text, raw, builds_at_once);
 		rp_roles_follow(raw->stmt);
 		if (is_script)
 			rp_role_finish();
@@ -331,7 +246,8 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
 	(void) rp_touched_watch(touched);
-	line->to_build = command_run(line->command, line->raw, &line->circumstances);
+	line->to_build =
+		command_run(line->command, line->raw, &line->circumstances, rp_needed_at_once(line));
 }
 
 void

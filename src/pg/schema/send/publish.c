@@ -71,6 +71,7 @@
 #include "schema/roles/named_roles.h"
 #include "schema/roles/password.h"
 #include "schema/roles/roles.h"
+#include "schema/run/needed.h"
 #include "schema/send/bring_roles.h"
 #include "schema/send/clustered.h"
 #include "schema/send/concurrently.h"
@@ -150,6 +151,7 @@ statement_publish(RpUtilityCall *call)
 	RpOutgoing command = {0};
 	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
+	const List *unbuilt;
 
 	if (!is_sent(statement, &command.node))
 	{
@@ -186,6 +188,7 @@ statement_publish(RpUtilityCall *call)
 		rp_concurrently_begin(&command);
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
+	unbuilt = command.has_locked && !rp_runs_concurrently(statement) ? rp_unbuilt_indexes() : NIL;
 	command.effect = rp_effect_begin();
 	current = &command;
 	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
@@ -204,6 +207,7 @@ statement_publish(RpUtilityCall *call)
 		(void) rp_touched_watch(watched);
 	}
 	PG_END_TRY();
+	rp_needed_check(unbuilt);
 	command_end(&command);
 }
 
