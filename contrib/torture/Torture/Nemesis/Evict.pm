@@ -69,11 +69,13 @@ sub ready_await
 		or $group->gate('deploys')->shut(sub { $self->insist($group, 'become ready', $is_ready) });
 }
 
+# Right after a start, stat_members is empty.
 sub evict
 {
 	my ($group, $cluster) = @_;
 	my $session = Torture::Nemesis::Members::other_than($group, $cluster)->session(30);
 
+	return 0 unless $session->value('SELECT count(*) FROM replp2p.stat_members');
 	$session->query("SELECT replp2p.evict_node(node_name) FROM replp2p.stat_members WHERE node_name = '@{[ $cluster->name ]}' AND state !~ '^evict'");
 	return 1;
 }
