@@ -72,6 +72,7 @@ cases([qw(a b)],
 		my ($g) = @_;
 
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, name text UNIQUE)');
+		$g->turn_is_free('a');
 		$g->write_at_once(a => "INSERT INTO t VALUES (1, 'x')", b => "INSERT INTO t VALUES (2, 'x')");
 		$g->sync;
 		$g->sql('b', 'SELECT replp2p.pause_apply()');
