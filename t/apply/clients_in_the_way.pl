@@ -35,6 +35,17 @@ sub blocked
 		or diag($g->sql('b', 'SELECT * FROM replp2p.stat_lag'));
 }
 
+my $local = $g->node('b')->background_psql('postgres');
+$local->query_safe('SET replp2p.replicate_ddl = off; BEGIN; ALTER TABLE free RENAME v TO w');
+$g->sql('a', 'INSERT INTO free VALUES (100, 100)');
+blocked('waits for a lock on table public.free', 'a change waits');
+$local->query_safe('COMMIT');
+ok($g->eventually('b', q{SELECT last_error ~ 'no column' FROM replp2p.stat_lag WHERE origin = 'a'}),
+	'if it then fails, the client is no longer named');
+$local->query_safe('ALTER TABLE free RENAME w TO v');
+$local->quit;
+$g->sync;
+
 # The name that it gives itself does not protect it: nodes that connect have such names.
 my $idle = session(q{SET application_name = 'replp2p join c'; BEGIN; UPDATE t SET v = 1 WHERE id = 1;});
 # what c writes does not depend on the change that b cannot apply

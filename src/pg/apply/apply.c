@@ -693,6 +693,8 @@ transaction_failed(int slot, bool overdue)
 	applying->state = RP_APPLY_ERROR;
 	rp_error_set(&applying->error, message, hint, rp_error_quotes_rows(error->sqlerrcode));
 	applying->errors++;
+	if (!deadlock && error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
+		applying->blocked_us = 0; /* an earlier attempt may have waited for a lock */
 	LWLockRelease(&node->applying->lock);
 	FreeErrorData(error);
 	return false;
