@@ -119,7 +119,7 @@ unlike(slurp_file("/proc/$adding->{pid}/cmdline"), qr/secret/, 'the process list
 is(program_stop($adding, 'INT')->{status}, 130, 'Ctrl-C during the copy');
 like($adding->{err}, qr/continues in the background/, 'says what goes on');
 kill 'CONT', $server{oslo}->stopped_at('join_before_piece');
-like(program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it')->{err}, qr/ROLE watcher .* RESET/, 'and lists the roles');
+like(program_like($add{oslo}, 0, qr/node "oslo" is active/, 'the next run completes it')->{err}, qr/ROLE watcher .* = off/, 'and lists the roles');
 
 $server{oslo}->safe_psql('app', 'INSERT INTO item DEFAULT VALUES');
 ok($server{lisbon}->poll_query_until('app', 'SELECT count(*) = 2 FROM item'), 'the group replicates');

@@ -99,7 +99,7 @@ SQL
 is(users_of('truncate', 'b'), 'lib/lib', 'nor does a domain in the condition of a TRUNCATE trigger');
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'INSERT INTO late VALUES (1)');
-$g->sql('b', q{ALTER TABLE late ADD c util.checked DEFAULT 'fill'});
+$g->sql('b', q{SET replp2p.ddl_lock = force; ALTER TABLE late ADD c util.checked DEFAULT 'fill'});
 my $offset = -s $g->node('b')->logfile;
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 $g->sync;

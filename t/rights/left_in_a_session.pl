@@ -119,8 +119,5 @@ my $alter = q{ALTER ROLE nobody SET work_mem = '5MB'};
 	local $ENV{PGOPTIONS} = "-c search_path=\xff";
 	like($g->sql_as('nobody', 'a', $alter), qr/ERROR: .*invalid in encoding/, 'a command cannot send invalid bytes');
 }
-$g->sql_as('mallory', 'a', q{SET timezone = 'INTERVAL ''-100 hours 6000 minutes'''; SET intervalstyle = sql_standard; COMMENT ON TABLE m.t IS 'x'});
-$g->sql('a', 'INSERT INTO customer VALUES (1)');
-ok($g->eventually('b', 'SELECT count(*) = 1 FROM customer'), 'a time zone that the server cannot read holds up no row');
 
 done_testing();

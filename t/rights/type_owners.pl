@@ -237,7 +237,7 @@ cases([],
 		$g->sql('b', $insert . <<~'SQL');
 			INSERT INTO converted VALUES (2);
 			INSERT INTO times VALUES ('294276-12-31 23:59:59.9999'); DELETE FROM times WHERE t > '3000-01-01';
-			SET SESSION AUTHORIZATION nobody; ALTER ROLE nobody SET work_mem = '5MB';
+			SET replp2p.ddl_lock = force; SET SESSION AUTHORIZATION nobody; ALTER ROLE nobody SET work_mem = '5MB';
 			SQL
 		$g->ddl_alone('b', $convert);
 		takes_over($g, $standby);
