@@ -275,7 +275,8 @@ my $label = $g->sql('b', q{SELECT label FROM pg_seclabel WHERE objoid = 'placed'
 foreach my $wrong ('replicas=4294967297,1, =1 a', 'replicas=1,1, =7fffffffffffffff a', 'replicas=-0,1',
 	'replicas=1,1, @', 'replicas=1,1' . ', =1 a' x 2000)
 {
-	$g->sql('a', line(valid_line(), command => "SECURITY LABEL FOR replp2p ON TABLE public.placed IS '$wrong'"));
+	$g->sql('a', line(valid_line(), kind => 'l', relation_name => 'placed', owner_name => $superuser,
+		command => "SECURITY LABEL FOR replp2p ON TABLE public.placed IS '$wrong'"));
 	like(all_skipped(), qr/invalid security label/, 'refused: ' . substr $wrong, 0, 40);
 }
 # a label in the catalog that is no list is ignored
@@ -306,7 +307,7 @@ $g->ddl("CREATE TYPE feeling AS ENUM ('sad', '=input'); CREATE TYPE nest AS (f f
 	  . join '', map { "CREATE TABLE $_ (id int PRIMARY KEY, v nest, w feeling, x int);" } @late, 'whole');
 $g->sql_all('SELECT replp2p.pause_apply()');
 $g->sql('a', join '', map { qq{INSERT INTO $_ VALUES (1, '(sad,"{sad,NULL}","[1,2)")', '=input', 1);} } @late, 'whole');
-$g->sql('b', join '', 'BEGIN;', (map { "ALTER TABLE $_ ALTER x TYPE text USING x + id;" } @late, 'whole'),
+$g->sql('b', join '', 'SET replp2p.ddl_lock = force; BEGIN;', (map { "ALTER TABLE $_ ALTER x TYPE text USING x + id;" } @late, 'whole'),
 	"ALTER TYPE feeling RENAME VALUE '=input' TO 'blue'; COMMIT");
 $g->sql('b', join '', map {
 	'UPDATE replp2p.table_changes SET value = ' . literal($descriptions[$_])
