@@ -70,11 +70,8 @@ cases([],
 		ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ 'is a superuser here'}),
 			'apply gives it no function either');
 
-		$g->sql('a', q{ALTER ROLE ops LOGIN PASSWORD 'known'; ALTER DEFAULT PRIVILEGES FOR ROLE ops GRANT ALL ON TABLES TO mallory});
-		ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ '"ops"+ is a superuser here'}),
+		like(eval { $g->sql('a', q{ALTER ROLE ops LOGIN PASSWORD 'known'}) } // $@, qr/node "b" has an unrelated role "ops"/,
 			'nor a password');
-		is($g->sql('b', q{SELECT rolcanlogin, (SELECT count(*) FROM pg_default_acl) FROM pg_roles WHERE rolname = 'ops'}), 'f|0',
-			'nor default privileges');
 	},
 
 	'A right that the group revokes between two attempts of a join does not stay on the new node' => sub {

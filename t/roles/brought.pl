@@ -59,6 +59,10 @@ cases([qw(a b)], { schema => $schema },
 		elsewhere($g, $_, 'CREATE ROLE twin; CREATE ROLE dba SUPERUSER') foreach qw(a b);
 		elsewhere($g, 'a', 'CREATE ROLE mine; CREATE ROLE boss; CREATE ROLE child IN ROLE twin');
 		elsewhere($g, 'b', 'CREATE ROLE theirs; CREATE ROLE boss SUPERUSER');
+		# as if b had had the role before it joined
+		elsewhere($g, 'b', 'ALTER ROLE staff IN DATABASE postgres RESET replp2p.adopted');
+		like(error_of($g, 'a', $_), qr/node "b" has an unrelated role "staff"/, $_) foreach 'ALTER ROLE staff LOGIN', 'DROP ROLE staff';
+		elsewhere($g, 'b', 'ALTER ROLE staff IN DATABASE postgres SET replp2p.adopted = on');
 		$g->ddl("$off; ALTER TABLE t OWNER TO twin; SET ROLE twin; ALTER TABLE t ADD v int");
 		$g->ddl('SET ROLE dba; ALTER TABLE t ADD w int');
 		is($g->sql('b', 'SELECT count(v), count(w) FROM t'), '0|0', 'suitable roles need no adoption');

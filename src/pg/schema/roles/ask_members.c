@@ -5,7 +5,7 @@
  * The origin asks when it needs to know. The members could publish their roles instead. But any
  * database of a server can create a role at any time, so such a list would be stale, and it would
  * show the roles of other tenants to all members. A question costs a connection to each member, but
- * only for a role that is new to the group.
+ * only for a role that is new to the group, or that a command alters.
  *
  * A node asks the members to which it has a link. The request lists those that are asked already,
  * and each member passes it on to the others to which it has a link. So the request reaches every

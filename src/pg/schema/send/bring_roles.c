@@ -3,8 +3,8 @@
  *	  Lets a command bring along the roles that it needs, and that the group lacks.
  *
  * A command needs its author and the roles that it names. If a node lacked one, apply would stop
- * there. All members have the roles that the group has adopted, so these cost nothing. For any
- * other role, the origin asks the members (roles/ask_members.c), and then does one of these:
+ * there. All members have the roles that the group has adopted, so using these costs nothing.
+ * Otherwise the origin asks the members (roles/ask_members.c), and then does one of these:
  *
  *	  bring it		It adopts the role, and sends the commands with which a join would create it.
  *					The roles of which it is a member come along, since they give it rights
@@ -145,17 +145,21 @@ decision_make(const RpOutgoing *command)
 	return decision;
 }
 
-/* Return whether all members have a role, or create it themselves (roles/identities.c). */
+/*
+ * Return whether all members have a role, or create it themselves (roles/identities.c). A server
+ * that had a role before it joined keeps its own, and lets no other node alter that.
+ */
 static bool
 is_known(const Need *need)
 {
 	Oid role = need->role;
 
-	if (rp_role_is_predefined(role) || (role == BOOTSTRAP_SUPERUSERID && rp_replicate_roles) ||
-		rp_role_adoption(role) == RP_ADOPTION_GROUP)
+	if (rp_role_is_predefined(role) || (role == BOOTSTRAP_SUPERUSERID && rp_replicate_roles))
 		return true;
-	return !need->is_altered && list_member_oid(suitable, role) &&
-		   rp_monotonic_us() - suitable_since_us < REMEMBER_US;
+	if (need->is_altered)
+		return false;
+	return rp_role_adoption(role) == RP_ADOPTION_GROUP ||
+		   (list_member_oid(suitable, role) && rp_monotonic_us() - suitable_since_us < REMEMBER_US);
 }
 
 /* Add a role to a decision, or raise an ERROR. Returns whether the role is brought. */
@@ -165,6 +169,11 @@ need_decide(const Need *need, Decision *decision)
 	bool is_brought = need->answers == NIL;
 	ListCell *cell;
 
+	if (rp_role_adoption(need->role) == RP_ADOPTION_GROUP)
+	{
+		unrelated_check(need);
+		return false;
+	}
 	if (!rp_replicate_roles || !rp_role_can_be_adopted(need->role) || is_shared_superuser(need) ||
 		(is_of_group(need) && !need->is_altered))
 	{
