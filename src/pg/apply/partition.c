@@ -7,7 +7,7 @@
  * row were stored in its original partition, queries that search for it by its value would not find
  * it: the server reads only the partition that can have this value. So the row goes to that
  * partition, as it does on its origin when the schema change arrives there
- *(schema/late_rows/partitions.c).
+ * (schema/late_rows/partitions.c).
  *
  * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
  * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same

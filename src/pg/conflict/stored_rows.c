@@ -8,7 +8,7 @@
  * text any more. And the server forgets at VACUUM FULL which value a new column has in old rows.
  *
  * Called by schema/late_rows/table_changes.c, on the node that changes the schema and on all
- *others.
+ * others.
  */
 #include "postgres.h"
 

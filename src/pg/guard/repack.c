@@ -10,7 +10,7 @@
  * - Apply fires its trigger for every row that it writes, or fails (rows/triggers.c).
  * - The copied rows have the xids of pg_repack. So the table is noted as rewritten, and apply finds
  *   the versions in the logs (schema/late_rows/translate.c). Where that is impossible, the table is
- *refused.
+ *   refused.
  *
  * No hook sees a swap of files. But each change of pg_class causes an invalidation, and the server
  * marks a relation when its own commands give it a new file. So a transaction cannot commit if it

@@ -5,9 +5,9 @@
  * Apply looks up the version of a row by the row's xmin (versions/xid_versions.h). An
  * ALTER TABLE that rewrites the table gives every row the xmin of its own transaction. If the
  * command is replicated, apply finds the versions in another way (schema/late_rows/rewrite.c).
- *Otherwise all versions would be lost, and the nodes would decide later conflicts differently. So
- *an event trigger refuses it. REPACK (CONCURRENTLY) has the same effect but fires no event trigger,
- *so a ProcessUtility hook refuses that.
+ * Otherwise all versions would be lost, and the nodes would decide later conflicts differently. So
+ * an event trigger refuses it. REPACK (CONCURRENTLY) has the same effect but fires no event
+ * trigger, so a ProcessUtility hook refuses that.
  *
  * Commands that do no harm are allowed: VACUUM FULL and CLUSTER keep xmin, and a table without
  * pages has no rows. Workers and joins run with session_replication_role = replica, so the event

@@ -35,6 +35,7 @@
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
+#include "server/compat_values.h"
 #include "support/texts.h"
 
 static char *mark_get(Oid database, Oid role, const char *name);
@@ -225,8 +226,8 @@ mark_get(Oid database, Oid role, const char *name)
 	scan = systable_beginscan(catalog, DbRoleSettingDatidRolidIndexId, true, NULL, 2, keys);
 	tuple = systable_getnext(scan);
 	if (HeapTupleIsValid(tuple))
-		pairs = heap_getattr(tuple, Anum_pg_db_role_setting_setconfig, RelationGetDescr(catalog),
-							 &isnull);
+		pairs = rp_tuple_column(tuple, Anum_pg_db_role_setting_setconfig, RelationGetDescr(catalog),
+								&isnull);
 	foreach(cell, isnull ? NIL : rp_texts_list(pairs))
 	{
 		if (strncmp(lfirst(cell), prefix, strlen(prefix)) == 0)

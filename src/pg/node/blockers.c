@@ -17,7 +17,7 @@
  * while another node waits.
  *
  * A temporary object can prevent a schema change (schema/run/hindrances.c). It outlasts
- *transactions, so its session also counts as idle outside of one.
+ * transactions, so its session also counts as idle outside of one.
  *
  * Filling a replica (placement/fill.c) can take hours, and keeps the table locked here and on the
  * other node. So the copy is canceled as soon as it blocks a schema change, as autovacuum is, and

@@ -6,7 +6,7 @@
  * senders last. Our peers are ordinary sessions, and capture is an ordinary worker. So the launcher
  * puts their end in order. The handover of a node is complete when no client is left, capture has
  * read all commits, and another member stores them. That member passes them on. The last commit
- *gives the turn for schema changes away (schema/turn).
+ * gives the turn for schema changes away (schema/turn).
  *
  *	  smart		The postmaster accepts no new connection, and waits until all sessions have ended.
  *				The launcher learns of that from postmaster.pid. It ends the sessions of peers after

@@ -4,7 +4,7 @@
  *
  * While rows can arrive that were written under a former key, apply must find and compare rows by
  * it (apply/former_key.c). schema/late_rows/translate.c notes these keys here when it reads the
- *schema changes.
+ * schema changes.
  *
  * Called by map_build.c, and by everything that compares or hashes former keys.
  */

@@ -141,3 +141,13 @@ rp_own_lock_is_waited_for(void)
 	}
 	return waited_for;
 }
+
+/* As the server's set_indexsafe_procflags(), which is not exported. */
+void
+rp_process_builds_safe_index(void)
+{
+	LWLockAcquire(ProcArrayLock, LW_EXCLUSIVE);
+	MyProc->statusFlags |= PROC_IN_SAFE_IC;
+	ProcGlobal->statusFlags[MyProc->pgxactoff] = MyProc->statusFlags;
+	LWLockRelease(ProcArrayLock);
+}

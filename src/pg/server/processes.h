@@ -28,4 +28,7 @@ bool rp_process_waits_for_lock(void);
 /* Return whether any process waits for a lock that this process holds. */
 bool rp_own_lock_is_waited_for(void);
 
+/* Tell concurrent index builds not to wait for this transaction, which has no snapshot yet. */
+void rp_process_builds_safe_index(void);
+
 #endif /* RP_SERVER_PROCESSES_H */

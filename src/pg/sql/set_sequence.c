@@ -3,7 +3,7 @@
  *	  set_sequence(), which the planner calls in place of setval().
  *
  * sequences/setval.c chooses the value for this node, and schema/send/raises.c tells the other
- *nodes.
+ * nodes.
  */
 #include "postgres.h"
 

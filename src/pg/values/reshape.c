@@ -6,7 +6,7 @@
  * type are read and written. An older value that arrives later has the former text, which the type
  * does not accept any more. So the text is brought into the present form. The changed type can be
  * nested in other types: the column can be an array of it, for example. schema/late_rows/retype.c
- *describes how the value of a column is composed, as it was when the type changed, in these texts:
+ * describes how the value of a column is composed, as it was when the type changed, in these texts:
  *
  *	  keep					 a part that has not changed
  *	  label OLD NEW			 an enum, of which a label was renamed

@@ -9,7 +9,7 @@
  * Apply does the first step at the place of the command in the order (run.c). A schema worker does
  * the others (later.c). No command can do only these. REINDEX CONCURRENTLY would create a second
  * index, which later commands would find: LIKE copies it, and it keeps a function from being
- *dropped.
+ * dropped.
  *
  * The index keeps its OID. After an interruption, the next attempt continues from its state.
  */
@@ -30,7 +30,6 @@
 #include "parser/parse_utilcmd.h"
 #include "pgstat.h"
 #include "storage/lmgr.h"
-#include "storage/proc.h"
 #include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -38,6 +37,7 @@
 
 #include "schema/run/build.h"
 #include "server/compat_indexes.h"
+#include "server/processes.h"
 
 typedef struct Build
 {
@@ -167,12 +167,7 @@ step_begin(const Build *build, int phase)
 	CommitTransactionCommand();
 	StartTransactionCommand();
 	if (!build->has_code)
-	{
-		LWLockAcquire(ProcArrayLock, LW_EXCLUSIVE);
-		MyProc->statusFlags |= PROC_IN_SAFE_IC;
-		ProcGlobal->statusFlags[MyProc->pgxactoff] = MyProc->statusFlags;
-		LWLockRelease(ProcArrayLock);
-	}
+		rp_process_builds_safe_index();
 	pgstat_progress_update_param(PROGRESS_CREATEIDX_PHASE, phase);
 }
 

@@ -7,8 +7,8 @@
  *	  - It has locked the table, and fails as the server does when it finds no valid index. Examples
  *		are a foreign key, USING INDEX, and CLUSTER ON.
  *	  - It succeeds, and the index has got a task that it cannot fulfill: it is the replica
- *identity, or a partition. Or another index on the same columns has become a partition in its
- *place.
+ *		identity, or a partition. Or another index on the same columns has become a partition in its
+ *		place.
  *
  * The transaction is then rolled back. If it has entered the index itself, its next attempt builds
  * the index at once. Otherwise its commands fail before they ask for a lock, until the index is
