@@ -2763,9 +2763,9 @@ COMMENT ON COLUMN replp2p.schema_turn.turn IS 'The number of the first turn that
 COMMENT ON COLUMN replp2p.schema_turn.holder IS 'The node that has this turn, or votes for it. NULL if the turn is free.';
 COMMENT ON COLUMN replp2p.schema_turn.voters IS 'A node gets the turn with the votes of more than half of these.';
 COMMENT ON COLUMN replp2p.schema_turn.tie_breaker IS 'Exactly half of the votes are enough if they include that of this node.';
-COMMENT ON COLUMN replp2p.schema_changes.origin IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
-COMMENT ON COLUMN replp2p.schema_changes.role IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
-COMMENT ON COLUMN replp2p.schema_changes.command IS 'The node and the role that ran the command. Commands that may contain a password are only for users who may read all tables.';
+COMMENT ON COLUMN replp2p.schema_changes.origin IS 'The node and the role that ran the command. The role is empty if the command brings a role along. Commands that may contain a password are only for users who may read all tables.';
+COMMENT ON COLUMN replp2p.schema_changes.role IS 'The node and the role that ran the command. The role is empty if the command brings a role along. Commands that may contain a password are only for users who may read all tables.';
+COMMENT ON COLUMN replp2p.schema_changes.command IS 'The node and the role that ran the command. The role is empty if the command brings a role along. Commands that may contain a password are only for users who may read all tables.';
 COMMENT ON COLUMN replp2p.schema_changes.state IS 'On this node. applied. waiting or running: a process of its own runs the command. blocked: nothing that follows the command is applied until the command succeeds. ignored: replp2p.apply_ddl is off, or skip_failed() was called.';
 COMMENT ON COLUMN replp2p.schema_changes.error IS 'Why it was not applied, and what to do.';
 COMMENT ON COLUMN replp2p.schema_changes.hint IS 'Why it was not applied, and what to do.';

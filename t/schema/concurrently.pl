@@ -87,11 +87,32 @@ cases([qw(a b)], { schema => $SCHEMA },
 		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
 		$client->{handle}->finish;
 		$writer->quit;
-		$g->sql('b', 'CREATE SCHEMA r');
-		is($g->sql('b', q{SELECT to_regclass('s.i')}), '', 'afterwards it does, and has no index');
 		like($g->sql_as($user, 'a', $_), qr/cannot alter invalid index/, "$_ is refused")
 		  foreach 'ALTER INDEX s.i RENAME TO j', q{COMMENT ON INDEX s.i IS 'new'};
-		$g->sql('a', $_) foreach 'DROP INDEX s.i', $CREATE;
+		$g->sql('a', 'DROP INDEX s.i');
+		$g->sql('b', $CREATE);
+		ends_equal($g, 'b');
+	},
+
+	'The index of a failed command gives way to later commands' => sub {
+		my ($g) = @_;
+		my $valid = q{SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('s.i')};
+
+		foreach my $case (
+			[ a => 'ALTER TABLE s.parent ALTER v TYPE bigint', '' ],
+			[ b => 'ALTER TABLE s.parent ALTER v TYPE int', '' ],
+			[ b => 'CREATE INDEX IF NOT EXISTS i ON s.t (v)', 't' ])
+		{
+			my ($name, $command, $expected) = @$case;
+
+			$g->ddl('UPDATE s.t SET v = 1');
+			ok(!eval { $g->sql('a', 'CREATE UNIQUE INDEX CONCURRENTLY i ON s.t (v)'); 1 }, 'the command fails');
+			$g->ddl('UPDATE s.t SET v = id');
+			is($g->sql('a', $valid), 'f', 'and leaves its index');
+			$g->sql($name, $command);
+			$g->sync;
+			is($g->sql($_, $valid), $expected, "$command on $name: result on $_") foreach $g->names;
+		}
 		ends_equal($g, 'b');
 	},
 

@@ -464,8 +464,8 @@ row_counts(Relation catalog, HeapTuple row)
 		case OperatorRelationId:
 			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
 		case SecLabelRelationId:
-			return strcmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
-						  RP_SCHEMA) != 0;
+			return strncmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
+						   RP_SCHEMA, strlen(RP_SCHEMA)) != 0;
 		default:
 			return true;
 	}

@@ -66,6 +66,12 @@ rp_placement_of(Oid relation, RpPlacement *placement)
 List *
 rp_tables_listed(void)
 {
+	return rp_labeled_relations(RP_LABEL_PROVIDER);
+}
+
+List *
+rp_labeled_relations(const char *provider)
+{
 	Relation labels = table_open(SecLabelRelationId, AccessShareLock);
 	List *tables = NIL;
 	ScanKeyData key;
@@ -73,7 +79,7 @@ rp_tables_listed(void)
 	HeapTuple row;
 
 	ScanKeyInit(&key, Anum_pg_seclabel_provider, BTEqualStrategyNumber, F_TEXTEQ,
-				CStringGetTextDatum(RP_LABEL_PROVIDER));
+				CStringGetTextDatum(provider));
 	scan = systable_beginscan(labels, InvalidOid, false, NULL, 1, &key);
 	while (HeapTupleIsValid(row = systable_getnext(scan)))
 		tables = lappend_oid(tables, ((FormData_pg_seclabel *) GETSTRUCT(row))->objoid);

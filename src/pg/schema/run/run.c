@@ -34,6 +34,7 @@
 #include "query/old_holders.h"
 #include "rights/command_role.h"
 #include "rights/owner.h"
+#include "schema/abandoned.h"
 #include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/definitions.h"
@@ -178,6 +179,7 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 	{
 		rp_now_set(circumstances->began_at, circumstances->began_at);
 		rp_command_running = raw->stmt;
+		rp_abandoned_drop(InvalidOid);
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
 		to_build = statement_process(text, raw, builds_at_once);

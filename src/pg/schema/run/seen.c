@@ -71,11 +71,12 @@ rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line)
 			errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
 					  txn->node->members[txn->slot_version.slot].name, line->command,
 					  txn->node->members[slot].name, other->command),
-			errhint("A turn was forced. Make the objects the same on all nodes, with "
-					"replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() for "
-					"each such command, and replp2p.verify(). Or save what only one side has, and "
-					"give it up: call replp2p.evict_node() for its nodes, skip their failed "
-					"changes, and call replp2p.rejoin() there with an invite."));
+			errhint("A turn was forced. First save the rows that each side has written since: they "
+					"may be converted twice, or not fit. Make the objects the same on all nodes, "
+					"with replp2p.replicate_ddl set to \"off\". Then call replp2p.skip_failed() "
+					"for each such command, and replp2p.verify(). Or give up one side: call "
+					"replp2p.evict_node() for its nodes, skip their failed changes, and call "
+					"replp2p.rejoin() there with an invite."));
 }
 
 /* Return the first command here that txn has not seen, not loaded yet, and its origin; or NULL. */

@@ -17,6 +17,8 @@
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
+#include "commands/tablecmds.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -24,7 +26,9 @@
 #include "utils/syscache.h"
 
 #include "node/schema_state.h"
+#include "query/catalog.h"
 #include "query/pinned_name.h"
+#include "schema/abandoned.h"
 #include "schema/send/concurrently.h"
 
 static const PartitionCmd *detach_of(const Node *statement);
@@ -68,8 +72,29 @@ rp_concurrently_begin(RpOutgoing *command)
 }
 
 void
+rp_concurrently_commits(RpOutgoing *command)
+{
+	const ListCell *cell;
+
+	if (!OidIsValid(command->schema) || OidIsValid(command->index))
+		return;
+	foreach(cell, command->touched.created)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (object->classId == RelationRelationId &&
+			get_rel_relkind(object->objectId) == RELKIND_INDEX)
+			command->index = object->objectId;
+	}
+	if (OidIsValid(command->index))
+		rp_abandoned_mark(command->index, true);
+}
+
+void
 rp_concurrently_end(RpOutgoing *command)
 {
+	if (OidIsValid(command->index))
+		rp_abandoned_mark(command->index, false);
 	if (detach_of(command->statement) != NULL)
 		detached_check_drop(command);
 	command->has_locked = false;
@@ -84,6 +109,17 @@ rp_concurrently_end(RpOutgoing *command)
 	command->text = present_text(command);
 	command->statement = rp_command_parse(command->text)->stmt;
 	command->touched.bindings = NIL; /* they have the former names */
+}
+
+void
+rp_concurrently_clear(const RpOutgoing *command)
+{
+	const AlterTableStmt *alter = castNode(AlterTableStmt, command->statement);
+	Oid table = RangeVarGetRelid(alter->relation, NoLock, true);
+
+	if (OidIsValid(table) && AlterTableGetLockLevel(alter->cmds) == AccessExclusiveLock &&
+		has_privs_of_role(command->role, rp_table_owner(table)))
+		rp_abandoned_drop(table);
 }
 
 /* Return the text of a command with the present names. */
@@ -108,22 +144,14 @@ present_text(const RpOutgoing *command)
 static char *
 index_text(const RpOutgoing *command)
 {
-	const ListCell *cell;
+	const char *definition;
+	const char *name;
 
-	foreach(cell, command->touched.created)
-	{
-		const ObjectAddress *object = lfirst(cell);
-		const char *definition;
-		const char *name;
-
-		if (object->classId != RelationRelationId ||
-			get_rel_relkind(object->objectId) != RELKIND_INDEX)
-			continue;
-		definition = pg_get_indexdef_string(object->objectId);
-		name = strstr(definition, "INDEX ") + strlen("INDEX ");
-		return psprintf("%.*sCONCURRENTLY %s", (int) (name - definition), definition, name);
-	}
-	return command->text; /* IF NOT EXISTS has found the index */
+	if (!OidIsValid(command->index))
+		return command->text; /* IF NOT EXISTS has found the index */
+	definition = pg_get_indexdef_string(command->index);
+	name = strstr(definition, "INDEX ") + strlen("INDEX ");
+	return psprintf("%.*sCONCURRENTLY %s", (int) (name - definition), definition, name);
 }
 
 /*

@@ -186,6 +186,8 @@ statement_publish(RpUtilityCall *call)
 		view_reanalyze(call, &command);
 	if (command.has_locked && rp_runs_concurrently(statement))
 		rp_concurrently_begin(&command);
+	if (command.has_locked && IsA(statement, AlterTableStmt))
+		rp_concurrently_clear(&command);
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	unbuilt = command.has_locked && !rp_runs_concurrently(statement) ? rp_unbuilt_indexes() : NIL;
@@ -667,6 +669,8 @@ rp_publish_xact_event(XactEvent event)
 {
 	RpNode *node = rp_outgoing_count() > 0 || changes_catalogs ? rp_node_current() : NULL;
 
+	if (event == XACT_EVENT_PRE_COMMIT && current != NULL)
+		rp_concurrently_commits(current);
 	if (event == XACT_EVENT_PRE_PREPARE && rp_outgoing_count() > 0)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot PREPARE a transaction that has changed the schema"),

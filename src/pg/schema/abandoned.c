@@ -1,0 +1,101 @@
+/*
+ * abandoned.c
+ *	  Indexes that a failed CREATE INDEX CONCURRENTLY has left on this node.
+ *
+ * The command commits an invalid index first, and is sent only when that is valid. After an error
+ * or a crash, the index remains on one node. There it would take a name that other nodes can use,
+ * and a rewrite of its table would make it valid. So it is dropped before any command of another
+ * node, and before an ALTER TABLE of this one that locks the table anyway. Until then the user can
+ * drop it, as on one server.
+ *
+ * Other invalid indexes do exist on all nodes, as after an interrupted DROP INDEX CONCURRENTLY. So
+ * an index has a mark until it is sent. That is a security label, which ends with its object.
+ *
+ * Called by send/concurrently.c, send/publish.c and run/run.c.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_index.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
+#include "commands/seclabel.h"
+#include "storage/lmgr.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+#include "utils/syscache.h"
+
+#include "node/names.h"
+#include "node/worker.h"
+#include "schema/abandoned.h"
+#include "schema/touched.h"
+#include "tables/placement_label.h"
+
+/* Like all our providers, this begins with RP_SCHEMA. */
+#define UNSENT_PROVIDER RP_SCHEMA "_unsent"
+
+static Oid table_of_invalid(Oid index);
+static void invalid_drop(Oid index);
+
+void
+rp_abandoned_mark(Oid index, bool is_unsent)
+{
+	PushActiveSnapshot(GetTransactionSnapshot());
+	SetSecurityLabel(&(ObjectAddress) {RelationRelationId, index}, UNSENT_PROVIDER,
+					 is_unsent ? "unsent" : NULL);
+	PopActiveSnapshot();
+}
+
+void
+rp_abandoned_drop(Oid table)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_labeled_relations(UNSENT_PROVIDER))
+	{
+		Oid index = lfirst_oid(cell);
+		Oid indexed = table_of_invalid(index);
+
+		if (!OidIsValid(indexed) ||
+			(OidIsValid(table) &&
+			 !list_member_oid(find_all_inheritors(table, NoLock, NULL), indexed)))
+			continue;
+		LockRelationOid(indexed, AccessExclusiveLock);
+		if (table_of_invalid(index) == indexed) /* its command may have been running still */
+			invalid_drop(index);
+	}
+}
+
+/* Return the table of an index, or InvalidOid if the index is valid or gone. */
+static Oid
+table_of_invalid(Oid index)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
+	Form_pg_index form = tuple != NULL ? (Form_pg_index) GETSTRUCT(tuple) : NULL;
+
+	return form != NULL && !form->indisvalid ? form->indrelid : InvalidOid;
+}
+
+static void
+invalid_drop(Oid index)
+{
+	/* this is no part of the command that other nodes compare */
+	RpTouched *watched = rp_touched_watch(NULL);
+
+	ereport(rp_in_worker ? LOG : NOTICE,
+			errmsg("dropping invalid index \"%s\"", get_rel_name(index)),
+			errdetail("CREATE INDEX CONCURRENTLY has failed, so no other node has it."));
+	PG_TRY();
+	{
+		performDeletion(&(ObjectAddress) {RelationRelationId, index}, DROP_RESTRICT,
+						PERFORM_DELETION_INTERNAL);
+	}
+	PG_FINALLY();
+	{
+		(void) rp_touched_watch(watched);
+	}
+	PG_END_TRY();
+	CommandCounterIncrement();
+}
