@@ -123,13 +123,12 @@ sql('a', 'ALTER ROLE ALL RESET app.x');
 
 everywhere('b', 'GRANT INSERT ON item TO namesake');
 is(sql('a', q{SELECT has_table_privilege('namesake', 'item', 'INSERT')}), 't', 'a server can use a role that it had before its join');
-sql('a', q{ALTER ROLE namesake PASSWORD 'eighth secret'});
-ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ '"namesake" of this server does not belong'}),
-	'a command about that role stops there');
-my $has_password = q{SELECT rolpassword IS NOT NULL FROM pg_authid WHERE rolname = 'namesake'};
-is(sql('b', $has_password), 'f', 'that role is not altered');
+my $alter = q{ALTER ROLE namesake PASSWORD 'eighth secret'};
+like(eval { sql('a', $alter) } // $@, qr/node "b" has an unrelated role "namesake"/, 'a command about that role is refused');
 sql('b', sql('b', $findings) =~ /run: (.*;)/);
-ok(soon('b', $has_password), 'it is, after the command that preflight() names');
+everywhere('a', $alter);
+is(sql('b', q{SELECT rolpassword IS NOT NULL FROM pg_authid WHERE rolname = 'namesake'}), 't',
+	'it works after the command that preflight() names');
 
 same_roles('at the end');
 
