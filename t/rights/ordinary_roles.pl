@@ -302,7 +302,7 @@ foreach my $sql ('SAVEPOINT s; DROP TABLE t; ROLLBACK TO s', 'CREATE TEMP VIEW m
 	my $session = $g->node('a')->background_psql('postgres', on_error_stop => 0);
 
 	$session->query("SET ROLE nobody; BEGIN;\n" . $sql =~ s/; /;\n/gr);
-	is($g->sql_as($g->sql('b', 'SELECT current_user'), 'b', q{SET replp2p.ddl_lock_timeout = '5s'; CREATE TABLE free (); DROP TABLE free}), "\n",
+	is($g->sql_as($g->sql('b', 'SELECT current_user'), 'b', q{SET replp2p.ddl_lock_timeout = '20s'; CREATE TABLE free (); DROP TABLE free}), "\n",
 		"no lock of the group stays after: $sql");
 	$session->quit;
 }

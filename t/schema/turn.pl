@@ -218,6 +218,7 @@ cases([qw(a b)], { schema => $schema },
 			$g->sync;
 			$g->sql('b', "ALTER TABLE t ADD b_$mode int");
 			$g->node('b')->stop($mode);
+			$g->restart('a', 'immediate') if $mode eq 'smart';
 			$g->sql('a', "ALTER TABLE t ADD a_$mode int");
 			$g->node('b')->start;
 			$g->eventually('b', q{SELECT connected FROM replp2p.stat_links}) or die;
@@ -226,6 +227,15 @@ cases([qw(a b)], { schema => $schema },
 		}
 		$g->sync;
 		is($g->sql($_, $columns), 'id v first second b_fast a_fast b_smart a_smart', "on $_") foreach $g->names;
+	});
+
+cases(['a'], { schema => $schema },
+	'The only member of a group gets the turn after a restart' => sub {
+		my ($g) = @_;
+
+		$g->restart('a', 'fast');
+		$g->sql('a', 'ALTER TABLE t ADD first int');
+		is($g->sql('a', $columns), 'id v first', 'the command has run');
 	});
 
 done_testing();

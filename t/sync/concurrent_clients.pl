@@ -64,6 +64,7 @@ cases([qw(a b c)], { conf => "synchronous_standby_names = 'replp2p'\nmax_prepare
 		together('a schema change',
 			a => 'ALTER TABLE t ADD COLUMN w int DEFAULT 1',
 			b => 'UPDATE t SET v = 15 WHERE id = 5');
+		$g->turn_is_free('b');
 		together('a schema change, later',
 			a => 'UPDATE t SET v = 16 WHERE id = 5',
 			b => 'ALTER TABLE t ADD COLUMN x int DEFAULT 1');

@@ -37,7 +37,6 @@
 
 static RpClone *clone_find(RpNode *node, uint64 incarnation);
 static int64 member_heard_us(RpNode *node, int slot);
-static bool any_member_connected(RpNode *node);
 static void incarnation_change(RpNode *node, const P2pIncarnation *incarnation, bool is_decided);
 static bool rival_is_greater(const RpNode *node, const P2pIncarnation *other);
 static bool decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival);
@@ -302,7 +301,7 @@ rp_clones_judge(RpNode *node, bool may_decide)
 	self = node->members[RP_SELF].incarnation;
 	rival = node->clones->rival;
 	LWLockRelease(&node->lock);
-	if (!any_member_connected(node))
+	if (!rp_any_member_connected(node))
 		contact_us = 0;
 	else if (contact_us == 0)
 		contact_us = now_us;
@@ -343,8 +342,8 @@ rp_clones_judge(RpNode *node, bool may_decide)
 	}
 }
 
-static bool
-any_member_connected(RpNode *node)
+bool
+rp_any_member_connected(RpNode *node)
 {
 	bool any = false;
 

@@ -127,6 +127,10 @@ void rp_rival_follow(RpNode *node, const P2pGossip *gossip);
  */
 bool rp_rival_may_run(RpNode *node);
 
+/* Return whether this node has a link to another member. Without one, its incarnation stays young.
+ */
+bool rp_any_member_connected(RpNode *node);
+
 /*
  * Create the incarnation of this server start unless it exists, and set or clear RP_FAULT_CLONE.
  * Return true if this call created the incarnation, and the node has run before. Only the gossip

@@ -18,6 +18,7 @@
 
 #include "access/xact.h"
 
+#include "membership/clones.h"
 #include "membership/evict.h"
 #include "node/blockers.h"
 #include "node/contacts.h"
@@ -39,6 +40,7 @@ static P2pTurnBallot heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is kno
 static P2pTurnFacts facts;
 static int slots[RP_MAX_MEMBERS];              /* of facts.members */
 static uint64 history_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.history */
+static bool is_settled = false;                /* the incarnation of this node */
 static bool is_step_owed = true;
 static int64 due_us = RP_NO_DEADLINE;
 
@@ -110,7 +112,8 @@ has_work(RpNode *node)
 
 /*
  * Return whether this node takes part, and publish that. A node that may be a clone, or a restored
- * backup, could vote a second time.
+ * backup, could vote a second time. Only contact with members removes that doubt. So a node that
+ * has started alone gives and counts no vote but its own, which may be enough in a small group.
  */
 static bool
 may_vote(RpNode *node)
@@ -123,10 +126,11 @@ may_vote(RpNode *node)
 		state->is_damaged = !rp_votes_read(&state->turn.record);
 	state->has_record = true;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	may &= (node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) &&
-		   node->members[RP_SELF].incarnation.standing == P2P_INCARNATION_SETTLED &&
-		   !state->is_damaged;
+	may &=
+		(node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) && !state->is_damaged;
+	is_settled = node->members[RP_SELF].incarnation.standing == P2P_INCARNATION_SETTLED;
 	LWLockRelease(&node->lock);
+	may = may && (is_settled || !rp_any_member_connected(node));
 	if (!may && state->is_voting)
 	{
 		LWLockAcquire(&state->lock, LW_EXCLUSIVE);
@@ -261,7 +265,7 @@ ballots_take(RpSchemaState *state)
 		const P2pTurnBallot *ballot = &heard[slots[i]];
 
 		/* the first turn has the number 1, so a member with 0 has not taken a step yet */
-		if (ballot->next.count > 0)
+		if (is_settled && ballot->next.count > 0)
 			p2p_turn_hear(&state->turn, &facts, &member->origin, ballot);
 		if (member->is_alive && !member->is_gone)
 		{

@@ -101,7 +101,8 @@ rp_turn_refuse(RpNode *node)
 	if (!standing->is_voting)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: this node does not vote now"),
-				errhint("See replp2p.health() and the server log, or use another node."));
+				errdetail("A node votes some seconds after its start, if it is sound."),
+				errhint("Run the command again, or use another node. See replp2p.health()."));
 	if (holder != NULL && holder->is_gone)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: node \"%s\" has the turn, and its eviction is "
