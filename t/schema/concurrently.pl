@@ -87,8 +87,9 @@ cases([qw(a b)], { schema => $SCHEMA },
 		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
 		$client->{handle}->finish;
 		$writer->quit;
-		like($g->sql_as($user, 'a', $_), qr/cannot alter invalid index/, "$_ is refused")
-		  foreach 'ALTER INDEX s.i RENAME TO j', q{COMMENT ON INDEX s.i IS 'new'};
+		like($g->sql_as($user, 'a', $_), qr/cannot (alter|attach) invalid index/, "$_ is refused")
+		  foreach 'ALTER INDEX s.i RENAME TO j', q{COMMENT ON INDEX s.i IS 'new'}, 'CREATE INDEX ON s.parent (s.f(v))',
+		  'BEGIN; CREATE INDEX p ON ONLY s.parent (s.f(v)); ALTER INDEX s.p ATTACH PARTITION s.i';
 		$g->sql('a', 'DROP INDEX s.i');
 		$g->sql('b', $CREATE);
 		ends_equal($g, 'b');

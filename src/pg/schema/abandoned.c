@@ -11,7 +11,7 @@
  * Other invalid indexes do exist on all nodes, as after an interrupted DROP INDEX CONCURRENTLY. So
  * an index has a mark until it is sent. That is a security label, which ends with its object.
  *
- * Called by send/concurrently.c, send/publish.c and run/run.c.
+ * Called by send/concurrently.c, send/refusals.c and run/run.c.
  */
 #include "postgres.h"
 
@@ -66,6 +66,19 @@ rp_abandoned_drop(Oid table)
 		if (table_of_invalid(index) == indexed) /* its command may have been running still */
 			invalid_drop(index);
 	}
+}
+
+Oid
+rp_abandoned_attached(void)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_labeled_relations(UNSENT_PROVIDER))
+	{
+		if (get_rel_relispartition(lfirst_oid(cell)))
+			return lfirst_oid(cell);
+	}
+	return InvalidOid;
 }
 
 /* Return the table of an index, or InvalidOid if the index is valid or gone. */

@@ -16,4 +16,7 @@ void rp_abandoned_mark(Oid index, bool is_unsent);
  */
 void rp_abandoned_drop(Oid table);
 
+/* Return an abandoned index that has become a partition of another index, or InvalidOid. */
+Oid rp_abandoned_attached(void);
+
 #endif /* RP_SCHEMA_ABANDONED_H */

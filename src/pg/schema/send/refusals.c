@@ -31,6 +31,7 @@
 #include "query/partition_bound.h"
 #include "query/role_power.h"
 #include "query/search_path.h"
+#include "schema/abandoned.h"
 #include "schema/command.h"
 #include "schema/late_rows/proofs.h"
 #include "schema/late_rows/rewrite.h"
@@ -438,8 +439,11 @@ unfinished_check(const Node *statement, const RpTouched *touched)
 {
 	bool reaches_partitions = IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt) ||
 							  IsA(statement, CreateTrigStmt) || IsA(statement, RenameStmt);
+	Oid attached = reaches_partitions ? rp_abandoned_attached() : InvalidOid;
 	const ListCell *cell;
 
+	if (OidIsValid(attached))
+		unfinished_refuse(rp_arg_oid(attached), "attach");
 	foreach(cell, touched->targets)
 	{
 		const ObjectAddress *object = lfirst(cell);
