@@ -37,7 +37,7 @@ cases([],
 		is($g->sql('b', q{SELECT count(*) FROM pg_namespace WHERE nspname ^@ 'pg_temp'}), 0,
 			'a join needs no temporary schema, which any role can fill');
 
-		fall_behind(q{SET ROLE nobody; ALTER ROLE nobody SET work_mem = '5MB'},
+		fall_behind(q{SET replp2p.ddl_lock = force; SET ROLE nobody; ALTER ROLE nobody SET work_mem = '5MB'},
 			'CREATE OR REPLACE VIEW v AS SELECT * FROM t WHERE id = 1');
 		my @sessions = map { $g->node($_)->background_psql('postgres') } 'a', 'c';
 		$_->query_safe('BEGIN; LOCK t') foreach @sessions;

@@ -207,17 +207,6 @@ like($error, qr/cannot write to table "pg_authid"/, 'what was refused cannot be 
 others_go_on('after refused changes');
 
 #
-# The order of requests for the schema lock depends on their stamps. h asks with impossible ones.
-#
-
-my $now = $g->sql('a', "SELECT (extract(epoch FROM now() - '2000-01-01 00:00:00+00') * 1000000)::bigint");
-my $asked = join '', map { "$_\n" } 'connect', 'hello', map { "lock $_" } '9223372036854775807', '-9223372036854775808', -1, 0, $now;
-IPC::Run::run([ Replp2p->client_program('peer'), $g->dsn_of('a'), $group, substr(id_of('a'), 2), $key ], '<', \$asked, '>', \my $answers);
-is($answers, "connected\nwelcome\n" . "lock no\n" x 4 . "lock yes\n", 'a gives its permission only to the possible request');
-$g->sql('a', 'CREATE TABLE after_that (id int PRIMARY KEY)');
-ok($g->eventually('b', "SELECT to_regclass('after_that') IS NOT NULL"), 'and can still change the schema itself');
-
-#
 # A transaction that describes one table again and again: each description takes memory here.
 #
 

@@ -105,8 +105,11 @@ cases([],
 
 		my sub rejoin_after
 		{
+			my ($missed, $local) = @_;
+
 			$g->sql('a', 'SELECT replp2p.pause_apply()');
-			$g->sql('b', $_[0]);
+			$g->sql('b', $missed);
+			$g->node('a')->safe_psql('template1', $local) if defined $local;
 			$g->lose_slot('a');
 			$g->sql('a', 'SELECT replp2p.rejoin()');
 		}
@@ -132,9 +135,9 @@ cases([],
 			ORDER BY rolname"),
 			"t\nf", 'the join creates the successor');
 
-		$g->sql('a', 'SET replp2p.replicate_roles = off; CREATE ROLE taken');
 		my $former = $g->sql('a', q{SELECT 'nobody'::regrole::oid});
-		rejoin_after('ALTER ROLE nobody RENAME TO taken; CREATE ROLE nobody; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO nobody');
+		rejoin_after('ALTER ROLE nobody RENAME TO taken; CREATE ROLE nobody; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO nobody',
+			'CREATE ROLE taken');
 		$g->eventually('a', q{SELECT last_error ~ 'schema' FROM replp2p.stat_join}) or die;
 		is($g->sql('a', "SELECT has_function_privilege($former, 'pg_read_file(text)', 'EXECUTE')"), 'f',
 			'nor does one that cannot be renamed');
