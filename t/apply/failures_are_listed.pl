@@ -70,6 +70,7 @@ $g->sql('a', 'BEGIN; INSERT INTO fires VALUES (1); TRUNCATE marker; COMMIT');
 ok($g->eventually('b', 'SELECT relation FROM replp2p.failed_changes', 'public.fires'), 'a trigger that lacks a resource fails for its own row');
 skip_it();
 
+$g->turn_is_free('b');
 $g->sql('a', q{CREATE TEMP TABLE x (); INSERT INTO app.t VALUES ('secret', 'x')});
 is_listed('does not exist', 'a row names a temporary table');
 $g->sql('b', 'ALTER SCHEMA app RENAME TO x; ALTER SCHEMA m RENAME TO app');

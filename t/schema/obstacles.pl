@@ -197,6 +197,7 @@ cases([qw(a b)],
 			[ 'CREATE FUNCTION pg_temp.f(pair) RETURNS int RETURN 1', 'DROP TYPE pair' ],
 			[ 'CREATE TEMP TABLE c AS SELECT 1::checked', 'ALTER DOMAIN checked ADD CHECK (VALUE > 0)' ],
 			[ 'CREATE FUNCTION pg_temp.f() RETURNS int RETURN 1', 'SET ROLE admin; REASSIGN OWNED BY leaver TO admin', 'leaver' ],
+			[ 'CREATE TEMP TABLE x ()', 'DROP ROLE leaver', 'leaver' ],
 			[ $trap, 'ALTER TABLE t ALTER d TYPE bigint' ])
 		{
 			my ($session, $pid) = session_with($case->[0], $case->[2]);
@@ -208,15 +209,7 @@ cases([qw(a b)],
 		}
 		unlike($g->node('b')->log_text, qr/sprung by 2/, 'apply runs no code of a temporary object');
 
-		my ($session, $pid) = session_with('CREATE TEMP TABLE x ()', 'leaver');
-		command('DROP ROLE leaver');
-		ok(arrives(), 'rows do not wait for DROP ROLE');
-		is($g->sql('b', q{SELECT rolcanlogin FROM pg_roles WHERE rolname = 'leaver'}), 'f', 'the role cannot log in meanwhile');
-		like(remedy("PID $pid has"), qr/pg_terminate_backend\($pid\)/, 'health() names the session');
-		$session->quit;
-		ok($g->eventually('b', q{SELECT to_regrole('leaver') IS NULL}), 'the role is dropped when that has ended');
-
-		($session, $pid) = session_with('CREATE TEMP VIEW v AS SELECT b FROM t');
+		my ($session, $pid) = session_with('CREATE TEMP VIEW v AS SELECT b FROM t');
 		command('ALTER TABLE t DROP b');
 		remedy("PID $pid has");
 		retried(2);
