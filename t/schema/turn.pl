@@ -213,6 +213,12 @@ cases([qw(a b)], { schema => $schema },
 		$g->sql('b', 'SELECT replp2p.set_maintenance(true)');
 		ok($g->eventually('a', $tie_breaker, 'a'), 'a node in maintenance names the other one');
 		$g->sql('b', 'SELECT replp2p.set_maintenance(false)');
+		# a votes for a turn that b withdraws at its shutdown
+		my $session = begun($g, 'b', 'ALTER TABLE t ADD aborted int');
+		$g->node('b')->stop('fast');
+		$session->{run}->kill_kill;
+		$g->sql('a', q{COMMENT ON TABLE t IS 'b was stopped in its turn'});
+		$g->node('b')->start;
 		foreach my $mode (qw(fast smart))
 		{
 			$g->sync;

@@ -26,6 +26,7 @@ typedef struct RpSchemaState
 	bool is_open;          /* a transaction may enter the turn without waiting */
 	bool is_forced;        /* only transactions that force a turn may enter this one */
 	bool is_wanted;        /* a transaction of another member waits for the turn */
+	bool has_votes;        /* a living member still votes for this node */
 	uint64 admissions;     /* how often the waiting transactions were let in */
 	uint64 loaded_records; /* the value of `records` that facts.history includes */
 

@@ -247,7 +247,10 @@ node_hand_over(RpNode *node, bool has_clients)
 	return true;
 }
 
-/* Return whether gossip has yet to end this node's turn for schema changes, or to name an heir. */
+/*
+ * Return whether gossip has yet to end this node's turn for schema changes, or to name an heir. A
+ * turn without a commit is withdrawn instead, and only the votes show that others have heard that.
+ */
 static bool
 turn_is_awaited(RpNode *node)
 {
@@ -258,7 +261,8 @@ turn_is_awaited(RpNode *node)
 		until_us = rp_monotonic_us() + TURN_PATIENCE_US;
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	is_awaited = node->schema->is_voting &&
-				 (!node->schema->facts.retires || node->schema->turn.phase != P2P_TURN_IDLE);
+				 (!node->schema->facts.retires || node->schema->turn.phase != P2P_TURN_IDLE ||
+				  node->schema->has_votes);
 	LWLockRelease(&node->schema->lock);
 	if (is_awaited)
 		rp_worker_wake(node, RP_WORKER_GOSSIP);

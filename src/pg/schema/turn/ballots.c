@@ -258,7 +258,7 @@ ballots_take(RpSchemaState *state)
 {
 	bool is_urgent = state->nwaiting > 0;
 
-	state->is_wanted = false;
+	state->is_wanted = state->has_votes = false;
 	for (uint32 i = 0; i < facts.nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts.members[i];
@@ -270,6 +270,9 @@ ballots_take(RpSchemaState *state)
 		if (member->is_alive && !member->is_gone)
 		{
 			state->is_wanted |= ballot->waits_since != 0;
+			state->has_votes |= slots[i] != RP_SELF && ballot->vote.request != 0 &&
+								p2p_origin_equal(&ballot->vote.member, &facts.self) &&
+								p2p_turn_compare(&ballot->next, &state->ballot.next) == 0;
 			is_urgent |= ballot->asks;
 		}
 	}
