@@ -57,6 +57,24 @@ sub meanwhile_case
 	};
 }
 
+sub interrupted_case
+{
+	my ($name, $mode) = @_;
+
+	return "An interrupted DETACH is completed with $mode on $name" => sub {
+		my ($g) = @_;
+		my ($client, $writer) = begun($g, $DETACH);
+
+		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
+		$client->{handle}->finish;
+		$writer->quit;
+		like($g->sql_as($g->sql('a', 'SELECT user'), 'a', 'ALTER TABLE s.parent ADD w int'), qr/is being detached/,
+			'until then, its parent cannot be altered');
+		$g->sql($name, $DETACH =~ s/CONCURRENTLY/$mode/r);
+		ends_equal($g, 'b');
+	};
+}
+
 cases([qw(a b)], { schema => $SCHEMA },
 	(map { meanwhile_case($_) }
 		[ $CREATE, 'ALTER FUNCTION s.f RENAME TO g; ALTER SCHEMA s RENAME TO r' ],
@@ -117,19 +135,7 @@ cases([qw(a b)], { schema => $SCHEMA },
 		ends_equal($g, 'b');
 	},
 
-	'The parent of a partition cannot be altered until that is detached' => sub {
-		my ($g) = @_;
-		my ($client, $writer) = begun($g, $DETACH);
-
-		$g->sql('a', "SELECT pg_cancel_backend(pid) $WAITS");
-		$client->{handle}->finish;
-		$writer->quit;
-		like($g->sql_as($g->sql('a', 'SELECT user'), 'a', 'ALTER TABLE s.parent ADD w int'), qr/is being detached/, 'it is refused');
-		$g->sql('a', 'ALTER TABLE s.parent DETACH PARTITION s.t FINALIZE');
-		# the interrupted command has left this on its origin
-		$g->sql('a', 'ALTER TABLE s.t DROP CONSTRAINT IF EXISTS t_id_check');
-		ends_equal($g, 'b');
-	},
+	(map { interrupted_case(@$_) } [ a => 'FINALIZE' ], [ b => 'CONCURRENTLY' ]),
 
 	'A node joins by the origin of an index that is not complete' => sub {
 		my ($g) = @_;

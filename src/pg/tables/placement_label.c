@@ -66,11 +66,11 @@ rp_placement_of(Oid relation, RpPlacement *placement)
 List *
 rp_tables_listed(void)
 {
-	return rp_labeled_relations(RP_LABEL_PROVIDER);
+	return rp_labeled_objects(RP_LABEL_PROVIDER);
 }
 
 List *
-rp_labeled_relations(const char *provider)
+rp_labeled_objects(const char *provider)
 {
 	Relation labels = table_open(SecLabelRelationId, AccessShareLock);
 	List *tables = NIL;

@@ -50,8 +50,8 @@ bool rp_placement_read(const char *text, RpPlacement *placement);
 bool rp_placement_of(Oid relation, RpPlacement *placement);
 /* Return the OIDs of all tables that have a security label with a list of replicas. */
 List *rp_tables_listed(void);
-/* Return the OIDs of all relations that have a label of one of our providers. */
-List *rp_labeled_relations(const char *provider);
+/* Return the OIDs of all objects that have a label of one of our providers. */
+List *rp_labeled_objects(const char *provider);
 /*
  * Return whether a table is placed. It is if it has a list of replicas, or if it had one and this
  * node still has no replica.

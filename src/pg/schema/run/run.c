@@ -124,6 +124,9 @@ statement_process(const char *text, RawStmt *raw, bool builds_at_once)
 		query->utilityStmt = (Node *) rp_dropped_roles_disable((DropRoleStmt *) query->utilityStmt);
 	if (IsA(query->utilityStmt, CreateFunctionStmt))
 		query->utilityStmt = copyObject(query->utilityStmt); /* the command may run again */
+	if (IsA(query->utilityStmt, AlterTableStmt))
+		query->utilityStmt =
+			(Node *) rp_abandoned_detach_resume((AlterTableStmt *) query->utilityStmt);
 	settings = rp_role_setting_split(query->utilityStmt);
 	if (IsA(query->utilityStmt, IndexStmt))
 	{
@@ -184,6 +187,8 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 		rp_roles_guard(raw->stmt);
 		to_build = statement_process(text, raw, builds_at_once);
 		rp_roles_follow(raw->stmt);
+		if (IsA(raw->stmt, AlterTableStmt))
+			rp_abandoned_checks_drop();
 		if (is_script)
 			rp_role_finish();
 	}

@@ -13,7 +13,6 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
-#include "catalog/dependency.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_constraint.h"
@@ -32,9 +31,9 @@
 #include "schema/send/concurrently.h"
 
 static const PartitionCmd *detach_of(const Node *statement);
+static bool is_check(Oid constraint);
 static char *present_text(const RpOutgoing *command);
 static char *index_text(const RpOutgoing *command);
-static void detached_check_drop(const RpOutgoing *command);
 
 bool
 rp_runs_concurrently(const Node *statement)
@@ -76,8 +75,18 @@ rp_concurrently_commits(RpOutgoing *command)
 {
 	const ListCell *cell;
 
-	if (!OidIsValid(command->schema) || OidIsValid(command->index))
+	if (!OidIsValid(command->schema) || command->has_marked)
 		return;
+	command->has_marked = true;
+	CommandCounterIncrement();
+	foreach(cell, command->touched.objects)
+	{
+		const ObjectAddress *object = lfirst(cell);
+
+		if (OidIsValid(command->partition) && object->classId == ConstraintRelationId &&
+			is_check(object->objectId))
+			rp_abandoned_check_mark(object->objectId);
+	}
 	foreach(cell, command->touched.created)
 	{
 		const ObjectAddress *object = lfirst(cell);
@@ -90,13 +99,19 @@ rp_concurrently_commits(RpOutgoing *command)
 		rp_abandoned_mark(command->index, true);
 }
 
+static bool
+is_check(Oid constraint)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(CONSTROID, ObjectIdGetDatum(constraint));
+
+	return tuple != NULL && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
+}
+
 void
 rp_concurrently_end(RpOutgoing *command)
 {
 	if (OidIsValid(command->index))
 		rp_abandoned_mark(command->index, false);
-	if (detach_of(command->statement) != NULL)
-		detached_check_drop(command);
 	command->has_locked = false;
 	if (!OidIsValid(command->schema))
 		return;
@@ -152,29 +167,4 @@ index_text(const RpOutgoing *command)
 	definition = pg_get_indexdef_string(command->index);
 	name = strstr(definition, "INDEX ") + strlen("INDEX ");
 	return psprintf("%.*sCONCURRENTLY %s", (int) (name - definition), definition, name);
-}
-
-/*
- * DETACH PARTITION CONCURRENTLY leaves a CHECK constraint on the former partition. The other nodes
- * detach it in the ordinary way, and have none. So drop it here.
- */
-static void
-detached_check_drop(const RpOutgoing *command)
-{
-	const ListCell *cell;
-
-	foreach(cell, command->touched.objects)
-	{
-		const ObjectAddress *object = lfirst(cell);
-		HeapTuple tuple = object->classId == ConstraintRelationId
-							  ? SearchSysCache1(CONSTROID, ObjectIdGetDatum(object->objectId))
-							  : NULL;
-		bool is_check =
-			tuple != NULL && ((Form_pg_constraint) GETSTRUCT(tuple))->contype == CONSTRAINT_CHECK;
-
-		if (tuple != NULL)
-			ReleaseSysCache(tuple);
-		if (is_check)
-			performDeletion(object, DROP_RESTRICT, PERFORM_DELETION_INTERNAL);
-	}
 }

@@ -43,7 +43,8 @@ typedef struct RpOutgoing
 	Oid schema;    /* of its relation; InvalidOid: it does not keep the turn */
 	Oid partition; /* that it detaches */
 	uint64 schema_changes;
-	Oid index; /* that it has created and committed */
+	Oid index;       /* that it has created and committed */
+	bool has_marked; /* what its first commit leaves, for abandoned.c */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
 	RpPower power;    /* the command can take it away */

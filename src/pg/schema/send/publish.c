@@ -60,6 +60,7 @@
 #include "query/catalog.h"
 #include "query/sql_command.h"
 #include "rights/calls.h"
+#include "schema/abandoned.h"
 #include "schema/bindings.h"
 #include "schema/circumstances.h"
 #include "schema/command.h"
@@ -569,6 +570,8 @@ command_send(RpOutgoing *command)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
 	is_void = rp_effect_is_none(&command->effect, command->statement, touched);
+	if (IsA(command->statement, AlterTableStmt) && command->has_locked)
+		rp_abandoned_checks_drop();
 	if (has_committed)
 		rp_concurrently_end(command);
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
