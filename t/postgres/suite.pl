@@ -110,7 +110,7 @@ sub failures_skip
 		my %failing = map { split /\|/, $_, 2 } split /\n/, $g->sql($name, <<'SQL');
 SELECT id, left(regexp_replace(concat(error, ': ', command), '\s+', ' ', 'g'), 300) FROM (
 	SELECT id, error_message, coalesce(remote_row ->> 'command', operation || ' ' || relation) FROM replp2p.failed_changes
-	UNION ALL SELECT id, error, command FROM replp2p.schema_changes WHERE state IN ('failed', 'waiting') AND error IS NOT NULL
+	UNION ALL SELECT id, error, command FROM replp2p.schema_changes WHERE state = 'waiting' AND error IS NOT NULL
 ) f (id, error, command);
 SQL
 		foreach my $id (grep { time - ($failing_since{$_} //= time) > $patience } keys %failing)
