@@ -45,6 +45,7 @@ is($g->sql('b', 'SELECT count(*) FROM emptied'), 0, 'and to a TRUNCATE');
 
 $g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE rewritten ALTER v TYPE bigint;' . filler(200) . 'UPDATE rewritten SET v = 1');
 $g->sql('b', 'UPDATE rewritten SET v = 2');
+$g->turn_is_free('a');	# its end would split a later group
 drain($g, 'b', 'a');
 is($g->sql('b', 'SELECT v FROM rewritten'), 2, 'a row keeps its version when its table is rewritten');
 
