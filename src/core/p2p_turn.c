@@ -60,8 +60,7 @@ static bool wants_end(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool voters_are_outdated(const P2pTurnFacts *facts);
 static bool heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts);
 static const P2pOrigin *heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
-static bool vote_is_free(const P2pTurn *turn, const P2pTurnFacts *facts,
-						 const P2pTurnNumber *number);
+static bool vote_is_free(const P2pTurn *turn, const P2pTurnNumber *number);
 static bool has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool has_vote_of(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin);
 static void votes_give(P2pTurn *turn, const P2pTurnFacts *facts);
@@ -163,7 +162,10 @@ peer_find(const P2pTurn *turn, const P2pOrigin *origin)
 	return -1;
 }
 
-/* Remove the released members from the record. */
+/*
+ * Remove the released members from the record, and the former ones once that is settled. Their cuts
+ * are final, so they must not bind the vote again while a later eviction or join is unsettled.
+ */
 static void
 peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
 {
@@ -171,8 +173,12 @@ peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
 
 	for (uint32_t i = record->npeers; i > 0; i--)
 	{
-		if (member_find(facts, &record->peers[i - 1].origin) == NULL)
-			record->peers[i - 1] = record->peers[--record->npeers];
+		const P2pTurnMember *member = member_find(facts, &record->peers[i - 1].origin);
+
+		if (member != NULL && !(member->is_gone && facts->is_settled))
+			continue;
+		record->peers[i - 1] = record->peers[--record->npeers];
+		turn->is_dirty = true;
 	}
 }
 
@@ -213,6 +219,7 @@ p2p_turn_step(P2pTurn *turn, const P2pTurnFacts *facts)
 {
 	P2pTurnPhase next;
 
+	peers_forget(turn, facts);
 	/* at most to IDLE, and from there to the end of a new turn */
 	for (int i = 0; i <= P2P_TURN_ENDING + 1 && (next = phase_next(turn, facts)) != turn->phase;
 		 i++)
@@ -278,7 +285,7 @@ should_ask(const P2pTurn *turn, const P2pTurnFacts *facts)
 	if (is_open(history) && (is_present(facts, &history->user) || !facts->is_settled))
 		return false;
 	return (facts->waits_since != 0 || wants_end(turn, facts)) && !is_preceded(turn, facts) &&
-		   vote_is_free(turn, facts, &next);
+		   vote_is_free(turn, &next);
 }
 
 /*
@@ -365,15 +372,13 @@ heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
 
 /* Return whether no other member has this node's vote for a turn, or may have used it. */
 static bool
-vote_is_free(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pTurnNumber *number)
+vote_is_free(const P2pTurn *turn, const P2pTurnNumber *number)
 {
 	for (uint32_t i = 0; i < turn->record.npeers; i++)
 	{
 		const P2pTurnPeer *peer = &turn->record.peers[i];
 		int order = p2p_turn_compare(&peer->next, number);
 
-		if (!is_present(facts, &peer->origin) && facts->is_settled)
-			continue;
 		if (order > 0 || (order == 0 && peer->has_our_vote))
 			return false;
 	}
@@ -416,7 +421,7 @@ votes_give(P2pTurn *turn, const P2pTurnFacts *facts)
 		int order = p2p_turn_compare(&peer->next, &next);
 
 		if (!peer->asks || !is_alive(facts, &peer->origin) || order < 0 ||
-			(order == 0 && asks(turn, facts)) || !vote_is_free(turn, facts, &peer->next))
+			(order == 0 && asks(turn, facts)) || !vote_is_free(turn, &peer->next))
 			continue;
 		peer->has_our_vote = true;
 		turn->is_dirty = true;
