@@ -70,6 +70,7 @@ cases([],
 		ok($g->eventually('b', q{SELECT count(*) > 0 FROM replp2p.schema_changes c WHERE c::text ~ 'is a superuser here'}),
 			'apply gives it no function either');
 
+		$g->eventually('a', 'SELECT bool_or(connected) FROM replp2p.stat_links') or die;
 		like(eval { $g->sql('a', q{ALTER ROLE ops LOGIN PASSWORD 'known'}) } // $@, qr/node "b" has an unrelated role "ops"/,
 			'nor a password');
 	},

@@ -59,6 +59,7 @@ cases([qw(a b)], { schema => $schema },
 		elsewhere($g, $_, 'CREATE ROLE twin; CREATE ROLE dba SUPERUSER') foreach qw(a b);
 		elsewhere($g, 'a', 'CREATE ROLE mine; CREATE ROLE boss; CREATE ROLE child IN ROLE twin');
 		elsewhere($g, 'b', 'CREATE ROLE theirs; CREATE ROLE boss SUPERUSER');
+		$g->eventually('a', 'SELECT connected FROM replp2p.stat_links') or die;
 		# as if b had had the role before it joined
 		elsewhere($g, 'b', 'ALTER ROLE staff IN DATABASE postgres RESET replp2p.adopted');
 		like(error_of($g, 'a', $_), qr/node "b" has an unrelated role "staff"/, $_) foreach 'ALTER ROLE staff LOGIN', 'DROP ROLE staff';

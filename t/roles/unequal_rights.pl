@@ -40,7 +40,8 @@ cases([],
 		$g->sql('b', 'CREATE ROLE boss SUPERUSER');
 		$g->sql('a', 'CREATE ROLE mallory LOGIN; CREATE ROLE eve LOGIN; CREATE ROLE boss; CREATE ROLE ops; CREATE ROLE ops2');
 		$g->join('b', 'a');
-		$g->sql('b', 'SET replp2p.replicate_roles = off; GRANT boss TO ops, ops2');
+		$g->sql('b', 'SET replp2p.replicate_roles = off; GRANT boss TO ops, ops2;
+			ALTER ROLE boss IN DATABASE postgres SET replp2p.adopted = on');
 
 		foreach my $case ([ 'mallory', 'ALTER GROUP ops ADD USER mallory' ], [ 'eve', 'ALTER GROUP boss ADD USER eve' ],
 			[ 'trudy', 'GRANT ops2 TO trudy' ])
