@@ -36,7 +36,7 @@ FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUIL
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -92,6 +92,9 @@ $(BUILD)/keyless: keyless/keyless.c $(MODEL) $(BUILD)/core/p2p_bag.o | $(FOLDERS
 $(BUILD)/added: added/added.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/closure: closure/closure.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
@@ -134,7 +137,7 @@ OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
@@ -144,6 +147,7 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/fetch
 	@$(BUILD)/keyless
 	@$(BUILD)/added
+	@$(BUILD)/closure
 	@$(BUILD)/release
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
@@ -151,7 +155,7 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
@@ -161,6 +165,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/fetch plants
 	@$(BUILD)/keyless plants
 	@$(BUILD)/added plants
+	@$(BUILD)/closure plants
 	@$(BUILD)/release plants
 	@$(BUILD)/exhaustive plants
 
