@@ -102,6 +102,14 @@ p2p_body_put_insert(P2pWriter *w, uint32_t relno)
 	p2p_put_varint(w, relno);
 }
 
+/* Write the start of a LOAD item; its tuple follows. */
+void
+p2p_body_put_load(P2pWriter *w, uint32_t relno)
+{
+	p2p_put_u8(w, P2P_LOAD_BYTE);
+	p2p_put_varint(w, relno);
+}
+
 /*
  * Write the start of a VALUES item, which sets columns of a row without changing the row's version.
  * The caller writes the tuple next.
@@ -412,6 +420,9 @@ get_truncate(P2pBodyReader *r, P2pItem *item)
 static P2pStatus
 get_item(P2pBodyReader *r, uint8_t tag, P2pItem *item)
 {
+	item->is_loaded = tag == P2P_LOAD_BYTE;
+	if (item->is_loaded)
+		tag = P2P_TAG_INSERT;
 	switch (tag)
 	{
 		case P2P_TAG_RELATION:

@@ -11,6 +11,7 @@
  *	             the components of deps that differ from the previous
  *	             transaction's (the header's deps for the first of the body)
  *	INSERT   'I' varint relno, tuple
+ *	LOAD     'L' varint relno, tuple: an INSERT of a row that a schema change has computed
  *	UPDATE   'U' varint relno, u8 has_old, [old tuple], tuple
  *	DELETE   'D' varint relno, tuple
  *	VALUES   'V' varint relno, tuple: the key of a row, and new values that do not change the
@@ -47,6 +48,9 @@ typedef enum P2pTag
 	P2P_TAG_COMMIT = 'C'
 } P2pTag;
 
+/* The tag of LOAD. A reader returns it as P2P_TAG_INSERT, and sets P2pItem.is_loaded. */
+#define P2P_LOAD_BYTE 'L'
+
 /* The first byte of a column value in a tuple. Only binary and text values have data. */
 typedef enum P2pValueKind
 {
@@ -63,6 +67,7 @@ typedef enum P2pValueKind
 /* Flags of a TRUNCATE item. */
 #define P2P_TRUNCATE_CASCADE 0x01
 #define P2P_TRUNCATE_RESTART_SEQS 0x02
+#define P2P_TRUNCATE_RELOAD 0x04 /* it belongs to a schema change, and LOAD items follow */
 
 /* One column value of a tuple in the body of a batch. */
 typedef struct P2pValue
@@ -120,6 +125,7 @@ void p2p_body_put_begin(P2pWriter *w, const P2pBegin *begin, const P2pVector *pr
 						const P2pVector *deps);
 
 void p2p_body_put_insert(P2pWriter *w, uint32_t relno);
+void p2p_body_put_load(P2pWriter *w, uint32_t relno);
 void p2p_body_put_update(P2pWriter *w, uint32_t relno, bool has_old);
 void p2p_body_put_delete(P2pWriter *w, uint32_t relno);
 void p2p_body_put_values(P2pWriter *w, uint32_t relno);
@@ -165,6 +171,7 @@ typedef struct P2pItem
 	uint32_t relno;       /* INSERT, UPDATE, DELETE, VALUES */
 	uint32_t ncolumns;
 	bool has_old; /* are reader->old_values valid? Always true for DELETE */
+	bool is_loaded; /* it was a LOAD, so it fires no trigger */
 	uint8_t truncate_flags;
 	uint32_t nrelnos; /* TRUNCATE: number of entries in reader->relnos */
 } P2pItem;

@@ -11,6 +11,7 @@
  */
 #include "postgres.h"
 
+#include "capture/value_sender.h"
 #include "guard/reads.h"
 #include "link/libpq_server.h" /* before PostgreSQL's auth.h */
 
@@ -57,6 +58,8 @@
 #include "query/partition_bound.h"
 #include "query/pinned_name.h"
 #include "rights/calls.h"
+#include "schema/closure/confirm.h"
+#include "schema/closure/drain.h"
 #include "schema/run/script_settings.h"
 #include "schema/send/early_commands.h"
 #include "schema/send/publish.h"
@@ -310,6 +313,7 @@ executor_start(QueryDesc *query, int eflags)
 {
 	/* first, because the lease of a leader can end while it sleeps */
 	rp_delay_statement(query, eflags);
+	rp_drain_before_query(query);
 	rp_leader_statement();
 	rp_leader_guard_plan(query->plannedstmt);
 	rp_catalog_upkeep_note(NULL);
@@ -493,6 +497,7 @@ xact_event(XactEvent event, void *arg)
 	{
 		rp_on_commit_run();
 		rp_raises_send(); /* it writes, so it precedes the checks, too */
+		rp_drain_before_commit();
 	}
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
@@ -507,6 +512,8 @@ xact_event(XactEvent event, void *arg)
 	/* from here on, a change of the node's duty waits for this transaction */
 	rp_leader_xact_event(event);
 	rp_write_guard_xact_event(event);
+	rp_closures_xact_event(event);
+	rp_drain_xact_event(event);
 	rp_sequences_xact_event(event);
 	rp_delay_xact_event(event);
 	/* these two count a schema change before the third leaves the turn */
@@ -525,6 +532,7 @@ xact_event(XactEvent event, void *arg)
 static void
 subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent, void *arg)
 {
+	rp_drain_subxact_event(event, self);
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
 	rp_identity_marks_subxact_event(event);
@@ -591,4 +599,5 @@ rp_hooks_install(void)
 	INSTALL(shmem_startup_hook, shmem_startup, previous.shmem_startup, NULL);
 	RegisterXactCallback(xact_event, NULL);
 	RegisterSubXactCallback(subxact_event, NULL);
+	rp_sent_row_check = rp_stored_row_check;
 }

@@ -21,6 +21,7 @@
 #include "membership/clones.h"
 #include "node/acks.h"
 #include "node/apply_status.h"
+#include "node/closure_state.h"
 #include "node/conflict_counts.h"
 #include "node/contacts.h"
 #include "node/copying.h"
@@ -56,6 +57,7 @@ typedef struct NodeSubjects
 	RpLeadership leadership;
 	RpCopyings copying;
 	RpSchemaState schema;
+	RpClosureState closure;
 	RpJoinProgress join;
 	RpHealth health;
 	RpRepair repair;
@@ -148,6 +150,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	node->leadership = &subjects->leadership;
 	node->copying = &subjects->copying;
 	node->schema = &subjects->schema;
+	node->closure = &subjects->closure;
 	node->join = &subjects->join;
 	node->health = &subjects->health;
 	node->repair = &subjects->repair;
@@ -165,6 +168,7 @@ node_init(RpNode *node, NodeSubjects *subjects)
 	ConditionVariableInit(&node->leadership->stored_cv);
 	ConditionVariableInit(&node->leadership->chosen_cv);
 	ConditionVariableInit(&node->schema->changed_cv);
+	ConditionVariableInit(&node->closure->changed_cv);
 	ConditionVariableInit(&node->repair->job.ended_cv);
 	ConditionVariableInit(&node->placement->filled_cv);
 	ConditionVariableInit(&node->placement->job.ended_cv);
@@ -206,6 +210,7 @@ node_reset(RpNode *node)
 	RESET(node->verifications, lock, entries);
 	RESET(node->placement, job.lock, job.dboid);
 	RESET(node->refusals, lock, entries);
+	memset(&node->closure->phase, 0, sizeof(RpClosureState) - offsetof(RpClosureState, phase));
 	memset(node->hurry, 0, sizeof(*node->hurry));
 	memset(node->stats, 0, sizeof(*node->stats));
 	memset(node->clones, 0, sizeof(*node->clones));

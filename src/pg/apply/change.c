@@ -41,6 +41,7 @@
 #include "rows/row.h"
 #include "rows/row_decode.h"
 #include "rows/triggers.h"
+#include "schema/closure/confirm.h"
 #include "schema/late_rows/translate.h"
 #include "schema/run/receive.h"
 #include "schema/turn/history.h"
@@ -64,7 +65,7 @@ static inline bool
 is_published(const RpRelationMap *map)
 {
 	return map->is_membership || map->is_handler_change || map->is_schema_change || map->is_turn ||
-		   map->is_mark;
+		   map->is_mark || map->is_closure;
 }
 
 void
@@ -119,6 +120,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 
 	if (map->is_mark)
 		rp_mark_receive(open->incoming);
+	if (map->is_closure)
+		rp_closure_receive(txn->node, txn->slot_version.slot, open->incoming);
 	if (map->is_turn)
 		rp_turns_received();
 	if (map->is_membership)
@@ -135,6 +138,18 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		published_carry_out(txn, published, map->is_schema_change);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(txn->change_context);
+}
+
+void
+rp_apply_load_row(RpApplyTransaction *txn, RpRelationMap *map, const P2pValue *values)
+{
+	RpOpenRelation *open = rp_apply_relation_of(txn, map);
+	bool has_triggers = open->has_triggers;
+
+	rp_apply_insert_only(map);
+	open->has_triggers = false; /* none has fired on the origin either */
+	rp_apply_change(txn, map, P2P_TAG_INSERT, NULL, values);
+	open->has_triggers = has_triggers;
 }
 
 static void
@@ -228,7 +243,7 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 {
 	RpRelationMap *map = open->map;
 
-	if ((old_values == NULL && new_values == NULL) || map->is_mark)
+	if ((old_values == NULL && new_values == NULL) || map->is_mark || map->is_closure)
 		return;
 	open->old_values = old_values;
 	if (tag == P2P_TAG_VALUES)

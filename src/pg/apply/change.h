@@ -32,5 +32,7 @@ void rp_apply_insert_only(const RpRelationMap *map);
  * (run.h), and fire the pending triggers.
  */
 void rp_apply_close_relations(RpApplyTransaction *txn);
+/* Like rp_apply_change(), for a row of a reloaded table. */
+void rp_apply_load_row(RpApplyTransaction *txn, RpRelationMap *map, const P2pValue *values);
 
 #endif /* RP_APPLY_CHANGE_H */

@@ -345,6 +345,8 @@ items_apply(RpCommit *commit)
 			rp_apply_truncate(txn, item.truncated, item.truncate_flags);
 		else if (item.map == NULL)
 			txn->changes++; /* its table was dropped (schema/late_rows/translate.c) */
+		else if (item.is_loaded)
+			rp_apply_load_row(txn, item.map, item.new_values);
 		else
 			rp_apply_change(txn, item.map, item.tag, item.old_values, item.new_values);
 		if (commit->seq == commit->origin->suspect_seq)

@@ -555,6 +555,7 @@ rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *out)
 		}
 		return true;
 	}
+	out->is_loaded = item->is_loaded;
 	out->map = stream_map(stream, item->relno, RowExclusiveLock, may_wait);
 	if (item->has_old)
 		out->old_values = stream->body.old_values;

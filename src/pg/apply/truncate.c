@@ -14,6 +14,9 @@
  * triggers of a TRUNCATE as one role. So the tables of each owner are then truncated separately. If
  * a foreign key prevents that, the rows are deleted.
  *
+ * The TRUNCATE of a reload has seen all rows, fires no trigger, and ignores foreign keys. Its command
+ * has emptied the table already, unless an operator has run that by hand.
+ *
  * Called by commit.c.
  */
 #include "postgres.h"
@@ -40,12 +43,14 @@
 #include "rows/row.h"
 #include "rows/triggers.h"
 #include "server/compat_tables.h"
+#include "server/table_files.h"
 #include "support/replica_trigger.h"
 #include "versions/key_index.h"
 #include "versions/row_version.h"
 #include "versions/step.h"
 #include "wal/barrier.h"
 
+static void table_empty(const RpRelationMap *map);
 static bool referencing_add(List **rels);
 static bool tables_truncate(List *rels, bool restart_sequences);
 static bool all_is_past(RpApplyTransaction *txn);
@@ -56,6 +61,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 {
 	List *rels = NIL;
 	ListCell *cell;
+	bool is_reload = (flags & P2P_TRUNCATE_RELOAD) != 0;
 	bool truncates;
 
 	rp_apply_alone(txn);
@@ -66,11 +72,13 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		RpRelationMap *map = lfirst(cell);
 
 		rp_apply_insert_only(map);
+		if (is_reload)
+			table_empty(map);
 		rels = lappend(rels, table_open(map->relid, NoLock));
 	}
 	rp_barrier(txn->node, 0); /* now all local changes of these locked tables have versions */
-	truncates = all_is_past(txn) && referencing_add(&rels) &&
-				tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0);
+	truncates = is_reload || (all_is_past(txn) && referencing_add(&rels) &&
+				tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0));
 	foreach(cell, maps)
 	{
 		RpOpenRelation *open = rp_apply_relation_of(txn, lfirst(cell));
@@ -96,6 +104,16 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 		table_close(lfirst(cell), NoLock);
 	txn->changes++;
 	CommandCounterIncrement();
+}
+
+static void
+table_empty(const RpRelationMap *map)
+{
+	RpOwner before;
+
+	rp_owner_begin(map->role, &before);
+	rp_table_files_renew(map->relid);
+	rp_owner_end(&before);
 }
 
 static List *

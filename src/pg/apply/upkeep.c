@@ -3,8 +3,8 @@
  *	  The periodic work of the apply worker, done between transactions.
  *
  *	  settle	 check whether a change of conflict handlers is settled
- *	  schema	 start the builds of indexes and views, restore relaxed constraints, and forget
- *				 old commands
+ *	  schema	 start the builds of indexes and views, confirm closed tables, restore relaxed
+ *				 constraints, and forget old commands
  *	  dropped	 delete the rows of our catalog tables that name dropped objects
  *	  forget	 drop what is stable from the indexes in memory, and prune the conflict history
  *	  workers	 end the parallel workers that are idle
@@ -36,6 +36,7 @@
 #include "membership/origins.h"
 #include "membership/release.h"
 #include "node/progress.h"
+#include "schema/closure/confirm.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/translate.h"
 #include "schema/run/pending.h"
@@ -102,9 +103,12 @@ schema_upkeep(RpNode *node)
 	int64 translate_us =
 		rp_translate_upkeep(!rp_column_values_are_owed() && !rp_handlers_unsettled(node));
 	int64 due_us = rp_pending_upkeep(node);
+	int64 closures_us = rp_closures_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);
 	rp_commands_upkeep(node);
+	if (closures_us != 0)
+		rp_apply_wake_by(closures_us);
 	if (translate_us != 0)
 		rp_apply_wake_by(translate_us);
 	if (due_us != 0)

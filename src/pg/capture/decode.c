@@ -28,6 +28,7 @@
  *	  DELETE    the old key
  *	  VALUES    the key and one column, from an insert into replp2p.sent_values
  *				(capture/value_sender.c)
+ *	  LOAD		a whole row, likewise. A TRUNCATE precedes the first one
  *
  * If the table has no key, updates and deletes contain the whole old row (guard/keyless.c).
  * They also contain it if this node has no replica of the table (apply/key.c).
@@ -106,6 +107,7 @@ typedef struct Row
 	bool *missing;          /* TOAST values that could not be read; NULL: there are none */
 	bool only_old;          /* an old row: only key and counters are sent */
 	AttrNumber only_column; /* only the key and this column are sent; 0: all */
+	bool is_loaded; /* it is part of a reload */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -286,7 +288,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 	if (entry->is_sent_values && change->action == REORDER_BUFFER_CHANGE_INSERT)
 		put_sent_values(capture, RelationGetDescr(relation), change);
 	else if (entry->replicated &&
-			 (!entry->is_sent_marks || change->action == REORDER_BUFFER_CHANGE_INSERT))
+			 (!entry->keeps_no_rows || change->action == REORDER_BUFFER_CHANGE_INSERT))
 	{
 		switch (change->action)
 		{
@@ -540,6 +542,17 @@ old_row_miss(RpCapture *capture, RpDecodeRelation *entry)
 	entry->lacked_old_row = true;
 }
 
+/* Write the TRUNCATE with which a reload begins. */
+static void
+put_reload(RpCapture *capture, RpDecodeRelation *entry)
+{
+	change_begin(capture);
+	relation_describe(capture, entry);
+	rp_body_reserve(capture, ITEM_OVERHEAD);
+	p2p_body_put_truncate(&capture->out->writer, P2P_TRUNCATE_RELOAD, &entry->relno, 1);
+	change_end(capture, 1);
+}
+
 /* Write the values that a row of replp2p.sent_values has for another table. */
 static void
 put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
@@ -549,6 +562,7 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	Oid relid = DatumGetObjectId(rp_tuple_column(sent, RP_ANUM_SENT_RELATION, desc, &isnull));
 	int column = DatumGetInt32(rp_tuple_column(sent, RP_ANUM_SENT_COLUMN, desc, &isnull));
 	ArrayType *array = DatumGetArrayTypeP(rp_tuple_column(sent, RP_ANUM_SENT_ROWS, desc, &isnull));
+	int64 chunk = DatumGetInt64(rp_tuple_column(sent, RP_ANUM_SENT_CHUNK, desc, &isnull));
 	Relation table = RelationIdGetRelation(relid);
 	RpDecodeRelation *entry;
 	Datum *tuples;
@@ -558,15 +572,17 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 		return;
 	capture->repeatable = false;
 	entry = rp_decode_relation(table);
+	if (column == RP_WHOLE_ROWS && chunk == 0 && entry->replicated)
+		put_reload(capture, entry);
 	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
 	for (int i = 0; i < n && entry->replicated; i++)
 	{
-		Row row = {entry->new_values, entry->new_nulls, NULL, false, column};
+		Row row = {entry->new_values, entry->new_nulls, NULL, false, column, column == RP_WHOLE_ROWS};
 		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])}; /* aligned */
 
 		tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);
 		heap_deform_tuple(&tuple, RelationGetDescr(table), row.values, row.nulls);
-		item_put(capture, entry, P2P_TAG_VALUES, NULL, &row);
+		item_put(capture, entry, row.is_loaded ? P2P_TAG_INSERT : P2P_TAG_VALUES, NULL, &row);
 	}
 	RelationClose(table);
 }
@@ -585,7 +601,9 @@ item_put(RpCapture *capture, RpDecodeRelation *entry, P2pTag tag, const Row *old
 	PG_TRY();
 	{
 		rp_body_reserve(capture, ITEM_OVERHEAD);
-		if (tag == P2P_TAG_INSERT)
+		if (tag == P2P_TAG_INSERT && new_row->is_loaded)
+			p2p_body_put_load(writer, entry->relno);
+		else if (tag == P2P_TAG_INSERT)
 			p2p_body_put_insert(writer, entry->relno);
 		else if (tag == P2P_TAG_UPDATE)
 			p2p_body_put_update(writer, entry->relno, old_row != NULL);

@@ -7,7 +7,9 @@
  * the value. They are deleted there at once. Capture finds them in the WAL, at their place in the
  * transaction. A message in the WAL would not do, because every user can write one.
  *
- * Called by schema/send/publish.c and apply/column_values.c.
+ * The rows of a reloaded table take the same way, because decoding does not see a rewrite.
+ *
+ * Called by schema/send/outgoing.c and apply/column_values.c.
  */
 #include "postgres.h"
 
@@ -38,7 +40,10 @@ struct RpValueSender
 	MemoryContext chunk; /* of the next two */
 	ArrayBuildState *tuples;
 	Size bytes;
+	int64 nchunks; /* sent so far */
 };
+
+void (*rp_sent_row_check)(Relation rel, TupleTableSlot *row) = NULL;
 
 static void chunk_send(RpValueSender *sender);
 
@@ -49,10 +54,11 @@ rp_value_sender_begin(Relation rel, AttrNumber column)
 
 	sender->rel = rel;
 	sender->column = column;
-	sender->sent = bms_add_member(rp_relation_key(rel), column);
+	sender->sent = column == RP_WHOLE_ROWS ? bms_add_range(NULL, 1, RelationGetNumberOfAttributes(rel)) : bms_add_member(rp_relation_key(rel), column);
 	sender->nulls = palloc_array(bool, RelationGetNumberOfAttributes(rel));
 	sender->chunk =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p sent values", ALLOCSET_DEFAULT_SIZES);
+	sender->tuples = initArrayResult(BYTEAOID, sender->chunk, false);
 	return sender;
 }
 
@@ -64,8 +70,10 @@ rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row)
 	Datum tuple;
 
 	slot_getallattrs(row);
+	if (sender->column == RP_WHOLE_ROWS)
+		rp_sent_row_check(sender->rel, row);
 	for (int a = 0; a < desc->natts; a++)
-		sender->nulls[a] = row->tts_isnull[a] || !bms_is_member(a + 1, sender->sent);
+		sender->nulls[a] = row->tts_isnull[a] || TupleDescAttr(desc, a)->attisdropped || !bms_is_member(a + 1, sender->sent);
 	/* this has the TOAST values in it, and begins with its length like a bytea */
 	tuple = heap_copy_tuple_as_datum(heap_form_tuple(desc, row->tts_values, sender->nulls), desc);
 	sender->tuples = accumArrayResult(sender->tuples, tuple, false, BYTEAOID, sender->chunk);
@@ -78,7 +86,7 @@ rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row)
 void
 rp_value_sender_end(RpValueSender *sender)
 {
-	if (sender->tuples != NULL)
+	if (sender->bytes > 0 || sender->column == RP_WHOLE_ROWS)
 		chunk_send(sender);
 	MemoryContextDelete(sender->chunk);
 }
@@ -109,15 +117,15 @@ chunk_send(RpValueSender *sender)
 {
 	MemoryContext old = MemoryContextSwitchTo(sender->chunk);
 	RpArg args[] = {rp_arg_oid(RelationGetRelid(sender->rel)),
-					rp_arg_int4(sender->column),
+					rp_arg_int8(sender->nchunks++), rp_arg_int4(sender->column),
 					{BYTEAARRAYOID, makeArrayResult(sender->tuples, sender->chunk), false}};
 
-	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_VALUES " VALUES ($1, $2, $3)",
+	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_VALUES " VALUES ($1, $3, $4, $2)",
 							  SPI_OK_INSERT, args, lengthof(args));
-	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_VALUES " WHERE relation = $1",
-							  SPI_OK_DELETE, args, 1);
+	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_VALUES " WHERE relation = $1 AND chunk = $2",
+							  SPI_OK_DELETE, args, 2);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sender->chunk);
-	sender->tuples = NULL;
+	sender->tuples = initArrayResult(BYTEAOID, sender->chunk, false);
 	sender->bytes = 0;
 }

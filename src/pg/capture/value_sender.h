@@ -18,6 +18,13 @@
 #define RP_ANUM_SENT_RELATION 1
 #define RP_ANUM_SENT_COLUMN 2
 #define RP_ANUM_SENT_ROWS 3
+#define RP_ANUM_SENT_CHUNK 4
+
+/* In place of a column: the rows replace all that other nodes have. The table needs no key. */
+#define RP_WHOLE_ROWS 0
+
+/* Raises an ERROR if other nodes could not get a whole row. hooks.c sets it to that of guard/. */
+extern void (*rp_sent_row_check)(Relation rel, TupleTableSlot *row);
 
 /* Collects the values of one column, to send them to the other nodes without updating the rows. */
 typedef struct RpValueSender RpValueSender;

@@ -59,6 +59,8 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "schema/closure/drain.h"
+#include "schema/closure/gate.h"
 #include "schema/turn/ballots.h"
 #include "sequences/divide.h"
 #include "sequences/numbers.h"
@@ -258,6 +260,7 @@ gossip_exchange_messages(Gossip *gossip)
 	int64 due_us;
 	int64 left_us;
 	const char *evicted_by;
+	int64 gate_due_us;
 
 	if (gossip->life == NULL)
 		gossip_prepare(gossip);
@@ -269,6 +272,8 @@ gossip_exchange_messages(Gossip *gossip)
 	if (gossip_absorb_states(gossip, &changed))
 		rp_majority_update(gossip->node);
 	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
+	gate_due_us = rp_closure_gate_watch(gossip->node);
+	rp_drain_step(gossip->node); /* first, because a shutdown waits for the end of the turn */
 	has_new_ballot = rp_ballots_step(gossip->node, changed || is_tick);
 	if (is_tick)
 	{
@@ -286,6 +291,7 @@ gossip_exchange_messages(Gossip *gossip)
 	rp_pull_prepare(gossip->pull);
 
 	due_us = Min(gossip->tick_due_us, rp_ballots_due_us());
+	due_us = Min(due_us, gate_due_us);
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
 	left_us = due_us - rp_monotonic_us();

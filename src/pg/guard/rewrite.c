@@ -33,7 +33,6 @@
 #include "node/worker.h"
 #include "placement/shell.h"
 #include "query/catalog.h"
-#include "schema/late_rows/rewrite.h"
 #include "schema/send/publish.h"
 #include "server/compat_statements.h"
 #include "support/settings.h"
@@ -58,12 +57,7 @@ rp_refuse_rewrite(PG_FUNCTION_ARGS)
 
 	relid = DatumGetObjectId(OidFunctionCall0(F_PG_EVENT_TRIGGER_TABLE_REWRITE_OID));
 	is_sent = rp_publish_current(&command) && IsA(command.statement, AlterTableStmt);
-	if (is_sent && get_rel_persistence(relid) == RELPERSISTENCE_UNLOGGED &&
-		!rp_table_is_excluded(relid) && rp_local_node_exists() && rp_table_has_pages(relid))
-		rp_rewrite_refuse_logged((const AlterTableStmt *) command.statement, relid);
-	if (is_sent && rp_local_node_exists() && rp_table_is_replicated(relid))
-		rp_rewrite_check(&command, relid, keeps_versions(relid));
-	else if (keeps_versions(relid))
+	if (!is_sent && keeps_versions(relid))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot rewrite table \"%s\" while it is replicated", get_rel_name(relid)),
 				errdetail("A rewrite would lose the versions of its rows, with which all nodes "

@@ -39,6 +39,15 @@ rp_row_check(RpRowTarget *target, TupleTableSlot *row)
 		rp_row_values_check(target, row);
 }
 
+/* It counts as a row of a new table, because none of its values may have been checked before. */
+void
+rp_stored_row_check(Relation rel, TupleTableSlot *row)
+{
+	RpRowTarget target = {.new_name = RelationGetRelationName(rel), .columns = RelationGetDescr(rel)};
+
+	rp_row_check(&target, row);
+}
+
 static void
 before_insert(void *target, TupleTableSlot *row)
 {

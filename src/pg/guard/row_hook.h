@@ -13,6 +13,8 @@
 
 /* ERROR if other nodes could not get a new row. Allocates in CurrentMemoryContext. */
 void rp_row_check(RpRowTarget *target, TupleTableSlot *row);
+/* The same for a row that is in its table already, and is to be sent. */
+void rp_stored_row_check(Relation rel, TupleTableSlot *row);
 
 /* Call this after ExecutorStart(). */
 void rp_row_hook_started(QueryDesc *query, int eflags);

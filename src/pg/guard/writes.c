@@ -40,7 +40,6 @@
 #include "guard/writes.h"
 #include "join/guard.h"
 #include "leader/statement.h"
-#include "leader/writable.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
 #include "node/worker.h"
@@ -54,6 +53,7 @@
 #include "support/settings.h"
 #include "tables/excluded.h"
 #include "tables/replicated.h"
+#include "tables/writable_label.h"
 
 static bool has_passed = false; /* the gate was open for a statement of this transaction */
 

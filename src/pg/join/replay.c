@@ -60,6 +60,7 @@
 #include "schema/roles/named_roles.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"
+#include "schema/run/reloaded.h"
 #include "schema/run/run.h"
 #include "schema/run/seen.h"
 #include "server/compat_version.h"
@@ -200,7 +201,10 @@ static void
 replay_run(void *arg)
 {
 	Replay *replay = arg;
+	const ListCell *cell;
 
+	foreach(cell, rp_reloaded_tables(replay->line))
+		relation_empty(replay->join, lfirst_oid(cell));
 	if (rp_attempt_on_rows(line_run, replay->line))
 		return;
 	if (!rp_schema_line_has_result(replay->line))

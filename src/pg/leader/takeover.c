@@ -19,7 +19,6 @@
 #include "leader/sessions.h"
 #include "leader/takeover.h"
 #include "leader/vote.h"
-#include "leader/writable.h"
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
@@ -28,6 +27,7 @@
 #include "sequences/numbers.h"
 #include "sequences/takeover.h"
 #include "support/wait.h"
+#include "tables/writable_label.h"
 #include "transfer/key_table.h"
 
 #define RELATIONS_PER_TRANSACTION 16

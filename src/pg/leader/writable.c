@@ -28,15 +28,15 @@
 #include "schema/send/publish.h"
 #include "tables/placement_label.h"
 #include "tables/replicated.h"
+#include "tables/writable_label.h"
 
-#define PROVIDER "replp2p_writable"
 #define ANYWHERE "anywhere"
 
 /* SQL: whether a table is writable anywhere. */
 #define IS_ANYWHERE(table) \
 	"EXISTS (SELECT FROM pg_seclabel WHERE classoid = 'pg_class'::regclass" \
 	" AND objoid IN (SELECT " table " UNION ALL SELECT pg_partition_ancestors(" table "))" \
-	" AND provider IN ('" PROVIDER "', '" RP_LABEL_PROVIDER "'))"
+	" AND provider IN ('" RP_WRITABLE_PROVIDER "', '" RP_LABEL_PROVIDER "'))"
 
 PG_FUNCTION_INFO_V1(rp_set_writable);
 
@@ -73,23 +73,7 @@ label_check(const ObjectAddress *object, const char *label)
 void
 rp_writable_install(void)
 {
-	register_label_provider(PROVIDER, label_check);
-}
-
-static bool
-has_label(Oid table, const char *provider)
-{
-	return GetSecurityLabel(&(ObjectAddress) {RelationRelationId, table, 0}, provider) != NULL;
-}
-
-bool
-rp_is_writable_anywhere(Oid table)
-{
-	List *ancestors = get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL;
-
-	check_stack_depth();
-	return has_label(table, PROVIDER) || has_label(table, RP_LABEL_PROVIDER) ||
-		   (ancestors != NIL && rp_is_writable_anywhere(linitial_oid(ancestors)));
+	register_label_provider(RP_WRITABLE_PROVIDER, label_check);
 }
 
 static void
@@ -177,7 +161,7 @@ rp_set_writable(PG_FUNCTION_ARGS)
 	label_check(&(ObjectAddress) {RelationRelationId, table, 0}, NULL);
 	if (!has_privs_of_role(GetUserId(), rp_table_owner(table)))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_TABLE, get_rel_name(table));
-	rp_publish_command(psprintf("SECURITY LABEL FOR " PROVIDER " ON TABLE %s IS %s",
+	rp_publish_command(psprintf("SECURITY LABEL FOR " RP_WRITABLE_PROVIDER " ON TABLE %s IS %s",
 								rp_pinned_name(table), anywhere ? "'" ANYWHERE "'" : "NULL"));
 	CommandCounterIncrement();
 	if (rp_is_writable_anywhere(table) != anywhere)

@@ -13,8 +13,6 @@
 
 /* Register the label that marks such a table. Call in _PG_init(). */
 void rp_writable_install(void);
-/* Return whether a table is writable anywhere. */
-bool rp_is_writable_anywhere(Oid table);
 /* Before the mode is switched on: name the placed tables, and check their foreign keys. */
 void rp_writable_tables_report(void);
 /* Transaction callback: ERROR if a foreign key now connects the two kinds of tables. */

@@ -21,6 +21,8 @@ int rp_blocking_pids(pid_t waiting, pid_t *pids);
  * stronger. Most schema changes need such a lock. Frees all memory that it allocates.
  */
 bool rp_blocking_schema_change(pid_t holder);
+/* Return whether this process blocks the process `waiting`, or one that does. */
+bool rp_blocking_process(pid_t waiting);
 /*
  * Return whether one of our background workers waits for a lock, and this process blocks it, or
  * blocks a process that does.

@@ -9,6 +9,8 @@
 
 #include "access/tableam.h"
 #include "commands/tablecmds.h"
+#include "miscadmin.h"
+#include "storage/lock.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
@@ -130,6 +132,20 @@ typedef int RpInsertOptions;
 #else
 #define rp_file_is_new(rel) ((rel)->rd_firstRelfilenodeSubid != InvalidSubTransactionId)
 #endif
+
+/* Return whether this process has locked a table in exactly this mode. */
+static inline bool
+rp_table_lock_is_held(Oid table, LOCKMODE mode)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, table);
+#if PG_VERSION_NUM >= 170000
+	return LockHeldByMe(&tag, mode, false);
+#else
+	return LockHeldByMe(&tag, mode);
+#endif
+}
 
 /* Truncate open tables with ExecuteTruncateGuts(). */
 static inline void

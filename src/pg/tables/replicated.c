@@ -65,6 +65,7 @@ is_published(Form_pg_class class)
 		   (strcmp(NameStr(class->relname), RP_MEMBERSHIP_LOG) == 0 ||
 			strcmp(NameStr(class->relname), RP_HANDLER_LOG) == 0 ||
 			strcmp(NameStr(class->relname), RP_SENT_SEQUENCE_MARKS) == 0 ||
+			strcmp(NameStr(class->relname), RP_SENT_CLOSURES) == 0 ||
 			strcmp(NameStr(class->relname), RP_TURNS) == 0 ||
 			strcmp(NameStr(class->relname), RP_SCHEMA_LOG) == 0);
 }

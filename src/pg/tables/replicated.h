@@ -16,6 +16,7 @@
 #define RP_HANDLER_LOG "handler_changes"
 #define RP_SCHEMA_LOG "schema_log"
 #define RP_TURNS "turns"
+#define RP_SENT_CLOSURES "sent_closures"
 #define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
 /*

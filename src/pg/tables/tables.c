@@ -19,8 +19,10 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
+#include "query/catalog.h"
 #include "server/compat_rights.h"
 #include "server/compat_tables.h"
+#include "support/texts.h"
 #include "tables/excluded.h"
 #include "tables/replicated.h"
 #include "tables/tables.h"
@@ -99,4 +101,32 @@ rp_own_relation(Oid relid)
 				errmsg("must be owner of table \"%s\"", NameStr(class->relname)),
 				errhint("Ask the owner of the table or a superuser to call this function."));
 	return tuple;
+}
+
+Datum
+rp_tables_names(const List *tables)
+{
+	List *names = NIL;
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		char *schema = get_namespace_name(get_rel_namespace(lfirst_oid(cell)));
+		char *table = get_rel_name(lfirst_oid(cell));
+
+		if (schema != NULL && table != NULL)
+			names = lappend(lappend(names, schema), table);
+	}
+	return rp_texts_array(names);
+}
+
+List *
+rp_tables_named(Datum names)
+{
+	const List *texts = rp_texts_list(names);
+	List *tables = NIL;
+
+	for (int i = 0; i + 1 < list_length(texts); i += 2)
+		tables = lappend_oid(tables, rp_table_of(list_nth(texts, i), list_nth(texts, i + 1)));
+	return tables;
 }

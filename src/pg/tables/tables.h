@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/htup.h"
+#include "nodes/pg_list.h"
 
 /*
  * Return whether a relation is a user's table that can be replicated (replicated.h), and is not
@@ -30,5 +31,10 @@ HeapTuple rp_own_relation(Oid relid);
 bool rp_table_has_rows(Oid relid);
 /* Return whether the table itself has pages, even if all their rows are deleted. */
 bool rp_table_has_pages(Oid relid);
+
+/* Return the names by which other nodes know tables (OIDs), as text[]: schema, table, schema ... */
+Datum rp_tables_names(const List *tables);
+/* The reverse. InvalidOid stands for a table that does not exist here. Takes no lock. */
+List *rp_tables_named(Datum names);
 
 #endif /* RP_TABLES_TABLES_H */

@@ -430,6 +430,8 @@ pass_change(RpLogPass *pass)
 	else
 	{
 		item->table = pass->tables[raw->relno];
+		if (item->table->translation != NULL && item->table->translation->is_reloaded)
+			return; /* a TRUNCATE has followed */
 		if (raw->has_old)
 			item->old_values = pass->reader.old_values;
 		if (raw->tag != P2P_TAG_DELETE)

@@ -6,7 +6,7 @@
  * the current transaction up to a given command. They are scanned directly, because an SQL query
  * would take longer than most schema changes do.
  *
- * Called by table_changes.c and rewrite.c.
+ * Called by table_changes.c and alteration.c.
  */
 #include "postgres.h"
 
@@ -247,9 +247,24 @@ rp_columns_snapshot_push(CommandId before)
 	GetActiveSnapshot()->curcid = before;
 }
 
-/* Return the numbers of the key's columns. */
-static Bitmapset *
-key_of(const RpColumns *table)
+RpColumns
+rp_columns_take(RpColumns *list, Oid relation)
+{
+	RpColumns table;
+
+	for (; list->n > 0 && list->columns->relation < relation; list->n--)
+		list->columns++;
+	for (table = (RpColumns) {list->columns, 0}; list->n > 0 && list->columns->relation == relation;
+		 list->n--)
+	{
+		list->columns++;
+		table.n++;
+	}
+	return table;
+}
+
+Bitmapset *
+rp_columns_key(const RpColumns *table)
 {
 	Bitmapset *key = NULL;
 
@@ -266,5 +281,5 @@ key_of(const RpColumns *table)
 bool
 rp_columns_keep_key(const RpColumns *before, const RpColumns *now)
 {
-	return key_of(before) != NULL && bms_equal(key_of(before), key_of(now));
+	return rp_columns_key(before) != NULL && bms_equal(rp_columns_key(before), rp_columns_key(now));
 }

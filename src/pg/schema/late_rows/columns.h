@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "datatype/timestamp.h"
+#include "nodes/bitmapset.h"
 #include "nodes/pg_list.h"
 
 /*
@@ -23,6 +24,7 @@ typedef struct RpTableCommand
 	List *schemas;        /* OIDs of the schemas that the command touched */
 	TimestampTz began_at; /* now() of the command */
 	List *narrowed;       /* see rp_narrowed_partitions() */
+	List *reloaded; /* OIDs of the tables whose resulting rows are sent */
 } RpTableCommand;
 
 /* A type with its modifier, such as numeric(10,2). */
@@ -81,6 +83,10 @@ List *rp_columns_nullable(Oid relation, CommandId before);
 /* Return whether a table was outside of the partition tree of `parent` before this transaction. */
 bool rp_was_outside_of_tree(Oid table, Oid parent);
 
+/* Return the columns of one table, and remove them from a list, with those of earlier tables. */
+RpColumns rp_columns_take(RpColumns *list, Oid relation);
+/* Return the numbers of the key's columns; NULL if there is no key, or one of them is generated. */
+Bitmapset *rp_columns_key(const RpColumns *table);
 /*
  * Return whether a table had a key before a command, and the key still consists of the same
  * columns. before and now hold the columns of that one table. A key with a generated column does

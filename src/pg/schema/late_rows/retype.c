@@ -51,7 +51,7 @@
 #include "values/type_change.h"
 
 /* Settings on which the result of a cast can depend. */
-static const char *const valued[] = {RP_MEANING_SETTINGS};
+static const char *const valued[] = {RP_MEANING_SETTINGS, "default_text_search_config"};
 
 static void pair_append(List **texts, const char *first, const char *second);
 static void settings_append(List **texts, Datum settings);
@@ -76,7 +76,7 @@ rp_retype_text(const RpTableCommand *command, const RpColumns *before, const RpC
 	if (using != NULL)
 	{
 		expression_append(&texts, using);
-		cast_types = using->obstacle == NULL ? list_make1_oid(using->type) : NIL;
+		cast_types = using->is_repeatable ? list_make1_oid(using->type) : NIL;
 	}
 	else
 		cast_types = lcons_oid(column->type.id, using_append(&texts, column->name, command));
@@ -157,8 +157,8 @@ expression_append(List **texts, const RpUsing *using)
 {
 	ListCell *cell;
 
-	pair_append(texts, RP_USING, using->obstacle == NULL ? using->text : "");
-	pair_append(texts, RP_USING_CODE, using->obstacle == NULL ? using->code : "");
+	pair_append(texts, RP_USING, using->is_repeatable ? using->text : "");
+	pair_append(texts, RP_USING_CODE, using->is_repeatable ? using->code : "");
 	pair_append(texts, RP_USING_TYPES, rp_texts_join(using->types));
 	pair_append(texts, RP_USING_COLLATIONS, rp_texts_join(using->collations));
 	pair_append(texts, RP_USING_ROLE, GetUserNameFromId(using->author, false));

@@ -13,6 +13,7 @@
  *								 of a type that its values contain
  *	  owned						 the table, by another role than before
  *	  rewritten					 the table, so that its rows have a new xmin
+ *	  reloaded					 the table, after which no older row may arrive
  *	  key						 the columns of the table's former key
  *	  function					 renamed, if it can be the table's conflict handler
  *
@@ -135,25 +136,6 @@ rp_table_changes_note(RpNode *node, const RpTableCommand *command, const RpSlotV
 	return makeArrayResult(note.values, CurrentMemoryContext);
 }
 
-/*
- * Return the columns of one table, and remove them from a list, with those of the tables before it.
- */
-static RpColumns
-table_take(RpColumns *list, Oid relation)
-{
-	RpColumns table;
-
-	for (; list->n > 0 && list->columns->relation < relation; list->n--)
-		list->columns++;
-	for (table = (RpColumns) {list->columns, 0}; list->n > 0 && list->columns->relation == relation;
-		 list->n--)
-	{
-		list->columns++;
-		table.n++;
-	}
-	return table;
-}
-
 /* Compare each relation that was there before the command with what it is now. */
 static void
 tables_compare(Note *note)
@@ -164,8 +146,8 @@ tables_compare(Note *note)
 	rp_columns_read(note->command, &before, &now);
 	while (before.n > 0)
 	{
-		RpColumns new = table_take(&now, before.columns->relation);
-		RpColumns old = table_take(&before, before.columns->relation);
+		RpColumns new = rp_columns_take(&now, before.columns->relation);
+		RpColumns old = rp_columns_take(&before, before.columns->relation);
 		RpReshaped *changed =
 			new.n > 0 ? row_type_compare(old.columns, old.n, new.columns, new.n) : NULL;
 
@@ -173,7 +155,9 @@ tables_compare(Note *note)
 			table_dropped(note, old.columns);
 		else if (old.columns->is_followed)
 			names_compare(note, old.columns, new.columns);
-		if (new.n > 0 && old.columns->is_table)
+		if (new.n > 0 && list_member_oid(note->command->reloaded, new.columns->relation))
+			change_insert(note, RP_TABLE_RELOADED, new.columns, "", NULL, true);
+		else if (new.n > 0 && old.columns->is_table)
 			table_compare(note, old.columns, old.n, new.columns, new.n);
 		if (changed != NULL && type_is_used(changed->type))
 			note->reshaped = lappend(note->reshaped, changed);
@@ -222,8 +206,6 @@ table_compare(Note *note, const RpColumn *old, uint64 nold, const RpColumn *new,
 		}
 		if (strcmp(old[o].name, new[n].name) != 0)
 			change_insert(note, RP_COLUMN_RENAMED, &old[o], new[n].name, NULL, true);
-		if (old[o].computed && !new[n].computed && note->made == NULL)
-			rp_rewrite_refuse_stored(new->relation, new[n].name);
 		if (old[o].type.id != new[n].type.id || old[o].type.typmod != new[n].type.typmod ||
 			(old[o].file !=
 			 new[n].file &&rp_command_converts(note->command->statement, new[n].name)))

@@ -36,6 +36,8 @@
 #define RP_COLUMN_RETYPED 't'
 /* All rows were written again, so their xmin is the xid of the change. */
 #define RP_TABLE_REWRITTEN 'w'
+/* The origin of the command has sent all rows. Nothing else is recorded about its columns. */
+#define RP_TABLE_RELOADED 'l'
 /* USING expressions read the table at this point, for the type changes that follow. */
 #define RP_TABLE_READ 'u'
 /* The table's key was replaced. The value has the columns of the former key, as text[]. */

@@ -23,6 +23,7 @@
  *	  function renamed	 a conflict handler that is set gets its present name:
  *						 conflict/handlers_catalog.c
  *	  partition added	 the row belongs to another partition now: apply/partition.c
+ *	  table reloaded	 no row should arrive. If one does, apply stops
  *
  * A transaction has seen a change if the change is in its deps, or was made earlier by the same
  * node. A change that a client has just made here has no seq before capture has read its commit,
@@ -116,6 +117,7 @@ static bool keys_known = true; /* displaced rows have the hashes of their presen
 
 static void changes_load(void);
 static void dropped_void(int drop);
+static void reloaded_void(int reload);
 static void former_key_note(int position);
 static void keys_follow(void);
 static void rewrites_index(void);
@@ -222,6 +224,8 @@ changes_load(void)
 		change->slot = (uint16) slot;
 		if (change->what.kind == RP_TABLE_DROPPED && value != NULL)
 			dropped_void((int) i);
+		if (change->what.kind == RP_TABLE_RELOADED)
+			reloaded_void((int) i);
 	}
 	nchanges = (int) n;
 	rp_catalog_close(&catalog);
@@ -266,6 +270,17 @@ dropped_void(int drop)
 			continue;
 		earlier->relation = InvalidOid;
 		earlier->what.kind = earlier->what.kind == RP_TABLE_RENAMED ? RP_TABLE_DROPPED : '\0';
+	}
+}
+
+/* After a reload, no row is found by a former key, and all rows have the same version. */
+static void
+reloaded_void(int reload)
+{
+	for (int i = 0; i < reload; i++)
+	{
+		if (changes[i].relation == changes[reload].relation && needs_versions(&changes[i]))
+			changes[i].what.kind = '\0';
 	}
 }
 
@@ -439,6 +454,17 @@ map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMOD
 	return map;
 }
 
+/* The origin of the row has lost it with the reload, so only failed_changes can still show it. */
+pg_noreturn static void
+reloaded_refuse(const RpTranslation *now)
+{
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("a row of table \"%s.%s\" was written before a rewrite that has not seen it",
+				   now->schema, now->name),
+			errhint("Save the row from replp2p.failed_changes. Then call replp2p.skip_failed() for "
+					"the change on every node, and write the row again."));
+}
+
 RpRelationMap *
 rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, const P2pVector *deps,
 				 LOCKMODE lock, bool may_wait)
@@ -454,6 +480,8 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 		translation = translation_make(described, version, deps);
 		if (translation != NULL && translation->name[0] == '\0')
 			return NULL;
+		if (translation != NULL && translation->is_reloaded)
+			reloaded_refuse(translation);
 		map = map_lock(described, translation, lock, may_wait);
 	} while (stale && map != NULL);
 	if (map == NULL)

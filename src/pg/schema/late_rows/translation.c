@@ -133,6 +133,8 @@ column_apply(RpTranslation *now, uint32 ncolumns, const RpTableChange *change)
 		strlcpy(now->owner, change->new_name, P2P_NAME_SIZE);
 		return true;
 	}
+	if (change->kind == RP_TABLE_RELOADED)
+		return now->is_reloaded = true;
 	if (change->kind == RP_TABLE_KEY)
 		return now->other_key = true;
 	if (change->kind == RP_FUNCTION_RENAMED)

@@ -7,10 +7,10 @@
  * parameters in place of the columns. The server does not keep its own analysis, so this file
  * repeats it, as the role of the command and with its settings.
  *
- * The result must depend on the row alone. The server's own casts may depend on settings such as
- * TimeZone, because those settings are recorded.
+ * The result must depend only on the row, and on the settings and the time of the command, which
+ * are recorded. Otherwise the table is reloaded.
  *
- * Called by table_changes.c and rewrite.c.
+ * Called by retype.c and alteration.c.
  */
 #include "postgres.h"
 
@@ -25,6 +25,7 @@
 #include "optimizer/optimizer.h"
 #include "parser/parse_collate.h"
 #include "parser/parse_expr.h"
+#include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/regproc.h"
@@ -34,6 +35,7 @@
 #include "query/unnamed_operators.h"
 #include "rights/owner.h"
 #include "schema/circumstances.h"
+#include "schema/late_rows/stable.h"
 #include "schema/late_rows/using.h"
 #include "support/pinned_settings.h"
 #include "values/conversion.h"
@@ -50,13 +52,12 @@ typedef struct Analysis
 
 static Node *raw_expression(const Node *statement, const char *column);
 static bool is_cast_of(const Node *expression, const char *column);
-static bool references_check(Node *raw, void *arg);
+static bool reads_unsent(Node *raw, void *arg);
 static const RpColumn *referenced_column(const Analysis *analysis, const ColumnRef *reference);
 static Node *parameter_make(ParseState *parser, ColumnRef *reference);
 static List *collations_name(const RpColumn *column, List *inputs);
-static bool is_mutable(Node *node, void *arg);
-static bool objects_check(Node *node, void *arg);
-static bool loses_operator(Node *node, void *using);
+static bool names_local_object(Node *node, void *unused);
+static bool loses_operator(Node *node, void *unused);
 
 RpUsing *
 rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpColumn *column)
@@ -66,13 +67,14 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	ParseState *parser;
 	Relation rel;
 	RpOwner role;
+	bool is_mutable;
 	int level;
 
 	if (expression == NULL || is_cast_of(expression, column->name))
 		return NULL;
 	analysis.using = palloc0_object(RpUsing);
 	analysis.using->author = command->role;
-	if (references_check(expression, &analysis))
+	if (reads_unsent(expression, &analysis))
 		return analysis.using;
 	parser = make_parsestate(NULL);
 	parser->p_pre_columnref_hook = parameter_make;
@@ -83,14 +85,14 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	expression = transformExpr(parser, copyObject(expression), EXPR_KIND_ALTER_COL_TRANSFORM);
 	assign_expr_collations(parser, expression);
 	/* after planning, which adds the default arguments of functions */
-	if (is_mutable((Node *) expression_planner((Expr *) copyObject(expression)), NULL))
-		analysis.using->obstacle = "USING calls a function that is not immutable.";
+	is_mutable = rp_expression_is_local((Node *) expression_planner((Expr *) copyObject(expression)));
 	rp_circumstances_end(level, &role);
 	relation_close(rel, NoLock);
-	(void) objects_check(expression, analysis.using);
-	(void) loses_operator(expression, analysis.using);
-	if (column->key > 0 && analysis.using->inputs != NIL)
-		analysis.using->obstacle = "USING computes a column of the key from other columns.";
+	/* the key of an old row is sent without the other columns */
+	if (is_mutable || names_local_object(expression, NULL) || loses_operator(expression, NULL) ||
+		(column->key > 0 && analysis.using->inputs != NIL))
+		return analysis.using;
+	analysis.using->is_repeatable = true;
 
 	/*
 	 * the cast to the new type follows anyway, and that type often gets the name of the old one
@@ -138,20 +140,17 @@ is_cast_of(const Node *expression, const char *column)
 		   strcmp(strVal(linitial(fields)), column) == 0;
 }
 
-/* Walker of the raw expression: set the obstacle, and stop, at a name that is no stored column. */
+/* Walker of the raw expression: find a system column, a generated column or the whole row. */
 static bool
-references_check(Node *raw, void *arg)
+reads_unsent(Node *raw, void *arg)
 {
 	Analysis *analysis = arg;
 
 	if (raw == NULL)
 		return false;
 	if (!IsA(raw, ColumnRef))
-		return raw_expression_tree_walker(raw, references_check, arg);
-	if (referenced_column(analysis, (ColumnRef *) raw) == NULL)
-		analysis->using->obstacle =
-			"USING reads a system column, a generated column or the whole row.";
-	return analysis->using->obstacle != NULL;
+		return raw_expression_tree_walker(raw, reads_unsent, arg);
+	return referenced_column(analysis, (ColumnRef *) raw) == NULL;
 }
 
 /* Return the column of a name, if other nodes send its values; else NULL. */
@@ -208,92 +207,42 @@ collations_name(const RpColumn *column, List *inputs)
 	return names;
 }
 
-/* Callback of check_functions_in_node(). arg points to the volatility that is allowed at most. */
-static bool
-function_is_mutable(Oid function, void *arg)
-{
-	char volatility = func_volatile(function);
-
-	return volatility != PROVOLATILE_IMMUTABLE &&
-		   (volatility != *(char *) arg || function >= FirstNormalObjectId);
-}
-
-/*
- * Walker: return whether an expression depends on more than its parameters and the settings of
- * casts.
- */
-static bool
-is_mutable(Node *node, void *arg)
-{
-	char allowed = PROVOLATILE_IMMUTABLE;
-
-	if (node == NULL)
-		return false;
-	if (IsA(node, CoerceViaIO) ||
-		(IsA(node, FuncExpr) && (((FuncExpr *) node)->funcformat == COERCE_EXPLICIT_CAST ||
-								 ((FuncExpr *) node)->funcformat == COERCE_IMPLICIT_CAST)))
-		allowed = PROVOLATILE_STABLE;
-	return IsA(node, SQLValueFunction) ||
-		   check_functions_in_node(node, function_is_mutable, &allowed) ||
-		   expression_tree_walker(node, is_mutable, arg);
-}
-
-/*
- * ERROR if an object of USING is in a temporary schema: not even the command could run elsewhere.
- */
-static void
-temporary_refuse(Oid schema)
-{
-	if (isAnyTempNamespace(schema))
-		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				errmsg("cannot replicate USING with a temporary function or type"),
-				errhint("Create it in an ordinary schema, and drop it when all nodes have run the "
-						"command."));
-}
-
 /* Callback of check_functions_in_node(). */
 static bool
-function_check(Oid function, void *arg)
+is_temporary(Oid function, void *unused)
 {
-	temporary_refuse(get_func_namespace(function));
-	return false;
+	return isAnyTempNamespace(get_func_namespace(function));
 }
 
-/*
- * Return whether the values of a type are numbers of objects, which differ on each node: regclass
- * etc.
- */
+/* Return whether a type is temporary, or its values are numbers of objects, as with regclass. */
 static bool
-names_objects(Form_pg_type type)
+type_is_local(Oid id)
 {
-	return type->oid < FirstNormalObjectId &&
-		   strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0;
+	HeapTuple row = SearchSysCacheCopy1(TYPEOID, ObjectIdGetDatum(id));
+	Form_pg_type type = (Form_pg_type) GETSTRUCT(row);
+
+	return isAnyTempNamespace(type->typnamespace) ||
+		   (id < FirstNormalObjectId && strncmp(NameStr(type->typname), "reg", strlen("reg")) == 0);
 }
 
 /* Walker: search for functions and types that mean something else on other nodes. */
 static bool
-objects_check(Node *node, void *arg)
+names_local_object(Node *node, void *unused)
 {
-	RpUsing *using = arg;
-	HeapTuple type;
-
 	if (node == NULL)
 		return false;
-	(void) check_functions_in_node(node, function_check, NULL);
-	if (!IsA(node, List) && !IsA(node, CaseWhen) &&
-		(type = SearchSysCache1(TYPEOID, ObjectIdGetDatum(exprType(node)))) != NULL)
-	{
-		temporary_refuse(((Form_pg_type) GETSTRUCT(type))->typnamespace);
-		if (names_objects((Form_pg_type) GETSTRUCT(type)))
-			using->obstacle = "USING looks up an object, whose number differs on each node.";
-		ReleaseSysCache(type);
-	}
-	return expression_tree_walker(node, objects_check, arg);
+	/* to_tsvector('english', ...) does not look at the number of its configuration */
+	if (IsA(node, FuncExpr) && ((FuncExpr *) node)->funcid == F_TO_TSVECTOR_REGCONFIG_TEXT &&
+		IsA(linitial(((FuncExpr *) node)->args), Const))
+		return names_local_object(lsecond(((FuncExpr *) node)->args), NULL);
+	return check_functions_in_node(node, is_temporary, NULL) ||
+		   (!IsA(node, List) && !IsA(node, CaseWhen) && type_is_local(exprType(node))) ||
+		   expression_tree_walker(node, names_local_object, NULL);
 }
 
-/* Walker: set the obstacle, and stop, at a comparison whose text would find another operator. */
+/* Walker: search for a comparison whose text would find another operator. */
 static bool
-loses_operator(Node *node, void *using)
+loses_operator(Node *node, void *unused)
 {
 	RpClause clause;
 	const ListCell *cell;
@@ -303,13 +252,8 @@ loses_operator(Node *node, void *using)
 	clause = rp_clause_of(node);
 	foreach(cell, clause.operators)
 	{
-		if (rp_clause_finds(&clause, lfirst_oid(cell)))
-			continue;
-		((RpUsing *) using)->obstacle =
-			psprintf("USING has operator %s in %s. Only a form such as CASE WHEN a = b can be "
-					 "repeated with it.",
-					 format_operator(lfirst_oid(cell)), clause.syntax);
-		return true;
+		if (!rp_clause_finds(&clause, lfirst_oid(cell)))
+			return true;
 	}
-	return expression_tree_walker(node, loses_operator, using);
+	return expression_tree_walker(node, loses_operator, NULL);
 }

@@ -14,8 +14,7 @@
  */
 typedef struct RpUsing
 {
-	/* a sentence that says why the expression cannot be used later; NULL if it can */
-	const char *obstacle;
+	bool is_repeatable; /* if not, the next fields are incomplete */
 	char *text;  /* the expression with qualified names; $1 is the converted column */
 	char *code;  /* result of rp_expression_code(), to detect changes of the called functions */
 	List *types; /* result of rp_expression_types(), to detect changes of these */
@@ -29,7 +28,6 @@ typedef struct RpUsing
 /*
  * Return the USING expression with which a command converts `column`. Returns NULL if there is
  * none, or if it only casts the column itself. before has the table's columns before the command.
- * Call rp_catalog_open() first.
  */
 RpUsing *rp_using_read(const RpTableCommand *command, const RpColumns *before,
 					   const RpColumn *column);

@@ -44,7 +44,9 @@ enum
 	LINE_SPARES_ROWS,
 	LINE_ROLES,
 	LINE_STORED_VALUES,
-	LINE_BINDINGS
+	LINE_BINDINGS,
+	LINE_LOGICAL_TIME,
+	LINE_RELOADED
 };
 
 static void line_parse(RpSchemaLine *line);
@@ -61,7 +63,7 @@ name_read(TupleTableSlot *slot, int column, char *name)
 void
 rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_BINDINGS)
+	if (slot->tts_tupleDescriptor->natts < LINE_RELOADED)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
@@ -88,6 +90,7 @@ rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
 	line->roles = rp_published_column(slot, LINE_ROLES);
 	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
 	line->bindings = rp_published_column(slot, LINE_BINDINGS);
+	line->reloaded = rp_published_column(slot, LINE_RELOADED);
 	line_parse(line);
 }
 
@@ -104,7 +107,7 @@ rp_schema_line_load(RpSchemaLine *line)
 		if (rp_catalog_run("SELECT command, role_name, settings, began_at, kind, definitions,"
 						   " added_values,"
 						   " index_name, on_request, role_power, owner_name, verifier,"
-						   " roles, stored_values, bindings FROM "
+						   " roles, stored_values, bindings, reloaded FROM "
 						   "replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
 						   SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
@@ -126,6 +129,7 @@ rp_schema_line_load(RpSchemaLine *line)
 	line->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));
 	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 14)));
 	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
+	line->reloaded = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 16)));
 	rp_catalog_close(&catalog);
 	line_parse(line);
 }

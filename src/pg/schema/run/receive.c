@@ -36,6 +36,7 @@
 #include "node/progress.h"
 #include "node/worker.h"
 #include "rights/owner.h"
+#include "schema/closure/gate.h"
 #include "schema/late_rows/duplicates.h"
 #include "schema/late_rows/partitions.h"
 #include "schema/late_rows/proofs.h"
@@ -51,6 +52,7 @@
 #include "schema/run/needed.h"
 #include "schema/run/pending.h"
 #include "schema/run/receive.h"
+#include "schema/run/reloaded.h"
 #include "schema/run/run.h"
 #include "schema/run/seen.h"
 #include "schema/run/shared_roles.h"
@@ -59,6 +61,7 @@
 #include "support/crashpoint.h"
 #include "support/own_lock.h"
 #include "support/settings.h"
+#include "tables/tables.h"
 #include "wal/barrier.h"
 
 /* How to make a command succeed that older rows do not allow. */
@@ -401,6 +404,9 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	RpCatalog catalog;
 
 	error_context_stack = &callback;
+	rp_closure_gate_overtake(txn->node);
+	line->emptied = rp_reloaded_tables(line);
+	done.reloaded = rp_tables_named(line->reloaded);
 	if (remedy == DISPLACE)
 	{
 		rp_duplicates_displace(txn, line);

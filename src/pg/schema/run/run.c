@@ -46,6 +46,7 @@
 #include "schema/run/build.h"
 #include "schema/run/hindrances.h"
 #include "schema/run/needed.h"
+#include "schema/run/reloaded.h"
 #include "schema/run/run.h"
 #include "schema/stored_settings.h"
 #include "server/compat_version.h"
@@ -155,13 +156,15 @@ const Node *rp_command_running = NULL;
 
 /* Run a command. Returns the index or materialized view that remains to be filled, if any. */
 static Oid
-command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances,
-			bool builds_at_once)
+command_run(const RpSchemaLine *line)
 {
+	const RpCircumstances *circumstances = &line->circumstances;
+	const RawStmt *raw = line->raw;
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
 	Oid role = rp_circumstances_role(circumstances);
 	bool is_script = rp_command_runs_script(raw->stmt);
+	bool builds_at_once = rp_needed_at_once(line);
 	Oid to_build = InvalidOid;
 	int settings_level;
 	RpOwner before;
@@ -185,7 +188,7 @@ command_run(const char *text, RawStmt *raw, const RpCircumstances *circumstances
 		rp_abandoned_drop(InvalidOid);
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
-		to_build = statement_process(text, raw, builds_at_once);
+		to_build = statement_process(line->command, rp_reloaded_prepare(line), builds_at_once);
 		rp_roles_follow(raw->stmt);
 		if (IsA(raw->stmt, AlterTableStmt))
 			rp_abandoned_checks_drop();
@@ -254,7 +257,7 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	rp_circumstances_end(level, &before);
 	(void) rp_touched_watch(touched);
 	line->to_build =
-		command_run(line->command, line->raw, &line->circumstances, rp_needed_at_once(line));
+		command_run(line);
 }
 
 void

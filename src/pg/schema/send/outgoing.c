@@ -27,6 +27,7 @@
 #include "schema/turn/lock.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
+#include "tables/tables.h"
 
 /* The row of a command must be small enough to be sent. */
 #define MAX_COMMAND_BYTES (256 * 1024 * 1024)
@@ -86,10 +87,10 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
 		" settings, began_at, kind, relation_schema, relation_name, definitions, added_values,"
 		" index_name, on_request, role_power, owner_name, verifier, spares_rows, roles,"
-		" stored_values, bindings, logical_time)"
+		" stored_values, bindings, reloaded, logical_time)"
 		" SELECT node_id, epoch, pg_current_xact_id()::text::bigint,"
 		" $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19,"
-		" (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log)"
+		" $20, (SELECT coalesce(max(logical_time), 0) + 1 FROM replp2p.schema_log)"
 		" FROM replp2p.local_node",
 		SPI_OK_INSERT};
 	const RpTouched *touched = &command->touched;
@@ -116,6 +117,7 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 		{TEXTARRAYOID, command->stored_values, false},
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
+		{TEXTARRAYOID, rp_tables_names(command->reloaded), false},
 	};
 
 	for (size_t i = 0; i < lengthof(args); i++)
@@ -140,7 +142,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 						   touched->relations,
 						   touched->schemas,
 						   GetCurrentTransactionStartTimestamp(),
-						   rp_narrowed_partitions(touched->inheriting)};
+						   rp_narrowed_partitions(touched->inheriting), command->reloaded};
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;
@@ -173,6 +175,8 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);
 	rp_catalog_close(&catalog);
+	foreach(cell, command->reloaded)
+		rp_values_send_all(lfirst_oid(cell), RP_WHOLE_ROWS);
 }
 
 int

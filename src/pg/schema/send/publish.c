@@ -63,6 +63,7 @@
 #include "schema/abandoned.h"
 #include "schema/bindings.h"
 #include "schema/circumstances.h"
+#include "schema/closure/drain.h"
 #include "schema/command.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/rewrite.h"
@@ -86,6 +87,7 @@
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
 #include "schema/send/refusals.h"
+#include "schema/send/reload.h"
 #include "schema/send/repack_commands.h"
 #include "schema/send/table_as.h"
 #include "schema/stored_settings.h"
@@ -127,6 +129,8 @@ rp_publish_utility(RpUtilityCall *call)
 
 	changes_catalogs |=
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
+	if (IsA(statement, LockStmt) || IsA(statement, TruncateStmt))
+		rp_drain_before_command();
 	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
@@ -188,7 +192,10 @@ statement_publish(RpUtilityCall *call)
 	if (command.has_locked && rp_runs_concurrently(statement))
 		rp_concurrently_begin(&command);
 	if (command.has_locked && IsA(statement, AlterTableStmt))
+	{
+		rp_table_reload_prepare(&command);
 		rp_concurrently_clear(&command);
+	}
 	if (!command.idle && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	unbuilt = command.has_locked && !rp_runs_concurrently(statement) ? rp_unbuilt_indexes() : NIL;
@@ -286,6 +293,7 @@ lock_mode_of(const RpOutgoing *command)
 static void
 command_lock(RpOutgoing *command)
 {
+	rp_drain_before_command();
 	command->has_locked = rp_schema_lock_try(command->node, command->lock_mode);
 	command->lacks_turn = !command->has_locked;
 	if (command->lacks_turn && !rp_may_change_nothing(command->statement))
@@ -362,7 +370,7 @@ mark_publish(RpNode *node, Oid index)
 static void
 statement_run(const RpUtilityCall *call)
 {
-	rp_query_watch_run(call, current != NULL && current->may_be_sent);
+	rp_query_watch_run(call, current != NULL && current->may_be_sent ? &current->has_written : NULL);
 }
 
 /* Note what the statement itself names. */
@@ -547,6 +555,7 @@ command_insert(RpOutgoing *command)
 	rp_refuse_predefined(command->role);
 	rp_effect_check_grantor(&command->effect, command->statement, touched);
 	rp_refuse_command(command->statement, touched, command->before);
+	rp_table_reload_choose(command);
 	rp_relax_end(command->statement, touched);
 	command->verifier = rp_password_take(command->statement, &command->text, command->location);
 	rp_circumstances_check_text(command->settings, command->text, command->statement);

@@ -15,15 +15,17 @@
 
 #include "node/names.h"
 #include "node/shmem.h"
+#include "query/catalog.h"
 #include "schema/command.h"
-#include "schema/late_rows/rewrite.h"
 #include "schema/send/query_watch.h"
 #include "server/compat_origins.h"
+#include "tables/tables.h"
 
 /* What is done for each query that starts inside the running utility statement, or NULL. */
 typedef void (*QueryWatch)(QueryDesc *query);
 
 static QueryWatch query_watch = NULL;
+static bool *rewrite_has_written; /* for alter_query_watch() */
 
 static bool
 is_of_script(Oid table)
@@ -95,8 +97,13 @@ alter_query_watch(QueryDesc *query)
 	ListCell *cell;
 
 	foreach(cell, query->estate->es_opened_result_relations)
-		rp_rewrite_refuse_write(
-			RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
+	{
+		Oid table = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
+
+		/* the new heap that the server builds is visible to its own transaction only */
+		if (!*rewrite_has_written && rp_table_is_replicated(table))
+			*rewrite_has_written = rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) > 0;
+	}
 }
 
 /* Return the QueryWatch that a statement needs while it runs, or NULL. */
@@ -113,18 +120,19 @@ query_watch_for(const Node *statement, bool is_sent)
 
 /* The watch of an outer statement stays in effect. */
 void
-rp_query_watch_run(const RpUtilityCall *call, bool is_sent)
+rp_query_watch_run(const RpUtilityCall *call, bool *has_written)
 {
 	RepOriginId origin = replorigin_session_origin;
 
 	if (query_watch == script_query_watch)
 		script_utility_watch(call->planned->utilityStmt);
 	if (query_watch != NULL ||
-		(query_watch = query_watch_for(call->planned->utilityStmt, is_sent)) == NULL)
+		(query_watch = query_watch_for(call->planned->utilityStmt, has_written != NULL)) == NULL)
 	{
 		rp_utility_continue(call);
 		return;
 	}
+	rewrite_has_written = has_written;
 	PG_TRY();
 	{
 		rp_utility_continue(call);

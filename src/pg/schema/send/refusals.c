@@ -4,7 +4,7 @@
  *
  * A command that fails on another node can stop replication there, long after its client has gone.
  * So the node that runs it first checks its result, and rolls it back with an ERROR and a hint if
- * other nodes could not reproduce it. rewrite.c has the checks for commands that write all rows of
+ * other nodes could not reproduce it. reload.c has the checks for commands that write all rows of
  * a table again.
  *
  * Called by publish.c, and by sql/preflight.c.
@@ -57,22 +57,9 @@ static Oid part_find(Oid type, bool (*matches)(Oid type));
 static void
 merges_check(Oid partition)
 {
-	MemoryContext caller = CurrentMemoryContext;
-	RpArg args[] = {rp_arg_oid(partition)};
-	RpCatalog catalog;
-	List *columns;
 	ListCell *cell;
 
-	if (!rp_table_has_other_versions(partition))
-		return;
-	rp_catalog_open(&catalog);
-	columns = rp_column_oids(
-		rp_catalog_run("SELECT attnum::oid FROM replp2p.tables t, pg_attribute"
-					   " WHERE t.relation = $1 AND attrelid = $1 AND t.merges ? attname",
-					   SPI_OK_SELECT, args, lengthof(args)),
-		caller);
-	rp_catalog_close(&catalog);
-	foreach(cell, columns)
+	foreach(cell, rp_merged_columns(partition))
 	{
 		if (rp_bound_has_column(partition, lfirst_oid(cell)))
 			ereport(

@@ -1,0 +1,272 @@
+/*
+ * closed_tables.c
+ *	  The list of closed tables, and the messages that change it.
+ *
+ *	  close		from the holder: some tables, and a serial that is greater than its earlier ones
+ *	  confirm	from each member: it writes no table that this holder has closed up to this serial
+ *	  open		from the holder: all its tables
+ *
+ * A message is an insert into replp2p.sent_closures, which keeps no rows. So it travels in the
+ * change log of its author, and a node that has applied a confirmation has all earlier rows of that
+ * member. Each node keeps the result in replp2p.closed_tables.
+ *
+ * The holder knows each member that was admitted before its sponsor confirmed, and waits for it. A
+ * later one copies the list, and must not write to these tables at all (join/own_tables.c).
+ *
+ * A closure never expires, because its holder may have committed the command. Only a settled
+ * eviction ends it without a message.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_type.h"
+#include "port/pg_bswap.h"
+#include "utils/array.h"
+
+#include "node/schema_state.h"
+#include "query/catalog.h"
+#include "query/published.h"
+#include "schema/closure/closed_tables.h"
+#include "support/texts.h"
+#include "tables/replicated.h"
+#include "tables/tables.h"
+
+/* The kinds of messages. ONLY APPEND. */
+#define MESSAGE_CLOSE 'c'
+#define MESSAGE_CONFIRM 'y'
+#define MESSAGE_OPEN 'o'
+
+/* Columns of replp2p.sent_closures. */
+enum
+{
+	SENT_KIND = 1,
+	SENT_HOLDER,
+	SENT_SERIAL,
+	SENT_TABLES
+};
+
+/* SQL: how the list names the member m, the member in a slot, and this node. */
+#define MEMBER "(m.node_id || int4send(m.epoch))"
+#define MEMBER_IN(slot) "(SELECT " MEMBER " FROM replp2p.members m WHERE slot = " slot ")"
+#define SELF MEMBER_IN("0")
+/* SQL: changes of the member m can still arrive. $1 is settled_members(). */
+#define CAN_SEND "m.slot >= 0 AND m.status <> 'left' AND " MEMBER " <> ALL ($1)"
+
+#define TABLES_WHERE(condition) \
+	"SELECT relation::oid FROM replp2p.closed_tables c WHERE " condition " GROUP BY relation" \
+	" ORDER BY (SELECT relkind FROM pg_class WHERE oid = relation), 1"
+#define UNCONFIRMED "holder <> " SELF " AND " SELF " <> ALL (confirmed_by)"
+#define WRITERS \
+	"SELECT slot::oid FROM replp2p.members m WHERE slot > 0 AND role <> 'relay' AND " CAN_SEND
+
+static List *oids_find(RpStatement *query, const RpArg *args, int nargs);
+static void message_send(char kind, const char *fields, RpArg arg);
+static void tables_insert(int slot, int64 serial, const List *tables);
+static void tables_delete(int slot);
+static RpArg settled_members(RpNode *node);
+
+List *
+rp_closed_tables(RpClosed which)
+{
+	static RpStatement queries[] = {
+		[RP_CLOSED_HERE] = {TABLES_WHERE("holder = " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_ELSEWHERE] = {TABLES_WHERE("holder <> " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_UNCONFIRMED] = {TABLES_WHERE(UNCONFIRMED), SPI_OK_SELECT},
+		[RP_CLOSED_OWING] = {TABLES_WHERE("relation IN (SELECT relation FROM replp2p.owed_values)"),
+							 SPI_OK_SELECT},
+		[RP_CLOSED_ENFORCED] = {TABLES_WHERE("is_enforced"), SPI_OK_SELECT},
+	};
+
+	return rp_catalog_has_row("closed_tables") ? oids_find(&queries[which], NULL, 0) : NIL;
+}
+
+char *
+rp_closed_table_holder(Oid table)
+{
+	RpArg arg = rp_arg_oid(table);
+
+	return rp_catalog_text("SELECT concat(min(node_name::text)) FROM replp2p.closed_tables"
+						   " JOIN replp2p.members m ON holder = " MEMBER
+						   " WHERE relation = $1 AND slot <> 0",
+						   &arg, 1);
+}
+
+static List *
+oids_find(RpStatement *query, const RpArg *args, int nargs)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	RpCatalog catalog;
+	List *oids;
+
+	rp_catalog_open(&catalog);
+	oids = rp_column_oids(rp_statement_run(query, args, nargs), caller);
+	rp_catalog_close(&catalog);
+	return oids;
+}
+
+void
+rp_closed_tables_add(Oid root)
+{
+	static RpStatement all = {"SELECT oid FROM pg_class WHERE relkind IN ('r', 'p')",
+							  SPI_OK_SELECT};
+	/* the transaction that asks for this may have locked them */
+	List *tables =
+		OidIsValid(root) ? find_all_inheritors(root, NoLock, NULL) : oids_find(&all, NULL, 0);
+	ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		if (!rp_table_is_replicated(lfirst_oid(cell)))
+			tables = foreach_delete_current(tables, cell);
+	}
+	if (tables == NIL)
+		return;
+	tables_insert(RP_SELF, (int64) U64FromFullTransactionId(GetTopFullTransactionId()), tables);
+	message_send(MESSAGE_CLOSE, SELF ", pg_current_xact_id()::text::bigint, $2",
+				 (RpArg) {TEXTARRAYOID, rp_tables_names(tables)});
+}
+
+void
+rp_closed_tables_release(void)
+{
+	message_send(MESSAGE_OPEN, SELF ", 0, $2", (RpArg) {TEXTARRAYOID, rp_texts_array(NIL)});
+}
+
+void
+rp_closed_tables_open(void)
+{
+	if (rp_closed_tables(RP_CLOSED_HERE) == NIL)
+		return;
+	tables_delete(RP_SELF);
+	rp_closed_tables_release();
+}
+
+void
+rp_closed_tables_confirm(void)
+{
+	message_send(MESSAGE_CONFIRM,
+				 "holder, max(serial), $2 FROM replp2p.closed_tables WHERE " UNCONFIRMED
+				 " GROUP BY holder",
+				 (RpArg) {TEXTARRAYOID, rp_texts_array(NIL)});
+	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true,"
+							  " confirmed_by = confirmed_by || " SELF " WHERE " UNCONFIRMED,
+							  SPI_OK_UPDATE, NULL, 0);
+}
+
+/* Send messages. fields is the rest of a SELECT for their other columns, and $2 there is arg. */
+static void
+message_send(char kind, const char *fields, RpArg arg)
+{
+	RpArg args[] = {rp_arg_char(kind), arg};
+
+	(void) rp_catalog_execute(psprintf("INSERT INTO replp2p.%s SELECT $1, %s", RP_SENT_CLOSURES,
+									   fields),
+							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_CLOSURES, SPI_OK_DELETE, NULL, 0);
+}
+
+void
+rp_closed_tables_receive(int slot, TupleTableSlot *row)
+{
+	static const char confirmed_sql[] =
+		"UPDATE replp2p.closed_tables SET confirmed_by = confirmed_by || " MEMBER
+		" FROM replp2p.members m WHERE slot = $1 AND holder = $2 AND serial <= $3"
+		" AND holder = " SELF;
+	char kind = DatumGetChar(rp_published_column(row, SENT_KIND));
+	int64 serial = DatumGetInt64(rp_published_column(row, SENT_SERIAL));
+	RpArg args[] = {rp_arg_int4(slot),
+					{BYTEAOID, rp_published_column(row, SENT_HOLDER)},
+					rp_arg_int8(serial)};
+
+	if (kind == MESSAGE_CLOSE)
+		tables_insert(slot, serial, rp_tables_named(rp_published_column(row, SENT_TABLES)));
+	else if (kind == MESSAGE_CONFIRM)
+		(void) rp_catalog_execute(confirmed_sql, SPI_OK_UPDATE, args, lengthof(args));
+	else if (kind == MESSAGE_OPEN)
+		tables_delete(slot);
+	else
+		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
+				errmsg("a node has sent an unknown message about closed tables"),
+				errhint("Update replp2p on this node. " RP_SENDER_HINT));
+}
+
+static void
+tables_insert(int slot, int64 serial, const List *tables)
+{
+	static RpStatement insert = {"INSERT INTO replp2p.closed_tables SELECT " MEMBER ", $2, $3"
+								 " FROM replp2p.members m WHERE slot = $1 ON CONFLICT DO NOTHING",
+								 SPI_OK_INSERT};
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		RpArg args[] = {rp_arg_int4(slot), rp_arg_int8(serial), rp_arg_oid(lfirst_oid(cell))};
+
+		(void) rp_statement_execute(&insert, args, lengthof(args));
+	}
+}
+
+static void
+tables_delete(int slot)
+{
+	RpArg arg = rp_arg_int4(slot);
+
+	(void) rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE holder = " MEMBER_IN("$1"),
+							  SPI_OK_DELETE, &arg, 1);
+}
+
+/* One snapshot shows the confirmations, and the members that their authors had admitted. */
+List *
+rp_closed_tables_writers(RpNode *node)
+{
+	static RpStatement query = {WRITERS " AND EXISTS (SELECT FROM replp2p.closed_tables"
+										" WHERE holder = " SELF " AND " MEMBER
+										" <> ALL (confirmed_by)) ORDER BY node_name",
+								SPI_OK_SELECT};
+	RpArg settled = settled_members(node);
+
+	return oids_find(&query, &settled, 1);
+}
+
+List *
+rp_other_writers(RpNode *node)
+{
+	static RpStatement query = {WRITERS " ORDER BY node_name", SPI_OK_SELECT};
+	RpArg settled = settled_members(node);
+
+	return oids_find(&query, &settled, 1);
+}
+
+bool
+rp_closed_tables_abandon(RpNode *node)
+{
+	RpArg settled = settled_members(node);
+
+	return rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE holder NOT IN"
+							  " (SELECT " MEMBER " FROM replp2p.members m WHERE " CAN_SEND ")",
+							  SPI_OK_DELETE, &settled, 1) > 0;
+}
+
+/* Return the former members whose last transaction is applied here, as bytea[]. */
+static RpArg
+settled_members(RpNode *node)
+{
+	ArrayBuildState *array = initArrayResult(BYTEAOID, CurrentMemoryContext, false);
+	const P2pTurnFacts *facts = &node->schema->facts;
+
+	LWLockAcquire(&node->schema->lock, LW_SHARED);
+	for (uint32 i = 0; i < facts->nmembers && facts->is_settled; i++)
+	{
+		uint32 epoch = pg_hton32(facts->members[i].origin.epoch);
+		uint8 bytes[P2P_ID_SIZE + sizeof(epoch)];
+
+		memcpy(bytes, &facts->members[i].origin.id, P2P_ID_SIZE);
+		memcpy(bytes + P2P_ID_SIZE, &epoch, sizeof(epoch));
+		if (facts->members[i].is_gone)
+			(void) accumArrayResult(array, rp_arg_bytes(bytes, sizeof(bytes)).value, false,
+									BYTEAOID, CurrentMemoryContext);
+	}
+	LWLockRelease(&node->schema->lock);
+	return (RpArg) {BYTEAARRAYOID, makeArrayResult(array, CurrentMemoryContext)};
+}

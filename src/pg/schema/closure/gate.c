@@ -1,0 +1,215 @@
+/*
+ * gate.c
+ *	  The process that lets the writers of closed tables wait.
+ *
+ * A writer must wait before the server parses its statement, because the table gets other columns.
+ * Only a lock of the server can do that, and it also obeys lock_timeout. Apply cannot keep such a
+ * lock, since each abort releases it. So the gate holds it, as a member of the lock group of apply.
+ * Its locks then do not stop apply, which even goes ahead of the waiting writers.
+ *
+ * A writer may have taken another lock before, which apply needs. That is a deadlock. The server
+ * would always choose apply as its victim, because that waits last. So we fail the writer.
+ *
+ * If apply keeps failing, the gate releases the tables, because an operator or an index build may
+ * need them. No rule depends on the gate: without it, writers fail (confirm.c).
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
+#include "storage/ipc.h"
+#include "storage/lmgr.h"
+#include "storage/proc.h"
+#include "storage/procarray.h"
+#include "utils/memutils.h"
+
+#include "node/apply_status.h"
+#include "node/closure_state.h"
+#include "node/worker.h"
+#include "query/blocking.h"
+#include "schema/closure/closed_tables.h"
+#include "schema/closure/gate.h"
+#include "server/lock_queue.h"
+#include "support/attempt.h"
+#include "support/monotonic.h"
+#include "support/wait.h"
+#include "wal/barrier.h"
+
+/* The time between two looks at apply. It is shorter than apply waits for a lock. */
+#define LOOK_MS 50
+/* Apply counts as stuck if it pauses for so long after an error. */
+#define STUCK_US (3 * USECS_PER_SEC / 2)
+/* The longest chain of waiting processes that is followed. */
+#define MAX_CHAIN 4
+
+static List *held = NIL; /* the tables that the gate has locked; in TopMemoryContext */
+
+static bool apply_is_stuck(RpNode *node);
+static bool tables_hold(const List *tables);
+static void blockers_fail(pid_t apply, pid_t waiting, int depth);
+
+static pid_t
+apply_pid(RpNode *node)
+{
+	return ((volatile RpNode *) node)->workers[RP_WORKER_APPLY].pid;
+}
+
+void
+rp_closure_gate_main(Datum dboid)
+{
+	uint32 apply;
+	PGPROC *leader;
+	RpNode *node;
+	List *tables;
+
+	/* a process must join a lock group before it takes any lock */
+	memcpy(&apply, MyBgworkerEntry->bgw_extra, sizeof(apply));
+	leader = BackendPidGetProc((int) apply);
+	if (leader == NULL || !BecomeLockGroupMember(leader, (int) apply))
+		proc_exit(0);
+	node = rp_worker_open_helper(DatumGetObjectId(dboid), "gate");
+	/* autovacuum gives way after deadlock_timeout. Apply must not queue behind us for much longer */
+	rp_waits_limit(DeadlockTimeout + RP_LOCK_PATIENCE_MS, 0);
+	while (apply_pid(node) == (pid_t) apply)
+	{
+		uint64 wanted = pg_atomic_read_u64(&node->closure->wanted);
+
+		StartTransactionCommand();
+		if ((tables = rp_closed_tables(RP_CLOSED_ELSEWHERE)) == NIL)
+			break;
+		if (apply_is_stuck(node))
+			(void) tables_hold(NIL);
+		else if (tables_hold(tables) &&
+				 pg_atomic_exchange_u64(&node->closure->locked, wanted) != wanted)
+			rp_worker_wake(node, RP_WORKER_APPLY);
+		CommitTransactionCommand();
+		(void) rp_sleep_on(&node->closure->changed_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_APPLIED);
+	}
+	proc_exit(0);
+}
+
+/* Return whether a transaction has failed several times, and is still not applied. */
+static bool
+apply_is_stuck(RpNode *node)
+{
+	static int64 pauses_since_us = 0;
+	static bool is_stuck = false;
+	bool has_failed = false;
+	bool pauses = false;
+
+	LWLockAcquire(&node->applying->lock, LW_SHARED);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+	{
+		has_failed |= node->applying->origins[slot].error.message[0] != '\0';
+		pauses |= node->applying->origins[slot].state == RP_APPLY_ERROR;
+	}
+	LWLockRelease(&node->applying->lock);
+	if (!pauses || pauses_since_us == 0)
+		pauses_since_us = rp_monotonic_us();
+	is_stuck = has_failed && (is_stuck || rp_monotonic_us() - pauses_since_us > STUCK_US);
+	return is_stuck;
+}
+
+/* Callback of rp_attempt_any(). The abort of a subtransaction keeps the locks of the session. */
+static void
+table_lock(void *id)
+{
+	LockRelationIdForSession(id, ShareLock);
+}
+
+/* Lock exactly these tables. Returns false after a timeout. */
+static bool
+tables_hold(const List *tables)
+{
+	const ListCell *cell;
+
+	if (equal(held, tables))
+		return true;
+	foreach(cell, list_difference_oid(held, tables))
+	{
+		UnlockRelationIdForSession(&(LockRelId) {lfirst_oid(cell), MyDatabaseId}, ShareLock);
+		held = list_delete_oid(held, lfirst_oid(cell));
+	}
+	foreach(cell, list_difference_oid(tables, held))
+	{
+		MemoryContext old;
+
+		if (rp_attempt_any(table_lock, &(LockRelId) {lfirst_oid(cell), MyDatabaseId}) != NULL)
+			return false;
+		old = MemoryContextSwitchTo(TopMemoryContext);
+		held = lappend_oid(held, lfirst_oid(cell));
+		MemoryContextSwitchTo(old);
+	}
+	return true;
+}
+
+void
+rp_closure_gate_notify(RpNode *node)
+{
+	pg_atomic_fetch_add_u64(&node->closure->wanted, 1);
+	ConditionVariableBroadcast(&node->closure->changed_cv);
+}
+
+bool
+rp_closure_gate_is_ready(RpNode *node)
+{
+	static BackgroundWorkerHandle *gate = NULL;
+	pid_t pid;
+
+	if (gate != NULL && GetBackgroundWorkerPid(gate, &pid) != BGWH_STOPPED)
+		return pg_atomic_read_u64(&node->closure->locked) ==
+			   pg_atomic_read_u64(&node->closure->wanted);
+	if (gate != NULL)
+		pfree(gate);
+	gate = NULL;
+	BecomeLockGroupLeader();
+	if (!rp_worker_start(node->dboid, "gate", "rp_closure_gate_main", MyProcPid, &gate))
+		rp_worker_slot_warn("gate");
+	rp_worker_wake(node, RP_WORKER_GOSSIP);
+	return gate == NULL;
+}
+
+/* Apply would not even wait for such a writer, so rp_closure_gate_watch() cannot find it. */
+void
+rp_closure_gate_overtake(RpNode *node)
+{
+	const ListCell *cell;
+
+	if (pg_atomic_read_u32(&node->closure->are_none) != 0)
+		return;
+	foreach(cell, rp_closed_tables(RP_CLOSED_ELSEWHERE))
+	{
+		/* at once, or else the writers would be back */
+		if (rp_lock_upgrades_fail(lfirst_oid(cell)))
+			LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+	}
+}
+
+int64
+rp_closure_gate_watch(RpNode *node)
+{
+	static int64 due_us = 0;
+	pid_t apply = apply_pid(node);
+
+	if (pg_atomic_read_u32(&node->closure->are_none) != 0 || apply == 0)
+		return RP_NO_DEADLINE;
+	if (rp_monotonic_us() >= due_us)
+	{
+		blockers_fail(apply, apply, 0);
+		due_us = rp_monotonic_us() + LOOK_MS * INT64CONST(1000);
+	}
+	return due_us;
+}
+
+/* Follow the processes that block one. The server gives a lock group the PID of its leader. */
+static void
+blockers_fail(pid_t apply, pid_t waiting, int depth)
+{
+	pid_t pids[RP_BLOCKING_MAX];
+
+	for (int n = rp_blocking_pids(waiting, pids); n > 0; n--)
+	{
+		if (pids[n - 1] != apply && !rp_lock_wait_fail(pids[n - 1], apply) && depth < MAX_CHAIN)
+			blockers_fail(apply, pids[n - 1], depth + 1);
+	}
+}

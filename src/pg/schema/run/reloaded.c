@@ -1,0 +1,91 @@
+/*
+ * reloaded.c
+ *	  Prepares a command whose origin sends the resulting rows (send/reload.c).
+ *
+ * The command runs on empty tables, so it computes no value, and no row can make it fail. A table
+ * that is set aside gets no rows, and keeps those that it has. So does an unlogged one, whose rows
+ * only an operator may remove.
+ */
+#include "postgres.h"
+
+#include "catalog/namespace.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_inherits.h"
+#include "commands/tablecmds.h"
+#include "utils/lsyscache.h"
+#include "utils/snapmgr.h"
+
+#include "schema/run/reloaded.h"
+#include "server/table_files.h"
+#include "tables/excluded.h"
+#include "tables/tables.h"
+
+List *
+rp_reloaded_tables(const RpSchemaLine *line)
+{
+	List *tables = NIL;
+	const ListCell *cell;
+
+	foreach(cell, rp_tables_named(line->reloaded))
+	{
+		Oid table = lfirst_oid(cell);
+
+		if (get_rel_relkind(table) != RELKIND_RELATION)
+			continue;
+		if (rp_table_is_excluded(table) && rp_table_has_pages(table))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("cannot replace the rows of table \"%s\", which is excluded on this node",
+						   get_rel_name(table)),
+					errdetail("Another node has rewritten it, and lacks what was written here."),
+					errhint("Copy its rows to another table, and then empty it with TRUNCATE. The "
+							"command is then applied automatically."));
+		if (rp_table_is_replicated(table) && rp_table_aside(table) != RP_ASIDE)
+			tables = lappend_oid(tables, table);
+	}
+	return tables;
+}
+
+/* Lock the table of a command and its descendants, and return whether they have a row. */
+static bool
+meets_rows(AlterTableStmt *statement)
+{
+	Oid table = AlterTableLookupRelation(statement, AccessExclusiveLock);
+	bool has_rows;
+
+	if (!OidIsValid(table))
+		return false;
+	(void) find_all_inheritors(table, AccessExclusiveLock, NULL);
+	PushActiveSnapshot(GetLatestSnapshot());
+	has_rows = rp_table_has_rows(table);
+	PopActiveSnapshot();
+	return has_rows;
+}
+
+/* USING becomes NULL, because it may name what only its origin has, such as a temporary function. */
+RawStmt *
+rp_reloaded_prepare(const RpSchemaLine *line)
+{
+	RawStmt *raw;
+	const ListCell *cell;
+
+	if (rp_tables_named(line->reloaded) == NIL || !IsA(line->raw->stmt, AlterTableStmt))
+		return line->raw;
+	/* in the order of clients: a parent before its partitions */
+	(void) AlterTableLookupRelation((AlterTableStmt *) line->raw->stmt, AccessExclusiveLock);
+	foreach(cell, line->emptied)
+		rp_table_files_renew(lfirst_oid(cell));
+	if (meets_rows((AlterTableStmt *) line->raw->stmt))
+		return line->raw;
+	raw = copyObject(line->raw);
+	foreach(cell, castNode(AlterTableStmt, raw->stmt)->cmds)
+	{
+		const AlterTableCmd *part = lfirst(cell);
+		A_Const *null = makeNode(A_Const);
+
+		null->isnull = true;
+		null->location = -1;
+		if (part->subtype == AT_AlterColumnType && castNode(ColumnDef, part->def)->raw_default)
+			castNode(ColumnDef, part->def)->raw_default = (Node *) null;
+	}
+	return raw;
+}
