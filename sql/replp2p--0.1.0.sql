@@ -457,6 +457,11 @@ CREATE TABLE replp2p.truncated_tables (
 	epoch integer NOT NULL
 );
 
+-- Tables whose replica identity no user has set (src/pg/schema/send/key_index.c). A join copies it.
+CREATE TABLE replp2p.chosen_keys (
+	relation regclass PRIMARY KEY
+);
+
 -- Tables that had rows at include_table(), which no other node may have. Until verify() finds them equal.
 CREATE TABLE replp2p.included_tables (
 	relation oid PRIMARY KEY
@@ -664,6 +669,7 @@ COMMENT ON TABLE replp2p.void_rows IS 'has a row while the tables of a former le
 COMMENT ON TABLE replp2p.outdated_rows IS 'has a row while only superusers may use the tables; internal';
 COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
 COMMENT ON TABLE replp2p.awaited_members IS 'members that have not called rejoin() since restore_group(); internal';
+COMMENT ON TABLE replp2p.chosen_keys IS 'tables whose replica identity the extension has set; internal';
 COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables without a key; internal';
 COMMENT ON TABLE replp2p.included_tables IS 'tables with rows from before include_table(); internal';
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
@@ -2135,7 +2141,8 @@ LANGUAGE sql STABLE AS $$
 			   ('replp2p.table_changes', 'WHERE change <> ''w'''),
 			   ('replp2p.turns', '')
 		UNION ALL
-		SELECT unnest('{replp2p.closed_tables, replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
+		SELECT unnest('{replp2p.chosen_keys, replp2p.closed_tables,
+						replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
 			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
 	)
@@ -3020,6 +3027,7 @@ ALTER TABLE replp2p.failed_triggers ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sibling_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.displaced_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.displacing_rows ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.chosen_keys ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.included_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;

@@ -62,6 +62,7 @@
 #include "schema/closure/drain.h"
 #include "schema/run/script_settings.h"
 #include "schema/send/early_commands.h"
+#include "schema/send/key_index.h"
 #include "schema/send/publish.h"
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
@@ -165,7 +166,8 @@ static const TypeSteps steps_by_type[] = {
 		/* a restored table gets its handler after its key was checked and sent */
 		.outer = {rp_writable_utility, rp_restored_key_utility, rp_placement_guard_utility,
 				  rp_shell_rows_utility},
-		.middle = {rp_sequences_logged_utility}},
+		.middle = {rp_sequences_logged_utility},
+		.inner = {rp_key_index_utility}},
 	{T_IndexStmt,
 		.outer = {rp_placement_guard_utility, rp_shell_rows_utility}},
 	{T_CreateTrigStmt,

@@ -99,7 +99,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		if (!rp_key_is_complete(map, open->old)) /* in that case no local row matches the old row */
 			old_values = NULL;
 	}
-	if (map->has_key && old_values)
+	if ((map->has_key || map->by_former_key) && old_values)
 		old_key_accept(open, new_values != NULL);
 	moved = (RpMovedChange) {tag, old_values, new_values};
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
@@ -248,7 +248,7 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 	open->old_values = old_values;
 	if (tag == P2P_TAG_VALUES)
 		rp_column_value_apply(txn, open, new_values);
-	else if (map->by_former_key)
+	else if (map->by_former_key || (map->key_was_sent && !map->has_key))
 		rp_former_key_change(txn, open, tag, old_values != NULL);
 	else if (!map->has_key)
 		rp_keyless_change(txn, open, old_values != NULL, new_values != NULL);

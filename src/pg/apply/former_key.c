@@ -27,6 +27,9 @@
  * new key. A node that already has the new key refuses the second row. So both nodes stop until a
  * user has changed one of the rows.
  *
+ * If the table has no key now, the rows of both generations stay. Those of the present one follow
+ * the rule of keyless.c.
+ *
  * Called by change.c.
  */
 #include "postgres.h"
@@ -43,7 +46,9 @@
 
 #include "apply/former_key.h"
 #include "apply/key.h"
+#include "apply/keyless.h"
 #include "conflict/displaced.h"
+#include "conflict/doubts.h"
 #include "conflict/handlers.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
@@ -57,6 +62,8 @@
 #include "versions/own_log.h"
 #include "versions/row_version.h"
 
+static void unknown_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
+static void keyless_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool replaces);
 static void row_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
 static void row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op);
 static void displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key);
@@ -83,7 +90,9 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 						  "former key."),
 				errhint("Set conflict handler last_writer_wins, and remove the merges. "
 						"The change is then applied automatically."));
-	if (tag == P2P_TAG_DELETE)
+	if (!open->map->by_former_key)
+		unknown_key_change(txn, open, tag);
+	else if (tag == P2P_TAG_DELETE)
 		row_remove(txn, open, open->old);
 	else
 	{
@@ -91,6 +100,33 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 			row_remove(txn, open, open->old);
 		row_store(txn, open, tag == P2P_TAG_INSERT ? P2P_OP_INSERT : P2P_OP_UPDATE);
 	}
+}
+
+/* The table has no key, and the former one cannot be compared: it has lost a column, for example.
+ */
+static void
+unknown_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag)
+{
+	if (tag != P2P_TAG_INSERT)
+		ereport(ERROR, errcode(ERRCODE_INVALID_TABLE_DEFINITION),
+				errmsg("cannot find a row of table \"%s.%s\" by a key that was dropped",
+					   open->map->remote.schema, open->map->remote.name),
+				errhint("Call replp2p.skip_failed() for the change, and then replp2p.repair()."));
+	rp_doubt(open->map->relid); /* other nodes can have replaced a row with the same key */
+	rp_keyless_change(txn, open, false, true);
+}
+
+/*
+ * Insert open->incoming into a table that has no key now. After a rewrite or a join, its rows do
+ * not show their generation. So a row that an insert replaces can have been of the present one.
+ */
+static void
+keyless_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool replaces)
+{
+	if ((replaces && op == P2P_OP_INSERT) ||
+		memchr(open->unavailable, true, open->map->natts) != NULL)
+		rp_doubt(open->map->relid);
+	rp_keyless_change(txn, open, false, true);
 }
 
 /* Return whether a former change of the same former key has a greater version. */
@@ -135,7 +171,7 @@ row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 	if (row_find(txn, open, open->incoming))
 	{
 		unchanged_keep(open);
-		if (!rp_key_equals(open->map, open->local, open->incoming))
+		if (!open->map->has_key || !rp_key_equals(open->map, open->local, open->incoming))
 		{
 			removed = open->local->tts_tid;
 			rp_unique_delete(txn, open);
@@ -144,11 +180,14 @@ row_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 	}
 	else
 		displaced_remove(txn, open, open->incoming);
-	if (!place_is_free(txn, open, &other, &version))
+	if (open->map->has_key && !place_is_free(txn, open, &other, &version))
 		refusal_record(txn, open, op, other, &version);
 	else
 	{
-		rp_key_change(txn, open, op, open->incoming, NULL, NULL);
+		if (open->map->has_key)
+			rp_key_change(txn, open, op, open->incoming, NULL, NULL);
+		else
+			keyless_store(txn, open, op, ItemPointerIsValid(&removed));
 		if (open->has_triggers)
 			rp_triggers_join_halves(&removed);
 	}
@@ -260,11 +299,14 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 
 	do
 	{
+		List *candidates = candidates_read(open, key);
 		ListCell *cell;
 
 		CHECK_FOR_INTERRUPTS();
 		again = false;
-		foreach(cell, candidates_read(open, key))
+		if (!open->map->has_key && list_length(candidates) > 1)
+			rp_doubt(open->map->relid); /* see keyless_store() */
+		foreach(cell, candidates)
 		{
 			RpSlotVersion version;
 
@@ -273,8 +315,11 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 			if (!rp_row_has_former_key(txn, open, candidate, &version))
 				continue;
 			slot_getallattrs(candidate);
-			found = rp_row_find(open, candidate, open->local) &&
-					ItemPointerEquals(&open->local->tts_tid, &candidate->tts_tid);
+			if (open->map->has_key)
+				found = rp_row_find(open, candidate, open->local) &&
+						ItemPointerEquals(&open->local->tts_tid, &candidate->tts_tid);
+			else
+				found = rp_row_lock(open, &candidate->tts_tid, open->local);
 			again = !found; /* a client has changed it */
 			break;
 		}

@@ -88,7 +88,8 @@ drops_key(const Node *statement)
 	{
 		const AlterTableCmd *part = lfirst(cell);
 
-		if (part->subtype == AT_DropConstraint || part->subtype == AT_DropColumn)
+		if (part->subtype == AT_DropConstraint || part->subtype == AT_DropColumn ||
+			part->subtype == AT_DropNotNull)
 			return true;
 	}
 	return false;

@@ -308,6 +308,10 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 		touched->schemas = list_append_unique_oid(touched->schemas, object->objectId);
 	if (access == OAT_DROP)
 	{
+		/* the table loses its key */
+		if (object->classId == RelationRelationId && get_index_isreplident(object->objectId))
+			touched->relations = list_append_unique_oid(touched->relations,
+														IndexGetRelation(object->objectId, false));
 		/*
 		 * the objects of an extension are dropped with it, and a table that ALTER TABLE made to
 		 * rewrite one

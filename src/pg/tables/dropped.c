@@ -31,20 +31,14 @@ static const struct
 	const char *table;
 	const char *object;
 } references[] = {
-	{"aside_tables", TABLE_EXISTS},
-	{"displaced_rows", TABLE_EXISTS},
-	{"displacing_rows", TABLE_EXISTS},
-	{"doubted_tables", TABLE_EXISTS},
-	{"excluded_tables", TABLE_EXISTS},
+	{"aside_tables", TABLE_EXISTS},       {"chosen_keys", TABLE_EXISTS},
+	{"displaced_rows", TABLE_EXISTS},     {"displacing_rows", TABLE_EXISTS},
+	{"doubted_tables", TABLE_EXISTS},     {"excluded_tables", TABLE_EXISTS},
 	{"failed_triggers", TABLE_EXISTS}, /* the work of a dropped trigger is still missing */
-	{"included_tables", TABLE_EXISTS},
-	{"relaxed_constraints", CONSTRAINT_EXISTS},
-	{"restored_settings", TABLE_EXISTS},
-	{"sequence_marks", TABLE_EXISTS},
-	{"sibling_rows", TABLE_EXISTS},
-	{"table_handlers", TABLE_EXISTS},
-	{"truncated_tables", TABLE_EXISTS},
-	{"verified_tables", TABLE_EXISTS},
+	{"included_tables", TABLE_EXISTS},    {"relaxed_constraints", CONSTRAINT_EXISTS},
+	{"restored_settings", TABLE_EXISTS},  {"sequence_marks", TABLE_EXISTS},
+	{"sibling_rows", TABLE_EXISTS},       {"table_handlers", TABLE_EXISTS},
+	{"truncated_tables", TABLE_EXISTS},   {"verified_tables", TABLE_EXISTS},
 	{"violated_keys", CONSTRAINT_EXISTS},
 };
 

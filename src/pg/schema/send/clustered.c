@@ -71,11 +71,11 @@ rp_clustered_command(Oid index)
 					quote_identifier(get_rel_name(index)));
 }
 
-static bool
-can_mark(Oid role, Oid index)
+bool
+rp_role_can_alter(Oid role, Oid relation)
 {
-	return !rp_role_is_predefined(role) && has_privs_of_role(role, rp_table_owner(index)) &&
-		   rp_schema_is_usable(get_rel_namespace(index), role);
+	return !rp_role_is_predefined(role) && has_privs_of_role(role, rp_table_owner(relation)) &&
+		   rp_schema_is_usable(get_rel_namespace(relation), role);
 }
 
 Oid
@@ -83,9 +83,9 @@ rp_clustered_author(Oid index)
 {
 	Oid owner = rp_table_owner(index);
 
-	if (can_mark(owner, index))
+	if (rp_role_can_alter(owner, index))
 		return owner;
-	if (!can_mark(GetUserId(), index))
+	if (!rp_role_can_alter(GetUserId(), index))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("cannot replicate that index \"%s\" is the one for CLUSTER",
 					   get_rel_name(index)),

@@ -27,4 +27,7 @@ char *rp_clustered_command(Oid index);
 /* Return a role that can run that command: the owner or the caller. ERROR if neither can. */
 Oid rp_clustered_author(Oid index);
 
+/* Return whether other nodes can run an ALTER of a relation as this role. */
+bool rp_role_can_alter(Oid role, Oid relation);
+
 #endif /* RP_SCHEMA_SEND_CLUSTERED_H */

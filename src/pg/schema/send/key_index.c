@@ -5,22 +5,32 @@
  * Some schemas have a unique index in place of a primary key. The server writes the key of a
  * deleted row to the WAL only if the index is the table's replica identity. So the extension sets
  * the replica identity: for all tables when the database becomes the first node of a group, and
- * later after each command that creates or alters a table or an index. Joining nodes get the
- * setting with the schema.
+ * later after each command that creates, alters or drops a table or an index. The origin of that
+ * command chooses, and publish.c sends the choice as a further command.
  *
- * pg_dump can restore a unique index before the primary key. So if a table gets a primary key
- * later, and its replica identity is the index that this file chooses, the primary key becomes the
- * replica identity.
+ * Users' commands must not notice such a chosen identity. So every node lists these tables in
+ * replp2p.chosen_keys, and the identity gives way:
  *
- * A replica identity that a user sets is left alone.
+ *	  - to a primary key;
+ *	  - to an ALTER TABLE that it would make fail. Each node removes it as a part of that command;
+ *	  - before DROP INDEX CONCURRENTLY, which would take the key away while clients write, and long
+ *		before the command is sent.
+ *
+ * A replica identity that a user sets is left alone as long as its index exists. After that, no
+ *dump can describe it, so a joining node would differ.
  */
 #include "postgres.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/relation.h"
+#include "access/xact.h"
+#include "catalog/dependency.h"
 #include "catalog/index.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_index.h"
+#include "catalog/pg_inherits.h"
+#include "commands/tablecmds.h"
 #include "commands/trigger.h"
 #include "executor/spi.h"
 #include "miscadmin.h"
@@ -30,21 +40,28 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "node/worker.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
-#include "query/sql_command.h"
+#include "rights/owner.h"
 #include "schema/command.h"
+#include "schema/late_rows/rewrite.h"
+#include "schema/run/run.h"
+#include "schema/send/clustered.h"
 #include "schema/send/key_index.h"
+#include "support/depend.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"
 
-static Oid best_index(Relation rel, bool may_be_primary);
+/* The end of a command that sets a chosen identity. */
+#define CHOSEN " /* chosen by replp2p */"
+
 static bool is_suitable(Relation rel, Relation index);
 
 /* Return the suitable index with the fewest columns, and the first one by name among equals. */
 static Oid
-best_index(Relation rel, bool may_be_primary)
+best_index(Relation rel, Oid except)
 {
 	List *indexes = RelationGetIndexList(rel);
 	Oid best = InvalidOid;
@@ -56,7 +73,7 @@ best_index(Relation rel, bool may_be_primary)
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 		int columns = index->rd_index->indnkeyatts;
 
-		if (is_suitable(rel, index) && (may_be_primary || !index->rd_index->indisprimary) &&
+		if (is_suitable(rel, index) && lfirst_oid(cell) != except &&
 			(columns < fewest ||
 			 (columns == fewest && strcmp(RelationGetRelationName(index), get_rel_name(best)) < 0)))
 		{
@@ -93,45 +110,134 @@ is_suitable(Relation rel, Relation index)
 	return true;
 }
 
+/* Like is_suitable(), for an index that is not open, or InvalidOid. */
+static bool
+index_serves(Relation rel, Oid id)
+{
+	Relation index = OidIsValid(id) ? index_open(id, AccessShareLock) : NULL;
+	bool serves = index != NULL && is_suitable(rel, index);
+
+	if (index != NULL)
+		index_close(index, NoLock);
+	return serves;
+}
+
+static bool
+may_get_identity(Relation rel)
+{
+	return rel->rd_rel->relkind == RELKIND_RELATION &&
+		   (rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT ||
+			rel->rd_rel->relreplident == REPLICA_IDENTITY_INDEX);
+}
+
 Oid
 rp_key_index_of(Oid relid)
 {
 	Relation rel = relation_open(relid, AccessShareLock);
-	Oid index = rel->rd_rel->relkind == RELKIND_RELATION &&
-						rel->rd_rel->relreplident != REPLICA_IDENTITY_NOTHING
-					? best_index(rel, true)
-					: InvalidOid;
+	Oid index = may_get_identity(rel) ? best_index(rel, InvalidOid) : InvalidOid;
 
 	relation_close(rel, AccessShareLock);
 	return index;
 }
 
-/*
- * Return the command that makes an index the replica identity of a table; InvalidOid: the primary
- * key.
- */
-static char *
-identity_command(Oid table, Oid index)
+static bool
+is_chosen(Oid table)
 {
-	return OidIsValid(index)
-			   ? psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s", rp_pinned_name(table),
-						  quote_identifier(get_rel_name(index)))
-			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", rp_pinned_name(table));
+	RpArg arg = rp_arg_oid(table);
+
+	return rp_catalog_execute("SELECT FROM replp2p.chosen_keys WHERE relation = $1", SPI_OK_SELECT,
+							  &arg, 1) > 0;
 }
 
 static void
-identity_set(Oid table, Oid index)
+chosen_record(Oid table, bool chosen)
 {
-	rp_sql_command_run(identity_command(table, index));
-	if (OidIsValid(index))
+	RpArg arg = rp_arg_oid(table);
+
+	if (chosen == is_chosen(table))
+		return;
+	if (chosen)
+		(void) rp_catalog_execute("INSERT INTO replp2p.chosen_keys VALUES ($1)", SPI_OK_INSERT,
+								  &arg, 1);
+	else
+		(void) rp_catalog_execute("DELETE FROM replp2p.chosen_keys WHERE relation = $1",
+								  SPI_OK_DELETE, &arg, 1);
+}
+
+char *
+rp_key_choice_command(const RpKeyChoice *choice)
+{
+	const char *table = rp_pinned_name(choice->table);
+
+	return OidIsValid(choice->index)
+			   ? psprintf("ALTER TABLE %s REPLICA IDENTITY USING INDEX %s" CHOSEN, table,
+						  quote_identifier(get_rel_name(choice->index)))
+			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", table);
+}
+
+/* By CASCADE, a role can drop the index of a table that it may not alter. No code of users runs. */
+void
+rp_key_choice_set(const RpKeyChoice *choice)
+{
+	char *text = rp_key_choice_command(choice);
+	PlannedStmt *planned = makeNode(PlannedStmt);
+	RpOwner before;
+
+	planned->commandType = CMD_UTILITY;
+	planned->utilityStmt = rp_command_parse(text)->stmt;
+	rp_owner_leave_for_catalog(&before);
+	standard_ProcessUtility(planned, text, false, PROCESS_UTILITY_SUBCOMMAND, NULL, NULL,
+							None_Receiver, NULL);
+	rp_owner_end(&before);
+	chosen_record(choice->table, OidIsValid(choice->index));
+	if (OidIsValid(choice->index))
 		ereport(NOTICE,
 				errmsg("other nodes find the rows of table %s by index \"%s\"",
-					   rp_relation_name(table), get_rel_name(index)),
+					   rp_relation_name(choice->table), get_rel_name(choice->index)),
 				errdetail("It has no primary key, so this index is its replica identity now."));
-	else
-		ereport(NOTICE,
-				errmsg("other nodes find the rows of table %s by its primary key from now on",
-					   rp_relation_name(table)));
+}
+
+/*
+ * Return whether the replica identity of a table should be changed. *index: the index, or
+ * InvalidOid for DEFAULT. doomed is an index that is about to be dropped, or InvalidOid.
+ */
+static bool
+wants_identity(Relation rel, Oid doomed, Oid *index)
+{
+	Oid table = RelationGetRelid(rel);
+	bool has_index = rel->rd_rel->relreplident == REPLICA_IDENTITY_INDEX;
+	Oid present;
+
+	*index = InvalidOid;
+	if (!may_get_identity(rel) || rp_table_is_excluded(table))
+		return false;
+	present = RelationGetReplicaIndex(rel);
+	/* handlers and displaced rows need the key that they have */
+	if (has_index && OidIsValid(present) && present != doomed)
+		return index_serves(rel, rel->rd_pkindex) && is_chosen(table) &&
+			   (present == rel->rd_pkindex || !rp_table_has_other_versions(table));
+	if (rp_relation_key(rel) != NULL && !has_index)
+		return false;
+	if (!index_serves(rel, rel->rd_pkindex) && rp_never_replicated(table, rel->rd_rel) == NULL)
+		*index = best_index(rel, doomed);
+	return has_index || OidIsValid(*index);
+}
+
+/* Return the identity that a table should get, or NULL if it keeps its own. */
+static RpKeyChoice *
+choice_make(Oid table, Oid doomed)
+{
+	Relation rel = try_relation_open(table, AccessShareLock);
+	RpKeyChoice *choice = palloc_object(RpKeyChoice);
+	bool is_wanted;
+
+	if (rel == NULL)
+		return NULL;
+	is_wanted = wants_identity(rel, doomed, &choice->index);
+	choice->table = table;
+	choice->role = rp_role_can_alter(GetUserId(), table) ? GetUserId() : rel->rd_rel->relowner;
+	relation_close(rel, NoLock);
+	return is_wanted && rp_role_can_alter(choice->role, table) ? choice : NULL;
 }
 
 void
@@ -151,77 +257,43 @@ rp_key_indexes_set(void)
 	rp_catalog_close(&catalog);
 	foreach(cell, tables)
 	{
-		Oid table = lfirst_oid(cell);
-		Oid index = rp_key_index_of(table);
+		const RpKeyChoice *choice = choice_make(lfirst_oid(cell), InvalidOid);
 
-		if (OidIsValid(index))
-			identity_set(table, index);
+		if (choice != NULL)
+			rp_key_choice_set(choice);
 	}
 }
 
-/* Return whether the primary key can be the replica identity. A deferrable one cannot. */
+/* Check the conditions of ALTER TABLE, and take its lock. Returns false if the table is in use. */
 static bool
-primary_key_serves(Relation rel)
+choice_lock(const RpKeyChoice *choice)
 {
-	Relation index =
-		OidIsValid(rel->rd_pkindex) ? index_open(rel->rd_pkindex, AccessShareLock) : NULL;
-	bool serves = index != NULL && is_suitable(rel, index);
+	Relation rel = relation_open(choice->table, NoLock);
+	bool is_free = rel->rd_refcnt == 1 && !AfterTriggerPendingOnRel(choice->table) &&
+				   ConditionalLockRelationOid(choice->table, AccessExclusiveLock);
 
-	if (index != NULL)
-		index_close(index, NoLock);
-	return serves;
-}
-
-/*
- * Return whether the replica identity of a replicated table should be changed. *index: the index,
- * or InvalidOid for the primary key.
- */
-static bool
-wants_identity(Relation rel, bool gains_primary_key, Oid *index)
-{
-	if (rel->rd_rel->relkind != RELKIND_RELATION ||
-		rel->rd_rel->relreplident == REPLICA_IDENTITY_NOTHING ||
-		rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) != NULL ||
-		rp_table_is_excluded(RelationGetRelid(rel)))
-		return false;
-	if (rp_relation_key(rel) == NULL)
-	{
-		*index = best_index(rel, true);
-		return OidIsValid(*index);
-	}
-	*index = InvalidOid;
-	return gains_primary_key && rel->rd_rel->relreplident == REPLICA_IDENTITY_INDEX &&
-		   primary_key_serves(rel) && rel->rd_replidindex == best_index(rel, false);
-}
-
-/* Adjust the replica identity of one table after a schema change. */
-static void
-table_follow(Oid table, bool gains_primary_key)
-{
-	Relation rel = try_relation_open(table, AccessShareLock);
-	Oid index;
-	bool is_free;
-
-	if (rel == NULL)
-		return;
-	if (!wants_identity(rel, gains_primary_key, &index) ||
-		!has_privs_of_role(GetUserId(), rel->rd_rel->relowner))
-	{
-		relation_close(rel, NoLock);
-		return;
-	}
-	/* these are the conditions of ALTER TABLE, and its lock */
-	is_free = rel->rd_refcnt == 1 && !AfterTriggerPendingOnRel(table) &&
-			  ConditionalLockRelationOid(table, AccessExclusiveLock);
 	relation_close(rel, NoLock);
-	if (is_free)
-		identity_set(table, index);
-	else if (OidIsValid(index))
+	if (!is_free && OidIsValid(choice->index))
 		ereport(WARNING,
-				errmsg("UPDATE and DELETE are refused in table %s until it has a replica identity",
-					   rp_relation_name(table)),
+				errmsg("table %s has no key until it has a replica identity",
+					   rp_relation_name(choice->table)),
 				errdetail("The table is in use, so this could not be set now."),
-				errhint("%s", identity_command(table, index)));
+				errhint("%s", rp_key_choice_command(choice)));
+	return is_free;
+}
+
+/* Return the REPLICA IDENTITY clause of a command, or NULL. */
+static ReplicaIdentityStmt *
+identity_clause(const Node *alter)
+{
+	ListCell *cell;
+
+	foreach(cell, ((const AlterTableStmt *) alter)->cmds)
+	{
+		if (lfirst_node(AlterTableCmd, cell)->subtype == AT_ReplicaIdentity)
+			return (ReplicaIdentityStmt *) lfirst_node(AlterTableCmd, cell)->def;
+	}
+	return NULL;
 }
 
 /*
@@ -231,27 +303,22 @@ table_follow(Oid table, bool gains_primary_key)
 static bool
 may_change_keys(Node *statement)
 {
-	ListCell *cell;
-
-	if (!IsA(statement, AlterTableStmt))
-		return IsA(statement, CreateStmt) || IsA(statement, IndexStmt);
-	foreach(cell, ((AlterTableStmt *) statement)->cmds)
-	{
-		if (((AlterTableCmd *) lfirst(cell))->subtype == AT_ReplicaIdentity)
-			return false;
-	}
-	return ((AlterTableStmt *) statement)->objtype == OBJECT_TABLE;
+	if (IsA(statement, AlterTableStmt))
+		return identity_clause(statement) == NULL &&
+			   ((AlterTableStmt *) statement)->objtype != OBJECT_INDEX;
+	return IsA(statement, CreateStmt) || IsA(statement, IndexStmt) || IsA(statement, DropStmt) ||
+		   IsA(statement, DropOwnedStmt);
 }
 
-void
-rp_key_indexes_follow(Node *statement, const List *relations)
+List *
+rp_key_choices_after(Node *statement, const List *relations)
 {
-	bool gains_primary_key = rp_command_adds_primary_key(statement);
 	List *tables = NIL;
+	List *choices = NIL;
 	ListCell *cell;
 
 	if (!may_change_keys(statement))
-		return;
+		return NIL;
 	foreach(cell, relations)
 	{
 		Oid relation = lfirst_oid(cell);
@@ -263,6 +330,125 @@ rp_key_indexes_follow(Node *statement, const List *relations)
 			tables = list_append_unique_oid(tables, relation);
 	}
 	foreach(cell, tables)
-		table_follow(lfirst_oid(cell), gains_primary_key);
-	list_free(tables);
+	{
+		RpKeyChoice *choice = choice_make(lfirst_oid(cell), InvalidOid);
+
+		if (choice != NULL && choice_lock(choice))
+			choices = lappend(choices, choice);
+	}
+	return choices;
+}
+
+/* The choice is committed first. So there is none for a statement that the server will refuse. */
+RpKeyChoice *
+rp_key_choice_before(const RpUtilityCall *call)
+{
+	const DropStmt *drop = (const DropStmt *) call->planned->utilityStmt;
+	Oid index;
+
+	if (!IsA(drop, DropStmt) || !drop->concurrent || list_length(drop->objects) != 1 ||
+		drop->behavior == DROP_CASCADE || XactReadOnly ||
+		TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		return NULL;
+	PreventInTransactionBlock(call->context == PROCESS_UTILITY_TOPLEVEL, "DROP INDEX CONCURRENTLY");
+	index = RangeVarGetRelid(makeRangeVarFromNameList(linitial(drop->objects)), NoLock, true);
+	if (!get_index_isreplident(index) || get_rel_relispartition(index) ||
+		OidIsValid(get_index_constraint(index)) || rp_dependents(RelationRelationId, index) != NIL)
+		return NULL;
+	if (!has_privs_of_role(GetUserId(), rp_table_owner(index)) &&
+		!has_privs_of_role(GetUserId(), rp_namespace_owner(get_rel_namespace(index))))
+		return NULL;
+	return choice_make(IndexGetRelation(index, false), index);
+}
+
+/*
+ * Return whether a table has a chosen identity that can make a part of ALTER TABLE fail. From
+ * PostgreSQL 18 on, NOT NULL is also a constraint. After a change of a type, the server looks for
+ * the index by its name, but that of a partition can have another name then.
+ */
+static bool
+is_in_the_way(Oid table, Oid named, const AlterTableCmd *part)
+{
+	RpArg args[] = {rp_arg_oid(table), rp_arg_name(part->name), rp_arg_oid(named),
+					rp_arg_bool(part->subtype == AT_DropConstraint)};
+
+	if (part->subtype == AT_AlterColumnType && !get_rel_relispartition(table))
+		return false;
+	return rp_catalog_execute(
+			   "SELECT FROM replp2p.chosen_keys JOIN pg_index ON indrelid = relation"
+			   " JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)"
+			   " WHERE relation = $1 AND indisreplident AND attname = CASE WHEN NOT $4 THEN $2"
+			   " ELSE (SELECT attname FROM pg_constraint"
+			   "  JOIN pg_attribute ON (attrelid, attnum) = (conrelid, conkey[1])"
+			   "  WHERE (conrelid, conname, contype) = ($3, $2, 'n')) END",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
+}
+
+/* Lock the table of a command, with the server's checks. Returns InvalidOid for IF EXISTS. */
+static Oid
+table_lock(AlterTableStmt *alter)
+{
+	return AlterTableLookupRelation(alter, AccessExclusiveLock);
+}
+
+/* Remove the chosen identities that are in the way of one part of a command. */
+static void
+identities_remove(AlterTableStmt *alter, const AlterTableCmd *part)
+{
+	Oid table;
+	ListCell *cell;
+
+	if ((part->subtype != AT_DropNotNull && part->subtype != AT_DropConstraint &&
+		 part->subtype != AT_AlterColumnType) ||
+		!rp_catalog_has_row("chosen_keys") || !OidIsValid(table = table_lock(alter)))
+		return;
+	foreach(cell, alter->relation->inh ? find_all_inheritors(table, AccessShareLock, NULL)
+									   : list_make1_oid(table))
+	{
+		if (is_in_the_way(lfirst_oid(cell), table, part))
+			rp_key_choice_set(&(RpKeyChoice) {lfirst_oid(cell)});
+	}
+}
+
+/*
+ * Record who sets the identity of a table. The index that another node has chosen does not serve
+ * here if a row has kept its column from becoming NOT NULL (late_rows/relax.c). The table then
+ * stays without a key, and loses it on the other nodes when that row arrives.
+ */
+static void
+identity_accept(RpUtilityCall *call, Oid table)
+{
+	const char *name = identity_clause(call->planned->utilityStmt)->name;
+	bool chosen = name != NULL && strstr(call->query, CHOSEN) != NULL;
+	Oid index = chosen ? get_relname_relid(name, get_rel_namespace(table)) : InvalidOid;
+	Relation rel = relation_open(table, NoLock);
+
+	if (rp_in_worker && IndexGetRelation(index, true) == table && get_index_isvalid(index) &&
+		!index_serves(rel, index))
+	{
+		call->planned = copyObject(call->planned);
+		identity_clause(call->planned->utilityStmt)->identity_type = REPLICA_IDENTITY_DEFAULT;
+		chosen = false;
+	}
+	relation_close(rel, NoLock);
+	chosen_record(table, chosen);
+}
+
+void
+rp_key_index_utility(RpUtilityCall *call)
+{
+	AlterTableStmt *alter = castNode(AlterTableStmt, call->planned->utilityStmt);
+	ListCell *cell;
+	Oid table;
+
+	if (!XactReadOnly && OidIsValid(rp_catalog_table("chosen_keys")))
+	{
+		foreach(cell, alter->cmds)
+			identities_remove(alter, lfirst(cell));
+		/* a join restores all identities alike, and copies the list */
+		if (identity_clause((Node *) alter) != NULL &&
+			(!rp_in_worker || rp_command_running != NULL) && OidIsValid(table = table_lock(alter)))
+			identity_accept(call, table);
+	}
+	rp_utility_continue(call);
 }

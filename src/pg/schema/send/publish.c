@@ -42,6 +42,7 @@
 #include "nodes/makefuncs.h"
 #include "parser/analyze.h"
 #include "replication/origin.h"
+#include "storage/lmgr.h"
 #include "tcop/utility.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -108,6 +109,8 @@ static void command_lock(RpOutgoing *command);
 static void view_reanalyze(RpUtilityCall *call, RpOutgoing *command);
 static void command_end(RpOutgoing *command);
 static void mark_publish(RpNode *node, Oid index);
+static void choice_publish(RpNode *node, const RpKeyChoice *choice);
+static void key_index_release(const RpUtilityCall *call, RpNode *node);
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(RpOutgoing *command);
 static bool node_sends(RpNode *node);
@@ -173,6 +176,7 @@ statement_publish(RpUtilityCall *call)
 			mark_publish(command.node, lfirst_oid(cell));
 		return;
 	}
+	key_index_release(call, command.node);
 	/* an event trigger has run this command for what the outer one has done */
 	if (current != NULL && !current->published && current->touched.objects != NIL)
 		outer_publish(current);
@@ -366,6 +370,56 @@ mark_publish(RpNode *node, Oid index)
 	command_end(&command);
 }
 
+/* Set a replica identity, and send the command for it. */
+static void
+choice_publish(RpNode *node, const RpKeyChoice *choice)
+{
+	RpOutgoing command = {.node = node,
+						  .text = rp_key_choice_command(choice),
+						  .role = choice->role};
+
+	command.statement = rp_command_parse(command.text)->stmt;
+	command.settings = rp_texts_array(NIL);
+	command_begin(&command);
+	rp_key_choice_set(choice);
+	command_end(&command);
+}
+
+/* Commit in the middle of a command with CONCURRENTLY. */
+static void
+transaction_restart(void)
+{
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+}
+
+/*
+ * Before DROP INDEX CONCURRENTLY of a replica identity, commit another one. That needs an exclusive
+ * lock. So first wait for long transactions as the command does, without keeping others away.
+ */
+static void
+key_index_release(const RpUtilityCall *call, RpNode *node)
+{
+	MemoryContext portal = CurrentMemoryContext;
+	const RpKeyChoice *choice = node_sends(node) ? rp_key_choice_before(call) : NULL;
+	LOCKTAG tag;
+
+	if (choice == NULL)
+		return;
+	rp_write_require();
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, choice->table);
+	transaction_restart(); /* wait without a lock on the table */
+	WaitForLockers(tag, AccessExclusiveLock, false);
+	rp_schema_lock(node, RP_SCHEMA_ALL);
+	AcceptInvalidationMessages();
+	if ((choice = rp_key_choice_before(call)) != NULL)
+		choice_publish(node, choice);
+	transaction_restart();
+	MemoryContextSwitchTo(portal);
+}
+
 /* Pass a statement on. */
 static void
 statement_run(const RpUtilityCall *call)
@@ -511,17 +565,16 @@ key_indexes_follow(const RpOutgoing *command, bool has_committed)
 {
 	const IndexStmt *index = (const IndexStmt *) command->statement;
 	List *relations = command->touched.relations;
+	ListCell *cell;
 
 	if (has_committed && IsA(index, IndexStmt) && index->unique)
 	{
 		MemoryContextSwitchTo(PortalContext);
 		relations = list_copy(relations);
-		PopActiveSnapshot();
-		CommitTransactionCommand();
-		StartTransactionCommand();
-		PushActiveSnapshot(GetTransactionSnapshot());
+		transaction_restart();
 	}
-	rp_key_indexes_follow(command->statement, relations);
+	foreach(cell, rp_key_choices_after(command->statement, relations))
+		choice_publish(command->node, lfirst(cell));
 }
 
 /*
