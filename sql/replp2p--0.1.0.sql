@@ -2588,12 +2588,12 @@ COMMENT ON FUNCTION replp2p._columns_with_types IS
 'the columns of tables whose values contain one of some types; internal';
 
 -- PL/pgSQL looks up a name only when it gets there, so no row may show the fault yet. This finds
--- the calls in the bodies, apart from comments and strings. It follows those that name their schema.
+-- the calls in the bodies, apart from comments and strings.
 CREATE FUNCTION replp2p._unqualified_calls(relation oid)
-RETURNS TABLE (function oid)
+RETURNS TABLE (caller oid, function oid)
 LANGUAGE sql STABLE AS $body$
-	WITH RECURSIVE called (function, is_unqualified) AS (
-		SELECT refobjid, false
+	WITH RECURSIVE called (caller, function, is_unqualified) AS (
+		SELECT 0::oid, refobjid, false
 		FROM pg_depend
 		WHERE refclassid = 'pg_proc'::regclass
 		  AND (classid = 'pg_class'::regclass
@@ -2603,7 +2603,7 @@ LANGUAGE sql STABLE AS $body$
 							 FROM pg_attrdef d JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum)
 							 WHERE adrelid = relation AND attgenerated <> ''))
 		UNION
-		SELECT q.oid, name[1] IS NULL
+		SELECT p.oid, q.oid, name[1] IS NULL
 		FROM called
 			 JOIN pg_proc p ON p.oid = function
 			 JOIN pg_language l ON l.oid = p.prolang,
@@ -2613,10 +2613,12 @@ LANGUAGE sql STABLE AS $body$
 			 JOIN pg_namespace n ON n.oid = q.pronamespace
 		WHERE l.lanname IN ('sql', 'plpgsql') AND n.nspname = coalesce(name[1], n.nspname)
 		  AND NOT EXISTS (SELECT FROM unnest(p.proconfig) s WHERE s ^@ 'search_path=')
-		  AND NOT EXISTS (SELECT FROM pg_proc b
-						  WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace)
+		  AND n.nspname <> 'pg_catalog'
+		  -- a call of replace() rarely means that of citext
+		  AND (16384 > ALL (q.proargtypes::oid[]) OR NOT EXISTS (
+				SELECT FROM pg_proc b WHERE b.proname = q.proname AND b.pronamespace = 'pg_catalog'::regnamespace))
 	)
-	SELECT function FROM called WHERE is_unqualified
+	SELECT caller, function FROM called WHERE is_unqualified
 $body$;
 COMMENT ON FUNCTION replp2p._unqualified_calls IS
 'the functions that the indexes and generated columns of a table reach by a name without its schema; internal';

@@ -35,116 +35,98 @@ cases([qw(a b)],
 			'CLUSTER cannot mark an index on one node');
 	},
 
-	# ll_to_earth() of earthdistance was such a function before PostgreSQL 16, and place() is the same as
-	# that. So is one in PL/pgSQL that calls another one.
-	'If a function relies on the search_path of a client, each error names a command that helps' => sub {
+	'A function finds what its body names without a schema, or each error names a command that helps' => sub {
 		my ($g) = @_;
 
-		# Newer servers refuse to create an index with such a function, but keep one whose function becomes such.
-		my $place = sub {
-			my ($schema) = @_;
-			return "CREATE OR REPLACE FUNCTION place(float8, float8) RETURNS earth LANGUAGE sql IMMUTABLE STRICT PARALLEL SAFE AS\n"
-			  . q{'SELECT S.cube(S.cube(S.cube(S.earth()*cos(radians($1))*cos(radians($2))),
-				S.earth()*cos(radians($1))*sin(radians($2))),S.earth()*sin(radians($1)))::S.earth';} =~ s/S\./$schema/gr;
-		};
-		my $index = $place->('public.') . 'CREATE INDEX shop_place ON shop USING gist (place(lat, lon));' . $place->('');
-		$g->ddl(<<~'SQL');
-			CREATE EXTENSION earthdistance CASCADE;
-			CREATE TABLE shop (id int PRIMARY KEY, lat float8, lon float8);
-			CREATE FUNCTION tax(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN v / 5; END';
-			CREATE TABLE price (id int PRIMARY KEY, v int);
-			CREATE INDEX ON price (abs(v));
+		# owner, schema, type of the argument, language, expression, result for 'Ab'
+		my @cases = (
+			[ qw(app public text sql), q{plain(unaccent('unaccent', $1))}, 'ab' ],
+			[ qw(postgres public text sql), q{ext.unaccent('unaccent', $1)}, 'Ab' ],
+			[ qw(app own text plpgsql), q{"Twice" (UNACCENT($1))}, 'abab' ],
+			[ qw(app public ext.citext sql), q{($1 IN ('AB'))::text}, 'true' ],
+			[ qw(rival public text plpgsql), q{plain($1)}, 'ab' ]);
+		my $client = 'SET search_path = own, public, ext;';
+		$g->ddl($client . <<~'SQL');
+			CREATE ROLE app; CREATE ROLE rival; CREATE SCHEMA own; CREATE SCHEMA ext;
+			GRANT ALL ON SCHEMA own, public, ext TO PUBLIC;
+			CREATE EXTENSION unaccent SCHEMA ext; CREATE EXTENSION citext SCHEMA ext;
+			SET ROLE app;
+			CREATE FUNCTION public.plain(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1)';
+			CREATE FUNCTION "Twice"(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT repeat(plain($1), 2)';
 			SQL
-
-		# Return what preflight() finds on a node.
-		my sub finding
+		while (my ($i, $case) = each @cases)
 		{
-			my ($name, $column) = @_;
-			return $g->sql($name, "SELECT string_agg($column, ' ') FROM replp2p.preflight()
-				WHERE check_name = 'search_path' AND status <> 'OK'");
+			my ($owner, $schema, $type, $language, $expression) = @$case;
+			my $body = $language eq 'sql' ? "SELECT $expression" : "BEGIN RETURN $expression; END";
+
+			$g->ddl(<<~"SQL");
+				$client SET ROLE $owner;
+				CREATE FUNCTION $schema.f$i($type) RETURNS text LANGUAGE $language IMMUTABLE PARALLEL SAFE AS \$\$$body\$\$;
+				CREATE DOMAIN d$i AS $type CHECK (f$i(VALUE) <> '');
+				CREATE TABLE t$i (id int PRIMARY KEY, v d$i CHECK (f$i(v) <> ''), many d$i\[] DEFAULT '{x}',
+					made text GENERATED ALWAYS AS (f$i(v)) STORED) WITH (parallel_workers = 1);
+				INSERT INTO t$i VALUES (1, 'Ab');
+				SQL
+			# Newer servers build each index without the search_path of the client.
+			$g->ddl("$client SET ROLE $owner; CREATE INDEX CONCURRENTLY ON t$i (f$i(v))") if Replp2p->major < 17;
 		}
+		ok($g->eventually('b', 'SELECT bool_and(indisvalid) FROM pg_index'), 'the indexes are built');
 
-		is(finding('a', 'detail'), '', 'preflight() finds nothing in ordinary indexes');
-
-		# Run the commands that a hint contains.
-		my sub cure
-		{
-			my ($name, $hint) = @_;
-			my @commands = $hint =~ /(ALTER FUNCTION [^;]*;)/g;
-			$g->ddl_alone($name, "@commands");
-			return scalar @commands;
-		}
-
-		# What a node can see to fail, it refuses: a function in SQL, also for an empty table.
-		if (Replp2p->major < 17)
-		{
-			$g->ddl($place->('') =~ s/FUNCTION place/FUNCTION spot/r
-				  . '; CREATE TABLE kiosk (id int PRIMARY KEY, lat float8, lon float8)');
-			my $create = 'CREATE INDEX ON kiosk USING gist (spot(lat, lon))';
-			my (undef, undef, $refusal) = $g->node('a')->psql('postgres', $create);
-			like($refusal, qr/ERROR: .*needs the search_path of a client/, 'such an index is refused');
-			$g->ddl(($refusal =~ /(ALTER FUNCTION [^;]*;)/)[0] . "$create; INSERT INTO kiosk VALUES (1, 38.7, -9.1)");
-			$g->same('kiosk', 'its hint helps');
-		}
-
-		# PL/pgSQL fails only when it makes the call.
 		$g->ddl(<<~'SQL');
-			CREATE TABLE bill (id int PRIMARY KEY, v int);
-			CREATE FUNCTION inner_sum(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE STRICT
-				AS $$BEGIN RETURN v + TAX (v); END$$;
-			CREATE FUNCTION outer_sum(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE STRICT
-				AS $$BEGIN RETURN public.inner_sum(v); END$$;
-			CREATE FUNCTION sound(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE
-				AS $$BEGIN /* tax(v) */ RETURN "public".tax(v) + length('tax(v)'); END$$;
-			CREATE INDEX ON bill (sound(v));
+			SET ROLE app;
+			CREATE FUNCTION tax(bigint) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
+			CREATE FUNCTION own.tax(bigint) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
+			CREATE FUNCTION gross(int) RETURNS int LANGUAGE plpgsql IMMUTABLE
+				AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN tax($1); END';
+			CREATE TABLE price (id int PRIMARY KEY);
 			SQL
-		foreach my $command ('ALTER TABLE bill ADD total int GENERATED ALWAYS AS (inner_sum(v)) STORED',
-			'CREATE INDEX ON bill (outer_sum(v))')
-		{
-			like(($g->node('a')->psql('postgres', $command))[2], qr/ERROR: .*needs the search_path of a client/,
-				"refused for an empty table: $command");
-		}
-		$g->ddl('ALTER FUNCTION outer_sum SET search_path = public, pg_temp; CREATE INDEX ON bill (outer_sum(v));
-			INSERT INTO bill VALUES (1, 5)');
-		$g->same('bill', 'a search_path of the outer function helps');
+		my $index = 'CREATE UNIQUE INDEX ON price (gross(id))';
+		like($g->sql_as('postgres', 'a', "$client $index"), qr/ERROR: .*needs the search_path of a client/,
+			'an index is refused if other nodes would call another function');
+		$g->ddl($index);
 
-		# b has the index, and its changes cannot be applied. The nodes cannot run the function without its schema.
-		$g->ddl_alone('b', $index);
-		$g->sql('a', 'INSERT INTO shop VALUES (1, 38.7, -9.1)');
-		my $failed = "SELECT error_hint FROM replp2p.failed_changes";
-		my $cure = qr/ALTER FUNCTION public\.place\(double precision,double precision\) SET search_path = public, pg_temp;/;
-		ok($g->wait_until(sub { $g->sql('b', $failed) =~ $cure }),
-			'the failed change names the cure') or diag($g->sql('b', 'SELECT * FROM replp2p.failed_changes'));
-		like(finding('b', 'detail'), qr/^an index or generated column of table public\.shop needs the search_path of a client/,
-			'so does preflight()');
-		is(cure('b', finding('b', 'hint')), 1, 'its hint has one command');
+		# Another role adds a function that fits better, while apply is in the caller.
+		my $holder = $g->node('b')->background_psql('postgres');
+		$holder->query_safe('SELECT pg_advisory_lock(1)');
+		$g->sql('a', 'INSERT INTO price VALUES (1)');
+		$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
+		$g->ddl_alone($_, q{SET ROLE rival; CREATE FUNCTION tax(int) RETURNS int LANGUAGE plpgsql
+			AS $$BEGIN RAISE LOG 'taken over from %', current_user; RETURN 1; END$$}) foreach qw(a b);
+		$holder->quit;
+		my $cure = qr/(ALTER FUNCTION public\.gross\(integer\) SET search_path = public, pg_temp;)/;
+		ok($g->wait_until(sub { $g->sql('b', 'SELECT error_hint FROM replp2p.failed_changes') =~ $cure }),
+			'the failed change names the cure');
+		ok(!$g->node('b')->log_contains('taken over from app'), 'the other role has not got the rights of the owner');
+		my ($command) = $g->sql('b', q{SELECT hint FROM replp2p.preflight() WHERE check_name = 'search_path'}) =~ $cure;
+		ok($command, 'preflight() names the cure, too');
+		$g->ddl_alone('b', $command);
 		$g->sync;
-		$g->same('shop');
-		is(finding('b', 'detail'), '', 'which has helped');
 
-		# In PL/pgSQL, only the call fails. The outer function is enough.
-		$g->sql('a', 'INSERT INTO price VALUES (1, 100)');
-		$g->sync;
-		my $gross = q{CREATE OR REPLACE FUNCTION gross(v int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN v + S.tax(v);
-			END';};
-		$g->ddl_alone('b', $gross =~ s/S\./public./r . 'CREATE INDEX ON price (gross(v));' . $gross =~ s/S\.//r);
-		$g->sql('a', 'INSERT INTO price VALUES (2, 200)');
-		ok($g->wait_until(sub { $g->sql('b', $failed) =~ /ALTER FUNCTION public\.gross\(integer\)/ }), 'a function in PL/pgSQL');
-		is(cure('b', finding('b', 'hint')), 1, 'preflight() names it');
-		$g->sync;
-		$g->same('price');
-
-		# A join cannot create the index.
-		$g->ddl_alone('a', $index);
 		my $node = $g->add_cluster('c');
 		my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 		$g->sql('c', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite')");
 		$node->psql('postgres', "SELECT replp2p.wait_for_ready('1 day')", stderr => \my $error);
-		like($error, qr/the join cannot continue.*place.*On the sponsor, run SELECT hint FROM replp2p\.preflight\(\)/s,
+		like($error, qr/the join cannot continue.*gross.*On the sponsor, run SELECT hint FROM replp2p\.preflight\(\)/s,
 			'wait_for_ready() says what to do');
-		is(cure('a', finding('a', 'hint')), 1, 'preflight() there names the cure');
+		$g->ddl_alone('a', $command);
 		$g->ready('c');
-		is($g->sql('c', 'SELECT count(*) FROM shop'), 1, 'the join is complete');
+		push @{ $g->{names} }, 'c';
+
+		$g->ddl($client . join '', map { "INSERT INTO t$_ VALUES (2, 'x'); UPDATE t$_ SET v = 'Ab' WHERE id = 2;" } keys @cases);
+		while (my ($i, $case) = each @cases)
+		{
+			is($g->sql($_, "$client SET enable_seqscan = off; SELECT count(*) FROM t$i WHERE f$i(v) = '$case->[5]' AND made = f$i(v)"),
+				2, "$case->[4] on $_") foreach qw(b c);
+		}
+		$g->change_alone('c', 'own.t0', 'DELETE FROM own.t0');
+		$g->sql('c', q{SELECT FROM replp2p.repair('own.t0', 'a', dry_run => false)});
+		$g->sync;
+		is($g->sql('c', 'SELECT * FROM replp2p.verify()'), '', 'verify() finds nothing after a repair');
+
+		$g->ddl('SET ROLE rival; CREATE OPERATOR ext.= (LEFTARG = int, RIGHTARG = int, FUNCTION = int4eq)');
+		$g->sql('a', "$client INSERT INTO t3 VALUES (3, 'Ab')");
+		ok($g->eventually('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message ~ 'compete for a name'}),
+			'citext is never compared as text instead');
 	});
 
 done_testing();

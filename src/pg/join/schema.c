@@ -431,10 +431,11 @@ static bool
 function_is_users(Oid function, void *context)
 {
 	(void) context;
-	return OidIsValid(rp_function_ordinary_owner(function));
+	return OidIsValid(rp_function_ordinary_owner(function)) ||
+		   (function >= FirstNormalObjectId && !rp_function_is_in_c(function));
 }
 
-/* Return whether an expression, or one in it, calls a function of an ordinary user. */
+/* Return whether an expression, or one in it, calls code of users. */
 static bool
 calls_users(Node *node, void *context)
 {
@@ -443,8 +444,8 @@ calls_users(Node *node, void *context)
 }
 
 /*
- * Execute CREATE INDEX. This process itself must call functions of ordinary users, since parallel
- * workers cannot switch to their owners.
+ * Execute CREATE INDEX. This process itself must call functions of users, since parallel
+ * workers can neither switch to their owners nor give them a search_path.
  */
 static void
 index_make(const RpJoinStatement *statement)

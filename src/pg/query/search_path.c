@@ -2,30 +2,31 @@
  * search_path.c
  *	  Functions of users that rely on search_path, and the command that fixes them.
  *
- * Workers run code of users with search_path = pg_catalog, pg_temp. Otherwise a user could choose
- * which function a name denotes (rights/owner.h). So a function in an index fails there if it
- * names another function without its schema, as ll_to_earth() of the extension earthdistance does.
- * The server restricts search_path in the same way in VACUUM, REINDEX and pg_restore. A search_path
- * that belongs to the function is safe:
+ * Workers do not know the search_path of a client. They give each function the schemas that its
+ *body needs (rights/body_path.c). That fails if several schemas or roles have an object of the same
+ *name, or if the function computes the name. It then needs a search_path of its own:
  *
- *	  ALTER FUNCTION public.ll_to_earth(double precision, double precision) SET search_path =
- *	  public, pg_temp
+ *	  ALTER FUNCTION public.folded(text) SET search_path = public, pg_temp
  *
  * Called when a change or a join fails, by sql/preflight.c, and by schema/send/refusals.c.
  */
 #include "postgres.h"
 
+#include "catalog/namespace.h"
 #include "catalog/pg_proc.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/varlena.h"
 
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/search_path.h"
 #include "query/tree_query.h"
+#include "rights/body_path.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
 #include "support/attempt.h"
+#include "support/pinned_settings.h"
 
 bool
 rp_error_lacks_name(int sqlerrcode)
@@ -62,10 +63,10 @@ cure_text(const char *text)
 
 	return commands == NULL
 			   ? NULL
-			   : psprintf(
-					 "Functions in indexes and columns cannot rely on the search_path of a client. "
-					 "Give them one that has all schemas that they need: %s",
-					 commands);
+			   : psprintf("Without a client, it is not clear which objects the names in a function "
+						  "denote. "
+						  "Give it a search_path that has all schemas that it needs: %s",
+						  commands);
 }
 
 char *
@@ -136,15 +137,52 @@ evaluate(void *arg)
 	rp_owner_end(&before);
 }
 
+/* Return whether the body of a function finds another one by its name in a worker. */
+static bool
+worker_finds(Oid caller, Oid function)
+{
+	const char *path = rp_body_path(caller);
+	int level = NewGUCNestLevel();
+	bool finds;
+
+	rp_setting_lend("search_path", path != NULL ? path : RP_PINNED_SEARCH_PATH);
+	finds = FunctionIsVisible(function);
+	AtEOXact_GUC(false, level);
+	return finds;
+}
+
+/* Return whether the expressions of a table reach a function here that a worker would not find. */
+static bool
+calls_differ(Oid table)
+{
+	MemoryContext context = CurrentMemoryContext;
+	RpArg arg = rp_arg_oid(table);
+	RpCatalog catalog;
+	List *pairs;
+
+	rp_catalog_open(&catalog);
+	pairs = rp_column_oids(
+		rp_catalog_run("SELECT unnest(ARRAY[caller, function]) FROM replp2p._unqualified_calls($1)",
+					   SPI_OK_SELECT, &arg, 1),
+		context);
+	rp_catalog_close(&catalog);
+	for (int i = 0; i < list_length(pairs); i += 2)
+	{
+		Oid function = list_nth_oid(pairs, i + 1);
+
+		if (FunctionIsVisible(function) && !worker_finds(list_nth_oid(pairs, i), function))
+			return true;
+	}
+	return false;
+}
+
 char *
 rp_search_path_try(Oid relid)
 {
-	RpArg args[] = {rp_arg_oid(relid)};
 	Evaluation evaluation = {relid};
 	char *cure = OidIsValid(rp_table_owner(relid)) ? rp_search_path_cure_table(relid) : NULL;
 
-	if (cure == NULL || rp_catalog_execute("SELECT FROM replp2p._unqualified_calls($1)",
-										   SPI_OK_SELECT, args, lengthof(args)) > 0)
+	if (cure == NULL || calls_differ(relid))
 		return cure;
 	if (rp_name_pin(relid) && (evaluation.trees = expressions_read(relid)) != NIL)
 		(void) rp_attempt(evaluate, &evaluation);

@@ -41,7 +41,7 @@ char *rp_search_path_commands(void);
 /*
  * Test whether the index expressions and generated columns of a table work under the search_path of
  * a worker, by evaluating them for one row. Return the hint of rp_search_path_cure_table() if a
- * name is not found, or if a function calls another one without its schema. Otherwise return NULL.
+ * name is not found, or if it denotes another function than in this session. Otherwise return NULL.
  */
 char *rp_search_path_try(Oid relid);
 

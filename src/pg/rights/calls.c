@@ -14,7 +14,7 @@
  * Other calls are wrapped only so that the guards know that a function is running, and so that the
  * session is reset between owners (leftovers.c). An expression in SQL needs neither, so the server
  * may inline it. Results can depend on that: an inlined CASE skips the arguments that it does not
- * need.
+ * need. But a function that needs a search_path is always wrapped (body_path.c).
  */
 #include "postgres.h"
 
@@ -48,6 +48,7 @@
 #include "utils/syscache.h"
 
 #include "rights/actor.h"
+#include "rights/body_path.h"
 #include "rights/calls.h"
 #include "rights/compiled.h"
 #include "rights/leftovers.h"
@@ -104,8 +105,8 @@ rp_ordinary_code_is_running(void)
 	return rp_function_is_running() && !superuser();
 }
 
-static bool
-is_written_in_c(Oid function)
+bool
+rp_function_is_in_c(Oid function)
 {
 	Oid language = function_read(function).prolang;
 
@@ -134,12 +135,13 @@ static void
 process_check(Oid function)
 {
 	/* an index build can start such a process, which knows none of our rules */
-	if (helps_our_worker() && OidIsValid(rp_function_ordinary_owner(function)))
+	if (helps_our_worker() &&
+		(OidIsValid(rp_function_ordinary_owner(function)) || rp_body_path_differs(function)))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("function %s cannot be called by a parallel worker during replication",
 					   format_procedure(function)),
 				errhint("Mark the function that the index calls as PARALLEL RESTRICTED."));
-	if (rp_only_c_functions && function >= FirstNormalObjectId && !is_written_in_c(function))
+	if (rp_only_c_functions && function >= FirstNormalObjectId && !rp_function_is_in_c(function))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("function %s cannot be called in this process", format_procedure(function)));
 }
@@ -294,14 +296,16 @@ rp_function_needs_hook(Oid function)
 	is_ordinary = !superuser_arg(form.proowner);
 	if (!is_ordinary && (function < FirstNormalObjectId || rp_owner_is_catalog()))
 		return false;
-	if (form.prolang == SQLlanguageId && inlining_allow(function, is_ordinary))
+	if (form.prolang == SQLlanguageId && !rp_body_path_differs(function) &&
+		inlining_allow(function, is_ordinary))
 	{
 		rp_session_claim();
 		has_inlined |= is_ordinary;
 		return false;
 	}
 	/* an immutable function in C, such as the input of citext, leaves nothing in the session */
-	return is_ordinary || !is_written_in_c(function) || form.provolatile != PROVOLATILE_IMMUTABLE;
+	return is_ordinary || !rp_function_is_in_c(function) ||
+		   form.provolatile != PROVOLATILE_IMMUTABLE;
 }
 
 /*
@@ -374,7 +378,7 @@ call_under_policies(FunctionCallInfo fcinfo)
 
 	GetUserIdAndSecContext(&user, &context);
 	SetUserIdAndSecContext(user, context & ~SECURITY_NOFORCE_RLS);
-	result = FunctionCallInvoke(fcinfo);
+	result = rp_body_path_call(fcinfo);
 	SetUserIdAndSecContext(user, context);
 	return result;
 }
@@ -455,6 +459,7 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 
 	if (access != OAT_FUNCTION_EXECUTE || rp_owner_lender() == RP_NOT_LENT)
 		return;
+	rp_body_path_recheck();
 	if (last != NULL && last->is_several && !rp_function_is_running())
 		rp_session_user_lend(GetUserId());
 	rp_compiled_call(object, rp_function_is_running() || rp_owner_lender() == RP_LENT_BY_COMMAND);

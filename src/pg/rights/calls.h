@@ -14,6 +14,8 @@
 
 /* Return the owner of a function, or InvalidOid for a superuser. ERROR if the function is gone. */
 Oid rp_function_ordinary_owner(Oid function);
+/* Return whether a function is written in C, so that it has no body with names. */
+bool rp_function_is_in_c(Oid function);
 /*
  * Return whether an ordinary role has chosen the present statement: by a function of its own, by a
  * cursor, or by another function that its table or command calls. Only calls that this extension

@@ -31,6 +31,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+#include "rights/body_path.h"
 #include "rights/compiled.h"
 #include "rights/session_user.h"
 #include "server/plpgsql_cache.h"
@@ -56,11 +57,18 @@ rp_compiled_watch(Oid (*running)(void))
 	rp_plpgsql_watch(needs_compiling_again);
 }
 
+/* The path that we lend to a function is the same for all roles. */
+static bool
+path_differs(void)
+{
+	return rp_search_path_is_unusual() && !rp_body_path_is_lent();
+}
+
 /* Return whether an ordinary role's code is running, and can have changed a setting. */
 static bool
 settings_differ(void)
 {
-	return role_running != NULL && (rp_search_path_is_unusual() || rp_settings_are_unusual()) &&
+	return role_running != NULL && (path_differs() || rp_settings_are_unusual()) &&
 		   OidIsValid(role_running());
 }
 
@@ -78,7 +86,7 @@ depends_on_settings(Oid function, bool may_have_custom)
 		return true;
 	if (!looks_up_names(function))
 		return false;
-	if (rp_search_path_is_unusual() && is_at_risk(function))
+	if (path_differs() && is_at_risk(function))
 		return true;
 	return may_have_custom && rp_user_settings_are_changed();
 }

@@ -60,6 +60,7 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "query/sql_command.h"
+#include "rights/body_path.h"
 #include "rights/calls.h"
 #include "schema/abandoned.h"
 #include "schema/bindings.h"
@@ -762,8 +763,8 @@ rp_publish_forbids_inlining(Oid function)
 	return current != NULL && current->may_be_sent &&
 		   (IsA(current->statement, IndexStmt) || IsA(current->statement, CreateStmt) ||
 			IsA(current->statement, AlterTableStmt)) &&
-		   OidIsValid(rp_function_ordinary_owner(function)) &&
-		   func_volatile(function) != PROVOLATILE_IMMUTABLE;
+		   func_volatile(function) != PROVOLATILE_IMMUTABLE &&
+		   (OidIsValid(rp_function_ordinary_owner(function)) || rp_body_path(function) != NULL);
 }
 
 bool

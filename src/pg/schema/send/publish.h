@@ -42,8 +42,8 @@ void rp_publish_xact_event(XactEvent event);
 
 /*
  * needs_fmgr_hook: return whether the running command must not inline a function. Other nodes do
- * not inline that of an ordinary role. So an index that is immutable only by inlining must fail
- * here.
+ * not inline that of an ordinary role, or one that needs a search_path. So an index that is
+ * immutable only by inlining must fail here.
  */
 bool rp_publish_forbids_inlining(Oid function);
 
