@@ -77,7 +77,7 @@ cases([qw(a b)],
 			CREATE FUNCTION tax(bigint) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
 			CREATE FUNCTION own.tax(bigint) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
 			CREATE FUNCTION gross(int) RETURNS int LANGUAGE plpgsql IMMUTABLE
-				AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN tax($1); END';
+				AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); PERFORM FROM pg_am; RETURN tax($1); END';
 			CREATE TABLE price (id int PRIMARY KEY);
 			SQL
 		my $index = 'CREATE UNIQUE INDEX ON price (gross(id))';

@@ -3,8 +3,8 @@
  *	  Functions of users that rely on search_path, and the command that fixes them.
  *
  * Workers do not know the search_path of a client. They give each function the schemas that its
- *body needs (rights/body_path.c). That fails if several schemas or roles have an object of the same
- *name, or if the function computes the name. It then needs a search_path of its own:
+ * body needs (rights/body_path.c). That fails if several schemas or roles have an object of the
+ * same name, or if the function computes the name. It then needs a search_path of its own:
  *
  *	  ALTER FUNCTION public.folded(text) SET search_path = public, pg_temp
  *

@@ -4,11 +4,11 @@
  *
  * The server looks up the names in a body when it runs. Our search_path has only pg_catalog, and
  * that of a row's writer is neither known nor safe for the owner of the table. So a function runs
- *as if it had a SET clause with the schemas that it needs (body_schemas.c). These were checked for
- *its own names only, so each function that it calls gets its own path.
+ * as if it had a SET clause with the schemas that it needs (body_schemas.c). These were checked for
+ * its own names only, so each function that it calls gets its own path.
  *
  * A search_path that a user has chosen stays, also for inner calls: that of a schema change, or of
- *a real SET clause. Triggers get no schemas, as in a subscription.
+ * a real SET clause. Triggers get no schemas, as in a subscription.
  *
  * Called by calls.c.
  */

@@ -4,13 +4,13 @@
  *
  * The body can have any language, and strings contain names, too, as in unaccent('unaccent', $1).
  * So each word of the text is looked up. It denotes an object in the schema of the function, or
- *else in public, or else in the only schema that has one. This depends on the catalogs alone, so
- *all nodes get the same result.
+ * else in public, or else in the only schema that has one. This depends on the catalogs alone, so
+ * all nodes get the same result.
  *
  * Another role must not take a name over, for example with a function that fits the arguments
  * better. An object is foreign if its owner lacks the rights of the function's owner. If such an
  * object competes with one of another owner, the function gets no schema, and does not find its
- *names.
+ * names.
  *
  * Called by body_path.c.
  */

@@ -17,7 +17,7 @@
  *		before the command is sent.
  *
  * A replica identity that a user sets is left alone as long as its index exists. After that, no
- *dump can describe it, so a joining node would differ.
+ * dump can describe it, so a joining node would differ.
  */
 #include "postgres.h"
 
