@@ -155,6 +155,7 @@ CREATE TABLE d.claim (id int PRIMARY KEY, u int UNIQUE);
 CREATE TABLE d.clocked (id int PRIMARY KEY, v text);
 CREATE TABLE d.checked (id int PRIMARY KEY, v int);
 CREATE TABLE d.bag (v int);
+CREATE TABLE d.chosen (u int NOT NULL UNIQUE);
 CREATE TABLE d.aside (id int PRIMARY KEY);
 CREATE TABLE d.excluded (id int PRIMARY KEY);
 CREATE FUNCTION d.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no'; END $$;

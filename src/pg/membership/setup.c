@@ -275,10 +275,7 @@ rp_setup_insert(const RpNewNode *node)
 	rp_catalog_open(&catalog);
 	schema_log_clear(node->differences);
 	if (node->status != RP_NODE_CREATING) /* the settings of the group count */
-	{
 		rp_catalog_run("DELETE FROM replp2p.restored_settings", SPI_OK_DELETE, NULL, 0);
-		rp_catalog_run("DELETE FROM replp2p.chosen_keys", SPI_OK_DELETE, NULL, 0);
-	}
 	if (!node->differences || !rp_catalog_has_row("rejoining"))
 		rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
 	if (node->status == RP_NODE_CREATING)
