@@ -9,7 +9,7 @@ use Test::More;
 
 our @EXPORT = qw($PATIENT begun closing waiting output ends_well);
 
-our $PATIENT = q{SET replp2p.ddl_lock_timeout = '10min';};
+our $PATIENT = "SET replp2p.ddl_lock_timeout = '" . ($ENV{PG_TEST_TIMEOUT_DEFAULT} // 180) . "s';";
 
 # Return a session that has run SQL in a transaction, and keeps that open.
 sub begun

@@ -58,7 +58,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 
 		$g->ddl('ALTER TABLE t ADD PRIMARY KEY (n)');
-		place($g, 'a,b', 't');
+		place($g, 'a', 't');
 		$g->sql('c', 'INSERT INTO t VALUES (1)');
 		like($g->sql_as('postgres', 'c', "$PATIENT $rewrite"), qr/does not have its rows/, 'not on another one');
 		$g->ddl("$PATIENT $rewrite");
@@ -76,7 +76,7 @@ cases([qw(a b c)], { schema => $schema },
 
 			$g->set($name, 'replp2p.crash_point', "stop:$point");
 			$g->sql('b', 'INSERT INTO t VALUES (' . $rows++ . ')');
-			my $client = $g->psql('a', "$PATIENT $rewrite;\n");
+			my $client = $g->client('a', '', 'psql', '-Xq', '-c', "$PATIENT $rewrite");
 			kill 'KILL', $g->stopped_at($name, $point);
 			$g->node($name)->stop('immediate', fail_ok => 1);
 			$g->node($name)->start;
@@ -104,7 +104,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 
 		$g->node('c')->stop;
-		$g->eventually('a', q{SELECT state <> 'alive' FROM replp2p.stat_members WHERE node_name = 'c'});
+		$g->eventually('a', q{SELECT state <> 'active' FROM replp2p.stat_members WHERE node_name = 'c'});
 		like($g->sql_as('postgres', 'a', "$impatient $rewrite"), qr/55000: .* without all members\nDETAIL:.* joining: "c"/, 'the rewrite is refused');
 		$g->sql('a', 'BEGIN; CREATE TABLE u AS SELECT 1 AS n; ALTER TABLE u ADD id serial PRIMARY KEY; COMMIT');
 		$g->node('c')->start;

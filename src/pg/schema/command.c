@@ -232,6 +232,19 @@ rp_command_computes(Node *statement)
 }
 
 bool
+rp_command_adds_primary_key(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, constraints_added(statement))
+	{
+		if (lfirst_node(Constraint, cell)->contype == CONSTR_PRIMARY)
+			return true;
+	}
+	return false;
+}
+
+bool
 rp_command_converts(const Node *statement, const char *column)
 {
 	ListCell *cell;

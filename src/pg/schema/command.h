@@ -34,6 +34,9 @@ bool rp_command_is_beside(const Node *statement);
  */
 bool rp_command_computes(Node *statement);
 
+/* Return whether the command is an ALTER TABLE that adds a primary key. */
+bool rp_command_adds_primary_key(Node *statement);
+
 /*
  * Return whether the command has ALTER COLUMN ... TYPE ... USING for the named column. If column is
  * NULL, any column counts.

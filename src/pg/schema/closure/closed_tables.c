@@ -223,7 +223,7 @@ rp_closed_tables_writers(RpNode *node)
 	static RpStatement query = {WRITERS " AND EXISTS (SELECT FROM replp2p.closed_tables"
 										" WHERE holder = " SELF " AND " MEMBER
 										" <> ALL (confirmed_by)) ORDER BY node_name",
-								SPI_OK_SELECT};
+								SPI_OK_SELECT, .is_generic = true};
 	RpArg settled = settled_members(node);
 
 	return oids_find(&query, &settled, 1);
@@ -232,7 +232,7 @@ rp_closed_tables_writers(RpNode *node)
 List *
 rp_other_writers(RpNode *node)
 {
-	static RpStatement query = {WRITERS " ORDER BY node_name", SPI_OK_SELECT};
+	static RpStatement query = {WRITERS " ORDER BY node_name", SPI_OK_SELECT, .is_generic = true};
 	RpArg settled = settled_members(node);
 
 	return oids_find(&query, &settled, 1);

@@ -41,7 +41,7 @@
 /* How long tables stay closed for the next attempt of a transaction. */
 #define KEPT_US (10 * USECS_PER_SEC)
 /* The time between two looks at the confirmations. */
-#define LOOK_MS 10
+#define LOOK_MS 20
 /* Apply may be blocked by a later row of one member, while another member has yet to confirm. */
 #define BLOCKING_US (USECS_PER_SEC / 2)
 /* Even a healthy member needs some time to confirm. */

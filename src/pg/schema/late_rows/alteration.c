@@ -62,8 +62,11 @@ can_rewrite(const Node *statement)
 bool
 rp_alteration_is_possible(const Node *statement)
 {
+	const DropStmt *drop = (const DropStmt *) statement;
 	const ListCell *cell;
 
+	if (IsA(drop, DropStmt)) /* it can take a key or a column with it */
+		return !drop->concurrent && (drop->removeType == OBJECT_INDEX || drop->behavior == DROP_CASCADE);
 	foreach(cell, parts_of(statement))
 	{
 		AlterTableType type = lfirst_node(AlterTableCmd, cell)->subtype;

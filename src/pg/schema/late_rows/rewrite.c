@@ -39,6 +39,15 @@ has_provisional_values(Oid table)
 							  &arg, 1) > 0;
 }
 
+/* Return whether a late row may have to be found by a former key. Apply can follow only one. */
+static bool
+has_former_key(Oid table)
+{
+	RpArg arg = rp_arg_oid(table);
+
+	return rp_catalog_execute(RECENT_CHANGES " AND change = 'k'", SPI_OK_SELECT, &arg, 1) > 0;
+}
+
 /* Return whether a late row may have to be found by one of these columns. */
 static bool
 are_in_former_key(Oid table, const List *columns)
@@ -64,7 +73,7 @@ rp_alteration_need(const RpAlteration *alteration)
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))
 		return RP_NEEDS_FINAL_VALUES;
-	if (alteration->drops_key_column ||
+	if (alteration->drops_key_column || (alteration->had_key && alteration->changes_key && has_former_key(table)) ||
 		(alteration->dropped != NIL && are_in_former_key(table, alteration->dropped)))
 		return RP_NEEDS_DRAIN;
 	return RP_NEEDS_NOTHING;

@@ -12,7 +12,7 @@
 /* Before an ALTER TABLE that has the schema lock: drain the tables that it is expected to need. */
 void rp_table_reload_prepare(const RpOutgoing *command);
 /*
- * After it has run: drain the tables that it does need, and set command->reloaded. Raises an ERROR
+ * After any command: drain the tables that it does need, and set command->reloaded. Raises an ERROR
  * if this node lacks some of their rows, and as rp_tables_drain() does.
  */
 void rp_table_reload_choose(RpOutgoing *command);
