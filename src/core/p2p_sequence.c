@@ -35,14 +35,17 @@
  * For a pool, the limits serve as the mark. A user's own limits are unlikely to be mistaken for the
  * mark, because they would have to be exactly one increment away from the boundaries of a part.
  *
- * A sequence with CYCLE repeats its values anyway. A sequence with few values does not have enough
- * for all nodes. Neither is divided.
+ * A sequence with CYCLE repeats its values anyway, unless it has so many that it never comes to its
+ * end. A sequence with few values does not have enough for all nodes. Neither is divided.
  */
 #include "p2p_sequence.h"
 
 #include "p2p_numbers.h"
 
 #define DIVIDED_MARK P2P_NUMBERS
+
+/* CYCLE has no effect on a sequence with more values than this. */
+#define MANY_VALUES UINT64_C(100000000000)
 
 /* A part of a block has room for at least this many increments. */
 #define LEAST_POOLS 128
@@ -63,6 +66,13 @@ static bool
 is_descending(const P2pSequence *sequence)
 {
 	return sequence->increment < 0;
+}
+
+/* Return whether a sequence is meant to repeat its values when it has used those in a span. */
+static bool
+wraps(const P2pSequence *sequence, int64_t low, int64_t high)
+{
+	return sequence->cycle && (uint64_t) high - (uint64_t) low < MANY_VALUES;
 }
 
 /* Return v modulo a positive m, also for a negative v. */
@@ -106,7 +116,7 @@ p2p_sequence_is_range(const P2pSequence *sequence)
 	int64_t end;
 	int64_t size;
 
-	if (sequence->cycle || sequence->increment < 2 ||
+	if (wraps(sequence, 1, sequence->type_max) || sequence->increment < 2 ||
 		sequence->increment > blocks[0].part / LEAST_POOLS || sequence->min < 1 ||
 		sequence->max > block->first + P2P_NUMBERS * block->part)
 		return false;
@@ -123,7 +133,7 @@ p2p_sequence_is_range(const P2pSequence *sequence)
 static bool
 is_pool(const P2pSequence *sequence)
 {
-	return !sequence->cycle && sequence->increment > 1 &&
+	return sequence->increment > 1 &&
 		   sequence->increment <= blocks[0].part / LEAST_POOLS && sequence->min == 1 &&
 		   sequence->max == sequence->type_max && sequence->type_max >= INT32_MAX;
 }
@@ -158,7 +168,7 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 
 	if (p2p_sequence_is_range(sequence))
 		return true;
-	if (sequence->cycle || step < P2P_NUMBERS_LEAST_STEP || step > P2P_NUMBERS ||
+	if (wraps(sequence, sequence->min, sequence->max) || step < P2P_NUMBERS_LEAST_STEP || step > P2P_NUMBERS ||
 		(step & (step - 1)) != 0)
 		return false;
 	return is_descending(sequence) ? sequence->max != -1 && sequence->max != sequence->type_max
@@ -168,7 +178,7 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 bool
 p2p_sequence_can_be_divided(const P2pSequence *sequence)
 {
-	if (sequence->cycle)
+	if (is_descending(sequence) ? wraps(sequence, sequence->min, sequence->start) : wraps(sequence, sequence->start, sequence->max))
 		return false;
 	if (sequence->increment > 1)
 		return is_pool(sequence);

@@ -127,8 +127,14 @@ test_sequence_others_are_left_alone(void **state)
 	assert_false(p2p_sequence_can_be_divided(&limited));
 	limited = pool;
 	limited.cycle = true;
+	assert_true(p2p_sequence_can_be_divided(&limited));
+	limited.type_max = limited.max = INT32_MAX;
 	assert_false(p2p_sequence_can_be_divided(&limited));
 	circle.cycle = true;
+	assert_false(p2p_sequence_can_be_divided(&circle));
+	circle.type_max = circle.max = INT64_MAX;
+	assert_true(p2p_sequence_can_be_divided(&circle));
+	circle.start = INT64_MAX - 5000;
 	assert_false(p2p_sequence_can_be_divided(&circle));
 	small.max = 999;
 	assert_false(p2p_sequence_can_be_divided(&small));

@@ -491,7 +491,7 @@ rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_ro
 /*
  * Return whether the command needs the user's definition, because it sets limits. But if the nodes
  * could not divide the result, and it has enough values, they keep their steps: so their values
- * remain different.
+ * remain different. A sequence that has CYCLE already must wrap to the user's limit.
  */
 static bool
 needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
@@ -501,7 +501,7 @@ needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
 	then.min = change->sets_min ? change->min : user->min;
 	then.max = Min(user->max, change->max);
 	then.cycle = change->cycles;
-	return change->sets_limits && (p2p_sequence_can_be_divided(&then) || then.increment < 0 ||
+	return change->sets_limits && (user->cycle || p2p_sequence_can_be_divided(&then) || then.increment < 0 ||
 								   then.start > then.max - P2P_NUMBERS);
 }
 
