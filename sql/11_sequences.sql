@@ -31,15 +31,18 @@ CREATE VIEW definitions AS
 SELECT relation, divided, increment, last_value, warning FROM replp2p.sequences ORDER BY relation::text;
 SELECT replp2p.next_id();
 
--- an abort leaves nothing
-BEGIN;
-SELECT replp2p.create_group('one', own_dsn()) IS NOT NULL AS id;
-SELECT nextval('item_id_seq');
-ROLLBACK;
-SELECT nextval('item_id_seq');
-
+-- nor in a group of one
 SELECT replp2p.create_group('one', own_dsn()) IS NOT NULL AS id;
 SELECT replp2p.wait_for_ready('1 minute');
+SELECT nextval('item_id_seq'), nextval('item_id_seq');
+SELECT relation FROM replp2p.sequences WHERE divided OR warning IS NOT NULL;
+
+-- this test has one server, so a row stands for a second member; commands divide sequences from now on
+INSERT INTO replp2p.membership
+	SELECT author_id, author_epoch, 1000, 'a', subject_id, 2, 'two', dsn, public_key, made_at, 0, signature,
+		decode(repeat('0001', 64), 'hex')
+	FROM replp2p.membership;
+SELECT format('ALTER SEQUENCE %s CACHE 1', relation) FROM definitions \gexec
 SELECT * FROM definitions;
 SELECT * FROM replp2p.sequences WHERE relation::text !~ 'public' ORDER BY relation::text;
 SELECT status, detail FROM replp2p.health() WHERE check_name = 'sequences';

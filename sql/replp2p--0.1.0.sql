@@ -494,7 +494,7 @@ CREATE TABLE replp2p.sent_values (
 -- Values that the sequences of members have not passed (src/pg/sequences/marks.c).
 CREATE TABLE replp2p.sequence_marks (
 	relation regclass NOT NULL,
-	number integer NOT NULL,				-- the sequence number of the member
+	number integer NOT NULL,				-- the sequence number of the member; from 1024 on: a position
 	value bigint NOT NULL,
 	PRIMARY KEY (relation, number)
 );
@@ -506,6 +506,7 @@ CREATE TABLE replp2p.sent_sequence_marks (
 	number integer NOT NULL,
 	value bigint NOT NULL,
 	owner_name name NOT NULL,
+	sequence_oid bigint NOT NULL,			-- on the sender
 	PRIMARY KEY (schema_name, sequence_name)
 );
 
@@ -1467,17 +1468,17 @@ CREATE FUNCTION replp2p.get_sequences(
 	OUT relation regclass,
 	OUT divided boolean,
 	OUT increment bigint,
-	OUT cycle boolean,
+	OUT collides boolean,
 	OUT last_value bigint,
 	OUT used_percent integer)
 RETURNS SETOF record
-LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 100 AS 'MODULE_PATHNAME', 'rp_get_sequences';
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 100 AS 'MODULE_PATHNAME', 'rp_get_sequences';
 COMMENT ON FUNCTION replp2p.get_sequences() IS 'the rows behind the view sequences';
 
 CREATE VIEW replp2p.sequences AS
 	SELECT s.relation, s.divided, s.increment, s.last_value, s.used_percent,
 		   CASE WHEN NOT EXISTS (SELECT FROM replp2p.local_node) THEN NULL
-				WHEN NOT s.divided AND NOT s.cycle
+				WHEN s.collides
 				THEN 'all nodes generate the same values: use the default limits, or another range of values on each node'
 				WHEN s.used_percent >= 80
 				THEN 'the values will run out: change the sequence and its columns to bigint'

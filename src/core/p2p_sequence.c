@@ -133,9 +133,9 @@ p2p_sequence_is_range(const P2pSequence *sequence)
 static bool
 is_pool(const P2pSequence *sequence)
 {
-	return sequence->increment > 1 &&
-		   sequence->increment <= blocks[0].part / LEAST_POOLS && sequence->min == 1 &&
-		   sequence->max == sequence->type_max && sequence->type_max >= INT32_MAX;
+	return sequence->increment > 1 && sequence->increment <= blocks[0].part / LEAST_POOLS &&
+		   sequence->min == 1 && sequence->max == sequence->type_max &&
+		   sequence->type_max >= INT32_MAX;
 }
 
 /* Return the definition of a user's pool for a node. */
@@ -168,8 +168,8 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 
 	if (p2p_sequence_is_range(sequence))
 		return true;
-	if (wraps(sequence, sequence->min, sequence->max) || step < P2P_NUMBERS_LEAST_STEP || step > P2P_NUMBERS ||
-		(step & (step - 1)) != 0)
+	if (wraps(sequence, sequence->min, sequence->max) || step < P2P_NUMBERS_LEAST_STEP ||
+		step > P2P_NUMBERS || (step & (step - 1)) != 0)
 		return false;
 	return is_descending(sequence) ? sequence->max != -1 && sequence->max != sequence->type_max
 								   : sequence->min != 1 && sequence->min != sequence->type_min;
@@ -178,7 +178,8 @@ p2p_sequence_is_divided(const P2pSequence *sequence)
 bool
 p2p_sequence_can_be_divided(const P2pSequence *sequence)
 {
-	if (is_descending(sequence) ? wraps(sequence, sequence->min, sequence->start) : wraps(sequence, sequence->start, sequence->max))
+	if (is_descending(sequence) ? wraps(sequence, sequence->min, sequence->start)
+								: wraps(sequence, sequence->start, sequence->max))
 		return false;
 	if (sequence->increment > 1)
 		return is_pool(sequence);

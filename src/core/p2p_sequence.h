@@ -41,8 +41,9 @@ bool p2p_sequence_is_range(const P2pSequence *sequence);
 
 /*
  * Can the nodes divide the values of a sequence among them? This requires a user's definition
- * with enough values, and far more with CYCLE. An increment above 1 also requires the default limits, and
- * an increment below -1 is not supported. A sequence that cannot be divided is left unchanged.
+ * with enough values, and far more with CYCLE. An increment above 1 also requires the default
+ * limits, and an increment below -1 is not supported. A sequence that cannot be divided is left
+ * unchanged.
  */
 bool p2p_sequence_can_be_divided(const P2pSequence *sequence);
 

@@ -63,6 +63,7 @@
 #include "schema/run/script_settings.h"
 #include "schema/send/early_commands.h"
 #include "schema/send/key_index.h"
+#include "schema/send/outgoing.h"
 #include "schema/send/publish.h"
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
@@ -70,6 +71,7 @@
 #include "schema/turn/history.h"
 #include "schema/turn/lock.h"
 #include "sequences/commands.h"
+#include "sequences/created.h"
 #include "sequences/setval.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
@@ -491,6 +493,9 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 static void
 xact_event(XactEvent event, void *arg)
 {
+	/* it can write, and can run code of users, so it precedes all checks */
+	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+		rp_created_commit(rp_outgoing_count() > 0);
 	/*
 	 * The server empties temporary tables after this callback, and their indexes can call
 	 * functions. No code of a user may run after the checks below, so do that now.

@@ -123,6 +123,8 @@ cases([],
 
 		leader_set($g, 'a');
 		all_follow($g);
+		is($g->sql('a', q{BEGIN; CREATE SEQUENCE s; SELECT max(nextval('s')) FROM generate_series(1, 30); COMMIT}), 30,
+			'a new sequence of a leader is not divided yet');
 		$g->set($_, 'replp2p.change_timeout', '15ms') foreach 'b', 'c';
 		$g->node('a')->stop;
 		cmp_ok($g->sql(leader_await($g, 'b', 'c'), q{SELECT nextval('t_id_seq')}), '>', 1000000, 'many rows prevent no election');

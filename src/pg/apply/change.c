@@ -45,6 +45,7 @@
 #include "schema/late_rows/translate.h"
 #include "schema/run/receive.h"
 #include "schema/turn/history.h"
+#include "sequences/fill.h"
 #include "sequences/marks.h"
 #include "wal/barrier.h"
 
@@ -118,7 +119,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	if (open->has_triggers || open->is_repacked)
 		rp_triggers_continue();
 
-	if (map->is_mark)
+	if (map->is_mark && !rp_fill_receive(txn, open->incoming))
 		rp_mark_receive(open->incoming);
 	if (map->is_closure)
 		rp_closure_receive(txn->node, txn->slot_version.slot, open->incoming);

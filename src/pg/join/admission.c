@@ -13,7 +13,9 @@
  * the joining node has authenticated. Each call of join_group() creates a new key. So no other
  * database can use the invite later.
  *
- * JOIN writes everything in one transaction. Before the answer is sent, capture must have processed
+ * A sponsor that is the only member first divides its sequences (sequences/first_join.c).
+ *
+ * JOIN writes all else in one transaction. Before the answer is sent, capture must have processed
  * this transaction, and shared memory must contain the new member. Then the snapshot that the
  * joining node requests next contains its own admission.
  *
@@ -45,6 +47,7 @@
 #include "node/progress.h"
 #include "query/catalog.h"
 #include "schema/send/early_commands.h"
+#include "sequences/first_join.h"
 #include "sequences/numbers.h"
 #include "server/compat_version.h"
 #include "support/own_lock.h"
@@ -91,6 +94,12 @@ request_carry_out(Request *request, bool check_only)
 	rp_catalog_open(&catalog);
 	/* a stranger must not get the lock: it could keep it by not reading a message of the server */
 	refusal = request_judge(request);
+	if (refusal.code == 0 && !check_only && !request->admitted)
+	{
+		rp_catalog_close(&catalog);
+		rp_first_join_prepare();
+		rp_catalog_open(&catalog);
+	}
 	if (refusal.code == 0)
 	{
 		rp_early_commands_await();
@@ -300,6 +309,7 @@ joiner_admit(Request *request)
 	strlcpy(row.name, request->join->name, sizeof(row.name));
 	strlcpy(row.dsn, request->join->dsn, sizeof(row.dsn));
 	memcpy(row.public_key, request->joiner_key, P2P_PUBLIC_KEY_SIZE);
+	rp_first_join_complete();
 	rp_numbers_share(&row.numbers);
 	rp_membership_add(request->node, request->me, &row);
 	ereport(LOG, errmsg("admitted node \"%s\" to the group", row.name));

@@ -74,5 +74,8 @@ rp_restore_create(const char *name, const char *dsn)
 	strlcpy(row.dsn, dsn, sizeof(row.dsn));
 	memcpy(row.public_key, me->public_key, sizeof(row.public_key));
 	rp_membership_add(NULL, me, &row);
-	rp_numbers_use(false);
+	if (rp_catalog_has_row("awaited_members"))
+		rp_numbers_use(false);
+	else
+		rp_numbers_begin();
 }

@@ -5,7 +5,9 @@
  * This concerns sequences, and serial and identity columns. The object access hook notes each new
  * or altered relation. At the end of the command its sequences are defined for this node, before
  * anybody can use them. The same happens to commands in functions and DO blocks, because each of
- * them runs as a utility command of its own.
+ * them runs as a utility command of its own. A sequence that the transaction has created waits for
+ * the commit (created.c). In a group of one, an undivided sequence waits for a join
+ * (first_join.c).
  *
  * ALTER SEQUENCE is prepared before it runs: the limits of this node would refuse it.
  *
@@ -31,9 +33,12 @@
 #include "node/shmem.h"
 #include "node/worker.h"
 #include "sequences/commands.h"
+#include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/fill.h"
 #include "sequences/numbers.h"
 #include "sequences/setval.h"
+#include "support/own_lock.h"
 #include "support/settings.h"
 
 /* From this percentage on, the view sequences warns of the end of a sequence. */
@@ -41,6 +46,8 @@
 
 /* Relations that the running command has created or altered. In TopTransactionContext. */
 static List *touched = NIL;
+/* Sequences that were divided before an ALTER SEQUENCE. In TopTransactionContext. */
+static List *opened = NIL;
 /* The sequences are being defined: what that touches does not count. */
 static bool defining = false;
 /*
@@ -49,6 +56,15 @@ static bool defining = false;
  */
 static bool resumes = false;
 
+static void
+relation_note(List **list, Oid relation)
+{
+	MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
+
+	*list = list_append_unique_oid(*list, relation);
+	MemoryContextSwitchTo(context);
+}
+
 void
 rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
@@ -56,12 +72,7 @@ rp_sequences_access(ObjectAccessType access, Oid class_id, Oid object_id, int su
 		rp_setval_refuse(object_id);
 	if ((access == OAT_POST_CREATE || access == OAT_POST_ALTER) && !defining &&
 		class_id == RelationRelationId && sub_id == 0)
-	{
-		MemoryContext context = MemoryContextSwitchTo(TopTransactionContext);
-
-		touched = list_append_unique_oid(touched, object_id);
-		MemoryContextSwitchTo(context);
-	}
+		relation_note(&touched, object_id);
 }
 
 void
@@ -70,7 +81,10 @@ rp_sequences_xact_event(XactEvent event)
 	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
 	{
 		touched = NIL;
+		opened = NIL;
 		resumes = false;
+		rp_created_reset();
+		rp_fill_reset();
 	}
 }
 
@@ -94,27 +108,35 @@ touched_sequences(void)
 	return sequences;
 }
 
-/*
- * Warn of sequences that remain as their user has defined them: rows of several nodes would get the
- * same ids.
- */
-static void
-undivided_warn(const List *sequences)
+/* Return whether a sequence was divided. It must stay so: other nodes may have used its values. */
+static bool
+was_divided(Oid relation)
 {
-	const ListCell *cell;
+	return list_member_oid(opened, relation) || rp_sequence_is_divided(relation);
+}
 
+/* Return those of these sequences that must be divided now. */
+static List *
+sequences_due(const List *sequences)
+{
+	List *due = NIL;
+	const ListCell *cell;
+	uint32 number;
+
+	if (sequences == NIL || !rp_numbers_own(&number, NULL))
+		return NIL;
 	foreach(cell, sequences)
 	{
-		P2pSequence sequence;
+		Oid relation = lfirst_oid(cell);
 
-		if (get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_PERMANENT &&
-			rp_sequence_read(lfirst_oid(cell), &sequence) && !p2p_sequence_is_divided(&sequence))
-			ereport(WARNING,
-					errmsg("all nodes generate the same values of sequence \"%s\"",
-						   get_rel_name(lfirst_oid(cell))),
-					errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each "
-							"node a range of its own with replp2p.replicate_ddl set to \"off\"."));
+		if (rp_created_find(relation) != NULL ||
+			(!was_divided(relation) && rp_created_add(relation)))
+			continue;
+		rp_own_lock(RP_LOCK_NUMBERS, RP_SHARED);
+		if (was_divided(relation) || rp_numbers_are_shared())
+			due = lappend_oid(due, relation);
 	}
+	return due;
 }
 
 /* Define sequences for this node, if this database is one. */
@@ -138,7 +160,7 @@ sequences_define(const List *sequences)
 	}
 	PG_END_TRY();
 	if (!rp_in_worker && rp_replicate_ddl)
-		undivided_warn(sequences);
+		rp_sequences_warn(sequences);
 }
 
 /*
@@ -229,6 +251,9 @@ alter_prepare(PlannedStmt *pstmt)
 
 	if (!OidIsValid(relation))
 		return pstmt; /* IF EXISTS */
+	if (rp_sequence_is_divided(relation))
+		relation_note(&opened, relation);
+	rp_created_moves(relation, false);
 	restart = options_read(statement, &change, &type);
 	change.restarts = restart != NULL;
 	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
@@ -300,13 +325,20 @@ rp_sequences_utility(RpUtilityCall *call)
 	static bool adding = false; /* the last command that is no part of another one adds a column */
 	Node *statement = call->planned->utilityStmt;
 	bool is_complete = call->context != PROCESS_UTILITY_SUBCOMMAND;
-
+	bool adds = is_complete && has_part(statement, AT_AddColumn);
 	/* the server fills a column from its new sequence before the command ends */
+	bool precedes_fill = !is_complete && adding && IsA(statement, CreateSeqStmt);
+
 	if (is_complete)
-		adding = has_part(statement, AT_AddColumn);
+		adding = adds;
+	if (adds)
+		rp_fill_prepare();
 	rp_utility_continue(call);
+	if (adds)
+		rp_fill_end();
 	/* rows that the script of an extension inserts have the same ids on all nodes */
-	if (touched != NIL && (is_complete || (adding && IsA(statement, CreateSeqStmt))) && !defining &&
-		!creating_extension)
-		sequences_define(touched_sequences());
+	if (touched != NIL && (is_complete || precedes_fill) && !defining && !creating_extension)
+		sequences_define(sequences_due(touched_sequences()));
+	if (precedes_fill)
+		rp_fill_prepare();
 }

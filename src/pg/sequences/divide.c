@@ -95,6 +95,22 @@ rp_sequence_read(Oid relation, P2pSequence *sequence)
 	return true;
 }
 
+bool
+rp_sequence_is_divided(Oid relation)
+{
+	P2pSequence sequence;
+
+	return rp_sequence_read(relation, &sequence) && p2p_sequence_is_divided(&sequence);
+}
+
+bool
+rp_sequence_awaits_division(Oid relation, P2pSequence *sequence)
+{
+	return rp_sequence_read(relation, sequence) &&
+		   get_rel_persistence(relation) == RELPERSISTENCE_PERMANENT &&
+		   !p2p_sequence_is_divided(sequence) && p2p_sequence_can_be_divided(sequence);
+}
+
 void
 rp_sequence_state(Oid relation, int64 *last, bool *called)
 {
@@ -304,9 +320,8 @@ is_pool(const P2pSequence *sequence)
 		   (p2p_sequence_is_range(sequence) || !p2p_sequence_is_divided(sequence));
 }
 
-/* Return the value that a sequence would return next, by its definition. */
-static int64
-value_next(Oid relation, const P2pSequence *sequence)
+int64
+rp_sequence_position(Oid relation, const P2pSequence *sequence)
 {
 	int64 last;
 	int64 next;
@@ -396,8 +411,9 @@ range_enter(Oid relation, const P2pSequence *now, const P2pSequence *range, int6
 	bool called;
 
 	rp_sequence_state(relation, &last, &called);
-	if (p2p_sequence_is_range(now) ? now->min != range->min
-								   : after_rows || (!called && from > range->max))
+	if (p2p_sequence_is_range(now)
+			? now->min != range->min
+			: after_rows || (from > range->max && (!called || now->start > range->max)))
 	{
 		bool is_inside = called && from > range->min && from <= range->max;
 		int64 reached = from;
@@ -426,7 +442,7 @@ sequence_divide(Oid relation, uint32 number, uint32 step, bool after_rows)
 	LockRelationOid(relation, ShareRowExclusiveLock);
 	if (!concerns(relation, step, &now))
 		return;
-	from = value_next(relation, &now);
+	from = rp_sequence_position(relation, &now);
 	/* a pool whose values have already left the integers */
 	if (is_pool(&now) && !p2p_sequence_is_range(&now) && from > PG_INT32_MAX)
 		now.start = Max(now.start, from);
@@ -488,6 +504,23 @@ rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_ro
 	list_free(sequences);
 }
 
+void
+rp_sequences_warn(const List *sequences)
+{
+	const ListCell *cell;
+
+	foreach(cell, sequences)
+	{
+		if (get_rel_persistence(lfirst_oid(cell)) == RELPERSISTENCE_PERMANENT &&
+			!rp_sequence_is_divided(lfirst_oid(cell)))
+			ereport(WARNING,
+					errmsg("all nodes generate the same values of sequence \"%s\"",
+						   get_rel_name(lfirst_oid(cell))),
+					errhint("Use the default MINVALUE and MAXVALUE without CYCLE, or give each "
+							"node a range of its own with replp2p.replicate_ddl set to \"off\"."));
+	}
+}
+
 /*
  * Return whether the command needs the user's definition, because it sets limits. But if the nodes
  * could not divide the result, and it has enough values, they keep their steps: so their values
@@ -501,8 +534,8 @@ needs_user_limits(const P2pSequence *user, const RpSequenceChange *change)
 	then.min = change->sets_min ? change->min : user->min;
 	then.max = Min(user->max, change->max);
 	then.cycle = change->cycles;
-	return change->sets_limits && (user->cycle || p2p_sequence_can_be_divided(&then) || then.increment < 0 ||
-								   then.start > then.max - P2P_NUMBERS);
+	return change->sets_limits && (user->cycle || p2p_sequence_can_be_divided(&then) ||
+								   then.increment < 0 || then.start > then.max - P2P_NUMBERS);
 }
 
 bool
@@ -511,8 +544,8 @@ rp_sequence_has_ended(Oid relation)
 	P2pSequence now;
 
 	return rp_sequence_read(relation, &now) && !is_pool(&now) &&
-		   (now.increment > 0 ? value_next(relation, &now) > now.max
-							  : value_next(relation, &now) < now.min);
+		   (now.increment > 0 ? rp_sequence_position(relation, &now) > now.max
+							  : rp_sequence_position(relation, &now) < now.min);
 }
 
 void
@@ -529,7 +562,7 @@ rp_sequence_open(Oid relation, const RpSequenceChange *change)
 	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
 		return;
 	user = p2p_sequence_divide(&now, 0, 1);
-	next = value_next(relation, &now);
+	next = rp_sequence_position(relation, &now);
 	if (is_pool(&now) && next > now.max && !change->restarts)
 		return; /* used up: must not continue after the range */
 	if (!is_pool(&now) && next == now.start)
@@ -570,7 +603,7 @@ rp_sequence_fit(Oid relation, const RpSequenceChange *change)
 	if (to.min >= to.max || (Min(last, to.start) >= to.min && Max(last, to.start) <= to.max))
 		return;
 	to.start = Max(to.min, Min(to.start, to.max));
-	sequence_continue(relation, &to, value_next(relation, &to));
+	sequence_continue(relation, &to, rp_sequence_position(relation, &to));
 }
 
 bool
@@ -590,7 +623,7 @@ rp_sequence_pass(Oid relation, int64 value)
 static bool
 range_accepts(Oid relation, const P2pSequence *range, bool forwards, int64 value, int64 *next)
 {
-	return value >= range->min && (!forwards || value >= value_next(relation, range)) &&
+	return value >= range->min && (!forwards || value >= rp_sequence_position(relation, range)) &&
 		   p2p_sequence_next(range, value, next);
 }
 
@@ -605,7 +638,7 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 	if (!rp_sequence_read(relation, &range) || !p2p_sequence_is_range(&range) || *value < 1 ||
 		*value > range.type_max)
 		return false;
-	from = value_next(relation, &range);
+	from = rp_sequence_position(relation, &range);
 	if (range_accepts(relation, &range, forwards, *value, &next))
 	{
 		*value = next;
@@ -627,7 +660,7 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
  * of the page, because other sessions can call nextval() meanwhile.
  */
 static void
-state_advance(Oid relation, int64 last, bool called)
+state_advance(Oid relation, bool descending, int64 last, bool called)
 {
 	Relation rel = relation_open(relation, RowExclusiveLock);
 	GenericXLogState *record = GenericXLogStart(rel);
@@ -641,7 +674,7 @@ state_advance(Oid relation, int64 last, bool called)
 	page = GenericXLogRegisterBuffer(record, buffer, GENERIC_XLOG_FULL_IMAGE);
 	tuple.t_data = (HeapTupleHeader) PageGetItem(page, PageGetItemId(page, FirstOffsetNumber));
 	state = (Form_pg_sequence_data) GETSTRUCT(&tuple);
-	if (last > state->last_value || (last == state->last_value && called))
+	if (last == state->last_value ? called : (last < state->last_value) == descending)
 	{
 		state->last_value = last;
 		state->is_called = called;
@@ -660,17 +693,17 @@ rp_sequence_raise(Oid relation, int64 value)
 	P2pSequence now;
 	bool called = false;
 
-	if (!rp_sequence_read(relation, &now) || now.increment < 0)
+	if (!rp_sequence_read(relation, &now))
 		return;
 	if (p2p_sequence_is_range(&now))
 	{
 		if (rp_pool_set(relation, true, &value, &called))
-			state_advance(relation, value, called);
+			state_advance(relation, false, value, called);
 	}
 	else if (p2p_sequence_next(&now, value, &value))
-		state_advance(relation, value, false);
+		state_advance(relation, now.increment < 0, value, false);
 	else
-		state_advance(relation, now.max, true);
+		state_advance(relation, now.increment < 0, now.increment < 0 ? now.min : now.max, true);
 }
 
 /* Callback of rp_attempt_if(). */

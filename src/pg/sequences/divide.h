@@ -32,12 +32,18 @@ List *rp_sequences_find(const List *which);
  * such sequence.
  */
 bool rp_sequence_read(Oid relation, P2pSequence *sequence);
+/* Return whether a sequence exists, and has the definition of a node. */
+bool rp_sequence_is_divided(Oid relation);
+/* Like rp_sequence_read(), but return whether the sequence is undivided, and could be divided. */
+bool rp_sequence_awaits_division(Oid relation, P2pSequence *sequence);
 
 /*
  * Set *last and *called to the last_value and is_called of a sequence. The sequence is read by its
  * OID, since a view could have taken its name. Needs an active snapshot.
  */
 void rp_sequence_state(Oid relation, int64 *last, bool *called);
+/* Return the first value after those that a sequence has given out. Needs an active snapshot. */
+int64 rp_sequence_position(Oid relation, const P2pSequence *sequence);
 
 /* Return how much of the values between its limits a sequence has used, in percent. */
 int32 rp_sequence_used_percent(const P2pSequence *sequence, int64 last);
@@ -58,6 +64,8 @@ bool rp_sequence_skip_rows(Oid relation, int64 *value);
  * the transaction ends.
  */
 void rp_sequences_divide(const List *which, uint32 number, uint32 step, bool after_rows);
+/* Warn of each of these sequences that is not divided: nodes would generate the same ids. */
+void rp_sequences_warn(const List *sequences);
 
 /*
  * The options of an ALTER SEQUENCE command that matter for dividing the sequence among the nodes.
@@ -110,7 +118,7 @@ bool rp_sequence_pass(Oid relation, int64 value);
  */
 bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
 /*
- * Let an ascending sequence skip the values below `value`. A pool is treated as by rp_pool_set().
+ * Let a sequence skip the values before `value`. A pool is treated as by rp_pool_set().
  * Checks no right, and a rollback does not undo it. Needs only the lock that nextval() takes.
  */
 void rp_sequence_raise(Oid relation, int64 value);

@@ -17,6 +17,11 @@
  * stores it in replp2p.sequence_marks under its own OID of the sequence, so that it survives a new
  * name.
  *
+ * A position is the first value that an undivided sequence has not given out (created.c). It
+ * travels like a mark, but its receiver continues there at once. A joining node then has it from
+ * the state of its sponsor. That is not so for a pool, whose position can be in the range of any
+ * future member. So the positions of pools are stored, with numbers that no member has.
+ *
  * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
  */
 #include "postgres.h"
@@ -39,6 +44,9 @@
 #define MARGIN_PARTS 256
 #define MAX_MARGIN (1 << 18)
 
+/* The smallest range of a pool has this many values. One position is stored for each such range. */
+#define LEAST_RANGE ((int64) PG_INT32_MAX / P2P_NUMBERS + 1)
+
 /* Columns of replp2p.sent_sequence_marks. */
 enum
 {
@@ -46,7 +54,8 @@ enum
 	COLUMN_NAME,
 	COLUMN_NUMBER,
 	COLUMN_VALUE,
-	COLUMN_OWNER
+	COLUMN_OWNER,
+	COLUMN_OID
 };
 
 /* Return the margin after a value of a sequence, with the sign of its increment. */
@@ -98,16 +107,18 @@ mark_store(Oid relation, int32 number, int64 value)
 							  SPI_OK_INSERT, args, lengthof(args));
 }
 
-static void
-mark_send(Oid relation, int32 number, int64 value)
+void
+rp_mark_send(Oid relation, int32 number, int64 value)
 {
 	RpArg args[] = {rp_arg_name(get_namespace_name(get_rel_namespace(relation))),
-					rp_arg_name(get_rel_name(relation)), rp_arg_int4(number), rp_arg_int8(value),
-					rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false))};
+					rp_arg_name(get_rel_name(relation)),
+					rp_arg_int4(number),
+					rp_arg_int8(value),
+					rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false)),
+					rp_arg_int8(relation)};
 
-	mark_store(relation, number, value);
 	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_SEQUENCE_MARKS
-							  " VALUES ($1, $2, $3, $4, $5)",
+							  " VALUES ($1, $2, $3, $4, $5, $6)",
 							  SPI_OK_INSERT, args, lengthof(args));
 	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_SEQUENCE_MARKS, SPI_OK_DELETE, NULL,
 							  0);
@@ -127,7 +138,10 @@ mark_renew(Oid relation, int32 number)
 	rp_sequence_state(relation, &last, &called);
 	margin = margin_after(&sequence, last);
 	if (is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
-		mark_send(relation, number, last + margin);
+	{
+		mark_store(relation, number, last + margin);
+		rp_mark_send(relation, number, last + margin);
+	}
 }
 
 bool
@@ -154,16 +168,80 @@ rp_marks_publish(uint32 number)
 	return complete;
 }
 
+RpSentMark
+rp_mark_decode(TupleTableSlot *row)
+{
+	return (RpSentMark) {
+		.schema = *DatumGetName(rp_published_column(row, COLUMN_SCHEMA)),
+		.name = *DatumGetName(rp_published_column(row, COLUMN_NAME)),
+		.sender_oid = (Oid) DatumGetInt64(rp_published_column(row, COLUMN_OID)),
+		.number = DatumGetInt32(rp_published_column(row, COLUMN_NUMBER)),
+		.value = DatumGetInt64(rp_published_column(row, COLUMN_VALUE)),
+	};
+}
+
 void
 rp_mark_receive(TupleTableSlot *row)
 {
-	Oid relation = rp_table_of(NameStr(*DatumGetName(rp_published_column(row, COLUMN_SCHEMA))),
-							   NameStr(*DatumGetName(rp_published_column(row, COLUMN_NAME))));
-	int32 number = DatumGetInt32(rp_published_column(row, COLUMN_NUMBER));
+	RpSentMark mark = rp_mark_decode(row);
+	Oid relation = rp_table_of(NameStr(mark.schema), NameStr(mark.name));
 
-	if (get_rel_relkind(relation) == RELKIND_SEQUENCE && number >= 0 && number < P2P_NUMBERS &&
-		rp_owner_fits(relation, NameStr(*DatumGetName(rp_published_column(row, COLUMN_OWNER)))))
-		mark_store(relation, number, DatumGetInt64(rp_published_column(row, COLUMN_VALUE)));
+	if (get_rel_relkind(relation) != RELKIND_SEQUENCE ||
+		!rp_owner_fits(relation, NameStr(*DatumGetName(rp_published_column(row, COLUMN_OWNER)))))
+		return;
+	if (mark.number == RP_MARK_POSITION)
+		rp_position_take(relation, mark.value);
+	else if (mark.number >= 0 && mark.number < P2P_NUMBERS)
+		mark_store(relation, mark.number, mark.value);
+}
+
+void
+rp_position_store(Oid relation, int64 value)
+{
+	P2pSequence sequence;
+
+	if (rp_sequence_awaits_division(relation, &sequence) && sequence.increment > 1 &&
+		value != sequence.start)
+		mark_store(relation, P2P_NUMBERS + (int32) ((uint64) value / LEAST_RANGE % P2P_NUMBERS),
+				   value);
+}
+
+void
+rp_position_take(Oid relation, int64 value)
+{
+	LockRelationOid(relation, RowExclusiveLock);
+	rp_position_store(relation, value);
+	rp_sequence_raise(relation, value);
+}
+
+/* Move a divided pool to the last position in its range. Needs an open catalog. */
+static void
+position_skip(Oid relation, const P2pSequence *range)
+{
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(P2P_NUMBERS),
+					rp_arg_int8(rp_sequence_position(relation, range)), rp_arg_int8(range->max)};
+
+	if (rp_catalog_run("SELECT value FROM replp2p.sequence_marks WHERE relation = $1"
+					   " AND number >= $2 AND value BETWEEN $3 AND $4 ORDER BY value DESC",
+					   SPI_OK_SELECT, args, lengthof(args)) > 0)
+		rp_sequence_raise(relation, DatumGetInt64(rp_column(0, 1)));
+}
+
+void
+rp_positions_skip(const List *sequences)
+{
+	P2pSequence sequence;
+	RpCatalog catalog;
+	const ListCell *cell;
+
+	rp_catalog_open(&catalog);
+	foreach(cell, sequences)
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (rp_sequence_read(lfirst_oid(cell), &sequence) && p2p_sequence_is_range(&sequence))
+			position_skip(lfirst_oid(cell), &sequence);
+	}
+	rp_catalog_close(&catalog);
 }
 
 /* Move one sequence beyond all its marks. Needs an open catalog. */

@@ -9,6 +9,25 @@
 
 #include "executor/tuptable.h"
 
+/* In place of a sequence number, these say that the value is a position. ONLY APPEND. */
+#define RP_MARK_POSITION (-1) /* at the commit of a new sequence */
+#define RP_MARK_FILL (-2)     /* after the next command, which fills a column (fill.c) */
+
+/* A row of replp2p.sent_sequence_marks. */
+typedef struct RpSentMark
+{
+	NameData schema;
+	NameData name;
+	Oid sender_oid; /* of the sequence; a new name does not change it */
+	int32 number;
+	int64 value;
+} RpSentMark;
+
+/* Send a mark or a position with the current transaction. */
+void rp_mark_send(Oid relation, int32 number, int64 value);
+/* Read a row that another member has sent. */
+RpSentMark rp_mark_decode(TupleTableSlot *row);
+
 /*
  * Publish a new mark for each sequence that is close to its last one. `number` is this node's
  * sequence number. Return false if a sequence was locked, so that the caller must retry. Call in a
@@ -19,5 +38,12 @@ bool rp_marks_publish(uint32 number);
 void rp_mark_receive(TupleTableSlot *row);
 /* Move the sequences with these OIDs beyond the marks of all members. */
 void rp_marks_skip(const List *sequences);
+
+/* Keep a position of an undivided sequence for future members, if they need it. */
+void rp_position_store(Oid relation, int64 value);
+/* Do that, and let the sequence continue there, unless it is further already. */
+void rp_position_take(Oid relation, int64 value);
+/* Let sequences that have just been divided skip the stored positions. */
+void rp_positions_skip(const List *sequences);
 
 #endif /* RP_SEQUENCES_MARKS_H */

@@ -16,7 +16,7 @@
  * Locks. A transaction that divides a sequence by this node's step takes RP_LOCK_NUMBERS in shared
  * mode. A sponsor that must increase the step takes it in exclusive mode, before it searches for
  * sequences. So it sees all sequences that were divided by the old step, and later ones get the new
- * step.
+ * step. The same holds for a sponsor that was the only member, and has left sequences undivided.
  */
 #include "postgres.h"
 
@@ -269,6 +269,22 @@ numbers_were_used(uint32 number, uint32 step)
 }
 
 void
+rp_numbers_begin(void)
+{
+	uint32 number;
+	uint32 step;
+	ListCell *cell;
+
+	if (!rp_numbers_own(&number, &step))
+		return;
+	foreach(cell, rp_sequences_find(NIL))
+	{
+		if (rp_sequence_is_divided(lfirst_oid(cell)))
+			rp_sequences_divide(list_make1_oid(lfirst_oid(cell)), number, step, false);
+	}
+}
+
+void
 rp_numbers_use(bool after_rows)
 {
 	uint32 number;
@@ -279,6 +295,7 @@ rp_numbers_use(bool after_rows)
 	if (!rp_numbers_own(&number, &step))
 		return;
 	rp_sequences_divide(NIL, number, step, after_rows);
+	rp_positions_skip(rp_sequences_find(NIL));
 	if (numbers_were_used(number, step))
 		rp_marks_skip(rp_sequences_find(NIL));
 }
@@ -350,6 +367,35 @@ states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nsl
 	}
 	LWLockRelease(&node->lock);
 	return settled;
+}
+
+bool
+rp_numbers_have_peers(void)
+{
+	NumbersLog *log = log_read();
+	uint32 self = self_find(log);
+	bool found = false;
+
+	for (uint32 i = 0; i < log->nnodes; i++)
+		found |= i != self && !log->has_left[i] && log->evicted_by[i] == P2P_NO_HEIR;
+	log_free(log);
+	return found;
+}
+
+bool
+rp_numbers_are_shared(void)
+{
+	RpNode *node = rp_node_current();
+	P2pOrigin origins[RP_MAX_MEMBERS];
+	RpMemberStatus statuses[RP_MAX_MEMBERS];
+	int nslots = 0;
+	/* until its eviction is settled, a member's admission of another one can still arrive */
+	bool found = node != NULL && !states_find(node, origins, statuses, &nslots);
+
+	for (int slot = RP_SELF + 1; slot < nslots; slot++)
+		found |= statuses[slot] == RP_MEMBER_ADMITTED;
+	/* shared memory learns of an admission after its commit */
+	return found || rp_numbers_have_peers();
 }
 
 void

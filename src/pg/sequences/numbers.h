@@ -24,10 +24,23 @@
  * lock.
  */
 bool rp_numbers_own(uint32 *number, uint32 *step);
+/* Return whether the membership log has a member other than this node. */
+bool rp_numbers_have_peers(void);
+/*
+ * Return whether this node must divide sequences, because there may be another member. If
+ * rp_numbers_own() has taken its lock, none is admitted to a group of one until the transaction
+ * ends.
+ */
+bool rp_numbers_are_shared(void);
+/*
+ * Call this in the transaction that creates a group. It changes only the sequences that are divided
+ * already, because they come from the dump of a node.
+ */
+void rp_numbers_begin(void);
 /*
  * Alter all sequences of this database so that they generate only this node's values. If after_rows
  * is true, they also skip the values that are stored in tables. Call in a transaction, at the end
- * of create_group() or of a join.
+ * of a join, or when a group with several members is restored.
  */
 void rp_numbers_use(bool after_rows);
 /*

@@ -27,6 +27,7 @@
 #include "utils/syscache.h"
 
 #include "query/catalog.h"
+#include "sequences/created.h"
 #include "sequences/divide.h"
 #include "sequences/setval.h"
 
@@ -182,6 +183,8 @@ rp_setval_adjust(Oid relation, int64 value, bool is_called)
 		LockRelationOid(relation, RowExclusiveLock);
 	/* setval() refuses other callers, who must not make us read the table before */
 	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
+	if (may_set)
+		rp_created_moves(relation, true);
 	if (may_set && rp_pool_set(relation, false, &result.next, &result.is_called))
 	{
 		result.raises = true; /* the other nodes search for values of their own ranges */

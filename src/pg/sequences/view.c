@@ -10,7 +10,9 @@
 #include "utils/acl.h"
 
 #include "query/catalog.h"
+#include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/numbers.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_get_sequences);
@@ -28,6 +30,7 @@ Datum
 rp_get_sequences(PG_FUNCTION_ARGS)
 {
 	Oid caller = GetUserId();
+	bool has_peers = rp_numbers_have_peers();
 	RpCatalog catalog;
 	RpRow row;
 	uint64 n;
@@ -54,7 +57,8 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 		rp_row_oid(&row, relation);
 		rp_row_bool(&row, p2p_sequence_is_divided(&sequence));
 		rp_row_int64(&row, sequence.increment);
-		rp_row_bool(&row, sequence.cycle);
+		rp_row_bool(&row, has_peers && !p2p_sequence_is_divided(&sequence) && !sequence.cycle &&
+							  rp_created_find(relation) == NULL);
 		rp_row_datum(&row, Int64GetDatum(last), !called);
 		rp_row_int32(&row, called ? rp_sequence_used_percent(&user, last) : 0);
 		rp_row_end(&row);

@@ -113,7 +113,7 @@ rp_create_group(PG_FUNCTION_ARGS)
 	row.change = RP_MEMBERSHIP_CREATE;
 	rp_membership_add(NULL, me, &row);
 	rp_turns_begin(&me->self);
-	rp_numbers_use(false);
+	rp_numbers_begin();
 	rp_placements_forget();
 	rp_key_indexes_set();
 	if (rp_replicate_roles)

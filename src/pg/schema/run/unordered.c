@@ -37,6 +37,7 @@ void
 rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line)
 {
 	Node *statement = line->raw->stmt;
+	P2pSequence sequence;
 	Oid relation;
 
 	switch (line->kind)
@@ -44,7 +45,8 @@ rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line)
 		case RP_COMMAND_RAISE:
 			/* the text is ALTER SEQUENCE ... RESTART, which would need a strong lock */
 			relation = relation_find(txn, line, RELKIND_SEQUENCE, RowExclusiveLock);
-			if (OidIsValid(relation))
+			/* a concurrent command may have reversed it */
+			if (rp_sequence_read(relation, &sequence) && sequence.increment > 0)
 				rp_sequence_raise(relation, defGetInt64(linitial(
 												castNode(AlterSeqStmt, statement)->options)));
 			break;

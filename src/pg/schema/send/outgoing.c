@@ -25,6 +25,7 @@
 #include "schema/roles/identities.h"
 #include "schema/send/outgoing.h"
 #include "schema/turn/lock.h"
+#include "sequences/fill.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
 #include "tables/tables.h"
@@ -169,6 +170,8 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	rp_pinned_settings_lend();
 	rp_setting_lend("quote_all_identifiers", "off");
 	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
+	if (volatile_columns != NIL)
+		rp_fill_announce();
 	if (row_insert(command, &line))
 		rp_generation_mark(&line);
 	foreach(cell, volatile_columns)
