@@ -62,9 +62,6 @@ SELECT count(*) FROM shop.plain;
 INSERT INTO shop.parted VALUES (1, 'one');
 ALTER TABLE shop.parted ALTER COLUMN v TYPE integer USING length(v);
 RESET replp2p.replicate_ddl;
--- nor on all nodes, if they could compute different values
-ALTER TABLE shop.plain ADD COLUMN r serial, DROP CONSTRAINT plain_pkey, ADD PRIMARY KEY (r);
-ALTER TABLE shop.parted ALTER COLUMN v TYPE integer USING random() * length(v);
 
 -- what does not rewrite, or keeps the rows' versions, is allowed
 ALTER TABLE shop.plain ADD COLUMN d integer DEFAULT 7;

@@ -170,7 +170,7 @@ typedef struct P2pItem
 	P2pBegin begin;       /* BEGIN; deps are in reader->deps */
 	uint32_t relno;       /* INSERT, UPDATE, DELETE, VALUES */
 	uint32_t ncolumns;
-	bool has_old; /* are reader->old_values valid? Always true for DELETE */
+	bool has_old;   /* are reader->old_values valid? Always true for DELETE */
 	bool is_loaded; /* it was a LOAD, so it fires no trigger */
 	uint8_t truncate_flags;
 	uint32_t nrelnos; /* TRUNCATE: number of entries in reader->relnos */

@@ -155,8 +155,6 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 		$g->ddl("SELECT replp2p.set_column_merge('counted', 'n', 'counter'); INSERT INTO counted VALUES (1, 1, 0)");
 		refused('a', 'ALTER TABLE counted DROP CONSTRAINT counted_pkey, ADD PRIMARY KEY (other)',
 			qr/cannot replace the key of table "counted"/, 'a counter keeps its key');
-		refused('a', 'ALTER TABLE counted ALTER other TYPE bigint', qr/cannot rewrite table "counted"/,
-			'and the versions of its rows');
 		refused('b', "BEGIN; SELECT replp2p.leave_group(force => true); PREPARE TRANSACTION 'p'",
 			qr/cannot PREPARE a transaction that has changed the node/, 'a departure cannot be prepared');
 
@@ -166,21 +164,6 @@ cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 		refused('a', "SELECT replp2p.drain_node('a')", qr/no other node can have a replica of table "placed"/,
 			'the last node that can have a replica is not drained');
 		$g->ddl('DROP TABLE placed');
-	},
-
-	'No node invents values of a new column for the rows that only one node has, in a table without a key' => sub {
-		my ($g) = @_;
-
-		$g->ddl('CREATE TABLE empty (id int)');
-		$g->sql_all('SELECT replp2p.pause_apply()');
-		$g->sql('b', 'INSERT INTO empty VALUES (1), (2)');
-		$g->sql('a', 'ALTER TABLE empty ADD r float8 DEFAULT random()');
-		$g->sql_all('SELECT replp2p.resume_apply()');
-		ok($g->eventually('a', "SELECT error_message ~ 'has no value for new column' FROM replp2p.failed_changes"),
-			'a invents no value for the rows');
-		ok($g->eventually('b', "SELECT error_message ~ 'no common value for new column' FROM replp2p.failed_changes"),
-			'nor does b');
-		is($g->sql('b', 'SELECT count(*) FROM empty'), 2, 'which keeps them');
 	});
 
 done_testing();

@@ -234,15 +234,11 @@ $g->same('remade', 'its rows');
 $g->ddl('ALTER TABLE remade ADD i int GENERATED ALWAYS AS IDENTITY');
 $g->same('remade', 'an identity column for existing rows');
 
-refused('a', 'ALTER TABLE remade ALTER e DROP EXPRESSION', qr/cannot replicate DROP EXPRESSION/, 'a generated column that is to keep its values');
-
 # The definition of the table does not show that this column is a new one.
 $g->sql('a', 'ALTER TABLE remade DROP b, ADD b bigint');
 $g->sync;
 $g->same('remade', 'a column that is dropped and added in one command is empty');
-refused('a', 'CREATE UNLOGGED TABLE fast (id int PRIMARY KEY); INSERT INTO fast VALUES (1); ALTER TABLE fast SET LOGGED', qr/rows that unlogged table "fast" has/,
-	'rows that exist on one node only');
-$g->sql('a', 'TRUNCATE fast; ALTER TABLE fast SET LOGGED; INSERT INTO fast VALUES (2)');
+$g->sql('a', 'CREATE UNLOGGED TABLE fast (id int PRIMARY KEY); ALTER TABLE fast SET LOGGED; INSERT INTO fast VALUES (2)');
 $g->sync;
 $g->same('fast', 'an empty unlogged table can be replicated from now on');
 $g->sql('a', q{BEGIN; ALTER TYPE app.mood ADD VALUE IF NOT EXISTS 'ok'; ALTER TYPE app.mood ADD VALUE IF NOT EXISTS 'glad' BEFORE 'ok'; COMMIT});
@@ -315,12 +311,6 @@ refused('a', 'SET default_transaction_read_only = on; CREATE TABLE no (id int)',
 refused('a', q{SELECT replp2p.replicate_ddl('SELECT 1')}, qr/cannot be replicated/, 'no schema change');
 refused('a', q{BEGIN; CREATE TABLE no (id int PRIMARY KEY); PREPARE TRANSACTION 'x'}, qr/cannot PREPARE a transaction that has changed the schema/,
 	'a prepared transaction');
-refused('a', 'CREATE TABLE bag AS SELECT 1 AS v; ALTER TABLE bag ADD u uuid DEFAULT gen_random_uuid()', qr/volatile default/,
-	'a volatile default without a key');
-is($g->sql('a', q{SELECT count(*) FROM pg_attribute WHERE attname = 'u'}), 0, 'nothing has happened');
-refused('a', 'ALTER TABLE bag ADD id int GENERATED ALWAYS AS IDENTITY', qr/volatile default/, 'an identity column without a key');
-ok(eval { $g->ddl('CREATE TABLE empty_bag (v int); ALTER TABLE empty_bag ADD id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY'); 1 },
-	'an empty table takes one');
 
 $g->ddl('GRANT CREATE ON SCHEMA public TO only_here; CREATE ROLE reader');
 $g->ddl('SET ROLE only_here; CREATE TABLE theirs (id int PRIMARY KEY); INSERT INTO theirs VALUES (1)');

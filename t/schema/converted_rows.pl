@@ -6,6 +6,19 @@ use Replp2p::Cases;
 use Test::More;
 
 cases([qw(a b)],
+	'A stable built-in function converts a late row with the settings and the time of its command' => sub {
+		my ($g) = @_;
+		my @using = ('to_jsonb(at)', q{to_date(v, 'DD.MM.YYYY')}, q{to_char(at, 'HH24')}, q{date_trunc('day', at + interval '1 day')},
+			q{concat(at, format('%s', ARRAY[at]))}, 'now()', 'current_date', q{to_tsvector(v || ' Katzen')}, q{to_tsvector('english', v)});
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, at timestamptz, v text' . join('', map { ", c$_ int" } keys @using) . ')');
+		$g->ddl_at_once(b => q{INSERT INTO t VALUES (1, '2020-01-01 20:00 UTC', '03.02.2001')},
+			a => q{SET TimeZone = 'Asia/Tokyo'; SET DateStyle = German; SET default_text_search_config = german; ALTER TABLE t }
+			  . join ', ', map { "ALTER c$_ TYPE text USING $using[$_]" } keys @using);
+		$g->same('t', 'the command has not waited for the row');
+		is($g->sql('a', 'SELECT c0, c1, c2 FROM t'), '"2020-01-02T05:00:00+09:00"|03.02.2001|05', 'it has the values of that session');
+	},
+
 	'Existing and concurrent rows get the same value in a new column, whatever else the command does' => sub {
 		my ($g) = @_;
 
@@ -17,8 +30,7 @@ cases([qw(a b)],
 
 		$g->ddl('ALTER TABLE filled ADD r float8 DEFAULT random(), ALTER r SET DEFAULT 0');
 		$g->same('filled');
-		like($g->sql_as($g->sql('a', 'SELECT user'), 'a', "ALTER TABLE keyless $_"), qr/ERROR.*volatile default/,
-			"refused without a key: $_")
+		$g->ddl("ALTER TABLE keyless $_"), $g->same('keyless', "without a key: $_")
 			for 'ADD r float8 DEFAULT random(), ALTER r SET DEFAULT 0',
 				'ADD pid int DEFAULT pg_backend_pid(), ALTER id TYPE bigint';
 
@@ -111,8 +123,6 @@ cases([qw(a b)],
 			a => q{SET bytea_output = escape; ALTER TABLE bytes ALTER c TYPE text USING c || '\x41'::bytea::text});
 		is($g->sql($_, 'TABLE bytes'), '2|xA', "$_ computes constants with the settings of the command") for qw(a b);
 
-		like($g->sql_as($g->sql('a', 'SELECT user'), 'a', q{ALTER TABLE mail ALTER c TYPE text USING NULLIF(c, 'none')}),
-			qr/ERROR:  0A000.*in NULLIF/s, 'a comparison that would lose its operator is refused');
 		converts('mail', q{2, 'NONE'}, q{ALTER c TYPE text USING CASE WHEN c = 'none' THEN NULL ELSE c END}, '(2,)');
 
 		# The row of b fails on a. Then run the commands there, of which only the last one makes it pass.

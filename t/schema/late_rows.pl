@@ -343,18 +343,6 @@ $g->sql('a', 'SELECT replp2p.skip_failed(id) FROM replp2p.failed_changes');
 $g->sync;
 is($g->sql($_, 'SELECT * FROM twice ORDER BY id'), "1|10\n2|20\n3|30", "a key twice: $_ has the changed row") foreach $g->names;
 
-# A table gets two other keys while a row is on its way. It waits until it can be found by its own key.
-$g->sql('a', 'CREATE TABLE third (id int PRIMARY KEY, n int NOT NULL, m int NOT NULL); INSERT INTO third VALUES (1, 10, 100), (2, 20, 200)');
-$g->sync;
-$g->sql_all('SELECT replp2p.pause_apply()');
-$g->sql('a', "ALTER TABLE third DROP CONSTRAINT third_pkey, ADD PRIMARY KEY ($_)") foreach 'n', 'm';
-$g->sql('b', 'INSERT INTO third VALUES (3, 30, 300); UPDATE third SET n = 11 WHERE id = 1; DELETE FROM third WHERE id = 2');
-$g->sql_all('SELECT replp2p.resume_apply()');
-ok($g->eventually('a', q{SELECT count(*) = 1 FROM replp2p.failed_changes WHERE error_message LIKE '%no unique index here on the columns%'}), 'a third key: the row waits');
-$g->sql('a', 'CREATE UNIQUE INDEX ON third (id)');
-$g->sync;
-is($g->sql($_, 'SELECT * FROM third ORDER BY id'), "1|11|100\n3|30|300", "a third key: $_ has all rows") foreach $g->names;
-
 # A row is displaced on b when its table gets another key there. A later row has the same value of that key, and is
 # deleted. So the displaced one is gone, too, and does not return when its unique value is free.
 $g->sql('a', 'CREATE TABLE new_key (id int PRIMARY KEY, u int UNIQUE, n int NOT NULL)');

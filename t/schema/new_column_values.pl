@@ -95,31 +95,6 @@ settle();
 $g->same($t, 'a table under load');
 is($g->findings($_, 'equality'), '', "$_ has no doubt") foreach $g->names;
 
-# What cannot converge is refused, and an empty table gives a warning.
-$g->sql('a', 'CREATE TABLE bag (v int); CREATE TABLE keyed (id int PRIMARY KEY, v int, w int GENERATED ALWAYS AS (id) STORED)');
-my @unsupported = (
-	[ 'ALTER TABLE bag ADD id serial PRIMARY KEY', qr/cannot add column "id" with a volatile default/ ],
-	[ 'ALTER TABLE keyed ALTER v TYPE bigint USING v * random()', qr/not immutable/ ],
-	[ 'ALTER TABLE keyed ALTER v TYPE timestamptz USING now()', qr/not immutable/ ],
-	[ q{ALTER TABLE keyed ALTER v TYPE oid USING 'bag'::regclass::oid}, qr/looks up an object/ ],
-	[ 'ALTER TABLE keyed ALTER v TYPE bigint USING w', qr/generated column/ ],
-	[ 'ALTER TABLE keyed DROP w; ALTER TABLE keyed ALTER id TYPE bigint USING id + v', qr/column of the key from other columns/ ]);
-foreach my $level ('WARNING', 'ERROR')
-{
-	foreach my $case (@unsupported)
-	{
-		my (undef, undef, $err) = $g->node('a')->psql('postgres', "BEGIN; $case->[0]; ROLLBACK");
-		like($err, qr/$level: .*(?=[\s\S]*HINT:)[\s\S]*$case->[1]|$level: +$case->[1]/, "$level for $case->[0]");
-	}
-	$g->sql('a', 'INSERT INTO bag VALUES (1); INSERT INTO keyed VALUES (1, 1) ON CONFLICT DO NOTHING');
-}
-
-sub said { return ($g->node('a')->psql('postgres', $_[0]))[2] }
-like(said('CREATE FUNCTION pg_temp.f(v int) RETURNS int IMMUTABLE LANGUAGE sql RETURN v; ALTER TABLE keyed ALTER v TYPE bigint USING pg_temp.f(v)'),
-	qr/ERROR: .*temporary function/, 'USING with a temporary function is refused');
-like(said('CREATE FUNCTION next() RETURNS int LANGUAGE sql BEGIN ATOMIC UPDATE bag SET v = v + 1 RETURNING v; END; ALTER TABLE keyed ADD x int DEFAULT next()'),
-	qr/ERROR: .*function that writes to table "bag"/, 'so is a default that writes');
-
 # A row is not converted by another function than the others.
 $t = new_table();
 my $function = 'CREATE OR REPLACE FUNCTION converted(v text) RETURNS text IMMUTABLE LANGUAGE sql AS';
@@ -134,19 +109,17 @@ $g->ddl_alone('a', "$function 'SELECT upper(v)'");
 $g->sync;
 $g->same($t, 'until that is as before');
 
-# A value cannot be sent if its row has got another key or partition. Its writer says so.
-my @moving = (new_table(), 'split');
-$g->sql('a', "UPDATE $moving[0] SET v = id; CREATE TABLE split (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE TABLE rest PARTITION OF split DEFAULT");
+# A value cannot be sent if its row has got another partition. Its writer says so.
+$g->sql('a', "CREATE TABLE split (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE TABLE rest PARTITION OF split DEFAULT");
 pause();
-$g->sql('b', "INSERT INTO $_ VALUES (15, 'b')") foreach @moving;
+$g->sql('b', "INSERT INTO split VALUES (15, 'b')");
 $g->sql('a', <<SQL);
 SET replp2p.ddl_lock = force;
-BEGIN; ALTER TABLE $moving[0] ADD x float8 DEFAULT random(); ALTER TABLE $moving[0] DROP CONSTRAINT $moving[0]_pkey, ADD PRIMARY KEY (v); COMMIT;
 CREATE TABLE teens PARTITION OF split FOR VALUES FROM (10) TO (20); ALTER TABLE split ADD x float8 DEFAULT random();
 SQL
 settle();
-like($g->findings('b', 'equality'), qr/tables may differ.*\b$_\b/, "health() doubts table $_") foreach $moving[0], 'teens';
-$g->ddl("DROP TABLE $moving[0], split");
+like($g->findings('b', 'equality'), qr/tables may differ.*\bteens\b/, 'health() doubts the partition');
+$g->ddl('DROP TABLE split');
 
 # A member that owes a value is evicted.
 $t = new_table();

@@ -1,7 +1,6 @@
 # A rewrite that other nodes cannot repeat closes its table, waits for all rows, and sends the result.
 use strict;
 use warnings;
-use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Closure;
@@ -18,9 +17,10 @@ my @commands = (
 	[ 'n int PRIMARY KEY, v int', 'ALTER v TYPE int USING pg_temp.twice(n)' ],
 	[ 'n int, id serial PRIMARY KEY', 'ALTER id TYPE text USING id || $$-$$ || n' ],
 	[ 'n int PRIMARY KEY, v int GENERATED ALWAYS AS (2 * n) STORED', 'ALTER v DROP EXPRESSION' ],
+	[ 'n int PRIMARY KEY, v int', 'ALTER v TYPE oid USING $$t0$$::regclass::oid' ],
 	[ 'n int, id serial PRIMARY KEY', 'DROP id, ADD PRIMARY KEY (n)' ]);
 
-cases([qw(a b c)],
+cases([qw(a b)],
 	'Each kind of command waits for a late row, and ends the same on all nodes' => sub {
 		my ($g) = @_;
 
@@ -35,7 +35,7 @@ cases([qw(a b c)],
 			$g->sql('a', 'SELECT replp2p.resume_apply()');
 			ok($g->succeeded($client), $commands[$i][1]);
 			$g->sync('a');
-			is($g->sql('c', "UPDATE t$i SET n = n + 10; SELECT sum(n) FROM t$i"), 25, 'it has the late changes');
+			is($g->sql('b', "UPDATE t$i SET n = n + 10; SELECT sum(n) FROM t$i"), 25, 'it has the late changes');
 		}
 		ends_well($g);
 	},
@@ -56,7 +56,7 @@ cases([qw(a b c)],
 			ok($g->succeeded($writer), "the writer continues after $end");
 		}
 		ends_well($g);
-		is($g->sql('c', 'SELECT count(DISTINCT id) FROM t'), 6, 'each row has an id of its own');
+		is($g->sql('b', 'SELECT count(DISTINCT id) FROM t'), 6, 'each row has an id of its own');
 	},
 
 	'A writer that has a lock which the migration needs is told of the deadlock' => sub {
@@ -97,20 +97,26 @@ cases([qw(a b c)],
 		}
 		is(join(',', @outcomes), 't,u,', 'the second failure closes all tables');
 		ends_well($g);
-		is($g->sql('c', 'SELECT t.n, u.n FROM t, u'), '1|2', 'the late rows are there');
+		is($g->sql('b', 'SELECT t.n, u.n FROM t, u'), '1|2', 'the late rows are there');
 	},
 
-	'A new column becomes the key only with the final values of all rows' => sub {
+	'A change of the key waits for late rows that an earlier command has left to be found by it' => sub {
 		my ($g) = @_;
+		my $replace = 'DROP CONSTRAINT t_pkey, ADD PRIMARY KEY';
 
-		$g->ddl('CREATE TABLE t (n int PRIMARY KEY); INSERT INTO t VALUES (1)');
-		$g->sql_all('SELECT replp2p.pause_apply()');
-		$g->sql('b', 'INSERT INTO t VALUES (2)');
-		$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE t ADD id uuid DEFAULT gen_random_uuid()');
-		my $client = closing($g, 'a', 'ALTER TABLE t DROP CONSTRAINT t_pkey; ALTER TABLE t ADD PRIMARY KEY (id)', 't');
-		$g->sql_all('SELECT replp2p.resume_apply()');
-		ok($g->succeeded($client), 'the key is replaced');
-		ends_well($g);
+		foreach ([ 'ADD id uuid DEFAULT gen_random_uuid()', "$replace (id)" ], [ "$replace (m)", 'DROP n' ], [ "$replace (m)", "$replace (k)" ])
+		{
+			my ($first, $second) = @$_;
+
+			$g->ddl('DROP TABLE IF EXISTS t; CREATE TABLE t (n int PRIMARY KEY, m int, k int); INSERT INTO t VALUES (1, 1, 1)');
+			$g->sql_all('SELECT replp2p.pause_apply()');
+			$g->sql('b', 'INSERT INTO t VALUES (2, 2, 2); UPDATE t SET m = 3, k = 3 WHERE n = 1');
+			$g->sql('a', "ALTER TABLE t $first");
+			my $client = closing($g, 'a', "ALTER TABLE t $second", 't');
+			$g->sql_all('SELECT replp2p.resume_apply()');
+			ok($g->succeeded($client), "$first; $second");
+			ends_well($g);
+		}
 	},
 
 	'Triggers do not fire, and foreign keys, large values and subscribers stay right' => sub {
@@ -150,7 +156,7 @@ cases([qw(a b c)],
 		}
 		like($g->sql_as('postgres', 'a', 'ALTER TABLE t ALTER n TYPE text'), qr/has a merge, so it must stay a number/, 'as a number');
 		ends_well($g);
-		is($g->sql('b', 'SELECT n FROM t'), 69, 'no increment is lost or doubled');
+		is($g->sql('b', 'SELECT n FROM t'), 46, 'no increment is lost or doubled');
 	},
 
 	'Rows of an unlogged table, and those that a default writes, are sent once' => sub {
@@ -170,7 +176,7 @@ cases([qw(a b c)],
 		my ($g) = @_;
 
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE)');
-		$g->write_at_once(b => 'INSERT INTO t VALUES (1, 1)', c => 'INSERT INTO t VALUES (2, 1)');
+		$g->write_at_once(a => 'INSERT INTO t VALUES (1, 1)', b => 'INSERT INTO t VALUES (2, 1)');
 		like($g->sql_as('postgres', 'a', "$PATIENT ALTER TABLE t ALTER u TYPE float8 USING random()"),
 			qr/while it has displaced rows/, 'the rewrite is refused');
 		$g->sql('b', 'UPDATE t SET u = 2');

@@ -3,6 +3,7 @@ use strict;
 use warnings;
 use Replp2p;
 use Replp2p::Cases;
+use Replp2p::Closure qw(begun);
 use Test::More;
 
 my $schema = 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 7)';
@@ -24,16 +25,6 @@ sub refused
 
 	$g->wait_until(sub { ($said = impatient($g, $name, 'BEGIN; ALTER TABLE t ADD refused int; ROLLBACK')) =~ $expected });
 	like($said, $expected, $what);
-}
-
-# Return a session that has run SQL in a transaction, and keeps that open.
-sub begun
-{
-	my ($g, $name, $sql) = @_;
-	my $session = $g->node($name)->background_psql('postgres', on_error_stop => 0);
-
-	$session->query_safe("BEGIN; $sql");
-	return $session;
 }
 
 # Start a client with a command, and return it when it waits for the turn.

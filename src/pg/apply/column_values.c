@@ -17,7 +17,7 @@
  *
  * So the last writer of each row decides, and a row that existed keeps the value from step 1.
  * contrib/sim/added tries this in every order of events. If a member leaves before it has sent what
- * it owes (schema/late_rows/translate.c), or if a further command has given the row another key or
+ * it owes (schema/late_rows/translate.c), or if a further command has given the row another
  * partition, health() asks for a call of verify().
  *
  * Called by change.c and apply.c.

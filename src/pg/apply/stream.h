@@ -55,7 +55,7 @@ typedef struct RpStreamItem
 	RpRelationMap *map;
 	const P2pValue *old_values; /* the old row as it was sent; NULL if the change has none */
 	const P2pValue *new_values;
-	bool is_loaded; /* see P2pItem */
+	bool is_loaded;  /* see P2pItem */
 	List *truncated; /* for a TRUNCATE, the maps (RpRelationMap *) of its tables */
 	uint8 truncate_flags;
 } RpStreamItem;

@@ -14,8 +14,8 @@
  * triggers of a TRUNCATE as one role. So the tables of each owner are then truncated separately. If
  * a foreign key prevents that, the rows are deleted.
  *
- * The TRUNCATE of a reload has seen all rows, fires no trigger, and ignores foreign keys. Its command
- * has emptied the table already, unless an operator has run that by hand.
+ * The TRUNCATE of a reload has seen all rows, fires no trigger, and ignores foreign keys. Its
+ *command has emptied the table already, unless an operator has run that by hand.
  *
  * Called by commit.c.
  */
@@ -78,7 +78,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	}
 	rp_barrier(txn->node, 0); /* now all local changes of these locked tables have versions */
 	truncates = is_reload || (all_is_past(txn) && referencing_add(&rels) &&
-				tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0));
+							  tables_truncate(rels, (flags & P2P_TRUNCATE_RESTART_SEQS) != 0));
 	foreach(cell, maps)
 	{
 		RpOpenRelation *open = rp_apply_relation_of(txn, lfirst(cell));

@@ -107,7 +107,7 @@ typedef struct Row
 	bool *missing;          /* TOAST values that could not be read; NULL: there are none */
 	bool only_old;          /* an old row: only key and counters are sent */
 	AttrNumber only_column; /* only the key and this column are sent; 0: all */
-	bool is_loaded; /* it is part of a reload */
+	bool is_loaded;         /* it is part of a reload */
 } Row;
 
 /* The capture worker of this process; NULL: it must not use the plugin. */
@@ -577,7 +577,8 @@ put_sent_values(RpCapture *capture, TupleDesc desc, ReorderBufferChange *change)
 	deconstruct_array(array, BYTEAOID, -1, false, TYPALIGN_INT, &tuples, NULL, &n);
 	for (int i = 0; i < n && entry->replicated; i++)
 	{
-		Row row = {entry->new_values, entry->new_nulls, NULL, false, column, column == RP_WHOLE_ROWS};
+		Row row = {entry->new_values,      entry->new_nulls, NULL, false, column,
+				   column == RP_WHOLE_ROWS};
 		HeapTupleData tuple = {.t_data = rp_composite_copy(tuples[i])}; /* aligned */
 
 		tuple.t_len = HeapTupleHeaderGetDatumLength(tuple.t_data);

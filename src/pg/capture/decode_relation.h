@@ -46,7 +46,7 @@ typedef struct RpDecodeRelation
 	bool replicated;
 	bool is_rule;        /* the table is replp2p.excluded_tables or replp2p.table_handlers */
 	bool is_schema_log;  /* the table is replp2p.schema_log */
-	bool keeps_no_rows; /* the table only carries our messages, so only inserts are sent */
+	bool keeps_no_rows;  /* the table only carries our messages, so only inserts are sent */
 	bool is_sent_values; /* the table is replp2p.sent_values */
 	bool has_key;
 	bool full; /* old rows are complete: the table has REPLICA IDENTITY FULL, or no key */

@@ -54,7 +54,9 @@ rp_value_sender_begin(Relation rel, AttrNumber column)
 
 	sender->rel = rel;
 	sender->column = column;
-	sender->sent = column == RP_WHOLE_ROWS ? bms_add_range(NULL, 1, RelationGetNumberOfAttributes(rel)) : bms_add_member(rp_relation_key(rel), column);
+	sender->sent = column == RP_WHOLE_ROWS
+					   ? bms_add_range(NULL, 1, RelationGetNumberOfAttributes(rel))
+					   : bms_add_member(rp_relation_key(rel), column);
 	sender->nulls = palloc_array(bool, RelationGetNumberOfAttributes(rel));
 	sender->chunk =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p sent values", ALLOCSET_DEFAULT_SIZES);
@@ -73,7 +75,8 @@ rp_value_sender_add(RpValueSender *sender, TupleTableSlot *row)
 	if (sender->column == RP_WHOLE_ROWS)
 		rp_sent_row_check(sender->rel, row);
 	for (int a = 0; a < desc->natts; a++)
-		sender->nulls[a] = row->tts_isnull[a] || TupleDescAttr(desc, a)->attisdropped || !bms_is_member(a + 1, sender->sent);
+		sender->nulls[a] = row->tts_isnull[a] || TupleDescAttr(desc, a)->attisdropped ||
+						   !bms_is_member(a + 1, sender->sent);
 	/* this has the TOAST values in it, and begins with its length like a bytea */
 	tuple = heap_copy_tuple_as_datum(heap_form_tuple(desc, row->tts_values, sender->nulls), desc);
 	sender->tuples = accumArrayResult(sender->tuples, tuple, false, BYTEAOID, sender->chunk);
@@ -117,12 +120,14 @@ chunk_send(RpValueSender *sender)
 {
 	MemoryContext old = MemoryContextSwitchTo(sender->chunk);
 	RpArg args[] = {rp_arg_oid(RelationGetRelid(sender->rel)),
-					rp_arg_int8(sender->nchunks++), rp_arg_int4(sender->column),
+					rp_arg_int8(sender->nchunks++),
+					rp_arg_int4(sender->column),
 					{BYTEAARRAYOID, makeArrayResult(sender->tuples, sender->chunk), false}};
 
 	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_VALUES " VALUES ($1, $3, $4, $2)",
 							  SPI_OK_INSERT, args, lengthof(args));
-	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_VALUES " WHERE relation = $1 AND chunk = $2",
+	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_VALUES
+							  " WHERE relation = $1 AND chunk = $2",
 							  SPI_OK_DELETE, args, 2);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sender->chunk);

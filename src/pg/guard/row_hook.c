@@ -43,7 +43,8 @@ rp_row_check(RpRowTarget *target, TupleTableSlot *row)
 void
 rp_stored_row_check(Relation rel, TupleTableSlot *row)
 {
-	RpRowTarget target = {.new_name = RelationGetRelationName(rel), .columns = RelationGetDescr(rel)};
+	RpRowTarget target = {.new_name = RelationGetRelationName(rel),
+						  .columns = RelationGetDescr(rel)};
 
 	rp_row_check(&target, row);
 }

@@ -107,7 +107,8 @@ rp_join_own_tables_copy(RpJoin *join)
 	table_changes_take_over();
 	schema_states_take_over();
 	/* their holder may not know this node, and then does not wait for it */
-	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true", SPI_OK_UPDATE, NULL, 0);
+	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true", SPI_OK_UPDATE,
+							  NULL, 0);
 }
 
 /*

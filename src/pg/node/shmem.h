@@ -181,7 +181,7 @@ typedef struct RpNode
 	struct RpLeadership *leadership;          /* leadership.h */
 	struct RpCopyings *copying;               /* copying.h */
 	struct RpSchemaState *schema;             /* schema_state.h */
-	struct RpClosureState *closure; /* closure_state.h */
+	struct RpClosureState *closure;           /* closure_state.h */
 	struct RpJoinProgress *join;              /* join_progress.h */
 	struct RpHealth *health;                  /* health_state.h */
 	struct RpRepair *repair;                  /* repair_state.h */

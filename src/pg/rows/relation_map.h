@@ -56,7 +56,7 @@ typedef struct RpTranslation
 	/* name of the owner that the transaction knew, updated by the later schema changes */
 	char owner[P2P_NAME_SIZE];
 	bool other_key;       /* the table has a different key now */
-	bool is_reloaded; /* all rows were replaced, and the fields about columns are incomplete */
+	bool is_reloaded;     /* all rows were replaced, and the fields about columns are incomplete */
 	bool calls_functions; /* converting a value calls user-defined functions */
 	/* for each column of the origin's table, its present name; empty if it was dropped */
 	char (*columns)[P2P_NAME_SIZE];
@@ -108,7 +108,7 @@ typedef struct RpRelationMap
 	bool is_membership;     /* the table is replp2p.membership */
 	bool is_handler_change; /* the table is replp2p.handler_changes */
 	bool is_schema_change;  /* the table is replp2p.schema_log */
-	bool is_closure; /* the table is replp2p.sent_closures */
+	bool is_closure;        /* the table is replp2p.sent_closures */
 	bool is_turn;           /* the table is replp2p.turns */
 	int nrequired; /* number of local columns that are NOT NULL, listed in required_attnos */
 	int *required_attnos;

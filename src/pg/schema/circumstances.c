@@ -47,7 +47,8 @@ static const char *const evaluation[] = {"default_text_search_config", "lc_numer
 static bool
 evaluates(Node *statement)
 {
-	return rp_command_computes(statement) || rp_command_converts(statement, NULL) || IsA(statement, RefreshMatViewStmt) ||
+	return rp_command_computes(statement) || rp_command_converts(statement, NULL) ||
+		   IsA(statement, RefreshMatViewStmt) ||
 		   (IsA(statement, CreateTableAsStmt) && rp_command_table_as(statement) == NULL);
 }
 

@@ -36,8 +36,8 @@ typedef struct RpSchemaLine
 	Datum roles;         /* text[]: those that it uses (roles/identities.c) */
 	Datum stored_values; /* text[]: see stored_settings.c and computed_bounds.c */
 	Datum bindings;      /* text[]: the objects that its names denote (bindings.h) */
-	Datum reloaded; /* rp_tables_names() of the tables whose rows follow */
-	List *emptied; /* OIDs of those that are emptied before it runs; set by its caller */
+	Datum reloaded;      /* rp_tables_names() of the tables whose rows follow */
+	List *emptied;       /* OIDs of those that are emptied before it runs; set by its caller */
 	/* The next three fields are for the work that is left to a process of its own (pending.c). */
 	int64 position; /* number in the order of arrival */
 	Oid to_build;   /* index or materialized view that is in the catalog, but not filled yet */

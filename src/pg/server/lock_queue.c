@@ -54,8 +54,8 @@ wait_fail(const LockInstanceData *wait)
 	for (int i = NUM_LOCK_PARTITIONS; i > 0; i--)
 		LWLockRelease(LockHashPartitionLockByIndex(i - 1));
 	SetLatch(&proc->procLatch);
-	ereport(LOG, errmsg("process %d is in a deadlock with a schema change of another node",
-						wait->pid));
+	ereport(LOG,
+			errmsg("process %d is in a deadlock with a schema change of another node", wait->pid));
 }
 
 /* Fail the wait of one process, or the upgrades of locks on one table. */

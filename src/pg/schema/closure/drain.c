@@ -96,7 +96,8 @@ void
 rp_tables_drain(RpNode *node, const List *tables)
 {
 	Drain drain = {node, linitial_oid(tables),
-				   rp_monotonic_us() + Max(rp_ddl_lock_timeout_ms, LEAST_PATIENCE_MS) * (int64) 1000};
+				   rp_monotonic_us() +
+					   Max(rp_ddl_lock_timeout_ms, LEAST_PATIENCE_MS) * (int64) 1000};
 	const List *closed;
 	const ListCell *cell;
 

@@ -66,7 +66,8 @@ rp_alteration_is_possible(const Node *statement)
 	const ListCell *cell;
 
 	if (IsA(drop, DropStmt)) /* it can take a key or a column with it */
-		return !drop->concurrent && (drop->removeType == OBJECT_INDEX || drop->behavior == DROP_CASCADE);
+		return !drop->concurrent &&
+			   (drop->removeType == OBJECT_INDEX || drop->behavior == DROP_CASCADE);
 	foreach(cell, parts_of(statement))
 	{
 		AlterTableType type = lfirst_node(AlterTableCmd, cell)->subtype;
@@ -196,8 +197,9 @@ table_compare(const Table *table)
 	{
 		const RpColumn *new = &table->now.columns[i];
 
-		alteration->adds_varying |= new->number > last->number &&
-			rp_added_values(table->command, new, true) == RP_ADDED_VARYING;
+		alteration->adds_varying |=
+			new->number > last->number &&rp_added_values(table->command, new, true) ==
+			RP_ADDED_VARYING;
 	}
 }
 
@@ -248,7 +250,8 @@ addition_foresee(RpAlteration *alteration, const ColumnDef *column)
 static bool
 is_key_constraint(Oid table, const char *name)
 {
-	RpArg args[] = {rp_arg_oid(table), rp_arg_oid(get_relname_relid(name, get_rel_namespace(table)))};
+	RpArg args[] = {rp_arg_oid(table),
+					rp_arg_oid(get_relname_relid(name, get_rel_namespace(table)))};
 
 	return rp_catalog_execute("SELECT FROM pg_index WHERE indrelid = $1 AND indexrelid = $2"
 							  " AND (indisprimary OR indisreplident)",

@@ -13,8 +13,8 @@
 typedef struct RpAlteration
 {
 	Oid table;
-	bool rewrites;      /* its rows get a new xmin */
-	bool adds_varying;  /* they get a column whose values differ for each row or node */
+	bool rewrites;        /* its rows get a new xmin */
+	bool adds_varying;    /* they get a column whose values differ for each row or node */
 	bool is_unrepeatable; /* the old form of a row does not determine the new one */
 	bool had_key;
 	bool changes_key;

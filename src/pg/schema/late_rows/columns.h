@@ -24,7 +24,7 @@ typedef struct RpTableCommand
 	List *schemas;        /* OIDs of the schemas that the command touched */
 	TimestampTz began_at; /* now() of the command */
 	List *narrowed;       /* see rp_narrowed_partitions() */
-	List *reloaded; /* OIDs of the tables whose resulting rows are sent */
+	List *reloaded;       /* OIDs of the tables whose resulting rows are sent */
 } RpTableCommand;
 
 /* A type with its modifier, such as numeric(10,2). */

@@ -54,11 +54,12 @@ are_in_former_key(Oid table, const List *columns)
 {
 	RpArg args[] = {rp_arg_oid(table), {TEXTARRAYOID, rp_texts_array(columns)}};
 
-	return rp_catalog_execute(RECENT_CHANGES
-							  " AND CASE change WHEN 'k' THEN value::text[] && ($2 || ARRAY("
-							  "  SELECT column_name::text COLLATE \"default\" FROM replp2p.table_changes"
-							  "  WHERE relation = $1 AND change = 'r' AND new_name = ANY ($2))) END",
-							  SPI_OK_SELECT, args, lengthof(args)) > 0;
+	return rp_catalog_execute(
+			   RECENT_CHANGES
+			   " AND CASE change WHEN 'k' THEN value::text[] && ($2 || ARRAY("
+			   "  SELECT column_name::text COLLATE \"default\" FROM replp2p.table_changes"
+			   "  WHERE relation = $1 AND change = 'r' AND new_name = ANY ($2))) END",
+			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
 RpRowsNeed
@@ -73,7 +74,8 @@ rp_alteration_need(const RpAlteration *alteration)
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))
 		return RP_NEEDS_FINAL_VALUES;
-	if (alteration->drops_key_column || (alteration->had_key && alteration->changes_key && has_former_key(table)) ||
+	if (alteration->drops_key_column ||
+		(alteration->had_key && alteration->changes_key && has_former_key(table)) ||
 		(alteration->dropped != NIL && are_in_former_key(table, alteration->dropped)))
 		return RP_NEEDS_DRAIN;
 	return RP_NEEDS_NOTHING;

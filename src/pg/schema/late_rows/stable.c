@@ -20,11 +20,29 @@
 #include "schema/late_rows/stable.h"
 
 /* These depend on output functions, on the encoding, or on the time of the transaction. */
-static const char *const converters[] = {
-	"anytextcat", "array_to_json", "array_to_string", "concat", "concat_ws", "convert", "convert_from",
-	"convert_to", "format", "json_build_array", "json_build_object", "jsonb_build_array",
-	"jsonb_build_object", "make_timestamptz", "now", "quote_literal", "quote_nullable",
-	"row_to_json", "textanycat", "to_json", "to_jsonb", "to_tsvector", "transaction_timestamp"};
+static const char *const converters[] = {"anytextcat",
+										 "array_to_json",
+										 "array_to_string",
+										 "concat",
+										 "concat_ws",
+										 "convert",
+										 "convert_from",
+										 "convert_to",
+										 "format",
+										 "json_build_array",
+										 "json_build_object",
+										 "jsonb_build_array",
+										 "jsonb_build_object",
+										 "make_timestamptz",
+										 "now",
+										 "quote_literal",
+										 "quote_nullable",
+										 "row_to_json",
+										 "textanycat",
+										 "to_json",
+										 "to_jsonb",
+										 "to_tsvector",
+										 "transaction_timestamp"};
 
 /* These have a template as their second argument. */
 static const char *const formatters[] = {"to_char", "to_date", "to_number", "to_timestamp"};

@@ -85,7 +85,8 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	expression = transformExpr(parser, copyObject(expression), EXPR_KIND_ALTER_COL_TRANSFORM);
 	assign_expr_collations(parser, expression);
 	/* after planning, which adds the default arguments of functions */
-	is_mutable = rp_expression_is_local((Node *) expression_planner((Expr *) copyObject(expression)));
+	is_mutable =
+		rp_expression_is_local((Node *) expression_planner((Expr *) copyObject(expression)));
 	rp_circumstances_end(level, &role);
 	relation_close(rel, NoLock);
 	/* the key of an old row is sent without the other columns */

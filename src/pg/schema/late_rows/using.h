@@ -15,7 +15,7 @@
 typedef struct RpUsing
 {
 	bool is_repeatable; /* if not, the next fields are incomplete */
-	char *text;  /* the expression with qualified names; $1 is the converted column */
+	char *text;         /* the expression with qualified names; $1 is the converted column */
 	char *code;  /* result of rp_expression_code(), to detect changes of the called functions */
 	List *types; /* result of rp_expression_types(), to detect changes of these */
 	List *collations; /* char *: the qualified name of that of each parameter, or "" */

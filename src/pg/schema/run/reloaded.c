@@ -33,12 +33,13 @@ rp_reloaded_tables(const RpSchemaLine *line)
 		if (get_rel_relkind(table) != RELKIND_RELATION)
 			continue;
 		if (rp_table_is_excluded(table) && rp_table_has_pages(table))
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("cannot replace the rows of table \"%s\", which is excluded on this node",
-						   get_rel_name(table)),
-					errdetail("Another node has rewritten it, and lacks what was written here."),
-					errhint("Copy its rows to another table, and then empty it with TRUNCATE. The "
-							"command is then applied automatically."));
+			ereport(
+				ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot replace the rows of table \"%s\", which is excluded on this node",
+					   get_rel_name(table)),
+				errdetail("Another node has rewritten it, and lacks what was written here."),
+				errhint("Copy its rows to another table, and then empty it with TRUNCATE. The "
+						"command is then applied automatically."));
 		if (rp_table_is_replicated(table) && rp_table_aside(table) != RP_ASIDE)
 			tables = lappend_oid(tables, table);
 	}
@@ -61,7 +62,8 @@ meets_rows(AlterTableStmt *statement)
 	return has_rows;
 }
 
-/* USING becomes NULL, because it may name what only its origin has, such as a temporary function. */
+/* USING becomes NULL, because it may name what only its origin has, such as a temporary function.
+ */
 RawStmt *
 rp_reloaded_prepare(const RpSchemaLine *line)
 {

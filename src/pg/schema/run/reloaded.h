@@ -10,8 +10,8 @@
 #include "schema/line.h"
 
 /*
- * Return the OIDs of the tables whose rows the command replaces here. Raises an ERROR if one of them
- * has rows that its origin cannot have had.
+ * Return the OIDs of the tables whose rows the command replaces here. Raises an ERROR if one of
+ * them has rows that its origin cannot have had.
  */
 List *rp_reloaded_tables(const RpSchemaLine *line);
 /*

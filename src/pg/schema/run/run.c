@@ -256,8 +256,7 @@ command_watch(RpSchemaLine *line, RpTouched *touched)
 	rp_touched_begin(touched, line->raw->stmt);
 	rp_circumstances_end(level, &before);
 	(void) rp_touched_watch(touched);
-	line->to_build =
-		command_run(line);
+	line->to_build = command_run(line);
 }
 
 void

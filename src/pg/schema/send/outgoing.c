@@ -143,7 +143,8 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 						   touched->relations,
 						   touched->schemas,
 						   GetCurrentTransactionStartTimestamp(),
-						   rp_narrowed_partitions(touched->inheriting), command->reloaded};
+						   rp_narrowed_partitions(touched->inheriting),
+						   command->reloaded};
 	List *volatile_columns;
 	ListCell *cell;
 	RpCatalog catalog;

@@ -55,8 +55,8 @@ typedef struct RpOutgoing
 	Datum roles;         /* from rp_identities_of(), or 0: not known yet */
 	bool brings_role;    /* bring_roles.c has made it for another command */
 	Oid table_schema;    /* in which CREATE TABLE AS has announced its table, or InvalidOid */
-	bool has_written; /* its functions have written to a replicated table during a rewrite */
-	List *reloaded; /* OIDs of the tables whose rows are sent after it: reload.c */
+	bool has_written;    /* its functions have written to a replicated table during a rewrite */
+	List *reloaded;      /* OIDs of the tables whose rows are sent after it: reload.c */
 } RpOutgoing;
 
 /* Insert the row of a command. on_request says that replicate_ddl() has sent it. */

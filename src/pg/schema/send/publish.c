@@ -425,7 +425,8 @@ key_index_release(const RpUtilityCall *call, RpNode *node)
 static void
 statement_run(const RpUtilityCall *call)
 {
-	rp_query_watch_run(call, current != NULL && current->may_be_sent ? &current->has_written : NULL);
+	rp_query_watch_run(call,
+					   current != NULL && current->may_be_sent ? &current->has_written : NULL);
 }
 
 /* Note what the statement itself names. */

@@ -102,7 +102,8 @@ alter_query_watch(QueryDesc *query)
 
 		/* the new heap that the server builds is visible to its own transaction only */
 		if (!*rewrite_has_written && rp_table_is_replicated(table))
-			*rewrite_has_written = rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0", SPI_OK_SELECT, NULL, 0) > 0;
+			*rewrite_has_written = rp_catalog_execute("SELECT FROM pg_class WHERE relrewrite <> 0",
+													  SPI_OK_SELECT, NULL, 0) > 0;
 	}
 }
 
