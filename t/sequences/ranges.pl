@@ -96,8 +96,10 @@ $g->ddl('ALTER SEQUENCE by_serial_id_seq RESTART WITH 100000');
 is($next->('by_serial_id_seq'), $own, 'after ALTER SEQUENCE RESTART WITH');
 $g->ddl('ALTER TABLE by_identity ALTER id RESTART WITH 100000');
 is($next->('by_identity_id_seq'), $own, 'after ALTER TABLE ALTER RESTART');
-$g->ddl('CREATE TABLE later (id serial PRIMARY KEY, node text)');
-is($next->('later_id_seq'), $own, 'and in a new table');
+$g->ddl('BEGIN; CREATE TABLE later (id serial PRIMARY KEY, node text); INSERT INTO later SELECT FROM generate_series(1, 30); COMMIT');
+is($g->sql($_, q{SELECT max(id), nextval('later_id_seq') > 30 FROM later}), '30|t', "$_ continues after the consecutive ids of a new table")
+  foreach $g->names;
+is($next->('later_id_seq'), $own, 'with values of its own');
 $g->sql('a', 'TRUNCATE later RESTART IDENTITY');
 $g->sync;
 is($next->('later_id_seq'), $own, 'after TRUNCATE RESTART IDENTITY');
