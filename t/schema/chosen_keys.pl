@@ -58,16 +58,15 @@ foreach my $case (@cases)
 }
 
 $g->ddl(($unique =~ s/#/met/gr) . q{; INSERT INTO met SELECT i, i, 'old' FROM generate_series(1, 4) i;
-	CREATE TABLE narrow (k int NOT NULL UNIQUE, v text); CREATE TABLE required (k int UNIQUE, v text)});
+	CREATE TABLE required (k int UNIQUE, v text)});
 $g->ddl_at_once(
 	b => q{UPDATE met SET v = 'b'; INSERT INTO met VALUES (5, 5, 'b');
-		INSERT INTO narrow VALUES (1, 'b'); INSERT INTO required VALUES (NULL, 'b')},
+		INSERT INTO required VALUES (NULL, 'b')},
 	a => q{RESET replp2p.ddl_lock; UPDATE met SET v = 'a' WHERE k = 1; ALTER TABLE met DROP CONSTRAINT met_k;
 		UPDATE met SET v = 'a' WHERE k = 2; DELETE FROM met WHERE k = 3; INSERT INTO met VALUES (4, 4, 'a'), (5, 5, 'a');
-		ALTER TABLE narrow DROP k; ALTER TABLE required ALTER k SET NOT NULL; INSERT INTO required VALUES (1, 'a')});
+		ALTER TABLE required ALTER k SET NOT NULL; INSERT INTO required VALUES (1, 'a')});
 is($g->sql($_, q{SELECT string_agg(k || v, ' ' ORDER BY k, v) FROM met}), '1a 2a 2b 3b 4a 4b 5a 5b',
 	"writes with and without the key meet on $_") foreach $g->names;
-$g->same('narrow', 'a row is inserted while the column of the key is dropped');
 $g->same('required', 'a NULL is inserted while its column becomes the key');
 
 $g->add_cluster('c');

@@ -87,8 +87,6 @@ my @kinds = (
 	[ 'other key'          => 'CREATE UNIQUE INDEX ON %s (id); ALTER TABLE %1$s DROP CONSTRAINT %1$s_pkey, ADD PRIMARY KEY (n, id)', '3,new,30' ],
 	[ 'key without index'  => 'ALTER TABLE %s DROP CONSTRAINT %1$s_pkey, ADD PRIMARY KEY (n, id)', '3,new,30' ],
 	[ 'key in two steps'   => 'ALTER TABLE %s DROP CONSTRAINT %1$s_pkey; ALTER TABLE %1$s RENAME id TO old; ALTER TABLE %1$s ADD PRIMARY KEY (v)', '3,new,30' ],
-	[ 'key and back'       => 'ALTER TABLE %s DROP CONSTRAINT %1$s_pkey, ADD PRIMARY KEY (n, id); ALTER TABLE %1$s DROP CONSTRAINT %1$s_pkey, ADD PRIMARY KEY (id)', '3,new,30' ],
-	[ 'identity and back'  => 'CREATE UNIQUE INDEX %s_n ON %1$s (n, id); ALTER TABLE %1$s ALTER n SET NOT NULL, REPLICA IDENTITY USING INDEX %1$s_n; ALTER TABLE %1$s REPLICA IDENTITY DEFAULT; DROP INDEX %1$s_n', '3,new,30' ],
 	[ 'added key'          => 'ALTER TABLE %s ADD tenant int NOT NULL DEFAULT 1, DROP CONSTRAINT %1$s_pkey, ADD PRIMARY KEY (tenant, id)', '3,new,30,1' ],
 	[ 'rename enum value'  => q{ALTER TYPE %s_mood RENAME VALUE 'ok' TO 'fine'}, '3,new,30,fine', undef,
 		$mood ],

@@ -18,6 +18,7 @@ my @commands = (
 	[ 'n int, id serial PRIMARY KEY', 'ALTER id TYPE text USING id || $$-$$ || n' ],
 	[ 'n int PRIMARY KEY, v int GENERATED ALWAYS AS (2 * n) STORED', 'ALTER v DROP EXPRESSION' ],
 	[ 'n int PRIMARY KEY, v int', 'ALTER v TYPE oid USING $$t0$$::regclass::oid' ],
+	[ 'n int, k serial UNIQUE', 'DROP k' ],
 	[ 'n int, id serial PRIMARY KEY', 'DROP id, ADD PRIMARY KEY (n)' ]);
 
 cases([qw(a b)],

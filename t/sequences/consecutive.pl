@@ -70,8 +70,8 @@ cases([qw(a b)], { schema => $DRAWN },
 		is($g->sql($_, 'SELECT count(*) FILTER (WHERE (x, y, z) = (id, id, id)), count(DISTINCT x), count(DISTINCT y), count(DISTINCT z) FROM t'),
 			'2000|2003|2003|2003', "on $_") foreach $g->names;
 		$g->same('t');
-		like(eval { $g->sql('a', 'ALTER TABLE t ADD small smallserial') } // $@, qr/too few values/,
-			'a command that would fail on the other node is refused');
+		$g->ddl('ALTER TABLE t ADD small smallserial');
+		is($g->sql('b', 'SELECT max(small) FROM t'), 2003, 'if the other node would run out of values, it gets the rows');
 	});
 
 cases([],

@@ -15,7 +15,7 @@
  * a foreign key prevents that, the rows are deleted.
  *
  * The TRUNCATE of a reload has seen all rows, fires no trigger, and ignores foreign keys. Its
- *command has emptied the table already, unless an operator has run that by hand.
+ * command has emptied the table already, unless an operator has run that by hand.
  *
  * Called by commit.c.
  */

@@ -30,20 +30,31 @@
 static List *announced = NIL; /* for the next command */
 static List *positions = NIL; /* of the whole transaction */
 
-/* ERROR if other nodes would reach the end of a sequence, since they use one value in each step. */
-static void
-room_check(const RpCreated *entry, const P2pSequence *sequence, int64 position, uint32 step)
+/* Other nodes use one value in each step, after those of the origin. */
+bool
+rp_fill_fits(void)
 {
-	double last = (double) position + ((double) position - (double) entry->before_fill) * step;
+	const ListCell *cell;
+	uint32 number;
+	uint32 step;
 
-	if (sequence->increment <= 1 && position != entry->before_fill &&
-		(last > (double) sequence->max || last < (double) sequence->min))
-		ereport(
-			ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
-			errmsg("sequence \"%s\" has too few values to fill the column on all nodes",
-				   get_rel_name(entry->relation)),
-			errhint(
-				"Use a larger type, or add the column without a default and fill it with UPDATE."));
+	if (rp_created_all() == NIL || !rp_numbers_own(&number, &step))
+		return true;
+	foreach(cell, rp_created_all())
+	{
+		const RpCreated *entry = lfirst(cell);
+		P2pSequence sequence;
+		double position;
+		double last;
+
+		if (!rp_sequence_awaits_division(entry->relation, &sequence) || sequence.increment > 1)
+			continue;
+		position = (double) rp_sequence_position(entry->relation, &sequence);
+		last = position + (position - (double) entry->before_fill) * step;
+		if (last > (double) sequence.max || last < (double) sequence.min)
+			return false;
+	}
+	return true;
 }
 
 void
@@ -64,7 +75,6 @@ rp_fill_announce(void)
 		if (!rp_sequence_awaits_division(entry->relation, &sequence))
 			continue;
 		position = rp_sequence_position(entry->relation, &sequence);
-		room_check(entry, &sequence, position, step);
 		rp_mark_send(entry->relation, RP_MARK_FILL, position);
 	}
 }

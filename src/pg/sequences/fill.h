@@ -15,9 +15,9 @@
 void rp_fill_prepare(void);
 /* Call this after ADD COLUMN. */
 void rp_fill_end(void);
-/*
- * Call this before a command is sent for which other nodes compute values of their own. ERROR if a
- * sequence has too few for that. Needs an open catalog.
+/* Return whether the new sequences have enough values for that, after ADD COLUMN has run here. */
+bool rp_fill_fits(void);
+/* Call this before a command is sent for which other nodes compute values. Needs an open catalog.
  */
 void rp_fill_announce(void);
 /* Return whether a row of replp2p.sent_sequence_marks is such an announcement. If so, keep it. */

@@ -20,6 +20,7 @@
 
 #include "query/catalog.h"
 #include "schema/late_rows/rewrite.h"
+#include "sequences/fill.h"
 #include "support/texts.h"
 #include "tables/excluded.h"
 #include "tables/tables.h"
@@ -56,9 +57,9 @@ are_in_former_key(Oid table, const List *columns)
 
 	return rp_catalog_execute(
 			   RECENT_CHANGES
-			   " AND CASE change WHEN 'k' THEN value::text[] && ($2 || ARRAY("
+			   " AND CASE change WHEN 'k' THEN value::text[] && ($2::text[] || ARRAY("
 			   "  SELECT column_name::text COLLATE \"default\" FROM replp2p.table_changes"
-			   "  WHERE relation = $1 AND change = 'r' AND new_name = ANY ($2))) END",
+			   "  WHERE relation = $1 AND change = 'r' AND new_name = ANY ($2::text[]))) END",
 			   SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
@@ -69,7 +70,7 @@ rp_alteration_need(const RpAlteration *alteration)
 
 	if (alteration->is_unrepeatable ||
 		(alteration->adds_varying && (!alteration->had_key || alteration->changes_key ||
-									  rp_table_aside(table) != RP_NOT_ASIDE)) ||
+									  !rp_fill_fits() || rp_table_aside(table) != RP_NOT_ASIDE)) ||
 		(alteration->rewrites && rp_table_has_other_versions(table)))
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))

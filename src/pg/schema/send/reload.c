@@ -8,8 +8,8 @@
  * empty the table even before they run the command (run/reloaded.c).
  *
  * Only the result of a command shows for certain what it needs. But by then it has locked the
- *table, and a late row makes it fail. So the tables are drained before, as far as the text shows
- *the need.
+ * table, and a late row makes it fail. So the tables are drained before, as far as the text shows
+ * the need.
  *
  * Called by publish.c.
  */
