@@ -23,6 +23,7 @@
 #include "catalog/pg_type.h"
 #include "port/pg_bswap.h"
 #include "utils/array.h"
+#include "utils/lsyscache.h"
 
 #include "node/schema_state.h"
 #include "query/catalog.h"
@@ -110,11 +111,14 @@ rp_closed_tables_add(Oid root)
 {
 	static RpStatement all = {"SELECT oid FROM pg_class WHERE relkind IN ('r', 'p')",
 							  SPI_OK_SELECT};
-	/* the transaction that asks for this may have locked them */
-	List *tables =
-		OidIsValid(root) ? find_all_inheritors(root, NoLock, NULL) : oids_find(&all, NULL, 0);
+	List *tables = NIL;
 	ListCell *cell;
 
+	/* the transaction that asks for this may have locked the table, or even created it */
+	if (!OidIsValid(root))
+		tables = oids_find(&all, NULL, 0);
+	else if (get_rel_name(root) != NULL)
+		tables = find_all_inheritors(root, NoLock, NULL);
 	foreach(cell, tables)
 	{
 		if (!rp_table_is_replicated(lfirst_oid(cell)))
