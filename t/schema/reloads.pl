@@ -136,12 +136,14 @@ cases([qw(a b)],
 			ALTER TABLE t ENABLE ALWAYS TRIGGER rows, ENABLE ALWAYS TRIGGER whole;
 			SQL
 		$g->sql('b', q{SELECT pg_create_logical_replication_slot('subscriber', 'test_decoding')});
-		$g->ddl('BEGIN; ALTER TABLE t ALTER id TYPE bigint USING id + 0 * random(); INSERT INTO t VALUES (4); COMMIT; CHECKPOINT');
+		$g->ddl('BEGIN; ALTER TABLE t ALTER id TYPE bigint USING id + 0 * random(); INSERT INTO t VALUES (4); COMMIT');
 		is($g->sql($_, 'TABLE fired'), 'INSERT', "only the insert of the client fires on $_") foreach qw(a b);
-		is($g->sql('b', q{CHECKPOINT; SELECT string_agg(substring(data, '^table public.t: (\w+)'), ' ')
-			FROM pg_logical_slot_get_changes('subscriber', NULL, NULL)}), 'TRUNCATE' . ' INSERT' x 4, 'a subscriber gets each row once');
-		$g->sql('b', q{SELECT pg_drop_replication_slot('subscriber')});
 		ends_well($g);
+		$g->ddl('TRUNCATE t CASCADE');
+		is($g->sql('b', q{CHECKPOINT; SELECT string_agg(substring(data, '^table public.t[^:]*: (\w+)'), ' ')
+			FROM pg_logical_slot_get_changes('subscriber', NULL, NULL)}), 'TRUNCATE' . ' INSERT' x 4 . ' TRUNCATE',
+			'a subscriber gets each row once, and an ordinary TRUNCATE, too');
+		$g->sql('b', q{SELECT pg_drop_replication_slot('subscriber')});
 	},
 
 	'A counter goes on counting' => sub {

@@ -210,7 +210,7 @@ group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
 		rp_owner_begin(rp_truncate_role(rels), &before);
 	else
 		rp_owner_begin_several(&before);
-	rp_truncate(rels, oids_of(rels), DROP_RESTRICT, restart_sequences);
+	rp_truncate(rels, oids_of(rels), oids_of(rels), restart_sequences); /* for subscribers */
 	rp_owner_end(&before);
 }
 

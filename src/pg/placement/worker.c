@@ -165,7 +165,7 @@ rows_drop(RpNode *node, Oid relation)
 	rp_aside_remove(relation);
 	rp_aside_add(relation, RP_ASIDE_EMPTIED);
 	rp_owner_begin(rp_truncate_role(list_make1(rel)), &before);
-	rp_truncate(list_make1(rel), list_make1_oid(relation), DROP_RESTRICT, false);
+	rp_truncate(list_make1(rel), list_make1_oid(relation), NIL, false);
 	rp_owner_end(&before);
 	table_close(rel, NoLock);
 	rp_shells_changed(relation);

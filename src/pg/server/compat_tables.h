@@ -147,14 +147,14 @@ rp_table_lock_is_held(Oid table, LOCKMODE mode)
 #endif
 }
 
-/* Truncate open tables with ExecuteTruncateGuts(). */
+/* Truncate open tables with ExecuteTruncateGuts(). Logical decoding sees those in `logged`. */
 static inline void
-rp_truncate(List *rels, List *relids, DropBehavior behavior, bool restart_sequences)
+rp_truncate(List *rels, List *relids, List *logged, bool restart_sequences)
 {
 #if PG_VERSION_NUM >= 160000
-	ExecuteTruncateGuts(rels, relids, NIL, behavior, restart_sequences, false);
+	ExecuteTruncateGuts(rels, relids, logged, DROP_RESTRICT, restart_sequences, false);
 #else
-	ExecuteTruncateGuts(rels, relids, NIL, behavior, restart_sequences);
+	ExecuteTruncateGuts(rels, relids, logged, DROP_RESTRICT, restart_sequences);
 #endif
 }
 
