@@ -518,6 +518,26 @@ test_body_hostile_bytes_do_no_harm(void **state)
 	free(source);
 }
 
+/* The reader reuses its item, so the flag must not outlive its row. */
+static void
+test_body_load_is_an_insert_with_a_flag(void **state)
+{
+	Fixture *f = *state;
+	P2pItem item;
+
+	put_relation(&f->w, 0, 0);
+	put_begin(f, 42);
+	p2p_body_put_load(&f->w, 0);
+	p2p_body_put_insert(&f->w, 0);
+	fixture_read(f);
+	expect(f, &item, P2P_TAG_RELATION);
+	expect(f, &item, P2P_TAG_BEGIN);
+	expect(f, &item, P2P_TAG_INSERT);
+	assert_true(item.is_loaded);
+	expect(f, &item, P2P_TAG_INSERT);
+	assert_false(item.is_loaded);
+}
+
 #define BODY_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int
@@ -533,6 +553,7 @@ main(void)
 		BODY_TEST(test_body_reader_holds_its_limits),
 		BODY_TEST(test_body_widest_table_fits_the_memory),
 		BODY_TEST(test_body_hostile_bytes_do_no_harm),
+		BODY_TEST(test_body_load_is_an_insert_with_a_flag),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

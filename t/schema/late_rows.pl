@@ -357,20 +357,16 @@ $g->sync;
 ok($g->eventually($_, q{SELECT count(*) = 0 FROM replp2p.displaced WHERE relation = 'new_key'::regclass}), "another key: nothing is displaced on $_") foreach $g->names;
 is($g->sql($_, 'SELECT * FROM new_key'), '', "another key: nothing has returned on $_") foreach $g->names;
 
-# A row waits for the lock of a table that gets its former key back. Apply looked at the keys before it waited.
-$g->sql('a', 'CREATE TABLE swapped (id int PRIMARY KEY, n int NOT NULL UNIQUE)');
+# A row waits for the lock of a table that gets another key. Apply looked at the keys before it waited.
+$g->sql('a', 'CREATE TABLE swapped (id int PRIMARY KEY, n int NOT NULL UNIQUE); INSERT INTO swapped VALUES (1, 10)');
 $g->sync;
-$g->sql('b', 'SELECT replp2p.pause_apply()');
-$g->sql('a', 'ALTER TABLE swapped REPLICA IDENTITY USING INDEX swapped_n_key');
-$g->sql('b', 'INSERT INTO swapped VALUES (1, 10)');
 my $client = $g->node('a')->background_psql('postgres');
-$client->query_safe('BEGIN; ALTER TABLE swapped REPLICA IDENTITY DEFAULT');
-$g->sql('b', 'INSERT INTO swapped VALUES (2, 20)');
-ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'swapped'::regclass AND NOT granted}), 'the former key is back: a row waits');
+$client->query_safe('BEGIN; ALTER TABLE swapped REPLICA IDENTITY USING INDEX swapped_n_key');
+$g->sql('b', 'UPDATE swapped SET n = 11; INSERT INTO swapped VALUES (2, 20)');
+ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'swapped'::regclass AND NOT granted}), 'the key changes: a row waits');
 $client->query_safe('COMMIT');
 $client->quit;
-$g->sql('b', 'SELECT replp2p.resume_apply()');
 $g->sync;
-$g->same('swapped', 'the former key is back: both nodes have the rows');
+$g->same('swapped', 'the key changes: both nodes have the rows');
 
 done_testing();

@@ -62,8 +62,7 @@ meets_rows(AlterTableStmt *statement)
 	return has_rows;
 }
 
-/* USING becomes NULL, because it may name what only its origin has, such as a temporary function.
- */
+/* USING becomes NULL. It may name what only its origin has, such as a temporary function. */
 RawStmt *
 rp_reloaded_prepare(const RpSchemaLine *line)
 {
