@@ -118,5 +118,14 @@ ok($g->eventually($_, "SELECT count(*) = 0 $pending"), "no command is left on $_
 is($g->sql('b', 'SELECT count(*) FROM former'), 3, 'a view is refreshed although another one has its name now');
 is($g->sql('b', 'SELECT count(*) FROM v'), 3, 'CONCURRENTLY does not replace the first REFRESH');
 
+# A refresh that cannot read a table releases its view, which the same migration may need next.
+my $migration = $g->node('b')->background_psql('postgres');
+$migration->query_safe('BEGIN; LOCK t');
+$g->sql('a', 'REFRESH MATERIALIZED VIEW CONCURRENTLY v');
+ok($g->eventually('b', q{SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'replp2p schema' AND wait_event = 'virtualxid')
+	AND NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'v'::regclass)}), 'a refresh waits for a migration without its lock');
+$migration->quit;
+ok($g->eventually('b', "SELECT count(*) = 0 $pending"), 'and runs afterwards');
+
 $g->same_database('in the end');
 done_testing();

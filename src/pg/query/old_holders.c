@@ -84,7 +84,10 @@ transaction_id(void)
 	return self.localTransactionId;
 }
 
-/* Clients also wait for a worker that waits for a weak lock or a row, if it has a strong lock. */
+/*
+ * Clients also wait for a worker that waits for a weak lock or a row, if it has a strong lock. A
+ * command that cannot even read a table waits for a migration, which may need its other locks.
+ */
 static void
 cancel_see(void)
 {
@@ -96,8 +99,10 @@ cancel_see(void)
 	{
 		bool is_on_object =
 			lock->tag.locktag_type == LOCKTAG_RELATION || lock->tag.locktag_type == LOCKTAG_OBJECT;
+		bool cannot_read = self->waitLockMode == AccessShareLock && attempt.id == transaction_id();
 
-		if ((is_on_object && self->waitLockMode >= ShareLock) || rp_xact_locked_exclusively())
+		if ((is_on_object && self->waitLockMode >= ShareLock) || cannot_read ||
+			rp_xact_locked_exclusively())
 			request = (Request) {lock->tag, self->waitLockMode};
 	}
 	request.is_probe = attempt.is_probe && attempt.id == transaction_id();

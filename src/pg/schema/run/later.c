@@ -176,8 +176,10 @@ view_refresh(const RpSchemaLine *line)
 
 	if (IsA(line->raw->stmt, RefreshMatViewStmt))
 		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
-	if (!refresh->concurrent)
-		rp_waits_limit(rp_old_holders_timeout_ms(REFRESH_PATIENCE_MS), 0);
+	/* a concurrent refresh keeps no reader waiting, but it could deadlock with a migration */
+	rp_waits_limit(rp_old_holders_timeout_ms(refresh->concurrent ? RP_LOCK_PATIENCE_MS
+																 : REFRESH_PATIENCE_MS),
+				   0);
 	if (!rp_name_pin(line->to_build) || get_rel_relkind(line->to_build) != RELKIND_MATVIEW)
 		return;
 	refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(line->to_build)),
