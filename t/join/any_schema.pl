@@ -89,6 +89,7 @@ cases([],
 	'A copy stores the rows that the donor has, whatever the triggers and CHECK constraints of the table say' => sub {
 		my $g = Replp2p->group([qw(a b)], conf => "replp2p.dead_after = 1\n", schema => <<~'SQL');
 			CREATE TABLE t (id int PRIMARY KEY, n int, at timestamptz CHECK (at::date >= '2020-01-01'));
+			CREATE TABLE restored_with_another_text (v varchar PRIMARY KEY CHECK (v IN ('x', 'y')));
 			SET TimeZone = 'Asia/Tokyo'; INSERT INTO t SELECT i, 0, '2020-01-01' FROM generate_series(1, 3000) i;
 			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n = NEW.n + 1; RETURN NEW; END';
 			CREATE TRIGGER f BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f();

@@ -41,6 +41,7 @@
 
 #include "p2p_crypto.h"
 
+#include "compare/expression_text.h"
 #include "compare/rows.h"
 #include "join/appended.h"
 #include "join/differences.h"
@@ -154,6 +155,29 @@ line_next(const char **script, bool *counts)
 }
 
 /*
+ * Return whether two lines say the same. A restore changes the text of some expressions. What
+ * follows AS must be identical, since it is a name, a type or the body of a function. So must a
+ * line that continues a string.
+ */
+static bool
+lines_agree(const char *ours, const char *theirs)
+{
+	const char *lines[] = {ours, theirs};
+
+	if (strcmp(ours, theirs) == 0)
+		return true;
+	for (size_t i = 0; i < lengthof(lines); i++)
+	{
+		const char *line = lines[i];
+		const char *rest = line[0] == '|' ? line : strstr(line, " AS ");
+
+		rest = rest != NULL ? rest : line + strlen(line);
+		lines[i] = psprintf("%s%s", rp_expression_reduce(pnstrdup(line, rest - line)), rest);
+	}
+	return strcmp(lines[0], lines[1]) == 0;
+}
+
+/*
  * Return the first difference between two outputs of pg_dump, or NULL if they describe the same
  * schema.
  */
@@ -171,7 +195,7 @@ section_difference(const char *here, const char *there)
 
 		if (ours == NULL && theirs == NULL)
 			return NULL;
-		if (ours == NULL || theirs == NULL || strcmp(ours, theirs) != 0)
+		if (ours == NULL || theirs == NULL || !lines_agree(ours, theirs))
 			return psprintf(
 				"The first difference in the output of pg_dump is \"%s\" here, and \"%s\" there.",
 				ours == NULL ? "" : ours, theirs == NULL ? "" : theirs);
