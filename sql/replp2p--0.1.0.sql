@@ -2142,7 +2142,7 @@ LANGUAGE sql STABLE AS $$
 			   ('replp2p.table_changes', 'WHERE change <> ''w'''),
 			   ('replp2p.turns', '')
 		UNION ALL
-		SELECT unnest('{replp2p.chosen_keys, replp2p.closed_tables,
+		SELECT unnest('{replp2p.chosen_keys, replp2p.closed_tables, replp2p.relaxed_constraints,
 						replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
 			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
@@ -2225,6 +2225,56 @@ LANGUAGE sql STABLE AS $$
 $$;
 COMMENT ON FUNCTION replp2p._extension_policies IS
 'the commands that create the policies of the tables of other extensions; internal';
+
+-- A new object takes some properties from another one: from its parent table, base type or column,
+-- from a control file, or from the template database. pg_dump assumes that it still has them.
+CREATE FUNCTION replp2p._undumped_changes()
+RETURNS TABLE (command text)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE ancestors (child, ancestor) AS (
+		SELECT inhrelid, inhparent FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
+		WHERE relkind = 'r' AND relpersistence <> 't' AND NOT relispartition
+		UNION
+		SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestor
+	), changes (classid, objid, command) AS (
+		SELECT 'pg_class'::regclass::oid, child,
+			   format('ALTER TABLE ONLY %s ALTER %I %s;', child::regclass, c.attname, change)
+		FROM ancestors
+			 JOIN pg_attribute c ON c.attrelid = child AND NOT c.attisdropped
+			 JOIN pg_attribute a ON (a.attrelid, a.attname) = (ancestor, c.attname),
+			 LATERAL (VALUES (a.attnotnull AND NOT c.attnotnull, 'DROP NOT NULL'),
+							 (a.attcompression <> '' AND c.attcompression = '', 'SET COMPRESSION DEFAULT'),
+							 (a.attstorage <> c.attstorage, 'SET STORAGE ' || CASE c.attstorage WHEN 'p' THEN 'PLAIN'
+								 WHEN 'm' THEN 'MAIN' WHEN 'e' THEN 'EXTERNAL' ELSE 'EXTENDED' END)) v (differs, change)
+		WHERE differs
+		UNION ALL
+		SELECT d.tableoid, d.oid, format('ALTER DOMAIN %s DROP DEFAULT;', d.oid::regtype)
+		FROM pg_type d JOIN pg_type base ON base.oid = d.typbasetype JOIN pg_namespace n ON n.oid = d.typnamespace
+		WHERE base.typtype = 'd' AND d.typdefault IS NULL AND NOT nspname ^@ 'pg_'
+		UNION ALL
+		SELECT classid, objid, format('ALTER SEQUENCE %s AS %s;', seqrelid::regclass, seqtypid::regtype)
+		FROM pg_sequence
+			 JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'
+			 JOIN pg_depend ON (classid, objid, deptype) = (c.tableoid, c.oid, 'i')
+			 JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid)
+		WHERE seqtypid <> atttypid
+		UNION ALL
+		SELECT tableoid, oid, format('COMMENT ON EXTENSION %I IS NULL;', extname) FROM pg_extension
+		WHERE oid >= 16384 AND extname <> 'replp2p' AND obj_description(oid, 'pg_extension') IS NULL
+		UNION ALL
+		-- pg_dump omits the initial privileges of schema public, even if it has another name now
+		SELECT tableoid, oid, format('GRANT %s ON SCHEMA %I TO PUBLIC;', privilege_type, nspname)
+		FROM pg_namespace n, aclexplode(nspacl) WHERE oid = 2200 AND nspname <> 'public' AND grantee = 0
+		UNION ALL
+		-- the new node can have objects of its own there
+		SELECT 0, 0, 'DO ''BEGIN DROP SCHEMA IF EXISTS public; EXCEPTION WHEN dependent_objects_still_exist THEN END'';'
+		WHERE NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'public')
+	)
+	SELECT DISTINCT command FROM changes
+	WHERE (classid, objid) NOT IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')
+$$;
+COMMENT ON FUNCTION replp2p._undumped_changes IS
+'the commands that correct the wrong assumptions of pg_dump about new objects; internal';
 
 CREATE FUNCTION replp2p._extension_facts()
 RETURNS TABLE (name text, version text, fact text)

@@ -11,6 +11,7 @@ use Replp2p;
 
 my $g = Replp2p->group([ 'a', 'b' ]);
 $g->ddl(<<'SQL');
+ALTER SCHEMA public RENAME TO former; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC;
 CREATE ROLE clerk; CREATE ROLE auditor;
 CREATE TYPE mood AS ENUM ('good', 'bad');
 ALTER TYPE mood ADD VALUE 'so so' BEFORE 'bad';
@@ -26,7 +27,7 @@ CREATE SEQUENCE free;
 CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 CREATE TRIGGER tell AFTER UPDATE OF n ON t EXECUTE FUNCTION tell();
 CREATE POLICY own ON t TO clerk, auditor USING (n > 0);
-CREATE POLICY others ON t TO auditor, clerk USING (n > 0);
+CREATE POLICY others ON t TO auditor, clerk, clerk USING (n > 0);
 CREATE COLLATION plain FROM "C";
 CREATE STATISTICS st ON id, n FROM t;
 CREATE TABLE parts (id int PRIMARY KEY REFERENCES t) PARTITION BY RANGE (id);
@@ -45,14 +46,33 @@ ALTER TABLE parent ADD added text;
 CREATE TABLE holder (id int PRIMARY KEY, v child);
 INSERT INTO child (id, added) VALUES (1, 'added');
 INSERT INTO holder SELECT 1, c FROM child c;
+ALTER TABLE ONLY parent ALTER added SET STORAGE MAIN, ALTER added SET COMPRESSION pglz;
+CREATE DOMAIN positive AS int; CREATE DOMAIN derived AS positive; ALTER DOMAIN positive SET DEFAULT 1;
+CREATE TABLE grown (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, widened varchar(5) DEFAULT NULL, s positive);
+ALTER TABLE grown ALTER widened TYPE varchar; ALTER SEQUENCE grown_id_seq AS bigint;
+CREATE VIEW of_rows AS SELECT r.id, ROW(1, 'x', 1)::grown::text FROM json_populate_record(NULL::grown, '{}') r;
+ALTER TABLE grown ADD later date;
+CREATE CONSTRAINT TRIGGER old_name AFTER INSERT ON grown FOR EACH ROW EXECUTE FUNCTION tell();
+ALTER TRIGGER old_name ON grown RENAME TO new_name;
+CREATE TABLE days (day int) PARTITION BY LIST (day); CREATE TABLE expired PARTITION OF days DEFAULT;
+CREATE INDEX ON ONLY days (day); DROP TABLE expired;
+CREATE EXTENSION tcn; COMMENT ON EXTENSION tcn IS NULL;
+SELECT set_config('search_path', 'public,pg_temp', false);
+CREATE FUNCTION pinned() RETURNS int SET search_path FROM CURRENT RETURN 1;
 SQL
+$g->ddl('ALTER TABLE grandchild ALTER own DROP NOT NULL') if Replp2p::major() < 18;
+$g->write_at_once(a => 'ALTER TABLE grown ALTER later SET NOT NULL', b => 'INSERT INTO grown DEFAULT VALUES');
+$g->sync;
 $g->add_cluster('c');
 $g->join('c', 'a');
 
 sub objects { return $g->sql($_[0], q{SELECT string_agg(DISTINCT key ->> 'object', ', ') FROM replp2p.verify()}) }
 
 is($g->sql('c', 'SELECT (v).own, (v).added FROM holder'), 'own|added', 'a join keeps the order of inherited columns');
-is($g->sql('c', 'SELECT * FROM replp2p.verify()'), '', 'a node that has joined has the same schema');
+$g->sql('a', 'DELETE FROM grown');
+ok($g->eventually($_, q{SELECT attnotnull FROM pg_attribute WHERE attrelid = 'grown'::regclass AND attname = 'later'}),
+	"$_ restores a constraint that was relaxed during the join") foreach $g->names;
+is($g->sql('c', 'SELECT DISTINCT relation, key FROM replp2p.verify()'), '', 'a node that has joined has the same schema');
 
 my $temporary = $g->node('b')->background_psql('postgres');
 $temporary->query_safe('CREATE TEMP TABLE scratch (id serial PRIMARY KEY); CREATE FUNCTION pg_temp.f() RETURNS int LANGUAGE sql RETURN 1');
@@ -70,6 +90,8 @@ my @changes = (
 	[ 'ALTER TABLE t ALTER n SET DEFAULT 2' => 'table column public.t.n' ],
 	[ 'ALTER TABLE sums ALTER grouped SET DEFAULT 1 + 2 * 3' => 'table column public.sums.grouped' ],
 	[ 'ALTER TABLE sums ALTER rounded SET DEFAULT 1.5::bigint + 1' => 'table column public.sums.rounded' ],
+	[ 'ALTER TABLE grown ALTER s SET DEFAULT NULL' => 'table column public.grown.s' ],
+	[ 'ALTER FUNCTION pinned SET search_path = pg_temp, public' => 'function public.pinned()' ],
 	[ 'ALTER TABLE t ALTER v SET STORAGE PLAIN' => 'table column public.t.v' ],
 	[ 'GRANT UPDATE (id) ON t TO clerk' => 'table column public.t.id' ],
 	[ 'REVOKE SELECT ON t FROM clerk' => 'table public.t' ],

@@ -8,6 +8,7 @@
  *	  oid			by the name of its object. The server knows to which catalog a column refers
  *	  privileges	by how they differ from the defaults, in any order
  *	  options		in any order
+ *	  settings		in any order, and a list of names by its names
  *	  expression	by its text
  *
  * The text of an expression can change when it is dumped and restored: see expression_text.c.
@@ -21,15 +22,18 @@
 #include "catalog/objectaddress.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
 #include "catalog/system_fk_info.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 #include "utils/resowner.h"
+#include "utils/varlena.h"
 
 #include "p2p_crypto.h"
 
@@ -45,6 +49,7 @@ typedef enum Form
 	FORM_OBJECTS,
 	FORM_PRIVILEGES,
 	FORM_OPTIONS,
+	FORM_SETTINGS,
 	FORM_EXPRESSION
 } Form;
 
@@ -78,6 +83,7 @@ static char *object_name(Oid catalog, Oid object);
 static uint64 objects_hash(const Column *column, const ArrayType *objects);
 static uint64 privileges_hash(const Acl *privileges);
 static uint64 options_hash(const char *label, ArrayType *options);
+static uint64 settings_hash(ArrayType *settings);
 static uint64 deparsed_hash(const char *label, Oid function, Datum first, Oid relation);
 
 RpCatalogHasher *
@@ -154,6 +160,8 @@ form_of(const RpCatalogRules *rules, Form_pg_attribute att, Oid refers_to)
 		case ACLITEMARRAYOID:
 			return FORM_PRIVILEGES;
 		case TEXTARRAYOID:
+			if (strcmp(NameStr(att->attname), "proconfig") == 0)
+				return FORM_SETTINGS;
 			return strstr(NameStr(att->attname), "options") != NULL ? FORM_OPTIONS : FORM_TEXT;
 		case PG_NODE_TREEOID:
 			return OidIsValid(rules->deparse) ? FORM_NONE : FORM_EXPRESSION;
@@ -207,6 +215,8 @@ value_hash(Row *row, Column *column, Datum value)
 				   privileges_hash(acldefault(type, row->owner));
 		case FORM_OPTIONS:
 			return options_hash(column->name, DatumGetArrayTypeP(value));
+		case FORM_SETTINGS:
+			return settings_hash(DatumGetArrayTypeP(value));
 		case FORM_EXPRESSION:
 			return deparsed_hash(column->name, F_PG_GET_EXPR_PG_NODE_TREE_OID, value,
 								 row->relation);
@@ -215,16 +225,17 @@ value_hash(Row *row, Column *column, Datum value)
 }
 
 /*
- * Return what identifies an object on all nodes. Built-in objects have fixed oids; roles do not
- * count.
+ * Return what identifies an object on all nodes. Built-in objects have fixed oids. But a built-in
+ * role can be renamed, and schema public can also be dropped and created again.
  */
 static char *
 object_name(Oid catalog, Oid object)
 {
 	ObjectAddress address = {catalog, object, 0};
+	bool is_named = catalog == AuthIdRelationId || catalog == NamespaceRelationId;
 	char *name;
 
-	if (!OidIsValid(object) || (object < FirstGenbkiObjectId && catalog != AuthIdRelationId))
+	if (!OidIsValid(object) || (object < FirstGenbkiObjectId && !is_named))
 		return psprintf("%u", object);
 	name = getObjectIdentity(&address, true);
 	return name != NULL ? name : "";
@@ -235,13 +246,16 @@ objects_hash(const Column *column, const ArrayType *objects)
 {
 	const Oid *oids = (const Oid *) ARR_DATA_PTR(objects);
 	int n = ArrayGetNItems(ARR_NDIM(objects), ARR_DIMS(objects));
+	bool is_set = column->refers_to == AuthIdRelationId;
+	List *seen = NIL;
 	uint64 sum = 0;
 
 	for (int i = 0; i < n; i++)
 	{
-		int position = column->refers_to == AuthIdRelationId ? 0 : i; /* roles are a set */
-
-		sum += rp_labelled_hash(psprintf("%s %d", column->name, position),
+		if (is_set && list_member_oid(seen, oids[i]))
+			continue;
+		seen = lappend_oid(seen, oids[i]);
+		sum += rp_labelled_hash(psprintf("%s %d", column->name, is_set ? 0 : i),
 								object_name(column->refers_to, oids[i]));
 	}
 	return sum;
@@ -276,6 +290,34 @@ options_hash(const char *label, ArrayType *options)
 
 		if (strncmp(option, "pg_attver=", strlen("pg_attver=")) != 0)
 			sum += rp_labelled_hash(label, option);
+	}
+	return sum;
+}
+
+/* SET FROM CURRENT stores a path as it was written. A restore changes its blanks and quotes. */
+static uint64
+settings_hash(ArrayType *settings)
+{
+	Datum *texts;
+	uint64 sum = 0;
+	int n;
+
+	deconstruct_array(settings, TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
+	for (int i = 0; i < n; i++)
+	{
+		char *name = TextDatumGetCString(texts[i]);
+		char *value = name + strcspn(name, "=");
+		List *parts;
+		ListCell *cell;
+
+		if (*value == '=')
+			*value++ = '\0';
+		if ((GetConfigOptionFlags(name, true) & GUC_LIST_QUOTE) == 0 ||
+			!SplitIdentifierString(pstrdup(value), ',', &parts) || parts == NIL)
+			parts = list_make1(value);
+		foreach(cell, parts)
+			sum += rp_labelled_hash(psprintf("%s %d", name, foreach_current_index(cell)),
+									lfirst(cell));
 	}
 	return sum;
 }

@@ -8,8 +8,10 @@
  *	  a literal gets the type text		 so that type does not count
  *	  AND within AND merges, as OR does	 so these parentheses do not count
  *	  columns of a UNION get names		 so names after AS do not count
+ *	  a row gets the columns that its	 so the type of NULL does not count, nor do the names of the
+ *	  type has gained since				 columns of a function in FROM
  *
- * Called by catalog_hash.c.
+ * Called by catalog_hash.c and join/differences.c.
  */
 #include "postgres.h"
 
@@ -76,10 +78,32 @@ parentheses_reduce(Reduced *reduced, const char *text, char junction)
 	return *end == ')' ? end + 1 : end;
 }
 
+/* After a call of a function: reduce " alias(column, ...)" to the alias. Return what follows. */
+static const char *
+alias_reduce(Reduced *reduced, const char *text)
+{
+	static const char numbered[] = " WITH ORDINALITY";
+	const char *blank =
+		text + (strncmp(text, numbered, strlen(numbered)) == 0 ? strlen(numbered) : 0);
+	const char *list = *blank == ' ' ? name_end(blank + 1, false) : blank;
+	const char *end;
+
+	if (list <= blank + 1 || *list != '(')
+		return text;
+	end = name_end(list + 1, false);
+	while (strncmp(end, ", ", 2) == 0)
+		end = name_end(end + 2, false);
+	if (*end != ')')
+		return text;
+	appendBinaryStringInfo(&reduced->text, text, (int) (list - text));
+	return end + 1;
+}
+
 /* Reduce a text up to its closing parenthesis or its end, and return that place. */
 static const char *
 group_reduce(Reduced *reduced, const char *text)
 {
+	bool follows_name = false;
 	char junction;
 
 	check_stack_depth();
@@ -91,12 +115,21 @@ group_reduce(Reduced *reduced, const char *text)
 
 		if (strncmp(text, "::", 2) == 0)
 			type_add(reduced, text + 2, end = name_end(text + 2, true));
+		else if (strncmp(text, ", NULL::", 8) == 0)
+		{
+			appendStringInfoString(&reduced->text, ",NULL");
+			end = name_end(text + 8, true);
+		}
 		else if (strncmp(text, " AS ", 4) == 0)
 			end = name_end(text + 4, false);
 		else if (*text == '(')
+		{
 			end = parentheses_reduce(reduced, text, junction);
+			end = follows_name ? alias_reduce(reduced, end) : end;
+		}
 		else if (*text != ' ' && *text != '\n')
 			appendBinaryStringInfo(&reduced->text, text, (int) (end - text));
+		follows_name = *text == '"' || (end == text + 1 && name_end(text, false) > text);
 		text = end;
 	}
 	return text;

@@ -24,6 +24,7 @@
 #include "catalog/index.h"
 #include "catalog/namespace.h"
 #include "catalog/objectaddress.h"
+#include "catalog/pg_attrdef.h"
 #include "catalog/pg_constraint.h"
 #include "catalog/pg_depend.h"
 #include "catalog/pg_enum.h"
@@ -36,6 +37,7 @@
 #include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
 #include "storage/proc.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -109,16 +111,18 @@ static const Source sources[] = {
 	 "attrelid",
 	 "attnum",
 	 NULL,
-	 {" attnum attcacheoff attndims atthasmissing attmissingval attinhcount ", 0, OBJECT_COLUMN}},
+	 {" attnum attcacheoff attndims atthasdef atthasmissing attmissingval attinhcount ", 0,
+	  OBJECT_COLUMN}},
 	{"pg_attrdef", "pg_class", "adrelid", "adnum", NULL, {" adnum "}},
-	ABOUT("pg_index", "pg_class", "indexrelid", F_PG_GET_INDEXDEF_OID, " indcheckxmin "),
+	/* a restore decides again whether a partitioned index is valid; for others, see row_counts() */
+	ABOUT("pg_index", "pg_class", "indexrelid", F_PG_GET_INDEXDEF_OID, " indcheckxmin indisvalid "),
 	ABOUT("pg_inherits", "pg_class", "inhrelid", 0, " inhseqno "),
 	ABOUT("pg_partitioned_table", "pg_class", "partrelid", F_PG_GET_PARTKEYDEF, ""),
 	ABOUT("pg_sequence", "pg_class", "seqrelid", 0, " seqstart seqincrement seqmax seqmin "),
 	ABOUT("pg_foreign_table", "pg_class", "ftrelid", 0, ""),
 	OF_TABLE("pg_constraint", "conrelid", F_PG_GET_CONSTRAINTDEF_OID,
 			 " conindid conparentid conislocal coninhcount connoinherit "),
-	OF_TABLE("pg_trigger", "tgrelid", F_PG_GET_TRIGGERDEF_OID, ""),
+	OF_TABLE("pg_trigger", "tgrelid", F_PG_GET_TRIGGERDEF_OID, " tgconstraint "),
 	OF_TABLE("pg_rewrite", "ev_class", F_PG_GET_RULEDEF_OID, ""),
 	OF_TABLE("pg_policy", "polrelid", 0, ""),
 	OF_TABLE("pg_statistic_ext", "stxrelid", F_PG_GET_STATISTICSOBJDEF, ""),
@@ -436,6 +440,21 @@ index_is_valid(Oid index)
 	return tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisvalid;
 }
 
+/*
+ * Return whether a column's default is a NULL that overrides no default of its type. Whether the
+ * server stores such a default depends on the type that the column had at that time.
+ */
+static bool
+default_is_void(Relation catalog, HeapTuple row)
+{
+	Node *stored =
+		stringToNode(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_attrdef_adbin));
+	Node *value = strip_implicit_coercions(stored);
+
+	return IsA(value, Const) && ((Const *) value)->constisnull &&
+		   get_typdefault(exprType(stored)) == NULL;
+}
+
 /* Return false for the rows that pg_dump does not show, and for the labels of our own. */
 static bool
 row_counts(Relation catalog, HeapTuple row)
@@ -453,6 +472,8 @@ row_counts(Relation catalog, HeapTuple row)
 			kind = get_rel_relkind(column->attrelid);
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
 				   kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
+		case AttrDefaultRelationId:
+			return !default_is_void(catalog, row);
 		case ConstraintRelationId:
 			/* A restore derives inherited constraints again, unless they have an index. */
 			if (constraint->contype == CONSTRAINT_FOREIGN)

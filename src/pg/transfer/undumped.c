@@ -9,6 +9,9 @@
  * same on all nodes, and join/differences.c can compare them. Other changes of members cannot be
  * told from what another version of the extension does. join/extensions.c only checks these.
  *
+ * pg_dump does not say that an object lacks what a new one inherits, such as the NOT NULL of a
+ * parent table, or that schema public was dropped: see replp2p._undumped_changes().
+ *
  * pg_dump also omits an index that a schema worker has not built yet. It is described with the very
  * lines that pg_dump writes afterwards, so the dumps of two nodes are equal meanwhile.
  *
@@ -53,8 +56,9 @@ statements(const char *query)
 char *
 rp_undumped_pre_data(void)
 {
-	return psprintf("%s%s%s%s", statements(labels_sql), statements(row_security_sql),
-					statements(forced_sql), rp_search_path_commands());
+	return psprintf("%s%s%s%s%s", statements("SELECT * FROM replp2p._undumped_changes()"),
+					statements(labels_sql), statements(row_security_sql), statements(forced_sql),
+					rp_search_path_commands());
 }
 
 char *
