@@ -44,11 +44,26 @@ sub run
 {
 	my ($self, $script) = @_;
 
+	$self->start($script);
+	return $self->finish;
+}
+
+# The two halves of run(), for a script that runs in the background.
+sub start
+{
+	my ($self, $script) = @_;
+
 	open(my $file, '>', "$self->{script}") or die "$self->{script}: $!";
 	print $file $script;
 	close $file or die "$self->{script}: $!";
+	$self->_write("\\i '$self->{script}'");
+}
 
-	my $output = $self->_send("\\i '$self->{script}'");
+sub finish
+{
+	my ($self) = @_;
+	my $output = $self->_read;
+
 	chomp $output if defined $output;
 	return $output;
 }
@@ -78,12 +93,26 @@ sub messages
 sub _send
 {
 	my ($self, $line) = @_;
+
+	$self->_write($line);
+	return $self->_read;
+}
+
+sub _write
+{
+	my ($self, $line) = @_;
 	local $SIG{PIPE} = 'IGNORE';
-	local $/ = "$MARK\n";
 
 	syswrite($self->{input}, "$line\n\\echo '$MARK'\n");
 	$self->{is_busy} = 1;
+}
+
+sub _read
+{
+	my ($self) = @_;
+	local $/ = "$MARK\n";
 	my $output = readline($self->{output});
+
 	$self->{is_busy} = 0;
 	return defined $output && chomp $output ? $output : undef;
 }

@@ -1,0 +1,130 @@
+-- Writes invented rows into any tables, for t/Replp2p/Replay.pm. All objects are temporary.
+--
+-- The application's constraints and triggers reject some of the rows. Updates and deletes concern only
+-- rows of the writer, never those of a migration.
+
+SET lock_timeout = '200 ms';
+SET statement_timeout = 0;
+CREATE TEMP TABLE written (relation oid, operation text, xact xid, is_concurrent boolean);
+CREATE INDEX ON written (relation);
+
+-- Return a value of a type as text, or NULL if the type is unknown.
+CREATE FUNCTION pg_temp.value_of(type_id oid) RETURNS text LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN CASE
+		WHEN typtype = 'd' THEN pg_temp.value_of(typbasetype)
+		WHEN typtype = 'e' THEN (SELECT enumlabel::text FROM pg_enum WHERE enumtypid = type_id ORDER BY random() LIMIT 1)
+		WHEN typtype = 'r' THEN 'empty'
+		WHEN typcategory = 'A' OR typname IN ('json', 'jsonb') THEN '{}'
+		WHEN typcategory = 'B' THEN (random() < 0.5)::text
+		WHEN typcategory = 'D' THEN clock_timestamp()::text
+		WHEN typcategory = 'I' THEN '192.0.2.1'
+		WHEN typname = 'uuid' THEN gen_random_uuid()::text
+		WHEN typcategory = 'N' THEN (100 + random() * 400)::int::text
+		WHEN typcategory IN ('S', 'T') OR typname IN ('bytea', 'ltree', 'tsvector') THEN (1000 + random() * 30000)::int::text
+	END FROM pg_type WHERE oid = type_id;
+END $$;
+
+-- Return the columns of the foreign keys of a new row. Insert parents where they are missing.
+CREATE FUNCTION pg_temp.references_of(target regclass, is_full boolean, children oid[]) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+	fk record;
+	chosen jsonb;
+	result jsonb := '{}';
+BEGIN
+	FOR fk IN
+		SELECT confrelid, bool_and(c.attnotnull) AS is_required, jsonb_object_agg(c.attname, NULL) AS nulls,
+			format('SELECT jsonb_build_object(%s) FROM %s ORDER BY random() LIMIT 1',
+				string_agg(format('%L, %I::text', c.attname, p.attname), ', '), confrelid::regclass) AS query
+		FROM pg_constraint k, unnest(conkey, confkey) u (own, other), pg_attribute c, pg_attribute p
+		WHERE conrelid = target AND contype = 'f' AND conparentid = 0
+			AND (c.attrelid, c.attnum, p.attrelid, p.attnum) = (conrelid, own, confrelid, other)
+		GROUP BY k.oid, confrelid
+	LOOP
+		chosen := NULL;
+		IF fk.is_required OR is_full THEN
+			EXECUTE fk.query INTO chosen;
+		END IF;
+		IF fk.is_required AND (chosen IS NULL OR random() < 0.1) AND fk.confrelid <> ALL (children) THEN
+			PERFORM pg_temp.row_insert(fk.confrelid, children);
+			EXECUTE fk.query INTO chosen;
+		END IF;
+		result := fk.nulls || result || coalesce(chosen, '{}');
+	END LOOP;
+	RETURN result;
+END $$;
+
+-- Insert a row, and return its xmin. If a full row is rejected, try one with only the required columns.
+CREATE FUNCTION pg_temp.row_insert(target regclass, children oid[], is_full boolean DEFAULT true) RETURNS xid LANGUAGE plpgsql AS $$
+DECLARE
+	referred jsonb := pg_temp.references_of(target, is_full, children || target::oid);
+	list text;
+	xact xid;
+BEGIN
+	SELECT string_agg(CASE
+		WHEN attgenerated <> '' THEN 'DEFAULT'
+		WHEN referred ? attname THEN quote_nullable(referred ->> attname)
+		WHEN atthasdef OR attidentity <> '' OR NOT (attnotnull OR is_full) THEN 'DEFAULT'
+		ELSE format('%L::%s', pg_temp.value_of(atttypid), format_type(atttypid, atttypmod)) END, ', ' ORDER BY attnum)
+	INTO list FROM pg_attribute WHERE attrelid = target AND attnum > 0 AND NOT attisdropped;
+	EXECUTE format('INSERT INTO %s VALUES (%s) RETURNING xmin', target, list) INTO xact;
+	RETURN xact;
+EXCEPTION WHEN data_exception OR integrity_constraint_violation OR raise_exception THEN
+	IF NOT is_full THEN
+		RAISE;
+	END IF;
+	RETURN pg_temp.row_insert(target, children, false);
+END $$;
+
+-- Try to insert, update or delete a row.
+CREATE FUNCTION pg_temp.row_write(target regclass, operation text, is_concurrent boolean) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+	own text := format('WHERE ctid = (SELECT ctid FROM ONLY %s t WHERE t.xmin IN (SELECT xact FROM pg_temp.written WHERE relation = %s)
+		ORDER BY random() LIMIT 1) RETURNING xmin', target, target::oid);
+	xact xid;
+BEGIN
+	IF operation = 'insert' THEN
+		xact := pg_temp.row_insert(target, '{}');
+	ELSIF operation = 'delete' THEN
+		EXECUTE format('DELETE FROM ONLY %s %s', target, own) INTO xact;
+	ELSE
+		EXECUTE (SELECT format('UPDATE ONLY %s SET %I = %L %s', target, attname, pg_temp.value_of(atttypid), own) FROM pg_attribute
+			WHERE attrelid = target AND attnum > 1 AND NOT attisdropped ORDER BY random() LIMIT 1) INTO xact;
+	END IF;
+	SET CONSTRAINTS ALL IMMEDIATE;
+	INSERT INTO pg_temp.written SELECT target, operation, xact, is_concurrent WHERE xact IS NOT NULL;
+EXCEPTION WHEN OTHERS THEN
+	NULL;
+END $$;
+
+-- Return the tables that have one of these names, or all for NULL.
+CREATE FUNCTION pg_temp.tables(names text[]) RETURNS SETOF oid LANGUAGE sql AS $$
+	SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relpersistence = 'p' AND oid >= 16384
+		AND relnamespace <> 'replp2p'::regnamespace AND (names IS NULL OR lower(relname) = ANY (names))
+$$;
+
+-- Give rows to these tables.
+CREATE PROCEDURE pg_temp.fill(names text[]) LANGUAGE plpgsql AS $$
+DECLARE
+	target oid;
+BEGIN
+	FOR target IN SELECT t FROM generate_series(1, 2), pg_temp.tables(names) t LOOP
+		PERFORM pg_temp.row_write(target, 'insert', false);
+		COMMIT;
+	END LOOP;
+END $$;
+
+-- Write to these tables, or to any if there are none, while another session holds advisory lock 1.
+-- The pauses grow, so that the tables stay small.
+CREATE PROCEDURE pg_temp.write(names text[]) LANGUAGE plpgsql AS $$
+DECLARE
+	targets oid[] := coalesce(nullif(ARRAY(SELECT pg_temp.tables(names)), '{}'), ARRAY(SELECT pg_temp.tables(NULL)));
+BEGIN
+	LOOP
+		PERFORM pg_temp.row_write(targets[1 + floor(random() * cardinality(targets))],
+			('{insert,insert,insert,update,update,delete}'::text[])[1 + floor(random() * 6)], true);
+		COMMIT;
+		EXIT WHEN pg_try_advisory_xact_lock(1);
+		PERFORM pg_sleep(least(0.002 + extract(epoch FROM clock_timestamp() - statement_timestamp()) / 50, 0.1));
+	END LOOP;
+END $$;
