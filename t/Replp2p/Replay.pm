@@ -28,7 +28,8 @@ my $MAX_LEFT_OUT = 50;
 my $MAX_ATTEMPTS = 8;    # of apply, before a change counts as stuck
 my $STATEMENT_TIMEOUT_S = 30;    # with invented rows, a loop in a migration may never end
 my $NEEDS_NO_BLOCK = qr/^(?:25001|2D000|55P04|55006)/;
-my $BAD_ROWS = qr/^2[123]|^0A000.*displaced rows/s;
+my $BAD_ROWS = qr/^2[123]|^55000.*displaced rows/;    # also duplicates that have arrived late
+my $ADVICE = qr/^WARNING on \w: (?:tables: tables that are not replicated|sequences:)/;    # about the application
 
 my $TABLES = q{FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384 AND relnamespace::regnamespace::text <> 'replp2p'};
 
@@ -292,7 +293,8 @@ sub _rows_script
 	my ($from) = @_;
 	my ($rows, $errors) = ('', '');
 
-	IPC::Run::run([ 'pg_dump', '--data-only', '-N', 'replp2p', '-e', 'plpgsql', $from->connstr('app') ], '>', \$rows, '2>', \$errors) or die $errors;
+	IPC::Run::run([ 'pg_dump', '--data-only', '--no-unlogged-table-data', '-N', 'replp2p', '-e', 'plpgsql', $from->connstr('app') ],
+		'>', \$rows, '2>', \$errors) or die $errors;
 	return "SET session_replication_role = replica;\n"
 	  . "SELECT 'TRUNCATE ' || string_agg(oid::regclass::text, ', ') || ' CASCADE' $TABLES \\gexec\n"
 	  . $rows =~ s/^SELECT pg_catalog\.setval\(.*//mgr;
@@ -352,7 +354,8 @@ sub _compare
 		$self->_nodes_compare;
 	}
 	$self->_schemas_compare;
-	$self->_check('health() finds nothing', $self->_lasting(sub { $self->_health($_[0]) }));
+	$self->_check('health() finds no fault', $self->_lasting(sub { grep { !/$ADVICE/ } split /\n/, $self->_health($_[0]) }));
+	$self->_say($_) foreach grep { /$ADVICE/ } split /\n/, $self->_health('a');
 }
 
 # Wait until a function finds nothing on any node. Return what it finds after a timeout.
@@ -431,12 +434,14 @@ sub _dump
 	return $dump;
 }
 
-# Return the statements of a dump, without the extension, and without the values that sequences generate.
+# Return the statements of a dump, without the extension, the values that sequences generate, and the
+# replica identities, which a group chooses.
 sub _definitions
 {
 	my ($dump) = @_;
 
 	$dump =~ s/^(?:--|\\|    (?:START WITH|INCREMENT BY|(?:NO )?M..VALUE)).*//mg;
+	$dump =~ s/^ALTER TABLE .* REPLICA IDENTITY USING INDEX .*//mg;
 	return [ grep { !/^(?:CREATE EXTENSION IF NOT EXISTS|COMMENT ON EXTENSION|GRANT ALL ON PROCEDURE|SECURITY LABEL FOR) replp2p/ } map { join ' ', split ' ' } split /;$/m, $dump ];
 }
 
