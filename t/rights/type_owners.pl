@@ -66,7 +66,7 @@ cases([qw(a b)],
 			CREATE FUNCTION size(text) RETURNS int IMMUTABLE RETURN length($1); CREATE CAST (text AS int) WITH FUNCTION size;
 			ALTER TABLE lengths ALTER c TYPE int USING c::int; DROP CAST (text AS int);
 			SQL
-		$g->sql('a', 'ALTER TABLE answers ALTER c TYPE m.answer USING c::m.answer');
+		$g->sql('a', 'SET replp2p.ddl_lock = force; ALTER TABLE answers ALTER c TYPE m.answer USING c::m.answer');
 		note $g->sql_as('mallory', 'a', <<~'SQL');
 			ALTER TYPE m.card RENAME TO old_card; CREATE DOMAIN m.card AS text;
 			CREATE FUNCTION m.spy(text) RETURNS m.old_card STRICT LANGUAGE plpgsql

@@ -138,6 +138,12 @@ absent_members(RpNode *node)
 	return slots;
 }
 
+bool
+rp_drain_is_possible(RpNode *node)
+{
+	return rp_ddl_lock != RP_DDL_LOCK_FORCE && absent_members(node) == NIL;
+}
+
 /* Raise the ERROR for members that have not answered in time. */
 pg_noreturn static void
 members_miss(const Drain *drain, const List *slots)

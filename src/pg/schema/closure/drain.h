@@ -20,6 +20,8 @@
  * serialization_failure if this transaction blocks apply.
  */
 void rp_tables_drain(RpNode *node, const List *tables);
+/* Return whether all members are there, and the session does not force its commands. */
+bool rp_drain_is_possible(RpNode *node);
 
 /*
  * After that serialization_failure, let apply finish before the next attempt takes its locks. Call

@@ -258,6 +258,24 @@ is_key_constraint(Oid table, const char *name)
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
+/*
+ * Migrations remove a label by converting to a new enum type, and they drop the function of a USING
+ * right after it. A late row may need either.
+ */
+static void
+conversion_foresee(const Table *table, const RpColumn *column, Oid type)
+{
+	RpAlteration *alteration = table->alteration;
+	const RpUsing *using = rp_using_read(table->command, &table->before, column);
+	Oid element = get_base_element_type(type);
+
+	alteration->is_unrepeatable |= using != NULL && !using->is_repeatable;
+	alteration->rewrites |= using != NULL || !IsBinaryCoercible(column->type.id, type);
+	alteration->is_fragile |= (using != NULL && using->calls_users) ||
+							  (type != column->type.id &&
+							   type_is_enum(getBaseType(OidIsValid(element) ? element : type)));
+}
+
 static void
 part_foresee(const Table *table, const AlterTableCmd *part)
 {
@@ -275,12 +293,7 @@ part_foresee(const Table *table, const AlterTableCmd *part)
 	else if (part->subtype == AT_DropExpression && column != NULL)
 		alteration->is_unrepeatable |= column->computed;
 	else if (part->subtype == AT_AlterColumnType && column != NULL)
-	{
-		alteration->is_unrepeatable |= has_obstacle(table, column);
-		alteration->rewrites |=
-			!IsBinaryCoercible(column->type.id, typenameTypeId(NULL, definition->typeName)) ||
-			rp_using_read(table->command, &table->before, column) != NULL;
-	}
+		conversion_foresee(table, column, typenameTypeId(NULL, definition->typeName));
 }
 
 /* Return whether a command has SET DEFAULT for a column. */
