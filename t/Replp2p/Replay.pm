@@ -410,27 +410,33 @@ sub _counts_compare
 }
 
 # A restore changes the text of some expressions. So c is compared with a restored dump of the plain server.
+# Some applications create a table or a sequence for a row, with its id in the name. These do not count.
 sub _schemas_compare
 {
 	my ($self) = @_;
 	my $dump = _dump($self->{plain}, 'app');
+	my $numbered = q{SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class
+		WHERE relkind IN ('r', 'S') AND relpersistence <> 't' AND relname ~ '_\d+$'};
+	my %on_plain = map { $_ => 1 } split /\n/, $self->{plain}->safe_psql('app', $numbered);
+	my @of_rows = grep { !$on_plain{$_} } split /\n/, $self->{group}->sql('a', $numbered);
 
+	$self->_say(@of_rows . " relations such as $of_rows[0] belong to invented rows") if @of_rows;
 	$self->{plain}->safe_psql('postgres', 'CREATE DATABASE restored');
 	$self->{plain}->safe_psql('restored', $dump);
 	foreach my $name (qw(a b c))
 	{
 		$dump = _dump($self->{plain}, 'restored') if $name eq 'c';
 		$self->_check("$name has the schema of the plain server",
-			_differences(plain => _definitions($dump), $name => _definitions(_dump($self->{group}->node($name), 'app'))));
+			_differences(plain => _definitions($dump), $name => _definitions(_dump($self->{group}->node($name), 'app', map { "-T$_" } @of_rows))));
 	}
 }
 
 sub _dump
 {
-	my ($node, $db) = @_;
+	my ($node, $db, @options) = @_;
 	my ($dump, $errors) = ('', '');
 
-	IPC::Run::run([ 'pg_dump', '--schema-only', '-N', 'replp2p', $node->connstr($db) ], '>', \$dump, '2>', \$errors) or die $errors;
+	IPC::Run::run([ 'pg_dump', '--schema-only', '-N', 'replp2p', @options, $node->connstr($db) ], '>', \$dump, '2>', \$errors) or die $errors;
 	return $dump;
 }
 

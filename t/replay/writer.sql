@@ -76,11 +76,12 @@ EXCEPTION WHEN data_exception OR integrity_constraint_violation OR raise_excepti
 	RETURN pg_temp.row_insert(target, children, false);
 END $$;
 
--- Try to insert, update or delete a row.
+-- Try to insert, update or delete a row. During a migration, its triggers must not create or drop tables.
 CREATE FUNCTION pg_temp.row_write(target regclass, operation text, is_concurrent boolean) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	own text := format('WHERE ctid = (SELECT ctid FROM ONLY %s t WHERE t.xmin IN (SELECT xact FROM pg_temp.written WHERE relation = %s)
 		ORDER BY random() LIMIT 1) RETURNING xmin', target, target::oid);
+	tables bigint := (SELECT count(*) FROM pg_temp.tables(NULL));
 	xact xid;
 BEGIN
 	IF operation = 'insert' THEN
@@ -92,6 +93,9 @@ BEGIN
 			WHERE attrelid = target AND attnum > 1 AND NOT attisdropped ORDER BY random() LIMIT 1) INTO xact;
 	END IF;
 	SET CONSTRAINTS ALL IMMEDIATE;
+	IF is_concurrent AND tables <> (SELECT count(*) FROM pg_temp.tables(NULL)) THEN
+		RAISE 'the schema has changed';
+	END IF;
 	INSERT INTO pg_temp.written SELECT target, operation, xact, is_concurrent WHERE xact IS NOT NULL;
 EXCEPTION WHEN OTHERS THEN
 	NULL;
