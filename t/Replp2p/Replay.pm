@@ -242,6 +242,7 @@ sub _on_group
 
 		return $error if !$error || $error->{text} !~ /^40001/ || $repeats == $MAX_REPEATS;
 		$self->{repeats}++;
+		sleep $repeats;    # a client backs off
 	}
 }
 
@@ -337,11 +338,9 @@ sub _compare
 {
 	my ($self) = @_;
 	my $g = $self->{group};
-	my $waiting = q{SELECT concat_ws(': ', state, command, error) FROM replp2p.schema_changes WHERE state <> 'applied'};
 	my $relaxed = 'SELECT relation FROM replp2p.relaxed_constraints UNION SELECT relation FROM replp2p.displaced';
 
 	$self->{place} = 'the comparison';
-	$self->_check('nothing is stuck', $self->_lasting(sub { $g->sql($_[0], $waiting) }));
 	$self->_nodes_compare;
 	$self->_counts_compare;
 
@@ -396,7 +395,12 @@ sub _nodes_compare
 	my ($self) = @_;
 	my $g = $self->{group};
 	my @digests = _digests($g->node('a'));
+	my $waiting = q{SELECT concat_ws(': ', state, command, error) FROM replp2p.schema_changes WHERE state <> 'applied'};
 
+	# each node has filled its materialized views at another time
+	$self->{on_group}->run(q{SELECT 'REFRESH MATERIALIZED VIEW ' || oid::regclass FROM pg_class WHERE relkind = 'm' ORDER BY oid \gexec});
+	$self->_sync;
+	$self->_check('nothing is stuck', $self->_lasting(sub { $g->sql($_[0], $waiting) }));
 	$self->_check('verify() finds nothing', $g->sql('c', 'SELECT relation, key, node_name, "row" FROM replp2p.verify() LIMIT 30'));
 	$self->_check("$_ has the rows of a", _differences(a => \@digests, $_ => [ _digests($g->node($_)) ])) foreach qw(b c);
 }

@@ -45,7 +45,7 @@ BEGIN
 		IF fk.is_required OR is_full THEN
 			EXECUTE fk.query INTO chosen;
 		END IF;
-		IF fk.is_required AND (chosen IS NULL OR random() < 0.1) AND fk.confrelid <> ALL (children) THEN
+		IF fk.is_required AND (chosen IS NULL OR random() < 0.1 AND cardinality(children) = 1) AND fk.confrelid <> ALL (children) THEN
 			PERFORM pg_temp.row_insert(fk.confrelid, children);
 			EXECUTE fk.query INTO chosen;
 		END IF;
