@@ -25,7 +25,7 @@ use Torture::Nemesis;
 
 my @WORKLOADS = qw(Inserts Bank Storm Edits Appends Moves Placed Prices Deploys Rewrites);
 my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restore Clone Address Loss Holder
-	Evict Force);
+	Evict Force Calm);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
 my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
 	LeaderLocks LeaderClone LeaderAddress);

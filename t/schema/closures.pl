@@ -51,6 +51,8 @@ cases([qw(a b c)], { schema => $schema },
 		my $writer = begun($g, 'b', 'INSERT INTO t VALUES (1)');
 
 		like($g->sql_as('postgres', 'a', "$impatient $rewrite"), qr/55P03: .* without all members\nDETAIL:.* in time: "b"/, 'it names the node');
+		like($g->sql_as('postgres', 'a', "SET replp2p.ddl_lock_timeout = '1h'; SET lock_timeout = 500; $rewrite"),
+			qr/55P03: .* without all members/, 'lock_timeout limits the wait, too');
 		$g->sql('c', 'INSERT INTO t VALUES (2)');
 		my $client = closing($g, 'a', $rewrite, 't');
 		$writer->query_safe('INSERT INTO t VALUES (3); COMMIT');
@@ -86,7 +88,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 		my $rows = 1;
 
-		foreach my $step ('a closure_sent', 'a closure_before_commit', 'b closure_before_confirm', 'b schema_after_command')
+		foreach my $step ('a closure_sent', 'a closure_drained', 'a closure_before_commit', 'b closure_before_confirm', 'b schema_after_command')
 		{
 			my ($name, $point) = split ' ', $step;
 

@@ -162,17 +162,19 @@ cases([qw(a b)],
 		is($g->sql('b', 'SELECT n FROM t'), 46, 'no increment is lost or doubled');
 	},
 
-	'Rows of an unlogged table, and those that a default writes, are sent once' => sub {
+	'Rows of a new unlogged table, and those that a default writes, are sent once' => sub {
 		my ($g) = @_;
 
 		$g->ddl(<<~'SQL');
-			CREATE UNLOGGED TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2); ALTER TABLE t SET LOGGED;
+			BEGIN; CREATE UNLOGGED TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2); ALTER TABLE t SET LOGGED; COMMIT;
 			CREATE TABLE issued (id serial PRIMARY KEY);
 			CREATE FUNCTION issue() RETURNS int LANGUAGE sql AS 'INSERT INTO public.issued DEFAULT VALUES RETURNING id';
 			ALTER TABLE t ADD ticket int DEFAULT issue() REFERENCES issued;
 			SQL
 		ends_well($g);
 		is($g->sql('b', 'SELECT count(*), count(t.id) FROM issued LEFT JOIN t ON ticket = issued.id'), '2|2', 'each row has its ticket');
+		like($g->sql_as('postgres', 'a', 'BEGIN; ALTER TABLE t SET UNLOGGED; ALTER TABLE t SET LOGGED'),
+			qr/0A000: cannot replicate the rows/, 'SET LOGGED is refused if other nodes can have rows');
 	},
 
 	'A displaced row is not lost' => sub {

@@ -12,7 +12,7 @@ use parent 'Torture::Workload';
 
 use Time::HiRes qw(sleep);
 
-use constant MIGRATION_SHARE => 0.01;
+use constant MIGRATION_SHARE => 0.03;
 use constant ATTEMPTS => 3;
 
 my @MIGRATIONS = (
@@ -50,7 +50,7 @@ sub step
 	foreach (rand() < MIGRATION_SHARE ? 1 .. ATTEMPTS : ())
 	{
 		next if !$client->read($client->{home}, "SET LOCAL lock_timeout = '5s'; SET LOCAL replp2p.ddl_lock_timeout = '3s'; $migration");
-		$client->count('migrations');
+		$client->count('done rewrite');
 		last;
 	}
 }
@@ -59,7 +59,7 @@ sub check
 {
 	my ($self, $group, $journal, $found) = @_;
 
-	$found->add('lost', 'no migration has succeeded') if !$journal->{counts}{migrations};
+	$found->add('lost', 'no migration has succeeded') if !$journal->{counts}{'done rewrite'};
 	foreach my $cluster ($group->clusters)
 	{
 		my $name = $cluster->name;
@@ -71,6 +71,6 @@ sub check
 	}
 }
 
-sub summary { return ($_[1]{counts}{migrations} // 0) . ' rewrites have succeeded' }
+sub summary { return ($_[1]{counts}{'done rewrite'} // 0) . ' rewrites have succeeded' }
 
 1;

@@ -20,6 +20,7 @@
 
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
+#include "storage/proc.h"
 #include "utils/lsyscache.h"
 
 #include "node/closure_state.h"
@@ -92,12 +93,19 @@ blocks_apply(RpNode *node)
 	return rp_blocking_process(((volatile RpNode *) node)->workers[RP_WORKER_APPLY].pid);
 }
 
+/* Writers queue behind a closure as behind a request for a lock, so lock_timeout counts, too. */
+static int64
+patience_us(void)
+{
+	int ms = LockTimeout > 0 ? Min(LockTimeout, rp_ddl_lock_timeout_ms) : rp_ddl_lock_timeout_ms;
+
+	return Max(ms, LEAST_PATIENCE_MS) * (int64) 1000;
+}
+
 void
 rp_tables_drain(RpNode *node, const List *tables)
 {
-	Drain drain = {node, linitial_oid(tables),
-				   rp_monotonic_us() +
-					   Max(rp_ddl_lock_timeout_ms, LEAST_PATIENCE_MS) * (int64) 1000};
+	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + patience_us()};
 	const List *closed;
 	const ListCell *cell;
 
@@ -166,7 +174,7 @@ members_miss(const Drain *drain, const List *slots)
 						  "for good, call replp2p.evict_node() for it.")
 				: errhint("Look there for an open transaction that has written to the table, and "
 						  "see replp2p.health(). Run the command again, or raise "
-						  "replp2p.ddl_lock_timeout."));
+						  "lock_timeout or replp2p.ddl_lock_timeout."));
 }
 
 /* Wait until all members are there. No writer should wait for a command that cannot succeed. */

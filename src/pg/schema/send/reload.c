@@ -50,6 +50,7 @@ static void needs_foresee(void *needs);
 static void needs_make(Needs *needs, const List *alterations);
 static List *referencing_tables(const Node *statement, Oid table);
 static bool has_other_writers(RpNode *node, Oid table);
+static void sole_copy_required(RpNode *node, Oid table);
 static void needs_drain(const Needs *needs);
 static void rules_check(Oid table);
 
@@ -100,7 +101,10 @@ rp_table_reload_choose(RpOutgoing *command)
 	needs_drain(&needs);
 	/* after SET LOGGED. Other nodes have sent no rows for it */
 	if (rp_table_is_replicated(unlogged) && rp_table_has_pages(unlogged))
+	{
+		sole_copy_required(command->node, unlogged);
 		needs.reloaded = lappend_oid(needs.reloaded, unlogged);
+	}
 	if (command->has_written && needs.reloaded == NIL)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate a rewrite of an unlogged table that writes to a "
@@ -171,6 +175,16 @@ referencing_tables(const Node *statement, Oid table)
 	return tables;
 }
 
+static bool
+is_new(Oid table)
+{
+	Relation rel = relation_open(table, AccessShareLock);
+	SubTransactionId created_in = rel->rd_createSubid;
+
+	relation_close(rel, AccessShareLock);
+	return created_in != InvalidSubTransactionId;
+}
+
 /*
  * Return whether rows of other nodes can arrive for a table. A node that is admitted while the
  * table is locked copies it only after our commit.
@@ -178,12 +192,22 @@ referencing_tables(const Node *statement, Oid table)
 static bool
 has_other_writers(RpNode *node, Oid table)
 {
-	Relation rel = relation_open(table, AccessShareLock);
-	bool is_new = rel->rd_createSubid != InvalidSubTransactionId;
-
-	relation_close(rel, AccessShareLock);
-	return !is_new && (!p2p_duty_leads(rp_gate(node).duty) || rp_is_writable_anywhere(table)) &&
+	return !is_new(table) &&
+		   (!p2p_duty_leads(rp_gate(node).duty) || rp_is_writable_anywhere(table)) &&
 		   rp_other_writers(node) != NIL;
+}
+
+/* ERROR if other nodes can have rows of their own in a table that was unlogged. */
+static void
+sole_copy_required(RpNode *node, Oid table)
+{
+	if (!is_new(table) && rp_other_writers(node) != NIL)
+		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				errmsg("cannot replicate the rows that unlogged table \"%s\" has",
+					   get_rel_name(table)),
+				errdetail("Each node has its own rows in that table."),
+				errhint("Create another table, and copy the rows that you need with INSERT. Then "
+						"drop this one, and rename the other one."));
 }
 
 /* ERROR if some rows of a table are not in it on this node. The other nodes would lose them. */
