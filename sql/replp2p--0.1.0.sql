@@ -467,7 +467,8 @@ CREATE TABLE replp2p.included_tables (
 	relation oid PRIMARY KEY
 );
 
--- Tables that may differ between the nodes (src/pg/conflict/doubts.c). A join copies it.
+-- Tables that may differ between the nodes (src/pg/conflict/doubts.c). A join copies those
+-- that verify() has not found equal since.
 CREATE TABLE replp2p.doubted_tables (
 	relation regclass PRIMARY KEY,
 	doubted_at timestamptz NOT NULL,
@@ -2132,7 +2133,10 @@ CREATE FUNCTION replp2p._special_tables(only_schema text, only_table text)
 RETURNS TABLE (schema_name name, table_name name, relation oid, condition text)
 LANGUAGE sql STABLE AS $$
 	WITH special (relation, condition) AS (
-		VALUES ('replp2p.forgotten_seqs'::regclass, ''),
+		VALUES ('replp2p.doubted_tables'::regclass, 'WHERE relation IN (SELECT k.oid FROM replp2p.doubted_tables d
+					JOIN pg_catalog.pg_class k ON k.oid = d.relation LEFT JOIN replp2p.verified_tables v ON k.oid = v.relation
+					WHERE (verified_at > d.doubted_at AND differences = 0) IS NOT TRUE)'),
+			   ('replp2p.forgotten_seqs', ''),
 			   ('replp2p.handler_changes', ''),
 			   ('replp2p.membership', ''),
 			   ('replp2p.schema_log', ''),
@@ -2143,7 +2147,7 @@ LANGUAGE sql STABLE AS $$
 			   ('replp2p.turns', '')
 		UNION ALL
 		SELECT unnest('{replp2p.chosen_keys, replp2p.closed_tables, replp2p.relaxed_constraints,
-						replp2p.displaced_rows, replp2p.displacing_rows, replp2p.doubted_tables,
+						replp2p.displaced_rows, replp2p.displacing_rows,
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
 			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
 	)

@@ -63,8 +63,10 @@ SQL
 $g->ddl('ALTER TABLE grandchild ALTER own DROP NOT NULL') if Replp2p::major() < 18;
 $g->write_at_once(a => 'ALTER TABLE grown ALTER later SET NOT NULL', b => 'INSERT INTO grown DEFAULT VALUES');
 $g->sync;
+$g->sql('a', q{INSERT INTO replp2p.doubted_tables VALUES ('grown', now()), ('holder', now()); SELECT replp2p.verify('holder')});
 $g->add_cluster('c');
 $g->join('c', 'a');
+is($g->sql('c', 'SELECT relation FROM replp2p.doubted_tables'), 'grown', 'a join copies no doubt that verify() has ended');
 
 sub objects { return $g->sql($_[0], q{SELECT string_agg(DISTINCT key ->> 'object', ', ') FROM replp2p.verify()}) }
 
