@@ -401,7 +401,7 @@ sub _nodes_compare
 	$self->{on_group}->run(q{SELECT 'REFRESH MATERIALIZED VIEW ' || oid::regclass FROM pg_class WHERE relkind = 'm' ORDER BY oid \gexec});
 	$self->_sync;
 	$self->_check('nothing is stuck', $self->_lasting(sub { $g->sql($_[0], $waiting) }));
-	$self->_check('verify() finds nothing', $g->sql('c', 'SELECT relation, key, node_name, "row" FROM replp2p.verify() LIMIT 30'));
+	$self->_check('verify() finds nothing', uniq map { split /\n/ } $g->sql_all('SELECT relation, key, node_name, "row" FROM replp2p.verify() LIMIT 30'));
 	$self->_check("$_ has the rows of a", _differences(a => \@digests, $_ => [ _digests($g->node($_)) ])) foreach qw(b c);
 }
 
