@@ -107,7 +107,7 @@ rp_alterations_foresee(const RpTableCommand *command)
 	{
 		const Table *table = lfirst(cell);
 
-		table->alteration->changes_key =
+		table->alteration->changes_key = table->alteration->adds_primary_key =
 			rp_command_adds_primary_key(unconstify(Node *, command->statement));
 		foreach(part, parts_of(command->statement))
 			part_foresee(table, lfirst(part));

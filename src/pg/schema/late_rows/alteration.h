@@ -19,6 +19,7 @@ typedef struct RpAlteration
 	bool is_fragile;      /* a late row is likely to fail in a conversion; only foreseen */
 	bool had_key;
 	bool changes_key;
+	bool adds_primary_key; /* only foreseen */
 	bool drops_key_column;
 	List *dropped; /* char *: the names of all dropped columns */
 } RpAlteration;

@@ -135,7 +135,8 @@ needs_make(Needs *needs, const List *alterations)
 			needs->reloaded =
 				list_concat_unique_oid(list_append_unique_oid(needs->reloaded, table),
 									   referencing_tables(needs->command->statement, table));
-		else if (need == RP_NEEDS_DRAIN || (alteration->is_fragile && rp_drain_is_possible(node)))
+		else if (need == RP_NEEDS_DRAIN ||
+				 (rp_alteration_is_risky(alteration) && rp_drain_is_possible(node)))
 			needs->drained = lappend_oid(needs->drained, table);
 	}
 	needs->drained = list_concat_unique_oid(needs->drained, needs->reloaded);
