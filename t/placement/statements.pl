@@ -268,7 +268,7 @@ like(app($other, 'BEGIN; ALTER TABLE ranged ADD y int; ALTER TABLE ranged ADD CH
 	'nor a check of what the other node does not know yet');
 like(app($other, 'ALTER TABLE ranged ADD x int GENERATED ALWAYS AS (1 / (w - 180)) STORED'), qr/22012/,
 	'the values of a new column are computed where the rows are');
-like(app($other, 'ALTER TABLE ranged ADD u uuid DEFAULT gen_random_uuid()'), qr/0A000.*volatile/s,
+like(app($other, 'ALTER TABLE ranged ADD u uuid DEFAULT gen_random_uuid()'), qr/0A000.*does not have its rows/s,
 	'different values on each node are refused');
 
 # The check has the client's settings, and a new type must leave the key intact.
