@@ -112,9 +112,9 @@ cases([],
 			GRANT USAGE ON SCHEMA other TO PUBLIC; SET search_path = public, other;
 			SET ROLE app;
 			CREATE DOMAIN email AS citext CHECK (VALUE IS DISTINCT FROM 'root');
-			-- a worker finds only the operators of pg_catalog for this body, so it compares as text
+			-- this body finds only the operators of pg_catalog, so it compares as text
 			CREATE FUNCTION is_lower(c public.citext) RETURNS bool IMMUTABLE LANGUAGE plpgsql
-				AS 'BEGIN RETURN c = lower(c)::public.citext; END';
+				SET search_path = pg_catalog AS 'BEGIN RETURN c = lower(c)::public.citext; END';
 			CREATE TABLE t (id int PRIMARY KEY, c citext, e email, h hstore, changes int NOT NULL DEFAULT 0,
 				g citext GENERATED ALWAYS AS (NULLIF(c, 'secret')) STORED, CHECK (c IS DISTINCT FROM 'forbidden'));
 			INSERT INTO t (id, c, e, h) VALUES (1, 'Secret', 'A', 'k=>1'), (2, NULL, 'a', NULL), (3, 'x', 'b', 'k=>2');

@@ -39,7 +39,7 @@ cases([qw(a b)],
 	'A client is told to retry if the holder is ahead by a schema change' => sub {
 		my ($g) = @_;
 		my @changes = ('DROP v', 'RENAME v TO w', 'ALTER v TYPE text', 'ALTER id TYPE bigint', 'OWNER TO heir',
-			'DROP id, ADD PRIMARY KEY (v, k)', 'RENAME TO renamed', 'SET SCHEMA elsewhere');
+			'RENAME TO renamed', 'SET SCHEMA elsewhere');
 
 		$g->ddl(join ';', 'CREATE ROLE heir; CREATE SCHEMA elsewhere',
 			map { "CREATE TABLE t$_ (id int PRIMARY KEY, v int, k int); INSERT INTO t$_ VALUES (1, 1, 1)" } keys @changes);

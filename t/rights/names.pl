@@ -183,7 +183,7 @@ cases([qw(a b)],
 			$g->sql('a', 'SELECT replp2p.pause_apply()');
 			$g->sql('b', "INSERT INTO $row");
 			$g->sql('b', "DELETE FROM $table");
-			$g->sql('a', $commands);
+			$g->sql('a', "SET replp2p.ddl_lock = force; $commands");    # or else a conversion would wait for the row
 			$g->sql('a', 'SELECT replp2p.resume_apply()');
 			ok($g->eventually('a', "SELECT count(*) > 0 FROM replp2p.failed_changes f
 				WHERE f::text ~ 'permission denied for table pg_authid'"), $what);
