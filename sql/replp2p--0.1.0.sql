@@ -21,7 +21,7 @@ CREATE TABLE replp2p.local_node (
 	public_key bytea NOT NULL,
 	system_identifier bigint NOT NULL,
 	database_oid oid NOT NULL,
-	status text NOT NULL CHECK (status IN ('creating', 'joining', 'catchup', 'active', 'leaving', 'evicted')),
+	status text NOT NULL CHECK (status IN ('creating', 'joining', 'catchup', 'active', 'rewinding', 'leaving', 'evicted')),
 	force_leave boolean NOT NULL DEFAULT false,
 	sponsor_dsn text,						-- while joining
 	sponsor_id bytea,
@@ -612,10 +612,18 @@ CREATE TABLE replp2p.former_node (
 	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
 	sponsors jsonb NOT NULL,				-- id and dsn of the other members that have tables
 	successors bytea[] NOT NULL DEFAULT '{}',	-- the members as which this database has begun to join since
+	has_void_grants boolean NOT NULL DEFAULT false,	-- a rewind must copy the privileges
 	needs_help boolean NOT NULL DEFAULT false	-- a user may have to make the schemas equal
 );
 
--- Has a row from when a former leader begins to join again until its tables have the rows of the group.
+-- Objects that a user has created on this node only (src/pg/schema/local_objects.c).
+CREATE TABLE replp2p.local_objects (
+	class oid NOT NULL,
+	object oid NOT NULL,
+	PRIMARY KEY (class, object)
+);
+
+-- Has a row from when a former leader begins to rewind, or to join again, until its tables have the rows of the group.
 CREATE TABLE replp2p.void_rows (
 	since timestamptz PRIMARY KEY
 );
@@ -667,6 +675,7 @@ COMMENT ON TABLE replp2p.violated_keys IS 'foreign keys of which fk_violations()
 COMMENT ON TABLE replp2p.aside_tables IS 'tables that set_aside() has taken out of replication on this node; internal, see health()';
 COMMENT ON TABLE replp2p.rejoining IS 'what rejoin() needs to join the group again; internal';
 COMMENT ON TABLE replp2p.sent_mark IS 'a point up to which another member has the writes of this node; internal';
+COMMENT ON TABLE replp2p.local_objects IS 'objects that were created on this node only; internal';
 COMMENT ON TABLE replp2p.void_rows IS 'has a row while the tables of a former leader must stay hidden; internal';
 COMMENT ON TABLE replp2p.outdated_rows IS 'has a row while only superusers may use the tables; internal';
 COMMENT ON TABLE replp2p.former_node IS 'the member that this database was, until it has joined again; internal';
@@ -2378,6 +2387,108 @@ COMMENT ON FUNCTION replp2p._unsent_commands IS
 'the commands of the member that this database was, which the sponsor neither has nor has forgotten; internal';
 
 --
+-- Queries: the rewind of a former leader (src/pg/join/rewind.c)
+--
+
+CREATE FUNCTION replp2p._table_shapes()
+RETURNS TABLE (relation oid, shape text)
+LANGUAGE sql STABLE AS $$
+	SELECT c.oid, (c.oid, nspname, relname, relfilenode, key, ARRAY(
+			   -- without a key, all columns identify a row
+			   SELECT (attnum, attname, atttypid, attcollation,
+					   -- the values of such a type can have changed their names
+					   CASE WHEN atttypid >= 16384 AND (typtype <> 'b' OR typelem <> 0)
+							THEN (SELECT sum(hashtext(e::text)) FROM pg_enum e) END)
+			   FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+			   WHERE attrelid = c.oid AND attnum > 0 AND (key = '{}' OR attnum = ANY (key)) ORDER BY attnum))::text
+	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace,
+		 LATERAL (SELECT ARRAY(SELECT attnum FROM replp2p._key_columns(c.oid) ORDER BY 1) OFFSET 0) k (key)
+	WHERE replp2p._is_user_table(c, n)
+$$;
+COMMENT ON FUNCTION replp2p._table_shapes IS
+'for each table, all on which the meaning of its keys in the change logs depends; internal';
+
+CREATE FUNCTION replp2p._user_objects()
+RETURNS TABLE (object text, classid oid, objid oid)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE omitted (classid, objid) AS (
+		SELECT tableoid, oid FROM pg_namespace WHERE nspname ~ '^(pg_(toast_)?temp_|replp2p$)'
+		UNION
+		SELECT d.classid, d.objid FROM omitted o JOIN pg_depend d ON (refclassid, refobjid) = (o.classid, o.objid)
+		WHERE deptype <> 'n' OR refclassid = 'pg_namespace'::regclass
+	), listed AS MATERIALIZED (
+		SELECT * FROM (
+			SELECT classid, objid FROM pg_depend
+			-- these can depend on nothing
+			UNION SELECT tableoid, oid FROM pg_namespace
+			UNION SELECT tableoid, oid FROM pg_foreign_data_wrapper
+			UNION SELECT tableoid, oid FROM pg_cast
+			UNION SELECT tableoid, oid FROM pg_am
+			UNION SELECT tableoid, oid FROM pg_default_acl
+			UNION SELECT tableoid, oid FROM pg_extension WHERE extname <> 'replp2p') a
+		WHERE objid >= 16384 OR (classid, objid) = ('pg_namespace'::regclass, 2200)
+		EXCEPT TABLE omitted
+		EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('i', 'e', 'P') AND objsubid = 0
+	)
+	SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}'), extversion, extnamespace::regnamespace),
+		   classid, objid
+	FROM listed LEFT JOIN pg_extension e ON (e.tableoid, e.oid) = (classid, objid),
+		 pg_identify_object_as_address(classid, objid, 0)
+$$;
+COMMENT ON FUNCTION replp2p._user_objects IS
+'the permanent objects of users, without their internal parts; internal';
+
+CREATE FUNCTION replp2p._group_objects(of_sponsor text[])
+RETURNS TABLE (classid oid, objid oid, dependent text)
+LANGUAGE sql STABLE AS $$
+	WITH RECURSIVE objects AS MATERIALIZED (
+		SELECT classid, objid, object IN (SELECT unnest(of_sponsor)) AS is_there FROM replp2p._user_objects()
+	), local (classid, objid) AS (
+		SELECT classid, objid FROM objects
+		WHERE NOT is_there AND (classid, objid) IN (TABLE replp2p.local_objects)
+		   OR classid IN ('pg_publication_rel'::regclass, 'pg_publication_namespace'::regclass)
+		UNION SELECT 'pg_class'::regclass::oid, relation FROM replp2p.excluded_tables
+		UNION
+		SELECT d.classid, d.objid FROM local l JOIN pg_depend d ON (refclassid, refobjid) = (l.classid, l.objid)
+		WHERE deptype IN ('a', 'i', 'e')
+	), going (classid, objid) AS (
+		(SELECT classid, objid FROM objects
+		 WHERE NOT (is_there AND (classid = 'pg_namespace'::regclass OR (classid, objid) IN (
+			 SELECT tableoid, oid FROM pg_extension WHERE extconfig IS NULL)))
+		 EXCEPT TABLE local)
+		UNION
+		SELECT d.classid, d.objid FROM going g JOIN pg_depend d ON (refclassid, refobjid) = (g.classid, g.objid)
+		WHERE deptype IN ('i', 'e', 'P')
+	), needed (classid, objid, dependent) AS (
+		SELECT refclassid, refobjid, pg_describe_object(classid, objid, objsubid)
+		FROM local JOIN pg_depend USING (classid, objid)
+		UNION ALL
+		SELECT 'pg_class'::regclass, srrelid, pg_describe_object('pg_subscription'::regclass, srsubid, 0)
+		FROM pg_subscription_rel
+	)
+	SELECT classid, objid, coalesce(dependent, '')
+	FROM going LEFT JOIN needed USING (classid, objid) LEFT JOIN objects USING (classid, objid)
+	WHERE dependent IS NOT NULL OR is_there IS NOT NULL
+$$;
+COMMENT ON FUNCTION replp2p._group_objects IS
+'the objects that a fresh copy replaces, with the local objects that depend on them; internal';
+
+CREATE FUNCTION replp2p._privileges()
+RETURNS TABLE (object text, acl text, classid oid, objid oid, objsubid integer)
+LANGUAGE sql STABLE AS $$
+	WITH listed AS MATERIALIZED (
+		SELECT * FROM replp2p._owned_objects()
+		WHERE (objid < 16384 OR (classid, objid) IN (SELECT u.classid, u.objid FROM replp2p._user_objects() u))
+		  AND (classid, objid) NOT IN (SELECT 'pg_class'::regclass::oid, relation FROM replp2p.excluded_tables)
+	)
+	SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}')), replp2p._acl_text(acl, owner),
+		   classid, objid, objsubid
+	FROM listed, pg_identify_object_as_address(classid, objid, objsubid)
+$$;
+COMMENT ON FUNCTION replp2p._privileges IS
+'the privileges on the objects of the server and of users; internal';
+
+--
 -- Queries: members (src/pg/join/successor.c, src/pg/membership/release.c, src/pg/sql/group.c)
 --
 
@@ -2988,7 +3099,7 @@ COMMENT ON COLUMN replp2p.stat_members.state IS 'joining: copies data. syncing: 
 COMMENT ON COLUMN replp2p.stat_members.self IS 'True for the node that you ask.';
 COMMENT ON COLUMN replp2p.stat_members.epoch IS 'Number that belongs to the identity of the node. It is 1 in this release.';
 COMMENT ON COLUMN replp2p.stat_members.dsn IS 'Connection string by which this node reaches the member.';
-COMMENT ON COLUMN replp2p.stat_members.phase IS 'What the member last said about itself: joining, active or leaving. For the node that you ask: its exact status, creating, joining, catchup, active, leaving or evicted.';
+COMMENT ON COLUMN replp2p.stat_members.phase IS 'What the member last said about itself: joining, active or leaving. For the node that you ask: its exact status, creating, joining, catchup, active, rewinding, leaving or evicted.';
 COMMENT ON COLUMN replp2p.stat_members.last_seen IS 'Time at which this node last heard from the member, directly or through another peer.';
 COMMENT ON COLUMN replp2p.stat_members.rtt IS 'Average time between a request to the member and its reply.';
 COMMENT ON COLUMN replp2p.stat_members.clock_offset IS 'Clock of the member minus clock of this node.';
@@ -3097,6 +3208,7 @@ ALTER TABLE replp2p.violated_keys ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.aside_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.rejoining ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_mark ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.local_objects ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.void_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.outdated_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;

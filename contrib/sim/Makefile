@@ -99,13 +99,13 @@ $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
-	$(patsubst %,$(CORE)/p2p_%.c,terms duty elector awaited vector buf types)
+	$(patsubst %,$(CORE)/p2p_%.c,terms duty elector voids awaited vector buf types)
 
 $(BUILD)/terms: terms/seeds.c random.c $(TERMS) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 $(filter %.c,$^) -o $@
+	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@
 
 $(BUILD)/terms_search: terms/search.c $(MODEL) $(TERMS) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
+	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=3 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@
 
 TURN := turn/group.c turn/group.h $(patsubst %,$(CORE)/p2p_%,turn.c turn.h types.c types.h)
 

@@ -2,8 +2,8 @@
  * routes.c
  *	  A connect() that leads a server's connections through its links (links.c). It is preloaded.
  *
- * set_node_dsn() cannot do that in a group with a leader. A former leader joins again as a new
- * member at any time, and its connections would then bypass the links.
+ * set_node_dsn() cannot do that in a group with a leader. Nodes join again as new
+ * members during faults, and their connections would then bypass the links.
  *
  * The folder $TORTURE_ROUTES has a symbolic link for the port of each peer. Its target is the port
  * to use instead.

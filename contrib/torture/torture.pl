@@ -28,7 +28,7 @@ my @NEMESES = qw(Kill Pause Crash Power Partition Clock Disk Damage Locks Restor
 	Evict Force Calm);
 my @LEADER_WORKLOADS = qw(Transfers Lists Claims Migrations);
 my @LEADER_NEMESES = qw(Kill Pause Freeze Crash Power Partition Clock Disk Damage Handover Lag Void Mode Members Amnesia
-	LeaderLocks LeaderClone LeaderAddress);
+	SecondLoss LeaderLocks LeaderClone LeaderAddress);
 
 # Seconds that things may take before it is called a finding that they have not happened.
 my $PROGRESS_SECONDS = 120;

@@ -31,11 +31,15 @@ p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record)
 	p2p_put_u8(w, (uint8_t) history->mode);
 	p2p_put_u32(w, history->lease_ms);
 	p2p_put_vector(w, &history->cuts);
+	p2p_put_vector(w, &history->ends);
+	p2p_put_voids(w, &history->voids);
 	p2p_put_vector(w, &history->voters);
 	p2p_put_vector(w, &history->old_voters);
 	p2p_put_u64(w, record->chosen_term);
 	p2p_put_u64(w, record->chosen_tenure);
 	p2p_put_vector(w, &record->chosen);
+	p2p_put_voids(w, &record->chosen_voids);
+	p2p_put_u64(w, record->rewound_seq);
 	p2p_put_u8(w, record->has_led);
 }
 
@@ -52,11 +56,15 @@ p2p_get_term_record(P2pReader *r, P2pTermRecord *record)
 	history->mode = (P2pLeaderMode) get_enum(r, P2P_MODE_ON);
 	history->lease_ms = p2p_get_u32(r);
 	p2p_get_vector(r, &history->cuts);
+	p2p_get_vector(r, &history->ends);
+	p2p_get_voids(r, &history->voids);
 	p2p_get_vector(r, &history->voters);
 	p2p_get_vector(r, &history->old_voters);
 	record->chosen_term = p2p_get_u64(r);
 	record->chosen_tenure = p2p_get_u64(r);
 	p2p_get_vector(r, &record->chosen);
+	p2p_get_voids(r, &record->chosen_voids);
+	record->rewound_seq = p2p_get_u64(r);
 	record->has_led = p2p_get_bool(r);
 	if (history->tenure > history->term || history->term > record->promised ||
 		(history->mode == P2P_MODE_OFF) != (history->voters.count == 0))

@@ -6,6 +6,7 @@
 #define P2P_BALLOT_H
 
 #include "p2p_vector.h"
+#include "p2p_voids.h"
 
 /* A set of members: those whose seq is 1. */
 typedef P2pVector P2pVoters;
@@ -27,6 +28,8 @@ typedef struct P2pHistory
 	P2pLeaderMode mode;
 	uint32_t lease_ms;
 	P2pVector cuts;       /* the earlier transactions that count, with all that they depend on */
+	P2pVector ends;       /* of each former leader, its cut when it last led */
+	P2pVoids voids;       /* the exceptions before these ends */
 	P2pVoters voters;     /* empty if the mode is off */
 	P2pVoters old_voters; /* these must accept the history, too */
 } P2pHistory;
@@ -39,8 +42,10 @@ typedef struct P2pTermRecord
 	P2pHistory history;   /* the latest one whose cuts it stores */
 	uint64_t chosen_term; /* of the latest history that it knows to be chosen */
 	uint64_t chosen_tenure;
-	P2pVector chosen; /* covers the cuts of that history. Only that much must be durable */
-	bool has_led;     /* its tables may contain transactions that are not chosen */
+	P2pVector chosen; /* covers the ends of that history. Only that much must be durable */
+	P2pVoids chosen_voids;
+	uint64_t rewound_seq; /* its tables contain no void transaction up to this own seq */
+	bool has_led;         /* its tables may contain transactions that are not chosen */
 } P2pTermRecord;
 
 /* What clients can do on a node. p2p_duty.c has the transitions. ONLY APPEND. */
@@ -55,7 +60,7 @@ typedef enum P2pDuty
 	P2P_DUTY_PAUSED = 6,    /* likewise, and no commit is running */
 	P2P_DUTY_ENDING = 7,    /* nothing; the node ends the sessions that it has served as leader */
 	P2P_DUTY_DOUBTING = 8,  /* nothing; it has commits that may not be chosen */
-	P2P_DUTY_VOID = 9       /* nothing; it has void commits, and must join again */
+	P2P_DUTY_VOID = 9       /* nothing; it has void commits, and rewinds */
 } P2pDuty;
 
 /* Why a node cannot lead. ONLY APPEND. */
@@ -108,7 +113,7 @@ typedef struct P2pBallot
 } P2pBallot;
 
 /* The greatest sizes of the encoded forms, in bytes. */
-#define P2P_TERM_RECORD_MAX_SIZE (96 + 4 * P2P_VECTOR_MAX_SIZE)
+#define P2P_TERM_RECORD_MAX_SIZE (104 + 5 * P2P_VECTOR_MAX_SIZE + 2 * P2P_VOIDS_MAX_SIZE)
 #define P2P_BALLOT_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 112)
 
 /* Encode a record for the disk. */

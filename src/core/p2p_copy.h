@@ -74,7 +74,13 @@ typedef enum P2pCopyWhat
 	P2P_COPY_USER_MAPPINGS = 30,
 	P2P_COPY_EXTENSION_FACTS = 31, /* join/extensions.c */
 	P2P_COPY_RIGHTS = 32,          /* join/rights.c */
-	P2P_COPY_LAST = P2P_COPY_RIGHTS
+	P2P_COPY_OBJECTS = 33,         /* join/afresh.c */
+	P2P_COPY_PRIVILEGES = 34,      /* join/take_back.c */
+	P2P_COPY_VOIDS = 35,           /* join/base.c */
+	/* Like CHANGED_KEYS, also across schema changes. The asking node has judged these:
+	 * join/shapes.c. */
+	P2P_COPY_LOGGED_KEYS = 36,
+	P2P_COPY_LAST = P2P_COPY_LOGGED_KEYS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

@@ -5,13 +5,15 @@
  *	  FREE -> CLOSING => FOLLOWING -> PREPARING => LEADING -> PAUSING => PAUSED -> FREE
  *	   ^                  |    ^                      |          |         |
  *	   +------------------+    +--- DOUBTING <= ENDING <---------+---------+
- *	                                   +-> VOID
+ *	                           |         |
+ *	                           +<= VOID <+
  *
  * At each => the caller has done a task:
  *
  *	  CLOSING, PAUSING	 wait until the running commits have ended, and are captured
  *	  PREPARING			 raise the sequences, empty the unlogged tables, await the running commits
  *	  ENDING			 end the sessions of the tenure, and wait until their commits are captured
+ *	  VOID				 give the tables the rows of the group
  *
  * A commit that waits for a majority becomes visible when its session ends, or the server restarts.
  * That is why a former leader hides its tables until it knows the fate of its last commit.
@@ -111,10 +113,12 @@ p2p_duty_done(P2pElector *e, uint32_t duties)
 {
 	if (duties != e->duties)
 		return;
-	if (e->duty == P2P_DUTY_CLOSING || e->duty == P2P_DUTY_ENDING)
+	if (e->duty == P2P_DUTY_VOID)
+		e->record.rewound_seq = e->facts.led_seq;
+	if (e->duty == P2P_DUTY_CLOSING || e->duty == P2P_DUTY_ENDING || e->duty == P2P_DUTY_VOID)
 	{
 		e->closed_seq = p2p_vector_get(&e->facts.applied, &e->self);
-		duty_set(e, e->duty == P2P_DUTY_CLOSING ? P2P_DUTY_FOLLOWING : P2P_DUTY_DOUBTING);
+		duty_set(e, e->duty == P2P_DUTY_ENDING ? P2P_DUTY_DOUBTING : P2P_DUTY_FOLLOWING);
 	}
 	else if (e->duty == P2P_DUTY_PREPARING)
 		duty_set(e, P2P_DUTY_LEADING);

@@ -9,18 +9,30 @@
 #include "p2p_awaited.h"
 
 P2pFate
-p2p_fate(uint64_t seq, uint64_t tenure, uint64_t chosen_seq, uint64_t chosen_tenure)
+p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq, uint64_t tenure)
 {
-	if (tenure == 0 || seq <= chosen_seq)
+	if (tenure == 0)
 		return P2P_FATE_CHOSEN;
-	return tenure < chosen_tenure ? P2P_FATE_VOID : P2P_FATE_OPEN;
+	if (seq > p2p_vector_get(&record->chosen, origin))
+		return tenure < record->chosen_tenure ? P2P_FATE_VOID : P2P_FATE_OPEN;
+	return p2p_voids_have(&record->chosen_voids, tenure, seq) ? P2P_FATE_VOID : P2P_FATE_CHOSEN;
+}
+
+bool
+p2p_elector_owes_voids(const P2pElector *e)
+{
+	/* an entry that the history has forgotten is before its end */
+	return e->record.rewound_seq == e->facts.led_seq &&
+		   e->facts.led_seq > p2p_vector_get(&e->record.history.ends, &e->self) &&
+		   !p2p_voids_have(&e->record.history.voids, e->facts.led_tenure, e->facts.led_seq);
 }
 
 P2pFate
 p2p_elector_fate(const P2pElector *e)
 {
-	return p2p_fate(e->facts.led_seq, e->facts.led_tenure,
-					p2p_vector_get(&e->record.chosen, &e->self), e->record.chosen_tenure);
+	if (e->facts.led_seq <= e->record.rewound_seq)
+		return P2P_FATE_CHOSEN;
+	return p2p_fate(&e->record, &e->self, e->facts.led_seq, e->facts.led_tenure);
 }
 
 bool
@@ -62,15 +74,7 @@ p2p_elector_must_yield(const P2pElector *e)
 		   (e->order == P2P_ORDER_LEADER && !p2p_origin_equal(&e->ordered, &e->self));
 }
 
-bool
-p2p_elector_may_rejoin(const P2pElector *e)
-{
-	return e->duty == P2P_DUTY_VOID &&
-		   (e->is_dismissed || (p2p_record_is_chosen(&e->record) &&
-								!p2p_voters_have(&e->record.history.voters, &e->self)));
-}
-
-/* Return whether the history that this node would propose has all commits in its tables. */
+/* Return whether the history that this node would propose has just the commits in its tables. */
 static bool
 keeps_own_commits(const P2pElector *e)
 {
@@ -78,8 +82,13 @@ keeps_own_commits(const P2pElector *e)
 
 	if (e->duty == P2P_DUTY_ENDING || e->duty == P2P_DUTY_VOID)
 		return false;
-	return e->facts.led_tenure == history->tenure ||
-		   e->facts.led_seq <= p2p_vector_get(&history->cuts, &e->self);
+	/* it can enter void transactions only in a list that is current, and has room */
+	if (p2p_elector_owes_voids(e))
+		return history->term >= e->record.chosen_term &&
+			   (history->voids.count < P2P_MAX_VOIDS ||
+				p2p_vector_covers(&e->facts.stable, &history->cuts));
+	return e->facts.led_tenure == history->tenure || e->facts.led_seq <= e->record.rewound_seq ||
+		   e->facts.led_seq <= p2p_vector_get(&history->ends, &e->self);
 }
 
 static P2pTermPeer

@@ -14,6 +14,7 @@ typedef struct P2pTermFacts
 	P2pVoters members;    /* with this node, and with those that join */
 	P2pVector stored;     /* durably; covers `applied` */
 	P2pVector applied;    /* durably, with all own transactions */
+	P2pVector stable;     /* applied by all members */
 	uint64_t led_seq;     /* the last own transaction that names a tenure */
 	uint64_t led_tenure;  /* that tenure */
 	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
@@ -72,10 +73,6 @@ typedef struct P2pElector
 
 	uint32_t npeers;
 	P2pTermPeer peers[P2P_MAX_MEMBERS];
-
-	/* A node with void commits applies nothing, so it may be unable to adopt a history. */
-	bool is_dismissed;      /* it has seen a chosen history in which it does not vote */
-	P2pVoters later_voters; /* of the last such history */
 } P2pElector;
 
 /* What becomes of a transaction. */
@@ -86,12 +83,12 @@ typedef enum P2pFate
 	P2P_FATE_VOID
 } P2pFate;
 
-/*
- * Return the fate of a transaction whose batch names `tenure`, or 0. chosen_seq is the entry of its
- * origin in P2pTermRecord.chosen. It must not be older than chosen_tenure.
- */
-P2pFate p2p_fate(uint64_t seq, uint64_t tenure, uint64_t chosen_seq, uint64_t chosen_tenure);
-/* Return the fate of the last transaction that this node has committed as leader. */
+/* Return the fate of a transaction whose batch names `tenure`, or 0, as far as a record tells. */
+P2pFate p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq,
+				 uint64_t tenure);
+/* Return whether this node has void transactions that its history does not list yet. */
+bool p2p_elector_owes_voids(const P2pElector *e);
+/* Return the fate of the last transaction of this node as leader that is still in its tables. */
 P2pFate p2p_elector_fate(const P2pElector *e);
 
 /* Return whether the history of a record is the latest one that is known to be chosen. */
@@ -107,8 +104,6 @@ int64_t p2p_elector_lease_us(const P2pElector *e);
 bool p2p_elector_is_established(const P2pElector *e);
 /* Return whether an operator has asked this leader to give up its tenure. */
 bool p2p_elector_must_yield(const P2pElector *e);
-/* Return whether this node has void commits, and no majority needs it any more. */
-bool p2p_elector_may_rejoin(const P2pElector *e);
 
 /* Return what is known of a member, which can be this node. All zeros if nothing is known. */
 P2pTermPeer p2p_elector_peer(const P2pElector *e, const P2pOrigin *member);

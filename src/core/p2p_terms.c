@@ -16,8 +16,8 @@
  *	  choose	What a majority has voted for is chosen. Any node passes that on.
  *
  * Two majorities share a node. So each proposal contains all that was or will be chosen in lower
- * terms. A transaction beyond the cut of a chosen history is void. Its origin never leads again: it
- * joins the group as a new member. So one seq for each origin says what is chosen.
+ * terms. A transaction beyond the cut of a chosen history is void. It stays in the logs, and
+ * all nodes pass over it (p2p_voids.c). Its origin rewinds its tables, and votes meanwhile.
  *
  * A leader begins a new term to change the voters or the mode, or to overtake a failed candidate.
  * Its clients do not notice that. All these terms form a tenure, and its batches name the tenure.
@@ -50,6 +50,13 @@ static int64_t
 after_part(const P2pElector *e, int parts)
 {
 	return e->facts.now_us + p2p_elector_lease_us(e) / parts;
+}
+
+/* Return for how long a leader relies on a vote, from the time of its request. */
+static int64_t
+held_us(const P2pElector *e)
+{
+	return p2p_elector_lease_us(e) - p2p_elector_lease_us(e) / DRIFT_PARTS;
 }
 
 static P2pTermPeer
@@ -148,40 +155,23 @@ is_at_rest(const P2pElector *e)
 		   p2p_elector_fate(e) == P2P_FATE_CHOSEN;
 }
 
-/* Collect the present voters and the members that can become one, without the member `except`. */
-static bool
-voters_collect(const P2pElector *e, const P2pOrigin *except, P2pVoters *voters)
-{
-	p2p_vector_clear(voters);
-	for (uint32_t i = 0; i < e->facts.members.count; i++)
-	{
-		const P2pOrigin *member = &e->facts.members.entries[i].origin;
-		P2pTermPeer peer = p2p_elector_peer(e, member);
-		bool is_fit = is_at_hand(e, &peer) && !p2p_duty_hides(peer.duty) &&
-					  peer.obstacle != P2P_OBSTACLE_STATUS;
-
-		if ((is_fit || p2p_voters_have(&e->record.history.voters, member)) &&
-			(except == NULL || !p2p_origin_equal(except, member)))
-			(void) p2p_vector_set(voters, member, 1);
-	}
-	return voters->count > 0 && p2p_majority_reach(e, voters, is_at_hand);
-}
-
-/* Choose the next voters. One with void commits is dismissed if the others can do without it. */
+/* Choose the next voters: the present ones that are members, and those that can become one. */
 static void
 voters_choose(const P2pElector *e, P2pVoters *voters)
 {
 	const P2pVoters *present = &e->record.history.voters;
 
-	for (uint32_t i = 0; i < present->count; i++)
+	p2p_vector_clear(voters);
+	for (uint32_t i = 0; i < e->facts.members.count; i++)
 	{
-		const P2pOrigin *voter = &present->entries[i].origin;
+		const P2pOrigin *member = &e->facts.members.entries[i].origin;
+		P2pTermPeer peer = p2p_elector_peer(e, member);
 
-		if (p2p_elector_peer(e, voter).duty == P2P_DUTY_VOID && voters_collect(e, voter, voters) &&
-			voters->count >= 2 && voters->count * 2 >= e->facts.members.count)
-			return;
+		if (p2p_voters_have(present, member) ||
+			(is_at_hand(e, &peer) && peer.obstacle != P2P_OBSTACLE_STATUS))
+			(void) p2p_vector_set(voters, member, 1);
 	}
-	if (!voters_collect(e, NULL, voters))
+	if (voters->count == 0 || !p2p_majority_reach(e, voters, is_at_hand))
 		*voters = *present;
 }
 
@@ -235,7 +225,8 @@ votes_count(P2pElector *e)
 	(void) p2p_vector_raise(&record->chosen, &e->self, votes - 1);
 	if (p2p_record_is_chosen(record))
 		return;
-	(void) p2p_vector_merge(&record->chosen, &record->history.cuts);
+	(void) p2p_vector_merge(&record->chosen, &record->history.ends);
+	record->chosen_voids = record->history.voids;
 	record->chosen_term = record->history.term;
 	record->chosen_tenure = record->history.tenure;
 	e->is_dirty = true;
@@ -298,13 +289,6 @@ begins_afresh(const P2pElector *e)
 }
 
 static uint64_t
-is_sound(const P2pElector *e, const P2pTermPeer *peer)
-{
-	(void) e;
-	return !p2p_duty_hides(peer->duty);
-}
-
-static uint64_t
 is_self(const P2pElector *e, const P2pTermPeer *peer)
 {
 	return p2p_origin_equal(&peer->origin, &e->self);
@@ -313,10 +297,6 @@ is_self(const P2pElector *e, const P2pTermPeer *peer)
 static bool
 has_electorate(const P2pElector *e, P2pMeasure measure)
 {
-	/* without a leader, a node with void commits leaves at any time, so it must not become a voter
-	 */
-	if (p2p_record_is_off(&e->record) && !p2p_members_reach(e, is_sound))
-		return false;
 	return (begins_afresh(e) ? p2p_members_reach(e, measure) : p2p_quorum_reach(e, measure)) != 0;
 }
 
@@ -348,14 +328,7 @@ configuration_choose(const P2pElector *e, P2pHistory *next)
 	if (begins_afresh(e))
 	{
 		next->mode = next->mode == P2P_MODE_OFF ? P2P_MODE_OPENING : next->mode;
-		p2p_vector_clear(&next->voters);
-		for (uint32_t i = 0; i < e->facts.members.count; i++)
-		{
-			const P2pOrigin *member = &e->facts.members.entries[i].origin;
-
-			if (p2p_elector_peer(e, member).obstacle != P2P_OBSTACLE_COMMITS)
-				(void) p2p_vector_set(&next->voters, member, 1);
-		}
+		next->voters = e->facts.members;
 		p2p_vector_clear(&next->old_voters);
 	}
 	else if (p2p_record_is_chosen(&e->record))
@@ -370,6 +343,28 @@ configuration_choose(const P2pElector *e, P2pHistory *next)
 	}
 }
 
+/* Say in the next history which transactions of the earlier terms count. */
+static void
+past_settle(const P2pElector *e, P2pHistory *next)
+{
+	const P2pTermRecord *record = &e->record;
+	const P2pOrigin *last = &record->history.leader;
+
+	/* only force lets a node lead that could not adopt the last chosen history */
+	if (record->history.term < record->chosen_term)
+	{
+		next->ends = record->chosen;
+		next->voids = record->chosen_voids;
+	}
+	else if (p2p_vector_covers(&e->facts.stable, &record->history.cuts))
+		p2p_voids_forget(&next->voids);
+	if (record->history.tenure >= record->chosen_tenure)
+		(void) p2p_vector_raise(&next->ends, last, p2p_vector_get(&e->reach, last));
+	if (p2p_elector_owes_voids(e))
+		p2p_voids_add(&next->voids, e->facts.led_tenure, p2p_vector_get(&record->chosen, &e->self));
+	next->cuts = e->reach;
+}
+
 static void
 propose(P2pElector *e)
 {
@@ -379,7 +374,7 @@ propose(P2pElector *e)
 	configuration_choose(e, &next);
 	next.term = e->record.promised;
 	next.leader = e->self;
-	next.cuts = e->reach;
+	past_settle(e, &next);
 	if (!e->leads)
 	{
 		next.tenure = next.term;
@@ -440,7 +435,6 @@ p2p_terms_start(P2pElector *e)
 
 	e->duty = p2p_duty_at_start(&e->record);
 	e->reach = history->cuts;
-	e->is_dismissed = false;
 	if (p2p_origin_equal(&history->leader, &e->self))
 		e->ended = history->tenure;
 	else if (!p2p_record_is_off(&e->record))
@@ -479,6 +473,12 @@ p2p_terms_step(P2pElector *e)
 	if (e->leads)
 		lead(e);
 	p2p_duty_follow(e);
+}
+
+int64_t
+p2p_terms_confirmed_us(const P2pElector *e)
+{
+	return e->lease_until_us - held_us(e);
 }
 
 void
@@ -551,14 +551,19 @@ history_adopt(P2pElector *e, const P2pHistory *history)
 	e->is_dirty = true;
 }
 
-static void
-dismissal_note(P2pElector *e, const P2pHistory *history)
+void
+p2p_terms_learn(P2pElector *e, const P2pTermRecord *other)
 {
-	if (e->duty != P2P_DUTY_VOID || history->term != e->record.chosen_term ||
-		history->term < e->record.history.term)
+	P2pTermRecord *record = &e->record;
+
+	/* without room for all ends, a chosen transaction would count as void */
+	if (!p2p_vector_merge(&record->chosen, &other->chosen) ||
+		other->chosen_term <= record->chosen_term)
 		return;
-	e->is_dismissed = !p2p_voters_have(&history->voters, &e->self);
-	e->later_voters = history->voters;
+	record->chosen_term = other->chosen_term;
+	record->chosen_tenure = other->chosen_tenure;
+	record->chosen_voids = other->chosen_voids;
+	e->is_dirty = true;
 }
 
 /* Learn from a request or a reply. */
@@ -568,14 +573,7 @@ ballot_learn(P2pElector *e, const P2pBallot *ballot)
 	P2pTermRecord *record = &e->record;
 
 	time_pass(e);
-	/* without room for all cuts, a chosen transaction would count as void */
-	if (p2p_vector_merge(&record->chosen, &ballot->record.chosen) &&
-		ballot->record.chosen_term > record->chosen_term)
-	{
-		record->chosen_term = ballot->record.chosen_term;
-		record->chosen_tenure = ballot->record.chosen_tenure;
-		e->is_dirty = true;
-	}
+	p2p_terms_learn(e, &ballot->record);
 	if (ballot->ended > e->ended)
 	{
 		e->ended = ballot->ended;
@@ -584,7 +582,6 @@ ballot_learn(P2pElector *e, const P2pBallot *ballot)
 	if (ballot->ended == record->history.tenure || record->chosen_tenure > record->history.tenure)
 		e->bound_until_us = 0;
 	history_adopt(e, &ballot->record.history);
-	dismissal_note(e, &ballot->record.history);
 }
 
 /*
@@ -634,10 +631,8 @@ void
 p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us)
 {
 	P2pTermPeer *peer = peer_enter(e, from);
-	int64_t lease_us = p2p_elector_lease_us(e);
-	int64_t until_us = sent_us + lease_us - lease_us / DRIFT_PARTS;
+	int64_t until_us = sent_us + held_us(e);
 
-	/* an older reply could make a voter of a node that is leaving with its void commits */
 	if (sent_us < peer->asked_us)
 		return;
 	ballot_learn(e, reply);

@@ -28,6 +28,10 @@ void p2p_terms_tell(const P2pElector *e, P2pBallot *ballot);
 uint64_t p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request);
 /* Take a member's reply to a request that this node has sent at sent_us. */
 void p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us);
+/* Take from another node's record only what is chosen. This needs no facts. */
+void p2p_terms_learn(P2pElector *e, const P2pTermRecord *other);
+/* Return when a leader has sent the last request for which a majority has voted. */
+int64_t p2p_terms_confirmed_us(const P2pElector *e);
 
 /* Take an operator's order. It lapses after a third of a lease, unless it is repeated. */
 void p2p_terms_order(P2pElector *e, P2pOrder order, const P2pOrigin *ordered);

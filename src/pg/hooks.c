@@ -60,6 +60,7 @@
 #include "rights/calls.h"
 #include "schema/closure/confirm.h"
 #include "schema/closure/drain.h"
+#include "schema/local_objects.h"
 #include "schema/run/script_settings.h"
 #include "schema/send/early_commands.h"
 #include "schema/send/key_index.h"
@@ -451,7 +452,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_large_objects_access,   rp_patroni_access,         rp_pinned_names_access,
 	rp_sequences_access,       rp_join_conditions_access, rp_names_access,
 	rp_read_guard_access,      rp_bounds_access,          rp_join_aliases_access,
-	rp_temporary_types_access,
+	rp_temporary_types_access, rp_local_objects_access,
 };
 
 static void
@@ -506,6 +507,7 @@ xact_event(XactEvent event, void *arg)
 		rp_raises_send(); /* it writes, so it precedes the checks, too */
 		rp_drain_before_commit();
 	}
+	rp_local_objects_xact_event(event); /* it writes, too */
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -4,7 +4,7 @@ use strict;
 use warnings;
 use Exporter 'import';
 
-our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal capture_stop leader_report $LEADER_CONF);
+our @EXPORT = qw(leader_set leader_await all_follow all_hosts isolate refusal capture_stop commit_strand void_commit leader_report $LEADER_CONF);
 our $LEADER_CONF = "synchronous_standby_names = 'replp2p'\nreplp2p.dead_after = 2\n";
 
 sub leader_report
@@ -75,6 +75,32 @@ sub capture_stop
 	$g->wait_until(sub { -e $marker }) or die 'capture has not stopped';
 	$g->set($name, 'replp2p.crash_point', undef);
 	return $g->pid($name, 'capture');
+}
+
+# Let a node lead, and call commit_strand() when all nodes are equal.
+sub void_commit
+{
+	my ($g, $name, $sql) = @_;
+
+	leader_set($g, $name);
+	all_follow($g);
+	$g->sync;
+	return commit_strand($g, $name, $sql);
+}
+
+# Stop the leader's server while a commit waits that no other node has. Return the next leader.
+sub commit_strand
+{
+	my ($g, $name, $sql) = @_;
+	my $capture = capture_stop($g, $name);
+	my $client = $g->psql($name, "BEGIN; $sql; COMMIT;\n");
+	$g->eventually($name, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'no commit';
+	kill 'QUIT', $g->node($name)->{_pid}, $capture;
+	kill 'CONT', $capture;
+	$g->wait_until(sub { !-e $g->node($name)->data_dir . '/postmaster.pid' }) or die 'the server runs';
+	$g->node($name)->{_pid} = undef;
+	$client->{handle}->finish;
+	return leader_await($g, grep { $_ ne $name } $g->names);
 }
 
 # Return the messages for a statement, with their SQLSTATE.

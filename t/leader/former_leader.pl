@@ -1,4 +1,4 @@
-# A former leader with void commits joins again, although the group or its own address has changed.
+# A former leader with void commits comes back, although the group or its own address has changed, or it fails again.
 use strict;
 use warnings;
 use Test::More;
@@ -7,29 +7,19 @@ use Replp2p::Cases;
 use Replp2p::Leader;
 
 cases([],
-	'If it comes back at another address, health() names a remedy that works' => sub {
+	'If it comes back at another address, it tells that like any node' => sub {
 		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 		my $former = $g->node('a');
 		my $port = Replp2p::Cluster->new('elsewhere')->port;
 		my $dsn = $g->sql('a', 'SELECT quote_literal(dsn) FROM replp2p.local_node') =~ s/port=\d+/port=$port/r;
 
-		leader_set($g, 'a');
-		all_follow($g);
 		$g->sql('a', 'INSERT INTO t VALUES (1)');
-		capture_stop($g, 'a');
-		my $client = $g->psql('a', "INSERT INTO t VALUES (2);\n");
-		$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'no commit';
-		$former->stop('immediate');
-		$client->{handle}->finish;
-		my $leader = leader_await($g, qw(b c));
+		void_commit($g, 'a', 'INSERT INTO t VALUES (2)');
 		$former->{_port} = $port;
 		$former->append_conf('postgresql.conf', "port = $port");
 		$former->start;
-		ok($g->eventually('a', q{SELECT bool_or(hint ~ 'rejoin\(dsn') FROM replp2p.health() WHERE check_name = 'leader'}),
-			'the hint');
-		$g->sql($leader, "SELECT replp2p.set_node_dsn('a', $dsn)");
-		ok($g->wait_until(sub { $former->psql('postgres', "SELECT replp2p.rejoin(dsn => $dsn)") == 0 }), 'rejoin() takes the address')
-		  or die refusal($g, 'a', "SELECT replp2p.rejoin(dsn => $dsn)");
+		$g->eventually('a', q{SELECT status = 'rewinding' FROM replp2p.local_node}) or die leader_report($g);
+		$g->sql('a', "SELECT replp2p.set_node_dsn('a', $dsn)");
 		all_follow($g);
 		$g->sync;
 		is_deeply([ $g->sql_all('TABLE t') ], [ (1) x 3 ], 'it comes back without the void commit');
@@ -42,6 +32,7 @@ cases([],
 
 		leader_set($g, 'a');
 		all_follow($g);
+		$g->set('a', 'replp2p.rejoin', 'manual');
 		my $capture = capture_stop($g, 'a');
 		my $client = $g->psql('a', "INSERT INTO t VALUES (1);\n");
 		$g->eventually('a', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'no commit';
@@ -57,6 +48,8 @@ cases([],
 		leader_await($g, $leader);
 
 		$g->sql($third, 'SELECT replp2p.rejoin()');
+		$g->eventually($third, 'SELECT voter AND replp2p.is_ready() FROM replp2p.stat_members WHERE self') or die leader_report($g);
+		$g->sql('a', 'SELECT replp2p.rejoin()');
 		all_follow($g);
 		$g->sql(leader_await($g, $g->names), 'INSERT INTO t VALUES (3)');
 		$g->sync;
@@ -64,7 +57,7 @@ cases([],
 	},
 
 	# It applies nothing, and so does not learn of the evictions.
-	'It joins again after half of the other members have been replaced, and a new one has led' => sub {
+	'It comes back after half of the other members have been replaced, and a new one has led' => sub {
 		my $g = Replp2p->group([qw(a b c d e)], conf => $LEADER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 
 		leader_set($g, 'a');
@@ -79,7 +72,6 @@ cases([],
 		$client->{handle}->finish;
 		isolate($g);
 		leader_set($g, 'b');
-		$g->eventually('b', q{SELECT NOT voter FROM replp2p.stat_members WHERE node_name = 'a'}) or die leader_report($g);
 		$g->sql('b', 'INSERT INTO t VALUES (2)');
 
 		foreach my $name (qw(d e))
@@ -95,6 +87,77 @@ cases([],
 		$g->set('a', 'replp2p.rejoin', undef);
 		ok($g->eventually('a', 'SELECT replp2p.is_ready()'), 'it comes back') or die $g->findings('a', 'leader');
 		is($g->sql('a', 'SELECT sum(id) FROM t'), 5, 'with the rows of the group');
+	},
+
+	'It goes on after a crash at each step' => sub {
+		my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}restart_after_crash = on\n",
+			schema => 'CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1)');
+
+		foreach my $case ([ rewind_before_commit => 'INSERT INTO t SELECT generate_series(2, 200000)' ], [ rewind_after_commit => 'TRUNCATE t' ],
+			[ join_before_index => 'ALTER TABLE t DROP n' ])
+		{
+			my ($point, $sql) = @$case;
+
+			void_commit($g, 'a', $sql);
+			$g->node('a')->append_conf('postgresql.auto.conf', "replp2p.crash_point = '$point'");
+			$g->node('a')->start;
+			$g->wait_until(sub { -e $g->node('a')->data_dir . "/replp2p/crashed_at_$point" }) or die leader_report($g);
+			all_follow($g);
+			$g->sync;
+			is_deeply([ $g->sql_all('TABLE t') ], [ ('1|1') x 3 ], $point);
+		}
+	},
+
+	'Void commits stay void for a node that was down, and for one that loses its slot' => sub {
+		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY)');
+		my $leader = void_commit($g, 'a', 'INSERT INTO t VALUES (1); CREATE ROLE eve LOGIN');
+		my ($third) = grep { $_ ne $leader } qw(b c);
+
+		$g->sql($leader, 'CREATE ROLE eve LOGIN; GRANT SELECT ON t TO eve');
+		$g->node($third)->stop;
+		$g->node('a')->start;
+		$g->eventually('a', 'SELECT replp2p.is_ready()') or die leader_report($g);
+		leader_set($g, 'a');
+		$g->sql('a', 'INSERT INTO t VALUES (2)');
+		$g->node($third)->start;
+		all_follow($g);
+		$g->sync;
+		is_deeply([ $g->sql_all('SET ROLE eve; TABLE t') ], [ (2) x 3 ], 'although their origin has led again');
+
+		$g->set('a', 'replp2p.rejoin', 'manual');
+		$leader = void_commit($g, 'a', 'INSERT INTO t VALUES (3)');
+		$g->node('a')->start;
+		$g->wait_until(sub { $g->findings('a', 'leader') =~ /is manual/ }) or die leader_report($g);
+		$g->sql('a', 'SELECT replp2p.set_node_dsn(node_name, dsn || $$ connect_timeout=9$$) FROM replp2p.local_node');
+		$g->eventually($_, q{SELECT count(*) = 1 FROM replp2p.membership WHERE change = 'd'}) or die leader_report($g) foreach qw(b c);
+		$g->lose_slot('a');
+		$g->sql('a', 'SELECT replp2p.rejoin()');
+		all_follow($g);
+		$g->sync;
+		is_deeply([ $g->sql_all('TABLE t') ], [ (2) x 3 ], 'although the group has a later transaction of their origin');
+	},
+
+	# The rows are equal, so the rewind keeps the one that the void transaction has written.
+	'A void write does not win a conflict' => sub {
+		my $g = Replp2p->group([qw(a b c d e)], conf => $LEADER_CONF,
+			schema => 'CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0)');
+
+		$g->sql('a', q{SELECT replp2p.set_writable('t', 'anywhere')});
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->sync;
+		$g->set('e', 'replp2p.unreachable_peers', 'a,b,c,d');
+		isolate($g, 'e');
+		$g->eventually('e', 'SELECT NOT bool_or(leader) FROM replp2p.stat_members') or die leader_report($g);
+		$g->sql('e', 'BEGIN READ WRITE; UPDATE t SET n = 5; COMMIT');
+		my $leader = commit_strand($g, 'a', 'UPDATE t SET n = 0; DELETE FROM t WHERE id = 2');
+		$g->sql($leader, 'INSERT INTO t SELECT generate_series(3, 200)');
+		$g->node('a')->start;
+		$g->eventually('a', 'SELECT replp2p.is_ready()') or die leader_report($g);
+		isolate($g);
+		all_follow($g);
+		$g->sync;
+		is_deeply([ $g->sql_all('SELECT sum(n) FROM t') ], [ (10) x 5 ], 'an older write arrives after the rewind');
 	});
 
 done_testing();

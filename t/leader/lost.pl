@@ -50,10 +50,10 @@ $g->sql($leader, 'INSERT INTO item VALUES (2)');
 like(refusal($g, 'a', $_), qr/57P03/, "it refuses $_") foreach $rows, 'COPY item TO STDOUT';
 $g->restart('a', 'immediate');
 like(refusal($g, 'a', $rows), qr/57P03/, 'also after a restart');
-$g->set('a', 'replp2p.crash_point', 'stop:join_between_snapshots');
+$g->set('a', 'replp2p.crash_point', 'stop:rewind_before_copy');
 isolate($g);
-$g->wait_until(sub { -e $g->node('a')->data_dir . '/replp2p/stopped_at_join_between_snapshots' }) or die leader_report($g);
-like(refusal($g, 'a', $rows), qr/57P03/, 'and while it joins again');
+$g->wait_until(sub { -e $g->node('a')->data_dir . '/replp2p/stopped_at_rewind_before_copy' }) or die leader_report($g);
+like(refusal($g, 'a', $rows), qr/57P03/, 'and while it rewinds');
 my $old = $g->node('a')->background_psql('postgres', on_error_stop => 0);
 $old->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
 $g->set('a', 'replp2p.crash_point', undef);
@@ -66,7 +66,7 @@ like($old->{stderr}, qr/it was the leader/, 'an older snapshot is still refused'
 $old->quit;
 is($g->sql('a', 'SELECT count(*) FROM replp2p.conflicts'), 0, 'which is no conflict');
 unlike(slurp_file($g->node('a')->logfile), qr/reading all rows/, 'and compares no table for that');
-ok($g->wait_until(sub { $g->findings($leader, 'evictions') eq '' }), 'its eviction ends');
+is($g->sql($leader, 'SELECT count(*) FROM replp2p.members'), 3, 'it is the same member');
 
 my $session = $g->node($leader)->background_psql('postgres', on_error_stop => 0);
 my $worker = $g->pid($leader, 'leader');

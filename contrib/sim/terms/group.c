@@ -4,7 +4,7 @@
  *
  *	  - Of two transactions of leaders that clients have seen, one has seen the other.
  *	  - Such a transaction has seen all earlier writes of the time without a leader.
- *	  - No client sees a transaction that is void, or that its origin undoes.
+ *	  - No client sees a transaction that any node passes over, or that its origin undoes.
  *	  - If no clock jumps, a leader with a lease has all that any client has seen.
  */
 #include "group.h"
@@ -47,16 +47,18 @@ fate_at(const Group *g, int i, int o, int seq)
 	const P2pTermRecord *record = &g->nodes[i].e.record;
 	P2pOrigin origin = origin_of(o);
 
-	return p2p_fate((uint64_t) seq, g->nodes[o].log[seq].tenure,
-					p2p_vector_get(&record->chosen, &origin), record->chosen_tenure);
+	return p2p_fate(record, &origin, (uint64_t) seq, g->nodes[o].log[seq].tenure);
 }
 
 /* Note that a client has seen a transaction. */
 static void
 show(Group *g, int o, uint8_t seq)
 {
-	const Transaction *t = &g->nodes[o].log[seq];
+	Transaction *t = &g->nodes[o].log[seq];
 
+	t->is_shown = true;
+	if (t->is_passed)
+		g->wrong = "a client has seen a void transaction";
 	if (t->tenure == 0 || seq <= g->shown[o])
 		return;
 	g->shown[o] = seq;
@@ -64,12 +66,36 @@ show(Group *g, int o, uint8_t seq)
 	{
 		for (int s = t->deps[other] + 1; s <= g->shown[other]; s++)
 		{
-			if (g->nodes[other].log[s].tenure != 0 && g->nodes[other].log[s].deps[o] < seq)
+			if (g->nodes[other].log[s].tenure != 0 && g->nodes[other].log[s].is_shown &&
+				g->nodes[other].log[s].deps[o] < seq)
 				g->wrong = "two transactions have overlooked each other";
 		}
 		if (t->deps[other] < t->free_writes[other] && !g->nodes[other].is_gone)
 			g->wrong = "a leader has overlooked a write from the time without a leader";
 	}
+}
+
+/* Note that the tables of a node lack a transaction for good. */
+static void
+pass_over(Group *g, int o, uint8_t seq)
+{
+	g->nodes[o].log[seq].is_passed = true;
+	if (g->nodes[o].log[seq].is_shown)
+		g->wrong = "a node has passed over a transaction that a client has seen";
+}
+
+static void
+stable_make(const Group *g, P2pVector *v)
+{
+	Seqs stable;
+
+	memset(stable, LOG_SIZE, sizeof(stable));
+	for (const Node *node = g->nodes; node < g->nodes + g->n; node++)
+	{
+		for (int o = 0; o < NODES && !node->is_gone; o++)
+			stable[o] = node->applied[o] < stable[o] ? node->applied[o] : stable[o];
+	}
+	vector_make(v, stable);
 }
 
 static void
@@ -103,6 +129,7 @@ node_enter(Group *g, int i)
 	vector_make(&facts->members, members);
 	vector_make(&facts->stored, node->stored);
 	vector_make(&facts->applied, node->applied);
+	stable_make(g, &facts->stable);
 	facts->now_us = g->now_us + node->clock_us;
 	facts->led_seq = node->stored[i];
 	while (facts->led_seq > 0 && node->log[facts->led_seq].tenure == 0)
@@ -173,7 +200,7 @@ node_work(Group *g, int i)
 
 	if (e->duty == P2P_DUTY_ENDING)
 		node->visible = node->stored[i];
-	if (!node->is_writing)
+	if (!node->is_writing && e->duty != P2P_DUTY_VOID)
 		p2p_duty_done(e, e->duties);
 	p2p_terms_step(e);
 	node_leave(g, i);
@@ -200,13 +227,16 @@ node_apply(Group *g, int i)
 			uint8_t seq = ++node->applied[o];
 			const Transaction *t = &g->nodes[o].log[seq];
 
-			if (!covers(node->applied, t->deps) || fate_at(g, i, o, seq) != P2P_FATE_CHOSEN ||
+			if (!covers(node->applied, t->deps) || fate_at(g, i, o, seq) == P2P_FATE_OPEN ||
 				(t->tenure != 0 && p2p_duty_hides(node->e.duty)))
 			{
 				node->applied[o]--;
 				break;
 			}
-			show(g, o, seq);
+			if (fate_at(g, i, o, seq) == P2P_FATE_VOID)
+				pass_over(g, o, seq);
+			else
+				show(g, o, seq);
 			node->members |= t->admits != 0 ? 1u << t->admits : 0;
 		}
 	}
@@ -234,7 +264,7 @@ has_room(const Group *g, int i)
 }
 
 void
-node_join(Group *g, int sponsor, int former)
+node_join(Group *g, int sponsor)
 {
 	Node *from = &g->nodes[sponsor];
 	Node *node = &g->nodes[g->n];
@@ -242,14 +272,35 @@ node_join(Group *g, int sponsor, int former)
 	if (g->n == NODES || from->is_gone || from->is_relay || from->sponsor != 0 ||
 		p2p_elector_fate(node_enter(g, sponsor)) != P2P_FATE_CHOSEN)
 		return;
-	if (former >= 0)
-		g->nodes[former].is_gone = true;
 	commit(g, sponsor, 0)->admits = (uint8_t) g->n;
 	node->members = from->members |= 1u << g->n;
 	node->sponsor = 1 + sponsor;
 	memcpy(node->stored, from->applied, sizeof(Seqs));
 	memcpy(node->applied, from->applied, sizeof(Seqs));
 	node_crash(g, g->n++);
+}
+
+void
+node_rewind(Group *g, int i, int donor)
+{
+	Node *node = &g->nodes[i];
+	const Node *from = &g->nodes[donor];
+
+	if (node->e.duty != P2P_DUTY_VOID || from->is_gone || from->is_relay || from->sponsor != 0 ||
+		p2p_elector_fate(node_enter(g, donor)) != P2P_FATE_CHOSEN ||
+		!covers(from->applied, node->applied) || !covers(node->stored, from->applied))
+		return;
+	for (uint8_t seq = 1; seq <= node->stored[i]; seq++)
+	{
+		if (fate_at(g, i, i, seq) != P2P_FATE_VOID)
+			continue;
+		pass_over(g, i, seq);
+		node->undone |= 1u << seq;
+	}
+	memcpy(node->applied, from->applied, sizeof(Seqs));
+	node->members |= from->members;
+	p2p_duty_done(node_enter(g, i), node->e.duties);
+	node_leave(g, i);
 }
 
 bool
@@ -323,7 +374,10 @@ client_read(Group *g, int i)
 	if (p2p_duty_hides(node->e.duty))
 		return;
 	for (uint8_t seq = g->shown[i]; seq <= node->visible; seq++)
-		show(g, i, seq);
+	{
+		if ((node->undone >> seq & 1) == 0)
+			show(g, i, seq);
+	}
 	if (!g->trusts_clocks || !has_lease(g, node))
 		return;
 	if (!covers(node->applied, g->shown))
@@ -374,6 +428,7 @@ group_round(Group *g)
 				while (node_pull(g, i, other, o))
 					;
 			ballots_exchange(g, i, other);
+			node_rewind(g, i, other);
 		}
 		node_apply(g, i);
 		node_work(g, i);

@@ -19,6 +19,8 @@ typedef struct Transaction
 	Seqs deps;
 	Seqs free_writes; /* Group.free_writes when it was committed */
 	uint8_t admits;   /* a node, or 0 */
+	bool is_shown;    /* a client has seen it */
+	bool is_passed;   /* a node has passed over it, or undone it */
 } Transaction;
 
 typedef struct Node
@@ -33,6 +35,7 @@ typedef struct Node
 	Seqs stored;
 	Seqs applied;
 	uint8_t visible;  /* the later own transactions wait for a majority */
+	uint32_t undone;  /* the own transactions that its tables lack, one bit each */
 	bool is_writing;  /* a client has passed the gate, and has not committed yet */
 	uint64_t writing; /* the tenure that it has seen there */
 	Transaction log[LOG_SIZE + 1];
@@ -72,8 +75,11 @@ void node_crash(Group *g, int i);
 /* Store the next transaction of an origin. Returns false if `from` lacks it. */
 bool node_pull(Group *g, int i, int from, int origin);
 void node_apply(Group *g, int i);
-/* Add a node with the tables of a sponsor. It replaces the node `former`, unless that is -1. */
-void node_join(Group *g, int sponsor, int former);
+/* Add a node with the tables of a sponsor. */
+void node_join(Group *g, int sponsor);
+/* Give a node with void commits the tables of a donor, if that has all that the node has applied.
+ */
+void node_rewind(Group *g, int i, int donor);
 
 /* Make a request. Returns false if the node has nothing to say. */
 bool message_make(Group *g, int from, int to, Message *m);

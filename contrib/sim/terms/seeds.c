@@ -131,8 +131,7 @@ node_act(int i)
 		node_crash(g, i);
 	if (one_in(8))
 		g->nodes[i].members &= ~nodes_gone();
-	if (p2p_elector_may_rejoin(&g->nodes[i].e))
-		node_join(g, any(g->n), i);
+	node_rewind(g, i, any(g->n));
 	if (!g->trusts_clocks && one_in(10))
 		g->nodes[i].clock_us += any(2 * LEASE_MS * 1000);
 }
@@ -158,7 +157,7 @@ faults_choose(void)
 		withheld[i] = one_in(3) ? (uint32_t) any(1 << g->n) : 0;
 	}
 	if (one_in(12))
-		node_join(g, any(g->n), -1);
+		node_join(g, any(g->n));
 }
 
 static void
@@ -189,8 +188,7 @@ phase_run(void)
 	}
 }
 
-/* Return whether clients can write, and each node has all that was seen, or knows that it is void.
- */
+/* Return whether clients can write, and each node has all that was seen. */
 static bool
 is_healed(void)
 {
@@ -201,10 +199,6 @@ is_healed(void)
 		const Node *node = &g->nodes[i];
 
 		if (node->is_gone)
-			continue;
-		/* the mode cannot open before it has joined again, and the model has few nodes for that */
-		accepts |= node->e.duty == P2P_DUTY_VOID && node->e.record.history.mode == P2P_MODE_OPENING;
-		if (node->e.duty == P2P_DUTY_VOID)
 			continue;
 		for (int o = 0; o < g->n; o++)
 		{
@@ -318,9 +312,9 @@ main(int argc, char **argv)
 		}
 		terms += g->nodes[g->n - 1].e.record.promised;
 		for (int i = 0; i < g->n; i++)
-			voids += g->nodes[i].e.duty == P2P_DUTY_VOID;
+			voids += g->nodes[i].undone != 0;
 	}
-	printf("ok - terms: seeds %s to %s, %lu terms, %lu leaders with void commits\n", argv[1],
+	printf("ok - terms: seeds %s to %s, %lu terms, %lu leaders that have rewound\n", argv[1],
 		   argv[2], terms, voids);
 	return 0;
 }

@@ -6,8 +6,8 @@
  * a transaction only if it stores all that the transaction depends on, which can be the log of a
  * new member. So it registers the admissions in its logs without applying their transactions.
  *
- * The new members get a slot, links and a change log here, and nothing else. The node forgets all
- * members when it joins again.
+ * The new members get a slot, links and a change log here, and nothing else. The rewind applies
+ * the admissions later.
  */
 #include "postgres.h"
 

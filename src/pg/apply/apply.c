@@ -178,6 +178,7 @@ rp_apply_main(Datum dboid)
 	rp_apply_wait_until_ready(node);
 	rp_apply_free_slots(node);
 	members_refresh();
+	rp_apply_rewinds = rp_node_status(node) == RP_NODE_REWINDING;
 	rp_apply_load(node);
 
 	for (;;)
@@ -189,11 +190,13 @@ rp_apply_main(Datum dboid)
 		members_refresh();
 		if (rp_node_status(node) == RP_NODE_EVICTED)
 			proc_exit(0); /* an evicted node applies nothing any more */
+		if (rp_apply_rewinds && rp_node_status(node) == RP_NODE_ACTIVE)
+			rp_worker_renew(node, RP_WORKER_APPLY);
 		rp_apply_wake_reset();
 		for (int slot = 1; slot < node->nmembers; slot++)
 			progress |= origin_apply_ready(slot);
 		listening_set();
-		progress |= follow_up();
+		progress |= !rp_apply_rewinds && follow_up();
 		evicted_settle();
 		rp_apply_upkeep(node);
 		if (progress)
@@ -392,7 +395,7 @@ apply_next(int slot)
 			if (state == RP_APPLY_WAITING)
 				deps_note(slot, begin.seq, deps);
 		}
-		else if (rp_backlog_exists(origin))
+		else if (!rp_apply_rewinds && rp_backlog_exists(origin))
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
 			backlog_serve(origin);
@@ -496,7 +499,7 @@ follow_up(void)
 	due_us[0] = rp_displaced_due_us();
 	done |= rp_tracked_follow_up(node);
 	due_us[1] = rp_tracked_due_us();
-	done |= rp_column_values_follow_up(node);
+	done |= !rp_may_have_voids(node) && rp_column_values_follow_up(node);
 	rp_waits_limit(0, 0);
 	if (done)
 		last_commit = XactLastCommitEnd;

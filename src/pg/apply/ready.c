@@ -5,7 +5,7 @@
  * A transaction is ready if it is here and everything that it depends on is applied, unless its
  * origin is paused or its stamp is too far ahead of group time. The first part of a large
  * transaction is enough if the transaction may begin early (early.c). A leader's transaction must
- * also be chosen.
+ * also be chosen or void. While the node rewinds, only those of the sponsor's snapshot are ready.
  *
  * apply.c asks for the next transaction of an origin, commit.c for further members of a group, and
  * early.c whether another origin is waiting.
@@ -20,6 +20,7 @@
 #include "conflict/handlers.h"
 #include "node/apply_status.h"
 #include "node/contacts.h"
+#include "node/join_progress.h"
 #include "node/leadership.h"
 #include "node/progress.h"
 #include "node/released.h"
@@ -37,7 +38,7 @@ static int64 wake_us;        /* wait no longer than this, monotonic; 0 = no limi
 static bool early_is_possible(int slot, uint64 seq);
 static uint64_t applied_seq_of(void *arg, const P2pOrigin *origin);
 static bool is_after_leave(const RpMember *member, uint64 seq);
-static bool is_chosen(const RpApplyOrigin *origin, uint64 seq);
+static bool is_decided(const RpApplyOrigin *origin, uint64 seq);
 static bool is_held(P2pStamp stamp);
 static bool capture_is_late(XLogRecPtr lsn);
 
@@ -83,7 +84,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 		(!rp_stream_has(origin->stream, after_seq, 1) &&
 		 !early_is_possible(origin->slot, after_seq + 1)))
 		*state = RP_APPLY_IDLE;
-	else if (rp_stream_tenure(origin->stream) != 0 && !is_chosen(origin, after_seq + 1))
+	else if (!is_decided(origin, after_seq + 1))
 		*state = RP_APPLY_WAITING;
 	else if (member->paused)
 		*state = RP_APPLY_PAUSED;
@@ -104,21 +105,22 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 	return false;
 }
 
-/* Return whether a leader's transaction counts. It must not meet void rows of this node. */
+/* Return whether the fate of a transaction is known. A leader's must not meet void rows here. */
 static bool
-is_chosen(const RpApplyOrigin *origin, uint64 seq)
+is_decided(const RpApplyOrigin *origin, uint64 seq)
 {
-	const P2pOrigin *leader = &node->members[origin->slot].origin;
-	RpGate gate = rp_gate(node);
-	P2pFate fate = rp_fate(node, leader, seq, rp_stream_tenure(origin->stream));
+	const P2pOrigin *author = &node->members[origin->slot].origin;
+	uint64 tenure = rp_stream_tenure(origin->stream);
+	uint64 last_seq;
 
-	if (fate == P2P_FATE_VOID)
-	{
-		rp_progress_write_begin(node);
-		node->progress->origins[origin->slot].void_seq = seq;
-		rp_progress_write_end(node);
-	}
-	return fate == P2P_FATE_CHOSEN && !p2p_duty_hides(gate.duty);
+	if (rp_fate(node, author, seq, tenure) == P2P_FATE_OPEN)
+		return false;
+	if (!rp_apply_rewinds)
+		return tenure == 0 || !p2p_duty_hides(rp_gate(node).duty);
+	LWLockAcquire(&node->join->lock, LW_SHARED);
+	last_seq = p2p_vector_get(&node->join->passes_to, author);
+	LWLockRelease(&node->join->lock);
+	return seq <= last_seq;
 }
 
 /* Return whether capture has yet to read the WAL up to lsn. */

@@ -23,6 +23,7 @@
 #include "p2p_member.h"
 
 #include "apply/start.h"
+#include "apply/stream.h"
 #include "conflict/displaced.h"
 #include "conflict/handlers.h"
 #include "conflict/indexes.h"
@@ -52,8 +53,8 @@ rp_apply_wait_until_ready(RpNode *node)
 	for (;;)
 	{
 		RpNodeStatus status = rp_node_status(node);
-		bool ready =
-			status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_LEAVING;
+		bool ready = status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP ||
+					 status == RP_NODE_REWINDING || status == RP_NODE_LEAVING;
 
 		rp_progress_write_begin(node);
 		ready &= node->progress->capture.ready && node->progress->notes_known;
@@ -129,6 +130,12 @@ indexes_load(RpNode *node)
 void
 rp_apply_load(RpNode *node)
 {
+	if (rp_apply_rewinds)
+	{
+		/* it applies only rows that cannot conflict */
+		rp_own_log_start(node, PG_UINT64_MAX, rp_own_log_index);
+		return;
+	}
 	handlers_load(node);
 	indexes_load(node);
 }

@@ -20,6 +20,9 @@
  *										begins at once (gossip/pull_store.c). Writing all that
  *										to the WAL, too, would cost as much
  *
+ * A stream passes over the changes of a void transaction, and those that a rewind copies. Such a
+ * transaction still commits, so that all vectors advance as usual.
+ *
  * A group of transactions may continue in the next batch. A stream keeps the bytes of one batch
  * only, so it secures a batch before it reads the next one.
  */
@@ -33,10 +36,12 @@
 
 #include "apply/stream.h"
 #include "log/changelog.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "schema/late_rows/translate.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
+#include "tables/replicated.h"
 #include "wal/batch_note.h"
 #include "wal/wal_note.h"
 
@@ -92,11 +97,14 @@ struct RpStream
 	uint32 begin_relations; /* number of table descriptions before that position */
 	P2pStamp stamp;         /* of the peeked transaction; 0 after a reset */
 	uint64 change;          /* number of the last change read of that transaction, from 1 */
+	bool is_passed;         /* most of its changes are left out */
 	bool at_change;         /* item is that change */
 	const uint64 *skips;    /* numbers of further changes to skip, ascending */
 	int nskips;
 	P2pVector deps;
 };
+
+bool rp_apply_rewinds = false;
 
 static bool stream_next_body(RpStream *stream);
 static P2pItem *stream_next_item(RpStream *stream);
@@ -493,15 +501,30 @@ rp_stream_has_no_end(RpStream *stream)
 			errhint(RESTORE_HINT));
 }
 
+static bool
+item_is_passed(const RpStream *stream, const P2pItem *item)
+{
+	if (item->tag == P2P_TAG_BEGIN)
+		return true; /* each further part repeats it */
+	if (!stream->is_passed || item->tag == P2P_TAG_COMMIT)
+		return false;
+	return item->tag == P2P_TAG_TRUNCATE ||
+		   !rp_table_is_never_void(stream->described[item->relno].schema,
+								   stream->described[item->relno].name);
+}
+
 RpStreamStep
 rp_stream_step(RpStream *stream)
 {
 	P2pItem *item;
 
 	Assert(stream->peeked);
-	do
-		item = stream_next_item(stream);
-	while (item != NULL && item->tag == P2P_TAG_BEGIN); /* each further part repeats the BEGIN */
+	if (stream->change == 0)
+		stream->is_passed =
+			rp_apply_rewinds || rp_fate(stream->node, &stream->origin, stream->peeked_seq,
+										stream->batch.tenure) == P2P_FATE_VOID;
+	while ((item = stream_next_item(stream)) != NULL && item_is_passed(stream, item))
+		CHECK_FOR_INTERRUPTS();
 	if (item == NULL && !stream->batch.span.final)
 		return RP_STREAM_AWAITED;
 	if (item == NULL)

@@ -35,6 +35,7 @@
 #include "conflict/siblings.h"
 #include "membership/origins.h"
 #include "membership/release.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "schema/closure/confirm.h"
 #include "schema/late_rows/relax.h"
@@ -61,12 +62,14 @@ void
 rp_apply_upkeep(RpNode *node)
 {
 	Assert(!IsTransactionOrTransactionBlock());
+	rp_admissions_upkeep(node);
+	if (rp_apply_rewinds)
+		return; /* the join worker has the tables */
 	handlers_settle(node);
 	schema_upkeep(node);
 	rp_doubt_unread_tables();
 	dropped_forget(node);
 	indexes_drop_stable(node);
-	rp_admissions_upkeep(node);
 	former_members_upkeep(node);
 	rp_pool_upkeep();
 	rp_read_ahead_upkeep();
@@ -106,7 +109,8 @@ schema_upkeep(RpNode *node)
 	int64 closures_us = rp_closures_upkeep(node);
 
 	rp_relax_upkeep(translate_us != 0);
-	rp_commands_upkeep(node);
+	if (!rp_may_have_voids(node)) /* void commands must not push others out */
+		rp_commands_upkeep(node);
 	if (closures_us != 0)
 		rp_apply_wake_by(closures_us);
 	if (translate_us != 0)

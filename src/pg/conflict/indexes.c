@@ -20,6 +20,7 @@
 #include "conflict/handlers.h"
 #include "conflict/indexes.h"
 #include "conflict/key_set_build.h"
+#include "node/progress.h"
 #include "versions/key_index.h"
 
 /* The argument of a pass over another member's log. */
@@ -104,7 +105,7 @@ rp_own_log_index(const RpPassItem *whole, void *arg)
 
 	if (item == NULL)
 		return true;
-	rp_keyindex_visit(item, 0);
+	rp_keyindex_visit(item, rp_node_current()->progress->origins[RP_SELF].required_seq);
 	rp_keysets_visit(item);
 	rp_displaced_visit(item);
 	return true;

@@ -13,7 +13,7 @@
  *
  *	  creating    becomes active when capture has its slot
  *	  joining     the worker idles; the join worker does its work
- *	  catchup, active, leaving    the worker exchanges messages
+ *	  catchup, active, rewinding, leaving    the worker exchanges messages
  *	  leaving     becomes gone when the leave has been announced and all members have our changes,
  *	              or immediately if forced (membership/leave.c)
  *	  evicted     the worker idles; gossip or apply sets this status when it learns of the eviction
@@ -163,6 +163,7 @@ gossip_run_step(Gossip *gossip)
 			gossip_exchange_messages(gossip);
 			break;
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 		case RP_NODE_ACTIVE:
 			gossip_exchange_messages(gossip);
 			break;

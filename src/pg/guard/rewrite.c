@@ -93,6 +93,6 @@ keeps_versions(Oid relid)
 	RpNode *node = rp_node_current();
 
 	/* shared memory does not know the node before the launcher has run */
-	return (node == NULL || rp_node_status(node) != RP_NODE_JOINING) && rp_local_node_exists() &&
+	return (node == NULL || !rp_status_copies(rp_node_status(node))) && rp_local_node_exists() &&
 		   rp_table_is_replicated(relid) && (rp_table_has_pages(relid) || rp_is_shell(relid));
 }

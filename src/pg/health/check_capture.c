@@ -49,7 +49,8 @@ find_lost_slot(RpCheckup *checkup)
 	rp_slot_name(checkup->view->dboid, name, sizeof(name));
 	if (setting != NULL)
 		rp_found(checkup, P2P_FOUND_SLOT_INVALID, (RpFacts) {.a = name, .b = setting});
-	else if (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_LEAVING)
+	else if (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_REWINDING ||
+			 status == RP_NODE_LEAVING)
 		rp_found(checkup, P2P_FOUND_SLOT_MISSING, (RpFacts) {.a = name});
 	else
 		return false;

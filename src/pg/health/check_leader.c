@@ -10,20 +10,42 @@
 #include "health/kinds.h"
 #include "leader/takeover.h"
 #include "leader/vote.h"
+#include "node/faults.h"
 #include "node/join_progress.h"
 
-/* Return why the last attempt to join again has failed, for the field {more}. */
-static const char *
-rejoin_error(RpNode *node)
+/* Report void commits, and whether a person must act. */
+static void
+void_commits_find(RpCheckup *checkup)
 {
-	RpError error;
+	RpNode *node = checkup->node;
+	const char *cause = NULL;
+	const char *hint = "Call replp2p.rejoin().";
+	RpError *error = palloc_object(RpError);
+	int nfailures;
 
 	LWLockAcquire(&node->join->lock, LW_SHARED);
-	error = node->join->last_error;
+	*error = node->join->last_error;
+	nfailures = node->join->nfailures;
 	LWLockRelease(&node->join->lock);
-	rp_error_hide_rows(error.message, error.quotes_rows);
-	return rp_because(node->leadership->is_damaged ? "its file \"terms\" is damaged"
-												   : error.message);
+	rp_error_hide_rows(error->message, error->quotes_rows);
+	if (node->leadership->is_damaged)
+		cause = "its file \"terms\" is damaged";
+	else if (rp_node_faults(node) != 0)
+		cause = "it has lost its state";
+	else if (checkup->view->status == RP_NODE_ACTIVE && rp_rejoin_mode == RP_REJOIN_MANUAL)
+		cause = "replp2p.rejoin is manual";
+	else if (nfailures >= RP_REWIND_STUCK_FAILURES)
+	{
+		cause = error->message;
+		/* the hints of a join assume that an error passes */
+		hint = error->hint[0] != '\0' && strstr(error->hint, "automatically") == NULL ? error->hint
+																					  : NULL;
+	}
+	if (cause != NULL)
+		rp_found(checkup, P2P_FOUND_REWIND_STUCK,
+				 (RpFacts) {.more = rp_because(cause), .hint = hint});
+	else
+		rp_found(checkup, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rp_because(error->message)});
 }
 
 void
@@ -42,7 +64,7 @@ rp_check_leader(RpCheckup *checkup)
 	if (gate.duty == P2P_DUTY_FREE)
 		return;
 	if (gate.duty == P2P_DUTY_VOID)
-		rp_found(checkup, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rejoin_error(node)});
+		void_commits_find(checkup);
 	else if (gate.duty == P2P_DUTY_ENDING)
 		rp_found(
 			checkup, P2P_FOUND_OPEN_COMMITS,
@@ -70,7 +92,8 @@ rp_check_leader(RpCheckup *checkup)
 								 rp_name_quoted(checkup->view->members[leader].m.name));
 	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
 		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
-	if (!rp_obstacle_is_intended(obstacle) || (obstacle == P2P_CAN_LEAD && hindrance != NULL))
+	if (gate.duty != P2P_DUTY_VOID &&
+		(!rp_obstacle_is_intended(obstacle) || (obstacle == P2P_CAN_LEAD && hindrance != NULL)))
 		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
 				 (RpFacts) {.more = rp_because(hindrance != NULL ? hindrance
 																 : rp_obstacle_text(obstacle))});

@@ -127,8 +127,8 @@ rp_check_ready(RpCheckup *checkup)
 	find_rejoin(checkup);
 	if (rp_is_in_maintenance(node))
 		rp_found(checkup, P2P_FOUND_MAINTENANCE, (RpFacts) {0});
-	if (status == RP_NODE_ACTIVE)
-		return;
+	if (status == RP_NODE_ACTIVE || status == RP_NODE_REWINDING)
+		return; /* check_leader.c reports the second */
 	if (status == RP_NODE_EVICTED)
 		rp_found(checkup, P2P_FOUND_EVICTED, (RpFacts) {.since = since});
 	else if (status == RP_NODE_JOINING && fails)

@@ -338,13 +338,15 @@ static const RpKind kinds[] = {
 								"whether its last commits count",
 								"It learns that from a majority of the voters. Start the other "
 								"members, or repair the connections."},
-	[P2P_FOUND_VOID_COMMITS] = {"leader", CRITICAL,
-								"the node was the leader, and hides its tables, because the group "
-								"has not chosen its last commits{more}",
-								"It joins again automatically when the other voters run. If "
-								"replp2p.rejoin is manual, call replp2p.rejoin(). If its address "
-								"has changed, call replp2p.set_node_dsn() on the leader, and then "
-								"replp2p.rejoin(dsn => '...') on the node."},
+	[P2P_FOUND_VOID_COMMITS] =
+		{"leader", CRITICAL,
+		 "the node was the leader, and hides its tables, because the group "
+		 "has not chosen its last commits{more}",
+		 "It takes them back automatically, and votes meanwhile. See replp2p.stat_join there."},
+	[P2P_FOUND_REWIND_STUCK] = {"leader", CRITICAL,
+								"the node was the leader, and cannot take back the commits that "
+								"the group has not chosen{more}",
+								"Remove the cause that replp2p.health() names on that node."},
 	[P2P_FOUND_FEW_VOTERS] =
 		{"leader", WARN, "the number of voters is {1}, so the loss of one would stop all writes",
 		 "Add a node, unless one is joining. A relay is enough.", true},

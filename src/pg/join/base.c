@@ -17,6 +17,9 @@
  *
  * What is not proven to be in the group may be unsent. If the WAL since the mark still exists, it
  * also tells which keys that concerns. Then no table has to be compared.
+ *
+ * A node that rewinds needs no proof. The sponsor has all its transactions but the void ones, and
+ * the own change log has these.
  */
 #include "postgres.h"
 
@@ -31,11 +34,13 @@
 #include "p2p_vector.h"
 
 #include "join/base.h"
+#include "node/leadership.h"
 #include "node/standby.h"
 #include "query/catalog.h"
 #include "support/hash_table.h"
 #include "tables/replica_identity.h"
 #include "transfer/list_columns.h"
+#include "versions/log_pass.h"
 #include "versions/xid_versions.h"
 #include "wal/wal_writes.h"
 
@@ -69,16 +74,22 @@ typedef struct Search
 	int nkeys;
 } Search;
 
+static const RpJoinRows *
+dot_ask(RpJoin *join, P2pCopyWhat what, const RpFormer *former, uint64 seq)
+{
+	P2pCopy *copy = palloc0_object(P2pCopy);
+
+	copy->what = what;
+	(void) p2p_vector_set(&copy->after, &former->origin, seq);
+	return rp_join_list_of(join, copy);
+}
+
 /* Return a column of the sponsor's answer about a transaction, or 0 if its logs lack that. */
 static int64
 transaction_ask(RpJoin *join, const RpFormer *former, uint64 seq, int column)
 {
-	P2pCopy *copy = palloc0_object(P2pCopy);
-	const RpJoinRows *rows;
+	const RpJoinRows *rows = dot_ask(join, P2P_COPY_TRANSACTION, former, seq);
 
-	copy->what = P2P_COPY_TRANSACTION;
-	(void) p2p_vector_set(&copy->after, &former->origin, seq);
-	rows = rp_join_list_of(join, copy);
 	return rows->nrows > 0 ? rp_join_number(rows, 0, column) : 0;
 }
 
@@ -271,6 +282,15 @@ write_add(const RpWalWrite *write, void *arg)
 }
 
 static void
+tables_make(const Search *search)
+{
+	search->base->commits = rp_hash_make("replp2p later commits", search->memory, 64,
+										 sizeof(TransactionId), sizeof(Commit));
+	search->base->written =
+		rp_hash_make("replp2p written keys", search->memory, 64, sizeof(Oid), sizeof(RpWritten));
+}
+
+static void
 wal_search(Search *search)
 {
 	RpBase *base = search->base;
@@ -289,10 +309,7 @@ wal_search(Search *search)
 			base->own_seq = search->last_seq;
 		return;
 	}
-	base->commits = rp_hash_make("replp2p later commits", search->memory, 64, sizeof(TransactionId),
-								 sizeof(Commit));
-	base->written =
-		rp_hash_make("replp2p written keys", search->memory, 64, sizeof(Oid), sizeof(RpWritten));
+	tables_make(search);
 	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {commit_add, .arg = search}))
 		base->commits = NULL;
 	if (base->commits == NULL ||
@@ -326,6 +343,13 @@ rp_sponsor_has_applied(RpJoin *join)
 	return true;
 }
 
+/* The sponsor's vector includes void transactions, which this database can have in its tables. */
+static bool
+may_have_voids(RpJoin *join, const RpFormer *former)
+{
+	return dot_ask(join, P2P_COPY_VOIDS, former, former->mark.seq + 1)->nrows > 0;
+}
+
 static void
 base_prove(RpJoin *join, RpBase *base)
 {
@@ -355,8 +379,70 @@ base_prove(RpJoin *join, RpBase *base)
 		(uint64) transaction_ask(join, former, base->own_seq, RP_LIST_TRANSACTION_XID);
 	wal_search(&search);
 	base->is_exact = base->own_seq == search.last_seq;
-	if (join->state != NULL && !p2p_vector_set(join->state, &former->origin, base->own_seq))
+	if (join->state != NULL && (may_have_voids(join, former) ||
+								!p2p_vector_set(join->state, &former->origin, base->own_seq)))
 		join->state = NULL;
+}
+
+/* Callback of rp_versions_scan(): collect the void transactions, with their subtransactions. */
+static void
+void_commit_add(uint64 xid, const RpVersionEntry *entry, void *arg)
+{
+	RpBase *base = arg;
+	Commit commit = {(TransactionId) xid, true, true, UNKNOWN_WRITER};
+
+	if (entry->slot == RP_SELF && entry->seq > base->own_seq)
+		*(Commit *) hash_search(base->commits, &commit.xid, HASH_ENTER, NULL) = commit;
+}
+
+static void
+void_key_add(Search *search, RpWalWrite write, TupleTableSlot *key)
+{
+	if (key == NULL)
+		return;
+	write.row = ExecCopySlotHeapTuple(key);
+	write_add(&write, search);
+}
+
+/* Callback of rp_own_voids_visit(): collect what they have written. */
+static bool
+void_write_add(const RpPassItem *item, void *arg)
+{
+	Search *search = arg;
+	RpWalWrite write = {.xid = (TransactionId) item->xid, .is_insert = item->tag == P2P_TAG_INSERT};
+	RpPassKeys keys = {0};
+
+	search->base_xid = Min(search->base_xid, item->xid);
+	void_commit_add(item->xid, &(RpVersionEntry) {RP_SELF, item->version.seq}, search->base);
+	for (int i = 0; i < item->ntables; i++)
+		write_add(&(RpWalWrite) {rp_pass_relid(item->tables[i])}, search);
+	if (item->table == NULL ||
+		get_rel_relkind(write.relation = rp_pass_relid(item->table)) != RELKIND_RELATION)
+		return true;
+	if (!rp_pass_keys(item, NULL, &keys))
+		write_add(&write, search);
+	else
+	{
+		void_key_add(search, write, keys.new);
+		void_key_add(search, write, keys.moved || keys.new == NULL ? keys.old : NULL);
+	}
+	return true;
+}
+
+static void
+voids_read(RpJoin *join, RpBase *base)
+{
+	uint64 next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	Search search = {base, CurrentMemoryContext, .base_xid = next_xid};
+
+	base->former = rp_former_read();
+	base->own_seq = rp_chosen_seq(join->node);
+	rp_join_known_load(join);
+	tables_make(&search);
+	if (!rp_own_voids_visit(join->node, void_write_add, &search) ||
+		(join->state != NULL && !p2p_vector_set(join->state, &join->me.self, base->own_seq)))
+		join->state = NULL;
+	rp_versions_scan(search.base_xid, next_xid, void_commit_add, base);
 }
 
 RpBase *
@@ -365,7 +451,10 @@ rp_base_find(RpJoin *join)
 	RpBase *base = palloc0_object(RpBase);
 
 	base->nunits = UNKNOWN_WRITER + 1;
-	base_prove(join, base);
+	if (join->rewinds)
+		voids_read(join, base);
+	else
+		base_prove(join, base);
 	base->units = palloc_array(P2pUnit, base->nunits);
 	p2p_units_init(base->units, base->nunits);
 	return base;

@@ -63,6 +63,7 @@
 
 #include "p2p_crypto.h"
 
+#include "join/afresh.h"
 #include "join/copy.h"
 #include "join/differences.h"
 #include "join/extensions.h"
@@ -75,9 +76,11 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/renew.h"
+#include "join/rewind.h"
 #include "join/rights.h"
 #include "join/roles.h"
 #include "join/schema.h"
+#include "join/take_back.h"
 #include "join/views.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
@@ -88,6 +91,7 @@
 #include "node/leadership.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "rows/relation.h"
 #include "sequences/copy.h"
 #include "sequences/numbers.h"
 #include "server/compat_origins.h"
@@ -112,6 +116,14 @@ static void indexes_create(RpJoin *join, List *statements, const List *operators
 static void copy_complete(RpJoin *join, List *statements, const Described *described);
 static void copy_commit(RpJoin *join);
 
+static List *
+statements_of(const RpJoin *join, const char *script)
+{
+	List *statements = rp_join_statements(script);
+
+	return join->rewinds ? rp_afresh_statements(statements) : statements;
+}
+
 void
 rp_join_copy(RpJoin *join)
 {
@@ -126,9 +138,14 @@ rp_join_copy(RpJoin *join)
 	}
 	/* before the dump, which fails if names have changed since the snapshot */
 	described.rights = rp_join_list(join, P2P_COPY_RIGHTS);
+	rp_relation_maps_init();
+	if (join->rewinds && join->differences)
+		rp_take_back_commands(join);
 	if (join->differences)
 	{
-		copy_complete(join, rp_join_differences_copy(join), &described);
+		copy_complete(join,
+					  join->rewinds ? rp_join_changes_copy(join) : rp_join_differences_copy(join),
+					  &described);
 		return;
 	}
 	rp_join_roles(join);
@@ -144,24 +161,26 @@ rp_join_copy(RpJoin *join)
 	rp_join_write_begin(join);
 	rp_join_progress_load(join->node);
 	MemoryContextSwitchTo(join->memory);
-	statements = rp_join_statements(post_data);
+	statements = statements_of(join, post_data);
 	rp_join_write_commit(join);
 	indexes_create(join, statements, described.operators);
 	copy_complete(join, statements, &described);
 }
 
 /*
- * Compute a hash of what a plan depends on: the sponsor's schema, the operators that its dump does
- * not name, the oids and keys of its tables, and which of them are not copied. The schema looks the
- * same after a column was dropped and added again, so dropped columns count, too.
+ * Compute a hash of what a plan depends on: the sponsor, its schema, the operators that its dump
+ * does not name, the oids and keys of its tables, and which of them are not copied. The schema
+ * looks the same after a column was dropped and added again, so dropped columns count, too.
  */
 static void
-schema_hash(const char *script, const Described *described, uint8 hash[P2P_HASH_SIZE])
+schema_hash(const RpJoin *join, const char *script, const Described *described,
+			uint8 hash[P2P_HASH_SIZE])
 {
 	StringInfoData list;
 	ListCell *cell;
 
 	initStringInfo(&list);
+	appendBinaryStringInfo(&list, (const char *) &join->sponsor, P2P_ID_SIZE);
 	foreach(cell, described->operators)
 		appendStringInfo(&list, "%s\n", (const char *) lfirst(cell));
 	foreach(cell, described->tables)
@@ -199,6 +218,37 @@ user_mappings_copy(RpJoin *join)
 	}
 }
 
+/* Create the pre-data section and the plan. A rewind drops its own objects if it starts over. */
+static void
+schema_create(RpJoin *join, const Described *described, const char *script, const uint8 *hash)
+{
+	const RpJoinRows *orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
+	RpSaved saved = {0};
+	Snapshot before;
+
+	rp_join_write_begin(join);
+	before = RegisterSnapshot(GetLatestSnapshot());
+	if (join->rewinds)
+		saved = rp_afresh_drop(join);
+	rp_join_extension_rows_check(described->tables);
+	rp_join_execute(statements_of(join, script), described->operators, orders, described->rights);
+	rp_join_rights_take(described->rights);
+	rp_join_extensions_compare(join);
+	rp_join_comparisons_check(described->comparisons, false);
+	user_mappings_copy(join);
+	if (join->rewinds)
+		rp_afresh_restore(join, &saved);
+	else
+		rp_join_undo_note(before);
+	UnregisterSnapshot(before);
+	rp_join_donors_assign(join, described->tables);
+	rp_join_plan_make(join, hash, described->tables);
+	rp_join_extension_rows_copy(join, described->tables, true);
+	rp_join_write_commit(join);
+	if (join->rewinds)
+		rp_join_errors_forget(join->node);
+}
+
 /*
  * Create the sponsor's schema and a plan, unless both exist and still match the sponsor. Returns
  * the post-data section. The sponsor can dump it only until its schema changes, so it is not
@@ -210,9 +260,7 @@ schema_copy(RpJoin *join, Described *described)
 	const char *script;
 	const char *post_data;
 	List *tables;
-	RpJoinRows *orders;
 	uint8 hash[P2P_HASH_SIZE];
-	Snapshot before;
 	bool fits;
 
 	rp_join_phase(join->node, "schema", NULL);
@@ -222,9 +270,11 @@ schema_copy(RpJoin *join, Described *described)
 	script = rp_join_schema(join, P2P_COPY_PRE_DATA);
 	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
 	tables = described->tables = rp_join_tables(join);
-	schema_hash(script, described, hash);
+	schema_hash(join, script, described, hash);
 
 	rp_join_write_begin(join);
+	if (join->rewinds)
+		tables = described->tables = rp_rewind_tables(join, tables);
 	fits = rp_join_plan_fits(hash);
 	if (fits)
 	{
@@ -237,24 +287,8 @@ schema_copy(RpJoin *join, Described *described)
 	else if (rp_join_plan_drop())
 		ereport(LOG, errmsg("the schema has changed: restarting the join from the beginning"));
 	rp_join_write_commit(join);
-	if (fits)
-		return post_data;
-
-	orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
-	rp_join_write_begin(join);
-	before = RegisterSnapshot(GetLatestSnapshot());
-	rp_join_extension_rows_check(tables);
-	rp_join_execute(rp_join_statements(script), described->operators, orders, described->rights);
-	rp_join_rights_take(described->rights);
-	rp_join_extensions_compare(join);
-	rp_join_comparisons_check(described->comparisons, false);
-	user_mappings_copy(join);
-	rp_join_undo_note(before);
-	UnregisterSnapshot(before);
-	rp_join_donors_assign(join, tables);
-	rp_join_plan_make(join, hash, tables);
-	rp_join_extension_rows_copy(join, tables, true);
-	rp_join_write_commit(join);
+	if (!fits)
+		schema_create(join, described, script, hash);
 	return post_data;
 }
 
@@ -346,7 +380,22 @@ sequences_copy(RpJoin *join)
 			.last_value = rp_join_text(rows, i, RP_LIST_SEQUENCE_LAST_VALUE),
 			.is_called = rp_join_bool(rows, i, RP_LIST_SEQUENCE_IS_CALLED),
 		};
-	rp_sequences_copy(join->node, sequences, rows->nrows, join->differences);
+	rp_sequences_copy(join->node, sequences, rows->nrows, rp_join_had_tables(join));
+}
+
+/* Commit the last transaction of a rewind. Apply has told capture about the snapshot already. */
+static void
+rewind_commit(RpJoin *join)
+{
+	if (rp_catalog_execute("SELECT FROM replp2p.local_node WHERE status = 'rewinding' FOR UPDATE",
+						   SPI_OK_SELECT, NULL, 0) == 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this node was evicted, or leaves its group"));
+	rp_node_set_status(join->node, RP_NODE_ACTIVE);
+	ForceSyncCommit();
+	RP_CRASH_POINT("rewind_before_commit");
+	rp_join_write_commit(join);
+	RP_CRASH_POINT("rewind_after_commit");
 }
 
 /* Do everything that belongs to the last transaction, and commit it. */
@@ -360,6 +409,8 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 		rp_join_guard_snapshots();
 	}
 	rp_join_extension_rows_copy(join, described->tables, false);
+	if (join->rewinds)
+		rp_rewind_complete(join);
 	rp_join_own_tables_copy(join);
 	rp_join_progress_load(join->node); /* stat_join does not count these rows */
 	if (!rp_node_is_relay(join->node))
@@ -371,14 +422,18 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 		rp_join_rights_take(described->rights);
 	rp_join_views_copy(join, statements);
 	rp_join_own_tables_complete(join);
-	rp_numbers_use(true);
+	rp_numbers_use(!(join->rewinds && join->differences));
 	rp_join_plan_forget();
 	rp_join_roles_keep();
-	rp_sent_mark_begin();
+	if (!join->rewinds)
+		rp_sent_mark_begin();
 	(void) rp_catalog_execute("DELETE FROM replp2p.outdated_rows", SPI_OK_DELETE, NULL, 0);
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
 		rp_fence_set(RP_FENCE_SOUND);
-	copy_commit(join);
+	if (join->rewinds)
+		rewind_commit(join);
+	else
+		copy_commit(join);
 	MemoryContextSwitchTo(join->memory);
 }
 

@@ -49,9 +49,11 @@
 #include "join/plan.h"
 #include "join/progress.h"
 #include "join/replay.h"
+#include "join/rewind.h"
 #include "join/roles.h"
 #include "join/schema.h"
 #include "join/since.h"
+#include "join/take_back.h"
 #include "join/unsent.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
@@ -541,7 +543,8 @@ empty_views(const char *script)
 
 		if (!IsA(refresh, RefreshMatViewStmt))
 			continue;
-		view = table_openrv(refresh->relation, AccessShareLock);
+		if ((view = table_openrv_extended(refresh->relation, AccessShareLock, true)) == NULL)
+			continue;
 		if (!RelationIsPopulated(view))
 			statements = lappend(statements, lfirst(cell));
 		table_close(view, AccessShareLock);
@@ -556,7 +559,6 @@ rp_join_differences_copy(RpJoin *join)
 	uint8 hash[P2P_HASH_SIZE];
 	List *tables;
 
-	rp_relation_maps_init();
 	rp_join_phase(join->node, "schema", NULL);
 	rp_join_write_begin(join);
 	rp_repack_remains_drop();
@@ -575,4 +577,35 @@ rp_join_differences_copy(RpJoin *join)
 	rp_join_phase(join->node, "data", NULL);
 	tables_copy(join, tables);
 	return empty_views(post_data);
+}
+
+/*
+ * A member has run all commands before those that it has missed. So no dumps are compared, and both
+ * nodes can have local objects.
+ */
+List *
+rp_join_changes_copy(RpJoin *join)
+{
+	static const uint8 hash[P2P_HASH_SIZE] = {0};
+	List *tables = rp_join_tables(join); /* first, because it keeps further commands away */
+	const char *views = "";
+
+	rp_join_phase(join->node, "schema", NULL);
+	rp_join_pending_finish(join);
+	if (rp_apply_ddl)
+		(void) rp_join_replay(join, "This node has missed it.");
+	rp_join_roles(join);
+	rp_join_write_begin(join);
+	if (rp_catalog_execute("SELECT FROM replp2p.former_node WHERE has_void_grants", SPI_OK_SELECT,
+						   NULL, 0) > 0)
+		rp_take_back_privileges(join);
+	if (rp_catalog_execute("SELECT FROM pg_class WHERE NOT relispopulated", SPI_OK_SELECT, NULL,
+						   0) > 0)
+		views = rp_join_schema(join, P2P_COPY_POST_DATA);
+	tables = rp_rewind_tables(join, tables);
+	(void) rp_join_plan_drop();
+	rp_join_plan_make(join, hash, tables);
+	rp_join_phase(join->node, "data", NULL);
+	tables_copy(join, tables);
+	return empty_views(views);
 }

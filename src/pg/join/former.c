@@ -44,7 +44,9 @@ applied_encode(void)
 	P2pWriter w;
 	uint64 n;
 
-	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0)
+	/* in a rewind, apply is ahead of the tables */
+	if (rp_catalog_run(rp_copy_missing_changes, SPI_OK_SELECT, NULL, 0) > 0 ||
+		rp_catalog_has_row("void_rows"))
 		return rp_arg_bytes("", 0);
 	n = rp_catalog_run("SELECT node_id, epoch, applied_seq, has_origin FROM replp2p.members"
 					   " WHERE slot > 0 AND released_stamp IS NULL",
@@ -179,6 +181,13 @@ rp_former_record(RpNode *node, bool discards, bool is_known)
 	rp_catalog_close(&catalog);
 }
 
+void
+rp_former_hide(void)
+{
+	(void) rp_catalog_execute("INSERT INTO replp2p.void_rows VALUES (clock_timestamp())",
+							  SPI_OK_INSERT, NULL, 0);
+}
+
 static List *
 oids_read(const char *column, MemoryContext memory)
 {
@@ -251,4 +260,13 @@ rp_former_sponsors(const P2pId *lost)
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 	return sponsors;
+}
+
+void
+rp_sponsor_record(const RpSponsor *sponsor)
+{
+	RpArg args[] = {rp_arg_bytes(&sponsor->id, P2P_ID_SIZE), rp_arg_text(sponsor->dsn)};
+
+	(void) rp_catalog_execute("UPDATE replp2p.local_node SET sponsor_id = $1, sponsor_dsn = $2",
+							  SPI_OK_UPDATE, args, lengthof(args));
 }

@@ -40,6 +40,8 @@ typedef struct RpFormer
  * the group's history says nothing about the rows here.
  */
 void rp_former_record(RpNode *node, bool discards, bool is_known);
+/* Keep the tables hidden until a copy has removed their void rows. In the same transaction. */
+void rp_former_hide(void);
 
 /* Read what rp_former_record() has recorded, into CurrentMemoryContext. Call in a transaction. */
 RpFormer rp_former_read(void);
@@ -65,5 +67,7 @@ typedef struct RpSponsor
  * this database has been a member. Call outside of a transaction.
  */
 List *rp_former_sponsors(const P2pId *lost);
+/* Make a member the sponsor of the next attempt. In a transaction. */
+void rp_sponsor_record(const RpSponsor *sponsor);
 
 #endif /* RP_JOIN_FORMER_H */

@@ -98,7 +98,7 @@ may_be_joining(void)
 	node = rp_node_current();
 	if (node == NULL)
 		return !((volatile RpShared *) rp_shared)->nodes_known;
-	return node->status == RP_NODE_JOINING || node->status == RP_NODE_NONE;
+	return rp_status_copies(node->status) || node->status == RP_NODE_NONE;
 }
 
 /* Return whether this is a worker of a node that is joining. */
@@ -107,7 +107,7 @@ worker_is_joining(void)
 {
 	volatile RpNode *node = rp_in_worker ? rp_node_current() : NULL;
 
-	return node != NULL && node->status == RP_NODE_JOINING;
+	return node != NULL && rp_status_copies(node->status);
 }
 
 /* Return whether a table is in join_tables. */

@@ -10,6 +10,7 @@
  *	  catchup   catching up    gossip pulls, and apply applies, everything that the other members
  *	                           had when this phase began
  *	  active    ready          the worker exits
+ *	  rewinding                the same copy, for a member with void commits: rewind.c
  *
  * The order matters. Capture creates its slot before the copy begins, so it sees every transaction
  * that writes to copied rows. The sponsor admits this node before the copy takes its snapshot.
@@ -50,12 +51,14 @@
 #include "join/other_donors.h"
 #include "join/progress.h"
 #include "join/resend.h"
+#include "join/rewind.h"
 #include "leader/poll.h"
 #include "membership/members.h"
 #include "membership/membership.h"
 #include "membership/others.h"
 #include "node/identity.h"
 #include "node/join_progress.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
@@ -71,6 +74,9 @@
 
 #define RETRY_FIRST_MS 1000
 #define RETRY_LAST_MS 60000
+/* The same for a rewind, which no operator watches. */
+#define REWIND_FIRST_MS 250
+#define REWIND_LAST_MS 5000
 #define LOOK_MS 1000 /* polling interval for conditions that do not wake this worker */
 /* The sponsor waits for its capture worker before it answers. */
 #define ADMISSION_PATIENCE_MS 120000
@@ -86,6 +92,7 @@
 static void step_copy(RpNode *node);
 static void step_replace_sponsor(RpNode *node);
 static void step_catch_up(RpNode *node);
+static void step_rewind(RpNode *node);
 
 /*
  * Clean up after an error. Show it in stat_join, and log it unless it repeats the previous error.
@@ -110,6 +117,7 @@ attempt_failed(RpNode *node)
 	 * next attempt handles by starting over
 	 */
 	node->join->nblocked += !news && rp_join_error_lasts(error->sqlerrcode);
+	node->join->nfailures++;
 	node->join->waits_for[0] = '\0';
 	LWLockRelease(&node->join->lock);
 	if (news)
@@ -192,17 +200,19 @@ rp_join_main(Datum dboid)
 			code = step_attempt(node, step_copy);
 		else if (status == RP_NODE_CATCHUP)
 			code = step_attempt(node, step_catch_up);
+		else if (status == RP_NODE_REWINDING)
+			code = step_attempt(node, step_rewind);
 		else
-			return;
+			rp_worker_renew(node, RP_WORKER_JOIN); /* a later rewind needs no delay */
 		if (status == RP_NODE_JOINING && ERRCODE_TO_CATEGORY(code) == ERRCODE_CONNECTION_EXCEPTION)
 			(void) step_attempt(node, step_replace_sponsor);
 		if (code == 0)
 			rp_backoff_reset(&retry);
+		else if (status == RP_NODE_REWINDING)
+			rp_backoff_fail(&retry, REWIND_FIRST_MS, REWIND_LAST_MS);
 		else
-		{
 			rp_backoff_fail(&retry, RETRY_FIRST_MS, RETRY_LAST_MS);
-			retry_wait(node, retry.due_us);
-		}
+		retry_wait(node, retry.due_us);
 	}
 }
 
@@ -319,13 +329,11 @@ step_replace_sponsor(RpNode *node)
 	foreach(cell, rp_former_sponsors(&join->sponsor))
 	{
 		const RpSponsor *other = lfirst(cell);
-		RpArg args[] = {rp_arg_bytes(&other->id, P2P_ID_SIZE), rp_arg_text(other->dsn)};
 
 		if (!is_admitted_at(join, other))
 			continue;
 		StartTransactionCommand();
-		(void) rp_catalog_execute("UPDATE replp2p.local_node SET sponsor_id = $1, sponsor_dsn = $2",
-								  SPI_OK_UPDATE, args, lengthof(args));
+		rp_sponsor_record(other);
 		CommitTransactionCommand();
 		ereport(LOG, errmsg("the sponsor has failed, so another member replaces it"));
 		return;
@@ -411,8 +419,8 @@ step_copy(RpNode *node)
 	rp_join_donor_open(join);
 	rp_join_phase(node, "admission", NULL);
 	admission_request(join);
-	rp_history_note(node, join->donor);
 	snapshots_take(join);
+	rp_history_note(node, join->donor);
 	rp_join_copy(join);
 	rp_peer_close(join->donor);
 	members_reload(node);
@@ -507,13 +515,37 @@ step_catch_up(RpNode *node)
 	wait_for_target(node);
 	rp_unsent_publish(node);
 	rp_join_secret_remove(node->dboid);
-	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
-	node->join->last_error.message[0] = '\0';
-	LWLockRelease(&node->join->lock);
+	rp_join_errors_forget(node);
 	/* the phase first, because a client that has waited for the status may read it next */
 	rp_join_phase(node, "ready", NULL);
 	activate(join);
 	MemoryContextSwitchTo(join->memory);
 	members_reload(node);
 	ereport(LOG, errmsg("the join is complete: node \"%s\" is active", join->name));
+}
+
+/* Replace the tables of a former leader. This changes the status from rewinding to active. */
+static void
+step_rewind(RpNode *node)
+{
+	RpJoin *join;
+
+	progress_reset(node);
+	/* after a start, the node first finds out again which of its commits are void */
+	while (rp_gate(node).duty != P2P_DUTY_VOID || node->leadership->is_damaged)
+		rp_worker_wait(node, RP_WORKER_JOIN, COVER_WAIT_MS);
+	rp_join_phase(node, "connecting", NULL);
+	join = rp_rewind_open(node, LOCK_WAIT_MS);
+	(void) rp_history_learn(node, join->donor);
+	/* the others must not keep their logs, or wait with an eviction, for a node that is stuck */
+	if (node->join->nfailures >= RP_REWIND_STUCK_FAILURES)
+		rp_rewind_pass(join);
+	RP_CRASH_POINT("rewind_before_copy");
+	rp_join_copy(join);
+	rp_peer_close(join->donor);
+	members_reload(node);
+	rp_join_errors_forget(node);
+	rp_join_phase(node, "ready", NULL);
+	rp_rewind_end(node);
+	ereport(LOG, errmsg("this node has taken back its void commits"));
 }

@@ -38,6 +38,7 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
+#include "schema/local_objects.h"
 #include "server/compat_version.h"
 #include "tables/tables.h"
 
@@ -337,6 +338,8 @@ rp_join_group(PG_FUNCTION_ARGS)
 		relations_required(invite);
 
 	rp_setup_begin();
+	if (!differences)
+		rp_local_objects_add_all();
 	{
 		RpNewNode node = {me,
 						  name,

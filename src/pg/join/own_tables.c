@@ -28,9 +28,8 @@
 static bool
 is_about_group(const char *schema, const char *table)
 {
-	return strcmp(schema, RP_SCHEMA) == 0 &&
-		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_HANDLER_LOG) == 0 ||
-			strcmp(table, RP_TURNS) == 0);
+	return rp_table_is_never_void(schema, table) ||
+		   (strcmp(schema, RP_SCHEMA) == 0 && strcmp(table, RP_HANDLER_LOG) == 0);
 }
 
 /* Delete the rows of a table of replp2p that are about to be copied. */
@@ -91,14 +90,15 @@ rp_join_own_tables_copy(RpJoin *join)
 		Relation rel;
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
-		if (rp_node_is_relay(join->node) && !is_about_group(schema, table))
+		if (join->rewinds ? rp_table_is_never_void(schema, table)
+						  : rp_node_is_relay(join->node) && !is_about_group(schema, table))
 			continue;
 		if (!OidIsValid(relation))
 			ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 					errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
 					errhint("Use the same version of replp2p on both servers."));
 		rel = table_open(relation, RowExclusiveLock);
-		if (join->differences)
+		if (rp_join_had_tables(join))
 			special_rows_clear(schema, table, rel);
 		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, rel);
 		(void) rp_join_copy_rows(join, copy, rel);
@@ -316,10 +316,25 @@ members_take_over(RpJoin *join)
 	rp_catalog_close(&catalog);
 }
 
+/* After a rewind, the versions of all rows come from the logs, also those of own writes. */
+static void
+required_seqs_set(const RpJoin *join)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	for (uint32 i = 0; i < join->vector.count; i++)
+		required_seq_set(&join->vector.entries[i]);
+	rp_catalog_close(&catalog);
+}
+
 void
 rp_join_own_tables_complete(RpJoin *join)
 {
 	handlers_take_over(join);
-	members_take_over(join);
+	if (join->rewinds)
+		required_seqs_set(join);
+	else
+		members_take_over(join);
 	displaced_rows_take_over(join);
 }

@@ -39,3 +39,12 @@ rp_join_error_lasts(int sqlstate)
 				   sqlstate == ERRCODE_UNDEFINED_FILE;
 	}
 }
+
+void
+rp_join_errors_forget(RpNode *node)
+{
+	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
+	node->join->last_error.message[0] = '\0';
+	node->join->nfailures = 0;
+	LWLockRelease(&node->join->lock);
+}

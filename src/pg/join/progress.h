@@ -18,4 +18,7 @@ void rp_join_phase(RpNode *node, const char *phase, const char *waits_for);
 /* Return whether an error with this SQLSTATE usually persists until an operator acts. */
 bool rp_join_error_lasts(int sqlstate);
 
+/* Show that the errors of earlier attempts are overcome. */
+void rp_join_errors_forget(RpNode *node);
+
 #endif /* RP_JOIN_PROGRESS_H */

@@ -43,9 +43,12 @@
 #include "utils/lsyscache.h"
 
 #include "join/guard.h"
+#include "join/progress.h"
 #include "join/replay.h"
+#include "join/rewind.h"
 #include "join/roles.h"
 #include "join/schema.h"
+#include "join/shapes.h"
 #include "join/unsent.h"
 #include "join/views.h"
 #include "join/write.h"
@@ -118,16 +121,6 @@ line_load(const RpJoinRows *rows, int i)
 	return line;
 }
 
-/* Find and lock a relation that a command names, as its role would. */
-static Oid
-relation_find(const RpSchemaLine *line, RangeVar *name)
-{
-	AlterTableStmt *alter = makeNode(AlterTableStmt);
-
-	alter->relation = name;
-	return rp_command_table((Node *) alter, &line->circumstances, AccessExclusiveLock);
-}
-
 /* Callback of rp_attempt_on_rows(). */
 static void
 line_run(void *arg)
@@ -139,7 +132,8 @@ line_run(void *arg)
 	rp_identities_require(line);
 	if (IsA(line->raw->stmt, RefreshMatViewStmt))
 	{
-		line->to_build = relation_find(line, ((RefreshMatViewStmt *) line->raw->stmt)->relation);
+		line->to_build = rp_command_relation(((RefreshMatViewStmt *) line->raw->stmt)->relation,
+											 &line->circumstances);
 		return;
 	}
 	rp_join_guard_pass_next();
@@ -147,6 +141,8 @@ line_run(void *arg)
 	rp_setting_lend("row_security", "on"); /* as in apply */
 	rp_schema_line_run(line, &touched);
 	AtEOXact_GUC(false, level);
+	if (IsA(line->raw->stmt, AlterTableStmt))
+		rp_shapes_check_values((AlterTableStmt *) line->raw->stmt, touched.relations);
 	if (get_rel_relkind(line->to_build) == RELKIND_INDEX)
 		rp_join_reindex(line->to_build);
 }
@@ -177,7 +173,8 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
-		table = relation_find(line, linitial(((CreateStmt *) statement)->inhRelations));
+		table = rp_command_relation(linitial(((CreateStmt *) statement)->inhRelations),
+									&line->circumstances);
 	else if (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt))
 		table = rp_command_table(statement, &line->circumstances, AccessExclusiveLock);
 	else
@@ -215,7 +212,12 @@ replay_run(void *arg)
 static void
 replay_complete(void *replay)
 {
-	rp_schema_line_complete(((Replay *) replay)->line, replay_run, replay);
+	RpSchemaLine *line = ((Replay *) replay)->line;
+	const char *shapes = ((Replay *) replay)->join->rewinds ? rp_shapes_read() : NULL;
+
+	rp_schema_line_complete(line, replay_run, replay);
+	if (shapes != NULL)
+		rp_shapes_compare(shapes);
 }
 
 /*
@@ -332,8 +334,10 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
  * convert their rows.
  */
 static void
-state_forget(void)
+state_forget(const RpJoin *join)
 {
+	if (join->rewinds)
+		return; /* shapes.c records which tables that concerns */
 	(void) rp_catalog_execute("UPDATE replp2p.former_node SET applied = ''", SPI_OK_UPDATE, NULL,
 							  0);
 }
@@ -367,7 +371,7 @@ rp_join_pending_finish(RpJoin *join)
 			rp_join_view_outdate(relation);
 		else if (!get_index_isvalid(relation) && !rp_attempt_on_rows(index_complete, &relation))
 		{
-			state_forget();
+			state_forget(join);
 			relation_empty(join, IndexGetRelation(relation, false));
 			rp_join_reindex(relation);
 		}
@@ -415,7 +419,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
 	if (rp_catalog_execute(unsent_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 	{
-		state_forget();
+		state_forget(join);
 		help_expect();
 	}
 	(void) rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args));
@@ -551,7 +555,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		return false;
 	rp_join_write_begin(join);
 	if (difference != NULL)
-		state_forget();
+		state_forget(join);
 	rp_join_write_commit(join); /* also if a user must complete the schema */
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
@@ -559,7 +563,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	lines = lines_take(join, &ndoubtful);
 	scope = difference != NULL ? SCOPE_ALL : equal_scope(lines);
 	if (scope > SCOPE_CONTENTS)
-		state_forget();
+		state_forget(join);
 	foreach(cell, lines)
 	{
 		RpSchemaLine *line = lfirst(cell);
@@ -579,6 +583,8 @@ rp_join_replay(RpJoin *join, const char *difference)
 			if (!hindrance_explain(error) && !may_fail &&
 				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 				help_expect();
+			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))
+				rp_rewind_afresh(join, "A schema change of the group has failed here.");
 			lines_commit(join, lines, foreach_current_index(cell), rights);
 			failure_report(line, error, difference);
 		}

@@ -391,7 +391,7 @@ surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
 
 		rp_roles_localize(command.statement);
 		if (is_listed(rows, command.text, true) ||
-			!(join->differences || concerns_group(&command, rows)) ||
+			!(rp_join_had_tables(join) || concerns_group(&command, rows)) ||
 			!command_invert(join->node, &command, rows))
 			continue;
 		if (has_grantor(command.statement))
@@ -532,7 +532,7 @@ rp_join_roles(RpJoin *join)
 												 rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED)));
 		/* a database that was a node before keeps its own settings */
 		if (!alters_only(statement, taken) ||
-			(IsA(statement, AlterDatabaseSetStmt) && join->differences))
+			(IsA(statement, AlterDatabaseSetStmt) && rp_join_had_tables(join)))
 			continue;
 		if (IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt))
 			setting_try(&command);
@@ -541,10 +541,10 @@ rp_join_roles(RpJoin *join)
 		else
 			command_run(&command);
 	}
-	if (join->differences)
+	if (rp_join_had_tables(join))
 		rp_join_guard_rights(rights);
 	CommandCounterIncrement();
-	foreach(cell, join->differences ? NIL : list_difference(own_commands(), own))
+	foreach(cell, rp_join_had_tables(join) ? NIL : list_difference(own_commands(), own))
 		copied_note(strVal(lfirst(cell)));
 	rp_join_write_commit(join);
 }

@@ -19,7 +19,7 @@
  * All tables are compared if the schema has changed since: the same name could mean other rows, and
  * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
  * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
- * off, or if the local schema was different.
+ * off, or if the local schema was different. A rewind compares only the tables that shapes.c finds.
  */
 #include "postgres.h"
 
@@ -60,7 +60,8 @@ rp_since_ask(RpJoin *join)
 	copy->after = *join->state;
 	changed = rp_join_list_of(join, copy);
 	if (changed->nrows == 0 ||
-		rp_join_value(changed, changed->nrows - 1, RP_LIST_CHANGED_SCHEMA) != NULL)
+		rp_join_value(changed, changed->nrows - 1, RP_LIST_CHANGED_SCHEMA) != NULL ||
+		(!join->rewinds && rp_join_bool(changed, changed->nrows - 1, RP_LIST_CHANGED_IS_UNCLEAR)))
 	{
 		ereport(LOG, errmsg("comparing all tables, because the sponsor does not know what has "
 							"changed in them"));
@@ -165,8 +166,9 @@ written_rows_delete(const RpSince *since)
 {
 	RpOpenRelation *open = rp_since_open(since);
 	Deleting deleting = {open};
-	bool is_clear = rp_since_keys_visit(since, P2P_COPY_CHANGED_KEYS, since->join->state, open,
-										row_delete, &deleting);
+	P2pCopyWhat what = since->join->rewinds ? P2P_COPY_LOGGED_KEYS : P2P_COPY_CHANGED_KEYS;
+	bool is_clear =
+		rp_since_keys_visit(since, what, since->join->state, open, row_delete, &deleting);
 	ListCell *cell;
 
 	foreach(cell, is_clear ? since->written.keys : NIL)

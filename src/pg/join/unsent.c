@@ -32,6 +32,7 @@
 #include "conflict/displaced.h"
 #include "conflict/history.h"
 #include "join/guard.h"
+#include "join/shapes.h"
 #include "join/unsent.h"
 #include "node/identity.h"
 #include "query/catalog.h"
@@ -489,5 +490,6 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 		}
 		rp_join_table_clear(lfirst_oid(cell));
 		rp_join_guard_table(lfirst_oid(cell));
+		rp_shapes_doubt(lfirst_oid(cell));
 	}
 }

@@ -89,7 +89,7 @@ joining_required(void)
 
 	rp_catalog_open(&catalog);
 	rp_own_lock(RP_LOCK_JOIN, RP_SHARED);
-	if (rp_local_node_status() != RP_NODE_JOINING)
+	if (!rp_status_copies(rp_local_node_status()))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this node is no longer joining"),
 				errhint("Call replp2p.join_group() to join again."));

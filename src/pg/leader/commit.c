@@ -36,12 +36,15 @@
 #include "node/launcher.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
+#include "schema/send/outgoing.h"
 #include "server/interrupts.h"
 #include "server/setting_records.h"
 #include "support/wait.h"
 #include "wal/wal_note.h"
 
 #define LOOK_MS 20
+/* The votes stay prompt for so long, because the next schema change often follows. */
+#define ASK_US 200000
 
 static RpNode *node = NULL; /* set while this session counts as committing */
 static uint64 tenure;       /* of that commit, or 0 */
@@ -117,6 +120,25 @@ gate_pass(void)
 	return gate;
 }
 
+/*
+ * Wait until a majority has answered a new request, or this node has stopped leading. A void schema
+ * change can cost a copy of the database, so a leader that is cut off must not commit one.
+ */
+static void
+majority_confirm(RpNode *leader)
+{
+	int64 began_us = rp_monotonic_us();
+
+	while (rp_gate_leads(leader, rp_gate(leader)) && rp_outcome(leader)->confirmed_us < began_us)
+	{
+		pg_atomic_write_u64(&leader->leadership->asks_until_us,
+							(uint64) rp_monotonic_us() + ASK_US);
+		(void) rp_sleep_on(&leader->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS,
+						   RP_WAIT_ELECTION);
+	}
+	ConditionVariableCancelSleep();
+}
+
 static void
 commit_begin(bool prepares)
 {
@@ -135,6 +157,8 @@ commit_begin(bool prepares)
 		level_set("local");
 		return;
 	}
+	if (rp_outgoing_changes_schema() && rp_client_node() != NULL)
+		majority_confirm(rp_client_node());
 	/* without WAL, it has written only temporary and unlogged tables */
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || (XactLastRecEnd == 0 && !prepares) ||
 		(node = rp_client_node()) == NULL || (gate = gate_pass()).duty == P2P_DUTY_FREE)

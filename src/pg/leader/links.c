@@ -118,6 +118,7 @@ rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us)
 	int64 now_us = rp_monotonic_us();
 	int64 heartbeat_us = lease_us / HEARTBEATS_PER_LEASE;
 	int64 interval_us;
+	uint32 wait_ms = rp_majority_is_asked(node) ? 1 : (uint32) (heartbeat_us / 1000);
 
 	links_follow(node, ballot != NULL);
 	if (ballot == NULL)
@@ -137,7 +138,7 @@ rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us)
 			(!waits && (member->sent_us >= news_us || !speaks) &&
 			 now_us < member->sent_us + interval_us / 2))
 			continue;
-		ballot->wait_ms = waits ? (uint32) (heartbeat_us / 1000) : 0;
+		ballot->wait_ms = waits ? wait_ms : 0;
 		ballot->known_length = member->length;
 		initStringInfo(&request);
 		rp_ballot_write(&request, ballot);

@@ -101,17 +101,27 @@ rp_poll_close(List *poll)
 	list_free_deep(poll);
 }
 
-void
-rp_history_note(RpNode *node, RpPeerSession *sponsor)
+uint64
+rp_history_learn(RpNode *node, RpPeerSession *sponsor)
 {
 	P2pBallot *ballot = palloc0_object(P2pBallot);
-	uint64 term;
 
 	if (!ballot_ask(node, sponsor, ballot))
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 				errmsg("the sponsor does not say whether the group has a leader"),
 				errhint("The join is retried automatically. See replp2p.health() there."));
-	term = Max(ballot->record.history.term, ballot->record.chosen_term);
+	(void) rp_gate(node);
+	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
+	p2p_terms_learn(&node->leadership->elector, &ballot->record);
+	rp_vote_end(node);
+	return Max(ballot->record.history.term, ballot->record.chosen_term);
+}
+
+void
+rp_history_note(RpNode *node, RpPeerSession *sponsor)
+{
+	uint64 term = rp_history_learn(node, sponsor);
+
 	if (term != 0)
 		rp_file_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
 }

@@ -31,6 +31,9 @@ List *rp_poll_open(RpNode *node);
 void rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *ordered);
 void rp_poll_close(List *poll);
 
+/* Learn which transactions of a sponsor's snapshot are void. Returns its term; ERROR if it is
+ * silent. */
+uint64 rp_history_learn(RpNode *node, RpPeerSession *sponsor);
 /* After the admission of this node, note durably which history its sponsor has. */
 void rp_history_note(RpNode *node, RpPeerSession *sponsor);
 /* Wait until this node has that history, or a later one. Only then may it accept writes. */

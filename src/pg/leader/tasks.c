@@ -217,16 +217,15 @@ cuts_applied(const P2pElector *e)
 	return sum;
 }
 
-/* Let the node join again. Its writes from before the tenure must have reached a member first. */
+/* Let the node begin to rewind. The join worker of the last rewind ends the duty. */
 static void
 rejoin_start(RpNode *node)
 {
 	pid_t pid;
 
 	if (rp_rejoin_mode == RP_REJOIN_MANUAL || node->leadership->is_damaged || helper_runs(&pid) ||
-		!rp_backoff_is_due(&task.retry) || !rp_outcome(node)->may_rejoin ||
-		rp_node_status(node) != RP_NODE_ACTIVE ||
-		rp_seq_stored_elsewhere(node) < rp_capture_progress(node).led_seq)
+		!rp_backoff_is_due(&task.retry) || rp_node_status(node) != RP_NODE_ACTIVE ||
+		node->workers[RP_WORKER_JOIN].pid != 0)
 		return;
 	rp_backoff_fail(&task.retry, REJOIN_FIRST_MS, REJOIN_LAST_MS);
 	helper_start(node, "rejoin", "rp_rejoin_alone_main");
@@ -241,7 +240,7 @@ task_begin(RpNode *node, uint32 duties, P2pDuty duty)
 		[P2P_DUTY_LEADING] = "this node leads its group",
 		[P2P_DUTY_ENDING] = "this node has stopped leading its group",
 		[P2P_DUTY_VOID] =
-			"this node has commits that its group has not chosen, and must join again",
+			"this node has commits that its group has not chosen, and must take them back",
 	};
 
 	if (task.helper != NULL)

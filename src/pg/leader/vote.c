@@ -152,6 +152,7 @@ static void
 record_strip(RpNode *node, P2pTermRecord *record)
 {
 	rp_released_strip(node, &record->history.cuts);
+	rp_released_strip(node, &record->history.ends);
 	rp_released_strip(node, &record->chosen);
 }
 
@@ -164,6 +165,7 @@ facts_update(RpNode *node, P2pElector *e)
 	members_read(node, e);
 	rp_vector_captured(node, &facts->applied);
 	rp_vector_stored(node, &facts->stored);
+	rp_vector_stable(node, &facts->stable);
 	/* what a join has copied, or what is only in the WAL */
 	(void) p2p_vector_merge(&facts->stored, &facts->applied);
 	capture = rp_capture_progress(node);
@@ -184,7 +186,8 @@ may_vote(RpNode *node)
 	RpLeadership *shared = node->leadership;
 	RpNodeStatus status = rp_node_status(node);
 
-	if ((status != RP_NODE_CATCHUP && status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING) ||
+	if ((status != RP_NODE_CATCHUP && status != RP_NODE_REWINDING && status != RP_NODE_ACTIVE &&
+		 status != RP_NODE_LEAVING) ||
 		shared->is_damaged || rp_node_faults(node) != 0)
 		return false;
 	if (XLogRecPtrIsInvalid(shared->start_lsn))

@@ -190,7 +190,6 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 	{
 		uint64 durable = Min(applied[slots[i]], node->progress->origins[slots[i]].captured_seq);
 
-		evicted[i].cut = rp_counting_seq(&node->progress->origins[slots[i]], evicted[i].cut);
 		evicted[i].applied_seq = durable;
 		evicted[i].next_deps = durable == applied[slots[i]] ? next_deps[slots[i]] : NULL;
 	}

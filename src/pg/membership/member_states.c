@@ -484,6 +484,7 @@ own_phase(RpNode *node)
 		case RP_NODE_CREATING:
 		case RP_NODE_JOINING:
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 		case RP_NODE_EVICTED: /* publishes nothing */
 			break;
 	}

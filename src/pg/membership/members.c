@@ -18,6 +18,7 @@
  *
  *	  creating -> active -> leaving -> gone
  *	  joining -> catchup -> active
+ *	  active -> rewinding -> active
  *	  active -> evicted -> leaving
  *
  * Locks: RpNode.lock exclusively while data is copied to shared memory, and the locks of

@@ -229,6 +229,7 @@ own_state(RpNodeStatus status)
 		case RP_NODE_JOINING:
 			return RP_STATE_JOINING;
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 			return RP_STATE_SYNCING;
 		case RP_NODE_ACTIVE:
 			return RP_STATE_ACTIVE;
@@ -388,7 +389,7 @@ rp_view_known_seq(const RpNodeView *view, int slot)
 	if (slot == RP_SELF)
 		return progress->applied_seq;
 	told = rp_view_told_seq(view, slot, &teller);
-	return rp_counting_seq(progress, Max(told, Max(progress->written_seq, progress->applied_seq)));
+	return Max(told, Max(progress->written_seq, progress->applied_seq));
 }
 
 bool

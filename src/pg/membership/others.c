@@ -66,14 +66,11 @@ last_seq_to_apply(RpNode *node, const P2pVectorEntry *stored)
 {
 	int slot = rp_member_by_origin(node, &stored->origin);
 	uint64 last = stored->seq;
-	RpOriginProgress progress;
 
 	if (slot < 0 && rp_released_find(node, &stored->origin, NULL))
 		return 0;
 	if (slot <= RP_SELF)
 		return slot == RP_SELF ? 0 : last;
-	progress = rp_origin_progress(node, slot);
-	last = rp_counting_seq(&progress, last);
 	LWLockAcquire(&node->lock, LW_SHARED);
 	if (node->members[slot].status == RP_MEMBER_LEFT)
 		last = Min(last, node->members[slot].left_seq);

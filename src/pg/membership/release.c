@@ -146,7 +146,7 @@ any_is_stuck(RpNode *node, const Candidate *candidates)
 
 		if (rp_member_is_former(&node->members[slot]) &&
 			(!candidates[slot].exists || candidates[slot].is_needed) &&
-			progress.applied_seq < rp_counting_seq(&progress, node->members[slot].left_seq))
+			progress.applied_seq < node->members[slot].left_seq)
 			return true;
 	}
 	return false;

@@ -88,8 +88,7 @@ rp_sent_mark_advance(RpNode *node)
 	if (next.xid != 0 && XLogRecPtrIsInvalid(next.end_lsn))
 		position_take(node);
 	if (!XLogRecPtrIsInvalid(next.end_lsn) && rp_seq_stored_elsewhere(node) >= next.seq &&
-		rp_chosen_seq(node, &node->members[RP_SELF].origin) >=
-			Min(next.seq, rp_capture_progress(node).led_seq))
+		rp_chosen_seq(node) >= Min(next.seq, rp_capture_progress(node).led_seq))
 		mark_write();
 	if (next.xid == 0 && is_due(node))
 	{

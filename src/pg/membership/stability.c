@@ -47,6 +47,7 @@
 #include "membership/evict.h"
 #include "membership/stability.h"
 #include "node/copying.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/repair_state.h"
 #include "support/monotonic.h"
@@ -181,7 +182,8 @@ publish_stable(RpNode *node, const P2pVector *stable)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
 	rp_progress_write_begin(node);
-	for (int slot = 0; slot < node->nmembers; slot++)
+	/* a rewind needs the own void transactions, although the others have passed them */
+	for (int slot = rp_may_have_voids(node) ? RP_SELF + 1 : RP_SELF; slot < node->nmembers; slot++)
 	{
 		RpMember *member = &node->members[slot];
 		RpOriginProgress *progress = &node->progress->origins[slot];
@@ -262,7 +264,7 @@ copy_stable(RpNode *node, StableSeqs *stable)
 	LWLockRelease(&node->repair->job.lock);
 	stable->nslots = node->nmembers;
 	/* required_seq is unknown until the copy is complete */
-	stable->copies_stable = node->status != RP_NODE_JOINING;
+	stable->copies_stable = !rp_status_copies(node->status);
 	LWLockRelease(&node->lock);
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < stable->nslots; slot++)

@@ -265,6 +265,8 @@ rp_write_refusal_now(void)
 		return loss;
 	if (loss != NULL)
 		rp_lost_writes_note(node);
+	if (status == RP_NODE_REWINDING)
+		return &of_former_leader;
 	if (status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING)
 		return NULL;
 	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)

@@ -72,7 +72,7 @@ rp_blockers_watch(RpNode *node)
 {
 	int64 next_us = table_copies_watch(node);
 	int64 apply_us = apply_watch(node);
-	int64 join_us = rp_node_status(node) == RP_NODE_JOINING
+	int64 join_us = rp_status_copies(rp_node_status(node))
 						? worker_watch(node->workers[RP_WORKER_JOIN].pid, "join")
 						: PG_INT64_MAX;
 	int64 repair_us = repair_watch(node);

@@ -49,7 +49,12 @@ typedef struct RpJoinProgress
 	 * that persist until an operator acts are counted (rp_join_error_lasts).
 	 */
 	uint32 nblocked;
-	bool retry_wanted; /* wait_for_ready was called: start the next attempt now */
+	int nfailures;       /* attempts that have failed in a row */
+	P2pVector passes_to; /* while the node rewinds, apply stops here */
+	bool retry_wanted;   /* wait_for_ready was called: start the next attempt now */
 } RpJoinProgress;
+
+/* After so many failures in a row, a rewind probably needs a person. */
+#define RP_REWIND_STUCK_FAILURES 5
 
 #endif /* RP_NODE_JOIN_PROGRESS_H */

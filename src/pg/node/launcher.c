@@ -19,6 +19,7 @@
  *	  ACTIVE, LEAVING    capture, gossip, apply, health
  *	  JOINING    capture, gossip, join
  *	  CATCHUP    capture, gossip, apply, join
+ *	  REWINDING  capture, gossip, apply, health, join
  *	  EVICTED    capture, gossip
  *	  GONE       sweep, once all other workers have ended; then the entry is freed
  *
@@ -99,6 +100,7 @@ static const uint32 wanted_workers[] = {
 	[RP_NODE_JOINING] = WANT(RP_WORKER_CAPTURE) | WANT(RP_WORKER_GOSSIP) | WANT(RP_WORKER_JOIN),
 	[RP_NODE_CATCHUP] = WANT_ALL | WANT(RP_WORKER_JOIN),
 	[RP_NODE_ACTIVE] = WANT_ALL | WANT(RP_WORKER_HEALTH),
+	[RP_NODE_REWINDING] = WANT_ALL | WANT(RP_WORKER_HEALTH) | WANT(RP_WORKER_JOIN),
 	[RP_NODE_LEAVING] = WANT_ALL | WANT(RP_WORKER_HEALTH),
 	[RP_NODE_GONE] = WANT(RP_WORKER_SWEEP),
 	[RP_NODE_EVICTED] = WANT(RP_WORKER_CAPTURE) | WANT(RP_WORKER_GOSSIP),

@@ -103,6 +103,12 @@ rp_gate_hides(RpNode *node, RpGate gate)
 	return p2p_duty_leads(gate.duty) ? !rp_gate_leads(node, gate) : p2p_duty_hides(gate.duty);
 }
 
+bool
+rp_may_have_voids(RpNode *node)
+{
+	return pg_atomic_read_u64(&node->leadership->gate) == 0 || rp_gate_hides(node, rp_gate(node));
+}
+
 RpOutcome *
 rp_outcome(RpNode *node)
 {
@@ -127,12 +133,13 @@ rp_leader_slot(RpNode *node, const RpOutcome *outcome)
 }
 
 uint64
-rp_chosen_seq(RpNode *node, const P2pOrigin *origin)
+rp_chosen_seq(RpNode *node)
 {
+	const P2pTermRecord *record = &node->leadership->outcome.record;
 	uint64 seq;
 
 	LWLockAcquire(&node->leadership->lock, LW_SHARED);
-	seq = p2p_vector_get(&node->leadership->outcome.record.chosen, origin);
+	seq = Max(p2p_vector_get(&record->chosen, &node->members[RP_SELF].origin), record->rewound_seq);
 	LWLockRelease(&node->leadership->lock);
 	return seq;
 }
@@ -143,10 +150,24 @@ rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure)
 	const P2pTermRecord *record = &node->leadership->outcome.record;
 	P2pFate fate;
 
+	if (tenure == 0)
+		return P2P_FATE_CHOSEN;
+	(void) rp_gate(node);
 	LWLockAcquire(&node->leadership->lock, LW_SHARED);
-	fate = p2p_fate(seq, tenure, p2p_vector_get(&record->chosen, origin), record->chosen_tenure);
+	fate = p2p_fate(record, origin, seq, tenure);
 	LWLockRelease(&node->leadership->lock);
 	return fate;
+}
+
+bool
+rp_tenure_is_forgotten(RpNode *node, uint64 tenure)
+{
+	bool is_forgotten;
+
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	is_forgotten = tenure <= node->leadership->outcome.record.chosen_voids.forgotten;
+	LWLockRelease(&node->leadership->lock);
+	return is_forgotten;
 }
 
 void
@@ -158,7 +179,7 @@ rp_chosen_await(RpNode *node)
 	{
 		bool leads = rp_gate_leads(node, rp_gate(node));
 
-		if (rp_chosen_seq(node, &node->members[RP_SELF].origin) >= seq)
+		if (rp_chosen_seq(node) >= seq)
 			break;
 		if (!leads)
 			ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
@@ -202,7 +223,7 @@ rp_leadership_publish(RpNode *node)
 	shared->outcome.record = e->record;
 	shared->outcome.obstacle = e->facts.obstacle;
 	shared->outcome.led_until_us = e->leads ? e->lease_until_us : e->bound_until_us;
-	shared->outcome.may_rejoin = shared->is_damaged || p2p_elector_may_rejoin(e);
+	shared->outcome.confirmed_us = p2p_terms_confirmed_us(e);
 	LWLockRelease(&shared->lock);
 	is_news |= gate_publish(shared);
 
@@ -218,7 +239,7 @@ rp_leadership_publish(RpNode *node)
 		rp_sync_wake();
 	if (is_news || (has_grown && !e->leads))
 		rp_worker_wake(node, RP_WORKER_APPLY);
-	if (is_news || has_grown)
+	if (is_news || has_grown || rp_majority_is_asked(node))
 		ConditionVariableBroadcast(&shared->chosen_cv);
 }
 

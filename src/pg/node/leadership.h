@@ -17,7 +17,7 @@ typedef struct RpOutcome
 	P2pTermRecord record;
 	P2pObstacle obstacle;
 	int64 led_until_us; /* until then the leader of the history has a lease; monotonic */
-	bool may_rejoin;    /* p2p_elector_may_rejoin(), or the record is damaged */
+	int64 confirmed_us; /* of a leader: p2p_terms_confirmed_us() */
 } RpOutcome;
 
 typedef struct RpLeadership
@@ -36,13 +36,14 @@ typedef struct RpLeadership
 	pg_atomic_uint32 wants_worker;
 	pg_atomic_uint32 is_alone; /* this node leads, and is the only voter */
 
-	pg_atomic_uint64 chosen_lsn;  /* the commits up to here are chosen; writer: the sync worker */
-	pg_atomic_uint64 first_xid;   /* a snapshot with a lower xmax is older than the tenure */
-	pg_atomic_uint64 capture_us;  /* when capture last worked, while an election runs; monotonic */
-	pg_atomic_uint64 sync_us;     /* the same for the sync worker */
-	pg_atomic_uint32 urges_apply; /* 1: the group waits for this node, so apply retries at once */
-	volatile bool lacks_rows;     /* rp_takeover_hindrance() at the last health check */
-	volatile bool is_reached;     /* another member has connected; writer: its backend */
+	pg_atomic_uint64 chosen_lsn; /* the commits up to here are chosen; writer: the sync worker */
+	pg_atomic_uint64 first_xid;  /* a snapshot with a lower xmax is older than the tenure */
+	pg_atomic_uint64 capture_us; /* when capture last worked, while an election runs; monotonic */
+	pg_atomic_uint64 sync_us;    /* the same for the sync worker */
+	pg_atomic_uint64 asks_until_us; /* commits of schema changes want prompt votes until then */
+	pg_atomic_uint32 urges_apply;   /* 1: the group waits for this node, so apply retries at once */
+	volatile bool lacks_rows;       /* rp_takeover_hindrance() at the last health check */
+	volatile bool is_reached;       /* another member has connected; writer: its backend */
 
 	P2pElector elector;
 	bool is_damaged;           /* the record could not be read, so this node must not vote */
@@ -70,12 +71,21 @@ RpGate rp_gate(RpNode *node);
 bool rp_gate_leads(RpNode *node, RpGate gate);
 /* Return whether it must hide its tables. That includes a leader whose lease has ended. */
 bool rp_gate_hides(RpNode *node, RpGate gate);
+/* Return whether that is so now, or not known yet. The caller may hold locks. */
+bool rp_may_have_voids(RpNode *node);
 
 /* Return whether this node is known to take part in an election. The caller may hold locks. */
 static inline bool
 rp_election_runs(RpNode *node)
 {
 	return pg_atomic_read_u32(&node->leadership->wants_worker) != 0;
+}
+
+/* Return whether a commit may be waiting until a majority has confirmed this leader again. */
+static inline bool
+rp_majority_is_asked(RpNode *node)
+{
+	return rp_monotonic_us() < (int64) pg_atomic_read_u64(&node->leadership->asks_until_us);
 }
 
 /* Show that a worker which commits need does not hang. `sign` is its field of RpLeadership. */
@@ -90,10 +100,12 @@ rp_life_sign(RpNode *node, pg_atomic_uint64 *sign)
 RpOutcome *rp_outcome(RpNode *node);
 /* Return the slot of the member that leads now, as far as this node knows, or -1. */
 int rp_leader_slot(RpNode *node, const RpOutcome *outcome);
-/* Return the seq up to which the transactions of an origin are known to be chosen. */
-uint64 rp_chosen_seq(RpNode *node, const P2pOrigin *origin);
+/* Return the seq up to which the own transactions are chosen, or taken back. */
+uint64 rp_chosen_seq(RpNode *node);
 /* Return the fate of a transaction whose batch names this tenure, or 0. */
 P2pFate rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure);
+/* Return whether rp_fate() may call void transactions of a tenure chosen. They are stable then. */
+bool rp_tenure_is_forgotten(RpNode *node, uint64 tenure);
 /* Wait until all own transactions that are captured now are chosen. ERROR if that is in doubt. */
 void rp_chosen_await(RpNode *node);
 

@@ -14,9 +14,11 @@
 
 /* Values of local_node.status. The table never contains "none" or "gone". */
 static const char *const status_names[] = {
-	[RP_NODE_NONE] = "none",       [RP_NODE_CREATING] = "creating", [RP_NODE_JOINING] = "joining",
-	[RP_NODE_CATCHUP] = "catchup", [RP_NODE_ACTIVE] = "active",     [RP_NODE_LEAVING] = "leaving",
-	[RP_NODE_GONE] = "gone",       [RP_NODE_EVICTED] = "evicted",
+	[RP_NODE_NONE] = "none",       [RP_NODE_CREATING] = "creating",
+	[RP_NODE_JOINING] = "joining", [RP_NODE_CATCHUP] = "catchup",
+	[RP_NODE_ACTIVE] = "active",   [RP_NODE_REWINDING] = "rewinding",
+	[RP_NODE_LEAVING] = "leaving", [RP_NODE_GONE] = "gone",
+	[RP_NODE_EVICTED] = "evicted",
 };
 
 /* Values of membership.role. */

@@ -47,11 +47,10 @@ typedef struct RpOriginProgress
 	P2pStamp applied_stamp; /* of applied_seq; writers: apply, capture for self */
 	uint64 captured_seq;    /* applied, and read from the flushed WAL; writer: capture */
 	uint64 stable_seq;      /* applied by all members; writer: gossip */
-	uint64 void_seq; /* nothing is applied from here on; 0 = no such end is known; writer: apply */
-	uint64 rechecked_seq; /* limit for rp_droppable_seq(); writer: apply */
+	uint64 rechecked_seq;   /* limit for rp_droppable_seq(); writer: apply */
 	/*
-	 * The copy of this node's join includes the transactions up to this seq. Apply waits until the
-	 * change log has them, too.
+	 * The copy of this node's join or rewind includes the transactions up to this seq. Apply waits
+	 * until the change log has them, too.
 	 */
 	uint64 required_seq;
 	/*
@@ -60,13 +59,6 @@ typedef struct RpOriginProgress
 	 */
 	uint64 applied_schema_seq;
 } RpOriginProgress;
-
-/* Return a seq of an origin, or the last one before its void transactions if that is less. */
-static inline uint64
-rp_counting_seq(const RpOriginProgress *origin, uint64 seq)
-{
-	return origin->void_seq != 0 ? Min(seq, origin->void_seq - 1) : seq;
-}
 
 /* How far capture has read. Writer: capture. */
 typedef struct RpCaptureProgress

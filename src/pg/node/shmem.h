@@ -57,10 +57,18 @@ typedef enum RpNodeStatus
 	RP_NODE_JOINING,  /* the copy is incomplete: nothing is exchanged or applied */
 	RP_NODE_CATCHUP,  /* the copy is complete; the node applies the changes since then */
 	RP_NODE_ACTIVE,
-	RP_NODE_LEAVING, /* leave_group has committed; peers still fetch its last changes */
-	RP_NODE_GONE,    /* the node's rows are deleted; the launcher starts the sweep worker */
-	RP_NODE_EVICTED  /* the node knows of its eviction; it sends, pulls and applies nothing */
+	RP_NODE_REWINDING, /* a former leader replaces its tables; it exchanges messages, and votes */
+	RP_NODE_LEAVING,   /* leave_group has committed; peers still fetch its last changes */
+	RP_NODE_GONE,      /* the node's rows are deleted; the launcher starts the sweep worker */
+	RP_NODE_EVICTED    /* the node knows of its eviction; it sends, pulls and applies nothing */
 } RpNodeStatus;
+
+/* Return whether the join worker copies the tables of a node with this status. */
+static inline bool
+rp_status_copies(RpNodeStatus status)
+{
+	return status == RP_NODE_JOINING || status == RP_NODE_REWINDING;
+}
 
 /* What clients can do on a member: replp2p.set_node_role(). */
 typedef enum RpRole

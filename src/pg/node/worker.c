@@ -518,6 +518,16 @@ rp_worker_stop(RpNode *node, RpWorkerKind kind)
 }
 
 void
+rp_worker_allow(RpNode *node, RpWorkerKind kind)
+{
+	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
+	node->workers[kind].stop = false;
+	node->workers[kind].renews = true;
+	LWLockRelease(&node->lock);
+	rp_worker_retry_now(node, kind);
+}
+
+void
 rp_worker_retry_now(RpNode *node, RpWorkerKind kind)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);

@@ -153,8 +153,10 @@ void rp_node_sweep_after_commit(Oid dboid);
  */
 void rp_worker_log_note(const ErrorData *error);
 
-/* Terminate one worker of a node that is about to leave, and wait until it has ended for good. */
+/* Terminate one worker, and wait until it has ended. The launcher does not start it again. */
 void rp_worker_stop(RpNode *node, RpWorkerKind kind);
+/* Let the launcher start that worker again. */
+void rp_worker_allow(RpNode *node, RpWorkerKind kind);
 
 /* Let the launcher start a worker that has failed, without the usual delay. */
 void rp_worker_retry_now(RpNode *node, RpWorkerKind kind);

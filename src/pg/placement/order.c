@@ -251,14 +251,6 @@ rp_order_can_reach(RpNode *node, const P2pVector *vector)
 	P2pVector applied;
 
 	survivors_have(node, &stored, &applied);
-	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-	{
-		const P2pOrigin *origin = &node->members[slot].origin;
-		RpOriginProgress progress = rp_origin_progress(node, slot);
-
-		if (progress.void_seq != 0 && p2p_vector_get(vector, origin) >= progress.void_seq)
-			return false;
-	}
 	return rp_vector_covers(node, &stored, vector);
 }
 

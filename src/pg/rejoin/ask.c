@@ -55,8 +55,7 @@ typedef struct Member
 	P2pId id;
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
-	bool is_sponsor;  /* of a join that is not complete, after an earlier rejoin() */
-	bool may_be_gone; /* see member_may_be_gone() */
+	bool is_sponsor; /* of a join that is not complete, after an earlier rejoin() */
 	int answer;
 	const char *reason; /* NULL if it agrees, or was not asked */
 } Member;
@@ -76,24 +75,6 @@ const char *
 rp_invite_file(void)
 {
 	return psprintf("%u" RP_INVITE_SUFFIX, MyDatabaseId);
-}
-
-/*
- * Return whether a member may have been replaced without this node's knowledge. A former leader
- * with void commits applies nothing, but it knows the voters.
- */
-static bool
-member_may_be_gone(RpNode *node, const P2pId *id)
-{
-	const P2pElector *e = &node->leadership->elector;
-	bool may_be_gone;
-
-	LWLockAcquire(&node->leadership->vote_lock, LW_SHARED);
-	may_be_gone = e->duty == P2P_DUTY_VOID && e->is_dismissed;
-	for (uint32 i = 0; i < e->later_voters.count; i++)
-		may_be_gone &= p2p_id_compare(&e->later_voters.entries[i].origin.id, id) != 0;
-	LWLockRelease(&node->leadership->vote_lock);
-	return may_be_gone;
 }
 
 RpAsking *
@@ -124,7 +105,6 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 		rp_column_name(i, 2, asking->members[i].name);
 		rp_column_text(i, 3, asking->members[i].dsn, P2P_DSN_SIZE);
 		asking->members[i].is_sponsor = DatumGetBool(rp_column(i, 4));
-		asking->members[i].may_be_gone = member_may_be_gone(node, &asking->members[i].id);
 		if (p2p_id_compare(&asking->members[i].id, &leader) == 0)
 			asking->first_sponsor = i + 1;
 	}
@@ -264,11 +244,7 @@ invite_request(RpAsking *asking, Member *member, char *invite)
 static bool
 lacks_majority(const RpAsking *asking)
 {
-	int n = 0;
-
-	for (int i = 0; i < asking->n; i++)
-		n += asking->members[i].answer != SILENT || !asking->members[i].may_be_gone;
-	return asking->request.is_automatic && answers_count(asking, AGREES) * 2 <= n;
+	return asking->request.is_automatic && answers_count(asking, AGREES) * 2 <= asking->n;
 }
 
 /* Ask for an invite after a round. Returns whether there is one. */

@@ -28,7 +28,8 @@ void
 rp_restore_prepare(void)
 {
 	if (rp_catalog_execute("SELECT FROM replp2p.local_node n, replp2p.members m"
-						   " WHERE slot = 0 AND (m.role = 'relay' OR n.status = 'joining')",
+						   " WHERE slot = 0 AND (m.role = 'relay' OR n.status = 'joining'"
+						   " OR EXISTS (SELECT FROM replp2p.join_tables))",
 						   SPI_OK_SELECT, NULL, 0) > 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot restore the group from a node that does not have its tables"),

@@ -19,6 +19,8 @@
  * replp2p.rejoining (membership/write_refusal.c).
  *
  * restore_group() needs no invite, and creates the group again in step 4 (restore.c).
+ *
+ * A node that only has void commits takes none of these steps. It begins a rewind (join/rewind.c).
  */
 #include "postgres.h"
 
@@ -29,17 +31,16 @@
 
 #include "join/former.h"
 #include "join/join_group.h"
+#include "join/rewind.h"
 #include "link/dsn.h"
 #include "log/changelog.h"
 #include "membership/members.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
-#include "node/acks.h"
 #include "node/blockers.h"
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/names.h"
-#include "node/progress.h"
 #include "node/standby.h"
 #include "node/worker.h"
 #include "placement/restored.h"
@@ -136,10 +137,7 @@ has_lost_state(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	self = node->members[RP_SELF].origin;
 	LWLockRelease(&node->lock);
-	/* after a restart, a former leader does not know at once why it has asked for its invite */
-	if (p2p_duty_hides(rp_gate(node).duty) && rp_rejoin_is_begun())
-		return true;
-	return rp_node_faults(node) != 0 || rp_outcome(node)->may_rejoin ||
+	return rp_node_faults(node) != 0 || node->leadership->is_damaged ||
 		   rp_log_is_suspect(node->dboid, &self);
 }
 
@@ -167,8 +165,7 @@ asking_begin(const Rejoin *rejoin)
 	RpAsking *asking;
 
 	transaction_begin();
-	if (rejoin->request.is_automatic && !rp_was_standby(rejoin->node) &&
-		!has_void_commits(rejoin->node))
+	if (rejoin->request.is_automatic && !rp_was_standby(rejoin->node))
 		repetition_refuse(rejoin);
 	asking = rp_asking_begin(rejoin->node, rejoin->request.is_automatic);
 	transaction_end();
@@ -197,6 +194,18 @@ eviction_await(RpNode *node, const RpAsking *asking)
 	return true;
 }
 
+/* Return whether the node only has to take back void commits, and can stay the member that it is.
+ */
+static bool
+must_rewind(const Rejoin *rejoin)
+{
+	const RpRejoinRequest *request = &rejoin->request;
+
+	return !rejoin->has_left && !request->restores && request->invite[0] == '\0' &&
+		   has_void_commits(rejoin->node) &&
+		   (request->is_automatic || rp_asking_restored(asking_begin(rejoin)) == NULL);
+}
+
 /* ERROR unless the node has lost its state or its sponsor, or its group was restored without it. */
 static void
 need_required(const Rejoin *rejoin)
@@ -210,10 +219,6 @@ need_required(const Rejoin *rejoin)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("the group was already restored on node \"%s\"", restored),
 				errhint("Call replp2p.rejoin() here."));
-	if (!is_lost && restored == NULL && has_void_commits(rejoin->node))
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node cannot join again while the group needs its vote"),
-				errhint("Start the other members, or repair the connections."));
 	if (!is_lost && restored == NULL && !rp_asking_sponsor_is_silent(asking) &&
 		!eviction_await(rejoin->node, asking))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -248,10 +253,6 @@ invite_get(Rejoin *rejoin)
 {
 	char *invite = rejoin->request.invite;
 
-	/* no client was told that a void commit counts, and the group has all earlier ones */
-	rejoin->request.discards |=
-		has_void_commits(rejoin->node) &&
-		rp_seq_stored_elsewhere(rejoin->node) >= rp_capture_progress(rejoin->node).led_seq;
 	if (invite[0] == '\0')
 		rejoin->is_restored = rp_asking_invite(asking_begin(rejoin), invite);
 	transaction_begin();
@@ -287,8 +288,7 @@ group_leave(const Rejoin *rejoin)
 	else
 		rp_former_record(rejoin->node, rejoin->request.discards, !rejoin->is_restored);
 	if (p2p_duty_hides(rp_gate(rejoin->node).duty))
-		(void) rp_catalog_execute("INSERT INTO replp2p.void_rows VALUES (clock_timestamp())",
-								  SPI_OK_INSERT, NULL, 0);
+		rp_former_hide();
 	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
 							  " SELECT node_name, $1, $2, group_name FROM replp2p.local_node",
 							  SPI_OK_INSERT, args, lengthof(args));
@@ -354,6 +354,12 @@ rp_rejoin_run(const RpRejoinRequest *request)
 	rejoin->node = rp_node_find(MyDatabaseId);
 	found = node_read(rejoin);
 	transaction_end();
+	if (found && must_rewind(rejoin))
+	{
+		if (rp_node_status(rejoin->node) == RP_NODE_ACTIVE)
+			rp_rewind_begin(rejoin->node);
+		return;
+	}
 	if (!found || (request->is_automatic && !rejoin->has_left && !has_lost_state(rejoin->node)))
 	{
 		rp_file_remove(InvalidOid, rp_invite_file());

@@ -304,3 +304,12 @@ rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE
 	rp_circumstances_end(level, &before);
 	return table;
 }
+
+Oid
+rp_command_relation(RangeVar *name, const RpCircumstances *circumstances)
+{
+	AlterTableStmt *alter = makeNode(AlterTableStmt);
+
+	alter->relation = name;
+	return rp_command_table((Node *) alter, circumstances, AccessExclusiveLock);
+}

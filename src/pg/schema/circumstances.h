@@ -64,6 +64,8 @@ void rp_circumstances_end(int level, const RpOwner *before);
  * the command's role does not own the table.
  */
 Oid rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock);
+/* Find any relation that a command names in this way, and lock it exclusively. */
+Oid rp_command_relation(RangeVar *name, const RpCircumstances *circumstances);
 
 /*
  * Apply the settings in circumstances, for the session if for_session is true, and otherwise at the

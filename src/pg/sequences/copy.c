@@ -8,6 +8,7 @@
 
 #include "common/int.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 
 #include "node/worker.h"
 #include "query/catalog.h"
@@ -22,6 +23,14 @@ typedef struct Reached
 	int64 last;
 	bool called;
 } Reached;
+
+/* The same for a sequence that is dropped and created again. */
+typedef struct Saved
+{
+	const char *schema;
+	const char *name;
+	Reached reached;
+} Saved;
 
 /* Return the local state of each of the sponsor's sequences; InvalidOid if it is missing here. */
 static Reached *
@@ -87,11 +96,53 @@ rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool 
 		rp_catalog_run(
 			"SELECT setval(seqrelid, CASE WHEN seqincrement > 0 THEN greatest($2::bigint, seqmin)"
 			" ELSE least($2::bigint, seqmax) END, $3)"
-			" FROM pg_sequence WHERE seqrelid = $1::regclass",
+			" FROM pg_sequence WHERE seqrelid = to_regclass($1)",
 			SPI_OK_SELECT, args, lengthof(args));
 		if (reached != NULL && OidIsValid(reached[i].relation))
 			sequence_go_on(&reached[i]);
 		rp_spare_locks_release(&calls);
 	}
 	rp_catalog_close(&catalog);
+}
+
+List *
+rp_sequences_save(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *saved = NIL;
+	const List *relations;
+	const ListCell *cell;
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	relations = rp_column_oids(rp_catalog_run("SELECT c.oid FROM pg_class c JOIN pg_namespace n ON "
+											  "n.oid = c.relnamespace WHERE " RP_IS_USER_SEQUENCE,
+											  SPI_OK_SELECT, NULL, 0),
+							   caller);
+	rp_catalog_close(&catalog);
+	foreach(cell, relations)
+	{
+		Saved *sequence = palloc_object(Saved);
+
+		sequence->schema = get_namespace_name(get_rel_namespace(lfirst_oid(cell)));
+		sequence->name = get_rel_name(lfirst_oid(cell));
+		rp_sequence_state(lfirst_oid(cell), &sequence->reached.last, &sequence->reached.called);
+		saved = lappend(saved, sequence);
+	}
+	return saved;
+}
+
+void
+rp_sequences_resume(const List *saved)
+{
+	const ListCell *cell;
+
+	rp_sequences_restore();
+	foreach(cell, saved)
+	{
+		Saved *sequence = lfirst(cell);
+
+		sequence->reached.relation = rp_table_of(sequence->schema, sequence->name);
+		sequence_go_on(&sequence->reached);
+	}
 }

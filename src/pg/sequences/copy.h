@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
+
 #include "node/shmem.h"
 
 /* The state of a sequence at the sponsor. */
@@ -24,5 +26,10 @@ typedef struct RpSponsorSequence
  * join worker calls this.
  */
 void rp_sequences_copy(RpNode *node, const RpSponsorSequence *sequences, int n, bool keeps_rows);
+
+/* Return the states of all sequences, before a rewind drops them. */
+List *rp_sequences_save(void);
+/* Let the new sequences of the same names continue after these states. */
+void rp_sequences_resume(const List *saved);
 
 #endif /* RP_SEQUENCES_COPY_H */

@@ -12,6 +12,7 @@
 #include "access/xact.h"
 
 #include "node/faults.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "sequences/mark_timer.h"
 #include "sequences/marks.h"
@@ -29,7 +30,8 @@ rp_mark_timer_run(RpMarkTimer *timer, RpNode *node, int rest)
 
 	if (rp_monotonic_us() < timer->due_us)
 		return timer->due_us;
-	if (rp_node_faults(node) != 0 || pg_atomic_exchange_u32(current, 1) != 0)
+	if (rp_node_faults(node) != 0 || rp_may_have_voids(node) ||
+		pg_atomic_exchange_u32(current, 1) != 0)
 		return PG_INT64_MAX;
 	StartTransactionCommand();
 	if (!timer->has_number)

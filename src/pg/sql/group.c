@@ -194,7 +194,7 @@ ready_obstacles(RpNode *node, StringInfo out)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	LWLockAcquire(&node->join->lock, LW_SHARED);
 	appendStringInfo(out, "Its status is \"%s\".", rp_node_status_name(node->status));
-	if (node->status == RP_NODE_JOINING || node->status == RP_NODE_CATCHUP)
+	if (rp_status_copies(node->status) || node->status == RP_NODE_CATCHUP)
 	{
 		if (node->join->phase[0] != '\0')
 			appendStringInfo(out, " The join is in phase \"%s\".", node->join->phase);
@@ -593,7 +593,10 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 				errmsg("must be superuser to set the dsn of a node"),
 				errdetail("Nodes and administrators send their passwords to that address."));
 	rp_writable_required("replp2p.set_node_dsn()");
-	node = rp_active_node_required("replp2p.set_node_dsn()");
+	node = rp_node_required();
+	/* a rewind needs connections in both directions */
+	if (rp_node_status(node) != RP_NODE_REWINDING)
+		(void) rp_active_node_required("replp2p.set_node_dsn()");
 	slot = rp_member_required(node, name);
 	if (slot != RP_SELF)
 	{

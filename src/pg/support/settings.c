@@ -296,8 +296,8 @@ recovery_settings_define(void)
 		"replp2p.rejoin",
 		"Whether this node joins its group again without being told to, after it has lost its "
 		"state.",
-		"With failover, only a promoted standby does.", &rp_rejoin_mode, RP_REJOIN_FAILOVER,
-		rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
+		"With failover, only a promoted standby does, and a former leader rewinds.",
+		&rp_rejoin_mode, RP_REJOIN_FAILOVER, rejoin_values, PGC_SIGHUP, 0, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"replp2p.replace_after",
 		"Time after which other nodes get the replicas of a member that cannot be reached.", NULL,

@@ -182,6 +182,7 @@ has_followers(RpNode *node)
 		case RP_NODE_ACTIVE:
 			return any_has_joined(node);
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 		case RP_NODE_LEAVING:
 		case RP_NODE_EVICTED:
 			return true;
@@ -291,7 +292,7 @@ XLogRecPtr
 rp_chosen_lsn(RpNode *node)
 {
 	static P2pAwaitedMark *marks = NULL; /* by node */
-	uint64 chosen = rp_chosen_seq(node, &node->members[RP_SELF].origin);
+	uint64 chosen = rp_chosen_seq(node);
 	XLogRecPtr lsn;
 
 	if (marks == NULL)

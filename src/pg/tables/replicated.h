@@ -10,6 +10,7 @@
 #include "catalog/pg_class.h"
 
 #include "server/compat_version.h"
+#include "support/settings.h"
 
 /* The tables of the extension whose rows are replicated. Members only ever insert into them. */
 #define RP_MEMBERSHIP_LOG "membership"
@@ -48,5 +49,16 @@ bool rp_owner_fits(Oid relation, const char *there);
  */
 pg_noreturn void rp_owner_refuse(const char *schema, const char *table, Oid here,
 								 const char *there);
+
+/*
+ * Return whether the rows of a table count even if their transaction is void. Their origin has
+ * acted on them, and cannot take that back. A rewind applies them, and does not copy them.
+ */
+static inline bool
+rp_table_is_never_void(const char *schema, const char *table)
+{
+	return strcmp(schema, RP_SCHEMA) == 0 &&
+		   (strcmp(table, RP_MEMBERSHIP_LOG) == 0 || strcmp(table, RP_TURNS) == 0);
+}
 
 #endif /* RP_TABLES_REPLICATED_H */

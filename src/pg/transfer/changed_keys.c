@@ -40,7 +40,7 @@ typedef struct ChangedKeys
 	RpChangedKeyVisit visit;
 	void *arg;
 	bool unclear;   /* the changes cannot be described by keys */
-	Oid schema_log; /* for rows_visit */
+	Oid schema_log; /* for rows_visit; 0: the asking node has judged the schema changes */
 	bool only_inserted;
 } ChangedKeys;
 
@@ -147,7 +147,8 @@ rows_visit(const RpPassItem *item, void *arg)
 	if (item->tag == P2P_TAG_TRUNCATE)
 		return !is_truncated(item, changed->relid);
 	if (rp_pass_relid(item->table) != changed->relid)
-		return rp_pass_relid(item->table) != changed->schema_log ||
+		return !OidIsValid(changed->schema_log) ||
+			   rp_pass_relid(item->table) != changed->schema_log ||
 			   rp_logged_command_spares_rows(item);
 	/* without old values, it was written while the table had a key */
 	return (item->tag == P2P_TAG_INSERT || (item->old_values != NULL && !changed->only_inserted)) &&
@@ -168,7 +169,7 @@ bool
 rp_appended_rows_visit(RpNode *node, Oid relid, const P2pVector *after, const P2pVector *upto,
 					   RpCopyAnswer *answer, RpChangedKeyVisit visit, void *arg)
 {
-	ChangedKeys changed = {relid, visit, arg, false, rp_catalog_table(RP_SCHEMA_LOG), true};
+	ChangedKeys changed = {relid, visit, arg, .only_inserted = true};
 
 	return rp_changes_visit(node, after, upto, answer, rows_visit, &changed);
 }

@@ -87,6 +87,7 @@ rp_join_begin(RpNode *node)
 	rp_column_text(0, 3, join->sponsor_dsn, sizeof(join->sponsor_dsn));
 	rp_column_bytes(0, 4, &join->sponsor, P2P_ID_SIZE);
 	join->differences = DatumGetBool(rp_column(0, 5));
+	join->rewinds = rp_node_status(node) == RP_NODE_REWINDING;
 	rp_catalog_close(&catalog);
 	rp_join_known_load(join);
 	join->donor_id = join->sponsor;
@@ -293,6 +294,7 @@ transaction_begin(RpJoin *join, const char *snapshot, uint32 lock_wait_ms)
 	join->vector_text = rp_join_text(rows, 0, RP_LIST_BEGIN_VECTOR);
 	join->seen = rp_join_text(rows, 0, RP_LIST_BEGIN_SEEN);
 	join->seen_xmin = rp_join_number(rows, 0, RP_LIST_BEGIN_XMIN);
+	join->may_copy_all = rp_join_bool(rows, 0, RP_LIST_BEGIN_IS_JOINING);
 }
 
 void

@@ -31,6 +31,7 @@ typedef struct RpJoin
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	bool differences; /* the tables exist here: copy only what is different */
+	bool rewinds;     /* the node is a member with void commits (join/rewind.c) */
 	/* the transactions of other origins that the local tables contain; NULL if not known */
 	P2pVector *state;
 	char sponsor_dsn[P2P_DSN_SIZE];
@@ -49,6 +50,7 @@ typedef struct RpJoin
 	P2pVector vector;                     /* the transactions that the snapshot sees */
 	const char *vector_text;              /* vector and stamp as hex digits */
 	P2pStamp stamp;                       /* no row in the snapshot has a greater stamp */
+	bool may_copy_all;                    /* the donor answers all requests in this snapshot */
 	pid_t leader;                         /* PID of the join worker */
 	/* GUC nesting level from rp_join_write_begin() until rp_join_write_commit() */
 	int settings_level;
@@ -58,6 +60,13 @@ typedef struct RpJoin
 	bool is_member; /* this is no join: an active node copies one table (placement/fill.c) */
 	bool answered;  /* the last reply to the current request has arrived */
 } RpJoin;
+
+/* Return whether this database has had the tables, and so the roles and sequences, of the group. */
+static inline bool
+rp_join_had_tables(const RpJoin *join)
+{
+	return join->differences || join->rewinds;
+}
 
 /* A list that a donor has sent: the result of a query, as text. See list_columns.h. */
 typedef struct RpJoinRows

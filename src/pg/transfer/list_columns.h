@@ -170,6 +170,14 @@ enum
 	RP_LIST_BEGIN_VECTOR,
 	RP_LIST_BEGIN_SEEN, /* the snapshot, as text of type pg_snapshot */
 	RP_LIST_BEGIN_XMIN,
+	RP_LIST_BEGIN_IS_JOINING, /* the donor knows that the asking node joins or rewinds */
+};
+
+/* Columns of the answers to P2P_COPY_OBJECTS and P2P_COPY_PRIVILEGES. */
+enum
+{
+	RP_LIST_OBJECT_ADDRESS,
+	RP_LIST_OBJECT_ACL, /* only in the second */
 };
 
 #endif /* RP_TRANSFER_LIST_COLUMNS_H */

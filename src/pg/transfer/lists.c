@@ -188,6 +188,10 @@ list_sql(P2pCopyWhat what)
 			return "SELECT srvname, usename, coalesce(umoptions, '{}') FROM pg_user_mappings";
 		case P2P_COPY_EXTENSION_FACTS:
 			return "SELECT * FROM replp2p._extension_facts()";
+		case P2P_COPY_OBJECTS:
+			return "SELECT object FROM replp2p._user_objects()";
+		case P2P_COPY_PRIVILEGES:
+			return "SELECT object, acl FROM replp2p._privileges()";
 		case P2P_COPY_RIGHTS:
 			return "SELECT * FROM replp2p._undumped_rights()";
 		default:

@@ -95,7 +95,8 @@ rp_copy_rows(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *upto)
 	}
 	rel = table_lock(copy);
 	rp_table_unaltered_required(RelationGetRelid(rel), GetActiveSnapshot());
-	if (copy->what == P2P_COPY_CHANGED_KEYS || copy->what == P2P_COPY_INSERTED_KEYS)
+	if (copy->what == P2P_COPY_CHANGED_KEYS || copy->what == P2P_COPY_LOGGED_KEYS ||
+		copy->what == P2P_COPY_INSERTED_KEYS)
 		changed_keys_send(answer, copy, upto, rel);
 	else if (copy->what == P2P_COPY_CHANGED_ROWS || copy->what == P2P_COPY_KEYED_ROWS)
 		changed_rows_send(answer, copy, upto, rel);
@@ -222,7 +223,8 @@ changed_keys_send(RpCopyAnswer *answer, const P2pCopy *copy, const P2pVector *up
 {
 	RpRowFormat *format = rp_format_begin(answer, RelationGetDescr(rel), key_columns(rel));
 
-	if (rp_table_is_altered_after(RelationGetRelid(rel), &copy->after) ||
+	if ((copy->what != P2P_COPY_LOGGED_KEYS &&
+		 rp_table_is_altered_after(RelationGetRelid(rel), &copy->after)) ||
 		!(copy->what == P2P_COPY_INSERTED_KEYS ? rp_inserted_keys_visit : rp_changed_keys_visit)(
 			answer->node, RelationGetRelid(rel), &copy->after, upto, answer, key_send, format))
 		rp_format_null_row(format);

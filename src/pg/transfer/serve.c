@@ -124,6 +124,8 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_USER_MAPPINGS:
 		case P2P_COPY_EXTENSION_FACTS:
 		case P2P_COPY_RIGHTS:
+		case P2P_COPY_OBJECTS:
+		case P2P_COPY_PRIVILEGES:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
 			break;
@@ -139,6 +141,10 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 			transaction_check();
 			rp_transaction_send(answer, &copy->after, &transaction.vector);
 			break;
+		case P2P_COPY_VOIDS:
+			transaction_check();
+			rp_voids_send(answer, &copy->after, &transaction.vector);
+			break;
 		case P2P_COPY_INSERTED_KEYS:
 		case P2P_COPY_APPENDED_ROWS:
 		case P2P_COPY_KEYED_ROWS:
@@ -146,6 +152,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_NEW_ROWS:
 		case P2P_COPY_OLD_KEYS:
 		case P2P_COPY_CHANGED_KEYS:
+		case P2P_COPY_LOGGED_KEYS:
 		case P2P_COPY_CHANGED_ROWS:
 		case P2P_COPY_SPECIAL_ROWS:
 		case P2P_COPY_VIEW_ROWS:
@@ -241,6 +248,7 @@ session_prepare(const P2pCopy *copy)
 	SetConfigOption("lock_timeout", wait, PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("idle_in_transaction_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
 	SetConfigOption("idle_session_timeout", "0", PGC_USERSET, PGC_S_SESSION);
+	SetConfigOption("jit", "off", PGC_USERSET, PGC_S_SESSION); /* the lists only look expensive */
 	/* if the joining node's machine is gone, notice it within minutes */
 	if (tcp_keepalives_idle == 0)
 		SetConfigOption("tcp_keepalives_idle", "60", PGC_USERSET, PGC_S_SESSION);
@@ -277,8 +285,8 @@ snapshot_take(RpNode *node, const P2pCopy *copy)
 }
 
 /*
- * Start a transaction block with a snapshot that has a vector. Answer with one row: the name under
- * which the snapshot is exported, its vector, the snapshot itself as a pg_snapshot, and its xmin.
+ * Start a transaction block with a snapshot that has a vector. Answer with one row that describes
+ * it.
  */
 static void
 transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
@@ -315,11 +323,12 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 	rp_catalog_open(&catalog);
 	rp_catalog_run("SELECT s, pg_snapshot_xmin(s) FROM pg_current_snapshot() s", SPI_OK_SELECT,
 				   NULL, 0);
-	rp_answer_put_u32(answer, 4);
+	rp_answer_put_u32(answer, 5);
 	rp_answer_put_value(answer, transaction.snapshot);
 	rp_answer_put_value(answer, vector);
 	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
 	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
+	rp_answer_put_value(answer, one_table ? "f" : "t");
 	rp_catalog_close(&catalog);
 	if (one_table)
 		rp_copying_hold(answer->node, &transaction.vector);

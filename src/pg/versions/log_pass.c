@@ -11,6 +11,8 @@
  * A log may be trimmed from its beginning while it is read. What is trimmed is stable, and no index
  * needs it, so the pass continues with the oldest transaction that is left.
  *
+ * A pass leaves out void transactions, as apply does.
+ *
  * A log keeps the changes that could not be applied here, and that an operator has skipped. The
  * values of such a change may not fit the table, or be forged. A value that was deleted before its
  * column got another type may not fit either. In these cases the change has no keys (rp_pass_keys).
@@ -29,6 +31,7 @@
 #include "utils/rel.h"
 
 #include "log/changelog.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "query/catalog.h"
@@ -38,6 +41,7 @@
 #include "rows/row_decode.h"
 #include "rows/row_hash.h"
 #include "support/attempt.h"
+#include "tables/replicated.h"
 #include "versions/log_pass.h"
 #include "wal/barrier.h"
 
@@ -64,6 +68,8 @@ struct RpLogPass
 	uint64 until_seq; /* visit nothing after this, even in the same batch */
 	uint64 only_seq;  /* visit this transaction only; 0 = all */
 	bool whole;       /* end where transactions are missing */
+	bool wants_void;  /* visit only the void transactions */
+	bool is_void;     /* the present batch */
 	RpPassItem item;  /* version and number continue from item to item */
 	RpLogReader *log;
 	uint64 opened; /* as of the last check: see RpLogExtent */
@@ -148,27 +154,59 @@ rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVi
 	return seq;
 }
 
-/* Visit a range of a member's log, also where it was trimmed. */
-bool
-rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
-				  void *arg)
+/* Run and free a pass in its own context, also where the log was trimmed. */
+static bool
+whole_run(RpLogPass *pass, uint64 limit_seq)
 {
-	MemoryContext context =
-		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext context = GetMemoryChunkContext(pass);
 	MemoryContext old = MemoryContextSwitchTo(context);
-	RpLogPass *pass = pass_create(node, slot, after_seq, visit, arg);
-	uint64 readable = rp_log_extent(node, slot).readable_seq;
+	uint64 readable = rp_log_extent(pass->node, pass->slot).readable_seq;
 	bool is_whole = false;
 
 	pass->until_seq = limit_seq;
 	pass->whole = true;
 	rp_log_read_kept(pass->log);
-	pass->positioned = readable >= limit_seq && rp_log_seek(pass->log, after_seq, 0, false);
+	pass->positioned = readable >= limit_seq && rp_log_seek(pass->log, pass->seq, 0, false);
 	if (pass->positioned)
 		is_whole = rp_pass_run(pass, readable) >= limit_seq && !pass->enough;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(context);
 	return is_whole;
+}
+
+static RpLogPass *
+whole_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit, void *arg)
+{
+	MemoryContext old = MemoryContextSwitchTo(
+		AllocSetContextCreate(CurrentMemoryContext, "replp2p log pass", ALLOCSET_DEFAULT_SIZES));
+	RpLogPass *pass = pass_create(node, slot, after_seq, visit, arg);
+
+	MemoryContextSwitchTo(old);
+	return pass;
+}
+
+bool
+rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+				  void *arg)
+{
+	return whole_run(whole_create(node, slot, after_seq, visit, arg), limit_seq);
+}
+
+bool
+rp_log_pass_void(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+				 void *arg)
+{
+	RpLogPass *pass = whole_create(node, slot, after_seq, visit, arg);
+
+	pass->wants_void = true;
+	return whole_run(pass, limit_seq);
+}
+
+bool
+rp_own_voids_visit(RpNode *node, RpPassVisit visit, void *arg)
+{
+	return rp_log_pass_void(node, RP_SELF, rp_chosen_seq(node), rp_capture_progress(node).led_seq,
+							visit, arg);
 }
 
 /* Visit one transaction of a member's log. */
@@ -304,6 +342,22 @@ pass_look(RpLogPass *pass)
 	pass->durable_seq = extent.durable_seq;
 }
 
+/* Find out whether the present batch is void. One whose fate is forgotten counts as trimmed. */
+static void
+batch_judge(RpLogPass *pass)
+{
+	const P2pBatch *batch = &pass->batch;
+
+	pass->item.is_led = batch->tenure != 0;
+	pass->is_void =
+		rp_fate(pass->node, &batch->origin, batch->span.last_seq, batch->tenure) == P2P_FATE_VOID;
+	if (pass->item.is_led && !pass->is_void && rp_tenure_is_forgotten(pass->node, batch->tenure))
+	{
+		pass->is_void = true;
+		pass->enough = pass->whole;
+	}
+}
+
 /*
  * Visit one batch after another. A reader reads only whole batches, so limit_seq is the end of the
  * log; the visits end at until_seq. Returns P2P_END at either place, or when the visitor ends the
@@ -327,6 +381,7 @@ pass_batches(RpLogPass *pass, uint64 limit_seq)
 			status = rp_log_unpack(pass->log, &pass->batch, &body);
 		if (status != P2P_OK)
 			return status;
+		batch_judge(pass);
 		MemoryContextSwitchTo(pass->body_context);
 		pass_body(pass, &body);
 		MemoryContextSwitchTo(old);
@@ -401,6 +456,17 @@ pass_transaction(RpLogPass *pass, const P2pBegin *begin)
 	pass->item.number = 0;
 }
 
+static bool
+change_is_void(const RpLogPass *pass)
+{
+	const P2pRelation *table;
+
+	if (!pass->is_void || pass->raw.tag == P2P_TAG_TRUNCATE)
+		return pass->is_void;
+	table = &pass->tables[pass->raw.relno]->described;
+	return !rp_table_is_never_void(table->schema, table->name);
+}
+
 /* Number the change that was just read, and call the visitor if the pass covers it. */
 static void
 pass_change(RpLogPass *pass)
@@ -411,7 +477,7 @@ pass_change(RpLogPass *pass)
 	item->number++;
 	/* VALUES change no version */
 	if (raw->tag == P2P_TAG_VALUES || item->version.seq <= pass->seq ||
-		item->version.seq > pass->until_seq ||
+		item->version.seq > pass->until_seq || change_is_void(pass) != pass->wants_void ||
 		(pass->only_seq != 0 && item->version.seq != pass->only_seq))
 		return;
 	item->tag = raw->tag;

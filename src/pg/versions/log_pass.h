@@ -29,6 +29,7 @@ typedef struct RpPassItem
 	uint32 number;              /* number of the change in its transaction, from 1; see step.h */
 	RpSlotVersion version;      /* version of the change's transaction */
 	uint64 xid;                 /* full xid of that transaction on its origin */
+	bool is_led;                /* a leader has committed it */
 	const P2pVector *deps;      /* deps of the change's transaction */
 	RpPassTable *table;         /* the table of an INSERT, UPDATE or DELETE */
 	const P2pValue *old_values; /* the old row; NULL if the change has none */
@@ -70,6 +71,11 @@ uint64 rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, R
  */
 bool rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 					   RpPassVisit visit, void *arg);
+/* Like rp_log_pass_whole(), but visit just the void changes, which all other passes leave out. */
+bool rp_log_pass_void(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+					  void *arg);
+/* Do that for the void changes that are still in the tables of this node. */
+bool rp_own_voids_visit(RpNode *node, RpPassVisit visit, void *arg);
 /*
  * Call visit for each change of transaction seq in the log of the member in slot. Return false if
  * the log does not contain the transaction, or no longer does.

@@ -24,6 +24,15 @@ static void kept_version(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersio
 static bool frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open,
 									TupleTableSlot *row, const RpVersionEntry *entry);
 
+/* A rewind keeps a row that is equal on the sponsor, although its version may be void or outdated.
+ */
+static bool
+is_copied(const RpNode *node, const RpVersionEntry *entry)
+{
+	return entry->slot == RP_SLOT_COPIED ||
+		   (!entry->returned && entry->seq <= node->progress->origins[entry->slot].required_seq);
+}
+
 /*
  * Return the version of a row of this node, found by its xmin; all zero if it is older than
  * everything.
@@ -68,7 +77,7 @@ rp_row_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *ro
 			if (HeapTupleHeaderXminFrozen(tuple->t_data) && entry.slot != RP_SLOT_COPIED &&
 				!frozen_version_is_right(txn, open, row, &entry))
 				break;
-			if (entry.slot == RP_SLOT_COPIED)
+			if (is_copied(txn->node, &entry))
 				copied_version(open, row, &version);
 			else
 				version = (RpSlotVersion) {entry.slot, entry.seq, entry.stamp};

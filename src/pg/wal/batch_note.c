@@ -211,6 +211,7 @@ rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark)
 	switch (rp_node_status(node))
 	{
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 		case RP_NODE_ACTIVE:
 		case RP_NODE_LEAVING:
 			break;

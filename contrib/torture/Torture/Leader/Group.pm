@@ -1,7 +1,6 @@
 # Torture::Leader::Group: a group with an elected leader.
 #
-# A former leader can become a new member at any time. So nothing here remembers a node id, and
-# each call is retried.
+# The leader can change at any time, so each call is retried.
 package Torture::Leader::Group;
 
 use strict;

@@ -1,4 +1,4 @@
-# handover: a planned change of the leader, by set_leader() on any node, or by a clean restart of its server.
+# handover: a planned change of the leader, by set_leader() on any node, or by a fast or smart shutdown of its server.
 package Torture::Nemesis::Handover;
 
 use strict;
@@ -19,14 +19,32 @@ sub fault
 	my $leader = $group->next_leader or return undef;
 	my $next = Torture::Nemesis::one_of(grep { $_ ne $leader->name } $group->names);
 
-	if (rand() < 0.3)
+	if (rand() < 0.4)
 	{
-		Torture::Cluster::locked(sub { restart($leader) }, $leader);
-		return 'restart';
+		my $is_smart = rand() < 0.5;
+
+		Torture::Cluster::locked(sub { smart_shutdown($group, $leader) if $is_smart; restart($leader) }, $leader);
+		return $is_smart ? 'smart shutdown' : 'fast shutdown';
 	}
 	# the nemesis "mode" must know whether there is a leader
 	return undef if $group->only_writer;
 	return eval { $group->set_leader($next) } ? 'moved' : 'refused';
+}
+
+# A smart shutdown waits for its clients. The node must stop leading all the same.
+sub smart_shutdown
+{
+	my ($group, $cluster) = @_;
+	my $session = eval { $cluster->session(3) } or return;
+	my $deadline = time + 30;
+
+	kill 'TERM', $cluster->postmaster // return;
+	while (eval { $session->value('SELECT replp2p.is_leader()') eq 't' })
+	{
+		die $cluster->name . " leads during a smart shutdown\n" if time > $deadline;
+		sleep 0.1;
+	}
+	$group->next_leader;
 }
 
 # The postmaster of PostgreSQL 15 can wait for its checkpointer forever, if it is told to stop while it
@@ -34,7 +52,7 @@ sub fault
 sub restart
 {
 	my ($cluster) = @_;
-	my $postmaster = $cluster->postmaster // return;
+	my $postmaster = $cluster->postmaster // return $cluster->start_again;
 	my $began = time;
 
 	kill 'INT', $postmaster;

@@ -29,23 +29,10 @@ sub fault
 		$self->log($group, "$what: named");
 	});
 	$self->wait_for(1 + rand(4));
-	$self->insist($group, 'tell the address', sub { address_tell($group, $cluster) });
+	$self->insist($group, 'tell the address',
+		sub { $cluster->session(30)->query("SELECT replp2p.set_node_dsn('$node', '" . $cluster->dsn . "')"); 1 });
 	$self->insist($group, 'let all catch up', sub { $group->sync(2) });
 	return $what;
-}
-
-# A former leader with void commits needs the two steps of leader.md.
-sub address_tell
-{
-	my ($group, $cluster) = @_;
-	my ($node, $dsn) = ($cluster->name, $cluster->dsn);
-	my $tell = "SELECT replp2p.set_node_dsn('$node', '$dsn')";
-
-	return 1 if eval { $cluster->session(30)->query($tell); 1 };
-	die $@ unless grep { /^$node (leader .*has not chosen|ready CRITICAL)/ } Torture::Group::findings($cluster);
-	eval { $group->leader->session(30)->query($tell) };
-	$cluster->session(30)->query("SELECT replp2p.rejoin(dsn => '$dsn')");
-	return 1;
 }
 
 1;

@@ -31,7 +31,7 @@ sub fault
 		$clone->start_again;
 		write_try($clone);
 		$group->retry("the clone of $node is not named",
-			sub { !$group->silent_nodes(qr/ clones .*node "$node" is running twice/) || is_evicted($clone) });
+			sub { !$group->silent_nodes(qr/ clones .*node "$node" is running twice/) });
 		$self->log($group, "$what: named");
 	});
 	foreach (0 .. 10 + rand(30))
@@ -54,13 +54,6 @@ sub snapshot
 	my $clone = eval { $cluster->copy($cluster->name . '.clone', $whole_disk) };
 	kill 'CONT', keys %{ { $cluster->processes } };
 	return $clone // die $@;
-}
-
-# A leader can lose its lease during the snapshot, and become a new member.
-sub is_evicted
-{
-	my ($clone) = @_;
-	return scalar grep { /this node was evicted/ } Torture::Group::findings($clone);
 }
 
 sub write_try

@@ -84,16 +84,10 @@ sub join_begin
 	return 1;
 }
 
-# If the sponsor has become a new member meanwhile, do what the hint says.
 sub is_ready
 {
 	my ($group, $cluster) = @_;
 
-	if ($cluster->value(q{SELECT count(*) FROM replp2p.stat_join WHERE last_error ~ 'sponsor has been replaced'}))
-	{
-		evict($group, $cluster);
-		$cluster->query('SELECT replp2p.leave_group(force => true)');
-	}
 	join_begin($group, $cluster);
 	return $cluster->value('SELECT replp2p.is_ready()') eq 't';
 }

@@ -1,7 +1,7 @@
 # migrations: each client is an instance of an application that migrates its schema, and inserts rows.
 #
 # A migration is due every few seconds. It runs under an advisory lock, and its commands depend only
-# on its number. So the next leader repeats a void one, as leader.md asks. At the end, each node has
+# on its number. So the next leader repeats a void one. At the end, each node has
 # the columns and indexes of the last migration.
 package Torture::Workload::Migrations;
 

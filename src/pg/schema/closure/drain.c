@@ -372,7 +372,9 @@ step_is_due(RpNode *node, RpClosurePhase phase)
 	pg_read_barrier();
 	if (phase == RP_CLOSURE_KEPT)
 		return rp_monotonic_us() >= node->closure->kept_until_us || rp_shutdown_has_begun();
-	return phase == RP_CLOSURE_CLOSING || (phase == RP_CLOSURE_OPENING && node->schema->is_voting);
+	return phase == RP_CLOSURE_CLOSING ||
+		   (phase == RP_CLOSURE_OPENING &&
+			(node->schema->is_voting || rp_node_status(node) == RP_NODE_REWINDING));
 }
 
 void

@@ -34,6 +34,7 @@
 #define MAX_COMMAND_BYTES (256 * 1024 * 1024)
 
 static int inserted = 0; /* rows, in the current transaction */
+static bool has_ordered = false;
 
 /* ERROR if other nodes would reject a text. The server does not check the options of a client. */
 static void
@@ -170,6 +171,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	/* values and definitions must have the same text as in the apply worker */
 	rp_pinned_settings_lend();
 	rp_setting_lend("quote_all_identifiers", "off");
+	has_ordered |= command->kind == RP_COMMAND_ORDERED;
 	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 	if (volatile_columns != NIL)
 		rp_fill_announce();
@@ -189,8 +191,15 @@ rp_outgoing_count(void)
 	return inserted;
 }
 
+bool
+rp_outgoing_changes_schema(void)
+{
+	return has_ordered;
+}
+
 void
 rp_outgoing_reset(void)
 {
 	inserted = 0;
+	has_ordered = false;
 }

@@ -63,6 +63,8 @@ typedef struct RpOutgoing
 void rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request);
 /* Return how many rows this transaction has inserted, including those that were rolled back. */
 int rp_outgoing_count(void);
+/* Return whether one of them is an ordered command. */
+bool rp_outgoing_changes_schema(void);
 /* Call this at the end of a transaction. */
 void rp_outgoing_reset(void);
 

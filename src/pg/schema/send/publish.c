@@ -468,7 +468,7 @@ has_group_roles(RpNode *node, Node *statement)
 	if (!rp_local_node_exists_or_rejoins())
 		return false;
 	/* a new password must not stay on this node, and the group may have revoked CREATEROLE */
-	if (!superuser() || (status != RP_NODE_JOINING && status != RP_NODE_CATCHUP &&
+	if (!superuser() || (!rp_status_copies(status) && status != RP_NODE_CATCHUP &&
 						 status != RP_NODE_EVICTED && rp_local_node_exists()))
 		return true;
 	if (!IsA(statement, CreateRoleStmt))
@@ -522,6 +522,7 @@ is_sent(Node *statement, RpNode **node)
 		case RP_NODE_NONE:
 		case RP_NODE_JOINING:
 		case RP_NODE_CATCHUP:
+		case RP_NODE_REWINDING:
 		case RP_NODE_ACTIVE:
 		case RP_NODE_LEAVING:
 			return true;
