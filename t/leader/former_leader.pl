@@ -108,7 +108,7 @@ cases([],
 		}
 	},
 
-	'Void commits stay void for a node that was down, and for one that loses its slot' => sub {
+	'Void commits stay void for a node that was down, and for a backup that has them' => sub {
 		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => 'CREATE TABLE t (id int PRIMARY KEY)');
 		my $leader = void_commit($g, 'a', 'INSERT INTO t VALUES (1); CREATE ROLE eve LOGIN');
 		my ($third) = grep { $_ ne $leader } qw(b c);
@@ -124,13 +124,18 @@ cases([],
 		$g->sync;
 		is_deeply([ $g->sql_all('SET ROLE eve; TABLE t') ], [ (2) x 3 ], 'although their origin has led again');
 
-		$g->set('a', 'replp2p.rejoin', 'manual');
-		$leader = void_commit($g, 'a', 'INSERT INTO t VALUES (3)');
+		my $data = $g->node('a')->data_dir;
+		void_commit($g, 'a', 'INSERT INTO t VALUES (3)');
+		PostgreSQL::Test::Utils::system_or_bail('cp', '-a', $data, "$data.backup");
 		$g->node('a')->start;
-		$g->wait_until(sub { $g->findings('a', 'leader') =~ /is manual/ }) or die leader_report($g);
-		$g->sql('a', 'SELECT replp2p.set_node_dsn(node_name, dsn || $$ connect_timeout=9$$) FROM replp2p.local_node');
-		$g->eventually($_, q{SELECT count(*) = 1 FROM replp2p.membership WHERE change = 'd'}) or die leader_report($g) foreach qw(b c);
-		$g->lose_slot('a');
+		all_follow($g);
+		leader_set($g, 'a');
+		$g->sql('a', 'SELECT pg_current_xact_id();' x 100 . 'UPDATE t SET id = 2');
+		$g->sync;
+		$g->node('a')->stop;
+		rename($data, "$data.lost") && rename("$data.backup", $data) or die $!;
+		$g->node('a')->start;
+		$g->eventually('a', q{SELECT bool_or(detail ~ 'restored') FROM replp2p.health()}) or die leader_report($g);
 		$g->sql('a', 'SELECT replp2p.rejoin()');
 		all_follow($g);
 		$g->sync;

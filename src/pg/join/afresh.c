@@ -22,7 +22,6 @@
 #include "join/saved_replicas.h"
 #include "join/schema.h"
 #include "join/take_back.h"
-#include "query/sql_command.h"
 #include "schema/touched.h"
 #include "sequences/copy.h"
 #include "support/settings.h"
@@ -77,8 +76,8 @@ rp_afresh_drop(RpJoin *join)
 	if (rp_catalog_execute("SELECT WHERE 'schema {public}' = ANY ($1)", SPI_OK_SELECT, &there, 1) >
 		0)
 	{
-		rp_sql_command_run("CREATE SCHEMA IF NOT EXISTS public");
-		rp_sql_command_run("ALTER SCHEMA public OWNER TO pg_database_owner");
+		rp_join_run("CREATE SCHEMA IF NOT EXISTS public");
+		rp_join_run("ALTER SCHEMA public OWNER TO pg_database_owner");
 	}
 	return saved;
 }

@@ -583,6 +583,12 @@ rp_join_execute(const List *statements, const List *operators, const RpJoinRows 
 }
 
 void
+rp_join_run(const char *script)
+{
+	rp_join_execute(rp_join_statements(script), NIL, NULL, NULL);
+}
+
+void
 rp_join_reindex(Oid relation)
 {
 	bool is_index = get_rel_relkind(relation) == RELKIND_INDEX;

@@ -41,6 +41,8 @@ List *rp_join_statements(const char *script);
  */
 void rp_join_execute(const List *statements, const List *operators, const RpJoinRows *orders,
 					 const RpJoinRows *rights);
+/* Execute statements of our own in that way. */
+void rp_join_run(const char *script);
 
 /* Return whether this process is inside rp_join_execute(). */
 bool rp_join_is_executing(void);

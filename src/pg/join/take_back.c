@@ -15,13 +15,13 @@
 #include "utils/lsyscache.h"
 
 #include "join/rewind.h"
+#include "join/schema.h"
 #include "join/shapes.h"
 #include "join/take_back.h"
 #include "join/views.h"
 #include "join/write.h"
 #include "query/acl.h"
 #include "query/pinned_name.h"
-#include "query/sql_command.h"
 #include "schema/line.h"
 #include "schema/run/adapt.h"
 #include "schema/run/seen.h"
@@ -98,8 +98,8 @@ columns_drop(const RpSchemaLine *line, const AlterTableStmt *alter)
 	{
 		const ColumnDef *column = (ColumnDef *) list_nth_node(AlterTableCmd, alter->cmds, i)->def;
 
-		rp_sql_command_run(psprintf("ALTER TABLE %s DROP COLUMN %s", rp_pinned_name(table),
-									quote_identifier(column->colname)));
+		rp_join_run(psprintf("ALTER TABLE %s DROP COLUMN %s", rp_pinned_name(table),
+							 quote_identifier(column->colname)));
 	}
 }
 
@@ -112,8 +112,7 @@ index_drop(const RpSchemaLine *line, const IndexStmt *index)
 
 	if (get_rel_relkind(table) == RELKIND_PARTITIONED_TABLE)
 		return false;
-	rp_sql_command_run(
-		psprintf("DROP INDEX %s", quote_qualified_identifier(schema, line->index_name)));
+	rp_join_run(psprintf("DROP INDEX %s", quote_qualified_identifier(schema, line->index_name)));
 	return true;
 }
 
@@ -142,7 +141,7 @@ line_undo(const RpSchemaLine *line)
 		case REMEDY_DROP_TABLE:
 			table = rp_command_relation(((const CreateStmt *) statement)->relation,
 										&line->circumstances);
-			rp_sql_command_run(psprintf("DROP TABLE %s", rp_pinned_name(table)));
+			rp_join_run(psprintf("DROP TABLE %s", rp_pinned_name(table)));
 			break;
 		case REMEDY_DROP_INDEX:
 			return index_drop(line, (const IndexStmt *) statement);

@@ -135,6 +135,10 @@ static const RpWriteRefusal of_former_leader = {
 	"this node does not accept writes, because it has stopped leading its group",
 	"It may have commits that the group has not chosen.", LEADER_HINT, true};
 
+static const RpWriteRefusal of_rewind = {
+	"this node does not accept writes, because it has stopped leading its group",
+	"It takes back the commits that the group has not chosen.", LEADER_HINT, false};
+
 static const RpWriteRefusal of_early_transaction = {
 	"this transaction cannot write, because it began before this node became the leader",
 	"It may have overlooked commits of other nodes.", "Run the transaction again.", false, true};
@@ -266,7 +270,7 @@ rp_write_refusal_now(void)
 	if (loss != NULL)
 		rp_lost_writes_note(node);
 	if (status == RP_NODE_REWINDING)
-		return &of_former_leader;
+		return &of_rewind;
 	if (status != RP_NODE_ACTIVE && status != RP_NODE_LEAVING)
 		return NULL;
 	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)
