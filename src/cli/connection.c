@@ -66,6 +66,20 @@ dsn_value(const char *dsn, const char *keyword)
 	return value;
 }
 
+/* Pass over physical standbys, but not a node that only refuses writes. */
+static void
+primary_require(StringInfo dsn)
+{
+	char *given = dsn_value(dsn->data, "options");
+	const char *own = given != NULL ? given : getenv("PGOPTIONS");
+	char *all = psprintf("%s -c default_transaction_read_only=off", own != NULL ? own : "");
+
+	dsn_append(dsn, "options", all);
+	dsn_append(dsn, "target_session_attrs", "primary");
+	free(all);
+	free(given);
+}
+
 char *
 dsn_for_member(const char *own, const char *member)
 {
@@ -88,7 +102,7 @@ dsn_for_member(const char *own, const char *member)
 		dsn_append(&dsn, address[i], value != NULL ? value : "");
 		free(value);
 	}
-	dsn_append(&dsn, "target_session_attrs", "primary");
+	primary_require(&dsn);
 	dsn_append(&dsn, "connect_timeout", CONNECT_TIMEOUT_S);
 	return dsn.data;
 }

@@ -45,12 +45,12 @@ FROM replp2p.stat_members WHERE voter AND state = 'active'
 SQL
 }
 
-# Return a connection string that leads to a node which accepts writes.
+# Return a connection string that leads to a node which accepts writes, or is of another kind.
 sub all_hosts
 {
-	my ($g) = @_;
-	return sprintf('host=%s port=%s dbname=postgres target_session_attrs=read-write connect_timeout=2',
-		join(',', map { '127.0.0.1' } $g->names), join(',', map { $_->port } $g->nodes));
+	my ($g, $kind) = @_;
+	return sprintf('host=%s port=%s dbname=postgres target_session_attrs=%s connect_timeout=2',
+		join(',', map { '127.0.0.1' } $g->names), join(',', map { $_->port } $g->nodes), $kind // 'read-write');
 }
 
 # Let the other nodes cut their links with one, or without a name, with none.

@@ -14,6 +14,14 @@ SQL
 my $insert = 'INSERT INTO item DEFAULT VALUES RETURNING id';
 my $modes = sub { join ' ', $g->sql_all(q{SELECT replp2p.is_leader(), current_setting('transaction_read_only')}) };
 
+# Return the nodes that libpq chooses as primary, as standby, and for a reader that prefers a standby.
+sub chosen
+{
+	my %names = map { $g->node($_)->port => $_ } $g->names;
+	return join ' ', map { $names{ (run_command([ 'psql', '-XAtc', 'SHOW port', all_hosts($g, $_) ]))[0] } // 'none' }
+	  'primary', 'standby', 'prefer-standby options=--default_transaction_read_only=on';
+}
+
 like(refusal($g, 'a', q{SELECT replp2p.set_leader('a')}), qr/at least 3 voters/, 'two nodes are too few');
 $g->add_cluster('c');
 $g->join('c', 'a');
@@ -34,6 +42,7 @@ $early->query_safe('BEGIN; TRUNCATE line');
 $ledger->advances;
 leader_set($g, 'a', 'b');
 is($modes->(), 't|off f|on f|on', 'one node accepts writes');
+is(chosen(), 'a b b', 'libpq takes the followers for standbys');
 $early->query('COMMIT');
 like($early->{stderr}, qr/not the leader/, 'an earlier transaction of another node cannot commit');
 $early->quit;
@@ -75,6 +84,9 @@ leader_set($g, 'b', 'a');
 is($g->succeeded($holder), 0, 'a move ends the sessions of the former leader');
 all_follow($g);
 is($modes->(), 'f|on t|off f|on', 'the leader has moved');
+is(chosen(), 'b a a', 'libpq follows it');
+is($g->node('a')->safe_psql('postgres', 'SHOW port', connstr => all_hosts($g, 'primary options=--default_transaction_read_only=off')),
+	$port, 'a peer can tell a follower from a physical standby');
 cmp_ok($g->sql('b', $insert), '>', $id, 'ids do not go back');
 is($g->sql('b', 'TABLE cache'), '', 'unlogged tables are empty');
 $lock->query($insert);
@@ -84,6 +96,7 @@ ok($ledger->advances('any'), 'clients find the new leader');
 
 $g->sql('c', 'SELECT replp2p.set_leader()');
 is($modes->(), 'f|off f|off f|off', 'all nodes accept writes again');
+is(chosen(), 'a none a', 'and none is a standby');
 like(scalar $lock->query($insert), qr/^\d+$/, 'that ends no session');
 $lock->quit;
 ok($ledger->advances, 'clients write on several nodes');

@@ -5,7 +5,10 @@
  * A client with several hosts looks for one that accepts writes. libpq reads
  * default_transaction_read_only, which the server reports at the start of a session. JDBC and pgx
  * ask for transaction_read_only. So both settings show "on" while the node refuses writes, or is in
- * maintenance, unless the client has set default_transaction_read_only itself.
+ * maintenance, unless the client has set default_transaction_read_only to "off" itself.
+ *
+ * For "primary" and "standby", libpq reads in_hot_standby. That shows "on" in the same cases. Peers
+ * and the program replp2p use the exception, to tell a node from its physical standbys.
  *
  * Only the shown values change. The gate (writes.c) decides about each write. So temporary tables
  * and our own functions work there, and a session can write again as soon as its node can.
@@ -42,7 +45,7 @@ is_avoided(void)
 	if (IsTransactionState())
 		was_avoided =
 			rp_write_refusal_now() != NULL || (node != NULL && rp_is_in_maintenance(node));
-	return was_avoided && default_setting->source < PGC_S_CLIENT;
+	return was_avoided && (DefaultXactReadOnly || default_setting->source < PGC_S_CLIENT);
 }
 
 void
@@ -66,10 +69,17 @@ transaction_show(void)
 	return XactReadOnly || is_avoided() ? "on" : "off";
 }
 
+static const char *
+standby_show(void)
+{
+	return RecoveryInProgress() || is_avoided() ? "on" : "off";
+}
+
 void
 rp_read_only_report_begin(void)
 {
 	default_setting = rp_setting_find("default_transaction_read_only");
 	rp_setting_show_with("default_transaction_read_only", default_show);
 	rp_setting_show_with("transaction_read_only", transaction_show);
+	rp_setting_show_with("in_hot_standby", standby_show);
 }
