@@ -161,8 +161,9 @@ leader_set(Session *node, const char *name)
 		if (sql_is_printed(node, sql))
 			return EXIT_SUCCESS;
 		result = sql_try(node, sql, NO_ARGS);
+		/* a former leader ends the session after its answer */
 		if (result_is_ok(result))
-			return outcome_print(node, name, "leading");
+			return outcome_print(session_try(node->dsn, false), name, "leading");
 		message_print(PG_LOG_ERROR, result);
 	}
 	servers_restore(servers);

@@ -516,6 +516,9 @@ xact_event(XactEvent event, void *arg)
 	rp_shell_xact_event(event);
 	rp_early_commands_xact_event(event);
 	rp_files_xact_event(event);
+	/* in this order, a new session that is told of a leader also ends with it */
+	if (event == XACT_EVENT_PRE_COMMIT)
+		rp_leader_before_commit();
 	rp_read_only_report_xact_event(event);
 	rp_writable_xact_event(event);
 	/* from here on, a change of the node's duty waits for this transaction */

@@ -6,6 +6,7 @@ use Test::More;
 use Replp2p;
 use Replp2p::Leader;
 use Replp2p::Ledger;
+use Replp2p::Psql;
 
 my $g = Replp2p->group([qw(a b)], conf => "${LEADER_CONF}max_prepared_transactions = 2\n", schema => Replp2p::Ledger->schema . <<'SQL');
 CREATE TABLE item (id serial PRIMARY KEY, n int); CREATE UNLOGGED TABLE cache (id int);
@@ -34,6 +35,16 @@ $g->set('c', 'synchronous_standby_names', 'replp2p');
 $g->eventually('c', q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication});
 is($modes->(), 'f|off f|off f|off', 'nothing has changed');
 
+# Open a session on a, and leave it idle after a script.
+sub idle
+{
+	my ($script) = @_;
+	my $session = Replp2p::Psql->new('psql', '-d', $g->node('a')->connstr('postgres') . ' application_name=idle');
+
+	return defined $session->run($script) ? $session : die $session->messages;
+}
+
+my @idle = map { idle($_) } '', 'SELECT pg_advisory_lock_shared(2)';
 my $ledger = Replp2p::Ledger->start(any => all_hosts($g), c => $g->node('c')->connstr('postgres'));
 my $early = $g->node('b')->background_psql('postgres', on_error_stop => 0);
 $g->sql_all('INSERT INTO cache VALUES (1)');
@@ -78,9 +89,13 @@ like(refusal($g, 'a', q{SELECT replp2p.set_leader('b')}), qr/far behind/, 'a nod
 $lock->query_safe('ROLLBACK; BEGIN; SELECT FROM item');
 $g->sync;
 my $holder = $g->psql('a', "SELECT pg_advisory_lock(1), pg_sleep(3600);\n");
-$g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory'});
+$g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND objid = 1});
 $id = $g->sql('a', q{SELECT max(nextval('item_id_seq')) FROM generate_series(1, 100)});
-leader_set($g, 'b', 'a');
+push @idle, map { idle($_) } '', 'SET work_mem = 999', q{SELECT replp2p.set_leader('a')};
+my $peers = $g->sql('a', q{SELECT array_agg(pid) FROM pg_stat_activity WHERE application_name IN ('replp2p b', 'replp2p c')});
+ok(eval { push @idle, idle(q{LISTEN news; SELECT replp2p.set_leader('b')}) }, 'the session that moves the leader gets its answer');
+ok($g->eventually('a', q{SELECT count(*) FROM pg_stat_activity WHERE application_name = 'idle'}, 0), 'it ends, like all idle ones');
+is($g->sql('a', "SELECT array_agg(pid) \@> '$peers' FROM pg_stat_activity"), 't', 'those of peers stay');
 is($g->succeeded($holder), 0, 'a move ends the sessions of the former leader');
 all_follow($g);
 is($modes->(), 'f|on t|off f|on', 'the leader has moved');

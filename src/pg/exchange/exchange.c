@@ -65,6 +65,7 @@
 #include "join/admission.h"
 #include "join/successor.h"
 #include "leader/serve.h"
+#include "leader/sessions.h"
 #include "leader/statement.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
@@ -328,6 +329,7 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 		refuse_versions(node, &here);
 	else if (status != P2P_OK)
 		return refuse_message(node, p2p_status_text(status));
+	rp_session_spare(); /* a link can stay idle until its first message */
 	SET_VARSIZE(reply, VARHDRSZ + w.length);
 	return reply;
 }

@@ -15,7 +15,7 @@
 
 #include "leader/leader_sql.h"
 #include "leader/poll.h"
-#include "leader/sessions.h"
+#include "leader/statement.h"
 #include "leader/vote.h"
 #include "leader/writable.h"
 #include "membership/member_name.h"
@@ -242,20 +242,13 @@ is_carried_out(const List *poll, const RpPolled *target)
 	return ((RpPolled *) linitial(poll))->has_answered;
 }
 
-/* Let this session outlive the tenure of its node. */
-static void
-session_spare(void)
-{
-	pg_atomic_write_u64(&rp_session()->tenure, 0);
-}
-
 /* Repeat an order until it is carried out. Returns false after a timeout. */
 static bool
 order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *target)
 {
 	int64 until_us = after_leases(PATIENCE_LEASES);
 
-	session_spare();
+	rp_leader_spare_caller(node);
 	do
 	{
 		rp_poll_round(node, poll, order, target != NULL ? &target->origin : NULL);
@@ -362,7 +355,7 @@ rp_force_leader(PG_FUNCTION_ARGS)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("there is nothing to force: the group has not lost its majority"),
 				errhint("Call replp2p.set_leader()."));
-	session_spare();
+	rp_leader_spare_caller(node);
 	ending_await(node, list_make1(self), self, true);
 	fitness_required(self, true);
 	memset(node->leadership->lost, 0, sizeof(node->leadership->lost));

@@ -2,6 +2,9 @@
  * sessions.c
  *	  The sessions of clients, as the leader worker sees them.
  *
+ * When a node stops leading, all sessions end that clients have opened before. A background worker
+ * of another extension ends only if it has run a statement in the tenure.
+ *
  * A session writes its entry, and then reads the gate. The worker changes the gate, and then reads
  * the entries. So one of them sees the other.
  *
@@ -18,6 +21,7 @@
 #include "storage/proc.h"
 
 #include "leader/sessions.h"
+#include "node/leadership.h"
 #include "server/commit_queue.h"
 #include "server/processes.h"
 
@@ -26,7 +30,7 @@ static RpSession *own = NULL;
 static void
 session_leave(int code, Datum arg)
 {
-	pg_atomic_write_u64(&own->tenure, 0);
+	rp_session_spare();
 	own->is_committing = false;
 	own->pid = 0;
 }
@@ -39,10 +43,26 @@ rp_session(void)
 	Assert(rp_process_number() < MaxBackends);
 	own = &rp_shared->sessions[rp_process_number()];
 	own->dboid = MyDatabaseId;
-	own->is_released = own->listens = false;
+	own->is_released = false;
 	own->pid = MyProcPid;
 	on_shmem_exit(session_leave, (Datum) 0);
 	return own;
+}
+
+void
+rp_session_enlist(RpNode *node)
+{
+	RpGate gate = node != NULL && rp_election_runs(node) ? rp_gate(node) : (RpGate) {P2P_DUTY_FREE};
+
+	(void) pg_atomic_exchange_u64(&rp_session()->ends_from,
+								  p2p_duty_leads(gate.duty) ? gate.tenure : gate.tenure + 1);
+}
+
+void
+rp_session_spare(void)
+{
+	pg_atomic_write_u64(&rp_session()->tenure, 0);
+	pg_atomic_write_u64(&rp_session()->ends_from, 0);
 }
 
 List *
@@ -61,6 +81,14 @@ rp_sessions_committing(bool with_waiting)
 			pids = lappend_int(pids, pid);
 	}
 	return pids;
+}
+
+static bool
+session_ends_with(RpSession *session, uint64 tenure)
+{
+	uint64 from = pg_atomic_read_u64(&session->ends_from);
+
+	return pg_atomic_read_u64(&session->tenure) == tenure || (from != 0 && from <= tenure);
 }
 
 /*
@@ -82,7 +110,7 @@ sessions_terminate(uint64 tenure, bool with_commits)
 
 		if (pid == 0 || session->dboid != MyDatabaseId ||
 			(session->is_committing && !with_commits) ||
-			(pg_atomic_read_u64(&session->tenure) != tenure && !session->listens))
+			!session_ends_with(session, tenure))
 			continue;
 		session->is_released = with_commits;
 		(void) kill(pid, SIGTERM);

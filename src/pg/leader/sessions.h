@@ -17,13 +17,17 @@ typedef struct RpSession
 	volatile pid_t pid; /* 0 = not in use */
 	volatile Oid dboid;
 	pg_atomic_uint64 tenure;     /* in which this node has served it as leader; 0 = none */
+	pg_atomic_uint64 ends_from; /* it also ends with this tenure, or a later one; 0 = with none */
 	volatile bool is_committing; /* from before it reads the gate until its commit has ended */
-	volatile bool listens;       /* it has run LISTEN, so it sees commits without a statement */
 	volatile bool is_released;   /* SIGTERM may end its wait for a majority */
 } RpSession;
 
 /* Return the entry of this process. It stays in use until the process has ended its transaction. */
 RpSession *rp_session(void);
+/* Let this session end with the present tenure of its node, or else with the next. Takes NULL. */
+void rp_session_enlist(RpNode *node);
+/* Let no tenure end this session, unless it runs another statement in one. */
+void rp_session_spare(void);
 /*
  * Return the pids of the sessions that commit in this database. One that has written its commit
  * record, and waits for other nodes, counts only with with_waiting.

@@ -6,6 +6,9 @@
  * client relies on its locks, and on reading the latest rows. Each statement checks the lease
  * itself, since the leader worker can hang.
  *
+ * The session that moves the leader away needs its answer. So it ends itself: with its next
+ * statement, or after a lease.
+ *
  * A former leader refuses to read users' tables until it knows that all its commits are chosen, or
  * until it has the rows of the group again. Our own views work meanwhile.
  *
@@ -13,15 +16,19 @@
  */
 #include "postgres.h"
 
+#include <signal.h>
+
 #include "access/parallel.h"
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
+#include "commands/async.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/pmsignal.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
+#include "utils/timeout.h"
 
 #include "leader/catalog_upkeep.h"
 #include "leader/sessions.h"
@@ -33,6 +40,7 @@
 #include "rights/actor.h"
 #include "server/compat_version.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "versions/xid_versions.h"
 
 #define START_PATIENCE_US (10 * USECS_PER_SEC)
@@ -40,6 +48,9 @@
 static bool is_peer = false;
 static bool was_free = false;
 static bool was_hidden = false; /* a snapshot of this transaction may see void rows */
+static bool is_enlisted = false;
+static uint64 spared_tenure = 0;  /* this transaction may outlive it */
+static bool is_dismissed = false; /* an earlier one has done so */
 
 static bool
 is_client(void)
@@ -60,8 +71,70 @@ void
 rp_leader_spare_peer(void)
 {
 	if (!is_peer)
-		pg_atomic_write_u64(&rp_session()->tenure, 0);
+		rp_session_spare();
 	is_peer = true;
+}
+
+void
+rp_leader_spare_caller(RpNode *node)
+{
+	RpGate gate = rp_gate(node);
+
+	if (!p2p_duty_leads(gate.duty))
+		return;
+	spared_tenure = gate.tenure;
+	rp_session_spare();
+}
+
+static bool
+spared_tenure_is_over(void)
+{
+	RpNode *node = spared_tenure != 0 ? rp_client_node() : NULL;
+	RpGate gate;
+
+	if (node == NULL || (gate = rp_gate(node)).duty == P2P_DUTY_FREE)
+		return false;
+	return gate.tenure != spared_tenure || !rp_gate_leads(node, gate);
+}
+
+/* Timeout handler. */
+static void
+caller_terminate(void)
+{
+	(void) raise(SIGTERM);
+}
+
+/* After a transaction that was spared, let its session end like all others. */
+static void
+caller_release(void)
+{
+	if (!spared_tenure_is_over())
+		rp_session_enlist(rp_client_node());
+	/* again, because the worker may just have passed the entry */
+	is_dismissed = spared_tenure_is_over();
+	spared_tenure = 0;
+	if (is_dismissed)
+		enable_timeout_after(RegisterTimeout(USER_TIMEOUT, caller_terminate), rp_leader_lease_ms);
+}
+
+void
+rp_leader_before_commit(void)
+{
+	/* the first transaction of a session starts it */
+	if (!is_enlisted && MyProcPort != NULL && is_client())
+		rp_session_enlist(rp_client_node());
+	is_enlisted = true;
+	/* it must not hear of a void commit */
+	if (spared_tenure_is_over())
+		Async_UnlistenAll();
+}
+
+pg_noreturn static void
+session_end(void)
+{
+	ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
+			errmsg("terminating connection because this node has stopped leading its group"),
+			errhint("Connect again, with all hosts and target_session_attrs=read-write."));
 }
 
 /* Return whether the transaction has taken its only snapshot before this node had all rows. */
@@ -79,6 +152,8 @@ rp_leader_enter(RpNode *node)
 	RpGate gate = rp_gate(node);
 	bool is_served;
 
+	if (unlikely(is_dismissed))
+		session_end();
 	if (likely(gate.duty == P2P_DUTY_FREE))
 	{
 		was_free = true;
@@ -97,9 +172,7 @@ rp_leader_enter(RpNode *node)
 	was_hidden |= rp_gate_hides(node, gate) ||
 				  (p2p_duty_leads(gate.duty) && (!is_served || !PostmasterIsAlive()));
 	if (was_hidden && is_served)
-		ereport(FATAL, errcode(ERRCODE_ADMIN_SHUTDOWN),
-				errmsg("terminating connection because this node has stopped leading its group"),
-				errhint("Connect again, with all hosts and target_session_attrs=read-write."));
+		session_end();
 	if (rp_xact_tenure == RP_NOT_BEGUN)
 		rp_xact_tenure = is_served && p2p_duty_leads(gate.duty) ? gate.tenure : 0;
 	return gate;
@@ -141,12 +214,8 @@ rp_leader_utility(RpUtilityCall *call)
 void
 rp_leader_listen_utility(RpUtilityCall *call)
 {
-	if (is_client())
-	{
-		if (was_hidden)
-			hidden_refuse();
-		rp_session()->listens = true;
-	}
+	if (is_client() && was_hidden)
+		hidden_refuse();
 	rp_utility_continue(call);
 }
 
@@ -225,4 +294,6 @@ rp_leader_xact_forget(void)
 {
 	rp_xact_tenure = RP_NOT_BEGUN;
 	was_free = was_hidden = false;
+	if (spared_tenure != 0)
+		caller_release();
 }

@@ -14,6 +14,10 @@
 RpNode *rp_client_node(void);
 /* Declare that this session belongs to another member. No change of the leader ends it. */
 void rp_leader_spare_peer(void);
+/* Let this transaction outlive the tenure of its node. If it does, its session ends afterwards. */
+void rp_leader_spare_caller(RpNode *node);
+/* Call before each commit. From the first one on, a client's session ends with a tenure. */
+void rp_leader_before_commit(void);
 
 /*
  * Let this session take part in the tenure of its node, and return the gate. Terminates the session
@@ -24,7 +28,7 @@ RpGate rp_leader_enter(RpNode *node);
 void rp_leader_statement(void);
 /* The same as a step for utility statements. */
 void rp_leader_utility(RpUtilityCall *call);
-/* Step for LISTEN: note that the session listens, or refuse the command. */
+/* Step for LISTEN: refuse it while the node hides its tables. */
 void rp_leader_listen_utility(RpUtilityCall *call);
 /* ERROR if a client must not see these relations, because they may have void rows. */
 void rp_leader_guard_tables(const List *range_table);
