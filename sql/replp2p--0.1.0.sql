@@ -1776,6 +1776,12 @@ $$;
 COMMENT ON FUNCTION replp2p._needed_roles IS
 'the roles that this database needs; internal';
 
+CREATE FUNCTION replp2p._describes_node(setting text)
+RETURNS boolean
+LANGUAGE C STABLE STRICT AS 'MODULE_PATHNAME', 'rp_describes_node';
+COMMENT ON FUNCTION replp2p._describes_node IS
+'whether a stored setting stays on its node; internal';
+
 CREATE FUNCTION replp2p._role_settings()
 RETURNS TABLE (setrole oid, setdatabase oid, pair text)
 LANGUAGE sql STABLE AS $$
@@ -1883,7 +1889,7 @@ LANGUAGE sql STABLE AS $$
 		-- OFFSET keeps invalid texts away from functions that would fail on them
 		FROM (SELECT * FROM replp2p._role_settings() WHERE pair <> ALL (omitted_settings) OFFSET 0) s,
 			 split_part(pair, '=', 1) name
-		WHERE name !~ '^replp2p[.](?!generation$)|_libraries$|_tablespaces?$'
+		WHERE name = 'replp2p.generation' OR NOT replp2p._describes_node(name)
 	)
 	SELECT command, verifier, adopted FROM commands ORDER BY step, turn, command
 $$;

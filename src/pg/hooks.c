@@ -61,6 +61,7 @@
 #include "schema/closure/confirm.h"
 #include "schema/closure/drain.h"
 #include "schema/local_objects.h"
+#include "schema/roles/database_settings.h"
 #include "schema/run/script_settings.h"
 #include "schema/send/early_commands.h"
 #include "schema/send/key_index.h"
@@ -452,7 +453,7 @@ static const object_access_hook_type access_watchers[] = {
 	rp_large_objects_access,   rp_patroni_access,         rp_pinned_names_access,
 	rp_sequences_access,       rp_join_conditions_access, rp_names_access,
 	rp_read_guard_access,      rp_bounds_access,          rp_join_aliases_access,
-	rp_temporary_types_access, rp_local_objects_access,
+	rp_temporary_types_access, rp_local_objects_access,   rp_database_settings_access,
 };
 
 static void
@@ -533,6 +534,7 @@ xact_event(XactEvent event, void *arg)
 	rp_turns_xact_event(event);
 	rp_schema_lock_xact_event(event);
 	rp_drops_xact_event(event);
+	rp_database_settings_xact_event(event);
 	/* apply waits for this transaction from here on, so nothing may wait for apply */
 	rp_deletes_xact_event(event);
 	/* last: it ignores cancellations */

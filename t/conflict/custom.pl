@@ -43,9 +43,9 @@ CREATE TABLE other (id int PRIMARY KEY, v text);
 $merge
 SQL
 # settings on which the result of f must not depend
-$g->sql('a', "ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'");
-$g->sql('b', "ALTER DATABASE postgres SET extra_float_digits = -5");
-$g->sql('c', "ALTER DATABASE postgres SET datestyle = 'German'");
+$g->ddl_alone('a', "ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'");
+$g->ddl_alone('b', "ALTER DATABASE postgres SET extra_float_digits = -5");
+$g->ddl_alone('c', "ALTER DATABASE postgres SET datestyle = 'German'");
 $ENV{PGOPTIONS} = '-c extra_float_digits=1';	# for the sessions in which the test compares tables
 $g->sql('a', "SELECT replp2p.set_conflict_handler('t', 'custom', 'merge_t(t, t, replp2p.conflict)'::regprocedure)");
 $g->sync;

@@ -103,6 +103,7 @@ cases([],
 		$g->sql('b', 'CREATE ROLE rewind; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO rewind');
 		$g->sql('b', <<~'SQL');
 			CREATE ROLE bob LOGIN; ALTER DATABASE postgres SET work_mem = '5MB'; GRANT CREATE ON DATABASE postgres TO pg_monitor;
+			ALTER DATABASE postgres SET temp_tablespaces = pg_default;
 			CREATE ROLE dba LOGIN CREATEDB; CREATE ROLE staff ROLE dba;
 			ALTER ROLE dba IN DATABASE postgres SET replp2p.adopted = on;
 			ALTER ROLE staff IN DATABASE postgres SET replp2p.adopted = on;
@@ -148,7 +149,7 @@ cases([],
 			'a privilege of the new server stays');
 		is($g->sql('b', q{SELECT setconfig, has_database_privilege('pg_monitor', setdatabase, 'CREATE') FROM pg_db_role_setting
 			WHERE setrole = 0}),
-			'{work_mem=5MB}|t', 'the database keeps only its own settings and privileges');
+			'{temp_tablespaces=pg_default}|t', 'the database keeps only its own privileges, and the settings that describe the node');
 		is($g->sql('b', q{SELECT has_table_privilege('bob', 'secret', 'SELECT')}), 'f',
 			'nothing is restored that the join has not changed');
 		is($g->sql('b', q{SELECT usecreatedb FROM pg_user WHERE usename = 'dba'}), 't',

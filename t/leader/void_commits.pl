@@ -13,8 +13,10 @@ CREATE TABLE cart (id serial PRIMARY KEY, n int); INSERT INTO cart VALUES (0, 0)
 CREATE TABLE one (id int PRIMARY KEY); CREATE TABLE two (id int PRIMARY KEY);
 CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM item;
 CREATE SCHEMA app; CREATE TABLE app.own (id serial PRIMARY KEY); CREATE TABLE placed (id int PRIMARY KEY);
+ALTER DATABASE postgres SET app.kept = 1;
 SQL
 my $state = join ', ', 'SELECT (SELECT count(*) FROM pg_user WHERE usename = $$eve$$)',
+  'ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = 0 ORDER BY 1)',
   q{ARRAY(SELECT (relname, relacl, nspacl)::text FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
 	WHERE nspname = 'public' AND relname !~ '^local' ORDER BY 1)},
   map { "(SELECT md5(string_agg(t::text, '' ORDER BY t::text)) FROM $_ t)" } qw(item log cart one two total);
@@ -42,18 +44,20 @@ sub is_undone
 my $leader = void_commit($g, 'a', <<'SQL');
 DELETE FROM item WHERE id = 1; UPDATE item SET id = -2 WHERE id = 2; UPDATE cart SET n = -1; SAVEPOINT s; INSERT INTO log VALUES (2);
 CREATE ROLE eve LOGIN; GRANT SELECT ON item TO PUBLIC; REFRESH MATERIALIZED VIEW total;
+ALTER DATABASE postgres RESET ALL; ALTER DATABASE postgres SET app.void = 1;
 CREATE TABLE draft (id int PRIMARY KEY); INSERT INTO draft VALUES (1); ALTER TABLE item ADD more int DEFAULT 1; CREATE INDEX ON item (more)
 SQL
 $g->sql($leader, <<'SQL');
 UPDATE item SET n = -3 WHERE id = 3; ALTER TABLE item ADD note text DEFAULT 'x'; INSERT INTO item VALUES (0, 0, 'y'); INSERT INTO log VALUES (3);
-CREATE TABLE gone (id int PRIMARY KEY); INSERT INTO gone VALUES (1); DROP TABLE gone;
+CREATE TABLE gone (id int PRIMARY KEY); INSERT INTO gone VALUES (1); DROP TABLE gone; ALTER DATABASE postgres SET app.missed = 1;
 INSERT INTO one VALUES (1); ALTER TABLE one RENAME TO x; ALTER TABLE two RENAME TO one; ALTER TABLE x RENAME TO two
 SQL
 unlike(is_undone($leader, 'simple void commands are taken back, and missed ones run'),
 	qr/afresh|all rows of table "public.(item|log)"/, 'which reads no table that has kept its key');
 
 $g->sql('a', 'BEGIN READ WRITE; INSERT INTO cart (n) VALUES (1); COMMIT');
-$leader = void_commit($g, 'a', 'TRUNCATE log; DROP TABLE one; GRANT CREATE ON SCHEMA public TO PUBLIC; CREATE VIEW draft AS TABLE item');
+$leader = void_commit($g, 'a', 'TRUNCATE log; DROP TABLE one; GRANT CREATE ON SCHEMA public TO PUBLIC; CREATE VIEW draft AS TABLE item;
+	ALTER DATABASE postgres SET app.kept = 2');
 my ($third) = grep { $_ ne $leader } qw(b c);
 $g->node('a')->start;
 ok($g->wait_until(sub { $g->findings('a', 'leader') =~ /cannot take back.*view public.local_items depends on/ }), 'a local object keeps it from copying afresh')

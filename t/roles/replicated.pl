@@ -110,6 +110,27 @@ like(said('a', 'ALTER TABLE sold OWNER TO clerk; ALTER ROLE clerk RENAME TO othe
 	'the owner of a table keeps its name');
 
 #
+# Settings of the database.
+#
+
+my $settings = 'SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = 0';
+sql('b', 'ALTER DATABASE shop SET temp_tablespaces = pg_default');
+everywhere('a', <<'SQL');
+ALTER DATABASE postgres RESET app.tenant; ALTER DATABASE postgres SET replp2p.ddl_lock_timeout = '1min';
+SET search_path = "A, b", public; ALTER DATABASE postgres SET search_path FROM CURRENT;
+GRANT SET ON PARAMETER app.most TO "Shop owner"; SET ROLE "Shop owner"; ALTER DATABASE postgres SET app.most = 5; RESET ROLE;
+SET replp2p.replicate_roles = off; ALTER ROLE ALL IN DATABASE postgres SET TIME ZONE 'Asia/Tokyo';
+SQL
+is(sql('b', $settings), qq{temp_tablespaces=pg_default\nsearch_path="A, b", public\napp.most=5\nTimeZone=Asia/Tokyo},
+	'settings of the database are replicated, unless they describe the node');
+everywhere('a', q{CREATE FUNCTION most(int) RETURNS text IMMUTABLE RETURN current_setting('app.most', true);
+	CREATE TABLE limited (id int PRIMARY KEY, most text GENERATED ALWAYS AS (most(id)) STORED); INSERT INTO limited VALUES (1)});
+is(sql('b', 'SELECT most FROM limited'), 5, 'apply sees them');
+everywhere('a', 'DROP TABLE limited; ALTER DATABASE postgres RESET ALL');
+is(sql('b', $settings), 'temp_tablespaces=pg_default', "RESET ALL keeps what describes another node");
+like(($server{b}->psql('postgres', 'ALTER DATABASE shop RESET ALL'))[2], qr/WARNING: .*not replicated/, 'in another database, the command warns');
+
+#
 # Roles that do not belong to the group.
 #
 

@@ -12,7 +12,7 @@ use Replp2p;
 my $g = Replp2p->group([ 'a', 'b' ], schema => 'CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)');
 my $pending = "FROM replp2p.schema_changes WHERE state NOT IN ('applied', 'ignored')";
 
-$g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
+$g->sql('b', q{ALTER ROLE postgres SET app.stuck = 'yes'});
 $g->sql('a', <<'SQL');
 CREATE FUNCTION stall() RETURNS int LANGUAGE plpgsql AS $$
 BEGIN
@@ -54,17 +54,17 @@ ok($g->eventually('b', "SELECT count(*) = 2 $pending AND state = 'running'"), 'i
 
 # A node that joins by b gets what b does not have yet.
 my $end = q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'replp2p schema'};
-$g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'fails'});
+$g->sql('b', q{ALTER ROLE postgres SET app.stuck = 'fails'});
 $g->sql('b', $end);
 ok($g->eventually('b', "SELECT count(*) = 2 $pending AND error = 'stuck'"), 'both fail instead');
-$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");	# or it would take over app.stuck
+$g->add_cluster('c', conf => "replp2p.replicate_roles = off\n");
 $g->sql('c', 'CREATE ROLE ana');
 $g->join('c', 'b');
 ok($g->eventually('c', "SELECT count(*) = 0 $pending"), 'a node joins, and completes what fails on its sponsor');
 is($g->sql('c', q{SELECT (SELECT x FROM stalled), indisvalid FROM pg_index WHERE indexrelid = to_regclass('hers_i')}), '1|t', 'the view and the index');
 $g->sql('a', 'DROP INDEX hers_i');
 $g->sync;
-$g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
+$g->sql('b', q{ALTER ROLE postgres SET app.stuck = 'yes'});
 $g->sql('b', $end);
 my $hangs = "SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'replp2p schema' AND wait_event = 'PgSleep'";
 ok($g->eventually('b', $hangs), 'the view hangs on b again');
@@ -72,7 +72,7 @@ ok($g->eventually('b', $hangs), 'the view hangs on b again');
 # The name of the view can change meanwhile, and another one can get it.
 $g->sql('a', 'ALTER MATERIALIZED VIEW stalled RENAME TO renamed; CREATE MATERIALIZED VIEW stalled AS SELECT 2 AS x');
 $g->sync;
-$g->sql('b', 'ALTER DATABASE postgres RESET app.stuck');
+$g->sql('b', 'ALTER ROLE postgres RESET app.stuck');
 $g->sql('b', $end);
 ok($g->eventually('b', "SELECT count(*) = 0 $pending"), 'all views are filled when the function returns');
 is($g->sql('b', 'SELECT r.x, s.x FROM renamed r, stalled s'), '1|2', 'each by its own query');
@@ -96,7 +96,7 @@ $g->sync;
 is($g->sql('b', q{SELECT count(*) FROM pg_constraint WHERE conname = 't_unique'}), 1, 'and is there when the query has ended');
 
 # A view that hangs can be dropped, or its REFRESH skipped.
-$g->sql('b', q{ALTER DATABASE postgres SET app.stuck = 'yes'});
+$g->sql('b', q{ALTER ROLE postgres SET app.stuck = 'yes'});
 $g->sql('a', 'REFRESH MATERIALIZED VIEW renamed');
 ok($g->eventually('b', $hangs), 'it hangs again');
 $g->sql('b', "SELECT replp2p.skip_failed(id) $pending");

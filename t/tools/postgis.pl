@@ -9,7 +9,7 @@ Replp2p->needs_extension('postgis_tiger_geocoder');
 my $g = Replp2p->group([ 'a', 'b' ]);
 
 $g->ddl('CREATE SCHEMA gis; CREATE SCHEMA AUTHORIZATION CURRENT_USER; CREATE FUNCTION soundex(varchar) RETURNS text IMMUTABLE RETURN $1');
-$g->sql_all('ALTER DATABASE postgres SET search_path = gis');
+$g->ddl('ALTER DATABASE postgres SET search_path = gis');
 $g->ddl("CREATE EXTENSION $_") foreach qw(postgis postgis_topology fuzzystrmatch postgis_tiger_geocoder);
 $_->disconnect foreach $g->nodes;
 $g->ddl(q{CREATE TABLE places (id int PRIMARY KEY, at geometry(Point, 4326)); CREATE INDEX ON places USING gist (ST_Transform(at, 3857));

@@ -55,6 +55,7 @@
 #include "node/acks.h"
 #include "node/apply_status.h"
 #include "node/progress.h"
+#include "node/schema_state.h"
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "query/old_holders.h"
@@ -113,6 +114,7 @@ static int64 owed_us[RP_MAX_MEMBERS];
 
 static void commits_publish(void);
 static void listening_set(void);
+static void settings_refresh(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
 static bool old_holders_are_gone(int slot);
@@ -187,6 +189,7 @@ rp_apply_main(Datum dboid)
 		long timeout = IDLE_WAIT_MS;
 
 		rp_worker_check(node, RP_WORKER_APPLY);
+		settings_refresh();
 		members_refresh();
 		if (rp_node_status(node) == RP_NODE_EVICTED)
 			proc_exit(0); /* an evicted node applies nothing any more */
@@ -247,6 +250,16 @@ listening_set(void)
 		return;
 	pg_atomic_write_u32(&node->progress->apply_listens, listens);
 	pg_memory_barrier();
+}
+
+/* Functions of users can read the settings of the database. Only a new process gets new ones. */
+static void
+settings_refresh(void)
+{
+	if (!node->schema->has_new_settings)
+		return;
+	node->schema->has_new_settings = false;
+	rp_worker_renew(node, RP_WORKER_APPLY);
 }
 
 /*
@@ -320,6 +333,7 @@ origin_apply_ready(int slot)
 	{
 		done += n;
 		rp_worker_check(node, RP_WORKER_APPLY);
+		settings_refresh();
 		members_refresh();
 	}
 	if (done > 0)

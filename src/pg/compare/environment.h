@@ -16,6 +16,7 @@
  *
  * A collation has the version that the library reports now, not the one that was recorded. The
  * files of an extension count, because a new library is used before ALTER EXTENSION UPDATE.
+ * A setting of the database is replicated, and an old process has an old value of it.
  */
 /* clang-format off */
 #define RP_ENVIRONMENT_SQL(wanted) \
@@ -33,8 +34,9 @@
 	" UNION ALL SELECT 'the default collation'," \
 	"  coalesce(pg_database_collation_actual_version(oid), 'none')" \
 	" FROM pg_database WHERE datname = current_database()" \
-	" UNION ALL SELECT 'setting ' || name, current_setting(name)" \
-	" FROM unnest('{block_size,default_toast_compression,max_identifier_length}'::text[]) name" \
+	" UNION ALL SELECT 'setting ' || name, setting FROM pg_show_all_settings()" \
+	" WHERE name IN ('block_size', 'default_toast_compression', 'max_identifier_length')" \
+	"  AND source <> 'database'" \
 	" ORDER BY 1"
 /* clang-format on */
 

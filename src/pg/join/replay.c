@@ -61,6 +61,7 @@
 #include "schema/line.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
+#include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"
 #include "schema/run/reloaded.h"
@@ -536,8 +537,7 @@ line_is_due(const RpSchemaLine *line, Scope scope)
 	if (line_scope(line) > scope && scope == SCOPE_RIGHTS)
 		ereport(LOG, errmsg("skipping a schema change of the group, because the schemas are equal"),
 				errdetail("The command is: %s", line->command));
-	return line_scope(line) <= scope &&
-		   (rp_replicate_roles || !rp_command_is_about_roles(line->raw->stmt));
+	return line_scope(line) <= scope && !rp_roles_are_switched_off(line->raw->stmt);
 }
 
 bool

@@ -13,7 +13,7 @@
  * A database that was a node before first runs the commands that it has missed (replay.c), so that
  * each finds the roles of its time. The sponsor may have forgotten some. A new database can have
  * the roles of an earlier attempt. So each database builds the same list for itself, and undoes the
- * commands that the sponsor's list lacks. A new database keeps its own privileges and settings, so
+ * commands that the sponsor's list lacks. A new database keeps its own privileges, so
  * replp2p.join_commands records which ones a join has added. It outlasts a join that is given up.
  *
  * If the group has given the name of a role to another one meanwhile, the role here must not get
@@ -312,7 +312,7 @@ command_invert(RpNode *node, const Command *command, const RpJoinRows *rows)
 		case T_AlterDatabaseSetStmt:
 			database->setstmt->kind = VAR_RESET;
 			database->setstmt->args = NIL;
-			return was_copied(command->text);
+			return true;
 		case T_GrantRoleStmt:
 			granted = get_role_oid(linitial_node(AccessPriv, membership->granted_roles)->priv_name,
 								   false);
@@ -373,12 +373,12 @@ concerns_group(const Command *command, const RpJoinRows *rows)
 		if (sponsor_has(rows, lfirst(cell)))
 			return true;
 	}
-	return was_copied(command->text);
+	return IsA(command->statement, AlterDatabaseSetStmt) || was_copied(command->text);
 }
 
 /*
  * Remove the privileges, memberships, settings and attributes that roles of the group have here,
- * but not on the sponsor.
+ * but not on the sponsor. The same holds for the settings of the database.
  */
 static void
 surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
@@ -390,13 +390,13 @@ surplus_undo(const RpJoin *join, const List *own, const RpJoinRows *rows)
 		Command command = {strVal(lfirst(cell)), rp_command_parse(strVal(lfirst(cell)))->stmt};
 
 		rp_roles_localize(command.statement);
-		if (is_listed(rows, command.text, true) ||
+		if (is_listed(rows, command.text, true) || rp_roles_are_switched_off(command.statement) ||
 			!(rp_join_had_tables(join) || concerns_group(&command, rows)) ||
 			!command_invert(join->node, &command, rows))
 			continue;
 		if (has_grantor(command.statement))
 			grant_run(command.statement);
-		else if (IsA(command.statement, AlterRoleSetStmt))
+		else if (rp_stored_settings(command.statement) != NIL)
 			reset_try(&command);
 		else
 			command_run(&command);
@@ -511,12 +511,13 @@ rp_join_roles(RpJoin *join)
 	const List *own;
 	const ListCell *cell;
 
-	if (!rp_replicate_roles || !rp_apply_ddl)
+	if (!rp_apply_ddl)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);
 	rights = rp_join_rights();
-	former_roles_check(join, rows);
+	if (rp_replicate_roles)
+		former_roles_check(join, rows);
 	own = own_commands();
 	surplus_undo(join, own, rows);
 	for (int i = 0; i < rows->nrows; i++)
@@ -525,14 +526,14 @@ rp_join_roles(RpJoin *join)
 		Command command = {text, rp_command_parse(text)->stmt};
 		Node *statement = command.statement;
 
+		if (rp_roles_are_switched_off(statement))
+			continue;
 		rp_password_put(statement, rp_join_text(rows, i, RP_LIST_ROLE_VERIFIER));
 		rp_roles_localize(statement);
 		if (IsA(statement, AlterRoleStmt))
 			taken = lappend_oid(taken, role_take(join->node, ((AlterRoleStmt *) statement)->role,
 												 rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED)));
-		/* a database that was a node before keeps its own settings */
-		if (!alters_only(statement, taken) ||
-			(IsA(statement, AlterDatabaseSetStmt) && rp_join_had_tables(join)))
+		if (!alters_only(statement, taken))
 			continue;
 		if (IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt))
 			setting_try(&command);

@@ -11,8 +11,8 @@
 
 /*
  * Copy the roles and the database's owner, privileges and settings from the sponsor, in a separate
- * transaction. Does nothing if replp2p.replicate_roles or replp2p.apply_ddl is off. The function is
- * idempotent.
+ * transaction. Does nothing if replp2p.apply_ddl is off, and copies only the settings of the
+ * database if replp2p.replicate_roles is. The function is idempotent.
  */
 void rp_join_roles(RpJoin *join);
 /* Forget what a later attempt would have to take back. Call this in the last write of the copy. */

@@ -109,8 +109,7 @@ sessions_terminate(uint64 tenure, bool with_commits)
 		pid_t pid = session->pid;
 
 		if (pid == 0 || session->dboid != MyDatabaseId ||
-			(session->is_committing && !with_commits) ||
-			!session_ends_with(session, tenure))
+			(session->is_committing && !with_commits) || !session_ends_with(session, tenure))
 			continue;
 		session->is_released = with_commits;
 		(void) kill(pid, SIGTERM);

@@ -34,15 +34,7 @@
 
 #include "link/dsn_text.h"
 #include "link/host_names.h"
-
-/*
- * These override what is stored for the peer's database or role. Every version of the server must
- * know them, so exchange/exchange.c turns transaction_timeout off itself.
- */
-#define SESSION_OPTIONS \
-	"-c search_path=pg_catalog,pg_temp -c role=none -c statement_timeout=0 -c lock_timeout=0" \
-	" -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0" \
-	" -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed"
+#include "node/names.h"
 
 /* One host of the dsn. A string is empty if the dsn does not give it. */
 typedef struct RpHost
@@ -257,7 +249,7 @@ rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name
 	PUT("target_session_attrs", n > 1 ? "primary" : "any");
 	PUT("application_name", application_name);
 	PUT("client_encoding", GetDatabaseEncodingName());
-	PUT("options", SESSION_OPTIONS);
+	PUT("options", RP_SESSION_OPTIONS);
 #undef PUT
 }
 

@@ -48,4 +48,15 @@ void rp_slot_name(Oid dboid, char *name, size_t size);
 /* The application_name of the pg_dump session that reads the schema for a joining node. */
 #define RP_DUMP_APPLICATION "replp2p join schema"
 
+/*
+ * The sessions of peers and of our pg_dump override what is stored for their database or role.
+ * Every version of the server must know these options, so exchange/exchange.c turns
+ * transaction_timeout off itself.
+ */
+#define RP_SESSION_OPTIONS \
+	"-c search_path=pg_catalog,pg_temp -c role=none -c statement_timeout=0 -c lock_timeout=0" \
+	" -c idle_in_transaction_session_timeout=0 -c idle_session_timeout=0" \
+	" -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed" \
+	" -c standard_conforming_strings=on -c quote_all_identifiers=off -c exit_on_error=off"
+
 #endif /* RP_NODE_NAMES_H */

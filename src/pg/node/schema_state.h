@@ -49,6 +49,8 @@ typedef struct RpSchemaState
 	 * from other nodes, and changes that were not sent.
 	 */
 	pg_atomic_uint64 catalog_changes;
+	/* A commit of ALTER DATABASE ... SET sets this. Apply clears it, and starts again. */
+	volatile bool has_new_settings;
 } RpSchemaState;
 
 #endif /* RP_NODE_SCHEMA_STATE_H */

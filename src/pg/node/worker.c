@@ -78,6 +78,7 @@ static const struct
 	{"jit", "off"},
 	{"quote_all_identifiers", "off"}, /* names of types are compared between nodes */
 	{"role", "none"},
+	{"row_security", "on"},
 	/* parallel workers would run code of users without the rules of rights/owner.h */
 	{"max_parallel_workers_per_gather", "0"},
 	{"max_parallel_maintenance_workers", "0"},

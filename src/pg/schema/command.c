@@ -3,7 +3,8 @@
  *	  Which statements are replicated, and what their text says.
  *
  * Databases, tablespaces, publications and subscriptions belong to one server, and VACUUM and
- * REINDEX change no schema. These are never sent automatically. For roles, see roles/roles.c.
+ * REINDEX change no schema. These are never sent automatically. For roles, and the properties of
+ * the own database, see roles/roles.c.
  */
 #include "postgres.h"
 
@@ -136,10 +137,22 @@ kind_of_label(const SecLabelStmt *label)
 			   : kind_of_object(label->objtype);
 }
 
+const VariableSetStmt *
+rp_command_database_setting(const Node *statement)
+{
+	const AlterRoleSetStmt *all = (const AlterRoleSetStmt *) statement;
+
+	if (IsA(statement, AlterDatabaseSetStmt))
+		return ((const AlterDatabaseSetStmt *) statement)->setstmt;
+	return IsA(all, AlterRoleSetStmt) && all->role == NULL && all->database != NULL ? all->setstmt
+																					: NULL;
+}
+
 bool
 rp_command_is_about_database(const Node *statement)
 {
-	return (IsA(statement, GrantStmt) &&
+	return rp_command_database_setting(statement) != NULL ||
+		   (IsA(statement, GrantStmt) &&
 			((const GrantStmt *) statement)->objtype == OBJECT_DATABASE) ||
 		   (IsA(statement, AlterOwnerStmt) &&
 			((const AlterOwnerStmt *) statement)->objectType == OBJECT_DATABASE);
@@ -168,7 +181,6 @@ rp_command_may_be_requested(Node *statement)
 {
 	switch (nodeTag(statement))
 	{
-		case T_AlterDatabaseSetStmt:
 		case T_CreatePublicationStmt:
 		case T_AlterPublicationStmt:
 		case T_RenameStmt:

@@ -49,12 +49,15 @@ bool rp_command_converts(const Node *statement, const char *column);
  */
 bool rp_command_has_hidden_result(Node *statement);
 
-/* Return whether the command sets the owner of a database, or privileges on it. */
+/* Return the clause SET or RESET of ALTER DATABASE, or of ALTER ROLE ALL IN DATABASE; or NULL. */
+const VariableSetStmt *rp_command_database_setting(const Node *statement);
+
+/* Return whether the command sets the owner, privileges or settings of a database. */
 bool rp_command_is_about_database(const Node *statement);
 
 /*
  * Return whether the command creates, alters or drops a role or a role membership, or sets the
- * owner or the privileges of a database.
+ * owner, privileges or settings of a database.
  */
 bool rp_command_is_about_roles(const Node *statement);
 

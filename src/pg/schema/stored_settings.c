@@ -23,6 +23,7 @@
 
 #include "query/catalog.h"
 #include "query/published.h"
+#include "schema/command.h"
 #include "schema/stored_settings.h"
 #include "support/texts.h"
 
@@ -165,7 +166,7 @@ module_load(const char *name)
 		(void) load_external_function(library, "Pg_magic_func", false, NULL);
 }
 
-/* Return the names of the settings that are stored for a role, as char *. */
+/* Return the names of the settings that are stored for a role, or for none, as char *. */
 static List *
 stored_names(Oid role)
 {
@@ -184,14 +185,18 @@ void
 rp_reset_settings_load(const Node *statement, Oid author)
 {
 	const AlterRoleSetStmt *alter = (const AlterRoleSetStmt *) statement;
-	Oid role;
+	bool has_role = IsA(alter, AlterRoleSetStmt) && alter->role != NULL;
+	const VariableSetStmt *setting =
+		has_role ? alter->setstmt : rp_command_database_setting(statement);
+	Oid role = InvalidOid;
 	ListCell *cell;
 
-	if (!IsA(alter, AlterRoleSetStmt) || alter->setstmt->kind != VAR_RESET_ALL ||
-		alter->role == NULL || superuser_arg(author))
+	if (setting == NULL || setting->kind != VAR_RESET_ALL || superuser_arg(author))
 		return;
-	role = alter->role->roletype == ROLESPEC_CSTRING ? get_rolespec_oid(alter->role, true) : author;
-	if (role != author && !has_createrole_privilege(author))
+	if (has_role)
+		role = alter->role->roletype == ROLESPEC_CSTRING ? get_rolespec_oid(alter->role, true)
+														 : author;
+	if (has_role && role != author && !has_createrole_privilege(author))
 		return; /* the server refuses the command */
 	foreach(cell, stored_names(role))
 		module_load(lfirst(cell));

@@ -40,8 +40,8 @@ void rp_stored_settings_check(Node *statement);
  */
 void rp_stored_settings_load(Node *statement, Oid author);
 /*
- * Do that only for ALTER ROLE ... RESET ALL, which keeps the settings of modules that are not
- * loaded. The origin calls this, too, so that all nodes remove the same settings.
+ * Do that only for RESET ALL of a role or database, which keeps the settings of modules that are
+ * not loaded. The origin calls this, too, so that all nodes remove the same settings.
  */
 void rp_reset_settings_load(const Node *statement, Oid author);
 

@@ -264,8 +264,7 @@ dump_environment(void)
 	result[n++] = "LC_ALL=C";
 	result[n++] = "PGAPPNAME=" RP_DUMP_APPLICATION;
 	/* without the first, its backend would keep waiting for a lock after pg_dump was killed */
-	result[n++] =
-		"PGOPTIONS=-c client_connection_check_interval=1s -c standard_conforming_strings=on";
+	result[n++] = "PGOPTIONS=-c client_connection_check_interval=1s " RP_SESSION_OPTIONS;
 	result[n++] = psprintf("PGCONNECT_TIMEOUT=%d", Max(rp_connect_timeout_s, 2));
 	result[n++] = psprintf("PGHOST=%s", server_host());
 	result[n++] = psprintf("PGPORT=%d", PostPortNumber);

@@ -1,6 +1,6 @@
 /*
  * roles.c
- *	  Commands about roles, and about the owner and the privileges of the database.
+ *	  Commands about roles, and about the owner, privileges and settings of the database.
  *
  * A schema change runs as the role of the same name, and needs the same privileges on each node. So
  * these commands travel like schema changes, if a client runs them in the database of a node.
@@ -10,8 +10,7 @@
  * refuses any command that would alter one. But a new membership that links such a role to the
  * group brings it along (send/bring_roles.c).
  *
- * Settings of the database are not sent, because administrators use them for a single node. A join
- * copies them once (join/roles.c). password.c keeps passwords out of the commands.
+ * password.c keeps passwords out of the commands.
  *
  * Called by publish.c for commands of this node, and by run/ for commands of other
  * nodes.
@@ -29,8 +28,11 @@
 #include "membership/adopted_roles.h"
 #include "query/catalog.h"
 #include "schema/command.h"
+#include "schema/roles/database_settings.h"
 #include "schema/roles/named_roles.h"
 #include "schema/roles/roles.h"
+#include "schema/stored_settings.h"
+#include "support/settings.h"
 
 /* The existing roles that a command alters, or whose members it changes. */
 typedef struct Named
@@ -45,6 +47,13 @@ static void databases_touch(RpTouched *touched, Node *statement);
 static void rename_check(const RenameStmt *statement);
 static bool owns_replicated_table(Oid role);
 static void peers_admit(void);
+
+bool
+rp_roles_are_switched_off(const Node *statement)
+{
+	return !rp_replicate_roles && rp_command_is_about_roles(statement) &&
+		   rp_command_database_setting(statement) == NULL;
+}
 
 bool
 rp_roles_are_local(Node *statement)
@@ -168,7 +177,37 @@ database_names(Node *statement)
 	return names;
 }
 
-/* Note whether the command is about this database, or about others. */
+/* Return whether a command stores or resets a setting that describes the node. */
+static bool
+describes_node(Node *statement)
+{
+	const List *settings = rp_stored_settings(statement);
+
+	return settings != NIL &&
+		   rp_setting_describes_node(linitial_node(VariableSetStmt, settings)->name);
+}
+
+void
+rp_roles_warn_elsewhere(Node *statement)
+{
+	ListCell *cell;
+
+	foreach(cell, database_names(statement))
+	{
+		const char *name = *(char **) lfirst(cell);
+		RpNode *node = rp_node_find(get_database_oid(name, true));
+
+		if (node != NULL && node->dboid != MyDatabaseId && rp_node_status(node) == RP_NODE_ACTIVE &&
+			!describes_node(statement) && !rp_roles_are_switched_off(statement))
+			ereport(
+				WARNING,
+				errmsg("this command is not replicated, because it runs outside of database \"%s\"",
+					   name),
+				errhint("To change all nodes, connect to that database, and run it again."));
+	}
+}
+
+/* Note whether the command is about the database of the group, or stays on this server. */
 static void
 databases_touch(RpTouched *touched, Node *statement)
 {
@@ -176,7 +215,8 @@ databases_touch(RpTouched *touched, Node *statement)
 
 	foreach(cell, database_names(statement))
 	{
-		if (strcmp(*(char **) lfirst(cell), get_database_name(MyDatabaseId)) != 0)
+		if (strcmp(*(char **) lfirst(cell), get_database_name(MyDatabaseId)) != 0 ||
+			(rp_command_is_about_database(statement) && describes_node(statement)))
 			touched->local = true;
 		else if (rp_command_is_about_database(statement))
 			touched->permanent = true;

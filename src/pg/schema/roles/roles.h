@@ -1,6 +1,6 @@
 /*
  * roles.h
- *	  Commands about roles, and about the owner and the privileges of the database.
+ *	  Commands about roles, and about the owner, privileges and settings of the database.
  */
 #ifndef RP_SCHEMA_ROLES_ROLES_H
 #define RP_SCHEMA_ROLES_ROLES_H
@@ -18,6 +18,12 @@
  * names.
  */
 void rp_roles_touch(RpTouched *touched, Node *statement, bool on_request);
+
+/* Return whether replp2p.replicate_roles keeps this node from sending or applying a command. */
+bool rp_roles_are_switched_off(const Node *statement);
+
+/* Warn a client whose command has changed the database of a node from another database. */
+void rp_roles_warn_elsewhere(Node *statement);
 
 /* Return whether a client's command is for another database, or for a role of this server only. */
 bool rp_roles_are_local(Node *statement);

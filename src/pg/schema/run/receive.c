@@ -144,8 +144,7 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
 	Node *statement = line->raw->stmt;
 	const Failed *failed = failed_find(txn, line->number);
 
-	if (!rp_apply_ddl ||
-		(!rp_replicate_roles && !line->on_request && rp_command_is_about_roles(statement)))
+	if (!rp_apply_ddl || (!line->on_request && rp_roles_are_switched_off(statement)))
 	{
 		rp_pending_ignore(line);
 		return;

@@ -38,6 +38,7 @@
 #include "schema/bindings.h"
 #include "schema/command.h"
 #include "schema/definitions.h"
+#include "schema/roles/database_settings.h"
 #include "schema/roles/dropped_roles.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
@@ -119,7 +120,7 @@ statement_process(const char *text, RawStmt *raw, bool builds_at_once)
 	Node *settings;
 
 	Assert(query->commandType == CMD_UTILITY);
-	if (rp_role_setting_run(query->utilityStmt))
+	if (rp_database_setting_run(query->utilityStmt) || rp_role_setting_run(query->utilityStmt))
 		return InvalidOid;
 	if (IsA(query->utilityStmt, DropRoleStmt))
 		query->utilityStmt = (Node *) rp_dropped_roles_disable((DropRoleStmt *) query->utilityStmt);

@@ -38,6 +38,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "schema/command.h"
 #include "schema/send/effect.h"
 #include "server/compat_values.h"
 #include "support/depend.h"
@@ -65,7 +66,8 @@ rp_effect_is_none(const RpEffect *effect, const Node *statement, const RpTouched
 
 	if (now.transaction != effect->transaction || IsA(statement, AlterTableStmt))
 		return false;
-	if (now.command == effect->command)
+	/* RESET also removes a setting that only other nodes have */
+	if (now.command == effect->command && rp_command_database_setting(statement) == NULL)
 		return true;
 	if (!IsA(statement, GrantStmt))
 		return false;

@@ -76,7 +76,7 @@ spares_rows(const RpOutgoing *command)
 	const Node *statement = command->statement;
 
 	return command->kind == RP_COMMAND_RAISE || IsA(statement, AlterRoleStmt) ||
-		   IsA(statement, AlterRoleSetStmt) ||
+		   IsA(statement, AlterRoleSetStmt) || IsA(statement, AlterDatabaseSetStmt) ||
 		   (IsA(statement, RefreshMatViewStmt) &&
 			!((const RefreshMatViewStmt *) statement)->skipData);
 }

@@ -149,6 +149,7 @@ rp_publish_utility(RpUtilityCall *call)
 	if (is_early)
 		rp_early_command_note();
 	statement_publish(call);
+	rp_roles_warn_elsewhere(statement);
 	if (is_early) /* CONCURRENTLY ends in another transaction */
 		rp_early_command_note();
 }
@@ -514,7 +515,7 @@ is_sent(Node *statement, RpNode **node)
 {
 	*node = rp_node_current();
 	if (rp_command_is_about_roles(statement) && !send_all)
-		return rp_replicate_roles && has_group_roles(*node, statement);
+		return !rp_roles_are_switched_off(statement) && has_group_roles(*node, statement);
 	if (*node == NULL)
 		return rp_write_refusal_now() != NULL;
 	switch (rp_node_status(*node))
