@@ -1896,6 +1896,99 @@ $$;
 COMMENT ON FUNCTION replp2p._role_commands IS
 'the commands that set up the roles and the database on a joining node; internal';
 
+-- server_settings has the form name=value. The first superuser can have another name on each server,
+-- and each server has its own roles for peers. A digest of a SCRAM verifier tells nothing without its
+-- salt. Settings like app.key can be secrets, too.
+CREATE FUNCTION replp2p._profile(server_settings text[])
+RETURNS TABLE (part text, value text)
+LANGUAGE sql STABLE AS $$
+	WITH here AS (
+		SELECT oid, datdba, datacl, datconnlimit FROM pg_database WHERE datname = current_database()
+	), stored AS (
+		SELECT setrole, setdatabase, pair, split_part(pair, '=', 1) AS name
+		FROM here, pg_db_role_setting, unnest(setconfig) pair
+		WHERE setdatabase IN (0, here.oid)
+	), roles AS (
+		SELECT a.*, 'role ' || quote_ident(rolname) AS who
+		FROM pg_authid a JOIN replp2p._needed_roles() ON a.oid = role
+		WHERE role NOT IN (SELECT setrole FROM stored WHERE pair ~* '^replp2p[.]adopted=(off|dropped)$')
+	), settings (pair, place) AS (
+		SELECT pair, CASE WHEN setdatabase = 0 THEN who WHEN setrole = 0 THEN 'the database'
+						  ELSE who || ' in the database' END
+		FROM stored JOIN (SELECT oid, who FROM roles
+						  UNION ALL VALUES (0::oid, 'all roles'), (10, 'the first superuser')) r ON oid = setrole
+		UNION ALL
+		SELECT pair, 'the server'
+		FROM (SELECT unnest(server_settings)
+			  EXCEPT SELECT name || '=' || boot_val FROM pg_show_all_settings()) s (pair)
+		WHERE split_part(pair, '=', 1) NOT IN (SELECT name FROM stored WHERE setrole = 0)
+	), acls (object, acl) AS (
+		SELECT 'the database', coalesce(datacl, acldefault('d', datdba)) FROM here
+		UNION ALL
+		SELECT 'setting ' || parname, paracl FROM pg_parameter_acl
+	)
+	SELECT format('setting %s of %s', name, place),
+		   CASE WHEN name LIKE '%.%' THEN 'digest ' || to_hex(hashtext(pair COLLATE "C"))
+				ELSE substr(pair, length(name) + 2) END
+	FROM settings, split_part(pair, '=', 1) name
+	WHERE NOT replp2p._describes_node(name)
+
+	UNION ALL
+	SELECT 'owner of the database', CASE WHEN rolsuper THEN 'a superuser' ELSE rolname::text END
+	FROM here JOIN pg_authid a ON a.oid = datdba
+
+	UNION ALL
+	SELECT 'connection limit of the database', datconnlimit::text FROM here
+
+	UNION ALL
+	SELECT format('privileges of %s on %s', coalesce(who, 'PUBLIC'), object),
+		   string_agg(DISTINCT privilege_type, ' ' ORDER BY privilege_type)
+	FROM acls, aclexplode(acl) LEFT JOIN roles ON oid = grantee
+	WHERE grantee = 0 OR NOT rolsuper
+	GROUP BY 1
+
+	UNION ALL
+	SELECT who, concat_ws(' ', 'LOGIN',
+						  CASE WHEN rolsuper THEN 'SUPERUSER' END,
+						  CASE WHEN rolcreatedb THEN 'CREATEDB' END,
+						  CASE WHEN rolcreaterole THEN 'CREATEROLE' END,
+						  CASE WHEN NOT rolinherit THEN 'NOINHERIT' END,
+						  CASE WHEN rolreplication THEN 'REPLICATION' END,
+						  CASE WHEN rolbypassrls THEN 'BYPASSRLS' END,
+						  'CONNECTION LIMIT ' || nullif(rolconnlimit, -1),
+						  'VALID UNTIL ' || to_json(nullif(rolvaliduntil, 'infinity') AT TIME ZONE 'UTC'))
+	FROM roles WHERE rolcanlogin
+
+	UNION ALL
+	SELECT 'password of ' || who,
+		   CASE WHEN rolpassword ^@ 'md5' THEN 'MD5'
+				WHEN oid NOT IN (SELECT replp2p._marked_roles(oid) FROM here) THEN 'SCRAM'
+				ELSE 'digest ' || to_hex(hashtext(rolpassword)) END
+	FROM roles WHERE rolcanlogin AND rolpassword IS NOT NULL
+
+	UNION ALL
+	SELECT DISTINCT format('membership of %s in %s', who, roleid::regrole), 'one'
+	FROM roles r JOIN pg_auth_members ON member = r.oid AND roleid <> 10
+
+	UNION ALL
+	SELECT 'publication ' || quote_ident(pubname),
+		   CASE WHEN puballtables THEN 'all tables'
+				ELSE (SELECT count(*) FROM pg_publication_rel WHERE prpubid = p.oid) || ' tables and '
+					 || (SELECT count(*) FROM pg_publication_namespace WHERE pnpubid = p.oid) || ' schemas' END
+	FROM pg_publication p
+
+	UNION ALL
+	SELECT 'subscription ' || quote_ident(subname), 'one' FROM pg_subscription JOIN here ON here.oid = subdbid
+
+	UNION ALL
+	SELECT 'tablespace ' || quote_ident(spcname), 'one' FROM pg_tablespace WHERE oid >= 16384
+
+	UNION ALL
+	SELECT 'large objects', count(*)::text FROM pg_largeobject_metadata
+$$;
+COMMENT ON FUNCTION replp2p._profile IS
+'what a client can notice of this server, besides the schema and the rows; internal';
+
 -- A right that another role could take back does not count.
 CREATE FUNCTION replp2p._peer_connect_command()
 RETURNS TABLE (command text)

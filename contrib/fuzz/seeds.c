@@ -355,7 +355,7 @@ seed_requests(void)
 	P2pWriter w = start();
 
 	fill_vector(&compare.covers, 2);
-	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_ROLE; compare.what++)
+	for (compare.what = P2P_COMPARE_SUMS; compare.what <= P2P_COMPARE_PROFILE; compare.what++)
 	{
 		p2p_put_compare(&w, &compare);
 		put_message(&w);

@@ -81,7 +81,7 @@ p2p_get_compare(P2pReader *r, P2pCompare *compare)
 	compare->places = p2p_get_block(r, P2P_COMPARE_MAX_KEYS * P2P_COMPARE_PLACE_SIZE, &places);
 	if (r->bad || p2p_reader_left(r) > 0 || has_since > 1 || length % P2P_COMPARE_KEY_SIZE != 0)
 		return P2P_CORRUPT;
-	if (what < P2P_COMPARE_SUMS || what > P2P_COMPARE_ROLE)
+	if (what < P2P_COMPARE_SUMS || what > P2P_COMPARE_PROFILE)
 		return P2P_BAD_VERSION;
 	if (places !=
 		(what == P2P_COMPARE_FETCH ? length / P2P_COMPARE_KEY_SIZE * P2P_COMPARE_PLACE_SIZE : 0))

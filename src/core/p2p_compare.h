@@ -32,6 +32,7 @@
  *				  setting that should be equal on all nodes. This request names no table
  *	  ROLE		  no vector; which members have the role that `table` names. `keys` has the ids of
  *				  the members that are asked already (pg/schema/roles/ask_members.c)
+ *	  PROFILE	  like ENVIRONMENT, for all else that a client can notice of the server
  *
  * A place is the location of a row on the answering node, and lets that node find the row again
  * quickly. The lowest 16 bits are 0 for a displaced row. The rest has no meaning on any other node.
@@ -54,7 +55,8 @@ typedef enum P2pCompareWhat
 	P2P_COMPARE_FETCH = 4,
 	P2P_COMPARE_SCHEMA = 5,
 	P2P_COMPARE_ENVIRONMENT = 6,
-	P2P_COMPARE_ROLE = 7
+	P2P_COMPARE_ROLE = 7,
+	P2P_COMPARE_PROFILE = 8
 } P2pCompareWhat;
 
 /*

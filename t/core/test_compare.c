@@ -95,7 +95,7 @@ test_compare_refuses_what_it_does_not_know(void **unused)
 	P2pWriter w = write_compare(&compare);
 
 	(void) unused;
-	w.data[1] = P2P_COMPARE_ROLE + 1;
+	w.data[1] = P2P_COMPARE_PROFILE + 1;
 	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_BAD_VERSION);
 	w.data[1] = 0;
 	assert_int_equal(read_compare(w.data, w.length, &compare), P2P_BAD_VERSION);

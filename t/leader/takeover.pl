@@ -38,7 +38,8 @@ cases([],
 		$g->ddl_alone('b', 'DROP INDEX failing');
 		$g->sql('b', q{SELECT replp2p.repair('item', 'a', dry_run => false); SELECT FROM replp2p.verify('item')});
 		ok($g->wait_until(sub { $g->findings('b', 'leader') eq '' }), 'until it is repaired');
-		leader_set($g, 'b');
+		like(join(' ', $g->node('a')->psql('postgres', q{SELECT 'moved' FROM replp2p.set_leader('b'); SELECT 1})),
+			qr/^2 moved .*FATAL/, 'the session that has moved the leader runs no further statement');
 		ok($g->eventually('a', "SELECT count(*) = 0 FROM pg_stat_activity WHERE pid = $listener_pid"),
 			'an idle listener ends with the tenure');
 		all_follow($g);

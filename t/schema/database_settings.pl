@@ -1,4 +1,5 @@
 # The settings of the database reach each node, and disturb neither its workers nor the sessions of its peers.
+# With a leader, health() names what is not replicated, and differs.
 use strict;
 use warnings;
 use Test::More;
@@ -39,8 +40,38 @@ $g->same('t', 'each node can lead');
 is($g->findings($_, 'worker_errors'), '', "no worker of $_ has failed") foreach $g->names;
 unlike($_->log_text, qr/due to [-\w ]+ timeout/, 'no session has timed out') foreach $g->nodes;
 like(refusal($g, 'a', 'ALTER DATABASE postgres RESET ALL'), qr/not the leader/, 'a follower refuses the command');
-is(refusal($g, 'a', 'ALTER DATABASE postgres RESET temp_tablespaces'), '', 'unless the setting describes the node');
+unlike(refusal($g, 'a', 'ALTER DATABASE postgres RESET temp_tablespaces'), qr/ERROR/, 'unless the setting describes the node');
 $g->sql('c', 'ALTER DATABASE postgres RESET ALL');
 $g->sync;
 is($g->sql($_, $stored), 0, "$_ has none after RESET ALL") foreach $g->names;
+
+$g->sql('c', q{CREATE ROLE app LOGIN PASSWORD 'one'; GRANT CREATE ON DATABASE postgres TO app; ALTER DATABASE postgres SET DateStyle = German});
+$g->sync;
+
+# What health() names, the command that causes it, and the one that takes it back.
+my @differences = (
+	[ 'setting TimeZone of the server (Asia/Tokyo here', q{ALTER SYSTEM SET TimeZone = 'Asia/Tokyo'}, 'ALTER SYSTEM RESET TimeZone' ],
+	[ 'setting work_mem of the database', map { "ALTER DATABASE postgres SET work_mem = $_" } 999, 'DEFAULT' ],
+	[ 'setting app.x of all roles', map { "ALTER ROLE ALL SET app.x = $_" } 1, 'DEFAULT' ],
+	[ 'setting jit of the first superuser', map { "ALTER ROLE postgres SET jit = $_" } 'on', 'DEFAULT' ],
+	[ 'connection limit of the database', map { "ALTER DATABASE postgres CONNECTION LIMIT $_" } 90, -1 ],
+	[ 'owner of the database', map { "ALTER DATABASE postgres OWNER TO $_" } 'pg_monitor', 'postgres' ],
+	[ 'role app (LOGIN CREATEDB here', map { "ALTER ROLE app $_" } 'CREATEDB', 'NOCREATEDB' ],
+	[ 'password of role app', map { "ALTER ROLE app PASSWORD '$_'" } 'two', $g->sql('c', q{SELECT passwd FROM pg_shadow WHERE usename = 'app'}) ],
+	[ 'membership of role app in nobody', 'GRANT nobody TO app', 'REVOKE nobody FROM app' ],
+	[ 'privileges of role app on the database (none here', 'REVOKE CREATE ON DATABASE postgres FROM app', 'GRANT CREATE ON DATABASE postgres TO app' ],
+	[ 'privileges of role app on setting app.x', 'GRANT SET ON PARAMETER app.x TO app', 'REVOKE SET ON PARAMETER app.x FROM app' ],
+	[ 'tablespace fast', q{SET allow_in_place_tablespaces = on; CREATE TABLESPACE fast LOCATION ''}, 'DROP TABLESPACE fast' ],
+	[ 'publication p', 'CREATE PUBLICATION p', 'DROP PUBLICATION p' ]);
+my @unnoticed = map { "ALTER SYSTEM SET $_" } 'DateStyle = SQL', 'work_mem = 999', 'bytea_output = hex', 'temp_tablespaces = pg_default',
+  'search_path = too_long_to_compare' . ', x' x 6000;
+my $warnings = q{SELECT count(*) > 0 FROM replp2p.health() WHERE check_name = 'settings' AND detail ~ 'clients would notice'};
+my ($found, $n) = ('', scalar @differences);
+
+$g->ddl_alone('a', join ";\n", @unnoticed, (map { $_->[1] } @differences), 'SELECT pg_reload_conf()');
+ok($g->wait_until(sub { ($found = $g->findings('a', 'settings')) =~ /leader: $n,/ }), 'health() counts what a client would notice');
+like($found, qr/\Q$_->[0]/, "it names: $_->[0]") foreach @differences;
+ok($g->eventually('c', $warnings), 'the leader hears of it');
+$g->ddl_alone('a', join ";\n", (map { $_->[2] } @differences), 'SELECT pg_reload_conf()');
+ok($g->eventually('c', $warnings, 'f'), 'the warning ends when the servers are equal');
 done_testing();

@@ -6,6 +6,8 @@
  * the results can differ. The nodes of a group are upgraded one by one, so another version is only
  * a reason for a warning. A locale cannot be changed later, so join/fit.c refuses another one.
  *
+ * The profile of a node has the same form: see health/check_profile.c.
+ *
  * Called by join/fit.c before a join, and by health/check_schemas.c afterwards.
  */
 #include "postgres.h"
@@ -16,7 +18,9 @@
 #include "compare/environment.h"
 #include "link/answer.h"
 #include "link/session.h"
+#include "node/client_defaults.h"
 #include "query/catalog.h"
+#include "support/pinned_settings.h"
 #include "support/texts.h"
 
 /* Run the query for the local parts, and for those in a list. Needs an open catalog. */
@@ -31,6 +35,41 @@ parts_select(const List *wanted)
 		names = lappend(names, unconstify(char *, ((RpPart *) lfirst(cell))->name));
 	arg.value = rp_texts_array(names);
 	return rp_catalog_run(RP_ENVIRONMENT_SQL("$1::text[]"), SPI_OK_SELECT, &arg, 1);
+}
+
+/* The same for the profile. */
+static uint64
+profile_select(void)
+{
+	static RpStatement query = {"SELECT * FROM replp2p._profile($1) ORDER BY part COLLATE \"C\"",
+								SPI_OK_SELECT};
+	RpArg arg = {TEXTARRAYOID, rp_texts_array(rp_client_defaults())};
+
+	rp_setting_lend("jit", "off");
+	return rp_statement_run(&query, &arg, 1);
+}
+
+List *
+rp_profile_read(void)
+{
+	MemoryContext caller = CurrentMemoryContext;
+	List *parts = NIL;
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = profile_select();
+	MemoryContextSwitchTo(caller);
+	for (uint64 i = 0; i < n; i++)
+	{
+		RpPart *part = palloc0_object(RpPart);
+
+		part->name = TextDatumGetCString(rp_column(i, 1));
+		part->here = TextDatumGetCString(rp_column(i, 2));
+		parts = lappend(parts, part);
+	}
+	rp_catalog_close(&catalog);
+	return parts;
 }
 
 List *
@@ -78,7 +117,7 @@ rp_environment_compare(List *parts)
 }
 
 List *
-rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other)
+rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other, P2pCompareWhat what)
 {
 	RpComparison asking = {.node = node, .me = me, .sessions = CurrentMemoryContext};
 	P2pCompare *request = palloc0_object(P2pCompare);
@@ -86,7 +125,7 @@ rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other)
 	StringInfoData answer;
 	P2pReader r;
 
-	request->what = P2P_COMPARE_ENVIRONMENT;
+	request->what = what;
 	if (!rp_comparison_ask_once(&asking, other, request, &answer))
 		return NIL;
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
@@ -106,7 +145,7 @@ rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other)
 }
 
 void
-rp_serve_environment(RpNode *node, StringInfo reply)
+rp_serve_environment(RpNode *node, P2pCompareWhat what, StringInfo reply)
 {
 	RpCopyAnswer answer;
 	RpCatalog catalog;
@@ -116,7 +155,7 @@ rp_serve_environment(RpNode *node, StringInfo reply)
 	rp_answer_begin(&answer, node, reply);
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	rp_catalog_open(&catalog);
-	n = parts_select(NIL);
+	n = what == P2P_COMPARE_PROFILE ? profile_select() : parts_select(NIL);
 	for (uint64 i = 0; i < n; i++)
 	{
 		rp_answer_put_value(&answer, TextDatumGetCString(rp_column(i, 1)));

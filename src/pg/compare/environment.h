@@ -58,12 +58,14 @@ typedef struct RpPart
 List *rp_environment_add(List *parts, const char *name, const char *version);
 /* Set the field `here` of another node's parts, and return those that differ or are missing. */
 List *rp_environment_compare(List *parts);
+/* Return the parts of this node's profile, in the order of strcmp(). Only `here` is set. */
+List *rp_profile_read(void);
 /*
- * Return the parts of the member `other`. Returns NIL if it has not answered, with the reason in
- * other->error.
+ * Return the environment or the profile of the member `other`. Returns NIL if it has not answered,
+ * with the reason in other->error.
  */
-List *rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other);
-/* Answer another member's request P2P_COMPARE_ENVIRONMENT. */
-void rp_serve_environment(RpNode *node, StringInfo reply);
+List *rp_environment_ask(RpNode *node, const RpIdentity *me, RpOther *other, P2pCompareWhat what);
+/* Answer another member's request P2P_COMPARE_ENVIRONMENT or P2P_COMPARE_PROFILE. */
+void rp_serve_environment(RpNode *node, P2pCompareWhat what, StringInfo reply);
 
 #endif /* RP_COMPARE_ENVIRONMENT_H */

@@ -295,6 +295,7 @@ answer_make(RpCopyAnswer *answer, RpLook *look, const P2pCompare *compare)
 		case P2P_COMPARE_SCHEMA:
 		case P2P_COMPARE_ENVIRONMENT:
 		case P2P_COMPARE_ROLE:
+		case P2P_COMPARE_PROFILE:
 			elog(ERROR, "this request is not about a table");
 	}
 }

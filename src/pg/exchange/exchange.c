@@ -564,8 +564,9 @@ answer_compare(RpNode *node, P2pReader *r, StringInfo reply)
 
 	if (status == P2P_OK && compare->what == P2P_COMPARE_SCHEMA)
 		rp_serve_schema(node, compare, reply);
-	else if (status == P2P_OK && compare->what == P2P_COMPARE_ENVIRONMENT)
-		rp_serve_environment(node, reply);
+	else if (status == P2P_OK &&
+			 (compare->what == P2P_COMPARE_ENVIRONMENT || compare->what == P2P_COMPARE_PROFILE))
+		rp_serve_environment(node, compare->what, reply);
 	else if (status == P2P_OK && compare->what == P2P_COMPARE_ROLE)
 		rp_serve_role(node, compare, reply);
 	else if (status == P2P_OK)

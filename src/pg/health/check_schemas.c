@@ -45,7 +45,6 @@ static int64 rested_us = 0;
 static int failures = 0;
 static bool environment_differs = false;
 
-static int member_choose(const RpNodeView *view);
 static RpSchemaVerdict step_try(RpNode *node, bool with_schema);
 static void environment_store(RpNode *node, const List *parts);
 static void result_store(RpNode *node, const List *differences);
@@ -56,7 +55,7 @@ rp_schemas_watch(RpNode *node, const RpNodeView *view)
 	uint64 commands = pg_atomic_read_u64(&node->schema->catalog_changes);
 	int64 begun_us = rp_monotonic_us();
 	int64 used_us = rp_processor_us();
-	int next = member_choose(view);
+	int next = rp_member_to_compare(view, false);
 	RpSchemaVerdict verdict;
 	bool schema_is_due;
 
@@ -119,21 +118,26 @@ rp_environment_find(RpCheckup *checkup)
 							.more = result->others});
 }
 
-/* Return the slot of the reachable member with the next id that has tables, or -1. */
-static int
-member_choose(const RpNodeView *view)
+static bool
+takes_part(const RpMember *m, bool only_writers)
+{
+	return only_writers ? m->role == RP_ROLE_PEER : m->role != RP_ROLE_RELAY;
+}
+
+int
+rp_member_to_compare(const RpNodeView *view, bool only_writers)
 {
 	const P2pOrigin *own = &view->members[RP_SELF].m.origin;
 	int best[2] = {-1, -1}; /* the least id after ours, and before it */
 
-	if (view->status != RP_NODE_ACTIVE || view->members[RP_SELF].m.role == RP_ROLE_RELAY)
+	if (view->status != RP_NODE_ACTIVE || !takes_part(&view->members[RP_SELF].m, only_writers))
 		return -1;
 	for (int slot = RP_SELF + 1; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
 		int *least = &best[p2p_origin_compare(&m->origin, own) < 0];
 
-		if (rp_is_peer(view, slot) && m->role != RP_ROLE_RELAY &&
+		if (rp_is_peer(view, slot) && takes_part(m, only_writers) &&
 			rp_view_member_state(view, slot) == RP_STATE_ACTIVE &&
 			rp_view_link_error(&view->members[slot].contact)[0] == '\0' &&
 			(*least < 0 || p2p_origin_compare(&m->origin, &view->members[*least].m.origin) < 0))
@@ -164,7 +168,7 @@ step_run(RpNode *node, const RpIdentity *me, RpOther *other, bool with_schema)
 
 	if (verdict != RP_SCHEMA_EQUAL && verdict != RP_SCHEMA_DIFFERS)
 		return verdict;
-	parts = rp_environment_ask(node, me, other);
+	parts = rp_environment_ask(node, me, other, P2P_COMPARE_ENVIRONMENT);
 	if (parts == NIL)
 		return RP_SCHEMA_NO_ANSWER;
 	environment_store(node, rp_environment_compare(parts));

@@ -25,4 +25,10 @@ void rp_schemas_find(RpCheckup *checkup);
 /* Add a finding if rp_schemas_watch() has found other versions (compare/environment.h). */
 void rp_environment_find(RpCheckup *checkup);
 
+/*
+ * Return the slot of the reachable member with the next id, or -1. Relays take no part, and with
+ * only_writers, nor do read-only nodes.
+ */
+int rp_member_to_compare(const RpNodeView *view, bool only_writers);
+
 #endif /* RP_HEALTH_CHECK_SCHEMAS_H */

@@ -11,6 +11,7 @@
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
+#include "health/check_profile.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "node/leadership.h"
@@ -118,6 +119,7 @@ rp_check_settings(RpCheckup *checkup)
 							.b = limits[i].names[1],
 							.number1 = limits[i].numbers[0],
 							.number2 = limits[i].numbers[1]});
+	rp_profile_find(checkup);
 }
 
 void

@@ -477,6 +477,12 @@ static const RpKind kinds[] = {
 							   "extensions, collations or settings that differ from node {a}: {1}, "
 							   "among them {plain b}{more}",
 							   RP_ENVIRONMENT_HINT},
+	[P2P_FOUND_PROFILE] =
+		{"settings", WARN,
+		 "differences from node {a} that clients would notice after a change of the leader: {1}, "
+		 "among them {plain b}{more}",
+		 "Make the servers equal. For a role or a setting, run ALTER ROLE or ALTER DATABASE ... "
+		 "SET on the leader, in the replicated database. Change anything else on each server."},
 	[P2P_FOUND_DOUBTFUL] =
 		{"equality", WARN,
 		 "tables may differ, for example because rows were written during a schema change, or a "

@@ -29,6 +29,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
+#include "health/check_profile.h"
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "membership/log_limit.h"
@@ -206,7 +207,7 @@ watch_run(Watch *watch)
 	return report->n > 0 || places_due;
 }
 
-/* Compare the schema if that is due. Return whether the next step should follow soon. */
+/* Compare the schema and the profile if that is due. Return whether a step should follow soon. */
 static bool
 schemas_compare(Watch *watch)
 {
@@ -218,6 +219,7 @@ schemas_compare(Watch *watch)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	view = rp_node_view();
 	soon = view != NULL && rp_schemas_watch(watch->node, view);
+	soon |= view != NULL && rp_profile_watch(watch->node, view);
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	return soon;

@@ -21,7 +21,7 @@ typedef struct RpSchemaResult
 	int slot;
 	int differences;                   /* number of objects that differ */
 	char first[P2P_FINDING_NAME_SIZE]; /* name of the first object that differs */
-	char others[256];                  /* names of further objects, as many as fit */
+	char others[1024];                 /* names of further objects, as many as fit */
 	char error[RP_ERROR_TEXT_SIZE];    /* why comparisons keep failing, or "" */
 } RpSchemaResult;
 
@@ -43,6 +43,7 @@ typedef struct RpHealth
 	RpSchemaResult schema;
 	/* The same for compare/environment.h. `others` has the two versions of the first part. */
 	RpSchemaResult environment;
+	RpSchemaResult profile; /* health/check_profile.c */
 } RpHealth;
 
 #endif /* RP_NODE_HEALTH_STATE_H */

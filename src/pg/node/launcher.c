@@ -64,6 +64,7 @@
 #include "utils/snapmgr.h"
 
 #include "node/blockers.h"
+#include "node/client_defaults.h"
 #include "node/faults.h"
 #include "node/launcher.h"
 #include "node/leadership.h"
@@ -592,6 +593,7 @@ rp_launcher_main(Datum unused)
 	MemoryContextSwitchTo(TopMemoryContext);
 	supervised_nodes =
 		MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(SupervisedNode));
+	rp_client_defaults_publish();
 	launcher_scan_folders();
 	launcher_scan_slots();
 	rp_shared->nodes_known = true;

@@ -17,6 +17,7 @@
 #include "postmaster/interrupt.h"
 #include "utils/guc.h"
 
+#include "node/client_defaults.h"
 #include "node/reload.h"
 #include "node/shmem.h"
 
@@ -55,6 +56,7 @@ rp_reload_process(void)
 void
 rp_reload_announce(void)
 {
+	rp_client_defaults_publish();
 	(void) pg_atomic_fetch_add_u32(&rp_shared->reloads, 1);
 	for (int n = 0; n < rp_shared->max_nodes; n++)
 	{

@@ -270,6 +270,9 @@ typedef struct RpNode
 	pg_atomic_uint32 capture_forgets; /* apply sets it, and capture clears it when it has done so */
 } RpNode;
 
+/* A setting that does not fit is not compared with other nodes. */
+#define RP_CLIENT_DEFAULTS_SIZE 16384
+
 /* The extension's shared memory. `nodes` has an entry for each database that is a node. */
 typedef struct RpShared
 {
@@ -287,6 +290,8 @@ typedef struct RpShared
 	struct RpRejoin *rejoin;                  /* rejoin/rejoin.h */
 	struct RpSession *sessions;               /* leader/sessions.h */
 	struct RpShutdownEntry *shutdown_entries; /* shutdown.h */
+	/* Strings, up to an empty one: client_defaults.c. Lock: RpShared.lock. Writer: launcher. */
+	char client_defaults[RP_CLIENT_DEFAULTS_SIZE];
 	RpNode nodes[FLEXIBLE_ARRAY_MEMBER];
 } RpShared;
 
