@@ -78,6 +78,7 @@ rp_afresh_drop(RpJoin *join)
 	{
 		rp_join_run("CREATE SCHEMA IF NOT EXISTS public");
 		rp_join_run("ALTER SCHEMA public OWNER TO pg_database_owner");
+		rp_join_run("COMMENT ON SCHEMA public IS 'standard public schema'");
 	}
 	return saved;
 }
@@ -131,12 +132,10 @@ statement_relation(Node *statement)
 }
 
 static bool
-has_stayed(Node *statement)
+is_for_excluded_table(Node *statement)
 {
 	const RangeVar *name = statement_relation(statement);
 
-	if (IsA(statement, CreateSchemaStmt))
-		return OidIsValid(get_namespace_oid(((CreateSchemaStmt *) statement)->schemaname, true));
 	return name != NULL && name->schemaname != NULL &&
 		   rp_touched_is_here_only(rp_table_of(name->schemaname, name->relname));
 }
@@ -148,7 +147,14 @@ rp_afresh_statements(List *statements)
 
 	foreach(cell, statements)
 	{
-		if (has_stayed(((RpJoinStatement *) lfirst(cell))->tree))
+		Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
+		const char *schema =
+			IsA(tree, CreateSchemaStmt) ? ((CreateSchemaStmt *) tree)->schemaname : NULL;
+
+		if (schema != NULL && OidIsValid(get_namespace_oid(schema, true)))
+			lfirst(cell) = linitial(rp_join_statements(
+				psprintf("COMMENT ON SCHEMA %s IS NULL", quote_identifier(schema))));
+		else if (is_for_excluded_table(tree))
 			statements = foreach_delete_current(statements, cell);
 	}
 	return statements;

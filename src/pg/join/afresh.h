@@ -18,7 +18,7 @@ typedef struct RpSaved
 
 /* Drop the objects of the group, in a write. ERROR if a local object depends on one of them. */
 RpSaved rp_afresh_drop(RpJoin *join);
-/* Remove the RpJoinStatement * that would create or alter an object which has stayed. */
+/* Adapt the RpJoinStatement * of a dump to the schemas and excluded tables that have stayed. */
 List *rp_afresh_statements(List *statements);
 /* Complete the sponsor's pre-data section, in the same write. */
 void rp_afresh_restore(RpJoin *join, const RpSaved *saved);
