@@ -4,7 +4,7 @@
  *
  * A command can be taken back if it has destroyed nothing, or only what the rewind copies anyway.
  * That is done for the kinds that applications run without a migration, and for added columns.
- *After any other command, the node copies the database afresh, which is always right.
+ * After any other command, the node copies the database afresh, which is always right.
  *
  * Called by copy.c, before replay.c runs the commands that the node has missed.
  */

@@ -6,7 +6,7 @@
  * (join/since.c). The change logs name each table as it was called when a row was written. So the
  * answer says whether there is a schema change in between. Only a node that follows the names
  * through these changes can use it then (join/shapes.c). But a change without a leader can be a
- *late row, which has gone to a table of another name. If that is possible, there is no answer.
+ * late row, which has gone to a table of another name. If that is possible, there is no answer.
  *
  * The log of a released member is gone, and new vectors do not name it. But if the first vector
  * lacks any of its transactions, then the members have said in between that they are done with it
