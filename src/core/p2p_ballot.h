@@ -75,8 +75,19 @@ typedef enum P2pObstacle
 	P2P_OBSTACLE_MAINTENANCE = 6, /* it is out of service */
 	P2P_OBSTACLE_RELAY = 7,
 	P2P_OBSTACLE_PROCESSES = 8, /* its server has no room for the workers of an election */
-	P2P_OBSTACLE_COMMITS = 9    /* it has commits that its history lacks */
+	P2P_OBSTACLE_COMMITS = 9,   /* it has commits that its history lacks */
+	P2P_OBSTACLE_SHUTDOWN = 10,
+	P2P_OBSTACLE_SILENT = 11,  /* its server does not answer new connections */
+	P2P_OBSTACLE_PRIORITY = 12 /* its priority is 0 */
 } P2pObstacle;
+
+/* What the priority of a node counts for. See p2p_succession.c. ONLY APPEND. */
+typedef enum P2pStanding
+{
+	P2P_STANDING_BEHIND = 0,  /* nothing */
+	P2P_STANDING_CURRENT = 1, /* an election */
+	P2P_STANDING_PROVEN = 2   /* also for replacing a leader */
+} P2pStanding;
 
 /* What an operator asks for. ONLY APPEND. */
 typedef enum P2pOrder
@@ -98,6 +109,8 @@ typedef struct P2pBallot
 	P2pOrigin successor; /* in favor of this node, unless it is all zeros */
 	P2pDuty duty;
 	P2pObstacle obstacle;
+	uint32_t priority;
+	P2pStanding standing;
 	bool asks;     /* for promises for record.promised */
 	bool leads;    /* it has proposed record.history, and has not stepped down */
 	bool is_bound; /* by a lease */
@@ -114,7 +127,7 @@ typedef struct P2pBallot
 
 /* The greatest sizes of the encoded forms, in bytes. */
 #define P2P_TERM_RECORD_MAX_SIZE (104 + 5 * P2P_VECTOR_MAX_SIZE + 2 * P2P_VOIDS_MAX_SIZE)
-#define P2P_BALLOT_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 112)
+#define P2P_BALLOT_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 117)
 
 /* Encode a record for the disk. */
 void p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record);

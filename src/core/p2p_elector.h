@@ -22,6 +22,8 @@ typedef struct P2pTermFacts
 	bool hears_leader;    /* it can pull from the leader of its history */
 	bool may_be_clone;    /* no member has connected to this server since its start */
 	uint32_t lease_ms;    /* for a tenure of its own */
+	uint32_t priority;    /* with 0, there must be an obstacle */
+	int64_t probation_us; /* for so long, a node must be healthy before it replaces a leader */
 } P2pTermFacts;
 
 /* The last ballot of another member. The fields without a comment are those of P2pBallot. */
@@ -37,6 +39,8 @@ typedef struct P2pTermPeer
 	uint64_t closed_seq;
 	P2pDuty duty;
 	P2pObstacle obstacle;
+	uint32_t priority;
+	P2pStanding standing;
 	bool is_bound;
 	int64_t asked_us;       /* when the request for that ballot was sent */
 	int64_t fresh_until_us; /* until when its last reply counts as recent */
@@ -71,6 +75,15 @@ typedef struct P2pElector
 	P2pOrigin ordered;
 	int64_t order_until_us;
 
+	/* See p2p_succession.c. */
+	P2pStanding standing;
+	uint64_t goal_seq;        /* so much of the leader's log was chosen */
+	int64_t goal_us;          /* at this time */
+	int64_t current_until_us; /* until when this node counts as up to date */
+	int64_t healthy_us;       /* since when it has followed a leader, and could have replaced it */
+	int64_t retires_us;       /* when the pause of its handover ends, or 0 */
+	int64_t stays_until_us;   /* until then, it does not hand over for a priority */
+
 	uint32_t npeers;
 	P2pTermPeer peers[P2P_MAX_MEMBERS];
 } P2pElector;
@@ -102,7 +115,7 @@ bool p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member);
 int64_t p2p_elector_lease_us(const P2pElector *e);
 /* Return whether this node leads with a chosen history and a valid lease. */
 bool p2p_elector_is_established(const P2pElector *e);
-/* Return whether an operator has asked this leader to give up its tenure. */
+/* Return whether this leader has an order to give up its tenure, which can be its own. */
 bool p2p_elector_must_yield(const P2pElector *e);
 
 /* Return what is known of a member, which can be this node. All zeros if nothing is known. */

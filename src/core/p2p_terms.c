@@ -40,10 +40,14 @@
 
 #include <assert.h>
 
+#include "p2p_succession.h"
+
 /* A leader gives up this part of each lease, since clocks differ in their speed. */
 #define DRIFT_PARTS 10
 /* A candidate waits this part of a lease for each better one. */
 #define TURN_PARTS 10
+/* A successor, or a node of a higher rank, gets so many turns. It may have to fetch batches. */
+#define PREFERRED_TURNS 3
 
 /* Return the time at which a part of a lease will have passed. */
 static int64_t
@@ -135,7 +139,7 @@ p2p_terms_resign(P2pElector *e)
 		e->speaks_until_us = after_part(e, 1);
 	}
 	e->leads = e->asks = false;
-	e->gives_up_us = e->lease_until_us = 0;
+	e->gives_up_us = e->lease_until_us = e->retires_us = 0;
 	p2p_duty_follow(e);
 }
 
@@ -242,6 +246,24 @@ successor_is_ready(const P2pElector *e)
 		   next.applied >= e->facts.led_seq;
 }
 
+/* Hand over without an operator, if another node should lead. */
+static void
+handover_consider(P2pElector *e)
+{
+	const P2pTermPeer *next = p2p_successor_find(e);
+
+	if (next == NULL)
+		e->retires_us = 0;
+	else if (e->retires_us == 0)
+	{
+		p2p_terms_order(e, P2P_ORDER_LEADER, &next->origin);
+		e->retires_us = e->order_until_us = after_part(e, 1);
+		e->stays_until_us = e->retires_us + e->facts.probation_us;
+	}
+	else if (e->facts.now_us >= e->retires_us)
+		p2p_terms_resign(e);
+}
+
 static void
 lead(P2pElector *e)
 {
@@ -258,6 +280,7 @@ lead(P2pElector *e)
 	e->gives_up_us = 0;
 	if (needs_new_term(e))
 		p2p_terms_stand(e);
+	handover_consider(e);
 }
 
 /*
@@ -318,7 +341,8 @@ is_eligible(const P2pElector *e)
 		return obstacle == P2P_CAN_LEAD && e->order == P2P_ORDER_LEADER &&
 			   !p2p_elector_must_yield(e);
 	return obstacle == P2P_CAN_LEAD || e->order == P2P_ORDER_OFF ||
-		   e->record.history.mode == P2P_MODE_OFF;
+		   e->record.history.mode == P2P_MODE_OFF ||
+		   (p2p_obstacle_is_mild(obstacle) && p2p_duty_leads(e->duty));
 }
 
 /* Set the mode and the voters of the next history. */
@@ -395,7 +419,7 @@ turns_to_wait(const P2pElector *e)
 {
 	P2pTermPeer me = own(e);
 	bool has_successor = e->ended == me.tenure && e->successor.epoch != 0;
-	int64_t turns = has_successor ? 3 : 0;
+	int64_t turns = (int64_t) PREFERRED_TURNS * (has_successor + p2p_superiors_count(e));
 
 	if (begins_afresh(e) || (has_successor && p2p_origin_equal(&e->successor, &e->self)))
 		return 0;
@@ -407,6 +431,7 @@ turns_to_wait(const P2pElector *e)
 							: p2p_origin_compare(&peer->origin, &e->self) > 0;
 
 		turns += p2p_peer_is_fresh(e, peer) && peer->obstacle == P2P_CAN_LEAD &&
+				 p2p_peer_rank(peer) == p2p_peer_rank(&me) &&
 				 (has_more(peer, &me) || (is_ahead && !has_more(&me, peer)));
 	}
 	return turns;
@@ -455,6 +480,7 @@ time_pass(P2pElector *e)
 	int64_t end_us = e->gives_up_us != 0 ? e->gives_up_us : e->lease_until_us;
 
 	(void) p2p_vector_merge(&e->reach, &e->facts.applied);
+	p2p_standing_follow(e);
 	if (e->facts.now_us >= e->order_until_us)
 		e->order = P2P_ORDER_NONE;
 	if ((e->leads || e->asks) && (e->facts.now_us >= end_us || !is_eligible(e)))
@@ -510,6 +536,8 @@ p2p_terms_tell(const P2pElector *e, P2pBallot *ballot)
 		.successor = e->successor,
 		.duty = e->duty,
 		.obstacle = me.obstacle,
+		.priority = me.priority,
+		.standing = me.standing,
 		.asks = e->asks,
 		.leads = e->leads,
 		.is_bound = me.is_bound,
@@ -544,6 +572,8 @@ history_adopt(P2pElector *e, const P2pHistory *history)
 		!p2p_vector_covers(&e->facts.stored, &history->cuts))
 		return;
 	stand_back(e);
+	if (history->tenure != e->record.history.tenure)
+		e->healthy_us = e->facts.now_us;
 	if (history->term >= e->record.promised)
 		promise(e, history->term, &history->leader);
 	e->record.history = *history;
@@ -646,6 +676,8 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int
 	peer->closed_seq = reply->closed_seq;
 	peer->duty = reply->duty;
 	peer->obstacle = reply->obstacle;
+	peer->priority = reply->priority;
+	peer->standing = reply->standing;
 	peer->is_bound = reply->is_bound;
 	peer->fresh_until_us = after_part(e, 3);
 	if (e->leads && reply->granted == e->record.history.tenure && until_us > peer->lease_until_us)

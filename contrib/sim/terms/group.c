@@ -135,7 +135,11 @@ node_enter(Group *g, int i)
 	while (facts->led_seq > 0 && node->log[facts->led_seq].tenure == 0)
 		facts->led_seq--;
 	facts->led_tenure = node->log[facts->led_seq].tenure;
-	facts->obstacle = node->is_relay ? P2P_OBSTACLE_RELAY : P2P_CAN_LEAD;
+	facts->priority = node->priority;
+	facts->probation_us = INT64_C(1000) * PROBATION_LEASES * LEASE_MS;
+	facts->obstacle = node->priority == 0 ? P2P_OBSTACLE_PRIORITY : node->trouble;
+	if (node->is_relay)
+		facts->obstacle = P2P_OBSTACLE_RELAY;
 	if (node->sponsor != 0)
 		facts->obstacle = P2P_OBSTACLE_STATUS;
 	facts->hears_leader = true;
@@ -152,6 +156,8 @@ node_leave(Group *g, int i)
 	if (node->e.is_dirty)
 		node->disk = node->e.record;
 	node->e.is_dirty = false;
+	if (node->e.duty == P2P_DUTY_PREPARING && node->e.facts.obstacle != P2P_CAN_LEAD)
+		g->wrong = "a node with an obstacle is about to lead";
 	while (node->visible < node->stored[i] &&
 		   fate_at(g, i, i, node->visible + 1) == P2P_FATE_CHOSEN)
 		show(g, i, ++node->visible);
@@ -185,6 +191,8 @@ group_init(Group *g, int n)
 	memset(g, 0, sizeof(*g));
 	g->now_us = 1;
 	g->n = n;
+	for (int i = 0; i < NODES; i++)
+		g->nodes[i].priority = 1;
 	for (int i = 0; i < n; i++)
 	{
 		g->nodes[i].members = (1u << n) - 1;

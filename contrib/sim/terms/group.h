@@ -10,6 +10,7 @@
 #define NODES P2P_MAX_MEMBERS /* with the former members */
 #define LOG_SIZE 24
 #define LEASE_MS 3000
+#define PROBATION_LEASES 2
 
 typedef uint8_t Seqs[NODES];
 
@@ -29,6 +30,9 @@ typedef struct Node
 	P2pTermRecord disk;
 	bool is_gone;
 	bool is_relay;
+	uint32_t priority;
+	P2pObstacle trouble;
+
 	int sponsor;      /* 1 + the node by which it joins; 0 when it is active */
 	uint32_t members; /* as far as it knows, one bit each */
 	int64_t clock_us; /* by so much, its clock has jumped */

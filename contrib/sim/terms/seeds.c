@@ -11,11 +11,13 @@
 
 #include "group.h"
 #include "random.h"
+#include "succession.h"
 
 #define PHASES 14
 #define HELD 8 /* late messages */
 #define ROUND_US 150000
 #define HEALING_ROUNDS 200
+#define SUCCESSION_SEEDS 32 /* one in so many also runs a history of succession.c */
 
 static Group group;
 static Group *const g = &group;
@@ -155,7 +157,9 @@ faults_choose(void)
 	{
 		cut[i] = (side >> i & 1 ? ~side : side) ^ (one_in(3) ? 1u << any(g->n) : 0);
 		withheld[i] = one_in(3) ? (uint32_t) any(1 << g->n) : 0;
+		g->nodes[i].trouble = one_in(16) ? P2P_OBSTACLE_SILENT : P2P_CAN_LEAD;
 	}
+	g->nodes[any(g->n)].priority = one_in(2) ? 2 : 1;
 	if (one_in(12))
 		node_join(g, any(g->n));
 }
@@ -239,6 +243,8 @@ heal(void)
 {
 	int healed = 0;
 
+	for (int i = 0; i < NODES; i++)
+		g->nodes[i].trouble = P2P_CAN_LEAD;
 	dependency_lose(any(g->n), any(g->n));
 	/* a leader without an answer for so long does not count on the dead nodes */
 	g->now_us += LEASE_MS * 1000;
@@ -272,6 +278,8 @@ seed_run(uint64_t seed)
 		phase_run();
 	if (g->wrong == NULL)
 		heal();
+	if (g->wrong == NULL && seed % SUCCESSION_SEEDS == 0)
+		succession_run(g, seed);
 }
 
 static void
