@@ -4,7 +4,7 @@
  *
  * To switch it on, the program prepares the servers of all members, and for a move that of the new
  * leader. synchronous_standby_names lets commits wait even without a leader. So it is set last, and
- * taken back if the group refuses the leader.
+ * taken back if the group refuses the leader, or when the leader is switched off.
  */
 #include "postgres_fe.h"
 
@@ -72,7 +72,7 @@ candidate_check(Session *node, const char *name)
 			 "a leader needs at least %d nodes", MIN_VOTERS);
 }
 
-/* Connect to the servers that may need settings. set_leader() judges those that are left out. */
+/* Connect to the servers that may need settings, or without a name, to all that answer. */
 static Server *
 servers_open(Session *node, const char *name)
 {
@@ -80,7 +80,7 @@ servers_open(Session *node, const char *name)
 		sql_rows(node,
 				 "SELECT node_name, node_id, dsn, self FROM replp2p.stat_members"
 				 " WHERE state NOT IN ('left', 'evicted')"
-				 " AND (term IS NULL OR $1::text IN (node_name, node_id)) ORDER BY 1",
+				 " AND (term IS NULL OR $1::text IS NULL OR $1 IN (node_name, node_id)) ORDER BY 1",
 				 ARGS(name));
 	Server *servers = pg_malloc0((PQntuples(members) + 1) * sizeof(Server));
 	int n = 0;
@@ -96,8 +96,12 @@ servers_open(Session *node, const char *name)
 		if (id != NULL && strcmp(id, PQgetvalue(members, i, 1)) == 0)
 			servers[n++].session = member;
 		else
+		{
 			pg_log_warning("could not log in to node \"%s\", to check its settings",
 						   text_clean(PQgetvalue(members, i, 0)));
+			if (name == NULL)
+				pg_log_warning_hint("Run this command again on that node.");
+		}
 	}
 	return servers;
 }
@@ -110,7 +114,7 @@ servers_check(const Server *servers, Session *node, const char *name)
 
 	for (const Server *server = servers; server->session != NULL; server++)
 	{
-		if (!settings_prepare(server->session, true) && state == NULL)
+		if (!workers_add(server->session) && state == NULL)
 			state = "needs restart";
 		if (standby_is_missing(server->session) && !standby_is_possible(server->session))
 			state = "needs settings";
@@ -170,21 +174,62 @@ leader_set(Session *node, const char *name)
 	return EXIT_FAILURE;
 }
 
-/* The setting stays, because the user may have had synchronous commits before. */
+/* Return whether another database of a server may be in a group with a leader. */
+static bool
+database_has_leader(const Session *server, const char *dbname)
+{
+	StringInfoData dsn;
+	Session *other;
+
+	initStringInfo(&dsn);
+	dsn_append_all(&dsn, server->dsn);
+	dsn_append(&dsn, "dbname", dbname);
+	other = session_try(dsn.data, false);
+	return !session_is_open(other) || node_column(other, "term") != NULL;
+}
+
+/* Take back the settings for a leader, as far as no node of the server needs them. */
+static void
+server_release(Session *server)
+{
+	const PGresult *others =
+		sql_rows(server,
+				 "SELECT DISTINCT datname FROM pg_stat_activity"
+				 " WHERE backend_type LIKE 'replp2p %' AND datname <> current_database()",
+				 NO_ARGS);
+	bool has_leader = !options.dry_run && node_column(server, "term") != NULL;
+
+	for (int i = 0; i < PQntuples(others); i++)
+		has_leader |= database_has_leader(server, PQgetvalue(others, i, 0));
+	if (has_leader)
+	{
+		pg_log_warning(
+			"the server at %s keeps its settings, because a node there still has a leader",
+			session_place(server));
+		return;
+	}
+	if (PQntuples(others) == 0)
+		workers_remove(server);
+	if (!standby_remove(server) &&
+		sql_value(server,
+				  "SELECT 1 WHERE current_setting('synchronous_standby_names') ~* '\\mreplp2p\\M'",
+				  NO_ARGS) != NULL)
+	{
+		pg_log_warning("commits still wait for another node at %s", session_place(server));
+		pg_log_warning_hint("To end that, clear your setting of synchronous_standby_names.");
+	}
+}
+
 static int
 leader_switch_off(Session *node)
 {
-	bool was_on = node_column(node, "term") != NULL;
-
 	sql_change(node, "SELECT replp2p.set_leader()", NO_ARGS);
+	if (!options.dry_run)
+		pg_log_info("the leader is switched off");
+	for (const Server *server = servers_open(node, NULL); server->session != NULL; server++)
+		server_release(server->session);
 	if (options.dry_run)
 		return EXIT_SUCCESS;
-	pg_log_info("the leader is switched off");
-	if (was_on)
-	{
-		pg_log_warning("commits still wait for another node");
-		pg_log_warning_hint("To end that, clear synchronous_standby_names on each server.");
-	}
 	return outcome_print(node, NULL, "off");
 }
 

@@ -85,10 +85,13 @@ shared_query(Shared *shared, const char *sql, Args args)
 }
 
 Page
-page_ready(bool writes, const char *max_lag)
+page_ready(Readiness kind, const char *max_lag)
 {
-	PGresult *result = shared_query(&for_readiness, "SELECT WHERE replp2p.is_ready($1, $2)",
-									ARGS(writes ? "true" : "false", max_lag));
+	PGresult *result =
+		shared_query(&for_readiness,
+					 "SELECT WHERE replp2p.is_ready($1, $2) AND NOT ($3 AND replp2p.is_leader())",
+					 ARGS(kind == READY_FOR_WRITES ? "true" : "false", max_lag,
+						  kind == READY_AS_REPLICA ? "true" : "false"));
 	Page page;
 
 	if (PQntuples(result) > 0)

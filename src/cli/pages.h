@@ -15,16 +15,25 @@ typedef struct Page
 	char *body; /* malloc'd */
 } Page;
 
+/* For which clients a node is to be ready. */
+typedef enum Readiness
+{
+	READY_FOR_READS,
+	READY_FOR_WRITES,
+	READY_AS_REPLICA /* for reads, and it is not the leader */
+} Readiness;
+
 /* Return a page with one line of text. */
 Page page_text(unsigned int status, const char *text);
 
-/* Name the node that /ready, /writable, /leader and /metrics describe. Call this first. */
+/* Name the node that /ready, /writable, /leader, /replica and /metrics describe. Call this first.
+ */
 void pages_begin(char *dsn);
 /* Store a result of group_look() for the console. */
 void pages_update(const PGresult *look);
 
 /* Return whether the node is ready for clients. max_lag is an interval, or NULL. */
-Page page_ready(bool writes, const char *max_lag);
+Page page_ready(Readiness kind, const char *max_lag);
 /* Return whether the node leads its group. */
 Page page_leader(void);
 /* Return the node's metrics in the text format of Prometheus. */

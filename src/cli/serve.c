@@ -56,13 +56,13 @@ is_rebound(struct MHD_Connection *client)
 }
 
 static Page
-readiness_check(struct MHD_Connection *client, bool writes)
+readiness_check(struct MHD_Connection *client, Readiness kind)
 {
 	const char *max_lag = MHD_lookup_connection_value(client, MHD_GET_ARGUMENT_KIND, "max_lag");
 
 	if (MHD_get_connection_values(client, MHD_GET_ARGUMENT_KIND, NULL, NULL) != (max_lag != NULL))
 		return page_text(MHD_HTTP_BAD_REQUEST, "the only parameter is max_lag");
-	return page_ready(writes, max_lag);
+	return page_ready(kind, max_lag);
 }
 
 /* HAProxy checks with OPTIONS by default. */
@@ -71,8 +71,12 @@ page_find(struct MHD_Connection *client, const char *method, const char *path)
 {
 	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0 && strcmp(method, "OPTIONS") != 0)
 		return page_text(MHD_HTTP_METHOD_NOT_ALLOWED, "this server only reads");
-	if (strcmp(path, "/ready") == 0 || strcmp(path, "/writable") == 0)
-		return readiness_check(client, strcmp(path, "/writable") == 0);
+	if (strcmp(path, "/ready") == 0)
+		return readiness_check(client, READY_FOR_READS);
+	if (strcmp(path, "/writable") == 0)
+		return readiness_check(client, READY_FOR_WRITES);
+	if (strcmp(path, "/replica") == 0)
+		return readiness_check(client, READY_AS_REPLICA);
 	if (strcmp(path, "/leader") == 0)
 		return page_leader();
 	if (is_rebound(client))

@@ -5,6 +5,9 @@
  * A node that can lead connects to its own server as the synchronous standby "replp2p". If the
  * setting names that standby and the connection fails, all commits of the server wait. So the
  * program looks for obstacles first, and takes the setting back if no connection appears.
+ *
+ * A later run, on any machine, must tell the settings for a leader from the user's own. So each has
+ * a note beside it in postgresql.auto.conf: a custom setting with the former value.
  */
 #include "postgres_fe.h"
 
@@ -16,19 +19,16 @@
 #define LOOK_US 50000
 #define MAX_LOOKS 200
 
-bool
-settings_prepare(Session *node, bool for_leader)
-{
-	const PGresult *settings = sql_rows(node, settings_sql, ARGS(for_leader ? "true" : "false"));
+#define NOTE_PREFIX "replp2p_before."
+#define NOTE_UNSET "unset"
+/* As in queries/settings.sql. */
+#define NEEDED_WORKERS "9"
+#define AMPLE_WORKERS "24"
 
-	for (int i = 0; i < PQntuples(settings); i++)
-	{
-		sql_change(node, PQgetvalue(settings, i, 0), NO_ARGS);
-		if (!options.dry_run)
-			pg_log_info("%s", PQgetvalue(settings, i, 0));
-	}
-	if (PQntuples(settings) == 0)
-		return true;
+/* Ask the user for a restart. Returns whether the command can go on. */
+static bool
+restart_ask(Session *node)
+{
 	if (options.dry_run)
 	{
 		puts("-- restart the server");
@@ -46,6 +46,20 @@ settings_prepare(Session *node, bool for_leader)
 					  " FROM current_setting('config_file') file",
 					  NO_ARGS));
 	return false;
+}
+
+bool
+settings_prepare(Session *node, bool for_leader)
+{
+	const PGresult *settings = sql_rows(node, settings_sql, ARGS(for_leader ? "true" : "false"));
+
+	for (int i = 0; i < PQntuples(settings); i++)
+	{
+		sql_change(node, PQgetvalue(settings, i, 0), NO_ARGS);
+		if (!options.dry_run)
+			pg_log_info("%s", PQgetvalue(settings, i, 0));
+	}
+	return PQntuples(settings) == 0 || restart_ask(node);
 }
 
 bool
@@ -79,10 +93,78 @@ setting_change(Session *node, const char *sql)
 		pg_log_info("at %s: %s", session_place(node), sql);
 }
 
+/* Return the value that ALTER SYSTEM has stored, or NULL. */
+static const char *
+setting_stored(Session *node, const char *name)
+{
+	return sql_value(node,
+					 "SELECT setting FROM pg_file_settings WHERE lower(name) = $1"
+					 " AND sourcefile LIKE '%/postgresql.auto.conf' ORDER BY seqno DESC",
+					 ARGS(name));
+}
+
+/* Before PostgreSQL 17, ALTER SYSTEM accepts only a custom setting that the session knows. */
+static void
+note_write(Session *node, const char *name, const char *value_sql)
+{
+	sql_change(node, psprintf("SET " NOTE_PREFIX "%s = ''", name), NO_ARGS);
+	sql_change(node, psprintf("ALTER SYSTEM SET " NOTE_PREFIX "%s = %s", name, value_sql), NO_ARGS);
+}
+
+static void
+setting_replace(Session *node, const char *name, const char *value)
+{
+	const char *before = setting_stored(node, name);
+
+	note_write(node, name, sql_literal(node, before != NULL ? before : NOTE_UNSET));
+	setting_change(node, psprintf("ALTER SYSTEM SET %s = '%s'", name, value));
+}
+
+/* Undo setting_replace(), if its value is still there. Returns whether that was so. */
+static bool
+setting_restore(Session *node, const char *name, const char *value)
+{
+	const char *before = setting_stored(node, psprintf(NOTE_PREFIX "%s", name));
+	const char *now = setting_stored(node, name);
+	bool is_ours = before != NULL && now != NULL && strcmp(now, value) == 0;
+
+	if (is_ours)
+		setting_change(node,
+					   strcmp(before, NOTE_UNSET) == 0
+						   ? psprintf("ALTER SYSTEM RESET %s", name)
+						   : psprintf("ALTER SYSTEM SET %s = %s", name, sql_literal(node, before)));
+	if (before != NULL)
+		note_write(node, name, "DEFAULT");
+	return is_ours;
+}
+
+/* After workers_remove(), the server has enough workers only until its next start. */
+bool
+workers_add(Session *node)
+{
+	const PGresult *lacks =
+		sql_rows(node,
+				 "SELECT setting::int < $1, coalesce((SELECT f.setting FROM pg_file_settings f"
+				 "  WHERE lower(f.name) = s.name ORDER BY seqno DESC LIMIT 1),"
+				 " CASE source WHEN 'configuration file' THEN boot_val ELSE setting END)::int < $1"
+				 " FROM pg_settings s WHERE name = 'max_worker_processes'",
+				 ARGS(NEEDED_WORKERS));
+
+	if (PQgetvalue(lacks, 0, 1)[0] == 't')
+		setting_replace(node, "max_worker_processes", AMPLE_WORKERS);
+	return PQgetvalue(lacks, 0, 0)[0] == 'f' || restart_ask(node);
+}
+
+void
+workers_remove(Session *node)
+{
+	(void) setting_restore(node, "max_worker_processes", AMPLE_WORKERS);
+}
+
 bool
 standby_add(Session *node)
 {
-	setting_change(node, "ALTER SYSTEM SET synchronous_standby_names = 'replp2p'");
+	setting_replace(node, "synchronous_standby_names", "replp2p");
 	for (int i = 0; i < MAX_LOOKS; i++)
 	{
 		if (options.dry_run ||
@@ -99,8 +181,8 @@ standby_add(Session *node)
 	return false;
 }
 
-void
+bool
 standby_remove(Session *node)
 {
-	setting_change(node, "ALTER SYSTEM RESET synchronous_standby_names");
+	return setting_restore(node, "synchronous_standby_names", "replp2p");
 }

@@ -15,6 +15,12 @@ cases([],
 		my sub on { my $name = shift; return [ 'leader', @_, '-d', $g->node($name)->connstr('postgres') ] }
 		my sub standbys { return join ',', $g->sql_all('SHOW synchronous_standby_names') }
 
+		my sub stored
+		{
+			return join ',', $g->sql_all(q{SELECT name || '=' || setting FROM pg_file_settings
+				WHERE sourcefile ~ 'auto.conf' AND name ~ 'standby|max_'});
+		}
+
 		my sub hba_set
 		{
 			unlink $g->node('b')->data_dir . '/pg_hba.conf';
@@ -40,7 +46,7 @@ cases([],
 			'one run says what each server needs');
 		my ($line) = $run->{err} =~ /^(local .*)/m;
 		is(standbys(), 'other,,', 'and sets no standby yet');
-		$g->set('a', 'synchronous_standby_names', undef);
+		$g->set('a', 'synchronous_standby_names', '');
 		$g->node('r')->stop;
 
 		hba_set("$line map=missing");
@@ -71,9 +77,24 @@ cases([],
 		$g->node($_)->start foreach 'b', 'r';
 		all_follow($g);
 
+		program_like(on('a', '--off', '--dry-run'), 0, qr/set_leader\(\).*RESET synchronous_standby_names/s, '--off --dry-run');
+		$g->set('b', 'synchronous_standby_names', '1 (replp2p)');
 		program_like(on(leader_await($g, 'a', 'b'), '--off'), 0, qr/switched off.*commits still wait/s, '--off');
+		is(stored(), 'synchronous_standby_names=,synchronous_standby_names=1 (replp2p),',
+			'restores the former settings, except one that the user has changed');
+		$g->set('b', 'synchronous_standby_names', undef);
 		ok($g->eventually($_, 'SELECT replp2p.is_ready(true)'), "$_ accepts writes") foreach 'a', 'b';
 		program_like(on('a', '--off'), 0, qr/switched off\n\z/, 'it can be repeated');
+
+		$g->set('b', 'synchronous_standby_names', 'replp2p');
+		$g->eventually('b', q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication});
+		program_like(on('a', 'a'), 0, qr/SET max_worker_processes/, 'the next leader has its workers also after a restart');
+		$g->node('r')->stop;
+		program_like(on('a', '--off'), 0, qr/log in to node "r".*again/s, '--off while a member is down');
+		$g->node('r')->start;
+		$g->eventually('r', 'SELECT term IS NULL FROM replp2p.stat_members WHERE self');
+		program(@{ on('r', '--off') });
+		is(stored(), 'synchronous_standby_names=,synchronous_standby_names=replp2p,', "the user's own setting stays");
 	},
 
 	'The other commands work with a leader, whose sessions end when it stops leading' => sub {
@@ -94,6 +115,7 @@ cases([],
 		leader_set($g, 'a');
 		all_follow($g);
 		is(answer(), "200 leader\n", '/leader on the leader');
+		is(get('/replica')->{status}, 503, 'which is no replica');
 		like(metrics(), qr/^up 1, enabled 1, known 1, self 1, term [1-9]\d*, voters 3$/, 'its metrics');
 		program_like(on('b', @$_), 0, qr/^ *a\W+leader.*^ *b\W+active/ms, "$_->[0] marks the leader")
 		  foreach ['status'], [qw(top --count=1)];
@@ -113,6 +135,7 @@ cases([],
 		$g->set('a', 'replp2p.crash_point', undef);
 		kill 'CONT', $worker;
 		all_follow($g);
+		ok($g->wait_until(sub { get('/replica?max_lag=10s')->{status} == 200 }), 'it is a replica now');
 
 		$g->add_cluster('d', conf => "replp2p.crash_point = 'stop:join_before_commit'\n");
 		my $add = on(qw(d add --name d --via), dsn($leader));

@@ -24,6 +24,7 @@ is(HTTP::Tiny->new(no_proxy => 'evil.example')->get("http://evil.example:$port/s
 $g->ddl_alone('a', 'CREATE INDEX fails ON t ((v::int))');
 $g->sql('b', q{INSERT INTO t VALUES (1, 'confidential')});
 ok(becomes('/ready?max_lag=100ms', 503), 'a node that lags');
+is(statuses(qw(/replica /replica?max_lag=100ms)), '200 503', '/replica has the same limit');
 ok($g->eventually('a', q{SELECT count(*) > 0 FROM replp2p.health() WHERE detail ~ 'confidential'}), 'a superuser sees the value that fails');
 ok($g->wait_until(sub { get('/status')->{content} =~ /CRITICAL/ }), 'the console gets the finding');
 unlike(get('/status')->{content}, qr/confidential/, 'but not the value');

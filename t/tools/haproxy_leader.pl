@@ -1,4 +1,4 @@
-# HAProxy sends clients to the leader, with the configuration of contrib/docs/tools.md.
+# HAProxy sends clients to the leader or to the replicas, with the configuration of contrib/docs/tools.md.
 use strict;
 use warnings;
 use IPC::Run;
@@ -11,15 +11,15 @@ use Replp2p::Program;
 
 my $g = Replp2p->group([qw(berlin lisbon oslo)], conf => $LEADER_CONF, schema => Replp2p::Ledger->schema);
 my $stem = "$PostgreSQL::Test::Utils::tmp_check/haproxy";
-my $port = PostgreSQL::Test::Cluster::get_free_port();
-my ($config) = slurp_file('contrib/docs/tools.md') =~ /^(listen leader\n.*?)^```/ms or die 'no configuration';
+my ($port, $read_port) = map { PostgreSQL::Test::Cluster::get_free_port() } 1, 2;
+my ($config) = slurp_file('contrib/docs/tools.md') =~ /^(defaults\n.*?)^```/ms or die 'no configuration';
 
 foreach my $name ($g->names)
 {
 	my ($http) = program_await(program_start(qw(serve --listen=0 -d), $g->node($name)->connstr('postgres')), qr{:(\d+)/\n});
-	$config =~ s/$name.example:5432 check port 8432/'127.0.0.1:' . $g->node($name)->port . " check port $http"/e or die "no $name";
+	$config =~ s/$name.example:5432 check port 8432/'127.0.0.1:' . $g->node($name)->port . " check port $http"/ge or die "no $name";
 }
-append_to_file("$stem.cfg", $config =~ s/bind :5000/bind 127.0.0.1:$port/r);
+append_to_file("$stem.cfg", $config =~ s/bind :5000/bind 127.0.0.1:$port/r =~ s/bind :5001/bind 127.0.0.1:$read_port/r);
 leader_set($g, 'lisbon');
 local $ENV{PATH} = "$ENV{PATH}:/usr/sbin";
 my $proxy = IPC::Run::start([ qw(haproxy -db -n 100 -f), "$stem.cfg" ], '>', "$stem.log", '2>&1');
@@ -39,6 +39,9 @@ sub leads_to
 leads_to('lisbon', 'clients write on the leader');
 leader_set($g, 'oslo');
 leads_to('oslo', 'they follow a move');
+my $replicas = join ' ', sort map { $g->node($_)->port } qw(berlin lisbon) x 2;
+my $read = sub { (run_command([ 'psql', '-XAtc', 'SHOW port', "$connstr port=$read_port" ]))[0] };
+ok($g->wait_until(sub { $replicas eq join ' ', sort map { $read->() } 1 .. 4 }), 'readers take turns on the other nodes');
 
 $g->kill_postmaster('oslo');
 my $leader = leader_await($g, 'berlin', 'lisbon');
