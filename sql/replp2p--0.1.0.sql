@@ -882,7 +882,8 @@ CREATE FUNCTION replp2p.get_stat_members(
 	OUT unreachable_from name[],
 	OUT leader boolean,
 	OUT voter boolean,
-	OUT term bigint)
+	OUT term bigint,
+	OUT leader_priority integer)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10 AS 'MODULE_PATHNAME', 'rp_get_stat_members';
 COMMENT ON FUNCTION replp2p.get_stat_members() IS 'the rows behind the view stat_members';
@@ -905,7 +906,7 @@ CREATE VIEW replp2p.stat_members AS
 					 WHERE m.subject_id = decode(g.node_id, 'hex')
 					   AND m.subject_epoch = g.epoch
 					   AND m.change IN ('l', 'e'))) AS state_since,
-		   g.unreachable_from, g.leader, g.voter, g.term
+		   g.unreachable_from, g.leader, g.voter, g.term, g.leader_priority
 	FROM replp2p.get_stat_members() g;
 COMMENT ON VIEW replp2p.stat_members IS
 'the members of the group as this node sees them; state is joining, syncing, active, unreachable, leaving, left or evicted; protocol is the newest protocol version that the member can use; unreachable_from has the members, up to four, that cannot reach it';
@@ -3208,9 +3209,10 @@ COMMENT ON COLUMN replp2p.stat_members.protocol IS 'Newest protocol version that
 COMMENT ON COLUMN replp2p.stat_members.role IS 'peer, read_only if clients cannot write there, or relay if the node has no tables.';
 COMMENT ON COLUMN replp2p.stat_members.location IS 'replp2p.location of the member.';
 COMMENT ON COLUMN replp2p.stat_members.state_since IS 'Time since which the member is in this state. For most states, at most the time since the server of this node started.';
-COMMENT ON COLUMN replp2p.stat_members.leader IS 'Whether the member leads the group now. This and the next two columns are null unless set_leader() is in force.';
+COMMENT ON COLUMN replp2p.stat_members.leader IS 'Whether the member leads the group now. This and the next three columns are null unless set_leader() is in force.';
 COMMENT ON COLUMN replp2p.stat_members.voter IS 'Whether the member counts for a majority.';
 COMMENT ON COLUMN replp2p.stat_members.term IS 'Number of the last election or change of the voters that this node knows of.';
+COMMENT ON COLUMN replp2p.stat_members.leader_priority IS 'Its setting replp2p.leader_priority when it last answered this node; null if it has not.';
 COMMENT ON COLUMN replp2p.stat_members.unreachable_from IS 'Names of up to four members that cannot reach this one at present. NULL if there are none.';
 
 COMMENT ON COLUMN replp2p.stat_server.requests_served IS 'Number of requests.';

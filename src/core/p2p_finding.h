@@ -131,6 +131,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEW_CONNECTIONS =
 		110, /* 1: connections of other members, 2: those for ordinary roles */
 	P2P_FOUND_WRITES_DELAYED = 111, /* a: member; 1: its lag, 2: the delay, in microseconds */
+	P2P_FOUND_NO_SUCCESSOR = 115,
 } P2pFindingCode;
 
 #define P2P_FINDING_NAMES 2

@@ -45,6 +45,7 @@
 #include "join/operators.h"
 #include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
+#include "leader/probe.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
 #include "node/drops.h"
@@ -561,12 +562,14 @@ client_authenticated(Port *port, int status)
 {
 	if (previous.authentication != NULL)
 		previous.authentication(port, status);
+	rp_probe_note_client();
 	rp_read_only_report_begin();
 }
 
 static void
 emit_log(ErrorData *error)
 {
+	rp_probe_log_filter(error);
 	if (previous.emit_log != NULL)
 		previous.emit_log(error);
 	rp_worker_log_note(error);

@@ -12,6 +12,7 @@
 #include "leader/vote.h"
 #include "node/faults.h"
 #include "node/join_progress.h"
+#include "p2p_succession.h"
 
 /* Report void commits, and whether a person must act. */
 static void
@@ -85,6 +86,13 @@ rp_check_leader(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and prepares its tables",
 							.hint = "See replp2p.stat_lag."});
+	else if (leader < 0 && obstacle == P2P_OBSTACLE_PRIORITY)
+		rp_found(
+			checkup, P2P_FOUND_NO_LEADER,
+			(RpFacts) {
+				.hint =
+					"A majority of the voters must reach one another, and one of them needs a "
+					"replp2p.leader_priority above 0. Start the other members, or raise it here."});
 	else if (leader < 0)
 		rp_found(checkup, P2P_FOUND_NO_LEADER, (RpFacts) {0});
 	else
@@ -92,8 +100,11 @@ rp_check_leader(RpCheckup *checkup)
 								 rp_name_quoted(checkup->view->members[leader].m.name));
 	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
 		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
-	if (gate.duty != P2P_DUTY_VOID &&
-		(!rp_obstacle_is_intended(obstacle) || (obstacle == P2P_CAN_LEAD && hindrance != NULL)))
+	if (p2p_duty_leads(gate.duty) && p2p_obstacle_is_mild(obstacle))
+		rp_found(checkup, P2P_FOUND_NO_SUCCESSOR,
+				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
+	else if (gate.duty != P2P_DUTY_VOID && (!rp_obstacle_is_intended(obstacle) ||
+											(obstacle == P2P_CAN_LEAD && hindrance != NULL)))
 		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
 				 (RpFacts) {.more = rp_because(hindrance != NULL ? hindrance
 																 : rp_obstacle_text(obstacle))});

@@ -352,6 +352,9 @@ static const RpKind kinds[] = {
 		 "Add a node, unless one is joining. A relay is enough.", true},
 	[P2P_FOUND_CANNOT_LEAD] = {"leader", WARN, "the node could not take over as leader{more}",
 							   "Remove the cause, which replp2p.health() names on that node."},
+	[P2P_FOUND_NO_SUCCESSOR] =
+		{"leader", WARN, "the node leads only until another one can take over{more}",
+		 "See replp2p.health() and replp2p.leader_priority on the other nodes."},
 	[P2P_FOUND_CRON_JOBS] =
 		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
 		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "

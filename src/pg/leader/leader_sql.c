@@ -101,7 +101,7 @@ has_majority(const List *poll, int except)
 			majority_answers(poll, &record->history.old_voters, except));
 }
 
-/* Return whether the member in slot is the only one that answers, and whose role lets it lead. */
+/* Return whether the member in slot is the only one that answers, and that may lead. */
 static bool
 is_last_candidate(RpNode *node, const List *poll, int slot)
 {
@@ -112,7 +112,8 @@ is_last_candidate(RpNode *node, const List *poll, int slot)
 	{
 		const RpPolled *polled = lfirst(cell);
 
-		if (!polled->has_answered || node->members[polled->slot].role != RP_ROLE_PEER)
+		if (!polled->has_answered || node->members[polled->slot].role != RP_ROLE_PEER ||
+			polled->ballot.priority == 0)
 			continue;
 		if (polled->slot != slot)
 			return false;
@@ -141,7 +142,8 @@ rp_majority_without_required(RpNode *node, int slot)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("without node \"%s\", no running member could lead",
 					   node->members[slot].name),
-				errhint("First give another node the role peer, by replp2p.set_node_role()."));
+				errhint("First give another node the role peer, by replp2p.set_node_role(), and a "
+						"replp2p.leader_priority above 0."));
 	rp_poll_close(poll);
 }
 
@@ -270,6 +272,30 @@ call_begin(const char *function)
 	return rp_active_node_required(function);
 }
 
+/* Warn if a new leader will not stay. */
+static void
+superior_report(const List *poll, const RpPolled *leader)
+{
+	const RpPolled *best = leader;
+	const ListCell *cell;
+
+	foreach(cell, poll)
+	{
+		const RpPolled *polled = lfirst(cell);
+		P2pObstacle obstacle = polled->ballot.obstacle;
+
+		if (polled->has_answered && polled->ballot.priority > best->ballot.priority &&
+			(obstacle == P2P_CAN_LEAD || !rp_obstacle_is_intended(obstacle)))
+			best = polled;
+	}
+	if (best != leader)
+		ereport(WARNING,
+				errmsg("node \"%s\" takes over when it has been healthy for a minute", best->name),
+				errdetail("It has a higher replp2p.leader_priority."),
+				errhint("To prevent that, change the priorities, or call replp2p.set_maintenance() "
+						"there."));
+}
+
 /* SQL: set_leader(node_name name). */
 Datum
 rp_set_leader(PG_FUNCTION_ARGS)
@@ -311,6 +337,8 @@ rp_set_leader(PG_FUNCTION_ARGS)
 						  : 0,
 				errhint("See replp2p.health() and replp2p.stat_members."));
 	}
+	if (target != NULL)
+		superior_report(poll, target);
 	rp_poll_close(poll);
 	PG_RETURN_VOID();
 }

@@ -85,6 +85,8 @@ links_follow(RpNode *node, bool are_needed)
 		origin = member->origin;
 		strlcpy(dsn, member->dsn, sizeof(dsn));
 		LWLockRelease(&node->lock);
+		if (!p2p_origin_equal(&origin, &members[slot].origin))
+			node->leadership->priorities[slot] = 0;
 		link_follow(&members[slot], &origin, is_needed ? dsn : NULL);
 	}
 	MemoryContextSwitchTo(old);
@@ -163,6 +165,7 @@ reply_take(RpNode *node, Member *member)
 	rp_vote_end(node);
 	member->voted_term = reply.record.history.term;
 	member->length = reply.length;
+	node->leadership->priorities[member - members] = 1 + reply.priority;
 }
 
 void

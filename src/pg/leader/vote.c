@@ -25,6 +25,7 @@
 #include "node/prerequisites.h"
 #include "node/progress.h"
 #include "node/released.h"
+#include "node/shutdown.h"
 #include "node/sync_state.h"
 #include "support/monotonic.h"
 #include "wal/barrier.h"
@@ -46,6 +47,9 @@ rp_obstacle_text(P2pObstacle obstacle)
 		[P2P_OBSTACLE_PROCESSES] =
 			"its setting max_worker_processes leaves no room for two more workers",
 		[P2P_OBSTACLE_COMMITS] = "it has commits that the group has not chosen",
+		[P2P_OBSTACLE_SHUTDOWN] = "its server is shutting down",
+		[P2P_OBSTACLE_SILENT] = "its server does not answer new connections",
+		[P2P_OBSTACLE_PRIORITY] = "its setting replp2p.leader_priority is 0",
 	};
 
 	return texts[obstacle];
@@ -123,7 +127,14 @@ obstacle_find(RpNode *node, const P2pElector *e)
 		return P2P_OBSTACLE_WORKER;
 	if (rp_is_in_maintenance(node))
 		return P2P_OBSTACLE_MAINTENANCE;
-	return !p2p_duty_leads(e->duty) && apply_is_stuck(node, e) ? P2P_OBSTACLE_APPLY : P2P_CAN_LEAD;
+	if (!p2p_duty_leads(e->duty) && apply_is_stuck(node, e))
+		return P2P_OBSTACLE_APPLY;
+	/* these come last, because a leader can go on with them */
+	if (rp_shutdown_has_begun())
+		return P2P_OBSTACLE_SHUTDOWN;
+	if (node->leadership->is_silent)
+		return P2P_OBSTACLE_SILENT;
+	return e->facts.priority == 0 ? P2P_OBSTACLE_PRIORITY : P2P_CAN_LEAD;
 }
 
 static void
@@ -177,6 +188,8 @@ facts_update(RpNode *node, P2pElector *e)
 	rp_tail_report(node, e);
 	facts->now_us = rp_monotonic_us();
 	facts->may_be_clone = !node->leadership->is_reached;
+	facts->priority = (uint32) rp_leader_priority;
+	facts->probation_us = USECS_PER_MINUTE;
 	facts->obstacle = obstacle_find(node, e);
 }
 

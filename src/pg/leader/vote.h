@@ -32,7 +32,8 @@ static inline bool
 rp_obstacle_is_intended(P2pObstacle obstacle)
 {
 	return obstacle == P2P_CAN_LEAD || obstacle == P2P_OBSTACLE_READ_ONLY ||
-		   obstacle == P2P_OBSTACLE_RELAY || obstacle == P2P_OBSTACLE_MAINTENANCE;
+		   obstacle == P2P_OBSTACLE_RELAY || obstacle == P2P_OBSTACLE_MAINTENANCE ||
+		   obstacle == P2P_OBSTACLE_PRIORITY;
 }
 
 /* With fewer voters, the loss of one stops all writes. */

@@ -4,10 +4,10 @@
  *
  * It runs on each node while the group has a leader, and exits when the mode is off.
  *
- *	  step of the election -> ballots (links.c) -> task of the duty (tasks.c) -> wait for replies
+ *	  probe.c -> step of the election -> ballots (links.c) -> duty (tasks.c) -> wait for replies
  *
  * Commits on the leader put off SIGTERM until this worker releases them. So it steps down whenever
- * it exits. At a shutdown it also tells the others, which then need not wait for the lease.
+ * it exits. At a fast shutdown it also tells the others, which then need not wait for the lease.
  */
 #include "postgres.h"
 
@@ -18,6 +18,7 @@
 #include "utils/memutils.h"
 
 #include "leader/links.h"
+#include "leader/probe.h"
 #include "leader/sessions.h"
 #include "leader/tasks.h"
 #include "node/identity.h"
@@ -38,6 +39,8 @@ tenure_end(int code, Datum arg)
 	RpNode *node = (RpNode *) DatumGetPointer(arg);
 
 	LWLockReleaseAll();
+	node->leadership->is_silent = false;
+	node->leadership->probe_address.salen = 0;
 	if (!PostmasterIsAlive())
 		return;
 	rp_leadership_resign(node);
@@ -52,6 +55,7 @@ static bool
 round_run(RpNode *node)
 {
 	static P2pBallot ballot;
+	int64 probe_us = rp_probe_continue(node);
 	P2pElector *e = rp_vote_begin(node);
 	int64 due_us = rp_monotonic_us() + LOOK_US;
 	int64 lease_us = LOOK_US;
@@ -74,7 +78,7 @@ round_run(RpNode *node)
 	next_us = rp_ballots_send(node, e != NULL ? &ballot : NULL, speaks, lease_us);
 	if (rp_task_continue(node))
 		due_us = rp_monotonic_us() + SOON_MS * INT64CONST(1000);
-	rp_ballots_receive(node, Min(due_us, next_us));
+	rp_ballots_receive(node, Min(Min(due_us, probe_us), next_us));
 	MemoryContextReset(CurrentMemoryContext);
 	return speaks;
 }

@@ -7,6 +7,8 @@
 
 #include "postgres.h"
 
+#include "libpq/pqcomm.h"
+
 #include "node/shmem.h"
 #include "support/monotonic.h"
 #include "p2p_terms.h"
@@ -44,6 +46,11 @@ typedef struct RpLeadership
 	pg_atomic_uint32 urges_apply;   /* 1: the group waits for this node, so apply retries at once */
 	volatile bool lacks_rows;       /* rp_takeover_hindrance() at the last health check */
 	volatile bool is_reached;       /* another member has connected; writer: its backend */
+
+	/* Writer of these: the leader worker. */
+	volatile bool is_silent; /* the server has not answered a new connection for a lease */
+	SockAddr probe_address;  /* from which leader/probe.c connects; salen 0 = none */
+	volatile uint32 priorities[RP_MAX_MEMBERS]; /* 1 + that of a peer's last reply; 0 = none */
 
 	P2pElector elector;
 	bool is_damaged;           /* the record could not be read, so this node must not vote */

@@ -283,6 +283,7 @@ typedef struct RpShared
 	pid_t rejoin_pid;         /* the worker of rejoin() or restore_group(), or 0: blockers.c */
 	bool nodes_known;         /* the launcher has read the folder replp2p/; writer: launcher */
 	bool is_shutting_down;    /* shutdown.c; writer: launcher */
+	volatile uint32 clients;  /* changes at each authentication; no lock (leader/probe.c) */
 	pg_atomic_uint32 reloads; /* of the configuration: reload.c; writer: launcher */
 	int max_nodes;
 	struct RpFences *fences;                  /* fences.h */

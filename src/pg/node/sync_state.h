@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xlogdefs.h"
+#include "libpq/pqcomm.h"
 
 #include "node/shmem.h"
 
@@ -27,10 +28,11 @@ typedef enum RpAckKind
 typedef struct RpSync
 {
 	LWLock lock;
-	pid_t pid;      /* 0 = not running */
-	Latch *latch;   /* NULL = not running */
-	bool connected; /* the worker is connected to the server as a standby */
-	int64 waits_us; /* since when the oldest commit has waited, monotonic; 0 = none waits */
+	pid_t pid;        /* 0 = not running */
+	Latch *latch;     /* NULL = not running */
+	bool connected;   /* the worker is connected to the server as a standby */
+	SockAddr address; /* of the server in that connection; salen 0 = none */
+	int64 waits_us;   /* since when the oldest commit has waited, monotonic; 0 = none waits */
 	RpAckKind waits_for;
 	XLogRecPtr waits_lsn; /* the WAL flush position at waits_us */
 	bool alone;           /* commits do not wait, because of replp2p.synchronous_timeout */

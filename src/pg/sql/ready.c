@@ -19,6 +19,7 @@
 #include "node/faults.h"
 #include "node/leadership.h"
 #include "node/maintenance.h"
+#include "node/shutdown.h"
 #include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_is_ready);
@@ -64,7 +65,8 @@ rp_is_ready(PG_FUNCTION_ARGS)
 	PG_RETURN_BOOL(node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
 				   pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
 				   !rp_node_is_relay(node) && !rp_gate_hides(node, rp_gate(node)) &&
-				   !rp_is_in_maintenance(node) &&
+				   !rp_is_in_maintenance(node) && !rp_shutdown_has_begun() &&
+				   !node->leadership->is_silent &&
 				   (!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&
 				   (PG_ARGISNULL(1) || is_up_to_date(node, PG_GETARG_DATUM(1))));
 }

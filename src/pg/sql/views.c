@@ -104,7 +104,7 @@ phase_name(const RpNodeView *view, int slot)
 	return NULL;
 }
 
-/* Add the columns leader, voter and term. They are null if the group has no leader. */
+/* Add the columns from leader to leader_priority. They are null if the group has no leader. */
 static void
 put_election(RpRow *row, const RpMember *member, int slot)
 {
@@ -112,10 +112,15 @@ put_election(RpRow *row, const RpMember *member, int slot)
 	RpOutcome *outcome = node != NULL ? rp_outcome(node) : palloc0_object(RpOutcome);
 	const P2pHistory *history = &outcome->record.history;
 	bool is_off = p2p_record_is_off(&outcome->record);
+	int priority = -1;
 
+	if (node != NULL && member->status == RP_MEMBER_ADMITTED)
+		priority =
+			slot == RP_SELF ? rp_leader_priority : (int) (node->leadership->priorities[slot] - 1);
 	rp_row_datum(row, BoolGetDatum(rp_leader_slot(node, outcome) == slot), is_off);
 	rp_row_datum(row, BoolGetDatum(p2p_voters_have(&history->voters, &member->origin)), is_off);
 	rp_row_datum(row, Int64GetDatum((int64) history->term), is_off);
+	rp_row_datum(row, Int32GetDatum(priority), is_off || priority < 0);
 	pfree(outcome);
 }
 

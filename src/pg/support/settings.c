@@ -34,6 +34,7 @@ int rp_connect_timeout_s = 5;
 int rp_dead_after_s = 10;
 int rp_max_lag_ms = -1;
 int rp_leader_lease_ms = 3000;
+int rp_leader_priority = 1;
 int rp_change_timeout_ms = 10000;
 int rp_conflict_warning = 1000;
 int rp_apply_workers = 24;
@@ -128,6 +129,9 @@ static const IntSetting int_settings[] = {
 	{"replp2p.leader_lease",
 	 "Time without contact after which the others replace this node as leader.",
 	 &rp_leader_lease_ms, 500, 600000, GUC_UNIT_MS},
+	{"replp2p.leader_priority",
+	 "Of the nodes that are up to date, the one with the highest priority leads. 0 never leads.",
+	 &rp_leader_priority, 0, INT_MAX, 0},
 	{"replp2p.change_timeout",
 	 "Maximum time that code of a table's owner may take when one change is applied. 0 disables "
 	 "the limit.",

@@ -44,6 +44,8 @@ extern int rp_dead_after_s;
 extern int rp_max_lag_ms; /* -1 = only on a leader; RpFlow.max_lag_ms has the value in effect */
 /* replp2p.leader_lease: for so long, a node that has heard the leader elects no other. */
 extern int rp_leader_lease_ms;
+/* replp2p.leader_priority: see core/p2p_succession.c. */
+extern int rp_leader_priority;
 /* Time limit for a table owner's code per applied change. 0 = none (sighup, default 10000). */
 extern int rp_change_timeout_ms;
 /* Conflicts per hour above which health() warns. 0 = never (sighup, default 1000). */

@@ -161,6 +161,16 @@ rp_standby_is_open(void)
 	return conn != NULL;
 }
 
+SockAddr
+rp_standby_address(void)
+{
+	SockAddr address = {.salen = sizeof(address.addr)};
+
+	if (getpeername(PQsocket(conn), (struct sockaddr *) &address.addr, &address.salen) != 0)
+		address.salen = 0;
+	return address;
+}
+
 bool
 rp_standby_read(bool *asked, char *error, size_t size)
 {

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include "access/xlogdefs.h"
+#include "libpq/pqcomm.h"
 
 /* The name that stands for the sync worker in synchronous_standby_names. */
 #define RP_STANDBY_NAME "replp2p"
@@ -21,6 +22,8 @@ bool rp_standby_open(const char *role, char *error, size_t size);
 
 /* Return whether the replication connection of rp_standby_open() is open. */
 bool rp_standby_is_open(void);
+/* Return the address of the server in that connection. Its length is 0 if there is none. */
+SockAddr rp_standby_address(void);
 
 /*
  * Read and discard the WAL that has arrived on the replication connection. Sets *asked if the

@@ -141,11 +141,13 @@ static void
 connection_note(bool connected, const char *error)
 {
 	RpSync *sync = rp_shared->sync;
+	SockAddr address = rp_standby_address();
 	bool news;
 
 	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
 	news = !connected && strcmp(sync->last_error.message, error) != 0;
 	sync->connected = connected;
+	sync->address = address;
 	rp_error_set(&sync->last_error, error, NULL, false);
 	LWLockRelease(&rp_shared->sync->lock);
 	if (news)
