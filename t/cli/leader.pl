@@ -97,6 +97,26 @@ cases([],
 		is(stored(), 'synchronous_standby_names=,synchronous_standby_names=replp2p,', "the user's own setting stays");
 	},
 
+	'--off keeps the settings until the last group of a server needs them no more' => sub {
+		my $g = Replp2p->group([qw(a b c)], conf => "max_worker_processes = 24\n");
+		my sub in { my $database = shift; return [ 'leader', @_, '-d', $g->node('a')->connstr($database) ] }
+
+		foreach my $name ($g->names)
+		{
+			my $own = sprintf(q{'%s', '%s dbname=other'}, $name, $g->dsn_of($name));
+			my $call = $name eq 'a' ? "create_group($own)"
+			  : "join_group($own, '" . $g->node('a')->safe_psql('other', 'SELECT replp2p.create_invite()') . "')";
+
+			$g->sql($name, 'CREATE DATABASE other');
+			$g->node($name)->safe_psql('other', "CREATE EXTENSION replp2p; GRANT EXECUTE ON PROCEDURE replp2p.exchange TO peer;
+				SELECT replp2p.$call; SELECT replp2p.wait_for_ready()");
+		}
+		$g->node('a')->safe_psql('other', 'SELECT replp2p.wait_for_replication()');
+		program_like(in($_, 'a'), 0, qr/is leading/, "a leader for $_") foreach 'postgres', 'other';
+		program_like(in('postgres', '--off'), 0, qr/(keeps its settings.*){3}/s, 'the first group');
+		program_like(in('other', '--off'), 0, qr/(RESET synchronous_standby_names.*){3}/s, 'the last one');
+	},
+
 	'The other commands work with a leader, whose sessions end when it stops leading' => sub {
 		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF,
 			schema => 'CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1)');
