@@ -156,8 +156,6 @@ node_leave(Group *g, int i)
 	if (node->e.is_dirty)
 		node->disk = node->e.record;
 	node->e.is_dirty = false;
-	if (node->e.duty == P2P_DUTY_PREPARING && node->e.facts.obstacle != P2P_CAN_LEAD)
-		g->wrong = "a node with an obstacle is about to lead";
 	while (node->visible < node->stored[i] &&
 		   fate_at(g, i, i, node->visible + 1) == P2P_FATE_CHOSEN)
 		show(g, i, ++node->visible);
@@ -211,6 +209,8 @@ node_work(Group *g, int i)
 	if (!node->is_writing && e->duty != P2P_DUTY_VOID)
 		p2p_duty_done(e, e->duties);
 	p2p_terms_step(e);
+	if (e->duty == P2P_DUTY_PREPARING && e->facts.obstacle != P2P_CAN_LEAD)
+		g->wrong = "a node with an obstacle is about to lead";
 	node_leave(g, i);
 }
 

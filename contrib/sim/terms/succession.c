@@ -101,7 +101,7 @@ leader_dies(void)
 {
 	stalled = any(2) ? 1 << 2 : 0;
 	commit();
-	run(2);
+	run(3); /* until all know that it is chosen */
 	commit();
 	(void) node_pull(g, any(g->n), 0, 0); /* that node can have the priority 0 */
 	g->nodes[0].is_gone = true;
