@@ -36,7 +36,7 @@ FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUIL
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -98,6 +98,9 @@ $(BUILD)/closure: closure/closure.c $(MODEL) | $(FOLDERS)
 $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
+$(BUILD)/ids: ids/ids.c $(MODEL) | $(FOLDERS)
+	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
+
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
 	$(patsubst %,$(CORE)/p2p_%.c,terms duty succession elector voids awaited vector buf types)
 
@@ -137,7 +140,7 @@ OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
@@ -149,13 +152,14 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/added
 	@$(BUILD)/closure
 	@$(BUILD)/release
+	@$(BUILD)/ids
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent
+		$(BUILD)/closure $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
@@ -167,6 +171,7 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/added plants
 	@$(BUILD)/closure plants
 	@$(BUILD)/release plants
+	@$(BUILD)/ids plants
 	@$(BUILD)/exhaustive plants
 
 DEPTH = 8
