@@ -508,7 +508,29 @@ CREATE TABLE replp2p.sent_sequence_marks (
 	value bigint NOT NULL,
 	owner_name name NOT NULL,
 	sequence_oid bigint NOT NULL,			-- on the sender
+	claim bigint NOT NULL,					-- this and the next two: for led_sequences
+	start bigint NOT NULL,
+	is_called boolean NOT NULL,
 	PRIMARY KEY (schema_name, sequence_name)
+);
+
+-- The sequences from which only the leader draws (src/pg/sequences/led_table.h). A join copies the rows.
+CREATE TABLE replp2p.led_sequences (
+	relation regclass PRIMARY KEY,
+	claim bigint NOT NULL,
+	tenure bigint NOT NULL,
+	is_whole boolean NOT NULL,
+	bound bigint NOT NULL,
+	is_called boolean NOT NULL
+);
+CREATE INDEX led_sequences_claim_idx ON replp2p.led_sequences (claim);
+
+-- Where the members have stopped drawing from the sequences that the leader has claimed.
+CREATE TABLE replp2p.sequence_reports (
+	claim bigint NOT NULL,
+	slot integer NOT NULL,
+	value bigint NOT NULL,
+	PRIMARY KEY (claim, slot)
 );
 
 -- The last results of verify(). This node's own.
@@ -685,6 +707,8 @@ COMMENT ON TABLE replp2p.truncated_tables IS 'the last TRUNCATE of tables withou
 COMMENT ON TABLE replp2p.included_tables IS 'tables with rows from before include_table(); internal';
 COMMENT ON TABLE replp2p.doubted_tables IS 'tables that may differ between the nodes; internal, see health()';
 COMMENT ON TABLE replp2p.owed_values IS 'new columns for which this node has yet to send values; internal';
+COMMENT ON TABLE replp2p.led_sequences IS 'sequences from which only the leader draws; internal';
+COMMENT ON TABLE replp2p.sequence_reports IS 'where members have left a sequence to the leader; internal';
 COMMENT ON TABLE replp2p.sequence_marks IS 'values that the sequences of members have not passed; internal';
 COMMENT ON TABLE replp2p.sent_sequence_marks IS 'rows of sequence_marks on their way to the change log; internal';
 COMMENT ON TABLE replp2p.sent_values IS 'values of new columns on their way to the change log; internal';
@@ -2256,7 +2280,7 @@ LANGUAGE sql STABLE AS $$
 			   ('replp2p.turns', '')
 		UNION ALL
 		SELECT unnest('{replp2p.chosen_keys, replp2p.closed_tables, replp2p.relaxed_constraints,
-						replp2p.displaced_rows, replp2p.displacing_rows,
+						replp2p.displaced_rows, replp2p.displacing_rows, replp2p.led_sequences,
 						replp2p.sequence_marks, replp2p.sibling_rows, replp2p.truncated_tables}'::regclass[]),
 			   'WHERE EXISTS (SELECT FROM pg_catalog.pg_class k WHERE k.oid = relation)'
 	)
@@ -3301,6 +3325,8 @@ ALTER TABLE replp2p.truncated_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.included_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.doubted_tables ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.owed_values ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.led_sequences ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.sequence_reports ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sequence_marks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_sequence_marks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.sent_values ENABLE ROW LEVEL SECURITY;

@@ -45,6 +45,7 @@
 #include "join/operators.h"
 #include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
+#include "leader/ids.h"
 #include "leader/probe.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
@@ -75,6 +76,7 @@
 #include "schema/turn/lock.h"
 #include "sequences/commands.h"
 #include "sequences/created.h"
+#include "sequences/led.h"
 #include "sequences/setval.h"
 #include "server/compat_executor.h"
 #include "server/compat_planner.h"
@@ -120,7 +122,7 @@ static struct
  */
 
 #define MAX_STEPS_IN_PLACE 4
-#define COMMON_STEPS 8
+#define COMMON_STEPS 9
 #define MAX_STEPS (COMMON_STEPS + 3 * MAX_STEPS_IN_PLACE)
 
 /* The steps that only one type of statement has. Each list begins with its outermost step. */
@@ -263,8 +265,9 @@ steps_list(const Node *statement, RpUtilityStep steps[MAX_STEPS])
 	const TypeSteps *own = type_steps_find(statement);
 	RpUtilityStep *next = steps;
 
-	/* may sleep, so it precedes all checks and locks */
+	/* these may sleep, so they precede all checks and locks */
 	*next++ = rp_delay_utility;
+	*next++ = rp_ids_utility;
 	/* may end the session */
 	*next++ = rp_leader_utility;
 	next = steps_append(next, own->outer);
@@ -320,6 +323,8 @@ executor_start(QueryDesc *query, int eflags)
 {
 	/* first, because the lease of a leader can end while it sleeps */
 	rp_delay_statement(query, eflags);
+	if (query->operation != CMD_SELECT || query->plannedstmt->hasModifyingCTE)
+		rp_ids_await();
 	rp_drain_before_query(query);
 	rp_leader_statement();
 	rp_leader_guard_plan(query->plannedstmt);
@@ -363,6 +368,7 @@ executor_run(RP_EXECUTOR_RUN_ARGS)
 	/* after a wait for a row lock, it has read rows that are newer than its snapshot */
 	if (query->operation != CMD_SELECT || query->plannedstmt->rowMarks != NIL)
 		rp_leader_statement();
+	rp_ids_check();
 }
 
 static void
@@ -450,11 +456,22 @@ pathlist_set(PlannerInfo *root, RelOptInfo *rel, Index index, RangeTblEntry *ent
 
 /* None of these depends on another one, so their order does not matter. */
 static const object_access_hook_type access_watchers[] = {
-	rp_function_access,        rp_drops_access,           rp_touched_access,
-	rp_large_objects_access,   rp_patroni_access,         rp_pinned_names_access,
-	rp_sequences_access,       rp_join_conditions_access, rp_names_access,
-	rp_read_guard_access,      rp_bounds_access,          rp_join_aliases_access,
-	rp_temporary_types_access, rp_local_objects_access,   rp_database_settings_access,
+	rp_function_access,
+	rp_drops_access,
+	rp_touched_access,
+	rp_large_objects_access,
+	rp_patroni_access,
+	rp_pinned_names_access,
+	rp_sequences_access,
+	rp_join_conditions_access,
+	rp_names_access,
+	rp_read_guard_access,
+	rp_bounds_access,
+	rp_join_aliases_access,
+	rp_temporary_types_access,
+	rp_local_objects_access,
+	rp_database_settings_access,
+	rp_ids_access,
 };
 
 static void
@@ -496,7 +513,9 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 static void
 xact_event(XactEvent event, void *arg)
 {
-	/* it can write, and can run code of users, so it precedes all checks */
+	/* these can write, and can run code of users, so they precede all checks */
+	if (event == XACT_EVENT_PRE_COMMIT)
+		rp_ids_schema_follow();
 	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
 		rp_created_commit(rp_outgoing_count() > 0);
 	/*
@@ -529,6 +548,7 @@ xact_event(XactEvent event, void *arg)
 	rp_closures_xact_event(event);
 	rp_drain_xact_event(event);
 	rp_sequences_xact_event(event);
+	rp_led_xact_event(event);
 	rp_delay_xact_event(event);
 	/* these two count a schema change before the third leaves the turn */
 	rp_publish_xact_event(event);

@@ -9,7 +9,7 @@ use Replp2p::Ledger;
 use Time::HiRes qw(time);
 
 my $g = Replp2p->group([qw(a b c)], conf => "${LEADER_CONF}replp2p.synchronous_timeout = 100\n",
-	schema => Replp2p::Ledger->schema . 'CREATE TABLE item (id int PRIMARY KEY); CREATE TABLE log (id int); INSERT INTO item VALUES (0)');
+	schema => Replp2p::Ledger->schema . 'CREATE TABLE item (id serial PRIMARY KEY); CREATE TABLE log (id int); INSERT INTO item VALUES (0)');
 my $waiting = q{FROM pg_stat_activity WHERE wait_event = 'SyncRep'};
 my $rows = 'SELECT (SELECT string_agg(id::text, $$,$$ ORDER BY id) FROM item), count(*) FROM log';
 
@@ -34,6 +34,7 @@ ok(!pop(@clients)->{handle}->finish, 'a procedure is canceled after its commit')
 $g->succeeded(@clients);
 $g->sync;
 is(join(' ', $g->sql_all($rows)), '0|3 0|3 0|3', 'until a majority stores them');
+is($g->sql('a', q{SELECT array_agg(nextval('item_id_seq')) FROM generate_series(1, 3)}), '{1,2,3}', 'ids are consecutive');
 
 my $idle = $g->node('a')->background_psql('postgres');
 $idle->query_safe('CREATE TEMP TABLE dropped_at_exit ()');
@@ -47,6 +48,7 @@ is($g->succeeded(@clients), 0, 'a leader that is cut off confirms nothing, and s
 my $leader = leader_await($g, 'b', 'c');
 kill 'CONT', $capture;
 $g->sql($leader, 'INSERT INTO item VALUES (2)');
+is($g->sql($leader, q{SELECT nextval('item_id_seq')}), 1004, 'the next leader skips 1,000 of them');
 like(refusal($g, 'a', $_), qr/57P03/, "it refuses $_") foreach $rows, 'COPY item TO STDOUT';
 $g->restart('a', 'immediate');
 like(refusal($g, 'a', $rows), qr/57P03/, 'also after a restart');

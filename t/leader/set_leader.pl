@@ -59,10 +59,11 @@ like($early->{stderr}, qr/not the leader/, 'an earlier transaction of another no
 $early->quit;
 my $id = $g->sql('a', $insert);
 is($g->sql('a', 'SELECT count(*), max(id), (TABLE cache) FROM item'), "10|$id|1", 'the leader has all earlier rows, and gives the greatest id');
+is($g->sql('a', $insert), $id + 1, 'its ids are consecutive');
 all_follow($g);
 my $port = $g->node('a')->port;
 like(refusal($g, 'b', $_), qr/25006: .* not the leader\nDETAIL: .*"a".* port=$port/, "a follower refuses $_")
-  foreach $insert, 'CREATE TABLE more ()', 'TRUNCATE item', 'SELECT FROM item FOR UPDATE';
+  foreach $insert, 'CREATE TABLE more ()', 'TRUNCATE item', 'SELECT FROM item FOR UPDATE', q{SELECT nextval('item_id_seq')};
 like(refusal($g, 'a', "BEGIN; $insert; PREPARE TRANSACTION 'p'"), qr/cannot prepare/, 'no prepared transactions');
 like(refusal($g, 'a', "SELECT replp2p.$_"), qr/on the leader/, "the leader refuses $_") foreach 'leave_group()', 'set_maintenance(true)';
 like($g->sql('c', q{SELECT detail FROM replp2p.health() WHERE check_name = 'leader'}), qr/"a" leads/, 'health() names the leader');
@@ -102,7 +103,7 @@ is($modes->(), 'f|on t|off f|on', 'the leader has moved');
 is(chosen(), 'b a a', 'libpq follows it');
 is($g->node('a')->safe_psql('postgres', 'SHOW port', connstr => all_hosts($g, 'primary options=--default_transaction_read_only=off')),
 	$port, 'a peer can tell a follower from a physical standby');
-cmp_ok($g->sql('b', $insert), '>', $id, 'ids do not go back');
+like($g->sql('b', $insert) - $id, qr/^[1-9]\d{0,2}$/, 'ids neither go back, nor jump far');
 is($g->sql('b', 'TABLE cache'), '', 'unlogged tables are empty');
 $lock->query($insert);
 like($lock->{stderr}, qr/began before/, 'a transaction that has read as a follower cannot write');

@@ -180,12 +180,12 @@ SELECT replp2p.set_aside('d.aside'), replp2p.exclude_table('d.excluded');
 SELECT replp2p.exclude_table('d.child'), replp2p.include_table('d.child');
 SQL
 
-# The others keep their rows on purpose, or have them only while some work is in progress.
+# The others keep their rows on purpose, or have them only while some work is in progress, or with a leader.
 my @naming = split /\n/, $g->sql('b', <<'SQL');
 SELECT relname FROM pg_class c JOIN pg_attribute ON attrelid = c.oid AND attname = 'relation'
 WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r'
 	AND relname NOT IN ('conflict_history', 'failed_transactions', 'skipped_changes', 'join_tables', 'join_pieces', 'table_changes',
-		'owed_values', 'sent_values', 'closed_tables')
+		'owed_values', 'sent_values', 'closed_tables', 'led_sequences')
 ORDER BY 1
 SQL
 ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.$_"), "$_ has a row") foreach @naming;

@@ -1,9 +1,8 @@
-# A node that joins, replaces another one or becomes the leader continues after the values that the group has seen.
+# A node that joins or replaces another one continues after the values that the group has seen.
 use strict;
 use warnings;
 use Replp2p;
 use Replp2p::Cases;
-use Replp2p::Leader;
 use Test::More;
 
 cases([],
@@ -113,21 +112,6 @@ cases([],
 		is($g->sql('a', "SELECT count(DISTINCT value % 16) FROM drawn WHERE name = 'slow'"), 2,
 			'each has used the same sequence number');
 		is($g->sql($_, 'SELECT count(*) FROM replp2p.sent_sequence_marks'), 0, "marks do not pile up on $_") foreach 'a', 'b';
-	},
-
-	'A new leader reads the tables of undivided sequences without the time limit for code of users' => sub {
-		my $g = Replp2p->group([qw(a b c)], conf => $LEADER_CONF, schema => <<~'SQL');
-			CREATE ROLE eve; CREATE TABLE t (id serial); ALTER SEQUENCE t_id_seq CYCLE; ALTER TABLE t OWNER TO eve;
-			INSERT INTO t SELECT generate_series(1, 1000000);
-			SQL
-
-		leader_set($g, 'a');
-		all_follow($g);
-		is($g->sql('a', q{BEGIN; CREATE SEQUENCE s; SELECT max(nextval('s')) FROM generate_series(1, 30); COMMIT}), 30,
-			'a new sequence of a leader is not divided yet');
-		$g->set($_, 'replp2p.change_timeout', '15ms') foreach 'b', 'c';
-		$g->node('a')->stop;
-		cmp_ok($g->sql(leader_await($g, 'b', 'c'), q{SELECT nextval('t_id_seq')}), '>', 1000000, 'many rows prevent no election');
 	});
 
 done_testing();

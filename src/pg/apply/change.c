@@ -46,6 +46,7 @@
 #include "schema/run/receive.h"
 #include "schema/turn/history.h"
 #include "sequences/fill.h"
+#include "sequences/led.h"
 #include "sequences/marks.h"
 #include "wal/barrier.h"
 
@@ -119,7 +120,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	if (open->has_triggers || open->is_repacked)
 		rp_triggers_continue();
 
-	if (map->is_mark && !rp_fill_receive(txn, open->incoming))
+	if (map->is_mark && !rp_fill_receive(txn, open->incoming) &&
+		!rp_led_receive(txn->node, txn->slot_version.slot, open->incoming))
 		rp_mark_receive(open->incoming);
 	if (map->is_closure)
 		rp_closure_receive(txn->node, txn->slot_version.slot, open->incoming);

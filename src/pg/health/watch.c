@@ -14,7 +14,8 @@
  * - since when transactions are missing that other members have. Their time is known only when they
  *   arrive.
  *
- * Between two runs, the worker publishes the marks of sequences (sequences/mark_timer.c).
+ * Between two runs, the worker publishes the marks of sequences (sequences/mark_timer.c), and
+ * passes sequences to the leader and back (leader/ids_work.c).
  *
  * The worker holds no lock while it waits, and waits at most a second for a table lock. It uses at
  * most one hundredth of a processor: if there are so many tables that a run takes long, it runs
@@ -32,6 +33,7 @@
 #include "health/check_profile.h"
 #include "health/check_schemas.h"
 #include "health/checks.h"
+#include "leader/ids_work.h"
 #include "membership/log_limit.h"
 #include "membership/sent_mark.h"
 #include "node/conflict_counts.h"
@@ -248,8 +250,9 @@ rp_health_main(Datum dboid)
 
 		while (rp_monotonic_us() < due_us)
 		{
+			int64 ids_us = rp_ids_step(node);
 			int64 marks_us = rp_mark_timer_run(&watch->marks, node, REST);
-			int64 left_us = Min(due_us, marks_us) - rp_monotonic_us();
+			int64 left_us = Min(due_us, Min(ids_us, marks_us)) - rp_monotonic_us();
 
 			rp_sent_mark_advance(node);
 			rp_worker_wait(node, RP_WORKER_HEALTH, Min(Max(left_us, 0) / 1000 + 1, ALERT_MS));

@@ -30,6 +30,7 @@
 
 #include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
+#include "leader/ids.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "membership/write_refusal.h"
@@ -203,6 +204,7 @@ commit_end(void)
 {
 	rp_leader_xact_forget();
 	rp_catalog_upkeep_forget();
+	rp_ids_forget();
 	if (node == NULL)
 		return;
 	node = NULL;
@@ -220,7 +222,10 @@ void
 rp_leader_xact_event(XactEvent event)
 {
 	if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE)
+	{
 		commit_begin(event == XACT_EVENT_PRE_PREPARE);
+		rp_ids_commit(tenure);
+	}
 }
 
 void

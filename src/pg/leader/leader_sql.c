@@ -13,6 +13,7 @@
 #include "miscadmin.h"
 #include "utils/snapmgr.h"
 
+#include "leader/ids.h"
 #include "leader/leader_sql.h"
 #include "leader/poll.h"
 #include "leader/statement.h"
@@ -22,6 +23,7 @@
 #include "membership/membership.h"
 #include "membership/setup.h"
 #include "node/worker.h"
+#include "sequences/led.h"
 #include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
@@ -261,6 +263,16 @@ order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *targe
 	return false;
 }
 
+/* Wait until the sequences have passed to the first leader, which needs all members. */
+static void
+sequences_await(void)
+{
+	int64 until_us = after_leases(2);
+
+	while (rp_led_wanted() != NIL && rp_monotonic_us() < until_us)
+		rp_pause(5 * LOOK_MS, RP_WAIT_ELECTION);
+}
+
 static RpNode *
 call_begin(const char *function)
 {
@@ -340,6 +352,10 @@ rp_set_leader(PG_FUNCTION_ARGS)
 	if (target != NULL)
 		superior_report(poll, target);
 	rp_poll_close(poll);
+	if (switches_on)
+		sequences_await();
+	else if (slot < 0)
+		rp_ids_await();
 	PG_RETURN_VOID();
 }
 

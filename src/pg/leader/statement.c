@@ -46,6 +46,7 @@
 #define START_PATIENCE_US (10 * USECS_PER_SEC)
 
 static bool is_peer = false;
+static bool is_helper = false; /* a worker that counts as a client */
 static bool was_free = false;
 static bool was_hidden = false; /* a snapshot of this transaction may see void rows */
 static bool is_enlisted = false;
@@ -55,7 +56,7 @@ static bool is_dismissed = false; /* an earlier one has done so */
 static bool
 is_client(void)
 {
-	return rp_shared != NULL && !rp_in_worker && !is_peer && !IsParallelWorker() &&
+	return rp_shared != NULL && (!rp_in_worker || is_helper) && !is_peer && !IsParallelWorker() &&
 		   MyBackendType != B_AUTOVAC_WORKER && !proc_exit_inprogress;
 }
 
@@ -65,6 +66,12 @@ rp_client_node(void)
 	RpNode *node = is_client() ? rp_node_current() : NULL;
 
 	return node != NULL && ((volatile RpNode *) node)->status != RP_NODE_GONE ? node : NULL;
+}
+
+void
+rp_leader_serve_helper(void)
+{
+	is_helper = true;
 }
 
 void

@@ -18,6 +18,8 @@ void rp_leader_spare_peer(void);
 void rp_leader_spare_caller(RpNode *node);
 /* Call before each commit. From the first one on, a client's session ends with a tenure. */
 void rp_leader_before_commit(void);
+/* Treat this worker as a client, so that its commits belong to the tenure. */
+void rp_leader_serve_helper(void);
 
 /*
  * Let this session take part in the tenure of its node, and return the gate. Terminates the session

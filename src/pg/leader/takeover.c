@@ -2,9 +2,9 @@
  * takeover.c
  *	  The helper that prepares the tables of an elected node, before its clients may write.
  *
- * Sequences and unlogged tables are not replicated. So the sequences must pass the values of the
- * earlier leaders (sequences/takeover.c), and unlogged tables must lose their old rows, as after a
- * crash. The node that switches the mode on keeps its unlogged tables.
+ * Sequences continue at the bounds of the last leader (sequences/bounds.c). Unlogged tables are not
+ * replicated, so they must lose their old rows, as after a crash. The node that switches the mode
+ * on keeps them.
  *
  * If this process fails, its node steps down (tasks.c).
  */
@@ -22,10 +22,8 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
-#include "sequences/column_last.h"
-#include "sequences/divide.h"
-#include "sequences/numbers.h"
-#include "sequences/takeover.h"
+#include "sequences/bounds.h"
+#include "sequences/led.h"
 #include "support/wait.h"
 #include "tables/writable_label.h"
 #include "transfer/key_table.h"
@@ -33,21 +31,6 @@
 #define RELATIONS_PER_TRANSACTION 16
 
 PGDLLEXPORT void rp_takeover_main(Datum dboid);
-
-static bool is_first; /* this node has switched the mode on */
-
-static List *
-relations_find(const char *sql)
-{
-	MemoryContext memory = CurrentMemoryContext;
-	RpCatalog catalog;
-	List *found;
-
-	rp_catalog_open(&catalog);
-	found = rp_column_oids(rp_catalog_run(sql, SPI_OK_SELECT, NULL, 0), memory);
-	rp_catalog_close(&catalog);
-	return found;
-}
 
 const char *
 rp_takeover_hindrance(void)
@@ -73,9 +56,9 @@ rp_takeover_hindrance(void)
 	{
 		ListCell *cell;
 
-		foreach(cell, relations_find(psprintf("SELECT oid FROM pg_class WHERE relkind = 'r'"
-											  " AND relpersistence = 'p' AND oid IN (%s)",
-											  hindrances[i].sql)))
+		foreach(cell, rp_catalog_oids(psprintf("SELECT oid FROM pg_class WHERE relkind = 'r'"
+											   " AND relpersistence = 'p' AND oid IN (%s)",
+											   hindrances[i].sql)))
 		{
 			if (!rp_is_writable_anywhere(lfirst_oid(cell)))
 				return psprintf("table \"%s\" %s", get_rel_name(lfirst_oid(cell)),
@@ -117,12 +100,11 @@ sequences_advance(void)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_sequences_find(NIL))
+	foreach(cell, rp_led_all())
 	{
-		rp_sequence_take_over(lfirst_oid(cell), is_first);
+		rp_bound_resume(lfirst_oid(cell));
 		transaction_renew();
 	}
-	rp_numbers_publish_marks();
 }
 
 static void
@@ -131,9 +113,9 @@ unlogged_tables_empty(void)
 	ListCell *cell;
 
 	foreach(cell,
-			relations_find("SELECT oid FROM pg_class WHERE CASE WHEN relkind = 'r'"
-						   " AND relpersistence = 'u' AND relnamespace <> 'replp2p'::regnamespace"
-						   " THEN pg_relation_size(oid) > 0 END"))
+			rp_catalog_oids("SELECT oid FROM pg_class WHERE CASE WHEN relkind = 'r'"
+							" AND relpersistence = 'u' AND relnamespace <> 'replp2p'::regnamespace"
+							" THEN pg_relation_size(oid) > 0 END"))
 	{
 		LockRelationOid(lfirst_oid(cell), ExclusiveLock);
 		rp_join_table_clear(lfirst_oid(cell));
@@ -149,10 +131,10 @@ rp_takeover_main(Datum dboid)
 	P2pElector *e;
 	uint32 duties;
 	uint64 xid;
+	bool is_first; /* this node has switched the mode on */
 
 	memcpy(&duties, MyBgworkerEntry->bgw_extra, sizeof(duties));
 	is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
-	rp_column_last_scans = !is_first; /* an owner's code could end each failover */
 	rp_owners_limit();
 	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());
@@ -162,6 +144,8 @@ rp_takeover_main(Datum dboid)
 	if (!is_first)
 		unlogged_tables_empty();
 	sequences_advance();
+	if (is_first && rp_led_wanted() != NIL)
+		rp_ids_switch(node);
 	transaction_end();
 	/* a commit that needs no majority must not follow one that can become void */
 	while (rp_sessions_committing(false) != NIL)

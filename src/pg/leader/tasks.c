@@ -103,6 +103,16 @@ helper_runs(pid_t *pid)
 	return task.helper != NULL;
 }
 
+/* Start the helper of ids_work.c if it is wanted. */
+static void
+ids_helper_start(RpNode *node)
+{
+	pid_t pid;
+
+	if (!helper_runs(&pid) && pg_atomic_exchange_u32(&node->leadership->ids_want_helper, 0) != 0)
+		helper_start(node, "sequences", "rp_ids_main");
+}
+
 /* Terminate the clients whose locks keep a process, and so the whole group, waiting. */
 static void
 blockers_terminate(pid_t pid)
@@ -243,15 +253,15 @@ task_begin(RpNode *node, uint32 duties, P2pDuty duty)
 			"this node has commits that its group has not chosen, and must take them back",
 	};
 
-	if (task.helper != NULL)
+	if (task.helper != NULL && duty != P2P_DUTY_LEADING)
 	{
-		if (duty != P2P_DUTY_LEADING)
-			TerminateBackgroundWorker(task.helper);
+		TerminateBackgroundWorker(task.helper);
 		pfree(task.helper);
+		task.helper = NULL;
 	}
 	if (messages[duty] != NULL && duty != task.duty)
 		ereport(LOG, errmsg_internal("%s", messages[duty]));
-	task = (Task) {duties, duty, rp_monotonic_us()};
+	task = (Task) {duties, duty, rp_monotonic_us(), .helper = task.helper};
 	if (duty == P2P_DUTY_PREPARING)
 		helper_start(node, "takeover", "rp_takeover_main");
 }
@@ -308,8 +318,10 @@ rp_task_continue(RpNode *node)
 		case P2P_DUTY_VOID:
 			rejoin_start(node);
 			break;
-		case P2P_DUTY_FREE:
 		case P2P_DUTY_LEADING:
+			ids_helper_start(node);
+			break;
+		case P2P_DUTY_FREE:
 		case P2P_DUTY_PAUSED:
 		case P2P_DUTY_DOUBTING:
 			break;

@@ -269,7 +269,8 @@ rp_setup_insert(const RpNewNode *node)
 		"rejoining",        "truncated_tables",    "sequence_marks",
 		"doubted_tables",   "owed_values",         "turns",
 		"skipped_commands", "forgotten_seqs",      "sent_mark",
-		"included_tables",  "closed_tables"};
+		"included_tables",  "closed_tables",       "led_sequences",
+		"sequence_reports"};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);

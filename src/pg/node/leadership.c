@@ -21,6 +21,7 @@
 #define FILE_SIZE (P2P_TERM_RECORD_MAX_SIZE + P2P_HASH_SIZE)
 #define DUTY_BITS 8
 #define LOOK_MS 200
+#define IDS_PATIENCE_US (5 * USECS_PER_SEC)
 
 uint64 rp_xact_tenure = RP_NOT_BEGUN;
 
@@ -225,7 +226,12 @@ rp_leadership_publish(RpNode *node)
 	shared->outcome.led_until_us = e->leads ? e->lease_until_us : e->bound_until_us;
 	shared->outcome.confirmed_us = p2p_terms_confirmed_us(e);
 	LWLockRelease(&shared->lock);
+	if (e->duty == P2P_DUTY_FREE &&
+		(rp_election_runs(node) || pg_atomic_read_u64(&shared->gate) == 0))
+		rp_ids_switch(node);
 	is_news |= gate_publish(shared);
+	if (is_news)
+		rp_ids_wake(node);
 
 	if (pg_atomic_exchange_u32(&shared->wants_worker, wants_worker) != wants_worker)
 	{
@@ -241,6 +247,20 @@ rp_leadership_publish(RpNode *node)
 		rp_worker_wake(node, RP_WORKER_APPLY);
 	if (is_news || has_grown || rp_majority_is_asked(node))
 		ConditionVariableBroadcast(&shared->chosen_cv);
+}
+
+void
+rp_ids_wake(RpNode *node)
+{
+	pg_atomic_write_u32(&node->leadership->ids_are_due, 1);
+	rp_worker_wake(node, RP_WORKER_HEALTH);
+}
+
+void
+rp_ids_switch(RpNode *node)
+{
+	pg_atomic_write_u64(&node->leadership->ids_until_us,
+						(uint64) (rp_monotonic_us() + IDS_PATIENCE_US));
 }
 
 bool

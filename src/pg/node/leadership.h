@@ -52,6 +52,11 @@ typedef struct RpLeadership
 	SockAddr probe_address;  /* from which leader/probe.c connects; salen 0 = none */
 	volatile uint32 priorities[RP_MAX_MEMBERS]; /* 1 + that of a peer's last reply; 0 = none */
 
+	/* For leader/ids_work.c. */
+	pg_atomic_uint32 ids_are_due;     /* 1: the health worker looks at the sequences */
+	pg_atomic_uint32 ids_want_helper; /* 1: the leader worker starts the helper */
+	pg_atomic_uint64 ids_until_us;    /* clients wait for that work until then; monotonic */
+
 	P2pElector elector;
 	bool is_damaged;           /* the record could not be read, so this node must not vote */
 	XLogRecPtr start_lsn;      /* nor before capture has read this; 0 = not set yet */
@@ -121,6 +126,11 @@ void rp_leadership_publish(RpNode *node);
 
 /* Return whether the node of a database has ever taken part in an election. Reads a file. */
 bool rp_terms_exist(Oid dboid);
+
+/* Let the health worker look for sequences that must pass to the leader, or back. */
+void rp_ids_wake(RpNode *node);
+/* Let writers wait some seconds for that, because the leader was switched on or off. */
+void rp_ids_switch(RpNode *node);
 
 /* Stop leading. This needs no disk, and raises no error. */
 void rp_leadership_resign(RpNode *node);

@@ -539,3 +539,16 @@ rp_errtable(Oid table)
 	(void) err_generic_string(PG_DIAG_SCHEMA_NAME, get_namespace_name(get_rel_namespace(table)));
 	return err_generic_string(PG_DIAG_TABLE_NAME, get_rel_name(table));
 }
+
+List *
+rp_catalog_oids(const char *sql)
+{
+	MemoryContext memory = CurrentMemoryContext;
+	RpCatalog catalog;
+	List *found;
+
+	rp_catalog_open(&catalog);
+	found = rp_column_oids(rp_catalog_run(sql, SPI_OK_SELECT, NULL, 0), memory);
+	rp_catalog_close(&catalog);
+	return found;
+}

@@ -97,6 +97,8 @@ uint64 rp_catalog_execute(const char *sql, int expected, const RpArg *args, int 
  * it. Returns a copy of the text in CurrentMemoryContext.
  */
 char *rp_catalog_text(const char *sql, const RpArg *args, int nargs);
+/* Likewise for a query that returns OIDs. */
+List *rp_catalog_oids(const char *sql);
 /* Like rp_catalog_execute(), but cache the plan in *statement. */
 uint64 rp_statement_execute(RpStatement *statement, const RpArg *args, int nargs);
 

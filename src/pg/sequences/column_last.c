@@ -40,8 +40,6 @@ static bool column_scan(Oid table, const char *column, bool descending, RpLimits
 						int64 *last);
 static bool integer_read(TupleTableSlot *row, AttrNumber column, RpLimits limits, int64 *value);
 
-bool rp_column_last_scans = false;
-
 /* Return whether a table or one of its children is a shell that this process cannot read. */
 static bool
 has_shell(Oid table)
@@ -99,7 +97,7 @@ rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, 
 		rp_owner_begin(owner, &before);
 	else
 		rp_client_begin_guarded(&before);
-	found = rp_table_is_readable(table) && !rp_column_last_scans && !rp_client_is_definer() &&
+	found = rp_table_is_readable(table) && !rp_client_is_definer() &&
 					(is_owner || !rp_storing_runs_code(table))
 				? column_query(table, column, descending, limits, value)
 				: column_scan(table, column, descending, limits, value);

@@ -20,7 +20,4 @@ typedef struct RpLimits
  */
 bool rp_column_last(Oid table, const char *column, bool descending, RpLimits limits, int64 *value);
 
-/* If true, rp_column_last() runs no code of users in this process, and reads all rows. */
-extern bool rp_column_last_scans;
-
 #endif /* RP_SEQUENCES_COLUMN_LAST_H */

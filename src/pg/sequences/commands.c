@@ -36,6 +36,7 @@
 #include "sequences/created.h"
 #include "sequences/divide.h"
 #include "sequences/fill.h"
+#include "sequences/led_table.h"
 #include "sequences/numbers.h"
 #include "sequences/setval.h"
 #include "support/own_lock.h"
@@ -123,14 +124,16 @@ sequences_due(const List *sequences)
 	const ListCell *cell;
 	uint32 number;
 
-	if (sequences == NIL || !rp_numbers_own(&number, NULL))
+	/* a join divides at its end, when it knows which sequences belong to a leader */
+	if (sequences == NIL || rp_worker_is(RP_WORKER_JOIN) || !rp_numbers_own(&number, NULL))
 		return NIL;
 	foreach(cell, sequences)
 	{
 		Oid relation = lfirst_oid(cell);
 
-		if (rp_created_find(relation) != NULL ||
-			(!was_divided(relation) && rp_created_add(relation)))
+		if (rp_created_find(relation) != NULL || rp_led_is_whole(relation) ||
+			(!list_member_oid(opened, relation) && !rp_sequence_is_of_node(relation) &&
+			 rp_created_add(relation)))
 			continue;
 		rp_own_lock(RP_LOCK_NUMBERS, RP_SHARED);
 		if (was_divided(relation) || rp_numbers_are_shared())

@@ -25,6 +25,7 @@
 #include "query/catalog.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/led_table.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
 #include "support/settings.h"
@@ -132,8 +133,11 @@ rp_created_commit(bool is_sent)
 	if (created == NIL || !rp_numbers_own(&number, &step) || !rp_numbers_are_shared())
 		return;
 	foreach(cell, created)
-		sequences = lappend_oid(sequences, ((RpCreated *) lfirst(cell))->relation);
-	sequences = rp_sequences_find(sequences);
+	{
+		if (!rp_led_is_whole(((RpCreated *) lfirst(cell))->relation))
+			sequences = lappend_oid(sequences, ((RpCreated *) lfirst(cell))->relation);
+	}
+	sequences = sequences != NIL ? rp_sequences_find(sequences) : NIL;
 	if (sequences == NIL)
 		return;
 	XactReadOnly = false; /* as it was for the command; a rollback restores it */

@@ -20,7 +20,6 @@
 #include "access/generic_xlog.h"
 #include "access/htup_details.h"
 #include "access/relation.h"
-#include "access/tableam.h"
 #include "access/xact.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_sequence.h"
@@ -37,7 +36,6 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "p2p_numbers.h"
@@ -48,7 +46,7 @@
 #include "query/pinned_name.h"
 #include "sequences/column_last.h"
 #include "sequences/divide.h"
-#include "server/compat_tables.h"
+#include "sequences/led_table.h"
 #include "support/attempt.h"
 
 /* What keys_last() has found. Valid while all sequences are defined. */
@@ -100,7 +98,20 @@ rp_sequence_is_divided(Oid relation)
 {
 	P2pSequence sequence;
 
-	return rp_sequence_read(relation, &sequence) && p2p_sequence_is_divided(&sequence);
+	return rp_sequence_read(relation, &sequence) && p2p_sequence_is_divided(&sequence) &&
+		   !rp_led_is_whole(relation);
+}
+
+bool
+rp_sequence_is_of_node(Oid relation)
+{
+	P2pSequence now;
+	P2pSequence user;
+
+	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
+		return false;
+	user = p2p_sequence_divide(&now, 0, 1);
+	return now.start >= user.min && now.start <= user.max;
 }
 
 bool
@@ -111,25 +122,29 @@ rp_sequence_awaits_division(Oid relation, P2pSequence *sequence)
 		   !p2p_sequence_is_divided(sequence) && p2p_sequence_can_be_divided(sequence);
 }
 
+static Form_pg_sequence_data
+page_state(Page page)
+{
+	HeapTupleData tuple;
+
+	tuple.t_data = (HeapTupleHeader) PageGetItem(page, PageGetItemId(page, FirstOffsetNumber));
+	return (Form_pg_sequence_data) GETSTRUCT(&tuple);
+}
+
 void
 rp_sequence_state(Oid relation, int64 *last, bool *called)
 {
 	Relation rel = relation_open(relation, AccessShareLock);
-	TupleTableSlot *slot;
-	TableScanDesc scan;
+	Buffer buffer;
 
 	if (rel->rd_rel->relkind != RELKIND_SEQUENCE)
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				errmsg("\"%s\" is not a sequence", RelationGetRelationName(rel)));
-	slot = table_slot_create(rel, NULL);
-	scan = rp_table_scan_begin(rel, GetActiveSnapshot());
-	if (!table_scan_getnextslot(scan, ForwardScanDirection, slot))
-		elog(ERROR, "sequence \"%s\" has no row", RelationGetRelationName(rel));
-	slot_getallattrs(slot);
-	*last = DatumGetInt64(slot->tts_values[SEQ_COL_LASTVAL - 1]);
-	*called = DatumGetBool(slot->tts_values[SEQ_COL_CALLED - 1]);
-	table_endscan(scan);
-	ExecDropSingleTupleTableSlot(slot);
+	buffer = ReadBuffer(rel, 0);
+	LockBuffer(buffer, BUFFER_LOCK_SHARE);
+	*last = page_state(BufferGetPage(buffer))->last_value;
+	*called = page_state(BufferGetPage(buffer))->is_called;
+	UnlockReleaseBuffer(buffer);
 	relation_close(rel, AccessShareLock);
 }
 
@@ -393,7 +408,8 @@ static bool
 concerns(Oid relation, uint32 step, P2pSequence *now)
 {
 	return rp_sequence_read(relation, now) &&
-		   (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now)));
+		   (p2p_sequence_is_divided(now) || (step > 1 && p2p_sequence_can_be_divided(now))) &&
+		   (!rp_led_is_whole(relation) || (step == 1 && rp_sequence_is_of_node(relation)));
 }
 
 /*
@@ -559,7 +575,7 @@ rp_sequence_open(Oid relation, const RpSequenceChange *change)
 	bool changes;
 
 	LockRelationOid(relation, ShareRowExclusiveLock);
-	if (!rp_sequence_read(relation, &now) || !p2p_sequence_is_divided(&now))
+	if (!rp_sequence_read(relation, &now) || !rp_sequence_is_divided(relation))
 		return;
 	user = p2p_sequence_divide(&now, 0, 1);
 	next = rp_sequence_position(relation, &now);
@@ -656,25 +672,22 @@ rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called)
 }
 
 /*
- * Like setval(), but never go back. The server has no such function. The comparison needs the lock
- * of the page, because other sessions can call nextval() meanwhile.
+ * Like setval(), but move only in the direction of `sign`, unless that is 0. The comparison needs
+ * the lock of the page, because other sessions can call nextval() meanwhile.
  */
 static void
-state_advance(Oid relation, bool descending, int64 last, bool called)
+state_move(Oid relation, int64 sign, int64 last, bool called)
 {
 	Relation rel = relation_open(relation, RowExclusiveLock);
 	GenericXLogState *record = GenericXLogStart(rel);
 	Buffer buffer = ReadBuffer(rel, 0);
-	HeapTupleData tuple;
 	Form_pg_sequence_data state;
-	Page page;
 
 	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
 	/* recovery has other bytes in this page, because nextval() logs values in advance */
-	page = GenericXLogRegisterBuffer(record, buffer, GENERIC_XLOG_FULL_IMAGE);
-	tuple.t_data = (HeapTupleHeader) PageGetItem(page, PageGetItemId(page, FirstOffsetNumber));
-	state = (Form_pg_sequence_data) GETSTRUCT(&tuple);
-	if (last == state->last_value ? called : (last < state->last_value) == descending)
+	state = page_state(GenericXLogRegisterBuffer(record, buffer, GENERIC_XLOG_FULL_IMAGE));
+	if (sign == 0 ||
+		(last == state->last_value ? called : (last < state->last_value) == (sign < 0)))
 	{
 		state->last_value = last;
 		state->is_called = called;
@@ -688,6 +701,37 @@ state_advance(Oid relation, bool descending, int64 last, bool called)
 }
 
 void
+rp_sequence_state_set(Oid relation, int64 last, bool called)
+{
+	P2pSequence now;
+
+	if (rp_sequence_read(relation, &now) && last >= now.min && last <= now.max)
+		state_move(relation, 0, last, called);
+}
+
+void
+rp_sequence_start_set(Oid relation, int64 start)
+{
+	P2pSequence to;
+
+	if (!rp_sequence_read(relation, &to) || start == to.start || start < to.min || start > to.max)
+		return;
+	to.start = start;
+	sequence_alter(relation, &to, NULL);
+}
+
+void
+rp_sequence_caches_drop(Oid relation)
+{
+	HeapTuple tuple = SearchSysCacheCopy1(SEQRELID, ObjectIdGetDatum(relation));
+	P2pSequence now;
+
+	if (tuple != NULL && ((Form_pg_sequence) GETSTRUCT(tuple))->seqcache > 1 &&
+		rp_sequence_read(relation, &now))
+		sequence_alter(relation, &now, NULL);
+}
+
+void
 rp_sequence_raise(Oid relation, int64 value)
 {
 	P2pSequence now;
@@ -698,12 +742,12 @@ rp_sequence_raise(Oid relation, int64 value)
 	if (p2p_sequence_is_range(&now))
 	{
 		if (rp_pool_set(relation, true, &value, &called))
-			state_advance(relation, false, value, called);
+			state_move(relation, now.increment, value, called);
 	}
 	else if (p2p_sequence_next(&now, value, &value))
-		state_advance(relation, now.increment < 0, value, false);
+		state_move(relation, now.increment, value, false);
 	else
-		state_advance(relation, now.increment < 0, now.increment < 0 ? now.min : now.max, true);
+		state_move(relation, now.increment, now.increment < 0 ? now.min : now.max, true);
 }
 
 /* Callback of rp_attempt_if(). */
@@ -715,7 +759,8 @@ restore_run(void *relation)
 	rp_catalog_open(&catalog);
 	(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
-	sequence_divide(*(Oid *) relation, 0, 1, true);
+	if (rp_sequence_is_of_node(*(Oid *) relation))
+		sequence_divide(*(Oid *) relation, 0, 1, true);
 	rp_catalog_close(&catalog);
 }
 

@@ -34,15 +34,17 @@ List *rp_sequences_find(const List *which);
 bool rp_sequence_read(Oid relation, P2pSequence *sequence);
 /* Return whether a sequence exists, and has the definition of a node. */
 bool rp_sequence_is_divided(Oid relation);
+/* Return whether a definition is a divided one, and does not only look like it at first sight. */
+bool rp_sequence_is_of_node(Oid relation);
 /* Like rp_sequence_read(), but return whether the sequence is undivided, and could be divided. */
 bool rp_sequence_awaits_division(Oid relation, P2pSequence *sequence);
 
 /*
  * Set *last and *called to the last_value and is_called of a sequence. The sequence is read by its
- * OID, since a view could have taken its name. Needs an active snapshot.
+ * OID, since a view could have taken its name.
  */
 void rp_sequence_state(Oid relation, int64 *last, bool *called);
-/* Return the first value after those that a sequence has given out. Needs an active snapshot. */
+/* Return the first value after those that a sequence has given out. */
 int64 rp_sequence_position(Oid relation, const P2pSequence *sequence);
 
 /* Return how much of the values between its limits a sequence has used, in percent. */
@@ -122,6 +124,12 @@ bool rp_pool_set(Oid relation, bool forwards, int64 *value, bool *called);
  * Checks no right, and a rollback does not undo it. Needs only the lock that nextval() takes.
  */
 void rp_sequence_raise(Oid relation, int64 value);
+/* Likewise, but set exactly this state. Does nothing if the value is outside of the limits. */
+void rp_sequence_state_set(Oid relation, int64 last, bool called);
+/* Set START WITH, unless the value is outside of the limits. */
+void rp_sequence_start_set(Oid relation, int64 start);
+/* Let all sessions forget the values that they have cached. */
+void rp_sequence_caches_drop(Oid relation);
 /*
  * Undo rp_sequences_divide() for every sequence, which restores the user's own definitions. Waits
  * at most a second for the lock on each sequence, and skips the sequence with a warning after that.

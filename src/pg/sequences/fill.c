@@ -101,7 +101,7 @@ position_collect(const RpPassItem *item, void *arg)
 		strcmp(table->name, RP_SENT_SEQUENCE_MARKS) != 0)
 		return true;
 	row = rp_pass_row(item, item->new_values);
-	if (row != NULL)
+	if (row != NULL && rp_mark_decode(row).number > RP_MARK_CLAIM)
 		mark_append(&positions, row);
 	return true;
 }

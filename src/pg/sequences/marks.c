@@ -26,11 +26,16 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/indexing.h"
 #include "catalog/pg_class.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
 
 #include "p2p_numbers.h"
 
@@ -55,7 +60,10 @@ enum
 	COLUMN_NUMBER,
 	COLUMN_VALUE,
 	COLUMN_OWNER,
-	COLUMN_OID
+	COLUMN_OID,
+	COLUMN_CLAIM,
+	COLUMN_START,
+	COLUMN_IS_CALLED
 };
 
 /* Return the margin after a value of a sequence, with the sign of its increment. */
@@ -97,31 +105,55 @@ mark_read(Oid relation, const P2pSequence *sequence, int32 number)
 	return mark;
 }
 
+/* A position never replaces a later one. */
 static void
 mark_store(Oid relation, int32 number, int64 value)
 {
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(number), rp_arg_int8(value)};
 
-	(void) rp_catalog_execute("INSERT INTO replp2p.sequence_marks VALUES ($1, $2, $3)"
-							  " ON CONFLICT (relation, number) DO UPDATE SET value = $3",
+	(void) rp_catalog_execute("INSERT INTO replp2p.sequence_marks AS m VALUES ($1, $2, $3)"
+							  " ON CONFLICT (relation, number) DO UPDATE SET value = $3"
+							  " WHERE $2 < " CppAsString2(P2P_NUMBERS) " OR m.value < $3",
 							  SPI_OK_INSERT, args, lengthof(args));
+}
+
+/* This uses no SQL, for the same reason as led_table.c. */
+static void
+row_send(const RpLed *led, int32 number, int64 start)
+{
+	Oid relation = led->relation;
+	Datum values[] = {rp_arg_name(get_namespace_name(get_rel_namespace(relation))).value,
+					  rp_arg_name(get_rel_name(relation)).value,
+					  Int32GetDatum(number),
+					  Int64GetDatum(led->bound),
+					  rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false)).value,
+					  Int64GetDatum(relation),
+					  Int64GetDatum(led->claim),
+					  Int64GetDatum(start),
+					  BoolGetDatum(led->is_called)};
+	bool nulls[lengthof(values)] = {0};
+	Relation table = table_open(rp_catalog_table(RP_SENT_SEQUENCE_MARKS), RowExclusiveLock);
+	HeapTuple row = heap_form_tuple(RelationGetDescr(table), values, nulls);
+
+	CatalogTupleInsert(table, row);
+	CommandCounterIncrement();
+	CatalogTupleDelete(table, &row->t_self);
+	table_close(table, NoLock);
+}
+
+void
+rp_mark_send_led(const RpLed *led, int32 number)
+{
+	P2pSequence sequence;
+
+	if (rp_sequence_read(led->relation, &sequence))
+		row_send(led, number, sequence.start);
 }
 
 void
 rp_mark_send(Oid relation, int32 number, int64 value)
 {
-	RpArg args[] = {rp_arg_name(get_namespace_name(get_rel_namespace(relation))),
-					rp_arg_name(get_rel_name(relation)),
-					rp_arg_int4(number),
-					rp_arg_int8(value),
-					rp_arg_name(GetUserNameFromId(rp_table_owner(relation), false)),
-					rp_arg_int8(relation)};
-
-	(void) rp_catalog_execute("INSERT INTO replp2p." RP_SENT_SEQUENCE_MARKS
-							  " VALUES ($1, $2, $3, $4, $5, $6)",
-							  SPI_OK_INSERT, args, lengthof(args));
-	(void) rp_catalog_execute("DELETE FROM replp2p." RP_SENT_SEQUENCE_MARKS, SPI_OK_DELETE, NULL,
-							  0);
+	row_send(&(RpLed) {.relation = relation, .bound = value}, number, 0);
 }
 
 /* Publish the mark of a locked sequence if that is due. Needs an open catalog. */
@@ -133,7 +165,7 @@ mark_renew(Oid relation, int32 number)
 	int64 margin;
 	bool called;
 
-	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence))
+	if (!rp_sequence_read(relation, &sequence) || !rp_sequence_is_divided(relation))
 		return;
 	rp_sequence_state(relation, &last, &called);
 	margin = margin_after(&sequence, last);
@@ -177,17 +209,31 @@ rp_mark_decode(TupleTableSlot *row)
 		.sender_oid = (Oid) DatumGetInt64(rp_published_column(row, COLUMN_OID)),
 		.number = DatumGetInt32(rp_published_column(row, COLUMN_NUMBER)),
 		.value = DatumGetInt64(rp_published_column(row, COLUMN_VALUE)),
+		.claim = DatumGetInt64(rp_published_column(row, COLUMN_CLAIM)),
+		.start = DatumGetInt64(rp_published_column(row, COLUMN_START)),
+		.is_called = DatumGetBool(rp_published_column(row, COLUMN_IS_CALLED)),
 	};
 }
 
-void
-rp_mark_receive(TupleTableSlot *row)
+Oid
+rp_mark_relation(TupleTableSlot *row)
 {
 	RpSentMark mark = rp_mark_decode(row);
 	Oid relation = rp_table_of(NameStr(mark.schema), NameStr(mark.name));
 
 	if (get_rel_relkind(relation) != RELKIND_SEQUENCE ||
 		!rp_owner_fits(relation, NameStr(*DatumGetName(rp_published_column(row, COLUMN_OWNER)))))
+		return InvalidOid;
+	return relation;
+}
+
+void
+rp_mark_receive(TupleTableSlot *row)
+{
+	RpSentMark mark = rp_mark_decode(row);
+	Oid relation = rp_mark_relation(row);
+
+	if (!OidIsValid(relation))
 		return;
 	if (mark.number == RP_MARK_POSITION)
 		rp_position_take(relation, mark.value);
@@ -200,8 +246,9 @@ rp_position_store(Oid relation, int64 value)
 {
 	P2pSequence sequence;
 
-	if (rp_sequence_awaits_division(relation, &sequence) && sequence.increment > 1 &&
-		value != sequence.start)
+	if (rp_sequence_read(relation, &sequence) && sequence.increment > 1 &&
+		(p2p_sequence_is_range(&sequence) || rp_sequence_awaits_division(relation, &sequence)) &&
+		value != p2p_sequence_divide(&sequence, 0, 1).start)
 		mark_store(relation, P2P_NUMBERS + (int32) ((uint64) value / LEAST_RANGE % P2P_NUMBERS),
 				   value);
 }
@@ -214,7 +261,7 @@ rp_position_take(Oid relation, int64 value)
 	rp_sequence_raise(relation, value);
 }
 
-/* Move a divided pool to the last position in its range. Needs an open catalog. */
+/* Move a pool to the last position in its range. Needs an open catalog. */
 static void
 position_skip(Oid relation, const P2pSequence *range)
 {
@@ -254,7 +301,7 @@ mark_skip(Oid relation)
 	int64 last;
 	bool called;
 
-	if (!rp_sequence_read(relation, &sequence) || !p2p_sequence_is_divided(&sequence))
+	if (!rp_sequence_read(relation, &sequence) || !rp_sequence_is_divided(relation))
 		return;
 	mark = mark_read(relation, &sequence, -1);
 	rp_sequence_state(relation, &last, &called);
@@ -278,5 +325,21 @@ rp_marks_skip(const List *sequences)
 		CHECK_FOR_INTERRUPTS();
 		mark_skip(lfirst_oid(cell));
 	}
+	rp_catalog_close(&catalog);
+}
+
+void
+rp_marks_pass(Oid relation, bool with_marks)
+{
+	P2pSequence sequence;
+	RpCatalog catalog;
+
+	if (!rp_sequence_read(relation, &sequence))
+		return;
+	rp_catalog_open(&catalog);
+	if (with_marks)
+		rp_sequence_raise(relation, mark_read(relation, &sequence, -1));
+	else if (sequence.increment > 1)
+		position_skip(relation, &sequence);
 	rp_catalog_close(&catalog);
 }

@@ -9,9 +9,16 @@
 
 #include "executor/tuptable.h"
 
+#include "sequences/led_table.h"
+
 /* In place of a sequence number, these say that the value is a position. ONLY APPEND. */
 #define RP_MARK_POSITION (-1) /* at the commit of a new sequence */
 #define RP_MARK_FILL (-2)     /* after the next command, which fills a column (fill.c) */
+/* These are the messages of led.c. */
+#define RP_MARK_CLAIM (-3)
+#define RP_MARK_REPORT (-4)
+#define RP_MARK_BOUND (-5)
+#define RP_MARK_RELEASE (-6)
 
 /* A row of replp2p.sent_sequence_marks. */
 typedef struct RpSentMark
@@ -21,10 +28,17 @@ typedef struct RpSentMark
 	Oid sender_oid; /* of the sequence; a new name does not change it */
 	int32 number;
 	int64 value;
+	int64 claim; /* this and the rest are for led.c */
+	int64 start;
+	bool is_called;
 } RpSentMark;
 
 /* Send a mark or a position with the current transaction. */
 void rp_mark_send(Oid relation, int32 number, int64 value);
+/* Send a message of led.c, with the bound as its value. */
+void rp_mark_send_led(const RpLed *led, int32 number);
+/* Return the sequence that a row of another member names, or InvalidOid. */
+Oid rp_mark_relation(TupleTableSlot *row);
 /* Read a row that another member has sent. */
 RpSentMark rp_mark_decode(TupleTableSlot *row);
 
@@ -38,8 +52,10 @@ bool rp_marks_publish(uint32 number);
 void rp_mark_receive(TupleTableSlot *row);
 /* Move the sequences with these OIDs beyond the marks of all members. */
 void rp_marks_skip(const List *sequences);
+/* Move an undivided sequence beyond the stored positions, and with_marks, beyond all marks. */
+void rp_marks_pass(Oid relation, bool with_marks);
 
-/* Keep a position of an undivided sequence for future members, if they need it. */
+/* Keep a position of a pool for the members that get its range. */
 void rp_position_store(Oid relation, int64 value);
 /* Do that, and let the sequence continue there, unless it is further already. */
 void rp_position_take(Oid relation, int64 value);

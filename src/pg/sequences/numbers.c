@@ -33,6 +33,7 @@
 #include "membership/membership.h"
 #include "node/worker.h"
 #include "query/catalog.h"
+#include "sequences/bounds.h"
 #include "sequences/divide.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"
@@ -289,11 +290,15 @@ rp_numbers_use(bool after_rows)
 {
 	uint32 number;
 	uint32 step;
+	ListCell *cell;
 
 	/* wait for transactions that create sequences and do not know of this node yet */
 	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 	if (!rp_numbers_own(&number, &step))
 		return;
+	rp_led_copied();
+	foreach(cell, rp_led_all())
+		rp_bound_resume(lfirst_oid(cell));
 	rp_sequences_divide(NIL, number, step, after_rows);
 	rp_positions_skip(rp_sequences_find(NIL));
 	if (numbers_were_used(number, step))
@@ -369,17 +374,23 @@ states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nsl
 	return settled;
 }
 
-bool
-rp_numbers_have_peers(void)
+int
+rp_numbers_count(bool former)
 {
 	NumbersLog *log = log_read();
 	uint32 self = self_find(log);
-	bool found = false;
+	int n = 0;
 
 	for (uint32 i = 0; i < log->nnodes; i++)
-		found |= i != self && !log->has_left[i] && log->evicted_by[i] == P2P_NO_HEIR;
+		n += i != self && (log->has_left[i] || log->evicted_by[i] != P2P_NO_HEIR) == former;
 	log_free(log);
-	return found;
+	return n;
+}
+
+bool
+rp_numbers_have_peers(void)
+{
+	return rp_numbers_count(false) > 0;
 }
 
 bool

@@ -24,6 +24,8 @@
  * lock.
  */
 bool rp_numbers_own(uint32 *number, uint32 *step);
+/* Return how many other members the membership log has, or how many former ones. */
+int rp_numbers_count(bool former);
 /* Return whether the membership log has a member other than this node. */
 bool rp_numbers_have_peers(void);
 /*

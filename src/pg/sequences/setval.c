@@ -29,6 +29,7 @@
 #include "query/catalog.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/led_table.h"
 #include "sequences/setval.h"
 
 /* Return the oid of set_sequence(), or InvalidOid if the extension is not in this database. */
@@ -181,6 +182,8 @@ rp_setval_adjust(Oid relation, int64 value, bool is_called)
 	/* the definition does not change until the end of the transaction */
 	if (get_rel_relkind(relation) == RELKIND_SEQUENCE)
 		LockRelationOid(relation, RowExclusiveLock);
+	if (rp_led_is_whole(relation))
+		return result;
 	/* setval() refuses other callers, who must not make us read the table before */
 	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 	if (may_set)

@@ -12,6 +12,7 @@
 #include "query/catalog.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"
+#include "sequences/led_table.h"
 #include "sequences/numbers.h"
 #include "support/row_builder.h"
 
@@ -55,10 +56,10 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 		rp_sequence_state(relation, &last, &called);
 		user = p2p_sequence_is_range(&sequence) ? sequence : p2p_sequence_divide(&sequence, 0, 1);
 		rp_row_oid(&row, relation);
-		rp_row_bool(&row, p2p_sequence_is_divided(&sequence));
+		rp_row_bool(&row, rp_sequence_is_divided(relation));
 		rp_row_int64(&row, sequence.increment);
 		rp_row_bool(&row, has_peers && !p2p_sequence_is_divided(&sequence) && !sequence.cycle &&
-							  rp_created_find(relation) == NULL);
+							  rp_created_find(relation) == NULL && !rp_led_is_whole(relation));
 		rp_row_datum(&row, Int64GetDatum(last), !called);
 		rp_row_int32(&row, called ? rp_sequence_used_percent(&user, last) : 0);
 		rp_row_end(&row);

@@ -4,22 +4,25 @@
  *
  * Relies on: InitProcGlobal() in PostgreSQL's proc.c puts the MaxBackends entries for sessions and
  * workers first, and gives each one a free list. ProcKill() there disowns the latch of an entry.
- * SetupLockInTable() in PostgreSQL's lock.c links each lock of a process into myProcLocks.
+ * SetupLockInTable() in PostgreSQL's lock.c links each lock of a process into myProcLocks, and
+ * only the process itself writes fpRelId.
  *
  * If a server differs: hints name no session, apply does not give way to a client, or a shutdown or
- * a leader that steps down misses a session.
+ * a leader that steps down misses a session. A new leader repeats the values of sequences.
  *
- * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl tests the
- * locks.
+ * Test: "processes" in t/server/private_state.pl. t/apply/large_transactions_early.pl and
+ * t/sequences/leader.pl test the locks.
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/lwlock.h"
 #include "storage/procarray.h"
 #include "utils/wait_event.h"
 
+#include "server/compat_locks.h"
 #include "server/processes.h"
 
 /* The bits of a wait event that say its class, such as PG_WAIT_LOCK. */
@@ -140,6 +143,49 @@ rp_own_lock_is_waited_for(void)
 		LWLockRelease(LockHashPartitionLockByIndex(partition));
 	}
 	return waited_for;
+}
+
+static List *
+written_append(List *relations, Oid relation)
+{
+	LOCKTAG tag;
+
+	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relation);
+	return relation >= FirstNormalObjectId && rp_lock_is_held(&tag, RowExclusiveLock)
+			   ? lappend_oid(relations, relation)
+			   : relations;
+}
+
+/*
+ * Another process can move a lock from the fast path to a list, but leaves its OID in the slot. So
+ * an empty list needs no lock, as in LockReleaseAll().
+ */
+List *
+rp_own_written_relations(void)
+{
+#if PG_VERSION_NUM >= 180000
+	int slots = FastPathLockSlotsPerBackend();
+#else
+	int slots = FP_LOCK_SLOTS_PER_BACKEND;
+#endif
+	List *relations = NIL;
+
+	for (int i = 0; i < slots; i++)
+		relations = written_append(relations, MyProc->fpRelId[i]);
+	for (int partition = 0; partition < NUM_LOCK_PARTITIONS; partition++)
+	{
+		PROCLOCK *own = NULL;
+
+		if (own_lock_next(partition, NULL) == NULL)
+			continue;
+		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
+		while ((own = own_lock_next(partition, own)) != NULL)
+			relations = written_append(relations, own->tag.myLock->tag.locktag_field2);
+		LWLockRelease(LockHashPartitionLockByIndex(partition));
+	}
+	list_sort(relations, list_oid_cmp);
+	list_deduplicate_oid(relations);
+	return relations;
 }
 
 /* As the server's set_indexsafe_procflags(), which is not exported. */

@@ -27,6 +27,8 @@ pid_t rp_temporary_schema_user(Oid schema);
 bool rp_process_waits_for_lock(void);
 /* Return whether any process waits for a lock that this process holds. */
 bool rp_own_lock_is_waited_for(void);
+/* Return the relations of users that this process has locked in ROW EXCLUSIVE mode, by OID. */
+List *rp_own_written_relations(void);
 
 /* Tell concurrent index builds not to wait for this transaction, which has no snapshot yet. */
 void rp_process_builds_safe_index(void);

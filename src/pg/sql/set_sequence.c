@@ -13,6 +13,7 @@
 #include "utils/fmgroids.h"
 
 #include "guard/writes.h"
+#include "leader/ids.h"
 #include "schema/send/publish.h"
 #include "schema/send/raises.h"
 #include "sequences/setval.h"
@@ -37,6 +38,7 @@ rp_set_sequence(PG_FUNCTION_ARGS)
 		!(is_called && rp_function_is_executable(F_SETVAL_REGCLASS_INT8, GetUserId())))
 		aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, "setval");
 	rp_own_table_check(relation);
+	rp_ids_check_setval(relation);
 	call = rp_setval_adjust(relation, value, is_called);
 	is_sent = call.raises && rp_publish_is_on() && rp_raise_prepare(relation);
 	(void) OidFunctionCall3(F_SETVAL_REGCLASS_INT8_BOOL, ObjectIdGetDatum(relation),

@@ -39,7 +39,7 @@ static const struct
 	{"restored_settings", TABLE_EXISTS},  {"sequence_marks", TABLE_EXISTS},
 	{"sibling_rows", TABLE_EXISTS},       {"table_handlers", TABLE_EXISTS},
 	{"truncated_tables", TABLE_EXISTS},   {"verified_tables", TABLE_EXISTS},
-	{"violated_keys", CONSTRAINT_EXISTS},
+	{"violated_keys", CONSTRAINT_EXISTS}, {"led_sequences", TABLE_EXISTS},
 };
 
 static bool is_due = true;

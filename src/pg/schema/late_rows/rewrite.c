@@ -21,6 +21,7 @@
 #include "query/catalog.h"
 #include "schema/late_rows/rewrite.h"
 #include "sequences/fill.h"
+#include "sequences/led.h"
 #include "support/texts.h"
 #include "tables/excluded.h"
 #include "tables/tables.h"
@@ -69,8 +70,9 @@ rp_alteration_need(const RpAlteration *alteration)
 	Oid table = alteration->table;
 
 	if (alteration->is_unrepeatable ||
-		(alteration->adds_varying && (!alteration->had_key || alteration->changes_key ||
-									  !rp_fill_fits() || rp_table_aside(table) != RP_NOT_ASIDE)) ||
+		(alteration->adds_varying &&
+		 (!alteration->had_key || alteration->changes_key || !rp_fill_fits() ||
+		  rp_led_shared() != NIL || rp_table_aside(table) != RP_NOT_ASIDE)) ||
 		(alteration->rewrites && rp_table_has_other_versions(table)))
 		return RP_NEEDS_RELOAD;
 	if (alteration->changes_key && has_provisional_values(table))

@@ -1,0 +1,231 @@
+/*
+ * ids.c
+ *	  Lets only the clients of the leader draw from its sequences (sequences/led.c).
+ *
+ * nextval() has no hook. So another node finds the call by its lock, and raises the error at the
+ * end of the query, or else before the commit. The value does no harm, because a node takes the
+ * bound of the sequence before its clients may draw again.
+ *
+ * The sessions of the last leader continue when the leader is switched off. Until its sequences are
+ * divided, they may use the values up to the bounds.
+ *
+ * Called by hooks.c and commit.c.
+ */
+#include "postgres.h"
+
+#include "utils/fmgroids.h"
+#include "utils/inval.h"
+#include "utils/lsyscache.h"
+
+#include "leader/ids.h"
+#include "leader/statement.h"
+#include "membership/write_refusal.h"
+#include "node/worker.h"
+#include "query/catalog.h"
+#include "rights/actor.h"
+#include "schema/command.h"
+#include "schema/send/outgoing.h"
+#include "sequences/bounds.h"
+#include "sequences/created.h"
+#include "sequences/led.h"
+#include "support/scratch.h"
+#include "support/wait.h"
+
+#define LOOK_MS 10
+
+/* What this transaction has done. */
+static bool calls_nextval = false;
+static bool reads_states = false; /* as pg_sequences does, with the same lock */
+static bool needs_tenure = false;
+
+/* Return whether the workers are about to change the sequences. */
+static bool
+is_switching(RpNode *node)
+{
+	uint64 until_us = pg_atomic_read_u64(&node->leadership->ids_until_us);
+
+	if (likely(until_us == 0) || rp_monotonic_us() >= (int64) until_us)
+		return false;
+	if (rp_gate(node).duty != P2P_DUTY_FREE)
+		return rp_gate(node).duty == P2P_DUTY_LEADING;
+	AcceptInvalidationMessages();
+	return rp_led_exist();
+}
+
+void
+rp_ids_await(void)
+{
+	RpNode *node = rp_in_worker || rp_owner_is_catalog() ? NULL : rp_client_node();
+
+	/* the workers would wait for this transaction */
+	if (node == NULL || !is_switching(node) || rp_sequences_used() != NIL ||
+		rp_outgoing_count() > 0)
+		return;
+	while (is_switching(node))
+		rp_pause(LOOK_MS, RP_WAIT_ELECTION);
+	rp_leader_statement();
+}
+
+void
+rp_ids_utility(RpUtilityCall *call)
+{
+	Node *statement = call->planned->utilityStmt;
+
+	if (call->context != PROCESS_UTILITY_SUBCOMMAND &&
+		(IsA(statement, CopyStmt) || IsA(statement, TruncateStmt) ||
+		 rp_command_changes_schema(statement)))
+		rp_ids_await();
+	rp_utility_continue(call);
+}
+
+void
+rp_ids_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+{
+	if (access != OAT_FUNCTION_EXECUTE)
+		return;
+	reads_states |= object_id == F_PG_SEQUENCE_LAST_VALUE;
+	calls_nextval |= object_id == F_NEXTVAL;
+	if (object_id == F_NEXTVAL)
+		rp_ids_await();
+}
+
+/* Return whether this transaction is one of the leader. */
+static bool
+xact_leads(RpNode *node)
+{
+	RpGate gate = rp_leader_enter(node);
+
+	return p2p_duty_leads(gate.duty) && rp_xact_tenure == gate.tenure;
+}
+
+pg_noreturn static void
+sequence_refuse(Oid relation)
+{
+	rp_write_require();
+	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+			errmsg("cannot use sequence \"%s\" before this node has divided it again",
+				   get_rel_name(relation)),
+			errdetail("The leader was switched off. This node must apply its last changes, and "
+					  "waits for the transactions that have used the sequence."),
+			errhint("Run the transaction again."));
+}
+
+/* Return whether a transaction that is none of the leader may have locked this led sequence. */
+static bool
+is_allowed(RpNode *node, const RpLed *led)
+{
+	RpGate gate = rp_gate(node);
+
+	if (rp_sequence_is_local(led->relation))
+		return true;
+	/* on a follower, that is a command for this node only */
+	if (rp_sequence_is_altered(led->relation))
+		return !calls_nextval && rp_write_refusal_now() != NULL;
+	return gate.duty == P2P_DUTY_FREE && gate.tenure != 0 &&
+		   gate.tenure == rp_outcome(node)->record.history.tenure &&
+		   (!led->is_whole || rp_bound_holds(led));
+}
+
+static void
+draws_check(void)
+{
+	RpNode *node = rp_client_node();
+	RpScratch scratch;
+	ListCell *cell;
+	RpLed led;
+
+	if (node == NULL || !rp_led_exist() || xact_leads(node))
+		return;
+	scratch = rp_scratch_begin();
+	foreach(cell, rp_sequences_used())
+	{
+		if (rp_led_read(lfirst_oid(cell), &led) && !is_allowed(node, &led))
+			sequence_refuse(led.relation);
+	}
+	rp_scratch_end(scratch);
+}
+
+void
+rp_ids_check(void)
+{
+	if (calls_nextval && !rp_owner_is_catalog())
+		draws_check();
+}
+
+void
+rp_ids_check_setval(Oid relation)
+{
+	RpNode *node = rp_client_node();
+	RpLed led;
+
+	rp_ids_await();
+	if (node != NULL && rp_led_read(relation, &led) && !xact_leads(node) &&
+		!rp_sequence_is_local(relation))
+		sequence_refuse(relation);
+}
+
+void
+rp_ids_schema_follow(void)
+{
+	RpNode *node = rp_outgoing_count() > 0 || rp_created_all() != NIL ? rp_client_node() : NULL;
+	bool read_only = XactReadOnly;
+	const ListCell *cell;
+	RpCatalog catalog;
+	List *shared;
+	RpLed led;
+
+	if (node == NULL || !OidIsValid(rp_schema_oid()) || !xact_leads(node))
+		return;
+	XactReadOnly = false; /* as it was for the command; a rollback restores it */
+	rp_catalog_open(&catalog);
+	shared = rp_sequences_shared();
+	foreach(cell, rp_created_all())
+	{
+		Oid relation = ((const RpCreated *) lfirst(cell))->relation;
+
+		if (rp_sequence_is_local(relation) || list_member_oid(shared, relation) ||
+			get_rel_namespace(relation) == rp_schema_oid())
+			continue;
+		rp_led_create(relation);
+		needs_tenure = true;
+	}
+	foreach(cell, shared)
+	{
+		if (!rp_led_read(lfirst_oid(cell), &led))
+			continue;
+		rp_led_release(led.relation, true);
+		needs_tenure = true;
+	}
+	rp_catalog_close(&catalog);
+	XactReadOnly = read_only;
+	rp_led_work_note(node);
+}
+
+void
+rp_ids_tenure_require(void)
+{
+	needs_tenure = true;
+}
+
+void
+rp_ids_commit(uint64 tenure)
+{
+	bool has_xid = TransactionIdIsValid(GetTopTransactionIdIfAny());
+	ListCell *cell;
+
+	if (needs_tenure && has_xid && tenure == 0)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("cannot commit a change of a sequence, because the leader was switched off"),
+				errhint("Run the transaction again."));
+	/* an identity column calls no function */
+	if (calls_nextval || (has_xid && !reads_states))
+		draws_check();
+	foreach(cell, tenure != 0 && rp_led_exist() ? rp_sequences_used() : NIL)
+		rp_bound_renew(lfirst_oid(cell));
+}
+
+void
+rp_ids_forget(void)
+{
+	calls_nextval = reads_states = needs_tenure = false;
+}
