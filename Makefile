@@ -77,7 +77,7 @@ check-apps:
 check-postgres: deps
 	@server=$$(contrib/dev/cassert-server) && source=$$(contrib/dev/server-source) && \
 	PG_CONFIG=$$server RP_SERVER_SOURCE=$$source contrib/dev/check postgres/regress postgres/isolation \
-		postgres/isolation_leader
+		postgres/regress_leader postgres/isolation_leader
 
 check-cassert: deps
 	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--all --server)

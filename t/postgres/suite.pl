@@ -29,6 +29,7 @@ my $work = rel2abs("$PostgreSQL::Test::Utils::tmp_check/suite");
 my $suite = $ENV{RP_SUITE};
 my $has_leader = $ENV{RP_SUITE_LEADER};
 my %other_output = slurp_file(dirname(__FILE__) . '/other_output') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
+delete @other_output{ grep { $other_output{$_} =~ /^A sequence gives/ } keys %other_output } if $has_leader;
 my %other_node = slurp_file(dirname(__FILE__) . '/other_node') =~ m{^$suite/([\w.-]+) +(.+)$}mg;
 my ($version) = slurp_file("$source/configure") =~ /^PACKAGE_VERSION='(.*)'/m;
 my $output_counts = `postgres -V` =~ / \Q$version\E\s/;
