@@ -76,6 +76,8 @@ like(refusal($g, 'c', $_), qr/25006/, "a follower refuses $_")
   foreach q{BEGIN; SELECT nextval('ring')}, q{SELECT setval('plain', 1)}, q{DO $$DECLARE n int := nextval('plain'); BEGIN END$$};
 unlike(refusal($g, 'c', $_), qr/ERROR/, "it allows $_")
   foreach 'CREATE TEMP TABLE seen AS TABLE pg_sequences', 'INSERT INTO scratch DEFAULT VALUES';
+is($g->sql('b', q{CREATE UNLOGGED SEQUENCE logged; ALTER SEQUENCE logged SET LOGGED; SELECT nextval('logged'), nextval('logged')}),
+	'1|2', 'SET LOGGED divides nothing');
 my $session = $g->node('c')->background_psql('postgres', on_error_stop => 0);
 $session->query(q{SELECT nextval('cached'); SELECT nextval('cached')});
 like($session->{stderr}, qr/not the leader.*not the leader/s, 'it also refuses a cached value');

@@ -171,6 +171,7 @@ watch_run(Watch *watch)
 	int64 conflicts = conflicts_count(watch);
 	bool places_due;
 
+	(void) rp_ids_step(node); /* clients can wait for it, and the checks can take long */
 	rp_auto_rejoin_start(node);
 	rp_restored_upkeep(node);
 	commits_note(watch);

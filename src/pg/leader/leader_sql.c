@@ -267,7 +267,7 @@ order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *targe
 static void
 sequences_await(void)
 {
-	int64 until_us = after_leases(2);
+	int64 until_us = after_leases(PATIENCE_LEASES);
 
 	while (rp_led_wanted() != NIL && rp_monotonic_us() < until_us)
 		rp_pause(5 * LOOK_MS, RP_WAIT_ELECTION);

@@ -30,7 +30,7 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
-#include "node/shmem.h"
+#include "node/leadership.h"
 #include "node/worker.h"
 #include "sequences/commands.h"
 #include "sequences/created.h"
@@ -133,7 +133,7 @@ sequences_due(const List *sequences)
 
 		if (rp_created_find(relation) != NULL || rp_led_is_whole(relation) ||
 			(!list_member_oid(opened, relation) && !rp_sequence_is_of_node(relation) &&
-			 rp_created_add(relation)))
+			 rp_created_add(relation, false)))
 			continue;
 		rp_own_lock(RP_LOCK_NUMBERS, RP_SHARED);
 		if (was_divided(relation) || rp_numbers_are_shared())
@@ -302,14 +302,29 @@ has_part(const Node *statement, AlterTableType kind)
 	return false;
 }
 
-/* Note the sequences that SET LOGGED has changed. The server does not report them. */
+/*
+ * Note the sequences that SET LOGGED has changed. The server does not report them. With a leader,
+ * they count as new.
+ */
 static void
 logged_note(Oid relation)
 {
+	RpNode *node = rp_node_current();
+	bool has_leader = node != NULL && rp_gate(node).duty != P2P_DUTY_FREE;
+	P2pSequence sequence;
 	ListCell *cell;
+	RpLed led;
 
+	CommandCounterIncrement();
 	foreach(cell, OidIsValid(relation) ? lcons_oid(relation, getOwnedSequences(relation)) : NIL)
-		rp_sequences_access(OAT_POST_ALTER, RelationRelationId, lfirst_oid(cell), 0, NULL);
+	{
+		Oid changed = lfirst_oid(cell);
+
+		rp_sequences_access(OAT_POST_ALTER, RelationRelationId, changed, 0, NULL);
+		if (has_leader && rp_sequence_awaits_division(changed, &sequence) &&
+			!rp_led_read(changed, &led) && rp_created_find(changed) == NULL)
+			(void) rp_created_add(changed, true);
+	}
 }
 
 void

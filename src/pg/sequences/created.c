@@ -36,10 +36,10 @@
 static List *created = NIL; /* RpCreated *, in TopTransactionContext */
 
 bool
-rp_created_add(Oid relation)
+rp_created_add(Oid relation, bool was_unlogged)
 {
 	Relation rel = relation_open(relation, AccessShareLock);
-	bool is_new = rel->rd_createSubid != InvalidSubTransactionId;
+	bool is_new = was_unlogged || rel->rd_createSubid != InvalidSubTransactionId;
 	MemoryContext old;
 	RpCreated *entry;
 

@@ -19,7 +19,7 @@ typedef struct RpCreated
 } RpCreated;
 
 /* Let an undivided sequence wait for the commit. Return false if other nodes may know it. */
-bool rp_created_add(Oid relation);
+bool rp_created_add(Oid relation, bool was_unlogged);
 /* Return the entry of a sequence that waits for the commit, or NULL. */
 RpCreated *rp_created_find(Oid relation);
 /* Return all entries. */
