@@ -60,6 +60,7 @@ $early->quit;
 my $id = $g->sql('a', $insert);
 is($g->sql('a', 'SELECT count(*), max(id), (TABLE cache) FROM item'), "10|$id|1", 'the leader has all earlier rows, and gives the greatest id');
 is($g->sql('a', $insert), $id + 1, 'its ids are consecutive');
+is($g->sql('a', "BEGIN; $insert; ALTER TABLE item ADD more int; SELECT lastval(); ROLLBACK"), join("\n", ($id + 2) x 2), 'a schema change keeps lastval()');
 all_follow($g);
 my $port = $g->node('a')->port;
 like(refusal($g, 'b', $_), qr/25006: .* not the leader\nDETAIL: .*"a".* port=$port/, "a follower refuses $_")

@@ -33,6 +33,7 @@
 #include "access/xact.h"
 #include "catalog/partition.h"
 #include "catalog/pg_class.h"
+#include "catalog/pg_sequence.h"
 #include "catalog/pg_type.h"
 #include "executor/spi.h"
 #include "storage/lmgr.h"
@@ -51,6 +52,7 @@
 #include "schema/late_rows/retype.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
+#include "sequences/divide.h"
 #include "support/depend.h"
 #include "support/texts.h"
 #include "tables/replicated.h"
@@ -563,19 +565,34 @@ table_dropped(Note *note, const RpColumn *old)
 	change_insert(note, RP_TABLE_DROPPED, old, "", TextDatumGetCString(rp_column(0, 1)), true);
 }
 
+/* Draw the next position. nextval() would change what lastval() tells the client. */
+static int64
+position_next(void)
+{
+	Oid sequence = rp_catalog_table("table_changes_position_seq");
+	int64 last;
+	bool called;
+
+	LockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
+	rp_sequence_state(sequence, &last, &called);
+	rp_sequence_state_set(sequence, last + called, true);
+	UnlockDatabaseObject(SequenceRelationId, sequence, 0, ExclusiveLock);
+	return last + called;
+}
+
 static void
 change_insert(Note *note, char change, const RpColumn *column, const char *new_name,
 			  const char *value, bool known)
 {
 	static RpStatement insert = {
 		"INSERT INTO replp2p.table_changes (relation, change, schema_name, table_name,"
-		" column_name, new_name, value, value_known, node_id, epoch, seq, xid)"
-		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
+		" column_name, new_name, value, value_known, node_id, epoch, seq, xid, position)"
+		" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)",
 		SPI_OK_INSERT};
 	int slot = note->made ? note->made->slot : RP_SELF;
 	bool captured = note->made != NULL;
 	P2pOrigin origin;
-	RpArg args[12];
+	RpArg args[13] = {[12] = rp_arg_int8(position_next())};
 
 	LWLockAcquire(&note->node->lock, LW_SHARED);
 	origin = note->node->members[slot].origin;

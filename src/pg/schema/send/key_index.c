@@ -40,6 +40,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+#include "node/leadership.h"
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
@@ -179,6 +180,7 @@ rp_key_choice_command(const RpKeyChoice *choice)
 void
 rp_key_choice_set(const RpKeyChoice *choice)
 {
+	RpNode *node = rp_node_current();
 	char *text = rp_key_choice_command(choice);
 	PlannedStmt *planned = makeNode(PlannedStmt);
 	RpOwner before;
@@ -190,7 +192,8 @@ rp_key_choice_set(const RpKeyChoice *choice)
 							None_Receiver, NULL);
 	rp_owner_end(&before);
 	chosen_record(choice->table, OidIsValid(choice->index));
-	if (OidIsValid(choice->index))
+	/* without a leader, the key decides which writes conflict */
+	if (OidIsValid(choice->index) && (node == NULL || !rp_election_runs(node)))
 		ereport(NOTICE,
 				errmsg("other nodes find the rows of table %s by index \"%s\"",
 					   rp_relation_name(choice->table), get_rel_name(choice->index)),
