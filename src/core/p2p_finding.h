@@ -128,6 +128,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_FEW_VOTERS = 105, /* 1: voters */
 	P2P_FOUND_CANNOT_LEAD = 106,
 	P2P_FOUND_REWIND_STUCK = 140,
+	P2P_FOUND_SILENT_SERVER = 141,
 	P2P_FOUND_FEW_CONNECTIONS =
 		110, /* 1: connections of other members, 2: those for ordinary roles */
 	P2P_FOUND_WRITES_DELAYED = 111, /* a: member; 1: its lag, 2: the delay, in microseconds */

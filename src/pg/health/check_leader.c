@@ -100,7 +100,9 @@ rp_check_leader(RpCheckup *checkup)
 								 rp_name_quoted(checkup->view->members[leader].m.name));
 	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
 		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
-	if (p2p_duty_leads(gate.duty) && p2p_obstacle_is_mild(obstacle))
+	if (obstacle == P2P_OBSTACLE_SILENT)
+		rp_found(checkup, P2P_FOUND_SILENT_SERVER, (RpFacts) {0});
+	else if (p2p_duty_leads(gate.duty) && p2p_obstacle_is_mild(obstacle))
 		rp_found(checkup, P2P_FOUND_NO_SUCCESSOR,
 				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
 	else if (gate.duty != P2P_DUTY_VOID && (!rp_obstacle_is_intended(obstacle) ||

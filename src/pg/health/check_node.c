@@ -24,6 +24,7 @@
 #include "support/settings.h"
 #include "support/small_file.h"
 #include "membership/leave.h"
+#include "node/leadership.h"
 #include "server/compat_origins.h"
 
 /* How long the last error of a worker is reported. */
@@ -142,6 +143,14 @@ rp_check_ready(RpCheckup *checkup)
 							.hint = status == RP_NODE_LEAVING ? LEAVING_HINT : NULL});
 }
 
+/* The beginning and the end of a rewind start two workers. */
+static bool
+is_starting(const RpCheckup *checkup, int kind)
+{
+	return (kind == RP_WORKER_APPLY || kind == RP_WORKER_JOIN) && rp_election_runs(checkup->node) &&
+		   checkup->view->now - checkup->view->status_since < 2 * USECS_PER_SEC;
+}
+
 /* Has a worker exited for a reason that another check reports? */
 static bool
 end_is_explained(const RpCheckup *checkup, int kind)
@@ -170,7 +179,7 @@ rp_check_workers(RpCheckup *checkup)
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
 		if (kind == RP_WORKER_HEALTH || !rp_worker_is_wanted(view->status, kind) ||
-			view->workers[kind].pid != 0)
+			view->workers[kind].pid != 0 || is_starting(checkup, kind))
 			continue;
 		if (end_is_explained(checkup, kind))
 			checkup->fine =

@@ -352,6 +352,8 @@ static const RpKind kinds[] = {
 		 "Add a node, unless one is joining. A relay is enough.", true},
 	[P2P_FOUND_CANNOT_LEAD] = {"leader", WARN, "the node could not take over as leader{more}",
 							   "Remove the cause, which replp2p.health() names on that node."},
+	[P2P_FOUND_SILENT_SERVER] = {"leader", CRITICAL, "its server does not answer new connections",
+								 "Find out why its postmaster hangs, and restart that server."},
 	[P2P_FOUND_NO_SUCCESSOR] =
 		{"leader", WARN, "the node leads only until another one can take over{more}",
 		 "See replp2p.health() and replp2p.leader_priority on the other nodes."},

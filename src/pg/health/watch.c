@@ -39,6 +39,7 @@
 #include "node/conflict_counts.h"
 #include "node/faults.h"
 #include "node/health_state.h"
+#include "node/leadership.h"
 #include "node/progress.h"
 #include "node/worker.h"
 #include "placement/restored.h"
@@ -243,13 +244,15 @@ rp_health_main(Datum dboid)
 	for (;;)
 	{
 		bool comparing = schemas_compare(watch); /* it keeps its own pace */
+		bool was_void = rp_gate(node).duty == P2P_DUTY_VOID;
 		int64 before_us = rp_processor_us();
 		bool alert = watch_run(watch) || comparing;
 		int64 rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000),
 							REST * (rp_processor_us() - before_us));
 		int64 due_us = rp_monotonic_us() + rest_us;
 
-		while (rp_monotonic_us() < due_us)
+		/* the others must not go on reporting a rewind that has ended */
+		while (rp_monotonic_us() < due_us && (!was_void || rp_gate(node).duty == P2P_DUTY_VOID))
 		{
 			int64 ids_us = rp_ids_step(node);
 			int64 marks_us = rp_mark_timer_run(&watch->marks, node, REST);

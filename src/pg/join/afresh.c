@@ -33,11 +33,13 @@ static ObjectAddresses *
 objects_find(const RpArg *there)
 {
 	ObjectAddresses *objects = new_object_addresses();
+	StringInfo blockers = makeStringInfo();
 	RpCatalog catalog;
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT * FROM replp2p._group_objects($1)", SPI_OK_SELECT, there, 1);
+	n = rp_catalog_run("SELECT DISTINCT * FROM replp2p._group_objects($1)", SPI_OK_SELECT, there,
+					   1);
 	for (uint64 i = 0; i < n; i++)
 	{
 		ObjectAddress object = {DatumGetObjectId(rp_column(i, 1)),
@@ -45,15 +47,16 @@ objects_find(const RpArg *there)
 		const char *dependent = TextDatumGetCString(rp_column(i, 3));
 
 		if (dependent[0] != '\0')
-			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					errmsg("cannot copy the database afresh, because the local %s depends on %s",
-						   dependent, getObjectDescription(&object, false)),
-					errhint(
-						"Note the definition of the local object. Then remove the dependency, in "
-						"a session with SET replp2p.replicate_ddl = off."));
+			appendStringInfo(blockers, "%s%s depends on %s", blockers->len > 0 ? "; " : "",
+							 dependent, getObjectDescription(&object, false));
 		add_exact_object_address(&object, objects);
 	}
 	rp_catalog_close(&catalog);
+	if (blockers->len > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("local objects prevent a fresh copy: %s", blockers->data),
+				errhint("Note their definitions. Then remove these dependencies, in a session with "
+						"SET replp2p.replicate_ddl = off. The server log has the whole list."));
 	return objects;
 }
 

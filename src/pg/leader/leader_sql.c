@@ -281,7 +281,7 @@ call_begin(const char *function)
 		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				errmsg("%s cannot run in a transaction that has written", function),
 				errhint("Call it in a statement of its own."));
-	return rp_active_node_required(function);
+	return rp_voting_node_required(function);
 }
 
 /* Warn if a new leader will not stay. */

@@ -100,6 +100,14 @@ rp_role_required(const char *name)
 }
 
 RpNode *
+rp_voting_node_required(const char *function)
+{
+	RpNode *node = rp_node_required();
+
+	return rp_node_status(node) == RP_NODE_REWINDING ? node : rp_active_node_required(function);
+}
+
+RpNode *
 rp_active_node_required(const char *function)
 {
 	RpNode *node = rp_node_required();

@@ -24,6 +24,8 @@ void rp_setup_required(const char *function);
  * of the calling SQL function, for the message.
  */
 RpNode *rp_active_node_required(const char *function);
+/* The same for a function that needs no tables, and so also works while the node rewinds. */
+RpNode *rp_voting_node_required(const char *function);
 /*
  * Return the node role called `name` (peer, read_only or relay). Raise an ERROR for any other name.
  */

@@ -593,10 +593,7 @@ rp_set_node_dsn(PG_FUNCTION_ARGS)
 				errmsg("must be superuser to set the dsn of a node"),
 				errdetail("Nodes and administrators send their passwords to that address."));
 	rp_writable_required("replp2p.set_node_dsn()");
-	node = rp_node_required();
-	/* a rewind needs connections in both directions */
-	if (rp_node_status(node) != RP_NODE_REWINDING)
-		(void) rp_active_node_required("replp2p.set_node_dsn()");
+	node = rp_voting_node_required("replp2p.set_node_dsn()");
 	slot = rp_member_required(node, name);
 	if (slot != RP_SELF)
 	{
