@@ -2554,7 +2554,9 @@ LANGUAGE sql STABLE AS $$
 		EXCEPT TABLE omitted
 		EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('i', 'e', 'P') AND objsubid = 0
 	)
-	SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}'), extversion, extnamespace::regnamespace),
+	SELECT concat_ws(' ', type, object_names, nullif(object_args, '{}'), extversion, extnamespace::regnamespace,
+					 (SELECT array_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum
+					  WHERE classid = 'pg_type'::regclass AND enumtypid = objid)),
 		   classid, objid
 	FROM listed LEFT JOIN pg_extension e ON (e.tableoid, e.oid) = (classid, objid),
 		 pg_identify_object_as_address(classid, objid, 0)
@@ -2578,7 +2580,8 @@ LANGUAGE sql STABLE AS $$
 	), going (classid, objid) AS (
 		(SELECT classid, objid FROM objects
 		 WHERE NOT (is_there AND (classid = 'pg_namespace'::regclass OR (classid, objid) IN (
-			 SELECT tableoid, oid FROM pg_extension WHERE extconfig IS NULL)))
+			 SELECT tableoid, oid FROM pg_extension WHERE extconfig IS NULL
+			 UNION ALL SELECT 'pg_type'::regclass, enumtypid FROM pg_enum)))
 		 EXCEPT TABLE local)
 		UNION
 		SELECT d.classid, d.objid FROM going g JOIN pg_depend d ON (refclassid, refobjid) = (g.classid, g.objid)

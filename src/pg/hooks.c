@@ -368,7 +368,7 @@ executor_run(RP_EXECUTOR_RUN_ARGS)
 	/* after a wait for a row lock, it has read rows that are newer than its snapshot */
 	if (query->operation != CMD_SELECT || query->plannedstmt->rowMarks != NIL)
 		rp_leader_statement();
-	rp_ids_check();
+	rp_ids_check(query->operation == CMD_SELECT);
 }
 
 static void

@@ -92,7 +92,8 @@ $lock->query_safe('ROLLBACK; BEGIN; SELECT FROM item');
 $g->sync;
 my $holder = $g->psql('a', "SELECT pg_advisory_lock(1), pg_sleep(3600);\n");
 $g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND objid = 1});
-$id = $g->sql('a', q{SELECT max(nextval('item_id_seq')) FROM generate_series(1, 100)});
+$id = $g->sql('a', q{BEGIN; SELECT max(nextval('item_id_seq')) FROM generate_series(1, 2000); ROLLBACK});
+$g->sql('a', "INSERT INTO item VALUES ($id)");
 push @idle, map { idle($_) } '', 'SET work_mem = 999', q{SELECT replp2p.set_leader('a')};
 my $peers = $g->sql('a', q{SELECT array_agg(pid) FROM pg_stat_activity WHERE application_name IN ('replp2p b', 'replp2p c')});
 ok(eval { push @idle, idle(q{LISTEN news; SELECT replp2p.set_leader('b')}) }, 'the session that moves the leader gets its answer');
@@ -104,7 +105,7 @@ is($modes->(), 'f|on t|off f|on', 'the leader has moved');
 is(chosen(), 'b a a', 'libpq follows it');
 is($g->node('a')->safe_psql('postgres', 'SHOW port', connstr => all_hosts($g, 'primary options=--default_transaction_read_only=off')),
 	$port, 'a peer can tell a follower from a physical standby');
-like($g->sql('b', $insert) - $id, qr/^[1-9]\d{0,2}$/, 'ids neither go back, nor jump far');
+like($g->sql('b', $insert) - $id, qr/^([1-9]\d{0,2}|100[01])$/, 'ids neither go back, nor jump far');
 is($g->sql('b', 'TABLE cache'), '', 'unlogged tables are empty');
 $lock->query($insert);
 like($lock->{stderr}, qr/began before/, 'a transaction that has read as a follower cannot write');

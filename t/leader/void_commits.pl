@@ -12,7 +12,7 @@ CREATE TABLE log (n int); ALTER TABLE log REPLICA IDENTITY FULL; INSERT INTO log
 CREATE TABLE cart (id serial PRIMARY KEY, n int); INSERT INTO cart VALUES (0, 0);
 CREATE TABLE one (id int PRIMARY KEY); CREATE TABLE two (id int PRIMARY KEY);
 CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM item;
-CREATE SCHEMA app; CREATE TABLE app.own (id serial PRIMARY KEY); CREATE TABLE placed (id int PRIMARY KEY);
+CREATE SCHEMA app; CREATE TYPE app.kind AS ENUM ('x'); CREATE TABLE app.own (id serial PRIMARY KEY, k app.kind); CREATE TABLE placed (id int PRIMARY KEY);
 ALTER DATABASE postgres SET app.kept = 1;
 SQL
 my $state = join ', ', 'SELECT (SELECT count(*) FROM pg_user WHERE usename = $$eve$$)',

@@ -331,8 +331,9 @@ static const RpKind kinds[] = {
 		 "The nodes may differ in the rows of these changes. "
 		 "replp2p.stat_reset() sets the count to zero."},
 	[P2P_FOUND_NO_LEADER] = {"leader", CRITICAL, "no leader is known, so writes are refused{more}",
-							 "A majority of the voters must reach one another. Start the other "
-							 "members, or repair the connections."},
+							 "A majority of the voters must reach one another, and one of them "
+							 "must be able to lead. Start the other members, repair the "
+							 "connections, or remove what the other findings name."},
 	[P2P_FOUND_OPEN_COMMITS] = {"leader", CRITICAL,
 								"the node was the leader, and hides its tables until it knows "
 								"whether its last commits count",

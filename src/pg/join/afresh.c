@@ -3,7 +3,7 @@
  *	  Drops the group's objects from a database that a rewind copies afresh.
  *
  * replp2p._group_objects() says what goes. Excluded tables and other local objects stay. So do the
- * schemas and extensions that the sponsor has, too, because local objects often need them.
+ * schemas, extensions and enums that the sponsor has, too, because local objects often need them.
  *
  * One transaction drops the objects and creates those of the sponsor. So nothing is dropped if that
  * fails, and the transaction can carry over what no sponsor has: how far this node has used its
@@ -16,6 +16,8 @@
 #include "access/xact.h"
 #include "catalog/dependency.h"
 #include "catalog/namespace.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_type.h"
 #include "utils/builtins.h"
 
 #include "join/afresh.h"
@@ -143,6 +145,21 @@ is_for_excluded_table(Node *statement)
 		   rp_touched_is_here_only(rp_table_of(name->schemaname, name->relname));
 }
 
+/* Return the kind and name of the object that a statement creates, if that has stayed. */
+static const char *
+kept_object(const Node *statement)
+{
+	const CreateSchemaStmt *schema = (const CreateSchemaStmt *) statement;
+	const CreateEnumStmt *type = (const CreateEnumStmt *) statement;
+
+	if (IsA(schema, CreateSchemaStmt) && OidIsValid(get_namespace_oid(schema->schemaname, true)))
+		return psprintf("SCHEMA %s", quote_identifier(schema->schemaname));
+	if (IsA(type, CreateEnumStmt) &&
+		OidIsValid(LookupTypeNameOid(NULL, makeTypeNameFromNameList(type->typeName), true)))
+		return psprintf("TYPE %s", NameListToQuotedString(type->typeName));
+	return NULL;
+}
+
 List *
 rp_afresh_statements(List *statements)
 {
@@ -151,12 +168,10 @@ rp_afresh_statements(List *statements)
 	foreach(cell, statements)
 	{
 		Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
-		const char *schema =
-			IsA(tree, CreateSchemaStmt) ? ((CreateSchemaStmt *) tree)->schemaname : NULL;
+		const char *kept = kept_object(tree);
 
-		if (schema != NULL && OidIsValid(get_namespace_oid(schema, true)))
-			lfirst(cell) = linitial(rp_join_statements(
-				psprintf("COMMENT ON SCHEMA %s IS NULL", quote_identifier(schema))));
+		if (kept != NULL)
+			lfirst(cell) = linitial(rp_join_statements(psprintf("COMMENT ON %s IS NULL", kept)));
 		else if (is_for_excluded_table(tree))
 			statements = foreach_delete_current(statements, cell);
 	}

@@ -18,7 +18,7 @@ typedef struct RpSaved
 
 /* Drop the objects of the group, in a write. ERROR if a local object depends on one of them. */
 RpSaved rp_afresh_drop(RpJoin *join);
-/* Adapt the RpJoinStatement * of a dump to the schemas and excluded tables that have stayed. */
+/* Adapt the RpJoinStatement * of a dump to the objects that have stayed. */
 List *rp_afresh_statements(List *statements);
 /* Complete the sponsor's pre-data section, in the same write. */
 void rp_afresh_restore(RpJoin *join, const RpSaved *saved);

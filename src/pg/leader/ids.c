@@ -6,6 +6,9 @@
  * end of the query, or else before the commit. The value does no harm, because a node takes the
  * bound of the sequence before its clients may draw again.
  *
+ * A client can draw by SELECT, and write the value in another transaction, as Hibernate's pools do.
+ * The first one may never commit. So it lists its sequence, and the next commit sends the bound.
+ *
  * The sessions of the last leader continue when the leader is switched off. Until its sequences are
  * divided, they may use the values up to the bounds.
  *
@@ -13,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "storage/lmgr.h"
 #include "utils/fmgroids.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -35,6 +39,7 @@
 
 /* What this transaction has done. */
 static bool calls_nextval = false;
+static bool query_draws = false;  /* since the end of the last query */
 static bool reads_states = false; /* as pg_sequences does, with the same lock */
 static bool needs_tenure = false;
 
@@ -85,6 +90,7 @@ rp_ids_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 		return;
 	reads_states |= object_id == F_PG_SEQUENCE_LAST_VALUE;
 	calls_nextval |= object_id == F_NEXTVAL;
+	query_draws |= object_id == F_NEXTVAL;
 	if (object_id == F_NEXTVAL)
 		rp_ids_await();
 }
@@ -145,11 +151,67 @@ draws_check(void)
 	rp_scratch_end(scratch);
 }
 
-void
-rp_ids_check(void)
+static bool
+lacks_bound(Oid relation)
 {
-	if (calls_nextval && !rp_owner_is_catalog())
-		draws_check();
+	RpLed led;
+
+	return !rp_sequence_is_local(relation) && rp_led_read(relation, &led) && led.is_whole &&
+		   !rp_bound_holds(&led);
+}
+
+/* The high bits count the listings, so that no earlier check can remove this one. */
+static void
+unbounded_list(RpLeadership *shared, Oid relation)
+{
+	for (int i = 0; i < RP_MAX_UNBOUNDED; i++)
+	{
+		uint64 entry = pg_atomic_read_u64(&shared->unbounded[i]);
+
+		while ((Oid) entry == relation || !OidIsValid((Oid) entry))
+		{
+			if (pg_atomic_compare_exchange_u64(&shared->unbounded[i], &entry,
+											   ((entry >> 32) + 1) << 32 | relation))
+				return;
+		}
+	}
+}
+
+/* Let this transaction count as a user of the listed sequences. A command sends its own bound. */
+static void
+unbounded_adopt(RpLeadership *shared)
+{
+	for (int i = 0; i < RP_MAX_UNBOUNDED; i++)
+	{
+		uint64 entry = pg_atomic_read_u64(&shared->unbounded[i]);
+
+		if (OidIsValid((Oid) entry) && ConditionalLockRelationOid((Oid) entry, RowExclusiveLock) &&
+			!lacks_bound((Oid) entry))
+			(void) pg_atomic_compare_exchange_u64(&shared->unbounded[i], &entry, entry >> 32 << 32);
+	}
+}
+
+void
+rp_ids_check(bool is_select)
+{
+	bool hands_out = is_select && query_draws;
+	RpNode *node;
+	RpScratch scratch;
+	ListCell *cell;
+
+	if (!calls_nextval || rp_owner_is_catalog())
+		return;
+	draws_check();
+	query_draws = false;
+	if (!hands_out || (node = rp_client_node()) == NULL || !rp_led_exist())
+		return;
+	scratch = rp_scratch_begin();
+	foreach(cell, rp_sequences_used())
+	{
+		if (lacks_bound(lfirst_oid(cell)))
+			unbounded_list(node->leadership, lfirst_oid(cell));
+	}
+	rp_scratch_end(scratch);
 }
 
 void
@@ -220,6 +282,8 @@ rp_ids_commit(uint64 tenure)
 	/* an identity column calls no function */
 	if (calls_nextval || (has_xid && !reads_states))
 		draws_check();
+	if (tenure != 0)
+		unbounded_adopt(rp_node_current()->leadership);
 	foreach(cell, tenure != 0 && rp_led_exist() ? rp_sequences_used() : NIL)
 		rp_bound_renew(lfirst_oid(cell));
 }
@@ -227,5 +291,5 @@ rp_ids_commit(uint64 tenure)
 void
 rp_ids_forget(void)
 {
-	calls_nextval = reads_states = needs_tenure = false;
+	calls_nextval = query_draws = reads_states = needs_tenure = false;
 }

@@ -18,7 +18,7 @@ void rp_ids_utility(RpUtilityCall *call);
 /* Object access hook: notes the functions that lock sequences. */
 void rp_ids_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
 /* After a query: ERROR if it has drawn a value that belongs to the leader. */
-void rp_ids_check(void);
+void rp_ids_check(bool is_select);
 /* ERROR if only the leader may set this sequence, and this is another node. */
 void rp_ids_check_setval(Oid relation);
 

@@ -22,6 +22,9 @@ typedef struct RpOutcome
 	int64 confirmed_us; /* of a leader: p2p_terms_confirmed_us() */
 } RpOutcome;
 
+/* Further sequences get their bound only with the commit of a transaction that uses them. */
+#define RP_MAX_UNBOUNDED 64
+
 typedef struct RpLeadership
 {
 	/* For `elector` and the fields after it. Take it before all other locks. It is held across I/O.
@@ -56,6 +59,8 @@ typedef struct RpLeadership
 	pg_atomic_uint32 ids_are_due;     /* 1: the health worker looks at the sequences */
 	pg_atomic_uint32 ids_want_helper; /* 1: the leader worker starts the helper */
 	pg_atomic_uint64 ids_until_us;    /* clients wait for that work until then; monotonic */
+	/* For leader/ids.c. The low bits have a sequence that a SELECT has taken past its bound. */
+	pg_atomic_uint64 unbounded[RP_MAX_UNBOUNDED];
 
 	P2pElector elector;
 	bool is_damaged;           /* the record could not be read, so this node must not vote */
