@@ -33,9 +33,9 @@ sub without
 	die "not in the script: $text" unless $older =~ s/\Q$text\E/$instead \/\/ ''/e;
 }
 
-without(",\n\tOUT term bigint)", ')');
-without(", g.term\n", "\n");
-without(statements('COMMENT ON COLUMN replp2p.stat_members.term'));
+without(",\n\tOUT leader_priority integer)", ')');
+without(", g.leader_priority\n", "\n");
+without(statements('COMMENT ON COLUMN replp2p.stat_members.leader_priority'));
 without(statements('CREATE FUNCTION replp2p.stat_reset()'));
 without(statements('COMMENT ON FUNCTION replp2p.stat_reset()'));
 without("\tcopied_at timestamptz\t", "\tcopied_at timestamptz DEFAULT now()\t");
@@ -152,7 +152,7 @@ foreach my $release (@releases)
 		my $found = join '', differences(catalog_of($db), $fresh);
 
 		like($found, $_, "the comparison sees: $_")
-			foreach qr/^\+ \* column stat_members \d+ term /m, qr/^\+ \* member function replp2p\.stat_reset\(\)/m,
+			foreach qr/^\+ \* column stat_members \d+ leader_priority /m, qr/^\+ \* member function replp2p\.stat_reset\(\)/m,
 			qr/^- \* column invites \d+ copied_at .* now\(\)/m, qr/^\+ \* relation conflict_history_detected_at i /m,
 			qr/^- \* member table replp2p\.join_steps formerly/m, qr/^- \* routine replp2p\.health\(\)/m,
 			qr/^\+ \* initial rights function replp2p\.health\(\)/m;
