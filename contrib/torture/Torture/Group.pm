@@ -402,6 +402,8 @@ sub crashes
 		while (my $line = <$file>)
 		{
 			chomp $line;
+			# a backend that has closed its socket tries to tell its client of a crash
+			next if $line =~ /could not send data to client: Bad file descriptor/;
 			push @found, "$name: $line" if $line =~ /TRAP: |PANIC: |terminated by signal (?!9:)|XX000|malloc\(\)|free\(\)/;
 		}
 	}

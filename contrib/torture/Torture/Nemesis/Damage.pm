@@ -17,6 +17,7 @@ use parent 'Torture::Nemesis';
 use Torture::Cluster;
 
 use constant NEAR => 65536;		# the end: bytes that no peer has trimmed yet
+use constant PART_OF_A_RECORD => 60;	# bytes; a whole record would be valid at the end, too
 
 sub name { 'damage' }
 sub rest { 8 }
@@ -27,7 +28,7 @@ my %DAMAGE = (
 	junk => sub {
 		my ($file, $size) = @_;
 		sysseek $file, 0, 0;
-		sysread $file, my $bytes, 150;
+		sysread $file, my $bytes, PART_OF_A_RECORD;
 		sysseek $file, $size, 0;
 		syswrite $file, rand() < 0.5 ? $bytes : "\0" x (1 + int(rand(5000)));
 	},
