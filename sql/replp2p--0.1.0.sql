@@ -607,7 +607,9 @@ CREATE TABLE replp2p.rejoining (
 	node_name name PRIMARY KEY,
 	dsn text NOT NULL,
 	role text NOT NULL,
-	group_name name NOT NULL
+	group_name name NOT NULL,
+	group_id bytea NOT NULL,
+	is_upgrade boolean NOT NULL				-- prepare_upgrade() has stored the row
 );
 
 -- A recent point up to which another member has this node's writes (src/pg/membership/sent_mark.h).
@@ -616,7 +618,7 @@ CREATE TABLE replp2p.sent_mark (
 	mark bytea NOT NULL
 );
 
--- The member that this database was, until it has joined again (src/pg/join/former.c).
+-- The member that this database was, until it has joined again (src/pg/transfer/former.c).
 CREATE TABLE replp2p.former_node (
 	node_id bytea PRIMARY KEY,
 	epoch integer NOT NULL,
@@ -634,6 +636,7 @@ CREATE TABLE replp2p.former_node (
 	tracked oid[] NOT NULL,					-- tables with a conflict handler or a merge
 	sponsors jsonb NOT NULL,				-- id and dsn of the other members that have tables
 	successors bytea[] NOT NULL DEFAULT '{}',	-- the members as which this database has begun to join since
+	is_all_sent boolean NOT NULL DEFAULT false,	-- it has left only when all members had its writes
 	has_void_grants boolean NOT NULL DEFAULT false,	-- a rewind must copy the privileges
 	needs_help boolean NOT NULL DEFAULT false	-- a user may have to make the schemas equal
 );
@@ -749,11 +752,18 @@ CREATE FUNCTION replp2p.set_peer_password(role_name name, password text)
 RETURNS void LANGUAGE C STRICT AS 'MODULE_PATHNAME', 'rp_set_peer_password';
 COMMENT ON FUNCTION replp2p.set_peer_password IS 'add the password of the role for peers to the password file of this server';
 
-CREATE FUNCTION replp2p.rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL, unsent text DEFAULT 'publish')
+CREATE FUNCTION replp2p.rejoin(invite text DEFAULT NULL, dsn text DEFAULT NULL, unsent text DEFAULT 'publish',
+	node_name name DEFAULT NULL, role text DEFAULT NULL)
 RETURNS void
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_rejoin';
-COMMENT ON FUNCTION replp2p.rejoin(text, text, text) IS
+COMMENT ON FUNCTION replp2p.rejoin(text, text, text, name, text) IS
 'let a node that was restored, or has lost its slot or its files, join its group again with the rows that it has; copies only what is different; see stat_join and wait_for_ready()';
+
+CREATE FUNCTION replp2p.prepare_upgrade()
+RETURNS void
+LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_prepare_upgrade';
+COMMENT ON FUNCTION replp2p.prepare_upgrade() IS
+'let this node leave its group for pg_upgrade, so that rejoin() copies only what has changed meanwhile';
 
 CREATE FUNCTION replp2p.restore_group(dsn text DEFAULT NULL)
 RETURNS void
@@ -2172,6 +2182,17 @@ LANGUAGE sql STABLE AS $$
 $$;
 COMMENT ON FUNCTION replp2p._is_user_table IS
 'whether a relation is a table of a user that stores rows and can be replicated; internal';
+
+CREATE FUNCTION replp2p._distrust_rows()
+RETURNS void
+LANGUAGE sql AS $$
+	UPDATE replp2p.former_node SET is_known = false;
+	INSERT INTO replp2p.included_tables
+	SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE replp2p._is_user_table(c, n)
+	ON CONFLICT DO NOTHING
+$$;
+COMMENT ON FUNCTION replp2p._distrust_rows IS
+'let rejoin() compare all tables, because the server has run without our library; internal';
 
 CREATE FUNCTION replp2p._key_columns(relation oid)
 RETURNS TABLE (attnum smallint, place bigint)

@@ -39,6 +39,7 @@ int command_repair(void);
 int command_conflicts(void);
 int command_remove(void);
 int command_rejoin(void);
+int command_upgrade(void);
 int command_maintenance(void);
 int command_leader(void);
 int command_serve(void);

@@ -33,7 +33,7 @@ typedef struct Command
 static const Command commands[] = {
 	{"check", command_check, "nJ", "", "show what in a database needs care with several writers"},
 	{"init", command_init, "NPnJ", "N", "make a database the first node of a new group"},
-	{"add", command_add, "NVPRCnJ", "NV", "make a database a node of an existing group"},
+	{"add", command_add, "NVPRCynJ", "NV", "make a database a node of an existing group"},
 	{"status", command_status, "nJ", "", "show all nodes of the group"},
 	{"top", command_top, "IKnJ", "", "show all nodes of the group continuously"},
 	{"health", command_health, "nJ", "", "show what needs attention, and what to do"},
@@ -46,6 +46,7 @@ static const Command commands[] = {
 	{"maintenance", command_maintenance, "nJ", "", "take this node out of service, or back",
 	 "on|off"},
 	{"rejoin", command_rejoin, "VPDynJ", "", "let a node that has lost its state join again"},
+	{"upgrade", command_upgrade, "VPynJ", "", "take a node through pg_upgrade", "prepare|finish"},
 	{"remove", command_remove, "NEynJ", "", "remove a node from its group"},
 };
 

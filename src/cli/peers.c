@@ -93,6 +93,12 @@ password_provide(Session *node, Session *via, const char *role, bool role_exists
 	return password;
 }
 
+void
+peer_password_copy(Session *node, Session *via, const char *dsn)
+{
+	(void) password_provide(node, via, dsn_value(dsn, "user"), true);
+}
+
 /* The file comes first, so that a second run finds the password of the role there. */
 void
 peer_role_prepare(Session *node, Session *via, const char *dsn)

@@ -13,6 +13,8 @@ char *peer_dsn_choose(Session *node, const char *role);
 char *peer_dsn_override(const char *dsn);
 /* Create the role of a dsn, if it is missing. via is a member; NULL for the first node. */
 void peer_role_prepare(Session *node, Session *via, const char *dsn);
+/* Give a server that has this role already the password that a member has for it. */
+void peer_password_copy(Session *node, Session *via, const char *dsn);
 /*
  * Try the connections between a new node and the members. Prints the lines that pg_hba.conf lacks,
  * and returns false if there are any. Exits if the node cannot reach itself or via for another

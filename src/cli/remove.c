@@ -8,12 +8,12 @@
 
 #include "commands.h"
 #include "output.h"
-#include "session.h"
+#include "remove.h"
 
 #define LOOK_US 200000
 
 /* Moving the leader ends the sessions of clients, so the user must ask for that. */
-static void
+void
 follower_require(Session *node, const char *name)
 {
 	if (sql_value(node, "SELECT 1 WHERE replp2p.is_leader()", NO_ARGS) != NULL)
@@ -41,8 +41,7 @@ command_maintenance(void)
 	return outcome_print(node, name, is_on ? "in maintenance" : "in service");
 }
 
-/* Show the text that a query returns, until it returns none. */
-static void
+void
 end_await(Session *session, const char *sql, Args args)
 {
 	PGresult *rows;
@@ -110,9 +109,8 @@ node_leave(Session *node)
 	return outcome_print(node, name, "removed");
 }
 
-/* Exit if the group hears a member that this program cannot reach. */
-static void
-silence_require(Session *node, const char *id)
+bool
+silence_await(Session *node, const char *id)
 {
 	const char *began = sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS);
 
@@ -122,9 +120,17 @@ silence_require(Session *node, const char *id)
 			  " WHERE node_id = $1 AND state <> 'unreachable' AND now() < to_timestamp($2)"
 			  " + current_setting('replp2p.dead_after')::interval + '5 s'",
 			  ARGS(id, began));
-	if (sql_value(node,
-				  "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1 AND state = 'unreachable'",
-				  ARGS(id)) == NULL)
+	return sql_value(
+			   node,
+			   "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1 AND state = 'unreachable'",
+			   ARGS(id)) != NULL;
+}
+
+/* Exit if the group hears a member that this program cannot reach. */
+static void
+silence_require(Session *node, const char *id)
+{
+	if (!silence_await(node, id))
 		fail("Run \"replp2p remove\" with a connection to that node. If it is gone for good, use "
 			 "--evict.",
 			 "could not connect to node \"%s\", but the group does not find it unreachable",

@@ -183,14 +183,26 @@ session_open(const char *dbname)
 }
 
 Session *
-superuser_open(const char *dbname)
+superuser_require(Session *session)
 {
-	Session *session = session_open(dbname);
-
 	if (strcmp(sql_value(session, "SHOW is_superuser", NO_ARGS), "on") != 0)
 		fail("Connect as a superuser, for example with \"user=postgres\".",
 			 "role \"%s\" is not a superuser at %s", PQuser(session->conn), session_place(session));
-	if (sql_value(session, "SELECT 1 WHERE pg_is_in_recovery()", NO_ARGS) != NULL)
+	return session;
+}
+
+bool
+session_is_standby(Session *session)
+{
+	return sql_value(session, "SELECT 1 WHERE pg_is_in_recovery()", NO_ARGS) != NULL;
+}
+
+Session *
+superuser_open(const char *dbname)
+{
+	Session *session = superuser_require(session_open(dbname));
+
+	if (session_is_standby(session))
 		fail("Connect to its primary.", "the server at %s is a standby", session_place(session));
 	return session;
 }
@@ -206,6 +218,23 @@ extension_exists(Session *session)
 {
 	return sql_value(session, "SELECT 1 FROM pg_extension WHERE extname = 'replp2p'", NO_ARGS) !=
 		   NULL;
+}
+
+bool
+library_is_loaded(Session *session)
+{
+	return sql_value(session,
+					 "SELECT 1 WHERE current_setting('shared_preload_libraries') ~ '\\mreplp2p\\M'",
+					 NO_ARGS) != NULL;
+}
+
+Session *
+member_open(const Session *known, const char *dsn, const char *id)
+{
+	Session *member = session_try(dsn_for_member(known->dsn, dsn), true);
+	const char *found = session_is_open(member) ? node_column(member, "node_id") : NULL;
+
+	return found != NULL && strcmp(found, id) == 0 ? member : NULL;
 }
 
 const char *

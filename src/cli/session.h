@@ -34,6 +34,14 @@ Session *session_require(Session *session);
 Session *session_open(const char *dbname);
 /* Likewise, and exit unless this is a superuser on a primary. */
 Session *superuser_open(const char *dbname);
+/* Exit unless this is a superuser. Returns its argument. */
+Session *superuser_require(Session *session);
+/* Connect to the member with this dsn and id, as the user of a known session. NULL if that fails.
+ */
+Session *member_open(const Session *known, const char *dsn, const char *id);
+bool session_is_standby(Session *session);
+/* Return whether the server has preloaded replp2p. */
+bool library_is_loaded(Session *session);
 /* Return "host:port/database", for messages. */
 char *session_place(const Session *session);
 

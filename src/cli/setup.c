@@ -9,10 +9,12 @@
 
 #include "commands.h"
 #include "files.h"
+#include "from_copy.h"
 #include "output.h"
 #include "peers.h"
 #include "session.h"
 #include "settings.h"
+#include "setup.h"
 
 #include "query/locale.h"
 
@@ -126,8 +128,7 @@ server_prepare(Session *node, Session *via)
 	return dsn;
 }
 
-/* Let a new node of a group with a leader be able to lead. */
-static void
+void
 candidate_prepare(Session *node)
 {
 	if (options.dry_run ? options.role != NULL && strcmp(options.role, "peer") != 0
@@ -142,7 +143,7 @@ candidate_prepare(Session *node)
 		exit(failure_status);
 }
 
-static void
+void
 ready_await(Session *node)
 {
 	interrupt_hint =
@@ -249,6 +250,8 @@ join_check(Session *node, Session *via)
 		fail("Choose another name.", "the group already has a node \"%s\"", options.name);
 	if (node_column(via, "nullif(role, 'relay')") == NULL)
 		fail("Name a member with tables in --via.", "no node can join by a relay");
+	if (relation != NULL && strcmp(options.copy, "everything") == 0 && backup_accept(node, via))
+		options.copy = "differences";
 	if (relation != NULL && strcmp(options.copy, "everything") == 0)
 		fail("Create a new database for the node. If this one was a member of the group, or is a "
 			 "copy of a member, use --copy=differences.",
@@ -277,17 +280,25 @@ join_begin(Session *node, Session *via)
 int
 command_add(void)
 {
-	Session *node = superuser_open(options.dbname);
+	Session *node = superuser_require(session_open(options.dbname));
 	Session *via = superuser_open(options.via);
 
 	(void) node_require(via);
-	if (!is_created(node, via))
+	if (!copy_adopt(node, via) && !is_created(node, via))
 		join_begin(node, via);
 	ready_await(node);
 	if (node_column(options.dry_run ? via : node, "term") != NULL)
 		candidate_prepare(node);
 	roles_report(node);
 	return outcome_print(node, options.name, "active");
+}
+
+void
+unsent_warn(Session *node)
+{
+	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
+				  NO_ARGS) != NULL)
+		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");
 }
 
 int
@@ -325,8 +336,6 @@ command_rejoin(void)
 		result_require(result);
 	ready_await(node);
 	(void) outcome_print(node, stored_column(node, "node_name"), "active");
-	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
-				  NO_ARGS) != NULL)
-		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");
+	unsent_warn(node);
 	return EXIT_SUCCESS;
 }

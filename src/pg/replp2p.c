@@ -40,6 +40,12 @@ _PG_init(void)
 		ereport(ERROR, errcode(ERRCODE_EXTERNAL_ROUTINE_EXCEPTION),
 				errmsg("could not initialize libsodium"),
 				errhint("Check that the system's random number generator works."));
+	/* pg_upgrade loads each library as a check, before it changes anything */
+	if (IsBinaryUpgrade && !process_shared_preload_libraries_in_progress)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("replp2p is not in shared_preload_libraries of the new cluster"),
+				errdetail("A former node would accept writes that reach no other node."),
+				errhint("Add it in the postgresql.conf of the new cluster."));
 	rp_settings_define();
 	rp_provider_install();
 	rp_writable_install();

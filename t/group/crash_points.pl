@@ -24,8 +24,8 @@ my %where = (
 	foreign => { b => 'gossip' },
 	schema => { b => 'apply' });	# schema changes of another node
 
-# Other files try the points of a join and of a closed table.
-my @points = grep { !/^(?:join|closure)_/ } crash_points();
+# Other files try the points of a join, of a rewind and of a closed table.
+my @points = grep { !/^(?:join|rewind|closure)_/ } crash_points();
 cmp_ok(scalar @points, '>', 0, 'there are crash points in the sources');
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "restart_after_crash = on\n", schema => $Replp2p::CrashPoints::SCHEMA . <<'SQL');

@@ -50,7 +50,9 @@
 #include "membership/stability.h"
 #include "node/acks.h"
 #include "node/contacts.h"
+#include "node/faults.h"
 #include "node/identity.h"
+#include "node/local_node.h"
 #include "node/pollers.h"
 #include "node/progress.h"
 #include "node/protocol.h"
@@ -67,6 +69,7 @@
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
+#include "transfer/former.h"
 #include "transfer/serve.h"
 
 /* How often to check the node's status while no messages are exchanged. */
@@ -224,10 +227,33 @@ gossip_read_node(Gossip *gossip)
 		pg_atomic_write_u32(&gossip->node->leaves, 1);
 }
 
+/* If the node leaves for an upgrade, stop apply, and record which transactions its tables have. */
+static void
+gossip_record_former(Gossip *gossip)
+{
+	bool is_prepared;
+
+	StartTransactionCommand();
+	is_prepared = rp_upgrade_is_prepared();
+	CommitTransactionCommand();
+	if (!is_prepared)
+		return;
+	rp_worker_stop(gossip->node, RP_WORKER_APPLY);
+	StartTransactionCommand();
+	PushActiveSnapshot(GetTransactionSnapshot());
+	if (gossip->force_leave || rp_has_lost_writes(MyDatabaseId))
+		rp_former_record(gossip->node, false, true);
+	else
+		rp_former_record_sent(gossip->node);
+	PopActiveSnapshot();
+	CommitTransactionCommand();
+}
+
 /* Remove the node from the catalog, and exit. */
 static void
 gossip_remove_node(Gossip *gossip)
 {
+	gossip_record_former(gossip);
 	ereport(LOG,
 			errmsg("node has left its replp2p group%s", gossip->force_leave ? " by force" : ""));
 	rp_node_remove(gossip->node, rp_sequences_restore);

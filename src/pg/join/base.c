@@ -14,6 +14,8 @@
  *	  the commit log	 if that WAL is gone: the xid has committed, but not after the promotion
  *	  the next xid		 if the group's last transaction has an xid that this server has not
  *						 reached, the group has everything before it
+ *	  the sponsor		 if it is the former member itself, it has everything that was copied from
+ *it the leave			 a node that has left in order has no other transactions than the group
  *
  * What is not proven to be in the group may be unsent. If the WAL since the mark still exists, it
  * also tells which keys that concerns. Then no table has to be compared.
@@ -350,37 +352,64 @@ may_have_voids(RpJoin *join, const RpFormer *former)
 	return dot_ask(join, P2P_COPY_VOIDS, former, former->mark.seq + 1)->nrows > 0;
 }
 
+/* Return whether the sponsor has the history on which the rows here build. */
+static bool
+history_is_shared(RpJoin *join, const RpFormer *former)
+{
+	if (former->origin.epoch == 0 || (join->state != NULL && !rp_sponsor_has_applied(join)))
+		return false;
+	return former->is_all_sent ? p2p_vector_get(&join->vector, &former->origin) > 0
+							   : is_in_group(join, former, former->mark.seq, former->mark.stamp);
+}
+
+/* Find the base of a database that may be behind the group, or ahead of it. */
+static void
+proofs_collect(RpJoin *join, Search *search)
+{
+	RpBase *base = search->base;
+	const RpFormer *former = &base->former;
+	RpFormerVersion version = version_last(former, search->last_seq);
+	bool is_sponsor = p2p_id_compare(&join->sponsor, &former->origin.id) == 0;
+
+	search->last_xid =
+		(uint64) transaction_ask(join, former, search->last_seq, RP_LIST_TRANSACTION_XID);
+	base->own_seq = former->mark.seq;
+	if (version.seq > base->own_seq && is_in_group(join, former, version.seq, version.stamp))
+		base->own_seq = version.seq;
+	base->has_all = former->next_xid != 0 && (is_sponsor || search->last_xid >= former->next_xid) &&
+					version_last(former, PG_UINT64_MAX).seq <= base->own_seq;
+	search->base_xid =
+		(uint64) transaction_ask(join, former, base->own_seq, RP_LIST_TRANSACTION_XID);
+	wal_search(search);
+	if (join->state != NULL && may_have_voids(join, former))
+		join->state = NULL;
+}
+
 static void
 base_prove(RpJoin *join, RpBase *base)
 {
 	RpFormer *former = &base->former;
 	Search search = {base, CurrentMemoryContext};
-	RpFormerVersion version;
 
 	*former = rp_former_read();
 	rp_join_known_load(join);
-	if (former->origin.epoch == 0 || (join->state != NULL && !rp_sponsor_has_applied(join)) ||
-		!is_in_group(join, former, former->mark.seq, former->mark.stamp))
+	if (!history_is_shared(join, former))
 	{
 		*former = (RpFormer) {.discards = former->discards};
 		join->state = NULL;
 		return;
 	}
 	search.last_seq = p2p_vector_get(&join->vector, &former->origin);
-	search.last_xid =
-		(uint64) transaction_ask(join, former, search.last_seq, RP_LIST_TRANSACTION_XID);
-	base->own_seq = former->mark.seq;
-	version = version_last(former, search.last_seq);
-	if (version.seq > base->own_seq && is_in_group(join, former, version.seq, version.stamp))
-		base->own_seq = version.seq;
-	base->has_all = former->next_xid != 0 && search.last_xid >= former->next_xid &&
-					version_last(former, PG_UINT64_MAX).seq <= base->own_seq;
-	search.base_xid =
-		(uint64) transaction_ask(join, former, base->own_seq, RP_LIST_TRANSACTION_XID);
-	wal_search(&search);
+	if (former->is_all_sent)
+	{
+		base->own_seq = search.last_seq;
+		base->has_all = true;
+		tables_make(&search);
+	}
+	else
+		proofs_collect(join, &search);
 	base->is_exact = base->own_seq == search.last_seq;
-	if (join->state != NULL && (may_have_voids(join, former) ||
-								!p2p_vector_set(join->state, &former->origin, base->own_seq)))
+	if (join->state != NULL && !p2p_vector_set(join->state, &former->origin, base->own_seq))
 		join->state = NULL;
 }
 

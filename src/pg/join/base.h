@@ -12,8 +12,8 @@
 
 #include "p2p_unsent.h"
 
-#include "join/former.h"
 #include "transfer/donor_session.h"
+#include "transfer/former.h"
 
 /* The result of rp_base_find(). */
 typedef struct RpBase

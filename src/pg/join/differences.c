@@ -265,9 +265,12 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 		difference = schema_difference(join, before, after);
 	}
 	if (difference != NULL)
+	{
+		rp_join_replay_failed(join);
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("this database has another schema than the sponsor"),
 				errdetail_internal("%s", difference), errhint(RP_OTHER_SCHEMA_HINT));
+	}
 	before = rp_dump_sorted(before);
 	after = rp_dump_sorted(after);
 	p2p_hash(before, strlen(before), after, strlen(after), hash);

@@ -27,7 +27,6 @@
 #include "p2p_token.h"
 
 #include "join/fit.h"
-#include "join/former.h"
 #include "join/join_group.h"
 #include "join/same_relations.h"
 #include "link/dsn.h"
@@ -41,6 +40,7 @@
 #include "schema/local_objects.h"
 #include "server/compat_version.h"
 #include "tables/tables.h"
+#include "transfer/former.h"
 
 PG_FUNCTION_INFO_V1(rp_join_group);
 
@@ -213,7 +213,6 @@ rp_invite_required(const char *text, const P2pId *group, const char *name, const
 	P2pJoinReply reply;
 
 	invite_read(text, invite);
-	invite_of_oneself_refuse(invite);
 	if (p2p_id_compare(&invite->group, group) != 0)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("the invite is of another group"),

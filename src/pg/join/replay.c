@@ -81,6 +81,8 @@
 #define IS_TOO_OLD \
 	"$2 <= (SELECT count(*) FROM replp2p.schema_log WHERE logical_time >= r.logical_time)"
 
+#define FORGET_STATE "UPDATE replp2p.former_node SET applied = ''"
+
 /* Return the sponsor's commands as an array of json texts. */
 static RpArg
 lines_array(const RpJoinRows *rows)
@@ -214,7 +216,8 @@ static void
 replay_complete(void *replay)
 {
 	RpSchemaLine *line = ((Replay *) replay)->line;
-	const char *shapes = ((Replay *) replay)->join->rewinds ? rp_shapes_read() : NULL;
+	const char *shapes =
+		rp_shapes_are_followed(((Replay *) replay)->join) ? rp_shapes_read() : NULL;
 
 	rp_schema_line_complete(line, replay_run, replay);
 	if (shapes != NULL)
@@ -337,10 +340,9 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 static void
 state_forget(const RpJoin *join)
 {
-	if (join->rewinds)
+	if (rp_shapes_are_followed(join))
 		return; /* shapes.c records which tables that concerns */
-	(void) rp_catalog_execute("UPDATE replp2p.former_node SET applied = ''", SPI_OK_UPDATE, NULL,
-							  0);
+	(void) rp_catalog_execute(FORGET_STATE, SPI_OK_UPDATE, NULL, 0);
 }
 
 /* Callback of rp_attempt_on_rows(). */
@@ -383,10 +385,19 @@ rp_join_pending_finish(RpJoin *join)
 
 /* Record that the list here no longer says which schema this database has. */
 static void
-help_expect(void)
+help_expect(const RpJoin *join)
 {
 	(void) rp_catalog_execute("UPDATE replp2p.former_node SET needs_help = true", SPI_OK_UPDATE,
 							  NULL, 0);
+	state_forget(join);
+}
+
+void
+rp_join_replay_failed(RpJoin *join)
+{
+	rp_join_write_begin(join);
+	(void) rp_catalog_execute(FORGET_STATE, SPI_OK_UPDATE, NULL, 0);
+	rp_join_write_commit(join);
 }
 
 /*
@@ -419,10 +430,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 	args[0] = lines_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
 	if (rp_catalog_execute(unsent_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
-	{
-		state_forget(join);
-		help_expect();
-	}
+		help_expect(join);
 	(void) rp_catalog_execute(save_sql, SPI_OK_INSERT, args, lengthof(args));
 	rp_join_write_commit(join);
 }
@@ -582,7 +590,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		{
 			if (!hindrance_explain(error) && !may_fail &&
 				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
-				help_expect();
+				help_expect(join);
 			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))
 				rp_rewind_afresh(join, "A schema change of the group has failed here.");
 			lines_commit(join, lines, foreach_current_index(cell), rights);

@@ -27,4 +27,7 @@ void rp_join_pending_finish(RpJoin *join);
 /* Move the former member's schema changes that the sponsor lacks to the conflict history. */
 void rp_join_unsent_commands_save(RpJoin *join);
 
+/* Record that a user must make the schemas equal, which can change any row. Outside of a write. */
+void rp_join_replay_failed(RpJoin *join);
+
 #endif /* RP_JOIN_REPLAY_H */

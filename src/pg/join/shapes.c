@@ -1,6 +1,6 @@
 /*
  * shapes.c
- *	  Finds the tables that a rewind must compare because of a schema change.
+ *	  Finds the tables that a join must compare because of a schema change.
  *
  * since.c copies the rows whose keys the change logs name. That is right across schema changes if
  *
@@ -22,6 +22,15 @@
 
 #include "join/shapes.h"
 #include "query/catalog.h"
+
+bool
+rp_shapes_are_followed(const RpJoin *join)
+{
+	return join->rewinds ||
+		   rp_catalog_execute("SELECT FROM replp2p.former_node"
+							  " WHERE (discards OR is_all_sent) AND is_known AND NOT needs_help",
+							  SPI_OK_SELECT, NULL, 0) > 0;
+}
 
 const char *
 rp_shapes_read(void)

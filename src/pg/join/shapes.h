@@ -1,6 +1,6 @@
 /*
  * shapes.h
- *	  Finds the tables that a rewind must compare because of a schema change.
+ *	  Finds the tables that a join must compare because of a schema change.
  */
 #ifndef RP_JOIN_SHAPES_H
 #define RP_JOIN_SHAPES_H
@@ -8,6 +8,8 @@
 #include "postgres.h"
 
 #include "nodes/parsenodes.h"
+
+#include "transfer/donor_session.h"
 
 /* Describe all tables, before a command. In a write. */
 const char *rp_shapes_read(void);
@@ -18,5 +20,11 @@ void rp_shapes_compare(const char *before);
 void rp_shapes_check_values(const AlterTableStmt *alter, const List *relations);
 /* Record one table. */
 void rp_shapes_doubt(Oid table);
+
+/*
+ * Return whether a join follows the shapes through schema changes. Otherwise it compares all tables
+ * after one, because it must judge unsent writes. Call in a transaction.
+ */
+bool rp_shapes_are_followed(const RpJoin *join);
 
 #endif /* RP_JOIN_SHAPES_H */

@@ -19,7 +19,8 @@
  * All tables are compared if the schema has changed since: the same name could mean other rows, and
  * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
  * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
- * off, or if the local schema was different. A rewind compares only the tables that shapes.c finds.
+ * off, or if the local schema was different. A join that has nothing to publish compares only the
+ *tables that shapes.c finds.
  */
 #include "postgres.h"
 
@@ -31,6 +32,7 @@
 #include "utils/rel.h"
 
 #include "conflict/displaced.h"
+#include "join/shapes.h"
 #include "join/since.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
@@ -61,7 +63,8 @@ rp_since_ask(RpJoin *join)
 	changed = rp_join_list_of(join, copy);
 	if (changed->nrows == 0 ||
 		rp_join_value(changed, changed->nrows - 1, RP_LIST_CHANGED_SCHEMA) != NULL ||
-		(!join->rewinds && rp_join_bool(changed, changed->nrows - 1, RP_LIST_CHANGED_IS_UNCLEAR)))
+		(!rp_shapes_are_followed(join) &&
+		 rp_join_bool(changed, changed->nrows - 1, RP_LIST_CHANGED_IS_UNCLEAR)))
 	{
 		ereport(LOG, errmsg("comparing all tables, because the sponsor does not know what has "
 							"changed in them"));
@@ -166,7 +169,8 @@ written_rows_delete(const RpSince *since)
 {
 	RpOpenRelation *open = rp_since_open(since);
 	Deleting deleting = {open};
-	P2pCopyWhat what = since->join->rewinds ? P2P_COPY_LOGGED_KEYS : P2P_COPY_CHANGED_KEYS;
+	P2pCopyWhat what =
+		rp_shapes_are_followed(since->join) ? P2P_COPY_LOGGED_KEYS : P2P_COPY_CHANGED_KEYS;
 	bool is_clear =
 		rp_since_keys_visit(since, what, since->join->state, open, row_delete, &deleting);
 	ListCell *cell;

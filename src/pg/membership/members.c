@@ -44,6 +44,7 @@
 #include "node/faults.h"
 #include "node/flow_state.h"
 #include "node/identity.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/progress.h"
 #include "node/shmem.h"
@@ -120,10 +121,15 @@ rp_node_clone_refuse(int64 system_identifier, Oid database)
 {
 	if (node_row_is_local(system_identifier, database))
 		return;
+	if (database == MyDatabaseId)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("pg_upgrade has cut this database off from its group"),
+				errdetail("Nothing is replicated here, and clients cannot write."),
+				errhint(RP_UPGRADE_HINT));
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("this database is a clone of a node, not a node"),
 			errdetail("Its tables belong to database %u of cluster " UINT64_FORMAT ". "
-					  "pg_upgrade creates such clones, too. Nothing is replicated here.",
+					  "Nothing is replicated here.",
 					  database, (uint64) system_identifier),
 			errhint("Run DROP EXTENSION replp2p in this database. It can then join a group as "
 					"a new node."));
@@ -141,6 +147,10 @@ rp_node_is_recorded(void)
 	if (there)
 		rp_node_clone_refuse(DatumGetInt64(rp_column(0, 1)), DatumGetObjectId(rp_column(0, 2)));
 	rp_catalog_close(&catalog);
+	if (!there && rp_upgrade_is_prepared())
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("this database has left its group for an upgrade"),
+				errhint(RP_UPGRADE_HINT));
 	return there;
 }
 

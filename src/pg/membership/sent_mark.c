@@ -3,7 +3,7 @@
  *	  A recent point up to which another member has this node's writes.
  *
  * The mark is in a table, so standbys and backups have it. A database that joins again looks for
- * unsent writes only after its mark (join/former.c). A new mark passes three stages:
+ * unsent writes only after its mark (transfer/former.c). A new mark passes three stages:
  *
  *	  sampled	 the end of the WAL is noted, and then the next xid
  *	  captured	 capture has passed all earlier xids. Its position gives seq, stamp and end_lsn

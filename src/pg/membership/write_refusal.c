@@ -7,6 +7,7 @@
  *	  joining	The tables are not those of the group yet.
  *	  faults	The node cannot send its changes (node/faults.h). What clients write can be lost
  *				when the node joins the group again. replp2p.allow_lost_writes allows it.
+ *	  upgrade	The database has gone through pg_upgrade, or has left the group in order to.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
  *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
  *				members ignore its later writes.
@@ -31,6 +32,7 @@
 #include "membership/write_refusal.h"
 #include "node/faults.h"
 #include "node/leadership.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/status_wait.h"
 #include "node/worker.h"
@@ -97,6 +99,14 @@ static const RpWriteRefusal of_rejoin = {
 	"If this continues, call replp2p.rejoin() again. To use this database alone, run DROP "
 	"EXTENSION replp2p.",
 	true};
+
+static const RpWriteRefusal of_upgrade = {
+	"this database does not accept writes, because pg_upgrade has cut it off from its group",
+	"Other nodes would not get what is written here.", RP_UPGRADE_HINT, true};
+
+static const RpWriteRefusal of_prepared_upgrade = {
+	"this database does not accept writes, because it has left its group for an upgrade",
+	"Other nodes would not get what is written here.", RP_UPGRADE_HINT, true};
 
 static const RpWriteRefusal of_read_only = {
 	"this node does not accept writes, because it is read-only",
@@ -232,16 +242,28 @@ recorded_refusal(void)
 			   : NULL;
 }
 
+/* Return the refusal of a database that is between two memberships, or NULL. */
+static const RpWriteRefusal *
+absence_refusal(RpNodeStatus status)
+{
+	if (status == RP_NODE_ACTIVE)
+		return NULL;
+	if (is_locked("local_node") || is_locked("rejoining"))
+		return &of_start;
+	/* leave.c lets open transactions finish */
+	if (rp_upgrade_is_prepared())
+		return status != RP_NODE_LEAVING ? &of_prepared_upgrade : NULL;
+	if (rp_catalog_has_row("rejoining"))
+		return &of_rejoin;
+	return rp_local_node_is_upgraded() ? &of_upgrade : NULL;
+}
+
 /* Return why a write here might not reach the group, or NULL. node may be NULL. */
 static const RpWriteRefusal *
 loss_refusal(RpNode *node, RpNodeStatus status)
 {
 	uint32 faults;
 
-	if (status != RP_NODE_ACTIVE && (is_locked("local_node") || is_locked("rejoining")))
-		return &of_start;
-	if (status != RP_NODE_ACTIVE && rp_catalog_has_row("rejoining"))
-		return &of_rejoin;
 	if (status == RP_NODE_GONE || status == RP_NODE_CREATING)
 		return NULL;
 	if (status == RP_NODE_NONE && recorded_refusal() == NULL)
@@ -264,8 +286,10 @@ rp_write_refusal_now(void)
 
 	if (status == RP_NODE_JOINING || status == RP_NODE_CATCHUP)
 		return &of_join;
+	if ((loss = absence_refusal(status)) != NULL)
+		return loss;
 	loss = loss_refusal(node, status);
-	if (loss != NULL && (!rp_allow_lost_writes || node == NULL || loss == &of_rejoin))
+	if (loss != NULL && (!rp_allow_lost_writes || node == NULL))
 		return loss;
 	if (loss != NULL)
 		rp_lost_writes_note(node);
@@ -303,6 +327,15 @@ rp_write_refuse_if_unready(void)
 	const RpWriteRefusal *refusal = rp_write_refusal();
 
 	if (refusal == &of_start || refusal == &of_join || refusal == &of_rejoin)
+		rp_write_refuse(refusal);
+}
+
+void
+rp_write_refuse_if_upgrading(void)
+{
+	const RpWriteRefusal *refusal = rp_write_refusal_now();
+
+	if (refusal == &of_upgrade || refusal == &of_prepared_upgrade)
 		rp_write_refuse(refusal);
 }
 

@@ -40,8 +40,8 @@ rp_key_copy_write(const RpIdentity *identity)
 	relation_close(rel, NoLock);
 }
 
-void
-rp_key_copy_read(RpIdentity *identity)
+bool
+rp_key_copy_find(RpIdentity *identity)
 {
 	Relation rel = relation_open(rp_catalog_table("key_copy"), AccessShareLock);
 	bool found = RelationGetNumberOfBlocks(rel) > KEY_BLOCK;
@@ -57,7 +57,13 @@ rp_key_copy_read(RpIdentity *identity)
 		UnlockReleaseBuffer(buffer);
 	}
 	relation_close(rel, AccessShareLock);
-	if (!found)
+	return found;
+}
+
+void
+rp_key_copy_read(RpIdentity *identity)
+{
+	if (!rp_key_copy_find(identity))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("this database has no copy of its key"),
 				errdetail("The sequence replp2p.key_copy was altered."),

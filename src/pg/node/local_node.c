@@ -4,6 +4,8 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
+#include "miscadmin.h"
 #include "utils/builtins.h"
 
 #include "node/local_node.h"
@@ -44,4 +46,25 @@ bool
 rp_local_node_exists_or_rejoins(void)
 {
 	return rp_local_node_exists() || rp_catalog_has_row("rejoining");
+}
+
+/* pg_upgrade keeps the OID of a database. CREATE DATABASE gives a copy another one. */
+bool
+rp_local_node_is_upgraded(void)
+{
+	static RpStatement query = {
+		"SELECT FROM replp2p.local_node WHERE system_identifier <> $1 AND database_oid = $2",
+		SPI_OK_SELECT};
+	RpArg args[] = {rp_arg_int8((int64) GetSystemIdentifier()), rp_arg_oid(MyDatabaseId)};
+
+	return rp_catalog_has_row("local_node") &&
+		   rp_statement_execute(&query, args, lengthof(args)) > 0;
+}
+
+bool
+rp_upgrade_is_prepared(void)
+{
+	static RpStatement query = {"SELECT FROM replp2p.rejoining WHERE is_upgrade", SPI_OK_SELECT};
+
+	return rp_catalog_has_row("rejoining") && rp_statement_execute(&query, NULL, 0) > 0;
 }

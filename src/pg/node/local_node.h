@@ -25,4 +25,14 @@ bool rp_local_node_exists_or_rejoins(void);
  */
 RpNodeStatus rp_local_node_status(void);
 
+/* Return whether the row of replp2p.local_node has come here by pg_upgrade. */
+bool rp_local_node_is_upgraded(void);
+/* Return whether prepare_upgrade() was called, and the database has not begun to join again. */
+bool rp_upgrade_is_prepared(void);
+
+/* The hint for a database of which one of these two is true. */
+#define RP_UPGRADE_HINT \
+	"Run \"replp2p upgrade finish\" to make it a member again, or \"replp2p uninstall\" to use " \
+	"it alone."
+
 #endif /* RP_NODE_LOCAL_NODE_H */

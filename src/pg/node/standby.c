@@ -51,12 +51,13 @@ rp_standby_register(void)
 							   .bgw_restart_time = RESTART_S,
 							   .bgw_library_name = "replp2p",
 							   .bgw_function_name = "rp_standby_main"};
+	bool is_standby = access(STANDBY_SIGNAL_FILE, F_OK) == 0;
 
-	if (access(STANDBY_SIGNAL_FILE, F_OK) != 0)
-		return;
-	RegisterBackgroundWorker(&worker);
-	/* for join/base.c. A slot would be too late for the checkpoint after the promotion */
-	SetConfigOption("wal_keep_size", KEPT_WAL, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
+	if (is_standby)
+		RegisterBackgroundWorker(&worker);
+	/* for join/base.c. A slot would be too late for the checkpoint at the end of the recovery */
+	if (is_standby || access(BACKUP_LABEL_FILE, F_OK) == 0)
+		SetConfigOption("wal_keep_size", KEPT_WAL, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 }
 
 /* Wait until this server follows another one. Return false if it is promoted before. */

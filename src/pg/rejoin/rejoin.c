@@ -75,7 +75,8 @@ request_await(const char *function, const RpRejoinRequest *request)
 
 	rp_setup_required(function);
 	PreventInTransactionBlock(true, function); /* the worker commits what it does */
-	log_folder_required();
+	if (request->name[0] == '\0')              /* a backup need not include them */
+		log_folder_required();
 	job = &rp_shared->rejoin->job;
 	if (!rp_job_reserve(job, BUSY_PATIENCE_MS))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
@@ -90,7 +91,7 @@ request_await(const char *function, const RpRejoinRequest *request)
 				errhint("%s", hint));
 }
 
-/* SQL: rejoin(invite text, dsn text, unsent text). */
+/* SQL: rejoin(invite text, dsn text, unsent text, node_name name, role text). */
 Datum
 rp_rejoin(PG_FUNCTION_ARGS)
 {
@@ -103,6 +104,14 @@ rp_rejoin(PG_FUNCTION_ARGS)
 		text_to_cstring_buffer(PG_GETARG_TEXT_PP(0), request->invite, sizeof(request->invite));
 	if (!PG_ARGISNULL(1))
 		text_to_cstring_buffer(PG_GETARG_TEXT_PP(1), request->dsn, sizeof(request->dsn));
+	if (!PG_ARGISNULL(3))
+	{
+		strlcpy(request->name, NameStr(*PG_GETARG_NAME(3)), sizeof(request->name));
+		rp_name_required("node", request->name);
+	}
+	if (!PG_ARGISNULL(4))
+		strlcpy(request->role, rp_role_name(rp_role_required(RP_ARG_TEXT(4, "role"))),
+				sizeof(request->role));
 	unsent = RP_ARG_TEXT(2, "unsent");
 	request->discards = strcmp(unsent, "discard") == 0;
 	if (!request->discards && strcmp(unsent, "publish") != 0)

@@ -52,6 +52,20 @@ rp_restore_prepare(void)
 		SPI_OK_INSERT, NULL, 0);
 }
 
+/* After pg_upgrade the key is gone. The other nodes then need invites. */
+static void
+identity_replace(RpIdentity *me)
+{
+	RpCatalog catalog;
+	P2pId group;
+
+	rp_catalog_open(&catalog);
+	(void) rp_catalog_run("SELECT group_id FROM replp2p.rejoining", SPI_OK_SELECT, NULL, 0);
+	rp_column_bytes(0, 1, &group, P2P_ID_SIZE);
+	rp_catalog_close(&catalog);
+	rp_identity_make(&group, me);
+}
+
 void
 rp_restore_create(const char *name, const char *dsn)
 {
@@ -66,7 +80,8 @@ rp_restore_create(const char *name, const char *dsn)
 
 	rp_crypto_required();
 	rp_setup_begin();
-	rp_key_copy_read(me);
+	if (!rp_key_copy_find(me))
+		identity_replace(me);
 	rp_random(&me->self.epoch, sizeof(me->self.epoch));
 	me->self.epoch = (me->self.epoch >> 2) + 2;
 	rp_setup_insert(&node);

@@ -9,7 +9,7 @@
  *	  1  Get an invite (ask.c), unless the user has given one. Ask its sponsor whether it would
  *		 admit this database.
  *	  2  Stop apply, and leave by force. The same transaction stores what step 4 needs in
- *		 replp2p.rejoining, and what the tables contain (join/former.c).
+ *		 replp2p.rejoining, and what the tables contain (transfer/former.c).
  *	  3  Wait until the slot and the files of the former node are removed.
  *	  4  Call join_group(), which deletes the row in replp2p.rejoining.
  *
@@ -17,6 +17,12 @@
  * starts the worker again (node/launcher.c). The invite is in a file until then. After step 2, the
  * next call of rejoin() continues, too. Clients cannot write while there is a row in
  * replp2p.rejoining (membership/write_refusal.c).
+ *
+ * A copy of a member can become a further node, with a name of its own. That member stays, and
+ * sends its writes itself. So nobody is evicted.
+ *
+ * After pg_upgrade there is no key with which to ask for an invite, and no worker that could remove
+ * the node. prepare_upgrade() replaces step 2 by a leave in order.
  *
  * restore_group() needs no invite, and creates the group again in step 4 (restore.c).
  *
@@ -29,7 +35,6 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "join/former.h"
 #include "join/join_group.h"
 #include "join/rewind.h"
 #include "link/dsn.h"
@@ -40,6 +45,7 @@
 #include "node/blockers.h"
 #include "node/faults.h"
 #include "node/leadership.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/standby.h"
 #include "node/worker.h"
@@ -49,10 +55,12 @@
 #include "rejoin/restore.h"
 #include "rejoin/steps.h"
 #include "rights/actor.h"
+#include "sequences/divide.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/small_file.h"
 #include "support/wait.h"
+#include "transfer/former.h"
 
 #define SWEEP_PATIENCE_MS 120000
 #define EVICTION_PATIENCE_US (30 * USECS_PER_SEC)
@@ -62,11 +70,13 @@
 typedef struct Rejoin
 {
 	RpRejoinRequest request;
-	RpNode *node; /* unless it has left */
+	RpNode *node; /* unless it has left, or is upgraded */
 	char name[NAMEDATALEN];
 	char role[RP_ROLE_NAME_SIZE];
-	P2pId group; /* unless the node has left */
+	P2pId group;
 	bool has_left;
+	bool is_upgraded; /* without prepare_upgrade() */
+	bool is_further;  /* it gets another name than the member has */
 	bool is_restored; /* the invite is one of a restored group */
 } Rejoin;
 
@@ -101,9 +111,10 @@ node_read(Rejoin *rejoin)
 
 	if (!OidIsValid(rp_catalog_table("rejoining")))
 		return false; /* the extension was dropped */
-	rejoin->has_left = rp_catalog_has_row("rejoining");
+	rejoin->is_upgraded = rp_local_node_is_upgraded();
+	rejoin->has_left = rp_catalog_has_row("rejoining") && !rejoin->is_upgraded;
 	rp_catalog_open(&catalog);
-	found = rp_catalog_run("SELECT node_name, dsn, role, NULL::bytea FROM replp2p.rejoining"
+	found = rp_catalog_run("SELECT node_name, dsn, role, group_id FROM replp2p.rejoining"
 						   " UNION ALL SELECT n.node_name, n.dsn, m.role, n.group_id"
 						   " FROM replp2p.local_node n JOIN replp2p.members m ON slot = 0",
 						   SPI_OK_SELECT, NULL, 0) > 0;
@@ -113,11 +124,37 @@ node_read(Rejoin *rejoin)
 		if (rejoin->request.dsn[0] == '\0')
 			rp_column_text(0, 2, rejoin->request.dsn, sizeof(rejoin->request.dsn));
 		rp_column_text(0, 3, rejoin->role, sizeof(rejoin->role));
-		if (!rejoin->has_left)
-			rp_column_bytes(0, 4, &rejoin->group, P2P_ID_SIZE);
+		rp_column_bytes(0, 4, &rejoin->group, P2P_ID_SIZE);
 	}
 	rp_catalog_close(&catalog);
-	return found && (rejoin->has_left || rejoin->node != NULL);
+	return found && (rejoin->has_left || rejoin->is_upgraded || rejoin->node != NULL);
+}
+
+/* Take the name and the role that the request has. */
+static void
+request_take(Rejoin *rejoin)
+{
+	RpRejoinRequest *request = &rejoin->request;
+
+	rejoin->is_further = request->name[0] != '\0' && strcmp(request->name, rejoin->name) != 0;
+	if (rejoin->is_further)
+		strlcpy(rejoin->name, request->name, sizeof(rejoin->name));
+	if (request->role[0] == '\0')
+		return;
+	if ((rp_role_required(request->role) == RP_ROLE_RELAY) !=
+		(rp_role_required(rejoin->role) == RP_ROLE_RELAY))
+		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				errmsg("a node with the role %s cannot join again with the role %s", rejoin->role,
+					   request->role),
+				errhint("Only a relay has no tables. Let an empty database join instead."));
+	strlcpy(rejoin->role, request->role, sizeof(rejoin->role));
+}
+
+/* Return whether the database still runs as the member that it was, or tries to. */
+static bool
+has_workers(const Rejoin *rejoin)
+{
+	return !rejoin->has_left && !rejoin->is_upgraded;
 }
 
 /* Return whether void commits are all that is wrong with the node. */
@@ -201,8 +238,8 @@ must_rewind(const Rejoin *rejoin)
 {
 	const RpRejoinRequest *request = &rejoin->request;
 
-	return !rejoin->has_left && !request->restores && request->invite[0] == '\0' &&
-		   has_void_commits(rejoin->node) &&
+	return has_workers(rejoin) && !rejoin->is_further && !request->restores &&
+		   request->invite[0] == '\0' && has_void_commits(rejoin->node) &&
 		   (request->is_automatic || rp_asking_restored(asking_begin(rejoin)) == NULL);
 }
 
@@ -247,6 +284,25 @@ invite_resume(Rejoin *rejoin)
 		invite[0] = '\0';
 }
 
+/* ERROR if the database has no invite, and cannot ask the members for one. */
+static void
+invite_required(Rejoin *rejoin)
+{
+	const char *invite = rejoin->request.invite;
+
+	if (invite[0] == '\0' && !rejoin->is_further)
+		invite_resume(rejoin);
+	if (invite[0] != '\0' || rejoin->request.restores ||
+		(has_workers(rejoin) && !rejoin->is_further))
+		return;
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			rejoin->has_left
+				? errmsg("this node has left its group, and needs an invite to join again")
+				: errmsg("this database needs an invite to join the group"),
+			errhint("Call replp2p.create_invite() on another member, and give the invite to "
+					"replp2p.rejoin()."));
+}
+
 /* Step 1. */
 static void
 invite_get(Rejoin *rejoin)
@@ -270,32 +326,59 @@ invite_get(Rejoin *rejoin)
 	}
 	PG_END_TRY();
 	transaction_end();
-	rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
+	/* the file does not tell the new name, and an upgraded database needs its operator anyway */
+	if (!rejoin->is_further && !rejoin->is_upgraded)
+		rp_file_write(InvalidOid, rp_invite_file(), invite, strlen(invite));
 	RP_CRASH_POINT("rejoin_has_invite");
+}
+
+/* Store what step 4 and the join need. node is NULL after pg_upgrade. In a transaction. */
+static void
+node_remember(const Rejoin *rejoin, RpNode *node)
+{
+	RpArg args[] = {rp_arg_name(rejoin->name), rp_arg_text(rejoin->request.dsn),
+					rp_arg_text(rejoin->role)};
+
+	ForceSyncCommit();
+	if (rejoin->request.restores)
+		rp_restore_prepare();
+	else
+		rp_former_record(node, rejoin->request.discards, !rejoin->is_restored);
+	(void) rp_catalog_execute("DELETE FROM replp2p.rejoining", SPI_OK_DELETE, NULL, 0);
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.rejoining"
+		" SELECT $1, $2, $3, group_name, group_id, false FROM replp2p.local_node",
+		SPI_OK_INSERT, args, lengthof(args));
 }
 
 /* Step 2. The node is evicted or replaced by now, so apply need not start again after an error. */
 static void
 group_leave(const Rejoin *rejoin)
 {
-	RpArg args[] = {rp_arg_text(rejoin->request.dsn), rp_arg_text(rejoin->role)};
-
 	rp_worker_stop(rejoin->node, RP_WORKER_APPLY);
 	transaction_begin();
-	ForceSyncCommit();
-	if (rejoin->request.restores)
-		rp_restore_prepare();
-	else
-		rp_former_record(rejoin->node, rejoin->request.discards, !rejoin->is_restored);
+	node_remember(rejoin, rejoin->node);
 	if (p2p_duty_hides(rp_gate(rejoin->node).duty))
 		rp_former_hide();
-	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
-							  " SELECT node_name, $1, $2, group_name FROM replp2p.local_node",
-							  SPI_OK_INSERT, args, lengthof(args));
 	(void) rp_catalog_execute("SELECT replp2p.leave_group(force => true)", SPI_OK_SELECT, NULL, 0);
 	transaction_end();
 	rp_worker_retry_now(rejoin->node, RP_WORKER_GOSSIP);
 	RP_CRASH_POINT("rejoin_has_left");
+}
+
+/* Step 2 after pg_upgrade. The node has an entry if somebody has copied its files. */
+static void
+upgraded_node_remove(const Rejoin *rejoin)
+{
+	RpNode *node;
+
+	transaction_begin();
+	node_remember(rejoin, NULL);
+	transaction_end();
+	rp_node_remove(NULL, rp_sequences_restore);
+	MemoryContextSwitchTo(outside);
+	if ((node = rp_node_current()) != NULL)
+		rp_worker_retry_now(node, RP_WORKER_GOSSIP);
 }
 
 /* Step 4. */
@@ -343,7 +426,6 @@ void
 rp_rejoin_run(const RpRejoinRequest *request)
 {
 	Rejoin *rejoin = rp_secret_alloc(sizeof(Rejoin));
-	char *invite = rejoin->request.invite;
 	bool found;
 
 	outside = CurrentMemoryContext;
@@ -354,13 +436,15 @@ rp_rejoin_run(const RpRejoinRequest *request)
 	rejoin->node = rp_node_find(MyDatabaseId);
 	found = node_read(rejoin);
 	transaction_end();
+	if (found)
+		request_take(rejoin);
 	if (found && must_rewind(rejoin))
 	{
 		if (rp_node_status(rejoin->node) == RP_NODE_ACTIVE)
 			rp_rewind_begin(rejoin->node);
 		return;
 	}
-	if (!found || (request->is_automatic && !rejoin->has_left && !has_lost_state(rejoin->node)))
+	if (!found || (request->is_automatic && has_workers(rejoin) && !has_lost_state(rejoin->node)))
 	{
 		rp_file_remove(InvalidOid, rp_invite_file());
 		if (found)
@@ -370,21 +454,16 @@ rp_rejoin_run(const RpRejoinRequest *request)
 				errhint("Call replp2p.join_group(), with copy => 'differences' if it has the "
 						"tables of the group."));
 	}
-	if (invite[0] == '\0')
-		invite_resume(rejoin);
-	if (rejoin->has_left && invite[0] == '\0' && !request->restores)
-		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node has left its group, and was interrupted before it could join "
-					   "again"),
-				errhint("Call replp2p.create_invite() on another member, and give the invite to "
-						"replp2p.rejoin()."));
-	if (!rejoin->has_left)
+	invite_required(rejoin);
+	if (has_workers(rejoin))
 		need_required(rejoin);
 	rp_dsn_require_own(rejoin->request.dsn);
 	if (!rejoin->has_left && !request->restores)
 		invite_get(rejoin);
-	if (!rejoin->has_left)
+	if (has_workers(rejoin))
 		group_leave(rejoin);
+	else if (rejoin->is_upgraded)
+		upgraded_node_remove(rejoin);
 	rp_former_node_absent_required(SWEEP_PATIENCE_MS); /* step 3 */
 	group_join(rejoin);
 	if (request->restores)

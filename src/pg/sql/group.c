@@ -1,7 +1,8 @@
 /*
  * group.c
  *	  SQL functions for the membership of this node: create_group(), create_invite(),
- *	  wait_for_ready(), set_node_dsn() and leave_group(). join_group() has a file of its own.
+ *	  wait_for_ready(), set_node_dsn(), leave_group() and prepare_upgrade(). join_group() has a file
+ *of its own.
  *
  * The functions that change the node check their arguments and record a request. Workers carry it
  * out after the commit.
@@ -31,6 +32,7 @@
 #include "link/dsn.h"
 #include "membership/adopted_roles.h"
 #include "membership/evict.h"
+#include "membership/majority.h"
 #include "membership/member_name.h"
 #include "membership/members.h"
 #include "membership/membership.h"
@@ -51,12 +53,14 @@
 #include "query/catalog.h"
 #include "rejoin/automatic.h"
 #include "rejoin/rejoin.h"
+#include "rejoin/restore.h"
 #include "schema/send/key_index.h"
 #include "schema/turn/history.h"
 #include "sequences/numbers.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
+#include "transfer/former.h"
 
 /* Limit of an invite's lifetime. Any server that has an unused invite can join the group. */
 #define INVITE_MAX_LIFE_US (30 * USECS_PER_DAY)
@@ -68,6 +72,7 @@ PG_FUNCTION_INFO_V1(rp_create_group);
 PG_FUNCTION_INFO_V1(rp_create_invite);
 PG_FUNCTION_INFO_V1(rp_wait_for_ready);
 PG_FUNCTION_INFO_V1(rp_leave_group);
+PG_FUNCTION_INFO_V1(rp_prepare_upgrade);
 PG_FUNCTION_INFO_V1(rp_set_node_dsn);
 
 static void ready_wait(int64 until_us);
@@ -546,6 +551,50 @@ rp_leave_group(PG_FUNCTION_ARGS)
 	}
 	leaving_mark(node, force);
 	handlers_end_notice();
+	PG_RETURN_VOID();
+}
+
+/* ERROR unless all members can confirm a leave now. A leave cannot be taken back. */
+static void
+contacts_required(RpNode *node)
+{
+	int members;
+
+	if (rp_majority_contacts(node, &members) < members)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("cannot prepare an upgrade while a member is unreachable"),
+				errhint("Start that member first. See replp2p.health()."));
+}
+
+/*
+ * SQL: prepare_upgrade(): leave the group in order, and keep what rejoin() needs. The database
+ * refuses writes until it has joined again. It keeps its replicas of placed tables.
+ */
+Datum
+rp_prepare_upgrade(PG_FUNCTION_ARGS)
+{
+	const char *function = "replp2p.prepare_upgrade()";
+	const RpWriteRefusal *refusal;
+	RpNode *node;
+
+	rp_setup_required(function);
+	if (rp_upgrade_is_prepared())
+		PG_RETURN_VOID();
+	node = rp_active_node_required(function);
+	if ((refusal = rp_fault_refusal(rp_node_faults(node))) != NULL)
+		rp_write_refuse(refusal);
+	rp_follower_required(node, function);
+	contacts_required(node);
+	rp_majority_without_required(node, RP_SELF);
+	joiner_absent_required(node);
+	/* the last node with tables comes back by restore_group() */
+	if (rp_catalog_execute("SELECT FROM " RP_POSSIBLE_SPONSORS, SPI_OK_SELECT, NULL, 0) == 0)
+		rp_restore_prepare();
+	(void) rp_catalog_execute("INSERT INTO replp2p.rejoining"
+							  " SELECT n.node_name, n.dsn, role, group_name, group_id, true"
+							  " FROM replp2p.local_node n JOIN replp2p.members ON slot = 0",
+							  SPI_OK_INSERT, NULL, 0);
+	leaving_mark(node, false);
 	PG_RETURN_VOID();
 }
 

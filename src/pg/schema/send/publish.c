@@ -708,6 +708,7 @@ is_node(const RpOutgoing *command)
 	/* a new group has no peers yet, also before its status is in shared memory */
 	if (rp_local_node_status() == RP_NODE_CREATING)
 		return false;
+	rp_write_refuse_if_upgrading();
 	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 			errmsg("cannot change the schema: this node is not ready"),
 			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "

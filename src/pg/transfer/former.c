@@ -3,7 +3,7 @@
  *	  What a database remembers of the member that it was, until it has joined again.
  *
  * A node that leaves loses its replication origins and its files. These say which transactions the
- * tables contain. So rejoin() first copies that to replp2p.former_node, and base.c uses it.
+ * tables contain. So rejoin() first copies that to replp2p.former_node, and join/base.c uses it.
  */
 #include "postgres.h"
 
@@ -15,7 +15,6 @@
 
 #include "p2p_vector.h"
 
-#include "join/former.h"
 #include "node/faults.h"
 #include "node/local_node.h"
 #include "node/names.h"
@@ -24,6 +23,7 @@
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "transfer/changed_tables.h"
+#include "transfer/former.h"
 #include "transfer/lists.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
@@ -32,9 +32,6 @@
 #define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
 /* Further entries are left out. Their rows then count as unsent if they differ. */
 #define MAX_VERSIONS_SIZE (128 * 1024 * 1024)
-
-#define POSSIBLE_SPONSORS \
-	"replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 
 /* Return the encoded vector of the other origins in the tables; empty if changes are missing. */
 static RpArg
@@ -129,7 +126,7 @@ rp_former_was_displaced(Oid relid, RpKeyHash key)
 static void
 row_insert(RpNode *node, bool discards, bool is_known)
 {
-	bool is_captured = is_all_captured(node);
+	bool is_captured = node != NULL && is_all_captured(node);
 	uint64 next_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
 	StringInfo versions = makeStringInfo();
 	RpArg args[] = {rp_arg_bool(discards),
@@ -140,7 +137,8 @@ row_insert(RpNode *node, bool discards, bool is_known)
 					rp_arg_text(psprintf(RP_ORIGIN_PREFIX "%u_", MyDatabaseId))};
 
 	/* with another key, the files are those of another member */
-	if (rp_node_status(node) != RP_NODE_NONE && !rp_node_has_fault(node, RP_FAULT_NO_KEY))
+	if (node != NULL && rp_node_status(node) != RP_NODE_NONE &&
+		!rp_node_has_fault(node, RP_FAULT_NO_KEY))
 	{
 		rp_versions_attach(MyDatabaseId);
 		rp_versions_scan(rp_sent_mark_read("sent_mark").xid, next_xid, version_add, versions);
@@ -157,10 +155,8 @@ row_insert(RpNode *node, bool discards, bool is_known)
 		" ARRAY(SELECT oidsend(relation) || key_hash FROM replp2p.displaced_rows),"
 		" ARRAY(SELECT DISTINCT relation FROM replp2p.table_handlers),"
 		" (SELECT coalesce(jsonb_object_agg(encode(node_id, 'hex'), dsn), '{}') "
-		"FROM " POSSIBLE_SPONSORS ") FROM replp2p.local_node n",
+		"FROM " RP_POSSIBLE_SPONSORS ") FROM replp2p.local_node n",
 		SPI_OK_INSERT, args, lengthof(args));
-	if (!discards)
-		displaced_rows_save();
 }
 
 void
@@ -177,7 +173,23 @@ rp_former_record(RpNode *node, bool discards, bool is_known)
 			" successors = successors || (SELECT node_id FROM replp2p.local_node)",
 			SPI_OK_UPDATE, args, lengthof(args));
 	else
+	{
 		row_insert(node, discards, is_known);
+		if (!discards)
+			displaced_rows_save();
+	}
+	rp_catalog_close(&catalog);
+}
+
+void
+rp_former_record_sent(RpNode *node)
+{
+	RpCatalog catalog;
+
+	rp_catalog_open(&catalog);
+	row_insert(node, false, true);
+	(void) rp_catalog_run("UPDATE replp2p.former_node SET is_all_sent = true", SPI_OK_UPDATE, NULL,
+						  0);
 	rp_catalog_close(&catalog);
 }
 
@@ -208,7 +220,8 @@ rp_former_read(void)
 	former.discards = rp_catalog_run("SELECT FROM replp2p.former_node WHERE discards",
 									 SPI_OK_SELECT, NULL, 0) > 0;
 	if (rp_catalog_run(
-			"SELECT node_id, epoch, next_xid, versions FROM replp2p.former_node WHERE is_known",
+			"SELECT node_id, epoch, next_xid, versions, is_all_sent FROM replp2p.former_node"
+			" WHERE is_known",
 			SPI_OK_SELECT, NULL, 0) > 0)
 	{
 		const bytea *versions = DatumGetByteaPP(rp_column(0, 4));
@@ -217,6 +230,7 @@ rp_former_read(void)
 		rp_column_bytes(0, 1, &former.origin.id, P2P_ID_SIZE);
 		former.origin.epoch = (uint32) DatumGetInt32(rp_column(0, 2));
 		former.next_xid = (uint64) DatumGetInt64(rp_column(0, 3));
+		former.is_all_sent = DatumGetBool(rp_column(0, 5));
 		former.versions = memcpy(MemoryContextAlloc(caller, size), VARDATA_ANY(versions), size);
 		former.nversions = (int) (size / sizeof(RpFormerVersion));
 		former.mark = rp_sent_mark_read("former_node");
@@ -243,7 +257,7 @@ rp_former_sponsors(const P2pId *lost)
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(
-		"SELECT * FROM (SELECT node_id, dsn FROM " POSSIBLE_SPONSORS
+		"SELECT * FROM (SELECT node_id, dsn FROM " RP_POSSIBLE_SPONSORS
 		" UNION SELECT decode(key, 'hex'), value"
 		" FROM replp2p.former_node, jsonb_each_text(sponsors)) s WHERE node_id <> $1",
 		SPI_OK_SELECT, &arg, 1);

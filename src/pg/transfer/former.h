@@ -2,8 +2,8 @@
  * former.h
  *	  What a database remembers of the member that it was, until it has joined again.
  */
-#ifndef RP_JOIN_FORMER_H
-#define RP_JOIN_FORMER_H
+#ifndef RP_TRANSFER_FORMER_H
+#define RP_TRANSFER_FORMER_H
 
 #include "postgres.h"
 
@@ -33,13 +33,16 @@ typedef struct RpFormer
 	List *unclear;   /* OIDs: RP_UNCLEAR_TABLES */
 	List *tracked;   /* OIDs: tables with a conflict handler or a merge */
 	bool discards;
+	bool is_all_sent; /* it has left only when all members had its writes */
 } RpFormer;
 
 /*
  * Record the node in the transaction in which it leaves. Apply must not run. With is_known = false,
- * the group's history says nothing about the rows here.
+ * the group's history says nothing about the rows here. node is NULL after pg_upgrade.
  */
 void rp_former_record(RpNode *node, bool discards, bool is_known);
+/* Likewise for a node that has left in order, so that all members have its writes. */
+void rp_former_record_sent(RpNode *node);
 /* Keep the tables hidden until a copy has removed their void rows. In the same transaction. */
 void rp_former_hide(void);
 
@@ -54,6 +57,10 @@ bool rp_former_was_displaced(Oid relid, RpKeyHash key);
  * back, so that one stuck member does not keep a second node from accepting writes.
  */
 #define RP_LAGGING_PATIENCE_US (2 * USECS_PER_MINUTE)
+
+/* SQL, after FROM: the other members that have tables. */
+#define RP_POSSIBLE_SPONSORS \
+	"replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 
 /* A member from which this database can copy. */
 typedef struct RpSponsor
@@ -70,4 +77,4 @@ List *rp_former_sponsors(const P2pId *lost);
 /* Make a member the sponsor of the next attempt. In a transaction. */
 void rp_sponsor_record(const RpSponsor *sponsor);
 
-#endif /* RP_JOIN_FORMER_H */
+#endif /* RP_TRANSFER_FORMER_H */

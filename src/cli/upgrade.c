@@ -1,0 +1,239 @@
+/*
+ * upgrade.c
+ *	  The command upgrade, which takes a node through pg_upgrade.
+ *
+ *	  member --prepare--> out of the group --pg_upgrade, or not--> finish: fetch the changes
+ *	  member --pg_upgrade--> cut off --> finish: evict the member, and compare the tables
+ *
+ * In between, the database refuses writes. Its tables say which state it is in.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "from_copy.h"
+#include "output.h"
+#include "peers.h"
+#include "remove.h"
+#include "settings.h"
+#include "setup.h"
+
+/* What the database says of itself. */
+typedef struct Upgrade
+{
+	Session *node;
+	const char *dsn;
+	const char *group;
+	const char *cut_off_id; /* of the member, if pg_upgrade has run without a preparation */
+	bool has_left;          /* or is leaving */
+} Upgrade;
+
+/* The members by which the database could join, as far as it knows them. */
+static const char sponsors_sql[] =
+	"SELECT dsn FROM replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
+	" UNION SELECT value FROM replp2p.former_node, jsonb_each_text(sponsors) ORDER BY 1";
+
+/* pg_upgrade copies no settings. */
+static const char settings_lines_sql[] =
+	"SELECT string_agg(format(E'%s = %L\\n', name, current_setting(name)), '' ORDER BY name)"
+	" FROM pg_settings WHERE source IN ('configuration file', 'command line')"
+	" AND (name ^@ 'replp2p.' OR name IN ('shared_preload_libraries', 'wal_level',"
+	"  'max_worker_processes', 'max_replication_slots', 'max_wal_senders',"
+	"  'max_active_replication_origins', 'synchronous_standby_names'))";
+
+/* Also sets options.name. */
+static Upgrade
+upgrade_read(Session *node)
+{
+	const PGresult *row =
+		!extension_exists(node)
+			? NULL
+			: sql_rows(node,
+					   "SELECT coalesce(r.node_name, n.node_name), coalesce(r.dsn, n.dsn),"
+					   " encode(coalesce(r.group_id, n.group_id), 'hex'),"
+					   " CASE WHEN n.system_identifier <> c.system_identifier THEN encode(node_id, "
+					   "'hex') END, r.node_name"
+					   " FROM replp2p.local_node n FULL JOIN replp2p.rejoining r ON true, "
+					   "pg_control_system() c",
+					   NO_ARGS);
+
+	if (PQntuples(row) == 0)
+		fail("Name the database of a node.", "database %s is not a node", session_place(node));
+	options.name = PQgetvalue(row, 0, 0);
+	return (Upgrade) {node, PQgetvalue(row, 0, 1), PQgetvalue(row, 0, 2),
+					  PQgetisnull(row, 0, 3) ? NULL : PQgetvalue(row, 0, 3),
+					  !PQgetisnull(row, 0, 4)};
+}
+
+/* Exit if the node could not leave promptly, or not come back. */
+static void
+departure_check(Session *node)
+{
+	const char *absent = sql_value(node,
+								   "SELECT min(node_name::text) FROM replp2p.stat_members"
+								   " WHERE state NOT IN ('active', 'left', 'evicted')",
+								   NO_ARGS);
+
+	follower_require(node, options.name);
+	if (absent != NULL)
+		fail("Upgrade only while all nodes are active. See \"replp2p status\".",
+			 "node \"%s\" is not active", absent);
+	pg_log_info("waiting until all members have the writes of this node");
+	sql_change(node, "SELECT replp2p.wait_for_replication(timeout => '1 minute')", NO_ARGS);
+}
+
+/* pg_upgrade refuses a slot, which is the last thing that a node removes. */
+static void
+departure_await(Session *node)
+{
+	interrupt_hint = "The node leaves in the background. Run the command again to wait for that.";
+	if (!options.dry_run)
+		end_await(node,
+				  "SELECT 'waiting for open transactions, and for the other members' FROM "
+				  "replp2p.local_node"
+				  " UNION ALL SELECT 'removing the slot' FROM pg_replication_slots"
+				  " WHERE plugin = 'replp2p' AND database = current_database()",
+				  NO_ARGS);
+}
+
+static int
+upgrade_prepare(const Upgrade *upgrade)
+{
+	Session *node = upgrade->node;
+	const char *others;
+
+	if (upgrade->cut_off_id != NULL)
+		fail("Run \"replp2p upgrade finish\".", "pg_upgrade has already run");
+	if (!upgrade->has_left)
+	{
+		departure_check(node);
+		sql_change(node, "SELECT replp2p.prepare_upgrade()", NO_ARGS);
+	}
+	departure_await(node);
+	others = sql_value(node,
+					   "SELECT string_agg(database, ', ') FROM pg_replication_slots"
+					   " WHERE plugin = 'replp2p' AND database <> current_database()",
+					   NO_ARGS);
+	if (others != NULL)
+		pg_log_warning("also prepare these databases of the server: %s", text_clean(others));
+	pg_log_info("give the new cluster the pg_hba.conf of this one, and these settings:");
+	fprintf(stderr, "\n%s\n", text_clean(sql_value(node, settings_lines_sql, NO_ARGS)));
+	pg_log_info("then run pg_upgrade, start the new server, and run \"replp2p upgrade finish\"");
+	return outcome_print(node, options.name, "prepared");
+}
+
+/* A node can join by a member whose major version is not newer. */
+static bool
+can_sponsor(const Upgrade *upgrade, Session *member)
+{
+	return session_is_open(member) &&
+		   PQserverVersion(member->conn) / 10000 <= PQserverVersion(upgrade->node->conn) / 10000 &&
+		   extension_exists(member) &&
+		   sql_value(
+			   member,
+			   "SELECT 1 FROM replp2p.local_node JOIN pg_control_system() USING (system_identifier)"
+			   " WHERE status = 'active' AND encode(group_id, 'hex') = $1 AND node_name <> $2",
+			   ARGS(upgrade->group, options.name)) != NULL &&
+		   node_column(member, "nullif(role, 'relay')") != NULL;
+}
+
+/* Connect to a member that can invite the database. Returns NULL if the group has no other one. */
+static Session *
+sponsor_find(const Upgrade *upgrade)
+{
+	const PGresult *known = sql_rows(upgrade->node, sponsors_sql, NO_ARGS);
+	int n = options.via != NULL ? 1 : PQntuples(known);
+
+	for (int i = 0; i < n; i++)
+	{
+		Session *member =
+			options.via != NULL
+				? superuser_open(options.via)
+				: session_try(dsn_for_member(upgrade->node->dsn, PQgetvalue(known, i, 0)), true);
+
+		if (can_sponsor(upgrade, member))
+			return member;
+	}
+	if (n > 0)
+		fail(
+			"Name one with --via. If no node is a member any more, see \"Upgrades\" in the manual.",
+			"found no active member with the same or an older major version of PostgreSQL");
+	return NULL;
+}
+
+/* Return whether the group still counts the member. Exits if that runs, as in a rehearsal. */
+static bool
+eviction_is_due(const Upgrade *upgrade, Session *via)
+{
+	if (via == NULL || sql_value(via,
+								 "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1"
+								 " AND state NOT IN ('left', 'evicted')",
+								 ARGS(upgrade->cut_off_id)) == NULL)
+		return false;
+	if (!silence_await(via, upgrade->cut_off_id))
+		fail("Stop the old server first. If this database is a trial, \"replp2p uninstall\" lets "
+			 "you write to it.",
+			 "node \"%s\" still runs on another server", options.name);
+	return true;
+}
+
+static void
+group_enter(const Upgrade *upgrade)
+{
+	Session *node = upgrade->node;
+	Session *via = sponsor_find(upgrade);
+	const char *dsn = peer_dsn_override(upgrade->dsn);
+	bool evicts = eviction_is_due(upgrade, via);
+
+	if (evicts)
+		confirmation_require(
+			psprintf("Node \"%s\" was upgraded without a preparation. It must be evicted, "
+					 "join again, and compare all tables. Continue?",
+					 options.name));
+	unguarded_rows_distrust(node);
+	if (!settings_prepare(node, via != NULL && node_column(via, "term") != NULL))
+		action_await(node, options.name, "needs restart");
+	if (upgrade->cut_off_id == NULL)
+		departure_await(node);
+	if (via == NULL)
+	{
+		sql_change(node, psprintf("SELECT replp2p.restore_group(%s)", sql_literal(node, dsn)),
+				   NO_ARGS);
+		return;
+	}
+	peer_password_copy(node, via, dsn);
+	if (!options.dry_run && !peers_can_connect(node, via, dsn))
+		action_await(node, options.name, "needs pg_hba.conf");
+	if (evicts)
+		sql_change(via,
+				   psprintf("SELECT replp2p.evict_node(%s)", sql_literal(via, upgrade->cut_off_id)),
+				   NO_ARGS);
+	sql_change(node, psprintf("SELECT replp2p.rejoin($1, %s)", sql_literal(node, dsn)),
+			   ARGS(sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS)));
+}
+
+static int
+upgrade_finish(const Upgrade *upgrade)
+{
+	if (upgrade->has_left || upgrade->cut_off_id != NULL)
+		group_enter(upgrade);
+	ready_await(upgrade->node);
+	if (options.dry_run)
+		return EXIT_SUCCESS;
+	if (node_column(upgrade->node, "term") != NULL)
+		candidate_prepare(upgrade->node);
+	unsent_warn(upgrade->node);
+	return outcome_print(upgrade->node, options.name, "active");
+}
+
+int
+command_upgrade(void)
+{
+	bool prepares = strcmp(options.argument, "prepare") == 0;
+	Upgrade upgrade;
+
+	if (!prepares && strcmp(options.argument, "finish") != 0)
+		fail("Use \"prepare\" before pg_upgrade, and \"finish\" after it.",
+			 "invalid argument of command upgrade");
+	upgrade = upgrade_read(superuser_open(options.dbname));
+	return prepares ? upgrade_prepare(&upgrade) : upgrade_finish(&upgrade);
+}
