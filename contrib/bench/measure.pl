@@ -38,7 +38,7 @@ my @MEASURES = (
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
-	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'placement', 'schema', 'flow', 'large');
+	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'flow', 'large');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -224,8 +224,8 @@ sub wal_limit
 	}
 }
 
-# Three nodes with much data.
-sub group_full
+# One node with much data, and two empty clusters.
+sub group_begun
 {
 	my ($system) = @_;
 	my $group = group_make($system, 2);
@@ -234,6 +234,15 @@ sub group_full
 	$group->{origin}{session}->query($Bench::Cluster::TABLES);
 	Bench::Differences::fill($group->{origin}, $size{join_mb});
 	$system->set_up($group->{origin});
+	return $group;
+}
+
+# Three nodes with much data.
+sub group_full
+{
+	my ($system) = @_;
+	my $group = group_begun($system);
+
 	foreach my $receiver (@{ $group->{receivers} })
 	{
 		$system->add_peer($group->{origin}, $receiver);
@@ -424,6 +433,10 @@ sub round_run
 	foreach my $system ($wanted{differences} ? grep { $_->can('finds_differences') } @order : ())
 	{
 		turn($system, 2, $round, \&group_full, [ differences => \&Bench::Differences::measure ]);
+	}
+	foreach my $system ($wanted{further_node} ? grep { $_->can('finds_differences') } @order : ())
+	{
+		turn($system, 2, $round, \&group_begun, [ further_node => \&Bench::Differences::further_node ]);
 	}
 	foreach my $system ($wanted{restored} ? grep { $_->can('finds_differences') } @order : ())
 	{

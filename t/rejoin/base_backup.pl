@@ -11,7 +11,7 @@ my $g = Replp2p->group([ 'a', 'b' ], conf => "max_wal_senders = 6\n", schema => 
 $g->sql('a', q{SELECT replp2p.set_column_merge('counted', 'n', 'counter')});
 $g->sql($_, q{INSERT INTO numbered (v) VALUES ('before'); UPDATE counted SET n = n + 1}) foreach $g->names;
 
-# A new node from a base backup of a member, as in the documentation. The schema has a history, and goes on.
+# A new node from a base backup of a member, in which the extension was dropped. The schema has a history, and goes on.
 $g->ddl('CREATE ROLE app');
 $g->sql('a', $_) foreach 'CREATE TABLE grown (id int PRIMARY KEY)', 'ALTER TABLE grown ADD more int',
 	'CREATE TABLE short_lived (id int PRIMARY KEY)', 'DROP TABLE short_lived';

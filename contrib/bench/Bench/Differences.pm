@@ -175,6 +175,36 @@ sub come_back
 	}
 }
 
+# The second cluster joins with an empty database. The third one begins with a base backup of the first.
+sub further_node
+{
+	my ($group, $size, $found) = @_;
+	my ($origin, $empty, $copy) = @{ $group->{clusters} };
+	my $rows = q{SELECT sum(customer) || ' ' || count(*) FROM orders};
+	my $timed = sub {
+		my ($way, $work) = @_;
+		my $begun = time;
+		$work->();
+		$found->("further node, $way", 'time', 's', time - $begun);
+	};
+
+	$timed->('by a join', sub { $group->{system}->add_peer($origin, $empty) });
+	$copy->stop('fast');
+	$copy->run('rm', '-rf', $copy->{data});
+	$timed->('pg_basebackup', sub { $copy->run("$copy->{bin}/pg_basebackup", '-D', $copy->{data}, '-c', 'fast', '-d', $origin->dsn) });
+	$copy->configure;
+	write_rows($origin, 1, 8000);
+	write_rows($empty, 5, 2000);
+	$empty->sql('SELECT replp2p.wait_for_replication()');
+	$timed->('from that backup', sub {
+		$copy->start;
+		$copy->sql(sprintf(q{SELECT replp2p.rejoin('%s', '%s', 'discard', '%s')},
+			$origin->sql('SELECT replp2p.create_invite()'), $copy->dsn, $copy->name));
+		$group->{system}->ready($copy);
+	});
+	die "the further node has other rows\n" if $copy->sql($rows) ne $origin->sql($rows);
+}
+
 # Take the measures while clients write, and end them.
 sub find_and_repair
 {

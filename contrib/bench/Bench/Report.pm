@@ -113,7 +113,7 @@ our @SECTIONS = (
 			'', ', 20 ms away' ],
 	[ 'Commits that two of three servers store', 'quorum' ],
 	[ 'Compare, repair and come back', (map { "differences, $_" } 'nothing else', 'verify', 'repair', 'verify again'),
-		'restored, by the logs', 'restored, by comparing' ],
+		'restored, by the logs', 'restored, by comparing', map { "further node, $_" } 'by a join', 'pg_basebackup', 'from that backup' ],
 	[ 'Replicas on two of four nodes', map { "placed, $_" } 'select, prepared', 'select, simple', 'update, prepared',
 		'count, simple', 'limit, simple', 'UPDATE of 20,000 rows', 'COPY of 100,000 rows',
 		'TPC-B on all nodes', 'a fifth node', 'disk of all nodes', 'a holder killed' ],
