@@ -39,9 +39,11 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "storage/proc.h"
+#include "storage/sinval.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -235,12 +237,15 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 /*
  * Read the schema, unless a table stays locked. The definition of a view needs several locks at
  * once. If that is a deadlock with a client, we give up before the server would cancel the client.
+ *
+ * The server reports an internal error if an object is dropped while it is being described.
  */
 static bool
 schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
+	uint64 invalidations = SharedInvalidMessageCounter;
 	volatile bool read = false;
 	ErrorData *volatile error = NULL;
 
@@ -261,6 +266,10 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 	RollbackAndReleaseCurrentSubTransaction();
 	MemoryContextSwitchTo(memory);
 	CurrentResourceOwner = owner;
+	AcceptInvalidationMessages();
+	if (error != NULL && error->sqlerrcode == ERRCODE_INTERNAL_ERROR &&
+		invalidations != SharedInvalidMessageCounter)
+		return false;
 	if (error != NULL && error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 		ReThrowError(error);
 	return read;
