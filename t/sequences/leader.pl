@@ -50,7 +50,18 @@ sub move { leader_set($g, $_[0]); all_follow($g); return $_[0] }
 sub divided { return "SELECT divided FROM replp2p.sequences WHERE relation = '$_[0]'::regclass" }
 
 all_draw(qw(a b c c));
-leader_set($g, 'b');
+
+# The followers answer the first claims while the commit of these still waits on the leader.
+$g->set('b', 'replp2p.crash_point', 'stop:ids_before_commit');
+my $setting = $g->psql('b', "SELECT replp2p.set_leader('b');\n");
+my $helper = $g->stopped_at('b', 'ids_before_commit');
+my $walsender = $g->sql('b', 'SELECT pid FROM pg_stat_replication');
+kill 'STOP', $walsender;
+kill 'CONT', $helper;
+$g->eventually('a', 'SELECT count(DISTINCT slot) = 2 FROM replp2p.sequence_reports') or die 'no reports';
+kill 'CONT', $walsender;
+$g->succeeded($setting) or die 'no leader';
+$g->eventually('b', 'SELECT bool_and(is_whole) FROM replp2p.led_sequences') or die 'the sequences stay divided';
 is(join(' ', draw('b', 'unused', 3), draw('b', 'unused_pool', 2)), '1 2 3 1 51', 'the first leader begins unused sequences at 1');
 all_follow($g);
 $g->sql('b', <<'SQL');

@@ -32,6 +32,7 @@
 #include "rights/actor.h"
 #include "sequences/led.h"
 #include "support/attempt.h"
+#include "support/crashpoint.h"
 #include "support/own_lock.h"
 #include "support/scratch.h"
 
@@ -108,6 +109,7 @@ sequences_acquire(List *left)
 	/* their tables have changed while the leader was off for a moment */
 	foreach(cell, left == NIL ? rp_led_shared() : NIL)
 		rp_led_release(lfirst_oid(cell), true);
+	RP_CRASH_POINT("ids_before_commit");
 	transaction_end();
 	return left;
 }

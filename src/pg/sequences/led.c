@@ -23,6 +23,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_sequence.h"
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 
@@ -109,6 +110,16 @@ rp_led_create(Oid relation)
 	rp_led_store(&led);
 }
 
+/*
+ * A member can answer a claim before the commit of that claim has returned on the leader, and is
+ * visible there. This lock lets apply wait for it. bounds.c uses the other values of objsubid.
+ */
+static void
+claim_lock(int64 claim, LOCKMODE mode)
+{
+	LockDatabaseObject(SequenceRelationId, (Oid) claim, 0, mode);
+}
+
 void
 rp_led_claim(Oid relation, uint64 tenure)
 {
@@ -120,6 +131,7 @@ rp_led_claim(Oid relation, uint64 tenure)
 		return;
 	led = (RpLed) {.relation = relation, .tenure = tenure};
 	rp_random(&led.claim, sizeof(led.claim));
+	claim_lock(led.claim, ExclusiveLock);
 	rp_led_store(&led);
 	rp_mark_send_led(&led, RP_MARK_CLAIM);
 }
@@ -302,6 +314,8 @@ rp_led_receive(RpNode *node, int slot, TupleTableSlot *row)
 
 	if (mark.number > RP_MARK_CLAIM)
 		return false;
+	if (mark.number == RP_MARK_REPORT)
+		claim_lock(mark.claim, ShareLock);
 	is_known = rp_led_read_claim(mark.claim, &led);
 	if (!is_known && (mark.number == RP_MARK_REPORT || mark.number == RP_MARK_RELEASE))
 		return true;
