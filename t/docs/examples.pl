@@ -411,6 +411,12 @@ lose_slot('lisbon');
 show('lisbon', 'rejoin');
 sql('lisbon', 'SELECT replp2p.wait_for_ready()');
 
+await('lisbon', q{SELECT count(*) = 2 FROM replp2p.stat_members WHERE state = 'active'});
+show('lisbon', 'prepare_upgrade');
+await('berlin', q{SELECT count(*) = 1 FROM replp2p.stat_members WHERE state = 'left'});
+sql('lisbon', sprintf('SELECT replp2p.rejoin(%s)', sql('berlin', 'SELECT quote_literal(replp2p.create_invite())')));
+sql('lisbon', 'SELECT replp2p.wait_for_ready()');
+
 concurrently('INSERT INTO product SELECT 1, node_name FROM replp2p.stat_members WHERE self');
 $remembered{id} = sql('berlin', 'SELECT max(id) FROM replp2p.conflicts');
 show('berlin', qw(revert_conflict current_token));

@@ -46,7 +46,7 @@ sub pg_upgrade
 	$g->sql($name, "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions::text ~ 'pg_attver='");
 	$from->stop;
 	if (!IPC::Run::run([ "$new/pg_upgrade", '--no-sync', '-d', rel2abs($from->data_dir), '-D', rel2abs($to->data_dir), '-b', $old,
-			'-B', $new, '-s', $from->host, '-p', $from->port, '-P', $from->port ], '>&', \my $output, init => sub { chdir $to->basedir }))
+			'-B', $new, '-s', PostgreSQL::Test::Utils::tempdir_short, '-p', $from->port, '-P', $from->port ], '>&', \my $output, init => sub { chdir $to->basedir }))
 	{
 		$from->start;
 		return join '', $output, map { slurp_file($_) } glob $to->data_dir . '/pg_upgrade_output.d/*/*.txt';
