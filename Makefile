@@ -67,7 +67,7 @@ check-full: full-deps
 check-tools:
 	@major=$$(contrib/dev/pg-major) && contrib/dev/install-deps patroni etcd-server python3-etcd pgbackrest pgbouncer haproxy \
 		postgresql-$$major-repack postgresql-$$major-partman postgresql-$$major-cron postgresql-$$major-postgis-3 \
-		postgresql-$$major-postgis-3-scripts default-jdk-headless libpostgresql-jdbc-java
+		postgresql-$$major-postgis-3-scripts postgresql-$$major-pglogical default-jdk-headless libpostgresql-jdbc-java
 	@contrib/dev/check --tools
 
 check-apps:

@@ -1407,7 +1407,7 @@ CREATE VIEW replp2p.tables AS
 	  AND c.relpersistence <> 't'
 	  AND c.oid >= 16384
 	  AND c.relnamespace IN (SELECT n.oid FROM pg_catalog.pg_namespace n
-							 WHERE n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p'))
+							 WHERE n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p', 'pglogical'))
 	  AND (pg_has_role(current_user, 'pg_monitor', 'USAGE')
 		   OR has_table_privilege(c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER'));
 COMMENT ON VIEW replp2p.tables IS
@@ -1707,6 +1707,20 @@ RETURNS text
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_node_fingerprint';
 COMMENT ON FUNCTION replp2p.node_fingerprint() IS
 'return a hash by which a node recognizes that a dsn leads to itself';
+
+CREATE FUNCTION replp2p.group_fingerprint()
+RETURNS text
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+	SELECT encode(sha256(group_id), 'hex') FROM replp2p.local_node
+$$;
+COMMENT ON FUNCTION replp2p.group_fingerprint() IS
+'return a hash by which a node recognizes that a subscription leads to its own group';
+
+CREATE FUNCTION replp2p.publisher_fingerprint(conninfo text)
+RETURNS text
+LANGUAGE C STRICT VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_publisher_fingerprint';
+COMMENT ON FUNCTION replp2p.publisher_fingerprint(text) IS
+'return node_fingerprint() of another database: empty if it lacks the extension, NULL if it does not answer';
 
 CREATE FUNCTION replp2p.get_protocol_versions(OUT oldest integer, OUT newest integer)
 RETURNS record
@@ -2178,7 +2192,7 @@ CREATE FUNCTION replp2p._is_user_table(c pg_class, n pg_namespace)
 RETURNS boolean
 LANGUAGE sql STABLE AS $$
 	SELECT c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384
-		   AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p')
+		   AND n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'replp2p', 'pglogical')
 $$;
 COMMENT ON FUNCTION replp2p._is_user_table IS
 'whether a relation is a table of a user that stores rows and can be replicated; internal';
@@ -3368,6 +3382,7 @@ ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
 -- Every user may call these. They reveal no data, or check the rights of their caller.
 GRANT EXECUTE ON FUNCTION
 	replp2p.node_fingerprint(),
+	replp2p.group_fingerprint(),
 	replp2p.get_protocol_versions(),
 	replp2p.get_table_handlers(),
 	replp2p.get_dumped_settings(),

@@ -36,6 +36,7 @@
 #include "guard/rewrite.h"
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
+#include "guard/subscriptions.h"
 #include "guard/temporary_types.h"
 #include "guard/uninstall.h"
 #include "guard/writes.h"
@@ -190,9 +191,13 @@ static const TypeSteps steps_by_type[] = {
 		/* locks the sequence, so the schema lock must be held already */
 		.inner = {rp_sequences_alter_utility}},
 	{T_CreatePublicationStmt,
-		.outer = {rp_shell_publication_utility}},
+		.outer = {rp_publication_create_utility, rp_shell_publication_utility}},
 	{T_AlterPublicationStmt,
 		.outer = {rp_shell_publication_utility}},
+	{T_CreateSubscriptionStmt,
+		.outer = {rp_subscription_create_utility}},
+	{T_AlterSubscriptionStmt,
+		.outer = {rp_subscription_alter_utility}},
 
 	/* Commands that can drop or update our extension */
 	{T_DropStmt,
@@ -533,7 +538,8 @@ xact_event(XactEvent event, void *arg)
 	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot PREPARE a transaction that has operated on temporary objects"));
-	/* first: before a commit, it can wait for other nodes, and removes rows */
+	rp_subscription_xact_event(event); /* it can wait for the publisher */
+	/* early: before a commit, it can wait for other nodes, and removes rows */
 	rp_shell_xact_event(event);
 	rp_early_commands_xact_event(event);
 	rp_files_xact_event(event);

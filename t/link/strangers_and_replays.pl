@@ -342,7 +342,7 @@ SQL
 is($g->sql('a', <<'SQL'), '', 'nor anything else');
 SELECT string_agg(proname, ' ' ORDER BY proname) FROM pg_proc
 WHERE pronamespace = 'replp2p'::regnamespace AND has_function_privilege('nobody', oid, 'EXECUTE')
-	AND proname NOT IN ('is_ready', 'is_leader', 'node_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
+	AND proname NOT IN ('is_ready', 'is_leader', 'node_fingerprint', 'group_fingerprint', 'get_protocol_versions', 'current_token', 'wait_for_token', 'wait_for_replication',
 		'refuse_rewrite', 'next_id',
 		'get_sequences', 'set_sequence',	-- judge their caller: sql/11_sequences.sql
 		'check_copied_row',	-- only for COPY: t/values/unreadable.pl

@@ -1,5 +1,5 @@
-# A node can have publications, also one FOR ALL TABLES, as tools for change data capture make it. It can
-# create a group and join again. preflight() names the form of publication to which a plain server can subscribe.
+# A node can have publications, also one FOR ALL TABLES, as tools for change data capture make it, and can
+# join again with it. preflight() has the commands that convert it, so that a plain server can subscribe.
 use strict;
 use warnings;
 use PostgreSQL::Test::Cluster;
@@ -12,20 +12,19 @@ CREATE TABLE referenced (v text UNIQUE);
 CREATE TABLE t (id int PRIMARY KEY, v text, r text REFERENCES referenced (v));
 CREATE TABLE keyless (v text);
 SQL
-my $g = Replp2p->group([ 'a', 'b' ], schema => "$tables CREATE PUBLICATION everything FOR ALL TABLES");
-pass('a database with such a publication creates a group');
+my $g = Replp2p->group([ 'a', 'b' ], schema => $tables);
+$g->sql_all('CREATE PUBLICATION name FOR ALL TABLES');
 is($g->sql('a', <<'SQL'), '', 'all our tables have a replica identity, without which the server refuses changes');
 SELECT relname FROM pg_class c WHERE relnamespace = 'replp2p'::regnamespace AND relkind = 'r' AND relreplident <> 'f'
 	AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)
 SQL
 
 my $finding = "SELECT status, detail, hint FROM replp2p.preflight() WHERE check_name = 'publications'";
-my ($status, $detail, $hint) = split /\|/, $g->sql('a', $finding);
-is("$status: $detail", 'WARNING: 1 publications contain the tables of replp2p, which no subscriber can use: everything',
-	'preflight() names the publication');
-my ($command) = $hint =~ /(CREATE PUBLICATION .*)/;
+my ($status, $detail, $hint) = split /\|/, $g->sql('b', $finding);
+like("$status: $detail", qr/^WARNING: publications FOR ALL TABLES .*: name$/, 'preflight() names the publication');
+my ($command) = $hint =~ /(BEGIN;.*)/s;
 $g->sql('b', $command);
-like($g->sql('b', $finding), qr/^OK\|/, 'and a form against which it has nothing');
+like($g->sql('b', $finding), qr/^OK\|/, 'its commands end that');
 
 my $plain = Replp2p->cluster('plain', no_extension => 1);
 $plain->safe_psql('postgres',

@@ -28,7 +28,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "parser/parsetree.h"
-#include "replication/logicalworker.h"
+#include "replication/origin.h"
 #include "rewrite/rewriteDefine.h"
 #include "storage/lock.h"
 #include "tcop/utility.h"
@@ -50,6 +50,7 @@
 #include "rights/calls.h"
 #include "schema/command.h"
 #include "schema/send/clustered.h"
+#include "server/compat_origins.h"
 #include "support/settings.h"
 #include "tables/excluded.h"
 #include "tables/replicated.h"
@@ -363,14 +364,15 @@ rp_trigger_guard_utility(RpUtilityCall *call)
 	rp_utility_continue(call);
 }
 
-/* ERROR if this transaction has locked a replicated table in order to write to it. */
-static void
-locks_check(const RpWriteRefusal *refusal)
+List *
+rp_written_tables(void)
 {
+	List *tables = NIL;
 	const LockData *locks = GetLockStatusData();
 	/* a subscription also truncates without a statement */
 	LOCKMASK writes =
-		LOCKBIT_ON(RowExclusiveLock) | (IsLogicalWorker() ? LOCKBIT_ON(AccessExclusiveLock) : 0);
+		LOCKBIT_ON(RowExclusiveLock) |
+		(replorigin_session_origin != InvalidRepOriginId ? LOCKBIT_ON(AccessExclusiveLock) : 0);
 
 	for (int i = 0; i < locks->nelements; i++)
 	{
@@ -379,10 +381,10 @@ locks_check(const RpWriteRefusal *refusal)
 
 		if (lock->pid == MyProcPid && lock->locktag.locktag_type == LOCKTAG_RELATION &&
 			(lock->holdMask & writes) != 0 && relid >= FirstNormalObjectId &&
-			get_rel_relkind(relid) == RELKIND_RELATION &&
-			get_rel_namespace(relid) != rp_schema_oid())
-			table_check(relid, refusal);
+			get_rel_relkind(relid) == RELKIND_RELATION)
+			tables = lappend_oid(tables, relid);
 	}
+	return tables;
 }
 
 void
@@ -390,6 +392,7 @@ rp_write_guard_xact_event(XactEvent event)
 {
 	bool had_passed = has_passed;
 	const RpWriteRefusal *refusal;
+	const ListCell *cell;
 
 	has_passed = false;
 	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) || rp_in_worker ||
@@ -397,6 +400,11 @@ rp_write_guard_xact_event(XactEvent event)
 		return;
 	refusal = rp_write_refusal_now();
 	/* what has begun may finish, as long as it reaches the group */
-	if (refusal != NULL && (refusal->is_cut_off || !had_passed))
-		locks_check(refusal);
+	if (refusal == NULL || (had_passed && !refusal->is_cut_off))
+		return;
+	foreach(cell, rp_written_tables())
+	{
+		if (get_rel_namespace(lfirst_oid(cell)) != rp_schema_oid())
+			table_check(lfirst_oid(cell), refusal);
+	}
 }

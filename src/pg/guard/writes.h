@@ -39,6 +39,9 @@ void rp_trigger_guard_utility(RpUtilityCall *call);
  */
 void rp_write_guard_started(QueryDesc *query, int eflags);
 
+/* Return the tables that this transaction has locked for writing, except system catalogs. */
+List *rp_written_tables(void);
+
 /* Before a commit, raise an ERROR if the transaction has written what this node must refuse. */
 void rp_write_guard_xact_event(XactEvent event);
 

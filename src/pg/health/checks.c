@@ -13,6 +13,7 @@
 #include "utils/resowner.h"
 
 #include "health/check_leader.h"
+#include "health/check_subscriptions.h"
 #include "health/checks.h"
 #include "support/attempt.h"
 #include "support/error_text.h"
@@ -46,6 +47,8 @@ const RpCheck rp_checks[] = {
 	{"tables", rp_check_tables, "all tables are replicated"},
 	{"placements", rp_check_placements,
 	 "all replicas of tables that are not on all nodes exist, and can be reached"},
+	{"subscriptions", rp_check_subscriptions,
+	 "no subscription is known to bring rows that the group has already"},
 	{"triggers", rp_check_triggers, "no trigger has failed for a row of another node"},
 	{"schema", rp_check_schema, "all schema changes are applied"},
 	{"sequences", rp_check_sequences, "the nodes generate different values, and enough are left"},

@@ -358,6 +358,23 @@ static const RpKind kinds[] = {
 	[P2P_FOUND_NO_SUCCESSOR] =
 		{"leader", WARN, "the node leads only until another one can take over{more}",
 		 "See replp2p.health() and replp2p.leader_priority on the other nodes."},
+	[P2P_FOUND_SUBSCRIBED_TO_GROUP] =
+		{"subscriptions", WARN,
+		 "subscription {a} cannot write, because its publisher is a member of the group",
+		 "Drop the subscription. Until then, its slot keeps WAL on the publisher."},
+	[P2P_FOUND_SUBSCRIBED_IN_CIRCLE] =
+		{"subscriptions", CRITICAL,
+		 "subscription {a} gets tables that its publisher gets from node {b}, so rows can multiply",
+		 "Disable one of the two subscriptions, unless they have different rows."},
+	[P2P_FOUND_SUBSCRIBED_TWICE] =
+		{"subscriptions", WARN,
+		 "subscription {a} gets tables that node {b} gets from the same publisher, so rows can "
+		 "arrive twice",
+		 "Subscribe on one node only, unless the subscriptions have different rows."},
+	[P2P_FOUND_PUBLISHES_ALL] =
+		{"subscriptions", WARN,
+		 "a publication FOR ALL TABLES includes the tables of replp2p, which stops its subscribers",
+		 "\"replp2p check\" on that node prints the commands that convert it."},
 	[P2P_FOUND_CRON_JOBS] =
 		{"tables", WARN, "the jobs of pg_cron are replicated, so each job can run on all nodes",
 		 "Call replp2p.exclude_table() for cron.job and cron.job_run_details on each node. "

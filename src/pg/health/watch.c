@@ -32,6 +32,7 @@
 
 #include "health/check_profile.h"
 #include "health/check_schemas.h"
+#include "health/check_subscriptions.h"
 #include "health/checks.h"
 #include "leader/ids_work.h"
 #include "membership/log_limit.h"
@@ -198,6 +199,7 @@ watch_run(Watch *watch)
 	{
 		lacking_note(node, checkup.view);
 		rp_log_limit_enforce(node, checkup.view);
+		rp_subscriptions_watch(node, checkup.view);
 	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();

@@ -115,9 +115,8 @@ step_deadline(void)
 	return rp_monotonic_us() + rp_connect_timeout_s * INT64CONST(1000000);
 }
 
-/* Finish a connection attempt, successful or not; return false on a timeout. */
-static bool
-connect_finish(PGconn *conn, int64 until_us)
+bool
+rp_dsn_connect_finish(PGconn *conn, int64 until_us)
 {
 	PostgresPollingStatusType want = PGRES_POLLING_WRITING;
 
@@ -201,7 +200,7 @@ connect_by(const char *dsn, RpDsnProbe *probe)
 	}
 	PG_TRY();
 	{
-		in_time = connect_finish(conn, until_us);
+		in_time = rp_dsn_connect_finish(conn, until_us);
 	}
 	PG_CATCH();
 	{
@@ -249,7 +248,12 @@ rp_dsn_disconnect(PGconn *conn)
 PGresult *
 rp_dsn_query(PGconn *conn, const char *sql)
 {
-	int64 until_us = step_deadline();
+	return rp_dsn_query_until(conn, sql, step_deadline());
+}
+
+PGresult *
+rp_dsn_query_until(PGconn *conn, const char *sql, int64 until_us)
+{
 	PGresult *result = NULL;
 	PGresult *next;
 

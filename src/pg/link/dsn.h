@@ -59,5 +59,9 @@ void rp_dsn_disconnect(PGconn *conn);
  * fails.
  */
 PGresult *rp_dsn_query(PGconn *conn, const char *sql);
+/* Likewise for any connection, with a timeout at this monotonic time. */
+PGresult *rp_dsn_query_until(PGconn *conn, const char *sql, int64 until_us);
+/* Finish PQconnectStart(), successfully or not. Returns false on a timeout. */
+bool rp_dsn_connect_finish(PGconn *conn, int64 until_us);
 
 #endif /* RP_DSN_H */

@@ -35,6 +35,7 @@
 #include "support/monotonic.h"
 #include "support/own_lock.h"
 #include "support/settings.h"
+#include "tables/subscribed.h"
 
 /* How long to wait until a former node of this database is swept. */
 #define SWEEP_WAIT_MS 10000
@@ -279,20 +280,21 @@ rp_setup_insert(const RpNewNode *node)
 		"skipped_commands", "forgotten_seqs",      "sent_mark",
 		"included_tables",  "closed_tables",       "led_sequences",
 		"sequence_reports"};
+	bool is_rejoining = rp_catalog_has_row("rejoining");
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	schema_log_clear(node->differences);
 	if (node->status != RP_NODE_CREATING) /* the settings of the group count */
 		rp_catalog_run("DELETE FROM replp2p.restored_settings", SPI_OK_DELETE, NULL, 0);
-	if (!node->differences || !rp_catalog_has_row("rejoining"))
+	if (!node->differences || !is_rejoining)
 		rp_catalog_run("DELETE FROM replp2p.former_node", SPI_OK_DELETE, NULL, 0);
 	if (node->status == RP_NODE_CREATING)
 	{
 		rp_catalog_run("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0);
 		rp_catalog_run("DELETE FROM replp2p.outdated_rows", SPI_OK_DELETE, NULL, 0);
 	}
-	if (node->status != RP_NODE_CREATING || !rp_catalog_has_row("rejoining"))
+	if (node->status != RP_NODE_CREATING || !is_rejoining)
 		rp_catalog_run("DELETE FROM replp2p.awaited_members", SPI_OK_DELETE, NULL, 0);
 	for (size_t i = 0; i < lengthof(former); i++)
 		rp_catalog_run(psprintf("DELETE FROM replp2p.%s", former[i]), SPI_OK_DELETE, NULL, 0);
@@ -332,6 +334,12 @@ rp_setup_insert(const RpNewNode *node)
 	}
 	rp_catalog_close(&catalog);
 
+	/* nobody is there to remove an obstacle when a node joins again automatically */
+	if (!is_rejoining)
+	{
+		rp_publications_check(ERROR);
+		rp_subscriptions_check(NULL);
+	}
 	rp_identity_write(MyDatabaseId, me);
 	rp_key_copy_write(me);
 }
@@ -342,5 +350,6 @@ rp_sql_check_prerequisites(PG_FUNCTION_ARGS)
 {
 	(void) fcinfo;
 	rp_check_prerequisites(ERROR);
+	rp_publications_check(ERROR);
 	PG_RETURN_VOID();
 }

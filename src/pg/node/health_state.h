@@ -25,6 +25,15 @@ typedef struct RpSchemaResult
 	char error[RP_ERROR_TEXT_SIZE];    /* why comparisons keep failing, or "" */
 } RpSchemaResult;
 
+/* A subscription that brings rows which the group has already (health/check_subscriptions.c). */
+typedef struct RpSubscriptionResult
+{
+	P2pFindingCode code; /* 0: there is none */
+	char name[NAMEDATALEN];
+	int slot;                       /* of the member that the finding names */
+	char error[RP_ERROR_TEXT_SIZE]; /* why the check has failed, or "" */
+} RpSubscriptionResult;
+
 /* The results of this node's health checks, in shared memory. The health worker writes them. */
 typedef struct RpHealth
 {
@@ -44,6 +53,7 @@ typedef struct RpHealth
 	/* The same for compare/environment.h. `others` has the two versions of the first part. */
 	RpSchemaResult environment;
 	RpSchemaResult profile; /* health/check_profile.c */
+	RpSubscriptionResult subscription;
 } RpHealth;
 
 #endif /* RP_NODE_HEALTH_STATE_H */

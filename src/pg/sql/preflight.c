@@ -55,6 +55,7 @@
 #include "support/directory.h"
 #include "support/settings.h"
 #include "tables/replicated.h"
+#include "tables/subscribed.h"
 #include "transfer/dump.h"
 
 PG_FUNCTION_INFO_V1(rp_preflight);
@@ -655,33 +656,14 @@ check_large_objects(Preflight *p)
 				RP_LARGE_OBJECTS_HINT);
 }
 
-/*
- * Which publications contain our tables? The server offers no way to keep a table out of FOR ALL
- * TABLES. A subscriber fails if it lacks these tables, and gets the identity of this node if it has
- * them.
- */
 static void
 check_publications(Preflight *p)
 {
-	MemoryContext context = CurrentMemoryContext;
-	RpCatalog catalog;
-	char *hint;
+	char *hint = NULL;
+	const char *message = rp_publications_describe(&hint);
 
-	rp_catalog_open(&catalog);
-	rp_catalog_run(
-		"SELECT pg_catalog.format('Let subscribers use a publication of this form:"
-		" CREATE PUBLICATION name FOR TABLES IN SCHEMA %s',"
-		" coalesce(string_agg(DISTINCT c.relnamespace::pg_catalog.regnamespace::text, ', '),"
-		" 'public'))"
-		" FROM replp2p.tables t JOIN pg_catalog.pg_class c ON c.oid = t.relation",
-		SPI_OK_SELECT, NULL, 0);
-	hint = MemoryContextStrdup(context, TextDatumGetCString(rp_column(0, 1)));
-	rp_catalog_close(&catalog);
-	names_check(p,
-				"SELECT DISTINCT pubname::text AS name FROM pg_catalog.pg_publication_tables"
-				" WHERE schemaname = '" RP_SCHEMA "'",
-				WARNING_STATUS,
-				"publications contain the tables of replp2p, which no subscriber can use", hint);
+	if (message != NULL)
+		rp_finding(&p->out, p->is_node ? WARNING_STATUS : CRITICAL_STATUS, hint, "%s", message);
 }
 
 static void

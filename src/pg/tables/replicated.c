@@ -52,6 +52,8 @@ rp_system_relation(Oid relation, Form_pg_class class)
 		return "It is a system table.";
 	if (strcmp(schema, RP_SCHEMA) == 0)
 		return "It belongs to the extension itself.";
+	if (strcmp(schema, "pglogical") == 0)
+		return "It belongs to pglogical, and describes one server.";
 	return NULL;
 }
 

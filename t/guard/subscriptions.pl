@@ -1,0 +1,90 @@
+# No subscription feeds a node with the rows of its own group, whichever of the two was first. Other
+# subscriptions work, and health() names those that can bring a row twice. For pglogical, see t/docs/migrate.pl.
+use strict;
+use warnings;
+use Test::More;
+use Replp2p;
+
+my $conf = "max_wal_senders = 10\nwal_retrieve_retry_interval = 200ms\n";
+my $tables = 'CREATE TABLE audit (what text); CREATE TABLE own (what text);';
+my $g = Replp2p->group([ 'a', 'b' ], conf => $conf, schema => $tables);
+$g->add_cluster('c', conf => $conf);
+$g->sql('c', $tables);
+$g->sql($_, 'CREATE PUBLICATION p FOR TABLE audit; CREATE ROLE reader LOGIN REPLICATION IN ROLE pg_read_all_data') foreach 'a', 'c';
+my $refused = qr/subscription "\w+" cannot feed a node/;
+
+sub connection { return sprintf("CONNECTION '%s'", Replp2p::dsn($g->node($_[0]), undef, 'reader')) }
+sub subscription { return "CREATE SUBSCRIPTION $_[0] " . connection($_[1]) . ' PUBLICATION ' . ($_[2] // 'p WITH (copy_data = off, disable_on_error)') }
+sub attempt { return $g->sql_as('postgres', @_) }
+sub rows { $g->sync; return $g->sql('a', "SELECT string_agg(what, ' ' ORDER BY what) FROM audit") }
+sub is_found { my ($name, $pattern, $what) = @_; ok($g->wait_until(sub { $g->findings($name, 'subscriptions') =~ $pattern }), $what) }
+sub stops { return $g->eventually($_[0], 'SELECT NOT subenabled FROM pg_subscription') }
+
+sub join_of_c
+{
+	return sprintf("SELECT replp2p.join_group('c', '%s', '%s', copy => 'differences')", $g->dsn_of('c'), $g->sql('a', 'SELECT replp2p.create_invite()'));
+}
+
+like(attempt('b', subscription('s', 'a')), $refused, 'a subscription to a member cannot be created');
+is($g->sql('a', "SELECT count(*) FROM pg_replication_slots WHERE plugin = 'pgoutput'"), 0, 'it leaves no slot');
+
+$g->sql_all("SELECT replp2p.exclude_table('own')");
+$g->sql('a', "CREATE PUBLICATION grows FOR TABLE own; INSERT INTO own VALUES ('a'); INSERT INTO audit VALUES ('a')");
+$g->sql('b', subscription('s', 'a', 'grows WITH (disable_on_error)'));
+ok($g->eventually('b', 'SELECT count(*) = 1 FROM own'), 'unless its tables are not replicated');
+$g->sql('a', 'ALTER PUBLICATION grows ADD TABLE audit');
+$g->sql('b', 'ALTER SUBSCRIPTION s REFRESH PUBLICATION');
+ok(stops('b'), 'it stops when it copies a replicated table');
+is(rows(), 'a', 'and has stored no row');
+is_found('b', qr/"s" cannot write/, 'health() names it');
+like(attempt('b', 'ALTER SUBSCRIPTION s ENABLE'), $refused, 'it cannot be enabled');
+$g->sql('b', 'DROP SUBSCRIPTION s');
+is($g->findings('b', 'subscriptions'), '', 'the finding ends with it');
+
+like(attempt('a', 'CREATE PUBLICATION everything FOR ALL TABLES'), qr/WARNING.*stops their subscribers.*RENAME TO everything/s, 'FOR ALL TABLES gives a warning');
+like($g->findings('a', 'subscriptions'), qr/FOR ALL TABLES/, 'also in health()');
+$g->sql('c', subscription('s', 'a', 'everything WITH (copy_data = off, disable_on_error)'));
+$g->sql('a', 'SELECT replp2p.create_invite()');
+ok(stops('c') && $g->node('c')->log_text =~ /cannot write to the tables of replp2p/, 'no subscription writes to our tables');
+$g->sql('c', 'DROP SUBSCRIPTION s');
+$g->sql('a', 'DROP PUBLICATION everything');
+like(attempt('c', sprintf("BEGIN; CREATE PUBLICATION q FOR ALL TABLES; SELECT replp2p.create_group('c', '%s')", $g->dsn_of('c'))),
+	qr/ERROR.*stops their subscribers/, 'create_group() refuses such a publication');
+
+$g->sql('b', subscription('inward', 'c'));
+$g->sql('c', "INSERT INTO audit VALUES ('c')");
+ok($g->eventually('a', 'SELECT count(*) = 2 FROM audit'), 'a subscription to another server feeds the group');
+like(attempt('b', 'ALTER SUBSCRIPTION inward ' . connection('a')), $refused, 'it cannot be pointed to a member');
+my $disconnect = "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE application_name = 'replp2p subscriber'";
+$g->sql('c', "$disconnect; INSERT INTO audit VALUES ('d')");
+ok($g->eventually('a', 'SELECT count(*) = 3 FROM audit'), 'it survives the loss of its second connection');
+$g->sql('c', "ALTER ROLE reader NOLOGIN; $disconnect; INSERT INTO audit VALUES ('e')");
+ok(stops('b') && $g->node('b')->log_text =~ /could not ask the publisher/, 'it commits nothing without an answer');
+$g->sql('c', 'ALTER ROLE reader LOGIN');
+$g->sql('b', 'ALTER SUBSCRIPTION inward ENABLE');
+ok($g->eventually('a', 'SELECT count(*) = 4 FROM audit'), 'and gets that transaction later');
+
+$g->sql('a', subscription('second', 'c'));
+is_found('a', qr/"second" gets tables that node "b" gets/, 'health() names a second subscription to the same table');
+$g->sql('a', 'DROP SUBSCRIPTION second');
+$g->sql('c', subscription('outward', 'a'));
+$g->sql('a', subscription('back', 'c'));
+is_found('a', qr/"back" gets tables that its publisher gets from node "a"/, 'and a circle');
+$g->sql('a', 'DROP SUBSCRIPTION back');
+like(attempt('c', join_of_c()), $refused, 'a subscriber of a member cannot join');
+$g->sql('c', 'DROP SUBSCRIPTION outward');
+
+# The join replaces the rows of c, and publishes that. pgoutput asserts that it never meets the origin of a join.
+SKIP:
+{
+	skip 'the server has assertions', 2 if $g->sql('c', 'SHOW debug_assertions') eq 'on';
+	$g->sql('c', join_of_c());
+	$g->ready('c');
+	$g->sql('c', "INSERT INTO audit VALUES ('f')");
+	push @{ $g->{names} }, 'c';
+	ok(stops('b') && $g->node('b')->log_text =~ /"inward" cannot feed.*\n.*\n.*\n.*CONTEXT/, 'a running subscription stops when its publisher joins');
+	is(rows(), 'a c d e f', 'each row exists once');
+}
+
+$g->stop;
+done_testing();
