@@ -12,6 +12,8 @@
 
 EMBED(check_sql, "queries/check.sql");
 EMBED(settings_sql, "queries/settings.sql");
+EMBED(schema_sql, "queries/schema.sql");
+EMBED(schema_differences_sql, "queries/schema_differences.sql");
 EMBED(standby_sql, "queries/standby.sql");
 EMBED(join_progress_sql, "queries/join_progress.sql");
 EMBED(report_sql, "queries/report.sql");

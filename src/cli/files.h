@@ -7,6 +7,8 @@
 
 extern const char check_sql[];
 extern const char settings_sql[];
+extern const char schema_sql[];
+extern const char schema_differences_sql[];
 extern const char standby_sql[];
 extern const char join_progress_sql[];
 extern const char report_sql[];

@@ -11,7 +11,15 @@
 #include "output.h"
 #include "session.h"
 
+#include "query/publications.h"
+
 #define HEALTH_TIMEOUT_S 10
+
+/* The last row of queries/check.sql, and the only one with commands. */
+#define PUBLICATIONS_FINDING \
+	"UNION ALL SELECT 'publications', 'Publications FOR ALL TABLES', names," \
+	" 'They would include the tables of replp2p, which stops their subscribers.'," \
+	" '" RP_PUBLICATIONS_HINT "', commands FROM (" RP_PUBLICATIONS_SQL ") p"
 
 #define VERIFY_PROGRESS \
 	"SELECT format('%s: %s rows compared', relation, rows_compared)," \
@@ -76,7 +84,10 @@ int
 command_check(void)
 {
 	Session *session = session_open(options.dbname);
-	const char *findings = json_fetch(session, check_sql);
+	const char *findings = json_fetch(session, psprintf("%s%s", check_sql, PUBLICATIONS_FINDING));
+	const char *commands =
+		sql_value(session, "SELECT max(r ->> 'commands') FROM json_array_elements($1) r",
+				  ARGS(findings));
 
 	if (options.json)
 		puts(findings);
@@ -88,7 +99,9 @@ command_check(void)
 			"format('%s (%s)', r ->> 'title', json_array_length(r -> 'objects')),"
 			" (SELECT string_agg(name, ', ') FROM json_array_elements_text(r -> 'objects') name)"
 			" || E'\\n' || (r ->> 'detail'), r ->> 'hint'"));
-	return EXIT_SUCCESS;
+	if (commands != NULL && !options.json)
+		printf("\n%s\n", text_clean(commands));
+	return commands != NULL ? EXIT_ACTION : EXIT_SUCCESS;
 }
 
 /* The first line and the exit status are those of a monitoring plugin. */

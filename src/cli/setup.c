@@ -15,6 +15,7 @@
 #include "session.h"
 #include "settings.h"
 #include "setup.h"
+#include "subscriber.h"
 
 #include "query/locale.h"
 
@@ -109,6 +110,7 @@ server_prepare(Session *node, Session *via)
 		NULL)
 		fail("Install its package on that machine, or run \"make install\" there.",
 			 "replp2p is not installed for the server at %s", session_place(node));
+	publications_check(node);
 	if (!settings_prepare(node, via != NULL && node_column(via, "term") != NULL))
 	{
 		pg_log_info("then run this command again");
@@ -264,9 +266,16 @@ join_begin(Session *node, Session *via)
 {
 	const char *dsn;
 	const char *invite;
+	bool is_subscriber = is_copying(via) && subscriber_is_found(node, via);
 
+	if (is_subscriber && strcmp(options.copy, "everything") == 0)
+		options.copy = "differences";
 	join_check(node, via);
+	if (is_subscriber)
+		subscriber_confirm(node, via);
 	dsn = server_prepare(node, via);
+	if (is_subscriber)
+		subscriber_detach(node, via);
 	invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
 	sql_change(node,
 			   psprintf("SELECT replp2p.join_group(%s, %s, $1, %s, %s)",
@@ -287,6 +296,7 @@ command_add(void)
 	if (!copy_adopt(node, via) && !is_created(node, via))
 		join_begin(node, via);
 	ready_await(node);
+	subscriber_finish(node, via);
 	if (node_column(options.dry_run ? via : node, "term") != NULL)
 		candidate_prepare(node);
 	roles_report(node);

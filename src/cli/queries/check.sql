@@ -56,4 +56,4 @@ WITH tables AS (
 		'Run ALTER TABLE ... SET LOGGED before you create the group, if other nodes need the rows.',
 		ARRAY(SELECT name FROM tables WHERE relpersistence = 'u'))
 )
-SELECT check_name, title, ARRAY(SELECT unnest(objects) ORDER BY 1) AS objects, detail, hint FROM checks WHERE objects <> '{}'
+SELECT check_name, title, ARRAY(SELECT unnest(objects) ORDER BY 1) AS objects, detail, hint, NULL AS commands FROM checks WHERE objects <> '{}'
