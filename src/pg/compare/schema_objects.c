@@ -35,6 +35,7 @@
 #include "catalog/pg_rewrite.h"
 #include "catalog/pg_seclabel.h"
 #include "catalog/pg_sequence.h"
+#include "catalog/pg_trigger.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
@@ -490,6 +491,9 @@ row_counts(Relation catalog, HeapTuple row)
 			if (constraint->contype == CONSTRAINT_CHECK)
 				return constraint->conislocal;
 			return constraint->contype != 'n'; /* the column says NOT NULL, too */
+		/* pglogical adds internal triggers to the tables that it publishes */
+		case TriggerRelationId:
+			return !((Form_pg_trigger) GETSTRUCT(row))->tgisinternal;
 		/* a shell operator, which another operator only names, is not dumped */
 		case OperatorRelationId:
 			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
