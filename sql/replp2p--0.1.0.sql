@@ -1711,7 +1711,8 @@ COMMENT ON FUNCTION replp2p.node_fingerprint() IS
 CREATE FUNCTION replp2p.group_fingerprint()
 RETURNS text
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-	SELECT encode(sha256(group_id), 'hex') FROM replp2p.local_node
+	SELECT encode(sha256(group_id), 'hex')
+	FROM coalesce((SELECT group_id FROM replp2p.local_node), (SELECT group_id FROM replp2p.rejoining)) group_id
 $$;
 COMMENT ON FUNCTION replp2p.group_fingerprint() IS
 'return a hash by which a node recognizes that a subscription leads to its own group';
