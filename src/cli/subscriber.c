@@ -252,6 +252,21 @@ feed_disable(const Feed *feed)
 			   NO_ARGS);
 }
 
+/* Use the same indexes as replica identities as the group, which has chosen some automatically. */
+static void
+identities_take(Session *node, Session *via)
+{
+	const PGresult *commands = sql_rows(node,
+		"SELECT format('ALTER TABLE %s REPLICA IDENTITY %s', indrelid::regclass,"
+		"  CASE WHEN indisreplident THEN 'DEFAULT' ELSE 'USING INDEX ' || quote_ident(relname) END)"
+		" FROM pg_index JOIN pg_class ON oid = indexrelid"
+		" WHERE indisreplident <> (oid::regclass::text = ANY ($1)) ORDER BY indisreplident DESC",
+		ARGS(sql_value(via, "SELECT ARRAY(SELECT indexrelid::regclass FROM pg_index WHERE indisreplident)", NO_ARGS)));
+
+	for (int i = 0; i < PQntuples(commands); i++)
+		sql_change(node, PQgetvalue(commands, i, 0), NO_ARGS);
+}
+
 void
 subscriber_detach(Session *node, Session *via)
 {
@@ -272,6 +287,7 @@ subscriber_detach(Session *node, Session *via)
 			feed_disable(feed);
 		slot_wait_while(feed, "active", "stopped");
 	}
+	identities_take(node, via);
 }
 
 /* The slot goes first, because a later run finds it only by its subscription. */

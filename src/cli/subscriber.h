@@ -14,7 +14,7 @@ void publications_check(Session *node);
 bool subscriber_is_found(Session *node, Session *via);
 /* Exit unless its schema is that of the group, and the user accepts the plan. Changes nothing. */
 void subscriber_confirm(Session *node, Session *via);
-/* Disable these subscriptions, directly before the join. */
+/* Directly before the join: disable these subscriptions, and set the replica identities. */
 void subscriber_detach(Session *node, Session *via);
 /* After the join, drop the disabled ones and their slots. */
 void subscriber_finish(Session *node, Session *via);

@@ -8,7 +8,6 @@ WITH relations AS (
 	UNION ALL
 	SELECT class, oid, 0, NULL, relowner, relacl, concat_ws(' ', CASE relpersistence WHEN 'u' THEN 'UNLOGGED' END,
 			CASE relreplident WHEN 'f' THEN 'REPLICA IDENTITY FULL' END, CASE WHEN relrowsecurity THEN 'ROW LEVEL SECURITY' END,
-			(SELECT 'REPLICA IDENTITY USING INDEX ' || indexrelid::regclass FROM pg_index WHERE indrelid = oid AND indisreplident),
 			(SELECT format('AS %s CACHE %s', seqtypid::regtype, seqcache) FROM pg_sequence WHERE seqrelid = oid),
 			'PARTITION BY ' || pg_get_partkeydef(oid), pg_get_expr(relpartbound, oid), 'WITH ' || reloptions::text),
 		pg_get_viewdef(oid, true)
