@@ -2449,6 +2449,62 @@ $$;
 COMMENT ON FUNCTION replp2p._undumped_changes IS
 'the commands that correct the wrong assumptions of pg_dump about new objects; internal';
 
+CREATE FUNCTION replp2p._further_facts()
+RETURNS TABLE (object text, fact text)
+LANGUAGE sql STABLE AS $$
+	WITH members AS (
+		SELECT classid, objid FROM replp2p._extension_members()
+	), tables AS (
+		SELECT c.* FROM members JOIN pg_class c ON (c.tableoid, c.oid) = (classid, objid)
+	), lasting AS MATERIALIZED (
+		SELECT tableoid AS classid, oid, relname, relkind, relnamespace, reltoastrelid FROM pg_class
+		WHERE oid >= 16384 AND relpersistence <> 't' AND relnamespace <> 'replp2p'::regnamespace
+	), granted AS MATERIALIZED (
+		SELECT classid, objid, o.objsubid, acl,
+			   coalesce(initprivs, acldefault(CASE classid WHEN 'pg_proc'::regclass THEN 'f' WHEN 'pg_type'::regclass THEN 'T'
+												  WHEN 'pg_language'::regclass THEN 'l' ELSE 'c' END::"char", owner)) AS initial
+		FROM replp2p._owned_objects() o
+			 LEFT JOIN pg_init_privs p ON (classoid, objoid, p.objsubid) = (classid, objid, o.objsubid)
+		WHERE acl IS NOT NULL
+		  AND CASE WHEN (classid, objid) IN (TABLE members) THEN true
+				   WHEN objid < 16384 THEN (pg_identify_object(classid, objid, 0)).schema = 'pg_catalog' END
+	), facts (kind, classid, objid, objsubid, fact) AS MATERIALIZED (
+		-- the initial privileges depend on the version, so only the changes count
+		SELECT 'change', classid, objid, objsubid,
+			   concat(verb, '=', privilege_type, ' for ', CASE grantee WHEN 0 THEN 'PUBLIC' ELSE pg_get_userbyid(grantee) END,
+					  CASE WHEN is_grantable THEN ' with grant option' END)
+		FROM granted, LATERAL (VALUES ('grant', acl, initial), ('revoke', initial, acl)) v (verb, more, fewer),
+			 LATERAL (SELECT grantee, privilege_type, is_grantable FROM aclexplode(nullif(more, '{}'))
+					  WHERE grantee <> grantor AND privilege_type <> 'MAINTAIN'
+					  EXCEPT SELECT grantee, privilege_type, is_grantable FROM aclexplode(nullif(fewer, '{}'))) items
+		UNION ALL
+		SELECT 'change', 'pg_class'::regclass, oid, 0, concat('row security=', relrowsecurity, relforcerowsecurity)
+		FROM tables WHERE relrowsecurity OR relforcerowsecurity
+		UNION ALL
+		-- join/differences.c runs these commands
+		SELECT 'label', classid, c.oid, 0,
+			   format('label %1$s=SECURITY LABEL FOR "%1$s" ON TABLE "%2$s"."%3$s" IS %4$L', provider,
+					  replace(nspname, '"', '""'), replace(relname, '"', '""'), label)
+		FROM lasting c
+			 JOIN pg_seclabel ON (classoid, objoid) = (classid, c.oid)
+			 JOIN pg_namespace n ON n.oid = relnamespace
+		WHERE provider ^@ 'replp2p'
+		UNION ALL
+		SELECT 'option', classid, c.oid, 0, 'toast.' || unnest(reloptions)
+		FROM lasting c JOIN pg_class t ON t.oid = c.reltoastrelid
+		UNION ALL
+		SELECT 'option', classid, oid, 0, format('statistics %s=%s', attnum, attstattarget)
+		FROM lasting JOIN pg_attribute ON attrelid = oid WHERE relkind = 'i' AND attstattarget >= 0
+	)
+	SELECT concat(kind, ' of ', type, ' ', identity), fact FROM facts, pg_identify_object(classid, objid, objsubid)
+	UNION ALL
+	SELECT 'policy on a table of an extension', 'command~' || commands FROM replp2p._extension_policies()
+	UNION ALL
+	SELECT '', attname FROM pg_attribute WHERE attrelid < 10000 AND attnum > 0
+$$;
+COMMENT ON FUNCTION replp2p._further_facts IS
+'what a join compares of two schemas, in addition to what verify() compares; internal';
+
 CREATE FUNCTION replp2p._extension_facts()
 RETURNS TABLE (name text, version text, fact text)
 LANGUAGE sql STABLE AS $$

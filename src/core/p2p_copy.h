@@ -80,7 +80,8 @@ typedef enum P2pCopyWhat
 	/* Like CHANGED_KEYS, also across schema changes. The asking node has judged these:
 	 * join/shapes.c. */
 	P2P_COPY_LOGGED_KEYS = 36,
-	P2P_COPY_LAST = P2P_COPY_LOGGED_KEYS
+	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/same_schema.c */
+	P2P_COPY_LAST = P2P_COPY_SCHEMA_FACTS
 } P2pCopyWhat;
 
 /* Value of P2pCopy.end_block that requests all blocks up to the end of the table. */

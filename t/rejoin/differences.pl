@@ -79,7 +79,7 @@ my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 like($err, qr/a join cannot copy "half"/, 'an unknown value');
 $g->sql('c', "SELECT replp2p.join_group('c', '" . $g->dsn_of('c') . "', '$invite', copy => 'differences')");
 (undef, undef, $err) = $c->psql('postgres', q{SELECT replp2p.wait_for_ready('1 day')});
-like($err, qr/another schema than the sponsor.*"    extra integer" here/s, 'another schema is no silent difference') or diag($err);
+like($err, qr/another schema than the sponsor.*Only this database has table column public.named.extra/s, 'another schema is no silent difference') or diag($err);
 (undef, undef, $err) = $c->psql('postgres', 'UPDATE t SET v = -5 WHERE id = 5');
 like($err, qr/does not accept writes, because it is joining/, 'clients cannot write meanwhile');
 $g->ddl_alone('c', 'ALTER TABLE named DROP extra; ALTER TABLE t ALTER v TYPE int');

@@ -2,65 +2,27 @@
  * schema_objects.c
  *	  The objects of this database's schema with their hashes, to compare it with that of a member.
  *
- * This is an independent check of the replication of schema changes. It reads the catalogs
- * themselves, and shares nothing with the code that decides whether a command runs. An object has
- * rows in several catalogs, and its hash is the sum of the hashes of these rows (catalog_hash.c).
- *
- * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on
- * purpose: tablespaces, publications, subscriptions, the options of user mappings, the members and
- * versions of extensions, which values a sequence generates, and tables that are excluded or have a
- * relaxed constraint, or that pg_repack is copying.
+ * schema/facts/objects.c reads them. Tables are left out if they are excluded or have a relaxed
+ * constraint, or if pg_repack is copying them.
  *
  * Called by schemas.c, and by exchange/exchange.c for another member.
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
-#include "access/table.h"
 #include "access/xact.h"
-#include "catalog/catalog.h"
-#include "catalog/dependency.h"
-#include "catalog/index.h"
-#include "catalog/namespace.h"
-#include "catalog/objectaddress.h"
-#include "catalog/pg_attrdef.h"
-#include "catalog/pg_constraint.h"
-#include "catalog/pg_depend.h"
-#include "catalog/pg_enum.h"
-#include "catalog/pg_index.h"
-#include "catalog/pg_namespace.h"
-#include "catalog/pg_operator.h"
-#include "catalog/pg_proc.h"
-#include "catalog/pg_rewrite.h"
-#include "catalog/pg_seclabel.h"
-#include "catalog/pg_sequence.h"
-#include "catalog/pg_trigger.h"
-#include "catalog/pg_type.h"
-#include "miscadmin.h"
-#include "nodes/nodeFuncs.h"
 #include "storage/proc.h"
 #include "storage/sinval.h"
-#include "utils/builtins.h"
-#include "utils/fmgroids.h"
-#include "utils/guc.h"
 #include "utils/inval.h"
-#include "utils/lsyscache.h"
-#include "utils/memutils.h"
-#include "utils/rel.h"
 #include "utils/resowner.h"
-#include "utils/syscache.h"
 
-#include "compare/catalog_hash.h"
 #include "compare/schema_objects.h"
 #include "link/answer.h"
 #include "link/session.h"
 #include "node/progress.h"
 #include "node/released.h"
 #include "query/catalog.h"
-#include "server/compat_values.h"
+#include "schema/facts/catalog_row.h"
 #include "server/compat_version.h"
-#include "support/hash_table.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"
 #include "tables/repack.h"
@@ -68,132 +30,9 @@
 
 #define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
 
-/* A catalog, and the object that each of its rows describes. */
-typedef struct Source
-{
-	const char *catalog;
-	const char *class;    /* the catalog of the object; NULL: the column classoid has it */
-	const char *object;   /* the column with its oid */
-	const char *part;     /* the column with the number of a table's column, or NULL */
-	const char *relation; /* the column with the table to which it belongs, or NULL */
-	RpCatalogRules rules;
-} Source;
-
-#define OWN(catalog, privileges, ignored) \
-	{ \
-		catalog, catalog, "oid", NULL, NULL, \
-		{ \
-			ignored, 0, privileges \
-		} \
-	}
-#define PLAIN(catalog) OWN(catalog, OBJECT_COLUMN, "")
-#define OF_TABLE(catalog, relation, deparse, ignored) \
-	{ \
-		catalog, catalog, "oid", NULL, relation, \
-		{ \
-			ignored, deparse, OBJECT_COLUMN \
-		} \
-	}
-#define ABOUT(catalog, class, object, deparse, ignored) \
-	{ \
-		catalog, class, object, NULL, NULL, \
-		{ \
-			ignored, deparse, OBJECT_COLUMN \
-		} \
-	}
-
-/* An object comes before the rows that only add to it. */
-static const Source sources[] = {
-	OWN("pg_namespace", OBJECT_SCHEMA, ""),
-	OWN("pg_class", OBJECT_TABLE,
-		" reltype relfilenode reltablespace relpages reltuples relallvisible"
-		" relallfrozen reltoastrelid relhasindex relnatts relchecks relhasrules relhastriggers"
-		" relhassubclass relispopulated relrewrite "),
-	{"pg_attribute",
-	 "pg_class",
-	 "attrelid",
-	 "attnum",
-	 NULL,
-	 {" attnum attcacheoff attndims atthasdef atthasmissing attmissingval attinhcount ", 0,
-	  OBJECT_COLUMN}},
-	{"pg_attrdef", "pg_class", "adrelid", "adnum", NULL, {" adnum "}},
-	/* a restore decides again whether a partitioned index is valid; for others, see row_counts() */
-	ABOUT("pg_index", "pg_class", "indexrelid", F_PG_GET_INDEXDEF_OID, " indcheckxmin indisvalid "),
-	ABOUT("pg_inherits", "pg_class", "inhrelid", 0, " inhseqno "),
-	ABOUT("pg_partitioned_table", "pg_class", "partrelid", F_PG_GET_PARTKEYDEF, ""),
-	ABOUT("pg_sequence", "pg_class", "seqrelid", 0, " seqstart seqincrement seqmax seqmin "),
-	ABOUT("pg_foreign_table", "pg_class", "ftrelid", 0, ""),
-	OF_TABLE("pg_constraint", "conrelid", F_PG_GET_CONSTRAINTDEF_OID,
-			 " conindid conparentid conislocal coninhcount connoinherit "),
-	OF_TABLE("pg_trigger", "tgrelid", F_PG_GET_TRIGGERDEF_OID, " tgconstraint "),
-	OF_TABLE("pg_rewrite", "ev_class", F_PG_GET_RULEDEF_OID, ""),
-	OF_TABLE("pg_policy", "polrelid", 0, ""),
-	OF_TABLE("pg_statistic_ext", "stxrelid", F_PG_GET_STATISTICSOBJDEF, ""),
-	OWN("pg_type", OBJECT_TYPE, " typarray typndims typdefault "),
-	ABOUT("pg_enum", "pg_type", "enumtypid", 0, " enumsortorder "),
-	ABOUT("pg_range", "pg_type", "rngtypid", 0, ""),
-	OWN("pg_proc", OBJECT_FUNCTION, " prosqlbody "),
-	ABOUT("pg_proc", "pg_proc", "oid", F_PG_GET_FUNCTION_SQLBODY, " proacl "),
-	ABOUT("pg_aggregate", "pg_proc", "aggfnoid", 0, ""),
-	PLAIN("pg_operator"),
-	PLAIN("pg_opclass"),
-	PLAIN("pg_opfamily"),
-	ABOUT("pg_amop", "pg_opfamily", "amopfamily", 0, ""),
-	ABOUT("pg_amproc", "pg_opfamily", "amprocfamily", 0, ""),
-	PLAIN("pg_am"),
-	PLAIN("pg_cast"),
-	PLAIN("pg_conversion"),
-	PLAIN("pg_transform"),
-	OWN("pg_collation", OBJECT_COLUMN, " collversion collencoding "),
-	OWN("pg_language", OBJECT_LANGUAGE, ""),
-	OWN("pg_extension", OBJECT_COLUMN,
-		" extowner extrelocatable extversion extconfig extcondition "),
-	OWN("pg_foreign_data_wrapper", OBJECT_FDW, ""),
-	OWN("pg_foreign_server", OBJECT_FOREIGN_SERVER, ""),
-	OWN("pg_user_mapping", OBJECT_COLUMN, " umoptions "),
-	PLAIN("pg_ts_parser"),
-	PLAIN("pg_ts_template"),
-	PLAIN("pg_ts_dict"),
-	PLAIN("pg_ts_config"),
-	ABOUT("pg_ts_config_map", "pg_ts_config", "mapcfg", 0, ""),
-	PLAIN("pg_event_trigger"),
-	PLAIN("pg_default_acl"),
-	{"pg_description", NULL, "objoid", "objsubid", NULL, {" objsubid "}},
-	{"pg_seclabel", NULL, "objoid", "objsubid", NULL, {" objsubid "}},
-};
-
-typedef struct Object
-{
-	ObjectAddress address;
-	ObjectAddress whole;       /* the object of which it is a part; objectId 0: none */
-	DependencyType dependency; /* kind of the dependency on `whole` */
-	Oid relation;
-	uint32 parts;           /* the columns or labels that were read */
-	RpSchemaObject *listed; /* NULL: it is not compared, or not read yet */
-} Object;
-
-typedef struct Reading
-{
-	MemoryContext memory;
-	HTAB *objects;        /* Object by address */
-	List *listed;         /* RpSchemaObject */
-	List *left_out;       /* OIDs of tables */
-	RpCopyAnswer *answer; /* for keepalives to the requesting member, or NULL */
-} Reading;
-
 static bool schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
 static bool schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
-static bool state_read(Reading *reading);
-static void dependencies_read(Reading *reading);
-static void source_read(Reading *reading, const Source *source);
-static Oid row_oid(Relation catalog, HeapTuple row, const char *column);
-static bool row_counts(Relation catalog, HeapTuple row);
-static Object *object_list(Reading *reading, const ObjectAddress *address, Oid relation);
-static bool object_counts(Reading *reading, const ObjectAddress *address);
-static Oid table_of(Oid relation);
-static void order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object);
-static void owning_column_add(Object *sequence);
-static int object_compare(const ListCell *a, const ListCell *b);
+static bool state_read(List **tables);
 
 bool
 rp_schema_objects(RpNode *node, RpSchemaObjects *schema)
@@ -279,27 +118,14 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 static bool
 schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 {
-	Reading reading = {.memory = CurrentMemoryContext, .answer = answer};
-	int level;
+	List *left_out;
 	ListCell *cell;
 
-	if (!state_read(&reading))
+	if (!state_read(&left_out))
 		return false;
-	level = rp_settings_pin_level();
-	rp_setting_lend("quote_all_identifiers", "off");
-	rp_setting_lend("standard_conforming_strings", "on");
-	reading.objects = rp_hash_make("replp2p schema objects", reading.memory, 1024,
-								   sizeof(ObjectAddress), sizeof(Object));
-	dependencies_read(&reading);
-	for (size_t i = 0; i < lengthof(sources); i++)
-		source_read(&reading, &sources[i]);
-	hash_destroy(reading.objects);
-	AtEOXact_GUC(false, level);
-
-	list_sort(reading.listed, object_compare);
-	*schema =
-		(RpSchemaObjects) {.objects = reading.listed, .major = RP_MAJOR_OF(RP_SERVER_VERSION)};
-	foreach(cell, reading.listed)
+	*schema = (RpSchemaObjects) {.objects = rp_objects_hashed(left_out, answer),
+								 .major = RP_MAJOR_OF(RP_SERVER_VERSION)};
+	foreach(cell, schema->objects)
 	{
 		const RpSchemaObject *object = lfirst(cell);
 
@@ -314,7 +140,7 @@ schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 
 /* Find the tables that are left out. Return false if commands of other nodes are under way. */
 static bool
-state_read(Reading *reading)
+state_read(List **tables)
 {
 	static RpStatement pending = {
 		"SELECT FROM replp2p.schema_states WHERE state IN ('waiting', 'running')"
@@ -325,316 +151,13 @@ state_read(Reading *reading)
 								   " UNION SELECT relation::oid FROM replp2p.relaxed_constraints"
 								   " UNION " RP_REPACK_RELATIONS,
 								   SPI_OK_SELECT};
+	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 	bool settled;
 
 	rp_catalog_open(&catalog);
 	settled = rp_statement_run(&pending, NULL, 0) == 0;
-	reading->left_out = rp_column_oids(rp_statement_run(&left_out, NULL, 0), reading->memory);
+	*tables = rp_column_oids(rp_statement_run(&left_out, NULL, 0), caller);
 	rp_catalog_close(&catalog);
 	return settled;
-}
-
-/* Return the entry of an object; create it if there is none. */
-static Object *
-object_enter(Reading *reading, const ObjectAddress *address)
-{
-	bool found;
-	Object *object = hash_search(reading->objects, address, HASH_ENTER, &found);
-
-	if (!found)
-		*object = (Object) {.address = *address};
-	return object;
-}
-
-/* Note which objects are members of an extension, or internal parts of another object. */
-static void
-dependencies_read(Reading *reading)
-{
-	Relation catalog = table_open(DependRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	HeapTuple row;
-
-	while ((row = systable_getnext(scan)) != NULL)
-	{
-		Form_pg_depend depend = (Form_pg_depend) GETSTRUCT(row);
-		Object *object;
-
-		if (depend->objid < FirstNormalObjectId || depend->objsubid != 0 ||
-			(depend->deptype != DEPENDENCY_EXTENSION && depend->deptype != DEPENDENCY_INTERNAL))
-			continue;
-		/* a table is a part of itself if its partition key names it */
-		if (depend->classid == depend->refclassid && depend->objid == depend->refobjid)
-			continue;
-		object = object_enter(reading, &(ObjectAddress) {depend->classid, depend->objid, 0});
-		if (object->dependency == DEPENDENCY_EXTENSION)
-			continue;
-		object->dependency = depend->deptype;
-		object->whole = (ObjectAddress) {depend->refclassid, depend->refobjid, 0};
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-}
-
-/* Add the rows of a catalog to their objects. Columns and labels are read in their order. */
-static void
-source_read(Reading *reading, const Source *source)
-{
-	MemoryContext scratch =
-		AllocSetContextCreate(reading->memory, "replp2p catalog row", ALLOCSET_DEFAULT_SIZES);
-	Oid id = get_relname_relid(source->catalog, PG_CATALOG_NAMESPACE);
-	Oid class = source->class ? get_relname_relid(source->class, PG_CATALOG_NAMESPACE) : 0;
-	Oid index = id == AttributeRelationId ? AttributeRelidNumIndexId
-				: id == EnumRelationId    ? EnumTypIdSortOrderIndexId
-										  : InvalidOid;
-	Relation catalog = table_open(id, AccessShareLock);
-	RpCatalogHasher *hasher = rp_catalog_hasher(catalog, &source->rules);
-	SysScanDesc scan = systable_beginscan(catalog, index, OidIsValid(index), NULL, 0, NULL);
-	HeapTuple row;
-
-	while ((row = systable_getnext(scan)) != NULL)
-	{
-		ObjectAddress address = {class, row_oid(catalog, row, source->object), 0};
-		Object *object;
-
-		if (address.objectId < FirstNormalObjectId && address.objectId != PG_PUBLIC_NAMESPACE)
-			continue;
-		CHECK_FOR_INTERRUPTS();
-		if (reading->answer != NULL)
-			rp_answer_continue(reading->answer);
-		MemoryContextSwitchTo(scratch);
-		address.classId = OidIsValid(class) ? class : row_oid(catalog, row, "classoid");
-		address.objectSubId = (int16) row_oid(catalog, row, source->part);
-		object = hash_search(reading->objects, &address, HASH_FIND, NULL);
-		if (!row_counts(catalog, row))
-			object = NULL;
-		else if ((id == class && strcmp(source->object, "oid") == 0) || id == AttributeRelationId)
-			object = object_list(reading, &address,
-								 address.classId == RelationRelationId
-									 ? address.objectId
-									 : row_oid(catalog, row, source->relation));
-		if (object != NULL && object->listed != NULL && object->listed->hash != RP_NOT_COMPARED)
-		{
-			object->listed->hash += rp_catalog_hash(hasher, row, address.objectId, object->relation)
-									<< 1;
-			order_add(reading, id, row, object);
-			if (id == SequenceRelationId)
-				owning_column_add(object);
-		}
-		MemoryContextSwitchTo(reading->memory);
-		MemoryContextReset(scratch);
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	MemoryContextDelete(scratch);
-}
-
-/* Return a number in a row; 0 if column is NULL. */
-static Oid
-row_oid(Relation catalog, HeapTuple row, const char *column)
-{
-	TupleDesc desc = RelationGetDescr(catalog);
-	bool isnull;
-
-	if (column == NULL)
-		return InvalidOid;
-	return DatumGetObjectId(rp_tuple_column(row, SPI_fnumber(desc, column), desc, &isnull));
-}
-
-/* Return false also if the index has just been dropped. The caller holds no lock on it. */
-static bool
-index_is_valid(Oid index)
-{
-	HeapTuple tuple = SearchSysCacheCopy1(INDEXRELID, ObjectIdGetDatum(index));
-
-	return tuple != NULL && ((Form_pg_index) GETSTRUCT(tuple))->indisvalid;
-}
-
-/*
- * Return whether a column's default is a NULL that overrides no default of its type. Whether the
- * server stores such a default depends on the type that the column had at that time.
- */
-static bool
-default_is_void(Relation catalog, HeapTuple row)
-{
-	Node *stored =
-		stringToNode(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_attrdef_adbin));
-	Node *value = strip_implicit_coercions(stored);
-
-	return IsA(value, Const) && ((Const *) value)->constisnull &&
-		   get_typdefault(exprType(stored)) == NULL;
-}
-
-/* Return false for the rows that pg_dump does not show, and for the labels of our own. */
-static bool
-row_counts(Relation catalog, HeapTuple row)
-{
-	Form_pg_attribute column = (Form_pg_attribute) GETSTRUCT(row);
-	Form_pg_class class = (Form_pg_class) GETSTRUCT(row);
-	Form_pg_constraint constraint = (Form_pg_constraint) GETSTRUCT(row);
-	char kind;
-
-	switch (RelationGetRelid(catalog))
-	{
-		case RelationRelationId:
-			return class->relkind != RELKIND_INDEX || index_is_valid(class->oid);
-		case AttributeRelationId:
-			kind = get_rel_relkind(column->attrelid);
-			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
-				   kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
-		case AttrDefaultRelationId:
-			return !default_is_void(catalog, row);
-		case ConstraintRelationId:
-			/* A restore derives inherited constraints again, unless they have an index. */
-			if (constraint->contype == CONSTRAINT_FOREIGN)
-				return !OidIsValid(constraint->conparentid);
-			if (constraint->contype == CONSTRAINT_CHECK)
-				return constraint->conislocal;
-			return constraint->contype != 'n'; /* the column says NOT NULL, too */
-		/* pglogical adds internal triggers to the tables that it publishes */
-		case TriggerRelationId:
-			return !((Form_pg_trigger) GETSTRUCT(row))->tgisinternal;
-		/* a shell operator, which another operator only names, is not dumped */
-		case OperatorRelationId:
-			return OidIsValid(((Form_pg_operator) GETSTRUCT(row))->oprcode);
-		case SecLabelRelationId:
-			return strncmp(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_seclabel_provider),
-						   RP_SCHEMA, strlen(RP_SCHEMA)) != 0;
-		default:
-			return true;
-	}
-}
-
-/* Put an object on the list if it is compared, and return its entry. */
-static Object *
-object_list(Reading *reading, const ObjectAddress *address, Oid relation)
-{
-	Object *object = object_enter(reading, address);
-	Oid table = table_of(relation);
-	const char *identity;
-	const char *type;
-	MemoryContext old;
-
-	if (object->listed != NULL || !object_counts(reading, address) ||
-		(OidIsValid(table) &&
-		 !object_counts(reading, &(ObjectAddress) {RelationRelationId, table, 0})) ||
-		(identity = getObjectIdentity(address, true)) == NULL)
-		return object;
-	type = getObjectTypeDescription(address, true);
-	old = MemoryContextSwitchTo(reading->memory);
-	object->relation = relation;
-	object->listed = palloc0_object(RpSchemaObject);
-	object->listed->name = psprintf("%s %s", type, identity);
-	object->listed->table = OidIsValid(table) ? rp_relation_name(table) : "";
-	/* rows add even numbers, so a hash never becomes RP_NOT_COMPARED */
-	object->listed->hash = list_member_oid(reading->left_out, table) ? RP_NOT_COMPARED : 1;
-	object->listed->portable = address->classId == RelationRelationId ||
-							   address->classId == TypeRelationId ||
-							   address->classId == ProcedureRelationId;
-	reading->listed = lappend(reading->listed, object->listed);
-	MemoryContextSwitchTo(old);
-	return object;
-}
-
-/* Return whether an object is gone, although a row of another catalog names it. */
-static bool
-is_gone(const ObjectAddress *object)
-{
-	int cache =
-		is_objectclass_supported(object->classId) ? get_object_catcache_oid(object->classId) : -1;
-
-	return cache >= 0 && !SearchSysCacheExists1(cache, ObjectIdGetDatum(object->objectId));
-}
-
-/* Return whether a user has created an object, and it outlives the session. */
-static bool
-object_counts(Reading *reading, const ObjectAddress *address)
-{
-	ObjectAddress whole = {address->classId, address->objectId, 0};
-	const Object *object = hash_search(reading->objects, &whole, HASH_FIND, NULL);
-	Oid schema = whole.classId == NamespaceRelationId ? whole.objectId : InvalidOid;
-	const char *name;
-
-	check_stack_depth();
-	if (whole.objectId < FirstNormalObjectId)
-		return schema == PG_PUBLIC_NAMESPACE;
-	/* of the internal objects, the rule of a view and relations have definitions of their own */
-	if (object != NULL && OidIsValid(object->whole.objectId) &&
-		(object->dependency == DEPENDENCY_EXTENSION ||
-		 (whole.classId != RelationRelationId && whole.classId != RewriteRelationId) ||
-		 !object_counts(reading, &object->whole)))
-		return false;
-	if (is_gone(&whole))
-		return false;
-	if (!OidIsValid(schema) && is_objectclass_supported(whole.classId))
-		schema = get_object_namespace(&whole);
-	name = OidIsValid(schema) ? get_namespace_name(schema) : NULL;
-	return name == NULL ||
-		   (!IsReservedName(name) && strcmp(name, RP_SCHEMA) != 0 && !rp_is_repack_schema(name));
-}
-
-/* Return the table that owns an index or a sequence, or else the relation itself. */
-static Oid
-table_of(Oid relation)
-{
-	char kind = get_rel_relkind(relation);
-	Oid table;
-	int32 column;
-
-	if (kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX)
-		return IndexGetRelation(relation, true);
-	if (kind == RELKIND_SEQUENCE &&
-		(sequenceIsOwned(relation, DEPENDENCY_AUTO, &table, &column) ||
-		 sequenceIsOwned(relation, DEPENDENCY_INTERNAL, &table, &column)))
-		return table;
-	return kind == '\0' ? InvalidOid : relation;
-}
-
-/*
- * Add the position of a column to the hash of its table, or of an enum label to the hash of its
- * type. These positions are the same in all major versions.
- */
-static void
-order_add(Reading *reading, Oid catalog, HeapTuple row, Object *object)
-{
-	Form_pg_attribute column = (Form_pg_attribute) GETSTRUCT(row);
-	const char *name;
-	uint64 hash;
-
-	if (catalog == AttributeRelationId)
-	{
-		name = NameStr(column->attname);
-		object->listed->portable =
-			rp_labelled_hash(name, psprintf("%s %d %d", format_type_be(column->atttypid),
-											column->atttypmod, column->attnotnull));
-		object = object_enter(reading, &(ObjectAddress) {RelationRelationId, column->attrelid, 0});
-	}
-	else if (catalog == EnumRelationId)
-		name = NameStr(((Form_pg_enum) GETSTRUCT(row))->enumlabel);
-	else
-		return;
-	if (object->listed == NULL)
-		return; /* the table is newer than our scan of pg_class */
-	hash = rp_labelled_hash(name, psprintf("%u", object->parts++)) << 1;
-	object->listed->hash += hash;
-	object->listed->portable += hash;
-}
-
-/* Only pg_depend knows the column of OWNED BY. */
-static void
-owning_column_add(Object *sequence)
-{
-	ObjectAddress column = {RelationRelationId};
-	const char *name;
-
-	if (sequenceIsOwned(sequence->address.objectId, DEPENDENCY_AUTO, &column.objectId,
-						&column.objectSubId) &&
-		(name = getObjectIdentity(&column, true)) != NULL)
-		sequence->listed->hash += rp_labelled_hash("owned by", name) << 1;
-}
-
-static int
-object_compare(const ListCell *a, const ListCell *b)
-{
-	return strcmp(((RpSchemaObject *) lfirst(a))->name, ((RpSchemaObject *) lfirst(b))->name);
 }

@@ -13,18 +13,7 @@
 #include "p2p_compare.h"
 
 #include "node/shmem.h"
-
-/* One object of the database's schema, such as a table or an index, with its hashes. */
-typedef struct RpSchemaObject
-{
-	char *name;      /* its type and identity: "index public.orders_pkey" */
-	char *table;     /* the qualified name of the relation to which it belongs, or "" */
-	uint64 hash;     /* hash of its definition, or RP_NOT_COMPARED */
-	uint64 portable; /* hash of the parts that are equal in all major versions; 0: none */
-} RpSchemaObject;
-
-/* The value of RpSchemaObject.hash if the object's whole table is left out of the comparison. */
-#define RP_NOT_COMPARED 0
+#include "schema/facts/objects.h"
 
 /* The objects of one node's schema. */
 typedef struct RpSchemaObjects

@@ -131,7 +131,7 @@ objects_read(P2pReader *r, RpSchemaObjects *schema)
 	schema->objects = NIL;
 	while (!r->bad && p2p_reader_left(r) > 0)
 	{
-		RpSchemaObject *object = palloc_object(RpSchemaObject);
+		RpSchemaObject *object = palloc0_object(RpSchemaObject);
 
 		object->name = rp_peer_answer_value(r);
 		object->table = rp_peer_answer_value(r);

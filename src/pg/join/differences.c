@@ -41,7 +41,6 @@
 
 #include "p2p_crypto.h"
 
-#include "compare/expression_text.h"
 #include "compare/rows.h"
 #include "join/appended.h"
 #include "join/differences.h"
@@ -51,6 +50,7 @@
 #include "join/replay.h"
 #include "join/rewind.h"
 #include "join/roles.h"
+#include "join/same_schema.h"
 #include "join/schema.h"
 #include "join/since.h"
 #include "join/take_back.h"
@@ -63,196 +63,49 @@
 #include "rows/deferred.h"
 #include "support/crashpoint.h"
 #include "support/settings.h"
+#include "support/texts.h"
 #include "tables/repack.h"
-#include "transfer/dump.h"
-#include "transfer/dump_order.h"
 #include "transfer/key_table.h"
+#include "transfer/list_columns.h"
 #include "transfer/receive_table.h"
-
-/* The comment of pg_dump before the privileges on our schema. */
-#define OWN_SCHEMA "-- Name: SCHEMA " RP_SCHEMA "; Type: ACL; "
 
 /* Rows that are requested at a time. */
 #define BATCH_KEYS 2000
 
-/*
- * Return whether a comment of pg_dump introduces something that may differ: the rows of a
- * materialized view, or privileges on an object of replp2p. Each node has its own, as after any
- * join (schema.c).
- */
-static bool
-may_differ(const char *line, size_t length)
-{
-	const char *header = pnstrdup(line, length);
-	const char *type = strstr(header, "; Type: ");
-	const char *owner = strstr(header, "; Owner: ");
-
-	/* a name can contain the same words */
-	if (type == NULL || owner == NULL || strstr(type + 1, "; Type: ") != NULL ||
-		strstr(owner + 1, "; Owner: ") != NULL)
-		return false;
-	return strstr(type, "; Type: MATERIALIZED VIEW DATA; ") != NULL ||
-		   strstr(type, "; Type: ACL; Schema: " RP_SCHEMA "; Owner: ") != NULL ||
-		   strncmp(header, OWN_SCHEMA, strlen(OWN_SCHEMA)) == 0;
-}
-
-/*
- * Return whether a line of pg_dump's output must be equal on all nodes. *counts is state that is
- * kept from line to line: whether the object that pg_dump is currently describing takes part in the
- * comparison.
- */
-static bool
-line_counts(const char *line, size_t length, bool *counts)
-{
-	static const char *const own[] = {"START WITH ", "INCREMENT BY ", "MINVALUE ",
-									  "MAXVALUE ",   "NO MINVALUE",   "NO MAXVALUE"};
-
-	/* the lines before the first object are about pg_dump and the session */
-	if (strncmp(line, RP_DUMP_OBJECT, strlen(RP_DUMP_OBJECT)) == 0 ||
-		strncmp(line, RP_DUMP_END, strlen(RP_DUMP_END)) == 0)
-		*counts = !may_differ(line, length);
-	if (!*counts)
-		return false;
-	/* each node has its own definitions of sequences */
-	while (*line == ' ')
-		line++;
-	for (size_t i = 0; i < lengthof(own); i++)
-	{
-		if (strncmp(line, own[i], strlen(own[i])) == 0)
-			return false;
-	}
-	return true;
-}
-
-/*
- * Return the part of a line that must be equal. The last column has no comma. The comment before
- * privileges names the owner, who can be the first superuser of each server.
- */
-static char *
-line_trimmed(const char *line, size_t length)
-{
-	char *text = pnstrdup(line, length - (line[length - 1] == ','));
-	char *owner = strstr(text, "; Owner: ");
-
-	if (owner != NULL && strncmp(text, RP_DUMP_OBJECT, strlen(RP_DUMP_OBJECT)) == 0 &&
-		strstr(text, "; Type: ACL; ") != NULL)
-		*owner = '\0';
-	return text;
-}
-
-/* Return the next line that must be compared, and advance *script past it. NULL: there is none. */
-static char *
-line_next(const char **script, bool *counts)
-{
-	while (**script != '\0')
-	{
-		const char *line = *script;
-		size_t length = strcspn(line, "\n");
-
-		*script += length + (line[length] == '\n');
-		if (line_counts(line, length, counts))
-			return line_trimmed(line, length);
-	}
-	return NULL;
-}
-
-/*
- * Return whether two lines say the same. A restore changes the text of some expressions. What
- * follows AS must be identical, since it is a name, a type or the body of a function. So must a
- * line that continues a string.
- */
-static bool
-lines_agree(const char *ours, const char *theirs)
-{
-	const char *lines[] = {ours, theirs};
-
-	if (strcmp(ours, theirs) == 0)
-		return true;
-	for (size_t i = 0; i < lengthof(lines); i++)
-	{
-		const char *line = lines[i];
-		const char *rest = line[0] == '|' ? line : strstr(line, " AS ");
-
-		rest = rest != NULL ? rest : line + strlen(line);
-		lines[i] = psprintf("%s%s", rp_expression_reduce(pnstrdup(line, rest - line)), rest);
-	}
-	return strcmp(lines[0], lines[1]) == 0;
-}
-
-/*
- * Return the first difference between two outputs of pg_dump, or NULL if they describe the same
- * schema.
- */
-static const char *
-section_difference(const char *here, const char *there)
-{
-	bool counts[2] = {false, false};
-
-	here = rp_dump_sorted(here);
-	there = rp_dump_sorted(there);
-	for (;;)
-	{
-		char *ours = line_next(&here, &counts[0]);
-		char *theirs = line_next(&there, &counts[1]);
-
-		if (ours == NULL && theirs == NULL)
-			return NULL;
-		if (ours == NULL || theirs == NULL || !lines_agree(ours, theirs))
-			return psprintf(
-				"The first difference in the output of pg_dump is \"%s\" here, and \"%s\" there.",
-				ours == NULL ? "" : ours, theirs == NULL ? "" : theirs);
-		pfree(ours);
-		pfree(theirs);
-	}
-}
-
-/* Return how the schema here differs from these sections of the sponsor's, or NULL. */
-static const char *
-schema_difference(RpJoin *join, const char *before, const char *after)
-{
-	const char *difference;
-	const char *snapshot;
-
-	rp_join_write_begin(join);
-	MemoryContextSwitchTo(join->memory);
-	snapshot = ExportSnapshot(GetActiveSnapshot());
-	difference = section_difference(rp_dump_section(NULL, RP_DUMP_PRE_DATA, snapshot), before);
-	if (difference == NULL)
-		difference = section_difference(rp_dump_section(NULL, RP_DUMP_POST_DATA, snapshot), after);
-	rp_join_write_commit(join);
-	return difference;
-}
+/* No later attempt continues the plan, so it needs no hash of the schema. */
+static const uint8 no_hash[P2P_HASH_SIZE] = {0};
 
 /*
  * Set the security labels that say where the replicas of placed tables are. The local labels are
  * lost if the extension was dropped and created again.
  */
 static void
-labels_take(RpJoin *join, const char *before, const char *after)
+labels_take(RpJoin *join, const RpJoinRows *facts)
 {
-	List *labels = NIL;
-	ListCell *cell;
+	static const char prefix[] = "label " RP_SCHEMA "=";
 
 	rp_join_write_begin(join);
-	foreach(cell, list_concat(rp_join_statements(before), rp_join_statements(after)))
+	for (int i = 0; i < facts->nrows; i++)
 	{
-		const RpJoinStatement *statement = lfirst(cell);
-		const SecLabelStmt *label = (SecLabelStmt *) statement->tree;
+		const ListCell *cell;
 
-		if (IsA(label, SecLabelStmt) && label->provider != NULL &&
-			strcmp(label->provider, RP_SCHEMA) == 0)
-			labels = lappend(labels, lfirst(cell));
+		if (strncmp(rp_join_text(facts, i, RP_LIST_DESCRIBED_NAME), "label ", 6) != 0)
+			continue;
+		foreach(cell, rp_texts_split(rp_join_text(facts, i, RP_LIST_DESCRIBED_FACTS)))
+		{
+			if (strncmp(lfirst(cell), prefix, strlen(prefix)) == 0)
+				rp_join_run((char *) lfirst(cell) + strlen(prefix));
+		}
 	}
-	rp_join_execute(labels, NIL, NULL, NULL);
 	rp_join_write_commit(join);
 }
 
-/* Bring the schema here to that of the sponsor; ERROR if it remains different. Returns its hash. */
+/* Bring the schema here to that of the sponsor; ERROR if it remains different. */
 static void
-schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
+schema_match(RpJoin *join)
 {
-	char *before = rp_join_schema(join, P2P_COPY_PRE_DATA);
-	const char *difference = schema_difference(join, before, after);
+	const RpJoinRows *facts = rp_join_list(join, P2P_COPY_SCHEMA_FACTS);
+	const char *difference = rp_join_schema_difference(join, facts);
 	bool was_different;
 
 	if (difference == NULL && rp_join_roles_are_reused(join))
@@ -261,8 +114,8 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 	rp_join_roles(join);
 	if (was_different)
 	{
-		labels_take(join, before, after);
-		difference = schema_difference(join, before, after);
+		labels_take(join, facts);
+		difference = rp_join_schema_difference(join, facts);
 	}
 	if (difference != NULL)
 	{
@@ -271,9 +124,6 @@ schema_match(RpJoin *join, const char *after, uint8 hash[P2P_HASH_SIZE])
 				errmsg("this database has another schema than the sponsor"),
 				errdetail_internal("%s", difference), errhint(RP_OTHER_SCHEMA_HINT));
 	}
-	before = rp_dump_sorted(before);
-	after = rp_dump_sorted(after);
-	p2p_hash(before, strlen(before), after, strlen(after), hash);
 }
 
 /* A table that is being compared. */
@@ -531,6 +381,16 @@ exclusions_compare(const List *tables)
 	}
 }
 
+/* Return the sponsor's script that fills materialized views, if one is empty here. In a write. */
+static const char *
+views_script(RpJoin *join)
+{
+	if (rp_catalog_execute("SELECT FROM pg_class WHERE NOT relispopulated", SPI_OK_SELECT, NULL,
+						   0) == 0)
+		return "";
+	return rp_join_schema(join, P2P_COPY_POST_DATA);
+}
+
 /* Return the statements of a script that fill materialized views which are empty here. */
 static List *
 empty_views(const char *script)
@@ -558,8 +418,7 @@ empty_views(const char *script)
 List *
 rp_join_differences_copy(RpJoin *join)
 {
-	const char *post_data;
-	uint8 hash[P2P_HASH_SIZE];
+	const char *views;
 	List *tables;
 
 	rp_join_phase(join->node, "schema", NULL);
@@ -568,30 +427,29 @@ rp_join_differences_copy(RpJoin *join)
 	rp_join_write_commit(join);
 	rp_join_unsent_commands_save(join);
 	rp_join_pending_finish(join);
-	post_data = rp_join_schema(join, P2P_COPY_POST_DATA);
-	schema_match(join, post_data, hash);
+	schema_match(join);
 	tables = rp_join_tables(join);
 	rp_join_write_begin(join);
+	views = views_script(join);
 	rp_join_guard_snapshots();
 	(void) rp_join_plan_drop();
 	exclusions_compare(tables);
 	(void) rp_catalog_execute("DELETE FROM replp2p.excluded_tables", SPI_OK_DELETE, NULL, 0);
-	rp_join_plan_make(join, hash, tables);
+	rp_join_plan_make(join, no_hash, tables);
 	rp_join_phase(join->node, "data", NULL);
 	tables_copy(join, tables);
-	return empty_views(post_data);
+	return empty_views(views);
 }
 
 /*
- * A member has run all commands before those that it has missed. So no dumps are compared, and both
- * nodes can have local objects.
+ * A member has run all commands before those that it has missed. So no schemas are compared, and
+ * both nodes can have local objects.
  */
 List *
 rp_join_changes_copy(RpJoin *join)
 {
-	static const uint8 hash[P2P_HASH_SIZE] = {0};
 	List *tables = rp_join_tables(join); /* first, because it keeps further commands away */
-	const char *views = "";
+	const char *views;
 
 	rp_join_phase(join->node, "schema", NULL);
 	rp_join_pending_finish(join);
@@ -602,12 +460,10 @@ rp_join_changes_copy(RpJoin *join)
 	if (rp_catalog_execute("SELECT FROM replp2p.former_node WHERE has_void_grants", SPI_OK_SELECT,
 						   NULL, 0) > 0)
 		rp_take_back_privileges(join);
-	if (rp_catalog_execute("SELECT FROM pg_class WHERE NOT relispopulated", SPI_OK_SELECT, NULL,
-						   0) > 0)
-		views = rp_join_schema(join, P2P_COPY_POST_DATA);
+	views = views_script(join);
 	tables = rp_rewind_tables(join, tables);
 	(void) rp_join_plan_drop();
-	rp_join_plan_make(join, hash, tables);
+	rp_join_plan_make(join, no_hash, tables);
 	rp_join_phase(join->node, "data", NULL);
 	tables_copy(join, tables);
 	return empty_views(views);

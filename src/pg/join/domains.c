@@ -18,7 +18,7 @@
  * - while the server builds an index, as the owner of the relation. If that is a superuser, and the
  *   index uses a domain of an ordinary role, they stay hidden.
  *
- * Called by schema.c, and by hooks.c.
+ * Called by schema.c and reprint.c, and by hooks.c.
  */
 #include "postgres.h"
 

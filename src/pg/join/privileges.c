@@ -14,7 +14,7 @@
  *   the owner can use a new relation.
  *
  * The statements about one object keep their order. None runs twice, since that would change the
- * order of the privileges, and differences.c compares the output of pg_dump.
+ * order of the privileges, which pg_dump shows.
  *
  * Called by schema.c.
  */

@@ -7,8 +7,8 @@
  * made. The sponsor sends its own list. The commands that are only in the sponsor's list run here
  * in the same order. Each runs as the local role with the name of its original role.
  *
- * pg_dump does not show the result of each command. So they also run if the schemas look equal. If
- * a user may have made them so, only those run that set rights.
+ * same_schema.c does not see the result of each command. So they also run if the schemas look
+ *equal. If a user may have made them so, only those run that set rights.
  *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
  * and a user needs the roles and objects that the command has found.
@@ -520,7 +520,7 @@ commands_are_known(void)
 							  SPI_OK_SELECT, NULL, 0) > 0;
 }
 
-/* Return which of these commands must run although the dumps are equal. */
+/* Return which of these commands must run although the schemas are equal. */
 static Scope
 equal_scope(const List *lines)
 {

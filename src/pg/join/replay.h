@@ -9,7 +9,7 @@
 
 /*
  * Run the schema changes of the group that this database has missed. difference is a sentence that
- * says why, for errors. NULL: the dumps are equal. Returns whether the schema may have changed.
+ * says why, for errors. NULL: the schemas are equal. Returns whether the schema may have changed.
  */
 bool rp_join_replay(RpJoin *join, const char *difference);
 

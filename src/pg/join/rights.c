@@ -7,7 +7,7 @@
  * extension's member can choose it, for example that of a C function in a later version.
  *
  * The initial privileges of members are copied, too. pg_dump shows privileges relative to these,
- * and differences.c compares its output.
+ * and same_schema.c compares them in that way.
  *
  * Called by schema.c and copy.c.
  */

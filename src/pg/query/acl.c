@@ -11,6 +11,7 @@
 #include "catalog/pg_foreign_data_wrapper.h"
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
+#include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -142,6 +143,24 @@ rp_acl_read(const char *text, const ObjectAddress *object)
 	}
 	rp_catalog_close(&catalog);
 	return acl;
+}
+
+List *
+rp_acl_items(const Acl *acl)
+{
+	List *texts = NIL;
+
+	for (int i = 0; i < ACL_NUM(acl); i++)
+	{
+		AclItem item = ACL_DAT(acl)[i];
+
+		item.ai_privs &= COMMON_PRIVILEGES | ACL_GRANT_OPTION_FOR(COMMON_PRIVILEGES);
+		if (item.ai_privs != 0)
+			texts =
+				lappend(texts,
+						DatumGetCString(DirectFunctionCall1(aclitemout, PointerGetDatum(&item))));
+	}
+	return texts;
 }
 
 void

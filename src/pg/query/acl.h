@@ -12,6 +12,11 @@
 
 /* Return the ACL of a result of replp2p._acl_text(), or NULL. It omits roles that are not here. */
 Acl *rp_acl_read(const char *text, const ObjectAddress *object);
+/*
+ * Return the items of an ACL as texts, without MAINTAIN. GRANT ALL includes that privilege from
+ * PostgreSQL 17 on, but pg_upgrade does not add it. So it differs even within one major version.
+ */
+List *rp_acl_items(const Acl *acl);
 /* Lock and return the ACL of an object or column. NULL stands for the default privileges. */
 Acl *rp_acl_lock(const ObjectAddress *object);
 /* Replace the ACL of an object or column. NULL stands for the default privileges. */

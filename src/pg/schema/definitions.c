@@ -8,7 +8,8 @@
  * origin, somebody has made the same change by hand, and the command counts as done (line.c).
  *
  * So a digest covers everything that the command can set. It leaves out only what differs between
- * nodes on purpose: tablespaces, the order of columns, and where a sequence starts.
+ * nodes on purpose: tablespaces, the order of columns, and where a sequence starts. For a
+ * relation, it also leaves out what a restore or another major version writes in another way.
  *
  * Called by publish.c and line.c, and by join/replay.c.
  */

@@ -28,6 +28,7 @@
 #include "catalog/pg_trigger.h"
 #include "commands/defrem.h"
 #include "miscadmin.h"
+#include "nodes/makefuncs.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -37,6 +38,8 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
+#include "query/acl.h"
+#include "schema/facts/expression_text.h"
 #include "schema/relation_definition.h"
 #include "sequences/divide.h"
 #include "server/compat_values.h"
@@ -67,6 +70,7 @@ static void column_describe(RpDefinition *definition, const Row *row);
 static void default_describe(RpDefinition *definition, const Row *row);
 static void constraint_describe(RpDefinition *definition, const Row *row);
 static void index_describe(RpDefinition *definition, const Row *row);
+static void rule_describe(RpDefinition *definition, const Row *row);
 static void validity_describe(RpDefinition *definition, const Row *row);
 static void sequence_describe(RpDefinition *definition, const Row *row);
 
@@ -112,9 +116,7 @@ static Part table_parts[] = {
 	{TriggerRelationId, TriggerRelidNameIndexId, Anum_pg_trigger_tgrelid,
 	 QUERY("SELECT pg_get_triggerdef(oid), concat_ws(' ', 'trigger', tgname, tgenabled)"
 		   " FROM pg_trigger WHERE tgrelid = $1 AND NOT tgisinternal")},
-	{RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class,
-	 QUERY("SELECT CASE rulename WHEN '_RETURN' THEN pg_get_viewdef($1::oid)"
-		   " ELSE pg_get_ruledef(oid) END, NULL FROM pg_rewrite WHERE ev_class = $1")},
+	{RewriteRelationId, RewriteRelRulenameIndexId, Anum_pg_rewrite_ev_class, rule_describe},
 	{PolicyRelationId, PolicyPolrelidPolnameIndexId, Anum_pg_policy_polrelid,
 	 QUERY("SELECT concat_ws(' ', 'policy', polname, polcmd, polpermissive, polroles::regrole[],"
 		   " quote_nullable(pg_get_expr(polqual, $1)), pg_get_expr(polwithcheck, $1)), NULL"
@@ -185,7 +187,7 @@ deparse(PGFunction function, Datum first, Datum second)
 	call->args[0] = (NullableDatum) {first, false};
 	call->args[1] = (NullableDatum) {second, false};
 	result = function(call);
-	return call->isnull ? "" : TextDatumGetCString(result);
+	return call->isnull ? "" : rp_expression_reduce(TextDatumGetCString(result));
 }
 
 /* Add the privileges of a relation, one by one, because their order does not matter. */
@@ -200,12 +202,7 @@ privileges_describe(RpDefinition *definition, const Row *row)
 				   : acldefault(class->relkind == RELKIND_SEQUENCE ? OBJECT_SEQUENCE : OBJECT_TABLE,
 								class->relowner);
 
-	for (int i = 0; i < ACL_NUM(acl); i++)
-	{
-		Datum item = DirectFunctionCall1(aclitemout, PointerGetDatum(&ACL_DAT(acl)[i]));
-
-		rp_definition_add(definition, NULL, DatumGetCString(item));
-	}
+	definition->rest = list_concat(definition->rest, rp_acl_items(acl));
 }
 
 /* Add options, each by itself. pg_attver is one that each server sets for columns. */
@@ -250,15 +247,17 @@ column_describe(RpDefinition *definition, const Row *row)
 	Form_pg_attribute att = FORM(pg_attribute, row);
 	const char *name;
 	const char *target;
+	/* a partition inherits it only from PostgreSQL 17 on */
+	int identity = get_rel_relispartition(att->attrelid) ? 0 : att->attidentity;
 
 	if (att->attnum <= 0 || att->attisdropped)
 		return;
-	name = quote_identifier(NameStr(att->attname));
+	name = quote_literal_cstr(NameStr(att->attname));
 	target = text_of(row, Anum_pg_attribute_attstattarget); /* the default is NULL since 17 */
 	rp_definition_add(definition,
 					  psprintf("column %s %s %d %d %d %s", name,
 							   format_type_with_typemod(att->atttypid, att->atttypmod),
-							   att->attnotnull, att->attidentity, att->attgenerated,
+							   att->attnotnull, identity, att->attgenerated,
 							   att->attcollation == get_typcollation(att->atttypid)
 								   ? ""
 								   : generate_collation_name(att->attcollation)),
@@ -278,7 +277,7 @@ default_describe(RpDefinition *definition, const Row *row)
 	Datum tree = rp_tuple_column(row->tuple, Anum_pg_attrdef_adbin, row->desc, &isnull);
 
 	rp_definition_add(definition,
-					  psprintf("default %s %s", quote_identifier(column != NULL ? column : ""),
+					  psprintf("default %s %s", quote_literal_cstr(column != NULL ? column : ""),
 							   deparse(pg_get_expr, tree, ObjectIdGetDatum(form->adrelid))),
 					  NULL);
 }
@@ -305,6 +304,30 @@ index_describe(RpDefinition *definition, const Row *row)
 	rp_definition_add(definition, deparse(pg_get_indexdef, ObjectIdGetDatum(index), 0), NULL);
 	if (FORM(pg_index, row)->indisreplident)
 		rp_definition_add(definition, NULL, psprintf("identity %s", get_rel_name(index)));
+}
+
+/*
+ * From PostgreSQL 16 on, the columns of a view have no table name if its range table has only one
+ * entry. So the query gets another entry, which is not printed.
+ */
+static void
+rule_describe(RpDefinition *definition, const Row *row)
+{
+	Form_pg_rewrite form = FORM(pg_rewrite, row);
+	RangeTblEntry *unused = makeNode(RangeTblEntry);
+	Query *query;
+
+	if (form->ev_type - '0' != CMD_SELECT)
+	{
+		rp_definition_add(definition, deparse(pg_get_ruledef, ObjectIdGetDatum(form->oid), 0),
+						  NULL);
+		return;
+	}
+	unused->rtekind = RTE_RESULT;
+	unused->eref = makeAlias("*RESULT*", NIL);
+	query = linitial_node(Query, stringToNode(text_of(row, Anum_pg_rewrite_ev_action)));
+	query->rtable = lappend(query->rtable, unused);
+	rp_definition_add(definition, rp_expression_reduce(pg_get_querydef(query, false)), NULL);
 }
 
 /*

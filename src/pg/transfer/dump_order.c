@@ -4,10 +4,10 @@
  *
  * pg_dump sorts objects by their dependencies, including those of objects that it omits. So any
  * role can change the order, by a temporary function whose argument has the type of a table. A join
- * must not take that for a difference or a change of the schema. The same holds for the order of
+ * must not take that for a change of the schema. The same holds for the order of
  * the privileges on an object: it is the order in which their commands have succeeded on a node.
  *
- * Called by join/differences.c and join/copy.c.
+ * Called by join/copy.c.
  */
 #include "postgres.h"
 

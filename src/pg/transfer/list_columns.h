@@ -180,4 +180,11 @@ enum
 	RP_LIST_OBJECT_ACL, /* only in the second */
 };
 
+/* Columns of P2P_COPY_SCHEMA_FACTS, the result of rp_objects_described(). */
+enum
+{
+	RP_LIST_DESCRIBED_NAME,
+	RP_LIST_DESCRIBED_FACTS, /* text of an array */
+};
+
 #endif /* RP_TRANSFER_LIST_COLUMNS_H */

@@ -49,8 +49,12 @@
 #include "node/join_progress.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
+#include "schema/facts/objects.h"
 #include "support/crashpoint.h"
 #include "support/pinned_settings.h"
+#include "support/scratch.h"
+#include "support/texts.h"
+#include "tables/repack.h"
 #include "transfer/changed_catalogs.h"
 #include "transfer/changed_tables.h"
 #include "transfer/dump.h"
@@ -76,6 +80,7 @@ static void transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer);
 static void transaction_end(RpNode *node);
 static void transaction_check(void);
 static void schema_send(RpCopyAnswer *answer, RpDumpSection section);
+static void facts_send(RpCopyAnswer *answer);
 static void comparisons_send(RpCopyAnswer *answer);
 
 bool
@@ -128,6 +133,10 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_PRIVILEGES:
 			transaction_check();
 			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
+			break;
+		case P2P_COPY_SCHEMA_FACTS:
+			transaction_check();
+			facts_send(answer);
 			break;
 		case P2P_COPY_COMPARISONS:
 			transaction_check();
@@ -362,6 +371,29 @@ schema_send(RpCopyAnswer *answer, RpDumpSection section)
 	UnregisterSnapshot(present);
 	rp_answer_put(answer, script, strlen(script));
 	pfree(script);
+}
+
+/* Send the facts of the schema. As in a dump, names come from the present catalogs. */
+static void
+facts_send(RpCopyAnswer *answer)
+{
+	const List *objects;
+	const ListCell *cell;
+
+	rp_commands_visible_required();
+	rp_repack_absent_required();
+	objects = rp_objects_described(answer);
+	rp_catalogs_unchanged_required(GetActiveSnapshot());
+	rp_answer_put_u32(answer, 2);
+	foreach(cell, objects)
+	{
+		const RpSchemaObject *object = lfirst(cell);
+		RpScratch scratch = rp_scratch_begin();
+
+		rp_answer_put_value(answer, object->name);
+		rp_answer_put_value(answer, rp_texts_join(object->facts));
+		rp_scratch_end(scratch);
+	}
 }
 
 /* Only a node that restores the dump asks for this list, so no other one is refused. */

@@ -1,19 +1,19 @@
 /*
- * catalog_hash.c
- *	  Hashes of rows of the system catalogs that are the same on all nodes of one major version.
+ * catalog_row.c
+ *	  Turns a row of a system catalog into facts that are the same on all nodes.
  *
  * Every column counts, unless the rules name it. So no column can be left out by oversight. The
- * type of a column says how it is hashed:
+ * type of a column says how it is described:
  *
  *	  oid			by the name of its object. The server knows to which catalog a column refers
- *	  privileges	by how they differ from the defaults, in any order
+ *	  privileges	in any order, and NULL by the defaults
  *	  options		in any order
  *	  settings		in any order, and a list of names by its names
  *	  expression	by its text
  *
  * The text of an expression can change when it is dumped and restored: see expression_text.c.
  *
- * Called by schema_objects.c.
+ * Called by objects.c.
  */
 #include "postgres.h"
 
@@ -22,7 +22,6 @@
 #include "catalog/objectaddress.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_class.h"
-#include "catalog/pg_namespace.h"
 #include "catalog/pg_type.h"
 #include "catalog/system_fk_info.h"
 #include "utils/acl.h"
@@ -37,8 +36,9 @@
 
 #include "p2p_crypto.h"
 
-#include "compare/catalog_hash.h"
-#include "compare/expression_text.h"
+#include "query/acl.h"
+#include "schema/facts/catalog_row.h"
+#include "schema/facts/expression_text.h"
 #include "server/compat_values.h"
 
 typedef enum Form
@@ -61,43 +61,45 @@ typedef struct Column
 	FmgrInfo output;
 } Column;
 
-struct RpCatalogHasher
+struct RpCatalogReader
 {
 	TupleDesc desc;
 	const RpCatalogRules *rules;
 	Column *columns;
 };
 
-/* The row that is hashed. */
+/* The row that is read. */
 typedef struct Row
 {
 	const RpCatalogRules *rules;
 	Oid relation;
 	Oid owner; /* the last role that a column has named */
+	List *facts;
 } Row;
 
 static Form form_of(const RpCatalogRules *rules, Form_pg_attribute att, Oid refers_to);
 static Oid referred_catalog(Oid catalog, const char *column);
-static uint64 value_hash(Row *row, Column *column, Datum value);
+static void value_add(Row *row, Column *column, Datum value);
+static void fact_add(Row *row, const char *label, const char *value);
 static char *object_name(Oid catalog, Oid object);
-static uint64 objects_hash(const Column *column, const ArrayType *objects);
-static uint64 privileges_hash(const Acl *privileges);
-static uint64 options_hash(const char *label, ArrayType *options);
-static uint64 settings_hash(ArrayType *settings);
-static uint64 deparsed_hash(const char *label, Oid function, Datum first, Oid relation);
+static void objects_add(Row *row, const Column *column, const ArrayType *objects);
+static void privileges_add(Row *row, const Acl *privileges);
+static void options_add(Row *row, const char *label, ArrayType *options);
+static void settings_add(Row *row, ArrayType *settings);
+static void deparsed_add(Row *row, const char *label, Oid function, Datum first);
 
-RpCatalogHasher *
-rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules)
+RpCatalogReader *
+rp_catalog_reader(Relation catalog, const RpCatalogRules *rules)
 {
-	RpCatalogHasher *hasher = palloc_object(RpCatalogHasher);
+	RpCatalogReader *reader = palloc_object(RpCatalogReader);
 
-	hasher->desc = RelationGetDescr(catalog);
-	hasher->rules = rules;
-	hasher->columns = palloc_array(Column, hasher->desc->natts);
-	for (int i = 0; i < hasher->desc->natts; i++)
+	reader->desc = RelationGetDescr(catalog);
+	reader->rules = rules;
+	reader->columns = palloc_array(Column, reader->desc->natts);
+	for (int i = 0; i < reader->desc->natts; i++)
 	{
-		Form_pg_attribute att = TupleDescAttr(hasher->desc, i);
-		Column *column = &hasher->columns[i];
+		Form_pg_attribute att = TupleDescAttr(reader->desc, i);
+		Column *column = &reader->columns[i];
 		Oid output;
 		bool varlena;
 
@@ -107,26 +109,27 @@ rp_catalog_hasher(Relation catalog, const RpCatalogRules *rules)
 		getTypeOutputInfo(att->atttypid, &output, &varlena);
 		fmgr_info(output, &column->output);
 	}
-	return hasher;
+	return reader;
 }
 
-uint64
-rp_catalog_hash(RpCatalogHasher *hasher, HeapTuple tuple, Oid object, Oid relation)
+List *
+rp_catalog_facts(RpCatalogReader *reader, HeapTuple tuple, Oid object, Oid relation)
 {
-	Row row = {hasher->rules, relation, InvalidOid};
-	uint64 sum = 0;
+	Row row = {reader->rules, relation, InvalidOid};
 
-	for (int i = 0; i < hasher->desc->natts; i++)
+	for (int i = 0; i < reader->desc->natts; i++)
 	{
 		bool isnull;
-		Datum value = rp_tuple_column(tuple, i + 1, hasher->desc, &isnull);
+		Datum value = rp_tuple_column(tuple, i + 1, reader->desc, &isnull);
 
 		if (!isnull)
-			sum += value_hash(&row, &hasher->columns[i], value);
+			value_add(&row, &reader->columns[i], value);
+		else if (reader->columns[i].form == FORM_PRIVILEGES)
+			privileges_add(&row, NULL);
 	}
 	if (OidIsValid(row.rules->deparse))
-		sum += deparsed_hash("definition", row.rules->deparse, ObjectIdGetDatum(object), relation);
-	return sum;
+		deparsed_add(&row, RP_FACT_DEFINITION, row.rules->deparse, ObjectIdGetDatum(object));
+	return row.facts;
 }
 
 uint64
@@ -190,97 +193,96 @@ referred_catalog(Oid catalog, const char *column)
 	return InvalidOid;
 }
 
-static uint64
-value_hash(Row *row, Column *column, Datum value)
+static void
+value_add(Row *row, Column *column, Datum value)
 {
-	ObjectType type = row->rules->privileges;
+	const char *text;
 
 	switch (column->form)
 	{
 		case FORM_NONE:
 			break;
 		case FORM_TEXT:
-			return rp_labelled_hash(column->name, OutputFunctionCall(&column->output, value));
+			text = OutputFunctionCall(&column->output, value);
+			/* the default statistics target is NULL since PostgreSQL 17 */
+			if (strcmp(text, "-1") != 0 || strstr(column->name, "stattarget") == NULL)
+				fact_add(row, column->name, text);
+			break;
 		case FORM_OBJECT:
 			if (column->refers_to == AuthIdRelationId)
 				row->owner = DatumGetObjectId(value);
-			return rp_labelled_hash(column->name,
-									object_name(column->refers_to, DatumGetObjectId(value)));
+			fact_add(row, column->name, object_name(column->refers_to, DatumGetObjectId(value)));
+			break;
 		case FORM_OBJECTS:
-			return objects_hash(column, DatumGetArrayTypeP(value));
+			objects_add(row, column, DatumGetArrayTypeP(value));
+			break;
 		case FORM_PRIVILEGES:
-			if (type == OBJECT_TABLE && get_rel_relkind(row->relation) == RELKIND_SEQUENCE)
-				type = OBJECT_SEQUENCE;
-			return privileges_hash(DatumGetAclP(value)) -
-				   privileges_hash(acldefault(type, row->owner));
+			privileges_add(row, DatumGetAclP(value));
+			break;
 		case FORM_OPTIONS:
-			return options_hash(column->name, DatumGetArrayTypeP(value));
+			options_add(row, column->name, DatumGetArrayTypeP(value));
+			break;
 		case FORM_SETTINGS:
-			return settings_hash(DatumGetArrayTypeP(value));
+			settings_add(row, DatumGetArrayTypeP(value));
+			break;
 		case FORM_EXPRESSION:
-			return deparsed_hash(column->name, F_PG_GET_EXPR_PG_NODE_TREE_OID, value,
-								 row->relation);
+			deparsed_add(row, column->name, F_PG_GET_EXPR_PG_NODE_TREE_OID, value);
+			break;
 	}
-	return 0;
 }
 
-/*
- * Return what identifies an object on all nodes. Built-in objects have fixed oids. But a built-in
- * role can be renamed, and schema public can also be dropped and created again.
- */
+static void
+fact_add(Row *row, const char *label, const char *value)
+{
+	row->facts = lappend(row->facts, psprintf("%s=%s", label, value));
+}
+
+/* Return what identifies an object on all nodes. */
 static char *
 object_name(Oid catalog, Oid object)
 {
 	ObjectAddress address = {catalog, object, 0};
-	bool is_named = catalog == AuthIdRelationId || catalog == NamespaceRelationId;
-	char *name;
+	const char *name = OidIsValid(object) ? getObjectIdentity(&address, true) : NULL;
 
-	if (!OidIsValid(object) || (object < FirstGenbkiObjectId && !is_named))
-		return psprintf("%u", object);
-	name = getObjectIdentity(&address, true);
-	return name != NULL ? name : "";
+	return name != NULL ? rp_names_reduce(name) : "";
 }
 
-static uint64
-objects_hash(const Column *column, const ArrayType *objects)
+static void
+objects_add(Row *row, const Column *column, const ArrayType *objects)
 {
 	const Oid *oids = (const Oid *) ARR_DATA_PTR(objects);
 	int n = ArrayGetNItems(ARR_NDIM(objects), ARR_DIMS(objects));
 	bool is_set = column->refers_to == AuthIdRelationId;
 	List *seen = NIL;
-	uint64 sum = 0;
 
 	for (int i = 0; i < n; i++)
 	{
 		if (is_set && list_member_oid(seen, oids[i]))
 			continue;
 		seen = lappend_oid(seen, oids[i]);
-		sum += rp_labelled_hash(psprintf("%s %d", column->name, is_set ? 0 : i),
-								object_name(column->refers_to, oids[i]));
+		fact_add(row, psprintf("%s %d", column->name, is_set ? 0 : i),
+				 object_name(column->refers_to, oids[i]));
 	}
-	return sum;
 }
 
-static uint64
-privileges_hash(const Acl *privileges)
+/* NULL stands for the default privileges. */
+static void
+privileges_add(Row *row, const Acl *privileges)
 {
-	uint64 sum = 0;
+	ObjectType type = row->rules->privileges;
+	const ListCell *cell;
 
-	for (int i = 0; i < ACL_NUM(privileges); i++)
-	{
-		Datum item = PointerGetDatum(&ACL_DAT(privileges)[i]);
-
-		sum += rp_labelled_hash("privilege", OidOutputFunctionCall(F_ACLITEMOUT, item));
-	}
-	return sum;
+	if (type == OBJECT_TABLE && get_rel_relkind(row->relation) == RELKIND_SEQUENCE)
+		type = OBJECT_SEQUENCE;
+	foreach(cell, rp_acl_items(privileges != NULL ? privileges : acldefault(type, row->owner)))
+		fact_add(row, "privileges", lfirst(cell));
 }
 
 /* Some minor versions of the server keep a counter of their own among the options of a column. */
-static uint64
-options_hash(const char *label, ArrayType *options)
+static void
+options_add(Row *row, const char *label, ArrayType *options)
 {
 	Datum *texts;
-	uint64 sum = 0;
 	int n;
 
 	deconstruct_array(options, TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
@@ -289,17 +291,15 @@ options_hash(const char *label, ArrayType *options)
 		const char *option = TextDatumGetCString(texts[i]);
 
 		if (strncmp(option, "pg_attver=", strlen("pg_attver=")) != 0)
-			sum += rp_labelled_hash(label, option);
+			fact_add(row, label, option);
 	}
-	return sum;
 }
 
 /* SET FROM CURRENT stores a path as it was written. A restore changes its blanks and quotes. */
-static uint64
-settings_hash(ArrayType *settings)
+static void
+settings_add(Row *row, ArrayType *settings)
 {
 	Datum *texts;
-	uint64 sum = 0;
 	int n;
 
 	deconstruct_array(settings, TEXTOID, -1, false, TYPALIGN_INT, &texts, NULL, &n);
@@ -316,34 +316,34 @@ settings_hash(ArrayType *settings)
 			!SplitIdentifierString(pstrdup(value), ',', &parts) || parts == NIL)
 			parts = list_make1(value);
 		foreach(cell, parts)
-			sum += rp_labelled_hash(psprintf("%s %d", name, foreach_current_index(cell)),
-									lfirst(cell));
+			fact_add(row, psprintf("setting %s %d", name, foreach_current_index(cell)),
+					 lfirst(cell));
 	}
-	return sum;
 }
 
-/* Hash what a function such as pg_get_expr() returns. The subtransaction releases its locks. */
-static uint64
-deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
+/* Add what a function such as pg_get_expr() returns. The subtransaction releases its locks. */
+static void
+deparsed_add(Row *row, const char *label, Oid function, Datum first)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	ResourceOwner owner = CurrentResourceOwner;
 	LOCAL_FCINFO(call, 2);
 	FmgrInfo info;
-	volatile uint64 hash = 0;
 
 	fmgr_info(function, &info);
 	InitFunctionCallInfoData(*call, &info, info.fn_nargs, InvalidOid, NULL, NULL);
 	call->args[0] = (NullableDatum) {first, false};
-	call->args[1] = (NullableDatum) {ObjectIdGetDatum(relation), false};
+	call->args[1] = (NullableDatum) {ObjectIdGetDatum(row->relation), false};
 	BeginInternalSubTransaction(NULL);
 	PG_TRY();
 	{
 		/* no code of users: the function is built in, and only writes text */
 		Datum deparsed = FunctionCallInvoke(call);
 
+		MemoryContextSwitchTo(memory);
 		if (!call->isnull)
-			hash = rp_labelled_hash(label, rp_expression_reduce(TextDatumGetCString(deparsed)));
+			row->facts = lappend(row->facts, psprintf("%s%c%s", label, RP_FACT_IS_SQL,
+													  TextDatumGetCString(deparsed)));
 		RollbackAndReleaseCurrentSubTransaction();
 	}
 	PG_CATCH();
@@ -360,5 +360,4 @@ deparsed_hash(const char *label, Oid function, Datum first, Oid relation)
 	PG_END_TRY();
 	MemoryContextSwitchTo(memory);
 	CurrentResourceOwner = owner;
-	return hash;
 }

@@ -2,8 +2,8 @@
  * expression_text.h
  *	  Reduces the text of a definition to what stays the same when it is dumped and restored.
  */
-#ifndef RP_COMPARE_EXPRESSION_TEXT_H
-#define RP_COMPARE_EXPRESSION_TEXT_H
+#ifndef RP_SCHEMA_FACTS_EXPRESSION_TEXT_H
+#define RP_SCHEMA_FACTS_EXPRESSION_TEXT_H
 
 #include "postgres.h"
 
@@ -13,5 +13,10 @@
  * result is palloc'd, and is not valid SQL.
  */
 char *rp_expression_reduce(const char *text);
+/*
+ * Remove from names what depends on the key words of a server's version: quotes around a plain
+ * word, and the schema pg_catalog. The result is palloc'd, and may not be valid SQL.
+ */
+char *rp_names_reduce(const char *text);
 
-#endif /* RP_COMPARE_EXPRESSION_TEXT_H */
+#endif /* RP_SCHEMA_FACTS_EXPRESSION_TEXT_H */

@@ -11,7 +11,7 @@
  *	  a row gets the columns that its	 so the type of NULL does not count, nor do the names of the
  *	  type has gained since				 columns of a function in FROM
  *
- * Called by catalog_hash.c and join/differences.c.
+ * Called by objects.c, schema/relation_definition.c and join/same_schema.c.
  */
 #include "postgres.h"
 
@@ -21,7 +21,7 @@
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
 
-#include "compare/expression_text.h"
+#include "schema/facts/expression_text.h"
 
 typedef struct Reduced
 {
@@ -49,6 +49,7 @@ rp_expression_reduce(const char *text)
 	ListCell *cell;
 
 	initStringInfo(&reduced.text);
+	text = rp_names_reduce(text);
 	while (*(text = group_reduce(&reduced, text)) != '\0')
 		text++;
 	list_sort(reduced.types, types_compare);
@@ -59,6 +60,41 @@ rp_expression_reduce(const char *text)
 		last = lfirst(cell);
 	}
 	return reduced.text.data;
+}
+
+char *
+rp_names_reduce(const char *text)
+{
+	static const char letters[] = "abcdefghijklmnopqrstuvwxyz0123456789_";
+	static const char catalog[] = "pg_catalog";
+	char *reduced = palloc(strlen(text) + 1);
+	char *out = reduced;
+
+	while (*text != '\0')
+	{
+		const char *end = text + Max(strspn(text, letters), 1);
+		size_t length;
+
+		if (*text == '\'' || *text == '"')
+		{
+			for (end = text; *end == *text;)
+				end = quoted_end(end);
+		}
+		length = end - text;
+		if (*text == '"' && strspn(text + 1, letters) + 2 == length &&
+			!isdigit((unsigned char) text[1]))
+		{
+			text++;
+			length -= 2;
+		}
+		if (*end == '.' && length == strlen(catalog) && strncmp(text, catalog, length) == 0)
+			end++;
+		else
+			out = (char *) memcpy(out, text, length) + length;
+		text = end;
+	}
+	*out = '\0';
+	return reduced;
 }
 
 /*
