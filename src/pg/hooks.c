@@ -202,10 +202,10 @@ static const TypeSteps steps_by_type[] = {
 	/* Commands that can drop or update our extension */
 	{T_DropStmt,
 		.outer = {rp_uninstall_utility},
-		.inner = {rp_drops_extension_utility}},
+		.inner = {rp_drops_extension_utility, rp_uninstall_read_utility}},
 	{T_DropOwnedStmt,
 		.outer = {rp_uninstall_utility},
-		.inner = {rp_drops_extension_utility}},
+		.inner = {rp_drops_extension_utility, rp_uninstall_read_utility}},
 	{T_AlterExtensionStmt,
 		.inner = {rp_extension_update_utility}},
 

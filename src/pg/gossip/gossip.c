@@ -64,7 +64,7 @@
 #include "schema/closure/drain.h"
 #include "schema/closure/gate.h"
 #include "schema/turn/ballots.h"
-#include "sequences/divide.h"
+#include "sequences/alone.h"
 #include "sequences/numbers.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
@@ -256,7 +256,7 @@ gossip_remove_node(Gossip *gossip)
 	gossip_record_former(gossip);
 	ereport(LOG,
 			errmsg("node has left its replp2p group%s", gossip->force_leave ? " by force" : ""));
-	rp_node_remove(gossip->node, rp_sequences_restore);
+	rp_node_remove(gossip->node, rp_alone_after_leave);
 	gossip_reload_catalog(gossip);
 	proc_exit(0);
 }

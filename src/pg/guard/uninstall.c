@@ -1,28 +1,231 @@
 /*
  * uninstall.c
- *	  Undoes what the extension has changed in the objects of users, when it is dropped.
+ *	  Undoes what the extension has changed in a database, when it is dropped.
  *
- * Sequences get the definitions that users gave them, and the lists of replicas are removed.
+ * Afterwards a dump does not mention the extension. Two things of ours can be needed without it:
+ * next_id(), and the displaced rows. They move to a new schema. The function keeps its OID, so all
+ * defaults, domains and views that call it continue to work.
+ *
+ * The work has two steps. The inner one runs when the workers have stopped, and reads our tables.
+ * The outer one changes the objects of users when the extension is gone. So nothing is sent, and a
+ * node that refuses writes does not refuse these.
  */
 #include "postgres.h"
 
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_constraint.h"
+#include "miscadmin.h"
 #include "nodes/parsenodes.h"
+#include "tcop/utility.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
 
 #include "guard/uninstall.h"
+#include "membership/adopted_roles.h"
+#include "node/drops.h"
 #include "node/local_node.h"
 #include "placement/provider.h"
 #include "query/catalog.h"
-#include "sequences/divide.h"
+#include "schema/command.h"
+#include "schema/send/key_index.h"
+#include "sequences/alone.h"
+
+#define KEPT_SCHEMA "former_group"
+
+/* What the inner step has read. A text is empty if there is nothing. */
+typedef struct Remains
+{
+	List *positions;
+	List *keyed_tables;
+	char *incomplete_tables;
+	char *displaced_rows; /* as JSON */
+	char *first_id;       /* if an object calls next_id() */
+	char *schema;         /* NULL until it is created */
+} Remains;
+
+/* Belongs to the innermost running DROP. */
+static Remains *remains = NULL;
+
+/* Run a command that no hook and no event trigger sees. */
+static void
+command_run(const char *text)
+{
+	PlannedStmt *planned = makeNode(PlannedStmt);
+	RpCatalog catalog;
+
+	planned->commandType = CMD_UTILITY;
+	planned->utilityStmt = rp_command_parse(text)->stmt;
+	rp_catalog_open(&catalog);
+	standard_ProcessUtility(planned, text, false, PROCESS_UTILITY_SUBCOMMAND, NULL, NULL,
+							None_Receiver, NULL);
+	rp_catalog_close(&catalog);
+	CommandCounterIncrement();
+}
+
+/* Return the name of the new schema. One that exists could belong to any role. */
+static const char *
+schema_provide(Remains *found)
+{
+	if (found->schema != NULL)
+		return found->schema;
+	found->schema = KEPT_SCHEMA;
+	for (int n = 2; OidIsValid(get_namespace_oid(found->schema, true)); n++)
+		found->schema = psprintf(KEPT_SCHEMA "_%d", n);
+	command_run(psprintf("CREATE SCHEMA %s", found->schema));
+	command_run(psprintf("GRANT USAGE ON SCHEMA %s TO PUBLIC", found->schema));
+	return found->schema;
+}
+
+static void
+remains_read(Remains *found)
+{
+	found->positions = rp_alone_plan();
+	/* a publication needs the identity, too */
+	found->keyed_tables = rp_catalog_oids(
+		"SELECT c.oid FROM replp2p.chosen_keys JOIN pg_class c ON c.oid = relation"
+		" WHERE relreplident = 'i' AND NOT EXISTS (SELECT FROM replp2p._publications_of(c.oid))");
+	found->incomplete_tables =
+		rp_catalog_text("SELECT concat(string_agg(relation::text, ', ' ORDER BY relation::text))"
+						" FROM replp2p.aside_tables JOIN pg_class c ON c.oid = relation",
+						NULL, 0);
+	found->displaced_rows = rp_catalog_text(
+		"SELECT concat(json_agg(json_build_object('table_name', relation, 'row_data', row_data)))"
+		" FROM replp2p.displaced_rows JOIN pg_class c ON c.oid = relation",
+		NULL, 0);
+	/* a day ahead, since the clocks of other nodes can differ; see sequences/next_id.c */
+	found->first_id = rp_catalog_text(
+		"SELECT concat(max((greatest(last_value, 1000 * extract(epoch FROM"
+		"  now() - '2000-01-01 UTC'::timestamptz))::bigint + 86400000) << 22))"
+		" FROM replp2p.id_limit, pg_depend WHERE refclassid = 'pg_proc'::regclass"
+		" AND refobjid = 'replp2p.next_id()'::regprocedure",
+		NULL, 0);
+}
+
+void
+rp_uninstall_read_utility(RpUtilityCall *call)
+{
+	if (rp_command_drops_extension(call->planned->utilityStmt))
+	{
+		remains_read(remains);
+		if (remains->first_id[0] != '\0')
+		{
+			command_run("ALTER EXTENSION replp2p DROP FUNCTION replp2p.next_id()");
+			command_run(psprintf("ALTER FUNCTION replp2p.next_id() SET SCHEMA %s",
+								 schema_provide(remains)));
+		}
+	}
+	rp_utility_continue(call);
+}
+
+static void
+next_id_replace(const char *schema, const char *first_id)
+{
+	command_run(psprintf("CREATE SEQUENCE %s.ids START %s", schema, first_id));
+	command_run(psprintf("GRANT USAGE ON SEQUENCE %s.ids TO PUBLIC", schema));
+	command_run(psprintf("CREATE OR REPLACE FUNCTION %s.next_id() RETURNS bigint"
+						 " RETURN nextval('%s.ids')",
+						 schema, schema));
+	command_run(psprintf("COMMENT ON FUNCTION %s.next_id() IS NULL", schema));
+	ereport(NOTICE, errmsg("function %s.next_id() replaces replp2p.next_id()", schema));
+}
+
+static void
+displaced_keep(const char *schema, const char *rows)
+{
+	RpArg arg = rp_arg_text(rows);
+
+	command_run(psprintf("CREATE TABLE %s.displaced (table_name text, row_data jsonb)", schema));
+	(void) rp_catalog_execute(psprintf("INSERT INTO %s.displaced SELECT * FROM"
+									   " json_populate_recordset(NULL::%s.displaced, $1::json)",
+									   schema, schema),
+							  SPI_OK_INSERT, &arg, 1);
+	ereport(WARNING, errcode(ERRCODE_WARNING),
+			errmsg("displaced rows are now in table %s.displaced", schema),
+			errdetail("Their own tables have other rows with the same unique values."),
+			errhint("Insert those that you need with other values."));
+}
+
+/* Rename the checks that stand in for NOT NULL (schema/late_rows/relax.c). */
+static void
+stand_ins_rename(void)
+{
+	ListCell *cell;
+
+	foreach(cell, rp_catalog_oids("SELECT oid FROM pg_constraint"
+								  " WHERE contype = 'c' AND conname ~ '_replp2p_not_null$'"))
+	{
+		const char *name = get_constraint_name(lfirst_oid(cell));
+		int kept = (int) (strlen(name) - strlen("replp2p_not_null"));
+
+		RenameConstraintById(lfirst_oid(cell), psprintf("%.*srelaxed_not_null", kept, name));
+	}
+}
+
+/* Reset our settings for this database, and for roles in it. */
+static void
+settings_reset(void)
+{
+	RpArg arg = rp_arg_oid(MyDatabaseId);
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT setrole, split_part(setting, '=', 1)"
+					   " FROM pg_db_role_setting, unnest(setconfig) setting"
+					   " WHERE setdatabase = $1 AND setting ILIKE 'replp2p.%'",
+					   SPI_OK_SELECT, &arg, 1);
+	for (uint64 i = 0; i < n; i++)
+		rp_role_mark(NULL, DatumGetObjectId(rp_column(i, 1)), TextDatumGetCString(rp_column(i, 2)),
+					 NULL);
+	rp_catalog_close(&catalog);
+}
+
+static void
+traces_remove(Remains *found)
+{
+	ListCell *cell;
+
+	rp_alone_continue(found->positions);
+	rp_placements_forget();
+	(void) rp_catalog_execute("DELETE FROM pg_seclabel WHERE provider ^@ 'replp2p_'", SPI_OK_DELETE,
+							  NULL, 0);
+	foreach(cell, found->keyed_tables)
+	{
+		/* the command can have dropped tables, too */
+		if (get_rel_name(lfirst_oid(cell)) != NULL)
+			command_run(rp_key_choice_command(&(RpKeyChoice) {lfirst_oid(cell)}));
+	}
+	stand_ins_rename();
+	settings_reset();
+	if (found->first_id[0] != '\0')
+		next_id_replace(found->schema, found->first_id);
+	if (found->displaced_rows[0] != '\0')
+		displaced_keep(schema_provide(found), found->displaced_rows);
+	if (found->incomplete_tables[0] != '\0')
+		ereport(WARNING, errcode(ERRCODE_WARNING),
+				errmsg("these tables lack rows in this database: %s", found->incomplete_tables),
+				errdetail("They were placed on other nodes, or set aside."),
+				errhint("Keep a database that has their rows, or copy them from there."));
+}
 
 void
 rp_uninstall_utility(RpUtilityCall *call)
 {
 	bool existed = rp_extension_exists();
+	Remains found = {.incomplete_tables = "", .displaced_rows = "", .first_id = ""};
+	Remains *outer = remains;
 
-	rp_utility_continue(call);
-	if (existed && !rp_extension_exists())
+	remains = &found;
+	PG_TRY();
 	{
-		rp_sequences_restore();
-		rp_placements_forget();
+		rp_utility_continue(call);
 	}
+	PG_FINALLY();
+	{
+		remains = outer;
+	}
+	PG_END_TRY();
+	if (existed && !rp_extension_exists())
+		traces_remove(&found);
 }

@@ -1,6 +1,6 @@
 /*
  * uninstall.h
- *	  Undoes what the extension has changed in the objects of users, when it is dropped.
+ *	  Undoes what the extension has changed in a database, when it is dropped.
  */
 #ifndef RP_GUARD_UNINSTALL_H
 #define RP_GUARD_UNINSTALL_H
@@ -9,10 +9,9 @@
 
 #include "support/utility_call.h"
 
-/*
- * Step for DROP and DROP OWNED: if the command has dropped our extension, restore the original
- * sequence definitions and remove the lists of replicas.
- */
+/* Outer step for DROP and DROP OWNED: if the command has dropped our extension, clean up. */
 void rp_uninstall_utility(RpUtilityCall *call);
+/* Inner step: read what the outer one needs from our tables. The workers must have stopped. */
+void rp_uninstall_read_utility(RpUtilityCall *call);
 
 #endif /* RP_GUARD_UNINSTALL_H */

@@ -36,8 +36,10 @@
 #include "node/at_commit.h"
 #include "node/identity.h"
 #include "node/shmem.h"
+#include "node/worker.h"
 #include "query/catalog.h"
 #include "schema/local_objects.h"
+#include "schema/send/key_index.h"
 #include "server/compat_version.h"
 #include "tables/tables.h"
 #include "transfer/former.h"
@@ -352,6 +354,9 @@ rp_join_group(PG_FUNCTION_ARGS)
 
 		rp_setup_insert(&node);
 	}
+	/* DROP EXTENSION has taken back the replica identities that the group has */
+	if (differences && !rp_in_worker)
+		rp_key_indexes_set();
 	rp_join_secret_write(MyDatabaseId, invite->secret);
 	rp_members_changed(NULL);
 	error_context_stack = hide.previous;

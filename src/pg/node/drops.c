@@ -234,9 +234,8 @@ names_extension(const DropStmt *statement)
 	return false;
 }
 
-/* Return whether the command would drop our extension, and the user has the right to do so. */
-static bool
-command_drops_extension(Node *statement)
+bool
+rp_command_drops_extension(Node *statement)
 {
 	Oid extension;
 
@@ -317,7 +316,7 @@ stopped_allow(void)
 static bool
 extension_drop_begin(Node *statement)
 {
-	if (!command_drops_extension(statement))
+	if (!rp_command_drops_extension(statement))
 		return false;
 	extension_drop_refuse((IsA(statement, DropStmt)
 							   ? ((DropStmt *) statement)->behavior

@@ -20,6 +20,8 @@
 void rp_drops_database_utility(RpUtilityCall *call);
 /* Step for DROP and DROP OWNED: the same if the command drops our extension. */
 void rp_drops_extension_utility(RpUtilityCall *call);
+/* Return whether such a command would drop our extension, and the user has the right to do so. */
+bool rp_command_drops_extension(Node *statement);
 /* Step for ALTER EXTENSION UPDATE: after an update of ours, let the workers reload the members. */
 void rp_extension_update_utility(RpUtilityCall *call);
 

@@ -8,7 +8,8 @@
  *
  * So each member publishes a mark for a sequence: a value that is a margin ahead of its last value.
  * When it has used half of the margin, it publishes the next mark. The first mark is a margin after
- * the start of the sequence, and needs no message.
+ * the start of the sequence, and needs no message. That of a pool is sent all the same, because no other
+ * node knows that the range is in use.
  *
  * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
  * margin, and is lost before the next mark has reached another member.
@@ -21,6 +22,9 @@
  * travels like a mark, but its receiver continues there at once. A joining node then has it from
  * the state of its sponsor. That is not so for a pool, whose position can be in the range of any
  * future member. So the positions of pools are stored, with numbers that no member has.
+ *
+ * A member that leaves also sends its last positions. The others only store the furthest one of each
+ * sequence, for alone.c.
  *
  * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
  */
@@ -51,6 +55,9 @@
 
 /* The smallest range of a pool has this many values. One position is stored for each such range. */
 #define LEAST_RANGE ((int64) PG_INT32_MAX / P2P_NUMBERS + 1)
+
+/* In place of a sequence number: the last position of a member that has left. ONLY APPEND. */
+#define LAST_POSITION (2 * P2P_NUMBERS)
 
 /* Columns of replp2p.sent_sequence_marks. */
 enum
@@ -96,6 +103,8 @@ mark_read(Oid relation, const P2pSequence *sequence, int32 number)
 	uint64 n = rp_statement_run(&select, args, lengthof(args));
 	int64 mark = sequence->start + margin_after(sequence, sequence->start);
 
+	if (n == 0 && number >= 0 && p2p_sequence_is_range(sequence))
+		mark = sequence->start;
 	for (uint64 i = 0; i < n; i++)
 	{
 		if (is_after(sequence, DatumGetInt64(rp_column(i, 1)), mark))
@@ -113,7 +122,8 @@ mark_store(Oid relation, int32 number, int64 value)
 
 	(void) rp_catalog_execute("INSERT INTO replp2p.sequence_marks AS m VALUES ($1, $2, $3)"
 							  " ON CONFLICT (relation, number) DO UPDATE SET value = $3"
-							  " WHERE $2 < " CppAsString2(P2P_NUMBERS) " OR m.value < $3",
+							  " WHERE $2 < " CppAsString2(P2P_NUMBERS) " OR (m.value < $3) ="
+" (SELECT seqincrement > 0 FROM pg_sequence WHERE seqrelid = $1)",
 							  SPI_OK_INSERT, args, lengthof(args));
 }
 
@@ -168,6 +178,8 @@ mark_renew(Oid relation, int32 number)
 	if (!rp_sequence_read(relation, &sequence) || !rp_sequence_is_divided(relation))
 		return;
 	rp_sequence_state(relation, &last, &called);
+	if (!called && last == sequence.start)
+		return;
 	margin = margin_after(&sequence, last);
 	if (is_after(&sequence, last + margin / 2, mark_read(relation, &sequence, number)))
 	{
@@ -198,6 +210,50 @@ rp_marks_publish(uint32 number)
 	}
 	rp_catalog_close(&catalog);
 	return complete;
+}
+
+void
+rp_last_positions_publish(void)
+{
+	P2pSequence sequence;
+	ListCell *cell;
+
+	foreach(cell, rp_sequences_find(NIL))
+	{
+		Oid relation = lfirst_oid(cell);
+
+		CHECK_FOR_INTERRUPTS();
+		if (!ConditionalLockRelationOid(relation, AccessShareLock))
+			continue;
+		if (rp_sequence_read(relation, &sequence) && rp_sequence_is_divided(relation) &&
+			rp_sequence_position(relation, &sequence) != sequence.start)
+			rp_mark_send(relation, LAST_POSITION, rp_sequence_position(relation, &sequence));
+		UnlockRelationOid(relation, AccessShareLock);
+	}
+}
+
+bool
+rp_marks_end(Oid relation, bool all_have_left, int64 *value)
+{
+	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(LAST_POSITION)};
+	P2pSequence sequence;
+	RpCatalog catalog;
+	bool found = true;
+
+	if (!rp_sequence_read(relation, &sequence))
+		return false;
+	sequence = p2p_sequence_divide(&sequence, 0, 1);
+	rp_catalog_open(&catalog);
+	if (!all_have_left)
+		*value = mark_read(relation, &sequence, -1);
+	else if (rp_catalog_run("SELECT value FROM replp2p.sequence_marks"
+							" WHERE relation = $1 AND number = $2",
+							SPI_OK_SELECT, args, lengthof(args)) > 0)
+		*value = DatumGetInt64(rp_column(0, 1));
+	else
+		found = false;
+	rp_catalog_close(&catalog);
+	return found;
 }
 
 RpSentMark
@@ -237,7 +293,7 @@ rp_mark_receive(TupleTableSlot *row)
 		return;
 	if (mark.number == RP_MARK_POSITION)
 		rp_position_take(relation, mark.value);
-	else if (mark.number >= 0 && mark.number < P2P_NUMBERS)
+	else if ((mark.number >= 0 && mark.number < P2P_NUMBERS) || mark.number == LAST_POSITION)
 		mark_store(relation, mark.number, mark.value);
 }
 

@@ -48,6 +48,10 @@ RpSentMark rp_mark_decode(TupleTableSlot *row);
  * transaction that can write.
  */
 bool rp_marks_publish(uint32 number);
+/* Send the positions of the divided sequences that this node has used, because it leaves. */
+void rp_last_positions_publish(void);
+/* Find a value that no other member has reached. Return false if none has used the sequence. */
+bool rp_marks_end(Oid relation, bool all_have_left, int64 *value);
 /* Keep the mark in a row of replp2p.sent_sequence_marks that another member has sent. */
 void rp_mark_receive(TupleTableSlot *row);
 /* Move the sequences with these OIDs beyond the marks of all members. */

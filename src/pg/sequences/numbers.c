@@ -424,7 +424,10 @@ rp_numbers_hand_over(RpNode *node, const RpIdentity *me)
 	log = log_read();
 	self = node_find(log, &me->self);
 	if (self != P2P_NO_HEIR)
+	{
 		(void) rp_marks_publish(log->owners[self].number);
+		rp_last_positions_publish();
+	}
 	for (int slot = RP_SELF + 1; slot < nslots && self != P2P_NO_HEIR; slot++)
 	{
 		if (statuses[slot] != RP_MEMBER_ADMITTED || node_find(log, &origins[slot]) == P2P_NO_HEIR)

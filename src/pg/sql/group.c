@@ -71,6 +71,7 @@
 PG_FUNCTION_INFO_V1(rp_create_group);
 PG_FUNCTION_INFO_V1(rp_create_invite);
 PG_FUNCTION_INFO_V1(rp_wait_for_ready);
+PG_FUNCTION_INFO_V1(rp_is_cut_off);
 PG_FUNCTION_INFO_V1(rp_leave_group);
 PG_FUNCTION_INFO_V1(rp_prepare_upgrade);
 PG_FUNCTION_INFO_V1(rp_set_node_dsn);
@@ -487,6 +488,17 @@ is_cut_off(RpNode *node)
 	const RpWriteRefusal *refusal = rp_write_refusal_now();
 
 	return rp_node_faults(node) != 0 || (refusal != NULL && refusal->is_cut_off);
+}
+
+/* SQL: is_cut_off() -> boolean. After a start, this waits until the workers know. */
+Datum
+rp_is_cut_off(PG_FUNCTION_ARGS)
+{
+	RpNode *node;
+
+	(void) rp_write_refusal();
+	node = rp_node_current();
+	PG_RETURN_BOOL(node == NULL || is_cut_off(node));
 }
 
 /*
