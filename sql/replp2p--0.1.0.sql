@@ -827,10 +827,10 @@ LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_leave_group';
 COMMENT ON FUNCTION replp2p.leave_group(boolean) IS
 'leave the group when all other members have applied all changes of this node, or immediately with force; the tables keep their data';
 
-CREATE FUNCTION replp2p.is_cut_off()
+CREATE FUNCTION replp2p._is_cut_off()
 RETURNS boolean
 LANGUAGE C VOLATILE PARALLEL UNSAFE AS 'MODULE_PATHNAME', 'rp_is_cut_off';
-COMMENT ON FUNCTION replp2p.is_cut_off() IS
+COMMENT ON FUNCTION replp2p._is_cut_off() IS
 'whether this database can send nothing to a group, as a clone or an evicted node; internal, see health()';
 
 CREATE FUNCTION replp2p.evict_node(node_name name)

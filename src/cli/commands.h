@@ -16,7 +16,7 @@ typedef struct Options
 	int count; /* 0: no limit */
 	int limit;
 	bool password, no_password;
-	bool dry_run, json, yes, evict, discard, off;
+	bool dry_run, json, yes, evict, discard, off, force, all;
 } Options;
 
 extern Options options;
@@ -38,6 +38,7 @@ int command_verify(void);
 int command_repair(void);
 int command_conflicts(void);
 int command_remove(void);
+int command_uninstall(void);
 int command_rejoin(void);
 int command_upgrade(void);
 int command_maintenance(void);

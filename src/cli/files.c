@@ -15,6 +15,8 @@ EMBED(settings_sql, "queries/settings.sql");
 EMBED(schema_sql, "queries/schema.sql");
 EMBED(schema_differences_sql, "queries/schema_differences.sql");
 EMBED(standby_sql, "queries/standby.sql");
+EMBED(hba_sql, "queries/hba.sql");
+EMBED(dependents_sql, "queries/dependents.sql");
 EMBED(join_progress_sql, "queries/join_progress.sql");
 EMBED(report_sql, "queries/report.sql");
 EMBED(summary_sql, "queries/summary.sql");

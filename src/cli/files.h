@@ -10,6 +10,8 @@ extern const char settings_sql[];
 extern const char schema_sql[];
 extern const char schema_differences_sql[];
 extern const char standby_sql[];
+extern const char hba_sql[];
+extern const char dependents_sql[];
 extern const char join_progress_sql[];
 extern const char report_sql[];
 extern const char summary_sql[];

@@ -252,12 +252,10 @@ copy_adopt(Session *node, Session *via)
 	if (copy.source != NULL)
 		via = copy.source;
 	unguarded_rows_distrust(node);
-	if (!settings_prepare(node, node_column(via, "term") != NULL))
-		action_await(node, options.name, "needs restart");
-	copy_detach(&copy);
+	settings_require(node, via, dsn);
 	peer_password_copy(node, via, dsn);
-	if (!options.dry_run && !peers_can_connect(node, via, dsn))
-		action_await(node, options.name, "needs pg_hba.conf");
+	links_require(node, via, dsn);
+	copy_detach(&copy);
 	sql_change(node,
 			   psprintf("SELECT replp2p.rejoin($1, %s, '%s', %s, %s)", sql_literal(node, dsn),
 						copy.source != NULL ? "discard" : "publish",

@@ -8,6 +8,7 @@
 
 #include "commands.h"
 #include "files.h"
+#include "hints.h"
 #include "output.h"
 #include "session.h"
 
@@ -122,6 +123,7 @@ command_health(void)
 		json_fetch(node, "SELECT * FROM replp2p.health() WHERE status <> 'OK' ORDER BY"
 						 " array_position('{CRITICAL,WARNING}', status), node_name, check_name");
 	alarm(0);
+	findings = hints_translate_json(findings);
 	worst = sql_value(node, "SELECT coalesce($1::json -> 0 ->> 'status', 'OK')", ARGS(findings));
 	if (options.json)
 		puts(findings);

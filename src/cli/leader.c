@@ -10,6 +10,7 @@
 
 #include "commands.h"
 #include "group.h"
+#include "leader.h"
 #include "output.h"
 #include "settings.h"
 
@@ -178,18 +179,12 @@ leader_set(Session *node, const char *name)
 static bool
 database_has_leader(const Session *server, const char *dbname)
 {
-	StringInfoData dsn;
-	Session *other;
+	Session *other = session_beside(server, dbname);
 
-	initStringInfo(&dsn);
-	dsn_append_all(&dsn, server->dsn);
-	dsn_append(&dsn, "dbname", dbname);
-	other = session_try(dsn.data, false);
 	return !session_is_open(other) || node_column(other, "term") != NULL;
 }
 
-/* Take back the settings for a leader, as far as no node of the server needs them. */
-static void
+void
 server_release(Session *server)
 {
 	const PGresult *others =

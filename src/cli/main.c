@@ -47,7 +47,8 @@ static const Command commands[] = {
 	 "on|off"},
 	{"rejoin", command_rejoin, "VPDynJ", "", "let a node that has lost its state join again"},
 	{"upgrade", command_upgrade, "VPynJ", "", "take a node through pg_upgrade", "prepare|finish"},
-	{"remove", command_remove, "NEynJ", "", "remove a node from its group"},
+	{"remove", command_remove, "NEXynJ", "", "remove a node from its group"},
+	{"uninstall", command_uninstall, "AynJ", "", "remove replp2p from this node, or from all"},
 };
 
 typedef struct Option
@@ -76,6 +77,8 @@ static const Option all_options[] = {
 	 .number = &options.interval_s},
 	{'K', "count", "NUMBER", "exit after so many updates", .number = &options.count},
 	{'E', "evict", NULL, "evict the node even if it is running", .flag = &options.evict},
+	{'X', "force", NULL, "leave without waiting for the other nodes", .flag = &options.force},
+	{'A', "all", NULL, "dissolve the whole group", .flag = &options.all},
 	{'D', "discard", NULL, "discard the writes that only this node has", .flag = &options.discard},
 	{'O', "off", NULL, "let all nodes accept writes again", .flag = &options.off},
 	{'y', "yes", NULL, "do not ask for confirmation", .flag = &options.yes},

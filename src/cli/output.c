@@ -11,6 +11,7 @@
 #include "fe_utils/print.h"
 
 #include "commands.h"
+#include "hints.h"
 #include "output.h"
 
 #define COLUMNS 80
@@ -48,10 +49,12 @@ static void
 part_print(enum pg_log_level level, enum pg_log_part part, const char *text)
 {
 	char *clean = text_clean(text != NULL ? text : "");
+	char *hint = part == PG_LOG_HINT ? hint_translate(clean) : NULL;
 
 	progress_clear();
 	if (clean[0] != '\0')
-		pg_log_generic(level, part, "%s", clean);
+		pg_log_generic(level, part, "%s", hint != NULL ? hint : clean);
+	free(hint);
 	free(clean);
 }
 

@@ -14,6 +14,7 @@
 
 #include "files.h"
 #include "group.h"
+#include "hints.h"
 #include "pages.h"
 
 #define HISTORY_POINTS 300
@@ -63,7 +64,7 @@ pages_update(const PGresult *look)
 		seen.status = page_text(MHD_HTTP_SERVICE_UNAVAILABLE, group_failure(look));
 	else
 	{
-		seen.status = (Page) {MHD_HTTP_OK, JSON, pg_strdup(PQgetvalue(look, 0, 0))};
+		seen.status = (Page) {MHD_HTTP_OK, JSON, hints_translate_json(PQgetvalue(look, 0, 0))};
 		free(seen.points[seen.oldest]);
 		seen.points[seen.oldest] = pg_strdup(PQgetvalue(look, 0, 1));
 		seen.oldest = (seen.oldest + 1) % HISTORY_POINTS;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "files.h"
 #include "output.h"
 #include "peers.h"
 
@@ -126,6 +127,8 @@ peer_role_prepare(Session *node, Session *via, const char *dsn)
 				   psprintf("CREATE ROLE %s LOGIN PASSWORD %s", quoted,
 							sql_literal(node, verifier)),
 				   NO_ARGS);
+		sql_change(node, psprintf("COMMENT ON ROLE %s IS '" PEER_ROLE_COMMENT "'", quoted),
+				   NO_ARGS);
 	}
 	sql_change(node, psprintf("GRANT EXECUTE ON PROCEDURE replp2p.exchange(bytea) TO %s", quoted),
 			   NO_ARGS);
@@ -168,6 +171,22 @@ typedef struct End
 	StringInfo lines; /* that its pg_hba.conf lacks */
 } End;
 
+/* Add the line of queries/hba.sql for a purpose. Returns false if there is none. */
+static bool
+line_foresee(const End *end, const char *purpose)
+{
+	const char *line = NULL;
+
+	if (session_is_open(end->session))
+		line =
+			sql_value(end->session, psprintf("SELECT line FROM (%s) l WHERE purpose = $4", hba_sql),
+					  ARGS(dsn_value(end->dsn, "user"), dsn_value(end->dsn, "host"),
+						   dsn_value(end->dsn, "sslmode"), purpose));
+	if (line != NULL && strstr(end->lines->data, line) == NULL)
+		appendStringInfoString(end->lines, line);
+	return line != NULL;
+}
+
 /* Let one server connect to another. If it is_needed, only pg_hba.conf may prevent that. */
 static void
 link_try(const End *from, const End *to, bool is_needed)
@@ -182,7 +201,13 @@ link_try(const End *from, const End *to, bool is_needed)
 
 	if (PQntuples(fault) == 0)
 		return;
+	/* a standby is checked before its promotion */
+	if (strstr(PQgetvalue(fault, 0, 0), "leads to a standby") != NULL &&
+		session_is_open(to->session) && session_is_standby(to->session))
+		return;
 	address = refused_address(PQgetvalue(fault, 0, 0));
+	if (address != NULL && line_foresee(to, "peers"))
+		return;
 	if (address != NULL)
 	{
 		text = sql_value(from->session,
@@ -225,14 +250,34 @@ lines_print(const End *end)
 {
 	if (end->lines->len == 0)
 		return true;
+	(void) line_foresee(end, "leader");
 	pg_log_info("on the server of node \"%s\", add this at the top of %s:", text_clean(end->name),
 				session_is_open(end->session) ? sql_value(end->session, "SHOW hba_file", NO_ARGS)
 											  : "pg_hba.conf");
 	fprintf(stderr, "\n%s\n", text_clean(end->lines->data));
+	if (strstr(end->lines->data, "  all  scram") != NULL)
+		pg_log_info("in place of \"all\", you can write a network that has all future nodes");
 	return false;
 }
 
-bool
+void
+access_print(Session *node, const char *dsn)
+{
+	End self = {node, options.name, dsn, makeStringInfo()};
+	const char *host = dsn_value(dsn, "host");
+
+	(void) line_foresee(&self, "peers");
+	(void) line_foresee(&self, "pg_dump");
+	(void) line_foresee(&self, "leader");
+	(void) lines_print(&self);
+	if (sql_value(node, "SELECT 1 WHERE current_setting('listen_addresses') ~ $1 AND $2 !~ $1",
+				  ARGS("^(localhost|127[.0-9]+|::1|[, ])*$", host)) != NULL)
+		pg_log_info("the server listens only on loopback: in %s, let listen_addresses include %s",
+					sql_value(node, "SHOW config_file", NO_ARGS), host);
+}
+
+/* Try all connections of a new node, and print the lines that pg_hba.conf lacks. */
+static bool
 peers_can_connect(Session *node, Session *via, const char *dsn)
 {
 	End self = {node, options.name, dsn, makeStringInfo()};
@@ -264,4 +309,13 @@ peers_can_connect(Session *node, Session *via, const char *dsn)
 		can_connect &= lines_print(&member);
 	}
 	return lines_print(&self) && can_connect;
+}
+
+void
+links_require(Session *node, Session *via, const char *dsn)
+{
+	if (options.dry_run || peers_can_connect(node, via, dsn))
+		return;
+	pg_log_info("then run \"SELECT pg_reload_conf()\" there, and this command again");
+	action_await(node, options.name, "needs pg_hba.conf");
 }

@@ -7,6 +7,10 @@
 
 #include "session.h"
 
+#define PEER_ROLE "replp2p_peer"
+/* Tells uninstall that the program has created a role. */
+#define PEER_ROLE_COMMENT "created by replp2p for its peers"
+
 /* Return the dsn by which peers reach a database, as this role unless --peer-dsn names another. */
 char *peer_dsn_choose(Session *node, const char *role);
 /* Return a dsn with the keywords of --peer-dsn in place of its own. */
@@ -15,11 +19,12 @@ char *peer_dsn_override(const char *dsn);
 void peer_role_prepare(Session *node, Session *via, const char *dsn);
 /* Give a server that has this role already the password that a member has for it. */
 void peer_password_copy(Session *node, Session *via, const char *dsn);
+/* Print what the user must edit before a restart, so that no second round is needed. */
+void access_print(Session *node, const char *dsn);
 /*
- * Try the connections between a new node and the members. Prints the lines that pg_hba.conf lacks,
- * and returns false if there are any. Exits if the node cannot reach itself or via for another
- * reason.
+ * Try the connections between a new node and the members. Exits with the lines that pg_hba.conf
+ * lacks, or if the node cannot reach itself or via for another reason.
  */
-bool peers_can_connect(Session *node, Session *via, const char *dsn);
+void links_require(Session *node, Session *via, const char *dsn);
 
 #endif /* CLI_PEERS_H */

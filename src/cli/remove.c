@@ -10,8 +10,6 @@
 #include "output.h"
 #include "remove.h"
 
-#define LOOK_US 200000
-
 /* Moving the leader ends the sessions of clients, so the user must ask for that. */
 void
 follower_require(Session *node, const char *name)
@@ -41,20 +39,6 @@ command_maintenance(void)
 	return outcome_print(node, name, is_on ? "in maintenance" : "in service");
 }
 
-void
-end_await(Session *session, const char *sql, Args args)
-{
-	PGresult *rows;
-
-	while (PQntuples(rows = sql_rows(session, sql, args)) > 0)
-	{
-		progress_show(PQgetvalue(rows, 0, 0), -1);
-		PQclear(rows);
-		pg_usleep(LOOK_US);
-	}
-	progress_clear();
-}
-
 /* A node that is still copying cannot tell the group that it leaves. So its sponsor evicts it. */
 static void
 join_abandon(Session *node)
@@ -72,69 +56,102 @@ join_abandon(Session *node)
 				   NO_ARGS);
 }
 
+void
+leave_run(Session *node, bool force)
+{
+	const char *phase = node_column(node, "phase");
+	const char *hint = interrupt_hint;
+
+	if (phase != NULL && strcmp(phase, "joining") == 0)
+		join_abandon(node);
+	if (phase != NULL && (force || strcmp(phase, "leaving") != 0))
+		sql_change(node, psprintf("SELECT replp2p.leave_group(%s)", force ? "force => true" : ""),
+				   NO_ARGS);
+	interrupt_hint = "The node is still a member, and leaves in the background. Run the command "
+					 "again to wait for that.";
+	end_await(node,
+			  "SELECT concat('leaving', '; waiting for ' || (SELECT string_agg(DISTINCT "
+			  "held_by, ', ')"
+			  " FROM replp2p.stat_log)) FROM replp2p.stat_members WHERE self",
+			  NO_ARGS);
+	interrupt_hint = hint;
+}
+
 static int
 node_leave(Session *node)
 {
 	const char *name = node_require(node);
-	const char *phase = node_column(node, "phase");
-	bool is_active = phase != NULL && strcmp(phase, "active") == 0;
+	const char *phase = node_column(node, "nullif(phase, 'leaving')");
+	bool is_inactive = phase != NULL && strcmp(phase, "active") != 0;
 
 	if (options.evict)
 		fail("Connect to another member, and name this one with --name.",
 			 "a node cannot evict itself");
 	follower_require(node, name);
-	if (phase != NULL && strcmp(phase, "leaving") != 0)
-	{
-		if (!is_active)
-			confirmation_require(
-				psprintf("Node \"%s\" is not active (%s), so it sends nothing more. Remove it?",
-						 name, phase));
-		else if (options.name == NULL && isatty(STDIN_FILENO))
-			confirmation_require(psprintf("Remove node \"%s\" from its group?", name));
-		if (strcmp(phase, "joining") == 0)
-			join_abandon(node);
-		sql_change(node,
-				   is_active ? "SELECT replp2p.leave_group()"
-							 : "SELECT replp2p.leave_group(force => true)",
-				   NO_ARGS);
-	}
-	interrupt_hint = "The node is still a member, and leaves in the background. Run the command "
-					 "again to wait for that.";
-	if (!options.dry_run)
-		end_await(node,
-				  "SELECT concat('leaving', '; waiting for ' || (SELECT string_agg(DISTINCT "
-				  "held_by, ', ')"
-				  " FROM replp2p.stat_log)) FROM replp2p.stat_members WHERE self",
-				  NO_ARGS);
+	if (is_inactive)
+		confirmation_require(
+			psprintf("Node \"%s\" is not active (%s), so it sends nothing more. Remove it?", name,
+					 phase));
+	else if (options.force)
+		confirmation_require(
+			psprintf("The group will lack the writes that only node \"%s\" has. Remove it?", name));
+	else if (phase != NULL && options.name == NULL && isatty(STDIN_FILENO))
+		confirmation_require(psprintf("Remove node \"%s\" from its group?", name));
+	leave_run(node, is_inactive || options.force);
 	return outcome_print(node, name, "removed");
 }
 
 bool
-silence_await(Session *node, const char *id)
+member_is_silent(Session *node, const char *id)
 {
 	const char *began = sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS);
 
 	/* what others have heard arrives a little later */
-	end_await(node,
-			  "SELECT 'the node does not answer; asking the group' FROM replp2p.stat_members"
-			  " WHERE node_id = $1 AND state <> 'unreachable' AND now() < to_timestamp($2)"
-			  " + current_setting('replp2p.dead_after')::interval + '5 s'",
-			  ARGS(id, began));
+	rows_await(node,
+			   "SELECT 'the node does not answer; asking the group' FROM replp2p.stat_members"
+			   " WHERE node_id = $1 AND state <> 'unreachable' AND now() < to_timestamp($2)"
+			   " + current_setting('replp2p.dead_after')::interval + '5 s'",
+			   ARGS(id, began));
 	return sql_value(
 			   node,
 			   "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1 AND state = 'unreachable'",
 			   ARGS(id)) != NULL;
 }
 
-/* Exit if the group hears a member that this program cannot reach. */
-static void
-silence_require(Session *node, const char *id)
+void
+member_evict(Session *node, const char *id)
 {
-	if (!silence_await(node, id))
-		fail("Run \"replp2p remove\" with a connection to that node. If it is gone for good, use "
-			 "--evict.",
-			 "could not connect to node \"%s\", but the group does not find it unreachable",
-			 options.name);
+	sql_change(node, psprintf("SELECT replp2p.evict_node(%s)", sql_literal(node, id)), NO_ARGS);
+}
+
+const char *
+replacement_offer(Session *via)
+{
+	const PGresult *found = sql_rows(via,
+									 "SELECT node_id, dsn, self FROM replp2p.stat_members"
+									 " WHERE node_name = $1 AND state NOT IN ('left', 'evicted')",
+									 ARGS(options.name));
+	const char *tables;
+
+	if (PQntuples(found) == 0)
+		return NULL;
+	if (PQntuples(found) > 1 || PQgetvalue(found, 0, 2)[0] == 't' ||
+		member_open(via, PQgetvalue(found, 0, 1), PQgetvalue(found, 0, 0)) != NULL ||
+		!member_is_silent(via, PQgetvalue(found, 0, 0)))
+		fail("Choose another name.", "the group already has a node \"%s\"", options.name);
+	tables = sql_list(via,
+					  "SELECT relation FROM replp2p.placements"
+					  " WHERE state IN ('active', 'draining') GROUP BY 1"
+					  " HAVING bool_and(node_name = $1)",
+					  ARGS(options.name));
+	if (tables != NULL)
+		fail("Start that node, or choose another name.",
+			 "node \"%s\" is down, and has the only replica of these tables: %s", options.name,
+			 tables);
+	confirmation_require(psprintf("Node \"%s\" is unreachable. The group will lack the writes that "
+								  "only it has. Evict it, and replace it?",
+								  options.name));
+	return PQgetvalue(found, 0, 0);
 }
 
 /* Remove another member than the one of this session. */
@@ -143,17 +160,21 @@ member_remove(Session *node, const char *id, const char *dsn)
 {
 	if (!options.evict)
 	{
-		Session *member = session_try(dsn_for_member(node->dsn, dsn), true);
-		const char *found = session_is_open(member) ? node_column(member, "node_id") : NULL;
+		Session *member = member_open(node, dsn, id);
 
-		if (found != NULL && strcmp(found, id) == 0)
+		if (member != NULL)
 			return node_leave(member);
-		silence_require(node, id);
+		if (!member_is_silent(node, id))
+			fail("Run \"replp2p remove\" with a connection to that node. If it is gone for good, "
+				 "use "
+				 "--evict.",
+				 "could not connect to node \"%s\", but the group does not find it unreachable",
+				 options.name);
 	}
 	confirmation_require(
 		psprintf("The group will lack the writes that only node \"%s\" has. Evict it?",
 				 options.name));
-	sql_change(node, psprintf("SELECT replp2p.evict_node(%s)", sql_literal(node, id)), NO_ARGS);
+	member_evict(node, id);
 	return outcome_print(node, options.name, "evicted");
 }
 

@@ -1,17 +1,24 @@
 /*
  * remove.h
- *	  The checks that come before a node is taken out of its group.
+ *	  Ways out of a group, for remove, uninstall, upgrade and add.
  */
 #ifndef CLI_REMOVE_H
 #define CLI_REMOVE_H
 
 #include "session.h"
 
-/* Exit if the node leads. */
+/* Exit if a node is the leader. */
 void follower_require(Session *node, const char *name);
-/* Show the text that a query returns, until it returns none. */
-void end_await(Session *session, const char *sql, Args args);
-/* Return whether the group finds a member unreachable. Waits as long as that can take. */
-bool silence_await(Session *node, const char *id);
+/* Let a node leave its group, and wait for that. force: it does not wait for the others. */
+void leave_run(Session *node, bool force);
+/* Return whether the group finds a member unreachable. This can take replp2p.dead_after. */
+bool member_is_silent(Session *node, const char *id);
+/* Evict the member with an id. */
+void member_evict(Session *node, const char *id);
+/*
+ * Return the id of the dead member that has the name --name, if the user agrees to replace it.
+ * Returns NULL if the name is free, and otherwise exits.
+ */
+const char *replacement_offer(Session *via);
 
 #endif /* CLI_REMOVE_H */

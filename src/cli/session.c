@@ -18,6 +18,7 @@
 /* The first characters of the codes with which a server ends or refuses a session. */
 #define SQLSTATE_SHUTDOWN "57P"
 
+#define LOOK_US 200000
 #define PROGRESS_MS 250
 #define CONNECT_TIMEOUT_S "5"
 #define CANCEL_TIMEOUT_S 3
@@ -151,6 +152,16 @@ session_try(const char *dsn, bool may_prompt)
 	return session;
 }
 
+Session *
+session_beside(const Session *server, const char *dbname)
+{
+	StringInfo dsn = makeStringInfo();
+
+	dsn_append_all(dsn, server->dsn);
+	dsn_append(dsn, "dbname", dbname);
+	return session_try(dsn->data, false);
+}
+
 bool
 session_is_open(const Session *session)
 {
@@ -251,6 +262,14 @@ node_require(Session *session)
 {
 	const char *name = node_column(session, "node_name");
 
+	if (name == NULL && extension_exists(session) &&
+		sql_value(session,
+				  "SELECT 1 FROM replp2p.local_node l, pg_control_system() c WHERE "
+				  "l.system_identifier <> c.system_identifier"
+				  " UNION ALL SELECT 1 FROM replp2p.rejoining WHERE is_upgrade",
+				  NO_ARGS) != NULL)
+		fail("Run \"replp2p upgrade finish\", or \"replp2p uninstall\".",
+			 "database %s is out of its group, for pg_upgrade", session_place(session));
 	if (name == NULL)
 		fail("Name the database of a node, or make this one a node with \"replp2p init\" or "
 			 "\"replp2p add\".",
@@ -331,6 +350,36 @@ sql_value(Session *session, const char *sql, Args args)
 	return PQntuples(rows) > 0 && !PQgetisnull(rows, 0, 0) ? PQgetvalue(rows, 0, 0) : NULL;
 }
 
+const char *
+sql_list(Session *session, const char *sql, Args args)
+{
+	return sql_value(session,
+					 psprintf("SELECT string_agg(DISTINCT item::text, ', ') FROM (%s) r (item)",
+							  sql),
+					 args);
+}
+
+void
+end_await(Session *session, const char *sql, Args args)
+{
+	if (!options.dry_run)
+		rows_await(session, sql, args);
+}
+
+void
+rows_await(Session *session, const char *sql, Args args)
+{
+	PGresult *rows;
+
+	while (PQntuples(rows = sql_rows(session, sql, args)) > 0)
+	{
+		progress_show(PQgetvalue(rows, 0, 0), -1);
+		PQclear(rows);
+		pg_usleep(LOOK_US);
+	}
+	progress_clear();
+}
+
 bool
 sql_is_printed(const Session *session, const char *sql)
 {
@@ -349,6 +398,15 @@ const char *
 sql_change(Session *session, const char *sql, Args args)
 {
 	return sql_is_printed(session, sql) ? NULL : sql_value(session, sql, args);
+}
+
+void
+sql_change_each(Session *session, const char *sql)
+{
+	const PGresult *statements = sql_rows(session, sql, NO_ARGS);
+
+	for (int i = 0; i < PQntuples(statements); i++)
+		sql_change(session, PQgetvalue(statements, i, 0), NO_ARGS);
 }
 
 const char *

@@ -25,6 +25,8 @@ void interrupts_catch(void);
 char *dsn_from_options(const char *dbname);
 /* Try to connect; see session_is_open(). may_prompt allows to ask for a password. */
 Session *session_try(const char *dsn, bool may_prompt);
+/* Try to connect to another database of the same server. */
+Session *session_beside(const Session *server, const char *dbname);
 bool session_is_open(const Session *session);
 /* Return whether the server of a failed attempt is down, rather than refusing this client. */
 bool session_is_down(const Session *session);
@@ -61,10 +63,18 @@ PGresult *result_require(PGresult *result);
 PGresult *sql_rows(Session *session, const char *sql, Args args);
 /* Likewise; return the first value, or NULL. */
 const char *sql_value(Session *session, const char *sql, Args args);
+/* Likewise; return the different values of the first column with commas between them, or NULL. */
+const char *sql_list(Session *session, const char *sql, Args args);
+/* Show the text that a query returns, until it returns none. */
+void rows_await(Session *session, const char *sql, Args args);
+/* Likewise for the effect of a change, so not with --dry-run. */
+void end_await(Session *session, const char *sql, Args args);
 /* With --dry-run, print a statement, and return true. */
 bool sql_is_printed(const Session *session, const char *sql);
 /* Run a statement, or print it. Secrets belong into args, which are neither printed nor logged. */
 const char *sql_change(Session *session, const char *sql, Args args);
+/* Likewise for each statement that a query returns. */
+void sql_change_each(Session *session, const char *sql);
 /* Return a text, or NULL, as an SQL constant. */
 const char *sql_literal(const Session *session, const char *text);
 

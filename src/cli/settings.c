@@ -6,7 +6,7 @@
  * setting names that standby and the connection fails, all commits of the server wait. So the
  * program looks for obstacles first, and takes the setting back if no connection appears.
  *
- * A later run, on any machine, must tell the settings for a leader from the user's own. So each has
+ * A later run, on any machine, must tell the program's settings from the user's own. So each has
  * a note beside it in postgresql.auto.conf: a custom setting with the former value.
  */
 #include "postgres_fe.h"
@@ -14,16 +14,25 @@
 #include "commands.h"
 #include "files.h"
 #include "output.h"
+#include "peers.h"
 #include "settings.h"
 
 #define LOOK_US 50000
 #define MAX_LOOKS 200
 
 #define NOTE_PREFIX "replp2p_before."
+/* Begins the names of the notes of init and add, which outlast a leader. */
+#define FOR_NODE "node_"
 #define NOTE_UNSET "unset"
 /* As in queries/settings.sql. */
 #define NEEDED_WORKERS "9"
 #define AMPLE_WORKERS "24"
+
+#define LIBRARIES "shared_preload_libraries"
+#define OTHER_REPLICATION \
+	"(SELECT FROM pg_replication_slots WHERE slot_name !~ '^replp2p_' UNION ALL" \
+	" SELECT FROM pg_stat_replication WHERE application_name <> 'replp2p' UNION ALL" \
+	" SELECT FROM pg_publication) u"
 
 /* Ask the user for a restart. Returns whether the command can go on. */
 static bool
@@ -46,20 +55,6 @@ restart_ask(Session *node)
 					  " FROM current_setting('config_file') file",
 					  NO_ARGS));
 	return false;
-}
-
-bool
-settings_prepare(Session *node, bool for_leader)
-{
-	const PGresult *settings = sql_rows(node, settings_sql, ARGS(for_leader ? "true" : "false"));
-
-	for (int i = 0; i < PQntuples(settings); i++)
-	{
-		sql_change(node, PQgetvalue(settings, i, 0), NO_ARGS);
-		if (!options.dry_run)
-			pg_log_info("%s", PQgetvalue(settings, i, 0));
-	}
-	return PQntuples(settings) == 0 || restart_ask(node);
 }
 
 bool
@@ -120,11 +115,12 @@ setting_replace(Session *node, const char *name, const char *value)
 	setting_change(node, psprintf("ALTER SYSTEM SET %s = '%s'", name, value));
 }
 
-/* Undo setting_replace(), if its value is still there. Returns whether that was so. */
+/* Give a setting the value in a note, if it still has ours. Returns whether that was so. */
 static bool
-setting_restore(Session *node, const char *name, const char *value)
+setting_restore(Session *node, const char *note_kind, const char *name, const char *value)
 {
-	const char *before = setting_stored(node, psprintf(NOTE_PREFIX "%s", name));
+	const char *note = psprintf("%s%s", note_kind, name);
+	const char *before = setting_stored(node, psprintf(NOTE_PREFIX "%s", note));
 	const char *now = setting_stored(node, name);
 	bool is_ours = before != NULL && now != NULL && strcmp(now, value) == 0;
 
@@ -134,7 +130,7 @@ setting_restore(Session *node, const char *name, const char *value)
 						   ? psprintf("ALTER SYSTEM RESET %s", name)
 						   : psprintf("ALTER SYSTEM SET %s = %s", name, sql_literal(node, before)));
 	if (before != NULL)
-		note_write(node, name, "DEFAULT");
+		note_write(node, note, "DEFAULT");
 	return is_ours;
 }
 
@@ -158,7 +154,7 @@ workers_add(Session *node)
 void
 workers_remove(Session *node)
 {
-	(void) setting_restore(node, "max_worker_processes", AMPLE_WORKERS);
+	(void) setting_restore(node, "", "max_worker_processes", AMPLE_WORKERS);
 }
 
 bool
@@ -184,5 +180,116 @@ standby_add(Session *node)
 bool
 standby_remove(Session *node)
 {
-	return setting_restore(node, "synchronous_standby_names", "replp2p");
+	return setting_restore(node, "", "synchronous_standby_names", "replp2p");
+}
+
+void
+settings_require(Session *node, Session *via, const char *dsn)
+{
+	bool for_leader = via != NULL && node_column(via, "term") != NULL;
+	const PGresult *settings = sql_rows(node, settings_sql, ARGS(for_leader ? "true" : "false"));
+
+	for (int i = 0; i < PQntuples(settings); i++)
+	{
+		const char *name = PQgetvalue(settings, i, 0);
+		const char *sql = psprintf("ALTER SYSTEM SET %s = %s", name, PQgetvalue(settings, i, 1));
+		const char *before = setting_stored(node, name);
+
+		if (setting_stored(node, psprintf(NOTE_PREFIX FOR_NODE "%s", name)) == NULL)
+			note_write(node, psprintf(FOR_NODE "%s", name),
+					   sql_literal(node, before != NULL ? before : NOTE_UNSET));
+		sql_change(node, sql, NO_ARGS);
+		if (!options.dry_run)
+			pg_log_info("%s", sql);
+	}
+	if (PQntuples(settings) == 0)
+		return;
+	access_print(node, dsn);
+	if (restart_ask(node))
+		return;
+	pg_log_info("then run this command again");
+	action_await(node, options.name, "needs restart");
+}
+
+/* The values of queries/settings.sql, and what else may need them. Without them, a start can fail.
+ */
+static const struct
+{
+	const char *name;
+	const char *value;
+	const char *users;
+} node_settings[] = {
+	{"max_worker_processes", AMPLE_WORKERS, "pg_subscription"},
+	{"max_replication_slots", "64",
+	 "(SELECT FROM pg_replication_slots WHERE slot_name !~ '^replp2p_'"
+	 " UNION ALL SELECT FROM pg_replication_origin WHERE roname !~ '^replp2p_') u"},
+	{"max_active_replication_origins", "64", "pg_replication_origin WHERE roname !~ '^replp2p_'"},
+	{"max_wal_senders", "10", OTHER_REPLICATION},
+	{"wal_level", "logical", OTHER_REPLICATION},
+};
+
+/* Other libraries may have been added since. ALTER SYSTEM cannot store an empty list. */
+static void
+library_remove(Session *server)
+{
+	const char *stored = setting_stored(server, LIBRARIES);
+	const char *others = sql_value(
+		server,
+		"SELECT string_agg(quote_literal(library), ', ') FROM string_to_table($1, ',') item,"
+		" btrim(item, ' \"') library WHERE library !~ '\\mreplp2p\\M'"
+		" HAVING string_agg(library, ',') IS DISTINCT FROM (SELECT translate(setting, ' \"', '')"
+		"  FROM pg_file_settings WHERE lower(name) = '" LIBRARIES "'"
+		"  AND sourcefile NOT LIKE '%/postgresql.auto.conf' ORDER BY seqno DESC LIMIT 1)",
+		ARGS(stored));
+
+	if (stored != NULL && strstr(stored, "replp2p") != NULL)
+		setting_change(server, psprintf("ALTER SYSTEM SET " LIBRARIES " = %s",
+										others != NULL ? others : "DEFAULT"));
+	if (setting_stored(server, NOTE_PREFIX FOR_NODE LIBRARIES) != NULL)
+		note_write(server, FOR_NODE LIBRARIES, "DEFAULT");
+}
+
+void
+settings_remove(Session *server)
+{
+	bool was_ours = standby_remove(server);
+
+	workers_remove(server);
+	sql_change_each(
+		server, "SELECT format('ALTER ROLE %s RESET %I', coalesce(nullif(setrole, "
+				"0)::regrole::text, 'ALL'),"
+				"  split_part(setting, '=', 1)) FROM pg_db_role_setting, unnest(setconfig) setting"
+				" WHERE setdatabase = 0 AND setting ILIKE 'replp2p.%'");
+	if (!was_ours &&
+		sql_value(server,
+				  "SELECT 1 WHERE current_setting('synchronous_standby_names') ~* '\\mreplp2p\\M'",
+				  NO_ARGS) != NULL)
+	{
+		pg_log_warning("the server at %s must keep the library, or all its commits would wait",
+					   session_place(server));
+		pg_log_warning_hint("Take replp2p out of synchronous_standby_names, reload, and run "
+							"\"replp2p uninstall\" there again.");
+		return;
+	}
+	sql_change_each(server,
+					"SELECT format('ALTER SYSTEM RESET %I', name) FROM pg_file_settings f"
+					" JOIN pg_settings USING (name)"
+					" WHERE name ^@ 'replp2p.' AND f.sourcefile LIKE '%/postgresql.auto.conf'");
+	library_remove(server);
+	for (size_t i = 0; i < lengthof(node_settings); i++)
+	{
+		const char *name = node_settings[i].name;
+
+		if (setting_stored(server, psprintf(NOTE_PREFIX FOR_NODE "%s", name)) == NULL)
+			continue;
+		if (sql_value(server, psprintf("SELECT 1 FROM %s", node_settings[i].users), NO_ARGS) ==
+			NULL)
+			(void) setting_restore(server, FOR_NODE, name, node_settings[i].value);
+		else
+		{
+			pg_log_info("at %s: %s stays, because other replication may need it",
+						session_place(server), name);
+			note_write(server, psprintf(FOR_NODE "%s", name), "DEFAULT");
+		}
+	}
 }

@@ -7,8 +7,10 @@
 
 #include "session.h"
 
-/* Store the missing settings. Returns false after it has asked for a restart. */
-bool settings_prepare(Session *node, bool for_leader);
+/* Store the settings that a new node lacks. If there are any, ask for a restart, and exit. */
+void settings_require(Session *node, Session *via, const char *dsn);
+/* Take back all settings of a server on which no database has the extension. */
+void settings_remove(Session *server);
 
 /* Give a running node the workers for a leader. Returns false after it has asked for a restart. */
 bool workers_add(Session *node);

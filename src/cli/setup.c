@@ -10,16 +10,16 @@
 #include "commands.h"
 #include "files.h"
 #include "from_copy.h"
+#include "hints.h"
 #include "output.h"
 #include "peers.h"
+#include "remove.h"
 #include "session.h"
 #include "settings.h"
 #include "setup.h"
 #include "subscriber.h"
 
 #include "query/locale.h"
-
-#define PEER_ROLE "replp2p_peer"
 
 /* Return a column of replp2p.local_node, or NULL. Unlike the views, it needs no workers. */
 static const char *
@@ -94,7 +94,7 @@ preflight_run(Session *node, Session *via)
 		if (strcmp(PQgetvalue(findings, i, 0), "CRITICAL") == 0)
 			fail(PQgetvalue(findings, i, 2), "%s", PQgetvalue(findings, i, 1));
 		pg_log_warning("%s", text_clean(PQgetvalue(findings, i, 1)));
-		pg_log_warning_hint("%s", text_clean(PQgetvalue(findings, i, 2)));
+		pg_log_warning_hint("%s", text_clean(hint_translate(PQgetvalue(findings, i, 2))));
 	}
 }
 
@@ -111,20 +111,12 @@ server_prepare(Session *node, Session *via)
 		fail("Install its package on that machine, or run \"make install\" there.",
 			 "replp2p is not installed for the server at %s", session_place(node));
 	publications_check(node);
-	if (!settings_prepare(node, via != NULL && node_column(via, "term") != NULL))
-	{
-		pg_log_info("then run this command again");
-		action_await(node, options.name, "needs restart");
-	}
+	settings_require(node, via, dsn);
 	sql_change(node, "CREATE EXTENSION IF NOT EXISTS replp2p", NO_ARGS);
 	peer_role_prepare(node, via, dsn);
 	if (options.dry_run)
 		return dsn;
-	if (!peers_can_connect(node, via, dsn))
-	{
-		pg_log_info("then run \"SELECT pg_reload_conf()\" there, and this command again");
-		action_await(node, options.name, "needs pg_hba.conf");
-	}
+	links_require(node, via, dsn);
 	preflight_run(node, via);
 	pg_log_info("other nodes will connect by \"%s\"", dsn);
 	return dsn;
@@ -245,11 +237,6 @@ join_check(Session *node, Session *via)
 				  ARGS(options.role, options.copy)) == NULL)
 		fail("Try \"replp2p add --help\" for more information.",
 			 "invalid value of --role or --copy");
-	if (sql_value(via,
-				  "SELECT 1 FROM replp2p.stat_members"
-				  " WHERE node_name = $1 AND state NOT IN ('left', 'evicted')",
-				  ARGS(options.name)) != NULL)
-		fail("Choose another name.", "the group already has a node \"%s\"", options.name);
 	if (node_column(via, "nullif(role, 'relay')") == NULL)
 		fail("Name a member with tables in --via.", "no node can join by a relay");
 	if (relation != NULL && strcmp(options.copy, "everything") == 0 && backup_accept(node, via))
@@ -267,15 +254,19 @@ join_begin(Session *node, Session *via)
 	const char *dsn;
 	const char *invite;
 	bool is_subscriber = is_copying(via) && subscriber_is_found(node, via);
+	const char *replaced;
 
 	if (is_subscriber && strcmp(options.copy, "everything") == 0)
 		options.copy = "differences";
 	join_check(node, via);
+	replaced = replacement_offer(via);
 	if (is_subscriber)
 		subscriber_confirm(node, via);
 	dsn = server_prepare(node, via);
 	if (is_subscriber)
 		subscriber_detach(node, via);
+	if (replaced != NULL)
+		member_evict(via, replaced);
 	invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
 	sql_change(node,
 			   psprintf("SELECT replp2p.join_group(%s, %s, $1, %s, %s)",

@@ -9,6 +9,7 @@
 #include "commands.h"
 #include "files.h"
 #include "group.h"
+#include "hints.h"
 #include "output.h"
 #include "session.h"
 
@@ -38,7 +39,10 @@ screen_print(Group *group, const PGresult *look, bool is_live)
 		return text_clean(group_failure(look));
 	if (options.json)
 	{
-		puts(PQgetvalue(look, 0, 0));
+		char *json = hints_translate_json(PQgetvalue(look, 0, 0));
+
+		puts(json);
+		free(json);
 		return NULL;
 	}
 	sql = psprintf("SELECT node, state, %s, lag, behind, conflicts, health FROM (%s) nodes",

@@ -256,12 +256,15 @@ feed_disable(const Feed *feed)
 static void
 identities_take(Session *node, Session *via)
 {
-	const PGresult *commands = sql_rows(node,
+	const PGresult *commands = sql_rows(
+		node,
 		"SELECT format('ALTER TABLE %s REPLICA IDENTITY %s', indrelid::regclass,"
 		"  CASE WHEN indisreplident THEN 'DEFAULT' ELSE 'USING INDEX ' || quote_ident(relname) END)"
 		" FROM pg_index JOIN pg_class ON oid = indexrelid"
 		" WHERE indisreplident <> (oid::regclass::text = ANY ($1)) ORDER BY indisreplident DESC",
-		ARGS(sql_value(via, "SELECT ARRAY(SELECT indexrelid::regclass FROM pg_index WHERE indisreplident)", NO_ARGS)));
+		ARGS(sql_value(
+			via, "SELECT ARRAY(SELECT indexrelid::regclass FROM pg_index WHERE indisreplident)",
+			NO_ARGS)));
 
 	for (int i = 0; i < PQntuples(commands); i++)
 		sql_change(node, PQgetvalue(commands, i, 0), NO_ARGS);

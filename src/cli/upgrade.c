@@ -86,13 +86,12 @@ static void
 departure_await(Session *node)
 {
 	interrupt_hint = "The node leaves in the background. Run the command again to wait for that.";
-	if (!options.dry_run)
-		end_await(node,
-				  "SELECT 'waiting for open transactions, and for the other members' FROM "
-				  "replp2p.local_node"
-				  " UNION ALL SELECT 'removing the slot' FROM pg_replication_slots"
-				  " WHERE plugin = 'replp2p' AND database = current_database()",
-				  NO_ARGS);
+	end_await(node,
+			  "SELECT 'waiting for open transactions, and for the other members' FROM "
+			  "replp2p.local_node"
+			  " UNION ALL SELECT 'removing the slot' FROM pg_replication_slots"
+			  " WHERE plugin = 'replp2p' AND database = current_database()",
+			  NO_ARGS);
 }
 
 static int
@@ -169,7 +168,7 @@ eviction_is_due(const Upgrade *upgrade, Session *via)
 								 " AND state NOT IN ('left', 'evicted')",
 								 ARGS(upgrade->cut_off_id)) == NULL)
 		return false;
-	if (!silence_await(via, upgrade->cut_off_id))
+	if (!member_is_silent(via, upgrade->cut_off_id))
 		fail("Stop the old server first. If this database is a trial, \"replp2p uninstall\" lets "
 			 "you write to it.",
 			 "node \"%s\" still runs on another server", options.name);
@@ -190,8 +189,7 @@ group_enter(const Upgrade *upgrade)
 					 "join again, and compare all tables. Continue?",
 					 options.name));
 	unguarded_rows_distrust(node);
-	if (!settings_prepare(node, via != NULL && node_column(via, "term") != NULL))
-		action_await(node, options.name, "needs restart");
+	settings_require(node, via, dsn);
 	if (upgrade->cut_off_id == NULL)
 		departure_await(node);
 	if (via == NULL)
@@ -201,12 +199,9 @@ group_enter(const Upgrade *upgrade)
 		return;
 	}
 	peer_password_copy(node, via, dsn);
-	if (!options.dry_run && !peers_can_connect(node, via, dsn))
-		action_await(node, options.name, "needs pg_hba.conf");
+	links_require(node, via, dsn);
 	if (evicts)
-		sql_change(via,
-				   psprintf("SELECT replp2p.evict_node(%s)", sql_literal(via, upgrade->cut_off_id)),
-				   NO_ARGS);
+		member_evict(via, upgrade->cut_off_id);
 	sql_change(node, psprintf("SELECT replp2p.rejoin($1, %s)", sql_literal(node, dsn)),
 			   ARGS(sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS)));
 }

@@ -5,12 +5,16 @@ use strict;
 use warnings;
 
 use Exporter 'import';
-use Cwd qw(getcwd);
 use File::Basename qw(dirname);
+use File::Spec::Functions qw(rel2abs);
 use PostgreSQL::Test::Utils;
 use Test::More;
+use Replp2p;
 
-our @EXPORT = qw(mediawiki_schema pg_upgrade);
+our @EXPORT = qw(mediawiki_schema old_server new_server pg_upgrade unprepared_conf);
+
+my $is_mixed = $ENV{RP_OTHER_BIN};
+my ($old, $new) = $is_mixed ? Replp2p->two_servers : (`pg_config --bindir` =~ /(.*)/) x 2;
 
 # Return the SQL with which MediaWiki creates its tables, from Debian's package.
 sub mediawiki_schema
@@ -22,26 +26,40 @@ sub mediawiki_schema
 	return slurp_file("$folder/tables-generated.sql") . slurp_file("$folder/tables.sql") . "COMMIT;\n";
 }
 
-# Replace a node's cluster, which has data checksums, by the result of pg_upgrade. It gets another port.
+# PostgreSQL 18 has checksums by default, and pg_upgrade requires the same on both sides.
+sub of_server { return $is_mixed ? (install_path => dirname($_[0]), initdb => ['--data-checksums']) : () }
+sub old_server { return of_server($old) }
+sub new_server { return of_server($new) }
+
+# Replace the server of a node by an upgraded one with the same port. Return the errors of pg_upgrade instead, if any.
 sub pg_upgrade
 {
-	my ($g, $name, $old, $new) = @_;
-	my $node = $g->node($name);
-	my $lists_plugins = `$new/postgres --describe-config` =~ /^output_plugin_libraries\t/m;
-	my $upgraded = Replp2p->cluster("${name}_upgraded", install_path => dirname($new), initdb => ['--data-checksums'],
-		no_extension => 1, conf => $lists_plugins ? "output_plugin_libraries = 'pgoutput, replp2p'\n" : '');
-	my $folder = getcwd;
+	my ($g, $name, $conf) = @_;
+	my $from = $g->node($name);
+	my %server = of_server($new);
+	my $to = Replp2p::Cluster->new($name . Replp2p::Cluster::count, port => $from->port, %server{ grep { $is_mixed } 'install_path' });
 
-	# Some minor versions of PostgreSQL set this option, and earlier releases of a newer major refuse it.
+	$to->init(extra => [ '--locale=C', '--encoding=UTF8', '--auth=trust', @{ $server{initdb} || [] } ]);
+	$to->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nlog_statement = none\n$conf");
+	# Some minor versions set an option of columns that others do not know. That stops pg_upgrade of any database.
 	$g->sql($name, q{UPDATE pg_attribute SET attoptions = (SELECT array_agg(o) FROM unnest(attoptions) o WHERE o !~ '^pg_attver=')
 		WHERE attoptions::text ~ 'pg_attver='});
-	$_->stop foreach $node, $upgraded;
-	chdir $PostgreSQL::Test::Utils::tmp_check or die $!;
-	system_or_bail("$new/pg_upgrade", '--no-sync', '--link', '-d', $node->data_dir, '-D', $upgraded->data_dir, '-b', $old, '-B', $new,
-		'-s', $node->host, '-p', $node->port, '-P', $upgraded->port);
-	chdir $folder or die $!;
-	$upgraded->start;
-	$g->{nodes}{$name} = $upgraded;
+	$from->stop;
+	if (!IPC::Run::run([ "$new/pg_upgrade", '--no-sync', '-d', rel2abs($from->data_dir), '-D', rel2abs($to->data_dir), '-b', $old,
+			'-B', $new, '-s', PostgreSQL::Test::Utils::tempdir_short, '-p', $from->port, '-P', $from->port ], '>&', \my $output, init => sub { chdir $to->basedir }))
+	{
+		$from->start;
+		return join '', $output, map { slurp_file($_) } glob $to->data_dir . '/pg_upgrade_output.d/*/*.txt';
+	}
+	($g->{nodes}{$name} = $to)->start;
+	return '';
+}
+
+# From PostgreSQL 17 on, pg_upgrade refuses a slot with unread commits, or with a plugin that is not listed.
+sub unprepared_conf
+{
+	return "shared_preload_libraries = replp2p\nwal_level = logical\nmax_worker_processes = 24\n"
+	  . (`$new/postgres --describe-config` =~ /^output_plugin_libraries\t/m ? "output_plugin_libraries = 'pgoutput, replp2p'\n" : '');
 }
 
 1;

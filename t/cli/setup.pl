@@ -21,7 +21,7 @@ foreach my $name ('berlin', 'lisbon', 'oslo')
 
 	$server->init(extra => [ '--locale=C', '--encoding=UTF8', '--auth=trust' ]);
 	system_or_bail(qw(openssl req -x509 -nodes -newkey rsa:2048 -subj /CN=test), '-keyout', $server->data_dir . '/server.key', '-out', $server->data_dir . '/server.crt');
-	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nssl = on\nlog_statement = all\nshared_preload_libraries = plpgsql\n");
+	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nssl = on\nlog_statement = all\nshared_preload_libraries = plpgsql\nreplp2p.dead_after = 3\n");
 	unlink $server->data_dir . '/pg_hba.conf';
 	$server->append_conf('pg_hba.conf', "local all all trust\nhostssl all dba,plain 127.0.0.1/32 scram-sha-256");
 	restart($name);
@@ -40,20 +40,22 @@ sub restart
 	$server->start;
 }
 
-# Run a command twice, and do what it asks for.
+# The manual asks for a map if the system user has another name than the superuser.
+my $system_user = getpwuid($>);
+
+# Run a command once, and do what it asks for.
 sub prepare
 {
 	my ($name, @command) = @_;
 
-	program_like(\@command, 2, qr/^pg_ctl restart -D/m, "$name: it asks for a restart");
+	my ($file, $lines) = program_like(\@command, 2, qr/^pg_ctl restart -D/m, "$name: it asks for a restart")->{err} =~ /top of (.*):\n\n((?:.+\n)+)/;
+	is($lines, "hostssl  app  replp2p_peer  all  scram-sha-256\nlocal  replication  postgres  peer\n", 'and for all lines');
+	append_to_file($server{$name}->data_dir . '/pg_ident.conf', "own $system_user postgres\n");
+	append_to_file($file, $system_user eq 'postgres' ? $lines : $lines =~ s/ peer$/ peer map=own/mr);
 	restart($name);
-	my ($file, $line) = program_like(\@command, 2, qr/pg_reload_conf/, "$name: then for a line")->{err} =~ /top of (.*):\n\n(.*\n)/;
-	is($line, "hostssl  app  replp2p_peer  127.0.0.1/32  scram-sha-256\n", 'which allows no more than is needed');
-	append_to_file($file, $line);
-	$server{$name}->reload;
 }
 
-sub is_untouched { return unlike(slurp_file($server{ $_[0] }->data_dir . '/postgresql.auto.conf'), qr/=/, 'none of these has changed the server') }
+sub is_untouched { return unlike(slurp_file($server{ $_[0] }->data_dir . '/postgresql.auto.conf'), qr/=/, 'the server has its own settings') }
 
 program_like([ 'check', '-d', $dsn{berlin} ], 0, qr/^Nothing/, 'check finds nothing in an empty database');
 $server{berlin}->safe_psql('app', <<'SQL');
@@ -81,6 +83,7 @@ $server{berlin}->safe_psql('postgres', q{SET allow_system_table_mods = on; ALTER
 program_like([ @init, '-d', "$dsn{berlin} dbname=postgres" ], 1, qr/not installed.*make install/s, 'a server without the files of the extension');
 is_untouched('berlin');
 
+program_like([ @init, '--peer-dsn', 'host=berlin.example' ], 2, qr/listen_addresses include berlin.example/, 'a server that peers could not reach');
 prepare('berlin', @init);
 is($server{berlin}->safe_psql('app', 'SHOW shared_preload_libraries'), 'plpgsql, replp2p', 'other libraries stay');
 program_like([ @init, '--peer-dsn', 'port=1' ], 1, qr/cannot use .*--peer-dsn/s, 'a wrong address for peers');
@@ -105,9 +108,6 @@ my $hba = $server{berlin}->data_dir . '/pg_hba.conf';
 sub hba_prepend { my $rules = slurp_file($hba); unlink $hba; append_to_file($hba, "$_[0]\n$rules"); restart('berlin') }
 hba_prepend('local app all scram-sha-256');
 my ($local) = program_like($add{lisbon}, 2, qr/node "berlin", add this/, 'the line for pg_dump on the sponsor')->{err} =~ /^(local .*)/m;
-# the manual asks for a map if the system user has another name than the superuser
-my $system_user = getpwuid($>);
-append_to_file($server{berlin}->data_dir . '/pg_ident.conf', "own $system_user postgres\n");
 hba_prepend($system_user eq 'postgres' ? $local : "$local map=own");
 is_deeply(decode_json(program(@{ $add{lisbon} }, '--json')->{out}), { node_name => 'lisbon', state => 'active' }, "add, run $_") foreach 1, 2;
 
@@ -126,6 +126,25 @@ ok($server{lisbon}->poll_query_until('app', 'SELECT count(*) = 2 FROM item'), 't
 my $password = $server{oslo}->safe_psql('app', q{SELECT replp2p.peer_password('replp2p_peer')});
 ok(slurp_file($server{$_}->logfile) !~ /\Q$password\E|replp2p1:|SCRAM-SHA-256\$/, "the log of $_ has no secret") foreach sort keys %server;
 like(($server{oslo}->psql('app', q{SELECT replp2p.set_peer_password('replp2p_peer', 'x')}))[2], qr/has another password/, 'a stored password is not replaced');
+
+program_like([ 'leader', 'berlin', '-d', $dsn{berlin} ], 0, qr/is leading/, 'a leader needs no further edit or restart');
+
+$server{oslo}->append_conf('postgresql.conf', "replp2p.crash_point = ''");
+$server{oslo}->reload;
+$server{oslo}->safe_psql('postgres', 'DROP DATABASE app WITH (FORCE); CREATE DATABASE app');
+program_like($add{oslo}, 2, qr/"oslo" is unreachable.*replace it.*nothing was changed/s, 'add offers to replace a dead node');
+my $health = [ 'health', '-d', $dsn{berlin} ];
+like(program(@$health)->{out} =~ s/\s+/ /gr, qr/run "replp2p remove --evict/, 'a hint of health() names a command');
+like(join(' ', map { $_->{hint} // '' } @{ decode_json(program(@$health, '--json')->{out}) }), qr/run "replp2p remove --evict/, 'also in JSON');
+program_like([ 'leader', 'oslo', '-d', $dsn{berlin} ], 1, qr/hint: See "replp2p health"/, 'and so does that of an error');
+program_like([ @{ $add{oslo} }, '--yes' ], 0, qr/node "oslo" is active/, 'it is replaced');
+
+$server{lisbon}->safe_psql('postgres', q{SELECT pg_create_logical_replication_slot('other', 'pgoutput')});
+program_like([ qw(uninstall --all --yes -d), $dsn{berlin} ], 0, qr/wal_level stays.*line \d+ of \S+pg_hba.conf/s, 'uninstall');
+is_untouched($_) foreach 'berlin', 'oslo';
+restart('lisbon');
+is($server{lisbon}->safe_psql('app', q{SELECT current_setting('shared_preload_libraries'), to_regrole('replp2p_peer')}),
+	'plpgsql|', 'a server with another slot starts, without the library and the role');
 
 my $manual = slurp_file('src/cli/replp2p.1') =~ s/\\-/-/gr;
 my @commands = program('--help')->{out} =~ /^  ([a-z]+)  /mg;

@@ -33,10 +33,15 @@ sub copy_start
 	$copy->start;
 }
 
+# Return the command of the manual.
 sub add
 {
 	my ($g, @options) = @_;
-	return [ 'add', '--name=new', '-d', $g->node('new')->connstr('postgres'), '--via', $g->node(($g->names)[-1])->connstr('postgres'), @options ];
+	my ($command) = slurp_file('contrib/docs/migrate.md') =~ /^## From a standby.*?^replp2p (.*?) --yes$/ms;
+	my %ours = (oslo => 'new', 'host=oslo.example' => $g->node('new')->connstr('postgres'),
+		'host=berlin.example' => $g->node(($g->names)[-1])->connstr('postgres'));
+
+	return [ map({ $ours{$_} // $_ } split ' ', $command), @options ];
 }
 
 sub added

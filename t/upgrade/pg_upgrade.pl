@@ -4,8 +4,6 @@
 # runs between two clusters of one version, which loses the same: files, origins and the system identifier.
 use strict;
 use warnings;
-use File::Basename qw(dirname);
-use File::Spec::Functions qw(rel2abs);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
@@ -17,7 +15,6 @@ use Replp2p::Program;
 use Replp2p::Upgrade;
 
 my $is_mixed = $ENV{RP_OTHER_BIN};
-my ($old, $new) = $is_mixed ? Replp2p->two_servers : (`pg_config --bindir` =~ /(.*)/) x 2;
 my $both_hints = qr/replp2p upgrade finish.*replp2p uninstall/;
 my $schema = ($is_mixed ? mediawiki_schema() : '') . Replp2p::Ledger->schema . <<'SQL';
 CREATE TABLE large (id int PRIMARY KEY, v text);
@@ -27,33 +24,8 @@ CREATE VIEW filled AS SELECT id, v FROM large WHERE v <> '';
 ANALYZE large;
 SQL
 
-# PostgreSQL 18 has checksums by default, and pg_upgrade requires the same on both sides.
-sub of_server { return $is_mixed ? (install_path => dirname($_[0]), initdb => ['--data-checksums']) : () }
-sub group { return Replp2p->group($_[0], of_server($old), schema => $schema, conf => $_[1] // "replp2p.dead_after = 2\n") }
+sub group { return Replp2p->group($_[0], old_server, schema => $schema, conf => $_[1] // "replp2p.dead_after = 2\n") }
 sub upgrade { my ($g, $name, @arguments) = @_; return [ 'upgrade', @arguments, '-d', $g->node($name)->connstr('postgres') ] }
-
-# Replace the server of a node by an upgraded one with the same port. Return the errors of pg_upgrade instead, if any.
-sub pg_upgrade
-{
-	my ($g, $name, $conf) = @_;
-	my $from = $g->node($name);
-	my %server = of_server($new);
-	my $to = Replp2p::Cluster->new($name . Replp2p::Cluster::count, port => $from->port, %server{ grep { $is_mixed } 'install_path' });
-
-	$to->init(extra => [ '--locale=C', '--encoding=UTF8', '--auth=trust', @{ $server{initdb} || [] } ]);
-	$to->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nlog_statement = none\n$conf");
-	# Some minor versions set an option of columns that others do not know. That stops pg_upgrade of any database.
-	$g->sql($name, "UPDATE pg_attribute SET attoptions = NULL WHERE attoptions::text ~ 'pg_attver='");
-	$from->stop;
-	if (!IPC::Run::run([ "$new/pg_upgrade", '--no-sync', '-d', rel2abs($from->data_dir), '-D', rel2abs($to->data_dir), '-b', $old,
-			'-B', $new, '-s', PostgreSQL::Test::Utils::tempdir_short, '-p', $from->port, '-P', $from->port ], '>&', \my $output, init => sub { chdir $to->basedir }))
-	{
-		$from->start;
-		return join '', $output, map { slurp_file($_) } glob $to->data_dir . '/pg_upgrade_output.d/*/*.txt';
-	}
-	($g->{nodes}{$name} = $to)->start;
-	return '';
-}
 
 # Prepare a node, and return the settings that the program asks for.
 sub prepare
@@ -76,13 +48,6 @@ sub equal
 
 	$g->sync;
 	is($g->sql('a', 'SELECT * FROM replp2p.verify()'), '', 'rows and schemas are equal');
-}
-
-# From PostgreSQL 17 on, pg_upgrade refuses a slot with unread commits, or with a plugin that is not listed.
-sub unprepared_conf
-{
-	return "shared_preload_libraries = replp2p\nwal_level = logical\nmax_worker_processes = 24\n"
-	  . (`$new/postgres --describe-config` =~ /^output_plugin_libraries\t/m ? "output_plugin_libraries = 'pgoutput, replp2p'\n" : '');
 }
 
 sub rolls_through

@@ -4,15 +4,14 @@
 # and by another upgraded one. This needs a second major version: see t/upgrade/major_upgrade.pl.
 use strict;
 use warnings;
-use File::Basename qw(dirname);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Placement;
 use Replp2p::Upgrade;
 
-my ($old, $new) = Replp2p->two_servers;
-my $g = Replp2p->group([qw(a b)], install_path => dirname($old), initdb => ['--data-checksums'],
+Replp2p->two_servers;
+my $g = Replp2p->group([qw(a b)], old_server,
 	schema => join ";\n", map({ slurp_file("t/$_.sql") } qw(upgrade/schemas migrations/rental)),
 	'CREATE SCHEMA wiki; SET search_path = wiki', mediawiki_schema());
 
@@ -50,7 +49,7 @@ $g->ddl(<<'SQL');
 SELECT replp2p.set_column_merge('s.parent', 'm', 'counter'), replp2p.set_writable('s.anywhere', 'anywhere');
 SELECT replp2p.set_conflict_handler('s.handled', 'custom', 's.pick(s.handled, s.handled, replp2p.conflict)');
 SQL
-$g->add_cluster('fresh', install_path => dirname($new));
+$g->add_cluster('fresh', new_server);
 $g->join('fresh', 'a');
 $g->ddl("SELECT replp2p.set_placement('s.placed', nodes => '{fresh}')");
 settled($g, 's.placed', 1);
@@ -66,7 +65,7 @@ is($g->sql('fresh', 'SELECT error_message FROM replp2p.failed_changes'), '', 'a 
   or die;
 
 leave('b');
-pg_upgrade($g, 'b', $old, $new);
+is(pg_upgrade($g, 'b', unprepared_conf), '', 'pg_upgrade');
 
 # A change, what takes it back, and how the error names it.
 my @changes = (
@@ -103,7 +102,7 @@ join_begin('b', 'fresh');
 joined('b', 'it joins by a node that has copied the schema');
 
 leave('a');
-pg_upgrade($g, 'a', $old, $new);
+is(pg_upgrade($g, 'a', unprepared_conf), '', 'pg_upgrade');
 $g->sql('b', 'CREATE VIEW s.missed AS SELECT id FROM s.item');
 join_begin('a', 'b');
 joined('a', 'it joins by another upgraded node, and runs a missed command');

@@ -7,8 +7,8 @@
  * defaults, domains and views that call it continue to work.
  *
  * The work has two steps. The inner one runs when the workers have stopped, and reads our tables.
- * The outer one changes the objects of users when the extension is gone. So nothing is sent, and a
- * node that refuses writes does not refuse these.
+ * The outer one changes the objects of users when the extension is gone. Its commands bypass our
+ * hooks, so they are neither sent nor refused.
  */
 #include "postgres.h"
 
@@ -94,12 +94,12 @@ remains_read(Remains *found)
 		" FROM replp2p.displaced_rows JOIN pg_class c ON c.oid = relation",
 		NULL, 0);
 	/* a day ahead, since the clocks of other nodes can differ; see sequences/next_id.c */
-	found->first_id = rp_catalog_text(
-		"SELECT concat(max((greatest(last_value, 1000 * extract(epoch FROM"
-		"  now() - '2000-01-01 UTC'::timestamptz))::bigint + 86400000) << 22))"
-		" FROM replp2p.id_limit, pg_depend WHERE refclassid = 'pg_proc'::regclass"
-		" AND refobjid = 'replp2p.next_id()'::regprocedure",
-		NULL, 0);
+	found->first_id =
+		rp_catalog_text("SELECT concat(max((greatest(last_value, 1000 * extract(epoch FROM"
+						"  now() - '2000-01-01 UTC'::timestamptz))::bigint + 86400000) << 22))"
+						" FROM replp2p.id_limit, pg_depend WHERE refclassid = 'pg_proc'::regclass"
+						" AND refobjid = 'replp2p.next_id()'::regprocedure",
+						NULL, 0);
 }
 
 void
@@ -127,7 +127,9 @@ next_id_replace(const char *schema, const char *first_id)
 						 " RETURN nextval('%s.ids')",
 						 schema, schema));
 	command_run(psprintf("COMMENT ON FUNCTION %s.next_id() IS NULL", schema));
-	ereport(NOTICE, errmsg("function %s.next_id() replaces replp2p.next_id()", schema));
+	ereport(WARNING, errcode(ERRCODE_WARNING),
+			errmsg("function %s.next_id() replaces replp2p.next_id()", schema),
+			errhint("Change the code that calls it by its name."));
 }
 
 static void
@@ -135,11 +137,14 @@ displaced_keep(const char *schema, const char *rows)
 {
 	RpArg arg = rp_arg_text(rows);
 
-	command_run(psprintf("CREATE TABLE %s.displaced (table_name text, row_data jsonb)", schema));
+	/* until the commit, the write guard still takes this database for a node */
+	command_run(
+		psprintf("CREATE UNLOGGED TABLE %s.displaced (table_name text, row_data jsonb)", schema));
 	(void) rp_catalog_execute(psprintf("INSERT INTO %s.displaced SELECT * FROM"
 									   " json_populate_recordset(NULL::%s.displaced, $1::json)",
 									   schema, schema),
 							  SPI_OK_INSERT, &arg, 1);
+	command_run(psprintf("ALTER TABLE %s.displaced SET LOGGED", schema));
 	ereport(WARNING, errcode(ERRCODE_WARNING),
 			errmsg("displaced rows are now in table %s.displaced", schema),
 			errdetail("Their own tables have other rows with the same unique values."),
@@ -173,7 +178,7 @@ settings_reset(void)
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT setrole, split_part(setting, '=', 1)"
 					   " FROM pg_db_role_setting, unnest(setconfig) setting"
-					   " WHERE setdatabase = $1 AND setting ILIKE 'replp2p.%'",
+					   " WHERE setdatabase = $1 AND setting ~* '^replp2p[.]'",
 					   SPI_OK_SELECT, &arg, 1);
 	for (uint64 i = 0; i < n; i++)
 		rp_role_mark(NULL, DatumGetObjectId(rp_column(i, 1)), TextDatumGetCString(rp_column(i, 2)),

@@ -30,7 +30,7 @@
 #include "transfer/list_columns.h"
 
 #define MAX_DIFFERENCES 3 /* objects that an error names */
-#define MAX_SHOWN 120       /* bytes of a value in an error */
+#define MAX_SHOWN 120     /* bytes of a value in an error */
 
 typedef struct Comparison
 {

@@ -334,8 +334,8 @@ rp_drain_node(PG_FUNCTION_ARGS)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("no other node can have a replica of table \"%s\"",
 						   get_rel_name(table->relation)),
-					errhint("Add a node, or call drain_node() with drained => false for another "
-							"one."));
+					errhint("Allow other nodes with replp2p.set_placement(), add a node, or call "
+							"drain_node() with drained => false for another one."));
 		if (drained && rp_places_usable(view, &table->placement) < table->placement.wanted)
 			short_table = table->relation;
 		/* the first node on the list plans */

@@ -8,8 +8,8 @@
  *
  * So each member publishes a mark for a sequence: a value that is a margin ahead of its last value.
  * When it has used half of the margin, it publishes the next mark. The first mark is a margin after
- * the start of the sequence, and needs no message. That of a pool is sent all the same, because no other
- * node knows that the range is in use.
+ * the start of the sequence, and needs no message. That of a pool is sent all the same, because no
+ *other node knows that the range is in use.
  *
  * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
  * margin, and is lost before the next mark has reached another member.
@@ -23,8 +23,8 @@
  * the state of its sponsor. That is not so for a pool, whose position can be in the range of any
  * future member. So the positions of pools are stored, with numbers that no member has.
  *
- * A member that leaves also sends its last positions. The others only store the furthest one of each
- * sequence, for alone.c.
+ * A member that leaves also sends its last positions. The others only store the furthest one of
+ *each sequence, for alone.c.
  *
  * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
  */
@@ -120,11 +120,13 @@ mark_store(Oid relation, int32 number, int64 value)
 {
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_int4(number), rp_arg_int8(value)};
 
-	(void) rp_catalog_execute("INSERT INTO replp2p.sequence_marks AS m VALUES ($1, $2, $3)"
-							  " ON CONFLICT (relation, number) DO UPDATE SET value = $3"
-							  " WHERE $2 < " CppAsString2(P2P_NUMBERS) " OR (m.value < $3) ="
-" (SELECT seqincrement > 0 FROM pg_sequence WHERE seqrelid = $1)",
-							  SPI_OK_INSERT, args, lengthof(args));
+	(void) rp_catalog_execute(
+		"INSERT INTO replp2p.sequence_marks AS m VALUES ($1, $2, $3)"
+		" ON CONFLICT (relation, number) DO UPDATE SET value = $3"
+		" WHERE $2 < " CppAsString2(
+			P2P_NUMBERS) " OR (m.value < $3) ="
+						 " (SELECT seqincrement > 0 FROM pg_sequence WHERE seqrelid = $1)",
+		SPI_OK_INSERT, args, lengthof(args));
 }
 
 /* This uses no SQL, for the same reason as led_table.c. */

@@ -490,7 +490,7 @@ is_cut_off(RpNode *node)
 	return rp_node_faults(node) != 0 || (refusal != NULL && refusal->is_cut_off);
 }
 
-/* SQL: is_cut_off() -> boolean. After a start, this waits until the workers know. */
+/* SQL: _is_cut_off() -> boolean. After a start, this waits until the workers know. */
 Datum
 rp_is_cut_off(PG_FUNCTION_ARGS)
 {

@@ -360,7 +360,8 @@ source_read(Reading *reading, const Source *source)
 		if (object != NULL && object->listed != NULL && object->listed->hash != RP_NOT_COMPARED)
 		{
 			facts_add(reading, object->listed,
-					  rp_catalog_facts(reader, id == AttributeRelationId ? column_own(row) : row, address.objectId, object->relation));
+					  rp_catalog_facts(reader, id == AttributeRelationId ? column_own(row) : row,
+									   address.objectId, object->relation));
 			order_add(reading, id, row, object);
 			if (id == SequenceRelationId)
 				owning_column_add(reading, object);
