@@ -3,6 +3,9 @@
 -- or file.
 --
 
+-- each new group would choose its key again, and say so
+ALTER TABLE coded ADD PRIMARY KEY (code), REPLICA IDENTITY DEFAULT;
+
 -- what is there of replp2p besides the extension, for this database
 CREATE VIEW leftovers AS
 	SELECT (SELECT count(*) FROM pg_replication_slots WHERE slot_name ~ '^replp2p') AS slots,

@@ -28,8 +28,8 @@ typedef struct Copy
 {
 	Session *node;
 	const char *source_name; /* NULL if an earlier run has come as far as to forget it */
-	const char *source_dsn;
-	Session *source; /* NULL unless it runs as that member */
+	const char *source_dsn;  /* NULL if the group has forgotten it */
+	Session *source;         /* NULL unless it runs as that member */
 	bool is_standby;
 	Session *upstream; /* the server that sends it WAL, or NULL */
 	const char *slot;  /* for that WAL, or NULL */
@@ -41,13 +41,24 @@ answers_agree(Session *one, Session *other, const char *sql)
 	return strcmp(sql_value(one, sql, NO_ARGS), sql_value(other, sql, NO_ARGS)) == 0;
 }
 
+/* Connect to the source, if it is a running member. */
+static void
+source_open(Copy *copy, Session *via, const char *id)
+{
+	copy->source_dsn =
+		sql_value(via, "SELECT dsn FROM replp2p.stat_members WHERE node_id = $1", ARGS(id));
+	if (copy->source_dsn != NULL)
+		copy->source = strcmp(node_column(via, "node_id"), id) == 0
+						   ? via
+						   : member_open(via, copy->source_dsn, id);
+}
+
 /* Find the member from which the database was copied. Returns false if it is no such copy. */
 static bool
 source_find(Copy *copy, Session *via)
 {
 	const char *group = sql_value(via, GROUP_SQL, NO_ARGS);
 	const PGresult *row;
-	const char *dsn;
 
 	if (!extension_exists(copy->node))
 		return false;
@@ -56,22 +67,22 @@ source_find(Copy *copy, Session *via)
 			"SELECT 1 FROM replp2p.rejoining WHERE (node_name, encode(group_id, 'hex')) = ($1, $2)"
 			" AND NOT is_upgrade",
 			ARGS(options.name, group)) != NULL)
+	{
+		source_open(copy, via,
+					sql_value(copy->node, "SELECT encode(node_id, 'hex') FROM replp2p.former_node",
+							  NO_ARGS));
 		return true;
+	}
 	row =
 		sql_rows(copy->node,
-				 "SELECT node_name, encode(node_id, 'hex'), dsn FROM replp2p.local_node"
+				 "SELECT node_name, encode(node_id, 'hex') FROM replp2p.local_node"
 				 " WHERE (node_name <> $1 OR pg_is_in_recovery()) AND encode(group_id, 'hex') = $2"
 				 " AND status <> 'joining'",
 				 ARGS(options.name, group));
 	if (PQntuples(row) == 0)
 		return false;
 	copy->source_name = PQgetvalue(row, 0, 0);
-	dsn = sql_value(via, "SELECT dsn FROM replp2p.stat_members WHERE node_id = $1",
-					ARGS(PQgetvalue(row, 0, 1)));
-	copy->source_dsn = dsn != NULL ? dsn : PQgetvalue(row, 0, 2);
-	copy->source = strcmp(node_column(via, "node_id"), PQgetvalue(row, 0, 1)) == 0
-					   ? via
-					   : member_open(via, copy->source_dsn, PQgetvalue(row, 0, 1));
+	source_open(copy, via, PQgetvalue(row, 0, 1));
 	if (copy->source != NULL)
 		return !answers_agree(copy->node, copy->source, START_SQL);
 	return copy->is_standby || !library_is_loaded(copy->node) ||
@@ -152,7 +163,7 @@ static void
 plan_print(const Copy *copy)
 {
 	const char *source = text_clean(copy->source_name);
-	const char *hosts = dsn_value(copy->source_dsn, "host");
+	const char *hosts = copy->source_dsn != NULL ? dsn_value(copy->source_dsn, "host") : NULL;
 
 	pg_log_info("database %s is a %s of node \"%s\"; this is the plan:", session_place(copy->node),
 				copy->is_standby ? "standby" : "copy", source);

@@ -78,6 +78,7 @@ states_read(Session *database, bool only_used)
 		"  is_called AS called FROM %1$s WHERE is_called OR last_value <> %s OR NOT %L) s)',"
 		"  seqrelid::regclass, seqstart, $1::bool)"
 		" FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid WHERE relpersistence = 'p'"
+		" AND relnamespace::regnamespace::text <> 'replp2p'"
 		" AND (NOT seqcycle OR seqmax::numeric - seqmin >= 1e11)",
 		ARGS(only_used ? "true" : "false"));
 
@@ -102,7 +103,8 @@ positions_skip(Session *database, const char *states)
 		"SELECT setval(seqrelid, there.last, there.called)"
 		" FROM json_to_recordset($1) there " STATE_COLUMNS
 		" JOIN json_to_recordset($2) here " STATE_COLUMNS " USING (name)"
-		" JOIN pg_sequence ON seqrelid = name::regclass WHERE there.last BETWEEN seqmin AND seqmax"
+		" JOIN pg_sequence ON seqrelid = to_regclass(name) WHERE there.last BETWEEN seqmin AND "
+		"seqmax"
 		" AND ((there.last::numeric - here.last) * seqincrement, there.called) > (0, here.called)";
 
 	sql_change(database, sql, ARGS(states, states_read(database, false)));

@@ -51,7 +51,7 @@ $g->sql('a', 'DROP PUBLICATION everything');
 like(attempt('c', sprintf("BEGIN; CREATE PUBLICATION q FOR ALL TABLES; SELECT replp2p.create_group('c', '%s')", $g->dsn_of('c'))),
 	qr/ERROR.*stops their subscribers/, 'create_group() refuses such a publication');
 my $group = $g->sql('a', 'SELECT group_id FROM replp2p.local_node');
-is($g->sql('c', "BEGIN; INSERT INTO replp2p.rejoining VALUES ('c', '', 'peer', 'g', '$group'); SELECT replp2p.group_fingerprint(); ROLLBACK"),
+is($g->sql('c', "BEGIN; INSERT INTO replp2p.rejoining VALUES ('c', '', 'peer', 'g', '$group', false); SELECT replp2p.group_fingerprint(); ROLLBACK"),
 	$g->sql('a', 'SELECT replp2p.group_fingerprint()'), 'a node that joins again counts as a member');
 
 $g->sql('b', subscription('inward', 'c'));

@@ -103,8 +103,7 @@ is_own_table(Oid table)
 	return get_rel_namespace(table) == rp_schema_oid();
 }
 
-/* Return whether this transaction has written to such a table. One that has not is never refused.
- */
+/* Return whether this transaction has written to such a table. */
 static bool
 has_written(bool (*counts)(Oid table))
 {

@@ -14,8 +14,8 @@
  *	  the commit log	 if that WAL is gone: the xid has committed, but not after the promotion
  *	  the next xid		 if the group's last transaction has an xid that this server has not
  *						 reached, the group has everything before it
- *	  the sponsor		 if it is the former member itself, it has everything that was copied from
- *it the leave			 a node that has left in order has no other transactions than the group
+ *	  the sponsor		 if it is the former member itself, it has all transactions of the copy
+ *	  the leave			 a node that has left in order has no other transactions than the group
  *
  * What is not proven to be in the group may be unsent. If the WAL since the mark still exists, it
  * also tells which keys that concerns. Then no table has to be compared.
