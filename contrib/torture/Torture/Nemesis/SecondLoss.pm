@@ -22,6 +22,8 @@ sub fault
 	my $what;
 
 	$group->without_faults(sub {
+		# no node takes rows from a leader whose clock is ahead by more than replp2p.max_clock_skew
+		$group->set_clock($_, 0) foreach $group->{faked_clock} ? $group->names : ();
 		my $former = $group->settle;
 
 		$what = Torture::Cluster::locked(sub { $self->lose_twice($group, $former) }, $group->clusters);
