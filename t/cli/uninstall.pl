@@ -97,7 +97,7 @@ cases([],
 		is(has_extension($g), '111', 'none of these drops anything');
 
 		$g->ddl(q{SELECT replp2p.set_placement('placed', 1)});
-		program_like(on($g, 'c', $one, \"y\n"), 0, qr/lack rows in this database: public.placed.*only you can remove.*"c" is uninstalled/s, 'one node');
+		program_like(on($g, 'c', $one, \"y\n"), 0, qr/empty here: public.placed.*only you can remove.*"c" is uninstalled/s, 'one node');
 		program_like(on($g, 'c', $one, '--json'), 0, qr/"state": "uninstalled"/, 'it can be repeated');
 
 		my $number = draw($g, 'b', 9);

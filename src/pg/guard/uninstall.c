@@ -137,14 +137,11 @@ displaced_keep(const char *schema, const char *rows)
 {
 	RpArg arg = rp_arg_text(rows);
 
-	/* until the commit, the write guard still takes this database for a node */
-	command_run(
-		psprintf("CREATE UNLOGGED TABLE %s.displaced (table_name text, row_data jsonb)", schema));
+	command_run(psprintf("CREATE TABLE %s.displaced (table_name text, row_data jsonb)", schema));
 	(void) rp_catalog_execute(psprintf("INSERT INTO %s.displaced SELECT * FROM"
 									   " json_populate_recordset(NULL::%s.displaced, $1::json)",
 									   schema, schema),
 							  SPI_OK_INSERT, &arg, 1);
-	command_run(psprintf("ALTER TABLE %s.displaced SET LOGGED", schema));
 	ereport(WARNING, errcode(ERRCODE_WARNING),
 			errmsg("displaced rows are now in table %s.displaced", schema),
 			errdetail("Their own tables have other rows with the same unique values."),

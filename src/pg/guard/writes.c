@@ -140,7 +140,8 @@ bypass_check(Oid relid)
 static void
 table_check(Oid relid, const RpWriteRefusal *refusal)
 {
-	if (!OidIsValid(relid))
+	/* after DROP EXTENSION, shared memory has the node until the commit */
+	if (!OidIsValid(relid) || !OidIsValid(rp_schema_oid()))
 		return;
 	if (rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_is_excluded(relid))
 	{
