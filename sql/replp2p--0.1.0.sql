@@ -1987,7 +1987,7 @@ LANGUAGE sql STABLE AS $$
 		   CASE WHEN name LIKE '%.%' THEN 'digest ' || to_hex(hashtext(pair COLLATE "C"))
 				ELSE substr(pair, length(name) + 2) END
 	FROM settings, split_part(pair, '=', 1) name
-	WHERE NOT replp2p._describes_node(name)
+	WHERE NOT replp2p._describes_node(name) AND NOT name ^@ 'replp2p_before.'	-- notes of the program
 
 	UNION ALL
 	SELECT 'owner of the database', CASE WHEN rolsuper THEN 'a superuser' ELSE rolname::text END

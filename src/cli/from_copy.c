@@ -247,9 +247,9 @@ copy_adopt(Session *node, Session *via)
 	if (!source_find(&copy, via))
 	{
 		if (copy.is_standby)
-			fail("Connect to its primary. If that is a member, wait until the standby has caught "
-				 "up.",
-				 "the server at %s is a standby, but not of a member", session_place(node));
+			fail("If its primary is a member, let the standby catch up. It stops replaying until "
+				 "it has the max_worker_processes of its primary: see its log.",
+				 "the server at %s is a standby, and has no copy of a member", session_place(node));
 		return false;
 	}
 	copy_check(&copy, via);

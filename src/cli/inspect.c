@@ -200,8 +200,8 @@ command_verify(void)
 	if (!differences_print(node, psprintf("SELECT * FROM replp2p.verify(%s)", table_literal(node))))
 		return EXIT_SUCCESS;
 	pg_log_warning("the nodes are not equal");
-	pg_log_warning_hint(
-		"Decide which node is right. \"replp2p repair\" gives its rows to another one.");
+	pg_log_warning_hint("Decide which node is right. \"replp2p repair\" gives its rows to another "
+						"one. For a materialized view, run REFRESH instead.");
 	return EXIT_ACTION;
 }
 

@@ -44,7 +44,8 @@ restart_ask(Session *node)
 		return true;
 	}
 	if (sql_value(node, "SELECT 1 FROM pg_stat_replication", NO_ARGS) != NULL)
-		pg_log_warning("if this server has standbys, give them the same settings first");
+		pg_log_warning("first give its physical standbys the same settings, and restart them; "
+					   "otherwise they stop replaying");
 	pg_log_info("these settings need a restart of the server at %s:", session_place(node));
 	fprintf(stderr, "\n%s\n\n",
 			sql_value(node,
@@ -178,6 +179,17 @@ standby_add(Session *node)
 }
 
 bool
+standby_is_of_user(Session *node)
+{
+	return setting_stored(node, NOTE_PREFIX "synchronous_standby_names") == NULL &&
+		   sql_value(
+			   node,
+			   "SELECT 1 FROM pg_file_settings WHERE lower(name) = 'synchronous_standby_names'"
+			   " AND applied AND setting ~* '\\mreplp2p\\M'",
+			   NO_ARGS) != NULL;
+}
+
+bool
 standby_remove(Session *node)
 {
 	return setting_restore(node, "", "synchronous_standby_names", "replp2p");
@@ -202,7 +214,7 @@ settings_require(Session *node, Session *via, const char *dsn)
 		if (!options.dry_run)
 			pg_log_info("%s", sql);
 	}
-	if (PQntuples(settings) == 0)
+	if (PQntuples(settings) == 0 || PQgetvalue(settings, 0, 2)[0] == 'f')
 		return;
 	access_print(node, dsn);
 	if (restart_ask(node))

@@ -7,7 +7,7 @@
 
 #include "session.h"
 
-/* Store the settings that a new node lacks. If there are any, ask for a restart, and exit. */
+/* Store the settings that a new node lacks. If they need a restart, ask for it, and exit. */
 void settings_require(Session *node, Session *via, const char *dsn);
 /* Take back all settings of a server on which no database has the extension. */
 void settings_remove(Session *server);
@@ -25,5 +25,7 @@ bool standby_is_possible(Session *node);
 bool standby_add(Session *node);
 /* Undo standby_add(), like workers_remove(). Returns whether it has changed the setting. */
 bool standby_remove(Session *node);
+/* Return whether the user, and not the program, has put replp2p into that setting. */
+bool standby_is_of_user(Session *node);
 
 #endif /* CLI_SETTINGS_H */

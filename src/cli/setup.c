@@ -174,7 +174,8 @@ roles_report(Session *node)
 		return;
 	roles_print(node, true, "these roles belong to the group; to leave one out, run its command:");
 	roles_print(node, false,
-				"these roles stay on this server alone; to adopt one, run its command:");
+				"these roles stay on this server alone, and block commands of the group for a role "
+				"of the same name; to adopt one, run its command:");
 }
 
 int

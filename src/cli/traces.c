@@ -19,6 +19,7 @@
 #include "traces.h"
 
 #define SQLSTATE_OBJECT_IN_USE "55006"
+#define SQLSTATE_LOCK_NOT_AVAILABLE "55P03"
 
 #define OWN_DATABASE "(SELECT oid FROM pg_database WHERE datname = current_database())"
 #define STATE_COLUMNS "(name text, last int8, called bool)"
@@ -130,6 +131,10 @@ sweep_await(Session *database)
 static void
 notice_filter(void *arg, const PGresult *notice)
 {
+	/* the server would go on, and nothing could restore that sequence later */
+	if (strcmp(result_state(notice), SQLSTATE_LOCK_NOT_AVAILABLE) == 0)
+		fail("Run the command again when the transactions that use it have ended.", "%s",
+			 result_message(notice));
 	if (strcmp(result_state(notice), SQLSTATE_OBJECT_IN_USE) != 0)
 		message_print(PG_LOG_WARNING, notice);
 }

@@ -12,6 +12,7 @@
 #include "leader.h"
 #include "output.h"
 #include "remove.h"
+#include "settings.h"
 #include "traces.h"
 
 typedef enum Standing
@@ -145,6 +146,8 @@ departure_check(Session *node, const char *name, const Member *members)
 	if (nlost >= members_count(members, RUNNING) && node_column(node, "term") != NULL)
 		fail("Start the nodes that are down, or run \"replp2p leader --off\".",
 			 "without node \"%s\", the group could not have a leader", name);
+	if (nlost + 2 >= members_count(members, RUNNING) && node_column(node, "term") != NULL)
+		pg_log_warning("afterwards, the group has no leader if one more node fails");
 }
 
 /* Exit if the group cannot be dissolved without a loss of tables. */
@@ -156,6 +159,10 @@ dissolution_check(Session *node, const Member *members)
 
 	if (node_column(node, "nullif(role, 'relay')") == NULL)
 		fail("Connect to the node whose database you keep.", "a relay has no tables");
+	if (standby_is_of_user(node))
+		fail("If the group has a leader, run \"replp2p leader --off\". Then take replp2p out of "
+			 "synchronous_standby_names on each server, and reload it.",
+			 "commits at %s would wait for nodes that have left", session_place(node));
 	for (const Member *member = members; member->name != NULL; member++)
 	{
 		if (member->standing == RUNNING && member->session == NULL)
@@ -183,7 +190,7 @@ members_print(const Member *members)
 {
 	for (const Member *member = members; member->name != NULL; member++)
 	{
-		if (options.all && member->session != NULL)
+		if (options.all && member->session != NULL && extension_exists(member->session))
 			pg_log_info("replp2p will be removed from %s (%snode \"%s\")",
 						session_place(member->session), member->standing == FORMER ? "former " : "",
 						member->name);

@@ -32,13 +32,14 @@ static const char sponsors_sql[] =
 	"SELECT dsn FROM replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 	" UNION SELECT value FROM replp2p.former_node, jsonb_each_text(sponsors) ORDER BY 1";
 
-/* pg_upgrade copies no settings. */
+/* pg_upgrade copies no settings. Those that the program has made for a leader, it makes again. */
 static const char settings_lines_sql[] =
 	"SELECT string_agg(format(E'%s = %L\\n', name, current_setting(name)), '' ORDER BY name)"
 	" FROM pg_settings WHERE source IN ('configuration file', 'command line')"
 	" AND (name ^@ 'replp2p.' OR name IN ('shared_preload_libraries', 'wal_level',"
 	"  'max_worker_processes', 'max_replication_slots', 'max_wal_senders',"
-	"  'max_active_replication_origins', 'synchronous_standby_names'))";
+	"  'max_active_replication_origins') OR (name = 'synchronous_standby_names' AND (setting <> "
+	"'replp2p' OR $1)))";
 
 /* Also sets options.name. */
 static Upgrade
@@ -64,6 +65,46 @@ upgrade_read(Session *node)
 					  !PQgetisnull(row, 0, 4)};
 }
 
+/* A node can join by a member whose major version is not newer. */
+static bool
+can_sponsor(const Upgrade *upgrade, Session *member)
+{
+	return session_is_open(member) &&
+		   PQserverVersion(member->conn) / 10000 <= PQserverVersion(upgrade->node->conn) / 10000 &&
+		   extension_exists(member) &&
+		   sql_value(
+			   member,
+			   "SELECT 1 FROM replp2p.local_node JOIN pg_control_system() USING (system_identifier)"
+			   " WHERE status = 'active' AND encode(group_id, 'hex') = $1 AND node_name <> $2",
+			   ARGS(upgrade->group, options.name)) != NULL &&
+		   node_column(member, "nullif(role, 'relay')") != NULL;
+}
+
+/* Connect to a member that can invite the database. Returns NULL if there is none. */
+static Session *
+sponsor_find(const Upgrade *upgrade)
+{
+	const PGresult *known = sql_rows(upgrade->node, sponsors_sql, NO_ARGS);
+
+	for (int i = 0; i < (options.via != NULL ? 1 : PQntuples(known)); i++)
+	{
+		Session *member =
+			options.via != NULL
+				? superuser_open(options.via)
+				: session_try(dsn_for_member(upgrade->node->dsn, PQgetvalue(known, i, 0)), true);
+
+		if (can_sponsor(upgrade, member))
+			return member;
+	}
+	return NULL;
+}
+
+static bool
+needs_sponsor(const Upgrade *upgrade)
+{
+	return options.via != NULL || PQntuples(sql_rows(upgrade->node, sponsors_sql, NO_ARGS)) > 0;
+}
+
 /* Exit if the node could not leave promptly, or not come back. */
 static void
 departure_check(Session *node)
@@ -85,7 +126,7 @@ departure_check(Session *node)
 static void
 departure_await(Session *node)
 {
-	interrupt_hint = "The node leaves in the background. Run the command again to wait for that.";
+	interrupt_hint = "Run the command again to continue.";
 	end_await(node,
 			  "SELECT 'waiting for open transactions, and for the other members' FROM "
 			  "replp2p.local_node"
@@ -105,6 +146,9 @@ upgrade_prepare(const Upgrade *upgrade)
 	if (!upgrade->has_left)
 	{
 		departure_check(node);
+		if (needs_sponsor(upgrade) && sponsor_find(upgrade) == NULL)
+			pg_log_warning("found no other member with this major version; without one, this node "
+						   "can come back only after pg_upgrade");
 		sql_change(node, "SELECT replp2p.prepare_upgrade()", NO_ARGS);
 	}
 	departure_await(node);
@@ -115,48 +159,12 @@ upgrade_prepare(const Upgrade *upgrade)
 	if (others != NULL)
 		pg_log_warning("also prepare these databases of the server: %s", text_clean(others));
 	pg_log_info("give the new cluster the pg_hba.conf of this one, and these settings:");
-	fprintf(stderr, "\n%s\n", text_clean(sql_value(node, settings_lines_sql, NO_ARGS)));
+	fprintf(options.json || options.dry_run ? stderr : stdout, "\n%s\n",
+			text_clean(sql_value(node, settings_lines_sql,
+								 ARGS(standby_is_of_user(node) ? "true" : "false"))));
+	fflush(stdout);
 	pg_log_info("then run pg_upgrade, start the new server, and run \"replp2p upgrade finish\"");
 	return outcome_print(node, options.name, "prepared");
-}
-
-/* A node can join by a member whose major version is not newer. */
-static bool
-can_sponsor(const Upgrade *upgrade, Session *member)
-{
-	return session_is_open(member) &&
-		   PQserverVersion(member->conn) / 10000 <= PQserverVersion(upgrade->node->conn) / 10000 &&
-		   extension_exists(member) &&
-		   sql_value(
-			   member,
-			   "SELECT 1 FROM replp2p.local_node JOIN pg_control_system() USING (system_identifier)"
-			   " WHERE status = 'active' AND encode(group_id, 'hex') = $1 AND node_name <> $2",
-			   ARGS(upgrade->group, options.name)) != NULL &&
-		   node_column(member, "nullif(role, 'relay')") != NULL;
-}
-
-/* Connect to a member that can invite the database. Returns NULL if the group has no other one. */
-static Session *
-sponsor_find(const Upgrade *upgrade)
-{
-	const PGresult *known = sql_rows(upgrade->node, sponsors_sql, NO_ARGS);
-	int n = options.via != NULL ? 1 : PQntuples(known);
-
-	for (int i = 0; i < n; i++)
-	{
-		Session *member =
-			options.via != NULL
-				? superuser_open(options.via)
-				: session_try(dsn_for_member(upgrade->node->dsn, PQgetvalue(known, i, 0)), true);
-
-		if (can_sponsor(upgrade, member))
-			return member;
-	}
-	if (n > 0)
-		fail(
-			"Name one with --via. If no node is a member any more, see \"Upgrades\" in the manual.",
-			"found no active member with the same or an older major version of PostgreSQL");
-	return NULL;
 }
 
 /* Return whether the group still counts the member. Exits if that runs, as in a rehearsal. */
@@ -183,6 +191,10 @@ group_enter(const Upgrade *upgrade)
 	const char *dsn = peer_dsn_override(upgrade->dsn);
 	bool evicts = eviction_is_due(upgrade, via);
 
+	if (via == NULL && needs_sponsor(upgrade))
+		fail("If all members are newer, run pg_upgrade first. Otherwise name one with --via. If no "
+			 "node is a member any more, see \"Upgrades\" in the manual.",
+			 "found no active member with the same or an older major version of PostgreSQL");
 	if (evicts)
 		confirmation_require(
 			psprintf("Node \"%s\" was upgraded without a preparation. It must be evicted, "

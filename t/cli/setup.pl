@@ -128,6 +128,8 @@ ok(slurp_file($server{$_}->logfile) !~ /\Q$password\E|replp2p1:|SCRAM-SHA-256\$/
 like(($server{oslo}->psql('app', q{SELECT replp2p.set_peer_password('replp2p_peer', 'x')}))[2], qr/has another password/, 'a stored password is not replaced');
 
 program_like([ 'leader', 'berlin', '-d', $dsn{berlin} ], 0, qr/is leading/, 'a leader needs no further edit or restart');
+is($server{berlin}->safe_psql('app', q{SELECT part FROM replp2p._profile('{replp2p_before.x=1, app.x=1}') WHERE part ~ '[.]x'}),
+	'setting app.x of the server', 'health() does not compare the notes of the program');
 
 $server{oslo}->append_conf('postgresql.conf', "replp2p.crash_point = ''");
 $server{oslo}->reload;
@@ -142,6 +144,9 @@ program_like([ @{ $add{oslo} }, '--yes' ], 0, qr/node "oslo" is active/, 'it is 
 $server{lisbon}->safe_psql('postgres', q{SELECT pg_create_logical_replication_slot('other', 'pgoutput')});
 program_like([ qw(uninstall --all --yes -d), $dsn{berlin} ], 0, qr/wal_level stays.*line \d+ of \S+pg_hba.conf/s, 'uninstall');
 is_untouched($_) foreach 'berlin', 'oslo';
+program_like([ qw(init --name again -d), $dsn{berlin} ], 0, qr/SET wal_level.*is active/s, 'a new group before the restart');
+restart('berlin');
+ok($server{berlin}->poll_query_until('app', 'SELECT replp2p.is_ready()'), 'has its settings after it');
 restart('lisbon');
 is($server{lisbon}->safe_psql('app', q{SELECT current_setting('shared_preload_libraries'), to_regrole('replp2p_peer')}),
 	'plpgsql|', 'a server with another slot starts, without the library and the role');

@@ -107,6 +107,10 @@ cases([],
 		is(program_stop($run, 'INT')->{status}, 130, 'Ctrl-C while a node leaves');
 		kill 'CONT', $gossip;
 		$g->eventually('a', q{SELECT bool_and(self OR state = 'left') FROM replp2p.stat_members});
+		my $client = $g->node('a')->background_psql('postgres');
+		$client->query_safe(q{BEGIN; SELECT nextval('down')});
+		program_like(on($g, 'a', $all, '--yes'), 1, qr/"down" keeps its definition.*again/s, 'a sequence that is in use does not stay divided');
+		$client->quit;
 		program_like(on($g, 'a', $all, '--yes'), 0, qr/"a" is uninstalled/, 'the next run dissolves the group');
 		is($g->sql($_, 'TABLE placed'), 1, "$_ has the placed rows") foreach 'a', 'b';
 		my ($dump) = map { is_plain($g, $_) } $g->names;
@@ -169,6 +173,7 @@ cases([],
 		all_follow($g);
 		my $number = draw($g, 'a', 9);
 		program_like(on($g, 'a', $one, '--yes'), 1, qr/is the leader/, 'does not go alone');
+		program_like(on($g, 'd', $all, '--yes'), 1, qr/would wait for nodes that have left/, 'a setting of the user keeps the group');
 		program_like(on($g, 'd', $one, '--yes'), 0, qr/must keep the library/, "a follower with the user's own setting");
 		$g->node('c')->stop;
 		program_like(on($g, 'b', $one, '--yes'), 1, qr/could not have a leader/, 'the majority stays');

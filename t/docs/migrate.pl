@@ -117,6 +117,7 @@ SQL
 	is($g->sql('lisbon', 'SELECT count(*) FROM pg_subscription'), 0, 'and no subscription');
 	is($g->sql('lisbon', 'TABLE item ORDER BY 1; TABLE "Other".audit ORDER BY 1; TABLE later.t'), "2|old\n3|new\nlate\nopen\n1", 'the rows are those of the group');
 	program_like([ 'conflicts', '-d', dsn('lisbon') ], 0, qr/100.*own/s, 'the replaced rows are kept');
+	is($g->sql('lisbon', q{SELECT kept_row->>'v' FROM replp2p.conflicts WHERE relation = 'item'::regclass AND key->>'id' = '3'}), 'new', 'beside those of the group');
 };
 
 subtest 'a subscriber of another database, with a slot of the same name' => sub {

@@ -31,7 +31,7 @@ sub upgrade { my ($g, $name, @arguments) = @_; return [ 'upgrade', @arguments, '
 sub prepare
 {
 	my ($g, $name) = @_;
-	return join '', program_like(upgrade($g, $name, 'prepare'), 0, qr/is prepared/, "$name is prepared")->{err} =~ /^([\w.]+ = .*\n)/mg;
+	return join '', program_like(upgrade($g, $name, 'prepare'), 0, qr/is prepared/, "$name is prepared")->{out} =~ /^([\w.]+ = .*\n)/mg;
 }
 
 sub finish

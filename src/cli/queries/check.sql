@@ -50,7 +50,10 @@ WITH tables AS (
 		'Each node generates different values, so these run out much sooner.',
 		'Change the sequence and its columns to bigint.',
 		ARRAY(SELECT seqrelid::regclass::text FROM pg_sequence JOIN pg_class c ON c.oid = seqrelid
-			WHERE seqtypid <> 'bigint'::regtype AND relpersistence = 'p' AND relnamespace::regnamespace::text <> 'replp2p')),
+			WHERE (seqtypid <> 'bigint'::regtype OR seqrelid IN (
+				SELECT refobjid FROM pg_depend JOIN pg_attrdef d ON (d.tableoid, d.oid) = (classid, objid)
+					JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE atttypid IN ('int2'::regtype, 'int4'::regtype)))
+				AND relpersistence = 'p' AND relnamespace::regnamespace::text <> 'replp2p')),
 	('unlogged', 'Unlogged tables',
 		'Their rows are not replicated.',
 		'Run ALTER TABLE ... SET LOGGED before you create the group, if other nodes need the rows.',

@@ -146,7 +146,8 @@ rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 }
 
 void
-rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete, P2pUnit unit)
+rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete,
+						  TupleTableSlot *kept, P2pUnit unit)
 {
 	Relation rel = open->rel;
 	static const RpSlotVersion unknown = {0};
@@ -171,12 +172,14 @@ rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_del
 	rp_image_make(columns, rp_image_columns(desc, row, NULL, columns), &image);
 	args_set_image(is_delete ? &none : &image, args, C_LOCAL_ROW, C_LOCAL_IMAGE);
 	args[C_UNSENT] = (RpArg) {BYTEAOID, PointerGetDatum(rp_rowbody_encode(open, row, is_delete))};
+	if (kept != NULL)
+		rp_image_make(columns, rp_image_columns(desc, kept, NULL, columns), &image);
+	args_set_image(kept != NULL ? &image : &none, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
 	rp_owner_end(&before);
 	args[C_UNIT] = rp_arg_int4(unit);
 	args[C_LOCAL_SIDE] = rp_arg_char(is_delete ? SIDE_DELETE : SIDE_ROW);
-	args_set_image(&none, args, C_REMOTE_ROW, C_REMOTE_IMAGE);
 	args[C_REMOTE_SIDE] = rp_arg_char(SIDE_ROW);
-	args[C_REMOTE_SIDE].isnull = true;
+	args[C_REMOTE_SIDE].isnull = kept == NULL;
 	args_set_image(&none, args, C_APPLIED_ROW, -1);
 	args[C_LOSER] = rp_arg_char('l');
 	args_set_version(&unknown, true, args, C_LOCAL_SLOT);

@@ -43,10 +43,10 @@ void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record)
 /*
  * Save a write that a join replaces in the conflict history: `row`, or the delete of its key. The
  * entry stays until it is published (join/resend.c) or acknowledged. This does not count as a
- * conflict.
+ * conflict. `kept` is the row of the group with that key, or NULL.
  */
 void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete,
-							   P2pUnit unit);
+							   TupleTableSlot *kept, P2pUnit unit);
 /*
  * Delete the rows of the conflict history that exceed replp2p.conflict_history_days or
  * replp2p.conflict_history_rows. Also prune the conflict counters. Call in a transaction.

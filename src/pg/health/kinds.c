@@ -69,8 +69,9 @@ static const RpKind kinds[] = {
 		{"conflicts", WARN,
 		 "writes that were taken back when this node joined again, and that the group may never "
 		 "have had: {1}",
-		 "See replp2p.conflicts there, with conflict_type = 'replaced'. replp2p.revert_conflict() "
-		 "writes one again. Then call replp2p.acknowledge_conflicts()."},
+		 "See replp2p.conflicts there, with conflict_type = 'replaced'. A lost_row can also be an "
+		 "older version of its kept_row. Only if it is not, replp2p.revert_conflict() "
+		 "writes it again, on all nodes. Then call replp2p.acknowledge_conflicts()."},
 	[P2P_FOUND_REJOINS] =
 		{"ready", WARN,
 		 "this node has lost its state, and joins its group again when that is safe{more}",

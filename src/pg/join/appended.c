@@ -40,7 +40,7 @@ later_rows_visit(const RpSince *since, RpOpenRelation *open, Snapshot snapshot, 
 			continue;
 		old = MemoryContextSwitchTo(GetPerTupleMemoryContext(open->estate));
 		if (!base->former.discards && rp_base_may_lack(base, row))
-			rp_conflict_keep_replaced(open, row, false, rp_base_writer(base, row));
+			rp_conflict_keep_replaced(open, row, false, NULL, rp_base_writer(base, row));
 		simple_table_tuple_delete(open->rel, &row->tts_tid, snapshot);
 		MemoryContextSwitchTo(old);
 		ResetPerTupleExprContext(open->estate);

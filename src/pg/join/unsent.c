@@ -251,9 +251,9 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	Entry *entry = entry_of(unsent, hash, HASH_FIND);
 	P2pKeyHistory history = entry != NULL ? entry->history : P2P_KEY_UNCHANGED;
 	bool is_here = row_find(unsent, unsent->before, key, open->local);
-	bool is_equal =
-		is_here == row_find(unsent, unsent->after, key, open->found) &&
-		(!is_here || values_hash(unsent, open->local).h1 == values_hash(unsent, open->found).h1);
+	bool is_there = row_find(unsent, unsent->after, key, open->found);
+	bool is_equal = is_here == is_there && (!is_here || values_hash(unsent, open->local).h1 ==
+															values_hash(unsent, open->found).h1);
 	P2pUnsent verdict;
 
 	/* rows are published in the order of their last writes, which can have freed unique values */
@@ -276,7 +276,8 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	if (verdict == P2P_OUTDATED)
 		return;
 	if (is_here || since->is_clear || !rp_former_was_displaced(since->relid, hash))
-		rp_conflict_keep_replaced(open, is_here ? open->local : key, !is_here, unsent->writer);
+		rp_conflict_keep_replaced(open, is_here ? open->local : key, !is_here,
+								  is_there ? open->found : NULL, unsent->writer);
 	entry_of(unsent, hash, HASH_ENTER)->is_judged = true;
 	if (verdict == P2P_CONFLICTING)
 		p2p_units_unite(since->base->units, unsent->writer, P2P_WITHHELD);
@@ -359,7 +360,7 @@ own_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 	Entry *entry = entry_of(unsent, values_hash(unsent, row), HASH_FIND);
 
 	if (!unsent->conflicts || entry == NULL || entry->surplus-- > 0)
-		rp_conflict_keep_replaced(unsent->open, row, false, unsent->writer);
+		rp_conflict_keep_replaced(unsent->open, row, false, NULL, unsent->writer);
 }
 
 static void
@@ -389,7 +390,7 @@ lone_row_keep(RpUnsent *unsent, TupleTableSlot *row)
 {
 	if (!rp_base_may_lack(unsent->since.base, row))
 		return;
-	rp_conflict_keep_replaced(unsent->open, row, false, unsent->writer);
+	rp_conflict_keep_replaced(unsent->open, row, false, NULL, unsent->writer);
 	unsent->conflicts = true;
 }
 
