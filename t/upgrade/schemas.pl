@@ -95,6 +95,7 @@ foreach my $change (@changes)
 	$undo = $change->[1];
 }
 $g->ddl_alone('b', $undo);
+$g->node('b')->psql('postgres', 'SELECT replp2p.wait_for_ready()');    # an attempt under way can still fail
 joined('b', 'an upgraded database joins by an older node');
 
 leave('b');
