@@ -113,7 +113,7 @@ my @changes = (
 	[ q{COMMENT ON STATISTICS st IS 'here'} => 'statistics object public.st' ],
 	[ 'ALTER TEXT SEARCH CONFIGURATION words DROP MAPPING FOR email' => 'text search configuration public.words' ],
 	[ 'GRANT CREATE ON SCHEMA public TO clerk' => 'schema public' ],
-	[ 'CREATE CAST (pair AS text) WITH INOUT' => 'cast (public.pair AS pg_catalog.text)' ]);
+	[ 'CREATE CAST (pair AS text) WITH INOUT' => 'cast (public.pair AS text)' ]);
 $g->ddl_alone('b', $changes[0][0]);
 is($g->sql('a', q{SELECT relation, key, node_name, "row" IS NULL FROM replp2p.verify() ORDER BY node_name}),
 	join("\n", map { qq(|{"object": "index public.t_v"}|$_) } 'a|t', 'b|f', 'c|t'), 'verify() shows which node has an object');

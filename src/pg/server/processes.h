@@ -7,6 +7,7 @@
 
 #include "postgres.h"
 
+#include "nodes/pg_list.h"
 #include "storage/proc.h"
 
 /* Return the number of entries. Those of sessions and workers are the first MaxBackends. */

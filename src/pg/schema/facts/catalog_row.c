@@ -24,6 +24,7 @@
 #include "catalog/pg_class.h"
 #include "catalog/pg_type.h"
 #include "catalog/system_fk_info.h"
+#include "common/string.h"
 #include "utils/acl.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -204,6 +205,9 @@ value_add(Row *row, Column *column, Datum value)
 			break;
 		case FORM_TEXT:
 			text = OutputFunctionCall(&column->output, value);
+			/* pg_upgrade keeps a spelling that CREATE COLLATION would change */
+			if (pg_str_endswith(column->name, "locale"))
+				text = rp_icu_locale_stored(text);
 			/* the default statistics target is NULL since PostgreSQL 17 */
 			if (strcmp(text, "-1") != 0 || strstr(column->name, "stattarget") == NULL)
 				fact_add(row, column->name, text);
