@@ -8,7 +8,7 @@
  * in the same order. Each runs as the local role with the name of its original role.
  *
  * same_schema.c does not see the result of each command. So they also run if the schemas look
- *equal. If a user may have made them so, only those run that set rights.
+ * equal. If a user may have made them so, only those run that set rights.
  *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
  * and a user needs the roles and objects that the command has found.

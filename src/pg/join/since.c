@@ -20,7 +20,7 @@
  * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
  * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
  * off, or if the local schema was different. A join that has nothing to publish compares only the
- *tables that shapes.c finds.
+ * tables that shapes.c finds.
  */
 #include "postgres.h"
 

@@ -9,7 +9,7 @@
  * So each member publishes a mark for a sequence: a value that is a margin ahead of its last value.
  * When it has used half of the margin, it publishes the next mark. The first mark is a margin after
  * the start of the sequence, and needs no message. That of a pool is sent all the same, because no
- *other node knows that the range is in use.
+ * other node knows that the range is in use.
  *
  * nextval() does not wait for a mark. So a mark is too low if a member uses more than half of the
  * margin, and is lost before the next mark has reached another member.
@@ -24,7 +24,7 @@
  * future member. So the positions of pools are stored, with numbers that no member has.
  *
  * A member that leaves also sends its last positions. The others only store the furthest one of
- *each sequence, for alone.c.
+ * each sequence, for alone.c.
  *
  * Called by the health worker when capture has seen a sequence advance, by apply, and by joins.
  */

@@ -2,7 +2,7 @@
  * group.c
  *	  SQL functions for the membership of this node: create_group(), create_invite(),
  *	  wait_for_ready(), set_node_dsn(), leave_group() and prepare_upgrade(). join_group() has a file
- *of its own.
+ *	  of its own.
  *
  * The functions that change the node check their arguments and record a request. Workers carry it
  * out after the commit.
