@@ -89,8 +89,8 @@ is($server{berlin}->safe_psql('app', 'SHOW shared_preload_libraries'), 'plpgsql,
 program_like([ @init, '--peer-dsn', 'port=1' ], 1, qr/cannot use .*--peer-dsn/s, 'a wrong address for peers');
 $server{berlin}->safe_psql('app', 'CREATE ROLE watcher LOGIN IN ROLE pg_monitor');
 my ($initialized) = map { program_like(\@init, 0, qr/node "berlin" is active/, "init, run $_") } 1, 2;
-like($initialized->{err}, qr/belong to the group;.*\n +ALTER ROLE dba .*\n +ALTER ROLE watcher IN DATABASE app SET replp2p.adopted = off;\n.* alone;/, 'it lists the adopted roles');
-like($initialized->{err}, qr/ alone;.*\n +ALTER ROLE plain IN DATABASE app SET replp2p.adopted = on;\n[^ ]/, 'and the others');
+like($initialized->{err}, qr/belong to the group;.*\n +ALTER ROLE dba .*\n +ALTER ROLE watcher IN DATABASE app SET replp2p.adopted = off;\n.* alone,/, 'it lists the adopted roles');
+like($initialized->{err}, qr/ alone,.*\n +ALTER ROLE plain IN DATABASE app SET replp2p.adopted = on;\n[^ ]/, 'and the others');
 program_like([ @init, '--name', 'other' ], 1, qr/already node "berlin"/, 'but not with another name');
 
 program_like([ @init, '--peer-dsn', 'sslmode=verify-full' ], 1, qr/set_node_dsn/, 'nor with another address');

@@ -93,7 +93,7 @@ sub join_again
 	{
 		$g->sql('a', q{SELECT replp2p.evict_node('c')});
 		# leave_group() fails if the news arrives while it announces the departure
-		$g->eventually('c', q{SELECT status = 'evicted' FROM replp2p.local_node}) or die;
+		$g->eventually('c', q{SELECT status = 'evicted' AND replp2p._is_cut_off() FROM replp2p.local_node}) or die;
 	}
 	my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 	$g->sql('c', 'SELECT replp2p.leave_group(force => true)');

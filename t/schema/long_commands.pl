@@ -37,7 +37,7 @@ cmp_ok($g->sql('b', "SELECT count(*) $pending"), '<=', 2, 'one REFRESH is enough
 ok($g->eventually('b', "SELECT count(*) = 1 $pending AND state = 'running'"), 'the first one is still running');
 $g->sql('b', q{UPDATE replp2p.schema_states SET since = since - interval '1 h' WHERE state = 'running'});
 like($g->sql('b', q{SELECT detail FROM replp2p.health() WHERE check_name = 'schema' AND status = 'WARNING'}),
-	qr/^a schema change of node "a" has been running for 01:.* by PID \d+: .*MATERIALIZED VIEW stalled/, 'health() names it');
+	qr/^a schema change of node "a" has been running for 01:.* by PID \d+: .*MATERIALIZED VIEW stalled/m, 'health() names it');
 
 # Nor does anybody wait for a plain index that calls functions of an ordinary role.
 $g->ddl('CREATE ROLE ana');
