@@ -24,6 +24,7 @@
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"
+#include "schema/late_rows/translate.h"
 #include "schema/run/script_settings.h"
 #include "server/replica_identity.h"
 #include "support/settings.h"
@@ -56,6 +57,7 @@ _PG_init(void)
 	rp_standby_register();
 	rp_script_settings_install();
 	rp_identity_marks_install();
+	rp_translate_install();
 	rp_scan_install();
 	rp_aggregate_install();
 }

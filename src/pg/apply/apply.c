@@ -169,16 +169,7 @@ rp_apply_main(Datum dboid)
 {
 	node = rp_worker_open(dboid, RP_WORKER_APPLY);
 	turn_context = AllocSetContextCreate(TopMemoryContext, "replp2p apply", ALLOCSET_DEFAULT_SIZES);
-	rp_apply_ready_init(node);
-	rp_commit_init(node);
-	rp_backlog_init(node);
-	rp_notifications_init(node);
-	rp_versions_attach(node->dboid);
-	rp_relation_maps_init();
-	rp_translate_init(node);
-	rp_keyindex_init(node);
-	rp_keysets_init(node);
-	rp_overdue_init(node, &commit);
+	rp_overdue_watch(&commit);
 	rp_owners_keep_session_user();
 	rp_apply_wait_until_ready(node);
 	rp_apply_free_slots(node);

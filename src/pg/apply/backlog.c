@@ -31,6 +31,7 @@
 #include "apply/read_ahead.h"
 #include "node/ended.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "server/compat_executor.h"
 #include "server/compat_origins.h"
 #include "support/settings.h"
@@ -47,7 +48,7 @@
 /* So many transactions of one origin are a backlog. */
 #define BACKLOG_FROM (rp_eager_workers ? 1 : RP_GROUP_MAX)
 /* One more than there are processors, because a worker also waits for its turn. */
-#define MAX_WRITERS (rp_eager_workers ? 4 : processors + 1)
+#define MAX_WRITERS (rp_eager_workers ? 4 : processor_count() + 1)
 
 typedef struct Queued
 {
@@ -57,9 +58,7 @@ typedef struct Queued
 	RpPoolWorker *worker; /* NULL: the apply worker writes it */
 } Queued;
 
-static RpNode *node;
 static RpCommit own_commit;
-static int processors;
 /* The next group to commit is the first. The entries after the last one keep their memory. */
 static Queued queue[QUEUE_GROUPS];
 static int queued = 0;
@@ -80,16 +79,21 @@ static struct
 	XLogRecPtr commit_end;
 } this_round;
 
-void
-rp_backlog_init(RpNode *of_node)
+static int
+processor_count(void)
 {
-	node = of_node;
-	processors = (int) Max(sysconf(_SC_NPROCESSORS_ONLN), 1);
+	static int count = 0;
+
+	if (count == 0)
+		count = (int) Max(sysconf(_SC_NPROCESSORS_ONLN), 1);
+	return count;
 }
 
 static bool
 may_queue(const RpApplyOrigin *origin)
 {
+	RpNode *node = rp_this_node();
+
 	return origin->stream != NULL && origin->retry.due_us == 0 &&
 		   origin->applied_seq >= Max(origin->serial_until, origin->alone_until) &&
 		   rp_commit_may_group(origin, origin->applied_seq + 1) &&
@@ -100,8 +104,8 @@ may_queue(const RpApplyOrigin *origin)
 bool
 rp_backlog_exists(const RpApplyOrigin *origin)
 {
-	return may_queue(origin) &&
-		   rp_origin_progress(node, origin->slot).stored_seq >= origin->applied_seq + BACKLOG_FROM;
+	return may_queue(origin) && rp_origin_progress(rp_this_node(), origin->slot).stored_seq >=
+									origin->applied_seq + BACKLOG_FROM;
 }
 
 /* Leave the transactions of an origin up to seq to the caller, and more if that happens often. */
@@ -134,9 +138,9 @@ static bool
 worker_pays(const Queued *group)
 {
 	/* writers read their pages themselves, which is slower than many readers */
-	if (rp_reads_are_slow() && processors < rp_apply_workers / 2)
+	if (rp_reads_are_slow() && processor_count() < rp_apply_workers / 2)
 		return false;
-	return processors > 1 && work_us >= PARALLEL_FROM_US && is_independent(group);
+	return processor_count() > 1 && work_us >= PARALLEL_FROM_US && is_independent(group);
 }
 
 /* Give a new group to a parallel worker, if that pays. Starts more workers for the next groups. */
@@ -159,6 +163,7 @@ group_offer(Queued *group)
 static bool
 group_queue(RpApplyOrigin *origin)
 {
+	RpNode *node = rp_this_node();
 	RpChangeSet *set = queue[queued].set;
 
 	if (set == NULL)
@@ -179,6 +184,8 @@ group_queue(RpApplyOrigin *origin)
 static bool
 round_is_over(void)
 {
+	RpNode *node = rp_this_node();
+
 	return this_round.is_closed || node->loaded_generation != this_round.generation ||
 		   pg_atomic_read_u64(&node->wanted_generation) > this_round.generation ||
 		   rp_monotonic_us() - this_round.began_us >
@@ -189,6 +196,7 @@ round_is_over(void)
 static void
 queue_fill(void)
 {
+	RpNode *node = rp_this_node();
 	int tried = 0; /* origins in a row that had nothing */
 
 	while (
@@ -254,7 +262,7 @@ static bool
 group_collect(Queued *group)
 {
 	RpMailbox *result = group->worker->mailbox;
-	bool has_committed = rp_parallel_commit(node, group->worker, group->set);
+	bool has_committed = rp_parallel_commit(rp_this_node(), group->worker, group->set);
 
 	rp_parallel_end(group->worker);
 	group->worker = NULL;
@@ -317,6 +325,8 @@ queue_discard(void)
 void
 rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 {
+	RpNode *node = rp_this_node();
+
 	this_round.memory = CurrentMemoryContext;
 	this_round.began_us = rp_monotonic_us();
 	this_round.generation = node->loaded_generation;

@@ -9,8 +9,6 @@
 
 #include "apply/ready.h"
 
-/* Initialize backlog.c for the node that this worker serves. Call once, when the worker starts. */
-void rp_backlog_init(RpNode *of_node);
 /* Return whether rp_backlog_apply() should take the next transactions of an origin. */
 bool rp_backlog_exists(const RpApplyOrigin *origin);
 /*

@@ -102,8 +102,7 @@
 /* After failed groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
 
-static RpNode *node;                 /* the node that this worker serves */
-static MemoryContext change_context; /* reset after each change */
+static MemoryContext change_context = NULL; /* reset after each change */
 
 static bool group_is_possible(const RpApplyOrigin *origin);
 static bool group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps);
@@ -111,14 +110,6 @@ static void member_begin(RpCommit *commit, const P2pBegin *begin);
 static void patience_set(const RpCommit *commit);
 static void items_apply(RpCommit *commit);
 static void progress_publish(const RpCommit *commit);
-
-void
-rp_commit_init(RpNode *of_node)
-{
-	node = of_node;
-	change_context =
-		AllocSetContextCreate(TopMemoryContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
-}
 
 void
 rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
@@ -165,6 +156,8 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 static void
 origin_use(const RpCommit *commit, const P2pBegin *begin)
 {
+	RpNode *node = rp_this_node();
+
 	if (commit->txn.is_parallel)
 		rp_apply_origin_name(node, commit->origin->slot, begin->stamp);
 	else
@@ -174,9 +167,13 @@ origin_use(const RpCommit *commit, const P2pBegin *begin)
 void
 rp_commit_start(RpCommit *commit, const P2pBegin *first)
 {
+	RpNode *node = rp_this_node();
 	const RpApplyOrigin *origin = commit->origin;
 
 	Assert(commit->n == 0);
+	if (change_context == NULL)
+		change_context =
+			AllocSetContextCreate(TopMemoryContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 	commit->note.n = 0;
 	commit->note.first_seq = first->seq;
 	commit->txn = (RpApplyTransaction) {
@@ -219,6 +216,7 @@ group_is_possible(const RpApplyOrigin *origin)
 static bool
 group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps)
 {
+	RpNode *node = rp_this_node();
 	RpApplyState state;
 
 	return commit->grouped && commit->n < RP_GROUP_MAX && commit->txn.changes < RP_GROUP_CHANGES &&
@@ -231,6 +229,7 @@ group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **d
 void
 rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 {
+	RpNode *node = rp_this_node();
 	int slot = commit->origin->slot;
 	RpApplyTransaction *txn = &commit->txn;
 	RpVersionEntry entry = {(uint16) slot, begin->seq, begin->stamp};
@@ -313,7 +312,7 @@ rp_commit_read_ahead(RpCommit *commit, uint64 change)
 	if (commit->txn.careful)
 		return;
 	commit->reads_ahead = true;
-	rp_read_ahead(node, commit->origin->slot, commit->seq, change);
+	rp_read_ahead(rp_this_node(), commit->origin->slot, commit->seq, change);
 	commit->reads_ahead = false;
 }
 
@@ -379,7 +378,7 @@ rp_commit_finish(RpCommit *commit)
 	Assert(!txn->early && !txn->storing_run && txn->opened == NIL);
 	if (txn->is_parallel)
 	{
-		rp_apply_origin_set(node, commit->origin->slot, commit->seq, commit->stamp);
+		rp_apply_origin_set(rp_this_node(), commit->origin->slot, commit->seq, commit->stamp);
 		rp_keyindex_abort(); /* the apply worker keeps the tombstones */
 	}
 	if (commit->grouped)
@@ -409,6 +408,7 @@ rp_commit_finish(RpCommit *commit)
 static void
 progress_publish(const RpCommit *commit)
 {
+	RpNode *node = rp_this_node();
 	RpOriginProgress *progress = &node->progress->origins[commit->origin->slot];
 	RpOriginStatus *applying = &node->applying->origins[commit->origin->slot];
 	bool captured;
@@ -483,5 +483,6 @@ rp_commit_abort(void)
 	rp_deferred_abort();
 	rp_triggers_abort();
 	rp_relations_abort();
-	MemoryContextReset(change_context);
+	if (change_context != NULL)
+		MemoryContextReset(change_context);
 }

@@ -35,8 +35,6 @@ typedef struct RpCommit
 	RpGroupNote note;
 } RpCommit;
 
-/* Initialize commit.c for the node that this worker serves. Call once, when the worker starts. */
-void rp_commit_init(RpNode *of_node);
 /*
  * Reset commit for the next transaction of origin, and call rp_apply_ready_begin(). Call this
  * before rp_apply_next_is_ready().

@@ -25,7 +25,6 @@
 #include "commands/async.h"
 #include "common/pg_prng.h"
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
@@ -33,7 +32,9 @@
 #include "apply/notifications.h"
 #include "apply/ready.h"
 #include "node/apply_status.h"
+#include "node/worker.h"
 #include "query/published.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/notification_list.h"
 #include "wal/barrier.h"
@@ -52,7 +53,6 @@ enum
 	COLUMN_PAYLOAD
 };
 
-static RpNode *node = NULL; /* NULL: this is not the apply worker */
 static RpNotificationList waiting;
 static uint64 unit = 0; /* counts the transactions of origins, and local ones */
 static int patience_ms = FIRST_PATIENCE_MS;
@@ -62,6 +62,7 @@ static int64 due_us = 0;
 static void
 drop_report(const char *why)
 {
+	RpNode *node = rp_this_node();
 	TimestampTz now = GetCurrentTimestamp();
 
 	if (!TimestampDifferenceExceeds(node->applying->notifications_dropped, now, REPORT_INTERVAL_MS))
@@ -101,13 +102,17 @@ worker_exits(int code, Datum arg)
 		drop_report("the apply worker is ending");
 }
 
-void
-rp_notifications_init(RpNode *of_node)
+static void
+callbacks_require(void)
 {
-	node = of_node;
+	static bool registered = false;
+
+	if (registered)
+		return;
+	registered = true;
 	RegisterXactCallback(xact_event, NULL);
 	RegisterSubXactCallback(subxact_event, NULL);
-	before_shmem_exit(worker_exits, (Datum) 0);
+	rp_before_exit(worker_exits, (Datum) 0);
 }
 
 void
@@ -119,9 +124,10 @@ rp_notifications_separate(void)
 bool
 rp_notification_take(const char *channel, const char *payload)
 {
-	if (node == NULL || channel[0] == '\0' || strlen(channel) >= NAMEDATALEN ||
+	if (!rp_worker_is(RP_WORKER_APPLY) || channel[0] == '\0' || strlen(channel) >= NAMEDATALEN ||
 		strlen(payload) >= PAYLOAD_SIZE)
 		return false;
+	callbacks_require();
 	if (waiting.bytes / 1024 >= (Size) maintenance_work_mem)
 		drop_report("they need more than maintenance_work_mem");
 	else
@@ -133,7 +139,7 @@ void
 rp_notification_receive(TupleTableSlot *row)
 {
 	/* a relay never has the rows that they announce */
-	if (!rp_node_is_relay(node) &&
+	if (!rp_node_is_relay(rp_this_node()) &&
 		!rp_notification_take(TextDatumGetCString(rp_published_column(row, COLUMN_CHANNEL)),
 							  TextDatumGetCString(rp_published_column(row, COLUMN_PAYLOAD))))
 		drop_report("this server does not accept their length");

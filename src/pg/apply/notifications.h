@@ -11,8 +11,6 @@
 
 #include "node/shmem.h"
 
-/* Call this once, when the apply worker starts. */
-void rp_notifications_init(RpNode *of_node);
 /* Call this before each transaction of an origin. */
 void rp_notifications_separate(void);
 /* Keep a row of replp2p.sent_notifications that another member has sent. */

@@ -30,15 +30,16 @@
  */
 #include "postgres.h"
 
-#include "storage/ipc.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
 #include "apply/overdue.h"
 #include "node/apply_status.h"
 #include "node/ended.h"
+#include "node/worker.h"
 #include "rights/actor.h"
 #include "rows/triggers.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/time_limit.h"
@@ -46,7 +47,6 @@
 
 const P2pRelation *volatile rp_applying_table = NULL;
 
-static RpNode *node;                 /* the node that this worker serves */
 static const RpCommit *commit;       /* the worker's current local transaction */
 static bool failing = false;         /* rp_overdue_fail() has raised an ERROR */
 static bool has_ended = false;       /* the noted change has terminated workers, and was not slow */
@@ -59,14 +59,13 @@ static void code_watch(bool is_slow);
 static void worker_ends(int code, Datum arg);
 
 void
-rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
+rp_overdue_watch(const RpCommit *of_commit)
 {
-	node = of_node;
 	commit = of_commit;
-	node->applying->overdue.since = 0;
+	rp_this_node()->applying->overdue.since = 0;
 	rp_time_limit_watch(code_watch);
 	rp_owners_limit();
-	before_shmem_exit(worker_ends, (Datum) 0);
+	rp_before_exit(worker_ends, (Datum) 0);
 	last_end_follow();
 }
 
@@ -78,6 +77,7 @@ rp_overdue_init(RpNode *of_node, const RpCommit *of_commit)
 static void
 last_end_follow(void)
 {
+	RpNode *node = rp_this_node();
 	bool again;
 	RpOverdueChange ended = rp_ended_open(node->dboid, &again);
 	RpApplyOrigin *origin;
@@ -105,7 +105,7 @@ rp_overdue_explain(ErrorData *error, RpStream *stream)
 	rp_time_limit_explain(error, known ? quote_qualified_identifier(change.relation->schema,
 																	change.relation->name)
 									   : NULL);
-	if (!known || change.change != node->applying->overdue.fails.change)
+	if (!known || change.change != rp_this_node()->applying->overdue.fails.change)
 		return;
 	if (has_ended)
 		error->message = pstrdup("the apply worker has ended twice during this change");
@@ -144,6 +144,7 @@ worker_ends(int code, Datum arg)
 static void
 place_note(void)
 {
+	RpNode *node = rp_this_node();
 	const P2pRelation *table = rp_applying->change != 0 ? rp_applying_table : NULL;
 	RpStreamChange change;
 
@@ -176,7 +177,7 @@ code_watch(bool is_slow)
 	if (is_slow)
 		place_note();
 	pg_write_barrier();
-	node->applying->overdue.since = is_slow ? GetCurrentTimestamp() : 0;
+	rp_this_node()->applying->overdue.since = is_slow ? GetCurrentTimestamp() : 0;
 }
 
 void
@@ -185,7 +186,7 @@ rp_overdue_note(void)
 	if (rp_overdue_is_misplaced())
 		return;
 	place_note();
-	node->applying->overdue.fails = last;
+	rp_this_node()->applying->overdue.fails = last;
 }
 
 bool
@@ -209,7 +210,7 @@ rp_overdue_note_late(bool overdue)
 uint64
 rp_overdue_change(int slot, uint64 seq)
 {
-	const RpOverdueChange *fails = &node->applying->overdue.fails;
+	const RpOverdueChange *fails = &rp_this_node()->applying->overdue.fails;
 
 	return fails->slot == slot && fails->seq == seq ? fails->change : 0;
 }
@@ -217,6 +218,8 @@ rp_overdue_change(int slot, uint64 seq)
 bool
 rp_overdue_any(int slot)
 {
+	RpNode *node = rp_this_node();
+
 	return node->applying->overdue.fails.change != 0 && node->applying->overdue.fails.slot == slot;
 }
 
@@ -243,7 +246,7 @@ rp_overdue_caught(void)
 void
 rp_overdue_forget(void)
 {
-	node->applying->overdue.fails.change = 0;
+	rp_this_node()->applying->overdue.fails.change = 0;
 	has_ended = false;
 	if (late_error != NULL)
 		FreeErrorData(late_error);

@@ -15,7 +15,7 @@
  * check whether the previous worker exited during a change. commit is the struct in which the
  * worker keeps its current local transaction. Call once per worker.
  */
-void rp_overdue_init(RpNode *node, const RpCommit *commit);
+void rp_overdue_watch(const RpCommit *commit);
 /*
  * Rewrite error to say that the change which stream has read last took too long, and to name its
  * table. If workers have exited during that change instead, the error says so.

@@ -12,13 +12,13 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "storage/proc.h"
 
 #include "apply/pool.h"
 #include "apply/ready.h"
 #include "node/worker.h"
 #include "server/processes.h"
+#include "support/callbacks.h"
 #include "support/settings.h"
 
 #define IDLE_MS 2000        /* a worker without a task is dismissed after this time */
@@ -82,7 +82,6 @@ free_processes(void)
 static bool
 worker_start(RpPoolWorker *worker, const RpPoolKind *kind)
 {
-	static bool has_callback = false;
 	dsm_segment *segment =
 		dsm_create(offsetof(RpMailbox, set) + kind->set_bytes, DSM_CREATE_NULL_IF_MAXSEGMENTS);
 	BackgroundWorkerHandle *handle;
@@ -90,9 +89,7 @@ worker_start(RpPoolWorker *worker, const RpPoolKind *kind)
 
 	if (segment == NULL)
 		return false;
-	if (!has_callback)
-		before_shmem_exit(workers_end, (Datum) 0);
-	has_callback = true;
+	rp_before_exit(workers_end, (Datum) 0);
 	dsm_pin_mapping(segment);
 	mailbox = memset(dsm_segment_address(segment), 0, offsetof(RpMailbox, set));
 	pg_atomic_init_u32(&mailbox->state, RP_TASK_NONE);

@@ -17,6 +17,7 @@
 #include "node/worker.h"
 #include "rights/actor.h"
 #include "server/compat_executor.h"
+#include "support/callbacks.h"
 #include "support/wait.h"
 #include "versions/key_index.h"
 #include "versions/xid_versions.h"
@@ -38,19 +39,14 @@ process_open(Oid dboid)
 	dsm_handle handle;
 	dsm_segment *segment;
 	RpMailbox *mailbox;
-	RpNode *node;
 
 	memcpy(&handle, MyBgworkerEntry->bgw_extra, sizeof(handle));
 	if ((segment = dsm_attach(handle)) == NULL)
 		proc_exit(0);
 	mailbox = dsm_segment_address(segment);
 	mailbox->has_process = true;
-	node = rp_worker_open_helper(dboid, RP_POOL_ROLE);
-	before_shmem_exit(origin_forget, (Datum) 0);
-	rp_commit_init(node);
-	rp_versions_attach(dboid);
-	rp_relation_maps_init();
-	rp_keyindex_init(node);
+	(void) rp_worker_open_helper(dboid, RP_POOL_ROLE);
+	rp_before_exit(origin_forget, (Datum) 0);
 	rp_owners_limit_to(FUNCTION_MS);
 	rp_owners_keep_session_user();
 	mailbox->latch = MyLatch;

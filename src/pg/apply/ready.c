@@ -24,6 +24,7 @@
 #include "node/leadership.h"
 #include "node/progress.h"
 #include "node/released.h"
+#include "node/worker.h"
 #include "support/monotonic.h"
 
 #define HELD_RECHECK_MS 1000
@@ -31,7 +32,6 @@
 
 RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
 
-static RpNode *node;         /* the node that this worker serves */
 static TimestampTz began_at; /* by this node's clock, when the current commit began */
 static int64 wake_us;        /* wait no longer than this, monotonic; 0 = no limit */
 
@@ -41,12 +41,6 @@ static bool is_after_leave(const RpMember *member, uint64 seq);
 static bool is_decided(const RpApplyOrigin *origin, uint64 seq);
 static bool is_held(P2pStamp stamp);
 static bool capture_is_late(XLogRecPtr lsn);
-
-void
-rp_apply_ready_init(RpNode *of_node)
-{
-	node = of_node;
-}
 
 void
 rp_apply_ready_begin(void)
@@ -77,7 +71,7 @@ bool
 rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *begin,
 					   const P2pVector **deps, RpApplyState *state)
 {
-	const RpMember *member = &node->members[origin->slot];
+	const RpMember *member = &rp_this_node()->members[origin->slot];
 
 	if (member->is_done || is_after_leave(member, after_seq + 1) ||
 		!rp_stream_peek(origin->stream, after_seq, begin, deps) ||
@@ -109,6 +103,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 static bool
 is_decided(const RpApplyOrigin *origin, uint64 seq)
 {
+	RpNode *node = rp_this_node();
 	const P2pOrigin *author = &node->members[origin->slot].origin;
 	uint64 tenure = rp_stream_tenure(origin->stream);
 	uint64 last_seq;
@@ -127,13 +122,14 @@ is_decided(const RpApplyOrigin *origin, uint64 seq)
 static bool
 capture_is_late(XLogRecPtr lsn)
 {
-	return !XLogRecPtrIsInvalid(lsn) && rp_captured_lsn(node) < lsn;
+	return !XLogRecPtrIsInvalid(lsn) && rp_captured_lsn(rp_this_node()) < lsn;
 }
 
 /* Return whether transaction seq, of which only the first parts are here, may be begun now. */
 static bool
 early_is_possible(int slot, uint64 seq)
 {
+	RpNode *node = rp_this_node();
 	RpNodeStatus status = rp_node_status(node);
 
 	return rp_apply_origins[slot].begun_early != seq &&
@@ -153,7 +149,7 @@ rp_apply_has_followers(RpNode *node)
 bool
 rp_apply_others_are_ready(int slot)
 {
-	for (int other = RP_SELF + 1; other < node->nmembers; other++)
+	for (int other = RP_SELF + 1; other < rp_this_node()->nmembers; other++)
 	{
 		const RpApplyOrigin *origin = &rp_apply_origins[other];
 		P2pBegin begin;
@@ -176,6 +172,7 @@ rp_apply_others_are_ready(int slot)
 static uint64_t
 applied_seq_of(void *arg, const P2pOrigin *origin)
 {
+	RpNode *node = rp_this_node();
 	RpReleased released;
 
 	(void) arg;
@@ -197,6 +194,7 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 static bool
 is_after_leave(const RpMember *member, uint64 seq)
 {
+	RpNode *node = rp_this_node();
 	bool counts;
 
 	if (member->status != RP_MEMBER_LEFT)
@@ -218,6 +216,7 @@ is_after_leave(const RpMember *member, uint64 seq)
 static bool
 is_held(P2pStamp stamp)
 {
+	RpNode *node = rp_this_node();
 	int64 max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
 	P2pStamp let_in = rp_capture_progress(node).own_time;
 	int64 offset = rp_group_offset_us(node);

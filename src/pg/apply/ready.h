@@ -55,8 +55,6 @@ rp_apply_last_seq(const RpApplyOrigin *origin)
 	return Max(origin->applied_seq, origin->queued_seq);
 }
 
-/* Initialize ready.c for the node that this worker serves. Call once, when the worker starts. */
-void rp_apply_ready_init(RpNode *of_node);
 /*
  * Save the current time. rp_apply_next_is_ready() uses it to decide whether a stamp is too far in
  * the future. Call before looking for the next transaction.

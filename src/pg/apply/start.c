@@ -37,7 +37,7 @@
 
 #define READY_RECHECK_MS 1000
 
-static void handlers_load(RpNode *node);
+static void handlers_load(void);
 static void indexes_load(RpNode *node);
 
 /*
@@ -76,10 +76,10 @@ rp_apply_wait_until_ready(RpNode *node)
 }
 
 static void
-handlers_load(RpNode *node)
+handlers_load(void)
 {
 	StartTransactionCommand();
-	rp_handlers_load(node);
+	rp_handlers_load();
 	CommitTransactionCommand();
 }
 
@@ -118,7 +118,7 @@ indexes_load(RpNode *node)
 			rp_foreign_log_index(node, slot, oldest - 1, applied, required);
 	}
 	own_oldest = rp_log_first_seq(node, RP_SELF);
-	rp_own_log_start(node, own_oldest > 0 ? own_oldest - 1 : 0, rp_own_log_index);
+	rp_own_log_start(own_oldest > 0 ? own_oldest - 1 : 0, rp_own_log_index);
 	rp_own_log_follow(own_seq);
 	rp_keysets_touch_contested(InvalidOid);
 	PopActiveSnapshot();
@@ -133,9 +133,9 @@ rp_apply_load(RpNode *node)
 	if (rp_apply_rewinds)
 	{
 		/* it applies only rows that cannot conflict */
-		rp_own_log_start(node, PG_UINT64_MAX, rp_own_log_index);
+		rp_own_log_start(PG_UINT64_MAX, rp_own_log_index);
 		return;
 	}
-	handlers_load(node);
+	handlers_load();
 	indexes_load(node);
 }

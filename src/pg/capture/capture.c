@@ -105,7 +105,6 @@
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "replication/slot.h"
-#include "storage/ipc.h"
 #include "storage/procarray.h"
 #include "storage/standby.h"
 #include "utils/memutils.h"
@@ -125,6 +124,7 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "server/compat_sessions.h"
+#include "support/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -197,7 +197,7 @@ rp_capture_main(Datum dboid)
 	error_context_stack = &context;
 	rp_shutdown_defer();
 	rp_capture_open(capture);
-	before_shmem_exit(sync_at_end, PointerGetDatum(capture));
+	rp_before_exit(sync_at_end, PointerGetDatum(capture));
 	for (;;)
 	{
 		XLogRecPtr before = capture->decoding->reader->EndRecPtr;
@@ -249,7 +249,6 @@ capture_create(RpNode *node)
 	memset(capture->slot_of_origin, RP_NO_SLOT, PG_UINT16_MAX + 1);
 	capture->published_seq = PG_UINT64_MAX;
 	rp_identity_read(node->dboid, &capture->identity);
-	rp_versions_attach(node->dboid);
 	rp_body_init(capture);
 	return capture;
 }

@@ -40,7 +40,6 @@
 #include "nodes/bitmapset.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -51,6 +50,7 @@
 #include "capture/value_sender.h"
 #include "query/catalog.h"
 #include "server/compat_values.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/excluded.h"
@@ -88,8 +88,8 @@ static Rule *rules = NULL;
 static int nrules = 0;
 static int max_rules = 0;
 
-static void relation_forget(Datum arg, Oid relid);
-static void relations_forget(Datum arg, int cache, uint32 hash);
+static void relation_forget(Oid relid);
+static void relations_forget(void);
 static void relations_empty_if_full(void);
 static void relation_build(RpDecodeRelation *entry, Relation relation);
 static bool relation_is_replicated(RpDecodeRelation *entry, Relation relation);
@@ -103,15 +103,13 @@ static void column_build(RpDecodeColumn *column, Form_pg_attribute att, MemoryCo
 static RpColumnForm form_of_send(Oid send, Form_pg_attribute att);
 
 /* Create the cache, and register the invalidation callbacks. */
-void
-rp_decode_relations_init(void)
+static void
+relations_create(void)
 {
 	relations = rp_hash_make("replp2p decoded relations", TopMemoryContext, 256, sizeof(Oid),
 							 sizeof(RpDecodeRelation));
-	CacheRegisterRelcacheCallback(relation_forget, (Datum) 0);
-	CacheRegisterSyscacheCallback(NAMESPACEOID, relations_forget, (Datum) 0);
-	CacheRegisterSyscacheCallback(TYPEOID, relations_forget, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHOID, relations_forget, (Datum) 0);
+	rp_relations_watch(relation_forget);
+	rp_catalogs_watch(RP_WATCH_SCHEMAS | RP_WATCH_TYPES | RP_WATCH_ROLES, relations_forget);
 }
 
 /* Return the entry of relation. If it is not valid, build it again. */
@@ -126,6 +124,8 @@ rp_decode_relation(Relation relation)
 	if (entry != NULL && entry->relid == relid && entry->valid)
 		return entry;
 
+	if (relations == NULL)
+		relations_create();
 	if (!holding)
 		relations_empty_if_full();
 	entry = hash_search(relations, &relid, HASH_ENTER, &found);
@@ -158,7 +158,7 @@ rp_decode_relations_release(void)
 {
 	holding = false;
 	if (forget_is_due)
-		relations_forget((Datum) 0, 0, 0);
+		relations_forget();
 	forget_is_due = false;
 }
 
@@ -167,7 +167,7 @@ void
 rp_decode_relation_check(void)
 {
 	if (building)
-		relations_forget((Datum) 0, 0, 0);
+		relations_forget();
 	building = false;
 }
 
@@ -175,18 +175,18 @@ rp_decode_relation_check(void)
 void
 rp_decode_rules_changed(void)
 {
-	relations_forget((Datum) 0, 0, 0);
+	relations_forget();
 }
 
 /* Relcache callback: a table has changed; InvalidOid: any table may have. */
 static void
-relation_forget(Datum arg, Oid relid)
+relation_forget(Oid relid)
 {
 	RpDecodeRelation *entry;
 
 	if (!OidIsValid(relid) || holding)
 	{
-		relations_forget(arg, 0, 0);
+		relations_forget();
 		return;
 	}
 	entry = hash_search(relations, &relid, HASH_FIND, NULL);
@@ -198,14 +198,13 @@ relation_forget(Datum arg, Oid relid)
 
 /* Syscache callback: a schema, type or role has changed, so any entry may be stale. */
 static void
-relations_forget(Datum arg, int cache, uint32 hash)
+relations_forget(void)
 {
 	HASH_SEQ_STATUS status;
 	RpDecodeRelation *entry;
 
-	(void) arg;
-	(void) cache;
-	(void) hash;
+	if (relations == NULL)
+		return;
 	if (holding)
 	{
 		forget_is_due = true;
@@ -224,7 +223,7 @@ relations_empty_if_full(void)
 	HASH_SEQ_STATUS status;
 	RpDecodeRelation *entry;
 
-	if (hash_get_num_entries(relations) < MAX_CACHED_RELATIONS)
+	if (relations == NULL || hash_get_num_entries(relations) < MAX_CACHED_RELATIONS)
 		return;
 	last_relation = NULL;
 	hash_seq_init(&status, relations);

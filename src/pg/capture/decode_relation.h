@@ -75,11 +75,6 @@ typedef struct RpDecodeRelation
 } RpDecodeRelation;
 
 /*
- * Create the cache of RpDecodeRelation entries, and register its invalidation callbacks. Call this
- * once in a process.
- */
-void rp_decode_relations_init(void);
-/*
  * Return the cache entry of an open relation, and build the entry if it is missing or stale. The
  * pointer is valid until the next call. Only decoding callbacks may call this.
  */

@@ -123,7 +123,6 @@ rp_capture_open(RpCapture *capture)
 	rp_decoding_requirements_check();
 	plugin_allow();
 	rp_spools_open(capture);
-	rp_decode_relations_init();
 	rp_decode_attach(capture);
 	rp_skipped_load(capture->node);
 	rp_slot_name(capture->node->dboid, name, sizeof(name));

@@ -824,8 +824,6 @@ rp_repair_main(Datum dboid)
 		rp_job_adopt(&node->repair->job);
 	node = rp_worker_open_helper(DatumGetObjectId(dboid), "repair");
 	rp_owners_limit();
-	rp_relation_maps_init();
-	rp_translate_init(node);
 	MemoryContextSwitchTo(memory);
 	rp_job_work(&node->repair->job, table_repair, node);
 }

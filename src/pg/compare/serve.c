@@ -547,7 +547,6 @@ rp_shown_rows(RpLook *look, const uint8 *keys, uint32 nkeys, RpShownVisit visit,
 	wanted.no_key = palloc_array(bool, natts);
 	for (int i = 0; i < natts; i++)
 		wanted.no_key[i] = !bms_is_member(i + 1, key);
-	rp_versions_attach(MyDatabaseId);
 	rp_look_rows(look, ranges, wanted_show, &wanted);
 	displaced_show(&wanted);
 	counts_show(&wanted);

@@ -16,7 +16,6 @@
  */
 #include "postgres.h"
 
-#include "utils/inval.h"
 #include "utils/memutils.h"
 
 #include "p2p_bag.h"
@@ -24,6 +23,7 @@
 
 #include "conflict/concurrent_rows.h"
 #include "node/progress.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 #include "versions/log_pass.h"
 #include "wal/barrier.h"
@@ -96,7 +96,7 @@ static void bounds_find(const RpConcurrentQuery *query, Bounds *bounds);
 static bool recent_covers(const RpConcurrentQuery *query, const Bounds *bounds);
 static void recent_begin(const RpConcurrentQuery *query, const Bounds *bounds);
 static void recent_forget(void);
-static void table_changed(Datum arg, Oid relid);
+static void table_changed(Oid relid);
 static void range_extend(int slot, uint64 last_seq);
 static bool item_visit(const RpPassItem *item, void *arg);
 static void transaction_begin(const RpPassItem *item);
@@ -262,15 +262,12 @@ recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 static void
 recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 {
-	static bool registered = false;
 	MemoryContext memory =
 		AllocSetContextCreate(TopMemoryContext, "replp2p concurrent rows", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory);
 	ConcurrentIndex *made = palloc0_object(ConcurrentIndex);
 
-	if (!registered)
-		CacheRegisterRelcacheCallback(table_changed, (Datum) 0);
-	registered = true;
+	rp_relations_watch(table_changed);
 	made->memory = memory;
 	made->node = query->txn->node;
 	made->nmembers = made->node->nmembers;
@@ -295,7 +292,7 @@ recent_forget(void)
 
 /* Relation cache callback. */
 static void
-table_changed(Datum arg, Oid relid)
+table_changed(Oid relid)
 {
 	if (recent != NULL && (!OidIsValid(relid) || list_member_oid(recent->tables, relid)))
 		recent->stale = true;

@@ -47,6 +47,7 @@
 #include "conflict/doubts.h"
 #include "node/progress.h"
 #include "node/released.h"
+#include "node/worker.h"
 #include "query/catalog.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"
@@ -60,7 +61,6 @@
 #include "versions/key_index.h"
 #include "versions/own_log.h"
 
-static RpNode *our_node;           /* the node that this worker serves */
 static int sponsor_slot = RP_SELF; /* of the join that copied displaced rows; RP_SELF: none did */
 
 static void table_rehash(Oid relid);
@@ -77,8 +77,6 @@ rp_displaced_load(RpNode *node)
 	ListCell *cell;
 	uint64 n;
 
-	our_node = node;
-	rp_displaced_filters_make();
 	rp_dropped_forget();
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run("SELECT relation, key_hash, known_slot FROM replp2p.displaced_rows",
@@ -129,13 +127,14 @@ arg_json(Datum json)
 static P2pVersion
 version_write(const RpSlotVersion *version)
 {
-	return rp_version_of(our_node, version);
+	return rp_version_of(rp_this_node(), version);
 }
 
 /* Read a version from four columns: node_id, epoch, seq, stamp. ERROR if its origin is unknown. */
 static RpSlotVersion
 version_read(uint64 row, int column)
 {
+	RpNode *node = rp_this_node();
 	RpSlotVersion version = {0};
 	P2pOrigin origin;
 	int slot;
@@ -146,8 +145,8 @@ version_read(uint64 row, int column)
 	if (version.seq == 0)
 		return version;
 	version.stamp = DatumGetInt64(rp_column(row, column + 3));
-	slot = rp_member_by_origin(our_node, &origin);
-	if (slot < 0 && rp_released_find(our_node, &origin, NULL))
+	slot = rp_member_by_origin(node, &origin);
+	if (slot < 0 && rp_released_find(node, &origin, NULL))
 		return (RpSlotVersion) {0}; /* see apply/free_slots.c */
 	if (slot < 0)
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),

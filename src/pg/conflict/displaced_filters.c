@@ -13,10 +13,10 @@
  */
 #include "postgres.h"
 
-#include "utils/inval.h"
 #include "utils/memutils.h"
 
 #include "conflict/displaced_filters.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 
 typedef struct TableEntry
@@ -37,7 +37,7 @@ static HTAB *keys = NULL;
 
 /* Relation cache callback. If a unique index is dropped, the rows that it has displaced return. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
 	TableEntry *table;
@@ -52,26 +52,32 @@ relation_changed(Datum arg, Oid relid)
 		table->dirty = true;
 }
 
-void
-rp_displaced_filters_make(void)
+static void
+filters_create(void)
 {
-	bool is_first = tables == NULL;
-
-	tables = rp_hash_make("replp2p displaced tables", TopMemoryContext, 64, sizeof(Oid),
-						  sizeof(TableEntry));
 	keys = rp_hash_make("replp2p displaced keys", TopMemoryContext, 64, sizeof(RpKeyHash),
 						sizeof(KeyEntry));
-	if (is_first)
-		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+	tables = rp_hash_make("replp2p displaced tables", TopMemoryContext, 64, sizeof(Oid),
+						  sizeof(TableEntry));
+	rp_relations_watch(relation_changed);
+}
+
+static TableEntry *
+table_find(Oid relid)
+{
+	return rp_displaced_is_empty() ? NULL : hash_search(tables, &relid, HASH_FIND, NULL);
 }
 
 void
 rp_displaced_filters_add(Oid relid, RpKeyHash hash)
 {
 	bool found;
-	TableEntry *table = hash_search(tables, &relid, HASH_ENTER, &found);
+	TableEntry *table;
 	KeyEntry *key;
 
+	if (tables == NULL)
+		filters_create();
+	table = hash_search(tables, &relid, HASH_ENTER, &found);
 	table->dirty = true;
 	key = hash_search(keys, &hash, HASH_ENTER, &found);
 	key->relid = relid;
@@ -80,20 +86,19 @@ rp_displaced_filters_add(Oid relid, RpKeyHash hash)
 bool
 rp_displaced_in(Oid relid)
 {
-	return tables != NULL && hash_get_num_entries(tables) > 0 &&
-		   hash_search(tables, &relid, HASH_FIND, NULL) != NULL;
+	return table_find(relid) != NULL;
 }
 
 bool
 rp_displaced_key(RpKeyHash hash)
 {
-	return hash_search(keys, &hash, HASH_FIND, NULL) != NULL;
+	return !rp_displaced_is_empty() && hash_search(keys, &hash, HASH_FIND, NULL) != NULL;
 }
 
 bool
 rp_displaced_is_empty(void)
 {
-	return hash_get_num_entries(tables) == 0;
+	return tables == NULL || hash_get_num_entries(tables) == 0;
 }
 
 bool
@@ -103,6 +108,8 @@ rp_displaced_any_dirty(void)
 	TableEntry *table;
 	bool dirty = false;
 
+	if (rp_displaced_is_empty())
+		return false;
 	hash_seq_init(&scan, tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
 		dirty |= table->dirty;
@@ -112,14 +119,13 @@ rp_displaced_any_dirty(void)
 void
 rp_displaced_touch(Oid relid)
 {
-	if (tables != NULL && hash_get_num_entries(tables) > 0)
-		rp_displaced_set_dirty(relid, true);
+	rp_displaced_set_dirty(relid, true);
 }
 
 bool
 rp_displaced_is_dirty(Oid relid)
 {
-	TableEntry *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	TableEntry *table = table_find(relid);
 
 	return table != NULL && table->dirty;
 }
@@ -127,7 +133,7 @@ rp_displaced_is_dirty(Oid relid)
 void
 rp_displaced_set_dirty(Oid relid, bool dirty)
 {
-	TableEntry *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	TableEntry *table = table_find(relid);
 
 	if (table)
 		table->dirty = dirty;
@@ -140,6 +146,8 @@ rp_displaced_tables(void)
 	TableEntry *table;
 	List *relids = NIL;
 
+	if (rp_displaced_is_empty())
+		return NIL;
 	hash_seq_init(&scan, tables);
 	while ((table = hash_seq_search(&scan)) != NULL)
 		relids = lappend_oid(relids, table->relid);
@@ -152,6 +160,8 @@ rp_displaced_table_done(Oid relid)
 	HASH_SEQ_STATUS scan;
 	KeyEntry *key;
 
+	if (table_find(relid) == NULL)
+		return;
 	(void) hash_search(tables, &relid, HASH_REMOVE, NULL);
 	hash_seq_init(&scan, keys);
 	while ((key = hash_seq_search(&scan)) != NULL)

@@ -10,11 +10,6 @@
 #include "rows/relation.h"
 
 /*
- * Create the hash tables ("filters") in which apply notes the tables and keys that may have
- * displaced rows. Call when apply starts.
- */
-void rp_displaced_filters_make(void);
-/*
  * Note in memory that the key with this hash has a displaced row in table relid. Also mark the
  * table as rp_displaced_touch() does.
  */

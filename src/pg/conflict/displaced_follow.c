@@ -54,6 +54,7 @@
 #include "conflict/unique.h"
 #include "membership/origins.h"
 #include "node/progress.h"
+#include "node/worker.h"
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/key_hash.h"
@@ -106,7 +107,6 @@ typedef struct Walk
 	MemoryContext context; /* outlives the transactions */
 } Walk;
 
-static RpNode *our_node; /* the node that this worker serves */
 static int64 due_us = 0; /* monotonic: no walk begins before this */
 static RpBackoff retry;
 static MemoryContext follow_context = NULL; /* reset after each call */
@@ -142,7 +142,6 @@ rp_displaced_follow_up(RpNode *node)
 	int64 start = rp_monotonic_us();
 
 	Assert(!IsTransactionOrTransactionBlock());
-	our_node = node;
 	if (rp_displaced_is_empty())
 	{
 		walk_waits = false;
@@ -223,9 +222,10 @@ rp_displaced_due_us(void)
 static bool
 own_log_is_new(void)
 {
-	uint64 captured = rp_origin_progress(our_node, RP_SELF).captured_seq;
+	RpNode *node = rp_this_node();
+	uint64 captured = rp_origin_progress(node, RP_SELF).captured_seq;
 
-	return captured > our_node->progress->origins[RP_SELF].rechecked_seq;
+	return captured > node->progress->origins[RP_SELF].rechecked_seq;
 }
 
 /* Follow the own log, and delete the displaced rows that local writes supersede. */
@@ -337,7 +337,7 @@ table_walk(Oid relid, bool *settled)
 static bool
 walk_continue(Walk *walk)
 {
-	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
+	RpApplyTransaction txn = {.node = rp_this_node(), .no_wait = true, .complete = true};
 	RpOpenRelation *open;
 	bool has_more;
 
@@ -449,18 +449,19 @@ row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open, RpDisplaced
 static void
 row_return(Walk *walk)
 {
+	RpNode *node = rp_this_node();
 	RpDisplacedRow *row = &walk->last;
-	RpApplyTransaction txn = {.node = our_node, .no_wait = true, .complete = true};
+	RpApplyTransaction txn = {.node = node, .no_wait = true, .complete = true};
 	RepOriginId origin;
 	RpOpenRelation *open;
 
 	/* the versions of a member with which this node is done may be forgotten at any time */
-	if (!our_node->members[row->version.slot].is_done)
-		rp_origin_require(our_node, row->version.slot);
-	origin = our_node->members[row->version.slot].roident;
+	if (!node->members[row->version.slot].is_done)
+		rp_origin_require(node, row->version.slot);
+	origin = node->members[row->version.slot].roident;
 	transaction_begin(&txn);
 	txn.slot_version = row->version;
-	txn.version = rp_version_of(our_node, &row->version);
+	txn.version = rp_version_of(node, &row->version);
 	if (row->version.seq == 0 || origin == InvalidRepOriginId)
 	{
 		replorigin_session_origin = RP_COPY_ORIGIN;
@@ -468,7 +469,7 @@ row_return(Walk *walk)
 		replorigin_session_origin_timestamp = 0;
 	}
 	else
-		rp_apply_origin_set(our_node, row->version.slot, row->version.seq, row->version.stamp);
+		rp_apply_origin_set(node, row->version.slot, row->version.seq, row->version.stamp);
 	open = rp_displaced_open(walk->relid);
 	if (open == NULL)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
@@ -567,22 +568,26 @@ table_end(Walk *walk)
 static void
 seqs_read(uint64 *seqs)
 {
-	LWLockAcquire(&our_node->progress->lock, LW_SHARED);
+	RpNode *node = rp_this_node();
+
+	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		seqs[slot] = slot == RP_SELF ? our_node->progress->origins[slot].captured_seq
-									 : our_node->progress->origins[slot].applied_seq;
-	LWLockRelease(&our_node->progress->lock);
+		seqs[slot] = slot == RP_SELF ? node->progress->origins[slot].captured_seq
+									 : node->progress->origins[slot].applied_seq;
+	LWLockRelease(&node->progress->lock);
 }
 
 /* Publish that displaced rows were judged after all of these transactions (NULL: after none). */
 static void
 seqs_publish(RpDisplaced displaced, const uint64 *seqs)
 {
-	rp_progress_write_begin(our_node);
-	our_node->progress->displaced = displaced;
+	RpNode *node = rp_this_node();
+
+	rp_progress_write_begin(node);
+	node->progress->displaced = displaced;
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		our_node->progress->origins[slot].rechecked_seq = seqs ? seqs[slot] : 0;
-	rp_progress_write_end(our_node);
+		node->progress->origins[slot].rechecked_seq = seqs ? seqs[slot] : 0;
+	rp_progress_write_end(node);
 }
 
 /*
@@ -592,13 +597,14 @@ seqs_publish(RpDisplaced displaced, const uint64 *seqs)
 static void
 others_publish(void)
 {
+	RpNode *node = rp_this_node();
+
 	if (rp_keysets_any_touched())
 		return;
-	rp_progress_write_begin(our_node);
-	for (int slot = RP_SELF + 1; slot < our_node->nmembers; slot++)
-		our_node->progress->origins[slot].rechecked_seq =
-			our_node->progress->origins[slot].applied_seq;
-	rp_progress_write_end(our_node);
+	rp_progress_write_begin(node);
+	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
+		node->progress->origins[slot].rechecked_seq = node->progress->origins[slot].applied_seq;
+	rp_progress_write_end(node);
 }
 
 /* Start a transaction, with a snapshot and a memory context for the work on one row. */

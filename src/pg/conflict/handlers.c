@@ -27,7 +27,6 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
@@ -37,10 +36,12 @@
 #include "conflict/handler_function.h"
 #include "conflict/handlers.h"
 #include "node/released.h"
+#include "node/worker.h"
 #include "query/catalog.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 
-static RpNode *our_node = NULL;     /* the node that this process serves */
+static bool is_loaded = false;      /* only the apply worker runs handlers; others see none */
 static HTAB *tables = NULL;         /* the cache: RpTableHandlers by relid */
 static MemoryContext memory = NULL; /* of tables and changed_tables */
 static List *retired = NIL;         /* contexts of replaced caches; in TopMemoryContext */
@@ -70,9 +71,8 @@ copy_is_stale(void)
 
 /* Relation cache callback: a relation has changed; InvalidOid means any. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
-	(void) arg;
 	if (!OidIsValid(relid) || relid == catalog_table || some_not_here ||
 		(tables != NULL && hash_search(tables, &relid, HASH_FIND, NULL) != NULL))
 		invalidated = true;
@@ -80,11 +80,8 @@ relation_changed(Datum arg, Oid relid)
 
 /* System cache callback: a function or a type has changed. */
 static void
-function_changed(Datum arg, int cache, uint32 hash)
+function_changed(void)
 {
-	(void) arg;
-	(void) cache;
-	(void) hash;
 	if (tables != NULL && hash_get_num_entries(tables) > 0)
 		invalidated = true;
 }
@@ -106,16 +103,15 @@ retired_free(XactEvent event, void *arg)
 
 /* Install the invalidation callbacks, and read table_handlers for the first time. */
 void
-rp_handlers_load(RpNode *node)
+rp_handlers_load(void)
 {
-	if (our_node == NULL)
+	if (!is_loaded)
 	{
-		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
-		CacheRegisterSyscacheCallback(PROCOID, function_changed, (Datum) 0);
-		CacheRegisterSyscacheCallback(TYPEOID, function_changed, (Datum) 0);
+		rp_relations_watch(relation_changed);
+		rp_catalogs_watch(RP_WATCH_FUNCTIONS | RP_WATCH_TYPES, function_changed);
 		RegisterXactCallback(retired_free, NULL);
 	}
-	our_node = node;
+	is_loaded = true;
 	handlers_reload(true);
 }
 
@@ -123,7 +119,7 @@ rp_handlers_load(RpNode *node)
 const RpTableHandlers *
 rp_handlers_of(Oid relid)
 {
-	if (our_node == NULL)
+	if (!is_loaded)
 		return NULL;
 	if (copy_is_stale() && !loading)
 		handlers_reload(false);
@@ -234,7 +230,7 @@ copy_make(MemoryContext context)
 	copy = rp_hash_make("replp2p handlers", context, 16, sizeof(Oid), sizeof(RpTableHandlers));
 	rp_catalog_open(&catalog);
 	catalog_table = rp_catalog_table("table_handlers");
-	entries = rp_handler_entries_read(our_node, &n);
+	entries = rp_handler_entries_read(rp_this_node(), &n);
 	some_not_here = false;
 	MemoryContextSwitchTo(context);
 	for (uint64 i = 0; i < n; i++)
@@ -428,9 +424,10 @@ tracking_changes(HTAB *before, HTAB *after, List *known)
 static bool
 has_seen(RpChangeVersion *made, const P2pKeyVersion *version)
 {
+	RpNode *node = rp_this_node();
 	const P2pDot *change = &made->version.dot;
 
-	if (!rp_change_version_resolve(our_node, made))
+	if (!rp_change_version_resolve(node, made))
 		return false;
 	if (p2p_origin_equal(&change->origin, &version->version.dot.origin))
 		return version->version.dot.seq > change->seq;
@@ -439,7 +436,7 @@ has_seen(RpChangeVersion *made, const P2pKeyVersion *version)
 		if (p2p_origin_equal(&change->origin, &version->deps[i].origin))
 			return version->deps[i].seq >= change->seq;
 	}
-	return rp_released_before(our_node, &change->origin, version->version.stamp);
+	return rp_released_before(node, &change->origin, version->version.stamp);
 }
 
 /* Return the greatest change of the handler that the version has seen. */
@@ -466,10 +463,11 @@ rp_handler_epoch(const RpTableHandlers *handlers, const P2pKeyVersion *version)
 static bool
 is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps)
 {
+	RpNode *node = rp_this_node();
 	P2pKeyVersion itself = {.deps = deps->entries, .ndeps = deps->count};
 	RpTableHandlers *handlers;
 
-	if (our_node == NULL)
+	if (node == NULL)
 		return false;
 	if (copy_is_stale() && !loading)
 		handlers_reload(false);
@@ -477,7 +475,7 @@ is_past(Oid relid, const RpSlotVersion *version, const P2pVector *deps)
 		hash_get_num_entries(tables) == 0 ? NULL : hash_search(tables, &relid, HASH_FIND, NULL);
 	if (handlers == NULL || handlers->nchanges == 0 || !handlers->changes[0].made.settled)
 		return false;
-	itself.version.dot.origin = our_node->members[version->slot].origin;
+	itself.version.dot.origin = node->members[version->slot].origin;
 	itself.version.dot.seq = version->seq;
 	itself.version.stamp = version->stamp;
 	return !has_seen(&handlers->changes[0].made, &itself);

@@ -74,7 +74,7 @@ typedef struct RpTableHandlers
  * Load replp2p.table_handlers into the apply worker's cache. Call once per worker, before the key
  * sets are built. The cache notices later changes automatically.
  */
-void rp_handlers_load(RpNode *node);
+void rp_handlers_load(void);
 /*
  * Return the conflict handler and column merges of a table. Return NULL if the table is not
  * tracked, which means last_writer_wins and no merges. The result is valid until the transaction

@@ -77,7 +77,6 @@ rp_handler_function_follow(RpNode *node, Oid relid, const char *former_name, con
 	RpHandlerEntry *entries;
 	uint64 n;
 
-	rp_versions_attach(MyDatabaseId);
 	entries = rp_handler_entries_read(node, &n);
 	for (uint64 i = 0; i < n; i++)
 	{

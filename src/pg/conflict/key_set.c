@@ -88,11 +88,6 @@ struct RpKeyTable
 	uint32 builds_done;   /* builds_wanted as of the last build */
 };
 
-static RpNode *our_node;          /* the node that this worker serves */
-static MemoryContext set_context; /* of everything below */
-static HTAB *entries;             /* KeyEntry by key; entries do not move */
-static HTAB *tables;              /* KeyTable by relid; entries do not move */
-
 /* Sets with versions of the transactions of the current local commit, and the first of these. */
 static RpVersionSet **pending_sets;
 static int npending = 0;
@@ -123,18 +118,28 @@ static void truncate_put(Oid relid, const P2pKeyVersion *version, const P2pVecto
 static int slot_of(const P2pKeyVersion *version);
 static void siblings_touch(Oid relid);
 
-/* Create the empty hash tables. */
-void
-rp_keysets_init(RpNode *node)
+/* Return the KeyEntry of each key. Entries do not move. */
+static HTAB *
+all_entries(void)
 {
-	Assert(rp_worker_is(RP_WORKER_APPLY));
-	our_node = node;
-	set_context =
-		AllocSetContextCreate(TopMemoryContext, "replp2p key sets", ALLOCSET_DEFAULT_SIZES);
-	entries =
-		rp_hash_make("replp2p key sets", set_context, 1024, sizeof(RpKeyHash), sizeof(KeyEntry));
-	tables = rp_hash_make("replp2p tracked tables", set_context, 64, sizeof(Oid), sizeof(KeyTable));
-	rp_version_sets_init(set_context);
+	static HTAB *entries = NULL;
+
+	if (entries == NULL)
+		entries = rp_hash_make("replp2p key sets", rp_version_sets_memory(), 1024,
+							   sizeof(RpKeyHash), sizeof(KeyEntry));
+	return entries;
+}
+
+/* Return the KeyTable of each relid. Entries do not move. */
+static HTAB *
+all_tables(void)
+{
+	static HTAB *tables = NULL;
+
+	if (tables == NULL)
+		tables = rp_hash_make("replp2p tracked tables", rp_version_sets_memory(), 64, sizeof(Oid),
+							  sizeof(KeyTable));
+	return tables;
 }
 
 /* Return the set of a key as it is. */
@@ -158,7 +163,7 @@ rp_keysets_build_is_due(Oid relid, uint32 *wanted)
 void
 rp_keysets_build_done(Oid relid, uint32 wanted)
 {
-	KeyTable *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	KeyTable *table = hash_search(all_tables(), &relid, HASH_FIND, NULL);
 
 	Assert(table != NULL);
 	table->builds_done = wanted;
@@ -292,9 +297,9 @@ rp_keysets_sweep(const P2pVector *stable)
 
 	Assert(dlist_is_empty(&taken));
 	Assert(npending == 0);
-	if (rp_handlers_unsettled(our_node))
+	if (rp_handlers_unsettled(rp_this_node()))
 		return;
-	hash_seq_init(&scan, tables);
+	hash_seq_init(&scan, all_tables());
 	while ((table = hash_seq_search(&scan)) != NULL)
 	{
 		dlist_mutable_iter iter;
@@ -349,7 +354,7 @@ rp_keysets_touch_contested(Oid relid)
 	HASH_SEQ_STATUS scan;
 	KeyTable *table;
 
-	hash_seq_init(&scan, tables);
+	hash_seq_init(&scan, all_tables());
 	while ((table = hash_seq_search(&scan)) != NULL)
 	{
 		dlist_iter iter;
@@ -370,7 +375,7 @@ rp_keysets_touch_contested(Oid relid)
 RpKeyHash *
 rp_keysets_contested(Oid relid, int *count)
 {
-	KeyTable *table = hash_search(tables, &relid, HASH_FIND, NULL);
+	KeyTable *table = hash_search(all_tables(), &relid, HASH_FIND, NULL);
 	RpKeyHash *keys = NULL;
 	dlist_iter iter;
 	int max = 0;
@@ -426,7 +431,7 @@ table_of(Oid relid)
 {
 	const RpTableHandlers *handlers = rp_handlers_of(relid);
 	bool found;
-	KeyTable *table = hash_search(tables, &relid, HASH_ENTER, &found);
+	KeyTable *table = hash_search(all_tables(), &relid, HASH_ENTER, &found);
 
 	if (!found)
 	{
@@ -499,7 +504,7 @@ table_merges_follow(KeyTable *table)
 		same++;
 	if (same == n && n == table->nmerges)
 		return;
-	hashes = MemoryContextAlloc(set_context, sizeof(uint64) * Max(n, 1));
+	hashes = MemoryContextAlloc(rp_version_sets_memory(), sizeof(uint64) * Max(n, 1));
 	for (int i = 0; i < n; i++)
 		hashes[i] = merge_hash(table, i);
 	if (table->merges_of)
@@ -530,7 +535,7 @@ table_drop(KeyTable *table)
 	rp_version_set_empty(&table->truncates);
 	if (table->merges_of)
 		pfree(table->merges_of);
-	hash_search(tables, &table->relid, HASH_REMOVE, NULL);
+	hash_search(all_tables(), &table->relid, HASH_REMOVE, NULL);
 }
 
 /* Return the entry of a key; a new one begins with the table's truncates. */
@@ -539,7 +544,7 @@ entry_of(Oid relid, RpKeyHash key)
 {
 	KeyTable *table = table_of(relid);
 	bool found;
-	KeyEntry *entry = hash_search(entries, &key, HASH_ENTER, &found);
+	KeyEntry *entry = hash_search(all_entries(), &key, HASH_ENTER, &found);
 	P2pKeySet *truncates = &table->truncates.set;
 
 	if (found)
@@ -566,7 +571,7 @@ entry_drop(KeyEntry *entry)
 		dlist_delete(&entry->in_touched);
 	dlist_delete(&entry->in_table);
 	rp_version_set_empty(&entry->versions);
-	hash_search(entries, &entry->key, HASH_REMOVE, NULL);
+	hash_search(all_entries(), &entry->key, HASH_REMOVE, NULL);
 }
 
 /* Add a version to a set, with its handler epoch. */
@@ -605,7 +610,7 @@ pending_note(RpVersionSet *in, const P2pDot *dot)
 		Size size = sizeof(RpVersionSet *) * (Size) room;
 
 		if (pending_sets == NULL)
-			pending_sets = MemoryContextAlloc(set_context, size);
+			pending_sets = MemoryContextAlloc(rp_version_sets_memory(), size);
 		else
 			pending_sets = repalloc_huge(pending_sets, size);
 		max_pending = room;
@@ -618,9 +623,11 @@ pending_note(RpVersionSet *in, const P2pDot *dot)
 static int
 slot_of(const P2pKeyVersion *version)
 {
-	for (int slot = 0; slot < our_node->nmembers; slot++)
+	RpNode *node = rp_this_node();
+
+	for (int slot = 0; slot < node->nmembers; slot++)
 	{
-		if (p2p_origin_equal(&our_node->members[slot].origin, &version->version.dot.origin))
+		if (p2p_origin_equal(&node->members[slot].origin, &version->version.dot.origin))
 			return slot;
 	}
 	elog(ERROR, "a version has an origin that is no member");

@@ -35,8 +35,6 @@ typedef struct RpKeyPayload
 	bytea **deltas;     /* for rp_counter_add() */
 } RpKeyPayload;
 
-/* Create the empty hash tables for the key sets. Call once, when the apply worker starts. */
-void rp_keysets_init(RpNode *node);
 /*
  * Return the key set of a key of a tracked table, without reading the logs. If the key has no set,
  * create one that contains the truncates of the table. Most callers need rp_keyset_of()

@@ -25,7 +25,6 @@
 #define FIRST_CAPACITY 1
 #define SECOND_CAPACITY 4
 
-static MemoryContext set_context;                   /* of all sets and their payloads */
 static RpSharedDeps *last_deps[RP_MAX_MEMBERS];     /* by slot: deps of the origin's last version */
 static RpKeyPayload plain_payloads[RP_MAX_MEMBERS]; /* by slot; of versions without deltas */
 
@@ -36,13 +35,15 @@ static bool deps_equal(const RpSharedDeps *shared, const P2pVector *deps);
 static void deps_release(RpSharedDeps *deps);
 static RpKeyPayload *payload_copy(const RpKeyPayload *payload);
 
-/* Set the context that all sets are allocated in. */
-void
-rp_version_sets_init(MemoryContext context)
+MemoryContext
+rp_version_sets_memory(void)
 {
-	set_context = context;
-	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
-		plain_payloads[slot].slot = (uint16) slot;
+	static MemoryContext memory = NULL;
+
+	if (memory == NULL)
+		memory =
+			AllocSetContextCreate(TopMemoryContext, "replp2p key sets", ALLOCSET_DEFAULT_SIZES);
+	return memory;
 }
 
 /* Return the payload of an origin's versions without deltas. */
@@ -50,6 +51,7 @@ RpKeyPayload *
 rp_payload_plain(int slot)
 {
 	Assert(slot >= 0 && slot < RP_MAX_MEMBERS);
+	plain_payloads[slot].slot = (uint16) slot;
 	return &plain_payloads[slot];
 }
 
@@ -96,7 +98,7 @@ set_make_room(P2pKeySet *set, Oid relid)
 	Size size = sizeof(P2pKeyVersion) * (Size) capacity;
 
 	if (set->versions == NULL)
-		set->versions = MemoryContextAlloc(set_context, size);
+		set->versions = MemoryContextAlloc(rp_version_sets_memory(), size);
 	else
 		set->versions = repalloc_huge(set->versions, size);
 	if (set->capacity >= KEYSET_WARN_VERSIONS)
@@ -270,8 +272,8 @@ rp_deps_share(int slot, const P2pVector *deps)
 
 	if (shared && deps_equal(shared, deps))
 		return shared;
-	shared = MemoryContextAlloc(set_context, offsetof(RpSharedDeps, entries) +
-												 sizeof(P2pVectorEntry) * deps->count);
+	shared = MemoryContextAlloc(rp_version_sets_memory(), offsetof(RpSharedDeps, entries) +
+															  sizeof(P2pVectorEntry) * deps->count);
 	shared->references = 1;
 	shared->count = 0;
 	for (uint32 i = 0; i < deps->count; i++)
@@ -304,10 +306,10 @@ payload_copy(const RpKeyPayload *payload)
 	char *next;
 
 	if (payload->ndeltas == 0)
-		return &plain_payloads[payload->slot];
+		return rp_payload_plain(payload->slot);
 	for (int i = 0; i < payload->ndeltas; i++)
 		size += INTALIGN(VARSIZE(payload->deltas[i]));
-	copy = MemoryContextAlloc(set_context, size);
+	copy = MemoryContextAlloc(rp_version_sets_memory(), size);
 	*copy = *payload;
 	copy->deltas = (bytea **) (copy + 1);
 	copy->attnos = (AttrNumber *) (copy->deltas + payload->ndeltas);

@@ -30,8 +30,8 @@ typedef struct RpVersionSet
 	bool pending; /* the set has uncommitted versions of the transaction that is being applied */
 } RpVersionSet;
 
-/* Set the memory context in which all version sets are allocated. Call once per worker. */
-void rp_version_sets_init(MemoryContext context);
+/* Return the context of all sets and their payloads. It lives as long as the process. */
+MemoryContext rp_version_sets_memory(void);
 
 /*
  * Return a reference-counted copy of deps, which belong to a transaction of the origin in slot. If

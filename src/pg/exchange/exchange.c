@@ -49,7 +49,6 @@
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "postmaster/interrupt.h"
-#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "tcop/pquery.h"
 #include "tcop/tcopprot.h"
@@ -91,6 +90,7 @@
 #include "rights/actor.h"
 #include "server/compat_settings.h"
 #include "server/compat_values.h"
+#include "support/callbacks.h"
 
 /* Apart from PUSH, the largest request is a GOSSIP with the states of all members. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)
@@ -123,7 +123,6 @@ typedef struct Peer
 
 static RpIdentity identity;     /* as read at HELLO */
 static bool has_pushed = false; /* this session; its first PUSH has no batches */
-static bool exit_callback_set = false;
 
 PG_FUNCTION_INFO_V1(rp_exchange);
 
@@ -309,9 +308,7 @@ take_hello(RpNode *node, const uint8 *bytes, size_t length)
 	P2pStatus status;
 
 	end_session();
-	if (!exit_callback_set)
-		before_shmem_exit(wipe_at_exit, (Datum) 0);
-	exit_callback_set = true;
+	rp_before_exit(wipe_at_exit, (Datum) 0);
 	/* the peer then tries the next host of the dsn */
 	if (rp_was_standby(node))
 		return refusal("this server was a standby, and has not taken the place of its node");

@@ -70,6 +70,7 @@
 #include "schema/turn/ballots.h"
 #include "sequences/alone.h"
 #include "sequences/numbers.h"
+#include "support/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
@@ -132,7 +133,7 @@ rp_gossip_main(Datum dboid)
 	rp_shutdown_defer();
 	rp_password_file_protect();
 	(void) rp_gate(node); /* lets the launcher know whether an election runs */
-	before_shmem_exit(gossip_save_events, PointerGetDatum(node));
+	rp_before_exit(gossip_save_events, PointerGetDatum(node));
 	gossip->node = node;
 	gossip->step =
 		AllocSetContextCreate(TopMemoryContext, "replp2p gossip step", ALLOCSET_DEFAULT_SIZES);
@@ -365,7 +366,7 @@ gossip_prepare(Gossip *gossip)
 
 	MemoryContextSwitchTo(life);
 	gossip->me = palloc0(sizeof(RpIdentity));
-	before_shmem_exit(gossip_wipe_identity, PointerGetDatum(gossip->me));
+	rp_before_exit(gossip_wipe_identity, PointerGetDatum(gossip->me));
 	rp_identity_read(MyDatabaseId, gossip->me);
 	RP_CRASH_POINT("gossip_before_incarnation");
 	if (rp_clones_begin(gossip->node))

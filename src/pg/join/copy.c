@@ -138,7 +138,6 @@ rp_join_copy(RpJoin *join)
 	}
 	/* before the dump, which fails if names have changed since the snapshot */
 	described.rights = rp_join_list(join, P2P_COPY_RIGHTS);
-	rp_relation_maps_init();
 	if (join->rewinds && join->differences)
 		rp_take_back_commands(join);
 	if (join->differences)

@@ -388,7 +388,6 @@ entries_publish(Resend *resend)
 	resend->schema_log = rp_catalog_table(RP_SCHEMA_LOG);
 	resend->is_partial = finds(
 		"SELECT FROM replp2p.conflict_history WHERE unit = 0 AND " RP_UNSENT_ENTRIES " LIMIT 1");
-	rp_relation_maps_init();
 	rp_catalog_open(&catalog);
 	tables =
 		rp_column_oids(rp_catalog_run("SELECT DISTINCT relation" ENTRIES, SPI_OK_SELECT, NULL, 0),

@@ -40,7 +40,6 @@ rp_join_write_begin(RpJoin *join)
 	replorigin_session_origin = RP_COPY_ORIGIN;
 	replorigin_session_origin_lsn = (XLogRecPtr) Max(join->stamp, 1);
 	replorigin_session_origin_timestamp = GetCurrentTimestamp();
-	rp_versions_attach(join->node->dboid);
 	joining_required();
 	PushActiveSnapshot(GetTransactionSnapshot());
 }

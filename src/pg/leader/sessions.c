@@ -17,13 +17,13 @@
 
 #include "miscadmin.h"
 #include "replication/syncrep.h"
-#include "storage/ipc.h"
 #include "storage/proc.h"
 
 #include "leader/sessions.h"
 #include "node/leadership.h"
 #include "server/commit_queue.h"
 #include "server/processes.h"
+#include "support/callbacks.h"
 
 static RpSession *own = NULL;
 
@@ -45,7 +45,7 @@ rp_session(void)
 	own->dboid = MyDatabaseId;
 	own->is_released = false;
 	own->pid = MyProcPid;
-	on_shmem_exit(session_leave, (Datum) 0);
+	rp_on_exit(session_leave, (Datum) 0);
 	return own;
 }
 

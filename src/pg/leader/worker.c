@@ -13,7 +13,6 @@
 
 #include "miscadmin.h"
 #include "postmaster/interrupt.h"
-#include "storage/ipc.h"
 #include "storage/pmsignal.h"
 #include "utils/memutils.h"
 
@@ -24,6 +23,7 @@
 #include "node/events.h"
 #include "node/identity.h"
 #include "node/worker.h"
+#include "support/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
@@ -97,7 +97,7 @@ rp_leader_main(Datum dboid)
 
 	rp_crypto_required();
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
-	before_shmem_exit(tenure_end, PointerGetDatum(node));
+	rp_before_exit(tenure_end, PointerGetDatum(node));
 	MemoryContextSwitchTo(
 		AllocSetContextCreate(TopMemoryContext, "replp2p leader", ALLOCSET_DEFAULT_SIZES));
 	while (!ShutdownRequestPending)

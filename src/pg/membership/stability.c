@@ -99,7 +99,6 @@ rp_stability_make(RpNode *node)
 
 	stability->context = context;
 	stability->node = node;
-	rp_versions_attach(MyDatabaseId);
 	return stability;
 }
 

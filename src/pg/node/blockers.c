@@ -29,7 +29,6 @@
 
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
-#include "storage/ipc.h"
 #include "utils/backend_status.h"
 #include "utils/builtins.h"
 
@@ -40,6 +39,7 @@
 #include "node/schema_state.h"
 #include "query/blocking.h"
 #include "server/compat_sessions.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 
@@ -96,11 +96,7 @@ rejoin_end(int code, Datum arg)
 void
 rp_blockers_rejoin_begin(void)
 {
-	static bool registered = false;
-
-	if (!registered)
-		on_shmem_exit(rejoin_end, (Datum) 0);
-	registered = true;
+	rp_on_exit(rejoin_end, (Datum) 0);
 	rp_shared->rejoin_pid = MyProcPid;
 	rp_launcher_wake();
 }

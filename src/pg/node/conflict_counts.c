@@ -31,12 +31,12 @@
 #include "miscadmin.h"
 #include "port/pg_crc32c.h"
 #include "storage/fd.h"
-#include "storage/ipc.h"
 #include "utils/memutils.h"
 #include "utils/syscache.h"
 
 #include "node/conflict_counts.h"
 #include "node/shmem.h"
+#include "support/callbacks.h"
 #include "support/directory.h"
 #include "support/row_builder.h"
 
@@ -76,7 +76,7 @@ rp_conflict_counts_open(RpNode *node)
 	counting_node = node;
 	RegisterXactCallback(counts_xact_event, NULL);
 	counts_load(node);
-	on_shmem_exit(counts_save, PointerGetDatum(node));
+	rp_on_exit(counts_save, PointerGetDatum(node));
 }
 
 void

@@ -8,10 +8,10 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "storage/ipc.h"
 
 #include "node/copying.h"
 #include "node/shmem.h"
+#include "support/callbacks.h"
 
 /* Free the entry of this process, if it has one. The caller holds RpCopyings.lock. */
 static void
@@ -36,12 +36,9 @@ end_at_exit(int code, Datum node)
 void
 rp_copying_begin(RpNode *node, const P2pId *peer, bool one_table)
 {
-	static bool registered = false;
 	bool entered = false;
 
-	if (!registered)
-		before_shmem_exit(end_at_exit, PointerGetDatum(node));
-	registered = true;
+	rp_before_exit(end_at_exit, PointerGetDatum(node));
 	LWLockAcquire(&node->copying->lock, LW_EXCLUSIVE);
 	entry_free(node);
 	for (int i = 0; i < RP_MAX_COPYING && !entered; i++)

@@ -10,6 +10,7 @@
 
 #include "node/job.h"
 #include "node/worker.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
 #include "support/wait.h"
@@ -32,13 +33,9 @@ held_release(int code, Datum arg)
 static void
 job_take(RpJob *job)
 {
-	static bool registered = false;
-
 	Assert(LWLockHeldByMeInMode(&job->lock, LW_EXCLUSIVE));
 	Assert(held == NULL);
-	if (!registered)
-		on_shmem_exit(held_release, (Datum) 0);
-	registered = true;
+	rp_on_exit(held_release, (Datum) 0);
 	job->pid = MyProcPid;
 	held = job;
 }

@@ -55,7 +55,6 @@
 #include "replication/slot.h"
 #include "replication/syncrep.h"
 #include "storage/fd.h"
-#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "tcop/tcopprot.h"
 #include "utils/backend_status.h"
@@ -75,6 +74,7 @@
 #include "node/sync_state.h"
 #include "node/worker.h"
 #include "support/backoff.h"
+#include "support/callbacks.h"
 #include "support/directory.h"
 #include "support/monotonic.h"
 #include "support/small_file.h"
@@ -576,7 +576,7 @@ launcher_enter(void)
 	rp_shared->launcher_latch = MyLatch;
 	rp_shared->launcher_pid = MyProcPid;
 	LWLockRelease(&rp_shared->lock);
-	on_shmem_exit(launcher_leave, (Datum) 0);
+	rp_on_exit(launcher_leave, (Datum) 0);
 }
 
 /* Main function of the launcher. Never returns. */

@@ -157,6 +157,7 @@ rp_node_claim(Oid dboid)
 		node = &rp_shared->nodes[i];
 		node_reset(node);
 		node->dboid = dboid;
+		rp_shared->claims++;
 		pg_write_barrier();
 		node->in_use = true;
 	}

@@ -287,6 +287,7 @@ typedef struct RpShared
 	bool is_shutting_down;    /* shutdown.c; writer: launcher */
 	volatile uint32 clients;  /* changes at each authentication; no lock (leader/probe.c) */
 	pg_atomic_uint32 reloads; /* of the configuration: reload.c; writer: launcher */
+	volatile uint32 claims; /* counts the entries that were claimed; written under RpShared.lock */
 	int max_nodes;
 	struct RpFences *fences;                  /* fences.h */
 	struct RpSync *sync;                      /* sync_state.h */

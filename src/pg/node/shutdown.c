@@ -40,6 +40,7 @@
 #include "node/shutdown.h"
 #include "server/interrupts.h"
 #include "server/processes.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 
 /* Containers get SIGKILL after 10 seconds, and the server needs time for its checkpoint, too. */
@@ -114,7 +115,7 @@ entry_get(void)
 	own = &rp_shared->shutdown_entries[rp_process_number()];
 	own->dboid = MyDatabaseId;
 	own->pid = MyProcPid;
-	on_shmem_exit(entry_clear, (Datum) 0);
+	rp_on_exit(entry_clear, (Datum) 0);
 	return own;
 }
 

@@ -48,6 +48,7 @@
 #define SLOT_WARNING_US USECS_PER_MINUTE
 #define STOP_GRACE_MS 1000 /* after this time they get a SIGTERM */
 
+RpNode *rp_node_of_worker = NULL;
 bool rp_in_worker = false;
 bool rp_worker_fetches = false;
 
@@ -310,7 +311,7 @@ process_begin_for(Oid dboid)
 	node = rp_node_find(dboid);
 	if (node == NULL)
 		proc_exit(0);
-	return node;
+	return rp_node_of_worker = node;
 }
 
 /* Start a worker of the node of dboid, connected to the database connect_to. */

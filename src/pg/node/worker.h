@@ -58,6 +58,19 @@ void rp_worker_open_alone(Oid dboid, const char *role);
  * worker needs this, because the node's database dboid may have been dropped.
  */
 RpNode *rp_worker_open_in(Oid dboid, RpWorkerKind kind, Oid connect_to);
+
+extern RpNode *rp_node_of_worker; /* for rp_this_node() */
+
+/*
+ * Return the node for which this process works. A worker keeps its node until it exits, also if the
+ * node is gone. In any other process, this is rp_node_required(), which can raise an ERROR.
+ */
+static inline RpNode *
+rp_this_node(void)
+{
+	return rp_node_of_worker != NULL ? rp_node_of_worker : rp_node_required();
+}
+
 /*
  * Wait for the latch, at most timeout_ms. Calls rp_worker_check() before and after, and exits if
  * the postmaster dies.

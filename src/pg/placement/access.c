@@ -39,6 +39,7 @@
 #include "server/compat_tables.h"
 #include "server/replica_identity.h"
 #include "server/table_methods.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 
 struct RpAccess
@@ -382,12 +383,11 @@ uses_restore(Uses *uses)
 
 /* Relcache callback. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
 	Uses *uses;
 
-	(void) arg;
 	if (OidIsValid(relid))
 	{
 		uses_restore(hash_search(used, &relid, HASH_FIND, NULL));
@@ -462,7 +462,7 @@ routine_prepare(void)
 	routine.index_build_range_scan = shell_index_build_range_scan;
 	routine.index_validate_scan = shell_index_validate_scan;
 	used = rp_hash_make("replp2p used shells", TopMemoryContext, 16, sizeof(Oid), sizeof(Uses));
-	CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+	rp_relations_watch(relation_changed);
 	RegisterResourceReleaseCallback(resources_released, NULL);
 }
 

@@ -14,7 +14,6 @@
 #include "common/hashfn.h"
 #include "catalog/namespace.h"
 #include "utils/datum.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -28,6 +27,7 @@
 #include "placement/state.h"
 #include "query/catalog.h"
 #include "server/compat_values.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 #include "tables/excluded.h"
 #include "versions/xid_versions.h"
@@ -67,12 +67,11 @@ entry_make(Oid relid)
 
 /* Relcache callback. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
 	Entry *entry = OidIsValid(relid) ? entry_find(relid) : NULL;
 
-	(void) arg;
 	if (!OidIsValid(relid) || relid == aside_tables || !OidIsValid(aside_tables))
 		is_loaded = false;
 	version += entry != NULL || !is_loaded;
@@ -91,7 +90,7 @@ entries_load(void)
 	if (entries == NULL)
 	{
 		entries = rp_hash_make("replp2p shells", TopMemoryContext, 16, sizeof(Oid), sizeof(Entry));
-		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
+		rp_relations_watch(relation_changed);
 	}
 	while (!is_loaded)
 	{

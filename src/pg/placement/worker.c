@@ -22,7 +22,6 @@
 #include "catalog/partition.h"
 #include "miscadmin.h"
 #include "replication/origin.h"
-#include "storage/ipc.h"
 #include "storage/lmgr.h"
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
@@ -50,6 +49,7 @@
 #include "schema/turn/lock.h"
 #include "server/compat_origins.h"
 #include "server/compat_tables.h"
+#include "support/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "tables/excluded.h"
@@ -467,7 +467,7 @@ rp_placement_main(Datum dboid)
 	if (!rp_job_reserve(&node->placement->job, 0))
 		return;
 	SetConfigOption("lock_timeout", "10s", PGC_SUSET, PGC_S_OVERRIDE);
-	before_shmem_exit(worker_exits, PointerGetDatum(node));
+	rp_before_exit(worker_exits, PointerGetDatum(node));
 	node->placement->runs++;
 	rp_replica_fills_abandon(node); /* an earlier worker may have ended in the last step */
 	tables = tables_load(InvalidOid, &view, memory);

@@ -37,7 +37,6 @@
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
@@ -46,6 +45,7 @@
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "rights/owner.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
@@ -420,7 +420,7 @@ rp_column_name(uint64 row, int column, char *out)
 }
 
 static void
-schemas_changed(Datum arg, int cache, uint32 hash)
+schemas_changed(void)
 {
 	verified_schema = InvalidOid;
 }
@@ -435,15 +435,12 @@ schemas_changed(Datum arg, int cache, uint32 hash)
 Oid
 rp_schema_oid(void)
 {
-	static bool is_registered = false;
 	Oid schema = get_namespace_oid(RP_SCHEMA, true);
 	Oid extension;
 
 	if (!OidIsValid(schema) || schema == verified_schema)
 		return schema;
-	if (!is_registered)
-		CacheRegisterSyscacheCallback(NAMESPACEOID, schemas_changed, (Datum) 0);
-	is_registered = true;
+	rp_catalogs_watch(RP_WATCH_SCHEMAS, schemas_changed);
 	extension = getExtensionOfObject(NamespaceRelationId, schema);
 	if (!OidIsValid(extension) || extension != get_extension_oid(RP_SCHEMA, true))
 		return InvalidOid;

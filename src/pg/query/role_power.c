@@ -6,12 +6,12 @@
 
 #include "access/transam.h"
 #include "catalog/pg_authid.h"
-#include "utils/inval.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
 #include "query/catalog.h"
 #include "query/role_power.h"
+#include "support/callbacks.h"
 
 /* Cache of the last result. It is invalidated when any role of the server changes. */
 static Oid last_role = InvalidOid;
@@ -40,11 +40,8 @@ power_read(Oid role)
 
 /* Syscache callback. */
 static void
-roles_changed(Datum arg, int cache, uint32 hash)
+roles_changed(void)
 {
-	(void) arg;
-	(void) cache;
-	(void) hash;
 	last_role = InvalidOid;
 	role_changes++;
 }
@@ -52,18 +49,12 @@ roles_changed(Datum arg, int cache, uint32 hash)
 RpPower
 rp_role_power(Oid role)
 {
-	static bool registered = false;
 	uint64 before = role_changes;
 	RpPower power;
 
-	if (!registered)
-	{
-		CacheRegisterSyscacheCallback(AUTHOID, roles_changed, (Datum) 0);
-		CacheRegisterSyscacheCallback(AUTHMEMMEMROLE, roles_changed, (Datum) 0);
-		registered = true;
-	}
 	if (role == last_role && OidIsValid(role))
 		return last_power;
+	rp_catalogs_watch(RP_WATCH_ROLES | RP_WATCH_ROLE_MEMBERS, roles_changed);
 	power = power_read(role);
 	last_role = role_changes == before ? role : InvalidOid;
 	last_power = power;

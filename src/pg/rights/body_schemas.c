@@ -31,11 +31,11 @@
 #include "parser/scansup.h"
 #include "utils/acl.h"
 #include "utils/catcache.h"
-#include "utils/inval.h"
 #include "utils/regproc.h"
 #include "utils/syscache.h"
 
 #include "rights/body_schemas.h"
+#include "support/callbacks.h"
 
 #define OPERATOR_CHARACTERS "+-*/<>=~!@#%^&|`?"
 /* Those of IN, BETWEEN, LIKE and so on. */
@@ -58,6 +58,12 @@ static const Kind kinds[] = {
 	{TSDICTNAMENSP, Anum_pg_ts_dict_dictnamespace, Anum_pg_ts_dict_dictowner},
 	{TSCONFIGNAMENSP, Anum_pg_ts_config_cfgnamespace, Anum_pg_ts_config_cfgowner},
 };
+
+/* The catalogs of these kinds, and those that say who may use a schema. */
+#define WATCHED \
+	(RP_WATCH_FUNCTIONS | RP_WATCH_OPERATORS | RP_WATCH_TYPES | RP_WATCH_COLLATIONS | \
+	 RP_WATCH_DICTIONARIES | RP_WATCH_SEARCH_CONFIGURATIONS | RP_WATCH_SCHEMAS | RP_WATCH_ROLES | \
+	 RP_WATCH_ROLE_MEMBERS)
 
 /* What the text around a word says about it. */
 typedef enum Use
@@ -94,7 +100,7 @@ static List *objects_read(const Search *search, const Kind *kind, const char *na
 static bool is_unsafe(const Search *search, const List *objects);
 
 static void
-catalog_changed(Datum arg, int cache, uint32 hash)
+catalog_changed(void)
 {
 	version++;
 }
@@ -104,11 +110,7 @@ rp_body_schemas_version(void)
 {
 	if (version > 0)
 		return version;
-	for (size_t i = 0; i < lengthof(kinds); i++)
-		CacheRegisterSyscacheCallback(kinds[i].cache, catalog_changed, (Datum) 0);
-	CacheRegisterSyscacheCallback(NAMESPACEOID, catalog_changed, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHOID, catalog_changed, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, catalog_changed, (Datum) 0);
+	rp_catalogs_watch(WATCHED, catalog_changed);
 	return ++version;
 }
 

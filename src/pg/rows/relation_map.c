@@ -30,7 +30,6 @@
 #include "common/hashfn.h"
 #include "miscadmin.h"
 #include "storage/lmgr.h"
-#include "utils/inval.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 #include "utils/rel.h"
@@ -42,6 +41,7 @@
 #include "rows/map_build.h"
 #include "rows/relation.h"
 #include "rows/relation_map.h"
+#include "support/callbacks.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/replica_identity.h"
@@ -82,9 +82,9 @@ static uint64 transaction = 1; /* number of this transaction */
 static uint64 holds = 0;       /* number of the last hold */
 static bool holding = false;
 
-static void map_invalidate(Datum arg, Oid relid);
-static void maps_invalidate(Datum arg, int cache, uint32 hash);
-static void parts_invalidate(Datum arg, int cache, uint32 hash);
+static void map_invalidate(Oid relid);
+static void maps_invalidate(void);
+static void parts_invalidate(void);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
 static bool entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may_wait);
@@ -97,22 +97,20 @@ static void subtransaction_ended(SubXactEvent event, SubTransactionId id, SubTra
 								 void *arg);
 static RpRelationMap *map_create(const P2pRelation *remote, bool for_reading);
 
-/* Create the cache of maps, and register for invalidations. */
-void
-rp_relation_maps_init(void)
+/* Create the cache of maps, unless it exists. */
+static void
+maps_require(void)
 {
 	if (maps != NULL)
 		return;
 	maps = rp_hash_make("replp2p relation maps", TopMemoryContext, 128, sizeof(MapKey),
 						sizeof(MapEntry));
-	CacheRegisterRelcacheCallback(map_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(NAMESPACEOID, maps_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHOID, maps_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(AUTHMEMROLEMEM, maps_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(OPEROID, maps_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(PROCOID, parts_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(TYPEOID, parts_invalidate, (Datum) 0);
-	CacheRegisterSyscacheCallback(CONSTROID, maps_invalidate, (Datum) 0); /* of domains */
+	rp_relations_watch(map_invalidate);
+	/* the constraints are those of domains */
+	rp_catalogs_watch(RP_WATCH_SCHEMAS | RP_WATCH_ROLES | RP_WATCH_ROLE_MEMBERS |
+						  RP_WATCH_OPERATORS | RP_WATCH_CONSTRAINTS,
+					  maps_invalidate);
+	rp_catalogs_watch(RP_WATCH_FUNCTIONS | RP_WATCH_TYPES, parts_invalidate);
 	RegisterXactCallback(transaction_ended, NULL);
 	RegisterSubXactCallback(subtransaction_ended, NULL);
 }
@@ -120,13 +118,14 @@ rp_relation_maps_init(void)
 void
 rp_relation_maps_hold(bool hold)
 {
+	maps_require(); /* its callbacks end the hold */
 	holds += hold && !holding;
 	holding = hold;
 }
 
 /* Mark the maps of relid (or of all tables) as stale. */
 static void
-map_invalidate(Datum arg, Oid relid)
+map_invalidate(Oid relid)
 {
 	HASH_SEQ_STATUS scan;
 	MapEntry *entry;
@@ -144,16 +143,14 @@ map_invalidate(Datum arg, Oid relid)
 
 /* Syscache callback: a role or a schema has changed, perhaps its name. */
 static void
-maps_invalidate(Datum arg, int cache, uint32 hash)
+maps_invalidate(void)
 {
-	(void) cache;
-	(void) hash;
-	map_invalidate(arg, InvalidOid);
+	map_invalidate(InvalidOid);
 }
 
 /* Syscache callback: a type or function has changed, or one that a conversion lacks exists now. */
 static void
-parts_invalidate(Datum arg, int cache, uint32 hash)
+parts_invalidate(void)
 {
 	HASH_SEQ_STATUS scan;
 	MapEntry *entry;
@@ -207,6 +204,7 @@ rp_relation_map_for_reading(const P2pRelation *remote, const RpTranslation *tran
 {
 	RpRelationMap *map;
 
+	maps_require();
 	if (hash_get_num_entries(maps) < MAX_KEPT)
 		return map_find(remote, translation, NoLock, true);
 	map = map_create(remote, true);
@@ -227,6 +225,7 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	bool found;
 
 	Assert(IsTransactionState());
+	maps_require();
 	key.description = description_hash(remote);
 	key.for_reading = lock == NoLock;
 	key.translation = translation ? translation->id : 0;

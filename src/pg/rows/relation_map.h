@@ -133,8 +133,6 @@ typedef struct RpRelationMap
 	struct RpOpenRelation *kept; /* executor state that the next transaction can reuse, or NULL */
 } RpRelationMap;
 
-/* Create this process's cache of RpRelationMaps, unless it exists already. */
-void rp_relation_maps_init(void);
 /*
  * While maps are held, one whose table is locked is not built again. The hold ends with the
  * transaction. End it earlier (hold = false) before this process changes the schema.

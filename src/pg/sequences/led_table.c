@@ -19,6 +19,7 @@
 
 #include "query/catalog.h"
 #include "sequences/led_table.h"
+#include "support/callbacks.h"
 
 #define TABLE "led_sequences"
 
@@ -37,7 +38,7 @@ static bool is_known = false; /* whether the table has rows */
 
 /* Relation cache callback. Each insert and delete causes a call. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
 	is_known = false;
 }
@@ -45,12 +46,9 @@ relation_changed(Datum arg, Oid relid)
 bool
 rp_led_exist(void)
 {
-	static bool registered = false;
 	static bool exist;
 
-	if (!registered)
-		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
-	registered = true;
+	rp_relations_watch(relation_changed);
 	while (!is_known)
 	{
 		Oid oid;

@@ -23,16 +23,16 @@
 #include "postgres.h"
 
 #include "storage/ipc.h"
-#include "utils/inval.h"
 #include "utils/rel.h"
 
 #include "server/replica_identity.h"
+#include "support/callbacks.h"
 
 static RpIdentityMark *marks = NULL; /* the last one first */
 
 /* Relation cache callback. Nobody can alter the replica identity of a table that is in use. */
 static void
-marks_renew(Datum arg, Oid relid)
+marks_renew(Oid relid)
 {
 	/* a FATAL error frees the marks without removing them */
 	if (proc_exit_inprogress)
@@ -48,7 +48,7 @@ marks_renew(Datum arg, Oid relid)
 void
 rp_identity_marks_install(void)
 {
-	CacheRegisterRelcacheCallback(marks_renew, (Datum) 0);
+	rp_relations_watch(marks_renew);
 }
 
 /* An ERROR during a rebuild leaves the entry invalid, and no callback follows. */
@@ -56,7 +56,7 @@ void
 rp_identity_marks_subxact_event(SubXactEvent event)
 {
 	if (event == SUBXACT_EVENT_ABORT_SUB)
-		marks_renew((Datum) 0, InvalidOid);
+		marks_renew(InvalidOid);
 }
 
 void
@@ -99,5 +99,5 @@ rp_identity_marks_remove(const RpIdentityMark *last)
 		if (marks->rebuilt)
 			marks->rel->rd_indexvalid = false;
 	}
-	marks_renew((Datum) 0, InvalidOid);
+	marks_renew(InvalidOid);
 }

@@ -342,7 +342,6 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 	bool news;
 
 	rp_catalog_open(&catalog);
-	rp_versions_attach(MyDatabaseId);
 	rp_restored_forget(relid, attno > 0 ? "merge" : "handler", row->column);
 	news = !change_is_in_force(node, row, relid, attno);
 	if (news)
@@ -420,7 +419,6 @@ rp_get_table_handlers(PG_FUNCTION_ARGS)
 	rp_row_begin(&row, fcinfo);
 	if (node == NULL)
 		return (Datum) 0;
-	rp_versions_attach(MyDatabaseId);
 	rp_catalog_open(&catalog);
 	entries = rp_handler_entries_read(node, &n);
 	for (uint64 i = 0; i < n; i++)

@@ -48,6 +48,7 @@
 #include "node/worker.h"
 #include "server/commit_queue.h"
 #include "support/backoff.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "sync/acked.h"
@@ -122,7 +123,7 @@ sync_enter(void)
 	LWLockRelease(&rp_shared->sync->lock);
 	if (!enter)
 		proc_exit(0);
-	on_shmem_exit(sync_leave, (Datum) 0);
+	rp_on_exit(sync_leave, (Datum) 0);
 }
 
 /* Read the name of the role that has created the cluster. */

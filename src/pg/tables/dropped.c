@@ -15,9 +15,8 @@
  */
 #include "postgres.h"
 
-#include "utils/inval.h"
-
 #include "query/catalog.h"
+#include "support/callbacks.h"
 #include "tables/dropped.h"
 
 #define TABLE_EXISTS "EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)"
@@ -46,7 +45,7 @@ static bool is_due = true;
 
 /* Relation cache callback. The drop of a column or constraint changes its table, too. */
 static void
-relation_changed(Datum arg, Oid relid)
+relation_changed(Oid relid)
 {
 	is_due = true;
 }
@@ -54,12 +53,9 @@ relation_changed(Datum arg, Oid relid)
 bool
 rp_dropped_may_exist(void)
 {
-	static bool registered = false;
 	bool was_due = is_due;
 
-	if (!registered)
-		CacheRegisterRelcacheCallback(relation_changed, (Datum) 0);
-	registered = true;
+	rp_relations_watch(relation_changed);
 	is_due = false;
 	return was_due;
 }

@@ -46,7 +46,7 @@ typedef struct ChangedKeys
 
 static bool change_visit(const RpPassItem *item, void *arg);
 
-/* Callback of rp_log_pass_whole(): send the waiting peer a keepalive periodically. */
+/* Callback of rp_log_pass_as_sent(): send the waiting peer a keepalive periodically. */
 static bool
 paced_visit(const RpPassItem *item, void *arg)
 {
@@ -63,7 +63,6 @@ rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, Rp
 {
 	Paced paced = {answer, visit, arg, 0};
 
-	rp_relation_maps_init();
 	for (uint32 i = 0; i < upto->count; i++)
 	{
 		const P2pVectorEntry *last = &upto->entries[i];
@@ -71,7 +70,8 @@ rp_changes_visit(RpNode *node, const P2pVector *after, const P2pVector *upto, Rp
 		int slot = rp_member_by_origin(node, &last->origin);
 
 		if (after_seq < last->seq &&
-			(slot < 0 || !rp_log_pass_whole(node, slot, after_seq, last->seq, paced_visit, &paced)))
+			(slot < 0 ||
+			 !rp_log_pass_as_sent(node, slot, after_seq, last->seq, paced_visit, &paced)))
 			return false;
 	}
 	return true;

@@ -158,7 +158,7 @@ rp_changed_tables_send(RpCopyAnswer *answer, const P2pVector *after, const P2pVe
 	row_put(answer, InvalidOid, changes.total, changes.has_commands);
 }
 
-/* Callback of rp_log_pass_whole(): send the transaction of the first change. */
+/* Callback of rp_log_pass_as_sent(): send the transaction of the first change. */
 static bool
 transaction_put(const RpPassItem *item, void *answer)
 {
@@ -182,10 +182,9 @@ rp_transaction_send(RpCopyAnswer *answer, const P2pVector *dot, const P2pVector 
 	int slot = dot_slot(answer->node, dot, upto);
 
 	rp_answer_put_u32(answer, 2);
-	rp_relation_maps_init();
 	if (slot >= 0 && dot->entries[0].seq > 0)
-		(void) rp_log_pass_whole(answer->node, slot, dot->entries[0].seq - 1, dot->entries[0].seq,
-								 transaction_put, answer);
+		(void) rp_log_pass_as_sent(answer->node, slot, dot->entries[0].seq - 1, dot->entries[0].seq,
+								   transaction_put, answer);
 }
 
 /* Callback of rp_log_pass_void(). */

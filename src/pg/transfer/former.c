@@ -140,7 +140,6 @@ row_insert(RpNode *node, bool discards, bool is_known)
 	if (node != NULL && rp_node_status(node) != RP_NODE_NONE &&
 		!rp_node_has_fault(node, RP_FAULT_NO_KEY))
 	{
-		rp_versions_attach(MyDatabaseId);
 		rp_versions_scan(rp_sent_mark_read("sent_mark").xid, next_xid, version_add, versions);
 	}
 	args[3] = rp_arg_bytes(versions->data, versions->len);

@@ -113,7 +113,6 @@ rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 	captured_read(node, cut);
 	rp_chosen_await(node);
 	donor_check(node, cut->stamp);
-	rp_versions_attach(MyDatabaseId);
 	return cut_is_clean(cut) ? cut_encode(cut) : NULL;
 }
 

@@ -24,7 +24,7 @@
  * if it is empty. If the index needs 64 MB or more, it is in a mapped, unlinked file. So a peer
  * that is down for a day costs disk space and not memory.
  *
- * Only apply uses this index. In a parallel worker it stays empty (apply/parallel.c).
+ * Only the apply worker fills this index. In other processes it stays empty (apply/parallel.c).
  */
 #include "postgres.h"
 
@@ -77,9 +77,8 @@ typedef struct TruncateEntry
 
 #define MAPPED_FROM ((Size) 64 * 1024 * 1024)
 
-static RpNode *our_node;       /* the node that this worker serves */
-static keys_hash *keys = NULL; /* the versions of keys */
-static HTAB *truncates = NULL; /* by table; TruncateEntry */
+static keys_hash *keys = NULL; /* the versions of keys; NULL until the first one */
+static HTAB *truncates = NULL; /* TruncateEntry by table; NULL until the first one */
 static bool has_rows = false;  /* `keys` may have versions of copied rows */
 
 static bool wrote_visit(const RpPassItem *item, void *arg);
@@ -114,7 +113,7 @@ index_allocate(void *unused, Size size)
 	}
 	else
 	{
-		char *path = psprintf("%s/keyindex.tmp", rp_directory_path(our_node->dboid));
+		char *path = psprintf("%s/keyindex.tmp", rp_directory_path(rp_this_node()->dboid));
 		int fd = BasicOpenFile(path, O_RDWR | O_CREAT | O_TRUNC | PG_BINARY);
 		int result = fd < 0 || unlink(path) != 0 ? errno : EINTR;
 
@@ -157,24 +156,15 @@ keys_free(keys_hash *type, void *pointer)
 	index_free(type, pointer);
 }
 
-void
-rp_keyindex_init(RpNode *node)
-{
-	Assert(rp_in_worker && keys == NULL);
-	our_node = node;
-	keys = keys_create(TopMemoryContext, 1024, NULL);
-	truncates =
-		rp_hash_make("replp2p truncates", TopMemoryContext, 64, sizeof(Oid), sizeof(TruncateEntry));
-}
-
 int
 rp_slot_version_compare(const RpSlotVersion *a, const RpSlotVersion *b)
 {
+	RpNode *node = rp_this_node();
+
 	if (a->stamp != b->stamp)
 		return a->stamp < b->stamp ? -1 : 1;
 	if (a->slot != b->slot)
-		return p2p_origin_compare(&our_node->members[a->slot].origin,
-								  &our_node->members[b->slot].origin);
+		return p2p_origin_compare(&node->members[a->slot].origin, &node->members[b->slot].origin);
 	if (a->seq != b->seq)
 		return a->seq < b->seq ? -1 : 1;
 	return 0;
@@ -189,9 +179,12 @@ static void
 keyindex_put(RpKeyHash key, const RpSlotVersion *version, bool is_row)
 {
 	bool found;
-	KeyEntry *entry = keys_insert(keys, key, &found);
+	KeyEntry *entry;
 
 	Assert(version->slot < RP_MAX_MEMBERS);
+	if (keys == NULL)
+		keys = keys_create(TopMemoryContext, 1024, NULL);
+	entry = keys_insert(keys, key, &found);
 	if (found)
 	{
 		RpSlotVersion old = {entry->slot, entry->seq, entry->stamp};
@@ -215,8 +208,12 @@ static void
 keyindex_put_truncate(Oid table, const RpSlotVersion *version)
 {
 	bool found;
-	TruncateEntry *entry = hash_search(truncates, &table, HASH_ENTER, &found);
+	TruncateEntry *entry;
 
+	if (truncates == NULL)
+		truncates = rp_hash_make("replp2p truncates", TopMemoryContext, 64, sizeof(Oid),
+								 sizeof(TruncateEntry));
+	entry = hash_search(truncates, &table, HASH_ENTER, &found);
 	if (!found || rp_slot_version_compare(&entry->version, version) < 0)
 		entry->version = *version;
 }
@@ -334,11 +331,17 @@ rp_keyindex_abort(void)
 	deletes.max_keys = 0;
 }
 
+static KeyEntry *
+entry_find(RpKeyHash key)
+{
+	return keys == NULL || keys->members == 0 ? NULL : keys_lookup(keys, key);
+}
+
 bool
 rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry *entry = keys->members == 0 ? NULL : keys_lookup(keys, key);
-	TruncateEntry *truncate = hash_get_num_entries(truncates) == 0
+	KeyEntry *entry = entry_find(key);
+	TruncateEntry *truncate = truncates == NULL || hash_get_num_entries(truncates) == 0
 								  ? NULL
 								  : hash_search(truncates, &table, HASH_FIND, NULL);
 	bool found = false;
@@ -359,7 +362,7 @@ rp_keyindex_tombstone(Oid table, RpKeyHash key, RpSlotVersion *version)
 bool
 rp_keyindex_any(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry *entry = keys_lookup(keys, key);
+	KeyEntry *entry = entry_find(key);
 
 	if (entry)
 		*version = (RpSlotVersion) {entry->slot, entry->seq, entry->stamp};
@@ -375,7 +378,7 @@ rp_keyindex_has_rows(void)
 bool
 rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version)
 {
-	KeyEntry *entry = keys_lookup(keys, key);
+	KeyEntry *entry = entry_find(key);
 
 	return entry && entry->is_row && rp_keyindex_any(key, version);
 }
@@ -390,14 +393,17 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 
 	Assert(deletes.nruns == 0);
 	has_rows = false;
-	keys_start_iterate(keys, &scan);
-	while ((entry = keys_iterate(keys, &scan)) != NULL)
+	if (keys != NULL)
+		keys_start_iterate(keys, &scan);
+	while (keys != NULL && (entry = keys_iterate(keys, &scan)) != NULL)
 	{
 		if (entry->slot < nslots && entry->seq <= stable_by_slot[entry->slot])
 			keys_delete_item(keys, entry);
 		else
 			has_rows |= entry->is_row;
 	}
+	if (truncates == NULL)
+		return;
 	hash_seq_init(&tables, truncates);
 	while ((truncate = hash_seq_search(&tables)) != NULL)
 	{
@@ -485,7 +491,7 @@ rp_keyindex_wrote(int slot, uint64 seq, RpKeyHash key)
 {
 	WroteSearch search = {key, false};
 
-	(void) rp_log_pass_one(our_node, slot, seq, wrote_visit, &search);
+	(void) rp_log_pass_one(rp_this_node(), slot, seq, wrote_visit, &search);
 	return search.found;
 }
 

@@ -11,9 +11,6 @@
 #include "rows/relation.h"
 #include "versions/log_pass.h"
 
-/* Create the empty key index. Call once, when the apply worker starts. */
-void rp_keyindex_init(RpNode *node);
-
 /*
  * Note that the transaction being applied has deleted key. rp_keyindex_commit() puts the tombstone
  * into the key index after the commit.

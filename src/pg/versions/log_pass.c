@@ -69,6 +69,7 @@ struct RpLogPass
 	uint64 only_seq;  /* visit this transaction only; 0 = all */
 	bool whole;       /* end where transactions are missing */
 	bool wants_void;  /* visit only the void transactions */
+	bool as_sent;     /* its tables are not translated */
 	bool is_void;     /* the present batch */
 	RpPassItem item;  /* version and number continue from item to item */
 	RpLogReader *log;
@@ -98,6 +99,7 @@ List *rp_pass_unread = NIL;
 static RpLogPass *pass_create(RpNode *node, int slot, uint64 after_seq, RpPassVisit visit,
 							  void *arg);
 static bool pass_seek_oldest(RpLogPass *pass);
+static RpPassTable *table_copy(const P2pRelation *relation);
 static void pass_look(RpLogPass *pass);
 static P2pStatus pass_batches(RpLogPass *pass, uint64 limit_seq);
 static void pass_body(RpLogPass *pass, const P2pBlock *body);
@@ -193,12 +195,22 @@ rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, Rp
 }
 
 bool
+rp_log_pass_as_sent(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
+					void *arg)
+{
+	RpLogPass *pass = whole_create(node, slot, after_seq, visit, arg);
+
+	pass->as_sent = true;
+	return whole_run(pass, limit_seq);
+}
+
+bool
 rp_log_pass_void(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
 				 void *arg)
 {
 	RpLogPass *pass = whole_create(node, slot, after_seq, visit, arg);
 
-	pass->wants_void = true;
+	pass->wants_void = pass->as_sent = true;
 	return whole_run(pass, limit_seq);
 }
 
@@ -412,7 +424,9 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 						   pass->node->members[pass->slot].name, p2p_status_text(status)));
 		if (pass->raw.tag == P2P_TAG_RELATION)
 			pass->tables[pass->raw.relation.relno] =
-				rp_pass_table(&pass->raw.relation, &pass->item.version, &pass->reader.deps);
+				pass->as_sent
+					? table_copy(&pass->raw.relation)
+					: rp_pass_table(&pass->raw.relation, &pass->item.version, &pass->reader.deps);
 		else if (pass->raw.tag == P2P_TAG_BEGIN)
 			pass_transaction(pass, &pass->raw.begin);
 		else if (pass->raw.tag != P2P_TAG_COMMIT)
@@ -426,16 +440,23 @@ pass_body(RpLogPass *pass, const P2pBlock *body)
 }
 
 /* Keep a copy of a table description, since the reader's columns live only until the next item. */
-RpPassTable *
-rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version, const P2pVector *deps)
+static RpPassTable *
+table_copy(const P2pRelation *relation)
 {
 	RpPassTable *table = palloc0_object(RpPassTable);
 
 	table->described = *relation;
 	table->described.columns = palloc_array(P2pColumn, Max(relation->ncolumns, 1));
 	memcpy(table->described.columns, relation->columns, sizeof(P2pColumn) * relation->ncolumns);
-	if (rp_pass_translate != NULL)
-		table->translation = rp_pass_translate(&table->described, version, deps);
+	return table;
+}
+
+RpPassTable *
+rp_pass_table(const P2pRelation *relation, const RpSlotVersion *version, const P2pVector *deps)
+{
+	RpPassTable *table = table_copy(relation);
+
+	table->translation = rp_pass_translate(&table->described, version, deps);
 	return table;
 }
 

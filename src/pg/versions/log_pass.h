@@ -71,7 +71,13 @@ uint64 rp_log_pass(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, R
  */
 bool rp_log_pass_whole(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
 					   RpPassVisit visit, void *arg);
-/* Like rp_log_pass_whole(), but visit just the void changes, which all other passes leave out. */
+/*
+ * Like rp_log_pass_whole(), but do not translate the tables. This is for transactions that may be
+ * stable: the schema changes that they had not seen may be forgotten.
+ */
+bool rp_log_pass_as_sent(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq,
+						 RpPassVisit visit, void *arg);
+/* Like rp_log_pass_as_sent(), but visit just the void changes, which all other passes leave out. */
 bool rp_log_pass_void(RpNode *node, int slot, uint64 after_seq, uint64 limit_seq, RpPassVisit visit,
 					  void *arg);
 /* Do that for the void changes that are still in the tables of this node. */
@@ -107,8 +113,8 @@ typedef const RpTranslation *(*RpPassTranslate)(const P2pRelation *described,
 												const RpSlotVersion *version,
 												const P2pVector *deps);
 /*
- * The callback that translates each table description when a log is read. The apply worker sets it
- * (schema/late_rows/translate.c). If it is NULL, descriptions are used as they are.
+ * The callback that translates each table description when a log is read. It is set when the
+ * library is loaded (schema/late_rows/translate.c).
  */
 extern RpPassTranslate rp_pass_translate;
 

@@ -16,13 +16,13 @@
 #include "utils/memutils.h"
 
 #include "node/progress.h"
+#include "node/worker.h"
 #include "versions/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"
 #include "wal/local_deletes.h"
 #include "wal/wal_read.h"
 
-static RpNode *our_node;                 /* the node that this worker serves */
 static RpPassVisit index_item;           /* adds a change to the indexes */
 static MemoryContext own_context = NULL; /* memory of own_pass */
 static RpLogPass *own_pass = NULL;       /* NULL: a new pass must be opened */
@@ -36,9 +36,8 @@ static void own_log_read(uint64 limit_seq);
 static void own_log_open_pass(void);
 
 void
-rp_own_log_start(RpNode *node, uint64 after_seq, RpPassVisit visit)
+rp_own_log_start(uint64 after_seq, RpPassVisit visit)
 {
-	our_node = node;
 	index_item = visit;
 	own_seq = after_seq;
 	own_pass = NULL;
@@ -49,6 +48,8 @@ rp_own_log_follow(uint64 limit_seq)
 {
 	if (following || own_seq >= limit_seq)
 		return;
+	if (index_item == NULL)
+		elog(ERROR, "this process has no indexes of the change logs");
 	/*
 	 * A conflict handler or column merge may have been set since apply last accepted invalidations.
 	 * The function that sets it locks the table until its invalidations are sent. So a local write
@@ -64,7 +65,7 @@ rp_own_log_follow(uint64 limit_seq)
 		{
 			/* after a crash, capture may still be writing the log's end again (capture/batch.c) */
 			if (attempt == 1)
-				rp_barrier(our_node, 0);
+				rp_barrier(rp_this_node(), 0);
 			if (attempt > 2)
 				ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 						errmsg("change log of this node ends before transaction " UINT64_FORMAT,
@@ -104,7 +105,7 @@ own_log_read(uint64 limit_seq)
 void
 rp_own_log_follow_captured(void)
 {
-	uint64 captured = rp_origin_progress(our_node, RP_SELF).captured_seq;
+	uint64 captured = rp_origin_progress(rp_this_node(), RP_SELF).captured_seq;
 
 	rp_own_log_follow(captured);
 }
@@ -154,6 +155,6 @@ own_log_open_pass(void)
 	else
 		MemoryContextReset(own_context);
 	old = MemoryContextSwitchTo(own_context);
-	own_pass = rp_pass_begin(our_node, RP_SELF, own_seq, index_item, NULL);
+	own_pass = rp_pass_begin(rp_this_node(), RP_SELF, own_seq, index_item, NULL);
 	MemoryContextSwitchTo(old);
 }

@@ -13,7 +13,7 @@
  * Prepare to read this node's own change log, beginning after after_seq. rp_own_log_follow() will
  * call visit for each change, to add it to apply's indexes in memory. Nothing is read yet.
  */
-void rp_own_log_start(RpNode *node, uint64 after_seq, RpPassVisit visit);
+void rp_own_log_start(uint64 after_seq, RpPassVisit visit);
 /*
  * Read this node's own change log up to limit_seq, and add the new changes to apply's indexes in
  * memory. Repeating the call is cheap. Transactions that were trimmed meanwhile are left out,

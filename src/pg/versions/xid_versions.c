@@ -40,6 +40,7 @@
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
+#include "node/shmem.h"
 #include "support/directory.h"
 #include "versions/xid_versions.h"
 
@@ -82,6 +83,7 @@ static char folder[MAXPGPATH];       /* of the version index */
 static pg_atomic_uint64 *generation; /* mapped; NULL = not attached */
 static dev_t generation_dev;         /* device and inode of the mapped file */
 static ino_t generation_ino;
+static uint32 known_claims; /* RpShared.claims when that file was last found to be the right one */
 
 /* The numbers of the files that existed at known_generation, ascending. */
 static uint64 known_generation;
@@ -107,12 +109,12 @@ static void sync_piece(Piece *piece);
 static bool read_entry(Entry *at, RpVersionEntry *entry);
 static bool piece_is_stable(uint64 number, RpVersionStable stable, void *arg);
 
-/* Attach this process to the index of a database. Create the index if there is none. */
-void
-rp_versions_attach(Oid dboid)
+/* Attach this process to the index of its database. Create the index if there is none. */
+static void
+index_attach(void)
 {
 	char path[MAXPGPATH];
-	char *database = rp_directory_path(dboid);
+	char *database = rp_directory_path(MyDatabaseId);
 	struct stat st;
 	void *memory;
 
@@ -127,7 +129,7 @@ rp_versions_attach(Oid dboid)
 	unmap_all();
 	snprintf(folder, MAXPGPATH, "%s/versions", database);
 	pfree(database);
-	make_folder(dboid);
+	make_folder(MyDatabaseId);
 	memory = map_file(path, GENERATION_BYTES, true, &st);
 	generation_dev = st.st_dev;
 	generation_ino = st.st_ino;
@@ -228,8 +230,12 @@ unmap_all(void)
 static inline void
 refresh_piece_list(void)
 {
-	if (generation == NULL)
-		elog(ERROR, "version index is not attached");
+	uint32 claims = rp_shared->claims;
+
+	/* a session can outlive its node, and the next node of the database has a new index */
+	if (generation == NULL || claims != known_claims)
+		index_attach();
+	known_claims = claims;
 	if (pg_atomic_read_u64(generation) != known_generation)
 		read_piece_list();
 }

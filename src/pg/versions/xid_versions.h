@@ -57,12 +57,6 @@ typedef struct RpVersionEntry
 } RpVersionEntry;
 
 /*
- * Attach this process to the version index of database dboid, and create the index if there is
- * none. Files are mapped as needed, for the life of the process. The call can be repeated at any
- * time, and notices if the index was created again.
- */
-void rp_versions_attach(Oid dboid);
-/*
  * Store entry for xid in the version index. entry->seq must be less than 2^47. Raises an ERROR if
  * the disk is full.
  */

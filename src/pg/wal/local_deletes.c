@@ -75,7 +75,6 @@
 #include "port/pg_bitutils.h"
 #include "replication/logicalworker.h"
 #include "replication/origin.h"
-#include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/rel.h"
 #include "utils/relcache.h"
@@ -87,6 +86,7 @@
 #include "query/partition_bound.h"
 #include "server/compat_origins.h"
 #include "support/atomic_max.h"
+#include "support/callbacks.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");
@@ -328,13 +328,9 @@ subscription_lower(int code, Datum unused)
 static void
 subscription_raise(RpNode *node)
 {
-	static bool registered = false;
-
 	if (subscription_node == node)
 		return;
-	if (!registered)
-		on_shmem_exit(subscription_lower, (Datum) 0);
-	registered = true;
+	rp_on_exit(subscription_lower, (Datum) 0);
 	subscription_lower(0, (Datum) 0);
 	pg_atomic_fetch_add_u32(&node->deletes->deleting[RP_DELETE_EVERY], 1);
 	subscription_node = node;

@@ -72,6 +72,7 @@
 #include "schema/late_rows/table_changes.h"
 #include "schema/late_rows/translate.h"
 #include "schema/late_rows/translation.h"
+#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/texts.h"
 #include "tables/excluded.h"
@@ -98,10 +99,9 @@ typedef struct Change
 	bool indexed;      /* the key index has the versions of its table: rewrites_index() */
 } Change;
 
-static RpNode *our_node; /* the node that this worker serves */
 static Oid changes_table = InvalidOid;
-static bool stale = true;    /* the table may have changed since it was read */
-static MemoryContext memory; /* of the changes */
+static bool stale = true;           /* the table may have changed since it was read */
+static MemoryContext memory = NULL; /* of the changes */
 static Change *changes = NULL;
 static int nchanges = 0;
 /*
@@ -133,9 +133,8 @@ static bool changes_are_stable(P2pVector *stable);
 
 /* Relcache callback. */
 static void
-changes_invalidate(Datum arg, Oid relid)
+changes_invalidate(Oid relid)
 {
-	(void) arg;
 	if (!OidIsValid(relid) || relid == changes_table)
 		stale = true;
 }
@@ -150,14 +149,8 @@ keys_forget(XactEvent event, void *arg)
 }
 
 void
-rp_translate_init(RpNode *node)
+rp_translate_install(void)
 {
-	Assert(our_node == NULL);
-	our_node = node;
-	memory =
-		AllocSetContextCreate(TopMemoryContext, "replp2p table changes", ALLOCSET_DEFAULT_SIZES);
-	CacheRegisterRelcacheCallback(changes_invalidate, (Datum) 0);
-	RegisterXactCallback(keys_forget, NULL);
 	rp_pass_translate = translation_make;
 }
 
@@ -177,6 +170,13 @@ changes_load(void)
 	RpCatalog catalog;
 	uint64 n;
 
+	if (memory == NULL)
+	{
+		memory = AllocSetContextCreate(TopMemoryContext, "replp2p table changes",
+									   ALLOCSET_DEFAULT_SIZES);
+		rp_relations_watch(changes_invalidate);
+		RegisterXactCallback(keys_forget, NULL);
+	}
 	for (int i = 0; i < nchanges; i++)
 	{
 		if (changes[i].indexed)
@@ -216,7 +216,7 @@ changes_load(void)
 		change->position = DatumGetInt64(rp_column(i, 13));
 		for (int k = 0; k < nindexed; k++)
 			change->indexed |= indexed[k] == change->position;
-		slot = rp_member_by_origin(our_node, &origin);
+		slot = rp_member_by_origin(rp_this_node(), &origin);
 		if (slot < 0)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("replp2p.table_changes refers to an unknown node"),
@@ -333,24 +333,25 @@ keys_follow(void)
 static void
 rewrites_index(void)
 {
+	RpNode *node = rp_this_node();
 	MemoryContext memory_here =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p rewritten tables",
 							  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory_here);
 	bool complete = true;
 
-	rp_barrier(our_node, 0); /* local transactions that have written to the table before */
-	for (int slot = 0; slot < our_node->nmembers; slot++)
+	rp_barrier(node, 0); /* local transactions that have written to the table before */
+	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		uint64 applied;
-		uint64 oldest = rp_log_first_seq(our_node, slot);
+		uint64 oldest = rp_log_first_seq(node, slot);
 
-		LWLockAcquire(&our_node->progress->lock, LW_SHARED);
-		applied = slot == RP_SELF ? our_node->progress->origins[slot].captured_seq
-								  : our_node->progress->origins[slot].applied_seq;
-		LWLockRelease(&our_node->progress->lock);
+		LWLockAcquire(&node->progress->lock, LW_SHARED);
+		applied = slot == RP_SELF ? node->progress->origins[slot].captured_seq
+								  : node->progress->origins[slot].applied_seq;
+		LWLockRelease(&node->progress->lock);
 		if (oldest > 0 && applied >= oldest)
-			(void) rp_log_pass(our_node, slot, oldest - 1, applied, rewritten_visit, NULL);
+			(void) rp_log_pass(node, slot, oldest - 1, applied, rewritten_visit, NULL);
 	}
 	for (int i = 0; i < nchanges; i++)
 	{
@@ -407,7 +408,7 @@ is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps)
 		return false;
 	if (change->slot == version->slot)
 		return change->seq <= version->seq;
-	dot.origin = our_node->members[change->slot].origin;
+	dot.origin = rp_this_node()->members[change->slot].origin;
 	dot.seq = change->seq;
 	return p2p_vector_covers_dot(deps, &dot);
 }
@@ -440,17 +441,18 @@ static RpRelationMap *
 map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
 		 bool may_wait)
 {
+	RpNode *node = rp_this_node();
 	RpRelationMap *map;
 	uint32 aside;
 
 	do
 	{
-		aside = pg_atomic_read_u32(&our_node->aside_tables);
+		aside = pg_atomic_read_u32(&node->aside_tables);
 		if (lock != NoLock && aside > 0 && passes_over(described, translation, lock, may_wait))
 			return NULL;
 		map = rp_relation_map(described, translation, lock, may_wait);
 		/* set aside while we waited for the lock */
-	} while (aside == 0 && pg_atomic_read_u32(&our_node->aside_tables) > 0);
+	} while (aside == 0 && pg_atomic_read_u32(&node->aside_tables) > 0);
 	return map;
 }
 
@@ -469,10 +471,11 @@ RpRelationMap *
 rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, const P2pVector *deps,
 				 LOCKMODE lock, bool may_wait)
 {
+	RpNode *node = rp_this_node();
 	const RpTranslation *translation;
 	RpRelationMap *map;
 
-	if (rp_node_is_relay(our_node) && strcmp(described->schema, RP_SCHEMA) != 0)
+	if (rp_node_is_relay(node) && strcmp(described->schema, RP_SCHEMA) != 0)
 		return NULL;
 	/* while we wait for the lock, another transaction may change the table */
 	do
@@ -494,7 +497,7 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	for (int i = 0; translation != NULL && i < translation->nfills; i++)
 	{
 		if (translation->fills[i].follows &&
-			our_node->members[version->slot].status != RP_MEMBER_ADMITTED)
+			node->members[version->slot].status != RP_MEMBER_ADMITTED)
 			rp_doubt(map->relid);
 	}
 	return map;
@@ -506,7 +509,7 @@ rp_translate_map_if_current(const P2pRelation *described, const RpSlotVersion *v
 {
 	RpRelationMap *map;
 
-	if (rp_node_is_relay(our_node) || translation_make(described, version, deps) != NULL)
+	if (rp_node_is_relay(rp_this_node()) || translation_make(described, version, deps) != NULL)
 		return NULL;
 	map = map_lock(described, NULL, RowExclusiveLock, false);
 	if (stale)
@@ -687,7 +690,8 @@ rp_translate_upkeep(bool may_forget)
 	static int64 next_us = 0;
 	static int64 last_us = 0;
 	static uint64 known = 0;
-	uint64 made = pg_atomic_read_u64(&our_node->schema->schema_changes);
+	RpNode *node = rp_this_node();
+	uint64 made = pg_atomic_read_u64(&node->schema->schema_changes);
 	P2pVector stable;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && !IsTransactionOrTransactionBlock());
@@ -709,7 +713,7 @@ rp_translate_upkeep(bool may_forget)
 	{
 		if (!settling)
 		{
-			rp_vector_applied(our_node, &settle_at);
+			rp_vector_applied(node, &settle_at);
 			settling = true;
 		}
 		else if (p2p_vector_covers(&stable, &settle_at))
@@ -761,7 +765,7 @@ changes_forget(void)
 		/* a member that has gone since may have owed values of this column */
 		if (changes[i].what.kind == RP_COLUMN_ADDED && !changes[i].what.known &&
 			changes[i].what.value != NULL &&
-			atoi(changes[i].what.value) != rp_former_members(our_node))
+			atoi(changes[i].what.value) != rp_former_members(rp_this_node()))
 			rp_doubt(changes[i].relation);
 	}
 	args[0].value = makeArrayResult(positions, CurrentMemoryContext);
@@ -776,7 +780,7 @@ changes_are_stable(P2pVector *stable)
 {
 	RpSlotVersion nobody = {0};
 
-	rp_vector_droppable(our_node, stable);
+	rp_vector_droppable(rp_this_node(), stable);
 	nobody.slot = PG_UINT16_MAX;
 	for (int i = 0; i < nchanges; i++)
 	{

@@ -1,7 +1,6 @@
 /*
  * translate.h
- *	  Converts changes of rows that were written under an earlier schema to the present form. Only
- *	  the apply worker and the repair worker use this file.
+ *	  Converts changes of rows that were written under an earlier schema to the present form.
  */
 #ifndef RP_SCHEMA_LATE_ROWS_TRANSLATE_H
 #define RP_SCHEMA_LATE_ROWS_TRANSLATE_H
@@ -14,11 +13,8 @@
 #include "node/slot_version.h"
 #include "rows/relation.h"
 
-/*
- * Prepare this process for converting rows that were written under an earlier schema. Call this
- * once when the worker starts, before it reads any change log.
- */
-void rp_translate_init(RpNode *node);
+/* Let passes over the change logs translate their tables. Called when the library is loaded. */
+void rp_translate_install(void);
 
 /*
  * Find and lock the local table for a table description in another node's transaction, and return

@@ -22,7 +22,6 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
-#include "storage/ipc.h"
 #include "storage/lock.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -34,6 +33,7 @@
 #include "schema/run/hindrances.h"
 #include "schema/run/later.h"
 #include "schema/run/pending.h"
+#include "support/callbacks.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 
@@ -298,7 +298,6 @@ processes_end(int code, Datum arg)
 static bool
 processes_start(RpNode *node)
 {
-	static bool registered = false;
 	BackgroundWorkerHandle **free_one;
 	RpCatalog catalog;
 	int running;
@@ -323,9 +322,7 @@ processes_start(RpNode *node)
 	free_one = process_free(&running);
 	if (free_one == NULL || waiting <= running || running > stuck || rp_monotonic_us() < start_us)
 		return all > 0;
-	if (!registered)
-		before_shmem_exit(processes_end, (Datum) 0);
-	registered = true;
+	rp_before_exit(processes_end, (Datum) 0);
 	if (!rp_worker_start(node->dboid, "schema", "rp_later_main", 0, free_one))
 		*free_one = NULL; /* no free slot: retried */
 	return true;
