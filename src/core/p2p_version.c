@@ -8,7 +8,7 @@
 #include "p2p_version.h"
 
 #ifndef P2P_RELEASE
-#define P2P_RELEASE "0.1.0"
+#define P2P_RELEASE "0.2.0"
 #define P2P_OLDEST 1
 #define P2P_NEWEST 1
 #endif

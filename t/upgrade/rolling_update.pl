@@ -16,8 +16,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $next = Replp2p->other_release('0.2.0', 1, 2);
-my $later = Replp2p->other_release('0.3.0', 2, 3);
+my $next = Replp2p->other_release('0.3.0', 1, 2);
+my $later = Replp2p->other_release('0.4.0', 2, 3);
 my $g = Replp2p->group([ 'a', 'b', 'c' ], options => { c => { install_path => $next } }, schema => <<'SQL');
 CREATE TABLE t (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), node text);
 SQL
@@ -108,7 +108,7 @@ foreach my $case ([ 'a', 'c', 'versions 2 to 3', 'version 1', 'this node' ], [ '
 		'but the peer counts as alive');
 	$g->set($name, 'replp2p.dead_after', undef);
 }
-ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.3.0 is too new for this group%' FROM replp2p.stat_capture"),
+ok($g->eventually('c', "SELECT last_error LIKE 'replp2p 0.4.0 is too new for this group%' FROM replp2p.stat_capture"),
 	'the new node writes nothing that the group cannot read');
 is($g->sql('c', 'SELECT replp2p.is_ready(true)'), 'f', 'and accepts no writes');
 $g->sql('a', "INSERT INTO t (node) VALUES ('a, unread')");
@@ -122,7 +122,7 @@ is($g->sql('b', "SELECT count(*) FROM t WHERE node LIKE '%, unread'"), 1, 'what 
 
 update('a', $next);
 update('b', $next);
-finds('a', qr/^WARNING; the extension in this database has release 0\.1\.0, the loaded library has release 0\.2\.0; Run ALTER EXTENSION replp2p UPDATE/,
+finds('a', qr/^WARNING; the extension in this database has release 0\.2\.0, the loaded library has release 0\.3\.0; Run ALTER EXTENSION replp2p UPDATE/,
 	'the extension is to be updated, too');
 sees('c', 'a 1, b 1, c 2', 'a node can use the new version only then');
 $g->sql('a', 'ALTER EXTENSION replp2p UPDATE');
