@@ -34,7 +34,7 @@
 #include "node/apply_status.h"
 #include "node/worker.h"
 #include "query/published.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/notification_list.h"
 #include "wal/barrier.h"

@@ -39,7 +39,7 @@
 #include "node/worker.h"
 #include "rights/actor.h"
 #include "rows/triggers.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/time_limit.h"

@@ -17,8 +17,8 @@
 #include "apply/pool.h"
 #include "apply/ready.h"
 #include "node/worker.h"
+#include "server/callbacks.h"
 #include "server/processes.h"
-#include "support/callbacks.h"
 #include "support/settings.h"
 
 #define IDLE_MS 2000        /* a worker without a task is dismissed after this time */

@@ -23,7 +23,7 @@
 
 #include "conflict/concurrent_rows.h"
 #include "node/progress.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/hash_table.h"
 #include "versions/log_pass.h"
 #include "wal/barrier.h"

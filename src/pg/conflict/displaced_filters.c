@@ -16,7 +16,7 @@
 #include "utils/memutils.h"
 
 #include "conflict/displaced_filters.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/hash_table.h"
 
 typedef struct TableEntry

@@ -38,7 +38,7 @@
 #include "node/released.h"
 #include "node/worker.h"
 #include "query/catalog.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/hash_table.h"
 
 static bool is_loaded = false;      /* only the apply worker runs handlers; others see none */

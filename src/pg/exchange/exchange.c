@@ -88,9 +88,9 @@
 
 #include "p2p_session.h"
 #include "rights/actor.h"
+#include "server/callbacks.h"
 #include "server/compat_settings.h"
 #include "server/compat_values.h"
-#include "support/callbacks.h"
 
 /* Apart from PUSH, the largest request is a GOSSIP with the states of all members. */
 #define MAX_REQUEST ((size_t) 4 * 1024 * 1024)

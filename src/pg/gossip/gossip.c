@@ -70,7 +70,7 @@
 #include "schema/turn/ballots.h"
 #include "sequences/alone.h"
 #include "sequences/numbers.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

@@ -21,9 +21,9 @@
 
 #include "leader/sessions.h"
 #include "node/leadership.h"
+#include "server/callbacks.h"
 #include "server/commit_queue.h"
 #include "server/processes.h"
-#include "support/callbacks.h"
 
 static RpSession *own = NULL;
 

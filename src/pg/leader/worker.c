@@ -23,7 +23,7 @@
 #include "node/events.h"
 #include "node/identity.h"
 #include "node/worker.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"

@@ -38,8 +38,8 @@
 #include "node/repair_state.h"
 #include "node/schema_state.h"
 #include "query/blocking.h"
+#include "server/callbacks.h"
 #include "server/compat_sessions.h"
-#include "support/callbacks.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

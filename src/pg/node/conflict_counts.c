@@ -36,7 +36,7 @@
 
 #include "node/conflict_counts.h"
 #include "node/shmem.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/directory.h"
 #include "support/row_builder.h"
 

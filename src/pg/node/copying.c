@@ -11,7 +11,7 @@
 
 #include "node/copying.h"
 #include "node/shmem.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 
 /* Free the entry of this process, if it has one. The caller holds RpCopyings.lock. */
 static void

@@ -10,7 +10,7 @@
 
 #include "node/job.h"
 #include "node/worker.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
 #include "support/wait.h"

@@ -38,9 +38,9 @@
 #include "node/progress.h"
 #include "node/schema_state.h"
 #include "node/shutdown.h"
+#include "server/callbacks.h"
 #include "server/interrupts.h"
 #include "server/processes.h"
-#include "support/callbacks.h"
 #include "support/monotonic.h"
 
 /* Containers get SIGKILL after 10 seconds, and the server needs time for its checkpoint, too. */

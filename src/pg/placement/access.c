@@ -36,10 +36,10 @@
 #include "placement/claim.h"
 #include "placement/fetched.h"
 #include "placement/overlay.h"
+#include "server/callbacks.h"
 #include "server/compat_tables.h"
 #include "server/replica_identity.h"
 #include "server/table_methods.h"
-#include "support/callbacks.h"
 #include "support/hash_table.h"
 
 struct RpAccess

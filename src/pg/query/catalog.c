@@ -45,7 +45,7 @@
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "rights/owner.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"

@@ -11,7 +11,7 @@
 
 #include "query/catalog.h"
 #include "query/role_power.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 
 /* Cache of the last result. It is invalidated when any role of the server changes. */
 static Oid last_role = InvalidOid;

@@ -35,7 +35,7 @@
 #include "utils/syscache.h"
 
 #include "rights/body_schemas.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 
 #define OPERATOR_CHARACTERS "+-*/<>=~!@#%^&|`?"
 /* Those of IN, BETWEEN, LIKE and so on. */

@@ -41,7 +41,7 @@
 #include "rows/map_build.h"
 #include "rows/relation.h"
 #include "rows/relation_map.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/hash_table.h"
 #include "support/settings.h"
 #include "tables/replica_identity.h"

@@ -19,7 +19,7 @@
 
 #include "query/catalog.h"
 #include "sequences/led_table.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 
 #define TABLE "led_sequences"
 

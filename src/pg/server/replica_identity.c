@@ -25,8 +25,8 @@
 #include "storage/ipc.h"
 #include "utils/rel.h"
 
+#include "server/callbacks.h"
 #include "server/replica_identity.h"
-#include "support/callbacks.h"
 
 static RpIdentityMark *marks = NULL; /* the last one first */
 

@@ -16,7 +16,7 @@
 #include "postgres.h"
 
 #include "query/catalog.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "tables/dropped.h"
 
 #define TABLE_EXISTS "EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)"

@@ -84,9 +84,9 @@
 #include "node/worker.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
+#include "server/callbacks.h"
 #include "server/compat_origins.h"
 #include "support/atomic_max.h"
-#include "support/callbacks.h"
 #include "wal/local_deletes.h"
 
 StaticAssertDecl(RP_DELETE_BUCKETS % 64 == 0, "RP_DELETE_EVERY is bit 0 of the last word");

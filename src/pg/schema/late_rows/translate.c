@@ -72,7 +72,7 @@
 #include "schema/late_rows/table_changes.h"
 #include "schema/late_rows/translate.h"
 #include "schema/late_rows/translation.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/monotonic.h"
 #include "support/texts.h"
 #include "tables/excluded.h"

@@ -33,7 +33,7 @@
 #include "schema/run/hindrances.h"
 #include "schema/run/later.h"
 #include "schema/run/pending.h"
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 

@@ -5,8 +5,8 @@
  * Each function here can be called again with the same callback, which then has no effect. So a
  * module calls it where it first keeps something, and needs no function for its initialization.
  */
-#ifndef RP_SUPPORT_CALLBACKS_H
-#define RP_SUPPORT_CALLBACKS_H
+#ifndef RP_SERVER_CALLBACKS_H
+#define RP_SERVER_CALLBACKS_H
 
 #include "postgres.h"
 
@@ -44,4 +44,4 @@ void rp_catalogs_watch(int catalogs, void (*changed)(void));
 void rp_before_exit(pg_on_exit_callback callback, Datum arg);
 void rp_on_exit(pg_on_exit_callback callback, Datum arg);
 
-#endif /* RP_SUPPORT_CALLBACKS_H */
+#endif /* RP_SERVER_CALLBACKS_H */

@@ -11,16 +11,24 @@
  *	  on_shmem_exit()		20			1
  *
  * The server itself takes up to six entries for the relation cache. So no other file registers such
- * a callback (contrib/lint/callbacks_are_shared).
+ * a callback.
+ *
+ * Relies on: shmem_exit() in PostgreSQL's ipc.c also runs a callback that another one has just
+ * registered.
+ *
+ * If a server differs: only the last of our exit callbacks runs. Parallel workers then outlive the
+ * apply worker, for example.
+ *
+ * Test: t/apply/parallel_workers.pl.
  */
 #include "postgres.h"
 
 #include "utils/inval.h"
 #include "utils/syscache.h"
 
-#include "support/callbacks.h"
+#include "server/callbacks.h"
 
-/* Of each kind. It exceeds the number of places that register one, which the lint checks. */
+/* Of each kind. It is about twice the number of places that register one. */
 #define MAX_CALLBACKS 24
 
 typedef struct CatalogWatcher
