@@ -48,6 +48,7 @@
 #include "query/catalog.h"
 #include "query/partition_bound.h"
 #include "support/row_builder.h"
+#include "tables/placement_label.h"
 #include "tables/replica_identity.h"
 #include "tables/tables.h"
 #include "versions/xid_versions.h"
@@ -333,6 +334,19 @@ counter_and_custom_refuse(Oid relid, const RpHandlerRow *row)
 			errhint("Use handler vector_clock or last_writer_wins for tables with counters."));
 }
 
+/* ERROR if a placed table would get a handler or a merge. set_placement() checks the reverse. */
+static void
+placed_refuse(Oid relid, const RpHandlerRow *row)
+{
+	if (strcmp(row->setting, "last_writer_wins") == 0 || strcmp(row->setting, "none") == 0 ||
+		!rp_table_is_placed(relid))
+		return;
+	ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			errmsg("table \"%s\" must be on all nodes to have a conflict handler or a column merge",
+				   get_rel_name(relid)),
+			errhint("Call replp2p.set_placement() with replicas => NULL first."));
+}
+
 /* Make a change; the table is locked. Returns false and does nothing if it is already in force. */
 static bool
 change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
@@ -347,6 +361,7 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 	if (news)
 	{
 		counter_and_custom_refuse(relid, row);
+		placed_refuse(relid, row);
 		change_publish(row, relid);
 		(void) rp_handler_entry_add(node, row, relid, attno, NULL);
 		if (attno > 0 && rp_merge_kind_by_name(row->setting, &merge) && merge == RP_MERGE_COUNTER &&
