@@ -3,6 +3,7 @@ use strict;
 use warnings;
 use Test::More;
 use Replp2p;
+use Replp2p::Backlog;
 use Replp2p::Cases;
 use Replp2p::Leader;
 use Replp2p::Placement;
@@ -28,6 +29,28 @@ cases([qw(a b c)], { conf => $LEADER_CONF },
 		like($writer->{stderr}, qr/blocks an earlier change/, 'except in a transaction that is in the way');
 		$writer->quit;
 		unlike(refusal($g, 'b', 'ALTER TABLE t DROP n'), qr/ERROR/, 'until it has caught up');
+	},
+
+	# Each transaction uses up the margin of the sequence, so it carries a new bound.
+	'A follower applies a backlog in parallel although it has bounds of sequences, and continues after the last one' => sub {
+		my ($g) = @_;
+
+		$g->ddl('CREATE TABLE filler (n int); CREATE TABLE t (id bigserial PRIMARY KEY)');
+		leader_set($g, 'a');
+		all_follow($g);
+		$g->eventually('b', 'SELECT NOT bool_or(divided) FROM replp2p.sequences') or die 'the sequence stays divided';
+		$g->set('b', 'replp2p.eager_workers', 'on');
+		pause($g, 'b');
+		workers_start($g, 'b', 'a');
+		$g->sql('a', "INSERT INTO t SELECT max(nextval('t_id_seq')) FROM generate_series(1, 600);\n" x 300);
+		cmp_ok(drain($g, 'b', 'a'), '>=', 4, 'parallel workers commit the groups');
+		is($g->sql('b', 'SELECT FROM replp2p.stat_reset(); SELECT parallel_commits FROM replp2p.stat_apply') =~ s/\s//r, 0,
+			'stat_reset() clears their count');
+		resume($g, 'b');
+		$g->sync;
+		is($g->sql('b', 'SELECT last_value - max(id) BETWEEN 1 AND 1000 FROM t, t_id_seq GROUP BY last_value'), 't',
+			'its sequence has the last bound');
+		$g->sql('a', 'SELECT replp2p.set_leader()');
 	},
 
 	'The list of replicas of a follower follows a table that the leader has renamed or dropped meanwhile' => sub {

@@ -230,7 +230,7 @@ group_apply(Queued *group, bool skips)
 	int64 read_us = rp_read_time_us();
 
 	rp_group_write(&own_commit, group->set, skips, change_begin);
-	rp_commit_finish(&own_commit);
+	rp_group_commit(&own_commit, group->set);
 	work_note(rp_monotonic_us() - own_commit.began_us - (rp_read_time_us() - read_us));
 	this_round.commit_end = XactLastCommitEnd;
 }

@@ -21,6 +21,7 @@ typedef struct RpSetTable
 	bool may_skip; /* superseded updates need not be written */
 	bool has_inserts;
 	Oid relid;       /* set by the process that applies the changes */
+	bool has_marks;  /* likewise: its rows are marks of sequences */
 	bool is_tracked; /* likewise; never true in a parallel worker */
 } RpSetTable;
 

@@ -18,6 +18,11 @@
  * If a function of a user has read a table, it may have missed an earlier group or a skipped
  * update. That attempt fails, too. The function gets no error, because it could catch it.
  *
+ * Marks of sequences. On a leader, a client's transaction carries a new bound after every 500
+ *values of a sequence (sequences/bounds.c). With ten new ids in each transaction, no group of 60
+ *would be without one. A mark changes no row, but must follow the marks of earlier groups. So a
+ *group stores its marks last, just before its commit.
+ *
  * Keys are compared by their bytes here, and only recent ones are remembered. So two changes of one
  * row can remain unlinked. That costs time, but does no harm (parallel.c).
  */
@@ -227,6 +232,7 @@ tables_lock(RpChangeSet *set, RpRelationMap **maps)
 		if (maps[i] == NULL || (set->tables[i].may_skip && !rp_simple_may_skip(maps[i])))
 			rp_group_give_up("a table has changed");
 		set->tables[i].relid = maps[i]->relid;
+		set->tables[i].has_marks = maps[i]->is_mark;
 		set->tables[i].is_tracked = rp_handlers_of(maps[i]->relid) != NULL;
 	}
 }
@@ -273,7 +279,7 @@ rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
 			CHECK_FOR_INTERRUPTS();
 			*rp_applying = (RpOverdueChange) {set->slot, commit->seq, ++txn->item};
 			commit->superseded += skips_here && change->is_superseded;
-			if (skips_here && change->is_superseded)
+			if ((skips_here && change->is_superseded) || maps[change->table]->is_mark)
 				continue;
 			hook(commit, change);
 			change_write(txn, set, maps[change->table], change, skips_here);
@@ -285,6 +291,26 @@ rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
 	rp_apply_close_relations(txn);
 	if (skips && rp_relations_used_by_code != relations_used)
 		rp_apply_alone(txn);
+}
+
+void
+rp_group_commit(RpCommit *commit, const RpChangeSet *set)
+{
+	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
+	{
+		RpRelationMap *map;
+
+		if (!set->tables[change->table].has_marks)
+			continue;
+		if ((map = rp_simple_map(set, change->table)) == NULL)
+			rp_group_give_up("a table has changed");
+		/* the snapshot of the group may be older than the commit of the previous one */
+		PushActiveSnapshot(GetTransactionSnapshot());
+		rp_apply_change(&commit->txn, map, change->tag, change->old_values, change->new_values);
+		PopActiveSnapshot();
+	}
+	rp_apply_close_relations(&commit->txn);
+	rp_commit_finish(commit);
 }
 
 void

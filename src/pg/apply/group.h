@@ -31,9 +31,12 @@ typedef void (*RpGroupHook)(RpCommit *commit, const RpSetChange *change);
 
 /*
  * Begin a local transaction, and write the rows of a group. Superseded updates are left out if
- * `skips` is true. Call rp_commit_finish() next, or rp_group_abort() after an ERROR.
+ * `skips` is true. Call rp_group_commit() next, or rp_group_abort() after an ERROR.
  */
 void rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook);
+/* Store the marks of a group that is written, and commit it. All earlier groups must have
+ * committed. */
+void rp_group_commit(RpCommit *commit, const RpChangeSet *set);
 /* End an attempt to apply a group with an ERROR, which is only logged for debugging. */
 pg_noreturn void rp_group_give_up(const char *why);
 /* In PG_CATCH: discard the error of such an attempt, abort its transaction, and switch to `memory`.

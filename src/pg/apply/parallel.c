@@ -274,7 +274,7 @@ group_apply(RpMailbox *mailbox)
 		turn_await(RP_TASK_WRITTEN);
 	if (rp_task_state(task) != RP_TASK_CERTIFIED)
 		rp_group_give_up("the group was canceled");
-	rp_commit_finish(&commit);
+	rp_group_commit(&commit, &task->set);
 	task->commit_end = XactLastCommitEnd;
 }
 

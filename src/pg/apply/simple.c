@@ -8,6 +8,8 @@
  *
  * Functions in indexes, generated columns and partition keys are immutable, and so read no table.
  * If one does all the same, group.c notices it, and the group is applied in order.
+ *
+ * Of our own tables, only the one with the marks of sequences counts as simple: see group.c.
  */
 #include "postgres.h"
 
@@ -26,6 +28,7 @@
 #include "rows/triggers.h"
 #include "schema/late_rows/translate.h"
 #include "tables/repack.h"
+#include "tables/replicated.h"
 
 /* What the definition of a table allows: RpRelationMap.simplicity. */
 enum
@@ -72,7 +75,8 @@ rp_simple_map(const RpChangeSet *set, int table)
 	RpSlotVersion version = {(uint16) set->slot, first->begin.seq, first->begin.stamp};
 	RpRelationMap *map;
 
-	if (strcmp(described->schema, RP_SCHEMA) == 0)
+	if (strcmp(described->schema, RP_SCHEMA) == 0 &&
+		strcmp(described->name, RP_SENT_SEQUENCE_MARKS) != 0)
 		return NULL;
 	map = rp_worker_is(RP_WORKER_APPLY)
 			  ? rp_translate_map_if_current(described, &version, first->deps)

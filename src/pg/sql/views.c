@@ -622,7 +622,10 @@ rp_stat_reset(PG_FUNCTION_ARGS)
 		applying->errors = 0;
 		applying->transactions_applied = 0;
 		applying->commits_applied = 0;
+		applying->parallel_commits = 0;
 		applying->changes_applied = 0;
+		applying->changes_superseded = 0;
+		applying->changes_read_ahead = 0;
 		applying->conflicts = 0;
 		LWLockRelease(&node->applying->lock);
 		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
