@@ -17,6 +17,7 @@ use File::Basename qw(basename dirname);
 use File::Spec::Functions qw(rel2abs);
 use PostgreSQL::Test::Utils;
 use Replp2p::Cluster;
+use Replp2p::Ends;
 use Test::More;
 
 # The database that is a node. A test can set another one before it makes clusters.
@@ -757,15 +758,16 @@ sub restart
 	$self->node($name)->start;
 }
 
-# Drop the replication slot of a running node. Capture first misses what `before` writes.
+# Drop the replication slot of a running node. Capture first misses what `before` writes: SQL, or a function.
 sub lose_slot
 {
 	my ($self, $name, $before) = @_;
 	my $launcher = $self->pid($name, 'launcher');
 
+	may_end($SLOT_IS_MISSING);
 	kill 'STOP', $launcher;
 	$self->sql($name, 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_capture');
-	$self->sql($name, $before) if $before;
+	ref $before ? $before->() : $self->sql($name, $before) if $before;
 	$self->sql($name, q{SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE plugin = 'replp2p'});
 	kill 'CONT', $launcher;
 }

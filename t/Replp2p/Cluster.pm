@@ -14,6 +14,7 @@ use Digest::MD5 qw(md5_hex);
 use Fcntl qw(:flock);
 use List::Util qw(min);
 use PostgreSQL::Test::Utils qw(slurp_file system_or_bail);
+use Replp2p::Ends;
 use Replp2p::Psql;
 use Test::More import => ['diag'];
 use Time::HiRes qw(sleep time);
@@ -91,6 +92,13 @@ sub init
 	$self->append_conf('postgresql.conf',
 		sprintf("port = %d\nunix_socket_directories = '%s'", $self->port, $self->host));
 	return;
+}
+
+# A base backup has no replication slot.
+sub backup
+{
+	may_end($SLOT_IS_MISSING);
+	goto &{ PostgreSQL::Test::Cluster->can('backup') };
 }
 
 # Return what the server has written to its log since log_forget(), or since it was made.

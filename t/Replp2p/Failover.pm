@@ -4,6 +4,7 @@ use strict;
 use warnings;
 use Exporter 'import';
 use PostgreSQL::Test::Utils;
+use Replp2p::Ends;
 
 our @EXPORT = qw(standby_add sends_nothing takes_over stops_in_failover unsent_report $FAILOVER_CONF);
 our $FAILOVER_CONF = "replp2p.dead_after = 2\nmax_wal_senders = 6\n";
@@ -13,6 +14,7 @@ sub standby_add
 	my ($g, $name) = @_;
 	my ($primary, $standby) = ($g->node('a'), Replp2p::Cluster->new($name));
 
+	may_end($SLOT_IS_MISSING);
 	system_or_bail('pg_basebackup', '-R', '--no-sync', '--checkpoint=fast', '-d', $primary->connstr . " application_name=$name", '-D', $standby->data_dir);
 	$standby->append_conf('postgresql.conf', 'port = ' . $standby->port);
 	$standby->append_conf('postgresql.auto.conf', "synchronous_standby_names = ''");

@@ -23,6 +23,7 @@ CREATE FUNCTION peek(int) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETU
 CREATE TABLE peeking (id int PRIMARY KEY, v text GENERATED ALWAYS AS (peek(id)) STORED);
 CREATE TABLE counted (id int PRIMARY KEY, n int NOT NULL, v text); INSERT INTO counted SELECT generate_series(1, 5), 0;
 CREATE TABLE clocked (id int PRIMARY KEY, v text); INSERT INTO clocked VALUES (1);
+CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF parted DEFAULT;
 SQL
 $g->ddl("SELECT replp2p.set_column_merge('counted', 'n', 'counter'), replp2p.set_conflict_handler('clocked', 'vector_clock')");
 $g->turn_is_free('a');
@@ -40,6 +41,10 @@ $g->sql('a', join '', map { ("INSERT INTO t VALUES ($_, 'new');", update($_ - 30
 cmp_ok(drain($g, 'b', 'a'), '>=', 8, 'workers apply groups that build on one another');
 my $rows = 'SELECT md5(string_agg(t::text, \'\' ORDER BY id)) FROM t';
 is($g->sql('b', $rows), $g->sql('a', $rows), 'with the same result');
+
+$g->sql('a', 'INSERT INTO parted VALUES (1), (2); UPDATE parted SET id = id; DELETE FROM parted WHERE id = 1');
+is(drain($g, 'b', 'a'), 1, 'a worker updates and deletes rows of a partition');
+is($g->sql('b', 'TABLE parted'), 2, 'with the same result');
 
 # Tombstones, which the workers do not know.
 $g->sql('a', "INSERT INTO t VALUES (201, 'a');" . filler(70) . "INSERT INTO t VALUES (202, 'a');" . filler(70) . 'INSERT INTO emptied VALUES (1)');

@@ -8,6 +8,9 @@ use Replp2p;
 use Replp2p::Backlog;
 use Replp2p::Cases;
 use Test::More;
+use Replp2p::Ends;
+
+may_end(qr/^(?:parallel )?apply: signal 9/);
 
 cases([],
 	'With the default settings, apply starts writers for costly rows, and readers for a slow disk' => sub {

@@ -7,6 +7,9 @@ use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Test::More;
+use Replp2p::Ends;
+
+may_end(qr/^capture: (?:signal 9|replication slot .* has been invalidated)/);
 
 cases([],
 	'Capture decodes a commit during its flush, and sends it only afterwards' => sub {

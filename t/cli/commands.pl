@@ -7,6 +7,9 @@ use Test::More;
 use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Program;
+use Replp2p::Ends;
+
+may_end(qr/^rejoin: there is nothing to do/);
 
 cases([],
 	'The commands show the state of a group, repair its tables, and remove and readmit nodes' => sub {

@@ -6,6 +6,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/^repair: (?:could not read table "copied"|table "other_key" has another definition)/);
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "restart_after_crash = on\nmax_prepared_transactions = 5\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v int, long text, at timestamptz, n numeric, kind "char", f float4);

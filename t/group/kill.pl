@@ -17,6 +17,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/: signal 9/);
 
 my $rounds = $ENV{RP_KILL_ROUNDS} // 1;
 my $seed = $ENV{SEED} // int(rand(1_000_000));

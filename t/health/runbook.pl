@@ -8,6 +8,13 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(
+	$SLOT_IS_MISSING,
+	qr/^(?:capture|gossip): the key file /,
+	qr/^(?:capture|gossip): could not create directory/,
+	qr/^capture: the change log of this node is missing/);
 
 $Replp2p::DB = 'app';
 $Replp2p::PEER = 'replp2p_peer';

@@ -91,7 +91,7 @@ cases([],
 	'A leader that refuses all new clients stays' => sub {
 		my $g = group_led_by_a("max_connections = 20\n");
 		my $session = $g->node('a')->background_psql('postgres');
-		my @clients = map { $g->psql('a', "SELECT pg_sleep(3600);\n") } 1 .. 20;
+		my @clients = map { $g->client('a', '', 'psql', '-X', '-c', 'SELECT pg_sleep(3600)') } 1 .. 20;
 
 		$g->node('a')->wait_for_log(qr/too many clients/);
 		is($session->query_safe('SELECT replp2p.is_leader() FROM pg_sleep(9)'), 't', 'for three leases');

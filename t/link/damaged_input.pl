@@ -16,6 +16,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/^repair: could not read table/);
 
 my $seed = $ENV{SEED} // int(rand(2**31));
 my $rounds = $ENV{RP_ROUNDS} // 1;

@@ -15,6 +15,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/^capture: change log .*(?:has lost its end|is damaged)/);
 
 my $seed = $ENV{SEED} // int(rand(1_000_000));
 note("seed $seed");

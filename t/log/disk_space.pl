@@ -6,6 +6,9 @@ use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Test::More;
+use Replp2p::Ends;
+
+may_end(qr/^(?:capture|gossip): .* in use by another server/);
 
 cases([],
 	# A sync that makes the file longer costs more than the batch. The writer prepares more when little is

@@ -6,6 +6,10 @@ use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Test::More;
+use Replp2p::Ends;
+
+# On a full disk, capture cannot log its error.
+may_end(qr/^(?:capture|gossip): could not open .*: Permission denied/, qr/^capture: exit code 1/);
 
 cases([qw(a b)], { conf => "max_prepared_transactions = 1\n" },
 	'Recovery does not take the bytes of a row for records of the change log, even if they look like that' => sub {

@@ -6,6 +6,9 @@ use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
 use Test::More;
+use Replp2p::Ends;
+
+may_end(qr/^(?:capture|gossip): the key file /);
 
 cases([],
 	# DROP EXTENSION removes everything of the node. A new node in the same database sends nothing that was

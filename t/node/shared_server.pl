@@ -2,6 +2,7 @@
 use strict;
 use warnings;
 
+use File::Spec;
 use PostgreSQL::Test::Utils;
 use Replp2p;
 use Replp2p::Cases;
@@ -178,6 +179,35 @@ cases([],
 			is($g->sql($name, 'SELECT errors + restarts FROM replp2p.stat_apply'), 0, "$name: apply has met no error");
 			unlike($g->node($name)->log_text, qr/(?:FATAL|ERROR): .*time-?out/, "$name: the log has no timeout");
 		}
+	},
+
+	# If an array of callbacks is full, a process ends with FATAL, and contrib/dev/check-logs finds that.
+	'Other extensions can take six of the ten entries for callbacks of the relation cache' => sub {
+		my $library = File::Spec->rel2abs("$PostgreSQL::Test::Utils::tmp_check/other_extension.so");
+		chomp(my $headers = `$ENV{PG_CONFIG} --includedir-server`);
+
+		system_or_bail('gcc', '-shared', '-fPIC', "-I$headers", '-o', $library, 't/node/other_extension.c');
+		my $g = Replp2p->group([qw(a b)], conf => "shared_preload_libraries = 'replp2p, $library'\n");
+
+		foreach my $name ($g->names)
+		{
+			$g->sql($name, <<~"SQL");
+				CREATE TABLE $name (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, code text UNIQUE, n int NOT NULL DEFAULT 0);
+				SELECT replp2p.set_column_merge('$name', 'n', 'counter');
+				INSERT INTO $name (code) VALUES ('x'), ('y');
+				ALTER TABLE $name ALTER id RESTART WITH 1000, ADD tags int[];
+				UPDATE $name SET n = n + 1;
+				DELETE FROM $name WHERE code = 'y';
+				CREATE TABLE ${name}_placed (id int PRIMARY KEY);
+				SELECT replp2p.set_placement('${name}_placed', nodes => '{a}');
+				SQL
+			$g->sync;
+		}
+		$g->write_at_once(map { $_ => "INSERT INTO a (code) VALUES ('both')" } $g->names);
+		$g->sql('b', 'INSERT INTO a_placed VALUES (1)');
+		$g->sync;
+		$g->same($_) foreach qw(a b a_placed);
+		is($g->sql($_, 'SELECT restarts FROM replp2p.stat_apply'), 0, "$_: apply has not ended") foreach $g->names;
 	});
 
 done_testing();

@@ -7,6 +7,9 @@ use Test::More;
 use Replp2p;
 use Replp2p::Cases;
 use Replp2p::Placement;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING);
 
 cases([qw(a b)],
 	"An update sends the row that it has read, also if the table's definition is read again meanwhile" => sub {

@@ -5,6 +5,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Placement;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING);
 
 my %options = (conf => "replp2p.dead_after = 3s\nreplp2p.replace_after = 5s\nrestart_after_crash = on\n");
 my $g = Replp2p->group([qw(a b c d)], %options, schema => <<'SQL');

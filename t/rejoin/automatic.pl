@@ -6,6 +6,13 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(
+	qr/^capture: the change log of this node is missing/,
+	qr/^repair: could not read table/,
+	qr/^rejoin: (?:cannot join: the group already has|no other member could be reached)/,
+	qr/^rejoin: (?:the invite is of another group|this is not a valid invite)/);
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "restart_after_crash = on\nreplp2p.dead_after = '2s'\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text);

@@ -5,6 +5,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Backup;
+use Replp2p::Ends;
+
+may_end(qr/^rejoin: (?:there is nothing to do|this node cannot automatically choose)/);
 
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "max_wal_senders = 6\nrestart_after_crash = on\n",
 	schema => slurp_file('t/rejoin/schema.sql'));

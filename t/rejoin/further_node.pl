@@ -9,6 +9,9 @@ use Replp2p::Leader;
 use Replp2p::Ledger;
 use Replp2p::Placement;
 use Replp2p::Program;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING);
 
 sub group
 {

@@ -5,6 +5,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Cases;
+use Replp2p::Ends;
+
+may_end(qr/^(?:re)?join: signal 9/);
 
 cases([],
 	'rejoin() works right after a start, before the gossip worker has spoken to any member' => sub {

@@ -8,6 +8,11 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(
+	qr/^(?:capture|gossip): the key file /,
+	qr/^rejoin: (?:no other member has invited|the dsn does not connect)/);
 
 my $syncs = Replp2p->major >= 17;
 my $a = Replp2p->cluster('a', conf => "max_wal_senders = 6\nreplp2p.rejoin = manual\n");

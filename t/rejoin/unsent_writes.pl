@@ -7,6 +7,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/^rejoin: cannot restore the group while it still runs/);
 
 my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.dead_after = 1\nreplp2p.conflict_history_rows = 10\n", schema => <<'SQL');
 CREATE TABLE t (id int PRIMARY KEY, v text, u int UNIQUE, twice int GENERATED ALWAYS AS (id * 2) STORED);

@@ -8,6 +8,9 @@ use Replp2p::Closure;
 use Replp2p::Leader;
 use Replp2p::Placement;
 use Test::More;
+use Replp2p::Ends;
+
+may_end(qr/: signal 9/);
 
 my $schema = 'CREATE TABLE t (n int, v float8); INSERT INTO t VALUES (0)';
 my $rewrite = 'ALTER TABLE t ALTER v TYPE float8 USING random()';

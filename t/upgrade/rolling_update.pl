@@ -15,6 +15,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end(qr/^(?:capture|gossip): .*(?:written by a newer release|is too new for this group)/);
 
 my $next = Replp2p->other_release('0.3.0', 1, 2);
 my $later = Replp2p->other_release('0.4.0', 2, 3);
