@@ -12,7 +12,8 @@
 #   make check-apps                                       Django, pg-boss, MediaWiki and Redmine lose their leader
 #   make check-container                                  containers form a group, and lose their leader (root)
 #   make check-cassert                                    the tests on a server built with --enable-cassert
-#   make check-valgrind                                   a few tests on that server, under Valgrind
+#   make check-asan                                       the crossed features on such a server with AddressSanitizer
+#   make check-valgrind                                   a few tests on the server with assertions, under Valgrind
 #   make coverage                                         which lines and branches the tests reach
 #   make matrix, make matrix VERSIONS=18                  every test on each PostgreSQL major (root)
 #   make matrix SHORT=1                                   the build and a few tests on each
@@ -36,7 +37,7 @@
 #
 # All but the first line work on a bare Debian: they install what is missing.
 
-OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-valgrind coverage matrix demo demo-stop lint deps unit bench \
+OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
 OURS += container container-up container-down check-container
 ASKED = $(filter $(OURS),$(MAKECMDGOALS))
@@ -100,6 +101,11 @@ check-postgres: deps
 
 check-cassert: deps
 	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--all --server)
+
+# The server frees its memory by contexts, or not at all. So leaks are not reported.
+check-asan: deps
+	@server=$$(contrib/dev/cassert-server --asan) && ASAN_OPTIONS=detect_leaks=0:abort_on_error=1:detect_stack_use_after_return=0 \
+	PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--full crossing)
 
 check-valgrind: deps
 	@server=$$(contrib/dev/cassert-server) && PG_CONFIG=$$server contrib/dev/check --valgrind $(or $(TESTS),--short)

@@ -1,0 +1,480 @@
+# The ways in which the changes of t/crossing/features.pl reach another node.
+package Replp2p::Crossing::Ways;
+use strict;
+use warnings;
+use List::Util qw(pairkeys sum0 uniq);
+use PostgreSQL::Test::Utils qw(slurp_file system_or_bail);
+use Replp2p::Backlog;
+use Replp2p::Crossing;
+use Replp2p::Ends;
+use Replp2p::Leader;
+use Replp2p::Program;
+
+# The function `take` gets a Replp2p::Crossing and cells. It writes them, and returns a sentence that proves the way.
+# It dies if they have taken another one.
+#
+#   writers     the numbers of writers with which it runs
+#   detour      returns why a cell rightly takes another way, or nothing. It gets the table, the change and the writers.
+#   refuses     a change that replp2p refuses here, and the message
+#   fires       apply writes the rows, so replica triggers fire on b
+#   discards    the node has changes of the second writer, too, which it must lose
+#   compares    the nodes that must have the rows in the end, if not all
+#   undo        runs after the comparison, and restores the group
+#   leader      a leads meanwhile
+#   no_rules    it runs before any table has a conflict handler or a merge
+my %LED = (writers => [1], leader => 1, refuses => [ prepared => qr/cannot prepare/ ]);
+my @WAYS = (
+	early => { take => \&early, undo => \&ballast_drop, detour => \&early_detour, writers => [ 1, 2 ], fires => 1, no_rules => 1 },
+	large => { take => \&large, undo => \&ballast_drop, writers => [ 1, 2 ], fires => 1 },
+	live => { take => \&live, writers => [ 1, 2 ], fires => 1 },
+	parallel => { take => \&parallel, detour => \&parallel_detour, writers => [ 1, 2 ], fires => 1 },
+	late_rows => { take => \&late_rows, undo => \&late_rows_undo, writers => [ 1, 2 ], fires => 1 },
+	relay => { take => \&relay, undo => \&relay_undo, writers => [ 1, 2 ], fires => 1, compares => [qw(a b c)] },
+	follower => { take => \&follower, %LED, fires => 1 },
+	follower_parallel => { take => \&parallel, detour => \&parallel_detour, %LED, fires => 1 },
+	rewind => { take => \&rewind, %LED, discards => 1 },
+	join => { take => \&join_copy, detour => \&not_placed_there, undo => \&new_node_remove, writers => [ 1, 2 ] },
+	backup => { take => \&backup, detour => \&not_placed_there, undo => \&new_node_remove, writers => [1] },
+	rejoin => { take => \&rejoin, writers => [ 1, 2 ] },
+	repair => { take => \&repair, writers => [1], discards => 1, compares => [qw(a b)] },
+);
+my %WAYS = @WAYS;
+
+sub names { return pairkeys @WAYS }
+sub way { return $WAYS{ $_[0] } }
+
+sub tables_of { return uniq map { $_->[0] } @_ }
+sub counter { return $_[0]->sql('b', "SELECT $_[1] FROM replp2p.stat_apply") }
+
+# Return the cells that take a way, and those that take a detour.
+sub cells_divide
+{
+	my ($x, $detour, @cells) = @_;
+	my @divided = ([], []);
+
+	push @{ $divided[ $detour->(@$_, $x->writers) ? 1 : 0 ] }, $_ foreach @cells;
+	return @divided;
+}
+
+# Return a function that returns what a node has logged since this call.
+sub log_from_now
+{
+	my ($node) = @_;
+	my $offset = -s $node->logfile // 0;
+
+	return sub { slurp_file($node->logfile, $offset) };
+}
+
+#
+# Apply.
+#
+
+sub live
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my ($transactions, $conflicts) = map { counter($g, $_) } 'transactions_applied', 'conflicts';
+
+	if ($x->writers == 1)
+	{
+		$x->write(\@cells);
+		$x->settle;
+		$transactions = counter($g, 'transactions_applied') - $transactions;
+		die "b has applied only $transactions transactions\n" if $transactions < @cells;
+		return "b has applied $transactions transactions";
+	}
+	# Both write at once while they apply, in the same order of tables. So a statement can fail.
+	$g->sql_all('SELECT replp2p.resume_apply()');
+	my @clients = map { $x->start(@$_, '-v', 'ON_ERROR_STOP=0') }
+	  [ a => $x->script(1, \@cells) ], [ b => $x->script(2, [ $x->rival_cells_take(tables_of(@cells)) ]) ];
+
+	$x->finish(@clients);
+	my @codes = map { $_->{output} =~ /ERROR:  (\w{5}: .*)/g } @clients;
+	die "a client has got the error $_\n" foreach grep { !/^(?:40001|40P01|23505|23P01|23503|21000|25P02|42704)/ } @codes;
+	$x->settle;
+	die "b has applied nothing\n" if counter($g, 'transactions_applied') == $transactions;
+	return sprintf('b has met %d conflicts', counter($g, 'conflicts') - $conflicts);
+}
+
+sub needs_old_rows { return $_[0]->has('no_key') && $_[1] !~ /^(?:insert|copy|upsert)$/ }
+
+# The list is that of "Keep up with the other nodes" in the manual.
+sub parallel_detour
+{
+	my ($table, $change) = @_;
+
+	return 'serial apply for a TRUNCATE' if $change eq 'truncate';
+	return 'serial apply for a replica trigger or an exclusion constraint' if $table->has(qw(trigger exclusion));
+	return 'serial apply for updates and deletes without a key' if needs_old_rows($table, $change);
+	return 'serial apply for a change of the key' if $change eq 'update_key';
+	return;
+}
+
+# Node b gives each group of a backlog to a parallel worker, also where that gains nothing.
+sub parallel
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my ($direct, $others) = cells_divide($x, \&parallel_detour, @cells);
+	my ($commits, $parallel, $given_up) = (0, 0, 0);
+
+	$g->set('b', 'replp2p.eager_workers', 'on');
+	$g->set('b', 'log_min_messages', 'debug1');
+	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
+	workers_start($g, 'b', 'a');
+	# A backlog for each change proves the way for each. But a second writer must not have seen any of them.
+	foreach my $change ($x->writers == 1 ? uniq map { $_->[1] } @$direct : '')
+	{
+		my @before = map { counter($g, $_) } 'commits_applied', 'parallel_commits';
+		my $log = log_from_now($g->node('b'));
+
+		backlog_apply($x, $change ? grep { $_->[1] eq $change } @$direct : @cells);
+		my ($all, $by_workers) = map { counter($g, $_) - shift @before } 'commits_applied', 'parallel_commits';
+
+		die "parallel workers have made only $by_workers of $all commits for $change\n" if $change && $by_workers < $all / 2;
+		$commits += $all;
+		$parallel += $by_workers;
+		$given_up += () = $log->() =~ /parallel apply DEBUG:  will retry a group/g;
+	}
+	backlog_apply($x, @$others) if $x->writers == 1;
+	$g->set('b', $_, undef) foreach 'replp2p.eager_workers', 'log_min_messages';
+	die "no parallel worker has got a group\n" if @$direct && $parallel + $given_up == 0;
+	return "$parallel of $commits commits were parallel, and workers have given up $given_up groups";
+}
+
+sub backlog_apply
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+
+	$x->write(\@cells);
+	stored($g, 'b', 'a');
+	$g->sql('b', 'SELECT replp2p.resume_apply()');
+	$x->applied_await('b', 'a');
+	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
+}
+
+# 9 MB that cannot be compressed. A part has 4 MB, and a reply no further part after 2 MB.
+my $BALLAST = q{INSERT INTO ballast SELECT (SELECT string_agg(sha512((i * 16 + j)::text::bytea), '') FROM generate_series(1, 16) j)
+	FROM generate_series(1, 9000) i};
+my $TABLES_IN_A_REPLY = 40;
+my $GIVES_WAY = 'when they are complete: ';    # in a debug message of apply
+
+sub ballast_drop { $_[0]->group->ddl('TRUNCATE ballast') }
+
+# One transaction in many parts. It is applied when it is complete, if any table has a handler or a merge.
+sub large
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $batches = q{SELECT captured_batches FROM replp2p.stat_capture};
+	my $before = $g->sql('a', $batches);
+
+	$x->write(\@cells, together => $BALLAST);
+	$g->captured('a');
+	my $parts = $g->sql('a', $batches) - $before;
+	die "the transaction has only one part\n" if $parts < 2;
+	return "the transaction has $parts parts";
+}
+
+sub early_detour
+{
+	my ($table, $change, $writers) = @_;
+
+	return 'no transaction is applied early beside a handler or a merge: see the way "large"' if $table->has_rule;
+	return 'a TRUNCATE is applied when its transaction is complete' if $change eq 'truncate';
+	return 'updates and deletes without a key are applied when their transaction is complete' if needs_old_rows($table, $change);
+	return 'a conflict in a second unique key is applied when its transaction is complete'
+	  if $writers == 2 && $table->has_second_key;
+	return;
+}
+
+sub early
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my ($direct, $others) = cells_divide($x, \&early_detour, @cells);
+	my @tables = tables_of(@$direct);
+	my $transactions = 0;
+
+	$g->set($_, 'replp2p.connect_timeout', '10min') foreach $g->names;    # no node gives up a stopped process
+	$g->set('c', 'replp2p.unreachable_peers', 'a');
+	$g->set('b', 'log_min_messages', 'debug1');
+	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
+	while (my %chosen = map { $_->name => 1 } splice @tables, 0, $TABLES_IN_A_REPLY)
+	{
+		early_transaction($x, grep { $chosen{ $_->[0]->name } } @$direct);
+		$transactions++;
+	}
+	$g->set('b', 'log_min_messages', undef);
+	$g->set('c', 'replp2p.unreachable_peers', undef);
+	$g->set($_, 'replp2p.connect_timeout', undef) foreach $g->names;
+	$x->write($others, together => $BALLAST);
+	return "b has written all rows of $transactions transactions before their ends have arrived";
+}
+
+# The first reply has all cells, and a stops before the second one. Apply on b stops when it waits for that.
+sub early_transaction
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my %points = (a => 'serve_further_parts', b => 'apply_early_wait');
+	my $log = log_from_now($g->node('b'));
+
+	$g->set($_, 'replp2p.crash_point', "stop:$points{$_}") foreach keys %points;
+	$x->write(\@cells, together => $BALLAST);
+	my $server = $g->stopped_at('a', $points{a});
+
+	$g->sql('b', 'SELECT replp2p.resume_apply()');
+	$x->await('b to apply early', sub { -s $g->node('b')->data_dir . "/replp2p/stopped_at_$points{b}" || $log->() =~ /$GIVES_WAY/ });
+	die "the early attempt has given way: $1\n" if $log->() =~ /$GIVES_WAY(.*)/;
+	my $apply = $g->stopped_at('b', $points{b});
+	my $xid = $g->sql('b', "SELECT backend_xid FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE pid = $apply AND relation = 'ballast'::regclass");
+
+	$g->set($_, 'replp2p.crash_point', undef) foreach keys %points;
+	unlink $g->node($_)->data_dir . "/replp2p/stopped_at_$points{$_}" foreach keys %points;
+	kill 'CONT', $server;
+	stored($g, 'b', 'a');
+	kill 'CONT', $apply;
+	die "apply has not reached the ballast early\n" unless $xid;
+	$x->applied_await('b', 'a');
+	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
+	die "the early attempt was rolled back\n" unless $g->sql('b', "SELECT count(*) FROM ballast WHERE xmin = '$xid'");
+}
+
+# Return the commands that alter a table, or undo that. A table with a handler would be closed for a rewrite.
+sub alteration
+{
+	my ($table, $is_undone) = @_;
+	my $alter = 'ALTER TABLE ' . $table->name;
+	my $rewrite = $table->has_rule ? '' : "$alter ALTER w TYPE bigint USING w + 10;";
+
+	return $is_undone ? "BEGIN; $alter DROP added; $alter RENAME renamed TO v; COMMIT;\n"
+	  : "BEGIN; $alter ADD added int DEFAULT 7; $alter RENAME v TO renamed; $rewrite COMMIT;\n";
+}
+
+# Node b alters each table before it has the rows, and before a has the command.
+sub late_rows
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my @tables = tables_of(@cells);
+	my $script = join '', map { alteration($_) } @tables;
+	my $altered = q{SELECT count(*) FROM pg_attribute WHERE attname = 'renamed'};
+
+	pause($g, 'a', 'b');
+	my $applied = counter($g, 'transactions_applied');
+	$x->write(\@cells);
+	$x->finish($x->start('b', "SET replp2p.ddl_lock = force;\n$script"), $x->start('plain', $script));
+	die "the rows are not late\n" if $g->sql('a', $altered) || counter($g, 'transactions_applied') != $applied;
+	return 'b has altered ' . @tables . ' tables before it has applied a row';
+}
+
+sub late_rows_undo
+{
+	my ($x, @cells) = @_;
+
+	$x->finish(map { $x->start($_, join '', map { alteration($_, 'undone') } tables_of(@cells)) } 'a', 'plain');
+	$x->settle;
+}
+
+# Node b has a link only to a node with the role relay.
+sub relay
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $name = new_node_name('relay');
+	my $received = "SELECT bytes_received FROM replp2p.stat_links WHERE node_name = '$name'";
+
+	$g->sql_all('SELECT replp2p.resume_apply()');    # the join needs them
+	$g->add_cluster($name);
+	$g->join($name, 'a', role => 'relay');
+	$x->settle;
+	$g->set('b', 'replp2p.unreachable_peers', 'a,c');
+	pause($g, 'a', 'b') if $x->writers == 2;
+	my $before = $g->sql('b', $received);
+	$x->write(\@cells);
+	stored($g, 'b', 'a');
+	my $bytes = $g->sql('b', $received) - $before;
+	die "b has got nothing from the relay\n" if $bytes < @cells;
+	return "b has received $bytes bytes from the relay";
+}
+
+sub relay_undo
+{
+	my ($x) = @_;
+
+	$x->group->set('b', 'replp2p.unreachable_peers', undef);
+	new_node_remove($x);
+}
+
+#
+# A leader.
+#
+
+# Let a lead, or no node.
+sub leader_switch
+{
+	my ($x, $is_on) = @_;
+	my $g = $x->group;
+
+	if ($is_on)
+	{
+		$g->set($_, 'synchronous_standby_names', 'replp2p') foreach $g->names;
+		$g->eventually($_, q{SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication}) or die "$_ has no sync worker\n"
+		  foreach $g->names;
+		leader_set($g, 'a');
+		return all_follow($g);
+	}
+	$g->sql('a', 'SELECT replp2p.set_leader(NULL)');
+	$g->set($_, 'synchronous_standby_names', undef) foreach $g->names;
+	$g->eventually($_, 'SHOW transaction_read_only', 'off') or die "$_ remains a follower\n" foreach $g->names;
+}
+
+sub follower
+{
+	my ($x, @cells) = @_;
+	my $proof = live($x, @cells);
+
+	die "b does not follow a\n" if $x->group->sql('b', 'SELECT node_name FROM replp2p.stat_members WHERE leader') ne 'a';
+	return "$proof of its leader";
+}
+
+# The second writer's changes are a void commit of a. It returns after b has led, and has written the cells.
+sub rewind
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $void = $x->script(2, [ $x->rival_cells_take(tables_of(@cells)) ], open => 1);
+
+	leader_set($g, 'b', commit_strand($g, 'a', "SET client_min_messages = warning;\n$void"));
+	leader_await($g, 'b');
+	$x->run([ 'b', 'plain' ], 1, \@cells);
+	my $log = log_from_now($g->node('a'));
+
+	$g->node('a')->start;
+	all_follow($g);
+	$x->receiver_set('a');
+	leader_set($g, 'a', 'b');
+	all_follow($g);
+	die "a has copied the whole database: $1\n" if $log->() =~ /afresh\n(.*)/;
+	return 'a ' . rows_copied($log->()) . ' to take back its commit';
+}
+
+#
+# Copies.
+#
+
+my $new_nodes = 0;
+sub new_node_name { return $_[0] . ++$new_nodes }
+
+sub not_placed_there { return $_[0]->has('placed') ? 'a new node reads a placed table from a holder' : () }
+
+sub rows_copied
+{
+	my ($log) = @_;
+	my $rows = $log =~ /copied (\d+) rows of/ ? $1 : sum0($log =~ /(\d+) rows of table .* were different/g);
+
+	die "the node has copied no rows\n" unless $rows;
+	return "has copied $rows rows";
+}
+
+sub new_node_remove
+{
+	my ($x) = @_;
+	my $g = $x->group;
+	my $name = pop @{ $g->{names} };
+
+	$g->sql($name, 'SELECT replp2p.leave_group()');
+	$g->eventually($_, "SELECT count(*) = 0 FROM replp2p.stat_members WHERE node_name = '$name' AND state <> 'left'")
+	  or die "$name does not leave\n" foreach $g->names;
+	$g->node($name)->teardown_node;
+	system_or_bail('rm', '-rf', delete($g->{nodes}{$name})->data_dir);
+}
+
+# The new node copies the rows of a. It applies the changes of a second writer to them, which a has not seen.
+sub join_copy
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $name = new_node_name('joiner');
+	my $node = $g->add_cluster($name, conf => $Replp2p::Crossing::CONF);
+
+	$x->write(\@cells);
+	$g->sql('b', 'SELECT replp2p.resume_apply()');
+	$g->join($name, 'a');
+	$x->receiver_set($name);
+	return 'the new node ' . rows_copied($node->log_text);
+}
+
+# A base backup of b gets the changes since then, by "replp2p add".
+sub backup
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my $name = new_node_name('restored');
+	my $node = $g->{nodes}{$name} = Replp2p::Cluster->new($name);
+
+	may_end($SLOT_IS_MISSING);
+	system_or_bail(qw(pg_basebackup --no-sync --checkpoint=fast -d), $g->node('b')->connstr, '-D', $node->data_dir);
+	$x->write(\@cells);
+	$x->settle;
+	$node->append_conf('postgresql.conf', 'port = ' . $node->port);
+	$node->start;
+	my $run = program('add', '-d', $node->connstr('postgres'), '--name', $name, '--via', $g->node('a')->connstr('postgres'), '--yes');
+
+	die "replp2p add has failed: $run->{out}$run->{err}" if $run->{status};
+	push @{ $g->{names} }, $name;
+	$x->receiver_set($name);
+	die "the node has compared all tables\n" if $node->log_text =~ /comparing all tables/;
+	return 'the node ' . rows_copied($node->log_text);
+}
+
+# Node b loses its slot, with the writes of a second writer, and joins again without having applied the cells.
+sub rejoin
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my @unsent = $x->rival_cells_take(tables_of(@cells));
+
+	pause($g, 'b');
+	$x->write(\@cells);
+	$g->sql('a', 'SELECT replp2p.resume_apply()');
+	$g->lose_slot('b', sub { $x->run(['b'], 2, \@unsent) });
+	my $log = log_from_now($g->node('b'));
+
+	$g->eventually('b', q{SELECT bool_or(status = 'CRITICAL') FROM replp2p.health() WHERE check_name IN ('slot', 'capture')})
+	  or die "b does not miss its slot\n";
+	$g->sql('b', 'SELECT replp2p.rejoin()');
+	$g->ready('b');
+	return 'b ' . rows_copied($log->());
+}
+
+# Neither a nor b sends its changes. Then b takes the rows of a.
+sub repair
+{
+	my ($x, @cells) = @_;
+	my $g = $x->group;
+	my @stores = map { $_->stores } tables_of(@cells);
+	my $for_all = sub { join '', map { sprintf("SELECT $_[0];\n", $_) } @stores };
+	my @placed = grep { $_->has('placed') } tables_of(@cells);
+
+	# a placed table cannot be excluded, so it is placed again before the repair
+	$g->sql('a', join '', map { "SELECT replp2p.set_placement('$_');\n" } map { $_->stores } @placed);
+	$x->await('the end of the placements', sub { !$g->sql('a', 'SELECT count(*) FROM replp2p.placements') });
+	$x->settle;
+	$g->sql($_, $for_all->(q{replp2p.exclude_table('%s')})) foreach 'a', 'b';
+	$x->write(\@cells);
+	$x->run(['b'], 2, [ $x->rival_cells_take(tables_of(@cells)) ]);
+	$g->sql($_, $for_all->(q{replp2p.include_table('%s')})) foreach 'a', 'b';
+	$g->sql('a', join '', map { $_->commands('on_node') } @placed);
+	$x->settle;
+	my $client = $x->start('b', $for_all->(q{count(*) FROM replp2p.repair('%s', 'a', dry_run => false)}));
+
+	$x->finish($client);
+	my $repaired = grep { /^[1-9]\d*$/ } split /\n/, $client->{output};
+	die "repair() has found no difference\n" unless $repaired;
+	return "repair() has mended $repaired tables";
+}
+
+1;
