@@ -19,9 +19,9 @@
  * update. That attempt fails, too. The function gets no error, because it could catch it.
  *
  * Marks of sequences. On a leader, a client's transaction carries a new bound after every 500
- *values of a sequence (sequences/bounds.c). With ten new ids in each transaction, no group of 60
- *would be without one. A mark changes no row, but must follow the marks of earlier groups. So a
- *group stores its marks last, just before its commit.
+ * values of a sequence (sequences/bounds.c). With ten new ids in each transaction, no group of 60
+ * would be without one. A mark changes no row, but must follow the marks of earlier groups. So a
+ * group stores its marks last, just before its commit.
  *
  * Keys are compared by their bytes here, and only recent ones are remembered. So two changes of one
  * row can remain unlinked. That costs time, but does no harm (parallel.c).
