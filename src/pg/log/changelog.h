@@ -175,6 +175,21 @@ void rp_log_read_kept(RpLogReader *reader);
  * when the writer has published more.
  */
 bool rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start);
+
+/* Where a batch begins in the files of a log. It is valid until the log is opened for writing. */
+typedef struct RpLogPlace
+{
+	uint64 segment_seq;
+	uint32 segment_part;
+	uint64 offset; /* in bytes */
+} RpLogPlace;
+
+/*
+ * Move the reader to transaction seq, like rp_log_seek(). That function walks a segment from its
+ * beginning. This one starts at *place, which must be zero or the result for a seq that is not
+ * greater. If the transaction is found, *place becomes that of its batch.
+ */
+bool rp_log_seek_from(RpLogReader *reader, uint64 seq, RpLogPlace *place);
 /*
  * Read the next batch, if its last_seq is at most limit_seq. *bytes gets the stored bytes, and
  * *batch the parsed batch. Both are valid until the next call. The checksum is verified here. The

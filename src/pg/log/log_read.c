@@ -52,6 +52,7 @@ struct RpLogReader
 	bool reads_kept; /* also reads trimmed segments: log_trim.c */
 	bool from_start; /* looking for the oldest transaction, whatever its seq */
 	bool positioned;
+	RpLogPlace near;    /* during rp_log_seek_from() */
 	RpLogSegment next;  /* what to read next */
 	RpLogWindow window; /* on the open segment */
 	RpLogSegment segment;
@@ -143,6 +144,16 @@ rp_log_seek(RpLogReader *reader, uint64 after_seq, uint32 parts, bool from_start
 	return reader->positioned;
 }
 
+bool
+rp_log_seek_from(RpLogReader *reader, uint64 seq, RpLogPlace *place)
+{
+	reader->near = *place;
+	if (rp_log_seek(reader, seq - 1, 0, false))
+		*place = (RpLogPlace) {reader->segment.seq, reader->segment.part, reader->offset};
+	reader->near = (RpLogPlace) {0};
+	return reader->positioned;
+}
+
 /* Find the segment and offset of reader->next from the list of files. */
 static Lookup
 reader_find_place(RpLogReader *reader)
@@ -178,6 +189,9 @@ reader_find_listed(RpLogReader *reader, const RpLogSegment *segments, int count)
 
 		if (!reader_open_segment(reader, &segments[i]))
 			return LOOKUP_TRIMMED;
+		if (reader->near.segment_seq == segments[i].seq &&
+			reader->near.segment_part == segments[i].part)
+			reader->offset = reader->near.offset;
 		result = reader_walk_segment(reader);
 		if (result == LOOKUP_FOUND || !reader->from_start)
 			return result;
@@ -209,7 +223,7 @@ segment_to_begin_with(const RpLogReader *reader, const RpLogSegment *segments, i
 	return low - 1;
 }
 
-/* Walk the open segment from its beginning to the batch that we look for. */
+/* Walk the open segment from reader->offset to the batch that we look for. */
 static Lookup
 reader_walk_segment(RpLogReader *reader)
 {

@@ -93,6 +93,17 @@ typedef struct KeysToRead
 	RpPassKeys *keys; /* the result */
 } KeysToRead;
 
+#define LANDMARKS 128
+
+/* Where a transaction was found in a log. */
+typedef struct Landmark
+{
+	P2pOrigin origin;
+	uint64 opened; /* RpLogExtent.opened at that time */
+	uint64 seq;
+	RpLogPlace place;
+} Landmark;
+
 RpPassTranslate rp_pass_translate = NULL;
 List *rp_pass_unread = NIL;
 
@@ -221,6 +232,35 @@ rp_own_voids_visit(RpNode *node, RpPassVisit visit, void *arg)
 							visit, arg);
 }
 
+/*
+ * Move to a transaction, from the nearest earlier one that was looked up lately. Each conflict in a
+ * table with a handler looks one up, and would otherwise walk up to 16 MB of its segment.
+ */
+static bool
+pass_seek_near(RpLogPass *pass, uint64 seq)
+{
+	static Landmark landmarks[LANDMARKS];
+	static uint64 made = 0;
+	Landmark best = {.origin = pass->node->members[pass->slot].origin,
+					 .opened = rp_log_extent(pass->node, pass->slot).opened};
+
+	for (int i = 0; i < LANDMARKS; i++)
+	{
+		if (landmarks[i].seq > best.seq && landmarks[i].seq <= seq &&
+			landmarks[i].opened == best.opened &&
+			p2p_origin_equal(&landmarks[i].origin, &best.origin))
+			best = landmarks[i];
+	}
+	if (!rp_log_seek_from(pass->log, seq, &best.place))
+		return false;
+	if (best.seq != seq)
+	{
+		best.seq = seq;
+		landmarks[made++ % LANDMARKS] = best;
+	}
+	return true;
+}
+
 /* Visit one transaction of a member's log. */
 bool
 rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg)
@@ -242,7 +282,7 @@ rp_log_pass_one(RpNode *node, int slot, uint64 seq, RpPassVisit visit, void *arg
 
 	pass->until_seq = seq;
 	pass->only_seq = seq;
-	pass->positioned = readable >= seq && rp_log_seek(pass->log, seq - 1, 0, false);
+	pass->positioned = readable >= seq && pass_seek_near(pass, seq);
 	there = pass->positioned;
 	if (there)
 		there = rp_pass_run(pass, readable) >= seq || pass->enough;

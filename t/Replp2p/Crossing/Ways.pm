@@ -118,6 +118,8 @@ sub parallel
 	my ($direct, $others) = cells_divide($x, \&parallel_detour, @cells);
 	my ($commits, $parallel, $given_up) = (0, 0, 0);
 
+	# Apply remembers each key that has had siblings, and lets no parallel worker commit a change of it.
+	$g->sql('b', 'SELECT pg_terminate_backend(pid, 60000) FROM replp2p.stat_apply');
 	$g->set('b', 'replp2p.eager_workers', 'on');
 	$g->set('b', 'log_min_messages', 'debug1');
 	$g->sql('b', q{SELECT replp2p.pause_apply('a')});
