@@ -77,9 +77,10 @@ typedef struct TruncateEntry
 
 #define MAPPED_FROM ((Size) 64 * 1024 * 1024)
 
-static keys_hash *keys = NULL; /* the versions of keys; NULL until the first one */
-static HTAB *truncates = NULL; /* TruncateEntry by table; NULL until the first one */
-static bool has_rows = false;  /* `keys` may have versions of copied rows */
+static keys_hash *keys = NULL;            /* the versions of keys; NULL until the first one */
+static HTAB *truncates = NULL;            /* TruncateEntry by table; NULL until the first one */
+static uint64 swept_seqs[RP_MAX_MEMBERS]; /* by slot: the argument of the last sweep */
+static bool has_rows = false;             /* `keys` may have versions of copied rows */
 
 static bool wrote_visit(const RpPassItem *item, void *arg);
 
@@ -383,6 +384,12 @@ rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version)
 	return entry && entry->is_row && rp_keyindex_any(key, version);
 }
 
+uint64
+rp_keyindex_swept_seq(int slot)
+{
+	return swept_seqs[slot];
+}
+
 void
 rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 {
@@ -392,6 +399,7 @@ rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots)
 	TruncateEntry *truncate;
 
 	Assert(deletes.nruns == 0);
+	memcpy(swept_seqs, stable_by_slot, sizeof(uint64) * nslots);
 	has_rows = false;
 	if (keys != NULL)
 		keys_start_iterate(keys, &scan);

@@ -77,6 +77,8 @@ bool rp_keyindex_wrote(int slot, uint64 seq, RpKeyHash key);
  * and has nslots elements.
  */
 void rp_keyindex_sweep(const uint64 *stable_by_slot, int nslots);
+/* Return the seq of an origin up to which the last sweep has removed all versions, or 0. */
+uint64 rp_keyindex_swept_seq(int slot);
 /*
  * Compare two versions by stamp, then by the origin's node id and epoch, then by seq. Return a
  * number less than, equal to or greater than 0.

@@ -121,7 +121,7 @@ static void reloaded_void(int reload);
 static void former_key_note(int position);
 static void keys_follow(void);
 static void rewrites_index(void);
-static bool rewritten_visit(const RpPassItem *item, void *arg);
+static bool rewritten_visit(const RpPassItem *item, void *tables);
 static uint64 seq_of(Change *change);
 static bool is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps);
 static const RpTranslation *translation_make(const P2pRelation *described,
@@ -328,7 +328,8 @@ keys_follow(void)
 }
 
 /*
- * Put the versions of all rows of rewritten tables into the key index, as far as they are in a log.
+ * Put the versions of the rows of rewritten tables into the key index, unless that is done. A
+ * migration can rewrite hundreds of tables, so leave out what the index would drop at once.
  */
 static void
 rewrites_index(void)
@@ -338,25 +339,34 @@ rewrites_index(void)
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p rewritten tables",
 							  ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(memory_here);
+	List *tables = NIL;
 	bool complete = true;
 
+	for (int i = 0; i < nchanges; i++)
+	{
+		if (needs_versions(&changes[i]) && !changes[i].indexed)
+			tables = list_append_unique_oid(tables, changes[i].relation);
+	}
 	rp_barrier(node, 0); /* local transactions that have written to the table before */
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		uint64 applied;
 		uint64 oldest = rp_log_first_seq(node, slot);
+		uint64 after_seq = Max(oldest - 1, rp_keyindex_swept_seq(slot));
 
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
 		applied = slot == RP_SELF ? node->progress->origins[slot].captured_seq
 								  : node->progress->origins[slot].applied_seq;
 		LWLockRelease(&node->progress->lock);
-		if (oldest > 0 && applied >= oldest)
-			(void) rp_log_pass(node, slot, oldest - 1, applied, rewritten_visit, NULL);
+		if (oldest > 0 && applied > after_seq)
+			(void) rp_log_pass(node, slot, after_seq, applied, rewritten_visit, tables);
 	}
 	for (int i = 0; i < nchanges; i++)
 	{
-		changes[i].indexed =
-			needs_versions(&changes[i]) && !TransactionIdIsCurrentTransactionId(changes[i].xid);
+		/* the pass can have loaded further changes */
+		changes[i].indexed |= needs_versions(&changes[i]) &&
+							  list_member_oid(tables, changes[i].relation) &&
+							  !TransactionIdIsCurrentTransactionId(changes[i].xid);
 		complete &= !needs_versions(&changes[i]) || changes[i].indexed;
 	}
 	rewrites_known = complete;
@@ -365,23 +375,13 @@ rewrites_index(void)
 	MemoryContextDelete(memory_here);
 }
 
-/* Index one item if its table was rewritten, or has got another key. */
+/* Index one item if its table is in a list of oids. */
 static bool
-rewritten_visit(const RpPassItem *item, void *arg)
+rewritten_visit(const RpPassItem *item, void *tables)
 {
-	Oid relation = item->tag == P2P_TAG_TRUNCATE ? InvalidOid : rp_pass_relid(item->table);
-
-	(void) arg;
-	if (item->tag == P2P_TAG_TRUNCATE) /* apply may have skipped it (tables/excluded.h) */
+	/* apply may have skipped a TRUNCATE (tables/excluded.h) */
+	if (item->tag == P2P_TAG_TRUNCATE || list_member_oid(tables, rp_pass_relid(item->table)))
 		rp_keyindex_visit(item, PG_UINT64_MAX);
-	for (int i = 0; i < nchanges && OidIsValid(relation); i++)
-	{
-		if (needs_versions(&changes[i]) && changes[i].relation == relation)
-		{
-			rp_keyindex_visit(item, PG_UINT64_MAX);
-			break;
-		}
-	}
 	return true;
 }
 
