@@ -89,7 +89,7 @@ CREATE TABLE replp2p.invites (
 
 -- The tables that a join copies. They cannot be used until it is complete. Empty at other times.
 CREATE TABLE replp2p.join_tables (
-	relation oid PRIMARY KEY,				-- 0: see src/pg/join/guard.c
+	relation oid PRIMARY KEY,				-- 0: see src/pg/join/schema/guard.c
 	donor_relation oid NOT NULL,			-- at the donor
 	donor_file oid NOT NULL,				-- its relfilenode there
 	key_columns text,						-- quoted; unique and never NULL
@@ -132,7 +132,7 @@ CREATE TABLE replp2p.join_altered (
 	PRIMARY KEY (class, object, attnum)
 );
 
--- Commands about roles and this database that an unfinished join has run: see join/roles.c.
+-- Commands about roles and this database that an unfinished join has run: see join/schema/roles.c.
 CREATE TABLE replp2p.join_commands (
 	hash bytea PRIMARY KEY
 );
@@ -2103,7 +2103,7 @@ COMMENT ON FUNCTION replp2p._peer_connect_command IS
 'the GRANT that lets the roles for peers connect, if they need one; internal';
 
 --
--- Queries: owners and privileges (src/pg/query/acl.h, src/pg/join/rights.c)
+-- Queries: owners and privileges (src/pg/query/acl.h, src/pg/join/schema/rights.c)
 --
 
 -- No user can have the names public, pg_owner and pg_first. The first superuser can have another
@@ -2305,7 +2305,7 @@ COMMENT ON FUNCTION replp2p._copied_tables IS
 'the tables of users, or one of them, as a joining node needs to know them; internal';
 
 -- Tables of 1 MB or more in which the row of a key depends only on the transactions that changed
--- this key (src/pg/join/other_donors.c).
+-- this key (src/pg/join/tables/other_donors.c).
 CREATE FUNCTION replp2p._shared_tables()
 RETURNS TABLE (relation oid, is_excluded boolean, schema_name name, table_name name, shape text,
 			   filenode oid, blocks bigint, bytes bigint)
@@ -2376,7 +2376,7 @@ COMMENT ON FUNCTION replp2p._special_tables IS
 
 --
 -- Queries: the schema that a join copies (src/pg/transfer/misread.c, src/pg/transfer/undumped.c,
--- src/pg/join/replay.c)
+-- src/pg/join/differences/replay.c)
 --
 
 -- The policies of extensions always count, because src/pg/transfer/undumped.c sends them.
@@ -2649,7 +2649,7 @@ COMMENT ON FUNCTION replp2p._unsent_commands IS
 'the commands of the member that this database was, which the sponsor neither has nor has forgotten; internal';
 
 --
--- Queries: the rewind of a former leader (src/pg/join/rewind.c)
+-- Queries: the rewind of a former leader (src/pg/join/rewind/rewind.c)
 --
 
 CREATE FUNCTION replp2p._table_shapes()
@@ -2754,7 +2754,7 @@ COMMENT ON FUNCTION replp2p._privileges IS
 'the privileges on the objects of the server and of users; internal';
 
 --
--- Queries: members (src/pg/join/successor.c, src/pg/membership/release.c, src/pg/sql/group.c)
+-- Queries: members (src/pg/join/admission/successor.c, src/pg/membership/release.c, src/pg/sql/group.c)
 --
 
 -- The line includes all members of the key's name, except those that had ended before: those that

@@ -1,7 +1,7 @@
 /*
  * join.c
- *	  The model of how members join: src/pg/join/join.c, src/pg/join/copy.c,
- *	  src/pg/join/admission.c and src/pg/transfer/snapshot.c.
+ *	  The model of how members join: src/pg/join/worker/join.c, src/pg/join/worker/copy.c,
+ *	  src/pg/join/admission/admission.c and src/pg/transfer/snapshot.c.
  *
  *	  connects -> admitted -> snapshot -> copies -> read -> done
  *	      ^__________|___________|__________|  the sponsor is gone, or its snapshot has no vector

@@ -57,30 +57,31 @@ typedef enum P2pCopyWhat
 	P2P_COPY_SCHEMA_CHANGES = 19, /* the schema changes that the node has applied, in their order */
 	/* tables that changed after P2pCopy.after (transfer/changed_tables.h) */
 	P2P_COPY_CHANGED_TABLES = 20,
-	P2P_COPY_ROLES = 21,         /* commands for the roles and the database: join/roles.c */
-	P2P_COPY_COLUMN_ORDERS = 22, /* the columns of tables that inherit: join/column_order.c */
-	P2P_COPY_TRANSACTION = 23,   /* xid and stamp of the transaction that P2pCopy.after names */
+	P2P_COPY_ROLES = 21, /* commands for the roles and the database: join/schema/roles.c */
+	P2P_COPY_COLUMN_ORDERS =
+		22,                    /* the columns of tables that inherit: join/schema/column_order.c */
+	P2P_COPY_TRANSACTION = 23, /* xid and stamp of the transaction that P2pCopy.after names */
 
 	/* The answer has rows or keys. */
 	P2P_COPY_INSERTED_KEYS = 24, /* those of CHANGED_KEYS that were inserted */
 	P2P_COPY_KEYED_ROWS = 25,    /* the rows that have the keys in P2pCopy.keys */
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
 	/* The answer is a list. */
-	P2P_COPY_COMPARISONS = 27, /* join/operators.c */
+	P2P_COPY_COMPARISONS = 27, /* join/schema/operators.c */
 	P2P_COPY_OWNERS = 28,      /* name and power of the roles that own objects */
 	/* The answer has rows. */
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
 	/* The answer is a list. */
 	P2P_COPY_USER_MAPPINGS = 30,
-	P2P_COPY_EXTENSION_FACTS = 31, /* join/extensions.c */
-	P2P_COPY_RIGHTS = 32,          /* join/rights.c */
-	P2P_COPY_OBJECTS = 33,         /* join/afresh.c */
-	P2P_COPY_PRIVILEGES = 34,      /* join/take_back.c */
-	P2P_COPY_VOIDS = 35,           /* join/base.c */
+	P2P_COPY_EXTENSION_FACTS = 31, /* join/tables/extensions.c */
+	P2P_COPY_RIGHTS = 32,          /* join/schema/rights.c */
+	P2P_COPY_OBJECTS = 33,         /* join/rewind/afresh.c */
+	P2P_COPY_PRIVILEGES = 34,      /* join/rewind/take_back.c */
+	P2P_COPY_VOIDS = 35,           /* join/plan/base.c */
 	/* Like CHANGED_KEYS, also across schema changes. The asking node has judged these:
-	 * join/shapes.c. */
+	 * join/rewind/shapes.c. */
 	P2P_COPY_LOGGED_KEYS = 36,
-	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/same_schema.c */
+	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/differences/same_schema.c */
 	P2P_COPY_LAST = P2P_COPY_SCHEMA_FACTS
 } P2pCopyWhat;
 

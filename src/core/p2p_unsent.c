@@ -22,7 +22,7 @@
  * If the group has inserted a key that is missing here, that is no conflict. Had the node deleted
  * the key, the insert would count as the later change.
  *
- * Called by src/pg/join/unsent.c. contrib/sim/unsent tries every order of events.
+ * Called by src/pg/join/differences/unsent.c. contrib/sim/unsent tries every order of events.
  */
 #include "p2p_unsent.h"
 

@@ -9,8 +9,8 @@
  * processes use registers its own callback when it is first used. The server calls those before the
  * ones here, and their order does not matter.
  *
- * A transaction that only reads skips the subjects, after one test in each hook (node/fast_path.c).
- * A new subject that acts on reads must make it leave that path.
+ * A transaction that only reads skips the subjects, after one test in each hook
+ * (node/subjects/fast_path.c). A new subject that acts on reads must make it leave that path.
  */
 #include "postgres.h"
 
@@ -46,18 +46,18 @@
 #include "guard/uninstall.h"
 #include "guard/writes.h"
 #include "hooks.h"
-#include "join/domains.h"
-#include "join/guard.h"
-#include "join/operators.h"
+#include "join/schema/domains.h"
+#include "join/schema/guard.h"
+#include "join/schema/operators.h"
 #include "leader/catalog_upkeep.h"
 #include "leader/commit.h"
 #include "leader/ids.h"
 #include "leader/probe.h"
 #include "leader/statement.h"
 #include "leader/writable.h"
-#include "node/drops.h"
-#include "node/fast_path.h"
-#include "node/worker.h"
+#include "node/lifecycle/drops.h"
+#include "node/subjects/fast_path.h"
+#include "node/workers/worker.h"
 #include "placement/absent.h"
 #include "placement/placement_sql.h"
 #include "placement/plan.h"

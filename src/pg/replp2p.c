@@ -4,9 +4,9 @@
  *
  * If the server preloads the library (shared_preload_libraries), it requests shared memory,
  * registers the launcher and installs hooks. Otherwise the library only defines its settings, and
- * its functions report that it is not preloaded (node/prerequisites.c). The same applies to the
- * servers that pg_upgrade starts, because workers would write there, and would use the slot that
- * pg_upgrade checks.
+ * its functions report that it is not preloaded (node/lifecycle/prerequisites.c). The same applies
+ * to the servers that pg_upgrade starts, because workers would write there, and would use the slot
+ * that pg_upgrade checks.
  */
 #include "postgres.h"
 
@@ -19,8 +19,8 @@
 
 #include "hooks.h"
 #include "leader/writable.h"
-#include "node/launcher.h"
-#include "node/standby.h"
+#include "node/lifecycle/launcher.h"
+#include "node/lifecycle/standby.h"
 #include "placement/aggregate.h"
 #include "placement/provider.h"
 #include "placement/scan.h"

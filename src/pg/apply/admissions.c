@@ -17,8 +17,8 @@
 #include "apply/admissions.h"
 #include "apply/ready.h"
 #include "membership/membership.h"
-#include "node/leadership.h"
-#include "node/progress.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
 #include "versions/log_pass.h"
 
 #define INTERVAL_MS 200

@@ -25,7 +25,7 @@
  * An origin that cannot continue delays only the transactions of other origins that depend on its
  * own transactions.
  *
- * The launcher starts this worker (node/launcher.c).
+ * The launcher starts this worker (node/lifecycle/launcher.c).
  */
 #include "postgres.h"
 
@@ -53,12 +53,12 @@
 #include "conflict/tracked_follow.h"
 #include "membership/evict.h"
 #include "membership/members.h"
-#include "node/acks.h"
-#include "node/apply_status.h"
-#include "node/progress.h"
-#include "node/schema_state.h"
-#include "node/sync_state.h"
-#include "node/worker.h"
+#include "node/progress/acks.h"
+#include "node/progress/apply_status.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "node/subjects/schema_state.h"
+#include "node/workers/worker.h"
 #include "query/old_holders.h"
 #include "rights/actor.h"
 #include "rows/row.h"

@@ -41,7 +41,7 @@
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
 #include "conflict/handlers.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rows/row.h"

@@ -55,7 +55,7 @@
 
 #include "apply/early.h"
 #include "apply/ready.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "server/processes.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"

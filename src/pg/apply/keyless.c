@@ -43,7 +43,7 @@
 #include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rows/row.h"
 #include "rows/row_hash.h"

@@ -31,8 +31,8 @@
 
 #include "apply/notifications.h"
 #include "apply/ready.h"
-#include "node/apply_status.h"
-#include "node/worker.h"
+#include "node/progress/apply_status.h"
+#include "node/workers/worker.h"
 #include "query/published.h"
 #include "server/callbacks.h"
 #include "support/monotonic.h"

@@ -14,9 +14,9 @@
  *						 in a group or an early attempt, which records none. Then the next attempt
  *						 raises the error without running the code.
  *
- * A change can also terminate the worker, or the whole server (node/ended.c). The next worker
- * applies that transaction row by row. If that worker exits during the same change, the third
- * worker notes the change.
+ * A change can also terminate the worker, or the whole server (node/subjects/ended.c). The next
+ * worker applies that transaction row by row. If that worker exits during the same change, the
+ * third worker notes the change.
  *
  * A deferred constraint is checked when the stream has passed the change of its row. So that change
  * is noted for any error, and the next attempt raises the error there.
@@ -34,9 +34,9 @@
 #include "utils/memutils.h"
 
 #include "apply/overdue.h"
-#include "node/apply_status.h"
-#include "node/ended.h"
-#include "node/worker.h"
+#include "node/progress/apply_status.h"
+#include "node/subjects/ended.h"
+#include "node/workers/worker.h"
 #include "rights/actor.h"
 #include "rows/triggers.h"
 #include "server/callbacks.h"

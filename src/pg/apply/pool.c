@@ -16,7 +16,7 @@
 
 #include "apply/pool.h"
 #include "apply/ready.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "server/callbacks.h"
 #include "server/processes.h"
 #include "support/settings.h"

@@ -13,8 +13,8 @@
 
 #include "apply/group.h"
 #include "apply/pool_worker.h"
-#include "node/reload.h"
-#include "node/worker.h"
+#include "node/workers/reload.h"
+#include "node/workers/worker.h"
 #include "rights/actor.h"
 #include "server/callbacks.h"
 #include "server/compat_executor.h"

@@ -17,7 +17,7 @@
 #include "utils/memutils.h"
 
 #include "apply/read_ahead.h"
-#include "node/apply_status.h"
+#include "node/progress/apply_status.h"
 #include "server/compat_executor.h"
 #include "support/backoff.h"
 #include "support/settings.h"

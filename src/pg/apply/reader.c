@@ -22,7 +22,7 @@
 
 #include "apply/pool.h"
 #include "apply/pool_worker.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "rights/calls.h"
 #include "rights/owner.h"
 #include "rows/key_scan.h"

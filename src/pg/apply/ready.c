@@ -18,13 +18,13 @@
 
 #include "apply/ready.h"
 #include "conflict/handlers.h"
-#include "node/apply_status.h"
-#include "node/contacts.h"
-#include "node/join_progress.h"
-#include "node/leadership.h"
-#include "node/progress.h"
-#include "node/released.h"
-#include "node/worker.h"
+#include "node/progress/apply_status.h"
+#include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/subjects/join_progress.h"
+#include "node/workers/worker.h"
 #include "support/monotonic.h"
 
 #define HELD_RECHECK_MS 1000

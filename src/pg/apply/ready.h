@@ -10,7 +10,7 @@
 #include "p2p_body.h"
 
 #include "apply/stream.h"
-#include "node/apply_status.h"
+#include "node/progress/apply_status.h"
 #include "node/shmem.h"
 #include "support/backoff.h"
 

@@ -23,7 +23,7 @@
 
 #include "apply/simple.h"
 #include "node/names.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "rows/keys.h"
 #include "rows/triggers.h"
 #include "schema/late_rows/translate.h"

@@ -36,8 +36,8 @@
 
 #include "apply/stream.h"
 #include "log/changelog.h"
-#include "node/leadership.h"
-#include "node/progress.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
 #include "schema/late_rows/translate.h"
 #include "support/monotonic.h"
 #include "support/wait.h"

@@ -154,7 +154,7 @@ P2pStamp rp_stream_stamp(RpStream *stream);
 /* Return the tenure that the transaction from rp_stream_peek() names, or 0. */
 uint64 rp_stream_tenure(const RpStream *stream);
 
-/* Whether this apply worker has started for a rewind (join/rewind.c). */
+/* Whether this apply worker has started for a rewind (join/rewind/rewind.c). */
 extern bool rp_apply_rewinds;
 
 #endif /* RP_APPLY_STREAM_H */

@@ -37,7 +37,7 @@
 #include "apply/truncate.h"
 #include "conflict/displaced.h"
 #include "conflict/tracked.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"
 #include "rows/row.h"

@@ -28,7 +28,7 @@
  *					 version is another node's, the commit looks like a remote one, but its seq is
  *					 too old to raise the vector.
  *	  copied		 Was written by a join. It only raises the floor (see below). The versions of
- *					 its rows are entered elsewhere (join/copy.c).
+ *					 its rows are entered elsewhere (join/worker/copy.c).
  *
  * A transaction under a replication origin that is not ours counts as local. Its stamp is based on
  * the time of its commit record, not on origin_timestamp.
@@ -118,11 +118,11 @@
 #include "capture/position.h"
 #include "capture/skipped.h"
 #include "capture/tenures.h"
-#include "node/progress.h"
-#include "node/protocol.h"
-#include "node/shutdown.h"
-#include "node/sync_state.h"
-#include "node/worker.h"
+#include "node/lifecycle/shutdown.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "node/status/protocol.h"
+#include "node/workers/worker.h"
 #include "server/callbacks.h"
 #include "server/compat_sessions.h"
 #include "support/crashpoint.h"

@@ -3,7 +3,7 @@
  *	  The state of the capture worker, which the files of this folder share.
  *
  * No other worker uses it. Other workers communicate with capture through shared memory
- * (node/progress.h) and the change log.
+ * (node/progress/progress.h) and the change log.
  *
  * A transaction passes through these fields of RpCapture, in this order:
  *

@@ -9,8 +9,8 @@
 
 #include "capture/batch.h"
 #include "capture/captured.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
 #include "server/compat_origins.h"
 
 /*

@@ -43,7 +43,7 @@
 #include "capture/feed.h"
 #include "capture/open_transactions.h"
 #include "capture/skipped.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "server/compat_decoding.h"
 #include "server/reorder_buffer.h"
 

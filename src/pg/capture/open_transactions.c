@@ -24,8 +24,8 @@
 #include "storage/procarray.h"
 
 #include "capture/open_transactions.h"
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "support/hash_table.h"
 #include "wal/wal_read.h"
 

@@ -9,7 +9,7 @@
 #include "postgres.h"
 
 #include "capture/skipped.h"
-#include "node/stats.h"
+#include "node/subjects/stats.h"
 #include "support/small_file.h"
 
 #define SKIPPED_FILE "skipped"

@@ -4,11 +4,12 @@
  *
  * Each node computes its indexes and generated columns itself. With another version of a library,
  * the results can differ. The nodes of a group are upgraded one by one, so another version is only
- * a reason for a warning. A locale cannot be changed later, so join/fit.c refuses another one.
+ * a reason for a warning. A locale cannot be changed later, so join/worker/fit.c refuses another
+ * one.
  *
  * The profile of a node has the same form: see health/check_profile.c.
  *
- * Called by join/fit.c before a join, and by health/check_schemas.c afterwards.
+ * Called by join/worker/fit.c before a join, and by health/check_schemas.c afterwards.
  */
 #include "postgres.h"
 
@@ -18,7 +19,7 @@
 #include "compare/environment.h"
 #include "link/answer.h"
 #include "link/session.h"
-#include "node/client_defaults.h"
+#include "node/workers/client_defaults.h"
 #include "query/catalog.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"

@@ -19,8 +19,8 @@
 #include "utils/snapmgr.h"
 
 #include "compare/look.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
 #include "query/catalog.h"
 #include "server/compat_tables.h"
 #include "support/hash_table.h"

@@ -64,12 +64,12 @@
 #include "compare/displaced_copy.h"
 #include "compare/rows.h"
 #include "conflict/displaced.h"
-#include "node/applied.h"
-#include "node/at_commit.h"
-#include "node/progress.h"
-#include "node/released.h"
-#include "node/repair_state.h"
-#include "node/worker.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/progress/applied.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/subjects/repair_state.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/old_holders.h"
 #include "rights/actor.h"
@@ -701,7 +701,8 @@ repair_begin(RpNode *node)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("the table was dropped before its repair began"));
 	transaction_end(repair);
-	rp_launcher_wake(); /* it ends idle sessions that block this worker: node/blockers.c */
+	rp_launcher_wake(); /* it ends idle sessions that block this worker: node/lifecycle/blockers.c
+						 */
 	return repair;
 }
 

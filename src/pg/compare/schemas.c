@@ -22,8 +22,8 @@
 #include "utils/memutils.h"
 
 #include "compare/schemas.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
 
 static RpSchemaVerdict member_ask(RpSchemaComparison *comparison, const RpIdentity *me,
 								  RpOther *other);

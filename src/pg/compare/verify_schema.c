@@ -14,7 +14,7 @@
 
 #include "compare/schemas.h"
 #include "compare/verify_schema.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
 

@@ -22,7 +22,7 @@
 #include "p2p_stamp.h"
 
 #include "conflict/concurrent_rows.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "server/callbacks.h"
 #include "support/hash_table.h"
 #include "versions/log_pass.h"

@@ -19,8 +19,9 @@
  *
  * - When a row is displaced, the same transaction pins the rows that displace it.
  * - When apply or a local client later writes a row that conflicts with a displaced one, its
- *   version is not dropped as stable (rp_droppable_seq in node/progress.h) until displaced_follow.c
- *   has judged the table's displaced rows again, and has pinned the row if it is greater.
+ *   version is not dropped as stable (rp_droppable_seq in node/progress/progress.h) until
+ *   displaced_follow.c has judged the table's displaced rows again, and has pinned the row if it is
+ *   greater.
  *
  * Both tables belong to this node: they are not replicated. A join copies them. A key hash contains
  * the oid of the user table, which differs between nodes, so apply recomputes the hashes when it
@@ -45,9 +46,9 @@
 
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
-#include "node/progress.h"
-#include "node/released.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"

@@ -14,7 +14,7 @@
 #define RP_DISPLACED_H
 
 #include "conflict/displaced_filters.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "node/slot_version.h"
 #include "rows/relation.h"
 #include "rows/transaction.h"

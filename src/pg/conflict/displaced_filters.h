@@ -6,7 +6,7 @@
 #ifndef RP_DISPLACED_FILTERS_H
 #define RP_DISPLACED_FILTERS_H
 
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rows/relation.h"
 
 /*

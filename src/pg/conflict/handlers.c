@@ -35,8 +35,8 @@
 
 #include "conflict/handler_function.h"
 #include "conflict/handlers.h"
-#include "node/released.h"
-#include "node/worker.h"
+#include "node/progress/released.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "server/callbacks.h"
 #include "support/hash_table.h"

@@ -46,7 +46,7 @@
  * for the exclusive lock, because a client may hold a conflicting lock for a long time.
  *
  * Called by sql/set_handler.c for changes that are made here, by apply for those of other nodes and
- * for settling, and by join/own_tables.c for those of the donor.
+ * for settling, and by join/tables/own_tables.c for those of the donor.
  */
 #include "postgres.h"
 
@@ -72,9 +72,9 @@
 #include "p2p_stamp.h"
 
 #include "conflict/handlers_catalog.h"
-#include "node/progress.h"
-#include "node/released.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/published.h"

@@ -26,7 +26,7 @@
 
 #include "conflict/handlers_catalog.h"
 #include "conflict/handlers_follow.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"

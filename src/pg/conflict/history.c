@@ -14,7 +14,8 @@
  * be "before", because delivery is causal: no version here has the incoming change in its past. Two
  * changes of one key are a conflict only if they are concurrent. Two rows that conflict in a unique
  * value are recorded with either relationship. Skipped changes, which apply/failed_changes.c
- * records, have no relationship. Nor do rows that a join has replaced (join/differences.c).
+ * records, have no relationship. Nor do rows that a join has replaced
+ * (join/differences/differences.c).
  *
  * Images are built as the owner of the table, because casts from its types to json may run any
  * user's functions. Only the insertion into the history runs as the owner of the extension.
@@ -31,7 +32,7 @@
 #include "p2p_batch.h"
 
 #include "conflict/history.h"
-#include "node/conflict_counts.h"
+#include "node/subjects/conflict_counts.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rows/row_body.h"

@@ -42,8 +42,8 @@ typedef struct RpConflictRecord
 void rp_conflict_record(RpApplyTransaction *txn, const RpConflictRecord *record);
 /*
  * Save a write that a join replaces in the conflict history: `row`, or the delete of its key. The
- * entry stays until it is published (join/resend.c) or acknowledged. This does not count as a
- * conflict. `kept` is the row of the group with that key, or NULL.
+ * entry stays until it is published (join/differences/resend.c) or acknowledged. This does not
+ * count as a conflict. `kept` is the row of the group with that key, or NULL.
  */
 void rp_conflict_keep_replaced(RpOpenRelation *open, TupleTableSlot *row, bool is_delete,
 							   TupleTableSlot *kept, P2pUnit unit);

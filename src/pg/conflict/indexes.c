@@ -20,7 +20,7 @@
 #include "conflict/handlers.h"
 #include "conflict/indexes.h"
 #include "conflict/key_set_build.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "versions/key_index.h"
 
 /* The argument of a pass over another member's log. */

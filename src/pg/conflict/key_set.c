@@ -49,7 +49,7 @@
 
 #include "conflict/handlers.h"
 #include "conflict/version_set.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "support/hash_table.h"
 
 /* An entry of sibling_keys. All of it is the hash key, so it has no padding. */

@@ -23,7 +23,7 @@
 #include "conflict/counter_delta.h"
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rows/key_hash.h"
 #include "rows/row_decode.h"
 #include "versions/log_lookup.h"

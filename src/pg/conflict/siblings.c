@@ -35,7 +35,7 @@
 #include "conflict/displaced.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
-#include "node/released.h"
+#include "node/progress/released.h"
 #include "query/catalog.h"
 #include "rows/row_body.h"
 #include "rows/row_decode.h"

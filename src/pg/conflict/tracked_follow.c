@@ -36,7 +36,7 @@
 #include "conflict/tracked.h"
 #include "conflict/tracked_follow.h"
 #include "conflict/unique.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "rows/triggers.h"

@@ -15,7 +15,7 @@
 #include "conflict/key_set.h"
 #include "conflict/key_set_build.h"
 #include "conflict/tracked_image.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rows/row.h"
 #include "rows/row_image.h"
 

@@ -52,7 +52,7 @@
 #include "conflict/merge_columns.h"
 #include "conflict/neighbours.h"
 #include "conflict/unique.h"
-#include "node/ended.h"
+#include "node/subjects/ended.h"
 #include "p2p_unique.h"
 #include "rights/owner.h"
 #include "rows/deferred.h"

@@ -21,7 +21,7 @@
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
- *	  anybody		REJOIN, which checks the key itself (join/successor.c)
+ *	  anybody		REJOIN, which checks the key itself (join/admission/successor.c)
  *
  * A valid message that the peer may not send gets a sealed ERROR as its reply. An invalid message
  * ends the session, is counted, and gets an 'E' message in plain text. It raises no SQL error,
@@ -36,7 +36,7 @@
  *
  * No timeout ends a long poll or the connection of an idle peer (link/host_names.c). The backend
  * does not log the sealed bytes that members send. A shutdown ends the session only when the node
- * has handed over its last commits (node/shutdown.c).
+ * has handed over its last commits (node/lifecycle/shutdown.c).
  */
 #include "postgres.h"
 
@@ -62,23 +62,23 @@
 #include "exchange/refusals.h"
 #include "gossip/push.h"
 #include "gossip/serve.h"
-#include "join/admission.h"
-#include "join/successor.h"
+#include "join/admission/admission.h"
+#include "join/admission/successor.h"
 #include "leader/serve.h"
 #include "leader/sessions.h"
 #include "leader/statement.h"
 #include "link/libpq_server.h"
 #include "link/session.h"
 #include "membership/membership.h"
-#include "node/faults.h"
 #include "node/identity.h"
-#include "node/leadership.h"
-#include "node/protocol.h"
-#include "node/released.h"
-#include "node/shutdown.h"
-#include "node/standby.h"
-#include "node/stats.h"
-#include "node/worker.h"
+#include "node/lifecycle/shutdown.h"
+#include "node/lifecycle/standby.h"
+#include "node/progress/leadership.h"
+#include "node/progress/released.h"
+#include "node/status/faults.h"
+#include "node/status/protocol.h"
+#include "node/subjects/stats.h"
+#include "node/workers/worker.h"
 #include "placement/serve.h"
 #include "schema/roles/ask_members.h"
 #include "support/monotonic.h"
@@ -260,7 +260,7 @@ reply_descriptor(void)
 	return descriptor;
 }
 
-/* Exit if a command needs the database without other connections (node/drops.c). */
+/* Exit if a command needs the database without other connections (node/lifecycle/drops.c). */
 static void
 leave_if_stopped(RpNode *node)
 {

@@ -25,8 +25,8 @@
 #include "gossip/link_errors.h"
 #include "link/dsn_text.h"
 #include "membership/member_states.h"
-#include "node/at_commit.h"
-#include "node/contacts.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/progress/contacts.h"
 #include "query/catalog.h"
 
 static bool address_is_new(RpNode *node, int slot);

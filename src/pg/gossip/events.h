@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/events.h"
+#include "node/status/events.h"
 
 /* Which events of this node's history a peer has. */
 typedef struct RpPeerEvents

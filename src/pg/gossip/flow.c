@@ -6,16 +6,17 @@
  * for some seconds after its start. So this node asks with a brief GOSSIP in each tick, but only
  * the members that lack one of its transactions.
  *
- * The measurements are private to the gossip worker. The result is in RpFlow (node/flow_state.h).
+ * The measurements are private to the gossip worker. The result is in RpFlow
+ * (node/subjects/flow_state.h).
  */
 #include "postgres.h"
 
 #include "gossip/flow.h"
-#include "node/apply_status.h"
-#include "node/contacts.h"
-#include "node/flow_state.h"
-#include "node/leadership.h"
-#include "node/progress.h"
+#include "node/progress/apply_status.h"
+#include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/subjects/flow_state.h"
 
 #include "p2p_flow.h"
 

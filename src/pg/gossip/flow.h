@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/pollers.h"
+#include "node/progress/pollers.h"
 #include "node/shmem.h"
 
 /*

@@ -10,7 +10,7 @@
 #include "utils/timestamp.h"
 
 #include "gossip/link_errors.h"
-#include "node/contacts.h"
+#include "node/progress/contacts.h"
 #include "support/monotonic.h"
 
 /* After this time, a repeated error of a link is logged again. */

@@ -10,7 +10,7 @@
 
 #include "gossip/link_status.h"
 #include "membership/member_states.h"
-#include "node/contacts.h"
+#include "node/progress/contacts.h"
 #include "support/monotonic.h"
 
 #include "p2p_clock.h"

@@ -14,8 +14,8 @@
 
 #include "gossip/own_address.h"
 #include "link/dsn.h"
-#include "node/faults.h"
-#include "node/worker.h"
+#include "node/status/faults.h"
+#include "node/workers/worker.h"
 
 void
 rp_own_address_check(RpNode *node)

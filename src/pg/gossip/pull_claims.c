@@ -12,7 +12,7 @@
 
 #include "gossip/link_errors.h"
 #include "gossip/pull_claims.h"
-#include "node/contacts.h"
+#include "node/progress/contacts.h"
 #include "support/monotonic.h"
 
 /*

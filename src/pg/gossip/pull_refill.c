@@ -29,7 +29,7 @@
 #include "gossip/pull.h"
 #include "gossip/pull_refill.h"
 #include "gossip/pull_store.h"
-#include "node/pollers.h"
+#include "node/progress/pollers.h"
 #include "support/monotonic.h"
 #include "wal/batch_note.h"
 

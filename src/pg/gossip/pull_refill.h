@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "gossip/pull.h"
-#include "node/pollers.h"
+#include "node/progress/pollers.h"
 
 /*
  * Restore batches from the WAL to the change logs of the origins in `opened`. After a crash, some

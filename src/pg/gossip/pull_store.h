@@ -12,7 +12,7 @@
 
 #include "gossip/pull.h"
 #include "log/changelog.h"
-#include "node/pollers.h"
+#include "node/progress/pollers.h"
 
 /* A value of PulledLog.asked_after: the change log was truncated after the peer was last asked. */
 #define RP_CUT_SINCE PG_UINT64_MAX

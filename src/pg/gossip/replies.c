@@ -20,8 +20,8 @@
 #include "membership/detector.h"
 #include "membership/member_states.h"
 #include "membership/membership.h"
-#include "node/acks.h"
-#include "node/sync_state.h"
+#include "node/progress/acks.h"
+#include "node/progress/sync_state.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

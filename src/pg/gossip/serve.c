@@ -12,7 +12,7 @@
  * others. If no new batch arrives within wait_ms, the reply is empty. If the peer allows several
  * replies, the backend then waits for the next batches in the same statement (exchange/exchange.c).
  *
- * If members wait for acknowledgements, a reply can also be ACKS (node/acks.h).
+ * If members wait for acknowledgements, a reply can also be ACKS (node/progress/acks.h).
  *
  * The batches that the peer needs can be trimmed, or damaged on this disk. If there is nothing else
  * to send, the reply is an ERROR (GONE or INTERNAL). Its text begins with the id and epoch of the
@@ -25,8 +25,8 @@
  *
  * While the backend waits, it holds no snapshot, and no lock except that on its own virtual
  * transaction id (rp_exchange_let_go). The process that appends a batch wakes the backends that
- * wait for this origin (node/pollers.c). A command that needs the database without other
- * connections wakes them all (node/drops.c).
+ * wait for this origin (node/progress/pollers.c). A command that needs the database without other
+ * connections wakes them all (node/lifecycle/drops.c).
  *
  * The backend has a reader for each log. It stays open between requests, at the position where the
  * last reply ended, so the next request needs no seek. After an ERROR the position can be unknown,
@@ -51,14 +51,14 @@
 #include "membership/clones.h"
 #include "membership/detector.h"
 #include "membership/member_states.h"
-#include "node/acks.h"
-#include "node/contacts.h"
-#include "node/faults.h"
-#include "node/pollers.h"
-#include "node/progress.h"
-#include "node/shutdown.h"
-#include "node/sync_state.h"
-#include "node/worker.h"
+#include "node/lifecycle/shutdown.h"
+#include "node/progress/acks.h"
+#include "node/progress/contacts.h"
+#include "node/progress/pollers.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "node/status/faults.h"
+#include "node/workers/worker.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"

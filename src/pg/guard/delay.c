@@ -25,7 +25,7 @@
 
 #include "guard/delay.h"
 #include "leader/statement.h"
-#include "node/flow_state.h"
+#include "node/subjects/flow_state.h"
 #include "query/blocking.h"
 #include "rights/actor.h"
 #include "schema/command.h"

@@ -17,8 +17,8 @@
 #include "utils/guc.h"
 
 #include "guard/patroni.h"
-#include "node/faults.h"
 #include "node/names.h"
+#include "node/status/faults.h"
 #include "server/compat_slots.h"
 
 void

@@ -24,7 +24,7 @@
 
 #include "guard/read_only_report.h"
 #include "membership/write_refusal.h"
-#include "node/maintenance.h"
+#include "node/status/maintenance.h"
 #include "server/setting_records.h"
 
 static const struct config_generic *default_setting;

@@ -28,8 +28,8 @@
 #include "utils/rls.h"
 
 #include "guard/reads.h"
-#include "join/guard.h"
-#include "node/worker.h"
+#include "join/schema/guard.h"
+#include "node/workers/worker.h"
 #include "placement/shell.h"
 #include "query/catalog.h"
 #include "rights/actor.h"

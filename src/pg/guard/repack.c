@@ -32,7 +32,7 @@
 #include "guard/repack.h"
 #include "node/local_node.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"

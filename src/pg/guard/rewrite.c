@@ -30,7 +30,7 @@
 #include "guard/rewrite.h"
 #include "node/local_node.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/shell.h"
 #include "query/catalog.h"
 #include "schema/send/publish.h"

@@ -24,7 +24,7 @@
 #include "guard/row_values.h"
 #include "guard/unchanged_values.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "server/check_options.h"
 #include "server/row_routing.h"
 #include "support/settings.h"

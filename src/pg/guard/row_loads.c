@@ -14,7 +14,7 @@
 #include "guard/row_hook.h"
 #include "guard/row_loads.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "schema/send/publish.h"
 #include "server/copy_state.h"

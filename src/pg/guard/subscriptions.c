@@ -29,7 +29,7 @@
 #include "guard/subscriptions.h"
 #include "guard/writes.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
 #include "support/settings.h"

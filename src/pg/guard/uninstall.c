@@ -23,7 +23,7 @@
 
 #include "guard/uninstall.h"
 #include "membership/adopted_roles.h"
-#include "node/drops.h"
+#include "node/lifecycle/drops.h"
 #include "node/local_node.h"
 #include "placement/provider.h"
 #include "query/catalog.h"

@@ -38,11 +38,11 @@
 
 #include "guard/output_settings.h"
 #include "guard/writes.h"
-#include "join/guard.h"
+#include "join/schema/guard.h"
 #include "leader/statement.h"
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/shell.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
@@ -115,7 +115,9 @@ bypass_check(Oid relid)
 {
 	Oid role = rp_owner_running();
 
-	/* the join relies on empty tables (join/schema.c), and has not created the triggers yet */
+	/*
+	 * the join relies on empty tables (join/schema/schema.c), and has not created the triggers yet
+	 */
 	if (OidIsValid(role) && rp_join_forbids_writes())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code of a table cannot write to \"%s\" while a join creates the schema",

@@ -7,8 +7,8 @@
 #include "utils/timestamp.h"
 
 #include "health/checks.h"
-#include "node/apply_status.h"
-#include "node/progress.h"
+#include "node/progress/apply_status.h"
+#include "node/progress/progress.h"
 #include "support/duration.h"
 
 /* Time for which apply waits for a client's lock before that is reported. */

@@ -11,9 +11,9 @@
 
 #include "health/checks.h"
 #include "log/changelog.h"
-#include "node/faults.h"
 #include "node/identity.h"
 #include "node/names.h"
+#include "node/status/faults.h"
 #include "support/directory.h"
 #include "support/small_file.h"
 #include "wal/wal_read.h"

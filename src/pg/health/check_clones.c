@@ -6,7 +6,7 @@
 
 #include "health/checks.h"
 #include "membership/clones.h"
-#include "node/faults.h"
+#include "node/status/faults.h"
 #include "support/monotonic.h"
 
 /* Return whether another server that runs as this node was heard recently. */

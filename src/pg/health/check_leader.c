@@ -11,8 +11,8 @@
 #include "leader/obstacles.h"
 #include "leader/takeover.h"
 #include "leader/vote.h"
-#include "node/faults.h"
-#include "node/join_progress.h"
+#include "node/status/faults.h"
+#include "node/subjects/join_progress.h"
 #include "p2p_succession.h"
 
 /* Report void commits, and whether a person must act. */

@@ -7,14 +7,14 @@
 #include "lib/stringinfo.h"
 #include "utils/timestamp.h"
 
-#include "health/check_schemas.h"
 #include "health/check_password.h"
+#include "health/check_schemas.h"
 #include "health/checks.h"
 #include "health/kinds.h"
 #include "membership/majority.h"
 #include "membership/members.h"
-#include "node/flow_state.h"
-#include "node/protocol.h"
+#include "node/status/protocol.h"
+#include "node/subjects/flow_state.h"
 #include "query/catalog.h"
 #include "support/settings.h"
 

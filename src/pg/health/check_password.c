@@ -13,7 +13,7 @@
 #include "health/kinds.h"
 #include "link/dsn.h"
 #include "link/password_file.h"
-#include "node/health_state.h"
+#include "node/subjects/health_state.h"
 #include "support/monotonic.h"
 
 #define INTERVAL_US USECS_PER_MINUTE

@@ -23,8 +23,8 @@
 #include "compare/environment.h"
 #include "compare/schemas.h"
 #include "health/check_schemas.h"
-#include "node/health_state.h"
-#include "node/schema_state.h"
+#include "node/subjects/health_state.h"
+#include "node/subjects/schema_state.h"
 #include "support/error_text.h"
 #include "support/monotonic.h"
 

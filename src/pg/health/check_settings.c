@@ -14,8 +14,8 @@
 #include "health/check_profile.h"
 #include "health/checks.h"
 #include "health/kinds.h"
-#include "node/leadership.h"
-#include "node/prerequisites.h"
+#include "node/lifecycle/prerequisites.h"
+#include "node/progress/leadership.h"
 #include "server/compat_decoding.h"
 #include "server/compat_slots.h"
 

@@ -19,7 +19,7 @@
 #include "utils/timestamp.h"
 
 #include "health/check_subscriptions.h"
-#include "node/health_state.h"
+#include "node/subjects/health_state.h"
 #include "query/catalog.h"
 #include "support/attempt.h"
 #include "support/error_text.h"

@@ -10,8 +10,8 @@
 #include "utils/lsyscache.h"
 
 #include "health/checks.h"
-#include "node/launcher.h"
-#include "node/sync_state.h"
+#include "node/lifecycle/launcher.h"
+#include "node/progress/sync_state.h"
 #include "support/monotonic.h"
 #include "sync/acked.h"
 

@@ -23,7 +23,7 @@
 #include "compare/environment.h"
 #include "health/kinds.h"
 #include "membership/evict.h"
-#include "node/protocol.h"
+#include "node/status/protocol.h"
 #include "server/compat_origins.h"
 #include "support/duration.h"
 #include "wal/wal_read.h"

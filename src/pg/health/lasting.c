@@ -9,7 +9,7 @@
 
 #include "health/kinds.h"
 #include "health/lasting.h"
-#include "node/events.h"
+#include "node/status/events.h"
 
 #define LASTING_US (10 * USECS_PER_SEC)
 

@@ -5,7 +5,7 @@
 #include "postgres.h"
 
 #include "join/progress.h"
-#include "node/join_progress.h"
+#include "node/subjects/join_progress.h"
 
 void
 rp_join_phase(RpNode *node, const char *phase, const char *waits_for)

@@ -10,8 +10,8 @@
 
 #include "leader/announce.h"
 #include "leader/obstacles.h"
-#include "node/events.h"
-#include "node/shutdown.h"
+#include "node/lifecycle/shutdown.h"
+#include "node/status/events.h"
 #include "support/duration.h"
 
 #include "p2p_succession.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 
 /* Report how the elector differs from what was last published. Needs vote_lock. */
 void rp_election_announce(RpNode *node);

@@ -24,7 +24,7 @@
 #include "leader/ids.h"
 #include "leader/statement.h"
 #include "membership/write_refusal.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "schema/command.h"

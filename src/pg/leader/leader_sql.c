@@ -23,7 +23,7 @@
 #include "membership/member_name.h"
 #include "membership/membership.h"
 #include "membership/setup.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "sequences/led.h"
 #include "server/compat_version.h"
 #include "support/monotonic.h"

@@ -14,7 +14,7 @@
 
 #include "leader/poll.h"
 #include "leader/serve.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "support/small_file.h"
 
 /* A file with the term of the sponsor's history, in the byte order of this machine. */

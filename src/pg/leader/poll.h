@@ -10,7 +10,7 @@
 #include "nodes/pg_list.h"
 
 #include "link/peer_call.h"
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 
 typedef struct RpPolled
 {

@@ -22,7 +22,7 @@
 #include "storage/proc.h"
 
 #include "leader/probe.h"
-#include "node/sync_state.h"
+#include "node/progress/sync_state.h"
 
 #define LOOKS_PER_LEASE 3
 

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 
 /* Update RpLeadership.is_silent, without waiting. Returns the monotonic time for the next call. */
 int64 rp_probe_continue(RpNode *node);

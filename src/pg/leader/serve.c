@@ -9,7 +9,7 @@
 
 #include "leader/serve.h"
 #include "link/session.h"
-#include "node/acks.h"
+#include "node/progress/acks.h"
 #include "support/wait.h"
 #include "wal/barrier.h"
 

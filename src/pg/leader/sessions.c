@@ -20,7 +20,7 @@
 #include "storage/proc.h"
 
 #include "leader/sessions.h"
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 #include "server/callbacks.h"
 #include "server/commit_queue.h"
 #include "server/processes.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 #include "support/utility_call.h"
 
 /* Return the node of this database if this process works for a client, or else NULL. */

@@ -13,8 +13,8 @@
 
 #include "leader/tail.h"
 #include "log/changelog.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
 
 static struct
 {

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 
 /* Call p2p_terms_reach() for the batches that have arrived. The facts must be current. */
 void rp_tail_report(RpNode *node, P2pElector *e);

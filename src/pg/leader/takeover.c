@@ -19,7 +19,7 @@
 #include "leader/sessions.h"
 #include "leader/takeover.h"
 #include "leader/vote.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "sequences/bounds.h"

@@ -9,7 +9,7 @@
 
 #include "lib/stringinfo.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 
 /*
  * Lock the elector, update its facts, and return it. Call rp_vote_end() after the functions of

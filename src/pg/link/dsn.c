@@ -26,7 +26,7 @@
 
 #include "link/dsn.h"
 #include "link/host_names.h"
-#include "node/protocol.h"
+#include "node/status/protocol.h"
 #include "server/compat_version.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

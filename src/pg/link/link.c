@@ -33,7 +33,7 @@
 #include "link/dsn_text.h"
 #include "link/link.h"
 #include "node/identity.h"
-#include "node/protocol.h"
+#include "node/status/protocol.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"

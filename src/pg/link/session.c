@@ -13,7 +13,7 @@
 
 #include "link/libpq_server.h"
 #include "link/session.h"
-#include "node/stats.h"
+#include "node/subjects/stats.h"
 
 #define DATA_ROW 'D' /* message type of the protocol between servers and clients */
 

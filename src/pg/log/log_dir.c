@@ -25,7 +25,7 @@
 #include "log/changelog.h"
 #include "log/log_dir.h"
 #include "node/identity.h"
-#include "node/incarnation.h"
+#include "node/status/incarnation.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/random.h"

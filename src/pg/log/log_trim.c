@@ -28,7 +28,7 @@
 #include "log/changelog.h"
 #include "log/log_trim.h"
 #include "log/log_window.h"
-#include "node/incarnation.h"
+#include "node/status/incarnation.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/settings.h"

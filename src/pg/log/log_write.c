@@ -54,7 +54,7 @@
 
 #include "log/log_recover.h"
 #include "log/log_window.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/random.h"

@@ -13,7 +13,7 @@
  * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
  * server has its own password for it.
  *
- * Called by schema/ and join/roles.c, and by create_group().
+ * Called by schema/ and join/schema/roles.c, and by create_group().
  */
 #include "postgres.h"
 
@@ -32,8 +32,8 @@
 #include "utils/rel.h"
 
 #include "membership/adopted_roles.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
 #include "query/catalog.h"
 #include "server/compat_values.h"
 #include "support/texts.h"

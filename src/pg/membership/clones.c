@@ -19,10 +19,10 @@
 #include "utils/timestamp.h"
 
 #include "membership/clones.h"
-#include "node/contacts.h"
-#include "node/faults.h"
-#include "node/incarnation.h"
-#include "node/worker.h"
+#include "node/progress/contacts.h"
+#include "node/status/faults.h"
+#include "node/status/incarnation.h"
+#include "node/workers/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

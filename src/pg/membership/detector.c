@@ -15,9 +15,9 @@
 #include "postgres.h"
 
 #include "membership/detector.h"
-#include "node/contacts.h"
 #include "node/identity.h"
-#include "node/worker.h"
+#include "node/progress/contacts.h"
+#include "node/workers/worker.h"
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"

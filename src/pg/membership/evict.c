@@ -39,8 +39,8 @@
 #include "membership/evict_cuts.h"
 #include "membership/members.h"
 #include "membership/membership.h"
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 
 /* Publish a freeze for one former member in this node's stream. Call in a transaction. */

@@ -19,7 +19,7 @@
 #include "membership/log_limit.h"
 #include "membership/majority.h"
 #include "membership/membership.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "support/settings.h"
 

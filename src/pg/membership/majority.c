@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "membership/majority.h"
-#include "node/contacts.h"
+#include "node/progress/contacts.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 

@@ -10,8 +10,8 @@
 
 #include "membership/detector.h"
 #include "membership/member_events.h"
-#include "node/contacts.h"
-#include "node/events.h"
+#include "node/progress/contacts.h"
+#include "node/status/events.h"
 #include "query/catalog.h"
 #include "support/duration.h"
 #include "support/monotonic.h"

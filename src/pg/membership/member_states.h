@@ -42,13 +42,13 @@ bool rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pServic
 					  bool hurry);
 
 /*
- * Complete an ACKS message (node/acks.h) before it is sent. Set acks->incarnation, and clear
- * acks->applied_seq if this node may not acknowledge yet.
+ * Complete an ACKS message (node/progress/acks.h) before it is sent. Set acks->incarnation, and
+ * clear acks->applied_seq if this node may not acknowledge yet.
  */
 void rp_acks_finish(RpNode *node, P2pAcks *acks);
 /*
- * Store the ACKS message (node/acks.h) that the member in `slot` has sent. Return whether it
- * differs from the stored one.
+ * Store the ACKS message (node/progress/acks.h) that the member in `slot` has sent. Return whether
+ * it differs from the stored one.
  */
 bool rp_acks_hear(RpNode *node, int slot, const P2pAcks *acks);
 

@@ -51,7 +51,7 @@ typedef struct RpMembershipRow
 	int64 frozen_seq;    /* freeze: the last seq that the author stores; see also release.c */
 	P2pNumbers numbers;  /* the sequence numbers that an admit, give or take transfers */
 	char role[RP_ROLE_NAME_SIZE];     /* the new role in a role change; else '' */
-	uint8 invite_hash[P2P_HASH_SIZE]; /* of an eviction with a role: join/successor.c */
+	uint8 invite_hash[P2P_HASH_SIZE]; /* of an eviction with a role: join/admission/successor.c */
 	const char *reason;               /* of an eviction, for its event; neither stored nor sent */
 	uint8 signature[P2P_SIGNATURE_SIZE]; /* by the author, tag "replp2p membership 1" */
 } RpMembershipRow;

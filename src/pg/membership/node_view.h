@@ -6,11 +6,11 @@
 #ifndef RP_MEMBERSHIP_NODE_VIEW_H
 #define RP_MEMBERSHIP_NODE_VIEW_H
 
-#include "node/apply_status.h"
-#include "node/contacts.h"
-#include "node/health_state.h"
-#include "node/progress.h"
+#include "node/progress/apply_status.h"
+#include "node/progress/contacts.h"
+#include "node/progress/progress.h"
 #include "node/shmem.h"
+#include "node/subjects/health_state.h"
 
 /* One member in an RpNodeView, as copied from shared memory. */
 typedef struct RpMemberView
@@ -60,7 +60,7 @@ typedef enum RpMemberState
 	RP_STATE_LEAVING,
 	RP_STATE_LEFT,
 	RP_STATE_EVICTED,
-	RP_STATE_DETECTED /* the member runs, but has lost its state (node/faults.h) */
+	RP_STATE_DETECTED /* the member runs, but has lost its state (node/status/faults.h) */
 } RpMemberState;
 
 /*

@@ -24,9 +24,9 @@
 
 #include "membership/members.h"
 #include "membership/origins.h"
-#include "node/at_commit.h"
+#include "node/lifecycle/at_commit.h"
 #include "node/names.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rows/transaction.h"
 #include "server/compat_origins.h"

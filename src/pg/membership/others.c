@@ -12,10 +12,10 @@
 
 #include "membership/member_states.h"
 #include "membership/others.h"
-#include "node/contacts.h"
-#include "node/faults.h"
-#include "node/progress.h"
-#include "node/released.h"
+#include "node/progress/contacts.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/status/faults.h"
 #include "support/monotonic.h"
 
 /*

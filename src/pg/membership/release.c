@@ -17,7 +17,7 @@
  * Deps lose their entry only after a release, so such a transaction is applied after it. By then
  * the rows of the former member count as older than everything, like those of any trimmed
  * transaction. Conflict handlers and siblings keep their versions for ever. For them, the stamp in
- * the release tells why deps have no entry (node/released.h).
+ * the release tells why deps have no entry (node/progress/released.h).
  *
  * Joins. If the author of a release does not know a joining node, then its sponsor was done before
  * it admitted the node. The joining node takes that over, and needs no log of the former member.
@@ -38,10 +38,10 @@
 #include "membership/evict.h"
 #include "membership/membership.h"
 #include "membership/release.h"
-#include "node/copying.h"
-#include "node/faults.h"
-#include "node/progress.h"
-#include "node/repair_state.h"
+#include "node/progress/progress.h"
+#include "node/status/faults.h"
+#include "node/subjects/copying.h"
+#include "node/subjects/repair_state.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
 #include "support/own_lock.h"

@@ -19,11 +19,11 @@
 #include "storage/lmgr.h"
 
 #include "membership/sent_mark.h"
-#include "node/acks.h"
-#include "node/faults.h"
-#include "node/leadership.h"
-#include "node/progress.h"
-#include "node/standby.h"
+#include "node/lifecycle/standby.h"
+#include "node/progress/acks.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/status/faults.h"
 #include "query/catalog.h"
 
 static RpSentMark written; /* by this process */

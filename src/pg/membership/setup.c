@@ -25,12 +25,12 @@
 
 #include "membership/members.h"
 #include "membership/setup.h"
-#include "node/at_commit.h"
 #include "node/identity.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/lifecycle/prerequisites.h"
 #include "node/names.h"
-#include "node/prerequisites.h"
+#include "node/progress/status_wait.h"
 #include "node/shmem.h"
-#include "node/status_wait.h"
 #include "query/catalog.h"
 #include "support/monotonic.h"
 #include "support/own_lock.h"
@@ -217,7 +217,7 @@ rp_node_absent_required(void)
 
 /*
  * Take RP_LOCK_NODE, repeat the checks under the lock, and register what must happen when the
- * transaction ends (node/at_commit.c).
+ * transaction ends (node/lifecycle/at_commit.c).
  */
 void
 rp_setup_begin(void)
@@ -243,8 +243,8 @@ rp_setup_begin(void)
 
 /*
  * Delete the schema changes of a former group. If this database keeps its tables, those that it has
- * applied remain: the join completes these, and runs the others (join/replay.c). Needs an open
- * catalog.
+ * applied remain: the join completes these, and runs the others (join/differences/replay.c). Needs
+ * an open catalog.
  */
 static void
 schema_log_clear(bool keeps_tables)

@@ -5,17 +5,17 @@
  * The gate is closed unless the node is known to be sound. It is also closed for these reasons:
  *
  *	  joining	The tables are not those of the group yet.
- *	  faults	The node cannot send its changes (node/faults.h). What clients write can be lost
- *				when the node joins the group again. replp2p.allow_lost_writes allows it.
+ *	  faults	The node cannot send its changes (node/status/faults.h). What clients write can be
+ *				lost when the node joins the group again. replp2p.allow_lost_writes allows it.
  *	  upgrade	The database has gone through pg_upgrade, or has left the group in order to.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
  *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
  *				members ignore its later writes.
  *	  shutdown	The server shuts down, and no member would get the write before it has stopped
- *				(node/shutdown.c).
+ *				(node/lifecycle/shutdown.c).
  *	  minority	The node has no contact with a majority of the members, and replp2p.minority_writes
  *				is reject.
- *	  leader	The group has a leader, and it is another node (node/leadership.h).
+ *	  leader	The group has a leader, and it is another node (node/progress/leadership.h).
  *
  * Writes of other nodes are applied in any case. Clients can read, and write to tables that are not
  * replicated.
@@ -30,12 +30,12 @@
 #include "membership/evict.h"
 #include "membership/majority.h"
 #include "membership/write_refusal.h"
-#include "node/faults.h"
-#include "node/leadership.h"
 #include "node/local_node.h"
 #include "node/names.h"
-#include "node/status_wait.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/progress/status_wait.h"
+#include "node/status/faults.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "support/monotonic.h"
 #include "support/settings.h"

@@ -39,8 +39,8 @@ void rp_write_refuse_if_unready(void);
 void rp_write_refuse_if_upgrading(void);
 
 /*
- * Return the reason to refuse writes for `faults`, a mask of RpFault bits (node/faults.h). Return
- * NULL if no bit is set.
+ * Return the reason to refuse writes for `faults`, a mask of RpFault bits (node/status/faults.h).
+ * Return NULL if no bit is set.
  */
 const RpWriteRefusal *rp_fault_refusal(uint32 faults);
 /* Raise the ERROR that `refusal` describes. */

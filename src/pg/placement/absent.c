@@ -24,7 +24,7 @@
 #include "utils/syscache.h"
 
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/absent.h"
 #include "placement/definition.h"
 #include "placement/request.h"

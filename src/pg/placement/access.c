@@ -31,7 +31,7 @@
 #include "utils/rel.h"
 #include "utils/resowner.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/fetched.h"

@@ -17,7 +17,7 @@
 #include "link/peer_call.h"
 #include "membership/clones.h"
 #include "membership/detector.h"
-#include "node/contacts.h"
+#include "node/progress/contacts.h"
 #include "placement/connection.h"
 #include "rights/actor.h"
 #include "support/monotonic.h"

@@ -11,7 +11,7 @@
  *	  2  Lock the table, to block further changes by apply and by clients. The set of skipped
  *		 changes is now final.
  *	  3  Take a second snapshot that shows all skipped changes. Replace the rows whose keys have
- *		 changed between the two snapshots (join/patch.c says why the table then equals the
+ *		 changed between the two snapshots (join/tables/patch.c says why the table then equals the
  *		 donor's).
  *	  4  Commit. From then on, apply no longer skips changes. The copied rows already contain some
  *		 of the changes that are still to be applied. So an older change can overwrite a row until
@@ -25,7 +25,7 @@
  *
  * The first transaction at the donor stays open, so that the donor keeps the logs for step 3. Its
  * lock also keeps the table from being rewritten after the second snapshot. A schema change that
- * waits for a lock cancels the copy (node/blockers.c).
+ * waits for a lock cancels the copy (node/lifecycle/blockers.c).
  *
  * The donor can be lost at any step, so each wait watches it. Up to step 4, the transaction aborts.
  * In step 5, the rows may contain changes that no other member has. Then they become leftovers,
@@ -43,12 +43,12 @@
 #include "utils/snapmgr.h"
 
 #include "link/answer.h"
-#include "node/applied.h"
-#include "node/at_commit.h"
-#include "node/fences.h"
-#include "node/progress.h"
-#include "node/released.h"
-#include "node/worker.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/progress/applied.h"
+#include "node/progress/progress.h"
+#include "node/progress/released.h"
+#include "node/subjects/fences.h"
+#include "node/workers/worker.h"
 #include "placement/access.h"
 #include "placement/connection.h"
 #include "placement/fill.h"

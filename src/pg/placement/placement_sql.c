@@ -22,7 +22,7 @@
 #include "compare/verify.h"
 #include "membership/member_name.h"
 #include "membership/setup.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/placement_sql.h"
 #include "placement/places.h"
 #include "placement/provider.h"

@@ -22,7 +22,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/absent.h"
 #include "placement/places.h"
 #include "query/catalog.h"

@@ -14,7 +14,7 @@
 #include "utils/builtins.h"
 
 #include "node/local_node.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/provider.h"
 #include "placement/shell.h"
 #include "query/catalog.h"

@@ -27,9 +27,9 @@
 #include "p2p_answer.h"
 
 #include "link/peer_call.h"
-#include "node/contacts.h"
 #include "node/identity.h"
-#include "node/status_wait.h"
+#include "node/progress/contacts.h"
+#include "node/progress/status_wait.h"
 #include "placement/definition.h"
 #include "placement/request.h"
 #include "query/catalog.h"

@@ -23,7 +23,7 @@
 #include "utils/rel.h"
 
 #include "node/local_node.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "placement/restored.h"
 #include "query/catalog.h"
 #include "support/attempt.h"

@@ -34,9 +34,9 @@
 
 #include "link/answer.h"
 #include "link/session.h"
-#include "node/applied.h"
-#include "node/faults.h"
-#include "node/progress.h"
+#include "node/progress/applied.h"
+#include "node/progress/progress.h"
+#include "node/status/faults.h"
 #include "placement/serve.h"
 #include "placement/serve_query.h"
 #include "placement/shell.h"

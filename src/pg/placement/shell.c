@@ -20,9 +20,9 @@
 #include "utils/snapmgr.h"
 #include "utils/typcache.h"
 
-#include "node/fences.h"
 #include "node/local_node.h"
-#include "node/worker.h"
+#include "node/subjects/fences.h"
+#include "node/workers/worker.h"
 #include "placement/shell.h"
 #include "placement/state.h"
 #include "query/catalog.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/job.h"
+#include "node/workers/job.h"
 
 /* The number of hash buckets for the keys and tables that local commits have written in shells. */
 #define RP_WRITTEN_HASHES 4096

@@ -34,8 +34,8 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
-#include "node/fast_path.h"
-#include "node/status_wait.h"
+#include "node/progress/status_wait.h"
+#include "node/subjects/fast_path.h"
 #include "placement/access.h"
 #include "placement/claim.h"
 #include "placement/overlay.h"

@@ -30,9 +30,9 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/history.h"
-#include "node/at_commit.h"
-#include "node/copying.h"
-#include "node/worker.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/subjects/copying.h"
+#include "node/workers/worker.h"
 #include "placement/connection.h"
 #include "placement/fill.h"
 #include "placement/places.h"

@@ -10,7 +10,7 @@
  * So the worker remembers the transactions that had the lock at the timeout. Before the next
  * attempt it waits for their end, as CREATE INDEX CONCURRENTLY does. No client queues up after that
  * wait. Yet it is a wait for a lock, so other processes find the holder as before: to name it, to
- * end it if it is idle (node/blockers.c), or to detect a deadlock between nodes.
+ * end it if it is idle (node/lifecycle/blockers.c), or to detect a deadlock between nodes.
  *
  * A schema change needs a long lock timeout, to get past ordinary transactions and to cancel
  * autovacuum. So its first attempt is a probe, with a short one: PROBE_MS, or as long as its

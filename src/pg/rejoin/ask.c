@@ -4,7 +4,8 @@
  *
  * The database asks all members whether they find the node silent, in the order of their ids. One
  * member that still hears another server ends the round. Without an operator, a majority of the
- * other members must agree. Then it asks one of these for an invite. join/successor.c answers.
+ * other members must agree. Then it asks one of these for an invite. join/admission/successor.c
+ * answers.
  *
  * Key and members come from the database, because a standby has no current files, and so no
  * workers.
@@ -19,8 +20,8 @@
 
 #include "link/peer_call.h"
 #include "node/key_copy.h"
-#include "node/leadership.h"
 #include "node/names.h"
+#include "node/progress/leadership.h"
 #include "query/catalog.h"
 #include "rejoin/ask.h"
 #include "server/compat_version.h"
@@ -309,8 +310,8 @@ answers_report(const RpAsking *asking)
 }
 
 /*
- * The member that gives the invite could run anything as superuser here (join/copy.c). So this asks
- * nobody if replp2p.apply_ddl denies that to the members.
+ * The member that gives the invite could run anything as superuser here (join/worker/copy.c). So
+ * this asks nobody if replp2p.apply_ddl denies that to the members.
  */
 bool
 rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE])

@@ -4,8 +4,8 @@
  *
  * There are three ways to get here:
  *
- *	  finder		 after the promotion of a standby (node/standby.h), unless replp2p.rejoin is
- *					 manual. This is a failover
+ *	  finder		 after the promotion of a standby (node/lifecycle/standby.h), unless
+ *					 replp2p.rejoin is manual. This is a failover
  *	  health worker	 with replp2p.rejoin = auto, if the data directory was restored, or the slot or
  *					 the change logs are lost. A node that was only cloned or moved can be the same
  *					 member as before, so it waits for confirm_node()
@@ -23,13 +23,13 @@
 
 #include "link/dsn.h"
 #include "log/changelog.h"
-#include "node/faults.h"
-#include "node/join_progress.h"
+#include "node/lifecycle/standby.h"
 #include "node/local_node.h"
-#include "node/reload.h"
-#include "node/standby.h"
-#include "node/status_wait.h"
-#include "node/worker.h"
+#include "node/progress/status_wait.h"
+#include "node/status/faults.h"
+#include "node/subjects/join_progress.h"
+#include "node/workers/reload.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rejoin/ask.h"
 #include "rejoin/automatic.h"

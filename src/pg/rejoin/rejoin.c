@@ -19,7 +19,7 @@
 
 #include "log/changelog.h"
 #include "membership/setup.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "rejoin/steps.h"
 #include "support/directory.h"
 

@@ -9,8 +9,8 @@
 
 #include "p2p_token.h"
 
-#include "node/job.h"
 #include "node/names.h"
+#include "node/workers/job.h"
 
 /* The arguments of rejoin() or restore_group(). */
 typedef struct RpRejoinRequest

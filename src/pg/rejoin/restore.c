@@ -8,7 +8,7 @@
  * applied or published here, whichever node still has it.
  *
  * The other members are strangers now. replp2p.awaited_members lets each of them join once, by
- * rejoin() (join/successor.c).
+ * rejoin() (join/admission/successor.c).
  *
  * Versions mean nothing in the new history. So handlers and merges are set again, as those of a
  * dump are, and rows that had lost against others go to the conflict history. Placements name their

@@ -2,9 +2,9 @@
  * steps.c
  *	  The steps of rejoin() and restore_group(), which a worker executes.
  *
- * A node that has lost its state cannot continue as the member that it was (node/faults.h). So it
- * leaves the group by force, and joins it as a new member of the same name, which copies only what
- * is different (join/differences.c):
+ * A node that has lost its state cannot continue as the member that it was (node/status/faults.h).
+ * So it leaves the group by force, and joins it as a new member of the same name, which copies only
+ * what is different (join/differences/differences.c):
  *
  *	  1  Get an invite (ask.c), unless the user has given one. Ask its sponsor whether it would
  *		 admit this database.
@@ -14,8 +14,8 @@
  *	  4  Call join_group(), which deletes the row in replp2p.rejoining.
  *
  * An error before step 2 changes nothing here. If the server is stopped after step 1, the launcher
- * starts the worker again (node/launcher.c). The invite is in a file until then. After step 2, the
- * next call of rejoin() continues, too. Clients cannot write while there is a row in
+ * starts the worker again (node/lifecycle/launcher.c). The invite is in a file until then. After
+ * step 2, the next call of rejoin() continues, too. Clients cannot write while there is a row in
  * replp2p.rejoining (membership/write_refusal.c).
  *
  * A copy of a member can become a further node, with a name of its own. That member stays, and
@@ -26,7 +26,8 @@
  *
  * restore_group() needs no invite, and creates the group again in step 4 (restore.c).
  *
- * A node that only has void commits takes none of these steps. It begins a rewind (join/rewind.c).
+ * A node that only has void commits takes none of these steps. It begins a rewind
+ * (join/rewind/rewind.c).
  */
 #include "postgres.h"
 
@@ -35,20 +36,20 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "join/join_group.h"
-#include "join/rewind.h"
+#include "join/rewind/rewind.h"
+#include "join/worker/join_group.h"
 #include "link/dsn.h"
 #include "log/changelog.h"
 #include "membership/members.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
-#include "node/blockers.h"
-#include "node/faults.h"
-#include "node/leadership.h"
+#include "node/lifecycle/blockers.h"
+#include "node/lifecycle/standby.h"
 #include "node/local_node.h"
 #include "node/names.h"
-#include "node/standby.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/status/faults.h"
+#include "node/workers/worker.h"
 #include "placement/restored.h"
 #include "query/catalog.h"
 #include "rejoin/ask.h"

@@ -22,7 +22,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "node/ended.h"
+#include "node/subjects/ended.h"
 #include "rights/owner.h"
 #include "rows/deferred.h"
 #include "support/attempt.h"

@@ -6,7 +6,7 @@
  * An image has two forms: jsonb for reading and searching, and an exact text[] of pairs {column
  * name, value}. jsonb alone is not exact: it does not distinguish SQL NULL from a jsonb null, and
  * loses the bounds of arrays and the formatting of json. The text of a value is written by its
- * type's output function under the fixed settings of a worker (node/worker.c), so the input
+ * type's output function under the fixed settings of a worker (node/workers/worker.c), so the input
  * function restores it exactly. Since columns are named, an image stays usable when columns are
  * added or dropped.
  */

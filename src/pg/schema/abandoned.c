@@ -33,7 +33,7 @@
 #include "utils/syscache.h"
 
 #include "node/names.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "schema/abandoned.h"
 #include "schema/touched.h"

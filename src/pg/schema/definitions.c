@@ -11,7 +11,7 @@
  * nodes on purpose: tablespaces, the order of columns, and where a sequence starts. For a
  * relation, it also leaves out what a restore or another major version writes in another way.
  *
- * Called by publish.c and line.c, and by join/replay.c.
+ * Called by publish.c and line.c, and by join/differences/replay.c.
  */
 #include "postgres.h"
 

@@ -2,17 +2,17 @@
  * local_objects.c
  *	  Records the objects that a user has created on this node only.
  *
- * A node that copies its database afresh must keep these (join/afresh.c). The catalogs cannot tell
- * them from objects that a void command has created, or that the group has dropped.
+ * A node that copies its database afresh must keep these (join/rewind/afresh.c). The catalogs
+ * cannot tell them from objects that a void command has created, or that the group has dropped.
  *
- * Called by hooks.c and join/join_group.c.
+ * Called by hooks.c and join/worker/join_group.c.
  */
 #include "postgres.h"
 
 #include "utils/memutils.h"
 
 #include "node/local_node.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "schema/local_objects.h"
 #include "support/settings.h"

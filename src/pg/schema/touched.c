@@ -36,7 +36,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "schema/bindings.h"
 #include "schema/command.h"

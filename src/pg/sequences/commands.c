@@ -30,8 +30,8 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
-#include "node/leadership.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/workers/worker.h"
 #include "sequences/commands.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"

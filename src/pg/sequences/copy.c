@@ -2,7 +2,7 @@
  * copy.c
  *	  Lets the sequences of a joining node continue after those of the sponsor.
  *
- * Called by join/copy.c, in the last transaction of the copy.
+ * Called by join/worker/copy.c, in the last transaction of the copy.
  */
 #include "postgres.h"
 
@@ -10,7 +10,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/spare_locks.h"
 #include "sequences/copy.h"

@@ -21,7 +21,7 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "sequences/created.h"
 #include "sequences/divide.h"

@@ -40,10 +40,10 @@
 
 #include "p2p_numbers.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
-#include "query/spare_locks.h"
 #include "query/pinned_name.h"
+#include "query/spare_locks.h"
 #include "sequences/column_last.h"
 #include "sequences/divide.h"
 #include "sequences/led_table.h"

@@ -13,7 +13,7 @@
  * The admission itself holds RP_LOCK_NUMBERS (numbers.c). So it sees each new sequence, or the
  * commit of that sequence sees the new member.
  *
- * Called by join/admission.c.
+ * Called by join/admission/admission.c.
  */
 #include "postgres.h"
 

@@ -28,8 +28,8 @@
 #include "utils/lsyscache.h"
 
 #include "membership/evict.h"
-#include "node/leadership.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "sequences/bounds.h"
 #include "sequences/created.h"

@@ -11,9 +11,9 @@
 
 #include "access/xact.h"
 
-#include "node/faults.h"
-#include "node/leadership.h"
-#include "node/progress.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/status/faults.h"
 #include "sequences/mark_timer.h"
 #include "sequences/marks.h"
 #include "sequences/numbers.h"

@@ -31,7 +31,7 @@
 
 #include "membership/evict.h"
 #include "membership/membership.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "sequences/bounds.h"
 #include "sequences/divide.h"

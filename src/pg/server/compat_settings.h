@@ -43,8 +43,8 @@ rp_setting_variable(const struct config_generic *setting)
 }
 
 /*
- * Expands to additional entries for the array of settings that workers override (node/worker.c).
- * These settings do not exist in all versions.
+ * Expands to additional entries for the array of settings that workers override
+ * (node/workers/worker.c). These settings do not exist in all versions.
  */
 #if PG_VERSION_NUM >= 170000
 #define RP_PINNED_BY_VERSION {"transaction_timeout", "0"},

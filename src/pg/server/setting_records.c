@@ -6,8 +6,9 @@
  * PostgreSQL's guc.c read the context, the address of the variable and the hooks from them at each
  * call.
  *
- * If a server differs: code of a user can end a worker or become another role in it (node/worker.c,
- * rights/session_user.c). Clients choose a node that refuses writes (guard/read_only_report.c).
+ * If a server differs: code of a user can end a worker or become another role in it
+ * (node/workers/worker.c, rights/session_user.c). Clients choose a node that refuses writes
+ * (guard/read_only_report.c).
  *
  * Test: "setting_records" in t/server/private_state.pl.
  */

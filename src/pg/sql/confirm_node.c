@@ -18,9 +18,9 @@
 
 #include "membership/clones.h"
 #include "membership/setup.h"
-#include "node/contacts.h"
-#include "node/faults.h"
-#include "node/worker.h"
+#include "node/progress/contacts.h"
+#include "node/status/faults.h"
+#include "node/workers/worker.h"
 #include "support/monotonic.h"
 #include "support/settings.h"
 #include "support/wait.h"

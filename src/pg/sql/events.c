@@ -8,7 +8,7 @@
 #include "utils/builtins.h"
 
 #include "membership/setup.h"
-#include "node/events.h"
+#include "node/status/events.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_get_events);

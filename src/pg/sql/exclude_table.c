@@ -28,7 +28,7 @@
 #include "compare/repair_sql.h"
 #include "compare/verify.h"
 #include "membership/setup.h"
-#include "node/at_commit.h"
+#include "node/lifecycle/at_commit.h"
 #include "query/catalog.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"

@@ -24,9 +24,9 @@
 
 #include "apply/failed_changes.h"
 #include "membership/setup.h"
-#include "node/at_commit.h"
-#include "node/events.h"
+#include "node/lifecycle/at_commit.h"
 #include "node/shmem.h"
+#include "node/status/events.h"
 #include "query/catalog.h"
 #include "query/published.h"
 #include "support/settings.h"

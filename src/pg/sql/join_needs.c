@@ -2,8 +2,8 @@
  * join_needs.c
  *	  The checks of preflight() that compare what a join needs with what both servers have.
  *
- * The numbers are estimates from the sponsor's catalogs (join/fit.c). Each hint names a value with
- * which its check finds nothing.
+ * The numbers are estimates from the sponsor's catalogs (join/worker/fit.c). Each hint names a
+ * value with which its check finds nothing.
  */
 #include "postgres.h"
 

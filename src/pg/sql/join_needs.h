@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "health/findings.h"
-#include "join/fit.h"
+#include "join/worker/fit.h"
 
 /* Add findings if the lock table of this server is too small for the join. */
 void rp_find_join_locks(RpFindings *out, const RpSponsorSize *size);

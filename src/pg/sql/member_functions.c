@@ -13,10 +13,10 @@
 
 #include "membership/member_name.h"
 #include "membership/setup.h"
-#include "node/at_commit.h"
-#include "node/events.h"
-#include "node/progress.h"
+#include "node/lifecycle/at_commit.h"
+#include "node/progress/progress.h"
 #include "node/shmem.h"
+#include "node/status/events.h"
 #include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_pause_apply);

@@ -30,8 +30,8 @@
 
 #include "apply/notifications.h"
 #include "guard/writes.h"
-#include "node/fast_path.h"
-#include "node/worker.h"
+#include "node/subjects/fast_path.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "server/compat_origins.h"

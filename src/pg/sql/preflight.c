@@ -11,7 +11,7 @@
  *	  OK		Nothing to do. The row may still say something that is good to know.
  *
  * If the dsn leads to another database, that is taken for the sponsor of a join, and further checks
- * compare the two (join/fit.c, join_needs.c).
+ * compare the two (join/worker/fit.c, join_needs.c).
  *
  * preflight() writes nothing. So it can run on a server in production, in a read-only transaction,
  * and on a server that has not preloaded the library.
@@ -37,12 +37,12 @@
 
 #include "guard/large_objects.h"
 #include "health/checks.h"
-#include "join/fit.h"
-#include "join/same_relations.h"
+#include "join/worker/fit.h"
+#include "join/worker/same_relations.h"
 #include "link/dsn.h"
 #include "membership/adopted_roles.h"
 #include "node/identity.h"
-#include "node/prerequisites.h"
+#include "node/lifecycle/prerequisites.h"
 #include "node/shmem.h"
 #include "query/catalog.h"
 #include "query/search_path.h"

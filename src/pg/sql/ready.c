@@ -16,10 +16,10 @@
 #include "membership/node_view.h"
 #include "membership/setup.h"
 #include "membership/write_refusal.h"
-#include "node/faults.h"
-#include "node/leadership.h"
-#include "node/maintenance.h"
-#include "node/shutdown.h"
+#include "node/lifecycle/shutdown.h"
+#include "node/progress/leadership.h"
+#include "node/status/faults.h"
+#include "node/status/maintenance.h"
 #include "query/catalog.h"
 
 PG_FUNCTION_INFO_V1(rp_is_ready);

@@ -8,7 +8,7 @@
 #include "utils/array.h"
 
 #include "membership/node_view.h"
-#include "node/flow_state.h"
+#include "node/subjects/flow_state.h"
 #include "support/row_builder.h"
 
 PG_FUNCTION_INFO_V1(rp_get_stat_flow);

@@ -9,8 +9,8 @@
 
 #include "lib/stringinfo.h"
 
+#include "node/progress/sync_state.h"
 #include "node/shmem.h"
-#include "node/sync_state.h"
 
 /*
  * Return the LSN up to which synchronous commits need not wait for the members of this node's group

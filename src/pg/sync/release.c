@@ -17,7 +17,7 @@
 #include "access/xlog.h"
 #include "postmaster/interrupt.h"
 
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 #include "server/walsender_slot.h"
 #include "sync/acked.h"
 #include "sync/release.h"

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "node/sync_state.h"
+#include "node/progress/sync_state.h"
 
 /* WAL positions of this server, for all its nodes. No commit before a position has to wait. */
 typedef struct RpReach

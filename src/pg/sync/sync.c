@@ -7,7 +7,7 @@
  * the server lets commits wait as synchronous_commit says, invisible to all other sessions, until a
  * WAL position after their commit records is reported (release.c).
  *
- *	  commit wakes capture -> batch -> members -> ACKS (node/acks.h) -> gossip reports it
+ *	  commit wakes capture -> batch -> members -> ACKS (node/progress/acks.h) -> gossip reports it
  *
  * So a commit usually does not wait for this worker, which does the rest:
  *
@@ -39,13 +39,13 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-#include "node/acks.h"
-#include "node/launcher.h"
-#include "node/pollers.h"
-#include "node/progress.h"
-#include "node/reload.h"
-#include "node/sync_state.h"
-#include "node/worker.h"
+#include "node/lifecycle/launcher.h"
+#include "node/progress/acks.h"
+#include "node/progress/pollers.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "node/workers/reload.h"
+#include "node/workers/worker.h"
 #include "server/callbacks.h"
 #include "server/commit_queue.h"
 #include "support/backoff.h"

@@ -20,8 +20,8 @@
 #include "storage/procarray.h"
 #include "utils/memutils.h"
 
-#include "node/progress.h"
-#include "node/sync_state.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
 #include "query/blocking.h"
 #include "server/commit_queue.h"
 #include "server/processes.h"

@@ -6,7 +6,7 @@
  * or a concurrent schema change. So each row must also be found in the table. New rows are usually
  * at its end, and the search begins there.
  *
- * join/appended.c requests them.
+ * join/differences/appended.c requests them.
  */
 #include "postgres.h"
 

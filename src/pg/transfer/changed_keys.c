@@ -3,13 +3,13 @@
  *	  Finds the rows of a table that the transactions between two version vectors have changed.
  *
  * A joining node that has copied a table from another member requests the changed rows from its
- * sponsor, which runs this code (join/patch.c). Both vectors belong to snapshots: the first to a
- * snapshot of the other member, the second to a snapshot of this node. The change logs here have
- * all transactions between them, because none of these is trimmed before the joining node has
- * acknowledged it (join/patch.c).
+ * sponsor, which runs this code (join/tables/patch.c). Both vectors belong to snapshots: the first
+ * to a snapshot of the other member, the second to a snapshot of this node. The change logs here
+ * have all transactions between them, because none of these is trimmed before the joining node has
+ * acknowledged it (join/tables/patch.c).
  *
  * A node that was restored from a backup requests the rows that have changed since the backup
- * (join/since.c). Trimming can retain transactions for this purpose (log/log_trim.c).
+ * (join/differences/since.c). Trimming can retain transactions for this purpose (log/log_trim.c).
  *
  * For the same two vectors the result is always the same, because these transactions do not change.
  */

@@ -3,10 +3,11 @@
  *	  Finds the tables that the transactions between two version vectors have changed.
  *
  * A node that was restored from a backup requests these tables, and copies no others
- * (join/since.c). The change logs name each table as it was called when a row was written. So the
- * answer says whether there is a schema change in between. Only a node that follows the names
- * through these changes can use it then (join/shapes.c). But a change without a leader can be a
- * late row, which has gone to a table of another name. If that is possible, there is no answer.
+ * (join/differences/since.c). The change logs name each table as it was called when a row was
+ * written. So the answer says whether there is a schema change in between. Only a node that follows
+ * the names through these changes can use it then (join/rewind/shapes.c). But a change without a
+ * leader can be a late row, which has gone to a table of another name. If that is possible, there
+ * is no answer.
  *
  * The log of a released member is gone, and new vectors do not name it. But if the first vector
  * lacks any of its transactions, then the members have said in between that they are done with it
@@ -15,10 +16,10 @@
 #include "postgres.h"
 
 #include "membership/membership.h"
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 #include "query/catalog.h"
-#include "tables/replicated.h"
 #include "support/hash_table.h"
+#include "tables/replicated.h"
 #include "transfer/changed_keys.h"
 #include "transfer/changed_tables.h"
 #include "utils/lsyscache.h"

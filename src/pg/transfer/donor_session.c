@@ -19,7 +19,7 @@
 
 #include "link/link.h"
 #include "node/identity.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "server/compat_version.h"
 #include "support/texts.h"

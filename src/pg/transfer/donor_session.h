@@ -12,8 +12,8 @@
 #include "p2p_copy.h"
 
 #include "link/peer_call.h"
-#include "node/join_progress.h"
 #include "node/shmem.h"
+#include "node/subjects/join_progress.h"
 #include "query/catalog.h"
 #include "server/compat_version.h"
 
@@ -31,7 +31,7 @@ typedef struct RpJoin
 	char name[NAMEDATALEN];
 	char dsn[P2P_DSN_SIZE];
 	bool differences; /* the tables exist here: copy only what is different */
-	bool rewinds;     /* the node is a member with void commits (join/rewind.c) */
+	bool rewinds;     /* the node is a member with void commits (join/rewind/rewind.c) */
 	/* the transactions of other origins that the local tables contain; NULL if not known */
 	P2pVector *state;
 	char sponsor_dsn[P2P_DSN_SIZE];
@@ -56,7 +56,7 @@ typedef struct RpJoin
 	int settings_level;
 	char sponsor_name[NAMEDATALEN]; /* known after the admission */
 	List *others;   /* an RpJoin for each other donor; set only in the join worker */
-	bool copied;    /* the attempt has begun to copy tables (join/pieces.c) */
+	bool copied;    /* the attempt has begun to copy tables (join/tables/pieces.c) */
 	bool is_member; /* this is no join: an active node copies one table (placement/fill.c) */
 	bool answered;  /* the last reply to the current request has arrived */
 } RpJoin;

@@ -7,7 +7,7 @@
  * must not take that for a change of the schema. The same holds for the order of
  * the privileges on an object: it is the order in which their commands have succeeded on a node.
  *
- * Called by join/copy.c.
+ * Called by join/worker/copy.c.
  */
 #include "postgres.h"
 

@@ -3,7 +3,8 @@
  *	  What a database remembers of the member that it was, until it has joined again.
  *
  * A node that leaves loses its replication origins and its files. These say which transactions the
- * tables contain. So rejoin() first copies that to replp2p.former_node, and join/base.c uses it.
+ * tables contain. So rejoin() first copies that to replp2p.former_node, and join/plan/base.c uses
+ * it.
  */
 #include "postgres.h"
 
@@ -15,9 +16,9 @@
 
 #include "p2p_vector.h"
 
-#include "node/faults.h"
 #include "node/local_node.h"
 #include "node/names.h"
+#include "node/status/faults.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
 #include "support/monotonic.h"

@@ -2,10 +2,11 @@
  * key_table.c
  *	  Deletes rows of a copied table by their keys, with a temporary table of keys.
  *
- * Used by join/renew.c and join/patch.c. Types, operators and index expressions of the copied table
- * can execute code of its owner. So the temporary table belongs to this owner, too, and is filled
- * and read with the owner's rights. A query only finds the rows. They are deleted without the
- * executor, so no trigger or rule fires, as none does for the rows that are copied.
+ * Used by join/tables/renew.c and join/tables/patch.c. Types, operators and index expressions of
+ * the copied table can execute code of its owner. So the temporary table belongs to this owner,
+ * too, and is filled and read with the owner's rights. A query only finds the rows. They are
+ * deleted without the executor, so no trigger or rule fires, as none does for the rows that are
+ * copied.
  *
  * The table lasts for one transaction, but is in no temporary schema. Any role can leave more
  * objects in such a schema than its next user can drop.
@@ -29,7 +30,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "node/fences.h"
+#include "node/subjects/fences.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/sql_command.h"

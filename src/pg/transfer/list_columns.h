@@ -112,7 +112,9 @@ enum
 	RP_LIST_CHANGE_NUMBER,
 };
 
-/* Columns of P2P_COPY_ROLES, the commands that set up roles and the database (join/roles.c). */
+/*
+ * Columns of P2P_COPY_ROLES, the commands that set up roles and the database (join/schema/roles.c).
+ */
 enum
 {
 	RP_LIST_ROLE_COMMAND,

@@ -9,9 +9,9 @@
  *				  field can end the statement, and add others. Such a schema is refused.
  *	  operators	  Some syntax has no place for the schema of an operator. A value of citext
  *				  would then be compared as text, without an error. The joining node gets a
- *				  list of these comparisons, and restores them (join/operators.c).
+ *				  list of these comparisons, and restores them (join/schema/operators.c).
  *
- * Called by serve.c, and by join/operators.c.
+ * Called by serve.c, and by join/schema/operators.c.
  */
 #include "postgres.h"
 

@@ -26,8 +26,8 @@
 
 #include "p2p_answer.h"
 
-#include "node/join_progress.h"
-#include "node/worker.h"
+#include "node/subjects/join_progress.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rights/table_role.h"

@@ -20,7 +20,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "node/sync_state.h"
+#include "node/progress/sync_state.h"
 #include "server/commit_queue.h"
 #include "transfer/scan.h"
 

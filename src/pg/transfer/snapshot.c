@@ -66,9 +66,9 @@
 #include "p2p_follow.h"
 #include "p2p_vector.h"
 
-#include "node/contacts.h"
-#include "node/leadership.h"
-#include "node/progress.h"
+#include "node/progress/contacts.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
 #include "support/settings.h"
 #include "transfer/snapshot.h"
 #include "versions/xid_versions.h"

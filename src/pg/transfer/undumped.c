@@ -3,11 +3,11 @@
  *	  Describes the parts of a schema that pg_dump omits, but that a new node needs.
  *
  * pg_dump omits what was changed in the members of an extension. Such commands are replicated, so a
- * new node needs their results. For owners and privileges, see join/rights.c.
+ * new node needs their results. For owners and privileges, see join/schema/rights.c.
  *
  * The statements describe a state, and not what has changed since CREATE EXTENSION. Other changes
- * of members cannot be told from what another version of the extension does. join/extensions.c only
- * checks these.
+ * of members cannot be told from what another version of the extension does.
+ * join/tables/extensions.c only checks these.
  *
  * pg_dump does not say that an object lacks what a new one inherits, such as the NOT NULL of a
  * parent table, or that schema public was dropped: see replp2p._undumped_changes().

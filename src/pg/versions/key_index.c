@@ -37,7 +37,7 @@
 #include "storage/ipc.h"
 #include "utils/memutils.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "support/directory.h"
 #include "support/hash_table.h"
 #include "versions/key_index.h"

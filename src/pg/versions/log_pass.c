@@ -31,9 +31,9 @@
 #include "utils/rel.h"
 
 #include "log/changelog.h"
-#include "node/leadership.h"
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/actor.h"
 #include "rights/owner.h"

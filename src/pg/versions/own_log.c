@@ -15,8 +15,8 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "versions/log_pass.h"
 #include "versions/own_log.h"
 #include "wal/barrier.h"

@@ -17,7 +17,7 @@
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
 
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "versions/own_snapshot.h"
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"

@@ -10,7 +10,7 @@
 #include "access/transam.h"
 #include "access/xact.h"
 
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "versions/key_index.h"
@@ -38,10 +38,10 @@ is_copied(const RpNode *node, const RpVersionEntry *entry)
  * everything.
  *
  * A row whose writer has no entry is older than everything, unless the key index says more: a join
- * may have kept the row (join/differences.c). While it is not stable, its version is that of the
- * last transaction that has written its key. If a later transaction has written the row, and is
- * stable, that version is too low, which does no harm: every change that is still to come is
- * greater than both.
+ * may have kept the row (join/differences/differences.c). While it is not stable, its version is
+ * that of the last transaction that has written its key. If a later transaction has written the
+ * row, and is stable, that version is too low, which does no harm: every change that is still to
+ * come is greater than both.
  *
  * captured_below must be read before the index. Capture has accounted for every committed xid below
  * it. If such an xid has no entry, it never had one, or its transaction is stable.

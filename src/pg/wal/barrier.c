@@ -22,8 +22,8 @@
 #include "miscadmin.h"
 #include "storage/proc.h"
 
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "rights/owner.h"
 #include "support/monotonic.h"
 #include "support/wait.h"

@@ -64,8 +64,8 @@
 #include "utils/memutils.h"
 
 #include "node/names.h"
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "server/compat_slots.h"
 #include "wal/barrier.h"
 #include "wal/batch_note.h"

@@ -79,9 +79,9 @@
 #include "utils/rel.h"
 #include "utils/relcache.h"
 
-#include "node/progress.h"
-#include "node/sync_state.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/partition_bound.h"
 #include "server/callbacks.h"
@@ -130,7 +130,10 @@ bucket_lower(RpNode *node, uint32 bucket, XLogRecPtr lsn)
 	pg_atomic_fetch_sub_u32(&node->deletes->deleting[bucket], 1);
 }
 
-/* Return whether this is a worker of ours that publishes no deletes, as join/resend.c does. */
+/*
+ * Return whether this is a worker of ours that publishes no deletes, as join/differences/resend.c
+ * does.
+ */
 static bool
 is_exempt(void)
 {

@@ -39,8 +39,8 @@
 #include "catalog/pg_control.h"
 #include "miscadmin.h"
 
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "wal/wal_note.h"
 
 #define MAGIC 0x72703201 /* ONLY APPEND */

@@ -6,7 +6,7 @@
  * were written, and with wal_level = logical the heap records contain these. A record names a file,
  * so the rows of a table that has got another file since are reported as unknown.
  *
- * Called by join/base.c.
+ * Called by join/plan/base.c.
  */
 #include "postgres.h"
 

@@ -11,7 +11,7 @@
  * member. Each node keeps the result in replp2p.closed_tables.
  *
  * The holder knows each member that was admitted before its sponsor confirmed, and waits for it. A
- * later one copies the list, and must not write to these tables at all (join/own_tables.c).
+ * later one copies the list, and must not write to these tables at all (join/tables/own_tables.c).
  *
  * A closure never expires, because its holder may have committed the command. Only a settled
  * eviction ends it without a message.
@@ -25,7 +25,7 @@
 #include "utils/array.h"
 #include "utils/lsyscache.h"
 
-#include "node/schema_state.h"
+#include "node/subjects/schema_state.h"
 #include "query/catalog.h"
 #include "query/published.h"
 #include "schema/closure/closed_tables.h"

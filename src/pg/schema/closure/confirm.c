@@ -14,8 +14,8 @@
 #include "storage/lmgr.h"
 #include "utils/lsyscache.h"
 
-#include "node/closure_state.h"
-#include "node/worker.h"
+#include "node/subjects/closure_state.h"
+#include "node/workers/worker.h"
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/confirm.h"
 #include "schema/closure/gate.h"

@@ -23,9 +23,9 @@
 #include "storage/procarray.h"
 #include "utils/memutils.h"
 
-#include "node/apply_status.h"
-#include "node/closure_state.h"
-#include "node/worker.h"
+#include "node/progress/apply_status.h"
+#include "node/subjects/closure_state.h"
+#include "node/workers/worker.h"
 #include "query/blocking.h"
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/gate.h"

@@ -11,7 +11,7 @@
  *	  a row gets the columns that its	 so the type of NULL does not count, nor do the names of the
  *	  type has gained since				 columns of a function in FROM
  *
- * Called by objects.c, schema/relation_definition.c and join/same_schema.c.
+ * Called by objects.c, schema/relation_definition.c and join/differences/same_schema.c.
  */
 #include "postgres.h"
 

@@ -11,7 +11,7 @@
  * versions of extensions, and which values a sequence generates. A join also compares what
  * replp2p._further_facts() returns.
  *
- * Called by compare/schema_objects.c, transfer/serve.c and join/same_schema.c.
+ * Called by compare/schema_objects.c, transfer/serve.c and join/differences/same_schema.c.
  */
 #include "postgres.h"
 

@@ -52,7 +52,7 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/old_holders.h"
 #include "query/pinned_name.h"

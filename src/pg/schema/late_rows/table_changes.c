@@ -44,7 +44,7 @@
 #include "utils/snapmgr.h"
 
 #include "conflict/stored_rows.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "schema/command.h"
 #include "schema/late_rows/added_value.h"

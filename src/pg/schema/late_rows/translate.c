@@ -64,9 +64,9 @@
 
 #include "conflict/displaced.h"
 #include "conflict/doubts.h"
-#include "node/progress.h"
-#include "node/schema_state.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/subjects/schema_state.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rows/keys.h"
 #include "schema/late_rows/table_changes.h"

@@ -9,8 +9,8 @@
  * superuser, like a join, because privileges on settings are not replicated. RESET ALL runs as the
  * author, since it keeps what that role may not set. Neither runs code of a user.
  *
- * Workers and the sessions of peers override the settings that would disturb them (node/worker.c,
- * node/names.h).
+ * Workers and the sessions of peers override the settings that would disturb them
+ * (node/workers/worker.c, node/names.h).
  */
 #include "postgres.h"
 
@@ -24,8 +24,8 @@
 #include "utils/formatting.h"
 #include "utils/guc.h"
 
-#include "node/schema_state.h"
 #include "node/shmem.h"
+#include "node/subjects/schema_state.h"
 #include "query/catalog.h"
 #include "rights/command_role.h"
 #include "schema/command.h"

@@ -6,7 +6,7 @@
  * then refuses to drop or alter that table or type. Likewise, each node has its own rows in an
  * unlogged table, and these can violate a new constraint. The origin of the command could not see
  * either. This file removes nothing: it finds the session or the table, and writes a hint. The
- * callers retry the command, and node/blockers.c ends a session that stays idle.
+ * callers retry the command, and node/lifecycle/blockers.c ends a session that stays idle.
  *
  * An error does not always name its cause. But the locks of the failed attempt show which objects
  * the command has worked on. They are noted before the abort, and examined after it, when the
@@ -16,7 +16,7 @@
  * is of a kind that such an object causes, and if the command has locked it or the error names its
  * schema. That it depends on a table of the command is not enough.
  *
- * Called by run.c, receive.c and pending.c, and by join/replay.c.
+ * Called by run.c, receive.c and pending.c, and by join/differences/replay.c.
  */
 #include "postgres.h"
 

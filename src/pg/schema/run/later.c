@@ -31,7 +31,7 @@
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
 
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/old_holders.h"
 #include "query/pinned_name.h"
 #include "rights/command_role.h"

@@ -26,8 +26,8 @@
 #include "utils/memutils.h"
 #include "utils/rel.h"
 
-#include "node/blockers.h"
-#include "node/worker.h"
+#include "node/lifecycle/blockers.h"
+#include "node/workers/worker.h"
 #include "schema/run/needed.h"
 
 /* An index that is not built yet. */

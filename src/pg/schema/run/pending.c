@@ -27,7 +27,7 @@
 #include "utils/memutils.h"
 
 #include "node/names.h"
-#include "node/worker.h"
+#include "node/workers/worker.h"
 #include "query/old_holders.h"
 #include "schema/run/adapt.h"
 #include "schema/run/hindrances.h"

@@ -32,9 +32,9 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "node/blockers.h"
-#include "node/progress.h"
-#include "node/worker.h"
+#include "node/lifecycle/blockers.h"
+#include "node/progress/progress.h"
+#include "node/workers/worker.h"
 #include "rights/owner.h"
 #include "schema/closure/gate.h"
 #include "schema/late_rows/duplicates.h"

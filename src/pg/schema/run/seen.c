@@ -20,9 +20,9 @@
 #include "utils/array.h"
 
 #include "conflict/displaced.h"
-#include "node/progress.h"
-#include "node/schema_state.h"
-#include "node/worker.h"
+#include "node/progress/progress.h"
+#include "node/subjects/schema_state.h"
+#include "node/workers/worker.h"
 #include "rows/key_hash.h"
 #include "schema/run/adapt.h"
 #include "schema/run/seen.h"

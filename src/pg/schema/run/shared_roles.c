@@ -16,7 +16,7 @@
 #include "utils/timestamp.h"
 
 #include "membership/adopted_roles.h"
-#include "node/progress.h"
+#include "node/progress/progress.h"
 #include "schema/roles/dropped_roles.h"
 #include "schema/run/shared_roles.h"
 #include "support/monotonic.h"

@@ -24,7 +24,7 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
-#include "node/schema_state.h"
+#include "node/subjects/schema_state.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "schema/abandoned.h"

@@ -40,8 +40,8 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "node/leadership.h"
-#include "node/worker.h"
+#include "node/progress/leadership.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "rights/owner.h"

@@ -56,9 +56,9 @@
 
 #include "membership/write_refusal.h"
 #include "node/local_node.h"
-#include "node/schema_state.h"
 #include "node/shmem.h"
-#include "node/worker.h"
+#include "node/subjects/schema_state.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/sql_command.h"
 #include "rights/body_path.h"

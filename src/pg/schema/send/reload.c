@@ -25,7 +25,7 @@
 #include "utils/rel.h"
 
 #include "conflict/handlers.h"
-#include "node/leadership.h"
+#include "node/progress/leadership.h"
 #include "query/catalog.h"
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/drain.h"

@@ -15,7 +15,7 @@
 
 #include "catalog/pg_type.h"
 
-#include "node/schema_state.h"
+#include "node/subjects/schema_state.h"
 #include "p2p_buf.h"
 #include "query/catalog.h"
 #include "schema/turn/history.h"

@@ -15,9 +15,9 @@
 
 #include "membership/evict.h"
 #include "membership/member_states.h"
-#include "node/leadership.h"
-#include "node/progress.h"
-#include "node/schema_state.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/subjects/schema_state.h"
 #include "schema/turn/holder.h"
 #include "support/row_builder.h"
 

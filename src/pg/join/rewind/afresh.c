@@ -1,0 +1,187 @@
+/*
+ * afresh.c
+ *	  Drops the group's objects from a database that a rewind copies afresh.
+ *
+ * replp2p._group_objects() says what goes. Excluded tables and other local objects stay. So do the
+ * schemas, extensions and enums that the sponsor has, too, because local objects often need them.
+ *
+ * One transaction drops the objects and creates those of the sponsor. So nothing is dropped if that
+ * fails, and the transaction can carry over what no sponsor has: how far this node has used its
+ * share of each sequence, and its replicas of placed tables.
+ *
+ * Called by copy.c.
+ */
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "catalog/dependency.h"
+#include "catalog/namespace.h"
+#include "nodes/makefuncs.h"
+#include "parser/parse_type.h"
+#include "utils/builtins.h"
+
+#include "join/rewind/afresh.h"
+#include "join/rewind/saved_replicas.h"
+#include "join/rewind/take_back.h"
+#include "join/schema/schema.h"
+#include "schema/touched.h"
+#include "sequences/copy.h"
+#include "support/settings.h"
+#include "tables/dropped.h"
+#include "transfer/list_columns.h"
+
+/* Return the objects that go. `there` has those of the sponsor. */
+static ObjectAddresses *
+objects_find(const RpArg *there)
+{
+	ObjectAddresses *objects = new_object_addresses();
+	StringInfo blockers = makeStringInfo();
+	RpCatalog catalog;
+	uint64 n;
+
+	rp_catalog_open(&catalog);
+	n = rp_catalog_run("SELECT DISTINCT * FROM replp2p._group_objects($1)", SPI_OK_SELECT, there,
+					   1);
+	for (uint64 i = 0; i < n; i++)
+	{
+		ObjectAddress object = {DatumGetObjectId(rp_column(i, 1)),
+								DatumGetObjectId(rp_column(i, 2))};
+		const char *dependent = TextDatumGetCString(rp_column(i, 3));
+
+		if (dependent[0] != '\0')
+			appendStringInfo(blockers, "%s%s depends on %s", blockers->len > 0 ? "; " : "",
+							 dependent, getObjectDescription(&object, false));
+		add_exact_object_address(&object, objects);
+	}
+	rp_catalog_close(&catalog);
+	if (blockers->len > 0)
+		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				errmsg("local objects prevent a fresh copy: %s", blockers->data),
+				errhint("Note their definitions. Then remove these dependencies, in a session with "
+						"SET replp2p.replicate_ddl = off. The server log has the whole list."));
+	return objects;
+}
+
+RpSaved
+rp_afresh_drop(RpJoin *join)
+{
+	RpArg there = rp_join_column(rp_join_list(join, P2P_COPY_OBJECTS), RP_LIST_OBJECT_ADDRESS);
+	ObjectAddresses *objects = objects_find(&there);
+	RpSaved saved = {rp_sequences_save(), rp_replicas_save()};
+
+	if (!rp_apply_ddl)
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("cannot copy the database afresh while replp2p.apply_ddl is off"),
+				errhint("Turn the setting on until this node is ready."));
+	performMultipleDeletions(objects, DROP_CASCADE,
+							 PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
+	CommandCounterIncrement();
+	rp_dropped_forget();
+	/* pg_dump expects this schema as a new database has it */
+	if (rp_catalog_execute("SELECT WHERE 'schema {public}' = ANY ($1)", SPI_OK_SELECT, &there, 1) >
+		0)
+	{
+		rp_join_run("CREATE SCHEMA IF NOT EXISTS public");
+		rp_join_run("ALTER SCHEMA public OWNER TO pg_database_owner");
+		rp_join_run("COMMENT ON SCHEMA public IS 'standard public schema'");
+	}
+	return saved;
+}
+
+/* Return the relation of a COMMENT or SECURITY LABEL, or NULL. */
+static RangeVar *
+labeled_relation(ObjectType type, Node *object)
+{
+	if (!IsA(object, List) || type == OBJECT_CAST || type == OBJECT_TRANSFORM ||
+		type == OBJECT_DOMCONSTRAINT || list_length((List *) object) < 2)
+		return NULL;
+	return makeRangeVarFromNameList(list_truncate(list_copy((List *) object), 2));
+}
+
+/* Return the relation that a statement of pg_dump is about, or NULL. */
+static RangeVar *
+statement_relation(Node *statement)
+{
+	switch (nodeTag(statement))
+	{
+		case T_CreateStmt:
+			return ((CreateStmt *) statement)->relation;
+		case T_AlterTableStmt:
+			return ((AlterTableStmt *) statement)->relation;
+		case T_CreateSeqStmt:
+			return ((CreateSeqStmt *) statement)->sequence;
+		case T_AlterSeqStmt:
+			return ((AlterSeqStmt *) statement)->sequence;
+		case T_IndexStmt:
+			return ((IndexStmt *) statement)->relation;
+		case T_CreateTrigStmt:
+			return ((CreateTrigStmt *) statement)->relation;
+		case T_CreatePolicyStmt:
+			return ((CreatePolicyStmt *) statement)->table;
+		case T_RuleStmt:
+			return ((RuleStmt *) statement)->relation;
+		case T_CreateStatsStmt:
+			return linitial(((CreateStatsStmt *) statement)->relations);
+		case T_CommentStmt:
+			return labeled_relation(((CommentStmt *) statement)->objtype,
+									((CommentStmt *) statement)->object);
+		case T_SecLabelStmt:
+			return labeled_relation(((SecLabelStmt *) statement)->objtype,
+									((SecLabelStmt *) statement)->object);
+		case T_GrantStmt:
+			statement = linitial(((GrantStmt *) statement)->objects);
+			return IsA(statement, RangeVar) ? (RangeVar *) statement : NULL;
+		default:
+			return NULL;
+	}
+}
+
+static bool
+is_for_excluded_table(Node *statement)
+{
+	const RangeVar *name = statement_relation(statement);
+
+	return name != NULL && name->schemaname != NULL &&
+		   rp_touched_is_here_only(rp_table_of(name->schemaname, name->relname));
+}
+
+/* Return the kind and name of the object that a statement creates, if that has stayed. */
+static const char *
+kept_object(const Node *statement)
+{
+	const CreateSchemaStmt *schema = (const CreateSchemaStmt *) statement;
+	const CreateEnumStmt *type = (const CreateEnumStmt *) statement;
+
+	if (IsA(schema, CreateSchemaStmt) && OidIsValid(get_namespace_oid(schema->schemaname, true)))
+		return psprintf("SCHEMA %s", quote_identifier(schema->schemaname));
+	if (IsA(type, CreateEnumStmt) &&
+		OidIsValid(LookupTypeNameOid(NULL, makeTypeNameFromNameList(type->typeName), true)))
+		return psprintf("TYPE %s", NameListToQuotedString(type->typeName));
+	return NULL;
+}
+
+List *
+rp_afresh_statements(List *statements)
+{
+	ListCell *cell;
+
+	foreach(cell, statements)
+	{
+		Node *tree = ((RpJoinStatement *) lfirst(cell))->tree;
+		const char *kept = kept_object(tree);
+
+		if (kept != NULL)
+			lfirst(cell) = linitial(rp_join_statements(psprintf("COMMENT ON %s IS NULL", kept)));
+		else if (is_for_excluded_table(tree))
+			statements = foreach_delete_current(statements, cell);
+	}
+	return statements;
+}
+
+void
+rp_afresh_restore(RpJoin *join, const RpSaved *saved)
+{
+	rp_take_back_privileges(join);
+	rp_sequences_resume(saved->sequences);
+	rp_replicas_restore(saved->replicas);
+}

@@ -1,0 +1,298 @@
+/*
+ * leadership.c
+ *	  What all processes must know about the leader of the group.
+ *
+ * The record of the election is the file "terms" in the folder of the node: p2p_put_term_record(),
+ * and then a BLAKE2b-256 hash of these bytes. A group that has never had a leader has no such file.
+ * No process learns of a change before it is in the file.
+ */
+#include "postgres.h"
+
+#include "node/identity.h"
+#include "node/progress/leadership.h"
+#include "node/progress/progress.h"
+#include "node/progress/sync_state.h"
+#include "support/monotonic.h"
+#include "support/small_file.h"
+#include "support/wait.h"
+#include "p2p_crypto.h"
+
+#define FILE_NAME "terms"
+#define FILE_SIZE (P2P_TERM_RECORD_MAX_SIZE + P2P_HASH_SIZE)
+#define DUTY_BITS 8
+#define LOOK_MS 200
+#define IDS_PATIENCE_US (5 * USECS_PER_SEC)
+
+uint64 rp_xact_tenure = RP_NOT_BEGUN;
+
+static void
+record_write(Oid dboid, const P2pTermRecord *record)
+{
+	uint8 bytes[FILE_SIZE];
+	P2pWriter w;
+
+	p2p_writer_init(&w, bytes, P2P_TERM_RECORD_MAX_SIZE);
+	p2p_put_term_record(&w, record);
+	Assert(!w.overflow);
+	p2p_hash(bytes, w.length, NULL, 0, bytes + w.length);
+	rp_file_write(dboid, FILE_NAME, bytes, w.length + P2P_HASH_SIZE);
+}
+
+/* Read the record, if there is one. Returns false if it is damaged. */
+static bool
+record_read(Oid dboid, P2pTermRecord *record)
+{
+	uint8 bytes[FILE_SIZE];
+	uint8 hash[P2P_HASH_SIZE];
+	int length = rp_file_read(dboid, FILE_NAME, bytes, sizeof(bytes));
+	P2pReader r;
+
+	if (length < P2P_HASH_SIZE)
+		return length < 0;
+	length -= P2P_HASH_SIZE;
+	rp_crypto_required();
+	p2p_hash(bytes, length, NULL, 0, hash);
+	if (memcmp(hash, bytes + length, sizeof(hash)) != 0)
+		return false;
+	p2p_reader_init(&r, bytes, length);
+	p2p_get_term_record(&r, record);
+	return !r.bad;
+}
+
+static void
+leadership_load(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+	P2pElector *e = &shared->elector;
+
+	LWLockAcquire(&shared->vote_lock, LW_EXCLUSIVE);
+	if (pg_atomic_read_u64(&shared->gate) == 0)
+	{
+		shared->is_damaged = !record_read(node->dboid, &e->record);
+		e->duty = shared->is_damaged ? P2P_DUTY_VOID : p2p_duty_at_start(&e->record);
+		if (shared->is_damaged)
+			ereport(WARNING, errcode(ERRCODE_DATA_CORRUPTED),
+					errmsg("file \"%s\" is damaged", rp_file_path(node->dboid, FILE_NAME)),
+					errdetail("This node has forgotten its votes."),
+					errhint("Call replp2p.rejoin()."));
+		(void) rp_leadership_publish(node);
+	}
+	LWLockRelease(&shared->vote_lock);
+}
+
+RpGate
+rp_gate(RpNode *node)
+{
+	uint64 word;
+
+	while (unlikely((word = pg_atomic_read_u64(&node->leadership->gate)) == 0))
+		leadership_load(node);
+	return (RpGate) {(P2pDuty) (word % (1 << DUTY_BITS) - 1), word >> DUTY_BITS};
+}
+
+bool
+rp_gate_leads(RpNode *node, RpGate gate)
+{
+	pg_read_barrier();
+	return p2p_duty_leads(gate.duty) &&
+		   rp_monotonic_us() < (int64) pg_atomic_read_u64(&node->leadership->lease_until_us);
+}
+
+bool
+rp_gate_hides(RpNode *node, RpGate gate)
+{
+	return p2p_duty_leads(gate.duty) ? !rp_gate_leads(node, gate) : p2p_duty_hides(gate.duty);
+}
+
+bool
+rp_may_have_voids(RpNode *node)
+{
+	return pg_atomic_read_u64(&node->leadership->gate) == 0 || rp_gate_hides(node, rp_gate(node));
+}
+
+RpOutcome *
+rp_outcome(RpNode *node)
+{
+	RpOutcome *copy = palloc_object(RpOutcome);
+
+	(void) rp_gate(node);
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	*copy = node->leadership->outcome;
+	LWLockRelease(&node->leadership->lock);
+	return copy;
+}
+
+int
+rp_leader_slot(RpNode *node, const RpOutcome *outcome)
+{
+	const P2pTermRecord *record = &outcome->record;
+
+	if (record->history.mode != P2P_MODE_ON || record->chosen_tenure != record->history.tenure ||
+		rp_monotonic_us() >= outcome->led_until_us)
+		return -1;
+	return rp_member_by_origin(node, &record->history.leader);
+}
+
+uint64
+rp_chosen_seq(RpNode *node)
+{
+	const P2pTermRecord *record = &node->leadership->outcome.record;
+	uint64 seq;
+
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	seq = Max(p2p_vector_get(&record->chosen, &node->members[RP_SELF].origin), record->rewound_seq);
+	LWLockRelease(&node->leadership->lock);
+	return seq;
+}
+
+P2pFate
+rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure)
+{
+	const P2pTermRecord *record = &node->leadership->outcome.record;
+	P2pFate fate;
+
+	if (tenure == 0)
+		return P2P_FATE_CHOSEN;
+	(void) rp_gate(node);
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	fate = p2p_fate(record, origin, seq, tenure);
+	LWLockRelease(&node->leadership->lock);
+	return fate;
+}
+
+bool
+rp_tenure_is_forgotten(RpNode *node, uint64 tenure)
+{
+	bool is_forgotten;
+
+	LWLockAcquire(&node->leadership->lock, LW_SHARED);
+	is_forgotten = tenure <= node->leadership->outcome.record.chosen_voids.forgotten;
+	LWLockRelease(&node->leadership->lock);
+	return is_forgotten;
+}
+
+void
+rp_chosen_await(RpNode *node)
+{
+	uint64 seq = rp_capture_progress(node).led_seq;
+
+	for (;;)
+	{
+		bool leads = rp_gate_leads(node, rp_gate(node));
+
+		if (rp_chosen_seq(node) >= seq)
+			break;
+		if (!leads)
+			ereport(ERROR, errcode(ERRCODE_CANNOT_CONNECT_NOW),
+					errmsg("this node has commits that the group may not have chosen"),
+					errhint("Use another node."));
+		(void) rp_sleep_on(&node->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_ELECTION);
+	}
+	ConditionVariableCancelSleep();
+}
+
+/* Publish the gate. Returns whether it has changed. */
+static bool
+gate_publish(RpLeadership *shared)
+{
+	const P2pElector *e = &shared->elector;
+	uint64 before = pg_atomic_read_u64(&shared->gate);
+	uint64 tenure = p2p_duty_leads(e->duty) ? e->record.history.tenure : before >> DUTY_BITS;
+	uint64 word = tenure << DUTY_BITS | (1 + e->duty);
+
+	if (p2p_duty_leads(e->duty))
+		pg_atomic_write_u64(&shared->lease_until_us, (uint64) e->lease_until_us);
+	pg_atomic_write_u32(&shared->is_alone, e->leads && e->record.history.voters.count == 1);
+	return word != before && pg_atomic_exchange_u64(&shared->gate, word) != word;
+}
+
+bool
+rp_leadership_publish(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+	P2pElector *e = &shared->elector;
+	bool wants_worker = e->duty != P2P_DUTY_FREE || p2p_terms_speaks(e);
+	bool is_news = e->is_dirty;
+	bool has_grown = !p2p_vector_covers(&shared->outcome.record.chosen, &e->record.chosen);
+
+	Assert(LWLockHeldByMeInMode(&shared->vote_lock, LW_EXCLUSIVE));
+	if (e->is_dirty)
+		record_write(node->dboid, &e->record);
+	e->is_dirty = false;
+	LWLockAcquire(&shared->lock, LW_EXCLUSIVE);
+	is_news |= !e->leads && e->bound_until_us < shared->outcome.led_until_us;
+	shared->outcome.record = e->record;
+	shared->outcome.obstacle = e->facts.obstacle;
+	shared->outcome.led_until_us = e->leads ? e->lease_until_us : e->bound_until_us;
+	shared->outcome.confirmed_us = p2p_terms_confirmed_us(e);
+	LWLockRelease(&shared->lock);
+	if (e->duty == P2P_DUTY_FREE &&
+		(rp_election_runs(node) || pg_atomic_read_u64(&shared->gate) == 0))
+		rp_ids_switch(node);
+	is_news |= gate_publish(shared);
+	if (is_news)
+		rp_ids_wake(node);
+
+	if (pg_atomic_exchange_u32(&shared->wants_worker, wants_worker) != wants_worker)
+	{
+		rp_life_sign(node, &shared->capture_us);
+		rp_life_sign(node, &shared->sync_us);
+		rp_launcher_wake();
+	}
+	if (is_news)
+	{
+		rp_worker_wake(node, RP_WORKER_LEADER);
+		rp_sync_wake();
+	}
+	if (is_news || (has_grown && !e->leads))
+		rp_worker_wake(node, RP_WORKER_APPLY);
+	if (is_news || has_grown || rp_majority_is_asked(node))
+		ConditionVariableBroadcast(&shared->chosen_cv);
+	return has_grown && e->record.has_led;
+}
+
+void
+rp_ids_wake(RpNode *node)
+{
+	pg_atomic_write_u32(&node->leadership->ids_are_due, 1);
+	rp_worker_wake(node, RP_WORKER_HEALTH);
+}
+
+void
+rp_ids_switch(RpNode *node)
+{
+	pg_atomic_write_u64(&node->leadership->ids_until_us,
+						(uint64) (rp_monotonic_us() + IDS_PATIENCE_US));
+}
+
+bool
+rp_terms_exist(Oid dboid)
+{
+	char byte;
+
+	return rp_file_read(dboid, FILE_NAME, &byte, 1) >= 0;
+}
+
+void
+rp_leadership_resign(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+
+	LWLockAcquire(&shared->vote_lock, LW_EXCLUSIVE);
+	p2p_terms_resign(&shared->elector);
+	if (shared->elector.duty == P2P_DUTY_ENDING)
+		(void) gate_publish(shared);
+	LWLockRelease(&shared->vote_lock);
+}
+
+uint64
+rp_free_term(RpNode *node)
+{
+	RpOutcome *outcome = rp_outcome(node);
+	uint64 term = p2p_record_is_off(&outcome->record) && !outcome->record.has_led
+					  ? outcome->record.history.term
+					  : PG_UINT64_MAX;
+
+	pfree(outcome);
+	return term;
+}
