@@ -27,7 +27,7 @@
 #include "wal.h"
 #include "world.h"
 
-#define DEADLOCK_PATIENCE 60
+#define DEADLOCK_TIMEOUT_STEPS 60
 #define MAX_NOTED 2 /* largest batch that is noted, in transactions */
 
 static void apply_abort(Node *node);
@@ -90,7 +90,7 @@ apply_step(Node *node)
 				transaction_commit(node);
 			else if (subop_step(node))
 				a->blocked = 0;
-			else if (a->barrier == 0 && ++a->blocked > DEADLOCK_PATIENCE)
+			else if (a->barrier == 0 && ++a->blocked > DEADLOCK_TIMEOUT_STEPS)
 				apply_abort(node);
 			return true;
 	}
@@ -258,7 +258,7 @@ transaction_secure(Node *node)
 	if (a->batch->count > MAX_NOTED)
 	{
 		a->secured = false;
-		if (++a->blocked > DEADLOCK_PATIENCE)
+		if (++a->blocked > DEADLOCK_TIMEOUT_STEPS)
 			apply_abort(node);
 	}
 	else if (a->opened != shared->opened[a->origin] && !PLANTED(closed_log_notes))

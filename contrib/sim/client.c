@@ -24,7 +24,7 @@
 #include "wal.h"
 #include "world.h"
 
-#define PATIENCE 40
+#define LOCK_TIMEOUT_STEPS 40
 
 static bool op_run(Node *node, Session *s, uint8_t me);
 static bool truncate_run(Node *node, Session *s, uint8_t me, const Op *op);
@@ -86,7 +86,7 @@ client_step(Node *node)
 						s->next++;
 						s->blocked = 0;
 					}
-					else if (++s->blocked > PATIENCE)
+					else if (++s->blocked > LOCK_TIMEOUT_STEPS)
 						session_end(node, s, me);
 				}
 				else if (s->local->nops == 0)

@@ -95,7 +95,7 @@ group_find(bool in_group[MAX_NODES])
 }
 
 void
-operator_repair(bool patient)
+operator_repair(bool only_evicts)
 {
 	bool in_group[MAX_NODES];
 
@@ -117,7 +117,7 @@ operator_repair(bool patient)
 			if (node->status == STATUS_EVICTED)
 				operator_evict(other, i);
 		}
-		if (patient || !node->up)
+		if (only_evicts || !node->up)
 			continue;
 		if ((node->status == STATUS_JOINING || node->status == STATUS_CATCHUP) &&
 			world.nodes[node->join.sponsor].status >= STATUS_GONE && is_evicted(node->join.sponsor))

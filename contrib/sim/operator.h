@@ -18,6 +18,6 @@ void operator_evict(Node *node, uint32_t victim);
  *   - End a leave that all members have applied.
  *   - Evict the nodes that were wiped.
  */
-void operator_repair(bool patient);
+void operator_repair(bool only_evicts);
 
 #endif /* SIM_OPERATOR_H */

@@ -19,10 +19,10 @@
 #include "random.h"
 #include "world.h"
 
-#define PENALTY 300  /* ticks */
-#define SILENCE 400  /* time to ignore a peer that did not answer */
-#define PATIENCE 150 /* ticks until a PULL is given up */
-#define RELAY_PATIENCE 400
+#define PENALTY 300            /* ticks */
+#define SILENCE 400            /* time to ignore a peer that did not answer */
+#define PULL_TIMEOUT_TICKS 150 /* ticks until a PULL is given up */
+#define RELAY_TIMEOUT_TICKS 400
 #define FANOUT 2 /* low, so that small groups have relays, too */
 #define SLOW_SYNC 400
 
@@ -64,7 +64,7 @@ relay_of(Node *node, uint32_t origin)
 	uint8_t *known;
 
 	if (node->gossip.over_relay[origin])
-		(void) p2p_relay_is_late(trust, have_seq, world.tick, RELAY_PATIENCE);
+		(void) p2p_relay_is_late(trust, have_seq, world.tick, RELAY_TIMEOUT_TICKS);
 	if (node->status == STATUS_CATCHUP || !p2p_relay_is_trusted(trust, world.tick))
 		return NONE;
 	for (uint32_t i = 0; i < world.nnodes; i++)
@@ -151,7 +151,7 @@ pull_request(Node *node, uint32_t peer)
 		return;
 	if (node->gossip.asked[peer] != 0)
 	{
-		if (world.tick < node->gossip.asked[peer] + PATIENCE)
+		if (world.tick < node->gossip.asked[peer] + PULL_TIMEOUT_TICKS)
 			return;
 		node->gossip.asked[peer] = 0;
 		node->gossip.silent[peer] = world.tick + random_below(&node->random, SILENCE);

@@ -151,9 +151,9 @@ p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq, int
 
 /* Is the relay late? If so, avoid relays for a while. */
 bool
-p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t patience_us)
+p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t timeout_us)
 {
-	if (trust->awaited_seq <= have_seq || now_us - trust->since_us < patience_us)
+	if (trust->awaited_seq <= have_seq || now_us - trust->since_us < timeout_us)
 		return false;
 	if (trust->avoid_us == 0)
 		trust->avoid_us = AVOID_FIRST_US;

@@ -57,11 +57,10 @@ void p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq
 
 /*
  * Return whether the relay is late: it has not delivered the seq expected by p2p_relay_expect(),
- * and has delivered nothing for patience_us. have_seq is the last delivered seq. If the relay is
+ * and has delivered nothing for timeout_us. have_seq is the last delivered seq. If the relay is
  * late, all relays of this origin are avoided for a while, and for longer each time.
  */
-bool p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us,
-					   int64_t patience_us);
+bool p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t timeout_us);
 
 /*
  * Return whether `relay` is too slow: although it delivers, it has not delivered a transaction that

@@ -121,9 +121,9 @@ own_time(const P2pSwim *swim, int64_t now_us)
 
 /* Return how long to wait for an answer. */
 static int64_t
-patience(const P2pSwim *swim)
+answer_timeout_us(const P2pSwim *swim)
 {
-	return P2P_SWIM_PATIENCE_US * (1 + (int64_t) swim->health);
+	return P2P_SWIM_TIMEOUT_US * (1 + (int64_t) swim->health);
 }
 
 static void
@@ -391,7 +391,7 @@ seek_help(P2pSwim *swim, int member, int64_t t)
 		return;
 	}
 	m->stage = P2P_SWIM_HELPED;
-	m->until_us = t + patience(swim);
+	m->until_us = t + answer_timeout_us(swim);
 	m->doubt.asks = true;
 	m->doubt.asker = (uint8_t) swim->self;
 	m->nhelpers = want_some(swim, member, m->helpers);
@@ -533,7 +533,7 @@ p2p_swim_next(P2pSwim *swim, int64_t now_us)
 			{
 				m->stage = P2P_SWIM_ASKED;
 				m->begun_us = t;
-				m->until_us = t + patience(swim);
+				m->until_us = t + answer_timeout_us(swim);
 			}
 			return member;
 		}

@@ -45,7 +45,7 @@
  * How long a healthy node waits for an answer. The timeout is multiplied by 1 + P2pSwim.health, and
  * health is at most P2P_SWIM_WORST_HEALTH.
  */
-#define P2P_SWIM_PATIENCE_US 500000
+#define P2P_SWIM_TIMEOUT_US 500000
 #define P2P_SWIM_WORST_HEALTH 8
 /* Minimum time between two exchanges with the same member. */
 #define P2P_SWIM_PAUSE_US 100000

@@ -7,9 +7,9 @@ use warnings;
 use Exporter 'import';
 use Test::More;
 
-our @EXPORT = qw($PATIENT begun closing waiting output ends_well);
+our @EXPORT = qw($LONG_TIMEOUT begun closing waiting output ends_well);
 
-our $PATIENT = "SET replp2p.ddl_lock_timeout = '" . ($ENV{PG_TEST_TIMEOUT_DEFAULT} // 180) . "s';";
+our $LONG_TIMEOUT = "SET replp2p.ddl_lock_timeout = '" . ($ENV{PG_TEST_TIMEOUT_DEFAULT} // 180) . "s';";
 
 # Return a session that has run SQL in a transaction, and keeps that open.
 sub begun
@@ -17,7 +17,7 @@ sub begun
 	my ($g, $name, $sql) = @_;
 	my $session = $g->node($name)->background_psql('postgres', on_error_stop => 0);
 
-	$session->query_safe("\\set VERBOSITY verbose\nSET client_min_messages = error; $PATIENT BEGIN; $sql");
+	$session->query_safe("\\set VERBOSITY verbose\nSET client_min_messages = error; $LONG_TIMEOUT BEGIN; $sql");
 	return $session;
 }
 
@@ -25,7 +25,7 @@ sub begun
 sub closing
 {
 	my ($g, $name, $sql, $table) = @_;
-	my $client = $g->psql($name, "$PATIENT\n$sql;\n");
+	my $client = $g->psql($name, "$LONG_TIMEOUT\n$sql;\n");
 
 	$g->eventually($name, "SELECT count(*) > 0 FROM replp2p.closed_tables WHERE relation = '$table'::regclass")
 	  or die "$sql does not close $table: " . output($client);

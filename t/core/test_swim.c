@@ -300,7 +300,7 @@ test_swim_time_without_running_does_not_count(void **unused)
 }
 
 static void
-test_swim_node_without_answers_gets_patient(void **unused)
+test_swim_node_without_answers_waits_longer(void **unused)
 {
 	World w = world(8);
 
@@ -325,7 +325,7 @@ test_swim_lost_connection_is_noticed_at_once(void **unused)
 	(void) unused;
 	pass(&w, 5 * SECOND);
 	w.silent[2] = true;
-	for (int64_t time = 0; time < P2P_SWIM_PATIENCE_US + 200 * MS; time += 10 * MS)
+	for (int64_t time = 0; time < P2P_SWIM_TIMEOUT_US + 200 * MS; time += 10 * MS)
 	{
 		p2p_swim_failed(&w.swim, 2, w.now);
 		pass(&w, 10 * MS);
@@ -347,7 +347,7 @@ test_swim_member_that_is_rarely_asked_is_doubted_at_once(void **unused)
 	w.silent[member] = true;
 	p2p_swim_announced(&w.swim, member, 1, w.now);
 	p2p_swim_failed(&w.swim, member, w.now);
-	pass(&w, 2 * P2P_SWIM_PATIENCE_US + 100 * MS);
+	pass(&w, 2 * P2P_SWIM_TIMEOUT_US + 100 * MS);
 	assert_int_equal(state(&w, member), P2P_SWIM_SUSPECT);
 }
 
@@ -384,7 +384,7 @@ main(void)
 		cmocka_unit_test(test_swim_new_state_clears_a_suspect),
 		cmocka_unit_test(test_swim_node_defends_itself),
 		cmocka_unit_test(test_swim_time_without_running_does_not_count),
-		cmocka_unit_test(test_swim_node_without_answers_gets_patient),
+		cmocka_unit_test(test_swim_node_without_answers_waits_longer),
 		cmocka_unit_test(test_swim_lost_connection_is_noticed_at_once),
 		cmocka_unit_test(test_swim_member_that_is_rarely_asked_is_doubted_at_once),
 		cmocka_unit_test(test_swim_member_with_a_broken_link_is_left_alone),

@@ -103,7 +103,7 @@ sub failures_skip
 {
 	my ($name, $are_expected) = @_;
 	my $token = $g->sql('a', 'SELECT replp2p.current_token()');
-	my $patience = $are_expected ? 0 : $PostgreSQL::Test::Utils::timeout_default / 18;	# a failure can pass
+	my $timeout_s = $are_expected ? 0 : $PostgreSQL::Test::Utils::timeout_default / 18;	# a failure can pass
 	my (@errors, %failing_since);
 
 	$g->wait_until(sub {
@@ -114,7 +114,7 @@ SELECT id, left(regexp_replace(concat(error, ': ', command), '\s+', ' ', 'g'), 3
 	UNION ALL SELECT id, error, command FROM replp2p.schema_changes WHERE state = 'waiting' AND error IS NOT NULL
 ) f (id, error, command);
 SQL
-		foreach my $id (grep { time - ($failing_since{$_} //= time) > $patience } keys %failing)
+		foreach my $id (grep { time - ($failing_since{$_} //= time) > $timeout_s } keys %failing)
 		{
 			push @errors, $failing{$id};
 			$g->sql($name, "SELECT replp2p.skip_failed('$id')");

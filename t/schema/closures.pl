@@ -14,7 +14,7 @@ may_end(qr/: signal 9/);
 
 my $schema = 'CREATE TABLE t (n int, v float8); INSERT INTO t VALUES (0)';
 my $rewrite = 'ALTER TABLE t ALTER v TYPE float8 USING random()';
-my $impatient = 'SET replp2p.ddl_lock_timeout = 2000;';
+my $short_timeout = 'SET replp2p.ddl_lock_timeout = 2000;';
 
 cases([qw(a b c)], { schema => $schema },
 	'Clients of all nodes insert without an error while a table is rewritten' => sub {
@@ -24,8 +24,8 @@ cases([qw(a b c)], { schema => $schema },
 		$g->ddl('CREATE TABLE witness (n int)');
 		append_to_file($script, 'WITH w AS (INSERT INTO witness VALUES (1)) INSERT INTO t VALUES (1)');
 		my @clients = map { $g->load($_, $script, 100, '-M', 'prepared') } $g->names;
-		$g->sql($_, "$PATIENT $rewrite") foreach ($g->names) x 2;
-		$g->sql('a', "$PATIENT ALTER TABLE t ADD id serial PRIMARY KEY");
+		$g->sql($_, "$LONG_TIMEOUT $rewrite") foreach ($g->names) x 2;
+		$g->sql('a', "$LONG_TIMEOUT ALTER TABLE t ADD id serial PRIMARY KEY");
 		$g->sync;
 		ok($g->halt(@clients), 'the clients are still running');
 		unlike($g->node($_)->log_text, qr/STATEMENT:  WITH w/, "none has had an error on $_") foreach $g->names;
@@ -56,7 +56,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 		my $writer = begun($g, 'b', 'INSERT INTO t VALUES (1)');
 
-		like($g->sql_as('postgres', 'a', "$impatient $rewrite"), qr/55P03: .* without all members\nDETAIL:.* in time: "b"/, 'it names the node');
+		like($g->sql_as('postgres', 'a', "$short_timeout $rewrite"), qr/55P03: .* without all members\nDETAIL:.* in time: "b"/, 'it names the node');
 		like($g->sql_as('postgres', 'a', "SET replp2p.ddl_lock_timeout = '1h'; SET lock_timeout = 500; $rewrite"),
 			qr/55P03: .* without all members/, 'lock_timeout limits the wait, too');
 		$g->sql('c', 'INSERT INTO t VALUES (2)');
@@ -72,7 +72,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 
 		$g->ddl_alone('b', 'CREATE RULE local AS ON UPDATE TO t WHERE NEW.v > 1 DO INSTEAD NOTHING');
-		$g->sql('a', "$PATIENT $rewrite");
+		$g->sql('a', "$LONG_TIMEOUT $rewrite");
 		like($g->sql_as('postgres', 'b', 'INSERT INTO t VALUES (1)'), qr/40001: cannot write to table "t" while node "a" alters it/, 'a writer fails');
 		$g->ddl_alone('b', 'DROP RULE local ON t');
 		ends_well($g);
@@ -84,8 +84,8 @@ cases([qw(a b c)], { schema => $schema },
 		$g->ddl('ALTER TABLE t ADD PRIMARY KEY (n)');
 		place($g, 'a', 't');
 		$g->sql('c', 'INSERT INTO t VALUES (1)');
-		like($g->sql_as('postgres', 'c', "$PATIENT $rewrite"), qr/does not have its rows/, 'not on another one');
-		$g->ddl("$PATIENT $rewrite");
+		like($g->sql_as('postgres', 'c', "$LONG_TIMEOUT $rewrite"), qr/does not have its rows/, 'not on another one');
+		$g->ddl("$LONG_TIMEOUT $rewrite");
 		is($g->sql('c', 'INSERT INTO t VALUES (2); SELECT count(*), count(v) FROM t'), '3|2', 'that one can use it');
 		ends_well($g);
 	},
@@ -100,7 +100,7 @@ cases([qw(a b c)], { schema => $schema },
 
 			$g->set($name, 'replp2p.crash_point', "stop:$point");
 			$g->sql('b', 'INSERT INTO t VALUES (' . $rows++ . ')');
-			my $client = $g->client('a', '', 'psql', '-Xq', '-c', "$PATIENT $rewrite");
+			my $client = $g->client('a', '', 'psql', '-Xq', '-c', "$LONG_TIMEOUT $rewrite");
 			kill 'KILL', $g->stopped_at($name, $point);
 			$g->node($name)->stop('immediate', fail_ok => 1);
 			$g->node($name)->start;
@@ -129,7 +129,7 @@ cases([qw(a b c)], { schema => $schema },
 
 		$g->node('c')->stop;
 		$g->eventually('a', q{SELECT state <> 'active' FROM replp2p.stat_members WHERE node_name = 'c'});
-		like($g->sql_as('postgres', 'a', "$impatient $rewrite"), qr/55000: .* without all members\nDETAIL:.* joining: "c"/, 'the rewrite is refused');
+		like($g->sql_as('postgres', 'a', "$short_timeout $rewrite"), qr/55000: .* without all members\nDETAIL:.* joining: "c"/, 'the rewrite is refused');
 		$g->sql('a', 'BEGIN; CREATE TABLE u AS SELECT 1 AS n; ALTER TABLE u ADD id serial PRIMARY KEY; COMMIT');
 		$g->node('c')->start;
 		ends_well($g, 'but not that of a new table');
@@ -142,7 +142,7 @@ cases([qw(a b c)], { schema => $schema },
 		$g->sql('a', q{SELECT replp2p.evict_node('c')});
 		ok($g->succeeded($writer), 'the writer continues');
 
-		$g->sql('a', "$PATIENT ALTER TABLE t ADD id uuid PRIMARY KEY DEFAULT gen_random_uuid()");
+		$g->sql('a', "$LONG_TIMEOUT ALTER TABLE t ADD id uuid PRIMARY KEY DEFAULT gen_random_uuid()");
 		$g->node('c')->start;
 		$g->sql('c', "SELECT replp2p.rejoin('" . $g->sql('a', 'SELECT replp2p.create_invite()') . "')");
 		$g->ready('c');

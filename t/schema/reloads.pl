@@ -155,7 +155,7 @@ cases([qw(a b)],
 			'DROP CONSTRAINT t_pkey, ADD key uuid PRIMARY KEY DEFAULT gen_random_uuid()', 'DROP twice')
 		{
 			$g->write_at_once(map { $_ => 'UPDATE t SET n = n + 1' } $g->names);
-			$g->ddl("$PATIENT ALTER TABLE t $part");
+			$g->ddl("$LONG_TIMEOUT ALTER TABLE t $part");
 		}
 		like($g->sql_as('postgres', 'a', 'ALTER TABLE t ALTER n TYPE text'), qr/has a merge, so it must stay a number/, 'as a number');
 		ends_well($g);
@@ -182,7 +182,7 @@ cases([qw(a b)],
 
 		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE)');
 		$g->write_at_once(a => 'INSERT INTO t VALUES (1, 1)', b => 'INSERT INTO t VALUES (2, 1)');
-		like($g->sql_as('postgres', 'a', "$PATIENT ALTER TABLE t ALTER u TYPE float8 USING random()"),
+		like($g->sql_as('postgres', 'a', "$LONG_TIMEOUT ALTER TABLE t ALTER u TYPE float8 USING random()"),
 			qr/while it has displaced rows/, 'the rewrite is refused');
 		$g->sql('b', 'UPDATE t SET u = 2');
 		ok($g->eventually('a', 'SELECT count(*) = 2 FROM t'), 'the row returns');

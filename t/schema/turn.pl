@@ -11,7 +11,7 @@ my $columns = q{SELECT string_agg(attname, ' ' ORDER BY attnum) FROM pg_attribut
 my $blocked = q{FROM replp2p.schema_changes WHERE state = 'blocked'};
 
 # Run SQL that waits only briefly for the turn. Return its errors.
-sub impatient
+sub with_short_timeout
 {
 	my ($g, $name, $sql) = @_;
 	return $g->sql_as($g->sql($name, 'SELECT current_user'), $name, "SET replp2p.ddl_lock_timeout = 500; $sql");
@@ -23,7 +23,7 @@ sub refused
 	my ($g, $name, $expected, $what) = @_;
 	my $said;
 
-	$g->wait_until(sub { ($said = impatient($g, $name, 'BEGIN; ALTER TABLE t ADD refused int; ROLLBACK')) =~ $expected });
+	$g->wait_until(sub { ($said = with_short_timeout($g, $name, 'BEGIN; ALTER TABLE t ADD refused int; ROLLBACK')) =~ $expected });
 	like($said, $expected, $what);
 }
 
@@ -49,7 +49,7 @@ cases([qw(a b c)], { schema => $schema },
 		refused($g, 'b', qr/55P03: node "a" is changing the schema\nDETAIL:  The session with PID $pid there/,
 			'after its timeout, the error names the session');
 		is($g->sql('b', 'SELECT holder, voters::text[] @> $${a,b,c}$$ FROM replp2p.schema_turn'), 'a|t', 'a view shows the holder');
-		unlike(impatient($g, 'b', <<~'SQL'), qr/ERROR/, 'what is no schema change of the group needs no turn');
+		unlike(with_short_timeout($g, 'b', <<~'SQL'), qr/ERROR/, 'what is no schema change of the group needs no turn');
 			DROP TABLE IF EXISTS nosuch, nor.this; DROP TYPE IF EXISTS nosuch; DROP FUNCTION IF EXISTS nosuch;
 			CREATE TABLE IF NOT EXISTS t (id int); CREATE TABLE IF NOT EXISTS t AS SELECT 1; CREATE SCHEMA IF NOT EXISTS public;
 			CREATE UNIQUE INDEX IF NOT EXISTS t_pkey ON t (v); CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT SELECT ON m TO PUBLIC;
@@ -58,7 +58,7 @@ cases([qw(a b c)], { schema => $schema },
 			CREATE TEMP TABLE mine (id int); ALTER TABLE mine ADD x int; CREATE TEMP VIEW seen AS TABLE mine;
 			CREATE FUNCTION pg_temp.g() RETURNS int RETURN 1; DROP FUNCTION pg_temp.g
 			SQL
-		like(impatient($g, 'b', 'GRANT INSERT ON m TO PUBLIC'), qr/55P03/, 'but a GRANT that changes something does');
+		like(with_short_timeout($g, 'b', 'GRANT INSERT ON m TO PUBLIC'), qr/55P03/, 'but a GRANT that changes something does');
 		my @clients = (waiting($g, 'b', 'ALTER TABLE t RENAME first TO second'), waiting($g, 'c', 'COMMENT ON FUNCTION f IS $$x$$'));
 		$first->query_safe('COMMIT');
 		$first->quit;
@@ -180,7 +180,7 @@ cases([qw(a b)], { schema => $schema },
 		my ($g) = @_;
 		my $cents = 'ALTER TABLE t ALTER v TYPE bigint USING v * 100';
 
-		like(impatient($g, 'a', 'ALTER SYSTEM SET replp2p.ddl_lock = force'), qr/only in one session/, 'no server always forces');
+		like(with_short_timeout($g, 'a', 'ALTER SYSTEM SET replp2p.ddl_lock = force'), qr/only in one session/, 'no server always forces');
 		$g->write_at_once(map { $_ => "$cents; INSERT INTO t VALUES (ascii('$_'), 700)" } 'a', 'b');
 		foreach my $name ($g->names)
 		{

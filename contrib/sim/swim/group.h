@@ -12,7 +12,7 @@
 typedef enum Plant
 {
 	PLANT_NOTHING,
-	PLANT_NO_HEALTH,       /* Lifeguard: a slow node is no more patient than others */
+	PLANT_NO_HEALTH,       /* Lifeguard: a slow node has no longer timeouts than others */
 	PLANT_NO_NACKS,        /* Lifeguard: answers of helpers don't show that the node is well */
 	PLANT_SHORT_SUSPICION, /* Lifeguard: a suspicion needs no confirmation */
 	PLANT_LONG_SUSPICION,  /* Lifeguard: confirmations don't shorten it */

@@ -69,7 +69,7 @@ sub mortal_id
 }
 
 # Seconds after which a silent node counts as lost; undef: never.
-sub patience { undef }
+sub timeout_s { undef }
 
 # A session with a node, made if need be; undef if it takes none now.
 sub session
@@ -78,7 +78,7 @@ sub session
 	my $cluster = $self->{group}->cluster($name);
 
 	delete $self->{sessions}{$name} if $cluster->is_closed;
-	$self->{sessions}{$name} //= eval { $cluster->session($self->patience($name)) } unless $cluster->is_closed;
+	$self->{sessions}{$name} //= eval { $cluster->session($self->timeout_s($name)) } unless $cluster->is_closed;
 	sleep 0.05 unless $self->{sessions}{$name};
 	return $self->{sessions}{$name};
 }

@@ -372,7 +372,7 @@ old_holders_are_gone(int slot)
 	/* the launcher identifies the holder only in this state */
 	state_set(slot, RP_APPLY_APPLYING, status.next_seq, status.next_stamp);
 	StartTransactionCommand();
-	rp_waits_limit(RP_LOCK_PATIENCE_MS, 0);
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, 0);
 	are_gone = rp_attempt_any(old_holders_await, &slot) == NULL;
 	rp_waits_limit(0, 0);
 	CommitTransactionCommand();
@@ -515,7 +515,7 @@ follow_up(void)
 	bool done;
 	int64 due_us[2];
 
-	rp_waits_limit(RP_LOCK_PATIENCE_MS, RP_CAPTURE_PATIENCE_MS);
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
 	done = rp_displaced_follow_up(node);
 	due_us[0] = rp_displaced_due_us();
 	done |= rp_tracked_follow_up(node);

@@ -98,7 +98,7 @@
  */
 #define CHANGES_PER_CHECK 1024
 /* How often the timeouts of a transaction are adapted to the time that it has worked. */
-#define CHANGES_PER_PATIENCE 64
+#define CHANGES_PER_TIMEOUT_UPDATE 64
 /* After failed groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
 
@@ -107,7 +107,7 @@ static MemoryContext change_context = NULL; /* reset after each change */
 static bool group_is_possible(const RpApplyOrigin *origin);
 static bool group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps);
 static void member_begin(RpCommit *commit, const P2pBegin *begin);
-static void patience_set(const RpCommit *commit);
+static void timeouts_set(const RpCommit *commit);
 static void items_apply(RpCommit *commit);
 static void progress_publish(const RpCommit *commit);
 
@@ -184,7 +184,7 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
 	};
 	commit->began_us = rp_monotonic_us();
-	patience_set(commit);
+	timeouts_set(commit);
 	if (!commit->txn.is_parallel)
 		rp_origin_require(node, origin->slot);
 	StartTransactionCommand();
@@ -297,13 +297,13 @@ may_wait_for_tables(const RpApplyTransaction *txn)
  * transaction has worked, so that at most half of the work is wasted.
  */
 static void
-patience_set(const RpCommit *commit)
+timeouts_set(const RpCommit *commit)
 {
 	int worked_ms = (int) ((rp_monotonic_us() - commit->began_us) / 1000);
 
 	/* longer after each attempt, or else busy clients could always be ahead of a slow capture */
-	rp_waits_limit(Max(RP_LOCK_PATIENCE_MS, worked_ms),
-				   Max(Max(RP_CAPTURE_PATIENCE_MS, commit->origin->retry.delay_ms), worked_ms));
+	rp_waits_limit(Max(RP_LOCK_TIMEOUT_MS, worked_ms),
+				   Max(Max(RP_CAPTURE_TIMEOUT_MS, commit->origin->retry.delay_ms), worked_ms));
 }
 
 void
@@ -358,8 +358,8 @@ items_apply(RpCommit *commit)
 		if (txn->schema_changed)
 			rp_stream_tables_changed(stream);
 		txn->schema_changed = false;
-		if (txn->changes % CHANGES_PER_PATIENCE == 0)
-			patience_set(commit);
+		if (txn->changes % CHANGES_PER_TIMEOUT_UPDATE == 0)
+			timeouts_set(commit);
 		if (txn->changes % CHANGES_PER_CHECK != 0)
 			continue;
 		if (!PostmasterIsAlive())

@@ -36,7 +36,7 @@
  *	  - the catalog has changed (membership or a pause, for example), or the workers must stop;
  *	  - it meets a change that must be applied alone (rp_apply_alone), or there are displaced rows
  *		or conflict handlers, which need work between transactions;
- *	  - no part has arrived for PATIENCE_US, or the last part is not here after MAX_US.
+ *	  - no part has arrived for PART_TIMEOUT_US, or the last part is not here after MAX_US.
  *
  * A failed attempt leaves no trace: no error, no delay, no row in a view. A worker begins each
  * transaction early only once. So it tries a transaction at most twice, and the second time all of
@@ -66,7 +66,7 @@
  * to send 2 MB: about this long from another continent over 100 Mbit/s. On a slower link an early
  * begin gains little.
  */
-#define PATIENCE_US ((int64) 500000)
+#define PART_TIMEOUT_US ((int64) 500000)
 /*
  * How long an attempt may keep dead rows from being removed: the default time between two runs of
  * autovacuum.
@@ -108,7 +108,7 @@ rp_early_check(RpApplyTransaction *txn, RpStream *stream)
 void
 rp_early_wait(RpApplyTransaction *txn, RpStream *stream)
 {
-	int64 until = rp_monotonic_us() + PATIENCE_US;
+	int64 until = rp_monotonic_us() + PART_TIMEOUT_US;
 
 	RP_CRASH_POINT("apply_early_wait");
 	for (;;)

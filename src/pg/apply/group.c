@@ -149,7 +149,7 @@ rp_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set)
 	rp_set_init(set, RP_GROUP_BYTES, origin->slot);
 	if (rp_apply_last_seq(origin) >= stored_seq)
 		return true;
-	rp_waits_limit(RP_LOCK_PATIENCE_MS, RP_CAPTURE_PATIENCE_MS);
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	while (set->used.members < RP_GROUP_MAX && set->used.changes < RP_GROUP_CHANGES &&

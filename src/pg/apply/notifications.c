@@ -42,8 +42,8 @@
 /* As in PostgreSQL's async.c. */
 #define PAYLOAD_SIZE (BLCKSZ - NAMEDATALEN - 128)
 /* The wait for the lock doubles after each failure, so that apply also passes a long queue. */
-#define FIRST_PATIENCE_MS 20
-#define LAST_PATIENCE_MS 2000
+#define FIRST_TIMEOUT_MS 20
+#define LAST_TIMEOUT_MS 2000
 #define REPORT_INTERVAL_MS 10000
 
 /* Columns of replp2p.sent_notifications. */
@@ -55,7 +55,7 @@ enum
 
 static RpNotificationList waiting;
 static uint64 unit = 0; /* counts the transactions of origins, and local ones */
-static int patience_ms = FIRST_PATIENCE_MS;
+static int timeout_ms = FIRST_TIMEOUT_MS;
 static int64 due_us = 0;
 
 /* why: a sentence without its full stop */
@@ -222,9 +222,9 @@ delivery_failed(MemoryContext memory)
 		return;
 	}
 	/* at random, so that two nodes that wait for each other do not retry together */
-	pause_ms = pg_prng_uint64_range(&pg_global_prng_state, patience_ms, 3 * (uint64) patience_ms);
+	pause_ms = pg_prng_uint64_range(&pg_global_prng_state, timeout_ms, 3 * (uint64) timeout_ms);
 	due_us = rp_monotonic_us() + (int64) pause_ms * 1000;
-	patience_ms = Min(2 * patience_ms, LAST_PATIENCE_MS);
+	timeout_ms = Min(2 * timeout_ms, LAST_TIMEOUT_MS);
 }
 
 void
@@ -233,11 +233,11 @@ rp_notifications_deliver(void)
 	MemoryContext memory = CurrentMemoryContext;
 
 	Assert(!IsTransactionOrTransactionBlock());
-	rp_waits_limit(patience_ms, 0);
+	rp_waits_limit(timeout_ms, 0);
 	PG_TRY();
 	{
 		units_deliver();
-		patience_ms = FIRST_PATIENCE_MS;
+		timeout_ms = FIRST_TIMEOUT_MS;
 	}
 	PG_CATCH();
 	{

@@ -20,7 +20,7 @@
  *
  * A change waits for an earlier group that is known to have the same key. That avoids rollbacks.
  *
- * No deadlock lasts. The first group of the queue waits for a lock for RP_LOCK_PATIENCE_MS at most,
+ * No deadlock lasts. The first group of the queue waits for a lock for RP_LOCK_TIMEOUT_MS at most,
  * and then all groups give way. So the deadlock detector is not told of the wait for a turn: it
  * could only choose a client as its victim.
  *
@@ -55,7 +55,7 @@
 #include "wal/barrier.h"
 
 /* How long a worker keeps its locks while it waits for earlier groups. */
-#define TURN_PATIENCE_MS 2000
+#define TURN_TIMEOUT_MS 2000
 
 const RpPoolKind rp_writers = {"rp_parallel_main", RP_GROUP_BYTES};
 
@@ -85,7 +85,7 @@ state_await(RpPoolWorker *worker, RpTaskState state)
 {
 	HOLD_CANCEL_INTERRUPTS();
 	while (rp_task_state(worker->mailbox) == state && !rp_pool_has_ended(worker))
-		rp_pause(TURN_PATIENCE_MS, RP_WAIT_COMMIT_ORDER);
+		rp_pause(TURN_TIMEOUT_MS, RP_WAIT_COMMIT_ORDER);
 	RESUME_CANCEL_INTERRUPTS();
 }
 
@@ -189,7 +189,7 @@ rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
 	state_await(worker, RP_TASK_POSTED);
 	if (rp_task_state(worker->mailbox) != RP_TASK_WRITTEN)
 		return false;
-	rp_waits_limit(RP_LOCK_PATIENCE_MS, RP_CAPTURE_PATIENCE_MS);
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	is_right = certify(node, set, &worker->mailbox->set);
@@ -237,10 +237,10 @@ turn_await(RpTaskState state)
 {
 	int64 since_us = rp_monotonic_us();
 
-	if (waited_us >= TURN_PATIENCE_MS * INT64CONST(1000))
+	if (waited_us >= TURN_TIMEOUT_MS * INT64CONST(1000))
 		(void) rp_task_advance(task, state, RP_TASK_CANCELED);
 	else
-		rp_pause(TURN_PATIENCE_MS - (long) (waited_us / 1000), RP_WAIT_COMMIT_ORDER);
+		rp_pause(TURN_TIMEOUT_MS - (long) (waited_us / 1000), RP_WAIT_COMMIT_ORDER);
 	waited_us += rp_monotonic_us() - since_us;
 }
 

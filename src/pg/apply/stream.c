@@ -49,7 +49,7 @@
  * How long a commit waits for the log to be flushed. It holds locks meanwhile, so after this time
  * the transaction is rolled back. It is applied again once the log is durable.
  */
-#define STORED_PATIENCE_US ((int64) 2000000)
+#define STORED_TIMEOUT_US ((int64) 2000000)
 
 /*
  * Hint of errors that end when gossip has completed the log from another member, or the file is
@@ -219,11 +219,11 @@ batch_secure(RpStream *stream)
 	stream->noted_seq = last_seq;
 }
 
-/* Wait until the log is durable up to seq. ERROR after STORED_PATIENCE_US. */
+/* Wait until the log is durable up to seq. ERROR after STORED_TIMEOUT_US. */
 static void
 wait_stored(RpStream *stream, uint64 seq)
 {
-	int64 until = rp_monotonic_us() + STORED_PATIENCE_US;
+	int64 until = rp_monotonic_us() + STORED_TIMEOUT_US;
 
 	while (stored_seq(stream) < seq)
 	{

@@ -694,7 +694,7 @@ relation_describe(RpCapture *capture, RpDecodeRelation *entry)
 static void
 resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 {
-	bool patient = capture->spool == NULL;
+	bool may_wait = capture->spool == NULL;
 
 	for (uint32 i = 0; i < entry->description.ncolumns; i++)
 	{
@@ -716,7 +716,7 @@ resolve_toast(RpCapture *capture, RpDecodeRelation *entry, bool has_old)
 			continue;
 		}
 		capture->repeatable = false; /* the value may be gone the next time */
-		value = rp_decode_toast_fetch(value, attno + 1, patient);
+		value = rp_decode_toast_fetch(value, attno + 1, may_wait);
 		if (value != NULL)
 			entry->new_values[attno] = PointerGetDatum(value);
 		else

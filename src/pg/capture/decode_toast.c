@@ -53,9 +53,9 @@
 #define LOCK_TRIES 5
 #define LOCK_RETRY_MS 2
 
-static bool lock_if_free(Oid relid, bool patient);
+static bool lock_if_free(Oid relid, bool may_wait);
 static bool relation_files_exist(Relation relation);
-static Relation toast_index_open(Relation toast, bool patient);
+static Relation toast_index_open(Relation toast, bool may_wait);
 static bool chunks_read(Relation toast, Relation index, Oid value_id, char *into, size_t length);
 static bool chunk_copy(HeapTuple tuple, TupleDesc desc, size_t expected, char *into, size_t length);
 
@@ -85,18 +85,18 @@ note_read(XLogRecPtr lsn)
 
 /* Return a value as its TOAST table stores it, or NULL. */
 static struct varlena *
-table_read(struct varatt_external external, bool patient)
+table_read(struct varatt_external external, bool may_wait)
 {
 	Relation toast;
 	Relation index = NULL;
 	struct varlena *value = NULL;
 	size_t length = VARATT_EXTERNAL_GET_EXTSIZE(external);
 
-	if (!lock_if_free(external.va_toastrelid, patient))
+	if (!lock_if_free(external.va_toastrelid, may_wait))
 		return NULL;
 	toast = RelationIdGetRelation(external.va_toastrelid);
 	if (RelationIsValid(toast) && relation_files_exist(toast))
-		index = toast_index_open(toast, patient);
+		index = toast_index_open(toast, may_wait);
 	if (index != NULL)
 	{
 		value = palloc(length + VARHDRSZ);
@@ -119,7 +119,7 @@ table_read(struct varatt_external external, bool patient)
 }
 
 struct varlena *
-rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool patient)
+rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool may_wait)
 {
 	const RpNotedValue *last = &noted[column - 1];
 	struct varatt_external external;
@@ -132,21 +132,21 @@ rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool patient)
 		last->lsn >= MyReplicationSlot->data.restart_lsn)
 		value = note_read(last->lsn);
 	else
-		value = table_read(external, patient);
+		value = table_read(external, may_wait);
 	if (value != NULL && VARATT_IS_COMPRESSED(value))
 		value = detoast_attr(value);
 	return value;
 }
 
-/* Take AccessShareLock if it is free; if patient, retry for some milliseconds. */
+/* Take AccessShareLock if it is free; if may_wait, retry for some milliseconds. */
 static bool
-lock_if_free(Oid relid, bool patient)
+lock_if_free(Oid relid, bool may_wait)
 {
 	for (int i = 0; i < LOCK_TRIES; i++)
 	{
 		if (ConditionalLockRelationOid(relid, AccessShareLock))
 			return true;
-		if (!patient)
+		if (!may_wait)
 			break;
 		CHECK_FOR_INTERRUPTS();
 		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, LOCK_RETRY_MS,
@@ -165,7 +165,7 @@ relation_files_exist(Relation relation)
 
 /* Open and lock the valid index of a TOAST table; NULL if there is none, or it is locked. */
 static Relation
-toast_index_open(Relation toast, bool patient)
+toast_index_open(Relation toast, bool may_wait)
 {
 	List *indexes = RelationGetIndexList(toast);
 	ListCell *cell;
@@ -176,7 +176,7 @@ toast_index_open(Relation toast, bool patient)
 		Oid relid = lfirst_oid(cell);
 		Relation index;
 
-		if (!lock_if_free(relid, patient))
+		if (!lock_if_free(relid, may_wait))
 			continue;
 		index = RelationIdGetRelation(relid);
 		if (RelationIsValid(index) && index->rd_index->indisvalid && relation_files_exist(index))

@@ -25,9 +25,9 @@ void rp_decode_toast_expect(const RpNotedValue *value);
  * Read a TOAST value by its on-disk pointer, even if no visible row refers to the value any more.
  * The result is decompressed, and is allocated in CurrentMemoryContext.
  *
- * Returns NULL if the value has no note, and its chunks are gone or locked. If `patient` is true, a
- * lock that is not free is retried for a few milliseconds.
+ * Returns NULL if the value has no note, and its chunks are gone or locked. If `may_wait` is true,
+ * a lock that is not free is retried for a few milliseconds.
  */
-struct varlena *rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool patient);
+struct varlena *rp_decode_toast_fetch(struct varlena *pointer, AttrNumber column, bool may_wait);
 
 #endif /* RP_CAPTURE_DECODE_TOAST_H */

@@ -100,7 +100,7 @@
  * The other node sends something every few seconds (link/answer.h). This timeout must cover
  * the local scan, during which nothing is read.
  */
-#define PATIENCE_MS (24 * 3600 * INT64CONST(1000))
+#define REPLY_TIMEOUT_MS (24 * 3600 * INT64CONST(1000))
 /*
  * Timeout for the next reply after the local scan. The other node may wait for a lock, for capture
  * or for apply.
@@ -327,7 +327,7 @@ request_send(const RpComparison *comparison, RpOther *other, P2pCompare *request
 	p2p_put_compare(&w, request);
 	if (w.overflow)
 		elog(ERROR, "a request to compare a table does not fit");
-	rp_peer_session_ask(other->session, bytes, w.length, PATIENCE_MS);
+	rp_peer_session_ask(other->session, bytes, w.length, REPLY_TIMEOUT_MS);
 	pfree(bytes);
 	return true;
 }

@@ -33,7 +33,7 @@
 #include "transfer/scan.h"
 #include "transfer/snapshot.h"
 
-#define PATIENCE_US ((int64) 30 * USECS_PER_SEC)
+#define TIMEOUT_US ((int64) 30 * USECS_PER_SEC)
 /* Pause before taking another snapshot: some have no vector, and some do not cover enough. */
 #define NEXT_SNAPSHOT_MS 20
 #define ROWS_PER_PACE 100
@@ -63,7 +63,7 @@ is_judged_after(RpNode *node, const P2pVector *vector)
 static void
 snapshot_take(RpLook *look, const P2pVector *covers)
 {
-	int64 until_us = rp_monotonic_us() + PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + TIMEOUT_US;
 
 	look->followed_seq = rp_followed_seq(look->node);
 	for (;;)

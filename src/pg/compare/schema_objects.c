@@ -28,7 +28,7 @@
 #include "tables/repack.h"
 #include "wal/barrier.h"
 
-#define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
+#define CAPTURE_TIMEOUT_US (2 * USECS_PER_SEC)
 
 static bool schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
 static bool schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer);
@@ -132,7 +132,7 @@ schema_read(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 		schema->digest += rp_labelled_hash(object->name, psprintf(UINT64_FORMAT, object->hash));
 	}
 	if (!rp_captured_await(node, pg_atomic_read_u64(&node->progress->commit_lsn),
-						   rp_monotonic_us() + CAPTURE_PATIENCE_US))
+						   rp_monotonic_us() + CAPTURE_TIMEOUT_US))
 		return false;
 	rp_vector_applied(node, &schema->vector);
 	return true;

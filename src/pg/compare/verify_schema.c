@@ -19,7 +19,7 @@
 #include "support/wait.h"
 
 /* How long the nodes get to apply each other's schema changes. */
-#define PATIENCE_US (30 * USECS_PER_SEC)
+#define TIMEOUT_US (30 * USECS_PER_SEC)
 #define NEXT_STEP_MS 100
 
 static List *member_compare(RpNode *node, const RpIdentity *me, RpOther *other);
@@ -70,7 +70,7 @@ member_compare(RpNode *node, const RpIdentity *me, RpOther *other)
 	RpSchemaComparison *comparison = rp_schema_comparison_begin(node);
 	MemoryContext step =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p schema step", ALLOCSET_DEFAULT_SIZES);
-	int64 end_us = rp_monotonic_us() + PATIENCE_US;
+	int64 end_us = rp_monotonic_us() + TIMEOUT_US;
 	RpSchemaVerdict verdict;
 
 	for (int steps = 1;; steps++)

@@ -511,7 +511,7 @@ static void
 send_pull(RpPeers *peers, int slot)
 {
 	RpPeer *peer = &peers->peers[slot];
-	int64 patience_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
+	int64 timeout_ms = (int64) rp_poll_timeout_ms + (int64) rp_connect_timeout_s * 1000;
 	bool streams = p2p_pace_rate(&peer->pace, rp_monotonic_us()) <= P2P_PACE_QUIET ||
 				   peer->is_trickling || rp_acks_any_wanted(peers->node) ||
 				   rp_acks_any_awaited(peers->node) || rp_election_runs(peers->node) ||
@@ -523,7 +523,7 @@ send_pull(RpPeers *peers, int slot)
 	if (!rp_pull_request(peers->pull, slot, streams ? MANY_REPLIES : 1, &request))
 		return;
 	if (streams)
-		rp_link_stream(peer->poll, request.data, request.len, patience_ms);
+		rp_link_stream(peer->poll, request.data, request.len, timeout_ms);
 	else
-		rp_link_send(peer->poll, request.data, request.len, patience_ms);
+		rp_link_send(peer->poll, request.data, request.len, timeout_ms);
 }

@@ -68,13 +68,13 @@
 
 #define PENALTY_US 5000000
 /* A relay may have a transaction this much later than its origin. */
-#define RELAY_PATIENCE_US 1000000
+#define RELAY_TIMEOUT_US 1000000
 /*
  * If the origin is at another location, a relay here may be late as long as it delivers anything in
  * this time. The line between the locations is slow then, and would be even slower if all asked the
  * origin.
  */
-#define REMOTE_PATIENCE_US 10000000
+#define REMOTE_TIMEOUT_US 10000000
 /*
  * A peer adds no further batch to its reply after this many bytes. With one more batch the reply
  * still fits into the default of work_mem; beyond that the peer's server would write it to a
@@ -214,8 +214,8 @@ rp_pull_watch(RpPull *pull)
 
 		if (log->over_relay &&
 			(p2p_relay_is_late(&log->trust, log->cursor.seq, now,
-							   rp_pull_is_remote(pull, slot) ? REMOTE_PATIENCE_US
-															 : RELAY_PATIENCE_US) ||
+							   rp_pull_is_remote(pull, slot) ? REMOTE_TIMEOUT_US
+															 : RELAY_TIMEOUT_US) ||
 			 p2p_relay_is_slow(&log->trust, &pull->logs[log->source].origin, log->cursor.seq, now)))
 			pull->stale_us = now;
 	}

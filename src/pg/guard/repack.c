@@ -45,7 +45,7 @@
 #include "wal/barrier.h"
 
 /* How long a swap waits for capture. The table is locked meanwhile. */
-#define CAPTURE_PATIENCE_MS 30000
+#define CAPTURE_TIMEOUT_MS 30000
 
 static void table_exclude(const RangeVar *name);
 static bool is_guarded(Oid relid);
@@ -241,7 +241,7 @@ swap_accept(Oid relid, Oid former, TransactionId xid)
 				errhint("Use pg_repack, VACUUM FULL or CLUSTER."));
 	repackable_required(relid);
 	/* the notes must last until all earlier writes are stable */
-	rp_barrier(node, CAPTURE_PATIENCE_MS);
+	rp_barrier(node, CAPTURE_TIMEOUT_MS);
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run("SELECT xmin FROM replp2p.excluded_tables WHERE relation = $1",
 					   SPI_OK_SELECT, args, lengthof(args)) != 1)

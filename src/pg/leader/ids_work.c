@@ -38,7 +38,7 @@
 
 #define SEQUENCES_PER_TRANSACTION 32
 /* Clients that need a sequence wait behind the helper. In a deadlock, it gives up first. */
-#define LOCK_PATIENCE "200ms"
+#define SEQUENCE_LOCK_TIMEOUT "200ms"
 /* The pause after a step that has left work. It doubles each time. */
 #define FIRST_PAUSE_US INT64CONST(50000)
 #define LAST_PAUSE_US (10 * USECS_PER_SEC)
@@ -97,7 +97,7 @@ sequences_acquire(List *left)
 	transaction_begin();
 	rp_ids_tenure_require();
 	rp_own_lock(RP_LOCK_SCHEMA, RP_SHARED); /* no table changes its kind now */
-	(void) set_config_option("lock_timeout", LOCK_PATIENCE, PGC_USERSET, PGC_S_SESSION,
+	(void) set_config_option("lock_timeout", SEQUENCE_LOCK_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_LOCAL, true, 0, false);
 	shared = rp_sequences_shared();
 	for (int i = 0; i < SEQUENCES_PER_TRANSACTION && left != NIL && continues; i++)

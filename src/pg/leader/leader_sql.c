@@ -31,7 +31,7 @@
 
 #define LOOK_MS 10
 /* For so many leases, an order is repeated. */
-#define PATIENCE_LEASES 5
+#define TIMEOUT_LEASES 5
 
 #define MAJORITY_HINT \
 	"Start the other members, or repair the connections. If they are gone for good, see " \
@@ -251,7 +251,7 @@ is_carried_out(const List *poll, const RpPolled *target)
 static bool
 order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *target)
 {
-	int64 until_us = after_leases(PATIENCE_LEASES);
+	int64 until_us = after_leases(TIMEOUT_LEASES);
 
 	rp_leader_spare_caller(node);
 	do
@@ -268,7 +268,7 @@ order_give(RpNode *node, const List *poll, P2pOrder order, const RpPolled *targe
 static void
 sequences_await(void)
 {
-	int64 until_us = after_leases(PATIENCE_LEASES);
+	int64 until_us = after_leases(TIMEOUT_LEASES);
 
 	while (rp_led_wanted() != NIL && rp_monotonic_us() < until_us)
 		rp_pause(5 * LOOK_MS, RP_WAIT_ELECTION);

@@ -16,7 +16,7 @@
 /* The backend has a snapshot while it waits, and cannot reload its settings. */
 #define MAX_WAIT_MS 1000
 /* How long the first request after a start waits for capture. */
-#define START_PATIENCE_US USECS_PER_SEC
+#define START_TIMEOUT_US USECS_PER_SEC
 
 /* Describe this node, and unlock the elector. */
 static void
@@ -42,7 +42,7 @@ rp_ballot_answer(RpNode *node, const P2pOrigin *from, P2pBallot *ballot)
 		rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_HURRY_MS);
 	if ((e = rp_vote_begin(node)) == NULL &&
 		(!rp_captured_await(node, node->leadership->start_lsn,
-							rp_monotonic_us() + START_PATIENCE_US) ||
+							rp_monotonic_us() + START_TIMEOUT_US) ||
 		 (e = rp_vote_begin(node)) == NULL))
 		return false;
 	granted = p2p_terms_serve(e, from, ballot);

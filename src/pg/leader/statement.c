@@ -44,7 +44,7 @@
 #include "support/settings.h"
 #include "versions/xid_versions.h"
 
-#define START_PATIENCE_US (10 * USECS_PER_SEC)
+#define START_TIMEOUT_US (10 * USECS_PER_SEC)
 
 static bool is_peer = false;
 static bool is_helper = false; /* a worker that counts as a client */
@@ -251,7 +251,7 @@ may_have_void_rows(void)
 {
 	if (rp_shared->nodes_known || RecoveryInProgress() || !rp_terms_exist(MyDatabaseId))
 		return rp_catalog_has_row("void_rows");
-	if (rp_node_start_await(rp_monotonic_us() + START_PATIENCE_US) == NULL)
+	if (rp_node_start_await(rp_monotonic_us() + START_TIMEOUT_US) == NULL)
 		return true;
 	rp_leader_statement();
 	return was_hidden;

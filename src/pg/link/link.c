@@ -61,7 +61,7 @@ static RpLinkEvent link_step_connecting(RpLink *link, bool socket_ready);
 static RpLinkEvent link_check_backend(RpLink *link);
 static RpLinkEvent link_prepare_statement(RpLink *link);
 static RpLinkEvent link_send_hello(RpLink *link);
-static void link_send_request(RpLink *link, const void *request, size_t length, int64 patience_ms,
+static void link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms,
 							  bool streams);
 static bool link_send_message(RpLink *link, const void *bytes, size_t length);
 static bool link_flush_output(RpLink *link);
@@ -263,7 +263,7 @@ rp_link_pause(RpLink *link, int64 until_us)
 {
 	Assert(link->state == RP_LINK_BUSY);
 	link->pause_us = until_us;
-	link->deadline_us = until_us + link->patience_us;
+	link->deadline_us = until_us + link->timeout_us;
 }
 
 /* Close the link because of an error that the caller has found. */
@@ -428,8 +428,8 @@ link_step_connecting(RpLink *link, bool socket_ready)
 static RpLinkEvent
 link_check_backend(RpLink *link)
 {
-	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
-	link->deadline_us = rp_monotonic_us() + link->patience_us;
+	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	link->state = RP_LINK_CHECKING;
 	if (PQsetnonblocking(link->conn, 1) != 0 || !PQsendQuery(link->conn, RP_BACKEND_PID_SQL) ||
 		!link_flush_output(link))
@@ -466,7 +466,7 @@ link_send_hello(RpLink *link)
 						t->me->secret_key, seed, &w);
 	p2p_wipe(seed, sizeof(seed));
 	Assert(!w.overflow);
-	link->patience_us = (int64) rp_connect_timeout_s * 1000000;
+	link->timeout_us = (int64) rp_connect_timeout_s * 1000000;
 	link->state = RP_LINK_GREETING;
 	if (!link_send_message(link, hello, w.length))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
@@ -475,21 +475,21 @@ link_send_hello(RpLink *link)
 
 /* Seal a request and send it. */
 void
-rp_link_send(RpLink *link, const void *request, size_t length, int64 patience_ms)
+rp_link_send(RpLink *link, const void *request, size_t length, int64 timeout_ms)
 {
-	link_send_request(link, request, length, patience_ms, false);
+	link_send_request(link, request, length, timeout_ms, false);
 }
 
 /* Seal and send a request that may have several replies. */
 void
-rp_link_stream(RpLink *link, const void *request, size_t length, int64 patience_ms)
+rp_link_stream(RpLink *link, const void *request, size_t length, int64 timeout_ms)
 {
-	link_send_request(link, request, length, patience_ms, true);
+	link_send_request(link, request, length, timeout_ms, true);
 }
 
 /* Seal and send a request; streams: it may have several replies. */
 static void
-link_send_request(RpLink *link, const void *request, size_t length, int64 patience_ms, bool streams)
+link_send_request(RpLink *link, const void *request, size_t length, int64 timeout_ms, bool streams)
 {
 	size_t capacity = p2p_session_frame_size(&link->session, length);
 	uint8 *frame = palloc(capacity);
@@ -505,7 +505,7 @@ link_send_request(RpLink *link, const void *request, size_t length, int64 patien
 		initStringInfo(&link->reply);
 		MemoryContextSwitchTo(old);
 	}
-	link->patience_us = patience_ms * 1000;
+	link->timeout_us = timeout_ms * 1000;
 	link->sent_us = rp_monotonic_us();
 	link->state = RP_LINK_BUSY;
 	link->streams = streams;
@@ -526,7 +526,7 @@ link_send_message(RpLink *link, const void *bytes, size_t length)
 	const int lengths[1] = {(int) length};
 	const int formats[1] = {1};
 
-	link->deadline_us = rp_monotonic_us() + link->patience_us;
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	return PQsetnonblocking(link->conn, 1) == 0 &&
 		   PQsendQueryPrepared(link->conn, EXCHANGE_NAME, 1, values, lengths, formats, 1) &&
 		   link_flush_output(link);
@@ -582,7 +582,7 @@ link_step_waiting(RpLink *link, bool socket_ready)
 			return link_fail(link, NULL, "timed out while waiting for a reply");
 		return RP_LINK_NOTHING;
 	}
-	link->deadline_us = rp_monotonic_us() + link->patience_us;
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 	if (socket_ready && !link_transfer(link))
 		return link_fail(link, NULL, PQerrorMessage(link->conn));
 	link->replied = false;

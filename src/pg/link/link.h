@@ -93,7 +93,7 @@ typedef struct RpLink
 	RpBackoff retry;   /* the link stays IDLE until this backoff is over */
 	int64 deadline_us; /* monotonic: when the current step times out */
 	int64 pause_us;    /* monotonic: a BUSY link reads nothing before this time; 0 = no pause */
-	int64 patience_us; /* timeout of a step that makes no progress */
+	int64 timeout_us;  /* timeout of a step that makes no progress */
 	uint64 unproven;   /* about how many bytes have arrived since the last valid reply */
 	int attempts;
 } RpLink;
@@ -132,15 +132,15 @@ long rp_link_timeout(const RpLink *link, int64 now_us);
 RpLinkEvent rp_link_step(RpLink *link, bool socket_ready);
 /*
  * Encrypt and send a request. The link must be READY, and becomes BUSY. The request fails after
- * patience_ms without progress. If it cannot be sent, the next rp_link_step() reports the failure.
+ * timeout_ms without progress. If it cannot be sent, the next rp_link_step() reports the failure.
  */
-void rp_link_send(RpLink *link, const void *request, size_t length, int64 patience_ms);
+void rp_link_send(RpLink *link, const void *request, size_t length, int64 timeout_ms);
 /*
  * Send a request like rp_link_send(), but allow several replies. rp_link_step() returns
  * RP_LINK_REPLIED for each, and the link stays BUSY until after the last. After each reply, call
  * rp_link_step() again even if the socket is not ready.
  */
-void rp_link_stream(RpLink *link, const void *request, size_t length, int64 patience_ms);
+void rp_link_stream(RpLink *link, const void *request, size_t length, int64 timeout_ms);
 /*
  * Stop reading from a BUSY link until until_us (monotonic). Meanwhile, the peer can send only as
  * much as the socket buffers hold.

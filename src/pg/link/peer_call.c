@@ -97,7 +97,7 @@ rp_member_session_open(RpNode *node, int slot, const RpIdentity *me, const char 
 
 /* Send one request and append its reply to *reply. */
 bool
-rp_peer_session_call(RpPeerSession *session, const void *request, size_t length, int64 patience_ms,
+rp_peer_session_call(RpPeerSession *session, const void *request, size_t length, int64 timeout_ms,
 					 StringInfo reply, char **error)
 {
 	RpLink *link = session->link;
@@ -107,7 +107,7 @@ rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
 		link_copy_error(link, error);
 		return false;
 	}
-	rp_link_send(link, request, length, patience_ms);
+	rp_link_send(link, request, length, timeout_ms);
 	if (wait_for_event(session) != RP_LINK_REPLIED)
 	{
 		link_copy_error(link, error);
@@ -119,10 +119,10 @@ rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
 
 /* Send one request that can have several replies. */
 void
-rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length, int64 patience_ms)
+rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length, int64 timeout_ms)
 {
 	if (session->link->state == RP_LINK_READY)
-		rp_link_stream(session->link, request, length, patience_ms);
+		rp_link_stream(session->link, request, length, timeout_ms);
 }
 
 void
@@ -149,15 +149,15 @@ rp_peer_session_is_open(RpPeerSession *session)
 }
 
 void
-rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms)
+rp_peer_session_hurry(RpPeerSession *session, int64 timeout_ms)
 {
 	RpLink *link = session->link;
 
 	/* 0: the request could not be sent */
 	if (link->state != RP_LINK_BUSY || link->deadline_us == 0)
 		return;
-	link->patience_us = patience_ms * 1000;
-	link->deadline_us = rp_monotonic_us() + link->patience_us;
+	link->timeout_us = timeout_ms * 1000;
+	link->deadline_us = rp_monotonic_us() + link->timeout_us;
 }
 
 /* Wait for the next reply to the request that rp_peer_session_ask() has sent. */

@@ -50,18 +50,18 @@ RpPeerSession *rp_member_session_open(RpNode *node, int slot, const RpIdentity *
 
 /*
  * Send one request, wait for its reply, and append that to `reply`. The call fails after
- * patience_ms without progress. A JOIN request needs a long timeout, since the peer waits for its
+ * timeout_ms without progress. A JOIN request needs a long timeout, since the peer waits for its
  * capture worker. On failure, return false and set *error. The session is then unusable and must be
  * closed.
  */
 bool rp_peer_session_call(RpPeerSession *session, const void *request, size_t length,
-						  int64 patience_ms, StringInfo reply, char **error);
+						  int64 timeout_ms, StringInfo reply, char **error);
 /*
  * Send one request that can have several replies. Then call rp_peer_answer_next() until it returns
  * RP_PEER_DONE.
  */
 void rp_peer_session_ask(RpPeerSession *session, const void *request, size_t length,
-						 int64 patience_ms);
+						 int64 timeout_ms);
 /*
  * Install a callback that can end the wait for a reply. While the session waits, it calls
  * is_lost(arg) at least once a second. If the callback returns true, the request fails.
@@ -73,10 +73,10 @@ void rp_peer_session_watch(RpPeerSession *session, bool (*is_lost)(void *arg), v
  */
 bool rp_peer_session_is_open(RpPeerSession *session);
 /*
- * Change the timeout of the running request: from now on it fails after patience_ms without
+ * Change the timeout of the running request: from now on it fails after timeout_ms without
  * progress.
  */
-void rp_peer_session_hurry(RpPeerSession *session, int64 patience_ms);
+void rp_peer_session_hurry(RpPeerSession *session, int64 timeout_ms);
 
 /* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply

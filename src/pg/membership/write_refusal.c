@@ -41,7 +41,7 @@
 #include "support/settings.h"
 
 /* How long a writer waits until the workers have checked the node after a start. */
-#define START_PATIENCE_US (10 * USECS_PER_SEC)
+#define START_TIMEOUT_US (10 * USECS_PER_SEC)
 
 #define FAULT_HINT "Use another node. replp2p.health() says how this one comes back."
 
@@ -314,7 +314,7 @@ rp_write_refusal(void)
 
 	if (refusal != &of_start || RecoveryInProgress())
 		return refusal;
-	until_us = rp_monotonic_us() + START_PATIENCE_US;
+	until_us = rp_monotonic_us() + START_TIMEOUT_US;
 	while (refusal == &of_start && rp_status_sleep(rp_node_current(), until_us))
 		refusal = rp_write_refusal_now();
 	ConditionVariableCancelSleep();

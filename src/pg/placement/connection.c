@@ -24,7 +24,7 @@
 #include "values/codec.h"
 
 /* A query can take any time while the holder is alive. */
-#define PATIENCE_MS (INT64CONST(1000) * 1000 * 1000)
+#define REPLY_TIMEOUT_MS (INT64CONST(1000) * 1000 * 1000)
 /* After an attempt to connect that has failed, do not try for at least this time. */
 #define RETRY_US 1000000
 /* Room for a request, apart from its vector and its blocks. */
@@ -166,7 +166,7 @@ request_send(Connection *connection, const P2pFetch *fetch, uint8 *message, size
 	p2p_writer_init(&w, message, size);
 	p2p_put_fetch(&w, fetch);
 	Assert(!w.overflow);
-	rp_peer_session_ask(connection->session, message, w.length, PATIENCE_MS);
+	rp_peer_session_ask(connection->session, message, w.length, REPLY_TIMEOUT_MS);
 }
 
 /* Read an answer, and append it to *answer, unless that is NULL. */

@@ -76,7 +76,7 @@
 #define SNAPSHOTS 100
 #define SNAPSHOT_PAUSE_MS 100
 /* Timeout for each reply of the donor while writers wait for the lock of step 2. */
-#define LOCKED_PATIENCE_MS (3 * RP_ANSWER_PACE_MS)
+#define LOCKED_TIMEOUT_MS (3 * RP_ANSWER_PACE_MS)
 /* Interval at which a wait for apply checks the donor. */
 #define WATCH_US 200000
 
@@ -212,7 +212,7 @@ rp_replica_fill(RpReplicaFill *fill, Oid relation)
 	donor_open(fill, later);
 	definition_await(fill, later);
 
-	first->patience_ms = later->patience_ms = LOCKED_PATIENCE_MS;
+	first->timeout_ms = later->timeout_ms = LOCKED_TIMEOUT_MS;
 	rp_placement_lock(node, relation, ExclusiveLock, lock_prepare);
 	if (rp_repack_trigger(rel) >= 0) /* it has not fired for the copied rows */
 		rp_repack_absent_required();

@@ -406,7 +406,7 @@ vector_poll(RpNode *node, const P2pVector *vector, int64 *progress_us)
 						"node has no replica before you write to others."));
 	if (rp_apply_approaches(node, vector))
 		*progress_us = rp_monotonic_us();
-	if (rp_monotonic_us() - *progress_us > RP_ORDER_PATIENCE_US)
+	if (rp_monotonic_us() - *progress_us > RP_ORDER_TIMEOUT_US)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("this node lacks changes that this session has read on another node"),
 				errhint("Run the transaction again. replp2p.health() says why changes are not "

@@ -91,6 +91,6 @@ void rp_order_await(void);
 void rp_order_await_schema(RpNode *node, const RpReading *reading);
 
 /* How long a client waits for an apply worker that makes no progress, here or on a holder. */
-#define RP_ORDER_PATIENCE_US (10 * USECS_PER_SEC)
+#define RP_ORDER_TIMEOUT_US (10 * USECS_PER_SEC)
 
 #endif /* RP_PLACEMENT_ORDER_H */

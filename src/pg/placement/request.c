@@ -541,7 +541,7 @@ rp_request_send(RpRequest *request, bool may_be_unfit)
 			break;
 		if (result == P2P_FETCH_CATCHING_UP)
 			hope_us = rp_monotonic_us();
-		if (rp_monotonic_us() - hope_us > (is_fruitless(result) ? NOTICE_US : RP_ORDER_PATIENCE_US))
+		if (rp_monotonic_us() - hope_us > (is_fruitless(result) ? NOTICE_US : RP_ORDER_TIMEOUT_US))
 			failure_report(shell, result, error);
 		if (is_fruitless(result))
 			rp_pause(ASK_AGAIN_MS, RP_WAIT_RETRY);

@@ -123,7 +123,7 @@ void
 rp_replica_await(Oid relid)
 {
 	RpNode *node;
-	int64 end_us = rp_monotonic_us() + RP_ORDER_PATIENCE_US;
+	int64 end_us = rp_monotonic_us() + RP_ORDER_TIMEOUT_US;
 
 	if (!rp_shell_is_filled(relid))
 		return;

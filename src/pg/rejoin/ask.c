@@ -33,7 +33,7 @@
 #include "support/small_file.h"
 #include "support/wait.h"
 
-#define PATIENCE_US (10 * USECS_PER_SEC)
+#define TIMEOUT_US (10 * USECS_PER_SEC)
 /* How long to keep asking while no member can be reached. The members may be starting. */
 #define REACH_US (5 * USECS_PER_SEC)
 #define ASK_MS 500
@@ -327,14 +327,14 @@ rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE])
 	for (;;)
 	{
 		bool is_restored = rp_asking_restored(asking) != NULL;
-		int64 patience_us = PATIENCE_US + (int64) rp_dead_after_s * USECS_PER_SEC;
+		int64 timeout_us = TIMEOUT_US + (int64) rp_dead_after_s * USECS_PER_SEC;
 
 		if (sponsor_find(asking, is_restored, invite))
 			return is_restored;
 		if (answers_count(asking, SILENT) == asking->n)
-			patience_us = REACH_US;
+			timeout_us = REACH_US;
 		if (asking->request.is_automatic || answers_count(asking, P2P_ERROR_LOST) == asking->n ||
-			rp_asking_is_evicted(asking) || rp_monotonic_us() >= began_us + patience_us)
+			rp_asking_is_evicted(asking) || rp_monotonic_us() >= began_us + timeout_us)
 			answers_report(asking);
 		rp_pause(ASK_MS, RP_WAIT_RETRY);
 	}

@@ -24,7 +24,7 @@
 #include "support/directory.h"
 
 /* How long a call waits for the end of an automatic attempt. Most take some seconds. */
-#define BUSY_PATIENCE_MS 10000
+#define BUSY_TIMEOUT_MS 10000
 
 PG_FUNCTION_INFO_V1(rp_rejoin);
 PG_FUNCTION_INFO_V1(rp_restore_group);
@@ -78,7 +78,7 @@ request_await(const char *function, const RpRejoinRequest *request)
 	if (request->name[0] == '\0')              /* a backup need not include them */
 		log_folder_required();
 	job = &rp_shared->rejoin->job;
-	if (!rp_job_reserve(job, BUSY_PATIENCE_MS))
+	if (!rp_job_reserve(job, BUSY_TIMEOUT_MS))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("another process executes replp2p.rejoin()"),
 				errhint("Try again when it has ended."));

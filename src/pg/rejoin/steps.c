@@ -63,8 +63,8 @@
 #include "support/wait.h"
 #include "transfer/former.h"
 
-#define SWEEP_PATIENCE_MS 120000
-#define EVICTION_PATIENCE_US (30 * USECS_PER_SEC)
+#define SWEEP_TIMEOUT_MS 120000
+#define EVICTION_TIMEOUT_US (30 * USECS_PER_SEC)
 #define LOOK_MS 50
 
 /* What the worker needs to join again. */
@@ -217,7 +217,7 @@ asking_begin(const Rejoin *rejoin)
 static bool
 eviction_await(RpNode *node, const RpAsking *asking)
 {
-	int64 until_us = rp_monotonic_us() + EVICTION_PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + EVICTION_TIMEOUT_US;
 
 	if (!rp_asking_is_evicted(asking))
 		return false;
@@ -465,7 +465,7 @@ rp_rejoin_run(const RpRejoinRequest *request)
 		group_leave(rejoin);
 	else if (rejoin->is_upgraded)
 		upgraded_node_remove(rejoin);
-	rp_former_node_absent_required(SWEEP_PATIENCE_MS); /* step 3 */
+	rp_former_node_absent_required(SWEEP_TIMEOUT_MS); /* step 3 */
 	group_join(rejoin);
 	if (request->restores)
 		settings_restore();

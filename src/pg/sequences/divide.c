@@ -59,7 +59,7 @@ static struct
 } keys;
 
 /* How long rp_sequences_restore() waits for one sequence. */
-#define RESTORE_PATIENCE "1s"
+#define RESTORE_TIMEOUT "1s"
 
 /* Number of pools of a sequence that the applications of a former member may still be using. */
 #define POOLS_IN_USE 100
@@ -757,7 +757,7 @@ restore_run(void *relation)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
-	(void) set_config_option("lock_timeout", RESTORE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
+	(void) set_config_option("lock_timeout", RESTORE_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
 	if (rp_sequence_is_of_node(*(Oid *) relation))
 		sequence_divide(*(Oid *) relation, 0, 1, true);

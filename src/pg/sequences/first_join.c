@@ -34,13 +34,13 @@
 #include "support/own_lock.h"
 
 /* How long one attempt waits for a transaction that has used a sequence. No client waits. */
-#define USER_PATIENCE_MS 5000
+#define USER_TIMEOUT_MS 5000
 /* How long it then waits for the lock, at least. Clients that need the sequence wait meanwhile. */
-#define LOCK_PATIENCE_MS 1000
+#define LOCK_TIMEOUT_MS 1000
 
 /* Set lock_timeout until the current nesting level of the settings ends. */
 static void
-patience_set(int64 ms)
+lock_timeout_set(int64 ms)
 {
 	(void) set_config_option("lock_timeout", psprintf(INT64_FORMAT, ms), PGC_USERSET, PGC_S_SESSION,
 							 GUC_ACTION_SAVE, true, 0, false);
@@ -57,9 +57,9 @@ users_await(Oid relation)
 	LOCKTAG tag;
 
 	SET_LOCKTAG_RELATION(tag, MyDatabaseId, relation);
-	patience_set(USER_PATIENCE_MS);
+	lock_timeout_set(USER_TIMEOUT_MS);
 	WaitForLockers(tag, ShareRowExclusiveLock, false);
-	return LOCK_PATIENCE_MS + 2 * (rp_monotonic_us() - began_us) / 1000;
+	return LOCK_TIMEOUT_MS + 2 * (rp_monotonic_us() - began_us) / 1000;
 }
 
 /* Lock a sequence, and divide it unless it is divided or gone by then. */
@@ -86,7 +86,7 @@ sequence_await(void *relation)
 {
 	int level = NewGUCNestLevel();
 
-	patience_set(users_await(*(Oid *) relation));
+	lock_timeout_set(users_await(*(Oid *) relation));
 	sequence_divide(*(Oid *) relation);
 	AtEOXact_GUC(true, level);
 }
@@ -131,7 +131,7 @@ rp_first_join_complete(void)
 		return;
 	level = NewGUCNestLevel();
 	/* in a deadlock, the admission gives up before a client does */
-	patience_set(Min(DeadlockTimeout / 4 + 1, LOCK_PATIENCE_MS));
+	lock_timeout_set(Min(DeadlockTimeout / 4 + 1, LOCK_TIMEOUT_MS));
 	rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 	foreach(cell, rp_sequences_find(NIL))
 	{

@@ -41,7 +41,7 @@
 #include "support/own_lock.h"
 
 /* How long an admission waits for a lock on a sequence. */
-#define SHARE_PATIENCE "1s"
+#define SHARE_TIMEOUT "1s"
 
 /*
  * What the membership log says about sequence numbers. Nodes are in ascending order of their ids.
@@ -333,7 +333,7 @@ rp_numbers_share(P2pNumbers *set)
 		int settings_level = NewGUCNestLevel();
 
 		/* clients that need a sequence wait behind us */
-		(void) set_config_option("lock_timeout", SHARE_PATIENCE, PGC_USERSET, PGC_S_SESSION,
+		(void) set_config_option("lock_timeout", SHARE_TIMEOUT, PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
 		rp_own_lock(RP_LOCK_NUMBERS, RP_EXCLUSIVE);
 		rp_sequences_divide(NIL, owner->number, owner->step, false);

@@ -66,7 +66,7 @@
 #define INVITE_MAX_LIFE_US (30 * USECS_PER_DAY)
 
 /* How long create_invite() waits for a group that is being created. */
-#define CREATION_PATIENCE_MS 60000
+#define CREATION_TIMEOUT_MS 60000
 
 PG_FUNCTION_INFO_V1(rp_create_group);
 PG_FUNCTION_INFO_V1(rp_create_invite);
@@ -158,7 +158,7 @@ await_creation(void)
 	/* shared memory learns a moment later than the table that the node is active */
 	node = rp_node_current();
 	if (creating || (node != NULL && rp_node_status(node) == RP_NODE_CREATING))
-		ready_wait(rp_monotonic_us() + CREATION_PATIENCE_MS * INT64CONST(1000));
+		ready_wait(rp_monotonic_us() + CREATION_TIMEOUT_MS * INT64CONST(1000));
 }
 
 /* SQL: create_invite(expires_in interval) -> text, with which one node can join. */

@@ -31,7 +31,7 @@
  * Timeout for the next reply of a donor. While the donor works, it sends a reply every few seconds.
  * But it can wait for a lock or for its capture worker, up to a minute each.
  */
-#define PATIENCE_MS 180000
+#define REPLY_TIMEOUT_MS 180000
 
 /* Read a vector. Returns NULL if there is none. */
 static P2pVector *
@@ -186,7 +186,7 @@ rp_join_ask(RpJoin *join, const P2pCopy *copy)
 		elog(ERROR, "a request for a copy does not fit");
 	join->answered = false;
 	rp_peer_session_ask(join->donor, request, w.length,
-						join->patience_ms > 0 ? join->patience_ms : PATIENCE_MS);
+						join->timeout_ms > 0 ? join->timeout_ms : REPLY_TIMEOUT_MS);
 	pfree(request);
 }
 

@@ -72,7 +72,7 @@ extern char **environ;
 typedef struct Dump
 {
 	RpCopyAnswer *answer;        /* or NULL */
-	int patience_s;              /* how long it may wait for one lock */
+	int lock_timeout_s;          /* how long it may wait for one lock */
 	pid_t pid;                   /* 0 = not running */
 	int pipes[PIPES];            /* our ends of its stdout and stderr; -1 = closed */
 	int inputs[PIPES];           /* the other ends, until pg_dump runs; -1 = closed */
@@ -80,7 +80,7 @@ typedef struct Dump
 	StringInfoData texts[PIPES]; /* what it has written to them */
 } Dump;
 
-static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, int patience_s,
+static char *dump_run(RpCopyAnswer *answer, const char *const *arguments, int lock_timeout_s,
 					  char **script);
 static void dump_start(Dump *dump, const char *path, const char *const *arguments);
 static char *dump_read(Dump *dump);
@@ -204,9 +204,12 @@ dump_path(void)
 
 /* Run pg_dump. Returns NULL and its output in script, or the reason why it has failed. */
 static char *
-dump_run(RpCopyAnswer *answer, const char *const *arguments, int patience_s, char **script)
+dump_run(RpCopyAnswer *answer, const char *const *arguments, int lock_timeout_s, char **script)
 {
-	Dump dump = {.answer = answer, .patience_s = patience_s, .pipes = {-1, -1}, .inputs = {-1, -1}};
+	Dump dump = {.answer = answer,
+				 .lock_timeout_s = lock_timeout_s,
+				 .pipes = {-1, -1},
+				 .inputs = {-1, -1}};
 	char *path = dump_path();
 	char *failure = NULL;
 
@@ -379,9 +382,9 @@ pipe_read(Dump *dump, int which)
  * for that covers only tables. But every role can lock the view pg_settings, for example.
  */
 static char *
-blocker_text(int patience_s)
+blocker_text(int lock_timeout_s)
 {
-	RpArg args[] = {rp_arg_oid(BOOTSTRAP_SUPERUSERID), rp_arg_int4(patience_s)};
+	RpArg args[] = {rp_arg_oid(BOOTSTRAP_SUPERUSERID), rp_arg_int4(lock_timeout_s)};
 	char *who;
 
 	rp_sessions_refresh();
@@ -417,7 +420,7 @@ dump_read(Dump *dump)
 		FreeWaitEventSet(set);
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
-		if (nevents == 0 && (blocker = blocker_text(dump->patience_s)) != NULL)
+		if (nevents == 0 && (blocker = blocker_text(dump->lock_timeout_s)) != NULL)
 			return blocker;
 		if (dump->answer != NULL)
 			rp_answer_continue(dump->answer);

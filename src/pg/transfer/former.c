@@ -30,7 +30,7 @@
 #include "wal/barrier.h"
 
 /* How long to wait until capture has read all commits. */
-#define CAPTURE_PATIENCE_US (2 * USECS_PER_SEC)
+#define CAPTURE_TIMEOUT_US (2 * USECS_PER_SEC)
 /* Further entries are left out. Their rows then count as unsent if they differ. */
 #define MAX_VERSIONS_SIZE (128 * 1024 * 1024)
 
@@ -93,7 +93,7 @@ is_all_captured(RpNode *node)
 	if (pg_atomic_read_u32(&node->checked_by) == 0)
 		return !rp_has_lost_writes(node->dboid);
 	return !rp_node_has_fault(node, RP_FAULT_NO_SLOT) &&
-		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_PATIENCE_US);
+		   rp_captured_await(node, rp_barrier_insert(), rp_monotonic_us() + CAPTURE_TIMEOUT_US);
 }
 
 /*

@@ -56,7 +56,7 @@ bool rp_former_was_displaced(Oid relid, RpKeyHash key);
  * How long a rejoin waits for a member that runs, but is behind. It then takes its unsent writes
  * back, so that one stuck member does not keep a second node from accepting writes.
  */
-#define RP_LAGGING_PATIENCE_US (2 * USECS_PER_MINUTE)
+#define RP_LAGGING_TIMEOUT_US (2 * USECS_PER_MINUTE)
 
 /* SQL, after FROM: the other members that have tables. */
 #define RP_POSSIBLE_SPONSORS \

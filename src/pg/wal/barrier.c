@@ -31,7 +31,7 @@
 
 #define BARRIER_WAKE_MS 1000 /* capture is woken again after this time */
 
-static int patience_ms = 0; /* default timeout; 0: no timeout */
+static int default_timeout_ms = 0; /* 0: no timeout */
 
 /* Raise the error for a timeout. */
 static void
@@ -39,7 +39,7 @@ barrier_timed_out(RpNode *node, int64 timeout_ms)
 {
 	bool running;
 
-	if (patience_ms > 0)
+	if (default_timeout_ms > 0)
 		ereport(ERROR, errcode(RP_CAPTURE_IS_LATE),
 				errmsg("the capture worker of this node has not read the latest local changes"));
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -62,7 +62,7 @@ void
 rp_waits_limit(int lock_ms, int capture_ms)
 {
 	LockTimeout = lock_ms;
-	patience_ms = capture_ms;
+	default_timeout_ms = capture_ms;
 }
 
 /* Insert and flush an empty WAL record, and return its end. */
@@ -108,7 +108,7 @@ void
 rp_barrier_wait(RpNode *node, XLogRecPtr lsn, int64 timeout_ms)
 {
 	if (timeout_ms == 0)
-		timeout_ms = patience_ms;
+		timeout_ms = default_timeout_ms;
 	if (!rp_captured_await(node, lsn, timeout_ms > 0 ? rp_monotonic_us() + timeout_ms * 1000 : 0))
 		barrier_timed_out(node, timeout_ms);
 }

@@ -9,9 +9,9 @@
 #include "support/attempt.h"
 
 /* How long apply waits for a client's lock before it rolls back its own transaction. */
-#define RP_LOCK_PATIENCE_MS 200
+#define RP_LOCK_TIMEOUT_MS 200
 /* How long apply waits for the capture worker before it rolls back its own transaction. */
-#define RP_CAPTURE_PATIENCE_MS 1000
+#define RP_CAPTURE_TIMEOUT_MS 1000
 
 /*
  * Set this process's lock timeout to lock_ms, and its default timeout for rp_barrier_wait() to

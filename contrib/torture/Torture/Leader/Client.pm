@@ -12,7 +12,7 @@ use parent 'Torture::Client';
 
 use Time::HiRes qw(sleep);
 
-sub patience { return $_[1] eq $_[0]{home} ? 30 : 2 }
+sub timeout_s { return $_[1] eq $_[0]{home} ? 30 : 2 }
 
 # Return the node for the next write.
 sub target

@@ -16,7 +16,7 @@ use Time::HiRes qw(time);
 
 use Torture::Cluster;
 
-use constant PATIENCE => 10;	# seconds in which there is something to be synced
+use constant WRITE_TIMEOUT_S => 10;	# seconds in which there is something to be synced
 
 sub name { 'power' }
 sub rest { 6 }
@@ -35,7 +35,7 @@ sub fault
 	my $kind = Torture::Nemesis::one_of(qw(own foreign));
 	my $cluster = $kind eq 'own' ? $group->writer : Torture::Nemesis::one_of($group->clusters);
 	my $mark = "$cluster->{data}/replp2p/crashed_at_${kind}_tail_lost";
-	my $deadline = time + PATIENCE;
+	my $deadline = time + WRITE_TIMEOUT_S;
 
 	unlink $mark;
 	$cluster->crash_at("${kind}_tail_lost");

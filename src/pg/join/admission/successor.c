@@ -44,7 +44,7 @@
 #define INVITE_LIFE_US USECS_PER_DAY
 #define EVICTION_TIMEOUT_MS 60000
 /* How long the answer waits until this node has all transactions of the evicted member. */
-#define SETTLE_PATIENCE_US (5 * USECS_PER_SEC)
+#define SETTLE_TIMEOUT_US (5 * USECS_PER_SEC)
 #define LOOK_MS 20
 
 /* The field `role` of an eviction that its subject has asked for. */
@@ -213,7 +213,7 @@ sponsor_judge(RpNode *node)
 static void
 settlement_await(RpNode *node)
 {
-	int64 until_us = rp_monotonic_us() + SETTLE_PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + SETTLE_TIMEOUT_US;
 	bool is_settled;
 	int members;
 	int contacts = rp_majority_contacts(node, &members);

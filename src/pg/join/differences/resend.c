@@ -53,7 +53,7 @@
 #include "wal/local_deletes.h"
 
 /* How long to wait for the freeze of a member with which there is no contact. */
-#define FREEZE_PATIENCE_US (3 * USECS_PER_SEC)
+#define FREEZE_TIMEOUT_US (3 * USECS_PER_SEC)
 #define LOOK_MS 200
 
 /*
@@ -159,7 +159,7 @@ unsent_required(RpNode *node)
 		if (finds(MEMBERS_WHERE_UNSENT " IS FALSE") ||
 			!rp_sleep_on(&node->progress->applied_cv,
 						 began_us +
-							 (contacts == members ? RP_LAGGING_PATIENCE_US : FREEZE_PATIENCE_US),
+							 (contacts == members ? RP_LAGGING_TIMEOUT_US : FREEZE_TIMEOUT_US),
 						 LOOK_MS, RP_WAIT_APPLIED))
 			withhold("another member may have received these writes");
 		ConditionVariableCancelSleep();

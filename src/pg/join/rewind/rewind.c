@@ -41,7 +41,7 @@
 #include "tables/excluded.h"
 
 /* How long an attempt waits until its sponsor has all that this node has. */
-#define COVER_PATIENCE_US (10 * USECS_PER_SEC)
+#define COVER_TIMEOUT_US (10 * USECS_PER_SEC)
 #define LOOK_MS 100
 
 static void
@@ -157,7 +157,7 @@ sponsor_choose(RpNode *node)
 RpJoin *
 rp_rewind_open(RpNode *node, uint32 lock_wait_ms)
 {
-	int64 until_us = rp_monotonic_us() + COVER_PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + COVER_TIMEOUT_US;
 	RpJoin *join;
 
 	sponsor_choose(node);

@@ -61,7 +61,7 @@
  */
 #define MAX_LAG UINT64CONST(100000)
 /* How long to wait until a member has applied the admission of this node, and how often to ask. */
-#define ADMISSION_PATIENCE_US INT64CONST(3000000)
+#define ADMISSION_TIMEOUT_US INT64CONST(3000000)
 #define ADMISSION_WAIT_MS 300
 /* When this many members could not be used, no further ones are tried. */
 #define MAX_FAILURES 4
@@ -319,8 +319,8 @@ donor_greet(RpJoin *other)
 	p2p_writer_init(&w, request, P2P_PULL_MAX_SIZE);
 	p2p_put_pull(&w, pull);
 	initStringInfo(&answer);
-	if (!rp_peer_session_call(other->donor, request, w.length, ADMISSION_PATIENCE_US / 1000,
-							  &answer, &error))
+	if (!rp_peer_session_call(other->donor, request, w.length, ADMISSION_TIMEOUT_US / 1000, &answer,
+							  &error))
 		rp_join_donor_error(other, error);
 	p2p_reader_init(&r, answer.data, (size_t) answer.len);
 	switch (p2p_get_u8(&r))
@@ -338,7 +338,7 @@ donor_greet(RpJoin *other)
 static void
 wait_for_admission(RpJoin *other)
 {
-	int64 until = rp_monotonic_us() + ADMISSION_PATIENCE_US;
+	int64 until = rp_monotonic_us() + ADMISSION_TIMEOUT_US;
 
 	while (!donor_greet(other))
 	{

@@ -81,7 +81,7 @@
 #define REWIND_LAST_MS 5000
 #define LOOK_MS 1000 /* polling interval for conditions that do not wake this worker */
 /* The sponsor waits for its capture worker before it answers. */
-#define ADMISSION_PATIENCE_MS 120000
+#define ADMISSION_TIMEOUT_MS 120000
 /*
  * How many times, and at which interval, the sponsor takes a new snapshot until it covers those of
  * the other donors. Nothing is copied from donors that are still ahead then.
@@ -287,7 +287,7 @@ admission_request(RpJoin *join)
 				errhint("Call replp2p.leave_group(force => true), and join again with a new "
 						"invite."));
 	initStringInfo(&answer);
-	if (!rp_peer_session_call(join->donor, request, w.length, ADMISSION_PATIENCE_MS, &answer,
+	if (!rp_peer_session_call(join->donor, request, w.length, ADMISSION_TIMEOUT_MS, &answer,
 							  &error))
 		rp_join_donor_error(join, error);
 
@@ -388,7 +388,7 @@ snapshot_is_early(RpJoin *join, int tries, int64 until_us)
 static void
 snapshots_take(RpJoin *join)
 {
-	int64 until_us = rp_monotonic_us() + RP_LAGGING_PATIENCE_US;
+	int64 until_us = rp_monotonic_us() + RP_LAGGING_TIMEOUT_US;
 
 	if (rp_node_is_relay(join->node))
 	{

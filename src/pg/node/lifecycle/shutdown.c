@@ -13,7 +13,7 @@
  *				the handover. There is no time limit, as for the clients themselves.
  *	  fast		The postmaster sends SIGTERM to all. Capture, gossip and the sessions that serve
  *				gossip put it off until the launcher exits. The launcher does so after the handover,
- *				or after FAST_PATIENCE_US. A smart shutdown ends in this way, too.
+ *				or after FAST_SHUTDOWN_TIMEOUT_US. A smart shutdown ends in this way, too.
  *
  * A peer cannot connect again during a shutdown. So the launcher waits only while a member is still
  * fetching this node's transactions. If none is, the node refuses writes. It also refuses them when
@@ -44,11 +44,11 @@
 #include "support/monotonic.h"
 
 /* Containers get SIGKILL after 10 seconds, and the server needs time for its checkpoint, too. */
-#define FAST_PATIENCE_US (5 * USECS_PER_SEC)
+#define FAST_SHUTDOWN_TIMEOUT_US (5 * USECS_PER_SEC)
 /* Naming an heir needs votes, which may never come. */
-#define TURN_PATIENCE_US (2 * USECS_PER_SEC)
+#define TURN_TIMEOUT_US (2 * USECS_PER_SEC)
 /* An event that is not sent in this time is sent after the next start. */
-#define EVENTS_PATIENCE_US USECS_PER_SEC
+#define EVENTS_TIMEOUT_US USECS_PER_SEC
 /* How often the launcher looks for a smart shutdown, and for the progress of a handover. */
 #define BEGIN_LOOK_US 250000
 #define HANDOVER_LOOK_US 10000
@@ -174,7 +174,7 @@ rp_shutdown_watch(void)
 		shutdown_announce();
 	rp_shared->is_shutting_down = true;
 	if (is_fast && deadline_us == 0)
-		deadline_us = now_us + FAST_PATIENCE_US;
+		deadline_us = now_us + FAST_SHUTDOWN_TIMEOUT_US;
 
 	has_clients = any_client();
 	for (int i = 0; i < rp_shared->max_nodes; i++)
@@ -280,7 +280,7 @@ turn_is_awaited(RpNode *node)
 	bool is_awaited;
 
 	if (until_us == 0)
-		until_us = rp_monotonic_us() + TURN_PATIENCE_US;
+		until_us = rp_monotonic_us() + TURN_TIMEOUT_US;
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	is_awaited = node->schema->is_voting &&
 				 (!node->schema->facts.retires || node->schema->turn.phase != P2P_TURN_IDLE ||
@@ -298,7 +298,7 @@ events_are_awaited(RpNode *node)
 	static int64 until_us = 0;
 
 	if (until_us == 0)
-		until_us = rp_monotonic_us() + EVENTS_PATIENCE_US;
+		until_us = rp_monotonic_us() + EVENTS_TIMEOUT_US;
 	return node->events->delivered < node->events->reported && rp_monotonic_us() < until_us;
 }
 

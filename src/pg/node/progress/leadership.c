@@ -21,7 +21,7 @@
 #define FILE_SIZE (P2P_TERM_RECORD_MAX_SIZE + P2P_HASH_SIZE)
 #define DUTY_BITS 8
 #define LOOK_MS 200
-#define IDS_PATIENCE_US (5 * USECS_PER_SEC)
+#define IDS_TIMEOUT_US (5 * USECS_PER_SEC)
 
 uint64 rp_xact_tenure = RP_NOT_BEGUN;
 
@@ -262,7 +262,7 @@ void
 rp_ids_switch(RpNode *node)
 {
 	pg_atomic_write_u64(&node->leadership->ids_until_us,
-						(uint64) (rp_monotonic_us() + IDS_PATIENCE_US));
+						(uint64) (rp_monotonic_us() + IDS_TIMEOUT_US));
 }
 
 bool

@@ -60,9 +60,9 @@ reserve_try(RpJob *job)
 }
 
 bool
-rp_job_reserve(RpJob *job, int64 patience_ms)
+rp_job_reserve(RpJob *job, int64 timeout_ms)
 {
-	int64 deadline_us = rp_monotonic_us() + patience_ms * 1000;
+	int64 deadline_us = rp_monotonic_us() + timeout_ms * 1000;
 	bool reserved;
 
 	if (held != NULL && held != job)
@@ -71,7 +71,7 @@ rp_job_reserve(RpJob *job, int64 patience_ms)
 					   "worker"),
 				errhint("Call the function in a transaction of its own."));
 	reserved = reserve_try(job);
-	while (!reserved && rp_sleep_on(&job->ended_cv, deadline_us, patience_ms, RP_WAIT_WORKER))
+	while (!reserved && rp_sleep_on(&job->ended_cv, deadline_us, timeout_ms, RP_WAIT_WORKER))
 		reserved = reserve_try(job);
 	ConditionVariableCancelSleep();
 	return reserved;

@@ -45,10 +45,10 @@ rp_job_database(const RpJob *job)
 
 /*
  * Reserve the job for this database, and clear the outcome of its last run. Return false if another
- * process still has the job after patience_ms. The job is released at the latest when this process
+ * process still has the job after timeout_ms. The job is released at the latest when this process
  * exits.
  */
-bool rp_job_reserve(RpJob *job, int64 patience_ms);
+bool rp_job_reserve(RpJob *job, int64 timeout_ms);
 
 /* Release a job that this process has reserved, and wake the processes that wait to reserve it. */
 void rp_job_release(RpJob *job);

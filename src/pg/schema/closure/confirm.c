@@ -83,7 +83,7 @@ closures_follow(RpNode *node)
 		(unconfirmed = rp_closed_tables(RP_CLOSED_UNCONFIRMED)) == NIL ||
 		rp_closed_tables(RP_CLOSED_OWING) != NIL)
 		return true;
-	rp_waits_limit(RP_LOCK_PATIENCE_MS, 0);
+	rp_waits_limit(RP_LOCK_TIMEOUT_MS, 0);
 	(void) rp_attempt_if(tables_confirm, unconfirmed, is_lock_failure);
 	rp_waits_limit(0, 0);
 	return true;

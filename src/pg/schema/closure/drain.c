@@ -46,7 +46,7 @@
 /* Apply may be blocked by a later row of one member, while another member has yet to confirm. */
 #define BLOCKING_US (USECS_PER_SEC / 2)
 /* Even a healthy member needs some time to confirm. */
-#define LEAST_PATIENCE_MS 2000
+#define MIN_TIMEOUT_MS 2000
 
 /* The closure of this transaction. */
 static struct
@@ -95,17 +95,17 @@ blocks_apply(RpNode *node)
 
 /* Writers queue behind a closure as behind a request for a lock, so lock_timeout counts, too. */
 static int64
-patience_us(void)
+timeout_us(void)
 {
 	int ms = LockTimeout > 0 ? Min(LockTimeout, rp_ddl_lock_timeout_ms) : rp_ddl_lock_timeout_ms;
 
-	return Max(ms, LEAST_PATIENCE_MS) * (int64) 1000;
+	return Max(ms, MIN_TIMEOUT_MS) * (int64) 1000;
 }
 
 void
 rp_tables_drain(RpNode *node, const List *tables)
 {
-	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + patience_us()};
+	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + timeout_us()};
 	const List *closed;
 	const ListCell *cell;
 
@@ -227,7 +227,7 @@ static void
 gossip_await(const Drain *drain)
 {
 	rp_worker_wake(drain->node, RP_WORKER_GOSSIP);
-	if (!rp_sleep_on(&drain->node->closure->changed_cv, drain->deadline_us, LEAST_PATIENCE_MS,
+	if (!rp_sleep_on(&drain->node->closure->changed_cv, drain->deadline_us, MIN_TIMEOUT_MS,
 					 RP_WAIT_SCHEMA_LOCK))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not close table \"%s\" in time", get_rel_name(drain->table)),

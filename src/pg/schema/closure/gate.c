@@ -69,7 +69,7 @@ rp_closure_gate_main(Datum dboid)
 		proc_exit(0);
 	node = rp_worker_open_helper(DatumGetObjectId(dboid), "gate");
 	/* autovacuum gives way after deadlock_timeout. Apply must not queue behind us much longer */
-	rp_waits_limit(DeadlockTimeout + RP_LOCK_PATIENCE_MS, 0);
+	rp_waits_limit(DeadlockTimeout + RP_LOCK_TIMEOUT_MS, 0);
 	while (apply_pid(node) == (pid_t) apply)
 	{
 		uint64 wanted = pg_atomic_read_u64(&node->closure->wanted);

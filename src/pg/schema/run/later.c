@@ -43,7 +43,7 @@
 #include "wal/barrier.h"
 
 /* How long readers of a materialized view wait while its refresh waits for a lock. */
-#define REFRESH_PATIENCE_MS 1000
+#define REFRESH_TIMEOUT_MS 1000
 
 static bool run_one(MemoryContext memory, RpSchemaLine *line);
 static bool result_record(const RpSchemaLine *line, ErrorData *error);
@@ -177,8 +177,8 @@ view_refresh(const RpSchemaLine *line)
 	if (IsA(line->raw->stmt, RefreshMatViewStmt))
 		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
 	/* a concurrent refresh keeps no reader waiting, but it could deadlock with a migration */
-	rp_waits_limit(rp_old_holders_timeout_ms(refresh->concurrent ? RP_LOCK_PATIENCE_MS
-																 : REFRESH_PATIENCE_MS),
+	rp_waits_limit(rp_old_holders_timeout_ms(refresh->concurrent ? RP_LOCK_TIMEOUT_MS
+																 : REFRESH_TIMEOUT_MS),
 				   0);
 	if (!rp_name_pin(line->to_build) || get_rel_relkind(line->to_build) != RELKIND_MATVIEW)
 		return;

@@ -43,7 +43,7 @@
 /* Limit of the processes for waiting commands. */
 #define PROCESSES 3
 /* A process that has been running one command for so long no longer delays the other commands. */
-#define PATIENCE "interval '10 s'"
+#define RUNNING_TIMEOUT "interval '10 s'"
 
 static bool any = true; /* something may be listed; true until the table was read */
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
@@ -310,8 +310,8 @@ processes_start(RpNode *node)
 	(void) rp_catalog_run(
 		"SELECT count(DISTINCT coalesce(s.built_on, s.to_build::oid))"
 		"  FILTER (WHERE s.state IN ('waiting', 'running') AND replp2p._is_due(s.next_attempt)),"
-		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() - " PATIENCE
-		"),"
+		" count(*) FILTER (WHERE s.state = 'running' AND s.since < clock_timestamp() "
+		"- " RUNNING_TIMEOUT "),"
 		" count(*) FROM replp2p.schema_states s WHERE s.state <> 'ignored'",
 		SPI_OK_SELECT, NULL, 0);
 	waiting = DatumGetInt64(rp_column(0, 1));

@@ -23,7 +23,7 @@
 #include "support/wait.h"
 
 /* How long apply waits for another node before it reports that, and how often it looks. */
-#define PATIENCE_US USECS_PER_SEC
+#define TIMEOUT_US USECS_PER_SEC
 #define LOOK_MS 10
 
 static void node_await(RpNode *other, const RpApplyTransaction *txn);
@@ -65,7 +65,7 @@ has_caught_up(RpNode *other, const RpApplyTransaction *txn)
 static void
 node_await(RpNode *other, const RpApplyTransaction *txn)
 {
-	int64 deadline_us = rp_monotonic_us() + PATIENCE_US;
+	int64 deadline_us = rp_monotonic_us() + TIMEOUT_US;
 
 	while (!has_caught_up(other, txn))
 	{

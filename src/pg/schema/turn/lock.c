@@ -38,7 +38,7 @@
 /* How often to check whether apply waits for a lock of this transaction. */
 #define LOOK_FOR_APPLY_MS 50
 /* Even the votes of a healthy group take some time. */
-#define LEAST_PATIENCE_MS 500
+#define MIN_TIMEOUT_MS 500
 
 /* This transaction's part in the turn. */
 static struct
@@ -103,7 +103,7 @@ static bool
 turn_await(RpNode *node)
 {
 	int64 deadline_us =
-		rp_monotonic_us() + Max(rp_ddl_lock_timeout_ms, LEAST_PATIENCE_MS) * INT64CONST(1000);
+		rp_monotonic_us() + Max(rp_ddl_lock_timeout_ms, MIN_TIMEOUT_MS) * INT64CONST(1000);
 	bool may_ask = rp_ddl_lock == RP_DDL_LOCK_FORCE;
 	bool has_entered;
 
