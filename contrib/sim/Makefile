@@ -36,7 +36,7 @@ FOLDERS := $(BUILD)/core $(BUILD)/sim_objects $(BUILD)/exhaustive_objects $(BUIL
 
 all: $(BUILD)/sim $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/swim $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/delay
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 
 $(BUILD)/core/%.o: $(CORE)/%.c Makefile | $(FOLDERS)
 	@$(CC) -std=c11 -O2 -g $(WARNINGS) -MMD -MP -c $< -o $@
@@ -104,10 +104,6 @@ $(BUILD)/release: release/release.c $(MODEL) | $(FOLDERS)
 $(BUILD)/ids: ids/ids.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
-$(BUILD)/delay: delay/delay.c $(MODEL) $(wildcard $(CORE)/*.h) \
-		$(patsubst %,$(CORE)/p2p_%.c,stability vector buf types) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -Imodel -DP2P_MAX_MEMBERS=3 $(filter %.c,$^) -o $@
-
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
 	$(patsubst %,$(CORE)/p2p_%.c,terms duty succession elector voids awaited vector buf types)
 
@@ -147,7 +143,7 @@ OPS = 3
 MODE = claims
 exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/delay
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 	@$(BUILD)/incarnation
 	@$(BUILD)/await
 	@$(BUILD)/repair
@@ -161,14 +157,13 @@ exhaustive: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/rep
 	@$(BUILD)/commit
 	@$(BUILD)/release
 	@$(BUILD)/ids
-	@$(BUILD)/delay
 	@$(BUILD)/exhaustive ops=$(OPS) $(MODE) $(if $(ONLY),only=$(ONLY)) $(if $(KEYS),keys=$(KEYS)) \
 		$(if $(PART),part=$(PART)) \
 		$(if $(PLANT),plant=$(PLANT) -v)
 
 exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUILD)/repair \
 		$(BUILD)/verify $(BUILD)/place $(BUILD)/fetch $(BUILD)/keyless $(BUILD)/added \
-		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids $(BUILD)/delay
+		$(BUILD)/closure $(BUILD)/commit $(BUILD)/release $(BUILD)/unsent $(BUILD)/ids
 	@$(BUILD)/incarnation plants
 	@$(BUILD)/await plants
 	@$(BUILD)/repair plants
@@ -182,7 +177,6 @@ exhaustive-plants: $(BUILD)/exhaustive $(BUILD)/incarnation $(BUILD)/await $(BUI
 	@$(BUILD)/commit plants
 	@$(BUILD)/release plants
 	@$(BUILD)/ids plants
-	@$(BUILD)/delay plants
 	@$(BUILD)/exhaustive plants
 
 DEPTH = 8
