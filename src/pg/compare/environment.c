@@ -46,7 +46,7 @@ profile_select(void)
 								SPI_OK_SELECT};
 	RpArg arg = {TEXTARRAYOID, rp_texts_array(rp_client_defaults())};
 
-	rp_setting_lend("jit", "off");
+	rp_setting_override("jit", "off");
 	return rp_statement_run(&query, &arg, 1);
 }
 

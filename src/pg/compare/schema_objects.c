@@ -93,7 +93,7 @@ schema_try(RpNode *node, RpSchemaObjects *schema, RpCopyAnswer *answer)
 	MemoryContextSwitchTo(memory);
 	PG_TRY();
 	{
-		rp_setting_lend("lock_timeout", psprintf("%d", Max(DeadlockTimeout / 2, 1)));
+		rp_setting_override("lock_timeout", psprintf("%d", Max(DeadlockTimeout / 2, 1)));
 		read = schema_read(node, schema, answer);
 	}
 	PG_CATCH();

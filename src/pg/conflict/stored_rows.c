@@ -85,7 +85,8 @@ rp_stored_rows_alter(Oid relation, const char *column, const char *new_name, con
 			RpOwner before;
 
 			rp_owner_begin(rel->rd_rel->relowner, &before);
-			rp_setting_lend("client_encoding", GetDatabaseEncodingName()); /* for send functions */
+			rp_setting_override("client_encoding",
+								GetDatabaseEncodingName()); /* for send functions */
 			args[1].value =
 				PointerGetDatum(column == NULL ? rp_rowbody_add(DatumGetByteaPP(image), att, change)
 											   : rp_rowbody_alter(DatumGetByteaPP(image), column,

@@ -49,7 +49,7 @@ is_of_users(const QueryDesc *query, Oid relation)
 	if (rp_function_is_running() || DatumGetInt32(DirectFunctionCall1(pg_trigger_depth, 0)) > 0)
 		return true;
 	return rp_is_users_statement(query->sourceText, relation) &&
-		   (rp_owner_lender() == RP_LENT_BY_TABLE || query->dest->mydest != DestSPI);
+		   (rp_code_caller() == RP_CALLED_FOR_TABLE || query->dest->mydest != DestSPI);
 }
 
 static bool
@@ -135,7 +135,7 @@ runs_queries(Oid function)
 void
 rp_read_guard_access(ObjectAccessType access, Oid class_id, Oid function, int sub_id, void *arg)
 {
-	if (access == OAT_FUNCTION_EXECUTE && rp_owner_lender() == RP_LENT_BY_COMMAND &&
+	if (access == OAT_FUNCTION_EXECUTE && rp_code_caller() == RP_CALLED_FOR_COMMAND &&
 		!rp_owner_is_catalog() && !rp_function_is_running() && runs_queries(function) &&
 		(shells_are_guarded() || join_is_guarded()))
 		ereport(

@@ -343,7 +343,7 @@ round_trip_check(Check *check, Oid type, Datum value)
 	if (check->settings_level == 0 && needs_settings(type, is_binary))
 	{
 		check->settings_level = rp_settings_pin_level();
-		rp_setting_lend("client_min_messages", "error");
+		rp_setting_override("client_min_messages", "error");
 	}
 	PG_TRY();
 	{

@@ -253,7 +253,8 @@ row_locks_check(const PlannedStmt *planned)
 static void
 peer_code_check(Node *command)
 {
-	if (rp_session_is_of_peer() && rp_owner_lender() == RP_LENT_BY_TABLE && !rp_owner_is_catalog())
+	if (rp_session_is_of_peer() && rp_code_caller() == RP_CALLED_FOR_TABLE &&
+		!rp_owner_is_catalog())
 		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				errmsg("code that is called for a read of another node cannot run %s",
 					   CreateCommandName(command)),

@@ -64,7 +64,7 @@ parts_lock(Oid table, int64 until_us)
 	{
 		int left_ms = (int) ((until_us - rp_monotonic_us()) / 1000);
 
-		rp_setting_lend("lock_timeout", psprintf("%d", Max(left_ms, 1)));
+		rp_setting_override("lock_timeout", psprintf("%d", Max(left_ms, 1)));
 		LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
 	}
 }
@@ -77,7 +77,7 @@ lock_try(void *arg)
 	int level = NewGUCNestLevel();
 	const ListCell *cell;
 
-	rp_setting_lend("lock_timeout", psprintf("%d", attempt->wait.delay_ms));
+	rp_setting_override("lock_timeout", psprintf("%d", attempt->wait.delay_ms));
 	rp_old_holders_await(RP_TASK_PLACEMENT, attempt->relid);
 	foreach(cell, attempt->ancestors)
 	{

@@ -69,7 +69,7 @@ rp_catalog_open(RpCatalog *catalog)
 	rp_owner_leave_for_catalog(&catalog->before);
 	/* a client must not see the plans with our parameters */
 	if (client_min_messages < NOTICE)
-		rp_setting_lend("client_min_messages", "notice");
+		rp_setting_override("client_min_messages", "notice");
 	/* SPI needs a snapshot; workers, and procedures that have released theirs, have none */
 	catalog->pushed_snapshot = !ActiveSnapshotSet();
 	if (catalog->pushed_snapshot)

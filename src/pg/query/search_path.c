@@ -145,7 +145,7 @@ worker_finds(Oid caller, Oid function)
 	int level = NewGUCNestLevel();
 	bool finds;
 
-	rp_setting_lend("search_path", path != NULL ? path : RP_PINNED_SEARCH_PATH);
+	rp_setting_override("search_path", path != NULL ? path : RP_PINNED_SEARCH_PATH);
 	finds = FunctionIsVisible(function);
 	AtEOXact_GUC(false, level);
 	return finds;

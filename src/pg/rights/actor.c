@@ -108,15 +108,15 @@ rp_owners_keep_session_user(void)
 	keeps_session = true;
 }
 
-RpLender
-rp_owner_lender(void)
+RpCodeCaller
+rp_code_caller(void)
 {
 	for (int i = nactors - 1; i >= 0; i--)
 	{
 		if (actors[i].for_table)
-			return RP_LENT_BY_TABLE;
+			return RP_CALLED_FOR_TABLE;
 	}
-	return rp_owners_are_in_worker() ? RP_LENT_BY_COMMAND : RP_NOT_LENT;
+	return rp_owners_are_in_worker() ? RP_CALLED_FOR_COMMAND : RP_CALLED_BY_CLIENT;
 }
 
 /* Add a role to the result of rp_owner_running(). */
@@ -255,7 +255,7 @@ rp_actor_push(RpActor wanted)
 	*actor = wanted;
 	actor->subtransaction = GetCurrentSubTransactionId();
 	actor->began_in = ncalls;
-	actor->before_session = rp_session_user_lent();
+	actor->before_session = rp_session_user_assumed();
 	GetUserIdAndSecContext(&actor->before_user, &actor->before_context);
 	actor->user = wanted.kind == RP_AS_ITSELF ? actor->before_user : wanted.role;
 	actor->security_context = actor->before_context | security_contexts[wanted.kind];
@@ -346,9 +346,9 @@ settings_open(RpActor *actor)
 {
 	actor->settings_level = NewGUCNestLevel();
 	if (actor->kind == RP_AS_CATALOG)
-		rp_setting_lend("search_path", RP_PINNED_SEARCH_PATH);
+		rp_setting_override("search_path", RP_PINNED_SEARCH_PATH);
 	else if (actor->pins && (!rp_settings_are_pinned || OidIsValid(caller)))
-		rp_pinned_settings_lend();
+		rp_pinned_settings_set();
 }
 
 /* Activate an actor, or reactivate a suspended one. */
@@ -356,7 +356,7 @@ static void
 actor_open(RpActor *actor)
 {
 	if (actor->kind >= RP_AS_ROLE && rp_owners_are_in_worker())
-		rp_session_user_lend(OidIsValid(actor->session) ? actor->session : actor->role);
+		rp_session_user_assume(OidIsValid(actor->session) ? actor->session : actor->role);
 	SetUserIdAndSecContext(actor->user, actor->security_context);
 	if (actor->settings_level == 0 && actor->kind != RP_AS_ITSELF)
 		settings_open(actor);

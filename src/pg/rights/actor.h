@@ -40,15 +40,15 @@ void rp_owners_keep_session_user(void);
  */
 
 /* Why the running code has the rights of the current user. */
-typedef enum RpLender
+typedef enum RpCodeCaller
 {
-	RP_NOT_LENT,        /* a client has called the code, as it would without replp2p */
-	RP_LENT_BY_COMMAND, /* a worker runs a command, or a statement of its own */
-	RP_LENT_BY_TABLE    /* after rp_owner_begin(); any writer of the table can cause this */
-} RpLender;
+	RP_CALLED_BY_CLIENT,   /* a client has called the code, as it would without replp2p */
+	RP_CALLED_FOR_COMMAND, /* a worker runs a command, or a statement of its own */
+	RP_CALLED_FOR_TABLE    /* after rp_owner_begin(); any writer of the table can cause this */
+} RpCodeCaller;
 
 /* Return why the running code has the rights of the current user. */
-RpLender rp_owner_lender(void);
+RpCodeCaller rp_code_caller(void);
 /*
  * Return the ordinary role whose code is running, or has called the running code. Returns
  * InvalidOid if there is none, and RP_NO_ROLE if there are several.
@@ -102,7 +102,7 @@ typedef struct RpActor
 	Oid role;
 	Oid session;     /* session_user in a worker; InvalidOid: `role` */
 	bool pins;       /* use the fixed settings */
-	bool for_table;  /* RP_LENT_BY_TABLE */
+	bool for_table;  /* RP_CALLED_FOR_TABLE */
 	bool is_guarded; /* rp_client_begin_guarded() */
 	bool is_several; /* rp_owner_begin_several() */
 

@@ -46,8 +46,8 @@ typedef struct Entry
 typedef struct Call
 {
 	Oid function;
-	bool is_users; /* a user has chosen its search_path */
-	char *lent;    /* NULL: it has got no schema */
+	bool is_users;   /* a user has chosen its search_path */
+	char *body_path; /* NULL: it has got no schema */
 } Call;
 
 static Call innermost;
@@ -125,23 +125,23 @@ rp_body_path(Oid function)
 }
 
 bool
-rp_body_path_is_lent(void)
+rp_body_path_is_set(void)
 {
-	return innermost.lent != NULL && strcmp(namespace_search_path, innermost.lent) == 0;
+	return innermost.body_path != NULL && strcmp(namespace_search_path, innermost.body_path) == 0;
 }
 
 /* Return whether no user has chosen the present search_path. A dump sets an empty one. */
 static bool
 path_is_ours(void)
 {
-	return !innermost.is_users && (rp_body_path_is_lent() || namespace_search_path[0] == '\0' ||
+	return !innermost.is_users && (rp_body_path_is_set() || namespace_search_path[0] == '\0' ||
 								   strcmp(namespace_search_path, RP_PINNED_SEARCH_PATH) == 0);
 }
 
 bool
 rp_body_path_differs(Oid function)
 {
-	return path_is_ours() && (rp_body_path_is_lent() || rp_body_path(function) != NULL);
+	return path_is_ours() && (rp_body_path_is_set() || rp_body_path(function) != NULL);
 }
 
 Datum
@@ -157,16 +157,16 @@ rp_body_path_call(FunctionCallInfo fcinfo)
 	{
 		const char *path = rp_body_path(function);
 
-		call.lent = path != NULL ? pstrdup(path) : NULL;
+		call.body_path = path != NULL ? pstrdup(path) : NULL;
 		level = NewGUCNestLevel();
-		rp_setting_lend("search_path", path != NULL ? path : RP_PINNED_SEARCH_PATH);
+		rp_setting_override("search_path", path != NULL ? path : RP_PINNED_SEARCH_PATH);
 	}
 	innermost = call;
 	PG_TRY();
 	{
 		result = FunctionCallInvoke(fcinfo);
-		if (innermost.lent != NULL)
-			pfree(innermost.lent);
+		if (innermost.body_path != NULL)
+			pfree(innermost.body_path);
 	}
 	PG_FINALLY();
 	{
@@ -184,11 +184,11 @@ rp_body_path_recheck(void)
 {
 	const char *path;
 
-	if (!rp_body_path_is_lent())
+	if (!rp_body_path_is_set())
 		return;
 	AcceptInvalidationMessages();
 	path = rp_body_path(innermost.function);
-	if (path == NULL || strcmp(path, innermost.lent) != 0)
+	if (path == NULL || strcmp(path, innermost.body_path) != 0)
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("the objects that function %s names have changed while it was running",
 					   format_procedure(innermost.function)),

@@ -16,7 +16,7 @@ bool rp_body_path_differs(Oid function);
 /* Call a function, with the search_path that it needs unless a user has chosen the present one. */
 Datum rp_body_path_call(FunctionCallInfo fcinfo);
 /* Return whether the present search_path comes from rp_body_path_call(). */
-bool rp_body_path_is_lent(void);
+bool rp_body_path_is_set(void);
 /* ERROR if that search_path has become wrong since the call began. */
 void rp_body_path_recheck(void);
 

@@ -98,7 +98,7 @@ rp_ordinary_code_is_running(void)
 {
 	if (ordinary > 0)
 		return true;
-	if (rp_owner_lender() == RP_NOT_LENT || creating_extension || nevent_triggers > 0)
+	if (rp_code_caller() == RP_CALLED_BY_CLIENT || creating_extension || nevent_triggers > 0)
 		return false;
 	/* cursor_to_xml() can run a cursor after the function that has opened it */
 	if (ActivePortal != NULL && ActivePortal->visible && ActivePortal->name[0] != '\0')
@@ -291,7 +291,7 @@ rp_function_needs_hook(Oid function)
 	bool is_ordinary;
 
 	process_check(function);
-	if (rp_owner_lender() == RP_NOT_LENT)
+	if (rp_code_caller() == RP_CALLED_BY_CLIENT)
 		return false;
 	form = function_read(function);
 	is_ordinary = !superuser_arg(form.proowner);
@@ -319,7 +319,7 @@ rp_function_event(FmgrHookEventType event, FmgrInfo *function)
 	/* the server does not ask needs_fmgr_hook for a function with SET or SECURITY DEFINER */
 	if (event == FHET_START)
 		process_check(function->fn_oid);
-	if (event == FHET_START && rp_owner_lender() != RP_NOT_LENT &&
+	if (event == FHET_START && rp_code_caller() != RP_CALLED_BY_CLIENT &&
 		!rp_function_goes_to(function, call_wrap))
 		wrapped = rp_function_divert(function, call_wrap);
 	else if (event == FHET_ABORT && rp_function_goes_to(function, call_wrap))
@@ -358,7 +358,7 @@ actor_begin(Oid function, Oid owner)
 		(last != NULL && last->kind == RP_AS_UNRESTRICTED_ROLE && last->role == role);
 
 	/* outside of an actor, session_user can be left over from the last one */
-	if (OidIsValid(owner) && last == NULL && OidIsValid(rp_session_user_lent().role))
+	if (OidIsValid(owner) && last == NULL && OidIsValid(rp_session_user_assumed().role))
 		session = role;
 	else if (rp_owners_are_in_worker() && superuser_arg(session) && !superuser_arg(role))
 		session = role;
@@ -458,12 +458,12 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 {
 	const RpActor *last = rp_actor_last();
 
-	if (access != OAT_FUNCTION_EXECUTE || rp_owner_lender() == RP_NOT_LENT)
+	if (access != OAT_FUNCTION_EXECUTE || rp_code_caller() == RP_CALLED_BY_CLIENT)
 		return;
 	rp_body_path_recheck();
 	if (last != NULL && last->is_several && !rp_function_is_running())
-		rp_session_user_lend(GetUserId());
-	rp_compiled_call(object, rp_function_is_running() || rp_owner_lender() == RP_LENT_BY_COMMAND);
+		rp_session_user_assume(GetUserId());
+	rp_compiled_call(object, rp_function_is_running() || rp_code_caller() == RP_CALLED_FOR_COMMAND);
 	/* call_wrap() does not see a built-in function, such as random() */
 	if (object < FirstNormalObjectId && func_volatile(object) == PROVOLATILE_VOLATILE)
 		rp_session_claim();
@@ -478,7 +478,7 @@ rp_function_statement_starts(QueryDesc *query)
 {
 	ListCell *cell;
 
-	if (rp_owner_lender() == RP_NOT_LENT)
+	if (rp_code_caller() == RP_CALLED_BY_CLIENT)
 		return;
 	foreach(cell, query->plannedstmt->rtable)
 	{
@@ -487,7 +487,7 @@ rp_function_statement_starts(QueryDesc *query)
 		/* a built-in function, or one in SQL, can use the connection of a foreign table */
 		if (entry->relkind == RELKIND_FOREIGN_TABLE)
 			rp_session_claim();
-		if (entry->rtekind == RTE_RELATION && rp_owner_lender() == RP_LENT_BY_TABLE &&
+		if (entry->rtekind == RTE_RELATION && rp_code_caller() == RP_CALLED_FOR_TABLE &&
 			!rp_owner_is_catalog())
 			rp_relations_used_by_code++;
 	}

@@ -30,8 +30,8 @@ void rp_function_event(FmgrHookEventType event, FmgrInfo *function);
 /* Our object access hook: note a call that is being prepared, also that of a built-in function. */
 void rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id, void *arg);
 /*
- * Let a query with lent rights start no parallel workers, whatever its code has set. They would
- * know none of these rules. Called before ExecutorStart.
+ * Let a query that runs with the rights of an owner start no parallel workers, whatever its code
+ * has set. They would know none of these rules. Called before ExecutorStart.
  */
 void rp_function_statement_starts(QueryDesc *query);
 

@@ -57,11 +57,11 @@ rp_compiled_watch(Oid (*running)(void))
 	rp_plpgsql_watch(needs_compiling_again);
 }
 
-/* The path that we lend to a function is the same for all roles. */
+/* The path that we set for a function is the same for all roles. */
 static bool
 path_differs(void)
 {
-	return rp_search_path_is_unusual() && !rp_body_path_is_lent();
+	return rp_search_path_is_unusual() && !rp_body_path_is_set();
 }
 
 /* Return whether an ordinary role's code is running, and can have changed a setting. */

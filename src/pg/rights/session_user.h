@@ -19,14 +19,18 @@ typedef struct RpSessionUser
 	bool is_superuser;
 } RpSessionUser;
 
-/* Return the role that is lent now. */
-RpSessionUser rp_session_user_lent(void);
+/* Return the role that is assumed now. */
+RpSessionUser rp_session_user_assumed(void);
 /* Let session_user be a role. The current user stays. Must be called in a transaction. */
-void rp_session_user_lend(Oid role);
-/* Go back to a result of rp_session_user_lent(). This reads no catalog, so an abort can call it. */
+void rp_session_user_assume(Oid role);
+/*
+ * Go back to a result of rp_session_user_assumed(). This reads no catalog, so an abort can call it.
+ */
 void rp_session_user_restore(RpSessionUser before);
 
-/* Call this when a transaction ends. With `keep`, a lent role stays for the next transaction. */
+/*
+ * Call this when a transaction ends. With `keep`, an assumed role stays for the next transaction.
+ */
 void rp_session_user_end(bool keep);
 /*
  * Decide about a role that an earlier transaction has kept, before the first switch of this one. It

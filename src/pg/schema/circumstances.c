@@ -72,7 +72,7 @@ rp_circumstances_settings(Node *statement)
 	ListCell *cell;
 
 	/* backslash_quote only makes the parser refuse texts */
-	rp_setting_lend("backslash_quote", "on");
+	rp_setting_override("backslash_quote", "on");
 	for (size_t i = 0; i < lengthof(meaning); i++)
 		setting_add(array, meaning[i]);
 	AtEOXact_GUC(false, level);
@@ -231,10 +231,10 @@ rp_circumstances_parse(const RpCircumstances *circumstances, const char *command
 
 		if (strcmp(setting->name, "standard_conforming_strings") == 0 ||
 			strcmp(setting->name, "backslash_quote") == 0)
-			rp_setting_lend(setting->name, setting->value);
+			rp_setting_override(setting->name, setting->value);
 	}
 	if (RP_WARNS_OF_ESCAPES)
-		rp_setting_lend("escape_string_warning", "off"); /* each warning would scan the text */
+		rp_setting_override("escape_string_warning", "off"); /* each warning would scan the text */
 	raw = rp_command_parse(command);
 	AtEOXact_GUC(false, level);
 	return raw;
@@ -248,7 +248,7 @@ rp_circumstances_check_text(Datum settings, const char *text, const Node *statem
 	const Node *parsed;
 
 	/* the client was already warned */
-	rp_setting_lend("client_min_messages", "error");
+	rp_setting_override("client_min_messages", "error");
 	parsed = rp_circumstances_parse(&circumstances, text)->stmt;
 	AtEOXact_GUC(false, level);
 	/* the query of a materialized view is analyzed already */

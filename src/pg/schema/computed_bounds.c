@@ -72,9 +72,9 @@ rp_computed_bounds(Node *statement, const List *relations)
 	List *texts = NIL;
 	const ListCell *cell;
 
-	rp_setting_lend("standard_conforming_strings", "on");
-	rp_setting_lend("DateStyle", "ISO");
-	rp_setting_lend("extra_float_digits", "3");
+	rp_setting_override("standard_conforming_strings", "on");
+	rp_setting_override("DateStyle", "ISO");
+	rp_setting_override("extra_float_digits", "3");
 	foreach(cell, relations)
 	{
 		Datum relation = ObjectIdGetDatum(lfirst_oid(cell));
@@ -108,7 +108,7 @@ rp_computed_bounds_put(Node *statement, Datum values)
 	if (list_length(texts) != list_length(bounds))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 				errmsg("a schema change lacks the bound of a partition"), errhint(RP_SENDER_HINT));
-	rp_setting_lend("standard_conforming_strings", "on");
+	rp_setting_override("standard_conforming_strings", "on");
 	for (int i = 0; i < list_length(bounds); i++)
 	{
 		const RawStmt *raw = rp_command_parse(

@@ -49,10 +49,10 @@ rp_settings_pin(void)
 }
 
 void
-rp_pinned_settings_lend(void)
+rp_pinned_settings_set(void)
 {
 	for (size_t i = 0; i < lengthof(pinned); i++)
-		rp_setting_lend(pinned[i].name, pinned[i].value);
+		rp_setting_override(pinned[i].name, pinned[i].value);
 }
 
 int
@@ -60,13 +60,13 @@ rp_settings_pin_level(void)
 {
 	int level = NewGUCNestLevel();
 
-	rp_pinned_settings_lend();
-	rp_setting_lend("client_encoding", GetDatabaseEncodingName());
+	rp_pinned_settings_set();
+	rp_setting_override("client_encoding", GetDatabaseEncodingName());
 	return level;
 }
 
 void
-rp_setting_lend(const char *name, const char *value)
+rp_setting_override(const char *name, const char *value)
 {
 	const char *now = GetConfigOption(name, true, false);
 

@@ -24,12 +24,12 @@ void rp_settings_pin(void);
  */
 int rp_settings_pin_level(void);
 /* Set the fixed settings, except for client_encoding, until the current level ends. */
-void rp_pinned_settings_lend(void);
+void rp_pinned_settings_set(void);
 
 /*
  * Change a setting until the current GUC nesting level (NewGUCNestLevel) ends. This uses the rights
  * of the current user, and raises an ERROR if the setting cannot be changed.
  */
-void rp_setting_lend(const char *name, const char *value);
+void rp_setting_override(const char *name, const char *value);
 
 #endif /* RP_SUPPORT_PINNED_SETTINGS_H */

@@ -100,7 +100,7 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	deleter.receiver.receiveSlot = deleter_take;
 	LockRelation(rel, RowExclusiveLock);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
-	rp_setting_lend("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
+	rp_setting_override("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
 	rp_owner_statement(sql, RelationGetRelid(rel));
 	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
 		SPI_finish() != SPI_OK_FINISH)

@@ -518,7 +518,7 @@ using_analyze(const Step *step, const ParamListInfo parameters)
 		types[i] = parameters->params[i].ptype;
 	setup_parse_fixed_parameters(parser, types, parameters->numParams);
 	error_context_stack = &explain;
-	rp_setting_lend("standard_conforming_strings", "on");
+	rp_setting_override("standard_conforming_strings", "on");
 	raw = linitial(raw_parser(psprintf("SELECT (%s)", step->using), RAW_PARSE_DEFAULT));
 	if (list_length(castNode(SelectStmt, raw->stmt)->targetList) != 1)
 		rp_change_refuse();

@@ -141,7 +141,7 @@ line_run(void *arg)
 	}
 	rp_join_guard_pass_next();
 	level = NewGUCNestLevel();
-	rp_setting_lend("row_security", "on"); /* as in apply */
+	rp_setting_override("row_security", "on"); /* as in apply */
 	rp_schema_line_run(line, &touched);
 	AtEOXact_GUC(false, level);
 	if (IsA(line->raw->stmt, AlterTableStmt))

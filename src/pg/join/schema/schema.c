@@ -602,7 +602,7 @@ rp_join_reindex(Oid relation)
 				errdetail("An index uses a domain or a default argument of an ordinary role."),
 				errhint("At the sponsor, give the relation to an ordinary role."));
 	rp_owner_begin_session(relation, &before);
-	rp_setting_lend("max_parallel_workers", "0"); /* they cannot run code of users */
+	rp_setting_override("max_parallel_workers", "0"); /* they cannot run code of users */
 	rp_sql_command_run(
 		psprintf("REINDEX %s %s", is_index ? "INDEX" : "TABLE", rp_pinned_name(relation)));
 	rp_owner_end(&before);

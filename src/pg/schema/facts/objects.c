@@ -208,7 +208,7 @@ rp_objects_described(RpCopyAnswer *answer)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	rp_setting_lend("jit", "off");
+	rp_setting_override("jit", "off");
 	n = rp_catalog_run("SELECT to_build::oid FROM replp2p.schema_states"
 					   " WHERE state <> 'ignored' AND to_build IS NOT NULL",
 					   SPI_OK_SELECT, NULL, 0);
@@ -236,8 +236,8 @@ objects_read(Reading *reading)
 	int level = rp_settings_pin_level();
 
 	/* a server with more key words may have to parse the facts */
-	rp_setting_lend("quote_all_identifiers", "on");
-	rp_setting_lend("standard_conforming_strings", "on");
+	rp_setting_override("quote_all_identifiers", "on");
+	rp_setting_override("standard_conforming_strings", "on");
 	reading->objects = rp_hash_make("replp2p schema objects", reading->memory, 1024,
 									sizeof(ObjectAddress), sizeof(Object));
 	dependencies_read(reading);

@@ -107,7 +107,7 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	analysis.using->code = rp_expression_code(expression);
 	analysis.using->types = rp_expression_types(expression);
 	level = rp_settings_pin_level();
-	rp_setting_lend("standard_conforming_strings", "on");
+	rp_setting_override("standard_conforming_strings", "on");
 	analysis.using->text = deparse_expression(expression, NIL, false, false);
 	analysis.using->collations = collations_name(column, analysis.using->inputs);
 	AtEOXact_GUC(false, level);

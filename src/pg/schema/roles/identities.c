@@ -8,7 +8,7 @@
  * each role that it uses:
  *
  *	  name
- *	  power			on the origin. A command must not lend out a role that has more here
+ *	  power			on the origin. A command must not delegate the rights of a role that has more here
  *	  generation	of an adopted role; FIRST_SUPERUSER; or NOT_ADOPTED
  *
  * The generation tells a role from former roles of the same name. It is 0 for a name that the group
@@ -160,7 +160,7 @@ power_check(const RpSchemaLine *line, const Identity *identity, Oid role)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_command_lending_roles(line->raw->stmt))
+	foreach(cell, rp_command_delegated_roles(line->raw->stmt))
 	{
 		if (strcmp(name_of(lfirst(cell), line), identity->name) == 0 &&
 			rp_role_power(role) > identity->power)

@@ -186,7 +186,7 @@ is_demotion(const AlterRoleStmt *alter)
 }
 
 List *
-rp_command_lending_roles(Node *statement)
+rp_command_delegated_roles(Node *statement)
 {
 	List *named = rp_command_named_roles(statement);
 

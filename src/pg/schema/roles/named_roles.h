@@ -34,7 +34,7 @@ List *rp_command_session_users(Node *statement);
  * Return those of rp_command_named_roles() whose power the command can make available to others.
  * Only roles that merely get or lose a right are left out.
  */
-List *rp_command_lending_roles(Node *statement);
+List *rp_command_delegated_roles(Node *statement);
 
 /*
  * Return the list of the roles from which a command only takes something, or NULL. A node that

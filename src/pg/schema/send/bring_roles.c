@@ -48,9 +48,9 @@ typedef struct Need
 	Oid role;
 	const char *name;
 	bool is_author;
-	bool is_lent;    /* the command uses its power, or makes it available to others */
-	bool is_altered; /* other nodes change its memberships or attributes */
-	List *answers;   /* RpRoleAnswer * */
+	bool is_delegated; /* the command uses its power, or makes it available to others */
+	bool is_altered;   /* other nodes change its memberships or attributes */
+	List *answers;     /* RpRoleAnswer * */
 } Need;
 
 /* What to do for the roles of a command. The lists have OIDs. */
@@ -116,7 +116,7 @@ decision_make(const RpOutgoing *command)
 	List **losing = rp_command_losing_roles(statement);
 	List *named =
 		list_difference_ptr(rp_command_named_roles(statement), losing != NULL ? *losing : NIL);
-	List *lent = rp_roles_existing(rp_command_lending_roles(statement), command->role);
+	List *delegated = rp_roles_existing(rp_command_delegated_roles(statement), command->role);
 	List *altered = rp_roles_existing(rp_command_roles(statement), InvalidOid);
 	List *roles = rp_roles_existing(named, command->role);
 	Decision decision = {0};
@@ -127,7 +127,7 @@ decision_make(const RpOutgoing *command)
 		Oid role = list_nth_oid(roles, i);
 		Need need = {.role = role,
 					 .is_author = role == command->role,
-					 .is_lent = list_member_oid(lent, role),
+					 .is_delegated = list_member_oid(delegated, role),
 					 .is_altered = list_member_oid(altered, role)};
 
 		if (is_known(&need) || list_member_oid(decision.brought, role))
@@ -257,7 +257,7 @@ unrelated_check(const Need *need)
 static bool
 has_other_power(const Need *need, const RpRoleAnswer *answer)
 {
-	return (need->is_lent && answer->power > rp_role_power(need->role)) ||
+	return (need->is_delegated && answer->power > rp_role_power(need->role)) ||
 		   (need->is_author && superuser_arg(need->role) && !says(answer, RP_ROLE_SUPERUSER));
 }
 

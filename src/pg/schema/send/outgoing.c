@@ -169,8 +169,8 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 		command->stored_values = rp_texts_array(NIL);
 	rp_catalog_open(&catalog);
 	/* values and definitions must have the same text as in the apply worker */
-	rp_pinned_settings_lend();
-	rp_setting_lend("quote_all_identifiers", "off");
+	rp_pinned_settings_set();
+	rp_setting_override("quote_all_identifiers", "off");
 	has_ordered |= command->kind == RP_COMMAND_ORDERED;
 	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 	if (volatile_columns != NIL)
