@@ -6,7 +6,7 @@
  * the result, and other nodes put it into the parse tree. They read it with the settings of the
  * command. So it is written with these, too, except where that would lose something.
  *
- * Called by outgoing.c for commands of this node, and by line.c for commands of other nodes.
+ * Called by outgoing.c for commands of this node, and by run/adapt.c for commands of other nodes.
  */
 #include "postgres.h"
 

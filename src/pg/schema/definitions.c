@@ -5,13 +5,13 @@
  * A command that creates, drops or renames something travels with the digests of these objects. The
  * digests never decide whether the command runs on another node: it always does. They matter only
  * if it fails there. If each object then has the definition that the command produced on its
- * origin, somebody has made the same change by hand, and the command counts as done (line.c).
+ * origin, somebody has made the same change by hand, and the command counts as done (run/run.c).
  *
  * So a digest covers everything that the command can set. It leaves out only what differs between
  * nodes on purpose: tablespaces, the order of columns, and where a sequence starts. For a
  * relation, it also leaves out what a restore or another major version writes in another way.
  *
- * Called by publish.c and line.c, and by join/differences/replay.c.
+ * Called by send/outgoing.c and run/run.c, and by join/differences/replay.c.
  */
 #include "postgres.h"
 

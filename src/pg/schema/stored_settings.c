@@ -6,8 +6,8 @@
  * from the settings with which the command runs (run.c), and put it into the parse tree. So a
  * stored value never takes effect in a worker, and no setting of a worker is stored.
  *
- * Called by publish.c for commands of this node, and by line.c and join/schema/roles.c for commands
- * of other nodes.
+ * Called by publish.c for commands of this node, and by run/adapt.c and join/schema/roles.c for
+ * commands of other nodes.
  */
 #include "postgres.h"
 

@@ -17,8 +17,8 @@
  * here. So only superusers can use tables from then on, until the copy is complete (guard.c).
  *
  * If the extension was dropped and created again, for example on a clone of a member, the local
- * list is lost. Then lines_behind() infers from the definitions of the objects which commands have
- * run here.
+ * list is lost. Then entries_behind() infers from the definitions of the objects which commands
+ * have run here.
  *
  * No query of a materialized view runs. The view is marked as empty after the last command, and
  * gets the rows of the sponsor (views.c).
@@ -58,7 +58,7 @@
 #include "query/sql_command.h"
 #include "schema/definitions.h"
 #include "schema/digest.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/named_roles.h"
 #include "schema/roles/roles.h"
@@ -85,18 +85,18 @@
 
 /* Return the sponsor's commands as an array of json texts. */
 static RpArg
-lines_array(const RpJoinRows *rows)
+entries_array(const RpJoinRows *rows)
 {
-	List *lines = NIL;
+	List *entries = NIL;
 
 	for (int i = 0; i < rows->nrows; i++)
-		lines = lappend(lines, pstrdup(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)));
-	return (RpArg) {TEXTARRAYOID, rp_texts_array(lines)};
+		entries = lappend(entries, pstrdup(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)));
+	return (RpArg) {TEXTARRAYOID, rp_texts_array(entries)};
 }
 
 /* Store a command of the sponsor. Returns false if this database has run it, or forgotten it. */
 static bool
-line_store(const RpJoinRows *rows, int i)
+entry_store(const RpJoinRows *rows, int i)
 {
 	RpArg args[] = {rp_arg_text(rp_join_text(rows, i, RP_LIST_CHANGE_ROW)),
 					rp_arg_int4(RP_KEPT_COMMANDS)};
@@ -110,44 +110,44 @@ line_store(const RpJoinRows *rows, int i)
 							  SPI_OK_INSERT, args, lengthof(args)) > 0;
 }
 
-/* Load a command that line_store() has stored. */
-static RpSchemaLine *
-line_load(const RpJoinRows *rows, int i)
+/* Load a command that entry_store() has stored. */
+static RpSchemaEntry *
+entry_load(const RpJoinRows *rows, int i)
 {
-	RpSchemaLine *line = palloc0_object(RpSchemaLine);
+	RpSchemaEntry *entry = palloc0_object(RpSchemaEntry);
 
-	rp_join_id(rp_join_text(rows, i, RP_LIST_CHANGE_AUTHOR_ID), &line->author.id);
-	line->author.epoch = (uint32) rp_join_number(rows, i, RP_LIST_CHANGE_AUTHOR_EPOCH);
-	line->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
-	line->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
-	rp_schema_line_load(line);
-	return line;
+	rp_join_id(rp_join_text(rows, i, RP_LIST_CHANGE_AUTHOR_ID), &entry->author.id);
+	entry->author.epoch = (uint32) rp_join_number(rows, i, RP_LIST_CHANGE_AUTHOR_EPOCH);
+	entry->xid = rp_join_number(rows, i, RP_LIST_CHANGE_XID);
+	entry->number = (int32) rp_join_number(rows, i, RP_LIST_CHANGE_NUMBER);
+	rp_schema_entry_load(entry);
+	return entry;
 }
 
 /* Callback of rp_attempt_on_rows(). */
 static void
-line_run(void *arg)
+entry_run(void *arg)
 {
-	RpSchemaLine *line = arg;
+	RpSchemaEntry *entry = arg;
 	RpTouched touched;
 	int level;
 
-	rp_identities_require(line);
-	if (IsA(line->raw->stmt, RefreshMatViewStmt))
+	rp_identities_require(entry);
+	if (IsA(entry->raw->stmt, RefreshMatViewStmt))
 	{
-		line->to_build = rp_command_relation(((RefreshMatViewStmt *) line->raw->stmt)->relation,
-											 &line->circumstances);
+		entry->to_build = rp_command_relation(((RefreshMatViewStmt *) entry->raw->stmt)->relation,
+											  &entry->circumstances);
 		return;
 	}
 	rp_join_guard_pass_next();
 	level = NewGUCNestLevel();
 	rp_setting_override("row_security", "on"); /* as in apply */
-	rp_schema_line_run(line, &touched);
+	rp_schema_entry_run(entry, &touched);
 	AtEOXact_GUC(false, level);
-	if (IsA(line->raw->stmt, AlterTableStmt))
-		rp_shapes_check_values((AlterTableStmt *) line->raw->stmt, touched.relations);
-	if (get_rel_relkind(line->to_build) == RELKIND_INDEX)
-		rp_join_reindex(line->to_build);
+	if (IsA(entry->raw->stmt, AlterTableStmt))
+		rp_shapes_check_values((AlterTableStmt *) entry->raw->stmt, touched.relations);
+	if (get_rel_relkind(entry->to_build) == RELKIND_INDEX)
+		rp_join_reindex(entry->to_build);
 }
 
 /* Empty a table or a materialized view. The join then copies it as a whole. */
@@ -169,17 +169,17 @@ relation_empty(RpJoin *join, Oid relation)
  * concerns no table.
  */
 static bool
-table_empty(RpJoin *join, const RpSchemaLine *line)
+table_empty(RpJoin *join, const RpSchemaEntry *entry)
 {
-	Node *statement = line->raw->stmt;
+	Node *statement = entry->raw->stmt;
 	Oid table;
 
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
 		table = rp_command_relation(linitial(((CreateStmt *) statement)->inhRelations),
-									&line->circumstances);
+									&entry->circumstances);
 	else if (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt))
-		table = rp_command_table(statement, &line->circumstances, AccessExclusiveLock);
+		table = rp_command_table(statement, &entry->circumstances, AccessExclusiveLock);
 	else
 		return false;
 	relation_empty(join, table);
@@ -190,12 +190,12 @@ table_empty(RpJoin *join, const RpSchemaLine *line)
 typedef struct Replay
 {
 	RpJoin *join;
-	RpSchemaLine *line;
+	RpSchemaEntry *entry;
 } Replay;
 
 /*
- * Callback of rp_schema_line_complete(): run a command, and if existing rows make it fail, empty
- * the table and run it again.
+ * Callback of rp_schema_entry_ensure_done(): run a command, and if existing rows make it fail,
+ * empty the table and run it again.
  */
 static void
 replay_run(void *arg)
@@ -203,23 +203,23 @@ replay_run(void *arg)
 	Replay *replay = arg;
 	const ListCell *cell;
 
-	foreach(cell, rp_reloaded_tables(replay->line))
+	foreach(cell, rp_reloaded_tables(replay->entry))
 		relation_empty(replay->join, lfirst_oid(cell));
-	if (rp_attempt_on_rows(line_run, replay->line))
+	if (rp_attempt_on_rows(entry_run, replay->entry))
 		return;
-	if (!rp_schema_line_has_result(replay->line))
-		(void) table_empty(replay->join, replay->line);
-	line_run(replay->line);
+	if (!rp_schema_entry_has_result(replay->entry))
+		(void) table_empty(replay->join, replay->entry);
+	entry_run(replay->entry);
 }
 
 static void
 replay_complete(void *replay)
 {
-	RpSchemaLine *line = ((Replay *) replay)->line;
+	RpSchemaEntry *entry = ((Replay *) replay)->entry;
 	const char *shapes =
 		rp_shapes_are_followed(((Replay *) replay)->join) ? rp_shapes_read() : NULL;
 
-	rp_schema_line_complete(line, replay_run, replay);
+	rp_schema_entry_ensure_done(entry, replay_run, replay);
 	if (shapes != NULL)
 		rp_shapes_compare(shapes);
 }
@@ -229,20 +229,20 @@ replay_complete(void *replay)
  * `rights` is the result of rp_join_rights() before the first command.
  */
 static void
-lines_commit(RpJoin *join, const List *lines, int ndone, const char *rights)
+entries_commit(RpJoin *join, const List *entries, int ndone, const char *rights)
 {
 	const ListCell *cell;
 
 	rp_join_guard_rights(rights);
-	foreach(cell, lines)
+	foreach(cell, entries)
 	{
-		const RpSchemaLine *line = lfirst(cell);
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		const RpSchemaEntry *entry = lfirst(cell);
+		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
 
 		if (foreach_current_index(cell) < ndone)
-			rp_join_view_outdate(line->to_build);
+			rp_join_view_outdate(entry->to_build);
 		else
-			(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+			(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_ENTRY_WHERE,
 									  SPI_OK_DELETE, args, lengthof(args));
 	}
 	rp_join_write_commit(join);
@@ -250,14 +250,14 @@ lines_commit(RpJoin *join, const List *lines, int ndone, const char *rights)
 
 /* Raise the ERROR of a command. */
 pg_noreturn static void
-failure_report(const RpSchemaLine *line, ErrorData *error, const char *difference)
+failure_report(const RpSchemaEntry *entry, ErrorData *error, const char *difference)
 {
 	error->message =
 		psprintf("could not run a schema change of the group here: %s", error->message);
 	error->detail =
 		psprintf("%s%sThe command is: %s. It has run because the schema here is different. %s",
 				 error->detail != NULL ? error->detail : "", error->detail != NULL ? " " : "",
-				 line->command,
+				 entry->command,
 				 difference != NULL ? difference : "It is not in replp2p.schema_log here.");
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE)
 		error->hint = "End the transactions that use the table. The join then continues.";
@@ -271,22 +271,22 @@ failure_report(const RpSchemaLine *line, ErrorData *error, const char *differenc
  * object exists. ERROR if it must wait for temporary objects.
  */
 static void
-line_try(void *line)
+entry_try(void *entry)
 {
-	ErrorData *error = rp_attempt_if(line_run, line, rp_error_is_lasting);
+	ErrorData *error = rp_attempt_if(entry_run, entry, rp_error_is_lasting);
 
 	if (error == NULL)
 		return;
 	if (rp_hindrance_find(error).kind == RP_HINDRANCE_TEMPORARY)
 		ReThrowError(error);
 	ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
-			errdetail("The command is: %s", ((RpSchemaLine *) line)->command));
+			errdetail("The command is: %s", ((RpSchemaEntry *) entry)->command));
 }
 
 static void
-try_complete(void *line)
+try_complete(void *entry)
 {
-	rp_schema_line_complete(line, line_try, line);
+	rp_schema_entry_ensure_done(entry, entry_try, entry);
 }
 
 /* Name what only this node has in the hint of an error. Return whether that is the cause. */
@@ -311,7 +311,7 @@ hindrance_explain(ErrorData *error)
  * GRANT and COMMENT, for example.
  */
 static void
-lines_behind(const RpJoinRows *rows, int *least, int *most)
+entries_behind(const RpJoinRows *rows, int *least, int *most)
 {
 	static const char keys_sql[] =
 		"SELECT coalesce(array_agg(DISTINCT d.key), '{}')"
@@ -319,7 +319,7 @@ lines_behind(const RpJoinRows *rows, int *least, int *most)
 		" WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
 	static const char place_sql[] =
 		"SELECT * FROM replp2p._commands_done($1, $2, " RP_SHAPE_LENGTH ")";
-	RpArg args[2] = {lines_array(rows)};
+	RpArg args[2] = {entries_array(rows)};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
@@ -401,7 +401,7 @@ rp_join_replay_failed(RpJoin *join)
 }
 
 /*
- * Store the old commands again that unsent ones have pushed out of the list here. line_store() can
+ * Store the old commands again that unsent ones have pushed out of the list here. entry_store() can
  * tell a forgotten command from a missed one only while the list is full.
  */
 static const char restore_sql[] =
@@ -427,7 +427,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 	RpArg args[2] = {[1] = rp_arg_int4(RP_KEPT_COMMANDS)};
 
 	rp_join_write_begin(join);
-	args[0] = lines_array(rows);
+	args[0] = entries_array(rows);
 	(void) rp_catalog_execute(restore_sql, SPI_OK_INSERT, args, lengthof(args));
 	if (rp_catalog_execute(unsent_sql, SPI_OK_SELECT, args, lengthof(args)) > 0)
 		help_expect(join);
@@ -440,9 +440,9 @@ rp_join_unsent_commands_save(RpJoin *join)
  * group then no longer lacks that one.
  */
 static bool
-repetition_take(const RpSchemaLine *line)
+repetition_take(const RpSchemaEntry *entry)
 {
-	RpArg args[] = {rp_arg_text(line->circumstances.role), rp_arg_text(line->command)};
+	RpArg args[] = {rp_arg_text(entry->circumstances.role), rp_arg_text(entry->command)};
 
 	return rp_catalog_execute(
 			   "DELETE FROM replp2p.conflict_history WHERE id = (SELECT min(id)"
@@ -456,32 +456,32 @@ repetition_take(const RpSchemaLine *line)
  * *ndoubtful of them may have run before. Also creates the missing roles that none of them creates.
  */
 static List *
-lines_take(RpJoin *join, int *ndoubtful)
+entries_take(RpJoin *join, int *ndoubtful)
 {
 	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	List *lines = NIL;
+	List *entries = NIL;
 	List *new_roles = NIL;
 	int least = 0;
 	int most = 0;
 
 	/* rejoin() keeps the list, so then an empty one is right */
 	if (!rp_catalog_has_row("schema_log") && !rp_catalog_has_row("former_node"))
-		lines_behind(rows, &least, &most);
+		entries_behind(rows, &least, &most);
 	*ndoubtful = most - least;
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *role;
 
-		if (!line_store(rows, i) || i < least)
+		if (!entry_store(rows, i) || i < least)
 			continue;
-		lines = lappend(lines, line_load(rows, i));
-		role = rp_command_new_role_name(((RpSchemaLine *) llast(lines))->raw->stmt);
+		entries = lappend(entries, entry_load(rows, i));
+		role = rp_command_new_role_name(((RpSchemaEntry *) llast(entries))->raw->stmt);
 		if (role != NULL)
 			new_roles = lappend(new_roles, makeString(pstrdup(role)));
 	}
-	if (lines != NIL)
+	if (entries != NIL)
 		rp_join_roles_add(join, new_roles);
-	return lines;
+	return entries;
 }
 
 /* Which missed commands run. Each level includes the earlier ones. */
@@ -493,11 +493,11 @@ typedef enum Scope
 } Scope;
 
 static Scope
-line_scope(const RpSchemaLine *line)
+entry_scope(const RpSchemaEntry *entry)
 {
-	if (rp_command_is_about_roles(line->raw->stmt))
+	if (rp_command_is_about_roles(entry->raw->stmt))
 		return SCOPE_CONTENTS;
-	switch (nodeTag(line->raw->stmt))
+	switch (nodeTag(entry->raw->stmt))
 	{
 		case T_RefreshMatViewStmt:
 			return SCOPE_CONTENTS;
@@ -522,15 +522,15 @@ commands_are_known(void)
 
 /* Return which of these commands must run although the schemas are equal. */
 static Scope
-equal_scope(const List *lines)
+equal_scope(const List *entries)
 {
 	bool is_behind = false;
 	const ListCell *cell;
 
 	/* the join copies all sequences */
-	foreach(cell, lines)
-		is_behind |= line_scope(lfirst(cell)) > SCOPE_CONTENTS &&
-					 ((RpSchemaLine *) lfirst(cell))->kind != RP_COMMAND_RAISE;
+	foreach(cell, entries)
+		is_behind |= entry_scope(lfirst(cell)) > SCOPE_CONTENTS &&
+					 ((RpSchemaEntry *) lfirst(cell))->kind != RP_COMMAND_RAISE;
 	if (!is_behind || !rp_catalog_has_row("former_node"))
 		return SCOPE_CONTENTS;
 	return commands_are_known() ? SCOPE_ALL : SCOPE_RIGHTS;
@@ -538,21 +538,21 @@ equal_scope(const List *lines)
 
 /* Return whether a missed command must run. Call this once for each. */
 static bool
-line_is_due(const RpSchemaLine *line, Scope scope)
+entry_is_due(const RpSchemaEntry *entry, Scope scope)
 {
-	if (repetition_take(line) && line_scope(line) > SCOPE_CONTENTS)
+	if (repetition_take(entry) && entry_scope(entry) > SCOPE_CONTENTS)
 		return false;
-	if (line_scope(line) > scope && scope == SCOPE_RIGHTS)
+	if (entry_scope(entry) > scope && scope == SCOPE_RIGHTS)
 		ereport(LOG, errmsg("skipping a schema change of the group, because the schemas are equal"),
-				errdetail("The command is: %s", line->command));
-	return line_scope(line) <= scope && !rp_roles_are_switched_off(line->raw->stmt);
+				errdetail("The command is: %s", entry->command));
+	return entry_scope(entry) <= scope && !rp_roles_are_switched_off(entry->raw->stmt);
 }
 
 bool
 rp_join_replay(RpJoin *join, const char *difference)
 {
 	ListCell *cell;
-	List *lines;
+	List *entries;
 	ErrorData *error;
 	const char *rights;
 	Scope scope;
@@ -568,24 +568,24 @@ rp_join_replay(RpJoin *join, const char *difference)
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
 	rights = rp_join_rights();
-	lines = lines_take(join, &ndoubtful);
-	scope = difference != NULL ? SCOPE_ALL : equal_scope(lines);
+	entries = entries_take(join, &ndoubtful);
+	scope = difference != NULL ? SCOPE_ALL : equal_scope(entries);
 	if (scope > SCOPE_CONTENTS)
 		state_forget(join);
-	foreach(cell, lines)
+	foreach(cell, entries)
 	{
-		RpSchemaLine *line = lfirst(cell);
+		RpSchemaEntry *entry = lfirst(cell);
 		bool may_fail;
 
-		if (!line_is_due(line, scope) || line->kind == RP_COMMAND_RAISE)
+		if (!entry_is_due(entry, scope) || entry->kind == RP_COMMAND_RAISE)
 			continue;
-		if (line_scope(line) > SCOPE_CONTENTS)
+		if (entry_scope(entry) > SCOPE_CONTENTS)
 			rp_join_guard_all();
 		/* it may have its result already, and roles.c corrects the roles afterwards */
 		may_fail = foreach_current_index(cell) < ndoubtful ||
-				   rp_command_is_about_roles(line->raw->stmt) || scope < SCOPE_ALL;
-		error = may_fail ? rp_attempt_any(try_complete, line)
-						 : rp_attempt_any(replay_complete, &(Replay) {join, line});
+				   rp_command_is_about_roles(entry->raw->stmt) || scope < SCOPE_ALL;
+		error = may_fail ? rp_attempt_any(try_complete, entry)
+						 : rp_attempt_any(replay_complete, &(Replay) {join, entry});
 		if (error != NULL)
 		{
 			if (!hindrance_explain(error) && !may_fail &&
@@ -593,12 +593,12 @@ rp_join_replay(RpJoin *join, const char *difference)
 				help_expect(join);
 			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))
 				rp_rewind_afresh(join, "A schema change of the group has failed here.");
-			lines_commit(join, lines, foreach_current_index(cell), rights);
-			failure_report(line, error, difference);
+			entries_commit(join, entries, foreach_current_index(cell), rights);
+			failure_report(entry, error, difference);
 		}
 		n += !may_fail;
 	}
-	lines_commit(join, lines, list_length(lines), rights);
+	entries_commit(join, entries, list_length(entries), rights);
 	if (n > 0)
 		ereport(LOG, errmsg("schema changes of the group that were missing here: %d", n));
 	return scope > SCOPE_CONTENTS;

@@ -22,7 +22,7 @@
 #include "join/write.h"
 #include "query/acl.h"
 #include "query/pinned_name.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 #include "schema/run/adapt.h"
 #include "schema/run/seen.h"
 #include "support/attempt.h"
@@ -57,14 +57,14 @@ only_adds_columns(const AlterTableStmt *alter)
 }
 
 static Remedy
-remedy_of(const RpSchemaLine *line)
+remedy_of(const RpSchemaEntry *entry)
 {
-	const Node *statement = line->raw->stmt;
+	const Node *statement = entry->raw->stmt;
 
-	if (line->kind == RP_COMMAND_RAISE)
+	if (entry->kind == RP_COMMAND_RAISE)
 		return REMEDY_COPIED;
 	/* replicate_ddl() also sends a command that has found its object */
-	switch (line->on_request ? T_Invalid : nodeTag(statement))
+	switch (entry->on_request ? T_Invalid : nodeTag(statement))
 	{
 		case T_CreateRoleStmt:
 		case T_AlterRoleStmt:
@@ -90,9 +90,9 @@ remedy_of(const RpSchemaLine *line)
 }
 
 static void
-columns_drop(const RpSchemaLine *line, const AlterTableStmt *alter)
+columns_drop(const RpSchemaEntry *entry, const AlterTableStmt *alter)
 {
-	Oid table = rp_command_relation(alter->relation, &line->circumstances);
+	Oid table = rp_command_relation(alter->relation, &entry->circumstances);
 
 	for (int i = list_length(alter->cmds) - 1; i >= 0; i--)
 	{
@@ -105,25 +105,25 @@ columns_drop(const RpSchemaLine *line, const AlterTableStmt *alter)
 
 /* Returns false for a partitioned index, which can have adopted older ones of its partitions. */
 static bool
-index_drop(const RpSchemaLine *line, const IndexStmt *index)
+index_drop(const RpSchemaEntry *entry, const IndexStmt *index)
 {
-	Oid table = rp_command_relation(index->relation, &line->circumstances);
+	Oid table = rp_command_relation(index->relation, &entry->circumstances);
 	const char *schema = get_namespace_name(get_rel_namespace(table));
 
 	if (get_rel_relkind(table) == RELKIND_PARTITIONED_TABLE)
 		return false;
-	rp_join_run(psprintf("DROP INDEX %s", quote_qualified_identifier(schema, line->index_name)));
+	rp_join_run(psprintf("DROP INDEX %s", quote_qualified_identifier(schema, entry->index_name)));
 	return true;
 }
 
 /* Take back the last command that is left. Returns false if that is impossible. */
 static bool
-line_undo(const RpSchemaLine *line)
+entry_undo(const RpSchemaEntry *entry)
 {
-	const Node *statement = line->raw->stmt;
+	const Node *statement = entry->raw->stmt;
 	Oid table;
 
-	switch (remedy_of(line))
+	switch (remedy_of(entry))
 	{
 		case REMEDY_NONE:
 			return false;
@@ -136,17 +136,17 @@ line_undo(const RpSchemaLine *line)
 		case REMEDY_COPY_VIEW:
 			rp_join_view_outdate(
 				rp_command_relation(((const RefreshMatViewStmt *) statement)->relation,
-									&line->circumstances));
+									&entry->circumstances));
 			break;
 		case REMEDY_DROP_TABLE:
 			table = rp_command_relation(((const CreateStmt *) statement)->relation,
-										&line->circumstances);
+										&entry->circumstances);
 			rp_join_run(psprintf("DROP TABLE %s", rp_pinned_name(table)));
 			break;
 		case REMEDY_DROP_INDEX:
-			return index_drop(line, (const IndexStmt *) statement);
+			return index_drop(entry, (const IndexStmt *) statement);
 		case REMEDY_DROP_COLUMNS:
-			columns_drop(line, (const AlterTableStmt *) statement);
+			columns_drop(entry, (const AlterTableStmt *) statement);
 			break;
 	}
 	return true;
@@ -154,23 +154,23 @@ line_undo(const RpSchemaLine *line)
 
 /* Callback of rp_attempt_if(): take back commands, the last one first. */
 static void
-lines_undo(void *lines)
+entries_undo(void *entries)
 {
 	const ListCell *cell;
 
-	foreach(cell, (List *) lines)
+	foreach(cell, (List *) entries)
 	{
-		RpSchemaLine *line = lfirst(cell);
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		RpSchemaEntry *entry = lfirst(cell);
+		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
 		const char *shapes = rp_shapes_read();
 
-		rp_schema_line_load(line);
-		if (!line_undo(line))
+		rp_schema_entry_load(entry);
+		if (!entry_undo(entry))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-					errmsg("there is no inverse of \"%s\"", line->command));
+					errmsg("there is no inverse of \"%s\"", entry->command));
 		CommandCounterIncrement();
 		rp_shapes_compare(shapes);
-		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_ENTRY_WHERE,
 								  SPI_OK_DELETE, args, lengthof(args));
 	}
 }
@@ -190,14 +190,14 @@ static bool
 commands_are_forgotten(RpJoin *join)
 {
 	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	RpArg lines = rp_join_column(rows, RP_LIST_CHANGE_ROW);
+	RpArg entries = rp_join_column(rows, RP_LIST_CHANGE_ROW);
 
 	return rows->nrows >= RP_KEPT_COMMANDS &&
 		   rp_catalog_execute("SELECT FROM replp2p._sent_commands($1), (SELECT coalesce("
 							  " max(logical_time), 0) FROM replp2p.schema_log) l (here)"
 							  " WHERE logical_time > here GROUP BY here"
 							  " HAVING count(DISTINCT logical_time) < max(logical_time) - here",
-							  SPI_OK_SELECT, &lines, 1) > 0;
+							  SPI_OK_SELECT, &entries, 1) > 0;
 }
 
 /* Take back all void commands. Returns a sentence if the database must be copied instead. */
@@ -212,8 +212,8 @@ commands_undo(RpJoin *join)
 		return "The change log lacks void transactions.";
 	arg = rp_arg_text(psprintf("{0%s}", xids->data));
 	error =
-		rp_attempt_if(lines_undo,
-					  rp_schema_lines_find(
+		rp_attempt_if(entries_undo,
+					  rp_schema_entries_find(
 						  "SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log"
 						  " JOIN replp2p.local_node ON author_id = node_id"
 						  " WHERE xid = ANY ($1::bigint[]) ORDER BY logical_time DESC, number DESC",

@@ -46,9 +46,9 @@
 #include "server/compat_indexes.h"
 #include "server/compat_tables.h"
 
-static void table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table);
-static List *indexes_make(const RpSchemaLine *line, Oid table);
-static List *indexes_read(const RpSchemaLine *line, Oid table);
+static void table_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry, Oid table);
+static List *indexes_make(const RpSchemaEntry *entry, Oid table);
+static List *indexes_read(const RpSchemaEntry *entry, Oid table);
 static bool columns_exist(const IndexStmt *index, Oid table);
 static Oid index_make(Oid table, IndexStmt *statement);
 static void index_remove(Oid index);
@@ -62,17 +62,17 @@ rp_duplicates_help(Node *statement, int sqlerrcode)
 }
 
 void
-rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line)
+rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
-	Oid table = rp_command_table(line->raw->stmt, &line->circumstances, AccessExclusiveLock);
-	Oid attached = rp_partition_attached(line);
+	Oid table = rp_command_table(entry->raw->stmt, &entry->circumstances, AccessExclusiveLock);
+	Oid attached = rp_partition_attached(entry);
 	ListCell *cell;
 
 	if (OidIsValid(attached))
 		table = attached;
 	if (get_rel_relkind(table) != RELKIND_PARTITIONED_TABLE)
 	{
-		table_displace(txn, line, table);
+		table_displace(txn, entry, table);
 		return;
 	}
 	/*
@@ -86,15 +86,15 @@ rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line)
 			ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 					errmsg("could not lock partition \"%s\"", get_rel_name(partition)));
 		if (get_rel_relkind(partition) == RELKIND_RELATION)
-			table_displace(txn, line, partition);
+			table_displace(txn, entry, partition);
 	}
 }
 
 /* Displace the rows of a table that the command does not allow. */
 static void
-table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
+table_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry, Oid table)
 {
-	List *indexes = indexes_make(line, table);
+	List *indexes = indexes_make(entry, table);
 	RpOpenRelation *open = rp_displaced_open_any(table);
 	ListCell *cell;
 
@@ -111,14 +111,14 @@ table_displace(RpApplyTransaction *txn, const RpSchemaLine *line, Oid table)
 
 /* Create the indexes that the command would create, as its role. Return them. */
 static List *
-indexes_make(const RpSchemaLine *line, Oid table)
+indexes_make(const RpSchemaEntry *entry, Oid table)
 {
 	RpOwner before;
-	int level = rp_circumstances_begin(&line->circumstances, line->raw->stmt, &before);
+	int level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
 	List *made = NIL;
 	ListCell *cell;
 
-	foreach(cell, indexes_read(line, table))
+	foreach(cell, indexes_read(entry, table))
 	{
 		if (columns_exist(lfirst(cell), table))
 			made = lappend_oid(made, index_make(table, lfirst(cell)));
@@ -162,21 +162,21 @@ indexes_inherited(const AlterTableStmt *statement, Oid table)
  * primary key.
  */
 static List *
-indexes_read(const RpSchemaLine *line, Oid table)
+indexes_read(const RpSchemaEntry *entry, Oid table)
 {
-	Node *statement = copyObject(line->raw->stmt);
+	Node *statement = copyObject(entry->raw->stmt);
 	List *indexes = NIL;
 	List *earlier;
 	List *later;
 	ListCell *cell;
 
 	if (IsA(statement, IndexStmt))
-		return list_make1(transformIndexStmt(table, (IndexStmt *) statement, line->command));
+		return list_make1(transformIndexStmt(table, (IndexStmt *) statement, entry->command));
 	if (linitial_node(AlterTableCmd, ((AlterTableStmt *) statement)->cmds)->subtype ==
 		AT_AttachPartition)
 		return indexes_inherited((AlterTableStmt *) statement, table);
-	statement = (Node *) transformAlterTableStmt(table, (AlterTableStmt *) statement, line->command,
-												 &earlier, &later);
+	statement = (Node *) transformAlterTableStmt(table, (AlterTableStmt *) statement,
+												 entry->command, &earlier, &later);
 	foreach(cell, ((AlterTableStmt *) statement)->cmds)
 	{
 		const AlterTableCmd *part = lfirst(cell);

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rows/transaction.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /*
  * Return whether rp_duplicates_displace() may help a command that has failed with sqlerrcode. That
@@ -17,10 +17,10 @@
 bool rp_duplicates_help(Node *statement, int sqlerrcode);
 
 /*
- * Displace the rows that keep the command in `line` from creating a unique index or an exclusion
+ * Displace the rows that keep the command in `entry` from creating a unique index or an exclusion
  * constraint. Of two conflicting rows, the row with the lesser version is displaced
  * (conflict/unique.c). Call this before the command is retried.
  */
-void rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaLine *line);
+void rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry);
 
 #endif /* RP_SCHEMA_LATE_ROWS_DUPLICATES_H */

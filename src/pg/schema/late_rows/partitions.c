@@ -111,16 +111,16 @@ rp_partitions_help(Node *statement, int sqlerrcode)
 }
 
 Oid
-rp_partition_attached(const RpSchemaLine *line)
+rp_partition_attached(const RpSchemaEntry *entry)
 {
 	Oid attached = InvalidOid;
 	Addition addition;
 	RpOwner before;
 	int level;
 
-	if (!addition_read(line->raw->stmt, &addition) || addition.attached == NULL)
+	if (!addition_read(entry->raw->stmt, &addition) || addition.attached == NULL)
 		return InvalidOid;
-	level = rp_circumstances_begin(&line->circumstances, line->raw->stmt, &before);
+	level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
 	attached = RangeVarGetRelidExtended(addition.attached, AccessExclusiveLock, RVR_NOWAIT,
 										RangeVarCallbackOwnsRelation, NULL);
 	rp_circumstances_end(level, &before);
@@ -246,10 +246,10 @@ triggers_refuse(Oid root)
 }
 
 RpTakenRows *
-rp_partition_rows_take(const RpSchemaLine *line)
+rp_partition_rows_take(const RpSchemaEntry *entry)
 {
 	RpTakenRows *taken = palloc0_object(RpTakenRows);
-	Oid attached = rp_partition_attached(line);
+	Oid attached = rp_partition_attached(entry);
 	Addition addition;
 	Relation parent;
 	List *condition;
@@ -257,9 +257,9 @@ rp_partition_rows_take(const RpSchemaLine *line)
 	RpOwner before;
 	int level;
 
-	if (!addition_read(line->raw->stmt, &addition))
+	if (!addition_read(entry->raw->stmt, &addition))
 		elog(ERROR, "the command adds no partition");
-	level = rp_circumstances_begin(&line->circumstances, line->raw->stmt, &before);
+	level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
 	taken->parent = RangeVarGetRelidExtended(addition.parent, AccessExclusiveLock, RVR_NOWAIT,
 											 RangeVarCallbackOwnsRelation, NULL);
 	parent = table_open(taken->parent, NoLock);

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rows/transaction.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /* Rows that rp_partition_rows_take() has deleted, and rp_partition_rows_put() will insert again. */
 typedef struct RpTakenRows RpTakenRows;
@@ -20,11 +20,11 @@ typedef struct RpTakenRows RpTakenRows;
 bool rp_partitions_help(Node *statement, int sqlerrcode);
 
 /*
- * Delete the rows that keep the command in `line` from adding a partition, because they would be in
- * the wrong partition afterwards. Returns the rows in CurrentMemoryContext. Call this before the
+ * Delete the rows that keep the command in `entry` from adding a partition, because they would be
+ * in the wrong partition afterwards. Returns the rows in CurrentMemoryContext. Call this before the
  * command, and rp_partition_rows_put() after it.
  */
-RpTakenRows *rp_partition_rows_take(const RpSchemaLine *line);
+RpTakenRows *rp_partition_rows_take(const RpSchemaEntry *entry);
 
 /*
  * Insert the rows from rp_partition_rows_take() into the partitions to which they belong now. Call
@@ -33,10 +33,10 @@ RpTakenRows *rp_partition_rows_take(const RpSchemaLine *line);
 void rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken);
 
 /*
- * Return the table that the command in `line` attaches as a partition, or InvalidOid if it attaches
- * none. Locks the table in ACCESS EXCLUSIVE mode, and raises an ERROR instead of waiting for the
- * lock.
+ * Return the table that the command in `entry` attaches as a partition, or InvalidOid if it
+ * attaches none. Locks the table in ACCESS EXCLUSIVE mode, and raises an ERROR instead of waiting
+ * for the lock.
  */
-Oid rp_partition_attached(const RpSchemaLine *line);
+Oid rp_partition_attached(const RpSchemaEntry *entry);
 
 #endif /* RP_SCHEMA_LATE_ROWS_PARTITIONS_H */

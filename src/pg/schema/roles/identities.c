@@ -46,10 +46,10 @@ typedef struct Identity
 
 static char *generation_text(Oid role);
 static char *generation_next(const char *name);
-static List *identities_read(const RpSchemaLine *line);
+static List *identities_read(const RpSchemaEntry *entry);
 static void generation_check(const Identity *identity, Oid role);
-static void power_check(const RpSchemaLine *line, const Identity *identity, Oid role);
-static const char *name_of(const RoleSpec *role, const RpSchemaLine *line);
+static void power_check(const RpSchemaEntry *entry, const Identity *identity, Oid role);
+static const char *name_of(const RoleSpec *role, const RpSchemaEntry *entry);
 
 Datum
 rp_identities_of(Node *statement, Oid author)
@@ -92,12 +92,12 @@ generation_next(const char *name)
 }
 
 void
-rp_identities_require(const RpSchemaLine *line)
+rp_identities_require(const RpSchemaEntry *entry)
 {
-	const char *new_name = rp_command_new_role_name(line->raw->stmt);
+	const char *new_name = rp_command_new_role_name(entry->raw->stmt);
 	ListCell *cell;
 
-	foreach(cell, identities_read(line))
+	foreach(cell, identities_read(entry))
 	{
 		const Identity *identity = lfirst(cell);
 		Oid role = get_role_oid(identity->name, true);
@@ -110,15 +110,15 @@ rp_identities_require(const RpSchemaLine *line)
 			continue;
 		if (rp_replicate_roles && !is_first && strcmp(identity->generation, NOT_ADOPTED) != 0)
 			generation_check(identity, role);
-		power_check(line, identity, role);
+		power_check(entry, identity, role);
 	}
 }
 
 /* Return a list of Identity *. */
 static List *
-identities_read(const RpSchemaLine *line)
+identities_read(const RpSchemaEntry *entry)
 {
-	List *texts = rp_texts_list(line->roles);
+	List *texts = rp_texts_list(entry->roles);
 	List *identities = NIL;
 
 	for (int i = 0; i + 2 < list_length(texts); i += 3)
@@ -156,13 +156,13 @@ generation_check(const Identity *identity, Oid role)
  * superuser an object, a member or a password. circumstances.c checks the author.
  */
 static void
-power_check(const RpSchemaLine *line, const Identity *identity, Oid role)
+power_check(const RpSchemaEntry *entry, const Identity *identity, Oid role)
 {
 	ListCell *cell;
 
-	foreach(cell, rp_command_delegated_roles(line->raw->stmt))
+	foreach(cell, rp_command_delegated_roles(entry->raw->stmt))
 	{
-		if (strcmp(name_of(lfirst(cell), line), identity->name) == 0 &&
+		if (strcmp(name_of(lfirst(cell), entry), identity->name) == 0 &&
 			rp_role_power(role) > identity->power)
 			ereport(
 				ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -183,16 +183,16 @@ rp_generation_of(Oid role)
 }
 
 void
-rp_generation_mark(const RpSchemaLine *line)
+rp_generation_mark(const RpSchemaEntry *entry)
 {
-	const AlterRoleSetStmt *alter = (const AlterRoleSetStmt *) line->raw->stmt;
-	const char *name = rp_command_new_role_name(line->raw->stmt);
+	const AlterRoleSetStmt *alter = (const AlterRoleSetStmt *) entry->raw->stmt;
+	const char *name = rp_command_new_role_name(entry->raw->stmt);
 	ListCell *cell;
 
 	if (IsA(alter, AlterRoleSetStmt) && alter->database != NULL &&
 		alter->setstmt->kind == VAR_RESET_ALL)
-		name = name_of(alter->role, line);
-	foreach(cell, name != NULL ? identities_read(line) : NIL)
+		name = name_of(alter->role, entry);
+	foreach(cell, name != NULL ? identities_read(entry) : NIL)
 	{
 		const Identity *identity = lfirst(cell);
 		int32 generation = (int32) strtol(identity->generation, NULL, 10);
@@ -205,9 +205,9 @@ rp_generation_mark(const RpSchemaLine *line)
 
 /* Return the name of a role in a command, or "" for PUBLIC and ALL. */
 static const char *
-name_of(const RoleSpec *role, const RpSchemaLine *line)
+name_of(const RoleSpec *role, const RpSchemaEntry *entry)
 {
 	if (role == NULL || role->roletype == ROLESPEC_PUBLIC)
 		return "";
-	return role->roletype == ROLESPEC_CSTRING ? role->rolename : line->circumstances.role;
+	return role->roletype == ROLESPEC_CSTRING ? role->rolename : entry->circumstances.role;
 }

@@ -6,8 +6,8 @@
  * says PASSWORD NULL, and the SCRAM verifier is sent in a separate column, which no view shows. A
  * verifier is not enough to log in. An MD5 hash is, so it is never sent.
  *
- * Called by publish.c for commands of this node, and by line.c and join/schema/roles.c for commands
- * of other nodes.
+ * Called by publish.c for commands of this node, and by run/adapt.c and join/schema/roles.c for
+ * commands of other nodes.
  */
 #include "postgres.h"
 

@@ -23,33 +23,33 @@
 /* Columns of replp2p.schema_log, in their order. */
 enum
 {
-	LINE_AUTHOR_ID = 1,
-	LINE_AUTHOR_EPOCH,
-	LINE_XID,
-	LINE_NUMBER,
-	LINE_COMMAND,
-	LINE_ROLE,
-	LINE_SETTINGS,
-	LINE_BEGAN_AT,
-	LINE_KIND,
-	LINE_RELATION_SCHEMA,
-	LINE_RELATION_NAME,
-	LINE_DEFINITIONS,
-	LINE_ADDED_VALUES,
-	LINE_INDEX_NAME,
-	LINE_ON_REQUEST,
-	LINE_ROLE_POWER,
-	LINE_OWNER,
-	LINE_VERIFIER,
-	LINE_SPARES_ROWS,
-	LINE_ROLES,
-	LINE_STORED_VALUES,
-	LINE_BINDINGS,
-	LINE_LOGICAL_TIME,
-	LINE_RELOADED
+	ENTRY_AUTHOR_ID = 1,
+	ENTRY_AUTHOR_EPOCH,
+	ENTRY_XID,
+	ENTRY_NUMBER,
+	ENTRY_COMMAND,
+	ENTRY_ROLE,
+	ENTRY_SETTINGS,
+	ENTRY_BEGAN_AT,
+	ENTRY_KIND,
+	ENTRY_RELATION_SCHEMA,
+	ENTRY_RELATION_NAME,
+	ENTRY_DEFINITIONS,
+	ENTRY_ADDED_VALUES,
+	ENTRY_INDEX_NAME,
+	ENTRY_ON_REQUEST,
+	ENTRY_ROLE_POWER,
+	ENTRY_OWNER,
+	ENTRY_VERIFIER,
+	ENTRY_SPARES_ROWS,
+	ENTRY_ROLES,
+	ENTRY_STORED_VALUES,
+	ENTRY_BINDINGS,
+	ENTRY_LOGICAL_TIME,
+	ENTRY_RELOADED
 };
 
-static void line_parse(RpSchemaLine *line);
+static void entry_parse(RpSchemaEntry *entry);
 static void alter_prepare(AlterTableStmt *statement);
 static bool tablespace_exists(char **name);
 static void tablespaces_prepare(Node *statement);
@@ -61,123 +61,124 @@ name_read(TupleTableSlot *slot, int column, char *name)
 }
 
 void
-rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line)
+rp_schema_entry_read(TupleTableSlot *slot, RpSchemaEntry *entry)
 {
-	if (slot->tts_tupleDescriptor->natts < LINE_RELOADED)
+	if (slot->tts_tupleDescriptor->natts < ENTRY_RELOADED)
 		ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
 				errmsg("table replp2p.schema_log has too few columns"),
 				errhint("Only the extension may alter its objects. "
 						"Undo the change, or run ALTER EXTENSION replp2p UPDATE."));
-	memset(line, 0, sizeof(*line));
-	rp_published_bytes(slot, LINE_AUTHOR_ID, &line->author.id, P2P_ID_SIZE);
-	line->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, LINE_AUTHOR_EPOCH));
-	line->xid = DatumGetInt64(rp_published_column(slot, LINE_XID));
-	line->number = DatumGetInt32(rp_published_column(slot, LINE_NUMBER));
-	line->command = TextDatumGetCString(rp_published_column(slot, LINE_COMMAND));
-	name_read(slot, LINE_ROLE, line->circumstances.role);
-	line->circumstances.settings = rp_published_column(slot, LINE_SETTINGS);
-	line->circumstances.began_at = DatumGetTimestampTz(rp_published_column(slot, LINE_BEGAN_AT));
-	line->kind = (RpCommandKind) DatumGetChar(rp_published_column(slot, LINE_KIND));
-	name_read(slot, LINE_RELATION_SCHEMA, line->relation_schema);
-	name_read(slot, LINE_RELATION_NAME, line->relation_name);
-	line->definitions = rp_published_column(slot, LINE_DEFINITIONS);
-	line->added_values = rp_published_column(slot, LINE_ADDED_VALUES);
-	name_read(slot, LINE_INDEX_NAME, line->index_name);
-	line->on_request = DatumGetBool(rp_published_column(slot, LINE_ON_REQUEST));
-	line->circumstances.power = (RpPower) DatumGetInt32(rp_published_column(slot, LINE_ROLE_POWER));
-	name_read(slot, LINE_OWNER, line->owner);
-	line->verifier = TextDatumGetCString(rp_published_column(slot, LINE_VERIFIER));
-	line->roles = rp_published_column(slot, LINE_ROLES);
-	line->stored_values = rp_published_column(slot, LINE_STORED_VALUES);
-	line->bindings = rp_published_column(slot, LINE_BINDINGS);
-	line->reloaded = rp_published_column(slot, LINE_RELOADED);
-	line_parse(line);
+	memset(entry, 0, sizeof(*entry));
+	rp_published_bytes(slot, ENTRY_AUTHOR_ID, &entry->author.id, P2P_ID_SIZE);
+	entry->author.epoch = (uint32) DatumGetInt32(rp_published_column(slot, ENTRY_AUTHOR_EPOCH));
+	entry->xid = DatumGetInt64(rp_published_column(slot, ENTRY_XID));
+	entry->number = DatumGetInt32(rp_published_column(slot, ENTRY_NUMBER));
+	entry->command = TextDatumGetCString(rp_published_column(slot, ENTRY_COMMAND));
+	name_read(slot, ENTRY_ROLE, entry->circumstances.role);
+	entry->circumstances.settings = rp_published_column(slot, ENTRY_SETTINGS);
+	entry->circumstances.began_at = DatumGetTimestampTz(rp_published_column(slot, ENTRY_BEGAN_AT));
+	entry->kind = (RpCommandKind) DatumGetChar(rp_published_column(slot, ENTRY_KIND));
+	name_read(slot, ENTRY_RELATION_SCHEMA, entry->relation_schema);
+	name_read(slot, ENTRY_RELATION_NAME, entry->relation_name);
+	entry->definitions = rp_published_column(slot, ENTRY_DEFINITIONS);
+	entry->added_values = rp_published_column(slot, ENTRY_ADDED_VALUES);
+	name_read(slot, ENTRY_INDEX_NAME, entry->index_name);
+	entry->on_request = DatumGetBool(rp_published_column(slot, ENTRY_ON_REQUEST));
+	entry->circumstances.power =
+		(RpPower) DatumGetInt32(rp_published_column(slot, ENTRY_ROLE_POWER));
+	name_read(slot, ENTRY_OWNER, entry->owner);
+	entry->verifier = TextDatumGetCString(rp_published_column(slot, ENTRY_VERIFIER));
+	entry->roles = rp_published_column(slot, ENTRY_ROLES);
+	entry->stored_values = rp_published_column(slot, ENTRY_STORED_VALUES);
+	entry->bindings = rp_published_column(slot, ENTRY_BINDINGS);
+	entry->reloaded = rp_published_column(slot, ENTRY_RELOADED);
+	entry_parse(entry);
 }
 
 void
-rp_schema_line_load(RpSchemaLine *line)
+rp_schema_entry_load(RpSchemaEntry *entry)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
 
 		if (rp_catalog_run("SELECT command, role_name, settings, began_at, kind, definitions,"
 						   " added_values,"
 						   " index_name, on_request, role_power, owner_name, verifier,"
 						   " roles, stored_values, bindings, reloaded FROM "
-						   "replp2p.schema_log" RP_SCHEMA_LINE_WHERE,
+						   "replp2p.schema_log" RP_SCHEMA_ENTRY_WHERE,
 						   SPI_OK_SELECT, args, lengthof(args)) != 1)
 			ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("a row of replp2p.schema_log is missing"), errhint(RP_DAMAGED_ROW_HINT));
 	}
 	MemoryContextSwitchTo(caller);
-	line->command = TextDatumGetCString(rp_column(0, 1));
-	rp_column_name(0, 2, line->circumstances.role);
-	line->circumstances.settings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 3)));
-	line->circumstances.began_at = DatumGetTimestampTz(rp_column(0, 4));
-	line->kind = (RpCommandKind) DatumGetChar(rp_column(0, 5));
-	line->definitions = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 6)));
-	line->added_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 7)));
-	rp_column_name(0, 8, line->index_name);
-	line->on_request = DatumGetBool(rp_column(0, 9));
-	line->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
-	rp_column_name(0, 11, line->owner);
-	line->verifier = TextDatumGetCString(rp_column(0, 12));
-	line->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));
-	line->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 14)));
-	line->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
-	line->reloaded = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 16)));
+	entry->command = TextDatumGetCString(rp_column(0, 1));
+	rp_column_name(0, 2, entry->circumstances.role);
+	entry->circumstances.settings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 3)));
+	entry->circumstances.began_at = DatumGetTimestampTz(rp_column(0, 4));
+	entry->kind = (RpCommandKind) DatumGetChar(rp_column(0, 5));
+	entry->definitions = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 6)));
+	entry->added_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 7)));
+	rp_column_name(0, 8, entry->index_name);
+	entry->on_request = DatumGetBool(rp_column(0, 9));
+	entry->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
+	rp_column_name(0, 11, entry->owner);
+	entry->verifier = TextDatumGetCString(rp_column(0, 12));
+	entry->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));
+	entry->stored_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 14)));
+	entry->bindings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 15)));
+	entry->reloaded = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 16)));
 	rp_catalog_close(&catalog);
-	line_parse(line);
+	entry_parse(entry);
 }
 
 static bool
-has_its_kind(const RpSchemaLine *line)
+has_its_kind(const RpSchemaEntry *entry)
 {
-	Node *statement = line->raw->stmt;
+	Node *statement = entry->raw->stmt;
 	RpCommandKind kind = rp_command_kind(statement);
 
-	if (line->kind == RP_COMMAND_RAISE)
+	if (entry->kind == RP_COMMAND_RAISE)
 		return IsA(statement, AlterSeqStmt);
 	if (kind == RP_COMMAND_OTHER)
-		return line->kind == RP_COMMAND_ORDERED && line->on_request &&
+		return entry->kind == RP_COMMAND_ORDERED && entry->on_request &&
 			   rp_command_may_be_requested(statement);
-	return line->kind == kind;
+	return entry->kind == kind;
 }
 
 /* Parse the command, and adapt it to this node. */
 static void
-line_parse(RpSchemaLine *line)
+entry_parse(RpSchemaEntry *entry)
 {
 	Node *statement;
 	ListCell *cell;
 
-	line->raw = rp_circumstances_parse(&line->circumstances, line->command);
-	statement = line->raw->stmt;
-	if (!has_its_kind(line))
+	entry->raw = rp_circumstances_parse(&entry->circumstances, entry->command);
+	statement = entry->raw->stmt;
+	if (!has_its_kind(entry))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("a node has sent a schema change of an unknown kind"),
-				errdetail("The command is: %s", line->command),
+				errdetail("The command is: %s", entry->command),
 				errhint("Update replp2p on this node. " RP_SENDER_HINT));
 
 	/* here, the session is that of a worker (publish.c: session_user_check) */
 	foreach(cell, rp_command_session_users(statement))
 		((RoleSpec *) lfirst(cell))->roletype = ROLESPEC_CURRENT_USER;
-	rp_password_put(statement, line->verifier);
-	rp_stored_values_put(statement, line->stored_values);
-	if (rp_schema_line_brings_role(line) && IsA(statement, AlterRoleSetStmt))
+	rp_password_put(statement, entry->verifier);
+	rp_stored_values_put(statement, entry->stored_values);
+	if (rp_schema_entry_brings_role(entry) && IsA(statement, AlterRoleSetStmt))
 		rp_stored_value_keep_whole(((AlterRoleSetStmt *) statement)->setstmt);
 	if (rp_computes_bounds(statement))
-		rp_computed_bounds_put(statement, line->stored_values);
-	if (!line->on_request)
+		rp_computed_bounds_put(statement, entry->stored_values);
+	if (!entry->on_request)
 		rp_roles_localize(statement);
 	/* an index gets the name that it has on the other node */
 	if (IsA(statement, IndexStmt) && ((IndexStmt *) statement)->idxname == NULL &&
-		line->index_name[0] != '\0')
-		((IndexStmt *) statement)->idxname = pstrdup(line->index_name);
+		entry->index_name[0] != '\0')
+		((IndexStmt *) statement)->idxname = pstrdup(entry->index_name);
 	/*
 	 * DROP INDEX and DETACH PARTITION need not run concurrently here, as they change only the
 	 * catalogs

@@ -9,18 +9,18 @@
 
 #include "executor/tuptable.h"
 
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /*
- * Fill *line from a row of replp2p.schema_log that apply has received, and parse its command.
+ * Fill *entry from a row of replp2p.schema_log that apply has received, and parse its command.
  * Allocates in CurrentMemoryContext. Raises an ERROR if the row is malformed.
  */
-void rp_schema_line_read(TupleTableSlot *slot, RpSchemaLine *line);
+void rp_schema_entry_read(TupleTableSlot *slot, RpSchemaEntry *entry);
 
 /*
- * Fill *line from the local table replp2p.schema_log, and parse its command. The caller must have
- * set line->author, line->xid and line->number. Raises an ERROR if the row is missing.
+ * Fill *entry from the local table replp2p.schema_log, and parse its command. The caller must have
+ * set entry->author, entry->xid and entry->number. Raises an ERROR if the row is missing.
  */
-void rp_schema_line_load(RpSchemaLine *line);
+void rp_schema_entry_load(RpSchemaEntry *entry);
 
 #endif /* RP_SCHEMA_RUN_ADAPT_H */

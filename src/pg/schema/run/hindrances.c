@@ -70,7 +70,7 @@ static RpHindrance rows_find(const ErrorData *error, const List *locks);
 static bool has_unlogged_rows(Oid table);
 
 void
-rp_hindrance_note(const RpSchemaLine *line)
+rp_hindrance_note(const RpSchemaEntry *entry)
 {
 	MemoryContext old;
 	const LockData *all;
@@ -100,8 +100,8 @@ rp_hindrance_note(const RpSchemaLine *line)
 		locked->mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 		last.locks = lappend(last.locks, locked);
 	}
-	strlcpy(last.role, line->circumstances.role, NAMEDATALEN);
-	last.is_reassign = IsA(line->raw->stmt, ReassignOwnedStmt);
+	strlcpy(last.role, entry->circumstances.role, NAMEDATALEN);
+	last.is_reassign = IsA(entry->raw->stmt, ReassignOwnedStmt);
 	last.message = CopyErrorData()->message;
 	MemoryContextSwitchTo(old);
 }

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /* What has made a command fail. */
 typedef enum RpHindranceKind
@@ -26,10 +26,10 @@ typedef struct RpHindrance
 } RpHindrance;
 
 /*
- * Remember the current error of the command in `line`, and which objects the command has locked.
+ * Remember the current error of the command in `entry`, and which objects the command has locked.
  * Call this in PG_CATCH, before the abort releases the locks.
  */
-void rp_hindrance_note(const RpSchemaLine *line);
+void rp_hindrance_note(const RpSchemaEntry *entry);
 
 /*
  * Return what has caused the error of a command, in CurrentMemoryContext. Call this in a

@@ -45,13 +45,13 @@
 /* How long readers of a materialized view wait while its refresh waits for a lock. */
 #define REFRESH_TIMEOUT_MS 1000
 
-static bool run_one(MemoryContext memory, RpSchemaLine *line);
-static bool result_record(const RpSchemaLine *line, ErrorData *error);
-static void command_run(RpSchemaLine *line);
-static void index_fill(const RpSchemaLine *line);
-static void view_refresh(const RpSchemaLine *line);
-static Oid refresher_of(const RpSchemaLine *line);
-static void role_assume(const RpSchemaLine *line, Oid role);
+static bool run_one(MemoryContext memory, RpSchemaEntry *entry);
+static bool result_record(const RpSchemaEntry *entry, ErrorData *error);
+static void command_run(RpSchemaEntry *entry);
+static void index_fill(const RpSchemaEntry *entry);
+static void view_refresh(const RpSchemaEntry *entry);
+static Oid refresher_of(const RpSchemaEntry *entry);
+static void role_assume(const RpSchemaEntry *entry, Oid role);
 static void statement_process(Node *statement, const char *text);
 
 void
@@ -65,19 +65,19 @@ rp_later_main(Datum dboid)
 	rp_worker_fetches = true;
 	for (;;)
 	{
-		RpSchemaLine line;
+		RpSchemaEntry entry;
 		bool found;
 
 		MemoryContextReset(memory);
 		StartTransactionCommand();
-		found = rp_pending_claim(&line);
+		found = rp_pending_claim(&entry);
 		CommitTransactionCommand();
 		if (!found)
 			proc_exit(0);
-		while (!run_one(memory, &line))
+		while (!run_one(memory, &entry))
 		{
 			StartTransactionCommand();
-			rp_old_holders_await(RP_TASK_COMMAND, (uint32) line.position);
+			rp_old_holders_await(RP_TASK_COMMAND, (uint32) entry.position);
 			CommitTransactionCommand();
 		}
 	}
@@ -85,7 +85,7 @@ rp_later_main(Datum dboid)
 
 /* Run a command, and record the result. Return false if it must run again after a lock timeout. */
 static bool
-run_one(MemoryContext memory, RpSchemaLine *line)
+run_one(MemoryContext memory, RpSchemaEntry *entry)
 {
 	ErrorData *volatile error = NULL;
 	bool is_over;
@@ -93,7 +93,7 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 	PG_TRY();
 	{
 		MemoryContextSwitchTo(memory);
-		command_run(line);
+		command_run(entry);
 	}
 	PG_CATCH();
 	{
@@ -109,103 +109,103 @@ run_one(MemoryContext memory, RpSchemaLine *line)
 	rp_waits_limit(0, 0);
 	StartTransactionCommand();
 	rp_session_role_set(InvalidOid);
-	is_over = (error != NULL && !rp_pending_keep(line)) || result_record(line, error);
+	is_over = (error != NULL && !rp_pending_keep(entry)) || result_record(entry, error);
 	CommitTransactionCommand();
 	return is_over;
 }
 
 /* Record the result of a claimed command. Release it and return true, unless it must run again. */
 static bool
-result_record(const RpSchemaLine *line, ErrorData *error)
+result_record(const RpSchemaEntry *entry, ErrorData *error)
 {
-	if (error != NULL && rp_old_holders_note(RP_TASK_COMMAND, (uint32) line->position, error))
+	if (error != NULL && rp_old_holders_note(RP_TASK_COMMAND, (uint32) entry->position, error))
 	{
-		rp_pending_blocked(line, error);
+		rp_pending_blocked(entry, error);
 		return false;
 	}
 	if (error == NULL)
-		rp_pending_done(line);
+		rp_pending_done(entry);
 	else
-		rp_pending_failed(line, error);
-	rp_pending_release(line);
+		rp_pending_failed(entry, error);
+	rp_pending_release(entry);
 	return true;
 }
 
 /*
- * Run a command outside of any transaction block. The line and its command are in the caller's
+ * Run a command outside of any transaction block. The entry and its command are in the caller's
  * memory.
  */
 static void
-command_run(RpSchemaLine *line)
+command_run(RpSchemaEntry *entry)
 {
 	MemoryContext memory = CurrentMemoryContext;
 
 	Assert(!IsTransactionOrTransactionBlock());
 	StartTransactionCommand();
 	MemoryContextSwitchTo(memory);
-	rp_schema_line_load(line);
+	rp_schema_entry_load(entry);
 	CommitTransactionCommand();
 
 	SetCurrentStatementStartTimestamp();
 	StartTransactionCommand();
-	if (OidIsValid(line->built_on))
-		index_fill(line);
+	if (OidIsValid(entry->built_on))
+		index_fill(entry);
 	else
-		view_refresh(line);
+		view_refresh(entry);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(memory);
 }
 
 static void
-index_fill(const RpSchemaLine *line)
+index_fill(const RpSchemaEntry *entry)
 {
 	Oid owner;
 
-	rp_index_build_lock(line->built_on);
-	owner = rp_object_owner(RelationRelationId, line->built_on);
+	rp_index_build_lock(entry->built_on);
+	owner = rp_object_owner(RelationRelationId, entry->built_on);
 	if (OidIsValid(owner))
-		role_assume(line, owner);
-	rp_index_build(line->built_on, line->to_build);
+		role_assume(entry, owner);
+	rp_index_build(entry->built_on, entry->to_build);
 }
 
 /* Fill a materialized view, unless it was dropped. */
 static void
-view_refresh(const RpSchemaLine *line)
+view_refresh(const RpSchemaEntry *entry)
 {
 	RefreshMatViewStmt *refresh = makeNode(RefreshMatViewStmt);
 
-	if (IsA(line->raw->stmt, RefreshMatViewStmt))
-		refresh = copyObject((RefreshMatViewStmt *) line->raw->stmt);
+	if (IsA(entry->raw->stmt, RefreshMatViewStmt))
+		refresh = copyObject((RefreshMatViewStmt *) entry->raw->stmt);
 	/* a concurrent refresh keeps no reader waiting, but it could deadlock with a migration */
 	rp_waits_limit(rp_old_holders_timeout_ms(refresh->concurrent ? RP_LOCK_TIMEOUT_MS
 																 : REFRESH_TIMEOUT_MS),
 				   0);
-	if (!rp_name_pin(line->to_build) || get_rel_relkind(line->to_build) != RELKIND_MATVIEW)
+	if (!rp_name_pin(entry->to_build) || get_rel_relkind(entry->to_build) != RELKIND_MATVIEW)
 		return;
-	refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(line->to_build)),
-									 get_rel_name(line->to_build), -1);
-	role_assume(line, refresher_of(line));
-	statement_process((Node *) refresh, line->command);
+	refresh->relation = makeRangeVar(get_namespace_name(get_rel_namespace(entry->to_build)),
+									 get_rel_name(entry->to_build), -1);
+	role_assume(entry, refresher_of(entry));
+	statement_process((Node *) refresh, entry->command);
 }
 
 /* Return the owner of a view. If that may not use its schema, only another role can name it. */
 static Oid
-refresher_of(const RpSchemaLine *line)
+refresher_of(const RpSchemaEntry *entry)
 {
-	Oid owner = rp_object_owner(RelationRelationId, line->to_build);
+	Oid owner = rp_object_owner(RelationRelationId, entry->to_build);
 	Datum may_name = DirectFunctionCall3(has_schema_privilege_id_id, ObjectIdGetDatum(owner),
-										 ObjectIdGetDatum(get_rel_namespace(line->to_build)),
+										 ObjectIdGetDatum(get_rel_namespace(entry->to_build)),
 										 CStringGetTextDatum("USAGE"));
 
-	return DatumGetBool(may_name) ? owner : rp_circumstances_role(&line->circumstances);
+	return DatumGetBool(may_name) ? owner : rp_circumstances_role(&entry->circumstances);
 }
 
 /* Let the session have a role, and the settings of a command. */
 static void
-role_assume(const RpSchemaLine *line, Oid role)
+role_assume(const RpSchemaEntry *entry, Oid role)
 {
 	rp_session_role_set(role);
-	rp_circumstances_set(&line->circumstances, line->raw->stmt, true);
+	rp_circumstances_set(&entry->circumstances, entry->raw->stmt, true);
 }
 
 static void

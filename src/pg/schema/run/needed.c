@@ -33,9 +33,10 @@
 /* An index that is not built yet. */
 typedef struct Unbuilt
 {
-	RpSchemaLine *line; /* that has entered it; only its identity, to_build and built_on are set */
-	int64 tasks;        /* before the command */
-	bool is_used;       /* it has more tasks afterwards */
+	RpSchemaEntry
+		*entry;   /* that has entered it; only its identity, to_build and built_on are set */
+	int64 tasks;  /* before the command */
+	bool is_used; /* it has more tasks afterwards */
 } Unbuilt;
 
 /* What the transaction that apply is retrying has needed. In TopMemoryContext. */
@@ -50,7 +51,7 @@ static struct
 
 static int64 tasks_count(Oid index);
 static bool is_locked(Oid table);
-static bool is_retried(const RpSchemaLine *line);
+static bool is_retried(const RpSchemaEntry *entry);
 static void unbuilt_refuse(Oid index, const char *cause);
 
 List *
@@ -74,15 +75,16 @@ rp_unbuilt_indexes(void)
 	{
 		Unbuilt *index = palloc0_object(Unbuilt);
 
-		index->line = palloc0_object(RpSchemaLine);
-		rp_schema_line_identify(index->line, i);
-		index->line->to_build = DatumGetObjectId(rp_column(i, 5));
-		index->line->built_on = DatumGetObjectId(rp_column(i, 6));
+		index->entry = palloc0_object(RpSchemaEntry);
+		rp_schema_entry_identify(index->entry, i);
+		index->entry->to_build = DatumGetObjectId(rp_column(i, 5));
+		index->entry->built_on = DatumGetObjectId(rp_column(i, 6));
 		indexes = lappend(indexes, index);
 	}
 	rp_catalog_close(&catalog);
 	foreach(cell, indexes)
-		((Unbuilt *) lfirst(cell))->tasks = tasks_count(((Unbuilt *) lfirst(cell))->line->to_build);
+		((Unbuilt *) lfirst(cell))->tasks =
+			tasks_count(((Unbuilt *) lfirst(cell))->entry->to_build);
 	return indexes;
 }
 
@@ -111,16 +113,16 @@ rp_needed_check(const List *unbuilt)
 	{
 		Unbuilt *index = lfirst(cell);
 
-		index->is_used = tasks_count(index->line->to_build) > index->tasks;
+		index->is_used = tasks_count(index->entry->to_build) > index->tasks;
 		if (index->is_used)
-			used = index->line->to_build;
+			used = index->entry->to_build;
 	}
 	if (OidIsValid(used))
 		unbuilt_refuse(used, "");
 }
 
 void
-rp_needed_note(const RpSchemaLine *line, const List *unbuilt)
+rp_needed_note(const RpSchemaEntry *entry, const List *unbuilt)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 	int code = geterrcode();
@@ -129,24 +131,24 @@ rp_needed_note(const RpSchemaLine *line, const List *unbuilt)
 						  code == ERRCODE_FEATURE_NOT_SUPPORTED;
 	const ListCell *cell;
 
-	if (!is_retried(line))
+	if (!is_retried(entry))
 	{
 		list_free(needs.at_once);
 		list_free(needs.awaited);
 		memset(&needs, 0, sizeof(needs));
-		needs.author = line->author;
-		needs.xid = line->xid;
+		needs.author = entry->author;
+		needs.xid = entry->xid;
 	}
 	foreach(cell, unbuilt)
 	{
 		const Unbuilt *index = lfirst(cell);
 
-		if (!index->is_used && !(may_lack_index && is_locked(index->line->built_on)))
+		if (!index->is_used && !(may_lack_index && is_locked(index->entry->built_on)))
 			continue;
-		if (is_retried(index->line))
-			needs.at_once = list_append_unique_int(needs.at_once, index->line->number);
+		if (is_retried(index->entry))
+			needs.at_once = list_append_unique_int(needs.at_once, index->entry->number);
 		else
-			needs.awaited = list_append_unique_oid(needs.awaited, index->line->to_build);
+			needs.awaited = list_append_unique_oid(needs.awaited, index->entry->to_build);
 		needs.has_failed = true;
 	}
 	MemoryContextSwitchTo(old);
@@ -162,27 +164,27 @@ is_locked(Oid table)
 }
 
 static bool
-is_retried(const RpSchemaLine *line)
+is_retried(const RpSchemaEntry *entry)
 {
-	return p2p_origin_equal(&line->author, &needs.author) && line->xid == needs.xid;
+	return p2p_origin_equal(&entry->author, &needs.author) && entry->xid == needs.xid;
 }
 
 bool
-rp_needed_at_once(const RpSchemaLine *line)
+rp_needed_at_once(const RpSchemaEntry *entry)
 {
-	return is_retried(line) && list_member_int(needs.at_once, line->number);
+	return is_retried(entry) && list_member_int(needs.at_once, entry->number);
 }
 
 void
-rp_needed_built_required(const RpSchemaLine *line)
+rp_needed_built_required(const RpSchemaEntry *entry)
 {
 	const ListCell *cell;
 
-	if (!is_retried(line) || needs.awaited == NIL)
+	if (!is_retried(entry) || needs.awaited == NIL)
 		return;
 	foreach(cell, rp_unbuilt_indexes())
 	{
-		Oid index = ((const Unbuilt *) lfirst(cell))->line->to_build;
+		Oid index = ((const Unbuilt *) lfirst(cell))->entry->to_build;
 
 		if (!list_member_oid(needs.awaited, index))
 			continue;

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /*
  * Return the indexes that a schema worker has still to build, in the caller's memory. Call this
@@ -22,14 +22,14 @@ void rp_needed_check(const List *unbuilt);
  * A command of another node has failed. Note the indexes that it may need for the next attempt of
  * its transaction. Call this in PG_CATCH(), while the command still has its locks.
  */
-void rp_needed_note(const RpSchemaLine *line, const List *unbuilt);
+void rp_needed_note(const RpSchemaEntry *entry, const List *unbuilt);
 
 /* Return whether the transaction of this CREATE INDEX has needed the index in an earlier attempt.
  */
-bool rp_needed_at_once(const RpSchemaLine *line);
+bool rp_needed_at_once(const RpSchemaEntry *entry);
 
 /* ERROR if the transaction of a command has needed an older index, and that is still not built. */
-void rp_needed_built_required(const RpSchemaLine *line);
+void rp_needed_built_required(const RpSchemaEntry *entry);
 
 /* Return whether the last attempt has failed for lack of an index. Call this once after each. */
 bool rp_needed_take_failure(void);

@@ -49,15 +49,15 @@ static bool any = true; /* something may be listed; true until the table was rea
 static BackgroundWorkerHandle *processes[PROCESSES]; /* that run waiting commands */
 static int64 start_us = 0;                           /* when they may start again, monotonic */
 
-static bool next_find(int skip, RpSchemaLine *line);
-static LOCKTAG line_tag(const RpSchemaLine *line);
+static bool next_find(int skip, RpSchemaEntry *entry);
+static LOCKTAG entry_tag(const RpSchemaEntry *entry);
 static bool processes_start(RpNode *node);
 static BackgroundWorkerHandle **process_free(int *running);
 
 static void
-row_add(const RpSchemaLine *line, const char *state)
+row_add(const RpSchemaEntry *entry, const char *state)
 {
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_text(state), rp_arg_oid(line->to_build)};
+	RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry), rp_arg_text(state), rp_arg_oid(entry->to_build)};
 
 	(void) rp_catalog_execute(
 		"INSERT INTO replp2p.schema_states (author_id, author_epoch, xid, number, state, to_build,"
@@ -67,16 +67,16 @@ row_add(const RpSchemaLine *line, const char *state)
 }
 
 void
-rp_pending_add(const RpSchemaLine *line)
+rp_pending_add(const RpSchemaEntry *entry)
 {
-	row_add(line, "waiting");
+	row_add(entry, "waiting");
 	any = true;
 }
 
 void
-rp_pending_ignore(const RpSchemaLine *line)
+rp_pending_ignore(const RpSchemaEntry *entry)
 {
-	row_add(line, "ignored");
+	row_add(entry, "ignored");
 }
 
 /* CONCURRENTLY needs a populated view, so it cannot replace a plain REFRESH. */
@@ -93,43 +93,43 @@ refresh_replaces(const Node *later, const Node *earlier)
  * day, and lock the view meanwhile.
  */
 void
-rp_pending_refresh(const RpSchemaLine *line)
+rp_pending_refresh(const RpSchemaEntry *entry)
 {
-	RpArg args[] = {rp_arg_oid(line->to_build)};
+	RpArg args[] = {rp_arg_oid(entry->to_build)};
 	ListCell *cell;
 
-	foreach(cell, rp_schema_lines_find("SELECT author_id, author_epoch, xid, number"
-									   " FROM replp2p.schema_states"
-									   " WHERE state = 'waiting' AND to_build = $1 FOR UPDATE",
-									   args, lengthof(args)))
+	foreach(cell, rp_schema_entries_find("SELECT author_id, author_epoch, xid, number"
+										 " FROM replp2p.schema_states"
+										 " WHERE state = 'waiting' AND to_build = $1 FOR UPDATE",
+										 args, lengthof(args)))
 	{
-		RpSchemaLine *earlier = lfirst(cell);
+		RpSchemaEntry *earlier = lfirst(cell);
 
-		rp_schema_line_load(earlier);
-		if (refresh_replaces(line->raw->stmt, earlier->raw->stmt))
+		rp_schema_entry_load(earlier);
+		if (refresh_replaces(entry->raw->stmt, earlier->raw->stmt))
 			rp_pending_done(earlier);
 	}
-	rp_pending_add(line);
+	rp_pending_add(entry);
 }
 
 /* Find the next command that is due, after `skip` candidates. */
 static bool
-next_find(int skip, RpSchemaLine *line)
+next_find(int skip, RpSchemaEntry *entry)
 {
 	RpCatalog catalog;
 	RpArg args[] = {rp_arg_int4(skip)};
 	bool found;
 
-	memset(line, 0, sizeof(*line));
+	memset(entry, 0, sizeof(*entry));
 	rp_catalog_open(&catalog);
 	found = rp_catalog_run("SELECT * FROM replp2p._next_command($1)", SPI_OK_SELECT, args,
 						   lengthof(args)) > 0;
 	if (found)
 	{
-		rp_schema_line_identify(line, 0);
-		line->position = DatumGetInt64(rp_column(0, 5));
-		line->to_build = DatumGetObjectId(rp_column(0, 6));
-		line->built_on = DatumGetObjectId(rp_column(0, 7));
+		rp_schema_entry_identify(entry, 0);
+		entry->position = DatumGetInt64(rp_column(0, 5));
+		entry->to_build = DatumGetObjectId(rp_column(0, 6));
+		entry->built_on = DatumGetObjectId(rp_column(0, 7));
 	}
 	rp_catalog_close(&catalog);
 	return found;
@@ -141,63 +141,63 @@ next_find(int skip, RpSchemaLine *line)
  * another command, which would wait for the lock of the build.
  */
 static LOCKTAG
-line_tag(const RpSchemaLine *line)
+entry_tag(const RpSchemaEntry *entry)
 {
 	LOCKTAG tag;
 
 	SET_LOCKTAG_OBJECT(tag, MyDatabaseId, rp_catalog_table("schema_states"),
-					   OidIsValid(line->built_on) ? line->built_on : line->to_build, 0);
+					   OidIsValid(entry->built_on) ? entry->built_on : entry->to_build, 0);
 	return tag;
 }
 
 bool
-rp_pending_claim(RpSchemaLine *line)
+rp_pending_claim(RpSchemaEntry *entry)
 {
 	Assert(!rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
-	for (int skip = 0; next_find(skip, line); skip++)
+	for (int skip = 0; next_find(skip, entry); skip++)
 	{
-		LOCKTAG tag = line_tag(line);
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		LOCKTAG tag = entry_tag(entry);
+		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
 
 		if (LockAcquire(&tag, ExclusiveLock, true, true) == LOCKACQUIRE_NOT_AVAIL)
 			continue;
 		/* another process may have finished it since */
 		if (rp_catalog_execute(
 				"UPDATE replp2p.schema_states SET state = 'running', pid = pg_backend_pid(),"
-				" since = clock_timestamp()" RP_SCHEMA_LINE_WHERE " AND state <> 'ignored'",
+				" since = clock_timestamp()" RP_SCHEMA_ENTRY_WHERE " AND state <> 'ignored'",
 				SPI_OK_UPDATE, args, lengthof(args)) > 0)
 			return true;
-		rp_pending_release(line);
+		rp_pending_release(entry);
 	}
 	return false;
 }
 
 bool
-rp_pending_keep(const RpSchemaLine *line)
+rp_pending_keep(const RpSchemaEntry *entry)
 {
-	LOCKTAG tag = line_tag(line);
+	LOCKTAG tag = entry_tag(entry);
 
 	return LockAcquire(&tag, ExclusiveLock, true, true) != LOCKACQUIRE_NOT_AVAIL;
 }
 
 void
-rp_pending_release(const RpSchemaLine *line)
+rp_pending_release(const RpSchemaEntry *entry)
 {
-	LOCKTAG tag = line_tag(line);
+	LOCKTAG tag = entry_tag(entry);
 
 	(void) LockRelease(&tag, ExclusiveLock, true);
 }
 
 void
-rp_pending_done(const RpSchemaLine *line)
+rp_pending_done(const RpSchemaEntry *entry)
 {
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	{
-		RpArg args[] = {RP_SCHEMA_LINE_ARGS(line)};
+		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
 
-		(void) rp_catalog_run("DELETE FROM replp2p.schema_states" RP_SCHEMA_LINE_WHERE,
+		(void) rp_catalog_run("DELETE FROM replp2p.schema_states" RP_SCHEMA_ENTRY_WHERE,
 							  SPI_OK_DELETE, args, lengthof(args));
 	}
 	rp_catalog_close(&catalog);
@@ -214,30 +214,30 @@ error_text(const ErrorData *error)
 }
 
 void
-rp_pending_failed(const RpSchemaLine *line, const ErrorData *error)
+rp_pending_failed(const RpSchemaEntry *entry, const ErrorData *error)
 {
 	const char *cause = rp_hindrance_find(error).hint;
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_text(error_text(error)),
+	RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry), rp_arg_text(error_text(error)),
 					rp_arg_text(cause != NULL ? cause : rp_command_hint(error)),
 					rp_arg_bool(rp_error_quotes_rows(error->sqlerrcode))};
 
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.schema_states SET state = 'waiting', error_message = $5, error_hint = $6,"
 		" error_quotes_rows = $7, attempts = attempts + 1, next_attempt = clock_timestamp()"
-		"  + least(interval '1 s' * 2 ^ least(attempts, 6), '1 min')" RP_SCHEMA_LINE_WHERE
+		"  + least(interval '1 s' * 2 ^ least(attempts, 6), '1 min')" RP_SCHEMA_ENTRY_WHERE
 		" AND state <> 'ignored'",
 		SPI_OK_UPDATE, args, lengthof(args));
 }
 
 void
-rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error)
+rp_pending_blocked(const RpSchemaEntry *entry, const ErrorData *error)
 {
-	RpArg args[] = {RP_SCHEMA_LINE_ARGS(line), rp_arg_text(error->message),
+	RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry), rp_arg_text(error->message),
 					rp_arg_text(rp_command_hint(error))};
 
 	(void)
 		rp_catalog_execute("UPDATE replp2p.schema_states SET error_message = $5, error_hint = $6,"
-						   " error_quotes_rows = false" RP_SCHEMA_LINE_WHERE,
+						   " error_quotes_rows = false" RP_SCHEMA_ENTRY_WHERE,
 						   SPI_OK_UPDATE, args, lengthof(args));
 }
 

@@ -8,41 +8,41 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
-/* Let a schema worker fill line->to_build. Call this in the transaction of the command. */
-void rp_pending_add(const RpSchemaLine *line);
+/* Let a schema worker fill entry->to_build. Call this in the transaction of the command. */
+void rp_pending_add(const RpSchemaEntry *entry);
 
 /* The same for a REFRESH. It replaces the earlier ones of its view that still wait. */
-void rp_pending_refresh(const RpSchemaLine *line);
+void rp_pending_refresh(const RpSchemaEntry *entry);
 
 /* List a command that this node does not run, because of its settings. */
-void rp_pending_ignore(const RpSchemaLine *line);
+void rp_pending_ignore(const RpSchemaEntry *entry);
 
 /*
- * Claim a waiting command for this schema worker, and identify the command in *line. The command
+ * Claim a waiting command for this schema worker, and identify the command in *entry. The command
  * stays locked until rp_pending_release(). Returns false if no waiting command is free. Call this
  * in a transaction.
  */
-bool rp_pending_claim(RpSchemaLine *line);
+bool rp_pending_claim(RpSchemaEntry *entry);
 
 /* Release the lock that rp_pending_claim() or rp_pending_keep() has taken on a command. */
-void rp_pending_release(const RpSchemaLine *line);
+void rp_pending_release(const RpSchemaEntry *entry);
 
 /*
  * Lock a command from rp_pending_claim() again, after an abort has released the lock. Returns false
  * if another process has claimed the command in the meantime.
  */
-bool rp_pending_keep(const RpSchemaLine *line);
+bool rp_pending_keep(const RpSchemaEntry *entry);
 
 /* Remove a command from the list, because its work is done or no longer needed. */
-void rp_pending_done(const RpSchemaLine *line);
+void rp_pending_done(const RpSchemaEntry *entry);
 
 /* Record that an attempt has failed, and schedule the next one. */
-void rp_pending_failed(const RpSchemaLine *line, const ErrorData *error);
+void rp_pending_failed(const RpSchemaEntry *entry, const ErrorData *error);
 
 /* Record the lock timeout of a command that stays claimed, and runs again when it can. */
-void rp_pending_blocked(const RpSchemaLine *line, const ErrorData *error);
+void rp_pending_blocked(const RpSchemaEntry *entry, const ErrorData *error);
 
 /*
  * Terminate the schema workers that may hold the lock for which apply has just waited in vain.

@@ -37,6 +37,7 @@
 #include "node/workers/worker.h"
 #include "rights/owner.h"
 #include "schema/closure/gate.h"
+#include "schema/entry.h"
 #include "schema/late_rows/duplicates.h"
 #include "schema/late_rows/partitions.h"
 #include "schema/late_rows/proofs.h"
@@ -44,7 +45,6 @@
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
 #include "schema/late_rows/unseen_rows.h"
-#include "schema/line.h"
 #include "schema/roles/identities.h"
 #include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
@@ -86,7 +86,7 @@ typedef struct Failed
 typedef struct Attempt
 {
 	RpApplyTransaction *txn;
-	RpSchemaLine *line;
+	RpSchemaEntry *entry;
 	Remedy remedy;
 } Attempt;
 
@@ -99,24 +99,24 @@ static struct
 	Failed *aborting; /* the one whose error has aborted the transaction, or NULL */
 } last;
 
-static void ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line);
-static void list_apply(RpApplyTransaction *txn, RpSchemaLine *line);
+static void ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry);
+static void list_apply(RpApplyTransaction *txn, RpSchemaEntry *entry);
 static Failed *failed_find(const RpApplyTransaction *txn, int32 number);
-static void failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line);
+static void failed_note(const RpApplyTransaction *txn, const RpSchemaEntry *entry);
 static void hint_add(void);
-static Remedy remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode);
-static void command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
-static void command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy);
+static Remedy remedy_for(const Failed *failed, const RpSchemaEntry *entry, int sqlerrcode);
+static void command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy);
+static void command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy);
 
 void
 rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 {
-	RpSchemaLine line;
+	RpSchemaEntry entry;
 
 	Assert(rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
 	Assert(txn->opened == NIL);
-	rp_schema_line_read(row, &line);
-	if (!p2p_origin_equal(&line.author, &txn->version.dot.origin))
+	rp_schema_entry_read(row, &entry);
+	if (!p2p_origin_equal(&entry.author, &txn->version.dot.origin))
 		ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED), errmsg("rejected a schema change"),
 				errdetail("Its author is not the node that published it."),
 				errhint("Check whether replp2p.schema_log was modified manually on the node that "
@@ -126,51 +126,51 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	rp_progress_write_begin(txn->node);
 	txn->node->progress->origins[txn->slot_version.slot].applied_schema_seq = txn->version.dot.seq;
 	rp_progress_write_end(txn->node);
-	if (line.kind == RP_COMMAND_ORDERED)
-		ordered_apply(txn, &line);
-	else if (line.kind == RP_COMMAND_LIST)
-		list_apply(txn, &line);
+	if (entry.kind == RP_COMMAND_ORDERED)
+		ordered_apply(txn, &entry);
+	else if (entry.kind == RP_COMMAND_LIST)
+		list_apply(txn, &entry);
 	else if (rp_apply_ddl)
-		rp_unordered_apply(txn, &line);
+		rp_unordered_apply(txn, &entry);
 	else
-		rp_pending_ignore(&line);
+		rp_pending_ignore(&entry);
 	RP_CRASH_POINT("schema_after_command");
 }
 
 /* Run a schema change, unless this node leaves it to others. */
 static void
-ordered_apply(RpApplyTransaction *txn, RpSchemaLine *line)
+ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 {
-	Node *statement = line->raw->stmt;
-	const Failed *failed = failed_find(txn, line->number);
+	Node *statement = entry->raw->stmt;
+	const Failed *failed = failed_find(txn, entry->number);
 
-	if (!rp_apply_ddl || (!line->on_request && rp_roles_are_switched_off(statement)))
+	if (!rp_apply_ddl || (!entry->on_request && rp_roles_are_switched_off(statement)))
 	{
-		rp_pending_ignore(line);
+		rp_pending_ignore(entry);
 		return;
 	}
 	/* a client can be in a forced turn, and its commit would claim to have seen this command */
 	rp_own_lock(RP_LOCK_SCHEMA, RP_EXCLUSIVE);
-	rp_commands_seen_required(txn, line);
-	if (rp_roles_concern_server(statement) && !rp_shared_roles_take(txn, line))
+	rp_commands_seen_required(txn, entry);
+	if (rp_roles_concern_server(statement) && !rp_shared_roles_take(txn, entry))
 		return;
-	command_try(txn, line, failed != NULL ? failed->remedy : NO_REMEDY);
-	if (OidIsValid(line->to_build))
-		rp_pending_add(line);
+	command_try(txn, entry, failed != NULL ? failed->remedy : NO_REMEDY);
+	if (OidIsValid(entry->to_build))
+		rp_pending_add(entry);
 }
 
 /* Set a list of replicas. Like a schema change, it does not wait for the lock of a build. */
 static void
-list_apply(RpApplyTransaction *txn, RpSchemaLine *line)
+list_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 {
-	rp_commands_seen_required(txn, line);
+	rp_commands_seen_required(txn, entry);
 	PG_TRY();
 	{
-		rp_unordered_apply(txn, line);
+		rp_unordered_apply(txn, entry);
 	}
 	PG_CATCH();
 	{
-		failed_note(txn, line);
+		failed_note(txn, entry);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -228,11 +228,11 @@ failed_find(const RpApplyTransaction *txn, int32 number)
 
 /* Remember the current error of a command for the next attempt. */
 static void
-failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
+failed_note(const RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 	int sqlerrcode = geterrcode();
-	Failed *failed = failed_find(txn, line->number);
+	Failed *failed = failed_find(txn, entry->number);
 
 	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
 	{
@@ -244,13 +244,13 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaLine *line)
 	if (failed == NULL)
 	{
 		failed = palloc0_object(Failed);
-		failed->number = line->number;
+		failed->number = entry->number;
 		last.commands = lappend(last.commands, failed);
 	}
 	failed->is_lock =
 		sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE || sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
 	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
-		failed->remedy = remedy_for(failed, line, sqlerrcode);
+		failed->remedy = remedy_for(failed, entry, sqlerrcode);
 	last.aborting = failed;
 	MemoryContextSwitchTo(old);
 }
@@ -272,33 +272,33 @@ hint_add(void)
 
 /* Choose what the next attempt does. A remedy that was tried does not help a second time. */
 static Remedy
-remedy_for(const Failed *failed, const RpSchemaLine *line, int sqlerrcode)
+remedy_for(const Failed *failed, const RpSchemaEntry *entry, int sqlerrcode)
 {
 	if (failed->remedy != NO_REMEDY)
 		return NO_REMEDY;
-	if (rp_duplicates_help(line->raw->stmt, sqlerrcode))
+	if (rp_duplicates_help(entry->raw->stmt, sqlerrcode))
 		return DISPLACE;
-	if (rp_partitions_help(line->raw->stmt, sqlerrcode))
+	if (rp_partitions_help(entry->raw->stmt, sqlerrcode))
 		return MOVE;
-	return rp_relax_helps(line->raw->stmt, sqlerrcode) ? RELAX : NO_REMEDY;
+	return rp_relax_helps(entry->raw->stmt, sqlerrcode) ? RELAX : NO_REMEDY;
 }
 
-/* Callback of rp_schema_line_complete(). */
+/* Callback of rp_schema_entry_ensure_done(). */
 static void
 attempt_run(void *arg)
 {
 	const Attempt *attempt = arg;
 	const List *unbuilt = rp_unbuilt_indexes();
 
-	rp_identities_require(attempt->line);
+	rp_identities_require(attempt->entry);
 	PG_TRY();
 	{
-		command_apply(attempt->txn, attempt->line, attempt->remedy);
+		command_apply(attempt->txn, attempt->entry, attempt->remedy);
 		rp_needed_check(unbuilt);
 	}
 	PG_CATCH();
 	{
-		rp_needed_note(attempt->line, unbuilt);
+		rp_needed_note(attempt->entry, unbuilt);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
@@ -306,22 +306,22 @@ attempt_run(void *arg)
 
 /* Run a command. If it fails, remember that for the next attempt. */
 static void
-command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
+command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 {
-	Attempt attempt = {txn, line, remedy};
+	Attempt attempt = {txn, entry, remedy};
 
-	rp_needed_built_required(line);
-	pgstat_report_activity(STATE_RUNNING, line->command); /* for health() */
+	rp_needed_built_required(entry);
+	pgstat_report_activity(STATE_RUNNING, entry->command); /* for health() */
 	PG_TRY();
 	{
-		rp_schema_line_complete(line, attempt_run, &attempt);
+		rp_schema_entry_ensure_done(entry, attempt_run, &attempt);
 	}
 	PG_CATCH();
 	{
 		pgstat_report_activity(STATE_IDLE, "");
 		if (geterrcode() != RP_CAPTURE_IS_LATE)
 		{
-			failed_note(txn, line);
+			failed_note(txn, entry);
 			hint_add();
 		}
 		PG_RE_THROW();
@@ -334,7 +334,7 @@ command_try(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 static void
 command_context(void *arg)
 {
-	errcontext("schema change \"%s\"", ((const RpSchemaLine *) arg)->command);
+	errcontext("schema change \"%s\"", ((const RpSchemaEntry *) arg)->command);
 }
 
 /* Note that this node owes values for the rows that it has written without these columns. */
@@ -357,12 +357,12 @@ values_owe(RpApplyTransaction *txn, const List *columns)
 
 /* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
 static RpUnseenRows
-unseen_rows_find(const RpSchemaLine *line, const List *narrowed)
+unseen_rows_find(const RpSchemaEntry *entry, const List *narrowed)
 {
-	const Node *statement = line->raw->stmt;
+	const Node *statement = entry->raw->stmt;
 	bool has_names = IsA(statement, AlterTableStmt) || IsA(statement, AlterDomainStmt);
 	RpOwner before;
-	int level = has_names ? rp_circumstances_begin(&line->circumstances, NULL, &before) : 0;
+	int level = has_names ? rp_circumstances_begin(&entry->circumstances, NULL, &before) : 0;
 	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
 
 	if (has_names)
@@ -372,17 +372,17 @@ unseen_rows_find(const RpSchemaLine *line, const List *narrowed)
 
 /* Run a command, and check the rows that the server has not. Returns what remains to be checked. */
 static RpUnseenRows
-command_run_checked(RpSchemaLine *line, RpTouched *touched, List **narrowed)
+command_run_checked(RpSchemaEntry *entry, RpTouched *touched, List **narrowed)
 {
 	CommandId before = GetCurrentCommandId(false);
 	RpUnseenRows unseen;
 
-	rp_schema_line_run(line, touched);
+	rp_schema_entry_run(entry, touched);
 	*narrowed = rp_narrowed_partitions(touched->inheriting);
-	unseen = unseen_rows_find(line, *narrowed);
+	unseen = unseen_rows_find(entry, *narrowed);
 	rp_unseen_rows_refuse(unseen.by_check);
 	rp_proofs_check_bounds(*narrowed);
-	if (IsA(line->raw->stmt, AlterTableStmt))
+	if (IsA(entry->raw->stmt, AlterTableStmt))
 		rp_proofs_check_not_null(touched->relations, before);
 	rp_rewrite_refuse_local_rows(touched->unlogged);
 	return unseen;
@@ -390,11 +390,11 @@ command_run_checked(RpSchemaLine *line, RpTouched *touched, List **narrowed)
 
 /* Run the command, and record what it does to tables. */
 static void
-command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
+command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 {
-	ErrorContextCallback callback = {error_context_stack, command_context, line};
-	RpTableCommand done = {line->raw->stmt, rp_circumstances_role(&line->circumstances),
-						   line->circumstances.settings, GetCurrentCommandId(false)};
+	ErrorContextCallback callback = {error_context_stack, command_context, entry};
+	RpTableCommand done = {entry->raw->stmt, rp_circumstances_role(&entry->circumstances),
+						   entry->circumstances.settings, GetCurrentCommandId(false)};
 	List *volatile_columns;
 	RpTouched touched;
 	RpUnseenRows unseen;
@@ -404,25 +404,25 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 
 	error_context_stack = &callback;
 	rp_closure_gate_overtake(txn->node);
-	line->emptied = rp_reloaded_tables(line);
-	done.reloaded = rp_tables_named(line->reloaded);
+	entry->emptied = rp_reloaded_tables(entry);
+	done.reloaded = rp_tables_named(entry->reloaded);
 	if (remedy == DISPLACE)
 	{
-		rp_duplicates_displace(txn, line);
+		rp_duplicates_displace(txn, entry);
 		/* its other constraints would miss these rows */
-		unseen = unseen_rows_find(line, NIL);
-		if (IsA(line->raw->stmt, AlterTableStmt) &&
+		unseen = unseen_rows_find(entry, NIL);
+		if (IsA(entry->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))
 			remedy = RELAX;
 	}
 	if (remedy == MOVE)
-		taken = rp_partition_rows_take(line);
+		taken = rp_partition_rows_take(entry);
 	if (remedy == RELAX)
-		keys = rp_relax_command(castNode(AlterTableStmt, line->raw->stmt),
-								rp_command_table(line->raw->stmt, &line->circumstances,
+		keys = rp_relax_command(castNode(AlterTableStmt, entry->raw->stmt),
+								rp_command_table(entry->raw->stmt, &entry->circumstances,
 												 AccessExclusiveLock));
-	unseen = command_run_checked(line, &touched, &done.narrowed);
-	rp_relax_end(line->raw->stmt, &touched);
+	unseen = command_run_checked(entry, &touched, &done.narrowed);
+	rp_relax_end(entry->raw->stmt, &touched);
 	if (remedy == RELAX)
 		rp_relax_note(&touched, keys);
 	if (remedy == MOVE)
@@ -430,8 +430,8 @@ command_apply(RpApplyTransaction *txn, RpSchemaLine *line, Remedy remedy)
 	rp_catalog_open(&catalog);
 	done.relations = touched.relations;
 	done.schemas = touched.schemas;
-	done.began_at = line->circumstances.began_at;
-	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &line->added_values,
+	done.began_at = entry->circumstances.began_at;
+	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &entry->added_values,
 								 &volatile_columns);
 	values_owe(txn, volatile_columns);
 	rp_catalog_close(&catalog);

@@ -21,12 +21,12 @@
 #include "tables/tables.h"
 
 List *
-rp_reloaded_tables(const RpSchemaLine *line)
+rp_reloaded_tables(const RpSchemaEntry *entry)
 {
 	List *tables = NIL;
 	const ListCell *cell;
 
-	foreach(cell, rp_tables_named(line->reloaded))
+	foreach(cell, rp_tables_named(entry->reloaded))
 	{
 		Oid table = lfirst_oid(cell);
 
@@ -64,20 +64,20 @@ meets_rows(AlterTableStmt *statement)
 
 /* USING becomes NULL. It may name what only its origin has, such as a temporary function. */
 RawStmt *
-rp_reloaded_prepare(const RpSchemaLine *line)
+rp_reloaded_prepare(const RpSchemaEntry *entry)
 {
 	RawStmt *raw;
 	const ListCell *cell;
 
-	if (rp_tables_named(line->reloaded) == NIL || !IsA(line->raw->stmt, AlterTableStmt))
-		return line->raw;
+	if (rp_tables_named(entry->reloaded) == NIL || !IsA(entry->raw->stmt, AlterTableStmt))
+		return entry->raw;
 	/* in the order of clients: a parent before its partitions */
-	(void) AlterTableLookupRelation((AlterTableStmt *) line->raw->stmt, AccessExclusiveLock);
-	foreach(cell, line->emptied)
+	(void) AlterTableLookupRelation((AlterTableStmt *) entry->raw->stmt, AccessExclusiveLock);
+	foreach(cell, entry->emptied)
 		rp_table_files_renew(lfirst_oid(cell));
-	if (meets_rows((AlterTableStmt *) line->raw->stmt))
-		return line->raw;
-	raw = copyObject(line->raw);
+	if (meets_rows((AlterTableStmt *) entry->raw->stmt))
+		return entry->raw;
+	raw = copyObject(entry->raw);
 	foreach(cell, castNode(AlterTableStmt, raw->stmt)->cmds)
 	{
 		const AlterTableCmd *part = lfirst(cell);

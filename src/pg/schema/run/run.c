@@ -157,15 +157,15 @@ const Node *rp_command_running = NULL;
 
 /* Run a command. Returns the index or materialized view that remains to be filled, if any. */
 static Oid
-command_run(const RpSchemaLine *line)
+command_run(const RpSchemaEntry *entry)
 {
-	const RpCircumstances *circumstances = &line->circumstances;
-	const RawStmt *raw = line->raw;
+	const RpCircumstances *circumstances = &entry->circumstances;
+	const RawStmt *raw = entry->raw;
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
 	Oid role = rp_circumstances_role(circumstances);
 	bool is_script = rp_command_runs_script(raw->stmt);
-	bool builds_at_once = rp_needed_at_once(line);
+	bool builds_at_once = rp_needed_at_once(entry);
 	Oid to_build = InvalidOid;
 	int settings_level;
 	RpOwner before;
@@ -189,7 +189,7 @@ command_run(const RpSchemaLine *line)
 		rp_abandoned_drop(InvalidOid);
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
-		to_build = statement_process(line->command, rp_reloaded_prepare(line), builds_at_once);
+		to_build = statement_process(entry->command, rp_reloaded_prepare(entry), builds_at_once);
 		rp_roles_follow(raw->stmt);
 		if (IsA(raw->stmt, AlterTableStmt))
 			rp_abandoned_checks_drop();
@@ -231,15 +231,15 @@ missing_roles_remove(Node *statement)
  * role could change it again.
  */
 static void
-owner_check(const RpSchemaLine *line, const RpTouched *touched)
+owner_check(const RpSchemaEntry *entry, const RpTouched *touched)
 {
-	Oid owner = line->owner[0] != '\0' ? rp_touched_owner(touched) : InvalidOid;
+	Oid owner = entry->owner[0] != '\0' ? rp_touched_owner(touched) : InvalidOid;
 
-	if (OidIsValid(owner) && strcmp(GetUserNameFromId(owner, false), line->owner) != 0)
+	if (OidIsValid(owner) && strcmp(GetUserNameFromId(owner, false), entry->owner) != 0)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("what the command replaces belongs to role \"%s\" here, and to \"%s\" on "
 					   "the other node",
-					   GetUserNameFromId(owner, false), line->owner),
+					   GetUserNameFromId(owner, false), entry->owner),
 				errhint("Give the object to the same role with ALTER ... "
 						"OWNER TO; or set replp2p.replicate_ddl to \"off\", and drop it on this "
 						"node only. The command is then run automatically."));
@@ -247,67 +247,68 @@ owner_check(const RpSchemaLine *line, const RpTouched *touched)
 
 /* Run the command, and record the objects that it touches. */
 static void
-command_watch(RpSchemaLine *line, RpTouched *touched)
+command_watch(RpSchemaEntry *entry, RpTouched *touched)
 {
 	RpOwner before;
 	int level;
 
 	/* the names depend on search_path, and "$user" there on the role */
-	level = rp_circumstances_begin(&line->circumstances, NULL, &before);
-	rp_touched_begin(touched, line->raw->stmt);
+	level = rp_circumstances_begin(&entry->circumstances, NULL, &before);
+	rp_touched_begin(touched, entry->raw->stmt);
 	rp_circumstances_end(level, &before);
 	(void) rp_touched_watch(touched);
-	line->to_build = command_run(line);
+	entry->to_build = command_run(entry);
 }
 
 void
-rp_schema_line_run(RpSchemaLine *line, RpTouched *touched)
+rp_schema_entry_run(RpSchemaEntry *entry, RpTouched *touched)
 {
 	RpTouched *watched;
 	CommandId first;
 
-	missing_roles_remove(line->raw->stmt);
+	missing_roles_remove(entry->raw->stmt);
 	first = GetCurrentCommandId(false);
 	watched = rp_touched_watch(NULL);
 	PG_TRY();
 	{
-		command_watch(line, touched);
+		command_watch(entry, touched);
 	}
 	PG_CATCH();
 	{
 		(void) rp_touched_watch(watched);
-		rp_hindrance_note(line);
+		rp_hindrance_note(entry);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
 	(void) rp_touched_watch(watched);
-	owner_check(line, touched);
-	rp_bindings_check(line->bindings, line->command, touched, first);
-	rp_generation_mark(line);
+	owner_check(entry, touched);
+	rp_bindings_check(entry->bindings, entry->command, touched, first);
+	rp_generation_mark(entry);
 }
 
 bool
-rp_schema_line_has_result(const RpSchemaLine *line)
+rp_schema_entry_has_result(const RpSchemaEntry *entry)
 {
-	const char *name = rp_command_new_role_name(line->raw->stmt);
+	const char *name = rp_command_new_role_name(entry->raw->stmt);
 	Oid role = name != NULL ? get_role_oid(name, true) : InvalidOid;
 
-	if (!rp_schema_line_brings_role(line))
-		return rp_definitions_are_here(line->definitions);
+	if (!rp_schema_entry_brings_role(entry))
+		return rp_definitions_are_here(entry->definitions);
 	/* the next commands define the role. As in a join, this server need not accept each setting */
-	return (OidIsValid(role) && rp_role_is_adopted(role)) || IsA(line->raw->stmt, AlterRoleSetStmt);
+	return (OidIsValid(role) && rp_role_is_adopted(role)) ||
+		   IsA(entry->raw->stmt, AlterRoleSetStmt);
 }
 
 void
-rp_schema_line_complete(RpSchemaLine *line, void (*run)(void *arg), void *arg)
+rp_schema_entry_ensure_done(RpSchemaEntry *entry, void (*run)(void *arg), void *arg)
 {
-	Oid to_build = line->to_build;
+	Oid to_build = entry->to_build;
 
-	if (!rp_schema_line_has_result(line))
+	if (!rp_schema_entry_has_result(entry))
 		run(arg);
 	else if (!rp_attempt(run, arg))
 	{
-		line->to_build = to_build;
-		rp_generation_mark(line);
+		entry->to_build = to_build;
+		rp_generation_mark(entry);
 	}
 }

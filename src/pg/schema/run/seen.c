@@ -36,13 +36,13 @@
 
 #define UPKEEP_INTERVAL_US (10 * USECS_PER_SEC)
 
-static RpSchemaLine *unseen_find(RpApplyTransaction *txn, const RpSchemaLine *line, int *slot);
+static RpSchemaEntry *unseen_find(RpApplyTransaction *txn, const RpSchemaEntry *entry, int *slot);
 static bool may_be_unseen(RpNode *node, RpRelationMap *map, uint64 row, RpSlotVersion *version);
 static bool version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version);
 static void commands_forget(RpNode *node);
 
 void
-rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line)
+rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
 	/* the last check. It also holds for later commands of that origin, until another one has run */
 	static struct
@@ -52,24 +52,24 @@ rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line)
 		uint64 local_changes;
 	} passed;
 	uint64 local_changes = pg_atomic_read_u64(&txn->node->schema->schema_changes);
-	RpSchemaLine *other;
+	RpSchemaEntry *other;
 	int slot;
 
-	if (passed.slot == txn->slot_version.slot && passed.kind == line->kind &&
+	if (passed.slot == txn->slot_version.slot && passed.kind == entry->kind &&
 		passed.local_changes == local_changes)
 		return;
-	if ((other = unseen_find(txn, line, &slot)) == NULL)
+	if ((other = unseen_find(txn, entry, &slot)) == NULL)
 	{
 		passed.slot = txn->slot_version.slot;
-		passed.kind = line->kind;
+		passed.kind = entry->kind;
 		passed.local_changes = local_changes;
 		return;
 	}
-	rp_schema_line_load(other);
+	rp_schema_entry_load(other);
 	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			errmsg("two nodes have changed the schema at the same time"),
 			errdetail("Node \"%s\" ran: %s\nNode \"%s\" ran: %s",
-					  txn->node->members[txn->slot_version.slot].name, line->command,
+					  txn->node->members[txn->slot_version.slot].name, entry->command,
 					  txn->node->members[slot].name, other->command),
 			errhint("A turn was forced. First save the rows that each side has written since: they "
 					"may be converted twice, or not fit. Make the objects the same on all nodes, "
@@ -80,8 +80,8 @@ rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line)
 }
 
 /* Return the first command here that txn has not seen, not loaded yet, and its origin; or NULL. */
-static RpSchemaLine *
-unseen_find(RpApplyTransaction *txn, const RpSchemaLine *line, int *slot)
+static RpSchemaEntry *
+unseen_find(RpApplyTransaction *txn, const RpSchemaEntry *entry, int *slot)
 {
 	static RpStatement others = {
 		"SELECT author_id, author_epoch, xid, number, l.xmin FROM replp2p.schema_log l"
@@ -89,9 +89,9 @@ unseen_find(RpApplyTransaction *txn, const RpSchemaLine *line, int *slot)
 		" WHERE kind = $1 AND author_id <> $2"
 		" AND (state = 'ignored' AND to_build IS NULL) IS NOT TRUE ORDER BY logical_time",
 		SPI_OK_SELECT};
-	RpArg args[] = {rp_arg_char((char) line->kind), rp_arg_bytes(&line->author.id, P2P_ID_SIZE)};
+	RpArg args[] = {rp_arg_char((char) entry->kind), rp_arg_bytes(&entry->author.id, P2P_ID_SIZE)};
 	RpRelationMap *map = rp_displaced_map(rp_catalog_table(RP_SCHEMA_LOG));
-	RpSchemaLine *other = palloc0_object(RpSchemaLine);
+	RpSchemaEntry *other = palloc0_object(RpSchemaEntry);
 	RpCatalog catalog;
 	uint64 n;
 
@@ -106,7 +106,7 @@ unseen_find(RpApplyTransaction *txn, const RpSchemaLine *line, int *slot)
 
 		if (!may_be_unseen(txn->node, map, i, &version))
 			continue;
-		rp_schema_line_identify(other, i);
+		rp_schema_entry_identify(other, i);
 		if (rp_member_by_origin(txn->node, &other->author) == version.slot &&
 			!p2p_vector_covers_dot(txn->deps, &(P2pDot) {other->author, version.seq}))
 			*slot = version.slot;
@@ -138,13 +138,13 @@ version_read(RpRelationMap *map, uint64 row, RpSlotVersion *version)
 {
 	TransactionId xid = DatumGetTransactionId(rp_column(row, 5));
 	TupleTableSlot *key;
-	RpVersionEntry entry;
+	RpVersionEntry indexed;
 	bool found;
 
-	if (!TransactionIdIsNormal(xid) || !rp_versions_get(rp_versions_full_xid(xid), &entry))
+	if (!TransactionIdIsNormal(xid) || !rp_versions_get(rp_versions_full_xid(xid), &indexed))
 		return false;
-	*version = (RpSlotVersion) {entry.slot, entry.seq, entry.stamp};
-	if (entry.slot != RP_SLOT_COPIED)
+	*version = (RpSlotVersion) {indexed.slot, indexed.seq, indexed.stamp};
+	if (indexed.slot != RP_SLOT_COPIED)
 		return true;
 	key = ExecStoreAllNullTuple(MakeSingleTupleTableSlot(map->desc, &TTSOpsVirtual));
 	for (int k = 0; k < map->nkeys; k++)

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "rows/transaction.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /* How many of the latest commands stay in schema_log when every node has applied them. */
 #ifdef RP_CRASH_POINTS
@@ -21,7 +21,7 @@
  * ERROR, which names both commands, unless txn has seen each command of this kind that has run
  * here. The caller keeps local transactions from committing another one.
  */
-void rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaLine *line);
+void rp_commands_seen_required(RpApplyTransaction *txn, const RpSchemaEntry *entry);
 
 /*
  * Delete old commands and turns that every node has applied. The apply worker calls this between

@@ -30,12 +30,12 @@ static void node_await(RpNode *other, const RpApplyTransaction *txn);
 static bool has_applied(RpNode *other, const P2pOrigin *origin, uint64 seq);
 
 bool
-rp_shared_roles_take(const RpApplyTransaction *txn, const RpSchemaLine *line)
+rp_shared_roles_take(const RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
-	Node *statement = line->raw->stmt;
+	Node *statement = entry->raw->stmt;
 	ListCell *cell;
 
-	if (!rp_roles_are_our_task(txn->node, &line->author))
+	if (!rp_roles_are_our_task(txn->node, &entry->author))
 	{
 		if (IsA(statement, DropRoleStmt))
 			rp_dropped_roles_retry((DropRoleStmt *) statement);

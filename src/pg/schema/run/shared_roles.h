@@ -8,12 +8,12 @@
 #include "postgres.h"
 
 #include "rows/transaction.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /*
  * Return whether this node runs a command that concerns the roles of the whole server. Raises an
  * ERROR if that must wait for another node of this server.
  */
-bool rp_shared_roles_take(const RpApplyTransaction *txn, const RpSchemaLine *line);
+bool rp_shared_roles_take(const RpApplyTransaction *txn, const RpSchemaEntry *entry);
 
 #endif /* RP_SCHEMA_RUN_SHARED_ROLES_H */

@@ -29,22 +29,22 @@
 #include "sequences/divide.h"
 #include "support/own_lock.h"
 
-static Oid relation_find(const RpApplyTransaction *txn, const RpSchemaLine *line, char relkind,
+static Oid relation_find(const RpApplyTransaction *txn, const RpSchemaEntry *entry, char relkind,
 						 LOCKMODE lock);
 static void list_set(Oid table, SecLabelStmt *label);
 
 void
-rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line)
+rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaEntry *entry)
 {
-	Node *statement = line->raw->stmt;
+	Node *statement = entry->raw->stmt;
 	P2pSequence sequence;
 	Oid relation;
 
-	switch (line->kind)
+	switch (entry->kind)
 	{
 		case RP_COMMAND_RAISE:
 			/* the text is ALTER SEQUENCE ... RESTART, which would need a strong lock */
-			relation = relation_find(txn, line, RELKIND_SEQUENCE, RowExclusiveLock);
+			relation = relation_find(txn, entry, RELKIND_SEQUENCE, RowExclusiveLock);
 			/* a concurrent command may have reversed it */
 			if (rp_sequence_read(relation, &sequence) && sequence.increment > 0)
 				rp_sequence_raise(relation, defGetInt64(linitial(
@@ -52,12 +52,12 @@ rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line)
 			break;
 		case RP_COMMAND_REFRESH:
 			/* an earlier refresh may have locked the view */
-			line->to_build = relation_find(txn, line, RELKIND_MATVIEW, NoLock);
-			if (OidIsValid(line->to_build))
-				rp_pending_refresh(line);
+			entry->to_build = relation_find(txn, entry, RELKIND_MATVIEW, NoLock);
+			if (OidIsValid(entry->to_build))
+				rp_pending_refresh(entry);
 			break;
 		case RP_COMMAND_LIST:
-			relation = relation_find(txn, line, RELKIND_RELATION, ShareUpdateExclusiveLock);
+			relation = relation_find(txn, entry, RELKIND_RELATION, ShareUpdateExclusiveLock);
 			if (OidIsValid(relation))
 				list_set(relation, castNode(SecLabelStmt, statement));
 			break;
@@ -69,15 +69,16 @@ rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line)
 
 /* Find and lock the relation of a command. Returns InvalidOid if this node has none. */
 static Oid
-relation_find(const RpApplyTransaction *txn, const RpSchemaLine *line, char relkind, LOCKMODE lock)
+relation_find(const RpApplyTransaction *txn, const RpSchemaEntry *entry, char relkind,
+			  LOCKMODE lock)
 {
 	P2pRelation described = {0};
 	Oid found;
 	Oid before;
 
-	strlcpy(described.schema, line->relation_schema, sizeof(described.schema));
-	strlcpy(described.name, line->relation_name, sizeof(described.name));
-	strlcpy(described.owner, line->owner, sizeof(described.owner));
+	strlcpy(described.schema, entry->relation_schema, sizeof(described.schema));
+	strlcpy(described.name, entry->relation_name, sizeof(described.name));
+	strlcpy(described.owner, entry->owner, sizeof(described.owner));
 	found = rp_translate_table(&described, &txn->slot_version, txn->deps);
 	do
 	{
@@ -95,7 +96,7 @@ relation_find(const RpApplyTransaction *txn, const RpSchemaLine *line, char relk
 			errmsg("discarding a command of another node, because \"%s.%s\" is gone or has another "
 				   "owner here",
 				   described.schema, described.name),
-			errdetail("The command is: %s", line->command));
+			errdetail("The command is: %s", entry->command));
 	return InvalidOid;
 }
 

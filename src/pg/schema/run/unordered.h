@@ -8,9 +8,9 @@
 #include "postgres.h"
 
 #include "rows/transaction.h"
-#include "schema/line.h"
+#include "schema/entry.h"
 
 /* Apply a command of another kind than RP_COMMAND_ORDERED. Does nothing if its object is gone. */
-void rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaLine *line);
+void rp_unordered_apply(const RpApplyTransaction *txn, RpSchemaEntry *entry);
 
 #endif /* RP_SCHEMA_RUN_UNORDERED_H */

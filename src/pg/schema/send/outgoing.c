@@ -2,8 +2,8 @@
  * outgoing.c
  *	  Writes the row of replp2p.schema_log for a schema change of this node.
  *
- * The row has all that another node needs to run the command with the same meaning; line.c reads
- * it. publish.c decides whether and when a command is sent.
+ * The row has all that another node needs to run the command with the same meaning; run/adapt.c
+ * reads it. publish.c decides whether and when a command is sent.
  */
 #include "postgres.h"
 
@@ -83,7 +83,7 @@ spares_rows(const RpOutgoing *command)
 
 /* Insert the row of a command. Returns false if this database is no node. */
 static bool
-row_insert(const RpOutgoing *command, const RpSchemaLine *line)
+row_insert(const RpOutgoing *command, const RpSchemaEntry *entry)
 {
 	static RpStatement insert = {
 		"INSERT INTO replp2p.schema_log (author_id, author_epoch, xid, number, command, role_name,"
@@ -99,23 +99,23 @@ row_insert(const RpOutgoing *command, const RpSchemaLine *line)
 	Oid relation = command->relation;
 	Oid owner = OidIsValid(relation) ? rp_table_owner(relation) : command->owner;
 	RpArg args[] = {
-		rp_arg_int4(line->number),
-		rp_arg_text(line->command),
-		rp_arg_name(line->circumstances.role),
+		rp_arg_int4(entry->number),
+		rp_arg_text(entry->command),
+		rp_arg_name(entry->circumstances.role),
 		{TEXTARRAYOID, command->settings, false},
 		rp_arg_time(GetCurrentTransactionStartTimestamp()),
 		rp_arg_char((char) command->kind),
 		rp_arg_name(OidIsValid(relation) ? get_namespace_name(get_rel_namespace(relation)) : ""),
 		rp_arg_name(OidIsValid(relation) ? get_rel_name(relation) : ""),
 		{JSONBOID, definitions_of(command), false},
-		{TEXTARRAYOID, line->added_values, false},
+		{TEXTARRAYOID, entry->added_values, false},
 		rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
-		rp_arg_bool(line->on_request),
+		rp_arg_bool(entry->on_request),
 		rp_arg_int4(command->power),
 		rp_arg_name(OidIsValid(owner) ? GetUserNameFromId(owner, false) : ""),
 		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 		rp_arg_bool(spares_rows(command)),
-		{TEXTARRAYOID, line->roles, false},
+		{TEXTARRAYOID, entry->roles, false},
 		{TEXTARRAYOID, command->stored_values, false},
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),
 		 false},
@@ -132,11 +132,11 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 {
 	const RpTouched *touched = &command->touched;
 	RawStmt raw = {T_RawStmt, command->statement};
-	RpSchemaLine line = {.raw = &raw,
-						 .command = unconstify(char *, text),
-						 .number = ++inserted,
-						 .on_request = on_request,
-						 .roles = command->roles};
+	RpSchemaEntry entry = {.raw = &raw,
+						   .command = unconstify(char *, text),
+						   .number = ++inserted,
+						   .on_request = on_request,
+						   .roles = command->roles};
 	RpTableCommand done = {command->statement,
 						   command->role,
 						   command->settings,
@@ -159,9 +159,9 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	if (OidIsValid(command->relation))
 		(void) rp_name_pin(command->relation);
 	if (!command->brings_role)
-		strlcpy(line.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
-	if (line.roles == (Datum) 0)
-		line.roles =
+		strlcpy(entry.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
+	if (entry.roles == (Datum) 0)
+		entry.roles =
 			rp_identities_of(command->statement, command->brings_role ? InvalidOid : command->role);
 	if (rp_computes_bounds(command->statement))
 		command->stored_values = rp_computed_bounds(command->statement, touched->inheriting);
@@ -172,11 +172,11 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	rp_pinned_settings_set();
 	rp_setting_override("quote_all_identifiers", "off");
 	has_ordered |= command->kind == RP_COMMAND_ORDERED;
-	line.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
+	entry.added_values = rp_table_changes_note(command->node, &done, NULL, NULL, &volatile_columns);
 	if (volatile_columns != NIL)
 		rp_fill_announce();
-	if (row_insert(command, &line))
-		rp_generation_mark(&line);
+	if (row_insert(command, &entry))
+		rp_generation_mark(&entry);
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);

@@ -38,7 +38,7 @@ typedef struct RpOutgoing
 	bool had_turn;   /* its transaction was in the turn before */
 	bool lacks_turn; /* it has waited in vain, and runs because it may change nothing */
 	int sent_before; /* rows that the transaction had inserted */
-	Oid owner;       /* as in RpSchemaLine, or InvalidOid */
+	Oid owner;       /* as in RpSchemaEntry, or InvalidOid */
 	/* only with CONCURRENTLY, as they were when it began */
 	Oid schema;    /* of its relation; InvalidOid: it does not keep the turn */
 	Oid partition; /* that it detaches */

@@ -1,9 +1,9 @@
 /*
- * line.h
- *	  One command, as a row of replp2p.schema_log.
+ * entry.h
+ *	  An entry of the schema log: one command, as a row of replp2p.schema_log.
  */
-#ifndef RP_SCHEMA_LINE_H
-#define RP_SCHEMA_LINE_H
+#ifndef RP_SCHEMA_ENTRY_H
+#define RP_SCHEMA_ENTRY_H
 
 #include "postgres.h"
 
@@ -14,7 +14,7 @@
 #include "schema/command.h"
 
 /* One schema change: its row of replp2p.schema_log, and the state needed to run its command. */
-typedef struct RpSchemaLine
+typedef struct RpSchemaEntry
 {
 	P2pOrigin author;
 	int64 xid; /* author, xid and number identify the command */
@@ -43,31 +43,31 @@ typedef struct RpSchemaLine
 	Oid to_build;   /* index or materialized view that is in the catalog, but not filled yet */
 	Oid built_on;   /* table of the index to_build */
 	RawStmt *raw;   /* the parsed command */
-} RpSchemaLine;
+} RpSchemaEntry;
 
 /* Return whether a command brings a role for a later one (send/bring_roles.c). */
 static inline bool
-rp_schema_line_brings_role(const RpSchemaLine *line)
+rp_schema_entry_brings_role(const RpSchemaEntry *entry)
 {
-	return line->circumstances.role[0] == '\0';
+	return entry->circumstances.role[0] == '\0';
 }
 
 /*
- * Set line->author, line->xid and line->number from row number `row` of SPI_tuptable. The first
+ * Set entry->author, entry->xid and entry->number from row number `row` of SPI_tuptable. The first
  * four columns must be author_id, author_epoch, xid and number.
  */
-void rp_schema_line_identify(RpSchemaLine *line, uint64 row);
+void rp_schema_entry_identify(RpSchemaEntry *entry, uint64 row);
 
-/* Run such a query, and return its commands: RpSchemaLine *, not loaded yet. */
-List *rp_schema_lines_find(const char *query, const RpArg *args, int nargs);
+/* Run such a query, and return its commands: RpSchemaEntry *, not loaded yet. */
+List *rp_schema_entries_find(const char *query, const RpArg *args, int nargs);
 
-/* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_LINE_WHERE. */
-#define RP_SCHEMA_LINE_ARGS(line) \
-	rp_arg_bytes(&(line)->author.id, P2P_ID_SIZE), rp_arg_int4((int32) (line)->author.epoch), \
-		rp_arg_int8((line)->xid), rp_arg_int4((line)->number)
+/* Query arguments $1 to $4 that identify the row of a schema change, for RP_SCHEMA_ENTRY_WHERE. */
+#define RP_SCHEMA_ENTRY_ARGS(entry) \
+	rp_arg_bytes(&(entry)->author.id, P2P_ID_SIZE), rp_arg_int4((int32) (entry)->author.epoch), \
+		rp_arg_int8((entry)->xid), rp_arg_int4((entry)->number)
 
-/* WHERE clause that selects the row of one schema change, given RP_SCHEMA_LINE_ARGS(). */
-#define RP_SCHEMA_LINE_WHERE \
+/* WHERE clause that selects the row of one schema change, given RP_SCHEMA_ENTRY_ARGS(). */
+#define RP_SCHEMA_ENTRY_WHERE \
 	" WHERE author_id = $1 AND author_epoch = $2 AND xid = $3 AND number = $4"
 
-#endif /* RP_SCHEMA_LINE_H */
+#endif /* RP_SCHEMA_ENTRY_H */
