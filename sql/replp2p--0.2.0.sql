@@ -194,7 +194,7 @@ CREATE TABLE replp2p.schema_log (
 	added_values text[] NOT NULL,			-- of added columns (src/pg/schema/late_rows/table_changes.c)
 	index_name name NOT NULL,				-- of CREATE INDEX; else ''
 	on_request boolean NOT NULL,			-- by replicate_ddl()
-	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/circumstances.h)
+	role_power integer NOT NULL,			-- on the node that ran it (src/pg/schema/exec_context.h)
 	owner_name name NOT NULL DEFAULT '',	-- of the function or view that it has defined, or of that relation; else ''
 	verifier text NOT NULL DEFAULT '',		-- of the password that it sets (src/pg/schema/roles/password.c)
 	spares_rows boolean NOT NULL DEFAULT false,	-- it changes neither a table nor its rows (src/pg/schema/send/outgoing.c)

@@ -10,8 +10,8 @@
 #include "p2p_types.h"
 
 #include "query/catalog.h"
-#include "schema/circumstances.h"
 #include "schema/command.h"
+#include "schema/exec_context.h"
 
 /* One schema change: its row of replp2p.schema_log, and the state needed to run its command. */
 typedef struct RpSchemaEntry
@@ -20,7 +20,7 @@ typedef struct RpSchemaEntry
 	int64 xid; /* author, xid and number identify the command */
 	int32 number;
 	char *command;
-	RpCircumstances circumstances;
+	RpExecContext context;
 	RpCommandKind kind;
 	/* the relation of a command that is not ordered, on its origin; set only when it arrives */
 	char relation_schema[NAMEDATALEN];
@@ -49,7 +49,7 @@ typedef struct RpSchemaEntry
 static inline bool
 rp_schema_entry_brings_role(const RpSchemaEntry *entry)
 {
-	return entry->circumstances.role[0] == '\0';
+	return entry->context.role[0] == '\0';
 }
 
 /*

@@ -136,7 +136,7 @@ entry_run(void *arg)
 	if (IsA(entry->raw->stmt, RefreshMatViewStmt))
 	{
 		entry->to_build = rp_command_relation(((RefreshMatViewStmt *) entry->raw->stmt)->relation,
-											  &entry->circumstances);
+											  &entry->context);
 		return;
 	}
 	rp_join_guard_pass_next();
@@ -177,9 +177,9 @@ table_empty(RpJoin *join, const RpSchemaEntry *entry)
 	/* a new partition gets rows of the default one */
 	if (IsA(statement, CreateStmt) && ((CreateStmt *) statement)->partbound != NULL)
 		table = rp_command_relation(linitial(((CreateStmt *) statement)->inhRelations),
-									&entry->circumstances);
+									&entry->context);
 	else if (IsA(statement, AlterTableStmt) || IsA(statement, IndexStmt))
-		table = rp_command_table(statement, &entry->circumstances, AccessExclusiveLock);
+		table = rp_command_table(statement, &entry->context, AccessExclusiveLock);
 	else
 		return false;
 	relation_empty(join, table);
@@ -442,7 +442,7 @@ rp_join_unsent_commands_save(RpJoin *join)
 static bool
 repetition_take(const RpSchemaEntry *entry)
 {
-	RpArg args[] = {rp_arg_text(entry->circumstances.role), rp_arg_text(entry->command)};
+	RpArg args[] = {rp_arg_text(entry->context.role), rp_arg_text(entry->command)};
 
 	return rp_catalog_execute(
 			   "DELETE FROM replp2p.conflict_history WHERE id = (SELECT min(id)"

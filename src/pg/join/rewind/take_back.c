@@ -92,7 +92,7 @@ remedy_of(const RpSchemaEntry *entry)
 static void
 columns_drop(const RpSchemaEntry *entry, const AlterTableStmt *alter)
 {
-	Oid table = rp_command_relation(alter->relation, &entry->circumstances);
+	Oid table = rp_command_relation(alter->relation, &entry->context);
 
 	for (int i = list_length(alter->cmds) - 1; i >= 0; i--)
 	{
@@ -107,7 +107,7 @@ columns_drop(const RpSchemaEntry *entry, const AlterTableStmt *alter)
 static bool
 index_drop(const RpSchemaEntry *entry, const IndexStmt *index)
 {
-	Oid table = rp_command_relation(index->relation, &entry->circumstances);
+	Oid table = rp_command_relation(index->relation, &entry->context);
 	const char *schema = get_namespace_name(get_rel_namespace(table));
 
 	if (get_rel_relkind(table) == RELKIND_PARTITIONED_TABLE)
@@ -136,11 +136,11 @@ entry_undo(const RpSchemaEntry *entry)
 		case REMEDY_COPY_VIEW:
 			rp_join_view_outdate(
 				rp_command_relation(((const RefreshMatViewStmt *) statement)->relation,
-									&entry->circumstances));
+									&entry->context));
 			break;
 		case REMEDY_DROP_TABLE:
-			table = rp_command_relation(((const CreateStmt *) statement)->relation,
-										&entry->circumstances);
+			table =
+				rp_command_relation(((const CreateStmt *) statement)->relation, &entry->context);
 			rp_join_run(psprintf("DROP TABLE %s", rp_pinned_name(table)));
 			break;
 		case REMEDY_DROP_INDEX:

@@ -18,10 +18,10 @@ typedef struct RpTableCommand
 {
 	const Node *statement;
 	Oid role;
-	Datum settings; /* settings of the session that first ran the command, as in RpCircumstances */
-	CommandId before;     /* command id of the transaction when the command began */
-	List *relations;      /* OIDs of the relations that the command touched */
-	List *schemas;        /* OIDs of the schemas that the command touched */
+	Datum settings;   /* settings of the session that first ran the command, as in RpExecContext */
+	CommandId before; /* command id of the transaction when the command began */
+	List *relations;  /* OIDs of the relations that the command touched */
+	List *schemas;    /* OIDs of the schemas that the command touched */
 	TimestampTz began_at; /* now() of the command */
 	List *narrowed;       /* see rp_narrowed_partitions() */
 	List *reloaded;       /* OIDs of the tables whose resulting rows are sent */

@@ -40,7 +40,7 @@
 #include "conflict/unique.h"
 #include "rights/owner.h"
 #include "rows/triggers.h"
-#include "schema/circumstances.h"
+#include "schema/exec_context.h"
 #include "schema/late_rows/duplicates.h"
 #include "schema/late_rows/partitions.h"
 #include "server/compat_indexes.h"
@@ -64,7 +64,7 @@ rp_duplicates_help(Node *statement, int sqlerrcode)
 void
 rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
-	Oid table = rp_command_table(entry->raw->stmt, &entry->circumstances, AccessExclusiveLock);
+	Oid table = rp_command_table(entry->raw->stmt, &entry->context, AccessExclusiveLock);
 	Oid attached = rp_partition_attached(entry);
 	ListCell *cell;
 
@@ -114,7 +114,7 @@ static List *
 indexes_make(const RpSchemaEntry *entry, Oid table)
 {
 	RpOwner before;
-	int level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
+	int level = rp_exec_context_begin(&entry->context, entry->raw->stmt, &before);
 	List *made = NIL;
 	ListCell *cell;
 
@@ -123,7 +123,7 @@ indexes_make(const RpSchemaEntry *entry, Oid table)
 		if (columns_exist(lfirst(cell), table))
 			made = lappend_oid(made, index_make(table, lfirst(cell)));
 	}
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	return made;
 }
 

@@ -120,10 +120,10 @@ rp_partition_attached(const RpSchemaEntry *entry)
 
 	if (!addition_read(entry->raw->stmt, &addition) || addition.attached == NULL)
 		return InvalidOid;
-	level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
+	level = rp_exec_context_begin(&entry->context, entry->raw->stmt, &before);
 	attached = RangeVarGetRelidExtended(addition.attached, AccessExclusiveLock, RVR_NOWAIT,
 										RangeVarCallbackOwnsRelation, NULL);
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	return attached;
 }
 
@@ -259,13 +259,13 @@ rp_partition_rows_take(const RpSchemaEntry *entry)
 
 	if (!addition_read(entry->raw->stmt, &addition))
 		elog(ERROR, "the command adds no partition");
-	level = rp_circumstances_begin(&entry->circumstances, entry->raw->stmt, &before);
+	level = rp_exec_context_begin(&entry->context, entry->raw->stmt, &before);
 	taken->parent = RangeVarGetRelidExtended(addition.parent, AccessExclusiveLock, RVR_NOWAIT,
 											 RangeVarCallbackOwnsRelation, NULL);
 	parent = table_open(taken->parent, NoLock);
 	condition = get_qual_from_partbound(parent, transformPartitionBound(make_parsestate(NULL),
 																		parent, addition.bound));
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	rest = get_default_partition_oid(taken->parent);
 	if (OidIsValid(rest) && condition != NIL)
 		leaves_take(taken, rest, parent, condition, true);

@@ -42,7 +42,7 @@
 #include "utils/typcache.h"
 
 #include "rights/owner.h"
-#include "schema/circumstances.h"
+#include "schema/exec_context.h"
 #include "schema/late_rows/retype.h"
 #include "schema/late_rows/using.h"
 #include "support/texts.h"
@@ -139,7 +139,7 @@ using_append(List **texts, const char *column, const RpTableCommand *command)
 	}
 	if (casts == NIL)
 		return NIL;
-	level = rp_circumstances_resume(command->role, command->settings, &before);
+	level = rp_exec_context_resume(command->role, command->settings, &before);
 	foreach(cell, casts)
 	{
 		RpColumnType type;
@@ -148,7 +148,7 @@ using_append(List **texts, const char *column, const RpTableCommand *command)
 		type_append(texts, &type);
 		types = lappend_oid(types, type.id);
 	}
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	return types;
 }
 
@@ -193,14 +193,14 @@ rp_relabelled(const RpTableCommand *command)
 	reshaped = palloc0_object(RpReshaped);
 	reshaped->old_label = alter->oldVal;
 	reshaped->new_label = alter->newVal;
-	level = rp_circumstances_resume(command->role, command->settings, &before);
+	level = rp_exec_context_resume(command->role, command->settings, &before);
 	type = typenameType(NULL, makeTypeNameFromNameList(alter->typeName), NULL);
 	reshaped->type = typeTypeId(type);
 	/* another session can have changed what the name means since the server has checked this */
 	if (!has_privs_of_role(command->role, ((Form_pg_type) GETSTRUCT(type))->typowner))
 		aclcheck_error_type(ACLCHECK_NOT_OWNER, reshaped->type);
 	ReleaseSysCache(type);
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	return reshaped;
 }
 

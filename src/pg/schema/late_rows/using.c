@@ -34,7 +34,7 @@
 
 #include "query/unnamed_operators.h"
 #include "rights/owner.h"
-#include "schema/circumstances.h"
+#include "schema/exec_context.h"
 #include "schema/late_rows/stable.h"
 #include "schema/late_rows/using.h"
 #include "support/pinned_settings.h"
@@ -82,13 +82,13 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 	parser->p_ref_hook_state = &analysis;
 	/* functions of the expression can run here, and cannot alter a table that is open */
 	rel = relation_open(column->relation, AccessShareLock);
-	level = rp_circumstances_resume(command->role, command->settings, &role);
+	level = rp_exec_context_resume(command->role, command->settings, &role);
 	expression = transformExpr(parser, copyObject(expression), EXPR_KIND_ALTER_COL_TRANSFORM);
 	assign_expr_collations(parser, expression);
 	/* after planning, which adds the default arguments of functions */
 	is_mutable =
 		rp_expression_is_local((Node *) expression_planner((Expr *) copyObject(expression)));
-	rp_circumstances_end(level, &role);
+	rp_exec_context_end(level, &role);
 	relation_close(rel, NoLock);
 	/* the key of an old row is sent without the other columns */
 	if (is_mutable || names_local_object(expression, NULL) || loses_operator(expression, NULL) ||

@@ -153,7 +153,7 @@ generation_check(const Identity *identity, Oid role)
 
 /*
  * ERROR if a command concerns a superuser in place of an ordinary role. It could give that
- * superuser an object, a member or a password. circumstances.c checks the author.
+ * superuser an object, a member or a password. exec_context.c checks the author.
  */
 static void
 power_check(const RpSchemaEntry *entry, const Identity *identity, Oid role)
@@ -209,5 +209,5 @@ name_of(const RoleSpec *role, const RpSchemaEntry *entry)
 {
 	if (role == NULL || role->roletype == ROLESPEC_PUBLIC)
 		return "";
-	return role->roletype == ROLESPEC_CSTRING ? role->rolename : entry->circumstances.role;
+	return role->roletype == ROLESPEC_CSTRING ? role->rolename : entry->context.role;
 }

@@ -74,9 +74,9 @@ rp_schema_entry_read(TupleTableSlot *slot, RpSchemaEntry *entry)
 	entry->xid = DatumGetInt64(rp_published_column(slot, ENTRY_XID));
 	entry->number = DatumGetInt32(rp_published_column(slot, ENTRY_NUMBER));
 	entry->command = TextDatumGetCString(rp_published_column(slot, ENTRY_COMMAND));
-	name_read(slot, ENTRY_ROLE, entry->circumstances.role);
-	entry->circumstances.settings = rp_published_column(slot, ENTRY_SETTINGS);
-	entry->circumstances.began_at = DatumGetTimestampTz(rp_published_column(slot, ENTRY_BEGAN_AT));
+	name_read(slot, ENTRY_ROLE, entry->context.role);
+	entry->context.settings = rp_published_column(slot, ENTRY_SETTINGS);
+	entry->context.began_at = DatumGetTimestampTz(rp_published_column(slot, ENTRY_BEGAN_AT));
 	entry->kind = (RpCommandKind) DatumGetChar(rp_published_column(slot, ENTRY_KIND));
 	name_read(slot, ENTRY_RELATION_SCHEMA, entry->relation_schema);
 	name_read(slot, ENTRY_RELATION_NAME, entry->relation_name);
@@ -84,8 +84,7 @@ rp_schema_entry_read(TupleTableSlot *slot, RpSchemaEntry *entry)
 	entry->added_values = rp_published_column(slot, ENTRY_ADDED_VALUES);
 	name_read(slot, ENTRY_INDEX_NAME, entry->index_name);
 	entry->on_request = DatumGetBool(rp_published_column(slot, ENTRY_ON_REQUEST));
-	entry->circumstances.power =
-		(RpPower) DatumGetInt32(rp_published_column(slot, ENTRY_ROLE_POWER));
+	entry->context.power = (RpPower) DatumGetInt32(rp_published_column(slot, ENTRY_ROLE_POWER));
 	name_read(slot, ENTRY_OWNER, entry->owner);
 	entry->verifier = TextDatumGetCString(rp_published_column(slot, ENTRY_VERIFIER));
 	entry->roles = rp_published_column(slot, ENTRY_ROLES);
@@ -116,15 +115,15 @@ rp_schema_entry_load(RpSchemaEntry *entry)
 	}
 	MemoryContextSwitchTo(caller);
 	entry->command = TextDatumGetCString(rp_column(0, 1));
-	rp_column_name(0, 2, entry->circumstances.role);
-	entry->circumstances.settings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 3)));
-	entry->circumstances.began_at = DatumGetTimestampTz(rp_column(0, 4));
+	rp_column_name(0, 2, entry->context.role);
+	entry->context.settings = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 3)));
+	entry->context.began_at = DatumGetTimestampTz(rp_column(0, 4));
 	entry->kind = (RpCommandKind) DatumGetChar(rp_column(0, 5));
 	entry->definitions = PointerGetDatum(PG_DETOAST_DATUM_COPY(rp_column(0, 6)));
 	entry->added_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 7)));
 	rp_column_name(0, 8, entry->index_name);
 	entry->on_request = DatumGetBool(rp_column(0, 9));
-	entry->circumstances.power = (RpPower) DatumGetInt32(rp_column(0, 10));
+	entry->context.power = (RpPower) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, entry->owner);
 	entry->verifier = TextDatumGetCString(rp_column(0, 12));
 	entry->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));
@@ -156,7 +155,7 @@ entry_parse(RpSchemaEntry *entry)
 	Node *statement;
 	ListCell *cell;
 
-	entry->raw = rp_circumstances_parse(&entry->circumstances, entry->command);
+	entry->raw = rp_exec_context_parse(&entry->context, entry->command);
 	statement = entry->raw->stmt;
 	if (!has_its_kind(entry))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -100,7 +100,7 @@ rp_hindrance_note(const RpSchemaEntry *entry)
 		locked->mode = pg_leftmost_one_pos32(lock->holdMask | 1);
 		last.locks = lappend(last.locks, locked);
 	}
-	strlcpy(last.role, entry->circumstances.role, NAMEDATALEN);
+	strlcpy(last.role, entry->context.role, NAMEDATALEN);
 	last.is_reassign = IsA(entry->raw->stmt, ReassignOwnedStmt);
 	last.message = CopyErrorData()->message;
 	MemoryContextSwitchTo(old);

@@ -197,7 +197,7 @@ refresher_of(const RpSchemaEntry *entry)
 										 ObjectIdGetDatum(get_rel_namespace(entry->to_build)),
 										 CStringGetTextDatum("USAGE"));
 
-	return DatumGetBool(may_name) ? owner : rp_circumstances_role(&entry->circumstances);
+	return DatumGetBool(may_name) ? owner : rp_exec_context_role(&entry->context);
 }
 
 /* Let the session have a role, and the settings of a command. */
@@ -205,7 +205,7 @@ static void
 role_assume(const RpSchemaEntry *entry, Oid role)
 {
 	rp_session_role_set(role);
-	rp_circumstances_set(&entry->circumstances, entry->raw->stmt, true);
+	rp_exec_context_set(&entry->context, entry->raw->stmt, true);
 }
 
 static void

@@ -362,11 +362,11 @@ unseen_rows_find(const RpSchemaEntry *entry, const List *narrowed)
 	const Node *statement = entry->raw->stmt;
 	bool has_names = IsA(statement, AlterTableStmt) || IsA(statement, AlterDomainStmt);
 	RpOwner before;
-	int level = has_names ? rp_circumstances_begin(&entry->circumstances, NULL, &before) : 0;
+	int level = has_names ? rp_exec_context_begin(&entry->context, NULL, &before) : 0;
 	RpUnseenRows unseen = rp_unseen_rows_find(statement, narrowed);
 
 	if (has_names)
-		rp_circumstances_end(level, &before);
+		rp_exec_context_end(level, &before);
 	return unseen;
 }
 
@@ -393,8 +393,8 @@ static void
 command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 {
 	ErrorContextCallback callback = {error_context_stack, command_context, entry};
-	RpTableCommand done = {entry->raw->stmt, rp_circumstances_role(&entry->circumstances),
-						   entry->circumstances.settings, GetCurrentCommandId(false)};
+	RpTableCommand done = {entry->raw->stmt, rp_exec_context_role(&entry->context),
+						   entry->context.settings, GetCurrentCommandId(false)};
 	List *volatile_columns;
 	RpTouched touched;
 	RpUnseenRows unseen;
@@ -419,7 +419,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 		taken = rp_partition_rows_take(entry);
 	if (remedy == RELAX)
 		keys = rp_relax_command(castNode(AlterTableStmt, entry->raw->stmt),
-								rp_command_table(entry->raw->stmt, &entry->circumstances,
+								rp_command_table(entry->raw->stmt, &entry->context,
 												 AccessExclusiveLock));
 	unseen = command_run_checked(entry, &touched, &done.narrowed);
 	rp_relax_end(entry->raw->stmt, &touched);
@@ -430,7 +430,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	rp_catalog_open(&catalog);
 	done.relations = touched.relations;
 	done.schemas = touched.schemas;
-	done.began_at = entry->circumstances.began_at;
+	done.began_at = entry->context.began_at;
 	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &entry->added_values,
 								 &volatile_columns);
 	values_owe(txn, volatile_columns);

@@ -159,11 +159,11 @@ const Node *rp_command_running = NULL;
 static Oid
 command_run(const RpSchemaEntry *entry)
 {
-	const RpCircumstances *circumstances = &entry->circumstances;
+	const RpExecContext *context = &entry->context;
 	const RawStmt *raw = entry->raw;
 	TimestampTz transaction = GetCurrentTransactionStartTimestamp();
 	TimestampTz statement = GetCurrentStatementStartTimestamp();
-	Oid role = rp_circumstances_role(circumstances);
+	Oid role = rp_exec_context_role(context);
 	bool is_script = rp_command_runs_script(raw->stmt);
 	bool builds_at_once = rp_needed_at_once(entry);
 	Oid to_build = InvalidOid;
@@ -176,7 +176,7 @@ command_run(const RpSchemaEntry *entry)
 	rp_role_begin(role, !is_script, &before);
 	/* stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
-	rp_circumstances_set(circumstances, raw->stmt, false);
+	rp_exec_context_set(context, raw->stmt, false);
 	(void) set_config_option("lock_timeout",
 							 psprintf("%d", rp_old_holders_timeout_ms(LOCK_TIMEOUT_MS)),
 							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
@@ -184,7 +184,7 @@ command_run(const RpSchemaEntry *entry)
 	PushActiveSnapshot(GetTransactionSnapshot());
 	PG_TRY();
 	{
-		rp_now_set(circumstances->began_at, circumstances->began_at);
+		rp_now_set(context->began_at, context->began_at);
 		rp_command_running = raw->stmt;
 		rp_abandoned_drop(InvalidOid);
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
@@ -253,9 +253,9 @@ command_watch(RpSchemaEntry *entry, RpTouched *touched)
 	int level;
 
 	/* the names depend on search_path, and "$user" there on the role */
-	level = rp_circumstances_begin(&entry->circumstances, NULL, &before);
+	level = rp_exec_context_begin(&entry->context, NULL, &before);
 	rp_touched_begin(touched, entry->raw->stmt);
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	(void) rp_touched_watch(touched);
 	entry->to_build = command_run(entry);
 }

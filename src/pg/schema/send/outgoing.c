@@ -101,7 +101,7 @@ row_insert(const RpOutgoing *command, const RpSchemaEntry *entry)
 	RpArg args[] = {
 		rp_arg_int4(entry->number),
 		rp_arg_text(entry->command),
-		rp_arg_name(entry->circumstances.role),
+		rp_arg_name(entry->context.role),
 		{TEXTARRAYOID, command->settings, false},
 		rp_arg_time(GetCurrentTransactionStartTimestamp()),
 		rp_arg_char((char) command->kind),
@@ -159,7 +159,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 	if (OidIsValid(command->relation))
 		(void) rp_name_pin(command->relation);
 	if (!command->brings_role)
-		strlcpy(entry.circumstances.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
+		strlcpy(entry.context.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
 	if (entry.roles == (Datum) 0)
 		entry.roles =
 			rp_identities_of(command->statement, command->brings_role ? InvalidOid : command->role);

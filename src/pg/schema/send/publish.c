@@ -65,9 +65,9 @@
 #include "rights/calls.h"
 #include "schema/abandoned.h"
 #include "schema/bindings.h"
-#include "schema/circumstances.h"
 #include "schema/closure/drain.h"
 #include "schema/command.h"
+#include "schema/exec_context.h"
 #include "schema/late_rows/relax.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/late_rows/table_changes.h"
@@ -189,7 +189,7 @@ statement_publish(RpUtilityCall *call)
 	command.text = statement_text(call->planned, call->query);
 	command.location = Max(call->planned->stmt_location, 0);
 	command.role = GetUserId();
-	command.settings = rp_circumstances_settings(command.statement);
+	command.settings = rp_exec_context_settings(command.statement);
 	command.stored_values = rp_stored_values(command.statement);
 	command.idle = !send_all && rp_if_exists_is_idle(statement);
 	command_begin(&command);
@@ -616,7 +616,7 @@ command_insert(RpOutgoing *command)
 	rp_table_reload_choose(command);
 	rp_relax_end(command->statement, touched);
 	command->verifier = rp_password_take(command->statement, &command->text, command->location);
-	rp_circumstances_check_text(command->settings, command->text, command->statement);
+	rp_exec_context_check_text(command->settings, command->text, command->statement);
 	if (rp_command_is_about_roles(command->statement))
 		rp_new_role_check(command, send_all);
 	else if (command->kind == RP_COMMAND_ORDERED)

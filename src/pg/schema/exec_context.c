@@ -1,6 +1,6 @@
 /*
- * circumstances.c
- *	  The role and the settings with which a command has run on its origin.
+ * exec_context.c
+ *	  The execution context of a command: the role and the settings that it had on its origin.
  *
  * Nobody gains a privilege. Other nodes run the command as the role of the same name, with the
  * privileges that their administrators have given that role. A role that is a superuser there, but
@@ -25,8 +25,8 @@
 #include "query/published.h"
 #include "rights/actor.h"
 #include "rights/command_role.h"
-#include "schema/circumstances.h"
 #include "schema/command.h"
+#include "schema/exec_context.h"
 #include "server/compat_version.h"
 #include "support/pinned_settings.h"
 #include "support/settings.h"
@@ -65,7 +65,7 @@ setting_add(ArrayBuildState *array, const char *name)
 }
 
 Datum
-rp_circumstances_settings(Node *statement)
+rp_exec_context_settings(Node *statement)
 {
 	ArrayBuildState *array = initArrayResult(TEXTOID, CurrentMemoryContext, false);
 	int level = NewGUCNestLevel();
@@ -87,27 +87,25 @@ rp_circumstances_settings(Node *statement)
 }
 
 Oid
-rp_circumstances_role(const RpCircumstances *circumstances)
+rp_exec_context_role(const RpExecContext *context)
 {
-	Oid role = circumstances->role[0] != '\0' ? get_role_oid(circumstances->role, true)
-											  : BOOTSTRAP_SUPERUSERID;
+	Oid role = context->role[0] != '\0' ? get_role_oid(context->role, true) : BOOTSTRAP_SUPERUSERID;
 
 	if (!OidIsValid(role))
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_OBJECT),
-				errmsg("role \"%s\" does not exist here", circumstances->role),
+				errmsg("role \"%s\" does not exist here", context->role),
 				errdetail("A schema change runs as the role that ran it on its own node."),
 				errhint("Create the role on this node, with replp2p.replicate_roles set to "
 						"\"off\". The schema change is then applied automatically."));
 	/* the server's own roles exist everywhere, and nobody uses one as a personal role */
 	if (rp_role_is_predefined(role))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("schema changes of predefined role \"%s\" are not accepted",
-					   circumstances->role),
+				errmsg("schema changes of predefined role \"%s\" are not accepted", context->role),
 				errhint("Run the command as another role. On this node, run it yourself, or call "
 						"replp2p.skip_failed()."));
-	if (rp_role_power(role) > circumstances->power)
+	if (rp_role_power(role) > context->power)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-				errmsg("schema changes of role \"%s\" are not accepted", circumstances->role),
+				errmsg("schema changes of role \"%s\" are not accepted", context->role),
 				errdetail("The role is a superuser here, or can become one, but not on the node "
 						  "that ran the command."),
 				errhint("Check the command, and run it on this node. "
@@ -123,14 +121,14 @@ typedef struct Setting
 
 /* Return the settings that a command carries, as a list of Setting *. */
 static List *
-settings_of(const RpCircumstances *circumstances)
+settings_of(const RpExecContext *context)
 {
 	List *settings = NIL;
 	Datum *texts;
 	bool *nulls;
 	int n;
 
-	deconstruct_array(DatumGetArrayTypeP(circumstances->settings), TEXTOID, -1, false, TYPALIGN_INT,
+	deconstruct_array(DatumGetArrayTypeP(context->settings), TEXTOID, -1, false, TYPALIGN_INT,
 					  &texts, &nulls, &n);
 	for (int i = 0; i + 1 < n; i += 2)
 	{
@@ -179,12 +177,12 @@ is_of_users(const char *name)
 }
 
 void
-rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool for_session)
+rp_exec_context_set(const RpExecContext *context, Node *statement, bool for_session)
 {
 	GucAction action = for_session ? GUC_ACTION_SET : GUC_ACTION_SAVE;
 	ListCell *cell;
 
-	foreach(cell, settings_of(circumstances))
+	foreach(cell, settings_of(context))
 	{
 		const char *name = ((const Setting *) lfirst(cell))->name;
 		const char *value = ((const Setting *) lfirst(cell))->value;
@@ -219,13 +217,13 @@ rp_circumstances_set(const RpCircumstances *circumstances, Node *statement, bool
 }
 
 RawStmt *
-rp_circumstances_parse(const RpCircumstances *circumstances, const char *command)
+rp_exec_context_parse(const RpExecContext *context, const char *command)
 {
 	int level = NewGUCNestLevel();
 	RawStmt *raw;
 	ListCell *cell;
 
-	foreach(cell, settings_of(circumstances))
+	foreach(cell, settings_of(context))
 	{
 		const Setting *setting = lfirst(cell);
 
@@ -241,15 +239,15 @@ rp_circumstances_parse(const RpCircumstances *circumstances, const char *command
 }
 
 void
-rp_circumstances_check_text(Datum settings, const char *text, const Node *statement)
+rp_exec_context_check_text(Datum settings, const char *text, const Node *statement)
 {
-	RpCircumstances circumstances = {.settings = settings};
+	RpExecContext context = {.settings = settings};
 	int level = NewGUCNestLevel();
 	const Node *parsed;
 
 	/* the client was already warned */
 	rp_setting_override("client_min_messages", "error");
-	parsed = rp_circumstances_parse(&circumstances, text)->stmt;
+	parsed = rp_exec_context_parse(&context, text)->stmt;
 	AtEOXact_GUC(false, level);
 	/* the query of a materialized view is analyzed already */
 	if (IsA(statement, CreateTableAsStmt) ? !IsA(parsed, CreateTableAsStmt)
@@ -262,54 +260,52 @@ rp_circumstances_check_text(Datum settings, const char *text, const Node *statem
 
 /* Switch to a role and to the settings of a command. Returns the level of these settings. */
 static int
-circumstances_enter(Oid role, const RpCircumstances *circumstances, Node *statement,
-					RpOwner *before)
+context_enter(Oid role, const RpExecContext *context, Node *statement, RpOwner *before)
 {
 	int level;
 
 	rp_role_begin(role, true, before);
 	level = NewGUCNestLevel();
-	rp_circumstances_set(circumstances, statement, false);
+	rp_exec_context_set(context, statement, false);
 	return level;
 }
 
 int
-rp_circumstances_begin(const RpCircumstances *circumstances, Node *statement, RpOwner *before)
+rp_exec_context_begin(const RpExecContext *context, Node *statement, RpOwner *before)
 {
-	return circumstances_enter(rp_circumstances_role(circumstances), circumstances, statement,
-							   before);
+	return context_enter(rp_exec_context_role(context), context, statement, before);
 }
 
 int
-rp_circumstances_resume(Oid role, Datum settings, RpOwner *before)
+rp_exec_context_resume(Oid role, Datum settings, RpOwner *before)
 {
-	return circumstances_enter(role, &(RpCircumstances) {.settings = settings}, NULL, before);
+	return context_enter(role, &(RpExecContext) {.settings = settings}, NULL, before);
 }
 
 void
-rp_circumstances_end(int level, const RpOwner *before)
+rp_exec_context_end(int level, const RpOwner *before)
 {
 	AtEOXact_GUC(false, level);
 	rp_owner_end(before);
 }
 
 Oid
-rp_command_table(Node *statement, const RpCircumstances *circumstances, LOCKMODE lock)
+rp_command_table(Node *statement, const RpExecContext *context, LOCKMODE lock)
 {
 	RpOwner before;
-	int level = rp_circumstances_begin(circumstances, statement, &before);
+	int level = rp_exec_context_begin(context, statement, &before);
 	Oid table = RangeVarGetRelidExtended(linitial(rp_command_relations(statement)), lock,
 										 RVR_NOWAIT, RangeVarCallbackOwnsRelation, NULL);
 
-	rp_circumstances_end(level, &before);
+	rp_exec_context_end(level, &before);
 	return table;
 }
 
 Oid
-rp_command_relation(RangeVar *name, const RpCircumstances *circumstances)
+rp_command_relation(RangeVar *name, const RpExecContext *context)
 {
 	AlterTableStmt *alter = makeNode(AlterTableStmt);
 
 	alter->relation = name;
-	return rp_command_table((Node *) alter, circumstances, AccessExclusiveLock);
+	return rp_command_table((Node *) alter, context, AccessExclusiveLock);
 }
