@@ -160,7 +160,7 @@ p2p_flow_tick(P2pFlow *flow, P2pFlowMark written, int64_t now_us)
 }
 
 void
-p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool is_hindered, int64_t now_us)
+p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool cannot_apply, int64_t now_us)
 {
 	P2pFlowMember *m = &flow->members[member];
 	int64_t elapsed_us = now_us - m->since_us;
@@ -168,7 +168,7 @@ p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool is_hindered
 	bool has_advanced = applied_seq > m->applied_seq;
 
 	if (has_caught_up || m->is_stalled || elapsed_us > flow->max_lag_us ||
-		(is_hindered && !has_advanced))
+		(cannot_apply && !has_advanced))
 		*m = (P2pFlowMember) {.is_stalled = !has_caught_up && !has_advanced};
 	else if (has_advanced)
 	{

@@ -56,8 +56,8 @@ int64_t p2p_flow_interval_us(const P2pFlow *flow);
  * something. */
 void p2p_flow_tick(P2pFlow *flow, P2pFlowMark written, int64_t now_us);
 
-/* Note a member's answer. is_hindered: it says that it is paused, blocked or failing. */
-void p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool is_hindered,
+/* Note a member's answer. cannot_apply: it says that it is paused, blocked or failing. */
+void p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool cannot_apply,
 					int64_t now_us);
 
 /* Forget a member that cannot be reached, or does not count. */

@@ -7,7 +7,7 @@
  *	                  varint m, m * block (a signed state), varint d, d * { origin, u64 counter,
  *	                  varint a, a * origin (accusers), u8 asks, origin (asker) },
  *	                  varint r, r * { origin, u64 same_since, u64 counter, u32 age_s,
- *	                  64 signature }, u8 is_brief, varint applied_seq, u8 is_hindered
+ *	                  64 signature }, u8 is_brief, varint applied_seq, u8 cannot_apply
  *	  PULL            u32 wait_ms, u32 max_bytes, u32 max_replies, varint n,
  *	                  n * { origin, u64 after_seq, u32 parts, u8 from_start }
  *	  PULL_REPLY      block (a batch) to the end
@@ -336,7 +336,7 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 		put_renewal(w, &gossip->renewals[i]);
 	p2p_put_u8(w, gossip->is_brief);
 	p2p_put_varint(w, gossip->applied_seq);
-	p2p_put_u8(w, gossip->is_hindered);
+	p2p_put_u8(w, gossip->cannot_apply);
 	p2p_put_u8(w, gossip->wants_push);
 	p2p_put_block(w, gossip->events.bytes, gossip->events.length);
 	p2p_put_varint(w, gossip->events_digest);
@@ -382,7 +382,7 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 		get_renewal(r, &gossip->renewals[i]);
 	gossip->is_brief = p2p_get_bool(r);
 	gossip->applied_seq = p2p_get_varint(r);
-	gossip->is_hindered = p2p_get_bool(r);
+	gossip->cannot_apply = p2p_get_bool(r);
 	gossip->wants_push = p2p_get_bool(r);
 	gossip->events.bytes = p2p_get_block(r, P2P_EVENTS_BLOCK_SIZE, &gossip->events.length);
 	gossip->events_digest = p2p_get_varint(r);

@@ -236,7 +236,7 @@ typedef struct P2pGossip
 	bool is_brief; /* the digest covers only the client, in a reply too */
 	/* Only in a reply, for flow control (p2p_flow.h). Unlike an ack, this need not be durable. */
 	uint64_t applied_seq; /* the client's last transaction that the server has applied */
-	bool is_hindered;     /* the next one is paused, held, blocked or failing */
+	bool cannot_apply;    /* the next one is paused, held, blocked or failing */
 	bool wants_push;      /* only in a reply: the server gets no connection to the client's node */
 	P2pBlock events;      /* only in a request: p2p_events_send() */
 	uint64_t events_digest; /* only in a reply: of the server's history, with these events */

@@ -46,7 +46,7 @@ static struct
 	double done;       /* its total work */
 	uint64_t together; /* it commits this many transactions at once */
 	uint64_t applied_seq;
-	bool is_hindered;
+	bool cannot_apply;
 	bool is_silent;
 } world;
 
@@ -132,7 +132,8 @@ run(int seconds)
 		p2p_flow_tick(&world.flow, world.written, world.now_us);
 		p2p_share_limit(&world.share, world.flow.limit, world.now_us);
 		if (!world.is_silent)
-			p2p_flow_heard(&world.flow, MEMBER, world.applied_seq, world.is_hindered, world.now_us);
+			p2p_flow_heard(&world.flow, MEMBER, world.applied_seq, world.cannot_apply,
+						   world.now_us);
 	}
 	for (int role = 0; role < 3; role++)
 		seen.rate[role] /= seconds;
@@ -204,19 +205,19 @@ test_flow_stopped_member_delays_nobody(void **unused)
 {
 	enum
 	{
-		HINDERED,
+		CANNOT_APPLY,
 		DOWN,
 		STUCK,
 		SILENT
 	};
 
 	(void) unused;
-	for (int how = HINDERED; how <= SILENT; how++)
+	for (int how = CANNOT_APPLY; how <= SILENT; how++)
 	{
 		begin_overloaded();
 		assert_true(run(10).wait_us[1] > 0);
 		world.rate = 0;
-		world.is_hindered = how == HINDERED;
+		world.cannot_apply = how == CANNOT_APPLY;
 		world.is_silent = how == DOWN || how == SILENT;
 		if (how == DOWN)
 			p2p_flow_forget(&world.flow, MEMBER);

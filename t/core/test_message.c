@@ -272,7 +272,7 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->nrenewals = n;
 	gossip->is_brief = n == 1;
 	gossip->applied_seq = UINT64_MAX;
-	gossip->is_hindered = n == 3;
+	gossip->cannot_apply = n == 3;
 	gossip->wants_push = n != 3;
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
 	{
@@ -329,7 +329,7 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 		assert_int_equal(found.ndoubts, n);
 		assert_int_equal(found.nrenewals, n);
 		assert_int_equal(found.is_brief, n == 1);
-		assert_true(found.applied_seq == UINT64_MAX && found.is_hindered == (n == 3));
+		assert_true(found.applied_seq == UINT64_MAX && found.cannot_apply == (n == 3));
 		assert_int_equal(found.wants_push, n != 3);
 		for (uint32_t i = 0; i < n; i++)
 		{

@@ -83,7 +83,7 @@
 #define RETRY_FIRST_MS 100
 #define RETRY_LAST_MS 30000
 /* The longest delay while a temporary object or unlogged rows prevent a schema change. */
-#define RETRY_HINDERED_MS 2000
+#define RETRY_KNOWN_CAUSE_MS 2000
 #define GATHER_MS 4 /* see transactions_gather() */
 #define IDLE_WAIT_MS 10000
 /* Delay before apply retries a transaction that a client's lock has blocked. */
@@ -646,7 +646,7 @@ transaction_failed(int slot, bool overdue)
 	AttrNumber column;
 	bool relaxable = rp_row_null_refused(error->sqlerrcode, &relation, &column);
 	bool news;
-	bool hindered;
+	bool has_known_cause;
 	char *message;
 	char *hint;
 
@@ -701,18 +701,19 @@ transaction_failed(int slot, bool overdue)
 		error->elevel = WARNING;
 		ThrowErrorData(error);
 	}
-	hindered = rp_schema_failure_explain(error);
+	has_known_cause = rp_schema_failure_explain(error);
 	rp_failure_store(slot, failure);
 	rp_overdue_forget();
 
-	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS, hindered ? RETRY_HINDERED_MS : RETRY_LAST_MS);
+	rp_backoff_fail(&origin->retry, RETRY_FIRST_MS,
+					has_known_cause ? RETRY_KNOWN_CAUSE_MS : RETRY_LAST_MS);
 	if (deadlock)
 		rp_backoff_set(&origin->retry, 1);
 	if (overdue)
 		rp_backoff_extend(&origin->retry, rp_time_limit_retry_ms());
 	rp_apply_wake_by(origin->retry.due_us);
 	message = rp_text_valid(error->message);
-	hint = hindered ? rp_text_valid(error->hint) : NULL;
+	hint = has_known_cause ? rp_text_valid(error->hint) : NULL;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);
 	applying->state = RP_APPLY_ERROR;
 	rp_error_set(&applying->error, message, hint, rp_error_quotes_rows(error->sqlerrcode));

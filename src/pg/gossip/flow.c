@@ -121,7 +121,7 @@ void
 rp_flow_hear(int slot, const P2pGossip *reply)
 {
 	if (rules.max_lag_us != 0)
-		p2p_flow_heard(&rules, slot, reply->applied_seq, reply->is_hindered, rp_monotonic_us());
+		p2p_flow_heard(&rules, slot, reply->applied_seq, reply->cannot_apply, rp_monotonic_us());
 }
 
 void
@@ -131,7 +131,7 @@ rp_flow_answer(RpNode *node, int slot, P2pGossip *reply)
 
 	reply->applied_seq = rp_origin_progress(node, slot).applied_seq;
 	LWLockAcquire(&node->applying->lock, LW_SHARED);
-	reply->is_hindered = status->state == RP_APPLY_PAUSED || status->state == RP_APPLY_HELD ||
-						 status->state == RP_APPLY_ERROR || status->blocked_us != 0;
+	reply->cannot_apply = status->state == RP_APPLY_PAUSED || status->state == RP_APPLY_HELD ||
+						  status->state == RP_APPLY_ERROR || status->blocked_us != 0;
 	LWLockRelease(&node->applying->lock);
 }

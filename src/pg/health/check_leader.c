@@ -59,10 +59,10 @@ rp_check_leader(RpCheckup *checkup)
 	const P2pHistory *history = &outcome->record.history;
 	P2pObstacle obstacle = outcome->obstacle;
 	int leader = rp_leader_slot(node, outcome);
-	const char *hindrance = gate.duty == P2P_DUTY_FOLLOWING ? rp_takeover_hindrance() : NULL;
+	const char *table_obstacle = gate.duty == P2P_DUTY_FOLLOWING ? rp_takeover_obstacle() : NULL;
 
 	if (!IsolationUsesXactSnapshot())
-		node->leadership->lacks_rows = hindrance != NULL;
+		node->leadership->lacks_rows = table_obstacle != NULL;
 	if (gate.duty == P2P_DUTY_FREE)
 		return;
 	if (gate.duty == P2P_DUTY_VOID)
@@ -107,8 +107,9 @@ rp_check_leader(RpCheckup *checkup)
 		rp_found(checkup, P2P_FOUND_NO_SUCCESSOR,
 				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
 	else if (gate.duty != P2P_DUTY_VOID && (!rp_obstacle_is_intended(obstacle) ||
-											(obstacle == P2P_CAN_LEAD && hindrance != NULL)))
+											(obstacle == P2P_CAN_LEAD && table_obstacle != NULL)))
 		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
-				 (RpFacts) {.more = rp_because(hindrance != NULL ? hindrance
-																 : rp_obstacle_text(obstacle))});
+				 (RpFacts) {.more =
+								rp_because(table_obstacle != NULL ? table_obstacle
+																  : rp_obstacle_text(obstacle))});
 }

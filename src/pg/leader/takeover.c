@@ -33,13 +33,13 @@
 PGDLLEXPORT void rp_takeover_main(Datum dboid);
 
 const char *
-rp_takeover_hindrance(void)
+rp_takeover_obstacle(void)
 {
 	static const struct
 	{
 		const char *sql; /* of relations */
 		const char *text;
-	} hindrances[] = {
+	} obstacles[] = {
 		{"SELECT relation FROM replp2p.aside_tables",
 		 "was set aside, and needs replp2p.sync_table()"},
 		{"SELECT relation FROM replp2p.doubted_tables d WHERE has_skipped AND NOT EXISTS (SELECT"
@@ -52,17 +52,17 @@ rp_takeover_hindrance(void)
 		 "has a unique index that is still being built"},
 	};
 
-	for (size_t i = 0; i < lengthof(hindrances); i++)
+	for (size_t i = 0; i < lengthof(obstacles); i++)
 	{
 		ListCell *cell;
 
 		foreach(cell, rp_catalog_oids(psprintf("SELECT oid FROM pg_class WHERE relkind = 'r'"
 											   " AND relpersistence = 'p' AND oid IN (%s)",
-											   hindrances[i].sql)))
+											   obstacles[i].sql)))
 		{
 			if (!rp_is_writable_anywhere(lfirst_oid(cell)))
 				return psprintf("table \"%s\" %s", get_rel_name(lfirst_oid(cell)),
-								hindrances[i].text);
+								obstacles[i].text);
 		}
 	}
 	return NULL;
@@ -127,7 +127,7 @@ void
 rp_takeover_main(Datum dboid)
 {
 	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "takeover");
-	const char *hindrance;
+	const char *table_obstacle;
 	P2pElector *e;
 	uint32 duties;
 	uint64 xid;
@@ -138,9 +138,9 @@ rp_takeover_main(Datum dboid)
 	rp_owners_limit();
 	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());
-	if ((hindrance = rp_takeover_hindrance()) != NULL)
+	if ((table_obstacle = rp_takeover_obstacle()) != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				errmsg("this node cannot lead: %s", hindrance));
+				errmsg("this node cannot lead: %s", table_obstacle));
 	if (!is_first)
 		unlogged_tables_empty();
 	sequences_advance();

@@ -9,6 +9,6 @@
 
 /* Return what the tables of this node lack for a leader, and the remedy; or NULL. In a transaction.
  */
-const char *rp_takeover_hindrance(void);
+const char *rp_takeover_obstacle(void);
 
 #endif /* RP_LEADER_TAKEOVER_H */

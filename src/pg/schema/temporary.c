@@ -7,7 +7,7 @@
  * argument of its type, are in an ordinary schema. So this file follows pg_depend, as the server
  * does at the end of a session. This works for all kinds of objects and commands.
  *
- * Called by touched.c and hindrances.c.
+ * Called by touched.c and failure_cause.c.
  */
 #include "postgres.h"
 

@@ -63,7 +63,7 @@
 #include "schema/roles/named_roles.h"
 #include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
-#include "schema/run/hindrances.h"
+#include "schema/run/failure_cause.h"
 #include "schema/run/reloaded.h"
 #include "schema/run/run.h"
 #include "schema/run/seen.h"
@@ -277,7 +277,7 @@ entry_try(void *entry)
 
 	if (error == NULL)
 		return;
-	if (rp_hindrance_find(error).kind == RP_HINDRANCE_TEMPORARY)
+	if (rp_failure_cause_find(error).kind == RP_CAUSE_TEMPORARY)
 		ReThrowError(error);
 	ereport(LOG, errmsg("a schema change of the group has failed here: %s", error->message),
 			errdetail("The command is: %s", ((RpSchemaEntry *) entry)->command));
@@ -291,17 +291,17 @@ try_complete(void *entry)
 
 /* Name what only this node has in the hint of an error. Return whether that is the cause. */
 static bool
-hindrance_explain(ErrorData *error)
+cause_explain(ErrorData *error)
 {
-	RpHindrance hindrance = rp_hindrance_find(error);
+	RpFailureCause cause = rp_failure_cause_find(error);
 	ListCell *cell;
 
 	/* each attempt of a join can be another process, so only the idle time counts */
-	foreach(cell, hindrance.sessions)
+	foreach(cell, cause.sessions)
 		rp_blockers_temporary_wanted(lfirst_int(cell), 0);
-	if (hindrance.hint != NULL)
-		error->hint = hindrance.hint;
-	return hindrance.kind == RP_HINDRANCE_TEMPORARY || hindrance.kind == RP_HINDRANCE_ROWS;
+	if (cause.hint != NULL)
+		error->hint = cause.hint;
+	return cause.kind == RP_CAUSE_TEMPORARY || cause.kind == RP_CAUSE_ROWS;
 }
 
 /*
@@ -588,7 +588,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 						 : rp_attempt_any(replay_complete, &(Replay) {join, entry});
 		if (error != NULL)
 		{
-			if (!hindrance_explain(error) && !may_fail &&
+			if (!cause_explain(error) && !may_fail &&
 				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 				help_expect(join);
 			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))

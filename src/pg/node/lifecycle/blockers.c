@@ -16,7 +16,7 @@
  * no other node can change the schema meanwhile (schema/turn). Gossip looks at that session
  * while another node waits.
  *
- * A temporary object can prevent a schema change (schema/run/hindrances.c). It outlasts
+ * A temporary object can prevent a schema change (schema/run/failure_cause.c). It outlasts
  * transactions, so its session also counts as idle outside of one.
  *
  * Filling a replica (placement/fill.c) can take hours, and keeps the table locked here and on the

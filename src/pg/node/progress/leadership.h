@@ -47,7 +47,7 @@ typedef struct RpLeadership
 	pg_atomic_uint64 sync_us;    /* the same for the sync worker */
 	pg_atomic_uint64 asks_until_us; /* commits of schema changes want prompt votes until then */
 	pg_atomic_uint32 urges_apply;   /* 1: the group waits for this node, so apply retries at once */
-	volatile bool lacks_rows;       /* rp_takeover_hindrance() at the last health check */
+	volatile bool lacks_rows;       /* rp_takeover_obstacle() at the last health check */
 	volatile bool is_reached;       /* another member has connected; writer: its backend */
 
 	/* Writer of these: the leader worker. */

@@ -30,7 +30,7 @@
 #include "node/workers/worker.h"
 #include "query/old_holders.h"
 #include "schema/run/adapt.h"
-#include "schema/run/hindrances.h"
+#include "schema/run/failure_cause.h"
 #include "schema/run/later.h"
 #include "schema/run/pending.h"
 #include "server/callbacks.h"
@@ -216,7 +216,7 @@ error_text(const ErrorData *error)
 void
 rp_pending_failed(const RpSchemaEntry *entry, const ErrorData *error)
 {
-	const char *cause = rp_hindrance_find(error).hint;
+	const char *cause = rp_failure_cause_find(error).hint;
 	RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry), rp_arg_text(error_text(error)),
 					rp_arg_text(cause != NULL ? cause : rp_command_hint(error)),
 					rp_arg_bool(rp_error_quotes_rows(error->sqlerrcode))};

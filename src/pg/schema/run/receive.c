@@ -48,7 +48,7 @@
 #include "schema/roles/identities.h"
 #include "schema/roles/roles.h"
 #include "schema/run/adapt.h"
-#include "schema/run/hindrances.h"
+#include "schema/run/failure_cause.h"
 #include "schema/run/needed.h"
 #include "schema/run/pending.h"
 #include "schema/run/receive.h"
@@ -76,10 +76,10 @@ typedef enum Remedy
 /* A command that has failed in the last attempt of its transaction. */
 typedef struct Failed
 {
-	int32 number;               /* of the command in its transaction */
-	Remedy remedy;              /* for the next attempt */
-	bool is_lock;               /* it could not get a lock */
-	TimestampTz hindered_since; /* by temporary objects, or 0 */
+	int32 number;                /* of the command in its transaction */
+	Remedy remedy;               /* for the next attempt */
+	bool is_lock;                /* it could not get a lock */
+	TimestampTz prevented_since; /* by temporary objects, or 0 */
 } Failed;
 
 /* One attempt to run a command. */
@@ -181,7 +181,7 @@ rp_schema_failure_explain(ErrorData *error)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	Failed *failed = last.aborting;
-	RpHindrance hindrance;
+	RpFailureCause cause;
 	ListCell *cell;
 
 	last.aborting = NULL;
@@ -195,19 +195,19 @@ rp_schema_failure_explain(ErrorData *error)
 	if (failed->is_lock)
 		rp_pending_yield(last.slot);
 	StartTransactionCommand();
-	hindrance = rp_hindrance_find(error);
-	if (hindrance.hint != NULL)
-		error->hint = MemoryContextStrdup(GetMemoryChunkContext(error), hindrance.hint);
+	cause = rp_failure_cause_find(error);
+	if (cause.hint != NULL)
+		error->hint = MemoryContextStrdup(GetMemoryChunkContext(error), cause.hint);
 	/* a relaxed constraint would make later commands fail that rely on it */
-	if (hindrance.kind == RP_HINDRANCE_ROWS && failed->remedy != MOVE)
+	if (cause.kind == RP_CAUSE_ROWS && failed->remedy != MOVE)
 		failed->remedy = NO_REMEDY;
-	if (hindrance.kind == RP_HINDRANCE_TEMPORARY && failed->hindered_since == 0)
-		failed->hindered_since = GetCurrentTimestamp();
-	foreach(cell, hindrance.sessions)
-		rp_blockers_temporary_wanted(lfirst_int(cell), failed->hindered_since);
+	if (cause.kind == RP_CAUSE_TEMPORARY && failed->prevented_since == 0)
+		failed->prevented_since = GetCurrentTimestamp();
+	foreach(cell, cause.sessions)
+		rp_blockers_temporary_wanted(lfirst_int(cell), failed->prevented_since);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
-	return hindrance.kind != RP_HINDRANCE_NONE;
+	return cause.kind != RP_CAUSE_NONE;
 }
 
 /* Return what is remembered of a command's last attempt, or NULL. */

@@ -45,7 +45,7 @@
 #include "schema/roles/role_setting.h"
 #include "schema/roles/roles.h"
 #include "schema/run/build.h"
-#include "schema/run/hindrances.h"
+#include "schema/run/failure_cause.h"
 #include "schema/run/needed.h"
 #include "schema/run/reloaded.h"
 #include "schema/run/run.h"
@@ -276,7 +276,7 @@ rp_schema_entry_run(RpSchemaEntry *entry, RpTouched *touched)
 	PG_CATCH();
 	{
 		(void) rp_touched_watch(watched);
-		rp_hindrance_note(entry);
+		rp_failure_cause_note(entry);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();

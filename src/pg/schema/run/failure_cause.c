@@ -1,5 +1,5 @@
 /*
- * hindrances.c
+ * failure_cause.c
  *	  Names what only this node has, and what prevents a schema change of another node.
  *
  * Every role can create a temporary view of a table, or a temporary column of a type. The server
@@ -39,7 +39,7 @@
 #include "utils/snapmgr.h"
 
 #include "query/catalog.h"
-#include "schema/run/hindrances.h"
+#include "schema/run/failure_cause.h"
 #include "schema/temporary.h"
 #include "server/compat_tables.h"
 #include "server/processes.h"
@@ -65,19 +65,19 @@ static struct
 static List *temporary_objects(const ErrorData *error);
 static List *temporary_users(const Locked *locked, const ErrorData *error);
 static List *users_of(const ObjectAddress *object);
-static void temporary_add(RpHindrance *hindrance, const ObjectAddress *object);
-static RpHindrance rows_find(const ErrorData *error, const List *locks);
+static void temporary_add(RpFailureCause *cause, const ObjectAddress *object);
+static RpFailureCause rows_find(const ErrorData *error, const List *locks);
 static bool has_unlogged_rows(Oid table);
 
 void
-rp_hindrance_note(const RpSchemaEntry *entry)
+rp_failure_cause_note(const RpSchemaEntry *entry)
 {
 	MemoryContext old;
 	const LockData *all;
 
 	if (last.memory == NULL)
 		last.memory =
-			AllocSetContextCreate(TopMemoryContext, "replp2p hindrances", ALLOCSET_SMALL_SIZES);
+			AllocSetContextCreate(TopMemoryContext, "replp2p failure cause", ALLOCSET_SMALL_SIZES);
 	last.message = NULL;
 	last.locks = NIL;
 	MemoryContextReset(last.memory);
@@ -106,20 +106,19 @@ rp_hindrance_note(const RpSchemaEntry *entry)
 	MemoryContextSwitchTo(old);
 }
 
-RpHindrance
-rp_hindrance_find(const ErrorData *error)
+RpFailureCause
+rp_failure_cause_find(const ErrorData *error)
 {
 	/* an error can also come from our own checks, before or after the command */
 	bool is_noted =
 		last.message != NULL && error->message != NULL && strcmp(last.message, error->message) == 0;
-	RpHindrance hindrance = {RP_HINDRANCE_NONE};
+	RpFailureCause cause = {RP_CAUSE_NONE};
 	const ListCell *cell;
 	const List *objects = is_noted ? temporary_objects(error) : NIL;
 
 	foreach(cell, objects)
-		temporary_add(&hindrance, lfirst(cell));
-	return hindrance.kind != RP_HINDRANCE_NONE ? hindrance
-											   : rows_find(error, is_noted ? last.locks : NIL);
+		temporary_add(&cause, lfirst(cell));
+	return cause.kind != RP_CAUSE_NONE ? cause : rows_find(error, is_noted ? last.locks : NIL);
 }
 
 /* REASSIGN OWNED of an ordinary role fails for a temporary function or type, and locks neither. */
@@ -238,7 +237,7 @@ users_of(const ObjectAddress *object)
 
 /* Add the session of a temporary object. The hint names only the first object. */
 static void
-temporary_add(RpHindrance *hindrance, const ObjectAddress *object)
+temporary_add(RpFailureCause *cause, const ObjectAddress *object)
 {
 	ObjectAddress root;
 	Oid schema;
@@ -249,40 +248,40 @@ temporary_add(RpHindrance *hindrance, const ObjectAddress *object)
 		return;
 	pid = rp_temporary_schema_user(schema);
 	if (pid != 0)
-		hindrance->sessions = list_append_unique_int(hindrance->sessions, pid);
-	if (hindrance->hint != NULL || (name = getObjectIdentity(&root, true)) == NULL)
+		cause->sessions = list_append_unique_int(cause->sessions, pid);
+	if (cause->hint != NULL || (name = getObjectIdentity(&root, true)) == NULL)
 		return;
-	hindrance->kind = RP_HINDRANCE_TEMPORARY;
+	cause->kind = RP_CAUSE_TEMPORARY;
 	if (pid != 0)
-		hindrance->hint =
+		cause->hint =
 			psprintf("The session with PID %d has the temporary object %s, which prevents a schema "
 					 "change. Wait until it drops the object, or end the session: "
 					 "SELECT pg_terminate_backend(%d)",
 					 (int) pid, name, (int) pid);
 	else
-		hindrance->hint =
+		cause->hint =
 			psprintf("A session that has ended has left a temporary object, which prevents a "
 					 "schema change. Drop it on this node: "
 					 "SET replp2p.replicate_ddl = off; DROP %s %s CASCADE",
 					 getObjectTypeDescription(&root, true), name);
 }
 
-static RpHindrance
-rows_hindrance(RpHindranceKind kind, Oid table)
+static RpFailureCause
+rows_cause(RpFailureCauseKind kind, Oid table)
 {
-	return (RpHindrance) {
+	return (RpFailureCause) {
 		kind, NIL,
 		psprintf(
 			"Rows that only this node has in unlogged table \"%s\" %s a schema change. Correct "
 			"them. If you need no row of the table, delete all of them on this node: "
 			"DELETE FROM ONLY %s",
-			get_rel_name(table), kind == RP_HINDRANCE_ROWS ? "prevent" : "may prevent",
+			get_rel_name(table), kind == RP_CAUSE_ROWS ? "prevent" : "may prevent",
 			rp_relation_name(table))};
 }
 
 /* Find the unlogged table that an error names. An error of a conversion or a condition names none.
  */
-static RpHindrance
+static RpFailureCause
 rows_find(const ErrorData *error, const List *locks)
 {
 	int category = ERRCODE_TO_CATEGORY(error->sqlerrcode);
@@ -294,7 +293,7 @@ rows_find(const ErrorData *error, const List *locks)
 			get_relname_relid(error->table_name, get_namespace_oid(error->schema_name, true));
 
 		if (has_unlogged_rows(table))
-			return rows_hindrance(RP_HINDRANCE_ROWS, table);
+			return rows_cause(RP_CAUSE_ROWS, table);
 	}
 	else if (category == ERRCODE_DATA_EXCEPTION ||
 			 category == ERRCODE_INTEGRITY_CONSTRAINT_VIOLATION ||
@@ -306,10 +305,10 @@ rows_find(const ErrorData *error, const List *locks)
 
 			if (locked->object.classId == RelationRelationId && locked->mode >= ShareLock &&
 				has_unlogged_rows(locked->object.objectId))
-				return rows_hindrance(RP_HINDRANCE_MAYBE_ROWS, locked->object.objectId);
+				return rows_cause(RP_CAUSE_MAYBE_ROWS, locked->object.objectId);
 		}
 	}
-	return (RpHindrance) {RP_HINDRANCE_NONE};
+	return (RpFailureCause) {RP_CAUSE_NONE};
 }
 
 /* Return whether a relation is an unlogged table with rows. Returns false while it is locked. */
