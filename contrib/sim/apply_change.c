@@ -147,7 +147,7 @@ change_carry_out(Node *node, const SubOp *subop, Cell *cell, const P2pKeyState *
 	P2pDecision decision;
 	bool row_stands = here->row_exists && (p2p_version_is_ancient(&here->row) ||
 										   p2p_version_compare(&here->row, &here->tombstone) >= 0);
-	const P2pVersion *standing = row_stands ? &here->row : &here->tombstone;
+	const P2pVersion *existing = row_stands ? &here->row : &here->tombstone;
 
 	if (PLANTED(arrival_wins))
 	{
@@ -155,11 +155,11 @@ change_carry_out(Node *node, const SubOp *subop, Cell *cell, const P2pKeyState *
 		seen.tombstone = (P2pVersion) {0};
 	}
 	decision = p2p_resolve(op, &a->version, t->deps, &seen);
-	if (PLANTED(any_conflict) && !p2p_version_is_ancient(standing) &&
-		!p2p_origin_equal(&standing->dot.origin, &a->version.dot.origin))
+	if (PLANTED(any_conflict) && !p2p_version_is_ancient(existing) &&
+		!p2p_origin_equal(&existing->dot.origin, &a->version.dot.origin))
 		decision.conflict = P2P_UPDATE_ORIGIN_DIFFERS;
 	if (decision.conflict != P2P_NO_CONFLICT)
-		check_conflict(node, t, standing);
+		check_conflict(node, t, existing);
 
 	switch (decision.action)
 	{

@@ -11,21 +11,21 @@
 #include "plants.h"
 #include "world.h"
 
-P2pStanding
-evict_standing(uint8_t status)
+P2pEvictStatus
+evict_status(uint8_t status)
 {
 	switch ((MemberStatus) status)
 	{
 		case MEMBER_ADMITTED:
-			return P2P_STANDING_MEMBER;
+			return P2P_EVICT_MEMBER;
 		case MEMBER_LEFT:
-			return P2P_STANDING_LEFT;
+			return P2P_EVICT_LEFT;
 		case MEMBER_EVICTED:
-			return P2P_STANDING_EVICTED;
+			return P2P_EVICT_EVICTED;
 		case MEMBER_FREE:
 			break;
 	}
-	return P2P_STANDING_NONE;
+	return P2P_EVICT_NONE;
 }
 
 /* Return what a member has announced about a former member. */
@@ -51,11 +51,11 @@ evict_frozen_seq(void *arg, uint32_t member, uint32_t gone, uint64_t *seq)
 bool
 evict_cuts(const Node *node, uint64_t *cuts)
 {
-	P2pStanding standings[MAX_NODES];
+	P2pEvictStatus evict_statuses[MAX_NODES];
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
-		standings[i] = evict_standing(node->shared.catalog.members[i]);
-	return p2p_evict_cuts(standings, world.nnodes, evict_frozen_seq, (void *) node, cuts);
+		evict_statuses[i] = evict_status(node->shared.catalog.members[i]);
+	return p2p_evict_cuts(evict_statuses, world.nnodes, evict_frozen_seq, (void *) node, cuts);
 }
 
 bool

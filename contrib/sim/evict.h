@@ -9,7 +9,7 @@
 
 #include "node_state.h"
 
-P2pStanding evict_standing(uint8_t status);
+P2pEvictStatus evict_status(uint8_t status);
 /* Find the last seqs of the evicted nodes. Return false if they are not known yet. */
 bool evict_cuts(const Node *node, uint64_t *cuts);
 /* Return whether the evicted nodes no longer count for stability. */

@@ -35,9 +35,9 @@ freeze_former_members(Node *node)
 	{
 		uint32_t told = node->shared.catalog.frozen[node->index][i];
 
-		nodes[i].standing = evict_standing(node->shared.catalog.members[i]);
-		if (nodes[i].standing == P2P_STANDING_LEFT && PLANTED(open_leavers))
-			nodes[i].standing = P2P_STANDING_NONE;
+		nodes[i].status = evict_status(node->shared.catalog.members[i]);
+		if (nodes[i].status == P2P_EVICT_LEFT && PLANTED(open_leavers))
+			nodes[i].status = P2P_EVICT_NONE;
 		nodes[i].closed = true;
 		nodes[i].frozen = told > 0;
 		nodes[i].frozen_seq = told > 0 ? told - 1 : 0;

@@ -15,18 +15,18 @@
 #include "settings.h"
 #include "traces.h"
 
-typedef enum Standing
+typedef enum Presence
 {
 	RUNNING, /* the group exchanges changes with it */
 	LOST,    /* the group counts it, but does not hear it */
 	FORMER
-} Standing;
+} Presence;
 
 typedef struct Member
 {
 	const char *name; /* NULL ends an array */
 	const char *id;
-	Standing standing;
+	Presence presence;
 	Session *session; /* NULL if the program has not found its database */
 } Member;
 
@@ -59,7 +59,7 @@ member_connect(Member *member, Session *node, const char *dsn)
 	if (!session_is_open(session))
 		return;
 	id = stored_column(session, "encode(node_id, 'hex')");
-	if (id != NULL ? strcmp(id, member->id) == 0 : member->standing == FORMER)
+	if (id != NULL ? strcmp(id, member->id) == 0 : member->presence == FORMER)
 		member->session = session;
 }
 
@@ -93,19 +93,19 @@ members_open(Session *node, bool runs)
 		*member = (Member) {text_clean(PQgetvalue(rows, i, 0)), PQgetvalue(rows, i, 1),
 							PQgetvalue(rows, i, 3)[0] == 't' ? RUNNING : FORMER};
 		member_connect(member, node, PQgetvalue(rows, i, 2));
-		if (member->standing == RUNNING && runs && is_lost(member, node))
-			member->standing = LOST;
+		if (member->presence == RUNNING && runs && is_lost(member, node))
+			member->presence = LOST;
 	}
 	return members;
 }
 
 static int
-members_count(const Member *members, Standing standing)
+members_count(const Member *members, Presence presence)
 {
 	int n = 0;
 
 	for (const Member *member = members; member->name != NULL; member++)
-		n += member->standing == standing;
+		n += member->presence == presence;
 	return n;
 }
 
@@ -115,7 +115,7 @@ running_session(const Member *members)
 {
 	for (const Member *member = members; member->name != NULL; member++)
 	{
-		if (member->standing == RUNNING && member->session != NULL)
+		if (member->presence == RUNNING && member->session != NULL)
 			return member->session;
 	}
 	return NULL;
@@ -153,10 +153,10 @@ dissolution_check(Session *node, const Member *members)
 			 "commits at %s would wait for nodes that have left", session_place(node));
 	for (const Member *member = members; member->name != NULL; member++)
 	{
-		if (member->standing == RUNNING && member->session == NULL)
+		if (member->presence == RUNNING && member->session == NULL)
 			fail("Let this role log in there, or first run \"replp2p uninstall\" on that node.",
 				 "node \"%s\" is running, but the program could not log in to it", member->name);
-		if (member->standing == RUNNING)
+		if (member->presence == RUNNING)
 			holders = sql_value(node, "SELECT $1::text[] || $2::text", ARGS(holders, member->name));
 		if (member->session != NULL)
 		{
@@ -180,12 +180,12 @@ members_print(const Member *members)
 	{
 		if (options.all && member->session != NULL && extension_exists(member->session))
 			pg_log_info("replp2p will be removed from %s (%snode \"%s\")",
-						session_place(member->session), member->standing == FORMER ? "former " : "",
+						session_place(member->session), member->presence == FORMER ? "former " : "",
 						member->name);
-		if (member->standing == LOST)
+		if (member->presence == LOST)
 			pg_log_warning("node \"%s\" is out of contact%s: this database lacks its last writes",
 						   member->name, options.all ? ", and will be evicted" : "");
-		if (member->standing != FORMER && member->session == NULL)
+		if (member->presence != FORMER && member->session == NULL)
 			pg_log_warning(
 				"could not read the sequences of node \"%s\": its last values can repeat",
 				member->name);
@@ -287,7 +287,7 @@ node_depart(Session *node, const char *name, const Member *members)
 	{
 		for (const Member *member = members; member->name != NULL; member++)
 		{
-			if (member->standing == RUNNING && member->session != NULL)
+			if (member->presence == RUNNING && member->session != NULL)
 				changes_fetch(node, member->session);
 		}
 		replicas_drain(node, name);
@@ -326,7 +326,7 @@ running_visit(Session *node, const Member *members, void (*visit)(Session *))
 	visit(node);
 	for (const Member *member = members; member->name != NULL; member++)
 	{
-		if (member->standing == RUNNING)
+		if (member->presence == RUNNING)
 			visit(member->session);
 	}
 }
@@ -340,7 +340,7 @@ group_dissolve(Session *node, const Member *members)
 	running_visit(node, members, leader_end_await);
 	for (const Member *member = members; member->name != NULL; member++)
 	{
-		if (member->standing == LOST)
+		if (member->presence == LOST)
 			member_evict(node, member->id);
 	}
 	sql_change_each(node,
@@ -351,8 +351,8 @@ group_dissolve(Session *node, const Member *members)
 	for (const Member *member = members; member->name != NULL; member++)
 	{
 		/* an earlier run can have ended while a former member was handing out its leave */
-		if (member->standing == RUNNING ||
-			(member->standing == FORMER && member->session != NULL && is_running(member->session) &&
+		if (member->presence == RUNNING ||
+			(member->presence == FORMER && member->session != NULL && is_running(member->session) &&
 			 !is_active(member->session)))
 		{
 			if (is_active(member->session))
@@ -367,7 +367,7 @@ group_dissolve(Session *node, const Member *members)
 		}
 		if (member->session != NULL)
 			traces_remove(member->session);
-		else if (member->standing == LOST)
+		else if (member->presence == LOST)
 			pg_log_warning("if node \"%s\" comes back, run \"replp2p uninstall\" there",
 						   member->name);
 	}

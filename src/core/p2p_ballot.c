@@ -84,7 +84,7 @@ p2p_put_ballot(P2pWriter *w, const P2pBallot *ballot)
 	p2p_put_u8(w, (uint8_t) ballot->duty);
 	p2p_put_u8(w, (uint8_t) ballot->obstacle);
 	p2p_put_u32(w, ballot->priority);
-	p2p_put_u8(w, (uint8_t) ballot->standing);
+	p2p_put_u8(w, (uint8_t) ballot->readiness);
 	p2p_put_u8(w, ballot->asks);
 	p2p_put_u8(w, ballot->leads);
 	p2p_put_u8(w, ballot->is_bound);
@@ -107,7 +107,7 @@ p2p_get_ballot(P2pReader *r, P2pBallot *ballot)
 	ballot->duty = (P2pDuty) get_enum(r, P2P_DUTY_VOID);
 	ballot->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_PRIORITY);
 	ballot->priority = p2p_get_u32(r);
-	ballot->standing = (P2pStanding) get_enum(r, P2P_STANDING_PROVEN);
+	ballot->readiness = (P2pReadiness) get_enum(r, P2P_READINESS_PROVEN);
 	ballot->asks = p2p_get_bool(r);
 	ballot->leads = p2p_get_bool(r);
 	ballot->is_bound = p2p_get_bool(r);

@@ -82,12 +82,12 @@ typedef enum P2pObstacle
 } P2pObstacle;
 
 /* What the priority of a node counts for. See p2p_succession.c. ONLY APPEND. */
-typedef enum P2pStanding
+typedef enum P2pReadiness
 {
-	P2P_STANDING_BEHIND = 0,  /* nothing */
-	P2P_STANDING_CURRENT = 1, /* an election */
-	P2P_STANDING_PROVEN = 2   /* also for replacing a leader */
-} P2pStanding;
+	P2P_READINESS_BEHIND = 0,  /* nothing */
+	P2P_READINESS_CURRENT = 1, /* an election */
+	P2P_READINESS_PROVEN = 2   /* also for replacing a leader */
+} P2pReadiness;
 
 /* What an operator asks for. ONLY APPEND. */
 typedef enum P2pOrder
@@ -110,7 +110,7 @@ typedef struct P2pBallot
 	P2pDuty duty;
 	P2pObstacle obstacle;
 	uint32_t priority;
-	P2pStanding standing;
+	P2pReadiness readiness;
 	bool asks;     /* for promises for record.promised */
 	bool leads;    /* it has proposed record.history, and has not stepped down */
 	bool is_bound; /* by a lease */

@@ -108,7 +108,7 @@ self_describe(const P2pElector *e)
 		.duty = e->duty,
 		.obstacle = keeps_own_commits(e) ? e->facts.obstacle : P2P_OBSTACLE_COMMITS,
 		.priority = e->facts.priority,
-		.standing = e->standing,
+		.readiness = e->readiness,
 		.is_bound = e->facts.now_us < (e->leads ? e->lease_until_us : e->bound_until_us),
 		.fresh_until_us = INT64_MAX,
 		.lease_until_us = INT64_MAX,

@@ -40,7 +40,7 @@ typedef struct P2pTermPeer
 	P2pDuty duty;
 	P2pObstacle obstacle;
 	uint32_t priority;
-	P2pStanding standing;
+	P2pReadiness readiness;
 	bool is_bound;
 	int64_t asked_us;       /* when the request for that ballot was sent */
 	int64_t fresh_until_us; /* until when its last reply counts as recent */
@@ -77,7 +77,7 @@ typedef struct P2pElector
 	int64_t order_until_us;
 
 	/* See p2p_succession.c. */
-	P2pStanding standing;
+	P2pReadiness readiness;
 	uint64_t goal_seq;        /* so much of the leader's log was chosen */
 	int64_t goal_us;          /* at this time */
 	int64_t current_until_us; /* until when this node counts as up to date */

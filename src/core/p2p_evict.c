@@ -57,15 +57,15 @@
  */
 #include "p2p_evict.h"
 
-static bool is_gone(P2pStanding standing);
+static bool is_gone(P2pEvictStatus status);
 static bool is_out_of_reach(const P2pVector *deps, const P2pEvicted *evicted, uint32_t n,
 							uint32_t self);
 
 /* Is the node a former member? */
 static bool
-is_gone(P2pStanding standing)
+is_gone(P2pEvictStatus status)
 {
-	return standing == P2P_STANDING_LEFT || standing == P2P_STANDING_EVICTED;
+	return status == P2P_EVICT_LEFT || status == P2P_EVICT_EVICTED;
 }
 
 /* Set `tell` for each node that needs a freeze. Returns false if no node does. */
@@ -76,17 +76,17 @@ p2p_evict_freezes(P2pClosing *nodes, uint32_t n)
 	bool any = false;
 
 	for (uint32_t i = 0; i < n; i++)
-		any_evicted |= nodes[i].standing == P2P_STANDING_EVICTED;
+		any_evicted |= nodes[i].status == P2P_EVICT_EVICTED;
 	for (uint32_t i = 0; i < n; i++)
 	{
 		nodes[i].tell =
-			any_evicted && is_gone(nodes[i].standing) && nodes[i].closed && !nodes[i].frozen;
+			any_evicted && is_gone(nodes[i].status) && nodes[i].closed && !nodes[i].frozen;
 		any |= nodes[i].tell;
 	}
 	/* A node that was just closed may have supplied more than the earlier freezes say. */
 	for (uint32_t i = 0; i < n && any; i++)
 	{
-		if (is_gone(nodes[i].standing) && nodes[i].frozen &&
+		if (is_gone(nodes[i].status) && nodes[i].frozen &&
 			nodes[i].stored_seq > nodes[i].frozen_seq)
 			nodes[i].tell = true;
 	}
@@ -95,19 +95,19 @@ p2p_evict_freezes(P2pClosing *nodes, uint32_t n)
 
 /* Compute the cut of each former member. Returns false if a member's freeze is missing. */
 bool
-p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
+p2p_evict_cuts(const P2pEvictStatus *evict_statuses, uint32_t n, P2pFrozenSeq frozen, void *arg,
 			   uint64_t *cuts)
 {
 	for (uint32_t gone = 0; gone < n; gone++)
 	{
 		cuts[gone] = 0;
-		if (!is_gone(standings[gone]))
+		if (!is_gone(evict_statuses[gone]))
 			continue;
 		for (uint32_t member = 0; member < n; member++)
 		{
 			uint64_t seq;
 
-			if (standings[member] != P2P_STANDING_MEMBER)
+			if (evict_statuses[member] != P2P_EVICT_MEMBER)
 				continue;
 			if (!frozen(arg, member, gone, &seq))
 				return false;

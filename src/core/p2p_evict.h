@@ -17,18 +17,18 @@
  * The status of a node as a member sees it, according to the membership changes that the member has
  * applied.
  */
-typedef enum P2pStanding
+typedef enum P2pEvictStatus
 {
-	P2P_STANDING_NONE = 0,
-	P2P_STANDING_MEMBER,
-	P2P_STANDING_LEFT, /* announced its leave in its own stream */
-	P2P_STANDING_EVICTED
-} P2pStanding;
+	P2P_EVICT_NONE = 0,
+	P2P_EVICT_MEMBER,
+	P2P_EVICT_LEFT, /* announced its leave in its own stream */
+	P2P_EVICT_EVICTED
+} P2pEvictStatus;
 
 /* The input and output of p2p_evict_freezes() for one node, as the calling member sees the node. */
 typedef struct P2pClosing
 {
-	P2pStanding standing;
+	P2pEvictStatus status;
 	bool closed;         /* the member no longer accepts anything from the node */
 	bool frozen;         /* the member has already written a freeze of the node */
 	uint64_t frozen_seq; /* the seq in that freeze */
@@ -46,18 +46,18 @@ bool p2p_evict_freezes(P2pClosing *nodes, uint32_t n);
 /*
  * Callback of p2p_evict_cuts(). Returns whether `member` has written a freeze of the former member
  * `gone`. If so, it sets *seq to the seq in the freeze. Both nodes are given as indexes into the
- * array of standings.
+ * array of evict_statuses.
  */
 typedef bool (*P2pFrozenSeq)(void *arg, uint32_t member, uint32_t gone, uint64_t *seq);
 
 /*
  * Compute the cut of each node that has left or was evicted. The cut is the last seq of the node
- * that any member stores, now or later. standings and cuts have n entries, one for each node. arg
- * is passed to `frozen`. Returns false if a member's freeze is missing, so that the cuts are not
- * known yet.
+ * that any member stores, now or later. evict_statuses and cuts have n entries, one for each node.
+ * arg is passed to `frozen`. Returns false if a member's freeze is missing, so that the cuts are
+ * not known yet.
  */
-bool p2p_evict_cuts(const P2pStanding *standings, uint32_t n, P2pFrozenSeq frozen, void *arg,
-					uint64_t *cuts);
+bool p2p_evict_cuts(const P2pEvictStatus *evict_statuses, uint32_t n, P2pFrozenSeq frozen,
+					void *arg, uint64_t *cuts);
 
 /* An evicted node whose cut is known, as one member sees it. */
 typedef struct P2pEvicted

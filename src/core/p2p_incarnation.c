@@ -9,7 +9,7 @@
  * node, but never a restarted node for a clone. After so many starts the clone has already given
  * up, unless it could reach no other member.
  *
- * The format is: u64 id, u64 decided, u64 denied, u32 number, u8 standing, u8 n, n * u64 earlier.
+ * The format is: u64 id, u64 decided, u64 denied, u32 number, u8 stage, u8 n, n * u64 earlier.
  */
 #include "p2p_incarnation.h"
 
@@ -70,13 +70,13 @@ p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id)
 				sizeof(incarnation->earlier) - sizeof(incarnation->earlier[0]));
 		incarnation->earlier[0] = incarnation->id;
 	}
-	if (incarnation->standing == P2P_INCARNATION_SETTLED)
-		incarnation->standing = P2P_INCARNATION_YOUNG;
+	if (incarnation->stage == P2P_INCARNATION_SETTLED)
+		incarnation->stage = P2P_INCARNATION_YOUNG;
 	incarnation->id = id;
 	incarnation->denied = 0;
 	incarnation->number++;
 	if (incarnation->number == 1)
-		incarnation->standing = P2P_INCARNATION_SETTLED; /* no clone can exist yet */
+		incarnation->stage = P2P_INCARNATION_SETTLED; /* no clone can exist yet */
 }
 
 P2pIncarnationHeard
@@ -84,15 +84,15 @@ p2p_incarnation_hear(const P2pIncarnation *followed, const P2pIncarnation *heard
 {
 	Kinship kin = kinship(followed, heard);
 	P2pIncarnationHeard otherwise = kin == EARLIER ? P2P_HEARD_PAST : P2P_HEARD_CLONE;
-	bool has_given_up = heard->standing == P2P_INCARNATION_NEWCOMER;
+	bool has_given_up = heard->stage == P2P_INCARNATION_NEWCOMER;
 
 	if (followed->id == 0 || heard->id == 0 || kin == SAME)
 		return P2P_HEARD_FOLLOW;
 	if (heard->decided != followed->decided)
 		return heard->decided > followed->decided ? P2P_HEARD_FOLLOW : otherwise;
-	if (has_given_up != (followed->standing == P2P_INCARNATION_NEWCOMER))
+	if (has_given_up != (followed->stage == P2P_INCARNATION_NEWCOMER))
 		return has_given_up ? otherwise : P2P_HEARD_FOLLOW;
-	if (denies(heard, followed) && followed->standing == P2P_INCARNATION_YOUNG)
+	if (denies(heard, followed) && followed->stage == P2P_INCARNATION_YOUNG)
 		return P2P_HEARD_FOLLOW;
 	if (denies(followed, heard))
 		return P2P_HEARD_CLONE;
@@ -108,7 +108,7 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 		return P2P_ACT_NOTHING;
 	if (other->decided != self->decided)
 		return other->decided > self->decided ? P2P_ACT_GIVE_UP : P2P_ACT_NOTHING;
-	if (other->standing == P2P_INCARNATION_NEWCOMER)
+	if (other->stage == P2P_INCARNATION_NEWCOMER)
 		return P2P_ACT_NOTHING;
 	if (kin == LATER && !denies(self, other))
 		return P2P_ACT_DENY;
@@ -118,7 +118,7 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 	 */
 	if ((kin == EARLIER || kin == UNKNOWN_EARLIER) && !denies(other, self))
 		return P2P_ACT_NOTHING;
-	if (self->standing == P2P_INCARNATION_YOUNG)
+	if (self->stage == P2P_INCARNATION_YOUNG)
 		return kin == EARLIER || (kin != LATER && followed) ? P2P_ACT_GIVE_UP : P2P_ACT_NOTHING;
 	return followed ? P2P_ACT_GIVE_UP_LATER : P2P_ACT_NOTHING;
 }
@@ -126,16 +126,16 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 void
 p2p_incarnation_give_up(P2pIncarnation *incarnation, bool by_decision)
 {
-	incarnation->standing = incarnation->standing == P2P_INCARNATION_SETTLED && !by_decision
-								? P2P_INCARNATION_DISPUTED
-								: P2P_INCARNATION_NEWCOMER;
+	incarnation->stage = incarnation->stage == P2P_INCARNATION_SETTLED && !by_decision
+							 ? P2P_INCARNATION_DISPUTED
+							 : P2P_INCARNATION_NEWCOMER;
 }
 
 bool
 p2p_incarnation_counts(const P2pIncarnation *incarnation)
 {
-	return incarnation->standing == P2P_INCARNATION_YOUNG ||
-		   incarnation->standing == P2P_INCARNATION_SETTLED;
+	return incarnation->stage == P2P_INCARNATION_YOUNG ||
+		   incarnation->stage == P2P_INCARNATION_SETTLED;
 }
 
 void
@@ -149,7 +149,7 @@ p2p_put_incarnation(P2pWriter *w, const P2pIncarnation *incarnation)
 	p2p_put_u64(w, incarnation->decided);
 	p2p_put_u64(w, incarnation->denied);
 	p2p_put_u32(w, incarnation->number);
-	p2p_put_u8(w, (uint8_t) incarnation->standing);
+	p2p_put_u8(w, (uint8_t) incarnation->stage);
 	p2p_put_u8(w, n);
 	for (int i = 0; i < n; i++)
 		p2p_put_u64(w, incarnation->earlier[i]);
@@ -158,7 +158,7 @@ p2p_put_incarnation(P2pWriter *w, const P2pIncarnation *incarnation)
 void
 p2p_get_incarnation(P2pReader *r, P2pIncarnation *incarnation)
 {
-	uint8_t standing;
+	uint8_t stage;
 	uint8_t n;
 
 	memset(incarnation, 0, sizeof(*incarnation));
@@ -166,14 +166,14 @@ p2p_get_incarnation(P2pReader *r, P2pIncarnation *incarnation)
 	incarnation->decided = p2p_get_u64(r);
 	incarnation->denied = p2p_get_u64(r);
 	incarnation->number = p2p_get_u32(r);
-	standing = p2p_get_u8(r);
+	stage = p2p_get_u8(r);
 	n = p2p_get_u8(r);
-	if (standing > P2P_INCARNATION_DISPUTED || n > P2P_INCARNATION_EARLIER)
+	if (stage > P2P_INCARNATION_DISPUTED || n > P2P_INCARNATION_EARLIER)
 	{
 		p2p_reader_fail(r);
 		return;
 	}
-	incarnation->standing = (P2pIncarnationStanding) standing;
+	incarnation->stage = (P2pIncarnationStage) stage;
 	for (int i = 0; i < n; i++)
 	{
 		incarnation->earlier[i] = p2p_get_u64(r);

@@ -41,13 +41,13 @@
  * Whether an incarnation may act as its node. One that has given up accepts no writes and
  * acknowledges nothing. ONLY APPEND.
  */
-typedef enum P2pIncarnationStanding
+typedef enum P2pIncarnationStage
 {
 	P2P_INCARNATION_YOUNG = 0,    /* recently started; acknowledges nothing yet */
 	P2P_INCARNATION_SETTLED = 1,  /* has been in contact with members for some time */
 	P2P_INCARNATION_NEWCOMER = 2, /* gave up while young, or by an operator's decision */
 	P2P_INCARNATION_DISPUTED = 3  /* gave up after it had settled */
-} P2pIncarnationStanding;
+} P2pIncarnationStage;
 
 /*
  * One start of a node's server, and the starts from which it descends. All zeros means no
@@ -59,7 +59,7 @@ typedef struct P2pIncarnation
 	uint64_t decided; /* when an operator chose this incarnation or an ancestor; 0 = never */
 	uint64_t denied;  /* id of a descendant that must be a clone; 0 = none */
 	uint32_t number;  /* number of this start, counted from 1 */
-	P2pIncarnationStanding standing;
+	P2pIncarnationStage stage;
 	uint64_t earlier[P2P_INCARNATION_EARLIER]; /* ids of ancestors, newest first; 0 = none */
 } P2pIncarnation;
 

@@ -261,11 +261,11 @@ greatest(const P2pKeySet *set, uint32_t left, bool (*counted)(const P2pKeyVersio
 }
 
 /*
- * Write the standing versions in ascending order and return their number. If there are more than
+ * Write the siblings in ascending order and return their number. If there are more than
  * max, it is not defined which of them are written. An insertion sort suffices, as there are few.
  */
 uint32_t
-p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max)
+p2p_keyset_siblings(const P2pKeySet *set, const P2pKeyVersion **siblings, uint32_t max)
 {
 	const P2pKeyVersion *winner = p2p_keyset_winner(set);
 	uint32_t n = 0;
@@ -286,11 +286,11 @@ p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32
 			continue;
 		for (place = written; place > 0; place--)
 		{
-			if (p2p_keyversion_compare(standing[place - 1], version) < 0)
+			if (p2p_keyversion_compare(siblings[place - 1], version) < 0)
 				break;
-			standing[place] = standing[place - 1];
+			siblings[place] = siblings[place - 1];
 		}
-		standing[place] = version;
+		siblings[place] = version;
 		written++;
 	}
 	return n;

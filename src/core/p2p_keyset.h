@@ -10,8 +10,8 @@
  *	  covered	the version is in the past of another version in the set
  *	  epoch		the greatest handler change in a version's past. Versions of a greater epoch beat
  *				all others, so that no conflict is decided by two rules
- *	  standing	not covered, and of the greatest epoch among the versions that are not covered
- *	  winner	the greatest standing version by (stamp, origin, seq, step)
+ *	  sibling	not covered, and of the greatest epoch among the versions that are not covered
+ *	  winner	the greatest sibling by (stamp, origin, seq, step)
  *
  * A stable version may be dropped at any time, because every version that still arrives has it in
  * its past and covers it. But if the dropped version was the winner, a lower version that is
@@ -97,17 +97,17 @@ int p2p_keyversion_compare(const P2pKeyVersion *a, const P2pKeyVersion *b);
 bool p2p_keyversion_in_past(const P2pKeyVersion *a, const P2pKeyVersion *b);
 
 /*
- * Return the version that wins, which is the greatest standing version. Returns NULL if the set is
+ * Return the version that wins, which is the greatest sibling. Returns NULL if the set is
  * empty.
  */
 const P2pKeyVersion *p2p_keyset_winner(const P2pKeySet *set);
 
 /*
- * Store pointers to the standing versions, including deletes, in the array `standing`, in ascending
- * order. Returns the number of standing versions, but stores at most max. A max of set->count
+ * Store pointers to the siblings, including deletes, in the array `siblings`, in ascending
+ * order. Returns the number of siblings, but stores at most max. A max of set->count
  * always suffices.
  */
-uint32_t p2p_keyset_standing(const P2pKeySet *set, const P2pKeyVersion **standing, uint32_t max);
+uint32_t p2p_keyset_siblings(const P2pKeySet *set, const P2pKeyVersion **siblings, uint32_t max);
 
 /*
  * Return the greatest delete in the set, even if another version has seen it. Returns NULL if the

@@ -36,33 +36,33 @@
 #include "p2p_resolve.h"
 
 /* The present version of the key, with which the incoming one is compared. */
-typedef struct Standing
+typedef struct Existing
 {
 	const P2pVersion *version;
 	bool is_row; /* else a tombstone, or nothing (ancient) */
-} Standing;
+} Existing;
 
-static Standing find_standing(const P2pKeyState *here);
-static bool wins_over(const P2pVersion *incoming, const P2pVersion *standing);
+static Existing find_existing(const P2pKeyState *here);
+static bool wins_over(const P2pVersion *incoming, const P2pVersion *existing);
 static P2pAction choose_action(P2pOp op, bool row_exists);
 
 /* Decide what an incoming change does to the key. */
 P2pDecision
 p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps, const P2pKeyState *here)
 {
-	Standing standing = find_standing(here);
+	Existing existing = find_existing(here);
 	P2pDecision decision = {.action = P2P_KEEP, .conflict = P2P_NO_CONFLICT};
 
-	decision.incoming_wins = wins_over(incoming, standing.version);
+	decision.incoming_wins = wins_over(incoming, existing.version);
 	if (decision.incoming_wins)
 	{
 		decision.action = choose_action(op, here->row_exists);
 		decision.remember = (op == P2P_OP_DELETE);
 	}
 
-	if (!p2p_origin_equal(&standing.version->dot.origin, &incoming->dot.origin) &&
-		!p2p_in_past(&standing.version->dot, &incoming->dot, deps))
-		decision.conflict = p2p_conflict_of(op, standing.is_row);
+	if (!p2p_origin_equal(&existing.version->dot.origin, &incoming->dot.origin) &&
+		!p2p_in_past(&existing.version->dot, &incoming->dot, deps))
+		decision.conflict = p2p_conflict_of(op, existing.is_row);
 	return decision;
 }
 
@@ -76,20 +76,20 @@ p2p_resolve(P2pOp op, const P2pVersion *incoming, const P2pVector *deps, const P
  * conflict.) No other row should have a version below its tombstone; if there is one, the tombstone
  * counts.
  */
-static Standing
-find_standing(const P2pKeyState *here)
+static Existing
+find_existing(const P2pKeyState *here)
 {
 	if (here->row_exists && (p2p_version_is_ancient(&here->row) ||
 							 p2p_version_compare(&here->row, &here->tombstone) >= 0))
-		return (Standing) {.version = &here->row, .is_row = true};
-	return (Standing) {.version = &here->tombstone, .is_row = false};
+		return (Existing) {.version = &here->row, .is_row = true};
+	return (Existing) {.version = &here->tombstone, .is_row = false};
 }
 
 /* Is incoming the greater version, or a later operation of the same transaction? */
 static bool
-wins_over(const P2pVersion *incoming, const P2pVersion *standing)
+wins_over(const P2pVersion *incoming, const P2pVersion *existing)
 {
-	return p2p_version_compare(incoming, standing) >= 0;
+	return p2p_version_compare(incoming, existing) >= 0;
 }
 
 /* Return the action for an operation that wins. */

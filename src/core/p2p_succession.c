@@ -14,7 +14,7 @@
  *	  higher priority	That node must be up to date, and healthy for facts.probation_us. If it does
  *						not get ready, the leader goes on, and tries again after the same time.
  *
- * Each node judges its own standing, because the leader can miss a quick restart.
+ * Each node judges its own readiness, because the leader can miss a quick restart.
  *
  * Called by p2p_terms.c.
  */
@@ -29,7 +29,7 @@ is_in_contact(const P2pElector *e, const P2pTermPeer *peer)
 }
 
 void
-p2p_standing_follow(P2pElector *e)
+p2p_readiness_follow(P2pElector *e)
 {
 	P2pTermPeer me = p2p_elector_peer(e, &e->self);
 	uint64_t chosen = p2p_vector_get(&e->record.chosen, &e->record.history.leader);
@@ -46,17 +46,17 @@ p2p_standing_follow(P2pElector *e)
 		!p2p_quorum_reach(e, is_in_contact))
 		e->healthy_us = now_us;
 	if (now_us >= e->current_until_us)
-		e->standing = P2P_STANDING_BEHIND;
+		e->readiness = P2P_READINESS_BEHIND;
 	else if (now_us - e->healthy_us < e->facts.probation_us)
-		e->standing = P2P_STANDING_CURRENT;
+		e->readiness = P2P_READINESS_CURRENT;
 	else
-		e->standing = P2P_STANDING_PROVEN;
+		e->readiness = P2P_READINESS_PROVEN;
 }
 
 uint32_t
 p2p_peer_rank(const P2pTermPeer *peer)
 {
-	return peer->standing == P2P_STANDING_BEHIND ? 0 : peer->priority;
+	return peer->readiness == P2P_READINESS_BEHIND ? 0 : peer->priority;
 }
 
 /* The first replies can form a majority. So earlier ones count, too, except the lost leader's. */
@@ -102,6 +102,6 @@ p2p_successor_find(const P2pElector *e)
 	}
 	if (best == NULL || must_go)
 		return best;
-	return best->standing == P2P_STANDING_PROVEN && best->priority > e->facts.priority ? best
-																					   : NULL;
+	return best->readiness == P2P_READINESS_PROVEN && best->priority > e->facts.priority ? best
+																						 : NULL;
 }

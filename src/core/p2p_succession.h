@@ -15,8 +15,8 @@ p2p_obstacle_is_mild(P2pObstacle obstacle)
 		   obstacle == P2P_OBSTACLE_PRIORITY;
 }
 
-/* Let e->standing follow the time and the facts. */
-void p2p_standing_follow(P2pElector *e);
+/* Let e->readiness follow the time and the facts. */
+void p2p_readiness_follow(P2pElector *e);
 /* Return the priority of a member if it is up to date, and otherwise 0. */
 uint32_t p2p_peer_rank(const P2pTermPeer *peer);
 /* Return how many members with a higher rank than this node can be expected to stand. */

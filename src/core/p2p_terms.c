@@ -481,7 +481,7 @@ time_pass(P2pElector *e)
 	int64_t end_us = e->gives_up_us != 0 ? e->gives_up_us : e->lease_until_us;
 
 	(void) p2p_vector_merge(&e->reach, &e->facts.applied);
-	p2p_standing_follow(e);
+	p2p_readiness_follow(e);
 	if (e->facts.now_us >= e->order_until_us)
 		e->order = P2P_ORDER_NONE;
 	if ((e->leads || e->asks) && (e->facts.now_us >= end_us || !is_eligible(e)))
@@ -538,7 +538,7 @@ p2p_terms_tell(const P2pElector *e, P2pBallot *ballot)
 		.duty = e->duty,
 		.obstacle = me.obstacle,
 		.priority = me.priority,
-		.standing = me.standing,
+		.readiness = me.readiness,
 		.asks = e->asks,
 		.leads = e->leads,
 		.is_bound = me.is_bound,
@@ -678,7 +678,7 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int
 	peer->duty = reply->duty;
 	peer->obstacle = reply->obstacle;
 	peer->priority = reply->priority;
-	peer->standing = reply->standing;
+	peer->readiness = reply->readiness;
 	peer->is_bound = reply->is_bound;
 	peer->fresh_until_us = after_part(e, 3);
 	if (e->leads && reply->granted == e->record.history.tenure && until_us > peer->lease_until_us)

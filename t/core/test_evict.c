@@ -38,8 +38,8 @@ static void
 test_evict_freezes_nobody_while_members_only_leave(void **state)
 {
 	P2pClosing nodes[] = {
-		{.standing = P2P_STANDING_MEMBER},
-		{.standing = P2P_STANDING_LEFT, .closed = true, .stored_seq = 7},
+		{.status = P2P_EVICT_MEMBER},
+		{.status = P2P_EVICT_LEFT, .closed = true, .stored_seq = 7},
 	};
 
 	(void) state;
@@ -51,10 +51,10 @@ static void
 test_evict_freezes_all_who_are_gone_once_one_is_evicted(void **state)
 {
 	P2pClosing nodes[] = {
-		{.standing = P2P_STANDING_MEMBER, .closed = true},
-		{.standing = P2P_STANDING_LEFT, .closed = true, .stored_seq = 7},
-		{.standing = P2P_STANDING_EVICTED, .closed = true},
-		{.standing = P2P_STANDING_NONE},
+		{.status = P2P_EVICT_MEMBER, .closed = true},
+		{.status = P2P_EVICT_LEFT, .closed = true, .stored_seq = 7},
+		{.status = P2P_EVICT_EVICTED, .closed = true},
+		{.status = P2P_EVICT_NONE},
 	};
 
 	(void) state;
@@ -68,7 +68,7 @@ test_evict_freezes_all_who_are_gone_once_one_is_evicted(void **state)
 static void
 test_evict_does_not_freeze_what_is_not_closed(void **state)
 {
-	P2pClosing node = {.standing = P2P_STANDING_EVICTED, .stored_seq = 3};
+	P2pClosing node = {.status = P2P_EVICT_EVICTED, .stored_seq = 3};
 
 	(void) state;
 	assert_false(p2p_evict_freezes(&node, 1));
@@ -80,17 +80,17 @@ static void
 test_evict_freeze_is_told_again_when_another_is_closed(void **state)
 {
 	P2pClosing nodes[] = {
-		{.standing = P2P_STANDING_EVICTED,
+		{.status = P2P_EVICT_EVICTED,
 		 .closed = true,
 		 .frozen = true,
 		 .frozen_seq = 3,
 		 .stored_seq = 5},
-		{.standing = P2P_STANDING_EVICTED,
+		{.status = P2P_EVICT_EVICTED,
 		 .closed = true,
 		 .frozen = true,
 		 .frozen_seq = 4,
 		 .stored_seq = 4},
-		{.standing = P2P_STANDING_MEMBER},
+		{.status = P2P_EVICT_MEMBER},
 	};
 
 	(void) state;
@@ -98,7 +98,7 @@ test_evict_freeze_is_told_again_when_another_is_closed(void **state)
 	assert_false(p2p_evict_freezes(nodes, 3));
 	assert_false(nodes[0].tell);
 	/* a node that is gone now announces no freeze, so what came from it must be announced here */
-	nodes[2].standing = P2P_STANDING_LEFT;
+	nodes[2].status = P2P_EVICT_LEFT;
 	nodes[2].closed = true;
 	assert_true(p2p_evict_freezes(nodes, 3));
 	assert_true(nodes[0].tell);
@@ -109,28 +109,28 @@ test_evict_freeze_is_told_again_when_another_is_closed(void **state)
 static void
 test_evict_cut_is_the_greatest_freeze_of_all_members(void **state)
 {
-	P2pStanding standings[N] = {P2P_STANDING_MEMBER, P2P_STANDING_MEMBER, P2P_STANDING_EVICTED,
-								P2P_STANDING_NONE};
+	P2pEvictStatus evict_statuses[N] = {P2P_EVICT_MEMBER, P2P_EVICT_MEMBER, P2P_EVICT_EVICTED,
+										P2P_EVICT_NONE};
 	uint64_t cuts[N];
 
 	(void) state;
 	told[0][2] = 1 + 5;
 	told[1][2] = 0;
-	assert_false(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
+	assert_false(p2p_evict_cuts(evict_statuses, N, frozen, NULL, cuts));
 	told[1][2] = 1 + 8;
-	assert_true(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
+	assert_true(p2p_evict_cuts(evict_statuses, N, frozen, NULL, cuts));
 	assert_true(cuts[2] == 8);
 	/* a member that has stored nothing announces that, too */
 	told[0][2] = told[1][2] = 1;
-	assert_true(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
+	assert_true(p2p_evict_cuts(evict_statuses, N, frozen, NULL, cuts));
 	assert_true(cuts[2] == 0);
 }
 
 static void
 test_evict_cut_needs_the_freezes_of_all_who_are_gone_and_none_of_theirs(void **state)
 {
-	P2pStanding standings[N] = {P2P_STANDING_MEMBER, P2P_STANDING_EVICTED, P2P_STANDING_EVICTED,
-								P2P_STANDING_LEFT};
+	P2pEvictStatus evict_statuses[N] = {P2P_EVICT_MEMBER, P2P_EVICT_EVICTED, P2P_EVICT_EVICTED,
+										P2P_EVICT_LEFT};
 	uint64_t cuts[N];
 
 	(void) state;
@@ -138,9 +138,9 @@ test_evict_cut_needs_the_freezes_of_all_who_are_gone_and_none_of_theirs(void **s
 	told[0][2] = 1 + 6;
 	told[0][3] = 0;
 	told[1][2] = 1 + 9; /* ignored: from an evicted node */
-	assert_false(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
+	assert_false(p2p_evict_cuts(evict_statuses, N, frozen, NULL, cuts));
 	told[0][3] = 1 + 2;
-	assert_true(p2p_evict_cuts(standings, N, frozen, NULL, cuts));
+	assert_true(p2p_evict_cuts(evict_statuses, N, frozen, NULL, cuts));
 	assert_true(cuts[1] == 4 && cuts[2] == 6);
 }
 

@@ -73,7 +73,7 @@ test_keyset_that_is_empty_has_no_winner(void **unused)
 	assert_null(p2p_keyset_winner(set));
 	assert_null(p2p_keyset_last_delete(set));
 	assert_null(p2p_keyset_base(set));
-	assert_int_equal(p2p_keyset_standing(set, NULL, 0), 0);
+	assert_int_equal(p2p_keyset_siblings(set, NULL, 0), 0);
 }
 
 static void
@@ -83,7 +83,7 @@ test_keyset_add_is_commutative(void **unused)
 	P2pVector a1 = vector(1, 0, 0);
 	P2pKeyVersion first = key_version(P2P_OP_INSERT, 10, 0, 1, &none);
 	P2pKeyVersion second = key_version(P2P_OP_UPDATE, 20, 1, 1, &a1);
-	const P2pKeyVersion *standing[2];
+	const P2pKeyVersion *siblings[2];
 	Room room;
 
 	(void) unused;
@@ -94,8 +94,8 @@ test_keyset_add_is_commutative(void **unused)
 		add(set, order == 0 ? &first : &second);
 		add(set, order == 0 ? &second : &first);
 		assert_true(same(p2p_keyset_winner(set), &second));
-		assert_int_equal(p2p_keyset_standing(set, standing, 2), 1);
-		assert_true(same(standing[0], &second));
+		assert_int_equal(p2p_keyset_siblings(set, siblings, 2), 1);
+		assert_true(same(siblings[0], &second));
 	}
 }
 
@@ -140,7 +140,7 @@ test_keyset_concurrent_versions_all_stand_in_ascending_order(void **unused)
 	P2pKeyVersion a = key_version(P2P_OP_INSERT, 30, 0, 1, &none);
 	P2pKeyVersion b = key_version(P2P_OP_DELETE, 10, 1, 1, &none);
 	P2pKeyVersion c = key_version(P2P_OP_UPDATE, 10, 2, 1, &none);
-	const P2pKeyVersion *standing[3];
+	const P2pKeyVersion *siblings[3];
 	Room room;
 	P2pKeySet *set = room_open(&room);
 
@@ -148,12 +148,12 @@ test_keyset_concurrent_versions_all_stand_in_ascending_order(void **unused)
 	add(set, &a);
 	add(set, &c);
 	add(set, &b);
-	assert_int_equal(p2p_keyset_standing(set, standing, 3), 3);
-	assert_true(same(standing[0], &b));
-	assert_true(same(standing[1], &c));
-	assert_true(same(standing[2], &a));
+	assert_int_equal(p2p_keyset_siblings(set, siblings, 3), 3);
+	assert_true(same(siblings[0], &b));
+	assert_true(same(siblings[1], &c));
+	assert_true(same(siblings[2], &a));
 	assert_true(same(p2p_keyset_winner(set), &a));
-	assert_int_equal(p2p_keyset_standing(set, standing, 1), 3);
+	assert_int_equal(p2p_keyset_siblings(set, siblings, 1), 3);
 }
 
 static void
@@ -185,7 +185,7 @@ test_keyset_earlier_incarnation_is_another_origin(void **unused)
 	second.version.dot.origin.epoch = 2;
 	add(set, &first);
 	add(set, &second);
-	assert_int_equal(p2p_keyset_standing(set, NULL, 0), 2);
+	assert_int_equal(p2p_keyset_siblings(set, NULL, 0), 2);
 }
 
 static void
@@ -203,7 +203,7 @@ test_keyset_later_step_of_a_transaction_covers_the_earlier(void **unused)
 	add(set, &delete);
 	assert_int_equal(set->count, 2);
 	assert_true(same(p2p_keyset_winner(set), &insert));
-	assert_int_equal(p2p_keyset_standing(set, NULL, 0), 1);
+	assert_int_equal(p2p_keyset_siblings(set, NULL, 0), 1);
 	assert_true(same(p2p_keyset_last_delete(set), &delete));
 }
 
@@ -214,7 +214,7 @@ test_keyset_greater_epoch_beats_greater_stamp(void **unused)
 	P2pVector c1 = vector(0, 0, 1);
 	P2pKeyVersion old = key_version(P2P_OP_UPDATE, 90, 0, 1, &none);
 	P2pKeyVersion new = key_version(P2P_OP_UPDATE, 10, 1, 1, &c1);
-	const P2pKeyVersion *standing[2];
+	const P2pKeyVersion *siblings[2];
 	Room room;
 	P2pKeySet *set = room_open(&room);
 
@@ -223,8 +223,8 @@ test_keyset_greater_epoch_beats_greater_stamp(void **unused)
 	add(set, &old);
 	add(set, &new);
 	assert_true(same(p2p_keyset_winner(set), &new));
-	assert_int_equal(p2p_keyset_standing(set, standing, 2), 1);
-	assert_true(same(standing[0], &new));
+	assert_int_equal(p2p_keyset_siblings(set, siblings, 2), 1);
+	assert_true(same(siblings[0], &new));
 	assert_false(set->versions[0].covered);
 }
 
@@ -537,7 +537,7 @@ random_order(uint64_t *state, const History *history, bool causal, uint32_t *ord
 
 typedef struct Reference
 {
-	uint32_t standing; /* a set */
+	uint32_t siblings; /* a set */
 	int winner;        /* -1: none; so on */
 	int last_delete;
 	int base;
@@ -599,7 +599,7 @@ reference_of(const History *history, uint32_t have)
 		if (in(have & ~covered, i) &&
 			p2p_version_compare(&history->versions[i].epoch,
 								&history->versions[reference.winner].epoch) == 0)
-			reference.standing |= 1u << i;
+			reference.siblings |= 1u << i;
 	reference.last_delete = greatest_of(history, deletes);
 	reference.base =
 		greatest_of(history, above(history, have & ~deletes & ~deltas, reference.last_delete));
@@ -619,9 +619,9 @@ static void
 assert_set_is(const P2pKeySet *set, const History *history, uint32_t have)
 {
 	Reference reference = reference_of(history, have);
-	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
-	uint32_t left = reference.standing;
+	const P2pKeyVersion *siblings[MAX_VERSIONS];
+	uint32_t n = p2p_keyset_siblings(set, siblings, MAX_VERSIONS);
+	uint32_t left = reference.siblings;
 
 	assert_true(same(p2p_keyset_winner(set), version_at(history, reference.winner)));
 	assert_true(same(p2p_keyset_last_delete(set), version_at(history, reference.last_delete)));
@@ -631,7 +631,7 @@ assert_set_is(const P2pKeySet *set, const History *history, uint32_t have)
 		int expected = greatest_of(history, left);
 
 		assert_true(expected >= 0);
-		assert_true(same(standing[i - 1], &history->versions[expected]));
+		assert_true(same(siblings[i - 1], &history->versions[expected]));
 		left &= ~(1u << expected);
 	}
 	assert_int_equal(left, 0);
@@ -669,7 +669,7 @@ test_keyset_is_a_function_of_the_set_in_every_order(void **unused)
 	}
 }
 
-/* The greatest of all versions is standing and is the winner. last_writer_wins relies on this. */
+/* The greatest of all versions is a sibling and is the winner. last_writer_wins relies on this. */
 static void
 test_keyset_winner_is_the_greatest_of_all(void **unused)
 {
@@ -860,7 +860,7 @@ test_keyset_of_a_hot_counter(void **unused)
 	};
 	P2pKeySet set = {.versions = malloc(WRITES * sizeof *set.versions), .capacity = WRITES};
 	P2pVectorEntry *deps = malloc(2 * WRITES * sizeof *deps);
-	const P2pKeyVersion *standing[2];
+	const P2pKeyVersion *siblings[2];
 	const P2pKeyVersion *other;
 
 	(void) unused;
@@ -875,8 +875,8 @@ test_keyset_of_a_hot_counter(void **unused)
 		version.deps = &deps[2 * i];
 		version.is_delta = true;
 		add(&set, &version);
-		assert_int_equal(p2p_keyset_standing(&set, standing, 2), 1);
-		assert_true(same(standing[0], &version));
+		assert_int_equal(p2p_keyset_siblings(&set, siblings, 2), 1);
+		assert_true(same(siblings[0], &version));
 		assert_true(same(p2p_keyset_winner(&set), &version));
 		assert_int_equal(p2p_keyset_counter_step(&set, p2p_keyset_winner(&set)), P2P_COUNTER_ADD);
 		assert_int_equal(p2p_keyset_conflict(&set, p2p_keyset_winner(&set), &other),

@@ -76,7 +76,7 @@ describe_state(P2pNodeState *state, uint32_t n)
 		p2p_incarnation_next(&state->incarnation, 100 + (uint64_t) i);
 	state->incarnation.decided = 77;
 	state->incarnation.denied = 88;
-	state->incarnation.standing = P2P_INCARNATION_DISPUTED;
+	state->incarnation.stage = P2P_INCARNATION_DISPUTED;
 	state->report.age_s = 3;
 	state->report.n = 1;
 	state->report.findings[0] =

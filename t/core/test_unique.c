@@ -492,7 +492,7 @@ test_unique_is_the_same_in_every_order_of_arrival(void **unused)
 		}
 		for (int order = 0; order < ORDERS; order++)
 		{
-			uint64_t standing[KEYS] = {0};
+			uint64_t siblings[KEYS] = {0};
 			uint32_t arrived = 0;
 
 			table_open(KEYS, table.n_indexes);
@@ -503,9 +503,9 @@ test_unique_is_the_same_in_every_order_of_arrival(void **unused)
 				if ((arrived & (1u << i)) != 0)
 					continue;
 				arrived |= 1u << i;
-				if (versions[i].version < standing[keys[i]])
+				if (versions[i].version < siblings[keys[i]])
 					continue;
-				standing[keys[i]] = versions[i].version;
+				siblings[keys[i]] = versions[i].version;
 				assert_int_equal(event(keys[i], &versions[i]), P2P_OK);
 			}
 			for (uint32_t k = 0; k < KEYS; k++)

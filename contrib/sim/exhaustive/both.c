@@ -98,16 +98,16 @@ both_truncate(const History *history, Node *node, int self, int txn)
 	}
 }
 
-/* Return whether all standing versions are deletes. */
+/* Return whether all siblings are deletes. */
 static bool
 key_is_deleted(const Node *node, int key)
 {
-	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
+	const P2pKeyVersion *siblings[MAX_VERSIONS];
+	uint32_t n = p2p_keyset_siblings(&node->sets[key], siblings, MAX_VERSIONS);
 	bool deleted = true;
 
 	for (uint32_t i = 0; i < n; i++)
-		deleted &= standing[i]->op == P2P_OP_DELETE;
+		deleted &= siblings[i]->op == P2P_OP_DELETE;
 	return deleted;
 }
 

@@ -10,7 +10,7 @@
 /* Apply a transaction, except for its commit. */
 void both_act(const History *history, Node *node, int self, int txn);
 /*
- * Compute a client's own row again if several versions are standing, like
+ * Compute a client's own row again if several versions are siblings, like
  * conflict/tracked_follow.c.
  */
 void both_follow_up(const History *history, Node *node, int self, int key);

@@ -67,9 +67,9 @@ stamp_is_as_before(const History *history, const Node *node, int i)
 bool
 key_is_contested(const Node *node, int key)
 {
-	const P2pKeyVersion *standing[2];
+	const P2pKeyVersion *siblings[2];
 
-	return p2p_keyset_standing(&node->sets[key], standing, 2) > 1;
+	return p2p_keyset_siblings(&node->sets[key], siblings, 2) > 1;
 }
 
 void

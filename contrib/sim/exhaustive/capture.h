@@ -20,11 +20,11 @@ bool stamp_can_be(const History *history, const Node *node, int i);
  * capture reads it.
  */
 bool stamp_is_as_before(const History *history, const Node *node, int i);
-/* Return whether several versions of a key are standing. */
+/* Return whether several versions of a key are siblings. */
 bool key_is_contested(const Node *node, int key);
 /*
  * Note what a captured operation means for displaced rows. contested: several versions of the key
- * were standing before.
+ * were siblings before.
  */
 void capture_note_displaced(const History *history, Node *node, int txn, const Op *op,
 							bool contested);

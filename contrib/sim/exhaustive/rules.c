@@ -32,10 +32,10 @@ typedef struct Versions
 static Row old_row_values(int key);
 static Versions versions_find(const History *history, unsigned set, int key);
 static bool version_is_less(const History *history, const Version *a, const Version *b);
-static Versions versions_standing(const History *history, const Versions *all);
-static bool versions_fold(const Versions *standing, Row *row);
-static int merged_column(const History *history, const Versions *all, const Versions *standing);
-static int merged_extreme(const Versions *standing, Merge merge);
+static Versions versions_siblings(const History *history, const Versions *all);
+static bool versions_fold(const Versions *siblings, Row *row);
+static int merged_column(const History *history, const Versions *all, const Versions *siblings);
+static int merged_extreme(const Versions *siblings, Merge merge);
 static int merged_count(const History *history, const Versions *all);
 static Row unique_winner(const History *history, unsigned set, int key);
 
@@ -110,21 +110,21 @@ Row
 rules_row(const History *history, unsigned set, int key)
 {
 	Versions all = versions_find(history, set, key);
-	Versions standing = versions_standing(history, &all);
+	Versions siblings = versions_siblings(history, &all);
 	Row row = {0};
 	Row folded;
 	const Version *winner;
 
 	if (all.n == 0)
 		return history->old_rows ? old_row_values(key) : row;
-	winner = &standing.versions[standing.n - 1];
+	winner = &siblings.versions[siblings.n - 1];
 	row = rules_stored(winner->op);
-	if (rules_handler_seen(history, winner->txn) == CUSTOM && standing.n > 1 &&
-		versions_fold(&standing, &folded))
+	if (rules_handler_seen(history, winner->txn) == CUSTOM && siblings.n > 1 &&
+		versions_fold(&siblings, &folded))
 		row = folded;
 	if (row.image == 0)
 		return (Row) {.writer = (uint8_t) (winner->txn + 1)};
-	row.column = (int16_t) merged_column(history, &all, &standing);
+	row.column = (int16_t) merged_column(history, &all, &siblings);
 	row.writer = (uint8_t) (winner->txn + 1);
 	return row;
 }
@@ -196,10 +196,10 @@ version_is_in_past(const History *history, const Version *a, const Version *b)
 
 /* Return the versions that are not covered, and of these only the ones with the greatest epoch. */
 static Versions
-versions_standing(const History *history, const Versions *all)
+versions_siblings(const History *history, const Versions *all)
 {
 	Versions uncovered = {0};
-	Versions standing = {0};
+	Versions siblings = {0};
 
 	for (int i = 0; i < all->n; i++)
 	{
@@ -213,32 +213,32 @@ versions_standing(const History *history, const Versions *all)
 	for (int i = 0; i < uncovered.n; i++)
 		if (rules_epoch(history, uncovered.versions[i].txn) ==
 			rules_epoch(history, uncovered.versions[uncovered.n - 1].txn))
-			standing.versions[standing.n++] = uncovered.versions[i];
-	return standing;
+			siblings.versions[siblings.n++] = uncovered.versions[i];
+	return siblings;
 }
 
 unsigned
-rules_standing(const History *history, unsigned set, int key)
+rules_siblings(const History *history, unsigned set, int key)
 {
 	Versions all = versions_find(history, set, key);
-	Versions standing = versions_standing(history, &all);
+	Versions siblings = versions_siblings(history, &all);
 	unsigned result = 0;
 
-	for (int i = 0; i < standing.n; i++)
-		result |= 1u << standing.versions[i].txn;
+	for (int i = 0; i < siblings.n; i++)
+		result |= 1u << siblings.versions[i].txn;
 	return result;
 }
 
 /*
- * Call the custom function for the standing versions in turn. Return false if it raises an error.
+ * Call the custom function for the siblings in turn. Return false if it raises an error.
  */
 static bool
-versions_fold(const Versions *standing, Row *row)
+versions_fold(const Versions *siblings, Row *row)
 {
-	*row = rules_stored(standing->versions[0].op);
-	for (int i = 1; i < standing->n; i++)
+	*row = rules_stored(siblings->versions[0].op);
+	for (int i = 1; i < siblings->n; i++)
 	{
-		Row newer = rules_stored(standing->versions[i].op);
+		Row newer = rules_stored(siblings->versions[i].op);
 
 		if (!rules_function(row, &newer, row))
 			return false;
@@ -248,9 +248,9 @@ versions_fold(const Versions *standing, Row *row)
 
 /* Return the value of the merged column. */
 static int
-merged_column(const History *history, const Versions *all, const Versions *standing)
+merged_column(const History *history, const Versions *all, const Versions *siblings)
 {
-	const Version *winner = &standing->versions[standing->n - 1];
+	const Version *winner = &siblings->versions[siblings->n - 1];
 
 	switch (rules_merge_seen(history, winner->txn))
 	{
@@ -259,23 +259,23 @@ merged_column(const History *history, const Versions *all, const Versions *stand
 		case COUNTER:
 			return merged_count(history, all);
 		case MAX:
-			return merged_extreme(standing, MAX);
+			return merged_extreme(siblings, MAX);
 		case MIN:
-			return merged_extreme(standing, MIN);
+			return merged_extreme(siblings, MIN);
 	}
 	return 0;
 }
 
-/* Return the greatest or least value of the standing versions that are not deletes. */
+/* Return the greatest or least value of the siblings that are not deletes. */
 static int
-merged_extreme(const Versions *standing, Merge merge)
+merged_extreme(const Versions *siblings, Merge merge)
 {
 	bool any = false;
 	int best = 0;
 
-	for (int i = 0; i < standing->n; i++)
+	for (int i = 0; i < siblings->n; i++)
 	{
-		const Op *op = standing->versions[i].op;
+		const Op *op = siblings->versions[i].op;
 
 		if (op->op == P2P_OP_DELETE)
 			continue;

@@ -32,8 +32,8 @@ Row rules_stored(const Op *op);
  * column.
  */
 Row rules_row(const History *history, unsigned set, int key);
-/* Return the standing versions of a key, as a set of transactions. */
-unsigned rules_standing(const History *history, unsigned set, int key);
+/* Return the siblings of a key, as a set of transactions. */
+unsigned rules_siblings(const History *history, unsigned set, int key);
 /* Return whether two operations store the same value in a unique column. */
 bool rules_conflict(const Op *a, const Op *b);
 /* Return the operation that stored a row: that of transaction writer - 1, or for 0 the old row. */

@@ -23,10 +23,10 @@
 
 static void tracked_settle(const History *history, Node *node, int self, int key, int newcomer,
 						   Row here);
-static bool tracked_fold(const P2pKeyVersion *const *standing, uint32_t n, Row *row);
+static bool tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
 static void merge_column(const History *history, Node *node, int key, int newcomer, Row here,
-						 const P2pKeyVersion *const *standing, uint32_t n, Row *row, bool *rewrite);
-static void merge_extreme(Merge merge, const P2pKeyVersion *const *standing, uint32_t n, Row *row);
+						 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite);
+static void merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
 static void merge_count(Node *node, int key, int newcomer, Row here, Row *row);
 
 void
@@ -111,8 +111,8 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 {
 	P2pKeySet *set = &node->sets[key];
 	const P2pKeyVersion *winner = p2p_keyset_winner(set);
-	const P2pKeyVersion *standing[MAX_VERSIONS];
-	uint32_t n = p2p_keyset_standing(set, standing, MAX_VERSIONS);
+	const P2pKeyVersion *siblings[MAX_VERSIONS];
+	uint32_t n = p2p_keyset_siblings(set, siblings, MAX_VERSIONS);
 	Verdict verdict = {.winner = key_set_writer(history, winner), .row = here};
 	bool foreign;
 	Handler handler;
@@ -139,7 +139,7 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 	{
 		Row newer = rules_stored(key_set_op(winner));
 		Row loser = rules_stored(key_set_op(newcomer < 0 ? winner : &set->versions[newcomer]));
-		bool answers = tracked_fold(standing, n, &folded);
+		bool answers = tracked_fold(siblings, n, &folded);
 
 		if (plant == PLANT_fold_pairwise && newcomer >= 0)
 			answers = verdict.newcomer_wins ? rules_function(&here, &newer, &folded)
@@ -153,21 +153,21 @@ tracked_judge(const History *history, Node *node, int self, int key, int newcome
 	else if (here.image == 0 || verdict.newcomer_wins || foreign)
 		verdict.row = rules_stored(key_set_op(winner));
 	if (verdict.row.image != 0)
-		merge_column(history, node, key, newcomer, here, standing, n, &verdict.row,
+		merge_column(history, node, key, newcomer, here, siblings, n, &verdict.row,
 					 &verdict.rewrite);
 	return verdict;
 }
 
 /*
- * Call the custom function for the standing versions in turn. Return false if it raises an error.
+ * Call the custom function for the siblings in turn. Return false if it raises an error.
  */
 static bool
-tracked_fold(const P2pKeyVersion *const *standing, uint32_t n, Row *row)
+tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *row)
 {
-	*row = rules_stored(key_set_op(standing[0]));
+	*row = rules_stored(key_set_op(siblings[0]));
 	for (uint32_t i = 1; i < n; i++)
 	{
-		Row newer = rules_stored(key_set_op(standing[i]));
+		Row newer = rules_stored(key_set_op(siblings[i]));
 
 		if (!rules_function(row, &newer, row))
 			return false;
@@ -178,9 +178,9 @@ tracked_fold(const P2pKeyVersion *const *standing, uint32_t n, Row *row)
 /* Set the merged column. */
 static void
 merge_column(const History *history, Node *node, int key, int newcomer, Row here,
-			 const P2pKeyVersion *const *standing, uint32_t n, Row *row, bool *rewrite)
+			 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite)
 {
-	const P2pKeyVersion *winner = standing[n - 1];
+	const P2pKeyVersion *winner = siblings[n - 1];
 	Merge merge = rules_merge_seen(history, key_set_txn(history, winner));
 
 	if (merge == MAX || merge == MIN)
@@ -194,7 +194,7 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 		}
 		else if (n > 1)
 		{
-			merge_extreme(merge, standing, n, row);
+			merge_extreme(merge, siblings, n, row);
 			*rewrite = true;
 		}
 	}
@@ -203,13 +203,13 @@ merge_column(const History *history, Node *node, int key, int newcomer, Row here
 }
 
 static void
-merge_extreme(Merge merge, const P2pKeyVersion *const *standing, uint32_t n, Row *row)
+merge_extreme(Merge merge, const P2pKeyVersion *const *siblings, uint32_t n, Row *row)
 {
 	bool any = false;
 
 	for (uint32_t i = 0; i < n; i++)
 	{
-		const Op *op = key_set_op(standing[i]);
+		const Op *op = key_set_op(siblings[i]);
 
 		if (op->op == P2P_OP_DELETE)
 			continue;
@@ -271,13 +271,13 @@ tracked_is_right(const History *history, const Node *node, unsigned known)
 {
 	for (int key = 0; key < n_keys; key++)
 	{
-		const P2pKeyVersion *standing[MAX_VERSIONS];
-		uint32_t n = p2p_keyset_standing(&node->sets[key], standing, MAX_VERSIONS);
+		const P2pKeyVersion *siblings[MAX_VERSIONS];
+		uint32_t n = p2p_keyset_siblings(&node->sets[key], siblings, MAX_VERSIONS);
 		unsigned here = 0;
 
 		for (uint32_t i = 0; i < n; i++)
-			here |= 1u << key_set_txn(history, standing[i]);
-		if (here != rules_standing(history, known, key))
+			here |= 1u << key_set_txn(history, siblings[i]);
+		if (here != rules_siblings(history, known, key))
 			return false;
 	}
 	return true;

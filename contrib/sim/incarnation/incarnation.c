@@ -221,9 +221,9 @@ time_explore(const State *state, int depth, bool *idle)
 
 			if (!state->running[server] || !state->up[server][peer])
 				continue;
-			if (it->is.standing == P2P_INCARNATION_YOUNG)
+			if (it->is.stage == P2P_INCARNATION_YOUNG)
 			{
-				it->is.standing = P2P_INCARNATION_SETTLED;
+				it->is.stage = P2P_INCARNATION_SETTLED;
 				it->version++;
 				*idle = false;
 				if (!then(&next, depth, "settles", server, peer))
@@ -261,16 +261,16 @@ servers_explore(const State *state, int depth, bool quiet)
 		}
 		else if (state->starts < setting->starts &&
 				 (!setting->calm || server == 0 || !p2p_incarnation_counts(&it->is) ||
-				  (state->running[0] && state->servers[0].is.standing == P2P_INCARNATION_SETTLED)))
+				  (state->running[0] && state->servers[0].is.stage == P2P_INCARNATION_SETTLED)))
 		{
 			if (model_plant == FORGET_GIVING_UP && !p2p_incarnation_counts(&it->is))
-				it->is.standing = P2P_INCARNATION_YOUNG;
+				it->is.stage = P2P_INCARNATION_YOUNG;
 			next.starts++;
 			p2p_incarnation_next(&it->is, next.starts);
 			if (model_plant == FORGET_EARLIER)
 				memset(it->is.earlier, 0, sizeof it->is.earlier);
 			if (model_plant == SETTLE_AT_ONCE && p2p_incarnation_counts(&it->is))
-				it->is.standing = P2P_INCARNATION_SETTLED;
+				it->is.stage = P2P_INCARNATION_SETTLED;
 			it->version = 0;
 			next.running[server] = 1;
 			if (!then(&next, depth, "starts", server, -1))
@@ -331,7 +331,7 @@ others_explore(const State *state, int depth, bool quiet)
 		if (!state->running[server])
 			continue;
 		next.servers[server].is.decided = 1;
-		next.servers[server].is.standing = P2P_INCARNATION_SETTLED;
+		next.servers[server].is.stage = P2P_INCARNATION_SETTLED;
 		next.servers[server].version++;
 		next.decided = (uint8_t) (server + 1);
 		if (!then(&next, depth, "is decided for", server, -1))
@@ -384,7 +384,7 @@ state_is_right(const State *state, int depth, bool quiet)
 	for (int peer = 0; peer < PEERS; peer++)
 		if (state->servers[1].is.id != state->servers[0].is.id && state->copied &&
 			state->running[1] && state->followed[peer].is.id == state->servers[1].is.id &&
-			state->followed[peer].is.standing == P2P_INCARNATION_SETTLED)
+			state->followed[peer].is.stage == P2P_INCARNATION_SETTLED)
 			return model_wrong("an acknowledgement of the clone counts", depth);
 	return !quiet || !state->running[1] || !p2p_incarnation_counts(&state->servers[1].is) ||
 		   model_wrong("the clone does not give up", depth);

@@ -19,7 +19,7 @@
  *
  * Dropping covered versions does not change the result. The version that covers them is greater,
  * and a transaction that has not seen a covered version has not seen the covering one either. So
- * the winner, the standing versions and the conflicts that are reported stay the same. The greatest
+ * the winner, the siblings and the conflicts that are reported stay the same. The greatest
  * delete is kept. Column merges need covered versions, since a counter sums them, too.
  *
  * Without column merges, memory therefore grows with the number of recently written keys (about 300
@@ -347,7 +347,7 @@ rp_keysets_any_touched(void)
 	return !dlist_is_empty(&touched) || rp_tracking_has_changed();
 }
 
-/* Touch each key with more than one standing version. */
+/* Touch each key with more than one sibling. */
 void
 rp_keysets_touch_contested(Oid relid)
 {
@@ -371,7 +371,7 @@ rp_keysets_touch_contested(Oid relid)
 	}
 }
 
-/* Return the keys of a table with more than one standing version. */
+/* Return the keys of a table with more than one sibling. */
 RpKeyHash *
 rp_keysets_contested(Oid relid, int *count)
 {

@@ -5,8 +5,8 @@
  *
  * Key sets are an index over the change logs, like the tombstones of versions/key_index.h. They
  * need no storage of their own, because every unstable version is in a change log of this node,
- * with the image of its row. p2p_keyset.h defines when a version is covered, standing or the
- * winner. A key is contested if it has more than one standing version.
+ * with the image of its row. p2p_keyset.h defines when a version is covered, a sibling or the
+ * winner. A key is contested if it has more than one sibling.
  *
  * Apply builds the sets when it starts and when a table becomes tracked. It adds the changes that
  * it applies, and follows this node's own log for local ones.
@@ -102,12 +102,12 @@ void rp_keysets_put_truncate(Oid relid, const P2pKeyVersion *version, const P2pV
 /* Queue a key as touched, so that tracked_follow.c checks its row against its key set. */
 void rp_keyset_touch(Oid relid, RpKeyHash key);
 /*
- * Return a palloc'd array of the keys of a table that have more than one standing version, or NULL
+ * Return a palloc'd array of the keys of a table that have more than one sibling, or NULL
  * if there are none. Set *count to their number.
  */
 RpKeyHash *rp_keysets_contested(Oid relid, int *count);
 /*
- * Call rp_keyset_touch() for each key of a table that has more than one standing version. If relid
+ * Call rp_keyset_touch() for each key of a table that has more than one sibling. If relid
  * is InvalidOid, do so for all tables.
  */
 void rp_keysets_touch_contested(Oid relid);

@@ -3,7 +3,7 @@
  *	  Columns with a merge (counter, max, min): their value is computed from several versions,
  *	  whichever version wins the row.
  *
- * max, min: the greatest or least value of the standing versions that are not deletes, in the sort
+ * max, min: the greatest or least value of the siblings that are not deletes, in the sort
  * order of the column's type. Nulls are ignored. The values are always read from the images in the
  * change logs. The row in the table cannot be used, because its value may come from a version that
  * has been covered since. Versions that are less than the greatest delete count, too. Otherwise
@@ -126,7 +126,7 @@ rp_merge_columns(RpTrackedKey *t)
 	}
 }
 
-/* Set a column of the row to the greatest or least value of the standing versions. */
+/* Set a column of the row to the greatest or least value of the siblings. */
 static void
 extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 {
@@ -135,18 +135,18 @@ extreme_merge(RpTrackedKey *t, AttrNumber attno, RpMergeKind kind)
 	const RpImage *best = NULL;
 	int rows = 0;
 
-	if (t->nstanding < 2)
+	if (t->nsiblings < 2)
 		return;                                      /* the row already has that version's value */
 	Assert(OidIsValid(type->cmp_proc_finfo.fn_oid)); /* rp_type_is_mergeable() */
-	for (uint32 i = 0; i < t->nstanding; i++)
+	for (uint32 i = 0; i < t->nsiblings; i++)
 	{
 		const RpImage *image;
 		int order;
 
-		if (t->standing[i]->op == P2P_OP_DELETE)
+		if (t->siblings[i]->op == P2P_OP_DELETE)
 			continue;
 		rows++;
-		image = rp_tracked_image(t, t->standing[i]);
+		image = rp_tracked_image(t, t->siblings[i]);
 		if (image->isnull[attno - 1])
 			continue;
 		if (best)

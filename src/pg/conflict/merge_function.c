@@ -1,7 +1,7 @@
 /*
  * merge_function.c
  *	  Custom conflict handlers: compute the row of a key by calling the table's function f for its
- *	  standing versions.
+ *	  siblings.
  *
  *	  f(older T, newer T, conflict replp2p.conflict) RETURNS T
  *
@@ -97,7 +97,7 @@ static bool key_is_kept(RpTrackedKey *t, const RpImage *image);
 static bool is_waiting_class(int sqlstate);
 static void function_prepare(Fold *fold, const RpHandlerChange *handler);
 
-/* Fold f over the standing versions; false if f raised an error of its own. */
+/* Fold f over the siblings; false if f raised an error of its own. */
 bool
 rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage **result,
 					   char **message)
@@ -105,10 +105,10 @@ rp_merge_function_fold(RpTrackedKey *t, const RpHandlerChange *handler, RpImage 
 	Fold fold = {.t = t};
 
 	/* read the images first: an error in reading the log is not an error of f */
-	for (uint32 i = 0; i < t->nstanding; i++)
+	for (uint32 i = 0; i < t->nsiblings; i++)
 	{
-		if (t->standing[i]->op != P2P_OP_DELETE)
-			(void) rp_tracked_image(t, t->standing[i]);
+		if (t->siblings[i]->op != P2P_OP_DELETE)
+			(void) rp_tracked_image(t, t->siblings[i]);
 	}
 	function_prepare(&fold, handler);
 	return fold_guarded(&fold, result, message);
@@ -209,15 +209,15 @@ fold_run(Fold *fold, char **message)
 	RpTrackedKey *t = fold->t;
 	RpImage *result = NULL;
 
-	for (uint32 i = 0; i < t->nstanding; i++)
+	for (uint32 i = 0; i < t->nsiblings; i++)
 	{
-		const P2pKeyVersion *version = t->standing[i];
+		const P2pKeyVersion *version = t->siblings[i];
 		const RpImage *newer = version->op == P2P_OP_DELETE ? NULL : rp_tracked_image(t, version);
 
 		if (i == 0)
 			result = newer ? rp_image_copy(newer, t->open->map->natts) : NULL;
 		else if (result || newer)
-			result = fold_call(fold, t->standing[i - 1], result, version, newer);
+			result = fold_call(fold, t->siblings[i - 1], result, version, newer);
 		if (result && !key_is_kept(t, result))
 		{
 			*message = psprintf("%s changed the key of the row", fold->name);

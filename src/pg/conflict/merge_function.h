@@ -11,7 +11,7 @@
 #include "conflict/tracked_image.h"
 
 /*
- * Compute the row of a key by calling the custom handler's function f on the standing versions of
+ * Compute the row of a key by calling the custom handler's function f on the siblings of
  * t, as f(f(v1, v2), v3) and so on. On success, return true and set *result to the row, or to NULL
  * for no row. If f raises an error of its own or changes the key, return false and set *message to
  * the reason. Any other failure, such as a timeout, raises an ERROR.

@@ -1,7 +1,7 @@
 /*
  * siblings.c
- *	  Maintain replp2p.sibling_rows, the table behind the view siblings. It has all standing
- *	  versions, the winner included, of each key that has several of them under vector_clock.
+ *	  Maintain replp2p.sibling_rows, the table behind the view siblings. It has all siblings, the
+ *	  winner included, of each key that has several of them under vector_clock.
  *
  * In this file, a row of that table is called a line, to tell it from the user's row. Lines are for
  * display only: what a row must be is computed from the key sets, never from the lines.
@@ -62,7 +62,7 @@ typedef struct Contest
 	RpTrackedKey *t;
 	Line *lines; /* those in the table */
 	uint64 nlines;
-	const P2pKeyVersion **added; /* standing versions that have no line yet */
+	const P2pKeyVersion **added; /* siblings that have no line yet */
 	uint32 nadded;
 	P2pVersion winner;
 } Contest;
@@ -113,7 +113,7 @@ rp_siblings_show(RpTrackedKey *t)
 		return;
 	}
 	wanted = lines_are_wanted(t);
-	if (!rp_siblings_may_be(relid, t->hash) && (!wanted || t->nstanding < 2))
+	if (!rp_siblings_may_be(relid, t->hash) && (!wanted || t->nsiblings < 2))
 		return;
 	if (t->winner && t->winner->op != P2P_OP_DELETE && t->row == NULL && wanted)
 		return; /* a client has deleted the row: wait for its delete */
@@ -121,10 +121,10 @@ rp_siblings_show(RpTrackedKey *t)
 	lines_read(&contest);
 	for (uint64 i = 0; i < contest.nlines; i++)
 		contest.lines[i].stays = wanted && line_stays(t, &contest.lines[i]);
-	contest.added = palloc_array(const P2pKeyVersion *, Max(t->nstanding, 1));
-	for (uint32 i = 0; wanted && t->key && i < t->nstanding; i++)
+	contest.added = palloc_array(const P2pKeyVersion *, Max(t->nsiblings, 1));
+	for (uint32 i = 0; wanted && t->key && i < t->nsiblings; i++)
 	{
-		const P2pKeyVersion *version = t->standing[i];
+		const P2pKeyVersion *version = t->siblings[i];
 
 		if (has_line(&contest, version) ||
 			(version != t->winner && rp_tracked_is_stable(t->node, version)))
@@ -196,9 +196,9 @@ line_stays(RpTrackedKey *t, const Line *line)
 {
 	P2pKeyVersion itself = {.version = line->version};
 
-	for (uint32 i = 0; i < t->nstanding; i++)
+	for (uint32 i = 0; i < t->nsiblings; i++)
 	{
-		if (dot_equal(&t->standing[i]->version.dot, &line->version.dot))
+		if (dot_equal(&t->siblings[i]->version.dot, &line->version.dot))
 			return true;
 	}
 	for (uint32 i = 0; i < t->set->count; i++)
@@ -246,8 +246,8 @@ choice_is_left(Contest *contest)
 			continue;
 		n++;
 		row |= line->is_row;
-		for (uint32 s = 0; s < contest->t->nstanding; s++)
-			in_set |= dot_equal(&contest->t->standing[s]->version.dot, &line->version.dot);
+		for (uint32 s = 0; s < contest->t->nsiblings; s++)
+			in_set |= dot_equal(&contest->t->siblings[s]->version.dot, &line->version.dot);
 		/* a version that the set has dropped as stable may be greater than all in the set */
 		if (!in_set && p2p_version_compare(&line->version, &contest->winner) > 0)
 			contest->winner = line->version;
@@ -289,7 +289,7 @@ lines_write(Contest *contest)
 		line_insert(contest, contest->added[i]);
 }
 
-/* Insert the line of one standing version. Its image has been read. */
+/* Insert the line of one sibling. Its image has been read. */
 static void
 line_insert(Contest *contest, const P2pKeyVersion *version)
 {

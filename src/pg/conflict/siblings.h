@@ -1,6 +1,6 @@
 /*
  * siblings.h
- *	  The view siblings: the standing versions of keys with the handler vector_clock.
+ *	  The view `siblings`: the concurrent versions of keys with the handler vector_clock.
  */
 #ifndef RP_CONFLICT_SIBLINGS_H
 #define RP_CONFLICT_SIBLINGS_H
@@ -22,7 +22,7 @@ void rp_siblings_sweep(void);
 
 /*
  * Update the rows of the view siblings for the key of t. If the handler is vector_clock and the key
- * has several standing versions, store those. Delete all other stored versions of the key.
+ * has several siblings, store those. Delete all other stored versions of the key.
  */
 void rp_siblings_show(RpTrackedKey *t);
 /* Delete all rows of the view siblings that belong to a table. */

@@ -10,7 +10,7 @@
  *	handler				the row is
  *	last_writer_wins	the winner's image
  *	vector_clock		the winner's image; the other versions are shown as siblings
- *	custom				the handler's function, folded over all standing versions
+ *	custom				the handler's function, folded over all siblings
  *
  * Columns with a merge are set after that (merge_columns.c).
  *
@@ -264,8 +264,8 @@ key_judge_versions(RpTrackedKey *t)
 	P2pKeySet *set = t->set;
 
 	t->images = palloc0_array(RpImage *, Max(set->count, 1));
-	t->standing = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
-	t->nstanding = p2p_keyset_standing(set, t->standing, set->count);
+	t->siblings = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
+	t->nsiblings = p2p_keyset_siblings(set, t->siblings, set->count);
 	t->winner = p2p_keyset_winner(set);
 	t->newcomer_wins = t->winner && t->winner - set->versions == t->newcomer;
 	t->row = t->here;
@@ -275,7 +275,7 @@ key_judge_versions(RpTrackedKey *t)
 		return;
 
 	handler = rp_handler_of_epoch(t->handlers, &t->winner->epoch);
-	if (handler && handler->kind == RP_CUSTOM && t->nstanding > 1 && !obeys_counter(t, t->winner))
+	if (handler && handler->kind == RP_CUSTOM && t->nsiblings > 1 && !obeys_counter(t, t->winner))
 	{
 		RpImage *result;
 
@@ -549,17 +549,17 @@ truncate_displaced(RpApplyTransaction *txn, RpOpenRelation *open)
 	MemoryContextReset(txn->change_context);
 }
 
-/* Return whether all standing versions of the set are deletes. */
+/* Return whether all siblings of the set are deletes. */
 static bool
 only_deletes_stand(const P2pKeySet *set)
 {
-	const P2pKeyVersion **standing = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
-	uint32 n = p2p_keyset_standing(set, standing, set->count);
+	const P2pKeyVersion **siblings = palloc_array(const P2pKeyVersion *, Max(set->count, 1));
+	uint32 n = p2p_keyset_siblings(set, siblings, set->count);
 	bool only = true;
 
 	for (uint32 i = 0; i < n; i++)
-		only &= standing[i]->op == P2P_OP_DELETE;
-	pfree(standing);
+		only &= siblings[i]->op == P2P_OP_DELETE;
+	pfree(siblings);
 	return only;
 }
 
@@ -584,7 +584,7 @@ truncate_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 }
 
 /*
- * Judge a key that has several standing versions but no row: after the TRUNCATE, a custom function
+ * Judge a key that has several siblings but no row: after the TRUNCATE, a custom function
  * may return one.
  */
 static void

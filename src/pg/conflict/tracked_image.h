@@ -48,17 +48,17 @@ typedef struct RpTrackedKey
 	/* the key's row before the change, from the table or displaced; NULL if there was none */
 	RpImage *here;
 	int64 newcomer; /* index in set of the version that is being applied; -1 if there is none */
-	bool hands_off; /* do not write the row; only compute winner and standing */
+	bool hands_off; /* do not write the row; only compute winner and siblings */
 	bool held;      /* the key has no row, and no client can insert one before apply commits */
 	/* the rows of the versions, by index in set; a cache for rp_tracked_image() */
 	RpImage **images;
 
 	/* rp_tracked_settle() sets the remaining fields. */
 	const P2pKeyVersion *winner;    /* the version that wins; NULL if the set is empty */
-	const P2pKeyVersion **standing; /* the standing versions, in ascending order */
-	uint32 nstanding;
+	const P2pKeyVersion **siblings; /* in ascending order */
+	uint32 nsiblings;
 	bool newcomer_wins;
-	/* set has changed since winner and standing were computed, so they must not be used */
+	/* set has changed since winner and siblings were computed, so they must not be used */
 	bool moved;
 	RpImage *row; /* the row that the key must have; NULL if it must have none */
 	bool merged;  /* row was computed from other versions besides the winner */

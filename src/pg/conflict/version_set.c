@@ -119,13 +119,13 @@ set_warn(uint32 count, Oid relid)
 			errhint("See replp2p.health() for members that are down or far behind."));
 }
 
-/* Return true if more than one version is standing. */
+/* Return true if the set has more than one sibling. */
 bool
 rp_version_set_is_contested(const RpVersionSet *in)
 {
-	const P2pKeyVersion *standing[2];
+	const P2pKeyVersion *siblings[2];
 
-	return in->set.count > 1 && p2p_keyset_standing(&in->set, standing, 2) > 1;
+	return in->set.count > 1 && p2p_keyset_siblings(&in->set, siblings, 2) > 1;
 }
 
 /* Drop covered versions, except for the greatest delete. */

@@ -54,7 +54,7 @@ RpKeyPayload *rp_payload_plain(int slot);
  */
 void rp_version_set_put(RpVersionSet *in, const P2pKeyVersion *version, RpSharedDeps *deps,
 						const RpKeyPayload *payload, Oid relid);
-/* Return whether the set has more than one standing version. */
+/* Return whether the set has more than one sibling. */
 bool rp_version_set_is_contested(const RpVersionSet *in);
 /*
  * Remove the covered versions from the set, except for the greatest delete. A version is covered if

@@ -105,17 +105,17 @@
 #define SMALL_REPLY 4096
 
 /* What the peer is in the group, as far as this node knows. */
-typedef enum Standing
+typedef enum PeerKind
 {
-	STANDING_STRANGER = 0,
-	STANDING_MEMBER,
-	STANDING_LEFT,
-	STANDING_EVICTED
-} Standing;
+	PEER_STRANGER = 0,
+	PEER_MEMBER,
+	PEER_LEFT,
+	PEER_EVICTED
+} PeerKind;
 
 typedef struct Peer
 {
-	Standing standing;
+	PeerKind kind;
 	P2pOrigin origin;
 	int slot; /* unless it is a stranger, or released */
 	char name[NAMEDATALEN];
@@ -381,7 +381,7 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 
 	Assert(length > 0);
 	find_peer(node, &peer);
-	if (peer.standing == STANDING_MEMBER)
+	if (peer.kind == PEER_MEMBER)
 	{
 		quiet_session();
 		rp_owners_serve_peer();
@@ -401,13 +401,13 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_PUSH:
 			return answer_push(node, &peer, &r, reply);
 		case P2P_MSG_COPY:
-			Assert(peer.standing == STANDING_MEMBER);
+			Assert(peer.kind == PEER_MEMBER);
 			return answer_copy(node, &r, reply);
 		case P2P_MSG_COMPARE:
-			Assert(peer.standing == STANDING_MEMBER);
+			Assert(peer.kind == PEER_MEMBER);
 			return answer_compare(node, &r, reply);
 		case P2P_MSG_FETCH:
-			Assert(peer.standing == STANDING_MEMBER);
+			Assert(peer.kind == PEER_MEMBER);
 			return answer_fetch(node, &r, reply);
 		case P2P_MSG_BALLOT:
 			return rp_serve_ballot(node, &peer.origin, (P2pBlock) {plain, length}, reply);
@@ -427,8 +427,8 @@ static bool
 may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 {
 	bool joins = kind == P2P_MSG_JOIN_CHECK || kind == P2P_MSG_JOIN || kind == P2P_MSG_REJOIN;
-	bool allowed = peer->standing == STANDING_MEMBER || joins ||
-				   (peer->standing == STANDING_LEFT && kind == P2P_MSG_GOSSIP);
+	bool allowed =
+		peer->kind == PEER_MEMBER || joins || (peer->kind == PEER_LEFT && kind == P2P_MSG_GOSSIP);
 	RpNodeStatus status = rp_node_status(node);
 
 	/* This comes first, because a joining node does not know the members yet. */
@@ -438,7 +438,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 		rp_serve_error(reply, P2P_ERROR_NOT_READY, "this node is not ready for this request");
 		return false;
 	}
-	if (peer->standing == STANDING_EVICTED && kind != P2P_MSG_REJOIN)
+	if (peer->kind == PEER_EVICTED && kind != P2P_MSG_REJOIN)
 	{
 		eviction_tell(peer, kind, reply);
 		return false;
@@ -462,7 +462,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 					   "this node may have commits that are not chosen");
 		return false;
 	}
-	if (peer->standing != STANDING_STRANGER && rp_peer_is_cut(peer->name))
+	if (peer->kind != PEER_STRANGER && rp_peer_is_cut(peer->name))
 	{
 		rp_serve_error(reply, P2P_ERROR_UNREACHABLE,
 					   "this link is cut by replp2p.unreachable_peers");
@@ -519,7 +519,7 @@ answer_pull(RpNode *node, Peer *peer, P2pReader *r, StringInfo reply)
 	MemoryContext step;
 	MemoryContext old;
 
-	Assert(peer->standing == STANDING_MEMBER && peer->slot > RP_SELF);
+	Assert(peer->kind == PEER_MEMBER && peer->slot > RP_SELF);
 	if (status != P2P_OK)
 		return status;
 	rp_shutdown_defer();
@@ -553,7 +553,7 @@ answer_push(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 	P2pPush push;
 	P2pStatus status = p2p_get_push(r, &push);
 
-	Assert(peer->standing == STANDING_MEMBER);
+	Assert(peer->kind == PEER_MEMBER);
 	has_pushed = true;
 	if (status == P2P_OK)
 		rp_serve_push(node, peer->slot, &push, reply);
@@ -637,23 +637,23 @@ find_peer(RpNode *node, Peer *peer)
 		if (member->status == RP_MEMBER_FREE ||
 			memcmp(member->public_key, rp_peer_session.peer_key, P2P_PUBLIC_KEY_SIZE) != 0)
 			continue;
-		peer->standing = member->status == RP_MEMBER_ADMITTED  ? STANDING_MEMBER
-						 : member->status == RP_MEMBER_EVICTED ? STANDING_EVICTED
-															   : STANDING_LEFT;
+		peer->kind = member->status == RP_MEMBER_ADMITTED  ? PEER_MEMBER
+					 : member->status == RP_MEMBER_EVICTED ? PEER_EVICTED
+														   : PEER_LEFT;
 		peer->origin = member->origin;
 		peer->slot = i;
 		strlcpy(peer->name, member->name, sizeof(peer->name));
-		if (peer->standing == STANDING_MEMBER)
+		if (peer->kind == PEER_MEMBER)
 			break; /* otherwise, a later epoch of the node may be a member */
 	}
 	LWLockRelease(&node->lock);
-	if (peer->standing != STANDING_STRANGER)
+	if (peer->kind != PEER_STRANGER)
 		return;
 	/* a released node that has left also takes this answer as the permission to go */
 	p2p_id_of_key(rp_peer_session.peer_key, &peer->origin.id);
 	peer->origin.epoch = 1;
 	if (rp_released_find(node, &peer->origin, NULL))
-		peer->standing = STANDING_EVICTED;
+		peer->kind = PEER_EVICTED;
 }
 
 /*
@@ -708,7 +708,7 @@ refuse_peer(RpNode *node, const char *why)
 	Peer peer;
 
 	find_peer(node, &peer);
-	return refuse_message(node, peer.standing == STANDING_STRANGER
+	return refuse_message(node, peer.kind == PEER_STRANGER
 									? why
 									: psprintf("%s (sent by node \"%s\")", why, peer.name));
 }

@@ -266,15 +266,15 @@ bool
 rp_rival_may_run(RpNode *node)
 {
 	int64 since_us = rp_monotonic_us() - RP_CLONE_ENDED_US;
-	P2pIncarnationStanding standing;
+	P2pIncarnationStage stage;
 	RpRival rival;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	standing = node->members[RP_SELF].incarnation.standing;
+	stage = node->members[RP_SELF].incarnation.stage;
 	rival = node->clones->rival;
 	LWLockRelease(&node->lock);
-	return standing == P2P_INCARNATION_YOUNG ||
-		   (standing != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
+	return stage == P2P_INCARNATION_YOUNG ||
+		   (stage != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
 }
 
 bool
@@ -333,10 +333,10 @@ rp_clones_judge(RpNode *node, bool may_decide)
 				give_up(node, &self, &rival);
 			break;
 		case P2P_ACT_NOTHING:
-			if (self.standing != P2P_INCARNATION_YOUNG || contact_us == 0 ||
+			if (self.stage != P2P_INCARNATION_YOUNG || contact_us == 0 ||
 				now_us - contact_us < SETTLE_US)
 				break;
-			self.standing = P2P_INCARNATION_SETTLED;
+			self.stage = P2P_INCARNATION_SETTLED;
 			incarnation_change(node, &self, false);
 			break;
 	}
@@ -387,7 +387,7 @@ decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 	if (!rp_node_has_fault(node, RP_FAULT_RESTORED))
 	{
 		next.decided = Max(decided, Max(self->decided, rival->incarnation.decided) + 1);
-		next.standing = P2P_INCARNATION_SETTLED;
+		next.stage = P2P_INCARNATION_SETTLED;
 		incarnation_change(node, &next, true);
 	}
 	pg_atomic_write_u64(&node->clones->decided, 0);

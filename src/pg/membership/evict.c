@@ -74,7 +74,7 @@ closings_find(RpNode *node, const bool *closed, P2pClosing *nodes)
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = 0; slot < n; slot++)
 	{
-		nodes[slot].standing = rp_standing_of(node->members[slot].status);
+		nodes[slot].status = rp_evict_status_of(node->members[slot].status);
 		nodes[slot].closed = slot != RP_SELF && closed[slot];
 		nodes[slot].stored_seq = node->progress->origins[slot].stored_seq;
 	}

@@ -14,35 +14,35 @@
 bool
 rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts)
 {
-	P2pStanding standings[RP_MAX_MEMBERS];
+	P2pEvictStatus evict_statuses[RP_MAX_MEMBERS];
 	uint64_t found[RP_MAX_MEMBERS];
 	RpFreezes freezes;
 
 	for (int slot = 0; slot < nmembers; slot++)
-		standings[slot] = rp_standing_of(statuses[slot]);
+		evict_statuses[slot] = rp_evict_status_of(statuses[slot]);
 	rp_freezes_read(nmembers, &freezes);
-	if (!p2p_evict_cuts(standings, (uint32) nmembers, rp_frozen_seq, &freezes, found))
+	if (!p2p_evict_cuts(evict_statuses, (uint32) nmembers, rp_frozen_seq, &freezes, found))
 		return false;
 	for (int slot = 0; slot < nmembers; slot++)
 		cuts[slot] = found[slot];
 	return true;
 }
 
-P2pStanding
-rp_standing_of(RpMemberStatus status)
+P2pEvictStatus
+rp_evict_status_of(RpMemberStatus status)
 {
 	switch (status)
 	{
 		case RP_MEMBER_ADMITTED:
-			return P2P_STANDING_MEMBER;
+			return P2P_EVICT_MEMBER;
 		case RP_MEMBER_LEFT:
-			return P2P_STANDING_LEFT;
+			return P2P_EVICT_LEFT;
 		case RP_MEMBER_EVICTED:
-			return P2P_STANDING_EVICTED;
+			return P2P_EVICT_EVICTED;
 		case RP_MEMBER_FREE:
 			break;
 	}
-	return P2P_STANDING_NONE;
+	return P2P_EVICT_NONE;
 }
 
 /* Read all freezes. Needs an open catalog. */

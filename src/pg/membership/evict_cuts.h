@@ -30,7 +30,7 @@ typedef struct RpFreezes
  */
 bool rp_evict_cuts_read(const RpMemberStatus *statuses, int nmembers, uint64 *cuts);
 /* Convert a member's status to the corresponding value for core/p2p_evict.h. */
-P2pStanding rp_standing_of(RpMemberStatus status);
+P2pEvictStatus rp_evict_status_of(RpMemberStatus status);
 /*
  * Read all freezes from replp2p.membership into *freezes, for the first nmembers slots. Call after
  * rp_catalog_open().

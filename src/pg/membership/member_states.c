@@ -141,7 +141,7 @@ rp_renewals_hear(RpNode *node, const P2pGossip *gossip)
 static void
 self_hear(RpNode *node, const P2pNodeState *state)
 {
-	bool has_given_up = state->incarnation.standing == P2P_INCARNATION_NEWCOMER;
+	bool has_given_up = state->incarnation.stage == P2P_INCARNATION_NEWCOMER;
 
 	/* a member follows such a clone if it has heard that one first */
 	if (!has_given_up || rp_rival_misleads(node))
@@ -401,7 +401,7 @@ ack_limit(RpNode *node, P2pVector *ack)
 static bool
 acks_count(RpNode *node, const P2pIncarnation *incarnation)
 {
-	return incarnation->standing == P2P_INCARNATION_SETTLED && copy_is_covered(node);
+	return incarnation->stage == P2P_INCARNATION_SETTLED && copy_is_covered(node);
 }
 
 void

@@ -127,7 +127,7 @@ may_vote(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	may &=
 		(node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) && !state->is_damaged;
-	is_settled = node->members[RP_SELF].incarnation.standing == P2P_INCARNATION_SETTLED;
+	is_settled = node->members[RP_SELF].incarnation.stage == P2P_INCARNATION_SETTLED;
 	LWLockRelease(&node->lock);
 	may = may && (is_settled || !rp_any_member_connected(node));
 	if (!may && state->is_voting)

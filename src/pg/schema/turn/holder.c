@@ -26,7 +26,7 @@
 	"schema meanwhile."
 
 /* What is known of the turn. */
-typedef struct Standing
+typedef struct TurnView
 {
 	bool is_voting;
 	bool is_ours;
@@ -36,14 +36,13 @@ typedef struct Standing
 	const P2pTurnMember *rival;  /* a living member in whose turn a session works, or that waits */
 	uint32 rival_pid;            /* that session, or 0 */
 	bool is_behind; /* a living member has applied a later turn, or a leader's commit */
-} Standing;
+} TurnView;
 
 PG_FUNCTION_INFO_V1(rp_get_schema_turn);
 
-static Standing *standing_find(RpNode *node);
-static void ballot_consider(Standing *standing, const P2pTurnMember *member,
-							const P2pNodeState *state);
-static void holder_consider(Standing *standing, const P2pOrigin *origin);
+static TurnView *view_find(RpNode *node);
+static void ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state);
+static void holder_consider(TurnView *view, const P2pOrigin *origin);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
 static const char *name_of(RpNode *node, const P2pOrigin *origin);
@@ -72,10 +71,10 @@ rp_turn_leaders_are_applied(RpNode *node)
 int
 rp_turn_lost_holder(RpNode *node)
 {
-	const Standing *standing = standing_find(node);
-	const P2pTurnMember *holder = standing->holder;
+	const TurnView *view = view_find(node);
+	const P2pTurnMember *holder = view->holder;
 
-	if (!standing->is_voting || standing->is_behind || holder == NULL || holder->is_alive ||
+	if (!view->is_voting || view->is_behind || holder == NULL || holder->is_alive ||
 		holder->is_gone)
 		return -1;
 	return rp_member_by_origin(node, &holder->origin);
@@ -84,21 +83,21 @@ rp_turn_lost_holder(RpNode *node)
 bool
 rp_turn_is_elsewhere(RpNode *node)
 {
-	Standing *standing = standing_find(node);
-	bool is_elsewhere = standing->is_behind || (standing->holder != NULL && !standing->is_ours);
+	TurnView *view = view_find(node);
+	bool is_elsewhere = view->is_behind || (view->holder != NULL && !view->is_ours);
 
-	pfree(standing);
+	pfree(view);
 	return is_elsewhere;
 }
 
 void
 rp_turn_refuse(RpNode *node)
 {
-	const Standing *standing = standing_find(node);
-	const P2pTurnMember *holder = standing->is_behind ? NULL : standing->holder;
-	const char *missing = missing_voters(node, &standing->facts);
+	const TurnView *view = view_find(node);
+	const P2pTurnMember *holder = view->is_behind ? NULL : view->holder;
+	const char *missing = missing_voters(node, &view->facts);
 
-	if (!standing->is_voting)
+	if (!view->is_voting)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: this node does not vote now"),
 				errdetail("A node votes some seconds after its start, if it is sound."),
@@ -116,14 +115,13 @@ rp_turn_refuse(RpNode *node)
 				errdetail("It may have committed a schema change that no other node has."),
 				errhint("Bring that node back. If it is gone for good, call "
 						"replp2p.evict_node() for it. " FORCE_HINT));
-	if (standing->rival_pid != 0)
+	if (view->rival_pid != 0)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-				errmsg("node \"%s\" is changing the schema",
-					   name_of(node, &standing->rival->origin)),
+				errmsg("node \"%s\" is changing the schema", name_of(node, &view->rival->origin)),
 				errdetail("The session with PID %u there has not ended its transaction.",
-						  standing->rival_pid),
+						  view->rival_pid),
 				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
-	if (missing != NULL && holder == NULL && !standing->is_behind)
+	if (missing != NULL && holder == NULL && !view->is_behind)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: too few nodes can be reached"),
 				errdetail("A schema change needs the votes of a majority. These are missing: %s.",
@@ -131,13 +129,13 @@ rp_turn_refuse(RpNode *node)
 				errhint(
 					"Bring a node back, or run the command on the side that has the majority. "
 					"If a node is gone for good, call replp2p.evict_node() for it. " FORCE_HINT));
-	if (standing->rival != NULL && holder == NULL && !standing->is_behind)
+	if (view->rival != NULL && holder == NULL && !view->is_behind)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("node \"%s\" has waited longer to change the schema",
-					   name_of(node, &standing->rival->origin)),
+					   name_of(node, &view->rival->origin)),
 				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
 	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			standing->is_behind || (holder != NULL && !standing->is_ours)
+			view->is_behind || (holder != NULL && !view->is_ours)
 				? errmsg("cannot change the schema: earlier changes of other nodes are not "
 						 "applied here yet")
 				: errmsg("cannot change the schema: this node has not got the turn in time"),
@@ -150,21 +148,21 @@ Datum
 rp_get_schema_turn(PG_FUNCTION_ARGS)
 {
 	RpNode *node = rp_node_current();
-	const Standing *standing = node != NULL ? standing_find(node) : NULL;
+	const TurnView *view = node != NULL ? view_find(node) : NULL;
 	ArrayBuildState *voters = initArrayResult(NAMEOID, CurrentMemoryContext, false);
 	const P2pTurnEnd *end;
 	RpRow out;
 
 	rp_row_begin(&out, fcinfo);
-	if (standing == NULL || !standing->is_voting)
+	if (view == NULL || !view->is_voting)
 		return (Datum) 0;
-	end = &standing->facts.history.end;
+	end = &view->facts.history.end;
 	for (uint32 i = 0; i < end->nvoters; i++)
 		(void) accumArrayResult(voters, CStringGetDatum(name_of(node, &end->voters[i])), false,
 								NAMEOID, CurrentMemoryContext);
 	rp_row_int64(&out, (int64) end->number.count + 1);
-	if (standing->holder != NULL)
-		rp_row_name(&out, name_of(node, &standing->holder->origin));
+	if (view->holder != NULL)
+		rp_row_name(&out, name_of(node, &view->holder->origin));
 	else
 		rp_row_null(&out);
 	rp_row_datum(&out, makeArrayResult(voters, CurrentMemoryContext), false);
@@ -173,23 +171,23 @@ rp_get_schema_turn(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-static Standing *
-standing_find(RpNode *node)
+static TurnView *
+view_find(RpNode *node)
 {
-	Standing *standing = palloc0_object(Standing);
-	const P2pTurnFacts *facts = &standing->facts;
+	TurnView *view = palloc0_object(TurnView);
+	const P2pTurnFacts *facts = &view->facts;
 	P2pTurnBallot own;
 
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	standing->is_voting = node->schema->is_voting;
-	standing->is_ours = node->schema->turn.phase >= P2P_TURN_HOLDING;
-	standing->facts = node->schema->facts;
+	view->is_voting = node->schema->is_voting;
+	view->is_ours = node->schema->turn.phase >= P2P_TURN_HOLDING;
+	view->facts = node->schema->facts;
 	own = node->schema->ballot;
 	LWLockRelease(&node->schema->lock);
-	standing->next = own.next;
-	standing->is_behind = !rp_turn_leaders_are_applied(node);
-	holder_consider(standing, standing->is_ours ? &facts->self : p2p_turn_user(&facts->history));
-	holder_consider(standing, own.vote.request != 0 ? &own.vote.member : NULL);
+	view->next = own.next;
+	view->is_behind = !rp_turn_leaders_are_applied(node);
+	holder_consider(view, view->is_ours ? &facts->self : p2p_turn_user(&facts->history));
+	holder_consider(view, own.vote.request != 0 ? &own.vote.member : NULL);
 	for (const P2pTurnMember *member = facts->members; member < facts->members + facts->nmembers;
 		 member++)
 	{
@@ -198,44 +196,43 @@ standing_find(RpNode *node)
 		P2pNodeState state;
 
 		if (slot > RP_SELF && !member->is_gone && rp_state_read(node, slot, memory, &state))
-			ballot_consider(standing, member, &state);
+			ballot_consider(view, member, &state);
 	}
-	return standing;
+	return view;
 }
 
 /* Add what the last state of another member says. */
 static void
-ballot_consider(Standing *standing, const P2pTurnMember *member, const P2pNodeState *state)
+ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state)
 {
 	const P2pTurnBallot *ballot = &state->ballot;
-	int order = p2p_turn_compare(&ballot->next, &standing->next);
+	int order = p2p_turn_compare(&ballot->next, &view->next);
 
 	if (!member->is_alive)
 	{
 		/* it has used a turn, and the command has not arrived */
-		holder_consider(standing, order > 0 ? &member->origin : NULL);
+		holder_consider(view, order > 0 ? &member->origin : NULL);
 		return;
 	}
-	standing->is_behind |= order > 0;
+	view->is_behind |= order > 0;
 	if (order == 0 && ballot->vote.request != 0 &&
-		!p2p_origin_equal(&ballot->vote.member, &standing->facts.self))
-		holder_consider(standing, &ballot->vote.member);
-	if (standing->rival_pid == 0 && (state->holder_pid != 0 || ballot->waits_since != 0))
+		!p2p_origin_equal(&ballot->vote.member, &view->facts.self))
+		holder_consider(view, &ballot->vote.member);
+	if (view->rival_pid == 0 && (state->holder_pid != 0 || ballot->waits_since != 0))
 	{
-		standing->rival = member;
-		standing->rival_pid = state->holder_pid;
+		view->rival = member;
+		view->rival_pid = state->holder_pid;
 	}
 }
 
 /* Take a member as the holder, unless one is known. origin may be NULL. */
 static void
-holder_consider(Standing *standing, const P2pOrigin *origin)
+holder_consider(TurnView *view, const P2pOrigin *origin)
 {
-	const P2pTurnMember *member = origin != NULL ? member_find(&standing->facts, origin) : NULL;
+	const P2pTurnMember *member = origin != NULL ? member_find(&view->facts, origin) : NULL;
 
-	if (standing->holder == NULL && member != NULL &&
-		!(member->is_gone && standing->facts.is_settled))
-		standing->holder = member;
+	if (view->holder == NULL && member != NULL && !(member->is_gone && view->facts.is_settled))
+		view->holder = member;
 }
 
 static const P2pTurnMember *
