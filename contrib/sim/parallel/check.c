@@ -1,6 +1,6 @@
 /*
  * check.c
- *	  Compares the node with one process that applies each group at the moment of its commit.
+ *	  Compares the node with one process that applies each commit group at the moment of its commit.
  */
 #include "check.h"
 #include "counter.h"
@@ -10,7 +10,7 @@ static void serial_apply(Item *item);
 static bool rows_agree(const Row *a, const Row *b);
 
 /*
- * Check the group of a session, whose rows have just become visible.
+ * Check the commit group of a session, whose rows have just become visible.
  *
  * The apply worker cannot lock a key without a row. If a client writes such a key between the
  * lookup and the commit, this node records the conflict as of the lookup, also without parallel

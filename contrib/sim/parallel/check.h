@@ -1,6 +1,6 @@
 /*
  * check.h
- *	  Compares the node with one process that applies each group at the moment of its commit.
+ *	  Compares the node with one process that applies each commit group at the moment of its commit.
  */
 #ifndef PARALLEL_CHECK_H
 #define PARALLEL_CHECK_H

@@ -9,11 +9,11 @@
 #include "counter.h"
 #include "history.h"
 
-/* Remove the versions of a group that has not committed from the apply worker's sets. */
+/* Remove the versions of a commit group that has not committed from the apply worker's sets. */
 void
-versions_undo(const Group *group)
+versions_undo(const CommitGroup *group)
 {
-	const Txn *last = plant == UNDO_FIRST_MEMBER ? group->first : group->last;
+	const Txn *last = plant == UNDO_FIRST_GROUPED ? group->first : group->last;
 
 	for (const Txn *txn = group->first; txn <= last; txn++)
 		for (int key = 0; key < w.nkeys; key++)

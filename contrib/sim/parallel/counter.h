@@ -7,7 +7,7 @@
 
 #include "state.h"
 
-void versions_undo(const Group *group);
+void versions_undo(const CommitGroup *group);
 bool versions_are_seen(KeySets sets, const Txn *txn, int key);
 Row counter_merge(KeySets sets, Item *item, const Row *old, Row row);
 

@@ -8,15 +8,16 @@
  * One node has an apply worker, four parallel workers and two clients. Two other nodes write the
  * same rows. These are the rules:
  *
- *	  queue.c	Groups of all origins are in one queue, each after its past. The floor is raised to
- *				a group's last stamp before the group begins. An update is skipped if the next
- *				change of its key in the group is an update with all values, in a table without a
- *				second unique key. That one must be simple by the deps of the first skipped update.
+ *	  queue.c	Commit groups of all origins are in one queue, each after its past. The floor is
+ *				raised to the last stamp of a commit group before it begins. An update is skipped if
+ *				the next change of its key in the commit group is an update with all values, in a
+ *				table without a second unique key. That one must be simple by the deps of the first
+ *				skipped update.
  *	  worker.c	A parallel worker applies only simple changes, and waits for no lock. A change may
- *				wait for an earlier group with the same key, but this hint can miss.
- *	  turn.c	Groups commit in queue order. The apply worker certifies the group of a parallel
- *				worker against the tombstones, or applies the group itself. It waits for no lock
- *				either. If it fails, all groups are rolled back, and it goes on one by one.
+ *				wait for an earlier commit group with the same key, but this hint can miss.
+ *	  turn.c	The queue gives the commit order. The apply worker certifies the commit group of a
+ *				parallel worker against the tombstones, or applies it itself. It waits for no lock
+ *				either. If it fails, all commit groups are rolled back, and it goes on one by one.
  *	  counter.c	A parallel worker knows neither key sets nor displaced rows. It updates a row only
  *				if that equals the old row of the change. The apply worker certifies that no key is
  *				displaced, and that each change has seen its whole key set, to which it is added.
@@ -73,7 +74,7 @@ static const struct
 	[CERTIFY_BEFORE_WRITES] = {"certify_before_writes", "an unfinished group is certified"},
 	[CERTIFY_INCOMPLETE] = {"certify_incomplete", "undecoded deletes are not awaited"},
 	[CERTIFY_BY_STAMP] = {"certify_by_stamp", "any lower tombstone passes"},
-	[CERTIFY_BY_LAST] = {"certify_by_last", "the deps of the last member are used"},
+	[CERTIFY_BY_LAST] = {"certify_by_last", "the deps of the last transaction are used"},
 	[TOMBSTONES_BEFORE_COMMIT] = {"tombstones_before_commit", "certifying enters tombstones"},
 	[PUBLISH_WITH_ORIGIN] = {"publish_with_origin", "the origin is released after the turn"},
 	[DEAD_MEANS_ABORTED] = {"dead_means_aborted", "a dead worker's group is always retried"},
@@ -90,7 +91,7 @@ static const struct
 	[SKIP_ANY_OLD_ROW] = {"skip_any_old_row", "an update supersedes another row than its old one"},
 	[SKIP_WITH_KEY_SET] = {"skip_with_key_set", "the apply worker skips updates of a counter"},
 	[WORKER_LEAVES_NO_VERSIONS] = {"worker_leaves_no_versions", "certifying adds no versions"},
-	[UNDO_FIRST_MEMBER] = {"undo_first_member", "an abort leaves versions of later members"},
+	[UNDO_FIRST_GROUPED] = {"undo_first_grouped", "an abort leaves versions of later transactions"},
 };
 
 /* Let one process of the node take a step. Clients begin transactions only while it is busy. */

@@ -1,19 +1,19 @@
 /*
  * queue.c
- *	  The apply worker reads groups into its queue, and hands them to parallel workers.
+ *	  The apply worker reads commit groups into its queue, and hands them to parallel workers.
  */
 #include <string.h>
 
 #include "history.h"
 #include "queue.h"
 
-static void updates_skip(Group *group);
+static void updates_skip(CommitGroup *group);
 
-/* Queue the next group of an origin, if its past is applied or queued. */
+/* Queue the next commit group of an origin, if its past is applied or queued. */
 void
 queue_extend(int origin)
 {
-	Group *group = &w.queue[w.nqueued];
+	CommitGroup *group = &w.queue[w.nqueued];
 	int known[ORIGINS];
 	int first;
 
@@ -21,7 +21,7 @@ queue_extend(int origin)
 		return;
 	memcpy(known, w.applied, sizeof(known));
 	known[LOCAL] = w.decoded;
-	for (const Group *g = w.queue; g < group; g++)
+	for (const CommitGroup *g = w.queue; g < group; g++)
 		known[g->last->origin] = g->last->seq;
 	first = known[origin] + 1;
 	for (int n = 1 + any(MAX_GROUP); n > 0 && known[origin] < w.seen[origin][origin]; n--)
@@ -31,7 +31,7 @@ queue_extend(int origin)
 		return;
 	group_read(group, &w.log[origin][first], &w.log[origin][known[origin]]);
 	updates_skip(group);
-	for (const Group *g = w.queue; g < group; g++)
+	for (const CommitGroup *g = w.queue; g < group; g++)
 		for (int i = 0; i < g->nitems; i++)
 			if (any(100) < w.hint_percent)
 				group->hint[g->items[i].change->key] = g->last;
@@ -40,13 +40,13 @@ queue_extend(int origin)
 	w.nqueued++;
 }
 
-/* Give any group that has not begun to a parallel worker, if that is idle. */
+/* Give any commit group that has not begun to a parallel worker, if that is idle. */
 void
 queue_dispatch(int worker)
 {
 	Session *s = &w.sessions[worker];
 	int position = any(MAX_QUEUED);
-	Group *group = &w.queue[position];
+	CommitGroup *group = &w.queue[position];
 
 	if (position >= w.nqueued || s->phase != IDLE || group->worker != APPLY || group->given_up ||
 		(position == 0 && w.sessions[APPLY].phase != IDLE))
@@ -57,18 +57,18 @@ queue_dispatch(int worker)
 	s->phase = WRITING;
 }
 
-/* Remove the first group. */
+/* Remove the first commit group. */
 void
 queue_pop(void)
 {
-	memmove(w.queue, w.queue + 1, (size_t) --w.nqueued * sizeof(Group));
+	memmove(w.queue, w.queue + 1, (size_t) --w.nqueued * sizeof(CommitGroup));
 }
 
-/* Make a group of consecutive transactions, in which nothing is skipped. */
+/* Make a commit group of consecutive transactions, in which nothing is skipped. */
 void
-group_read(Group *group, const Txn *first, const Txn *last)
+group_read(CommitGroup *group, const Txn *first, const Txn *last)
 {
-	*group = (Group) {.first = first, .last = last};
+	*group = (CommitGroup) {.first = first, .last = last};
 	for (const Txn *txn = first; txn <= last; txn++)
 		for (int i = 0; i < txn->nchanges; i++)
 			group->items[group->nitems++] = (Item) {.txn = txn,
@@ -78,7 +78,7 @@ group_read(Group *group, const Txn *first, const Txn *last)
 
 /* Mark the updates that the next change of their key supersedes. */
 static void
-updates_skip(Group *group)
+updates_skip(CommitGroup *group)
 {
 	Item *latest[MAX_KEYS] = {0};
 

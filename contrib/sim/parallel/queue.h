@@ -1,6 +1,6 @@
 /*
  * queue.h
- *	  The apply worker reads groups into its queue, and hands them to parallel workers.
+ *	  The apply worker reads commit groups into its queue, and hands them to parallel workers.
  */
 #ifndef PARALLEL_QUEUE_H
 #define PARALLEL_QUEUE_H
@@ -10,6 +10,6 @@
 void queue_extend(int origin);
 void queue_dispatch(int worker);
 void queue_pop(void);
-void group_read(Group *group, const Txn *first, const Txn *last);
+void group_read(CommitGroup *group, const Txn *first, const Txn *last);
 
 #endif /* PARALLEL_QUEUE_H */

@@ -88,7 +88,7 @@ session_wait(Session *s, unsigned blockers)
 	return !(blockers & BIT(s - w.sessions));
 }
 
-/* Take the replication origin, and write the commit record of the session's group. */
+/* Take the replication origin, and write the commit record of the session's commit group. */
 void
 session_log(Session *s)
 {
@@ -103,7 +103,7 @@ session_log(Session *s)
 	s->phase = LOGGED;
 }
 
-/* Make the group visible, and release its locks. */
+/* Make the commit group visible, and release its locks. */
 void
 session_show(Session *s)
 {

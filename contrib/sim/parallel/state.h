@@ -67,7 +67,7 @@ typedef enum Plant
 	SKIP_ANY_OLD_ROW,
 	SKIP_WITH_KEY_SET,
 	WORKER_LEAVES_NO_VERSIONS,
-	UNDO_FIRST_MEMBER,
+	UNDO_FIRST_GROUPED,
 	PLANTS
 } Plant;
 
@@ -119,7 +119,7 @@ typedef struct Conflict
 	bool in_key_set;
 } Conflict;
 
-/* A change in a group. */
+/* A change in a commit group. */
 typedef struct Item
 {
 	const Txn *txn;
@@ -130,17 +130,17 @@ typedef struct Item
 	Conflict conflict;
 } Item;
 
-typedef struct Group
+typedef struct CommitGroup
 {
 	const Txn *first;
 	const Txn *last;
 	int nitems;
 	Item items[MAX_GROUP * MAX_CHANGES];
 	const Txn *hint[MAX_KEYS]; /* a change of the key waits for this transaction */
-	int worker;                /* APPLY if no parallel worker has the group */
+	int worker;                /* APPLY if no parallel worker has the commit group */
 	bool given_up;
 	bool certified; /* too early, by a planted bug */
-} Group;
+} CommitGroup;
 
 typedef enum Phase
 {
@@ -158,7 +158,7 @@ typedef enum Phase
 typedef struct Session
 {
 	Phase phase;
-	Group group;
+	CommitGroup group;
 	int next_item;
 	bool cancelled;
 	int origin_held;        /* the replication origin, or LOCAL for none */
@@ -201,9 +201,9 @@ typedef struct World
 	Tombstones tombstones;
 	KeySets versions;
 	int applied[ORIGINS];
-	Group queue[MAX_QUEUED];
+	CommitGroup queue[MAX_QUEUED];
 	int nqueued;
-	const Txn *alone_until; /* the end of a failed group that is applied one by one */
+	const Txn *alone_until; /* the end of a failed commit group that is applied one by one */
 } World;
 
 /* How often the paths were taken, over all seeds. */

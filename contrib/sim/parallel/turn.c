@@ -1,6 +1,7 @@
 /*
  * turn.c
- *	  The apply worker deals with the first group of the queue: it certifies it, or applies it.
+ *	  The apply worker deals with the first commit group of the queue: it certifies it, or applies
+ *	  it.
  */
 #include <string.h>
 
@@ -17,10 +18,10 @@ static void own_step(Session *s);
 static bool item_apply(Session *s, Item *item);
 static bool own_skips(const Item *item);
 static void item_store(Session *s, Item *item, bool wins);
-static void worker_attend(Group *group);
-static bool group_certify(const Group *group);
-static bool keys_certify(const Group *group);
-static void group_finish(const Group *group, bool with_tombstones);
+static void worker_attend(CommitGroup *group);
+static bool group_certify(const CommitGroup *group);
+static bool keys_certify(const CommitGroup *group);
+static void group_finish(const CommitGroup *group, bool with_tombstones);
 static bool workers_cancel(void);
 
 /* Take one step of the apply worker. */
@@ -189,9 +190,9 @@ item_store(Session *s, Item *item, bool wins)
 		row_lock(s, key);
 }
 
-/* React to the parallel worker whose group has its turn. */
+/* React to the parallel worker whose commit group has its turn. */
 static void
-worker_attend(Group *group)
+worker_attend(CommitGroup *group)
 {
 	Session *s = &w.sessions[group->worker];
 	bool committed = w.progress[group->last->origin] >= group->last->seq;
@@ -230,9 +231,12 @@ worker_attend(Group *group)
 	}
 }
 
-/* Return whether each transaction of a group has seen the tombstones of the keys that it writes. */
+/*
+ * Return whether each transaction of a commit group has seen the tombstones of the keys that it
+ * writes.
+ */
 static bool
-group_certify(const Group *group)
+group_certify(const CommitGroup *group)
 {
 	for (const Item *item = group->items; item < group->items + group->nitems; item++)
 	{
@@ -253,7 +257,7 @@ group_certify(const Group *group)
 
 /* Return whether no key is displaced, and each change has seen its key set. Add it to that set. */
 static bool
-keys_certify(const Group *group)
+keys_certify(const CommitGroup *group)
 {
 	for (const Item *item = group->items; item < group->items + group->nitems; item++)
 	{
@@ -273,7 +277,7 @@ keys_certify(const Group *group)
 
 /* Take note of a commit, and pass the turn on. */
 static void
-group_finish(const Group *group, bool with_tombstones)
+group_finish(const CommitGroup *group, bool with_tombstones)
 {
 	if (with_tombstones)
 		tombstones_enter(w.tombstones, group->first, group->last);

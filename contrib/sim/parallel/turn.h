@@ -1,6 +1,7 @@
 /*
  * turn.h
- *	  The apply worker deals with the first group of the queue: it certifies it, or applies it.
+ *	  The apply worker deals with the first commit group of the queue: it certifies it, or applies
+ *	  it.
  */
 #ifndef PARALLEL_TURN_H
 #define PARALLEL_TURN_H

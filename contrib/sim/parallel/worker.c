@@ -1,6 +1,7 @@
 /*
  * worker.c
- *	  A parallel worker, which applies a group ahead of its turn if all its changes are simple.
+ *	  A parallel worker, which applies a commit group ahead of its turn if all its changes are
+ *	  simple.
  */
 #include "history.h"
 #include "session.h"
@@ -83,7 +84,7 @@ item_row(const Item *item, const Row *old)
 	return row;
 }
 
-/* Return whether the next change waits for an earlier group with the same key. */
+/* Return whether the next change waits for an earlier commit group with the same key. */
 static bool
 hint_waits(const Session *s)
 {

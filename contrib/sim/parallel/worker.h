@@ -1,6 +1,7 @@
 /*
  * worker.h
- *	  A parallel worker, which applies a group ahead of its turn if all its changes are simple.
+ *	  A parallel worker, which applies a commit group ahead of its turn if all its changes are
+ *	  simple.
  */
 #ifndef PARALLEL_WORKER_H
 #define PARALLEL_WORKER_H

@@ -2,17 +2,17 @@
  * backlog.c
  *	  Applies many simple transactions at a time, with parallel workers.
  *
- * The apply worker reads groups (group.c) of all origins into one queue. A transaction can enter
- * the queue if its deps are applied or queued. Groups commit in the order of the queue. A group
- * takes the first of these ways that works:
+ * The apply worker reads commit groups (commit_group.c) of all origins into one queue. A
+ * transaction can enter the queue if its deps are applied or queued. The queue gives their commit
+ * order. A commit group takes the first of these ways that works:
  *
  *	  1  A parallel worker writes it before its turn (parallel.c). Or the apply worker writes it at
  *		 its turn, if that is as fast. Both skip superseded updates.
  *	  2  The apply worker writes all its changes at its turn, and resolves conflicts.
- *	  3  All queued groups are rolled back, and the caller applies the transactions of this one as
- *		 if there were no backlog. Only that way waits for clients, and records failures.
+ *	  3  All queued commit groups are rolled back, and the caller applies the transactions of this
+ *		 one as if there were no backlog. Only that way waits for clients, and records failures.
  *
- * After repeated failures of a way, more and more groups leave it out.
+ * After repeated failures of a way, more and more commit groups leave it out.
  *
  * A round ends with an empty queue. So all other work of the apply worker runs alone.
  */
@@ -25,7 +25,7 @@
 #include "utils/memutils.h"
 
 #include "apply/backlog.h"
-#include "apply/group.h"
+#include "apply/commit_group.h"
 #include "apply/overdue.h"
 #include "apply/parallel.h"
 #include "apply/read_ahead.h"
@@ -38,15 +38,18 @@
 #include "wal/wal_note.h"
 
 #define QUEUE_GROUPS (RP_APPLY_WORKERS_LIMIT + 1)
-/* A round queues groups for this long, or ten times the work of a group, up to LONG_ROUND_US. */
+/*
+ * A round queues commit groups for this long, or ten times the work of a commit group, up to
+ * LONG_ROUND_US.
+ */
 #define ROUND_US 100000
 #define LONG_ROUND_US 1000000
-/* For a group that takes less time, the wake-ups of a parallel worker cost too much. */
+/* For a commit group that takes less time, the wake-ups of a parallel worker cost too much. */
 #define PARALLEL_FROM_US 500
-/* After failures, at most this many groups in a row leave out a way. */
+/* After failures, at most this many commit groups in a row leave out a way. */
 #define MAX_PENALTY (rp_eager_workers ? 0 : 64)
 /* So many transactions of one origin are a backlog. */
-#define BACKLOG_FROM (rp_eager_workers ? 1 : RP_GROUP_MAX)
+#define BACKLOG_FROM (rp_eager_workers ? 1 : RP_COMMIT_GROUP_MAX)
 /* One more than there are processors, because a worker also waits for its turn. */
 #define MAX_WRITERS (rp_eager_workers ? 4 : processor_count() + 1)
 
@@ -59,13 +62,15 @@ typedef struct Queued
 } Queued;
 
 static RpCommit own_commit;
-/* The next group to commit is the first. The entries after the last one keep their memory. */
+/*
+ * The first entry commits next. The entries after the last one keep their memory.
+ */
 static Queued queue[QUEUE_GROUPS];
 static int queued = 0;
 static uint64 last_number = 0;
-static int64 work_us = 0;         /* the moving average of the time that a group computes */
-static uint64 cautious_until = 0; /* groups up to this number leave out the first way */
-static int cautious_groups = 0;   /* by how many groups the next failure raises that */
+static int64 work_us = 0;         /* the moving average of the time that a commit group computes */
+static uint64 cautious_until = 0; /* commit groups up to this number leave out the first way */
+static int cautious_groups = 0;   /* by how many commit groups the next failure raises that */
 
 static struct
 {
@@ -112,12 +117,15 @@ rp_backlog_exists(const RpApplyOrigin *origin)
 static void
 origin_pass(RpApplyOrigin *origin, uint64 seq)
 {
-	origin->serial_until = seq + (uint64) origin->serial_groups * RP_GROUP_MAX;
+	origin->serial_until = seq + (uint64) origin->serial_groups * RP_COMMIT_GROUP_MAX;
 	origin->serial_groups = Min(origin->serial_groups * 2 + 1, MAX_PENALTY);
 	this_round.is_closed = true;
 }
 
-/* Return whether a worker could write half of a group without waiting for the previous group. */
+/*
+ * Return whether a worker could write half of a commit group without waiting for the previous
+ * commit group.
+ */
 static bool
 is_independent(const Queued *group)
 {
@@ -133,7 +141,7 @@ is_independent(const Queued *group)
 	return before_wait >= written / 2;
 }
 
-/* Return whether a parallel worker would make apply faster with this group. */
+/* Return whether a parallel worker would make apply faster with this commit group. */
 static bool
 worker_pays(const Queued *group)
 {
@@ -143,7 +151,10 @@ worker_pays(const Queued *group)
 	return processor_count() > 1 && work_us >= PARALLEL_FROM_US && is_independent(group);
 }
 
-/* Give a new group to a parallel worker, if that pays. Starts more workers for the next groups. */
+/*
+ * Give a new commit group to a parallel worker, if that pays. Starts more workers for the next
+ * commit groups.
+ */
 static void
 group_offer(Queued *group)
 {
@@ -159,7 +170,7 @@ group_offer(Queued *group)
 		(void) rp_pool_grow(&rp_writers, MAX_WRITERS);
 }
 
-/* Queue the next group of an origin. Returns false if it has none. */
+/* Queue the next commit group of an origin. Returns false if it has none. */
 static bool
 group_queue(RpApplyOrigin *origin)
 {
@@ -167,15 +178,15 @@ group_queue(RpApplyOrigin *origin)
 	RpChangeSet *set = queue[queued].set;
 
 	if (set == NULL)
-		set = queue[queued].set = MemoryContextAlloc(TopMemoryContext, RP_GROUP_BYTES);
+		set = queue[queued].set = MemoryContextAlloc(TopMemoryContext, RP_COMMIT_GROUP_BYTES);
 	this_round.origin = origin;
 	this_round.until_seq = 0;
-	if (!rp_group_read(node, origin, set))
+	if (!rp_commit_group_read(node, origin, set))
 		origin_pass(origin, rp_apply_last_seq(origin) + 1);
-	if (set->used.members == 0)
+	if (set->used.transactions == 0)
 		return false;
-	rp_group_link(set, ++last_number);
-	rp_floor_raise(node, set->members[set->used.members - 1].begin.stamp);
+	rp_commit_group_link(set, ++last_number);
+	rp_floor_raise(node, set->transactions[set->used.transactions - 1].begin.stamp);
 	queue[queued] = (Queued) {set, last_number, last_number > cautious_until};
 	group_offer(&queue[queued++]);
 	return true;
@@ -192,7 +203,7 @@ round_is_over(void)
 			   Min(Max(ROUND_US, 10 * work_us), LONG_ROUND_US);
 }
 
-/* Queue a group for this process, or one for each idle worker. */
+/* Queue a commit group for this process, or one for each idle worker. */
 static void
 queue_fill(void)
 {
@@ -215,7 +226,7 @@ work_note(int64 us)
 	work_us += (us - work_us) / 8;
 }
 
-/* The RpGroupHook of the apply worker. */
+/* The RpCommitGroupHook of the apply worker. */
 static void
 change_begin(RpCommit *commit, const RpSetChange *change)
 {
@@ -223,19 +234,19 @@ change_begin(RpCommit *commit, const RpSetChange *change)
 	rp_commit_read_ahead(commit, commit->txn.item);
 }
 
-/* Apply a group in this process. */
+/* Apply a commit group in this process. */
 static void
 group_apply(Queued *group, bool skips)
 {
 	int64 read_us = rp_read_time_us();
 
-	rp_group_write(&own_commit, group->set, skips, change_begin);
-	rp_group_commit(&own_commit, group->set);
+	rp_commit_group_write(&own_commit, group->set, skips, change_begin);
+	rp_commit_group_commit(&own_commit, group->set);
 	work_note(rp_monotonic_us() - own_commit.began_us - (rp_read_time_us() - read_us));
 	this_round.commit_end = XactLastCommitEnd;
 }
 
-/* Take the first way in this process. Returns whether the group has committed. */
+/* Take the first way in this process. Returns whether the commit group has committed. */
 static bool
 group_try(Queued *group)
 {
@@ -250,14 +261,17 @@ group_try(Queued *group)
 		/* only a conflict gives the second way a chance (rp_apply_alone) */
 		if (geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
 			PG_RE_THROW();
-		rp_group_abort(this_round.memory);
+		rp_commit_group_abort(this_round.memory);
 		has_committed = false;
 	}
 	PG_END_TRY();
 	return has_committed;
 }
 
-/* End the first way of a group that a worker has. Returns whether the group has committed. */
+/*
+ * End the first way of a commit group that a worker has. Returns whether the commit group has
+ * committed.
+ */
 static bool
 group_collect(Queued *group)
 {
@@ -274,7 +288,7 @@ group_collect(Queued *group)
 	return true;
 }
 
-/* Commit the first group of the queue, and remove it. */
+/* Commit the first entry of the queue, and remove it. */
 static void
 queue_advance(void)
 {
@@ -282,7 +296,7 @@ queue_advance(void)
 	Queued done = *group;
 
 	this_round.origin = &rp_apply_origins[group->set->slot];
-	this_round.until_seq = group->set->members[group->set->used.members - 1].begin.seq;
+	this_round.until_seq = group->set->transactions[group->set->used.transactions - 1].begin.seq;
 	if (!group->is_optimistic)
 		group_apply(group, false);
 	else if (group->worker != NULL ? group_collect(group) : group_try(group))
@@ -304,7 +318,10 @@ queue_advance(void)
 	}
 }
 
-/* After an ERROR: roll back all queued groups. Those after the failed one can be queued again. */
+/*
+ * After an ERROR: roll back all queued commit groups. Those after the failed one can be queued
+ * again.
+ */
 static void
 queue_discard(void)
 {
@@ -344,7 +361,7 @@ rp_backlog_apply(RpApplyOrigin *first, XLogRecPtr *last_commit)
 	{
 		if (rp_overdue_caught() && rp_applying->change != 0 && !own_commit.txn.storing_run)
 			rp_overdue_note();
-		rp_group_abort(this_round.memory);
+		rp_commit_group_abort(this_round.memory);
 		queue_discard();
 	}
 	PG_END_TRY();

@@ -13,7 +13,7 @@
  * rp_apply_change() becomes the owner once for all of it (rights/owner.h). The code that opens the
  * table (rows/) switches to the owner itself.
  *
- * Called by commit.c and group.c for each change, and by parallel.c.
+ * Called by commit.c and commit_group.c for each change, and by parallel.c.
  */
 #include "postgres.h"
 
@@ -388,14 +388,14 @@ rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
 		open = lfirst(cell);
 		if (open->map != map)
 			continue;
-		open->never_wait = txn->group != NULL || txn->early;
+		open->never_wait = txn->commit_group != NULL || txn->early;
 		return open;
 	}
 	old = MemoryContextSwitchTo(TopTransactionContext);
 	open = rp_relation_take(map);
 	txn->opened = lappend(txn->opened, open);
 	MemoryContextSwitchTo(old);
-	open->never_wait = txn->group != NULL || txn->early;
+	open->never_wait = txn->commit_group != NULL || txn->early;
 	return open;
 }
 

@@ -3,8 +3,8 @@
  *	  Copies changes of one origin into one piece of memory.
  *
  * A stream shows one change at a time. In a copy, the apply worker can look at all changes of a
- * group before it applies the first one, and it can give them to a parallel worker. So only the
- * apply worker reads the change logs.
+ * commit group before it applies the first one, and it can give them to a parallel worker. So only
+ * the apply worker reads the change logs.
  */
 #include "postgres.h"
 
@@ -41,14 +41,14 @@ bytes_add(RpChangeSet *set, const void *bytes, size_t size)
 }
 
 bool
-rp_set_add_member(RpChangeSet *set, const P2pBegin *begin, const P2pVector *deps)
+rp_set_add_transaction(RpChangeSet *set, const P2pBegin *begin, const P2pVector *deps)
 {
 	P2pVector *copy =
 		bytes_add(set, deps, offsetof(P2pVector, entries) + deps->count * sizeof(P2pVectorEntry));
 
-	Assert(set->used.members < RP_GROUP_MAX);
+	Assert(set->used.transactions < RP_COMMIT_GROUP_MAX);
 	if (copy != NULL)
-		set->members[set->used.members++] = (RpSetMember) {*begin, copy};
+		set->transactions[set->used.transactions++] = (RpSetTransaction) {*begin, copy};
 	return copy != NULL;
 }
 
@@ -83,7 +83,7 @@ table_enter(RpChangeSet *set, const RpStreamChange *change)
 		return -1;
 	set->tables[set->used.tables] =
 		(RpSetTable) {copy, change->description, text_hash(copy.name, text_hash(copy.schema, 0)),
-					  set->used.members - 1};
+					  set->used.transactions - 1};
 	return set->used.tables++;
 }
 
@@ -115,7 +115,7 @@ rp_set_add(RpChangeSet *set, const RpStreamChange *change, size_t max_value)
 	uint32 n = change->relation->ncolumns;
 	RpSetChange copy = {.tag = change->tag,
 						.table = table_enter(set, change),
-						.member = set->used.members - 1};
+						.transaction = set->used.transactions - 1};
 	RpSetChange *added;
 
 	if (copy.table < 0 || !row_add(set, change->old_values, n, max_value, &copy.old_values) ||
@@ -143,8 +143,8 @@ rp_set_relocate(RpChangeSet *set)
 {
 	for (int i = 0; i < set->used.tables; i++)
 		RELOCATE(set->tables[i].described.columns);
-	for (int i = 0; i < set->used.members; i++)
-		RELOCATE(set->members[i].deps);
+	for (int i = 0; i < set->used.transactions; i++)
+		RELOCATE(set->transactions[i].deps);
 	for (RpSetChange *change = RELOCATE(set->first); change != NULL;
 		 change = RELOCATE(change->next))
 	{

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "apply/stream.h"
-#include "wal/group_note.h"
+#include "wal/commit_group_note.h"
 
 #define RP_SET_TABLES 64 /* a set has changes of at most this many tables */
 
@@ -17,8 +17,8 @@ typedef struct RpSetTable
 	P2pRelation described;
 	uint64 description; /* the number that the stream has given it last */
 	uint64 name_hash;
-	int member;    /* the first one that changes the table */
-	bool may_skip; /* superseded updates need not be written */
+	int transaction; /* the first one that changes the table */
+	bool may_skip;   /* superseded updates need not be written */
 	bool has_inserts;
 	Oid relid;       /* set by the process that applies the changes */
 	bool has_marks;  /* likewise: its rows are marks of sequences */
@@ -26,24 +26,24 @@ typedef struct RpSetTable
 } RpSetTable;
 
 /* A transaction. Only the used entries of its deps are stored. */
-typedef struct RpSetMember
+typedef struct RpSetTransaction
 {
 	P2pBegin begin;
 	P2pVector *deps;
-} RpSetMember;
+} RpSetTransaction;
 
 typedef struct RpSetChange
 {
 	struct RpSetChange *next;
 	P2pTag tag;
 	int table;
-	int member;
+	int transaction;
 	P2pValue *old_values; /* NULL if the change has no such row */
 	P2pValue *new_values;
 	bool is_superseded;
 	struct RpSetChange *since; /* the first update that this one supersedes, or NULL */
-	uint64 after;              /* the number of the last earlier group with the same key, or 0 */
-	RpKeyHash key;             /* set by a parallel worker */
+	uint64 after;  /* the number of the last earlier commit group with the same key, or 0 */
+	RpKeyHash key; /* set by a parallel worker */
 } RpSetChange;
 
 /* How much of a set is used. */
@@ -51,7 +51,7 @@ typedef struct RpSetExtent
 {
 	size_t bytes;
 	int tables;
-	int members;
+	int transactions;
 	int changes;
 	RpSetChange *last;
 } RpSetExtent;
@@ -64,16 +64,16 @@ typedef struct RpChangeSet
 	int slot; /* of the origin */
 	RpSetExtent used;
 	RpSetChange *first;
-	RpSetMember members[RP_GROUP_MAX];
+	RpSetTransaction transactions[RP_COMMIT_GROUP_MAX];
 	RpSetTable tables[RP_SET_TABLES];
 } RpChangeSet;
 
 /* Make `size` bytes at `set` an empty set for the changes of the origin in slot. */
 void rp_set_init(RpChangeSet *set, size_t size, int slot);
 /* Begin another transaction. Returns false if there is no room. */
-bool rp_set_add_member(RpChangeSet *set, const P2pBegin *begin, const P2pVector *deps);
+bool rp_set_add_transaction(RpChangeSet *set, const P2pBegin *begin, const P2pVector *deps);
 /*
- * Add an insert, update or delete to the last member, if there is one. Values of more than
+ * Add an insert, update or delete to the last transaction, if there is one. Values of more than
  * max_value bytes become absent. Returns NULL if there is no room.
  */
 RpSetChange *rp_set_add(RpChangeSet *set, const RpStreamChange *change, size_t max_value);

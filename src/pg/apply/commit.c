@@ -1,6 +1,6 @@
 /*
  * commit.c
- *	  Applies one transaction of an origin, or a group of them, in one local transaction.
+ *	  Applies one transaction of an origin, or several of them, in one local transaction.
  *
  * The session uses the replication origin of the transaction, with origin_lsn = seq and
  * origin_timestamp = stamp. So rows and progress commit together, and each transaction is applied
@@ -18,32 +18,34 @@
  *	  3  Before the commit record is written, every batch that we read must be durable, or be in
  *	     the WAL, so that it is durable if the commit is (stream.c).
  *
- * Groups: while several transactions of an origin are queued, they go into one local commit,
- * because a commit costs more than a row. Each transaction of a group is called a member, and is a
- * subtransaction with an xid of its own. So every row's xmin names the transaction that wrote it,
- * the version index gives each xid its own seq and stamp, and every row gets the same version as if
- * the members were applied one by one. The commit itself has the seq and stamp of the last member.
- * A note in the WAL before the commit record says which subtransaction is which member
- * (wal/group_note.c).
+ * Commit groups: while several transactions of an origin are queued, they go into one local commit,
+ * because a commit costs more than a row. This is a commit group, and each of its grouped
+ * transactions is a subtransaction with an xid of its own. So every row's xmin names the
+ * transaction that wrote it, the version index gives each xid its own seq and stamp, and every row
+ * gets the same version as if the transactions were applied one by one. The commit itself has the
+ * seq and stamp of the last transaction. A note in the WAL before the commit record says which
+ * subtransaction is which transaction (wal/commit_group_note.c).
  *
- * Apply never waits for a group to fill. A group does not wait for clients either, because it holds
- * the locks of its earlier members; only its first member may wait for the lock of a table. If a
- * member would have to wait, or cannot be part of a group (rp_apply_alone), it raises an error.
- * Then the whole group is rolled back. The earlier members form a group again, and that member is
- * applied alone. If the next groups fail early, too, more and more transactions after it are
- * applied one by one before another group is tried.
+ * Apply never waits for a commit group to fill. A commit group does not wait for clients either,
+ * because it holds the locks of its earlier transactions; only its first one may wait for the lock
+ * of a table. If a transaction would have to wait, or cannot be part of a commit group
+ * (rp_apply_alone), it raises an error. Then the whole commit group is rolled back. The earlier
+ * transactions form a commit group again, and the one that failed is applied alone. If the next
+ * commit groups fail early, too, more and more transactions after it are applied one by one before
+ * another commit group is tried.
  *
- * A group has the same result as applying its members one by one, for nodes, clients and joins:
+ * A commit group has the same result as applying its transactions one by one, for nodes, clients
+ * and joins:
  *
- *	  versions		One stamp for the whole group would make nodes differ. With its own xid, each
- *					member keeps its own. A member that finds a row of an earlier one sees that
- *					member's version (versions/row_version.c).
- *	  floor			It is raised to each member's stamp before that member's first lookup.
- *	  deletes		Each member checks for undecoded local deletes after its inserts (key.c).
- *	  vectors		The group commits as a whole. So vectors, acks and tokens advance over all its
- *					members at once, and never differ from what the tables have.
- *	  snapshots		A snapshot sees all members or none, and the version index has an xid for each
- *					seq. So a joining node can copy from here (transfer/snapshot.c).
+ *	  versions		One stamp for the whole commit would make nodes differ. With its own xid, each
+ *					transaction keeps its own. If it finds a row of an earlier grouped transaction,
+ *					it sees the version of that transaction (versions/row_version.c).
+ *	  floor			It is raised to each transaction's stamp before its first lookup.
+ *	  deletes		Each transaction checks for undecoded local deletes after its inserts (key.c).
+ *	  vectors		Vectors, acks and tokens advance over all grouped transactions at once, and
+ *					never differ from what the tables have.
+ *	  snapshots		A snapshot sees all grouped transactions or none, and the version index has an
+ *					xid for each seq. So a joining node can copy from here (transfer/snapshot.c).
  *
  * Large transactions are not grouped, nor are those of an origin with failed or skipped changes.
  * rp_apply_alone also excludes transactions with a TRUNCATE, a change of membership or handlers, or
@@ -54,7 +56,7 @@
  * begins it with the first part (early.c). If that attempt fails, it leaves no trace, and the
  * transaction is applied once all its parts are here.
  *
- * Called by apply.c. For a backlog, group.c takes the same steps with a copy of the changes.
+ * Called by apply.c. For a backlog, commit_group.c takes the same steps with a copy of the changes.
  */
 #include "postgres.h"
 
@@ -99,14 +101,15 @@
 #define CHANGES_PER_CHECK 1024
 /* How often the timeouts of a transaction are adapted to the time that it has worked. */
 #define CHANGES_PER_TIMEOUT_UPDATE 64
-/* After failed groups, at most this many transactions are applied one by one. */
+/* After failed commit groups, at most this many transactions are applied one by one. */
 #define MAX_ALONE 1000
 
 static MemoryContext change_context = NULL; /* reset after each change */
 
-static bool group_is_possible(const RpApplyOrigin *origin);
-static bool group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps);
-static void member_begin(RpCommit *commit, const P2pBegin *begin);
+static bool commit_group_is_possible(const RpApplyOrigin *origin);
+static bool commit_group_takes_another(const RpCommit *commit, P2pBegin *begin,
+									   const P2pVector **deps);
+static void subtransaction_begin(RpCommit *commit, const P2pBegin *begin);
 static void timeouts_set(const RpCommit *commit);
 static void items_apply(RpCommit *commit);
 static void progress_publish(const RpCommit *commit);
@@ -134,7 +137,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 
 	Assert(begin->seq == origin->applied_seq + 1);
 	commit->seq = begin->seq;
-	commit->grouped = group_is_possible(origin);
+	commit->grouped = commit_group_is_possible(origin);
 	commit->early = !rp_stream_has(origin->stream, begin->seq - 1, 1);
 	rp_commit_start(commit, begin);
 	do
@@ -142,7 +145,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 		rp_commit_enter(commit, &next, deps);
 		items_apply(commit);
 		rp_commit_leave(commit);
-	} while (group_takes_another(commit, &next, &deps));
+	} while (commit_group_takes_another(commit, &next, &deps));
 	rp_applying->change = 0;
 	rp_apply_close_relations(&commit->txn);
 	rp_stream_secure(origin->stream, commit->seq);
@@ -180,7 +183,7 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 		.node = node,
 		.change_context = change_context,
 		.careful = origin->retry.delay_ms != 0 || first->seq <= origin->careful_until,
-		.group = commit->grouped ? &commit->note : NULL,
+		.commit_group = commit->grouped ? &commit->note : NULL,
 		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
 	};
 	commit->began_us = rp_monotonic_us();
@@ -202,24 +205,25 @@ rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq)
 
 /*
  * Return whether at least two whole transactions are here, and nothing that is known beforehand
- * keeps them out of a group.
+ * keeps them out of a commit group.
  */
 static bool
-group_is_possible(const RpApplyOrigin *origin)
+commit_group_is_possible(const RpApplyOrigin *origin)
 {
 	return rp_commit_may_group(origin, origin->applied_seq + 1) &&
 		   rp_stream_has(origin->stream, origin->applied_seq, 2) &&
 		   !rp_stream_is_large(origin->stream);
 }
 
-/* Return whether one more transaction goes into the group. If so, it has been peeked. */
+/* Return whether one more transaction goes into the commit group. If so, it has been peeked. */
 static bool
-group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps)
+commit_group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVector **deps)
 {
 	RpNode *node = rp_this_node();
 	RpApplyState state;
 
-	return commit->grouped && commit->n < RP_GROUP_MAX && commit->txn.changes < RP_GROUP_CHANGES &&
+	return commit->grouped && commit->n < RP_COMMIT_GROUP_MAX &&
+		   commit->txn.changes < RP_COMMIT_GROUP_CHANGES &&
 		   commit->seq + 1 != commit->origin->alone_from &&
 		   pg_atomic_read_u64(&node->wanted_generation) <= node->loaded_generation &&
 		   rp_apply_next_is_ready(commit->origin, commit->seq, begin, deps, &state) &&
@@ -249,7 +253,7 @@ rp_commit_enter(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	commit->seq = begin->seq;
 	commit->stamp = begin->stamp;
 	if (commit->grouped)
-		member_begin(commit, begin);
+		subtransaction_begin(commit, begin);
 	MemoryContextSwitchTo(TopTransactionContext);
 	rp_versions_put(U64FromFullTransactionId(GetCurrentFullTransactionId()), &entry);
 }
@@ -268,27 +272,28 @@ rp_commit_leave(RpCommit *commit)
 	MemoryContextSwitchTo(TopTransactionContext);
 }
 
-/* Begin the subtransaction of the group's next member, and add it to the note. */
+/* Begin the subtransaction of the next grouped transaction, and add it to the note. */
 static void
-member_begin(RpCommit *commit, const P2pBegin *begin)
+subtransaction_begin(RpCommit *commit, const P2pBegin *begin)
 {
-	RpGroupMember *member = &commit->note.members[commit->note.n++];
+	RpGroupedTransaction *grouped = &commit->note.transactions[commit->note.n++];
 
-	Assert(commit->note.n == commit->n && commit->note.n <= RP_GROUP_MAX);
+	Assert(commit->note.n == commit->n && commit->note.n <= RP_COMMIT_GROUP_MAX);
 	Assert(begin->seq == commit->note.first_seq + commit->note.n - 1);
 	BeginInternalSubTransaction(NULL);
-	member->xid = GetCurrentTransactionId();
-	member->stamp = begin->stamp;
+	grouped->xid = GetCurrentTransactionId();
+	grouped->stamp = begin->stamp;
 }
 
 /*
  * Return whether the transaction may wait for a table lock. An early transaction gives way to
- * clients. In a group only the first member may wait, because later ones already hold locks.
+ * clients. In a commit group only the first transaction may wait, because later ones already hold
+ * locks.
  */
 static bool
 may_wait_for_tables(const RpApplyTransaction *txn)
 {
-	return !txn->early && (txn->group == NULL || txn->group->n <= 1);
+	return !txn->early && (txn->commit_group == NULL || txn->commit_group->n <= 1);
 }
 
 /*
@@ -386,7 +391,7 @@ rp_commit_finish(RpCommit *commit)
 		RpVersionEntry entry = {(uint16) commit->origin->slot, commit->seq, commit->stamp};
 
 		rp_versions_put(U64FromFullTransactionId(GetTopFullTransactionId()), &entry);
-		rp_group_note_write(&commit->note);
+		rp_commit_group_note_write(&commit->note);
 		RP_CRASH_POINT("apply_group_before_commit");
 	}
 	else
@@ -443,8 +448,8 @@ rp_commit_is_attempt(const RpCommit *commit)
 
 /*
  * Roll back an attempt and decide how its transactions are retried: an early one once all its parts
- * are here, the member of a group that has failed alone, and after an error in a run row by row. If
- * the members before it fail again, they are applied one by one.
+ * are here, the grouped transaction that has failed alone, and after an error in a run row by row.
+ * If the transactions before it fail again, they are applied one by one.
  */
 void
 rp_commit_give_up(RpCommit *commit)

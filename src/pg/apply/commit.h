@@ -12,10 +12,10 @@
 #include "apply/ready.h"
 #include "node/shmem.h"
 #include "rows/transaction.h"
-#include "wal/group_note.h"
+#include "wal/commit_group_note.h"
 
-/* A group with this many changes takes no further member, because it holds locks. */
-#define RP_GROUP_CHANGES 1000
+/* A commit group with this many changes takes no further transaction, because it holds locks. */
+#define RP_COMMIT_GROUP_CHANGES 1000
 
 /* The local transaction that apply is working on, and will commit. */
 typedef struct RpCommit
@@ -27,12 +27,12 @@ typedef struct RpCommit
 	int n;          /* number of the origin's transactions that it contains so far */
 	uint64 seq;     /* seq and stamp of the latest of the origin's transactions in this commit */
 	P2pStamp stamp;
-	int superseded;   /* number of updates that it has not written (group.c) */
+	int superseded;   /* number of updates that it has not written (commit_group.c) */
 	bool reads_ahead; /* so an error is not caused by the last change that was read */
 	/* the origin's transaction that was begun last; its counters cover the whole commit */
 	RpApplyTransaction txn;
 	/* if grouped, lists the subtransactions and the transactions that they apply */
-	RpGroupNote note;
+	RpCommitGroupNote note;
 } RpCommit;
 
 /*
@@ -43,13 +43,13 @@ void rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin);
 /*
  * Apply the origin's next transaction, and commit. begin and deps are the results of
  * rp_apply_next_is_ready(). Later transactions of the origin may go into the same local commit, as
- * a group. After an ERROR, call rp_commit_give_up() if rp_commit_is_attempt() is true, and
+ * a commit group. After an ERROR, call rp_commit_give_up() if rp_commit_is_attempt() is true, and
  * rp_commit_undo() otherwise.
  */
 void rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps);
 /*
  * Return whether the commit failed during an optimization, which may fail although nothing is
- * wrong. The optimizations are a group of transactions, an early transaction (early.h), and the
+ * wrong. The optimizations are a commit group, an early transaction (early.h), and the
  * storing of buffered inserts (run.h). If the result is true, call rp_commit_give_up().
  */
 bool rp_commit_is_attempt(const RpCommit *commit);
@@ -67,7 +67,7 @@ void rp_commit_undo(RpCommit *commit);
 /* Like rp_commit_undo(), but leave the streams alone. */
 void rp_commit_abort(void);
 
-/* Return whether no recent failure keeps transaction seq of an origin out of groups. */
+/* Return whether no recent failure keeps transaction seq of an origin out of commit groups. */
 bool rp_commit_may_group(const RpApplyOrigin *origin, uint64 seq);
 
 /*

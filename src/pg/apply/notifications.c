@@ -5,7 +5,7 @@
  * The apply worker keeps them in memory until their rows have committed. Then it runs one further
  * transaction for each transaction of the origin. The commit of the rows cannot deliver them:
  *
- *	  - The server would fold equal notifications of the members of a group.
+ *	  - The server would fold equal notifications of the transactions of a commit group.
  *	  - A full queue would make that commit fail.
  *	  - A commit with notifications takes a lock that all such commits of the server need. A client
  *		holds it while it waits for other nodes. So two nodes could each wait for the other's apply.

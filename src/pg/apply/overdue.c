@@ -11,8 +11,8 @@
  *	  slow -> cancelled  after replp2p.change_timeout
  *	  cancelled -> failed, in an attempt that records failures
  *	  cancelled -> noted -> failed
- *						 in a group or an early attempt, which records none. Then the next attempt
- *						 raises the error without running the code.
+ *						 in a commit group or an early attempt, which records none. Then the next
+ *						 attempt raises the error without running the code.
  *
  * A change can also terminate the worker, or the whole server (node/subjects/ended.c). The next
  * worker applies that transaction row by row. If that worker exits during the same change, the

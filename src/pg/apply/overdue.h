@@ -26,7 +26,8 @@ bool rp_overdue_is_command(const RpStreamChange *change);
 /*
  * Remember that the change which was read last was cancelled because it took too long. The next
  * attempt then fails at once at this change (rp_overdue_fail), without running it, and records the
- * failure. Call this when a group or an early transaction fails, because they record no failures.
+ * failure. Call this when a commit group or an early transaction fails, because they record no
+ * failures.
  */
 void rp_overdue_note(void);
 /* Return whether a deferred constraint is being checked for the row of an earlier change. */

@@ -1,28 +1,30 @@
 /*
  * parallel.c
- *	  Lets a parallel worker write the rows of a group before its turn, and commit at its turn.
+ *	  Lets a parallel worker write the rows of a commit group before its turn, and commit at its
+ *	  turn.
  *
- * The result is the same as if the apply worker had applied the group at its turn:
+ * The result is the same as if the apply worker had applied the commit group at its turn:
  *
  *	  rows			The worker takes only changes that meet no conflict and no lock (key.c). So it
  *					writes each row that it has judged, and holds its lock until the commit. If an
- *					earlier group needs that row or one of its unique values later, that group
- *					fails. Then all later groups are rolled back (backlog.c).
- *	  tombstones	The worker knows none. At the group's turn, the apply worker certifies that none
+ *					earlier commit group needs that row or one of its unique values later, that
+ *					commit group fails. Then all later commit groups are rolled back (backlog.c).
+ *	  tombstones	The worker knows none. Before the commit, the apply worker certifies that none
  *					would have mattered. All inserts are in their indexes by then, as key.c demands.
  *	  keys			Nor does the worker know displaced rows and key sets. The apply worker certifies
  *					that no key has a displaced row, and that each change of a tracked table has
  *					seen its whole key set, to which it is added. The worker has updated only rows
  *					that have the change's old values. So a counter has the sum of its deltas.
  *	  tables		It also certifies that the tables are simple, while the worker has locked them.
- *	  order			A group is certified only when the previous one is visible.
+ *	  order			A commit group is certified only when the previous one is visible.
  *	  progress		The worker holds the replication origin only for its commit.
  *
- * A change waits for an earlier group that is known to have the same key. That avoids rollbacks.
+ * A change waits for an earlier commit group that is known to have the same key. That avoids
+ * rollbacks.
  *
- * No deadlock lasts. The first group of the queue waits for a lock for RP_LOCK_TIMEOUT_MS at most,
- * and then all groups give way. So the deadlock detector is not told of the wait for a turn: it
- * could only choose a client as its victim.
+ * No deadlock lasts. The first commit group of the queue waits for a lock for RP_LOCK_TIMEOUT_MS at
+ * most, and then all commit groups give way. So the deadlock detector is not told of the wait for a
+ * turn: it could only choose a client as its victim.
  *
  * contrib/sim/parallel is the model.
  */
@@ -38,7 +40,7 @@
 #include "p2p_resolve.h"
 
 #include "apply/change.h"
-#include "apply/group.h"
+#include "apply/commit_group.h"
 #include "apply/parallel.h"
 #include "apply/pool_worker.h"
 #include "apply/simple.h"
@@ -54,10 +56,10 @@
 #include "versions/own_log.h"
 #include "wal/barrier.h"
 
-/* How long a worker keeps its locks while it waits for earlier groups. */
+/* How long a worker keeps its locks while it waits for earlier commit groups. */
 #define TURN_TIMEOUT_MS 2000
 
-const RpPoolKind rp_writers = {"rp_parallel_main", RP_GROUP_BYTES};
+const RpPoolKind rp_writers = {"rp_parallel_main", RP_COMMIT_GROUP_BYTES};
 
 /*
  * In the apply worker
@@ -89,14 +91,14 @@ state_await(RpPoolWorker *worker, RpTaskState state)
 	RESUME_CANCEL_INTERRUPTS();
 }
 
-/* Return whether a member of a set had seen a version. */
+/* Return whether a transaction of a set had seen a version. */
 static bool
-has_seen(RpNode *node, const RpChangeSet *set, int member, const RpSlotVersion *version)
+has_seen(RpNode *node, const RpChangeSet *set, int transaction, const RpSlotVersion *version)
 {
-	P2pDot dot = {node->members[set->slot].origin, set->members[member].begin.seq};
+	P2pDot dot = {node->members[set->slot].origin, set->transactions[transaction].begin.seq};
 	P2pVersion seen = rp_version_of(node, version);
 
-	return p2p_in_past(&seen.dot, &dot, set->members[member].deps);
+	return p2p_in_past(&seen.dot, &dot, set->transactions[transaction].deps);
 }
 
 /* Return whether the tables that a worker has written are simple, and fill `maps`. */
@@ -122,8 +124,8 @@ keys_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
 	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
 	{
 		RpKeyHash key = ((RpSetChange *) rp_set_in_copy(set, written, change))->key;
-		const P2pBegin *begin = &set->members[change->member].begin;
-		int judge = (change->since != NULL ? change->since : change)->member;
+		const P2pBegin *begin = &set->transactions[change->transaction].begin;
+		int judge = (change->since != NULL ? change->since : change)->transaction;
 		Oid relid = written->tables[change->table].relid;
 		RpSlotVersion known;
 
@@ -154,15 +156,15 @@ key_sets_certify(RpNode *node, const RpChangeSet *set, RpRelationMap **maps)
 		AllocSetContextCreate(TopTransactionContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 	for (const RpSetChange *change = set->first; change != NULL && is_right; change = change->next)
 	{
-		const RpSetMember *member = &set->members[change->member];
+		const RpSetTransaction *grouped = &set->transactions[change->transaction];
 
-		txn.item = member->begin.seq == txn.slot_version.seq ? txn.item + 1 : 1;
+		txn.item = grouped->begin.seq == txn.slot_version.seq ? txn.item + 1 : 1;
 		txn.slot_version =
-			(RpSlotVersion) {(uint16) set->slot, member->begin.seq, member->begin.stamp};
+			(RpSlotVersion) {(uint16) set->slot, grouped->begin.seq, grouped->begin.stamp};
 		if (rp_handlers_of(maps[change->table]->relid) == NULL)
 			continue;
 		txn.version = rp_version_of(node, &txn.slot_version);
-		txn.deps = member->deps;
+		txn.deps = grouped->deps;
 		is_right = rp_apply_certify_tracked(&txn, maps[change->table], change->tag,
 											change->old_values, change->new_values);
 	}
@@ -183,7 +185,7 @@ certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
 bool
 rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set)
 {
-	uint64 last_seq = set->members[set->used.members - 1].begin.seq;
+	uint64 last_seq = set->transactions[set->used.transactions - 1].begin.seq;
 	bool is_right;
 
 	state_await(worker, RP_TASK_POSTED);
@@ -229,7 +231,7 @@ rp_parallel_end(RpPoolWorker *worker)
  */
 
 static RpMailbox *task;
-static int64 waited_us; /* for earlier groups, in this task */
+static int64 waited_us; /* for earlier commit groups, in this task */
 
 /* Sleep until the apply worker has news. Cancel a task in this state if it has waited too long. */
 static void
@@ -244,7 +246,7 @@ turn_await(RpTaskState state)
 	waited_us += rp_monotonic_us() - since_us;
 }
 
-/* The RpGroupHook: wait for the last group that has the same key. */
+/* The RpCommitGroupHook: wait for the last commit group that has the same key. */
 static void
 change_await(RpCommit *commit, const RpSetChange *change)
 {
@@ -254,7 +256,7 @@ change_await(RpCommit *commit, const RpSetChange *change)
 		   rp_task_state(task) == RP_TASK_POSTED)
 		turn_await(RP_TASK_POSTED);
 	if (rp_task_state(task) != RP_TASK_POSTED)
-		rp_group_give_up("the group was canceled");
+		rp_commit_group_give_up("the commit group was canceled");
 }
 
 static void
@@ -266,15 +268,15 @@ group_apply(RpMailbox *mailbox)
 	task = mailbox;
 	waited_us = 0;
 	RP_CRASH_POINT("parallel_before_write");
-	rp_group_write(&commit, &task->set, true, change_await);
+	rp_commit_group_write(&commit, &task->set, true, change_await);
 	task->work_us = rp_monotonic_us() - commit.began_us - waited_us - (rp_read_time_us() - read_us);
 	RP_CRASH_POINT("parallel_written");
 	(void) rp_task_advance(task, RP_TASK_POSTED, RP_TASK_WRITTEN);
 	while (rp_task_state(task) == RP_TASK_WRITTEN)
 		turn_await(RP_TASK_WRITTEN);
 	if (rp_task_state(task) != RP_TASK_CERTIFIED)
-		rp_group_give_up("the group was canceled");
-	rp_group_commit(&commit, &task->set);
+		rp_commit_group_give_up("the commit group was canceled");
+	rp_commit_group_commit(&commit, &task->set);
 	task->commit_end = XactLastCommitEnd;
 }
 

@@ -41,7 +41,7 @@ typedef struct RpMailbox
 	Latch *apply_latch;
 	volatile bool has_process;  /* the worker has its PGPROC */
 	Latch *volatile latch;      /* the worker's; NULL until it is ready for a task */
-	pg_atomic_uint64 committed; /* the number of the last group that is visible */
+	pg_atomic_uint64 committed; /* the number of the last commit group that is visible */
 	pg_atomic_uint64 awaited;   /* the worker waits until `committed` has this value */
 	int64 work_us;              /* how long the last task has computed */
 	int64 read_us;              /* how long it has read pages */

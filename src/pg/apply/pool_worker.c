@@ -11,7 +11,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-#include "apply/group.h"
+#include "apply/commit_group.h"
 #include "apply/pool_worker.h"
 #include "node/workers/reload.h"
 #include "node/workers/worker.h"
@@ -67,7 +67,7 @@ task_run(RpMailbox *mailbox, void (*run)(RpMailbox *mailbox))
 	}
 	PG_CATCH();
 	{
-		rp_group_abort(TopMemoryContext);
+		rp_commit_group_abort(TopMemoryContext);
 	}
 	PG_END_TRY();
 	rp_apply_origin_release();

@@ -7,8 +7,8 @@
  * transaction is enough if the transaction may begin early (early.c). A leader's transaction must
  * also be chosen or void. While the node rewinds, only those of the sponsor's snapshot are ready.
  *
- * apply.c asks for the next transaction of an origin, commit.c for further members of a group, and
- * early.c whether another origin is waiting.
+ * apply.c asks for the next transaction of an origin, commit.c for further transactions of a commit
+ * group, and early.c whether another origin is waiting.
  */
 #include "postgres.h"
 

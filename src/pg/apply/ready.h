@@ -33,7 +33,7 @@ typedef struct RpApplyOrigin
 	P2pVector *deps;
 	uint64 deps_seq;    /* seq of the transaction to which deps belongs */
 	uint64 alone_from;  /* transactions from this seq on ... */
-	uint64 alone_until; /* ... up to this one are applied one by one, not in groups */
+	uint64 alone_until; /* ... up to this one are applied one by one, not in commit groups */
 	/* transactions up to this seq are applied without buffering inserts (run.h) */
 	uint64 careful_until;
 	/*
@@ -41,7 +41,8 @@ typedef struct RpApplyOrigin
 	 * fire after each change.
 	 */
 	uint64 suspect_seq;
-	uint64 alone; /* number of transactions that are applied one by one after a group has failed */
+	/* number of transactions that are applied one by one after a commit group has failed */
+	uint64 alone;
 	uint64 begun_early; /* seq of the last transaction that was begun early */
 } RpApplyOrigin;
 

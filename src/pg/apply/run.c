@@ -5,9 +5,8 @@
  *
  * Inserting a row on its own costs a page lookup, a lock and a WAL record. Inserting a page full of
  * rows costs hardly more. So from the RUN_FROM-th consecutive insert into a table on, rows are
- * gathered. They are stored before any other change is applied, when the transaction (or the member
- * of a group) ends, or when RUN_ROWS or RUN_BYTES are reached. Rows are gathered only if a conflict
- * is unlikely:
+ * gathered. They are stored before any other change is applied, when the origin's transaction ends,
+ * or when RUN_ROWS or RUN_BYTES are reached. Rows are gathered only if a conflict is unlikely:
  *
  *	  - the table has nothing that the executor would have to compute, no conflict handler and no
  *		displaced rows;

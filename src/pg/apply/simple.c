@@ -7,9 +7,9 @@
  * order, unless one meets a lock of the other one.
  *
  * Functions in indexes, generated columns and partition keys are immutable, and so read no table.
- * If one does all the same, group.c notices it, and the group is applied in order.
+ * If one does all the same, commit_group.c notices it, and the commit group is applied in order.
  *
- * Of our own tables, only the one with the marks of sequences counts as simple: see group.c.
+ * Of our own tables, only the one with the marks of sequences counts as simple: see commit_group.c.
  */
 #include "postgres.h"
 
@@ -70,8 +70,8 @@ RpRelationMap *
 rp_simple_map(const RpChangeSet *set, int table)
 {
 	const P2pRelation *described = &set->tables[table].described;
-	/* later members have seen all schema changes that this one has seen */
-	const RpSetMember *first = &set->members[set->tables[table].member];
+	/* later transactions have seen all schema changes that this one has seen */
+	const RpSetTransaction *first = &set->transactions[set->tables[table].transaction];
 	RpSlotVersion version = {(uint16) set->slot, first->begin.seq, first->begin.stamp};
 	RpRelationMap *map;
 

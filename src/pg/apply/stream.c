@@ -23,7 +23,7 @@
  * A stream passes over the changes of a void transaction, and those that a rewind copies. Such a
  * transaction still commits, so that all vectors advance as usual.
  *
- * A group of transactions may continue in the next batch. A stream keeps the bytes of one batch
+ * A commit group may continue in the next batch. A stream keeps the bytes of one batch
  * only, so it secures a batch before it reads the next one.
  */
 #include "postgres.h"

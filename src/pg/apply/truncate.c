@@ -177,32 +177,32 @@ owner_of(const ListCell *rel)
 
 /* Return a list of tables for each owner. */
 static List *
-groups_by_owner(const List *rels)
+tables_by_owner(const List *rels)
 {
 	List *rest = list_copy(rels);
-	List *groups = NIL;
+	List *by_owner = NIL;
 
 	while (rest != NIL)
 	{
 		Oid owner = owner_of(list_head(rest));
-		List *group = NIL;
+		List *owned = NIL;
 		ListCell *cell;
 
 		foreach(cell, rest)
 		{
 			if (owner_of(cell) != owner)
 				continue;
-			group = lappend(group, lfirst(cell));
+			owned = lappend(owned, lfirst(cell));
 			rest = foreach_delete_current(rest, cell);
 		}
-		groups = lappend(groups, group);
+		by_owner = lappend(by_owner, owned);
 	}
-	return groups;
+	return by_owner;
 }
 
 /* With several owners, the server becomes each of them for its indexes, but not for triggers. */
 static void
-group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
+truncate_execute(List *rels, bool has_one_owner, bool restart_sequences)
 {
 	RpOwner before;
 
@@ -218,21 +218,21 @@ group_truncate(List *rels, bool has_one_owner, bool restart_sequences)
 static bool
 tables_truncate(List *rels, bool restart_sequences)
 {
-	List *groups = groups_by_owner(rels);
+	List *by_owner = tables_by_owner(rels);
 	ListCell *cell;
 
-	if (list_length(groups) > 1 && !triggers_fire(rels))
+	if (list_length(by_owner) > 1 && !triggers_fire(rels))
 	{
-		group_truncate(rels, false, restart_sequences);
+		truncate_execute(rels, false, restart_sequences);
 		return true;
 	}
-	foreach(cell, groups)
+	foreach(cell, by_owner)
 	{
 		if (heap_truncate_find_FKs(oids_of(lfirst(cell))) != NIL)
 			return false;
 	}
-	foreach(cell, groups)
-		group_truncate(lfirst(cell), true, restart_sequences);
+	foreach(cell, by_owner)
+		truncate_execute(lfirst(cell), true, restart_sequences);
 	return true;
 }
 

@@ -53,8 +53,8 @@
  *
  * This also holds for:
  *
- *	 groups, early transactions		Apply writes the note for each member before its first lookup,
- *									also in an attempt that it later rolls back.
+ *	 commit groups, early attempts	Apply writes the note for each transaction before its first
+ *									lookup, also in an attempt that it later rolls back.
  *	 rolled back transactions		Their notes stay in the WAL. The floor is then higher than
  *									necessary, and equally so each time this WAL is read.
  *	 displaced rows that return		Their versions were noted when apply first received them.
@@ -488,7 +488,7 @@ record_process(RpCapture *capture)
 
 	if (!capture->caught_up && reader->ReadRecPtr >= capture->start_lsn)
 		start_reached(capture);
-	(void) rp_group_note_read(reader, &capture->group);
+	(void) rp_commit_group_note_read(reader, &capture->commit_group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
 		floor_raise(capture, note.floor);
 	if (XLogRecGetRmid(reader) == RM_SEQ_ID &&
@@ -581,24 +581,27 @@ commit_refill(RpCapture *capture, int slot)
 		rp_capture_refill_note(capture, commit);
 }
 
-/* Return whether the last group note describes this commit. An xid alone can come round again. */
+/*
+ * Return whether the last commit group note describes this commit. An xid alone can come round
+ * again.
+ */
 static bool
-is_group(const RpGroupNote *group, const RpCommitRecord *commit)
+is_commit_group(const RpCommitGroupNote *note, const RpCommitRecord *commit)
 {
-	return group->n > 0 && group->xid == commit->xid &&
-		   group->first_seq + group->n - 1 == commit->origin_lsn;
+	return note->n > 0 && note->xid == commit->xid &&
+		   note->first_seq + note->n - 1 == commit->origin_lsn;
 }
 
-/* Put the version entries of a remote commit, which contains one transaction or a group of them. */
+/* Put the version entries of a remote commit, which contains one transaction or a commit group. */
 static void
 remote_versions_put(RpCapture *capture, int slot)
 {
 	const RpCommitRecord *commit = &capture->commit;
-	const RpGroupNote *group = &capture->group;
+	const RpCommitGroupNote *note = &capture->commit_group;
 	RpVersionEntry entry = {(uint16) slot, commit->origin_lsn, commit->origin_timestamp};
 
 	entry.returned = capture->caught_up && entry.seq <= capture->captured[slot];
-	if (!is_group(group, commit))
+	if (!is_commit_group(note, commit))
 	{
 		rp_capture_versions_put(commit, &entry);
 		return;
@@ -606,12 +609,13 @@ remote_versions_put(RpCapture *capture, int slot)
 	rp_versions_put(commit->full_xid, &entry);
 	for (int i = 0; i < commit->nsubxacts; i++)
 	{
-		int member = rp_group_note_find(group, commit->subxacts[i]);
+		int grouped = rp_commit_group_note_find(note, commit->subxacts[i]);
 
-		if (member < 0)
-			elog(ERROR, "subtransaction %u belongs to no member of its group", commit->subxacts[i]);
-		entry.seq = group->first_seq + member;
-		entry.stamp = group->members[member].stamp;
+		if (grouped < 0)
+			elog(ERROR, "subtransaction %u belongs to no transaction of its commit group",
+				 commit->subxacts[i]);
+		entry.seq = note->first_seq + grouped;
+		entry.stamp = note->transactions[grouped].stamp;
 		rp_versions_put(commit->full_xid + (int32) (commit->subxacts[i] - commit->xid), &entry);
 	}
 }

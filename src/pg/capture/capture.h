@@ -31,7 +31,7 @@
 #include "node/identity.h"
 #include "node/shmem.h"
 #include "wal/batch_note.h"
-#include "wal/group_note.h"
+#include "wal/commit_group_note.h"
 #include "p2p_body.h"
 #include "p2p_pace.h"
 
@@ -155,7 +155,8 @@ typedef struct RpCapture
 	bool in_series;
 	P2pPace pace; /* recent rate of local commits, which decides how long capture rests */
 	RpCommitRecord commit;
-	RpGroupNote group; /* the last group note that was read; its commit record may follow */
+	/* the last commit group note that was read; its commit record may follow */
+	RpCommitGroupNote commit_group;
 	RpOpenTransaction tx;
 	RpBody body;
 	uint64 bodies; /* the last RpBody.number that was assigned */

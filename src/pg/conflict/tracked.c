@@ -495,7 +495,7 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	RpOwner before;
 
 	Assert(CheckRelationLockedByMe(open->rel, AccessExclusiveLock, false));
-	Assert(txn->group == NULL && !txn->early);
+	Assert(txn->commit_group == NULL && !txn->early);
 	rp_keysets_follow_own();
 	rp_keysets_truncate(open->map->relid, &version, txn->deps);
 	rp_siblings_forget_table(open->map->relid);

@@ -197,7 +197,7 @@ rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerD
 	scratch = rp_scratch_begin();
 	ExecCopySlot(open->store, open->local);
 	open->store->tts_tid = tid;
-	looking.no_wait = true; /* in a group, apply does not wait */
+	looking.no_wait = true; /* in a commit group, apply does not wait */
 	if (!rp_neighbours_find(&looking, open, open->store, &tid, false, &neighbours) ||
 		neighbours != NIL)
 	{

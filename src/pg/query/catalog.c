@@ -427,7 +427,7 @@ schemas_changed(void)
 
 /*
  * Only a superuser can install the extension. Its script creates the schema, and fails if one of
- * this name exists. So a schema that is a member of the extension was created by a superuser.
+ * this name exists. So a schema that belongs to the extension was created by a superuser.
  *
  * Its present owner does not matter. If that role lost SUPERUSER, a node would otherwise conclude
  * that the extension was dropped, and remove its key and its change logs.

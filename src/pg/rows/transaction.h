@@ -11,7 +11,7 @@
 
 #include "node/slot_version.h"
 #include "rows/relation.h"
-#include "wal/group_note.h"
+#include "wal/commit_group_note.h"
 
 /* The origin's transaction that is being applied, with apply's state for it. */
 typedef struct RpApplyTransaction
@@ -49,13 +49,14 @@ typedef struct RpApplyTransaction
 	bool storing_run;
 	/*
 	 * The transactions that share this local commit so far, including this one. NULL if the commit
-	 * is not a group.
+	 * is not a commit group.
 	 */
-	const RpGroupNote *group;
+	const RpCommitGroupNote *commit_group;
 	/* a parallel worker applies it before its turn, and knows no tombstones (apply/parallel.c) */
 	bool is_parallel;
 	RpKeyHash key_hash; /* then: the key of the last change; zero in a table without a key */
-	bool supersedes;    /* the change also stands for updates that were skipped (apply/group.c) */
+	/* the change also stands for updates that were skipped (apply/commit_group.c) */
+	bool supersedes;
 } RpApplyTransaction;
 
 /*
@@ -82,8 +83,8 @@ void rp_apply_origin_commit(void);
  */
 void rp_apply_origin_forget(void);
 /*
- * Raise an ERROR if txn shares its local commit with other transactions (a group), or was begun
- * before all its parts had arrived. txn is then retried alone, once it is complete. Call this
+ * Raise an ERROR if txn shares its local commit with other transactions (a commit group), or was
+ * begun before all its parts had arrived. txn is then retried alone, once it is complete. Call this
  * before waiting for a client. Also call it before changing state in memory that the abort of a
  * subtransaction would not restore.
  */

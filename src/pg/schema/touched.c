@@ -195,7 +195,7 @@ dependent_add(RpTouched *touched, const AlterObjectDependsStmt *statement)
 
 /* Return what GRANT ... ON ALL ... IN SCHEMA concerns in one schema: ObjectAddress *. */
 static List *
-schema_members(ObjectType type, Oid schema)
+schema_objects(ObjectType type, Oid schema)
 {
 	bool are_relations = type == OBJECT_TABLE || type == OBJECT_SEQUENCE;
 	const char *kinds = type == OBJECT_TABLE       ? "rpvmf"
@@ -205,7 +205,7 @@ schema_members(ObjectType type, Oid schema)
 												   : "fawp";
 	RpArg args[] = {rp_arg_oid(schema), rp_arg_text(kinds)};
 	MemoryContext caller = CurrentMemoryContext;
-	List *members = NIL;
+	List *objects = NIL;
 	RpCatalog catalog;
 	uint64 n;
 
@@ -218,15 +218,15 @@ schema_members(ObjectType type, Oid schema)
 	for (uint64 i = 0; i < n; i++)
 	{
 		MemoryContext old = MemoryContextSwitchTo(caller);
-		ObjectAddress *member = palloc_object(ObjectAddress);
+		ObjectAddress *object = palloc_object(ObjectAddress);
 
-		ObjectAddressSet(*member, are_relations ? RelationRelationId : ProcedureRelationId,
+		ObjectAddressSet(*object, are_relations ? RelationRelationId : ProcedureRelationId,
 						 DatumGetObjectId(rp_column(i, 1)));
-		members = lappend(members, member);
+		objects = lappend(objects, object);
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
-	return members;
+	return objects;
 }
 
 /* Add the functions, sequences or other relations of a schema. */
@@ -236,7 +236,7 @@ members_add(RpTouched *touched, ObjectType type, Oid schema)
 	ListCell *cell;
 
 	place_count(touched, isAnyTempNamespace(schema) ? TEMPORARY : EVERYWHERE);
-	foreach(cell, schema_members(type, schema))
+	foreach(cell, schema_objects(type, schema))
 		target_add(touched, lfirst(cell));
 }
 

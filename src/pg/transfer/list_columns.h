@@ -130,12 +130,12 @@ enum
 	RP_LIST_ORDER_COLUMN,
 };
 
-/* Columns of P2P_COPY_EXTENSION_FACTS: the properties of members on which rights depend. */
+/* Columns of P2P_COPY_EXTENSION_FACTS: the properties of objects on which rights depend. */
 enum
 {
 	RP_LIST_FACT_EXTENSION,
 	RP_LIST_FACT_VERSION,
-	RP_LIST_FACT_TEXT, /* names the property and the member; empty in one row of each extension */
+	RP_LIST_FACT_TEXT, /* names the property and the object; empty in one row of each extension */
 };
 
 /* Columns of P2P_COPY_RIGHTS. The local classid, objid and objsubid follow. */

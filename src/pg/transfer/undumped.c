@@ -2,11 +2,11 @@
  * undumped.c
  *	  Describes the parts of a schema that pg_dump omits, but that a new node needs.
  *
- * pg_dump omits what was changed in the members of an extension. Such commands are replicated, so a
+ * pg_dump omits what was changed in the objects of an extension. Such commands are replicated, so a
  * new node needs their results. For owners and privileges, see join/schema/rights.c.
  *
  * The statements describe a state, and not what has changed since CREATE EXTENSION. Other changes
- * of members cannot be told from what another version of the extension does.
+ * of these objects cannot be told from what another version of the extension does.
  * join/tables/extensions.c only checks these.
  *
  * pg_dump does not say that an object lacks what a new one inherits, such as the NOT NULL of a

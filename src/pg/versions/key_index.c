@@ -17,7 +17,7 @@
  * The deletes of a transaction enter the index after its commit. If the transaction fails and is
  * retried later, its deletes must not win over anything in the meantime. Later operations of the
  * same transaction do not need them, because they win anyway. The same is true of later
- * transactions in a group, which have the same origin.
+ * transactions in a commit group, which have the same origin.
  *
  * A key is represented by a 128-bit hash, computed with the hash functions of its types. So values
  * that compare equal are the same key, even if their bytes differ. Each entry takes 40 bytes, even
@@ -42,7 +42,7 @@
 #include "support/hash_table.h"
 #include "versions/key_index.h"
 #include "versions/log_pass.h"
-#include "wal/group_note.h"
+#include "wal/commit_group_note.h"
 
 typedef struct KeyEntry
 {
@@ -228,12 +228,12 @@ typedef struct DeleteRun
 } DeleteRun;
 
 /*
- * The deletes and truncates of the current local transaction, version after version. A group has
- * several versions.
+ * The deletes and truncates of the current local transaction, version after version. A commit group
+ * has several versions.
  */
 static struct
 {
-	DeleteRun runs[RP_GROUP_MAX];
+	DeleteRun runs[RP_COMMIT_GROUP_MAX];
 	int nruns;
 	RpKeyHash *keys;
 	size_t nkeys;
@@ -266,7 +266,7 @@ run_extend(const RpSlotVersion *version)
 	Assert(run == NULL || (run->version.slot == version->slot && run->version.seq <= version->seq));
 	if (run == NULL || run->version.seq != version->seq)
 	{
-		Assert(deletes.nruns < RP_GROUP_MAX);
+		Assert(deletes.nruns < RP_COMMIT_GROUP_MAX);
 		run = &deletes.runs[deletes.nruns++];
 		run->version = *version;
 	}

@@ -133,18 +133,19 @@ frozen_version_is_right(const RpApplyTransaction *txn, RpOpenRelation *open, Tup
 }
 
 /*
- * Return the version of a row that this local transaction wrote. In a group, it may be the version
- * of an earlier member.
+ * Return the version of a row that this local transaction wrote. In a commit group, it may be the
+ * version of an earlier grouped transaction.
  */
 static RpSlotVersion
 own_version(const RpApplyTransaction *txn, TransactionId xmin)
 {
-	int member = txn->group == NULL ? -1 : rp_group_note_find(txn->group, xmin);
+	int grouped =
+		txn->commit_group == NULL ? -1 : rp_commit_group_note_find(txn->commit_group, xmin);
 
-	if (member < 0)
+	if (grouped < 0)
 		return txn->slot_version;
-	return (RpSlotVersion) {txn->slot_version.slot, txn->group->first_seq + member,
-							txn->group->members[member].stamp};
+	return (RpSlotVersion) {txn->slot_version.slot, txn->commit_group->first_seq + grouped,
+							txn->commit_group->transactions[grouped].stamp};
 }
 
 /*

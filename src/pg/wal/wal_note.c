@@ -15,7 +15,7 @@
  *			 (gossip/pull_refill.c).
  *	  TENURE Written by a client of the leader before its commit. Its batch names the tenure.
  *	  VALUE	 Written by a client before an update (guard/unchanged_values.c).
- *	  GROUP	 Written by apply before it commits several transactions at once (group_note.c).
+ *	  GROUP	 Written by apply before it commits a commit group (commit_group_note.c).
  *
  * The record is an XLOG_NOOP. Recovery ignores it, and output plugins do not see it. It contains
  *
@@ -23,7 +23,7 @@
  *	  4 bytes	 oid of the database
  *	  1 byte	 kind (RpWalNoteKind, ONLY APPEND)
  *	  n bytes	 FLOOR, TENURE: the number, 8 bytes. BATCH: the batch as it is in the log.
- *				 VALUE: RpToastId and the value. GROUP: see group_note.c
+ *				 VALUE: RpToastId and the value. GROUP: see commit_group_note.c
  *
  * in the machine's byte order, because only this server reads it. The record of a barrier
  * (barrier.c) is an XLOG_NOOP of one byte. Clients cannot forge such records.
@@ -98,9 +98,9 @@ rp_wal_note_value(const RpToastId *id, const struct varlena *value)
 }
 
 void
-rp_wal_note_group(const void *bytes, uint32 length)
+rp_wal_note_commit_group(const void *bytes, uint32 length)
 {
-	note_insert(RP_WAL_NOTE_GROUP, NULL, 0, bytes, length);
+	note_insert(RP_WAL_NOTE_COMMIT_GROUP, NULL, 0, bytes, length);
 }
 
 /* Insert a BATCH note. */
@@ -157,7 +157,7 @@ rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note)
 			memcpy(&note->tenure, data, sizeof(note->tenure));
 			return true;
 		case RP_WAL_NOTE_BATCH:
-		case RP_WAL_NOTE_GROUP:
+		case RP_WAL_NOTE_COMMIT_GROUP:
 			note->bytes = data;
 			note->length = length;
 			return true;

@@ -23,8 +23,8 @@ typedef enum RpWalNoteKind
 	RP_WAL_NOTE_TENURE = 3,
 	/* A client is about to update a row, and leaves this TOAST value unchanged. */
 	RP_WAL_NOTE_VALUE = 4,
-	/* Apply is about to commit several transactions at once (group_note.c). */
-	RP_WAL_NOTE_GROUP = 5,
+	/* Apply is about to commit several transactions at once (commit_group_note.c). */
+	RP_WAL_NOTE_COMMIT_GROUP = 5,
 } RpWalNoteKind;
 
 /* Identifies a TOAST value. It is stored in the WAL. */
@@ -43,8 +43,8 @@ typedef struct RpWalNote
 	uint64 tenure;   /* TENURE only */
 	RpToastId toast; /* VALUE only */
 	/*
-	 * BATCH: as stored in a log. VALUE: a varlena, not aligned. GROUP: see group_note.c. The WAL
-	 * reader owns the bytes.
+	 * BATCH: as stored in a log. VALUE: a varlena, not aligned. GROUP: see commit_group_note.c. The
+	 * WAL reader owns the bytes.
 	 */
 	const void *bytes;
 	uint32 length;
@@ -83,8 +83,8 @@ void rp_wal_note_batch(const void *batch, uint32 length);
  */
 bool rp_wal_note_parse(XLogReaderState *reader, RpWalNote *note);
 
-/* Insert a note with the bytes that group_note.c has made. The WAL is not flushed. */
-void rp_wal_note_group(const void *bytes, uint32 length);
+/* Insert a note with the bytes that commit_group_note.c has made. The WAL is not flushed. */
+void rp_wal_note_commit_group(const void *bytes, uint32 length);
 /* Note that the current transaction needs a majority. Call before its commit, at the top level. */
 void rp_wal_note_tenure(uint64 tenure);
 /* Insert a note with a value, which may be compressed. The transaction gets an xid. */

@@ -136,7 +136,7 @@ sub parallel
 		die "parallel workers have made only $by_workers of $all commits for $change\n" if $change && $by_workers < $all / 2;
 		$commits += $all;
 		$parallel += $by_workers;
-		$given_up += () = $log->() =~ /parallel apply DEBUG:  will retry a group/g;
+		$given_up += () = $log->() =~ /parallel apply DEBUG:  will retry a commit group/g;
 	}
 	backlog_apply($x, @$others) if $x->writers == 1;
 	$g->set('b', $_, undef) foreach 'replp2p.eager_workers', 'log_min_messages';

@@ -41,7 +41,7 @@ typedef struct RpJoinTable
 	int64 bytes;         /* with TOAST */
 	const char *key;     /* quoted columns of a unique key that is never NULL; or NULL */
 	bool key_is_primary; /* then its index compares values as their columns do */
-	bool of_extension;   /* a member of an extension; see extensions.c */
+	bool of_extension;   /* belongs to an extension; see extensions.c */
 	bool excluded;       /* excluded from replication on both nodes; no rows are copied */
 	bool aside;          /* set aside: the sponsor does not have all rows, so none are copied */
 	bool placed;         /* only some nodes have a replica of the table */

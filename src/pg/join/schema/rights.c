@@ -4,10 +4,10 @@
  *
  * Both nodes list these objects by replp2p._undumped_rights(). An object is changed only if both
  * lists have it with the same name and origin. No name of the sponsor is looked up: the owner of an
- * extension's member can choose it, for example that of a C function in a later version.
+ * extension's object can choose it, for example that of a C function in a later version.
  *
- * The initial privileges of members are copied, too. pg_dump shows privileges relative to these,
- * and same_schema.c compares them in that way.
+ * The initial privileges of these objects are copied, too. pg_dump shows privileges relative to
+ * these, and same_schema.c compares them in that way.
  *
  * Called by schema.c and copy.c.
  */
@@ -26,7 +26,7 @@ typedef struct Pair
 {
 	int row;            /* in the sponsor's list */
 	ObjectAddress here; /* invalid if this node lacks it */
-	bool is_unknown;    /* an ordinary role owns this member, and it may be another one here */
+	bool is_unknown;    /* an ordinary role owns this object, and it may be another one here */
 	bool has_other_owner;
 	bool has_other_acl;
 } Pair;

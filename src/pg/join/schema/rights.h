@@ -11,7 +11,7 @@
 
 /*
  * Change those objects that exist by now. rights is the sponsor's answer to P2P_COPY_RIGHTS. Call
- * this in a write, when all extensions exist. ERROR if an ordinary role owns a member of an
+ * this in a write, when all extensions exist. ERROR if an ordinary role owns an object of an
  * extension at the sponsor, unless the same version has it here.
  */
 void rp_join_rights_take(const RpJoinRows *rights);

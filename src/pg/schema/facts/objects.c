@@ -290,7 +290,7 @@ object_enter(Reading *reading, const ObjectAddress *address)
 	return object;
 }
 
-/* Note which objects are members of an extension, or internal parts of another object. */
+/* Note which objects belong to an extension, or are internal parts of another object. */
 static void
 dependencies_read(Reading *reading)
 {

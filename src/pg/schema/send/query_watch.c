@@ -75,7 +75,7 @@ script_query_watch(QueryDesc *query)
 	if (written != NIL)
 		script_writes(RelationGetRelid(((ResultRelInfo *) linitial(written))->ri_RelationDesc));
 	else if (creating_extension && query->dest->mydest == DestIntoRel)
-		replorigin_session_origin = RP_COPY_ORIGIN; /* the new table becomes a member */
+		replorigin_session_origin = RP_COPY_ORIGIN; /* the new table joins the extension */
 }
 
 /* Likewise for a utility statement. Two of them write without a query. */

@@ -1,27 +1,29 @@
 /*
- * group.c
- *	  Reads a group of simple transactions into memory, and writes its rows.
+ * commit_group.c
+ *	  Reads a commit group of simple transactions into memory, and writes its rows.
  *
  * A transaction is simple if it only inserts rows, or updates and deletes them by a key that stays
  * the same, and if its tables are simple (simple.c).
  *
- * Superseded updates. A group becomes visible at once. So an update need not be written if the next
- * change of its key in the group is an update that has all values. The row and its version are the
- * same afterwards. But the skipped update could have met a conflict, which the history must show.
- * So the update that is written is judged by the deps and the old row of the first one that it
- * supersedes. If that finds any conflict, the attempt fails, and the group is applied again without
- * skipping. The old values of each further update must be those that the previous one writes.
+ * Superseded updates. A commit group becomes visible at once. So an update need not be written if
+ * the next change of its key in the commit group is an update that has all values. The row and its
+ * version are the same afterwards. But the skipped update could have met a conflict, which the
+ * history must show. So the update that is written is judged by the deps and the old row of the
+ * first one that it supersedes. If that finds any conflict, the attempt fails, and the commit group
+ * is applied again without skipping. The old values of each further update must be those that the
+ * previous one writes.
  *
  * A key set needs each version. So the apply worker skips no update of a tracked table. A parallel
- * worker does, and the apply worker adds all versions when it certifies the group (parallel.c).
+ * worker does, and the apply worker adds all versions when it certifies the commit group
+ * (parallel.c).
  *
- * If a function of a user has read a table, it may have missed an earlier group or a skipped
+ * If a function of a user has read a table, it may have missed an earlier commit group or a skipped
  * update. That attempt fails, too. The function gets no error, because it could catch it.
  *
  * Marks of sequences. On a leader, a client's transaction carries a new bound after every 500
- * values of a sequence (sequences/bounds.c). With ten new ids in each transaction, no group of 60
- * would be without one. A mark changes no row, but must follow the marks of earlier groups. So a
- * group stores its marks last, just before its commit.
+ * values of a sequence (sequences/bounds.c). With ten new ids in each transaction, no commit group
+ * of 60 would be without one. A mark changes no row, but must follow the marks of earlier commit
+ * groups. So a commit group stores its marks last, just before its commit.
  *
  * Keys are compared by their bytes here, and only recent ones are remembered. So two changes of one
  * row can remain unlinked. That costs time, but does no harm (parallel.c).
@@ -35,7 +37,7 @@
 #include "utils/snapmgr.h"
 
 #include "apply/change.h"
-#include "apply/group.h"
+#include "apply/commit_group.h"
 #include "apply/run.h"
 #include "apply/simple.h"
 #include "conflict/handlers.h"
@@ -52,7 +54,7 @@ typedef struct RecentKey
 {
 	uint64 hash;
 	uint64 group;
-	RpSetChange *change; /* valid while that group is being linked */
+	RpSetChange *change; /* valid while that commit group is being linked */
 } RecentKey;
 
 static RecentKey *recent_keys = NULL;
@@ -120,11 +122,11 @@ change_add(RpChangeSet *set, RpStream *stream)
 
 /* Add the stream's current transaction. Returns false, with nothing changed, if that fails. */
 static bool
-member_add(RpChangeSet *set, RpStream *stream, const P2pBegin *begin, const P2pVector *deps)
+transaction_add(RpChangeSet *set, RpStream *stream, const P2pBegin *begin, const P2pVector *deps)
 {
 	RpSetExtent before = set->used;
 
-	if (rp_stream_is_large(stream) || !rp_set_add_member(set, begin, deps))
+	if (rp_stream_is_large(stream) || !rp_set_add_transaction(set, begin, deps))
 		return false;
 	while (rp_stream_step(stream) != RP_STREAM_COMMIT)
 	{
@@ -138,7 +140,7 @@ member_add(RpChangeSet *set, RpStream *stream, const P2pBegin *begin, const P2pV
 }
 
 bool
-rp_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set)
+rp_commit_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set)
 {
 	uint64 stored_seq = rp_origin_progress(node, origin->slot).stored_seq;
 	bool is_simple = true;
@@ -146,21 +148,21 @@ rp_group_read(RpNode *node, RpApplyOrigin *origin, RpChangeSet *set)
 	const P2pVector *deps;
 	RpApplyState state;
 
-	rp_set_init(set, RP_GROUP_BYTES, origin->slot);
+	rp_set_init(set, RP_COMMIT_GROUP_BYTES, origin->slot);
 	if (rp_apply_last_seq(origin) >= stored_seq)
 		return true;
 	rp_waits_limit(RP_LOCK_TIMEOUT_MS, RP_CAPTURE_TIMEOUT_MS);
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
-	while (set->used.members < RP_GROUP_MAX && set->used.changes < RP_GROUP_CHANGES &&
-		   rp_apply_last_seq(origin) < stored_seq &&
+	while (set->used.transactions < RP_COMMIT_GROUP_MAX &&
+		   set->used.changes < RP_COMMIT_GROUP_CHANGES && rp_apply_last_seq(origin) < stored_seq &&
 		   rp_apply_next_is_ready(origin, rp_apply_last_seq(origin), &begin, &deps, &state) &&
-		   (is_simple = member_add(set, origin->stream, &begin, deps)))
+		   (is_simple = transaction_add(set, origin->stream, &begin, deps)))
 		origin->queued_seq = begin.seq;
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	rp_waits_limit(0, 0);
-	return is_simple || set->used.members > 0; /* it may fit into the next set */
+	return is_simple || set->used.transactions > 0; /* it may fit into the next set */
 }
 
 /* Return a hash of the table and the key of a change, or 0 if the table has no key. */
@@ -197,7 +199,7 @@ supersedes(const RpSetTable *table, const RpSetChange *later, const RpSetChange 
 }
 
 void
-rp_group_link(RpChangeSet *set, uint64 number)
+rp_commit_group_link(RpChangeSet *set, uint64 number)
 {
 	if (recent_keys == NULL)
 		recent_keys = MemoryContextAllocZero(TopMemoryContext, RECENT_KEYS * sizeof(RecentKey));
@@ -230,7 +232,7 @@ tables_lock(RpChangeSet *set, RpRelationMap **maps)
 	{
 		maps[i] = rp_simple_map(set, i);
 		if (maps[i] == NULL || (set->tables[i].may_skip && !rp_simple_may_skip(maps[i])))
-			rp_group_give_up("a table has changed");
+			rp_commit_group_give_up("a table has changed");
 		set->tables[i].relid = maps[i]->relid;
 		set->tables[i].has_marks = maps[i]->is_mark;
 		set->tables[i].is_tracked = rp_handlers_of(maps[i]->relid) != NULL;
@@ -245,19 +247,19 @@ change_write(RpApplyTransaction *txn, const RpChangeSet *set, RpRelationMap *map
 
 	if (judge != change)
 	{
-		(void) rp_run_flush(txn); /* with the deps of this member */
+		(void) rp_run_flush(txn); /* with the deps of this transaction */
 		txn->supersedes = true;
-		txn->deps = set->members[judge->member].deps;
+		txn->deps = set->transactions[judge->transaction].deps;
 	}
 	txn->key_hash = (RpKeyHash) {0};
 	rp_apply_change(txn, map, change->tag, judge->old_values, change->new_values);
 	change->key = txn->key_hash;
 	txn->supersedes = false;
-	txn->deps = set->members[change->member].deps;
+	txn->deps = set->transactions[change->transaction].deps;
 }
 
 void
-rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
+rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGroupHook hook)
 {
 	RpApplyTransaction *txn = &commit->txn;
 	RpRelationMap *maps[RP_SET_TABLES] = {0};
@@ -267,12 +269,13 @@ rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
 	rp_commit_begin(commit, &rp_apply_origins[set->slot]);
 	commit->origin->slot = set->slot;
 	commit->grouped = true;
-	rp_commit_start(commit, &set->members[0].begin);
+	rp_commit_start(commit, &set->transactions[0].begin);
 	tables_lock(set, maps);
-	for (int member = 0; member < set->used.members; member++)
+	for (int transaction = 0; transaction < set->used.transactions; transaction++)
 	{
-		rp_commit_enter(commit, &set->members[member].begin, set->members[member].deps);
-		for (; change != NULL && change->member == member; change = change->next)
+		rp_commit_enter(commit, &set->transactions[transaction].begin,
+						set->transactions[transaction].deps);
+		for (; change != NULL && change->transaction == transaction; change = change->next)
 		{
 			bool skips_here = skips && !set->tables[change->table].is_tracked;
 
@@ -294,7 +297,7 @@ rp_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpGroupHook hook)
 }
 
 void
-rp_group_commit(RpCommit *commit, const RpChangeSet *set)
+rp_commit_group_commit(RpCommit *commit, const RpChangeSet *set)
 {
 	for (const RpSetChange *change = set->first; change != NULL; change = change->next)
 	{
@@ -303,8 +306,8 @@ rp_group_commit(RpCommit *commit, const RpChangeSet *set)
 		if (!set->tables[change->table].has_marks)
 			continue;
 		if ((map = rp_simple_map(set, change->table)) == NULL)
-			rp_group_give_up("a table has changed");
-		/* the snapshot of the group may be older than the commit of the previous one */
+			rp_commit_group_give_up("a table has changed");
+		/* the snapshot of the commit group may be older than the commit of the previous one */
 		PushActiveSnapshot(GetTransactionSnapshot());
 		rp_apply_change(&commit->txn, map, change->tag, change->old_values, change->new_values);
 		PopActiveSnapshot();
@@ -314,13 +317,13 @@ rp_group_commit(RpCommit *commit, const RpChangeSet *set)
 }
 
 void
-rp_group_give_up(const char *why)
+rp_commit_group_give_up(const char *why)
 {
 	ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE), errmsg_internal("%s", why));
 }
 
 void
-rp_group_abort(MemoryContext memory)
+rp_commit_group_abort(MemoryContext memory)
 {
 	ErrorData *error;
 
@@ -330,6 +333,7 @@ rp_group_abort(MemoryContext memory)
 	FlushErrorState();
 	rp_commit_abort();
 	MemoryContextSwitchTo(memory);
-	ereport(DEBUG1, errmsg_internal("will retry a group in another way: %s", error->message));
+	ereport(DEBUG1,
+			errmsg_internal("will retry a commit group in another way: %s", error->message));
 	FreeErrorData(error);
 }
