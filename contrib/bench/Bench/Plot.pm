@@ -1,8 +1,8 @@
-# Bench::Plot: what the bench found as one SVG, written directly: two charts of the origin's CPU
-# against the number of receivers, and small bars for everything else.
+# Bench::Plot: has gnuplot draw the results of the bench as one SVG: two charts of the origin's CPU
+# against the number of receivers, and bars for everything else.
 #
-# Colours are told apart by the colour-blind (Okabe and Ito), and no legend is needed: lines are
-# labelled at their ends, bars at their beginnings. A thin line through a point spans all rounds.
+# Colour-blind readers can tell the colours apart (Okabe and Ito). A thin line through a point spans
+# all rounds.
 package Bench::Plot;
 
 use strict;
@@ -16,14 +16,12 @@ my %COLOUR = (native => '#4d4d4d', replp2p => '#0072b2', pglogical => '#e69f00',
 	replp2p_old => '#56b4e9');
 my @OTHERS = ('#009e73', '#d55e00');
 
-my ($WIDTH, $MARGIN) = (1120, 20);
-my $NAMES = 76;    # width of systems' names beside bars
-my $FONT = 'font-family="Helvetica, Arial, sans-serif"';
+my ($COLUMNS, $PANEL_WIDTH, $PANEL_HEIGHT) = (3, 440, 280);
 
 # measure, title, unit
 my @CHARTS = (
-	[ 'origin cpu', 'CPU of replication on the origin, one-row transactions', 'µs per transaction' ],
-	[ 'origin cpu, bulk', 'The same, rows of one large transaction', 'µs per row' ]);
+	[ 'origin cpu', 'CPU on the origin, one-row transactions', 'µs per transaction' ],
+	[ 'origin cpu, bulk', 'CPU on the origin, one large transaction', 'µs per row' ]);
 
 # measure, role, title, unit, which number of receivers, and which way is better
 my @BARS = (
@@ -43,48 +41,11 @@ my @BARS = (
 	[ 'private memory, receiver', 'all', 'Private memory of the receiver\'s workers', 'MB', 'least', 'less' ],
 	[ 'multi-master', '', 'Three nodes write: all together', 'tx/s', 'least', 'more' ]);
 
-sub escape
-{
-	my ($text) = @_;
-	my %by = ('&' => '&amp;', '<' => '&lt;', '>' => '&gt;');
-	return $text =~ s/([&<>])/$by{$1}/gr;
-}
-
-# options: size, anchor, colour, weight, turn
-sub text
-{
-	my ($x, $y, $text, %option) = @_;
-	my $turn = $option{turn} ? sprintf(' transform="rotate(-90 %.1f %.1f)"', $x, $y) : '';
-
-	return sprintf qq{<text x="%.1f" y="%.1f" font-size="%d" text-anchor="%s" fill="%s" font-weight="%s"%s>%s</text>\n},
-		$x, $y, $option{size} // 12, $option{anchor} // 'start', $option{colour} // '#222222',
-		$option{weight} // 'normal', $turn, escape($text);
-}
-
-sub line
-{
-	my ($x1, $y1, $x2, $y2, $colour, $width) = @_;
-	return sprintf qq{<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="%s" stroke-width="%.1f"/>\n},
-		$x1, $y1, $x2, $y2, $colour, $width;
-}
-
 sub colours
 {
 	my (@systems) = @_;
 	my @others = @OTHERS;
 	return map { $_ => $COLOUR{$_} // shift @others // '#999999' } @systems;
-}
-
-# A round step between 1 and 10 times a power of ten, for about five ticks.
-sub step
-{
-	my ($greatest) = @_;
-	my $step = 10**int(log($greatest / 5) / log(10) - ($greatest < 5 ? 1 : 0));
-	foreach (1, 2, 5, 10, 20)
-	{
-		return $step * $_ if $greatest / ($step * $_) <= 6;
-	}
-	return $step * 50;
 }
 
 # Points of a measure: [peers, median, least, greatest].
@@ -103,126 +64,85 @@ sub points
 	return @points;
 }
 
-# Lines against the number of receivers, in a frame with its upper left corner at (x, y).
+# Return the commands for one panel: a line for each system, against the number of receivers.
 sub chart
 {
-	my ($report, $chart, $x, $y, $width, $height, @systems) = @_;
+	my ($report, $chart, @systems) = @_;
 	my ($measure, $title, $unit) = @$chart;
 	my %colour = colours(@systems);
-	my %points = map { $_ => [ points($report, $measure, $_) ] } @systems;
-	my @all = map { @$_ } values %points or return '';
-	my $step = step(max(map { $_->[3] } @all) || 1);
-	my $top = $step * (1 + int(max(map { $_->[3] } @all) / $step));
-	my $most = max(map { $_->[0] } @all);
-	my ($left, $right, $up, $down) = ($x + 56, $x + $width - 80, $y + 34, $y + $height - 44);
-	my $at_x = sub { $left + ($right - $left) * $_[0] / $most };
-	my $at_y = sub { $down - ($down - $up) * $_[0] / $top };
-	my $out = text($x, $y + 14, $title, size => 14, weight => 'bold');
+	my (@curves, $data);
 
-	for (my $tick = 0; $tick <= $top * 1.001; $tick += $step)
-	{
-		$out .= line($left, $at_y->($tick), $right, $at_y->($tick), '#dddddd', 1);
-		$out .= text($left - 6, $at_y->($tick) + 4, $tick + 0, anchor => 'end', colour => '#555555');
-	}
-	$out .= text($at_x->($_), $down + 18, $_, anchor => 'middle', colour => '#555555') foreach $report->peers($measure);
-	$out .= text(($left + $right) / 2, $down + 36, 'receivers', anchor => 'middle', colour => '#555555');
-	$out .= text($x + 12, ($up + $down) / 2, $unit, anchor => 'middle', colour => '#555555', turn => 1);
-	$out .= curve($points{$_}, $colour{$_}, $at_x, $at_y) foreach @systems;
-	return $out . end_labels(\%points, \%colour, $at_x, $at_y, @systems);
-}
-
-sub curve
-{
-	my ($points, $colour, $at_x, $at_y) = @_;
-	my $out = sprintf qq{<polyline fill="none" stroke="%s" stroke-width="2.5" points="%s"/>\n}, $colour,
-		join ' ', map { sprintf '%.1f,%.1f', $at_x->($_->[0]), $at_y->($_->[1]) } @$points;
-
-	foreach (@$points)
-	{
-		my ($peers, $median, $least, $greatest) = @$_;
-		$out .= line($at_x->($peers), $at_y->($least), $at_x->($peers), $at_y->($greatest), $colour, 1);
-		$out .= sprintf qq{<circle cx="%.1f" cy="%.1f" r="4" fill="%s"/>\n}, $at_x->($peers), $at_y->($median), $colour;
-	}
-	return $out;
-}
-
-# Names at the ends of lines, apart from one another.
-sub end_labels
-{
-	my ($points, $colour, $at_x, $at_y, @systems) = @_;
-	my $out = '';
-	my $last;
-
-	foreach my $system (sort { $points->{$b}[-1][1] <=> $points->{$a}[-1][1] } grep { @{ $points->{$_} } } @systems)
-	{
-		my $end = $points->{$system}[-1];
-		my $y = $at_y->($end->[1]) + 4;
-		$y = max($y, $last + 15) if defined $last;
-		$last = $y;
-		$out .= text($at_x->($end->[0]) + 8, $y, $system, colour => $colour->{$system}, weight => 'bold');
-	}
-	return $out;
-}
-
-# One bar for each system.
-sub bars
-{
-	my ($report, $bars, $x, $y, $width, @systems) = @_;
-	my ($measure, $role, $title, $unit, $which, $better) = @$bars;
-	my @peers = grep { $_ > 0 } $report->peers($measure);
-	my $peers = $peers[ $which eq 'most' ? -1 : 0 ] // return '';
-	return '' if $which eq 'most' && @peers == 1;
-	my %colour = colours(@systems);
-	my %value = map { $_ => $report->median($measure, $role, $_, $peers) } @systems;
-	my $greatest = max(grep { defined } values %value) || return '';
-	my $out = text($x, $y + 13, $title, size => 13, weight => 'bold')
-		. text($x, $y + 28, sprintf('%s, %d receiver%s; %s is better', $unit, $peers, $peers == 1 ? '' : 's', $better),
-			size => 11, colour => '#555555');
-
-	$y += 36;
 	foreach my $system (@systems)
 	{
-		my $value = $value{$system};
-		my $length = ($width - $NAMES - 60) * ($value // 0) / $greatest;
-		$out .= text($x, $y + 12, $system, size => 11, colour => $colour{$system}, weight => 'bold');
-		$out .= sprintf qq{<rect x="%.1f" y="%.1f" width="%.1f" height="14" fill="%s"/>\n}, $x + $NAMES, $y,
-			$length, $colour{$system};
-		$out .= text($x + $NAMES + 5 + $length, $y + 12, Bench::Report::number($value), size => 11);
-		$y += 18;
+		my @points = points($report, $measure, $system) or next;
+		push @curves, qq{"-" with yerrorlines title "$system" linecolor "$colour{$system}" pointtype 7};
+		$data .= join('', map { "@$_\n" } @points) . "e\n";
 	}
-	return $out;
+	return if !@curves;
+	my @peers = $report->peers($measure);
+	local $" = ', ';
+	return <<~"END";
+		set title "$title\\n$unit, by the number of receivers"
+		set xrange [0:$peers[-1] + 0.5]
+		set xtics (@peers)
+		plot @curves
+		$data
+		END
 }
 
-# The whole sheet. drivers: the systems, in order.
+# Return the commands for one panel: a bar for each system.
+sub bars
+{
+	my ($report, $bars, @systems) = @_;
+	my ($measure, $role, $title, $unit, $which, $better) = @$bars;
+	my @peers = grep { $_ > 0 } $report->peers($measure);
+	my $peers = $peers[ $which eq 'most' ? -1 : 0 ] // return;
+	return if $which eq 'most' && @peers == 1;
+	my %colour = colours(@systems);
+	my %value = map { $_ => $report->median($measure, $role, $_, $peers) } @systems;
+	return if !grep { $_ } values %value;
+	my $receivers = $peers == 1 ? '1 receiver' : "$peers receivers";
+	my $data = join '', map {
+		sprintf qq{"%s" %f %d "%s"\n}, $_, $value{$_} // 0, hex substr($colour{$_}, 1), Bench::Report::number($value{$_})
+	} @systems;
+
+	return <<~"END";
+		set title "$title\\n$unit, $receivers; $better is better"
+		set xrange [-0.6:$#systems + 0.6]
+		set xtics ()
+		plot "-" using 0:2:3:xtic(1) with boxes linecolor rgb variable notitle, \\
+			"-" using 0:2:4 with labels offset 0, 0.6 notitle
+		${data}e
+		${data}e
+		END
+}
+
+# Write the whole sheet, unless no measure has a panel. drivers: the systems, in order.
 sub write
 {
 	my ($file, $report, $drivers) = @_;
 	my @systems = map { ref $_ ? $_->name : $_ } @$drivers;
-	my ($y, $column, $body) = (56, 0, '');
-	my $half = ($WIDTH - 2 * $MARGIN) / 2;
-	my $third = ($WIDTH - 2 * $MARGIN) / 3;
+	my @panels = ((map { chart($report, $_, @systems) } @CHARTS), map { bars($report, $_, @systems) } @BARS) or return;
+	my $rows = int((@panels + $COLUMNS - 1) / $COLUMNS);
+	my $size = join ',', $COLUMNS * $PANEL_WIDTH, $rows * $PANEL_HEIGHT;
+	my $quoted = $file =~ s/'/''/gr;
 
-	my @charts = grep { $_ ne '' }
-		map { chart($report, $CHARTS[$_], $MARGIN + $_ * $half, $y, $half - 10, 320, @systems) } 0, 1;
-	$body .= join '', @charts;
-	$y += 340 if @charts;
-	foreach my $bars (@BARS)
-	{
-		my $drawn = bars($report, $bars, $MARGIN + $column * $third, $y, $third - 20, @systems);
-		next if $drawn eq '';
-		$body .= $drawn;
-		$column = ($column + 1) % 3;
-		$y += 56 + 18 * @systems if $column == 0;
-	}
-	$y += 56 + 18 * @systems if $column;
-
-	open my $out, '>:encoding(UTF-8)', $file or die "$file: $!\n";
-	utf8::decode($body);
-	print $out qq{<svg xmlns="http://www.w3.org/2000/svg" width="$WIDTH" height="$y" viewBox="0 0 $WIDTH $y" $FONT>\n},
-		qq{<rect width="100%" height="100%" fill="#ffffff"/>\n},
-		text($MARGIN, 32, 'Replication on one machine: ' . join(', ', @systems), size => 20, weight => 'bold'),
-		$body, "</svg>\n";
-	close $out or die "$file: $!\n";
+	open my $gnuplot, '|-', 'gnuplot' or die "gnuplot: $!; try contrib/dev/install-deps gnuplot-nox\n";
+	print $gnuplot <<~"END", @panels, "unset multiplot\n";
+		set encoding utf8
+		set terminal svg size $size font "sans-serif,12" noenhanced background "white"
+		set output '$quoted'
+		set border 3
+		set tics nomirror
+		set grid ytics
+		set key top left reverse Left
+		set yrange [0:*]
+		set offsets 0, 0, graph 0.15, 0
+		set style fill solid noborder
+		set boxwidth 0.7
+		set multiplot layout $rows, $COLUMNS
+		END
+	close $gnuplot or die "gnuplot failed\n";
 }
 
 1;
