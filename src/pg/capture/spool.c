@@ -51,6 +51,8 @@
 #include "support/directory.h"
 #include "support/hash_table.h"
 
+#define SPOOL_FOLDER "spool"
+
 /* A chunk in the file. The chunks follow one another without gaps. */
 typedef struct SpoolChunk
 {
@@ -105,7 +107,7 @@ void
 rp_spools_open(RpCapture *capture)
 {
 	char *database = rp_directory_path(capture->node->dboid);
-	char *folder = psprintf("%s/spool", database);
+	char *folder = psprintf("%s/" SPOOL_FOLDER, database);
 
 	if (MakePGDirectory(folder) != 0)
 	{
@@ -150,7 +152,7 @@ spool_make(RpCapture *capture, TransactionId xid)
 	spool->xid = xid;
 	spool->last_xid = xid;
 	spool->memory = AllocSetContextCreate(capture->memory, "replp2p spool", ALLOCSET_SMALL_SIZES);
-	snprintf(spool->path, sizeof(spool->path), "%s/spool/%08x", database, xid);
+	snprintf(spool->path, sizeof(spool->path), "%s/" SPOOL_FOLDER "/%08x", database, xid);
 	pfree(database);
 	return spool;
 }

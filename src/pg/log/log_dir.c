@@ -31,8 +31,8 @@
 #include "support/random.h"
 #include "support/settings.h"
 
-#define SUSPECT_NAME "suspect"
-#define UNFINISHED_NAME "unfinished"
+#define SUSPECT_FILE "suspect"
+#define UNFINISHED_FILE "unfinished"
 #define SEGMENT_NAME_LENGTH 25 /* 16 digits, a dot, 8 digits */
 
 static bool segment_from_name(const char *name, RpLogSegment *segment);
@@ -109,7 +109,7 @@ rp_log_segment_path(const char *folder, const RpLogSegment *segment, char path[M
 void
 rp_log_unfinished_path(const char *folder, char path[MAXPGPATH])
 {
-	snprintf(path, MAXPGPATH, "%s/%s", folder, UNFINISHED_NAME);
+	snprintf(path, MAXPGPATH, "%s/%s", folder, UNFINISHED_FILE);
 }
 
 /* Compare the names of two segments; return < 0, 0 or > 0. */
@@ -272,7 +272,7 @@ rp_log_remove_unfinished(const char *folder)
 void
 rp_log_suspect_set(const char *folder)
 {
-	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	char *path = psprintf("%s/%s", folder, SUSPECT_FILE);
 	int fd = OpenTransientFile(path, O_WRONLY | O_CREAT | O_EXCL | PG_BINARY);
 
 	if (fd >= 0)
@@ -290,7 +290,7 @@ rp_log_suspect_set(const char *folder)
 bool
 rp_log_suspect_get(const char *folder)
 {
-	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	char *path = psprintf("%s/%s", folder, SUSPECT_FILE);
 	struct stat st;
 	bool found = stat(path, &st) == 0;
 
@@ -302,7 +302,7 @@ rp_log_suspect_get(const char *folder)
 void
 rp_log_suspect_clear(const char *folder)
 {
-	char *path = psprintf("%s/%s", folder, SUSPECT_NAME);
+	char *path = psprintf("%s/%s", folder, SUSPECT_FILE);
 
 	if (unlink(path) != 0 && errno != ENOENT)
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not remove file \"%s\": %m", path));

@@ -33,7 +33,7 @@
 #include "support/directory.h"
 #include "support/settings.h"
 
-#define KEPT_NAME "kept"
+#define KEPT_FOLDER "kept"
 
 /* A kept file. */
 typedef struct Kept
@@ -46,7 +46,7 @@ typedef struct Kept
 static char *
 kept_folder(const char *folder)
 {
-	return psprintf("%s/" KEPT_NAME, folder);
+	return psprintf("%s/" KEPT_FOLDER, folder);
 }
 
 void

@@ -76,6 +76,7 @@ typedef struct TruncateEntry
 } TruncateEntry;
 
 #define MAPPED_FROM ((Size) 64 * 1024 * 1024)
+#define MAPPED_FILE "keyindex.tmp"
 
 static keys_hash *keys = NULL;            /* the versions of keys; NULL until the first one */
 static HTAB *truncates = NULL;            /* TruncateEntry by table; NULL until the first one */
@@ -114,7 +115,7 @@ index_allocate(void *unused, Size size)
 	}
 	else
 	{
-		char *path = psprintf("%s/keyindex.tmp", rp_directory_path(rp_this_node()->dboid));
+		char *path = psprintf("%s/" MAPPED_FILE, rp_directory_path(rp_this_node()->dboid));
 		int fd = BasicOpenFile(path, O_RDWR | O_CREAT | O_TRUNC | PG_BINARY);
 		int result = fd < 0 || unlink(path) != 0 ? errno : EINTR;
 

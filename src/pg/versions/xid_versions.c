@@ -54,7 +54,8 @@
  */
 #define MAX_MAPPED 256
 
-#define GENERATION_NAME "generation"
+#define VERSIONS_FOLDER "versions"
+#define GENERATION_FILE "generation"
 #define GENERATION_BYTES 4096
 
 #define SLOT_SHIFT 48
@@ -118,7 +119,7 @@ index_attach(void)
 	struct stat st;
 	void *memory;
 
-	snprintf(path, MAXPGPATH, "%s/versions/%s", database, GENERATION_NAME);
+	snprintf(path, MAXPGPATH, "%s/" VERSIONS_FOLDER "/" GENERATION_FILE, database);
 	if (generation != NULL && stat(path, &st) == 0 && st.st_dev == generation_dev &&
 		st.st_ino == generation_ino)
 	{
@@ -127,7 +128,7 @@ index_attach(void)
 	}
 
 	unmap_all();
-	snprintf(folder, MAXPGPATH, "%s/versions", database);
+	snprintf(folder, MAXPGPATH, "%s/" VERSIONS_FOLDER, database);
 	pfree(database);
 	make_folder(MyDatabaseId);
 	memory = map_file(path, GENERATION_BYTES, true, &st);

@@ -28,6 +28,8 @@
 #include "node/subjects/ended.h"
 #include "support/directory.h"
 
+#define APPLYING_FILE "applying"
+
 typedef struct Record
 {
 	RpOverdueChange applying;
@@ -44,7 +46,7 @@ static Record *
 record_map(Oid dboid)
 {
 	static Record unsaved;
-	char *path = psprintf("%s/applying", rp_directory_path(dboid));
+	char *path = psprintf("%s/" APPLYING_FILE, rp_directory_path(dboid));
 	int fd = BasicOpenFile(path, O_RDWR | O_CREAT | PG_BINARY);
 	void *mapped = MAP_FAILED;
 
