@@ -68,7 +68,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_VIEW_ROWS = 26,     /* like ROWS, of a materialized view */
 	/* The answer is a list. */
 	P2P_COPY_COMPARISONS = 27, /* join/schema/operators.c */
-	P2P_COPY_OWNERS = 28,      /* name and power of the roles that own objects */
+	P2P_COPY_OWNERS = 28,      /* name and privilege level of the roles that own objects */
 	/* The answer has rows. */
 	P2P_COPY_APPENDED_ROWS = 29, /* inserted after P2pCopy.after: transfer/appended_rows.c */
 	/* The answer is a list. */

@@ -103,7 +103,7 @@ rp_exec_context_role(const RpExecContext *context)
 				errmsg("schema changes of predefined role \"%s\" are not accepted", context->role),
 				errhint("Run the command as another role. On this node, run it yourself, or call "
 						"replp2p.skip_failed()."));
-	if (rp_role_power(role) > context->power)
+	if (rp_privilege_level(role) > context->privilege_level)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("schema changes of role \"%s\" are not accepted", context->role),
 				errdetail("The role is a superuser here, or can become one, but not on the node "

@@ -11,7 +11,7 @@
 #include "storage/lockdefs.h"
 #include "utils/timestamp.h"
 
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "rights/owner.h"
 
 /*
@@ -29,10 +29,10 @@
  */
 typedef struct RpExecContext
 {
-	char role[NAMEDATALEN]; /* "": the first superuser of each server */
-	RpPower power;          /* how privileged the role was on the origin */
-	TimestampTz began_at;   /* now() of the command */
-	Datum settings;         /* text[]: name, value, name, value ... */
+	char role[NAMEDATALEN];           /* "": the first superuser of each server */
+	RpPrivilegeLevel privilege_level; /* how privileged the role was on the origin */
+	TimestampTz began_at;             /* now() of the command */
+	Datum settings;                   /* text[]: name, value, name, value ... */
 } RpExecContext;
 
 /*

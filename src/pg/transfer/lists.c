@@ -22,7 +22,7 @@
 #include "utils/memutils.h"
 
 #include "query/catalog.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "schema/roles/password.h"
 #include "sequences/divide.h"
 #include "transfer/lists.h"
@@ -81,10 +81,10 @@ static const char column_orders_sql[] =
 /* Columns: a command, the verifier for it, whether its role is adopted. */
 static const char roles_sql[] = "SELECT * FROM replp2p._role_commands($1, $2)";
 
-/* The roles that own an object of this database. Columns: name, RpPower. */
+/* The roles that own an object of this database. Columns: name, RpPrivilegeLevel. */
 /* clang-format off */
 static const char owners_sql[] =
-	"SELECT rolname, " RP_POWER_OF("a.oid") " FROM pg_authid a"
+	"SELECT rolname, " RP_PRIVILEGE_LEVEL_OF("a.oid") " FROM pg_authid a"
 	" WHERE oid IN (SELECT refobjid FROM pg_shdepend JOIN pg_database d ON d.oid = dbid"
 	"  WHERE deptype = 'o' AND datname = current_database())";
 /* clang-format on */

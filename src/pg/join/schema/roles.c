@@ -45,7 +45,7 @@
 #include "join/write.h"
 #include "membership/adopted_roles.h"
 #include "query/catalog.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "schema/command.h"
 #include "schema/roles/dropped_roles.h"
 #include "schema/roles/identities.h"
@@ -567,7 +567,7 @@ rp_join_owners_check(RpJoin *join)
 		const char *name = rp_join_text(owners, i, 0);
 		Oid role = get_role_oid(name, true);
 
-		if (OidIsValid(role) && rp_role_power(role) > rp_join_number(owners, i, 1))
+		if (OidIsValid(role) && rp_privilege_level(role) > rp_join_number(owners, i, 1))
 			ereport(
 				ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("role \"%s\" is a superuser here, or can become one, but not at the sponsor",

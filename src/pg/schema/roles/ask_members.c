@@ -13,7 +13,7 @@
  * unrelated role of the name, its apply worker stops later (roles.c: rp_roles_guard()).
  *
  * The answer has for each member: 16 bytes id; its name and its database as values; u32 flags; u32
- * power.
+ * privilege level.
  */
 #include "postgres.h"
 
@@ -179,7 +179,7 @@ answers_read(const StringInfoData *bytes)
 		answer->member_name = rp_peer_answer_value(&r);
 		answer->database = rp_peer_answer_value(&r);
 		answer->flags = p2p_get_u32(&r);
-		answer->power = (RpPower) p2p_get_u32(&r);
+		answer->privilege_level = (RpPrivilegeLevel) p2p_get_u32(&r);
 		if (r.bad || answer->member_name == NULL || answer->database == NULL)
 			break;
 		answers = lappend(answers, answer);
@@ -208,7 +208,7 @@ rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply)
 		rp_answer_put_value(&out, answer->member_name);
 		rp_answer_put_value(&out, answer->database);
 		rp_answer_put_u32(&out, answer->flags);
-		rp_answer_put_u32(&out, answer->power);
+		rp_answer_put_u32(&out, answer->privilege_level);
 	}
 	rp_answer_end(&out);
 }
@@ -218,7 +218,8 @@ own_answer(RpNode *node, const char *name)
 {
 	/* one snapshot, because apply may be just dropping the role */
 	static const char role_sql[] =
-		"SELECT a.oid IN (SELECT role FROM replp2p._adopted_roles()), rolsuper, " RP_POWER_OF(
+		"SELECT a.oid IN (SELECT role FROM replp2p._adopted_roles()), "
+		"rolsuper, " RP_PRIVILEGE_LEVEL_OF(
 			"a.oid") " FROM pg_authid a WHERE rolname = $1 AND a.oid NOT IN (SELECT "
 					 "replp2p._dropped_roles())";
 	RpRoleAnswer *answer = palloc0_object(RpRoleAnswer);
@@ -238,7 +239,7 @@ own_answer(RpNode *node, const char *name)
 	{
 		answer->flags |= RP_ROLE_EXISTS | (DatumGetBool(rp_column(0, 1)) ? RP_ROLE_ADOPTED : 0) |
 						 (DatumGetBool(rp_column(0, 2)) ? RP_ROLE_SUPERUSER : 0);
-		answer->power = (RpPower) DatumGetInt32(rp_column(0, 3));
+		answer->privilege_level = (RpPrivilegeLevel) DatumGetInt32(rp_column(0, 3));
 	}
 	rp_catalog_close(&catalog);
 	return answer;

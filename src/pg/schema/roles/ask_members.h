@@ -12,7 +12,7 @@
 #include "p2p_compare.h"
 
 #include "node/shmem.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 
 /* What a member says about the name of a role. These bits are sent: ONLY APPEND. */
 #define RP_ROLE_APPLIES 0x01    /* the member runs the schema changes of others */
@@ -28,7 +28,7 @@ typedef struct RpRoleAnswer
 	char *member_name;
 	char *database;
 	uint32 flags;
-	RpPower power;
+	RpPrivilegeLevel privilege_level;
 } RpRoleAnswer;
 
 /*

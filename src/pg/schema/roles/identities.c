@@ -8,7 +8,8 @@
  * each role that it uses:
  *
  *	  name
- *	  power			on the origin. A command must not delegate the rights of a role that has more here
+ *	  level			its privilege level on the origin. A command must not delegate the rights of a
+ *					role whose level is higher here
  *	  generation	of an adopted role; FIRST_SUPERUSER; or NOT_ADOPTED
  *
  * The generation tells a role from former roles of the same name. It is 0 for a name that the group
@@ -40,7 +41,7 @@
 typedef struct Identity
 {
 	const char *name;
-	RpPower power;
+	RpPrivilegeLevel privilege_level;
 	const char *generation;
 } Identity;
 
@@ -48,7 +49,7 @@ static char *generation_text(Oid role);
 static char *generation_next(const char *name);
 static List *identities_read(const RpSchemaEntry *entry);
 static void generation_check(const Identity *identity, Oid role);
-static void power_check(const RpSchemaEntry *entry, const Identity *identity, Oid role);
+static void privilege_level_check(const RpSchemaEntry *entry, const Identity *identity, Oid role);
 static const char *name_of(const RoleSpec *role, const RpSchemaEntry *entry);
 
 Datum
@@ -63,7 +64,7 @@ rp_identities_of(Node *statement, Oid author)
 		Oid role = lfirst_oid(cell);
 
 		texts = lappend(texts, GetUserNameFromId(role, false));
-		texts = lappend(texts, psprintf("%d", rp_role_power(role)));
+		texts = lappend(texts, psprintf("%d", rp_privilege_level(role)));
 		texts = lappend(texts, generation_text(role));
 	}
 	if (new_name != NULL)
@@ -110,7 +111,7 @@ rp_identities_require(const RpSchemaEntry *entry)
 			continue;
 		if (rp_replicate_roles && !is_first && strcmp(identity->generation, NOT_ADOPTED) != 0)
 			generation_check(identity, role);
-		power_check(entry, identity, role);
+		privilege_level_check(entry, identity, role);
 	}
 }
 
@@ -126,7 +127,7 @@ identities_read(const RpSchemaEntry *entry)
 		Identity *identity = palloc_object(Identity);
 
 		identity->name = list_nth(texts, i);
-		identity->power = (RpPower) pg_strtoint32(list_nth(texts, i + 1));
+		identity->privilege_level = (RpPrivilegeLevel) pg_strtoint32(list_nth(texts, i + 1));
 		identity->generation = list_nth(texts, i + 2);
 		identities = lappend(identities, identity);
 	}
@@ -156,14 +157,14 @@ generation_check(const Identity *identity, Oid role)
  * superuser an object, a member or a password. exec_context.c checks the author.
  */
 static void
-power_check(const RpSchemaEntry *entry, const Identity *identity, Oid role)
+privilege_level_check(const RpSchemaEntry *entry, const Identity *identity, Oid role)
 {
 	ListCell *cell;
 
 	foreach(cell, rp_command_delegated_roles(entry->raw->stmt))
 	{
 		if (strcmp(name_of(lfirst(cell), entry), identity->name) == 0 &&
-			rp_role_power(role) > identity->power)
+			rp_privilege_level(role) > identity->privilege_level)
 			ereport(
 				ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("role \"%s\" is a superuser here, or can become one, but not at the origin",

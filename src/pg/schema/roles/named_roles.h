@@ -31,8 +31,8 @@ List *rp_command_named_roles(Node *statement);
 List *rp_command_session_users(Node *statement);
 
 /*
- * Return those of rp_command_named_roles() whose power the command can make available to others.
- * Only roles that merely get or lose a right are left out.
+ * Return those of rp_command_named_roles() whose privileges the command can make available to
+ * others. Only roles that merely get or lose a right are left out.
  */
 List *rp_command_delegated_roles(Node *statement);
 

@@ -84,7 +84,8 @@ rp_schema_entry_read(TupleTableSlot *slot, RpSchemaEntry *entry)
 	entry->added_values = rp_published_column(slot, ENTRY_ADDED_VALUES);
 	name_read(slot, ENTRY_INDEX_NAME, entry->index_name);
 	entry->on_request = DatumGetBool(rp_published_column(slot, ENTRY_ON_REQUEST));
-	entry->context.power = (RpPower) DatumGetInt32(rp_published_column(slot, ENTRY_ROLE_POWER));
+	entry->context.privilege_level =
+		(RpPrivilegeLevel) DatumGetInt32(rp_published_column(slot, ENTRY_ROLE_POWER));
 	name_read(slot, ENTRY_OWNER, entry->owner);
 	entry->verifier = TextDatumGetCString(rp_published_column(slot, ENTRY_VERIFIER));
 	entry->roles = rp_published_column(slot, ENTRY_ROLES);
@@ -123,7 +124,7 @@ rp_schema_entry_load(RpSchemaEntry *entry)
 	entry->added_values = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 7)));
 	rp_column_name(0, 8, entry->index_name);
 	entry->on_request = DatumGetBool(rp_column(0, 9));
-	entry->context.power = (RpPower) DatumGetInt32(rp_column(0, 10));
+	entry->context.privilege_level = (RpPrivilegeLevel) DatumGetInt32(rp_column(0, 10));
 	rp_column_name(0, 11, entry->owner);
 	entry->verifier = TextDatumGetCString(rp_column(0, 12));
 	entry->roles = PointerGetDatum(DatumGetArrayTypePCopy(rp_column(0, 13)));

@@ -48,7 +48,7 @@ typedef struct Need
 	Oid role;
 	const char *name;
 	bool is_author;
-	bool is_delegated; /* the command uses its power, or makes it available to others */
+	bool is_delegated; /* the command uses its rights, or makes them available to others */
 	bool is_altered;   /* other nodes change its memberships or attributes */
 	List *answers;     /* RpRoleAnswer * */
 } Need;
@@ -253,11 +253,14 @@ unrelated_check(const Need *need)
 	}
 }
 
-/* Return whether a member would refuse a command for the power of its role, or lack rights. */
+/*
+ * Return whether a member would refuse a command for the privilege level of its role, or lack
+ * rights.
+ */
 static bool
-has_other_power(const Need *need, const RpRoleAnswer *answer)
+has_other_privileges(const Need *need, const RpRoleAnswer *answer)
 {
-	return (need->is_delegated && answer->power > rp_role_power(need->role)) ||
+	return (need->is_delegated && answer->privilege_level > rp_privilege_level(need->role)) ||
 		   (need->is_author && superuser_arg(need->role) && !says(answer, RP_ROLE_SUPERUSER));
 }
 
@@ -277,7 +280,7 @@ suitable_check(const Need *need, bool is_brought)
 			continue;
 		if (!says(answer, RP_ROLE_EXISTS))
 			missing_refuse(need->name, answer);
-		if (has_other_power(need, answer))
+		if (has_other_privileges(need, answer))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("role \"%s\" has other powers on node \"%s\"", need->name,
 						   answer->member_name),
@@ -298,7 +301,7 @@ suitable_remember(const Need *need)
 
 	foreach(cell, need->answers)
 	{
-		if (has_other_power(&any, lfirst(cell)))
+		if (has_other_privileges(&any, lfirst(cell)))
 			return;
 	}
 	if (need->answers == NIL)
@@ -388,7 +391,7 @@ definition_send(RpNode *node, const char *text, const char *verifier)
 						  .before = GetCurrentCommandId(false),
 						  .touched = {.memory = CurrentMemoryContext, .index = ""},
 						  .role = BOOTSTRAP_SUPERUSERID,
-						  .power = RP_POWER_SUPERUSER,
+						  .privilege_level = RP_PRIVILEGE_SUPERUSER,
 						  .brings_role = true,
 						  .settings = rp_texts_array(NIL)};
 

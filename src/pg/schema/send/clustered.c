@@ -23,7 +23,7 @@
 #include "utils/lsyscache.h"
 
 #include "query/catalog.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "schema/send/clustered.h"
 #include "server/compat_rights.h"
 #include "server/compat_statements.h"

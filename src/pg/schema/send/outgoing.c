@@ -111,7 +111,7 @@ row_insert(const RpOutgoing *command, const RpSchemaEntry *entry)
 		{TEXTARRAYOID, entry->added_values, false},
 		rp_arg_name(IsA(command->statement, IndexStmt) ? touched->index : ""),
 		rp_arg_bool(entry->on_request),
-		rp_arg_int4(command->power),
+		rp_arg_int4(command->privilege_level),
 		rp_arg_name(OidIsValid(owner) ? GetUserNameFromId(owner, false) : ""),
 		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
 		rp_arg_bool(spares_rows(command)),

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "node/shmem.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "schema/command.h"
 #include "schema/send/effect.h"
 #include "schema/touched.h"
@@ -47,9 +47,9 @@ typedef struct RpOutgoing
 	bool has_marked; /* what its first commit leaves, for abandoned.c */
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
-	RpPower power;    /* the command can take it away */
-	bool may_be_sent; /* it can be about replicated objects */
-	bool node_sends;  /* when the command began; otherwise it is not checked, and cannot be sent */
+	RpPrivilegeLevel privilege_level; /* of the role, before the command could lower it */
+	bool may_be_sent;                 /* it can be about replicated objects */
+	bool node_sends; /* when the command began; otherwise it is not checked, and cannot be sent */
 	Datum settings;
 	Datum stored_values; /* or 0: there are none */
 	Datum roles;         /* from rp_identities_of(), or 0: not known yet */

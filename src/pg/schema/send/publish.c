@@ -249,7 +249,7 @@ command_begin(RpOutgoing *command)
 			command_lock(command);
 	}
 	command->before = GetCurrentCommandId(false);
-	command->power = rp_role_power(command->role);
+	command->privilege_level = rp_privilege_level(command->role);
 	touched_begin(command);
 	if (command->may_be_sent)
 	{

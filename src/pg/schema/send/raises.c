@@ -60,7 +60,7 @@ raise_send(Raise *raise)
 		GetUserNameFromId(raise->role, true) != NULL ? raise->role : rp_table_owner(sequence);
 	/* it counts even if other nodes lack the role, or have dropped it */
 	command.roles = rp_texts_array(NIL);
-	command.power = rp_role_power(command.role);
+	command.privilege_level = rp_privilege_level(command.role);
 	command.settings = rp_texts_array(NIL);
 	name = rp_relation_name(sequence);
 	rp_outgoing_insert(&command,

@@ -29,7 +29,7 @@
 
 #include "query/catalog.h"
 #include "query/partition_bound.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "query/search_path.h"
 #include "schema/abandoned.h"
 #include "schema/command.h"

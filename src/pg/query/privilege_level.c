@@ -1,5 +1,5 @@
 /*
- * role_power.c
+ * privilege_level.c
  *	  Classifies a role by whether it is, or can become, a superuser.
  */
 #include "postgres.h"
@@ -10,32 +10,33 @@
 #include "utils/syscache.h"
 
 #include "query/catalog.h"
-#include "query/role_power.h"
+#include "query/privilege_level.h"
 #include "server/callbacks.h"
 
 /* Cache of the last result. It is invalidated when any role of the server changes. */
 static Oid last_role = InvalidOid;
-static RpPower last_power;
+static RpPrivilegeLevel last_level;
 static uint64 role_changes = 0;
 
 /*
- * Read the power of a role from the catalogs. A role can become a superuser through membership in
- * one, by creating roles, or by using programs and files of the server.
+ * Read the privilege level of a role from the catalogs. A role can become a superuser through
+ * membership in one, by creating roles, or by using programs and files of the server.
  */
-static RpPower
-power_read(Oid role)
+static RpPrivilegeLevel
+level_read(Oid role)
 {
 	RpArg args[] = {rp_arg_oid(role)};
 	RpCatalog catalog;
-	RpPower power;
+	RpPrivilegeLevel level;
 
 	rp_catalog_open(&catalog);
 	/* the snapshot of the transaction can be older than a change that was announced already */
-	(void) rp_catalog_run_in(GetCatalogSnapshot(AuthIdRelationId), "SELECT " RP_POWER_OF("$1"),
-							 SPI_OK_SELECT, args, lengthof(args));
-	power = (RpPower) DatumGetInt32(rp_column(0, 1));
+	(void) rp_catalog_run_in(GetCatalogSnapshot(AuthIdRelationId),
+							 "SELECT " RP_PRIVILEGE_LEVEL_OF("$1"), SPI_OK_SELECT, args,
+							 lengthof(args));
+	level = (RpPrivilegeLevel) DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
-	return power;
+	return level;
 }
 
 /* Syscache callback. */
@@ -46,19 +47,19 @@ roles_changed(void)
 	role_changes++;
 }
 
-RpPower
-rp_role_power(Oid role)
+RpPrivilegeLevel
+rp_privilege_level(Oid role)
 {
 	uint64 before = role_changes;
-	RpPower power;
+	RpPrivilegeLevel level;
 
 	if (role == last_role && OidIsValid(role))
-		return last_power;
+		return last_level;
 	rp_catalogs_watch(RP_WATCH_ROLES | RP_WATCH_ROLE_MEMBERS, roles_changed);
-	power = power_read(role);
+	level = level_read(role);
 	last_role = role_changes == before ? role : InvalidOid;
-	last_power = power;
-	return power;
+	last_level = level;
+	return level;
 }
 
 bool
