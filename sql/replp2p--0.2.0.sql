@@ -219,12 +219,13 @@ CREATE TABLE replp2p.turns (
 	PRIMARY KEY (author_id, author_epoch, xid)
 );
 
--- Tables that only their holder may write now (src/pg/schema/closure/closed_tables.c). A join copies the rows.
+-- Tables that only the closing node may write now (src/pg/schema/closure/closed_tables.c).
+-- A join copies the rows.
 CREATE TABLE replp2p.closed_tables (
-	holder bytea NOT NULL,					-- node_id and epoch
+	holder bytea NOT NULL,					-- node_id and epoch of the closing node
 	serial bigint NOT NULL,
 	relation regclass NOT NULL,				-- 0: there is no such table here
-	confirmed_by bytea[] NOT NULL DEFAULT '{}',	-- only the holder lists other members
+	confirmed_by bytea[] NOT NULL DEFAULT '{}',	-- only the closing node lists other members
 	is_enforced boolean NOT NULL DEFAULT false,	-- no write of a client may commit
 	since timestamptz NOT NULL DEFAULT clock_timestamp(),
 	PRIMARY KEY (holder, serial, relation)

@@ -150,13 +150,13 @@ typedef struct Disk
 
 /* --- clients --- */
 
-/* The holder of a lock: 0 for none, 1 + session, or apply. */
+/* The owner of a lock: 0 for none, 1 + session, or apply. */
 #define BY_APPLY 100
 
 typedef struct Cell
 {
 	Row row;     /* committed and visible */
-	Row pending; /* the row as the holder of the lock has changed it */
+	Row pending; /* the row as the owner of the lock has changed it */
 	uint8_t locked_by;
 } Cell;
 
@@ -390,7 +390,7 @@ typedef struct Node
 	uint32_t batch_size;
 
 	Cell cells[NTABLES][MAX_KEYS];
-	uint8_t table_lock[NTABLES]; /* holder of an exclusive lock */
+	uint8_t table_lock[NTABLES]; /* owner of an exclusive lock */
 	Catalog catalog;             /* as committed */
 	uint32_t next_xid;
 	uint32_t nwal;

@@ -142,7 +142,7 @@ departure_check(Session *node, const char *name, const Member *members)
 static void
 dissolution_check(Session *node, const Member *members)
 {
-	const char *holders = stored_column(node, "ARRAY[node_name]");
+	const char *running = stored_column(node, "ARRAY[node_name]");
 	const char *tables;
 
 	if (node_column(node, "nullif(role, 'relay')") == NULL)
@@ -157,7 +157,7 @@ dissolution_check(Session *node, const Member *members)
 			fail("Let this role log in there, or first run \"replp2p uninstall\" on that node.",
 				 "node \"%s\" is running, but the program could not log in to it", member->name);
 		if (member->presence == RUNNING)
-			holders = sql_value(node, "SELECT $1::text[] || $2::text", ARGS(holders, member->name));
+			running = sql_value(node, "SELECT $1::text[] || $2::text", ARGS(running, member->name));
 		if (member->session != NULL)
 		{
 			session_prepare(member->session);
@@ -167,7 +167,7 @@ dissolution_check(Session *node, const Member *members)
 	tables = sql_list(node,
 					  "SELECT relation FROM replp2p.placements GROUP BY 1 HAVING NOT bool_or("
 					  " state IN ('active', 'draining', 'retained') AND node_name = ANY ($1))",
-					  ARGS(holders));
+					  ARGS(running));
 	if (tables != NULL)
 		fail("Start a node that has them. If none is left, uninstall each node without --all.",
 			 "no running node has the rows of these tables: %s", tables);

@@ -118,7 +118,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_PROFILE = 119,     /* as for ENVIRONMENT */
 	P2P_FOUND_TURN_LOST = 121,   /* a: the member that has the turn */
 	P2P_FOUND_COMMAND_SKIPPED = 122,
-	P2P_FOUND_TABLES_CLOSED = 123, /* a: their holder; 1: microseconds, 2: tables */
+	P2P_FOUND_TABLES_CLOSED = 123, /* a: closing node; 1: microseconds, 2: tables */
 	P2P_FOUND_SCHEMA_DIFFERS = 85, /* a: member, b: the first object; 1: objects */
 	P2P_FOUND_CRON_JOBS = 100,
 	P2P_FOUND_DUMP_SETTINGS = 101, /* a: hash of the tables; 1: tables */

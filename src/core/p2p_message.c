@@ -115,7 +115,7 @@ state_encode(const P2pNodeState *state, const P2pId *group, uint8_t *memory, siz
 	p2p_put_i64(&w, state->yields_to);
 	p2p_put_u8(&w, (uint8_t) state->service);
 	put_turn_ballot(&w, &state->ballot);
-	p2p_put_u32(&w, state->holder_pid);
+	p2p_put_u32(&w, state->turn_session_pid);
 	p2p_put_u64(&w, state->same_since);
 	return w;
 }
@@ -165,7 +165,7 @@ p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 	state->yields_to = p2p_get_i64(&r);
 	state->service = (P2pService) p2p_get_u8(&r);
 	get_turn_ballot(&r, &state->ballot);
-	state->holder_pid = p2p_get_u32(&r);
+	state->turn_session_pid = p2p_get_u32(&r);
 	state->same_since = p2p_get_u64(&r);
 	(void) p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);
 	if (finish(&r) != P2P_OK)

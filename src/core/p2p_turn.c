@@ -3,13 +3,13 @@
  *	  The turn: all nodes run the same schema changes in the same order.
  *
  * Causal delivery gives that order if each author has applied all earlier schema changes. So there
- * is one holder for each turn, and it has applied the end of the turn before.
+ * is one owner for each turn, and it has applied the end of the turn before.
  *
  *	  IDLE --a wish--> ASKING --a quorum--> HOLDING --has committed--> ENDING --its end--> IDLE
  *						  |					   |
  *						  +------withdraws-----+-----> IDLE
  *
- * One holder. A member has one vote for each number, and flushes it before it says so. A quorum is
+ * One owner. A member has one vote for each number, and flushes it before it says so. A quorum is
  * more than half of the voters, or exactly half with the heir. Only the end of a turn changes
  * these, so all requests for one number count the same voters, and two quorums have one in common.
  * That voter takes its vote back only when the request can have no effect any more:
@@ -32,7 +32,7 @@
  * number again that only the evicted node had used.
  *
  * Progress. The node whose transaction has waited longest goes first. The others withdraw, and a
- * holder ends its turn. That also resolves split votes. A node takes a turn without a transaction
+ * owner ends its turn. That also resolves split votes. A node takes a turn without a transaction
  * if the voters are outdated, or if it retires while it is the heir of an even number of voters.
  *
  * A forced turn needs no votes, so two nodes can then commit commands concurrently. Apply must

@@ -43,7 +43,7 @@ typedef struct P2pTurnHistory
 {
 	P2pTurnEnd end;     /* the one with the greatest number */
 	P2pTurnNumber used; /* the greatest turn that has a command */
-	P2pOrigin user;     /* the holder of that turn */
+	P2pOrigin user;     /* the owner of that turn */
 } P2pTurnHistory;
 
 /* A vote for one request of a member. */
@@ -148,7 +148,7 @@ bool p2p_turn_ballots_equal(const P2pTurnBallot *a, const P2pTurnBallot *b);
 
 /* Return whether a schema transaction may begin. Its commands then name turn->number. */
 bool p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts);
-/* Return the holder of the last turn if that has a command, but no end. Otherwise NULL. */
+/* Return the owner of the last turn if that has a command, but no end. Otherwise NULL. */
 const P2pOrigin *p2p_turn_user(const P2pTurnHistory *history);
 /* Take a turn without votes, unless this node has one. It ranks above all that the node knows. */
 void p2p_turn_force(P2pTurn *turn, const P2pTurnFacts *facts);

@@ -71,7 +71,7 @@ describe_state(P2pNodeState *state, uint32_t n)
 									 .asks = true,
 									 .waits_since = 77,
 									 .vote = {{{{2}}, 3}, UINT64_MAX - 3}};
-	state->holder_pid = 4711;
+	state->turn_session_pid = 4711;
 	for (int i = 0; i < P2P_INCARNATION_EARLIER + 2; i++)
 		p2p_incarnation_next(&state->incarnation, 100 + (uint64_t) i);
 	state->incarnation.decided = 77;
@@ -121,7 +121,7 @@ test_message_state_round_trips_and_verifies(void **unused)
 	assert_int_equal(found.yields_to, 66);
 	assert_int_equal(found.service, P2P_SERVICE_BEHIND);
 	assert_true(p2p_turn_ballots_equal(&found.ballot, &state.ballot));
-	assert_int_equal(found.holder_pid, 4711);
+	assert_int_equal(found.turn_session_pid, 4711);
 	assert_memory_equal(&found.incarnation, &state.incarnation, sizeof(P2pIncarnation));
 	assert_int_equal(found.report.age_s, 3);
 	assert_true(p2p_report_equal(&found.report, &state.report));

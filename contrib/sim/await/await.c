@@ -43,15 +43,15 @@ typedef enum Plant
 	/* it yields only to a commit that has written the row, and not only locked it */
 	YIELD_TO_WRITERS,
 	/* it does not yield if a client has the lock, which itself waits for a commit */
-	YIELD_TO_HOLDER,
+	YIELD_TO_BLOCKER,
 	YIELD_ONE, /* it acknowledges early only the transaction that is held up, not those after it */
 	STAMP_OF_EACH, /* it compares the stamps of transactions, and not of batches */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {"nothing",         "never_yield",
-												  "yield_to_all",    "yield_to_writers",
-												  "yield_to_holder", "yield_one",
+static const char *const plant_names[N_PLANTS] = {"nothing",          "never_yield",
+												  "yield_to_all",     "yield_to_writers",
+												  "yield_to_blocker", "yield_one",
 												  "stamp_of_each"};
 
 typedef enum Phase
@@ -168,7 +168,7 @@ locks_of(int t)
 
 /* Return the transaction of this node that has the lock of a row, or -1. */
 static int
-lock_holder(const State *state, int node, int row)
+lock_owner(const State *state, int node, int row)
 {
 	for (int t = 0; t < setting->transactions; t++)
 	{
@@ -182,7 +182,7 @@ lock_holder(const State *state, int node, int row)
 }
 
 static bool
-holder_writes(int t, int row)
+owner_writes(int t, int row)
 {
 	for (int i = 0; i < MAX_LOCKS; i++)
 		if (setting->plans[t].locks[i].row == row)
@@ -196,18 +196,18 @@ holder_writes(int t, int row)
 static int
 chain_end(const State *state, int node, int row)
 {
-	int t = lock_holder(state, node, row);
+	int t = lock_owner(state, node, row);
 
-	if (t >= 0 && model_plant == YIELD_TO_WRITERS && !holder_writes(t, row))
+	if (t >= 0 && model_plant == YIELD_TO_WRITERS && !owner_writes(t, row))
 		return -1;
 	/* a client holds at most MAX_LOCKS locks, and waits for one more */
 	for (int i = 0; i < MAX_TRANSACTIONS && t >= 0 && state->transactions[t].phase == RUNNING; i++)
 	{
 		const Transaction *client = &state->transactions[t];
 
-		if (model_plant == YIELD_TO_HOLDER || client->locks == locks_of(t))
+		if (model_plant == YIELD_TO_BLOCKER || client->locks == locks_of(t))
 			return -1;
-		t = lock_holder(state, node, setting->plans[t].locks[client->locks].row);
+		t = lock_owner(state, node, setting->plans[t].locks[client->locks].row);
 	}
 	return t >= 0 && state->transactions[t].phase == CAPTURED ? t : -1;
 }
@@ -243,7 +243,7 @@ blocked_row(const State *state, int node, int t)
 	{
 		const Lock *lock = &setting->plans[t].locks[i];
 
-		if (lock->writes && lock_holder(state, node, lock->row) >= 0)
+		if (lock->writes && lock_owner(state, node, lock->row) >= 0)
 			return lock->row;
 	}
 	return -1;
@@ -253,7 +253,7 @@ blocked_row(const State *state, int node, int t)
  * Return the stamp of the least waiting commit of a node that holds up a transaction there, or 0.
  */
 static P2pStamp
-least_holder(const State *state, int node)
+least_blocker(const State *state, int node)
 {
 	P2pStamp least = 0;
 
@@ -278,7 +278,7 @@ least_holder(const State *state, int node)
 static P2pStamp
 yields_to(const State *state, int node)
 {
-	P2pStamp stamp = least_holder(state, node);
+	P2pStamp stamp = least_blocker(state, node);
 
 	if (model_plant == NEVER_YIELD)
 		return 0;
@@ -381,7 +381,7 @@ home_explore(const State *state, int t, int depth, bool *any)
 
 	if (transaction->phase == RUNNING && transaction->locks < locks_of(t))
 	{
-		if (lock_holder(state, home, setting->plans[t].locks[transaction->locks].row) >= 0)
+		if (lock_owner(state, home, setting->plans[t].locks[transaction->locks].row) >= 0)
 			return true;
 		after->locks++;
 		*any = true;
@@ -403,7 +403,7 @@ home_explore(const State *state, int t, int depth, bool *any)
 	after->phase = RETURNED;
 	for (int node = 0; node < setting->nodes; node++)
 		if (node != home && !(transaction->applied & 1 << node) &&
-			least_holder(state, node) < transaction->stamp)
+			least_blocker(state, node) < transaction->stamp)
 			return model_wrong("a commit returns too early", depth);
 	*any = true;
 	return then(&next, depth, "returns", t, home);

@@ -162,11 +162,11 @@ is_blocked(const State *state, int origin)
 static bool
 is_drained(const State *state)
 {
-	const Node *holder = &state->nodes[0];
+	const Node *closer = &state->nodes[0];
 	int n = 0;
 
 	for (int i = 1; i < setting->nodes; i++)
-		n += holder->confirmed[i] >= (model_plant == STALE_CONFIRMATION ? 1 : holder->serial);
+		n += closer->confirmed[i] >= (model_plant == STALE_CONFIRMATION ? 1 : closer->serial);
 	return n >= (model_plant == MAJORITY ? 1 : setting->nodes - 1);
 }
 
@@ -216,15 +216,15 @@ confirm(State *state, int n, int i)
 static bool
 migrate(State *state, int n, int i)
 {
-	const Node *holder = &state->nodes[0];
+	const Node *closer = &state->nodes[0];
 	int table = 1 << state->rewritten;
 
-	if (n != 0 || i != 0 || holder->is_reloaded)
+	if (n != 0 || i != 0 || closer->is_reloaded)
 		return false;
 	if (!state->is_running)
 	{
 		state->is_running = true;
-		state->is_retry = holder->closed != 0;
+		state->is_retry = closer->closed != 0;
 		return !state->is_retry || is_drained(state) || model_plant == RETRY_HURRIES;
 	}
 	if (state->rewritten == setting->tables)
@@ -234,7 +234,7 @@ migrate(State *state, int n, int i)
 		return true;
 	}
 	state->waits = !state->waits;
-	if (state->waits && (holder->closed & table) == 0)
+	if (state->waits && (closer->closed & table) == 0)
 		commit(state, 0, CLOSE, table);
 	if (state->waits)
 		return true;
@@ -314,8 +314,8 @@ static const struct
 static bool
 row_is_lost(const State *state)
 {
-	const Node *holder = &state->nodes[0];
-	const Record *last = &holder->log[holder->applied[0] > 0 ? holder->applied[0] - 1 : 0];
+	const Node *closer = &state->nodes[0];
+	const Record *last = &closer->log[closer->applied[0] > 0 ? closer->applied[0] - 1 : 0];
 
 	for (int n = 1; n < setting->nodes && last->kind == RELOAD; n++)
 	{

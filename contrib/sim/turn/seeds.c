@@ -46,7 +46,7 @@ static const Step forgotten_command[] = {
 	{2, ENTER, 2}, {0, EVENTS, 0}};
 
 /* A forced turn overtakes that of node 0, while a transaction waits there. */
-static const Step overtaken_holder[] = {
+static const Step overtaken_owner[] = {
 	{0, WAIT, 0}, {1, HEAR, 0}, {2, HEAR, 0}, {0, HEAR, 1}, {0, HEAR, 2},
 	{1, WAIT, 1}, {1, FORCE, 1}, {1, COMMIT, 1}, {1, FLUSH, 1}, {0, APPLY, 1}, {0, EVENTS, 0}};
 /* clang-format on */
@@ -136,7 +136,7 @@ main(int argc, char **argv)
 
 	if (first == 0 || last < first)
 		return 2;
-	if (!steps_run(&g, forgotten_command) || !steps_run(&g, overtaken_holder))
+	if (!steps_run(&g, forgotten_command) || !steps_run(&g, overtaken_owner))
 		return 1;
 	for (uint64_t seed = first; seed <= last; seed++)
 	{

@@ -17,7 +17,7 @@
  *	  idle -> paused    by pause_apply()
  *	  applying -> blocked  a client holds a lock that the transaction needs. Apply waits only
  *						   briefly at a time (commit.c), and serves other origins in between. For
- *						   a table it queues only once behind a client (query/old_holders.c)
+ *						   a table it queues only once behind a client (query/old_blockers.c)
  *	  applying -> error its transaction failed. It is retried with a growing delay, and
  *	                    listed in failed_changes (failed_changes.c). A timeout in code of a table's
  *	                    owner is a failure, too (overdue.c)
@@ -59,7 +59,7 @@
 #include "node/progress/sync_state.h"
 #include "node/subjects/schema_state.h"
 #include "node/workers/worker.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "rights/actor.h"
 #include "rows/row.h"
 #include "rows/row_decode.h"
@@ -89,12 +89,12 @@
 /* Delay before apply retries a transaction that a client's lock has blocked. */
 #define BLOCKED_RETRY_MS 20
 /* The longest pause between two waits for an old transaction that has such a lock. */
-#define OLD_HOLDER_RETRY_MS 500
+#define OLD_BLOCKER_RETRY_MS 500
 /*
- * If no lock holder is found for this long, assume that code of an owner has raised the lock error.
+ * If no blocker is found for this long, assume that code of an owner has raised the lock error.
  */
 #define BLOCKED_BY_NOBODY_US 10000000
-/* Minimum time between two wake-ups of the launcher, which identifies the lock holder. */
+/* Minimum time between two wake-ups of the launcher, which identifies the blocker. */
 #define BLOCKED_NEWS_US 1000000
 #define SETTLE_INTERVAL_MS 1000
 /*
@@ -119,7 +119,7 @@ static void listening_set(void);
 static void settings_refresh(void);
 static void members_refresh(void);
 static bool origin_apply_ready(int slot);
-static bool old_holders_are_gone(int slot);
+static bool old_blockers_are_gone(int slot);
 static int apply_next(int slot);
 static void backlog_serve(RpApplyOrigin *origin);
 static void commit_follow(void);
@@ -297,7 +297,7 @@ members_refresh(void)
 	ConditionVariableBroadcast(&node->progress->applied_cv);
 	for (int slot = 1; slot < nmembers; slot++)
 	{
-		rp_old_holders_forget(RP_TASK_APPLY, slot);
+		rp_old_blockers_forget(RP_TASK_APPLY, slot);
 		if (rp_apply_origins[slot].retry.due_us != 0)
 			/* at once: this may be retry_failed() or skip_failed() */
 			rp_apply_origins[slot].retry.due_us = 1;
@@ -331,7 +331,7 @@ origin_apply_ready(int slot)
 			rp_apply_wake_by(rp_apply_origins[slot].retry.due_us);
 			return false;
 		}
-		if (!old_holders_are_gone(slot))
+		if (!old_blockers_are_gone(slot))
 			return false;
 		rp_apply_origins[slot].retry.due_us = 0;
 	}
@@ -350,9 +350,9 @@ origin_apply_ready(int slot)
 
 /* Callback of rp_attempt_any(). */
 static void
-old_holders_await(void *slot)
+old_blockers_await(void *slot)
 {
-	rp_old_holders_await(RP_TASK_APPLY, *(int *) slot);
+	rp_old_blockers_await(RP_TASK_APPLY, *(int *) slot);
 }
 
 /*
@@ -360,27 +360,27 @@ old_holders_await(void *slot)
  * Return whether they have ended. If not, schedule the next wait.
  */
 static bool
-old_holders_are_gone(int slot)
+old_blockers_are_gone(int slot)
 {
 	RpBackoff *retry = &rp_apply_origins[slot].retry;
 	RpOriginStatus status = node->applying->origins[slot];
 	MemoryContext caller = CurrentMemoryContext;
 	bool are_gone;
 
-	if (!rp_old_holders_remain(RP_TASK_APPLY, slot))
+	if (!rp_old_blockers_remain(RP_TASK_APPLY, slot))
 		return true;
-	/* the launcher identifies the holder only in this state */
+	/* the launcher identifies the blocker only in this state */
 	state_set(slot, RP_APPLY_APPLYING, status.next_seq, status.next_stamp);
 	StartTransactionCommand();
 	rp_waits_limit(RP_LOCK_TIMEOUT_MS, 0);
-	are_gone = rp_attempt_any(old_holders_await, &slot) == NULL;
+	are_gone = rp_attempt_any(old_blockers_await, &slot) == NULL;
 	rp_waits_limit(0, 0);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 	state_set(slot, RP_APPLY_BLOCKED, status.next_seq, status.next_stamp);
 	if (!are_gone)
 	{
-		int pause_ms = Min(Max(retry->delay_ms, BLOCKED_RETRY_MS), OLD_HOLDER_RETRY_MS);
+		int pause_ms = Min(Max(retry->delay_ms, BLOCKED_RETRY_MS), OLD_BLOCKER_RETRY_MS);
 
 		retry->due_us = rp_monotonic_us() + pause_ms * INT64CONST(1000);
 		rp_apply_wake_by(retry->due_us);
@@ -552,7 +552,7 @@ attempt_failed(void)
 
 /*
  * Handle a transaction that could not get a lock: roll it back, schedule its retry, and return
- * true. Return false if the blocked change is a schema change, or if no lock holder is found. The
+ * true. Return false if the blocked change is a schema change, or if no blocker is found. The
  * caller then treats the error as a failure, so that failed_changes shows it.
  */
 static bool
@@ -652,8 +652,8 @@ transaction_failed(int slot, bool overdue)
 
 	if (error->elevel >= FATAL || ProcDiePending)
 		PG_RE_THROW();
-	(void) rp_old_holders_note(RP_TASK_APPLY, slot, error);
-	if (rp_old_holders_were_none())
+	(void) rp_old_blockers_note(RP_TASK_APPLY, slot, error);
+	if (rp_old_blockers_were_none())
 	{
 		FlushErrorState();
 		rp_commit_undo(&commit);
@@ -663,7 +663,7 @@ transaction_failed(int slot, bool overdue)
 	}
 	if (error->sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE && transaction_blocked(slot))
 	{
-		if (rp_old_holders_remain(RP_TASK_APPLY, slot))
+		if (rp_old_blockers_remain(RP_TASK_APPLY, slot))
 			rp_pending_yield(slot); /* TRUNCATE does not wait for the build of an index */
 		FreeErrorData(error);
 		return false;

@@ -53,7 +53,7 @@
 #include "node/status/events.h"
 #include "node/subjects/conflict_counts.h"
 #include "query/catalog.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "query/search_path.h"
 #include "rights/owner.h"
 #include "rows/row_decode.h"
@@ -236,7 +236,7 @@ rp_failure_store(int slot, RpFailure *failure)
 
 	Assert(!IsTransactionOrTransactionBlock());
 	if (++failures[slot] < TRANSIENT_ATTEMPTS && is_transient(failure->error) &&
-		!rp_old_holders_remain(RP_TASK_APPLY, slot)) /* then no further attempt follows soon */
+		!rp_old_blockers_remain(RP_TASK_APPLY, slot)) /* then no further attempt follows soon */
 		return;
 	failure->slot = slot;
 	if (!failure_render(failure, true, &rendered))

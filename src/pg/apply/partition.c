@@ -196,7 +196,8 @@ key_find(RpApplyTransaction *txn, RpRelationMap *sent, Oid partition, const P2pV
 
 /* Return the partition that has the row of a key now, or InvalidOid. */
 static Oid
-holder_find(RpApplyTransaction *txn, RpRelationMap *map, const List *added, const P2pValue *key)
+key_partition_find(RpApplyTransaction *txn, RpRelationMap *map, const List *added,
+				   const P2pValue *key)
 {
 	const ListCell *cell;
 
@@ -235,7 +236,7 @@ static void
 keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMovedChange *change)
 {
 	const P2pValue *key = change->old_values;
-	Oid holder;
+	Oid key_partition;
 
 	rp_apply_alone(txn); /* this may wait for locks */
 	if (list_member_oid(added, change->new) &&
@@ -245,15 +246,15 @@ keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMo
 		return;
 	if (key == NULL)
 		key = key_of(map, change->new_values);
-	holder = holder_find(txn, map, added, key);
-	if (!OidIsValid(holder) || (change->old_values == NULL && holder == change->new))
+	key_partition = key_partition_find(txn, map, added, key);
+	if (!OidIsValid(key_partition) || (change->old_values == NULL && key_partition == change->new))
 		return;
 	if (change->tag == P2P_TAG_INSERT ||
-		(holder != change->new && key_find(txn, map, holder, key) == KEY_CONCURRENT))
-		rp_doubt(holder);
+		(key_partition != change->new && key_find(txn, map, key_partition, key) == KEY_CONCURRENT))
+		rp_doubt(key_partition);
 	if (change->tag == P2P_TAG_INSERT)
 		return;
-	change->old = holder;
+	change->old = key_partition;
 	change->old_values = key;
 }
 

@@ -15,7 +15,7 @@
  * it returns is correct: chunks are never updated in place, and the chunks of a value stay until
  * VACUUM has removed all references to it.
  *
- * Locks. Capture must not wait for a lock: its holder may be waiting for capture, and the deadlock
+ * Locks. Capture must not wait for a lock: the blocker may be waiting for capture, and the deadlock
  * detector cannot see that. So capture takes the locks on the TOAST table and its index only if
  * they are free, with a few retries, and releases them at once. While it holds them, no other
  * session can rewrite or drop the table. Under the locks, capture checks that the files which the

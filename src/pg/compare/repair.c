@@ -71,7 +71,7 @@
 #include "node/subjects/repair_state.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "rights/actor.h"
 #include "rights/owner.h"
 #include "rows/deferred.h"
@@ -444,7 +444,7 @@ batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bo
 	PG_TRY();
 	{
 		MemoryContextSwitchTo(TopTransactionContext);
-		rp_old_holders_await(RP_TASK_REPAIR, repair->relid);
+		rp_old_blockers_await(RP_TASK_REPAIR, repair->relid);
 		written = batch_write(repair, differences, n);
 		if (written)
 		{
@@ -464,7 +464,7 @@ batch_try(Repair *repair, RpDifference *differences, uint32 n, bool may_fail, bo
 		*late = true;
 		MemoryContextSwitchTo(repair->pass);
 		(void) rp_time_limit_stop();
-		(void) rp_old_holders_note(RP_TASK_REPAIR, repair->relid, NULL);
+		(void) rp_old_blockers_note(RP_TASK_REPAIR, repair->relid, NULL);
 		FlushErrorState();
 		transaction_abort(repair);
 		rp_pause_until(rp_monotonic_us() + PAUSE_US, RP_WAIT_THROTTLE);

@@ -239,22 +239,22 @@ rp_check_origins(RpCheckup *checkup)
  * their bytes.
  */
 static void
-find_full_disk(RpCheckup *checkup, int holder, uint64 kept)
+find_full_disk(RpCheckup *checkup, int laggard, uint64 kept)
 {
 	const RpNodeView *view = checkup->view;
-	TimestampTz seen = rp_view_last_seen(view, holder);
+	TimestampTz seen = rp_view_last_seen(view, laggard);
 	int64 down_us = view->now - seen;
 	struct statvfs disk;
 	double full_us;
 
-	if (rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE || seen == 0 ||
+	if (rp_view_member_state(view, laggard) != RP_STATE_UNREACHABLE || seen == 0 ||
 		down_us < DOWN_FOR_LONG * (int64) rp_dead_after_s * USECS_PER_SEC || kept == 0 ||
 		statvfs(rp_file_path(view->dboid, RP_LOG_FOLDER), &disk) != 0)
 		return;
 	full_us = (double) disk.f_bavail * (double) disk.f_frsize / (double) kept * (double) down_us;
 	if (full_us < FULL_WARNING_US)
 		rp_found(checkup, P2P_FOUND_DISK_FILLS,
-				 (RpFacts) {.a = view->members[holder].m.name,
+				 (RpFacts) {.a = view->members[laggard].m.name,
 							.since = seen,
 							.number1 = (int64) full_us / USECS_PER_SEC * USECS_PER_SEC,
 							.number2 = (int64) (kept / BYTES_PER_MB),
@@ -270,14 +270,14 @@ rp_check_log_size(RpCheckup *checkup)
 	uint64 limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
 	uint64 bytes = rp_view_log_bytes(view);
 	uint64 kept;
-	int holder = rp_view_greatest_holder(view, &kept);
-	RpMemberState state = holder > RP_SELF ? rp_view_member_state(view, holder) : RP_STATE_ACTIVE;
+	int laggard = rp_view_greatest_laggard(view, &kept);
+	RpMemberState state = laggard > RP_SELF ? rp_view_member_state(view, laggard) : RP_STATE_ACTIVE;
 	RpFacts facts = {.number1 = (int64) (bytes / BYTES_PER_MB),
 					 .number2 = rp_max_log_size_mb,
 					 .severity = bytes > limit ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING};
 
-	if (holder > RP_SELF)
-		find_full_disk(checkup, holder, kept);
+	if (laggard > RP_SELF)
+		find_full_disk(checkup, laggard, kept);
 	if (bytes * 100 < limit * LOG_WARNING_PERCENT)
 		return;
 	/*
@@ -285,10 +285,10 @@ rp_check_log_size(RpCheckup *checkup)
 	 * again
 	 */
 	if (state == RP_STATE_UNREACHABLE)
-		facts.a = view->members[holder].m.name;
-	else if (holder > RP_SELF)
+		facts.a = view->members[laggard].m.name;
+	else if (laggard > RP_SELF)
 		facts.more =
-			psprintf(", kept for node %s (%s)", rp_name_quoted(view->members[holder].m.name),
+			psprintf(", kept for node %s (%s)", rp_name_quoted(view->members[laggard].m.name),
 					 rp_member_state_name(state));
 	rp_found(checkup, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE,
 			 facts);

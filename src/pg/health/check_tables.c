@@ -17,7 +17,7 @@
 #include "node/subjects/conflict_counts.h"
 #include "node/subjects/stats.h"
 #include "query/catalog.h"
-#include "schema/turn/holder.h"
+#include "schema/turn/turn_owner.h"
 #include "support/error_text.h"
 #include "support/settings.h"
 #include "tables/tables.h"
@@ -139,7 +139,7 @@ rp_check_triggers(RpCheckup *checkup)
 static void
 find_turn_obstacles(RpCheckup *checkup)
 {
-	int slot = rp_turn_lost_holder(checkup->node);
+	int slot = rp_turn_lost_owner(checkup->node);
 
 	if (slot >= 0 && slot < checkup->view->nmembers && rp_gate(checkup->node).duty == P2P_DUTY_FREE)
 		rp_found(checkup, P2P_FOUND_TURN_LOST,
@@ -152,18 +152,18 @@ find_turn_obstacles(RpCheckup *checkup)
 static void
 find_schema_lock(RpCheckup *checkup)
 {
-	RpBlocker holder;
+	RpBlocker session;
 	int64 idle_us;
 
-	if (!rp_blockers_schema_lock(checkup->node, &holder) || !holder.idle)
+	if (!rp_blockers_schema_lock(checkup->node, &session) || !session.idle)
 		return;
-	idle_us = GetCurrentTimestamp() - holder.state_since;
+	idle_us = GetCurrentTimestamp() - session.state_since;
 	if (idle_us >= IDLE_WARNING_US)
 		rp_found(checkup, P2P_FOUND_SCHEMA_LOCKED,
-				 (RpFacts) {.a = GetUserNameFromId(holder.role, false),
+				 (RpFacts) {.a = GetUserNameFromId(session.role, false),
 							.number1 = idle_us,
-							.number2 = holder.pid,
-							.since = holder.state_since});
+							.number2 = session.pid,
+							.since = session.state_since});
 }
 
 /*

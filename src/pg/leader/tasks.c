@@ -128,7 +128,7 @@ blockers_terminate(pid_t pid)
 
 /*
  * A commit can wait for a lock before its commit record, for example to empty a temporary table.
- * End its session. On the leader it puts that off, so end the holders of the lock there.
+ * End its session. On the leader it puts that off, so end the sessions that hold the lock there.
  */
 static void
 stuck_commits_end(void)

@@ -37,14 +37,14 @@ member_choose(const RpNodeView *view, uint64 limit)
 		const RpMember *origin = &view->members[slot].m;
 		const RpOriginProgress *progress = &view->members[slot].progress;
 		uint64 lacks;
-		int holder = rp_view_log_holder(view, slot, &lacks);
+		int laggard = rp_view_log_laggard(view, slot, &lacks);
 
-		if (holder <= RP_SELF || rp_view_member_state(view, holder) != RP_STATE_UNREACHABLE)
+		if (laggard <= RP_SELF || rp_view_member_state(view, laggard) != RP_STATE_UNREACHABLE)
 			continue;
-		kept[holder] +=
+		kept[laggard] +=
 			rp_log_bytes_kept(view->dboid, &origin->origin, progress->stored_seq - lacks);
-		if (kept[holder] > limit && (greatest < 0 || kept[holder] > kept[greatest]))
-			greatest = holder;
+		if (kept[laggard] > limit && (greatest < 0 || kept[laggard] > kept[greatest]))
+			greatest = laggard;
 	}
 	pfree(kept);
 	return greatest;
@@ -54,18 +54,18 @@ void
 rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
 {
 	uint64 limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
-	int holder;
+	int laggard;
 	RpMembershipRow row;
 	RpIdentity *me;
 
 	if (rp_log_limit_action != RP_LOG_LIMIT_DROP_MEMBER || view->status != RP_NODE_ACTIVE ||
 		rp_view_log_bytes(view) <= limit || !rp_majority_is_near(node))
 		return;
-	holder = member_choose(view, limit);
-	if (holder < 0)
+	laggard = member_choose(view, limit);
+	if (laggard < 0)
 		return;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	rp_membership_row_begin(&row, RP_MEMBERSHIP_EVICT, &node->members[holder]);
+	rp_membership_row_begin(&row, RP_MEMBERSHIP_EVICT, &node->members[laggard]);
 	LWLockRelease(&node->lock);
 	me = rp_secret_alloc(sizeof(RpIdentity));
 	rp_identity_read(node->dboid, me);
@@ -73,7 +73,7 @@ rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
 	rp_membership_add(node, me, &row);
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.members SET dropped_at = pg_catalog.now() WHERE slot = $1", SPI_OK_UPDATE,
-		(RpArg[]) {rp_arg_int4(holder)}, 1);
+		(RpArg[]) {rp_arg_int4(laggard)}, 1);
 	ereport(LOG,
 			errmsg("evicted node \"%s\", because it is down, and the change logs that are kept for "
 				   "it exceed replp2p.max_log_size",

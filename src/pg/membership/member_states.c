@@ -450,7 +450,7 @@ own_ballot(RpNode *node, P2pNodeState *state)
 {
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	state->ballot = node->schema->ballot;
-	state->holder_pid = node->schema->is_wanted ? (uint32) node->schema->holder_pid : 0;
+	state->turn_session_pid = node->schema->is_wanted ? (uint32) node->schema->turn_session_pid : 0;
 	LWLockRelease(&node->schema->lock);
 }
 

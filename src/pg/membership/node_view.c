@@ -443,12 +443,12 @@ rp_view_transaction_bytes(const RpNodeView *view, int slot)
 
 /* Return the member that keeps an origin's log from being trimmed, -1 if there is none. */
 int
-rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks)
+rp_view_log_laggard(const RpNodeView *view, int slot, uint64 *lacks)
 {
 	const RpMember *m = &view->members[slot].m;
 	const RpOriginProgress *progress = &view->members[slot].progress;
 	uint64 smallest = progress->stored_seq;
-	int holder = -1;
+	int laggard = -1;
 
 	for (int i = 0; i < view->nmembers; i++)
 	{
@@ -462,11 +462,11 @@ rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks)
 		if (ack < smallest)
 		{
 			smallest = ack;
-			holder = i;
+			laggard = i;
 		}
 	}
 	*lacks = progress->stored_seq - smallest;
-	return holder;
+	return laggard;
 }
 
 int64
@@ -488,24 +488,24 @@ rp_view_age_us(const RpNodeView *view, int slot, uint64 seq)
 }
 
 int
-rp_view_greatest_holder(const RpNodeView *view, uint64 *kept)
+rp_view_greatest_laggard(const RpNodeView *view, uint64 *kept)
 {
-	int holder = -1;
+	int laggard = -1;
 
 	*kept = 0;
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		uint64 lacks;
-		int candidate = rp_view_log_holder(view, slot, &lacks);
+		int candidate = rp_view_log_laggard(view, slot, &lacks);
 		uint64 bytes = lacks * rp_view_transaction_bytes(view, slot);
 
 		if (candidate >= 0 && bytes >= *kept)
 		{
 			*kept = bytes;
-			holder = candidate;
+			laggard = candidate;
 		}
 	}
-	return holder;
+	return laggard;
 }
 
 /* Return the present size of all logs on this node's disk. */

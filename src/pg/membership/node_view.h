@@ -141,7 +141,7 @@ uint64 rp_view_transaction_bytes(const RpNodeView *view, int slot);
  * acknowledged the least. Return that member's slot, or -1 if all members have acknowledged the
  * whole log. *lacks is set to the number of transactions that the member has not acknowledged.
  */
-int rp_view_log_holder(const RpNodeView *view, int slot, uint64 *lacks);
+int rp_view_log_laggard(const RpNodeView *view, int slot, uint64 *lacks);
 /*
  * Return the age of transaction `seq` of the origin in `slot`, in microseconds of group time. Reads
  * the change log, and returns -1 if the transaction is not there.
@@ -151,7 +151,7 @@ int64 rp_view_age_us(const RpNodeView *view, int slot, uint64 seq);
  * Return the slot of the member whose missing acknowledgements retain the most bytes in a single
  * change log, or -1 if there is none. *kept is set to an estimate of those bytes.
  */
-int rp_view_greatest_holder(const RpNodeView *view, uint64 *kept);
+int rp_view_greatest_laggard(const RpNodeView *view, uint64 *kept);
 /* Return the total size in bytes of all change logs on this node. Reads file sizes. */
 uint64 rp_view_log_bytes(const RpNodeView *view);
 

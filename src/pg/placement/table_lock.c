@@ -5,7 +5,7 @@
  * While the placement worker waits for a strong lock, apply and clients queue up after it. Every
  * role can hold a weak lock on every table, for example by PREPARE. So the worker waits only for a
  * short time, and then pauses. The waits become longer, so that it also gets past longer
- * transactions. It does not queue twice behind the same one (query/old_holders.c).
+ * transactions. It does not queue twice behind the same one (query/old_blockers.c).
  */
 #include "postgres.h"
 
@@ -17,7 +17,7 @@
 #include "placement/state.h"
 #include "placement/table_lock.h"
 #include "query/catalog.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "support/attempt.h"
 #include "support/backoff.h"
 #include "support/pinned_settings.h"
@@ -78,7 +78,7 @@ lock_try(void *arg)
 	const ListCell *cell;
 
 	rp_setting_override("lock_timeout", psprintf("%d", attempt->wait.delay_ms));
-	rp_old_holders_await(RP_TASK_PLACEMENT, attempt->relid);
+	rp_old_blockers_await(RP_TASK_PLACEMENT, attempt->relid);
 	foreach(cell, attempt->ancestors)
 	{
 		LOCKTAG above;
@@ -112,7 +112,7 @@ lock_acquire(RpNode *node, Attempt attempt, void (*prepare)(RpNode *node))
 		rp_backoff_fail(&attempt.wait, FIRST_WAIT_MS, LAST_WAIT_MS);
 		if ((error = rp_attempt_if(lock_try, &attempt, is_timeout)) == NULL)
 			break;
-		(void) rp_old_holders_note(RP_TASK_PLACEMENT, attempt.relid, error);
+		(void) rp_old_blockers_note(RP_TASK_PLACEMENT, attempt.relid, error);
 		if (attempt.wait.delay_ms >= REPORTED_WAIT_MS)
 			pg_atomic_write_u32(&node->placement->blocked_table, attempt.relid);
 		rp_pause_until(rp_monotonic_us() + PAUSE_FACTOR * attempt.wait.delay_ms * INT64CONST(1000),
@@ -136,7 +136,7 @@ rp_placement_lock_for_drop(RpNode *node, Oid relid, const List *ancestors)
 }
 
 bool
-rp_placement_is_blocked(RpNode *node, Oid relid, int *holder)
+rp_placement_is_blocked(RpNode *node, Oid relid, int *blocker)
 {
 	RpArg args[] = {rp_arg_oid(relid), rp_arg_oid(node->dboid)};
 	RpCatalog catalog;
@@ -155,7 +155,7 @@ rp_placement_is_blocked(RpNode *node, Oid relid, int *holder)
 			" ORDER BY a.xact_start NULLS FIRST LIMIT 1",
 			SPI_OK_SELECT, args, lengthof(args)) > 0;
 	if (is_locked)
-		*holder = DatumGetInt32(rp_column(0, 1));
+		*blocker = DatumGetInt32(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	return is_locked;
 }

@@ -27,9 +27,9 @@ void rp_placement_lock_for_drop(RpNode *node, Oid relid, const List *ancestors);
 
 /*
  * Return whether the placement worker has failed to lock the table relid, and another transaction
- * still holds a lock on it. If so, *holder is set to the PID of the oldest transaction with a lock,
- * or to 0 for a prepared transaction.
+ * still holds a lock on it. If so, *blocker is set to the PID of the oldest transaction with a
+ * lock, or to 0 for a prepared transaction.
  */
-bool rp_placement_is_blocked(RpNode *node, Oid relid, int *holder);
+bool rp_placement_is_blocked(RpNode *node, Oid relid, int *blocker);
 
 #endif /* RP_PLACEMENT_TABLE_LOCK_H */

@@ -37,9 +37,9 @@ rp_blocking_pids(pid_t waiting, pid_t *pids)
 	return n;
 }
 
-/* Return whether `holder` holds the awaited lock in a conflicting mode. */
+/* Return whether `blocker` holds the awaited lock in a conflicting mode. */
 static bool
-is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
+is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t blocker)
 {
 	LOCKMASK conflicts =
 		GetLockTagsMethodTable(&awaited->locktag)->conflictTab[awaited->waitLockMode];
@@ -48,16 +48,16 @@ is_held_by(const LockData *all, const LockInstanceData *awaited, pid_t holder)
 	{
 		const LockInstanceData *held = &all->locks[i];
 
-		if (held->pid == holder && (held->holdMask & conflicts) != 0 &&
+		if (held->pid == blocker && (held->holdMask & conflicts) != 0 &&
 			memcmp(&held->locktag, &awaited->locktag, sizeof(LOCKTAG)) == 0)
 			return true;
 	}
 	return false;
 }
 
-/* Return whether this is the wait of apply for the end of a transaction (old_holders.c). */
+/* Return whether this is the wait of apply for the end of a transaction (old_blockers.c). */
 static bool
-is_apply_behind_old_holder(const LockInstanceData *awaited)
+is_apply_behind_old_blocker(const LockInstanceData *awaited)
 {
 	const char *type;
 
@@ -69,7 +69,7 @@ is_apply_behind_old_holder(const LockInstanceData *awaited)
 }
 
 bool
-rp_blocking_schema_change(pid_t holder)
+rp_blocking_schema_change(pid_t blocker)
 {
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p blocking", ALLOCSET_SMALL_SIZES);
@@ -82,9 +82,9 @@ rp_blocking_schema_change(pid_t holder)
 		const LockInstanceData *awaited = &all->locks[i];
 
 		blocks = (awaited->locktag.locktag_type == LOCKTAG_RELATION ||
-				  rp_lock_is_pin(&awaited->locktag) || is_apply_behind_old_holder(awaited)) &&
-				 awaited->waitLockMode >= ShareLock && awaited->pid != holder &&
-				 is_held_by(all, awaited, holder);
+				  rp_lock_is_pin(&awaited->locktag) || is_apply_behind_old_blocker(awaited)) &&
+				 awaited->waitLockMode >= ShareLock && awaited->pid != blocker &&
+				 is_held_by(all, awaited, blocker);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(memory);

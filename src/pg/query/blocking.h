@@ -11,16 +11,17 @@
 #define RP_BLOCKING_MAX 64
 
 /*
- * Store in pids the processes that block the process `waiting`: the lock holders, and the waiters
- * ahead of it in the queue. Return their number, at most RP_BLOCKING_MAX; 0 if the process does not
- * wait for a lock. PID 0 stands for a prepared transaction. Frees all memory that it allocates.
+ * Store in pids the processes that block the process `waiting`: those that hold the lock, and the
+ * waiters ahead of it in the queue. Return their number, at most RP_BLOCKING_MAX; 0 if the process
+ * does not wait for a lock. PID 0 stands for a prepared transaction. Frees all memory that it
+ * allocates.
  */
 int rp_blocking_pids(pid_t waiting, pid_t *pids);
 /*
- * Return whether the process `holder` blocks a request for a relation lock in SHARE mode or
+ * Return whether the process `blocker` blocks a request for a relation lock in SHARE mode or
  * stronger. Most schema changes need such a lock. Frees all memory that it allocates.
  */
-bool rp_blocking_schema_change(pid_t holder);
+bool rp_blocking_schema_change(pid_t blocker);
 /* Return whether this process blocks the process `waiting`, or one that does. */
 bool rp_blocking_process(pid_t waiting);
 /*

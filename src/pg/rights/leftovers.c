@@ -31,8 +31,8 @@
 
 #define DBLINK "$libdir/dblink"
 
-static Oid holder = InvalidOid;        /* the role to which the session belongs */
-static Oid dblink_holder = InvalidOid; /* the role to which the connections of dblink belong */
+static Oid session_role = InvalidOid; /* the role to which the session belongs */
+static Oid dblink_role = InvalidOid;  /* the role to which the connections of dblink belong */
 
 /* Functions of dblink, or NULL as long as it has not run in this process. */
 static PGFunction dblink_get_connections = NULL;
@@ -116,12 +116,12 @@ dblink_disconnect_all(void)
 void
 rp_leftovers_call(Oid function, Oid caller)
 {
-	Oid role = OidIsValid(caller) ? caller : holder;
+	Oid role = OidIsValid(caller) ? caller : session_role;
 
-	if ((role == dblink_holder && dblink_disconnect != NULL) || !is_of_dblink(function))
+	if ((role == dblink_role && dblink_disconnect != NULL) || !is_of_dblink(function))
 		return;
 	dblink_disconnect_all();
-	dblink_holder = role;
+	dblink_role = role;
 	dblink_get_connections =
 		(PGFunction) load_external_function(DBLINK, "dblink_get_connections", true, NULL);
 	dblink_disconnect =
@@ -140,12 +140,12 @@ random_reseed(void)
 void
 rp_leftovers_hand_over(Oid role)
 {
-	if (role == holder)
+	if (role == session_role)
 		return;
 	ResetPlanCache();
 	/* foreign-data wrappers close their connections, as soon as no transaction uses them */
 	CallSyscacheCallbacks(USERMAPPINGOID, 0);
 	dblink_disconnect_all();
 	random_reseed();
-	holder = role;
+	session_role = role;
 }

@@ -266,7 +266,7 @@ entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may
 		LockRelationOid(map->relid, lock);
 	else if (!ConditionalLockRelationOid(map->relid, lock))
 		rp_relation_busy(map);
-	/* the previous holder of the lock may have altered the table */
+	/* the transaction that held the lock before may have altered the table */
 	return !map->stale || is_held;
 }
 

@@ -11,7 +11,7 @@
  * If a server differs: replp2p.change_timeout does not end a function (support/time_limit.c). A
  * client can end the wait of a leader's commit, which is then visible before it is chosen
  * (leader/commit.c). A fast shutdown leaves the last commits unsent (node/lifecycle/shutdown.c).
- * Workers queue again and again behind old transactions (query/old_holders.c).
+ * Workers queue again and again behind old transactions (query/old_blockers.c).
  *
  * Test: "interrupts" in t/server/private_state.pl. t/leader/lost.pl and t/node/shutdown.pl test the
  * filters.

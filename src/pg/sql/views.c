@@ -533,7 +533,7 @@ put_log(RpRow *row, const RpNodeView *view, int slot, uint64 bytes)
 	const RpMember *m = &view->members[slot].m;
 	const RpOriginProgress *progress = &view->members[slot].progress;
 	uint64 lacks;
-	int holder = rp_view_log_holder(view, slot, &lacks);
+	int laggard = rp_view_log_laggard(view, slot, &lacks);
 	int64 age_us = lacks == 0 ? -1 : rp_view_age_us(view, slot, progress->stored_seq - lacks + 1);
 
 	rp_row_name(row, m->name);
@@ -545,7 +545,7 @@ put_log(RpRow *row, const RpNodeView *view, int slot, uint64 bytes)
 	rp_row_int64(row, (int64) progress->durable_seq);
 	rp_row_int64(row, (int64) progress->stable_seq);
 	rp_row_int64(row, (int64) bytes);
-	rp_row_name(row, holder < 0 ? NULL : view->members[holder].m.name);
+	rp_row_name(row, laggard < 0 ? NULL : view->members[laggard].m.name);
 	rp_row_int64(row, (int64) lacks);
 	if (age_us < 0)
 		rp_row_null(row);

@@ -89,7 +89,7 @@ search_blockers(Search *search, pid_t pid)
 
 /* Find the waiting commit that blocks the apply worker of a node. */
 static Yielded
-holder_find(RpNode *node)
+blocker_find(RpNode *node)
 {
 	Search search = {0};
 	PGPROC *apply;
@@ -128,7 +128,7 @@ rp_yield_look(RpNode *node)
 		yielded = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(Yielded));
 	current = &yielded[node - rp_shared->nodes];
 	if (current->proc == NULL || rp_commit_awaited_lsn(current->proc) != current->lsn)
-		*current = holder_find(node);
+		*current = blocker_find(node);
 
 	rp_progress_write_begin(node);
 	if (current->proc != NULL)

@@ -108,12 +108,12 @@ rp_invite_inherit(const uint8 hash[P2P_HASH_SIZE])
 	uint8 key[P2P_PUBLIC_KEY_SIZE];
 
 	/* an heir has taken the sequence numbers */
-	if (rp_catalog_run("WITH RECURSIVE holders (node_id, asked_by, is_heir) AS ("
+	if (rp_catalog_run("WITH RECURSIVE invitees (node_id, asked_by, is_heir) AS ("
 					   " SELECT author_id, public_key, false FROM replp2p.membership"
 					   " WHERE change = 'e' AND invite_hash = $1"
-					   " UNION SELECT author_id, asked_by, true FROM holders"
+					   " UNION SELECT author_id, asked_by, true FROM invitees"
 					   " JOIN replp2p.membership ON change = 't' AND subject_id = node_id)"
-					   " SELECT asked_by FROM holders JOIN replp2p.local_node USING (node_id)"
+					   " SELECT asked_by FROM invitees JOIN replp2p.local_node USING (node_id)"
 					   " WHERE is_heir AND $1 NOT IN (SELECT secret_hash FROM replp2p.invites)",
 					   SPI_OK_SELECT, &arg, 1) == 0)
 		return;

@@ -4,7 +4,7 @@
  *
  * GRANT cannot restore all that another role than the owner has granted. The grantor may get its
  * grant option only later in the script, or may have lost it: REVOKE on a table does not cascade to
- * columns. Nor need it have the right to use the schema. Any holder of a grant option can cause
+ * columns. Nor need it have the right to use the schema. Any role with a grant option can cause
  * such a state.
  *
  * Called by schema.c and roles.c.

@@ -4,7 +4,7 @@
  *
  * Apply waits for a lock only for a moment. Then it rolls the transaction back, applies
  * transactions of other origins, and retries (apply/apply.c). Another process can identify the lock
- * holder only while apply is waiting. So the launcher polls until it has found the session.
+ * blocker only while apply is waiting. So the launcher polls until it has found the session.
  *
  * Once other nodes have applied the transaction, everything that they write depends on it. So an
  * idle session that holds a lock would eventually block all changes of all nodes. Such a session is
@@ -380,26 +380,26 @@ session_terminate(RpNode *node, int slot, const RpBlocker *blocker, int64 blocke
 }
 
 bool
-rp_blockers_schema_lock(RpNode *node, RpBlocker *holder)
+rp_blockers_schema_lock(RpNode *node, RpBlocker *session)
 {
-	*holder = (RpBlocker) {((volatile RpSchemaState *) node->schema)->holder_pid};
-	return holder->pid != 0 && session_read(node, holder->pid, holder);
+	*session = (RpBlocker) {((volatile RpSchemaState *) node->schema)->turn_session_pid};
+	return session->pid != 0 && session_read(node, session->pid, session);
 }
 
 void
 rp_blockers_schema_lock_wanted(RpNode *node)
 {
-	RpBlocker holder;
+	RpBlocker session;
 	TimestampTz now = GetCurrentTimestamp();
 
-	if (!rp_blockers_schema_lock(node, &holder) ||
-		!may_terminate(&holder, now - holder.state_since))
+	if (!rp_blockers_schema_lock(node, &session) ||
+		!may_terminate(&session, now - session.state_since))
 		return;
 	ereport(LOG,
 			errmsg("terminating session with PID %d, which has changed the schema, and has been "
 				   "idle in its transaction for %d s",
-				   (int) holder.pid, (int) ((now - holder.state_since) / USECS_PER_SEC)),
+				   (int) session.pid, (int) ((now - session.state_since) / USECS_PER_SEC)),
 			errdetail("Another node waits to change the schema."),
 			errhint("replp2p.blocker_timeout sets after which time this happens."));
-	(void) kill(holder.pid, SIGTERM);
+	(void) kill(session.pid, SIGTERM);
 }

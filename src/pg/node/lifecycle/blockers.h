@@ -25,9 +25,8 @@ void rp_blockers_rejoin_begin(void);
 /* Return the process for whose lock the join worker waits, -1 for a prepared transaction, or 0. */
 pid_t rp_blocker_of_join(RpNode *node);
 
-/* Set *holder to the local session that works in this node's turn. Return false if there is none.
- */
-bool rp_blockers_schema_lock(RpNode *node, RpBlocker *holder);
+/* Find the local session that works in this node's turn. Return false if there is none. */
+bool rp_blockers_schema_lock(RpNode *node, RpBlocker *session);
 /* Terminate that session if it has been idle for replp2p.blocker_timeout. Another node waits. */
 void rp_blockers_schema_lock_wanted(RpNode *node);
 

@@ -44,7 +44,7 @@ typedef struct RpOriginStatus
 
 	int64 blocked_us; /* since when apply has waited for a client's lock, monotonic; or 0 */
 	char blocked_table[2 * NAMEDATALEN];
-	RpBlocker blocker; /* the holder of that lock; writer: the launcher */
+	RpBlocker blocker; /* the session with that lock; writer: the launcher */
 
 	RpError error; /* the last error; the next commit clears its message */
 	int64 errors;

@@ -3,7 +3,7 @@
  *	  The sessions in which joining nodes copy this node, or members copy one table.
  *
  * Called by the backends that serve a copy (transfer/serve.c), by the placement worker, and by the
- * search for lock holders (blockers.c).
+ * search for blockers (blockers.c).
  */
 #include "postgres.h"
 

@@ -33,9 +33,9 @@ typedef struct RpSchemaState
 	/* Writers: the transactions that change the schema. Gossip moves those that it lets in. */
 	int nwaiting;
 	int nentered;
-	P2pStamp waits_since; /* of the transaction that has waited longest, in group time; or 0 */
-	int64 left_us;        /* when the last one has left the turn; monotonic */
-	pid_t holder_pid;     /* of the last one that has got the schema lock in the turn; or 0 */
+	P2pStamp waits_since;   /* of the transaction that has waited longest, in group time; or 0 */
+	int64 left_us;          /* when the last one has left the turn; monotonic */
+	pid_t turn_session_pid; /* of the last one that has got the schema lock in the turn; or 0 */
 
 	/* Number of commits with a row of replp2p.turns. Writers: clients, gossip and apply. */
 	uint64 records;

@@ -34,7 +34,7 @@
 #include "node/progress/pollers.h"
 #include "node/workers/reload.h"
 #include "node/workers/worker.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "server/compat_settings.h"
 #include "server/setting_records.h"
 #include "support/attempt.h"
@@ -295,7 +295,7 @@ process_begin(void)
 {
 	rp_reload_begin();
 	pqsignal(SIGTERM, die);
-	rp_old_holders_watch();
+	rp_old_blockers_watch();
 	BackgroundWorkerUnblockSignals();
 	rp_in_worker = true;
 	rp_races_count_as_locks();

@@ -2,18 +2,19 @@
  * closed_tables.c
  *	  The list of closed tables, and the messages that change it.
  *
- *	  close		from the holder: some tables, and a serial that is greater than its earlier ones
- *	  confirm	from each member: it writes no table that this holder has closed up to this serial
- *	  open		from the holder: all its tables
+ *	  close		from the closing node: some tables, and a serial above its earlier ones
+ *	  confirm	from each member: it writes none of the tables that were closed up to this serial
+ *	  open		from the closing node: all its tables
  *
  * A message is an insert into replp2p.sent_closures, which keeps no rows. So it travels in the
  * change log of its author, and a node that has applied a confirmation has all earlier rows of that
  * member. Each node keeps the result in replp2p.closed_tables.
  *
- * The holder knows each member that was admitted before its sponsor confirmed, and waits for it. A
- * later one copies the list, and must not write to these tables at all (join/tables/own_tables.c).
+ * The closing node knows each member that was admitted before its sponsor confirmed, and waits for
+ * it. A later one copies the list, and must not write to these tables at all
+ * (join/tables/own_tables.c).
  *
- * A closure never expires, because its holder may have committed the command. Only a settled
+ * A closure never expires, because its closing node may have committed the command. Only a settled
  * eviction ends it without a message.
  */
 #include "postgres.h"
@@ -42,7 +43,7 @@
 enum
 {
 	SENT_KIND = 1,
-	SENT_HOLDER,
+	SENT_CLOSING_NODE,
 	SENT_SERIAL,
 	SENT_TABLES
 };
@@ -83,7 +84,7 @@ rp_closed_tables(RpClosed which)
 }
 
 char *
-rp_closed_table_holder(Oid table)
+rp_closed_table_closing_node(Oid table)
 {
 	RpArg arg = rp_arg_oid(table);
 
@@ -180,7 +181,7 @@ rp_closed_tables_receive(int slot, TupleTableSlot *row)
 	char kind = DatumGetChar(rp_published_column(row, SENT_KIND));
 	int64 serial = DatumGetInt64(rp_published_column(row, SENT_SERIAL));
 	RpArg args[] = {rp_arg_int4(slot),
-					{BYTEAOID, rp_published_column(row, SENT_HOLDER)},
+					{BYTEAOID, rp_published_column(row, SENT_CLOSING_NODE)},
 					rp_arg_int8(serial)};
 
 	if (kind == MESSAGE_CLOSE)

@@ -27,7 +27,7 @@ typedef enum RpClosed
 /* Return such tables, partitioned ones first. InvalidOid stands for those that this node lacks. */
 List *rp_closed_tables(RpClosed which);
 /* Return the name of a member that has closed a table. */
-char *rp_closed_table_holder(Oid table);
+char *rp_closed_table_closing_node(Oid table);
 
 /* Close a table and its descendants. InvalidOid stands for all replicated tables. */
 void rp_closed_tables_add(Oid root);

@@ -127,7 +127,7 @@ rp_closures_xact_event(XactEvent event)
 		if (has_written(table) && get_rel_name(table) != NULL)
 			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("cannot write to table \"%s\" while node \"%s\" alters it",
-						   get_rel_name(table), rp_closed_table_holder(table)),
+						   get_rel_name(table), rp_closed_table_closing_node(table)),
 					errhint("Run the transaction again. If this continues, see "
 							"replp2p.health()."));
 	}

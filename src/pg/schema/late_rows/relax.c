@@ -54,7 +54,7 @@
 
 #include "node/workers/worker.h"
 #include "query/catalog.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "query/pinned_name.h"
 #include "query/sql_command.h"
 #include "rights/owner.h"
@@ -597,7 +597,7 @@ alter(Oid relation, const char *change, Oid referenced)
 	Relation rel;
 	RpOwner before;
 
-	if (rp_old_holders_remain(RP_TASK_CONSTRAINT, relation) ||
+	if (rp_old_blockers_remain(RP_TASK_CONSTRAINT, relation) ||
 		!ConditionalLockRelationOid(relation, AccessExclusiveLock))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not lock table %s", table));
@@ -614,7 +614,7 @@ alter(Oid relation, const char *change, Oid referenced)
 	PG_CATCH();
 	{
 		MemoryContextSwitchTo(TopTransactionContext);
-		(void) rp_old_holders_note(RP_TASK_CONSTRAINT, relation, NULL);
+		(void) rp_old_blockers_note(RP_TASK_CONSTRAINT, relation, NULL);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();

@@ -315,20 +315,20 @@ type_is_used(Oid type)
  * of rows: the table's oid, schema and name, and the column's name and type.
  */
 static uint64
-holders_find(Datum types)
+typed_columns_find(Datum types)
 {
-	static RpStatement holders = {"SELECT * FROM replp2p._columns_with_types($1)", SPI_OK_SELECT};
+	static RpStatement columns = {"SELECT * FROM replp2p._columns_with_types($1)", SPI_OK_SELECT};
 	RpArg args[] = {{OIDARRAYOID, types, false}};
 
-	return rp_statement_run(&holders, args, lengthof(args));
+	return rp_statement_run(&columns, args, lengthof(args));
 }
 
 /*
- * Like holders_find(), but lock the tables against writes, which the server does not do. Otherwise
- * a transaction could write a row in the old form, and commit after the change.
+ * Like typed_columns_find(), but lock the tables against writes, which the server does not do.
+ * Otherwise a transaction could write a row in the old form, and commit after the change.
  */
 static uint64
-holders_lock(Datum types)
+typed_columns_lock(Datum types)
 {
 	RpWalk locked = {0};
 	bool are_locked;
@@ -336,7 +336,7 @@ holders_lock(Datum types)
 
 	do
 	{
-		n = holders_find(types); /* a table can change while we wait for its lock */
+		n = typed_columns_find(types); /* a table can change while we wait for its lock */
 		are_locked = true;
 		for (uint64 i = 0; i < n; i++)
 		{
@@ -362,7 +362,7 @@ values_reshaped(Note *note, const List *reshaped)
 	foreach(cell, reshaped)
 		(void) accumArrayResult(types, ObjectIdGetDatum(((RpReshaped *) lfirst(cell))->type), false,
 								OIDOID, CurrentMemoryContext);
-	n = holders_lock(makeArrayResult(types, CurrentMemoryContext));
+	n = typed_columns_lock(makeArrayResult(types, CurrentMemoryContext));
 	columns = palloc0_array(RpColumn, n + 1);
 	for (uint64 i = 0; i < n; i++)
 	{

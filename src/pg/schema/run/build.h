@@ -17,7 +17,7 @@ Oid rp_index_enter(const char *text, IndexStmt *statement);
 
 /*
  * Lock a table against schema changes, until rp_index_build() ends or a transaction aborts. Call
- * this before the transaction has a snapshot, because the holder may wait for snapshots.
+ * this before the transaction has a snapshot, because a blocker may wait for snapshots.
  */
 void rp_index_build_lock(Oid table);
 

@@ -32,7 +32,7 @@
 #include "utils/snapmgr.h"
 
 #include "node/workers/worker.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "query/pinned_name.h"
 #include "rights/command_role.h"
 #include "schema/run/adapt.h"
@@ -77,7 +77,7 @@ rp_later_main(Datum dboid)
 		while (!run_one(memory, &entry))
 		{
 			StartTransactionCommand();
-			rp_old_holders_await(RP_TASK_COMMAND, (uint32) entry.position);
+			rp_old_blockers_await(RP_TASK_COMMAND, (uint32) entry.position);
 			CommitTransactionCommand();
 		}
 	}
@@ -118,7 +118,7 @@ run_one(MemoryContext memory, RpSchemaEntry *entry)
 static bool
 result_record(const RpSchemaEntry *entry, ErrorData *error)
 {
-	if (error != NULL && rp_old_holders_note(RP_TASK_COMMAND, (uint32) entry->position, error))
+	if (error != NULL && rp_old_blockers_note(RP_TASK_COMMAND, (uint32) entry->position, error))
 	{
 		rp_pending_blocked(entry, error);
 		return false;
@@ -177,8 +177,8 @@ view_refresh(const RpSchemaEntry *entry)
 	if (IsA(entry->raw->stmt, RefreshMatViewStmt))
 		refresh = copyObject((RefreshMatViewStmt *) entry->raw->stmt);
 	/* a concurrent refresh keeps no reader waiting, but it could deadlock with a migration */
-	rp_waits_limit(rp_old_holders_timeout_ms(refresh->concurrent ? RP_LOCK_TIMEOUT_MS
-																 : REFRESH_TIMEOUT_MS),
+	rp_waits_limit(rp_old_blockers_timeout_ms(refresh->concurrent ? RP_LOCK_TIMEOUT_MS
+																  : REFRESH_TIMEOUT_MS),
 				   0);
 	if (!rp_name_pin(entry->to_build) || get_rel_relkind(entry->to_build) != RELKIND_MATVIEW)
 		return;

@@ -28,7 +28,7 @@
 
 #include "node/names.h"
 #include "node/workers/worker.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "schema/run/adapt.h"
 #include "schema/run/failure_cause.h"
 #include "schema/run/later.h"
@@ -250,7 +250,7 @@ rp_pending_yield(int slot)
 		pid_t pid;
 
 		if (processes[i] == NULL || GetBackgroundWorkerPid(processes[i], &pid) != BGWH_STARTED ||
-			rp_old_holders_exclude(RP_TASK_APPLY, slot, pid))
+			rp_old_blockers_exclude(RP_TASK_APPLY, slot, pid))
 			continue;
 		TerminateBackgroundWorker(processes[i]);
 		start_us = rp_monotonic_us() + YIELD_MS * INT64CONST(1000);

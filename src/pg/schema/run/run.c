@@ -31,7 +31,7 @@
 
 #include "membership/adopted_roles.h"
 #include "query/catalog.h"
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "rights/command_role.h"
 #include "rights/owner.h"
 #include "schema/abandoned.h"
@@ -178,7 +178,7 @@ command_run(const RpSchemaEntry *entry)
 	settings_level = NewGUCNestLevel();
 	rp_exec_context_set(context, raw->stmt, false);
 	(void) set_config_option("lock_timeout",
-							 psprintf("%d", rp_old_holders_timeout_ms(LOCK_TIMEOUT_MS)),
+							 psprintf("%d", rp_old_blockers_timeout_ms(LOCK_TIMEOUT_MS)),
 							 PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0, false);
 	CommandCounterIncrement();
 	PushActiveSnapshot(GetTransactionSnapshot());

@@ -95,7 +95,7 @@
 #include "schema/send/table_as.h"
 #include "schema/stored_settings.h"
 #include "schema/touched.h"
-#include "schema/turn/holder.h"
+#include "schema/turn/turn_owner.h"
 #include "support/settings.h"
 #include "support/texts.h"
 

@@ -11,7 +11,7 @@
  * waiting transaction is to see.
  *
  * A leader needs no turn: no other node accepts schema changes, and its successor must not wait
- * for it. Instead, the next holder of a turn first applies all that was chosen. Lists of replicas
+ * for it. Instead, the next owner of a turn first applies all that was chosen. Lists of replicas
  * need the turn in any case, because followers write them, too.
  *
  * Called by send/publish.c, and by the writers of lists.
@@ -28,8 +28,8 @@
 #include "query/blocking.h"
 #include "query/catalog.h"
 #include "schema/turn/history.h"
-#include "schema/turn/holder.h"
 #include "schema/turn/lock.h"
+#include "schema/turn/turn_owner.h"
 #include "support/monotonic.h"
 #include "support/own_lock.h"
 #include "support/settings.h"
@@ -85,7 +85,7 @@ rp_schema_lock_try(RpNode *node, RpSchemaLockMode mode)
 	if (mine.node != NULL)
 	{
 		LWLockAcquire(&node->schema->lock, LW_EXCLUSIVE);
-		node->schema->holder_pid = MyProcPid;
+		node->schema->turn_session_pid = MyProcPid;
 		LWLockRelease(&node->schema->lock);
 	}
 	return true;
@@ -250,8 +250,8 @@ turn_leave(void)
 		state->nentered = Max(state->nentered - 1, 0); /* the node may have been replaced */
 		state->left_us = rp_monotonic_us();
 	}
-	if (state->holder_pid == MyProcPid)
-		state->holder_pid = 0;
+	if (state->turn_session_pid == MyProcPid)
+		state->turn_session_pid = 0;
 	is_awaited = mine.waits || !state->is_open || state->facts.retires;
 	LWLockRelease(&state->lock);
 	memset(&mine, 0, sizeof(mine));

@@ -1,5 +1,5 @@
 /*
- * old_holders.c
+ * old_blockers.c
  *	  Keeps a worker from queueing for a lock behind an old transaction.
  *
  * While a worker waits for a strong lock, all clients that need the table queue up after it. That
@@ -7,14 +7,15 @@
  * timeout. But each further attempt behind the same transaction, such as that of pg_dump, would
  * stall the clients for nothing.
  *
- * So the worker remembers the transactions that had the lock at the timeout. Before the next
- * attempt it waits for their end, as CREATE INDEX CONCURRENTLY does. No client queues up after that
- * wait. Yet it is a wait for a lock, so other processes find the holder as before: to name it, to
- * end it if it is idle (node/lifecycle/blockers.c), or to detect a deadlock between nodes.
+ * So the worker remembers the transactions that had the lock at the timeout: the blockers. Before
+ * the next attempt it waits for their end, as CREATE INDEX CONCURRENTLY does. No client queues up
+ * after that wait. Yet it is a wait for a lock, so other processes find the blocker as before: to
+ * name it, to end it if it is idle (node/lifecycle/blockers.c), or to detect a deadlock between
+ * nodes.
  *
  * A schema change needs a long lock timeout, to get past ordinary transactions and to cancel
  * autovacuum. So its first attempt is a probe, with a short one: PROBE_MS, or as long as its
- * transaction has worked, because a timeout wastes that work. If no holder is older than OLD_MS
+ * transaction has worked, because a timeout wastes that work. If no blocker is older than OLD_MS
  * then, the worker remembers none. The next attempt follows at once, and has the whole time.
  *
  * Most of these locks are taken inside the server's commands, and the error does not say which one
@@ -33,7 +34,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "query/old_holders.h"
+#include "query/old_blockers.h"
 #include "server/compat_sessions.h"
 #include "server/interrupts.h"
 #include "server/processes.h"
@@ -52,27 +53,27 @@ typedef struct Request
 } Request;
 
 /* The transactions that had a lock when a task gave up waiting for it. */
-typedef struct Holders
+typedef struct Blockers
 {
 	RpLockTask task;
 	uint32 id;
 	Request request;
 	int n;
 	VirtualTransactionId transactions[FLEXIBLE_ARRAY_MEMBER];
-} Holders;
+} Blockers;
 
-static volatile Request interrupted;                 /* the wait at the last SIGINT */
-static volatile sig_atomic_t awaits_holders = false; /* in rp_old_holders_await() */
-static List *known = NIL;                            /* Holders *, in TopMemoryContext */
+static volatile Request interrupted;                  /* the wait at the last SIGINT */
+static volatile sig_atomic_t awaits_blockers = false; /* in rp_old_blockers_await() */
+static List *known = NIL;                             /* Blockers *, in TopMemoryContext */
 
 /* The last transaction that has asked for its lock timeout. */
 static struct
 {
 	LocalTransactionId id;
-	bool may_queue; /* it follows a probe that has found no old holder */
+	bool may_queue; /* it follows a probe that has found no old blocker */
 	bool is_probe;
 } attempt;
-static bool were_young = false; /* the holders at the last probe; the next attempt resets it */
+static bool were_young = false; /* the blockers at the last probe; the next attempt resets it */
 
 static LocalTransactionId
 transaction_id(void)
@@ -95,7 +96,7 @@ cancel_see(void)
 	const LOCK *lock = self != NULL ? self->waitLock : NULL;
 	Request request = {0};
 
-	if (lock != NULL && !awaits_holders)
+	if (lock != NULL && !awaits_blockers)
 	{
 		bool is_on_object =
 			lock->tag.locktag_type == LOCKTAG_RELATION || lock->tag.locktag_type == LOCKTAG_OBJECT;
@@ -110,13 +111,13 @@ cancel_see(void)
 }
 
 void
-rp_old_holders_watch(void)
+rp_old_blockers_watch(void)
 {
 	rp_cancel_watch(cancel_see);
 }
 
 int
-rp_old_holders_timeout_ms(int longest_ms)
+rp_old_blockers_timeout_ms(int longest_ms)
 {
 	int64 worked_ms;
 
@@ -134,32 +135,32 @@ rp_old_holders_timeout_ms(int longest_ms)
 }
 
 bool
-rp_old_holders_were_none(void)
+rp_old_blockers_were_none(void)
 {
 	return were_young;
 }
 
-static Holders *
-holders_find(RpLockTask task, uint32 id)
+static Blockers *
+blockers_find(RpLockTask task, uint32 id)
 {
 	ListCell *cell;
 
 	foreach(cell, known)
 	{
-		Holders *holders = lfirst(cell);
+		Blockers *blockers = lfirst(cell);
 
-		if (holders->task == task && holders->id == id)
-			return holders;
+		if (blockers->task == task && blockers->id == id)
+			return blockers;
 	}
 	return NULL;
 }
 
 static bool
-holders_include(const Holders *holders, VirtualTransactionId transaction)
+blockers_include(const Blockers *blockers, VirtualTransactionId transaction)
 {
-	for (int i = 0; i < holders->n; i++)
+	for (int i = 0; i < blockers->n; i++)
 	{
-		if (VirtualTransactionIdEquals(holders->transactions[i], transaction))
+		if (VirtualTransactionIdEquals(blockers->transactions[i], transaction))
 			return true;
 	}
 	return false;
@@ -167,19 +168,20 @@ holders_include(const Holders *holders, VirtualTransactionId transaction)
 
 /* Drop the transactions that have released the lock. Return whether any is left. */
 static bool
-holders_refresh(Holders *holders)
+blockers_refresh(Blockers *blockers)
 {
 	int n;
 	int kept = 0;
-	VirtualTransactionId *now = GetLockConflicts(&holders->request.tag, holders->request.mode, &n);
+	VirtualTransactionId *now =
+		GetLockConflicts(&blockers->request.tag, blockers->request.mode, &n);
 
 	for (int i = 0; i < n; i++)
 	{
-		if (holders_include(holders, now[i]))
+		if (blockers_include(blockers, now[i]))
 			now[kept++] = now[i];
 	}
-	memcpy(holders->transactions, now, kept * sizeof(*now));
-	holders->n = kept;
+	memcpy(blockers->transactions, now, kept * sizeof(*now));
+	blockers->n = kept;
 	pfree(now);
 	return kept > 0;
 }
@@ -192,7 +194,7 @@ known_prune(void)
 
 	foreach(cell, known)
 	{
-		if (holders_refresh(lfirst(cell)))
+		if (blockers_refresh(lfirst(cell)))
 			continue;
 		pfree(lfirst(cell));
 		known = foreach_delete_current(known, cell);
@@ -200,16 +202,16 @@ known_prune(void)
 }
 
 static void
-holders_add(RpLockTask task, uint32 id, Request request)
+blockers_add(RpLockTask task, uint32 id, Request request)
 {
 	int n;
 	VirtualTransactionId *now = GetLockConflicts(&request.tag, request.mode, &n);
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
-	Holders *holders = palloc(offsetof(Holders, transactions) + n * sizeof(*now));
+	Blockers *blockers = palloc(offsetof(Blockers, transactions) + n * sizeof(*now));
 
-	*holders = (Holders) {task, id, request, n};
-	memcpy(holders->transactions, now, n * sizeof(*now));
-	known = lappend(known, holders);
+	*blockers = (Blockers) {task, id, request, n};
+	memcpy(blockers->transactions, now, n * sizeof(*now));
+	known = lappend(known, blockers);
 	MemoryContextSwitchTo(old);
 	pfree(now);
 }
@@ -229,12 +231,12 @@ transaction_start(pid_t pid)
 }
 
 /*
- * Return the pid of the oldest holder, and set *start to the start of its transaction. Both are 0
+ * Return the pid of the oldest blocker, and set *start to the start of its transaction. Both are 0
  * if only prepared transactions have the lock. The clients that had queued up after the worker have
  * the lock, too.
  */
 static pid_t
-oldest_find(const Holders *holders, TimestampTz *start)
+oldest_find(const Blockers *blockers, TimestampTz *start)
 {
 	pid_t found = 0;
 
@@ -247,7 +249,7 @@ oldest_find(const Holders *holders, TimestampTz *start)
 		TimestampTz began;
 
 		GET_VXID_FROM_PGPROC(transaction, *proc);
-		if (proc->pid == 0 || !holders_include(holders, transaction))
+		if (proc->pid == 0 || !blockers_include(blockers, transaction))
 			continue;
 		began = transaction_start(proc->pid);
 		/* autovacuum gives way to a worker that queues */
@@ -263,22 +265,22 @@ oldest_find(const Holders *holders, TimestampTz *start)
 	return found;
 }
 
-/* Call rp_old_holders_note() with a copy of the current error. */
+/* Call rp_old_blockers_note() with a copy of the current error. */
 static bool
 current_error_note(RpLockTask task, uint32 id)
 {
 	ErrorData *error = CopyErrorData();
-	bool noted = rp_old_holders_note(task, id, error);
+	bool noted = rp_old_blockers_note(task, id, error);
 
 	FreeErrorData(error);
 	return noted;
 }
 
 bool
-rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
+rp_old_blockers_note(RpLockTask task, uint32 id, ErrorData *error)
 {
 	Request request = interrupted;
-	const Holders *holders;
+	const Blockers *blockers;
 	const char *message;
 	TimestampTz start;
 	pid_t oldest;
@@ -290,17 +292,17 @@ rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
 		return false;
 	if (request.mode != NoLock)
 	{
-		rp_old_holders_forget(task, id);
-		holders_add(task, id, request);
+		rp_old_blockers_forget(task, id);
+		blockers_add(task, id, request);
 	}
 	known_prune();
 	were_young = request.is_probe;
-	if ((holders = holders_find(task, id)) == NULL)
+	if ((blockers = blockers_find(task, id)) == NULL)
 		return request.is_probe || request.mode != NoLock;
-	oldest = oldest_find(holders, &start);
+	oldest = oldest_find(blockers, &start);
 	were_young &= start > GetCurrentTimestamp() - OLD_MS * INT64CONST(1000);
 	if (were_young)
-		rp_old_holders_forget(task, id);
+		rp_old_blockers_forget(task, id);
 	message = oldest != 0 ? psprintf("%s; the session with PID %d has the lock", error->message,
 									 (int) oldest)
 						  : psprintf("%s; a prepared transaction has the lock", error->message);
@@ -309,62 +311,62 @@ rp_old_holders_note(RpLockTask task, uint32 id, ErrorData *error)
 }
 
 bool
-rp_old_holders_remain(RpLockTask task, uint32 id)
+rp_old_blockers_remain(RpLockTask task, uint32 id)
 {
-	Holders *holders = holders_find(task, id);
+	Blockers *blockers = blockers_find(task, id);
 
-	return holders != NULL && holders_refresh(holders);
+	return blockers != NULL && blockers_refresh(blockers);
 }
 
 bool
-rp_old_holders_exclude(RpLockTask task, uint32 id, pid_t pid)
+rp_old_blockers_exclude(RpLockTask task, uint32 id, pid_t pid)
 {
-	const Holders *holders = holders_find(task, id);
+	const Blockers *blockers = blockers_find(task, id);
 	const PGPROC *proc = BackendPidGetProc(pid);
 	VirtualTransactionId transaction;
 
-	if (holders == NULL || proc == NULL)
+	if (blockers == NULL || proc == NULL)
 		return false;
 	GET_VXID_FROM_PGPROC(transaction, *proc);
-	return !holders_include(holders, transaction);
+	return !blockers_include(blockers, transaction);
 }
 
 /* Wait for the end of a transaction. */
 static void
 transaction_await(const VirtualTransactionId *transaction)
 {
-	awaits_holders = true;
+	awaits_blockers = true;
 	PG_TRY();
 	{
 		(void) VirtualXactLock(*transaction, true);
 	}
 	PG_FINALLY();
 	{
-		awaits_holders = false;
+		awaits_blockers = false;
 	}
 	PG_END_TRY();
 }
 
 void
-rp_old_holders_await(RpLockTask task, uint32 id)
+rp_old_blockers_await(RpLockTask task, uint32 id)
 {
-	while (rp_old_holders_remain(task, id))
+	while (rp_old_blockers_remain(task, id))
 	{
-		Holders *holders = holders_find(task, id);
+		Blockers *blockers = blockers_find(task, id);
 
-		transaction_await(&holders->transactions[holders->n - 1]);
-		holders->n--;
+		transaction_await(&blockers->transactions[blockers->n - 1]);
+		blockers->n--;
 	}
-	rp_old_holders_forget(task, id);
+	rp_old_blockers_forget(task, id);
 }
 
 void
-rp_old_holders_forget(RpLockTask task, uint32 id)
+rp_old_blockers_forget(RpLockTask task, uint32 id)
 {
-	Holders *holders = holders_find(task, id);
+	Blockers *blockers = blockers_find(task, id);
 
-	if (holders == NULL)
+	if (blockers == NULL)
 		return;
-	known = list_delete_ptr(known, holders);
-	pfree(holders);
+	known = list_delete_ptr(known, blockers);
+	pfree(blockers);
 }

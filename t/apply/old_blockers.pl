@@ -18,7 +18,7 @@ sub readers_start
 }
 
 # Nobody queues up after a worker that waits for a transaction. So that is where the worker must be.
-sub behind_old_holder
+sub behind_old_blocker
 {
 	my ($g, $table, $command, $afterwards) = @_;
 	my $old = $g->node('b')->background_psql('postgres');
@@ -49,9 +49,9 @@ cases([qw(a b)],
 		conf => "replp2p.blocker_timeout = 0\nlog_lock_waits = on\ndeadlock_timeout = 900ms\n",
 		schema => 'CREATE TABLE t (id int PRIMARY KEY); CREATE MATERIALIZED VIEW report AS SELECT 1'
 	},
-	'ALTER TABLE waits outside of the queue' => sub { behind_old_holder(@_, 't', 'ALTER TABLE t ADD v int') },
-	'TRUNCATE waits outside of the queue' => sub { behind_old_holder(@_, 't', 'TRUNCATE t') },
-	'REFRESH waits outside of the queue' => sub { behind_old_holder(@_, 'report', 'REFRESH MATERIALIZED VIEW report') },
+	'ALTER TABLE waits outside of the queue' => sub { behind_old_blocker(@_, 't', 'ALTER TABLE t ADD v int') },
+	'TRUNCATE waits outside of the queue' => sub { behind_old_blocker(@_, 't', 'TRUNCATE t') },
+	'REFRESH waits outside of the queue' => sub { behind_old_blocker(@_, 'report', 'REFRESH MATERIALIZED VIEW report') },
 
 	'An index build for another table goes on meanwhile' => sub {
 		my ($g) = @_;
@@ -65,7 +65,7 @@ cases([qw(a b)],
 		$g->ddl('CREATE INDEX CONCURRENTLY ON other (hangs(id))');
 		$g->eventually('b', "SELECT EXISTS ($builder)");
 		my $pid = $g->sql('b', $builder =~ s/ AND .*//r);
-		behind_old_holder($g, 't', 'ALTER TABLE t ADD v int', sub {
+		behind_old_blocker($g, 't', 'ALTER TABLE t ADD v int', sub {
 			ok(!$g->is_gone($pid), 'the build was not interrupted');
 			$brake->quit;
 		});

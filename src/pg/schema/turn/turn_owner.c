@@ -1,5 +1,5 @@
 /*
- * holder.c
+ * turn_owner.c
  *	  Who has the turn, and why this node does not get it: for errors, health() and the view
  *	  schema_turn.
  *
@@ -18,7 +18,7 @@
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/subjects/schema_state.h"
-#include "schema/turn/holder.h"
+#include "schema/turn/turn_owner.h"
 #include "support/row_builder.h"
 
 #define FORCE_HINT \
@@ -32,17 +32,17 @@ typedef struct TurnView
 	bool is_ours;
 	P2pTurnFacts facts;
 	P2pTurnNumber next;
-	const P2pTurnMember *holder; /* in facts; NULL: the turn is free, as far as is known */
-	const P2pTurnMember *rival;  /* a living member in whose turn a session works, or that waits */
-	uint32 rival_pid;            /* that session, or 0 */
-	bool is_behind; /* a living member has applied a later turn, or a leader's commit */
+	const P2pTurnMember *owner; /* in facts; NULL: the turn is free, as far as is known */
+	const P2pTurnMember *rival; /* a living member in whose turn a session works, or that waits */
+	uint32 rival_pid;           /* that session, or 0 */
+	bool is_behind;             /* a living member has applied a later turn, or a leader's commit */
 } TurnView;
 
 PG_FUNCTION_INFO_V1(rp_get_schema_turn);
 
 static TurnView *view_find(RpNode *node);
 static void ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state);
-static void holder_consider(TurnView *view, const P2pOrigin *origin);
+static void owner_consider(TurnView *view, const P2pOrigin *origin);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
 static const char *name_of(RpNode *node, const P2pOrigin *origin);
@@ -69,22 +69,21 @@ rp_turn_leaders_are_applied(RpNode *node)
 }
 
 int
-rp_turn_lost_holder(RpNode *node)
+rp_turn_lost_owner(RpNode *node)
 {
 	const TurnView *view = view_find(node);
-	const P2pTurnMember *holder = view->holder;
+	const P2pTurnMember *owner = view->owner;
 
-	if (!view->is_voting || view->is_behind || holder == NULL || holder->is_alive ||
-		holder->is_gone)
+	if (!view->is_voting || view->is_behind || owner == NULL || owner->is_alive || owner->is_gone)
 		return -1;
-	return rp_member_by_origin(node, &holder->origin);
+	return rp_member_by_origin(node, &owner->origin);
 }
 
 bool
 rp_turn_is_elsewhere(RpNode *node)
 {
 	TurnView *view = view_find(node);
-	bool is_elsewhere = view->is_behind || (view->holder != NULL && !view->is_ours);
+	bool is_elsewhere = view->is_behind || (view->owner != NULL && !view->is_ours);
 
 	pfree(view);
 	return is_elsewhere;
@@ -94,7 +93,7 @@ void
 rp_turn_refuse(RpNode *node)
 {
 	const TurnView *view = view_find(node);
-	const P2pTurnMember *holder = view->is_behind ? NULL : view->holder;
+	const P2pTurnMember *owner = view->is_behind ? NULL : view->owner;
 	const char *missing = missing_voters(node, &view->facts);
 
 	if (!view->is_voting)
@@ -102,16 +101,16 @@ rp_turn_refuse(RpNode *node)
 				errmsg("cannot change the schema: this node does not vote now"),
 				errdetail("A node votes some seconds after its start, if it is sound."),
 				errhint("Run the command again, or use another node. See replp2p.health()."));
-	if (holder != NULL && holder->is_gone)
+	if (owner != NULL && owner->is_gone)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: node \"%s\" has the turn, and its eviction is "
 					   "not complete",
-					   name_of(node, &holder->origin)),
+					   name_of(node, &owner->origin)),
 				errhint("replp2p.health() says what the eviction waits for."));
-	if (holder != NULL && !holder->is_alive)
+	if (owner != NULL && !owner->is_alive)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: node \"%s\" has the turn, and cannot be reached",
-					   name_of(node, &holder->origin)),
+					   name_of(node, &owner->origin)),
 				errdetail("It may have committed a schema change that no other node has."),
 				errhint("Bring that node back. If it is gone for good, call "
 						"replp2p.evict_node() for it. " FORCE_HINT));
@@ -121,7 +120,7 @@ rp_turn_refuse(RpNode *node)
 				errdetail("The session with PID %u there has not ended its transaction.",
 						  view->rival_pid),
 				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
-	if (missing != NULL && holder == NULL && !view->is_behind)
+	if (missing != NULL && owner == NULL && !view->is_behind)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot change the schema: too few nodes can be reached"),
 				errdetail("A schema change needs the votes of a majority. These are missing: %s.",
@@ -129,13 +128,13 @@ rp_turn_refuse(RpNode *node)
 				errhint(
 					"Bring a node back, or run the command on the side that has the majority. "
 					"If a node is gone for good, call replp2p.evict_node() for it. " FORCE_HINT));
-	if (view->rival != NULL && holder == NULL && !view->is_behind)
+	if (view->rival != NULL && owner == NULL && !view->is_behind)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("node \"%s\" has waited longer to change the schema",
 					   name_of(node, &view->rival->origin)),
 				errhint("Run the command again, or raise replp2p.ddl_lock_timeout."));
 	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
-			view->is_behind || (holder != NULL && !view->is_ours)
+			view->is_behind || (owner != NULL && !view->is_ours)
 				? errmsg("cannot change the schema: earlier changes of other nodes are not "
 						 "applied here yet")
 				: errmsg("cannot change the schema: this node has not got the turn in time"),
@@ -161,8 +160,8 @@ rp_get_schema_turn(PG_FUNCTION_ARGS)
 		(void) accumArrayResult(voters, CStringGetDatum(name_of(node, &end->voters[i])), false,
 								NAMEOID, CurrentMemoryContext);
 	rp_row_int64(&out, (int64) end->number.count + 1);
-	if (view->holder != NULL)
-		rp_row_name(&out, name_of(node, &view->holder->origin));
+	if (view->owner != NULL)
+		rp_row_name(&out, name_of(node, &view->owner->origin));
 	else
 		rp_row_null(&out);
 	rp_row_datum(&out, makeArrayResult(voters, CurrentMemoryContext), false);
@@ -186,8 +185,8 @@ view_find(RpNode *node)
 	LWLockRelease(&node->schema->lock);
 	view->next = own.next;
 	view->is_behind = !rp_turn_leaders_are_applied(node);
-	holder_consider(view, view->is_ours ? &facts->self : p2p_turn_user(&facts->history));
-	holder_consider(view, own.vote.request != 0 ? &own.vote.member : NULL);
+	owner_consider(view, view->is_ours ? &facts->self : p2p_turn_user(&facts->history));
+	owner_consider(view, own.vote.request != 0 ? &own.vote.member : NULL);
 	for (const P2pTurnMember *member = facts->members; member < facts->members + facts->nmembers;
 		 member++)
 	{
@@ -211,28 +210,28 @@ ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState 
 	if (!member->is_alive)
 	{
 		/* it has used a turn, and the command has not arrived */
-		holder_consider(view, order > 0 ? &member->origin : NULL);
+		owner_consider(view, order > 0 ? &member->origin : NULL);
 		return;
 	}
 	view->is_behind |= order > 0;
 	if (order == 0 && ballot->vote.request != 0 &&
 		!p2p_origin_equal(&ballot->vote.member, &view->facts.self))
-		holder_consider(view, &ballot->vote.member);
-	if (view->rival_pid == 0 && (state->holder_pid != 0 || ballot->waits_since != 0))
+		owner_consider(view, &ballot->vote.member);
+	if (view->rival_pid == 0 && (state->turn_session_pid != 0 || ballot->waits_since != 0))
 	{
 		view->rival = member;
-		view->rival_pid = state->holder_pid;
+		view->rival_pid = state->turn_session_pid;
 	}
 }
 
-/* Take a member as the holder, unless one is known. origin may be NULL. */
+/* Take a member as the owner, unless one is known. origin may be NULL. */
 static void
-holder_consider(TurnView *view, const P2pOrigin *origin)
+owner_consider(TurnView *view, const P2pOrigin *origin)
 {
 	const P2pTurnMember *member = origin != NULL ? member_find(&view->facts, origin) : NULL;
 
-	if (view->holder == NULL && member != NULL && !(member->is_gone && view->facts.is_settled))
-		view->holder = member;
+	if (view->owner == NULL && member != NULL && !(member->is_gone && view->facts.is_settled))
+		view->owner = member;
 }
 
 static const P2pTurnMember *

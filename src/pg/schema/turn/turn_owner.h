@@ -1,9 +1,9 @@
 /*
- * holder.h
+ * turn_owner.h
  *	  Who has the turn, and why this node does not get it.
  */
-#ifndef RP_SCHEMA_TURN_HOLDER_H
-#define RP_SCHEMA_TURN_HOLDER_H
+#ifndef RP_SCHEMA_TURN_TURN_OWNER_H
+#define RP_SCHEMA_TURN_TURN_OWNER_H
 
 #include "postgres.h"
 
@@ -11,7 +11,7 @@
 #include "server/compat_version.h"
 
 /* Return the slot of a member that has the turn or its votes, and cannot be reached; or -1. */
-int rp_turn_lost_holder(RpNode *node);
+int rp_turn_lost_owner(RpNode *node);
 
 /* Return whether this node must apply something of another node before it can have the turn. */
 bool rp_turn_is_elsewhere(RpNode *node);
@@ -22,4 +22,4 @@ pg_noreturn void rp_turn_refuse(RpNode *node);
 /* Return whether this node has applied all that the former leaders of the group have committed. */
 bool rp_turn_leaders_are_applied(RpNode *node);
 
-#endif /* RP_SCHEMA_TURN_HOLDER_H */
+#endif /* RP_SCHEMA_TURN_TURN_OWNER_H */
