@@ -15,7 +15,7 @@
  *				skipped update.
  *	  worker.c	A parallel worker applies only simple changes, and waits for no lock. A change may
  *				wait for an earlier commit group with the same key, but this hint can miss.
- *	  turn.c	The queue gives the commit order. The apply worker certifies the commit group of a
+ *	  order.c	The queue gives the commit order. The apply worker certifies the commit group of a
  *				parallel worker against the tombstones, or applies it itself. It waits for no lock
  *				either. If it fails, all commit groups are rolled back, and it goes on one by one.
  *	  counter.c	A parallel worker knows neither key sets nor displaced rows. It updates a row only
@@ -39,7 +39,7 @@
 #include "history.h"
 #include "queue.h"
 #include "session.h"
-#include "turn.h"
+#include "order.h"
 #include "worker.h"
 
 #define BUSY_STEPS 1000
@@ -55,7 +55,7 @@ static const struct
 	[NO_PLANT] = {"none", "by the rules"},
 	/* these two are correct as well */
 	[CERTIFY_INSERTS_ONLY] = {"certify_inserts_only", "only inserts are certified"},
-	[FLOOR_AT_TURN] = {"floor_at_turn", "the floor is raised at the group's turn"},
+	[FLOOR_WHEN_FIRST] = {"floor_at_turn", "the floor is raised at the group's turn"},
 	/* bugs */
 	[IGNORE_DEPS] = {"ignore_deps", "a group is queued before its past"},
 	[FLOOR_OF_FIRST] = {"floor_of_first", "the floor is the group's first stamp"},
@@ -109,7 +109,7 @@ node_step(bool busy)
 	else if (i != APPLY)
 		worker_step(s);
 	else if (s->phase == DEAD || w.alone_until != NULL || any(3) > 0)
-		turn_step(s);
+		order_step(s);
 	else
 	{
 		queue_extend(1 + any(ORIGINS - 1));

@@ -35,7 +35,7 @@ queue_extend(int origin)
 		for (int i = 0; i < g->nitems; i++)
 			if (any(100) < w.hint_percent)
 				group->hint[g->items[i].change->key] = g->last;
-	if (plant != FLOOR_AT_TURN && plant != FLOOR_AT_COMMIT)
+	if (plant != FLOOR_WHEN_FIRST && plant != FLOOR_AT_COMMIT)
 		floor_raise(LOCAL, plant == FLOOR_OF_FIRST ? group->first : group->last);
 	w.nqueued++;
 }

@@ -1,6 +1,6 @@
 /*
  * worker.h
- *	  A parallel worker, which applies a commit group ahead of its turn if all its changes are
+ *	  A parallel worker, which applies a commit group ahead of time if all its changes are
  *	  simple.
  */
 #ifndef PARALLEL_WORKER_H

@@ -2,10 +2,10 @@
  * apply.c
  *	  The apply worker: decides which transaction is applied next, and what happens if it fails.
  *
- * One worker for each database serves all origins in turn. It takes the next transaction of an
- * origin once everything that the transaction depends on is applied. commit.c then applies it,
- * perhaps together with others, in one local transaction. While many transactions are waiting,
- * backlog.c applies the simple ones, with parallel workers.
+ * One worker for each database serves all origins, each for one time slice. It takes the next
+ * transaction of an origin once everything that the transaction depends on is applied. commit.c
+ * then applies it, perhaps together with others, in one local transaction. While many transactions
+ * are waiting, backlog.c applies the simple ones, with parallel workers.
  *
  * Each origin has a state, which the view stat_lag shows:
  *
@@ -79,7 +79,7 @@
 #include "versions/xid_versions.h"
 #include "wal/barrier.h"
 
-#define TURN_TRANSACTIONS 100 /* of one origin, before the others get their turn */
+#define SLICE_TRANSACTIONS 100 /* of one origin, in one time slice */
 #define RETRY_FIRST_MS 100
 #define RETRY_LAST_MS 30000
 /* The longest delay while a temporary object or unlogged rows prevent a schema change. */
@@ -104,13 +104,15 @@
 #define PUBLISH_INTERVAL_US 100000
 
 static RpNode *node;                /* the node that this worker serves */
-static MemoryContext turn_context;  /* reset after each turn of an origin */
+static MemoryContext step_context;  /* reset after each call of apply_next() */
 static uint64 known_generation = 0; /* generation of the catalog when members were last read */
 static XLogRecPtr last_commit = InvalidXLogRecPtr; /* not published to capture yet */
 static P2pPace pace;                               /* of the applied transactions */
 static RpCommit commit;                            /* the current local transaction */
 
-/* By slot: for how long backlog.c has served other origins since the last turn of this one. */
+/*
+ * By slot: for how long backlog.c has served other origins since the last time slice of this one.
+ */
 static int64 owed_us[RP_MAX_MEMBERS];
 
 static void commits_publish(void);
@@ -168,7 +170,7 @@ void
 rp_apply_main(Datum dboid)
 {
 	node = rp_worker_open(dboid, RP_WORKER_APPLY);
-	turn_context = AllocSetContextCreate(TopMemoryContext, "replp2p apply", ALLOCSET_DEFAULT_SIZES);
+	step_context = AllocSetContextCreate(TopMemoryContext, "replp2p apply", ALLOCSET_DEFAULT_SIZES);
 	rp_overdue_watch(&commit);
 	rp_owners_keep_session_user();
 	rp_apply_wait_until_ready(node);
@@ -310,8 +312,8 @@ members_refresh(void)
 }
 
 /*
- * Apply what one origin has ready, up to TURN_TRANSACTIONS, or for the time that it is owed. Return
- * whether anything was done.
+ * Apply what one origin has ready, up to SLICE_TRANSACTIONS, or for the time that it is owed.
+ * Return whether anything was done.
  */
 static bool
 origin_apply_ready(int slot)
@@ -335,7 +337,8 @@ origin_apply_ready(int slot)
 			return false;
 		rp_apply_origins[slot].retry.due_us = 0;
 	}
-	while ((done < TURN_TRANSACTIONS || rp_monotonic_us() < until_us) && (n = apply_next(slot)) > 0)
+	while ((done < SLICE_TRANSACTIONS || rp_monotonic_us() < until_us) &&
+		   (n = apply_next(slot)) > 0)
 	{
 		done += n;
 		notifications_deliver();
@@ -396,7 +399,7 @@ old_blockers_are_gone(int slot)
 static int
 apply_next(int slot)
 {
-	MemoryContext old = MemoryContextSwitchTo(turn_context);
+	MemoryContext old = MemoryContextSwitchTo(step_context);
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
 	ApplyPlace place = {slot, origin->applied_seq + 1};
 	ErrorContextCallback callback = {error_context_stack, error_context_add, &place};
@@ -420,7 +423,7 @@ apply_next(int slot)
 		{
 			state_set(slot, RP_APPLY_APPLYING, begin.seq, begin.stamp);
 			backlog_serve(origin);
-			done = TURN_TRANSACTIONS;
+			done = SLICE_TRANSACTIONS;
 		}
 		else
 		{
@@ -437,7 +440,7 @@ apply_next(int slot)
 	{
 		bool overdue = rp_overdue_caught();
 
-		MemoryContextSwitchTo(turn_context);
+		MemoryContextSwitchTo(step_context);
 		if (rp_commit_is_attempt(&commit))
 		{
 			if (overdue && !commit.txn.storing_run)
@@ -452,7 +455,7 @@ apply_next(int slot)
 	Assert(!IsTransactionOrTransactionBlock());
 	error_context_stack = callback.previous;
 	MemoryContextSwitchTo(old);
-	MemoryContextReset(turn_context);
+	MemoryContextReset(step_context);
 	return done;
 }
 
@@ -657,7 +660,7 @@ transaction_failed(int slot, bool overdue)
 	{
 		FlushErrorState();
 		rp_commit_undo(&commit);
-		MemoryContextSwitchTo(turn_context);
+		MemoryContextSwitchTo(step_context);
 		FreeErrorData(error);
 		return true;
 	}
@@ -690,7 +693,7 @@ transaction_failed(int slot, bool overdue)
 		ThrowErrorData(error); /* a warning */
 	failure = rp_failure_note(origin->stream, origin->applied_seq + 1, error);
 	rp_commit_undo(&commit);
-	MemoryContextSwitchTo(turn_context);
+	MemoryContextSwitchTo(step_context);
 	if (relaxable && rp_relax_for_row(relation, column, &commit.txn.slot_version, &deps))
 	{
 		FreeErrorData(error);

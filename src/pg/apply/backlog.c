@@ -6,9 +6,10 @@
  * transaction can enter the queue if its deps are applied or queued. The queue gives their commit
  * order. A commit group takes the first of these ways that works:
  *
- *	  1  A parallel worker writes it before its turn (parallel.c). Or the apply worker writes it at
- *		 its turn, if that is as fast. Both skip superseded updates.
- *	  2  The apply worker writes all its changes at its turn, and resolves conflicts.
+ *	  1  A parallel worker writes it while earlier ones have not committed (parallel.c). If that is
+ *		 no faster, the apply worker writes it once it is first in the queue. Both skip superseded
+ *		 updates.
+ *	  2  The apply worker writes all its changes once it is first, and resolves conflicts.
  *	  3  All queued commit groups are rolled back, and the caller applies the transactions of this
  *		 one as if there were no backlog. Only that way waits for clients, and records failures.
  *
@@ -50,7 +51,7 @@
 #define MAX_PENALTY (rp_eager_workers ? 0 : 64)
 /* So many transactions of one origin are a backlog. */
 #define BACKLOG_FROM (rp_eager_workers ? 1 : RP_COMMIT_GROUP_MAX)
-/* One more than there are processors, because a worker also waits for its turn. */
+/* One more than there are processors, because a worker also waits for earlier commits. */
 #define MAX_WRITERS (rp_eager_workers ? 4 : processor_count() + 1)
 
 typedef struct Queued
@@ -78,7 +79,7 @@ static struct
 	int64 began_us;
 	uint64 generation;
 	bool is_closed;        /* it queues nothing any more */
-	int next_slot;         /* origins take turns */
+	int next_slot;         /* origins are served round robin */
 	RpApplyOrigin *origin; /* whose transactions are being read or applied */
 	uint64 until_seq;      /* the last of them, or 0 while they are read */
 	XLogRecPtr commit_end;

@@ -298,7 +298,7 @@ may_wait_for_tables(const RpApplyTransaction *txn)
 
 /*
  * Limit how long the transaction waits for a lock of a client, and for capture. After the timeout
- * it is rolled back, and other origins get their turn. The timeout is at least the time that the
+ * it is rolled back, and other origins are served. The timeout is at least the time that the
  * transaction has worked, so that at most half of the work is wasted.
  */
 static void

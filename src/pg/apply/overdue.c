@@ -2,7 +2,7 @@
  * overdue.c
  *	  Changes for which code of the table's owner takes too long (support/time_limit.h).
  *
- * Apply serves all origins in turn, so a function in an index of one table could block all origins.
+ * One process serves all origins, so a function in an index of one table could block all origins.
  * It is cancelled after replp2p.change_timeout, and the change fails like any other
  * (failed_changes.c). The next attempt is made after ten times the limit, so a table that always
  * takes too long costs the other origins a tenth of the time.

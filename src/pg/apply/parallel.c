@@ -1,9 +1,9 @@
 /*
  * parallel.c
- *	  Lets a parallel worker write the rows of a commit group before its turn, and commit at its
- *	  turn.
+ *	  Lets a parallel worker write the rows of a commit group ahead of time, and commit it in commit
+ *	  order, which is the order of the queue in backlog.c.
  *
- * The result is the same as if the apply worker had applied the commit group at its turn:
+ * The result is the same as if the apply worker had applied the commit group in that order:
  *
  *	  rows			The worker takes only changes that meet no conflict and no lock (key.c). So it
  *					writes each row that it has judged, and holds its lock until the commit. If an
@@ -23,8 +23,8 @@
  * rollbacks.
  *
  * No deadlock lasts. The first commit group of the queue waits for a lock for RP_LOCK_TIMEOUT_MS at
- * most, and then all commit groups give way. So the deadlock detector is not told of the wait for a
- * turn: it could only choose a client as its victim.
+ * most, and then all commit groups give way. So the deadlock detector is not told of the wait for
+ * earlier commits: it could only choose a client as its victim.
  *
  * contrib/sim/parallel is the model.
  */
@@ -57,7 +57,7 @@
 #include "wal/barrier.h"
 
 /* How long a worker keeps its locks while it waits for earlier commit groups. */
-#define TURN_TIMEOUT_MS 2000
+#define COMMIT_ORDER_TIMEOUT_MS 2000
 
 const RpPoolKind rp_writers = {"rp_parallel_main", RP_COMMIT_GROUP_BYTES};
 
@@ -87,7 +87,7 @@ state_await(RpPoolWorker *worker, RpTaskState state)
 {
 	HOLD_CANCEL_INTERRUPTS();
 	while (rp_task_state(worker->mailbox) == state && !rp_pool_has_ended(worker))
-		rp_pause(TURN_TIMEOUT_MS, RP_WAIT_COMMIT_ORDER);
+		rp_pause(COMMIT_ORDER_TIMEOUT_MS, RP_WAIT_COMMIT_ORDER);
 	RESUME_CANCEL_INTERRUPTS();
 }
 
@@ -235,14 +235,14 @@ static int64 waited_us; /* for earlier commit groups, in this task */
 
 /* Sleep until the apply worker has news. Cancel a task in this state if it has waited too long. */
 static void
-turn_await(RpTaskState state)
+commit_order_await(RpTaskState state)
 {
 	int64 since_us = rp_monotonic_us();
 
-	if (waited_us >= TURN_TIMEOUT_MS * INT64CONST(1000))
+	if (waited_us >= COMMIT_ORDER_TIMEOUT_MS * INT64CONST(1000))
 		(void) rp_task_advance(task, state, RP_TASK_CANCELED);
 	else
-		rp_pause(TURN_TIMEOUT_MS - (long) (waited_us / 1000), RP_WAIT_COMMIT_ORDER);
+		rp_pause(COMMIT_ORDER_TIMEOUT_MS - (long) (waited_us / 1000), RP_WAIT_COMMIT_ORDER);
 	waited_us += rp_monotonic_us() - since_us;
 }
 
@@ -254,7 +254,7 @@ change_await(RpCommit *commit, const RpSetChange *change)
 		(void) pg_atomic_exchange_u64(&task->awaited, change->after);
 	while (change->after > pg_atomic_read_u64(&task->committed) &&
 		   rp_task_state(task) == RP_TASK_POSTED)
-		turn_await(RP_TASK_POSTED);
+		commit_order_await(RP_TASK_POSTED);
 	if (rp_task_state(task) != RP_TASK_POSTED)
 		rp_commit_group_give_up("the commit group was canceled");
 }
@@ -273,7 +273,7 @@ group_apply(RpMailbox *mailbox)
 	RP_CRASH_POINT("parallel_written");
 	(void) rp_task_advance(task, RP_TASK_POSTED, RP_TASK_WRITTEN);
 	while (rp_task_state(task) == RP_TASK_WRITTEN)
-		turn_await(RP_TASK_WRITTEN);
+		commit_order_await(RP_TASK_WRITTEN);
 	if (rp_task_state(task) != RP_TASK_CERTIFIED)
 		rp_commit_group_give_up("the commit group was canceled");
 	rp_commit_group_commit(&commit, &task->set);

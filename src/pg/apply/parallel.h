@@ -1,6 +1,6 @@
 /*
  * parallel.h
- *	  Lets a parallel worker write the rows of a commit group before its turn.
+ *	  Lets a parallel worker write the rows of a commit group ahead of the commit order.
  */
 #ifndef RP_APPLY_PARALLEL_H
 #define RP_APPLY_PARALLEL_H
@@ -19,9 +19,9 @@ void rp_parallel_begin(RpPoolWorker *worker, const RpChangeSet *set, uint64 comm
 /* Tell a reserved writer that all commit groups up to `committed` are visible. */
 void rp_parallel_tell(RpPoolWorker *worker, uint64 committed);
 /*
- * At the turn of a commit group: wait for its writer, and let it commit if the result is right.
- * Returns whether it has committed. It has not if this raises an ERROR. Call rp_parallel_end() in
- * any case.
+ * When a commit group is next in commit order: wait for its writer, and let it commit if the result
+ * is right. Returns whether it has committed. It has not if this raises an ERROR. Call
+ * rp_parallel_end() in any case.
  */
 bool rp_parallel_commit(RpNode *node, RpPoolWorker *worker, const RpChangeSet *set);
 /* Let a writer roll back unless it has committed, wait for that, and end its reservation. */

@@ -2,9 +2,9 @@
  * pool.c
  *	  Starts and ends the parallel workers of apply, and gives them their tasks.
  *
- * A writer applies a commit group before its turn (parallel.c). A reader only reads the pages that
- * changes will need (reader.c). Apply never needs a worker: it does the work itself if none can
- * start, or if one fails.
+ * A writer applies a commit group ahead of the commit order (parallel.c). A reader only reads the
+ * pages that changes will need (reader.c). Apply never needs a worker: it does the work itself if
+ * none can start, or if one fails.
  *
  * The apply worker exits only after its workers. So no other code has to know of them. When the
  * apply worker is gone, nothing is applied, and the progress in shared memory is complete.

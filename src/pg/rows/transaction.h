@@ -52,7 +52,7 @@ typedef struct RpApplyTransaction
 	 * is not a commit group.
 	 */
 	const RpCommitGroupNote *commit_group;
-	/* a parallel worker applies it before its turn, and knows no tombstones (apply/parallel.c) */
+	/* a parallel worker applies it, and knows no tombstones (apply/parallel.c) */
 	bool is_parallel;
 	RpKeyHash key_hash; /* then: the key of the last change; zero in a table without a key */
 	/* the change also stands for updates that were skipped (apply/commit_group.c) */

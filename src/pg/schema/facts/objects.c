@@ -7,7 +7,7 @@
  * rows in several catalogs, and its hash is the sum of the hashes of their facts (catalog_row.c).
  *
  * It covers what pg_dump --schema-only shows, except what belongs to one server or differs on
- * purpose: tablespaces, publications, subscriptions, the options of user mappings, the members and
+ * purpose: tablespaces, publications, subscriptions, the options of user mappings, the objects and
  * versions of extensions, and which values a sequence generates. A join also compares what
  * replp2p._further_facts() returns.
  *

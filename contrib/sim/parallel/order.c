@@ -1,5 +1,5 @@
 /*
- * turn.c
+ * order.c
  *	  The apply worker deals with the first commit group of the queue: it certifies it, or applies
  *	  it.
  */
@@ -9,7 +9,7 @@
 #include "history.h"
 #include "queue.h"
 #include "session.h"
-#include "turn.h"
+#include "order.h"
 #include "worker.h"
 
 static void successor_start(Session *s);
@@ -26,7 +26,7 @@ static bool workers_cancel(void);
 
 /* Take one step of the apply worker. */
 void
-turn_step(Session *s)
+order_step(Session *s)
 {
 	if (s->phase == DEAD)
 		successor_start(s);
@@ -42,7 +42,7 @@ turn_step(Session *s)
 	}
 	else if (w.nqueued > 0)
 	{
-		if (plant == FLOOR_AT_TURN)
+		if (plant == FLOOR_WHEN_FIRST)
 			floor_raise(LOCAL, w.queue[0].last);
 		if (w.queue[0].worker != APPLY)
 			worker_attend(&w.queue[0]);
