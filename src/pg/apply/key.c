@@ -23,12 +23,12 @@
  *	     client could insert and delete the key in between, unnoticed.
  *
  * Most changes meet no concurrent write: an update finds a row whose version its origin had seen,
- * and an insert finds no row. For these, change_glanced() replaces step 2 by one index lookup that
- * neither locks nor waits, called a glance. An update or delete is then carried out only if the row
- * is still the one that was judged. An insert needs no lookup at all, because the unique index
- * itself reports an existing row, and no row is hidden from it. Once an insert into a table has met
- * a row, the next inserts into it glance first. If anything is unusual, the attempt leaves nothing
- * behind, and the change goes through all the steps.
+ * and an insert finds no row. For these, change_optimistic() replaces step 2 by one index lookup
+ * that neither locks nor waits: an optimistic lookup. An update or delete is then carried out only
+ * if the row is still the one that was judged. An insert needs no lookup at all, because the unique
+ * index itself reports an existing row, and no row is hidden from it. Once an insert into a table
+ * has met a row, the next inserts into it look for a row first. If anything is unusual, the attempt
+ * leaves nothing behind, and the change goes through all the steps.
  *
  * On a node without a replica of the table, a client's row lock does not block apply. So a
  * transaction of that node can have a change in its past that the client has not seen. The node
@@ -59,8 +59,8 @@
 #include "versions/step.h"
 
 static bool key_is_plain(RpOpenRelation *open, TupleTableSlot *key);
-static bool change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
-						   TupleTableSlot *key);
+static bool change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
+							  TupleTableSlot *key);
 static bool old_row_differs(RpOpenRelation *open, TupleTableSlot *row);
 static P2pConflict former_conflict(const RpApplyTransaction *txn, P2pOp op,
 								   const RpSlotVersion *written, const RpSlotVersion *compared);
@@ -69,7 +69,7 @@ static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelatio
 static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open,
 								  TupleTableSlot *row, RpSlotVersion version);
 static bool insert_is_promising(RpOpenRelation *open);
-static bool store_glanced(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table);
+static bool store_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table);
 static bool change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						TupleTableSlot *key);
 static bool insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
@@ -89,7 +89,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	int rounds = 0;
 
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
-	if (is_plain && base == NULL && change_glanced(txn, open, op, key))
+	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
 		return;
 	if (txn->is_parallel || txn->supersedes || (txn->early && !is_plain))
 		rp_apply_alone(txn);
@@ -124,7 +124,7 @@ key_is_plain(RpOpenRelation *open, TupleTableSlot *key)
  * case is not that simple. The decision is the same as in change_once().
  */
 static bool
-change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
+change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableSlot *key)
 {
 	Oid relid = open->map->relid;
 	RpSlotVersion written = {0};
@@ -133,17 +133,17 @@ change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 	P2pKeyState here = {0};
 	P2pDecision decision;
 	RpKeyHash hash;
-	RpGlance glance;
+	RpLookup lookup;
 
 	if (txn->careful)
 		return false;
 	if (op == P2P_OP_INSERT && insert_is_promising(open))
-		glance = RP_GLANCE_NOTHING;
+		lookup = RP_LOOKUP_NOTHING;
 	else
-		glance = rp_row_glance(open, key, open->local);
-	if (glance == RP_GLANCE_BUSY || (glance == RP_GLANCE_NOTHING && op != P2P_OP_INSERT))
+		lookup = rp_row_find_optimistic(open, key, open->local);
+	if (lookup == RP_LOOKUP_BUSY || (lookup == RP_LOOKUP_NOTHING && op != P2P_OP_INSERT))
 		return false;
-	here.row_exists = glance == RP_GLANCE_ROW;
+	here.row_exists = lookup == RP_LOOKUP_ROW;
 	/* a parallel worker does not know whether a column of that row is a counter */
 	if (txn->is_parallel && here.row_exists &&
 		(op == P2P_OP_INSERT || (op == P2P_OP_UPDATE && old_row_differs(open, open->local))))
@@ -169,14 +169,14 @@ change_glanced(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTab
 		case P2P_REMEMBER_DELETE:
 			return false;
 		case P2P_INSERT_ROW:
-			if (!store_glanced(txn, open, false))
+			if (!store_optimistic(txn, open, false))
 				return false;
 			/* if the index was complete, the tombstone above is still the greatest one */
 			if (rp_apply_deletes_complete(txn, relid))
 				rp_insert_reconsider(txn, open, op, key);
 			break;
 		case P2P_UPDATE_ROW:
-			if (!store_glanced(txn, open, true))
+			if (!store_optimistic(txn, open, true))
 				return false;
 			break;
 		case P2P_DELETE_ROW:
@@ -270,26 +270,26 @@ fetched_conflict(const RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, 
 }
 
 /*
- * Return whether an insert can skip the glance, because inserts into this table have met no row
- * lately. Otherwise count down the glances that are left.
+ * Return whether an insert can skip the lookup, because inserts into this table have met no row
+ * lately. Otherwise count down the lookups that are left.
  */
 static bool
 insert_is_promising(RpOpenRelation *open)
 {
 	if (!open->plain || !open->key_alone)
 		return false;
-	if (open->map->glances == 0)
+	if (open->map->insert_lookups == 0)
 		return true;
-	open->map->glances--;
+	open->map->insert_lookups--;
 	return false;
 }
 
 /*
- * Store the incoming row over the one in open->local (in_table), or where a glance found none.
- * Return false if the state of the key has changed since the glance.
+ * Store the incoming row over the one in open->local (in_table), or where the lookup found none.
+ * Return false if the state of the key has changed since the optimistic lookup.
  */
 static bool
-store_glanced(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table)
+store_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table)
 {
 	rp_row_build(open, in_table ? open->local : NULL);
 	if (!in_table && open->plain && open->key_alone)
@@ -297,7 +297,7 @@ store_glanced(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table)
 		rp_displaced_touch(open->map->relid);
 		return rp_row_insert_new(open);
 	}
-	return rp_unique_store(txn, open, in_table ? RP_HERE_GLANCED : RP_HERE_NOTHING,
+	return rp_unique_store(txn, open, in_table ? RP_HERE_UNLOCKED : RP_HERE_NOTHING,
 						   &txn->slot_version) != RP_STORE_AGAIN;
 }
 

@@ -13,7 +13,7 @@
  *	  - its only unique index is that of its key; or a parallel worker writes it, which gives up at
  *		any conflict;
  *	  - the key has no tombstone;
- *	  - no insert into the table has met a row lately (RpRelationMap.glances).
+ *	  - no insert into the table has met a row lately (RpRelationMap.insert_lookups).
  *
  * Each row is inserted without a lookup, for the reason that key.c gives: the unique index
  * reports an existing row. A row that meets one is removed again and applied the usual way. Once
@@ -109,7 +109,8 @@ row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 
 	return !txn->careful &&
 		   (txn->is_parallel ? open->only_stores : open->plain && open->key_alone) &&
-		   open->map->glances == 0 && !rp_displaced_in(relid) && rp_handlers_of(relid) == NULL &&
+		   open->map->insert_lookups == 0 && !rp_displaced_in(relid) &&
+		   rp_handlers_of(relid) == NULL &&
 		   !rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
 }
 

@@ -103,7 +103,7 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 				const RpSlotVersion *version)
 {
 	RpStored stored = RP_STORED;
-	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
+	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_UNLOCKED;
 	bool clashes = false;
 
 	rp_displaced_touch(open->map->relid);
@@ -255,7 +255,7 @@ static RpStored
 store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			   const RpSlotVersion *version)
 {
-	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_GLANCED;
+	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_UNLOCKED;
 	bool existed = in_table;
 	int rounds = 0;
 

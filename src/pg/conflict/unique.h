@@ -19,8 +19,9 @@ typedef enum RpHere
 	RP_HERE_NOTHING,
 	/* no row; if the new row gets displaced, block inserts of the key until the commit */
 	RP_HERE_NOTHING_HOLD,
-	RP_HERE_LOCKED, /* open->local has the existing row, which is locked */
-	RP_HERE_GLANCED /* open->local has the existing row, which is not locked (rp_row_glance) */
+	RP_HERE_LOCKED,  /* open->local has the existing row, which is locked */
+	RP_HERE_UNLOCKED /* open->local has the existing row, which is not locked
+						(rp_row_find_optimistic) */
 } RpHere;
 
 /* The result of rp_unique_store(). */

@@ -129,7 +129,7 @@ typedef struct RpRelationMap
 	 * Number of further inserts that must look for an existing row first, because a recent insert
 	 * has found its key in use (apply/key.c).
 	 */
-	int glances;
+	int insert_lookups;
 	struct RpOpenRelation *kept; /* executor state that the next transaction can reuse, or NULL */
 } RpRelationMap;
 

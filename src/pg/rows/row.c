@@ -36,7 +36,7 @@
 #include "server/compat_tables.h"
 
 /* After an insert has met a row, this many further inserts into the table look for a row first. */
-#define GLANCES_AFTER_CLASH 10000
+#define LOOKUPS_AFTER_CLASH 10000
 
 /*
  * The column in which a NULL was refused last; InvalidOid: rp_row_null_refused() has reported it.
@@ -165,15 +165,15 @@ rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out)
  * Look for a row once, without a lock or a wait. A row that is not found may still exist. So the
  * caller must write on condition that nothing has changed, or use rp_row_find().
  */
-RpGlance
-rp_row_glance(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
+RpLookup
+rp_row_find_optimistic(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 {
 	InitDirtySnapshot(open->dirty);
 	if (!index_look(open, key, &open->dirty, out))
-		return RP_GLANCE_NOTHING;
+		return RP_LOOKUP_NOTHING;
 	if (TransactionIdIsValid(open->dirty.xmin) || TransactionIdIsValid(open->dirty.xmax))
-		return RP_GLANCE_BUSY;
-	return RP_GLANCE_ROW;
+		return RP_LOOKUP_BUSY;
+	return RP_LOOKUP_ROW;
 }
 
 /*
@@ -368,7 +368,7 @@ rp_row_insert_new(RpOpenRelation *open)
 void
 rp_row_inserts_meet(RpOpenRelation *open)
 {
-	open->map->glances = GLANCES_AFTER_CLASH;
+	open->map->insert_lookups = LOOKUPS_AFTER_CLASH;
 }
 
 /*
@@ -437,10 +437,10 @@ rp_row_insert_anyway(RpOpenRelation *open)
 }
 
 /*
- * Overwrite the row in `local` with `store`. A row that rp_row_glance() has found is not locked by
- * us. If another transaction had locked it then, or has changed it since, nothing is written, and
- * the result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the row since the
- * glance: heap_update() does not support a caller that never waits.
+ * Overwrite the row in `local` with `store`. A row that rp_row_find_optimistic() has found is not
+ * locked by us. If another transaction had locked it then, or has changed it since, nothing is
+ * written, and the result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the
+ * row since the lookup: heap_update() does not support a caller that never waits.
  */
 RpUpdated
 rp_row_update(RpOpenRelation *open, bool locked)
@@ -487,7 +487,10 @@ row_was_locked(TupleTableSlot *row)
 		   TransactionIdIsInProgress(HeapTupleHeaderGetRawXmax(header));
 }
 
-/* Delete a row that rp_row_glance() found; return false if another transaction has changed it. */
+/*
+ * Delete a row that rp_row_find_optimistic() found; return false if another transaction has changed
+ * it.
+ */
 bool
 rp_row_delete_unlocked(RpOpenRelation *open)
 {

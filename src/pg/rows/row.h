@@ -20,19 +20,19 @@ bool rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
  */
 bool rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out);
 
-/* The result of rp_row_glance(). */
-typedef enum RpGlance
+/* The result of rp_row_find_optimistic(). */
+typedef enum RpLookup
 {
-	RP_GLANCE_NOTHING, /* no row was found, but a concurrent update may have hidden one */
-	RP_GLANCE_ROW,     /* the row is in out, and no transaction is changing it */
-	RP_GLANCE_BUSY     /* a running transaction is changing the row */
-} RpGlance;
+	RP_LOOKUP_NOTHING, /* no row was found, but a concurrent update may have hidden one */
+	RP_LOOKUP_ROW,     /* the row is in out, and no transaction is changing it */
+	RP_LOOKUP_BUSY     /* a running transaction is changing the row */
+} RpLookup;
 
 /*
- * Look up the row with the given key once, without locking or waiting (a "glance"), and store it in
- * out. Unlike rp_row_find(), this can miss a row that is being updated.
+ * Look up the row with the given key once, without locking or waiting (an optimistic lookup), and
+ * store it in out. Unlike rp_row_find(), this can miss a row that is being updated.
  */
-RpGlance rp_row_glance(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
+RpLookup rp_row_find_optimistic(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out);
 /*
  * Build the row to write in open->store from the values in open->incoming. Columns for which the
  * change has no value are taken from base, or get their defaults if base is NULL.
@@ -93,8 +93,8 @@ typedef enum RpUpdated
  */
 RpUpdated rp_row_update(RpOpenRelation *open, bool locked);
 /*
- * Delete the row in open->local, which rp_row_glance() has found and not locked. Return false if
- * another transaction has changed the row since.
+ * Delete the row in open->local, which rp_row_find_optimistic() has found and not locked. Return
+ * false if another transaction has changed the row since.
  */
 bool rp_row_delete_unlocked(RpOpenRelation *open);
 /* Delete row, which the current transaction must have locked or inserted. */

@@ -35,8 +35,8 @@ typedef struct RpApplyTransaction
 	bool no_wait;   /* raise an ERROR instead of waiting for a local transaction */
 	bool complete;  /* all changes are applied, so deferrable constraints are checked, too */
 	/*
-	 * The last attempt failed, so apply uses neither unlocked lookups (rp_row_glance) nor buffered
-	 * inserts (apply/run.h)
+	 * The last attempt failed, so apply uses neither unlocked lookups (rp_row_find_optimistic) nor
+	 * buffered inserts (apply/run.h)
 	 */
 	bool careful;
 	bool early; /* some parts have not arrived yet; apply may wait for those, but not for clients */

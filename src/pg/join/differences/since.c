@@ -155,7 +155,7 @@ row_delete(TupleTableSlot *key, void *arg)
 
 	CHECK_FOR_INTERRUPTS();
 	rp_owner_begin(open->map->role, &before);
-	if (rp_row_glance(open, key, open->local) != RP_GLANCE_NOTHING)
+	if (rp_row_find_optimistic(open, key, open->local) != RP_LOOKUP_NOTHING)
 	{
 		simple_heap_delete(open->rel, &open->local->tts_tid);
 		deleting->nrows++;
@@ -206,7 +206,7 @@ missing_keys(const RpSince *since)
 		rp_owner_begin(open->map->role, &before);
 		hash = rp_key_hash(open->map, open->old);
 		(void) hash_search(seen, &hash, HASH_ENTER, &is_seen);
-		if (!is_seen && rp_row_glance(open, open->old, open->local) == RP_GLANCE_NOTHING)
+		if (!is_seen && rp_row_find_optimistic(open, open->old, open->local) == RP_LOOKUP_NOTHING)
 			missing = lappend(missing, rp_rowbody_encode(open, open->old, true));
 		rp_owner_end(&before);
 	}
