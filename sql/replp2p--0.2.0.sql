@@ -622,7 +622,7 @@ CREATE TABLE replp2p.rejoining (
 	is_upgrade boolean NOT NULL				-- prepare_upgrade() has stored the row
 );
 
--- A recent point up to which another member has this node's writes (src/pg/membership/sent_mark.h).
+-- A recent point up to which another member has this node's writes (src/pg/membership/sent_position.h).
 CREATE TABLE replp2p.sent_mark (
 	singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
 	mark bytea NOT NULL

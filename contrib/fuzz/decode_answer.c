@@ -125,7 +125,7 @@ fetch_copy(P2pReader *r, P2pWriter *w)
 	static P2pVector schema;
 	uint8_t step = p2p_get_u8(r);
 	P2pFetchResult result;
-	P2pFetchMark mark;
+	P2pFetchTag tag;
 
 	if (p2p_get_fetch_result(r, &result, &vector, &schema) != P2P_OK)
 		return false;
@@ -137,13 +137,13 @@ fetch_copy(P2pReader *r, P2pWriter *w)
 	p2p_put_vector(w, &schema);
 	do
 	{
-		if (p2p_get_fetch_mark(r, step, &mark) != P2P_OK)
+		if (p2p_get_fetch_tag(r, step, &tag) != P2P_OK)
 			return false;
-		FUZZ_REQUIRE(mark != P2P_MARK_NO_ROW || step == P2P_FETCH_KEYS);
-		p2p_put_u8(w, mark);
-		if (mark == P2P_MARK_ROW)
+		FUZZ_REQUIRE(tag != P2P_FETCH_TAG_NO_ROW || step == P2P_FETCH_KEYS);
+		p2p_put_u8(w, tag);
+		if (tag == P2P_FETCH_TAG_ROW)
 			(void) value_copy(r, w);
-	} while (mark >= P2P_MARK_ROW);
+	} while (tag >= P2P_FETCH_TAG_ROW);
 	FUZZ_REQUIRE(p2p_reader_left(r) == 0);
 	return true;
 }

@@ -63,7 +63,7 @@ apply_step(Node *node)
 		case APPLY_DOWN:
 			if (!apply_is_ready(node))
 				return false;
-			node->apply.barrier = wal_mark(node);
+			node->apply.barrier = wal_barrier(node);
 			a->stage = APPLY_LOADS;
 			return true;
 		case APPLY_LOADS:
@@ -73,7 +73,7 @@ apply_step(Node *node)
 			if (keyindex_load(node))
 				a->stage = APPLY_IDLE;
 			else
-				node->apply.barrier = wal_mark(node);
+				node->apply.barrier = wal_barrier(node);
 			return true;
 		case APPLY_IDLE:
 			if (node->shared.wanted_generation != node->shared.loaded_generation)
@@ -108,7 +108,7 @@ apply_abort(Node *node)
 	node->apply.barrier = 0;
 }
 
-/* Return whether capture has read the mark. If so, end the wait. */
+/* Return whether capture has read the barrier. If so, end the wait. */
 static bool
 apply_barrier_passed(Node *node)
 {

@@ -130,7 +130,7 @@ row_version(Node *node, const Cell *cell, const SubOp *subop, P2pVersion *versio
 	if (xid < node->shared.captured_below || a->waited || PLANTED(no_wait_for_version))
 		return true;
 	a->waited = true;
-	node->apply.barrier = wal_mark(node);
+	node->apply.barrier = wal_barrier(node);
 	return false;
 }
 
@@ -242,12 +242,12 @@ change_overrule(Node *node, const SubOp *subop)
 			if (!a->waited && local_deletes_since(node, subop->table, node->shared.captured_lsn))
 			{
 				a->waited = true;
-				node->apply.barrier = wal_mark(node);
+				node->apply.barrier = wal_barrier(node);
 				return true;
 			}
 			if (!keyindex_follow_own(node, node->shared.captured[node->index]))
 			{
-				node->apply.barrier = wal_mark(node);
+				node->apply.barrier = wal_barrier(node);
 				return true;
 			}
 			a->deletes_known_to = node->shared.captured_lsn;
@@ -284,7 +284,7 @@ truncate_step(Node *node, const SubOp *subop)
 				node->shared.begun[subop->table][k] = a->version.stamp;
 		}
 		node->table_lock[subop->table] = BY_APPLY;
-		node->apply.barrier = wal_mark(node);
+		node->apply.barrier = wal_barrier(node);
 		a->substep = SUB_TRUNCATE;
 		return true;
 	}

@@ -205,14 +205,14 @@ slot_confirm(Node *node)
 		random_chance(&node->random, 10))
 	{
 		c->confirm_lsn = c->synced_lsn;
-		memcpy(c->confirm_mark, shared->noted_seq, sizeof(c->confirm_mark));
+		memcpy(c->confirm_noted, shared->noted_seq, sizeof(c->confirm_noted));
 	}
 	if (c->confirm_lsn == 0)
 		return;
 	for (uint32_t i = 0; i < world.nnodes && node->status >= STATUS_CATCHUP; i++)
 	{
 		uint32_t noted =
-			c->confirm_mark[i] < shared->noted_seq[i] ? c->confirm_mark[i] : shared->noted_seq[i];
+			c->confirm_noted[i] < shared->noted_seq[i] ? c->confirm_noted[i] : shared->noted_seq[i];
 
 		if ((!shared->notes_known || shared->stored[i] < noted) && !PLANTED(confirmed_notes))
 			return;
@@ -249,7 +249,7 @@ record_read(Node *node, const Wal *record)
 			capture_floor_raise(node, record->stamp);
 			break;
 		case WAL_BATCH:
-		case WAL_MARK:
+		case WAL_BARRIER:
 			break;
 	}
 }

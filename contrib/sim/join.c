@@ -121,7 +121,7 @@ admission_commit(const Node *node, Node *sponsor)
 	(void) local_commit(sponsor, &op, 1);
 }
 
-/* Admit a node on its sponsor, and write a mark after that. */
+/* Admit a node on its sponsor, and write a barrier after that. */
 static void
 sponsor_admit(Node *node, Node *sponsor)
 {
@@ -133,11 +133,11 @@ sponsor_admit(Node *node, Node *sponsor)
 	if (sponsor->catalog.members[node->index] == MEMBER_FREE && !PLANTED(late_admission))
 		admission_commit(node, sponsor);
 	node->join.sponsor_life = sponsor->life;
-	node->join.barrier = wal_mark(sponsor);
+	node->join.barrier = wal_barrier(sponsor);
 	node->join.stage = JOIN_ADMITTED;
 }
 
-/* Take a snapshot of the sponsor with its rows, and write a mark after it. */
+/* Take a snapshot of the sponsor with its rows, and write a barrier after it. */
 static void
 snapshot_take(Node *node, Node *sponsor)
 {
@@ -156,7 +156,7 @@ snapshot_take(Node *node, Node *sponsor)
 	for (uint32_t i = 0; i < NTABLES * MAX_KEYS; i++)
 		join->rows[i / MAX_KEYS][i % MAX_KEYS] = sponsor->cells[i / MAX_KEYS][i % MAX_KEYS].row;
 	join->catalog = sponsor->catalog;
-	join->barrier = wal_mark(sponsor);
+	join->barrier = wal_barrier(sponsor);
 	join->stage = JOIN_SNAPSHOT;
 }
 
@@ -243,7 +243,7 @@ copy_announce(Node *node)
 	node->versions[join->xid].synced = true;
 	node->shared.catalog = join->catalog;
 	memcpy(node->shared.required, join->vector, sizeof(join->vector));
-	join->barrier = wal_mark(node);
+	join->barrier = wal_barrier(node);
 	join->stage = JOIN_READ;
 }
 

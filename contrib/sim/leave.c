@@ -62,7 +62,7 @@ leave_looked(Node *node)
 {
 	if (node->leave_barrier == 0)
 	{
-		node->leave_barrier = wal_mark(node);
+		node->leave_barrier = wal_barrier(node);
 		node->leave_generation = node->shared.loaded_generation;
 		memset(node->leave_deps, 0, sizeof(node->leave_deps));
 		node->leave_looked = false;

@@ -64,7 +64,7 @@ typedef enum WalKind
 	WAL_LOCAL,
 	WAL_REMOTE,
 	WAL_COPY,
-	WAL_MARK,
+	WAL_BARRIER,
 	WAL_FLOOR,
 	WAL_BATCH
 } WalKind;
@@ -223,8 +223,8 @@ typedef struct Capture
 	bool out;          /* the appended batch may be served before it is synced */
 	uint32_t unsynced; /* number of published batches that are not synced */
 	uint32_t appended_tick;
-	uint32_t confirm_lsn;             /* next position of the slot; 0 = none */
-	uint32_t confirm_mark[MAX_NODES]; /* notes before that position */
+	uint32_t confirm_lsn;              /* next position of the slot; 0 = none */
+	uint32_t confirm_noted[MAX_NODES]; /* notes before that position */
 } Capture;
 
 typedef struct KeyEntry

@@ -2,9 +2,9 @@
  * wal.c
  *	  The WAL of a node, and what its commits do to tables and members.
  *
- * The WAL is an array of commit records, marks and notes. LSN n is the end of record n - 1. Records
- * before the flush pointer survive a crash. Tables and members exist twice: in their current state,
- * and (disk) as the result of the flushed WAL, to which a crash returns.
+ * The WAL is an array of commit records, barriers and notes. LSN n is the end of record n - 1.
+ * Records before the flush pointer survive a crash. Tables and members exist twice: in their
+ * current state, and (disk) as the result of the flushed WAL, to which a crash returns.
  */
 #include "wal.h"
 
@@ -57,10 +57,10 @@ wal_flush(Node *node, uint32_t lsn)
 }
 
 uint32_t
-wal_mark(Node *node)
+wal_barrier(Node *node)
 {
-	Wal mark = {.kind = WAL_MARK};
-	uint32_t lsn = wal_insert(node, &mark);
+	Wal barrier = {.kind = WAL_BARRIER};
+	uint32_t lsn = wal_insert(node, &barrier);
 
 	wal_flush(node, lsn);
 	return lsn;

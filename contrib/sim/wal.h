@@ -11,8 +11,8 @@
 uint32_t wal_insert(Node *node, const Wal *record);
 /* Flush up to an LSN. */
 void wal_flush(Node *node, uint32_t lsn);
-/* Write and flush a mark, and return its end. Capture reaches it after everything before it. */
-uint32_t wal_mark(Node *node);
+/* Write and flush a barrier, and return its end. Capture reaches it after everything before it. */
+uint32_t wal_barrier(Node *node);
 /* Make the effects of a commit visible. */
 void effects_show(Node *node, const Effect *effects, uint32_t n, uint32_t xid);
 /* Return the lowest xid that is in progress, or the next one if there is none. */

@@ -138,13 +138,14 @@ p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *vector, P2
 }
 
 P2pStatus
-p2p_get_fetch_mark(P2pReader *r, P2pFetchStep step, P2pFetchMark *mark)
+p2p_get_fetch_tag(P2pReader *r, P2pFetchStep step, P2pFetchTag *tag)
 {
 	uint8_t found = p2p_get_u8(r);
 
-	if (r->bad || found > P2P_MARK_NO_ROW || (found == P2P_MARK_NO_ROW && step != P2P_FETCH_KEYS) ||
-		(found <= P2P_MARK_MORE) != (p2p_reader_left(r) == 0))
+	if (r->bad || found > P2P_FETCH_TAG_NO_ROW ||
+		(found == P2P_FETCH_TAG_NO_ROW && step != P2P_FETCH_KEYS) ||
+		(found <= P2P_FETCH_TAG_MORE) != (p2p_reader_left(r) == 0))
 		return P2P_CORRUPT;
-	*mark = (P2pFetchMark) found;
+	*tag = (P2pFetchTag) found;
 	return P2P_OK;
 }

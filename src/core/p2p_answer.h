@@ -106,10 +106,10 @@ P2pStatus p2p_get_fetch_result(P2pReader *r, P2pFetchResult *result, P2pVector *
 							   P2pVector *schema);
 
 /*
- * Read the next mark in a holder's answer to FETCH. A mark is a byte that says whether a row
- * follows. step is the step of the request. P2P_MARK_END and P2P_MARK_MORE are valid only as the
- * last byte of the answer.
+ * Read the next tag in a holder's answer to FETCH. A tag is a byte that says whether a row
+ * follows. step is the step of the request. P2P_FETCH_TAG_END and P2P_FETCH_TAG_MORE are valid only
+ * as the last byte of the answer.
  */
-P2pStatus p2p_get_fetch_mark(P2pReader *r, P2pFetchStep step, P2pFetchMark *mark);
+P2pStatus p2p_get_fetch_tag(P2pReader *r, P2pFetchStep step, P2pFetchTag *tag);
 
 #endif /* P2P_ANSWER_H */

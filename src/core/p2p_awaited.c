@@ -96,22 +96,22 @@ p2p_awaited_position(const P2pAwaited *awaited, uint64_t acked_seq, uint64_t cap
 }
 
 uint64_t
-p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t acked_seq,
+p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedTarget *target, uint64_t acked_seq,
 					uint64_t captured)
 {
 	uint64_t position = p2p_awaited_position(awaited, acked_seq, captured);
 
-	if (acked_seq >= mark->seq && mark->position > position)
-		position = mark->position;
-	if (position > mark->reached)
-		mark->reached = position;
-	/* a mark beyond last_seq is left over from another node */
-	if (acked_seq >= mark->seq || awaited->last_seq < mark->seq)
+	if (acked_seq >= target->seq && target->position > position)
+		position = target->position;
+	if (position > target->reached)
+		target->reached = position;
+	/* a target beyond last_seq is left over from another node */
+	if (acked_seq >= target->seq || awaited->last_seq < target->seq)
 	{
-		mark->seq = awaited->last_seq;
-		mark->position = captured;
+		target->seq = awaited->last_seq;
+		target->position = captured;
 	}
-	return mark->reached;
+	return target->reached;
 }
 
 P2pStamp

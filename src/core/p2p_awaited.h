@@ -23,16 +23,16 @@ typedef struct P2pAwaitedBatch
 /*
  * The state that a caller of p2p_awaited_reached() keeps between calls. Initialize it with zeros.
  *
- * The mark records the newest local transaction at some moment. When that transaction is
- * acknowledged, the mark moves to the transaction that is newest then. So the caller makes progress
- * even if acknowledgements always lag behind the oldest remembered batch.
+ * The target is the newest local transaction at some moment. When that transaction is
+ * acknowledged, the target moves to the transaction that is newest then. So the caller makes
+ * progress even if acknowledgements always lag behind the oldest remembered batch.
  */
-typedef struct P2pAwaitedMark
+typedef struct P2pAwaitedTarget
 {
-	uint64_t seq;      /* the marked transaction */
-	uint64_t position; /* WAL position that capture had reached when seq was marked */
+	uint64_t seq;      /* the target transaction */
+	uint64_t position; /* WAL position that capture had reached when seq became the target */
 	uint64_t reached;  /* all commits before this WAL position are acknowledged */
-} P2pAwaitedMark;
+} P2pAwaitedTarget;
 
 /*
  * A ring buffer of this node's recent batches. It translates the seqs that members acknowledge into
@@ -64,12 +64,12 @@ uint64_t p2p_awaited_position(const P2pAwaited *awaited, uint64_t acked_seq, uin
 
 /*
  * Return the WAL position before which all local commits are acknowledged. acked_seq and captured
- * are as for p2p_awaited_position(). Unlike that function, this one keeps state in *mark, so its
+ * are as for p2p_awaited_position(). Unlike that function, this one keeps state in *target, so its
  * result never decreases. The result eventually advances even if acked_seq is always older than the
  * remembered batches.
  */
-uint64_t p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedMark *mark, uint64_t acked_seq,
-							 uint64_t captured);
+uint64_t p2p_awaited_reached(const P2pAwaited *awaited, P2pAwaitedTarget *target,
+							 uint64_t acked_seq, uint64_t captured);
 
 /*
  * Return the stamp of the last batch that a synchronous commit waits for. position is the WAL

@@ -17,8 +17,8 @@
  * has the form of COPY_REPLY: u8 result, and then
  *
  *	  ROWS		  a vector that covers the transactions visible in the snapshot; a vector that
- *				  covers the schema changes among them. Then for each row a mark and, after the mark
- *				  ROW, its values. Then the mark END or MORE
+ *				  covers the schema changes among them. Then for each row a tag and, after the tag
+ *				  ROW, its values. Then the tag END or MORE
  *	  UNFIT		  as FAILED
  *	  FAILED	  value SQLSTATE, value message, value detail, value hint
  *	  others	  nothing
@@ -34,9 +34,9 @@
 /* What a FETCH request asks the holder for. ONLY APPEND. */
 typedef enum P2pFetchStep
 {
-	/* the row of each given key, in order; P2P_MARK_MORE means that later keys are left out */
+	/* the row of each given key, in order; P2P_FETCH_TAG_MORE means that later keys are left out */
 	P2P_FETCH_KEYS = 1,
-	/* the first rows of a query; P2P_MARK_MORE means that the cursor has more rows */
+	/* the first rows of a query; P2P_FETCH_TAG_MORE means that the cursor has more rows */
 	P2P_FETCH_QUERY = 2,
 	P2P_FETCH_MORE = 3, /* the next rows of the cursor */
 	P2P_FETCH_OPEN = 4, /* only take the snapshot, and send no rows */
@@ -64,13 +64,13 @@ typedef enum P2pFetchResult
 } P2pFetchResult;
 
 /* The byte before each row, and after the last row, in a holder's answer to FETCH. ONLY APPEND. */
-typedef enum P2pFetchMark
+typedef enum P2pFetchTag
 {
-	P2P_MARK_END = 0,   /* the answer ends, and is complete */
-	P2P_MARK_MORE = 1,  /* the answer ends, but more rows or keys remain */
-	P2P_MARK_ROW = 2,   /* the values of a row follow */
-	P2P_MARK_NO_ROW = 3 /* the next requested key has no row */
-} P2pFetchMark;
+	P2P_FETCH_TAG_END = 0,   /* the answer ends, and is complete */
+	P2P_FETCH_TAG_MORE = 1,  /* the answer ends, but more rows or keys remain */
+	P2P_FETCH_TAG_ROW = 2,   /* the values of a row follow */
+	P2P_FETCH_TAG_NO_ROW = 3 /* the next requested key has no row */
+} P2pFetchTag;
 
 /*
  * Number of values that follow P2P_FETCH_UNFIT or P2P_FETCH_FAILED in an answer: SQLSTATE, message,

@@ -61,21 +61,21 @@ p2p_flow_interval_us(const P2pFlow *flow)
 static uint64_t
 last_seq(const P2pFlow *flow)
 {
-	return flow->nmarks == 0 ? 0 : flow->marks[flow->nmarks - 1].seq;
+	return flow->nsamples == 0 ? 0 : flow->samples[flow->nsamples - 1].seq;
 }
 
-/* Remove the mark that leaves the smallest gap, relative to its age. */
+/* Remove the sample that leaves the smallest gap, relative to its age. */
 static void
-marks_thin(P2pFlow *flow)
+samples_thin(P2pFlow *flow)
 {
-	P2pFlowMark *marks = flow->marks;
+	P2pFlowSample *samples = flow->samples;
 	uint32_t best = 1;
 	double best_gap = 1;
 
-	for (uint32_t i = 1; i + 1 < flow->nmarks; i++)
+	for (uint32_t i = 1; i + 1 < flow->nsamples; i++)
 	{
-		double gap = (double) (marks[i + 1].seq - marks[i - 1].seq) /
-					 (double) (last_seq(flow) - marks[i - 1].seq);
+		double gap = (double) (samples[i + 1].seq - samples[i - 1].seq) /
+					 (double) (last_seq(flow) - samples[i - 1].seq);
 
 		if (gap < best_gap)
 		{
@@ -83,21 +83,21 @@ marks_thin(P2pFlow *flow)
 			best_gap = gap;
 		}
 	}
-	flow->nmarks--;
-	memmove(&marks[best], &marks[best + 1], (flow->nmarks - best) * sizeof(*marks));
+	flow->nsamples--;
+	memmove(&samples[best], &samples[best + 1], (flow->nsamples - best) * sizeof(*samples));
 }
 
-/* Estimate the work after a seq. Transactions before the first mark count as average ones. */
+/* Estimate the work after a seq. Transactions before the first sample count as average ones. */
 static double
 work_after(const P2pFlow *flow, uint64_t seq)
 {
-	const P2pFlowMark *from = flow->marks;
-	const P2pFlowMark *last;
-	const P2pFlowMark *to;
+	const P2pFlowSample *from = flow->samples;
+	const P2pFlowSample *last;
+	const P2pFlowSample *to;
 
-	if (flow->nmarks < 2 || seq >= last_seq(flow))
+	if (flow->nsamples < 2 || seq >= last_seq(flow))
 		return 0;
-	to = last = &flow->marks[flow->nmarks - 1];
+	to = last = &flow->samples[flow->nsamples - 1];
 	if (seq >= from->seq)
 	{
 		while (to[-1].seq > seq)
@@ -130,7 +130,7 @@ member_limit(const P2pFlow *flow, P2pFlowMember *m, int64_t now_us)
 }
 
 void
-p2p_flow_tick(P2pFlow *flow, P2pFlowMark written, int64_t now_us)
+p2p_flow_tick(P2pFlow *flow, P2pFlowSample written, int64_t now_us)
 {
 	double before = (double) (written.work - flow->tick_work) /
 					greater((double) (now_us - flow->tick_us), 1) * SECOND_US;
@@ -139,10 +139,10 @@ p2p_flow_tick(P2pFlow *flow, P2pFlowMark written, int64_t now_us)
 		before = lesser(before, flow->limit);
 	flow->tick_us = now_us;
 	flow->tick_work = written.work;
-	if (flow->nmarks == P2P_FLOW_MARKS)
-		marks_thin(flow);
-	if (flow->nmarks == 0 || written.seq > last_seq(flow))
-		flow->marks[flow->nmarks++] = written;
+	if (flow->nsamples == P2P_FLOW_SAMPLES)
+		samples_thin(flow);
+	if (flow->nsamples == 0 || written.seq > last_seq(flow))
+		flow->samples[flow->nsamples++] = written;
 
 	flow->limit = 0;
 	for (int i = 0; i < P2P_MAX_MEMBERS; i++)

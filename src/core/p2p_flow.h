@@ -10,14 +10,14 @@
 
 #include "p2p_types.h"
 
-#define P2P_FLOW_MARKS 256
+#define P2P_FLOW_SAMPLES 256
 
 /* The total work of the origin's transactions up to a seq. */
-typedef struct P2pFlowMark
+typedef struct P2pFlowSample
 {
 	uint64_t seq;
 	uint64_t work;
-} P2pFlowMark;
+} P2pFlowSample;
 
 /* What the origin knows about one member. All zeros means nothing. */
 typedef struct P2pFlowMember
@@ -45,8 +45,8 @@ typedef struct P2pFlow
 	/* Private. */
 	int64_t tick_us;
 	uint64_t tick_work;
-	uint32_t nmarks;
-	P2pFlowMark marks[P2P_FLOW_MARKS];
+	uint32_t nsamples;
+	P2pFlowSample samples[P2P_FLOW_SAMPLES];
 } P2pFlow;
 
 /* Return the time between two calls of p2p_flow_tick(). */
@@ -54,7 +54,7 @@ int64_t p2p_flow_interval_us(const P2pFlow *flow);
 
 /* Note how much the origin has written, and compute the limit. Then ask each member that lacks
  * something. */
-void p2p_flow_tick(P2pFlow *flow, P2pFlowMark written, int64_t now_us);
+void p2p_flow_tick(P2pFlow *flow, P2pFlowSample written, int64_t now_us);
 
 /* Note a member's answer. cannot_apply: it says that it is paused, blocked or failing. */
 void p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool cannot_apply,

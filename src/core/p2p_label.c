@@ -15,15 +15,15 @@ static const struct
 {
 	char sign;
 	bool is_named;
-	P2pPlaceMark mark;
+	P2pReplicaState replica_state;
 	bool drained;
-} marks[] = {
+} signs[] = {
 	{'=', false, P2P_PLACE_HOLDS, false}, {'+', false, P2P_PLACE_FILLS, false},
 	{'!', false, P2P_PLACE_HOLDS, true},  {'-', false, P2P_PLACE_NONE, true},
 	{'@', true, P2P_PLACE_NONE, false},
 };
 
-#define NMARKS (sizeof(marks) / sizeof(marks[0]))
+#define NSIGNS (sizeof(signs) / sizeof(signs[0]))
 
 static void
 put_word(P2pWriter *w, const char *word)
@@ -51,13 +51,13 @@ p2p_put_label_start(P2pWriter *w, uint32_t wanted, uint32_t key)
 void
 p2p_put_label_entry(P2pWriter *w, const P2pLabelEntry *entry)
 {
-	for (size_t i = 0; i < NMARKS; i++)
+	for (size_t i = 0; i < NSIGNS; i++)
 	{
-		if (marks[i].is_named != entry->is_named || marks[i].mark != entry->mark ||
-			marks[i].drained != entry->drained)
+		if (signs[i].is_named != entry->is_named ||
+			signs[i].replica_state != entry->replica_state || signs[i].drained != entry->drained)
 			continue;
 		put_word(w, ", ");
-		p2p_put_u8(w, (uint8_t) marks[i].sign);
+		p2p_put_u8(w, (uint8_t) signs[i].sign);
 		if (!entry->is_named)
 		{
 			put_number(w, (uint64_t) entry->since_s, 16);
@@ -113,16 +113,16 @@ p2p_label_next(P2pLabel *label, P2pLabelEntry *entry)
 		return false;
 	get_word(r, ", ");
 	sign = (char) p2p_get_u8(r);
-	while (i < NMARKS - 1 && marks[i].sign != sign)
+	while (i < NSIGNS - 1 && signs[i].sign != sign)
 		i++;
-	*entry = (P2pLabelEntry) {"", marks[i].is_named, marks[i].mark, marks[i].drained, 0};
+	*entry = (P2pLabelEntry) {"", signs[i].is_named, signs[i].replica_state, signs[i].drained, 0};
 	if (!entry->is_named)
 	{
 		entry->since_s = (int64_t) get_number(r, 16, P2P_LABEL_MAX_SINCE_S);
 		get_word(r, " ");
 	}
 	length = strcspn(rest(r), ",");
-	if (marks[i].sign != sign || length == 0 || length >= sizeof(entry->node))
+	if (signs[i].sign != sign || length == 0 || length >= sizeof(entry->node))
 		p2p_reader_fail(r);
 	else
 		p2p_get_raw(r, entry->node, length);

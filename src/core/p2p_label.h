@@ -6,10 +6,10 @@
  *
  *	  the number of replicas, 0 = on all nodes
  *	  a key, in hexadecimal, on which the choice of the nodes depends
- *	  for each node: a blank, a mark, the time of the entry in hexadecimal, a blank, and its name
+ *	  for each node: a blank, a sign, the time of the entry in hexadecimal, a blank, and its name
  *	  for each node that the user has named: a blank, @, and its name
  *
- * The marks are: "=" the node has a replica; "+" it must fill a replica; "!" it has a replica and
+ * The signs are: "=" the node has a replica; "+" it must fill a replica; "!" it has a replica and
  * is being drained; "-" it is drained and has no replica. ONLY APPEND.
  */
 #ifndef P2P_LABEL_H
@@ -38,7 +38,7 @@ typedef struct P2pLabelEntry
 {
 	char node[64]; /* name of the node */
 	bool is_named; /* the user has named the node; the fields below are then 0 */
-	P2pPlaceMark mark;
+	P2pReplicaState replica_state;
 	bool drained;
 	int64_t since_s; /* time of the entry, in seconds since 1970 */
 } P2pLabelEntry;
@@ -61,8 +61,8 @@ typedef struct P2pLabel
 void p2p_put_label_start(P2pWriter *w, uint32_t wanted, uint32_t key);
 
 /*
- * Append one entry to a label. Writes nothing for a node that is not named, has no mark, and is not
- * drained.
+ * Append one entry to a label. Writes nothing for a node that is not named, has no replica, and is
+ * not drained.
  */
 void p2p_put_label_entry(P2pWriter *w, const P2pLabelEntry *entry);
 

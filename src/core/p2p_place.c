@@ -12,7 +12,7 @@
  *		 FILLS. It removes the other holders from the list only when all wanted nodes have a replica
  *		 and are running.
  *	  3. A node on the list fills its replica from any holder, and then marks itself as HOLDS. A
- *		 node that is marked as HOLDS but has no replica corrects its mark.
+ *		 node that is marked as HOLDS but has no replica corrects its replica state.
  *	  4. A node that is not on the list drops its replica when the list has at least one holder, and
  *		 every holder on the list has confirmed that it has a replica. A holder confirms only if its
  *		 own version of the list contains it, too. The list must not change between the first
@@ -71,28 +71,28 @@ p2p_place_plan(P2pPlace *places, uint32_t n, uint32_t copies)
 		if (!is_wanted(places, n, copies, i))
 			continue;
 		any = true;
-		complete &= places[i].mark == P2P_PLACE_HOLDS && !places[i].is_down;
-		if (places[i].mark == P2P_PLACE_NONE)
+		complete &= places[i].replica_state == P2P_PLACE_HOLDS && !places[i].is_down;
+		if (places[i].replica_state == P2P_PLACE_NONE)
 		{
-			places[i].mark = P2P_PLACE_FILLS;
+			places[i].replica_state = P2P_PLACE_FILLS;
 			changed = true;
 		}
 	}
 	for (uint32_t i = 0; i < n; i++)
 	{
-		if (places[i].mark == P2P_PLACE_NONE || is_wanted(places, n, copies, i) ||
-			(places[i].mark == P2P_PLACE_HOLDS && !(complete && any)))
+		if (places[i].replica_state == P2P_PLACE_NONE || is_wanted(places, n, copies, i) ||
+			(places[i].replica_state == P2P_PLACE_HOLDS && !(complete && any)))
 			continue;
-		places[i].mark = P2P_PLACE_NONE;
+		places[i].replica_state = P2P_PLACE_NONE;
 		changed = true;
 	}
 	return changed;
 }
 
 P2pPlaceStep
-p2p_place_step(P2pPlaceMark mark, bool has_replica)
+p2p_place_step(P2pReplicaState replica_state, bool has_replica)
 {
-	switch (mark)
+	switch (replica_state)
 	{
 		case P2P_PLACE_NONE:
 			return has_replica ? P2P_PLACE_DROP : P2P_PLACE_REST;

@@ -7,13 +7,13 @@
  *	  INCREMENT BY	the node's step, with the sign of the user's increment
  *	  START WITH	the first value of the node that is not before the user's start. So RESTART and
  *					TRUNCATE RESTART IDENTITY stay among the node's values
- *	  MINVALUE		is lower by DIVIDED_MARK (a descending sequence: MAXVALUE is higher)
+ *	  MINVALUE		is lower by DIVIDED_SHIFT (a descending sequence: MAXVALUE is higher)
  *
- * The changed limit marks the sequence as divided. This mark needs no table, and goes wherever the
- * definition goes: into dumps, and to a joining node, which copies the definitions of its sponsor.
- * The user's definition can be restored from the divided definition, except that a start other than
- * the minimum may differ by less than a step. The mark does no harm, because the start is within
- * the user's limits.
+ * The changed limit marks the sequence as divided. This shifted limit needs no table, and goes
+ * wherever the definition goes: into dumps, and to a joining node, which copies the definitions of
+ * its sponsor. The user's definition can be restored from the divided definition, except that a
+ * start other than the minimum may differ by less than a step. The shift does no harm, because the
+ * start is within the user's limits.
  *
  * A pool is a sequence with an increment above 1. The application, usually an ORM, uses all values
  * between two values of the sequence, and checks the increment. So each node gets a range of
@@ -32,8 +32,8 @@
  *	  the second	is for sequences that start beyond the integer range. A node cannot use it up,
  *					and its values are exact in JavaScript
  *
- * For a pool, the limits serve as the mark. A user's own limits are unlikely to be mistaken for the
- * mark, because they would have to be exactly one increment away from the boundaries of a part.
+ * For a pool, the limits show that it is divided. A user's own limits are unlikely to be mistaken
+ * for ours, because they would have to be exactly one increment away from the boundaries of a part.
  *
  * A sequence with CYCLE repeats its values anyway, unless it has so many that it never comes to its
  * end. A sequence with few values does not have enough for all nodes. Neither is divided.
@@ -42,7 +42,7 @@
 
 #include "p2p_numbers.h"
 
-#define DIVIDED_MARK P2P_NUMBERS
+#define DIVIDED_SHIFT P2P_NUMBERS
 
 /* CYCLE has no effect on a sequence with more values than this. */
 #define MANY_VALUES UINT64_C(100000000000)
@@ -184,10 +184,10 @@ p2p_sequence_can_be_divided(const P2pSequence *sequence)
 	if (sequence->increment > 1)
 		return is_pool(sequence);
 	if (sequence->increment == 1)
-		return sequence->min >= sequence->type_min + 2 * DIVIDED_MARK &&
-			   sequence->min != 1 + DIVIDED_MARK && sequence->start <= sequence->max - P2P_NUMBERS;
-	return sequence->increment == -1 && sequence->max <= sequence->type_max - 2 * DIVIDED_MARK &&
-		   sequence->max != -1 - DIVIDED_MARK && sequence->start >= sequence->min + P2P_NUMBERS;
+		return sequence->min >= sequence->type_min + 2 * DIVIDED_SHIFT &&
+			   sequence->min != 1 + DIVIDED_SHIFT && sequence->start <= sequence->max - P2P_NUMBERS;
+	return sequence->increment == -1 && sequence->max <= sequence->type_max - 2 * DIVIDED_SHIFT &&
+		   sequence->max != -1 - DIVIDED_SHIFT && sequence->start >= sequence->min + P2P_NUMBERS;
 }
 
 /* Return the user's definition of a divided sequence. */
@@ -206,14 +206,14 @@ sequence_undivided(const P2pSequence *divided)
 	else if (is_descending(divided))
 	{
 		user.increment = -1;
-		user.max -= DIVIDED_MARK;
+		user.max -= DIVIDED_SHIFT;
 		if (user.start > user.max + divided->increment)
 			user.start = user.max;
 	}
 	else
 	{
 		user.increment = 1;
-		user.min += DIVIDED_MARK;
+		user.min += DIVIDED_SHIFT;
 		if (user.start < user.min + divided->increment)
 			user.start = user.min;
 	}
@@ -227,10 +227,10 @@ p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 		p2p_sequence_is_divided(sequence) ? sequence_undivided(sequence) : *sequence;
 	bool descending = is_descending(&result);
 
-	/* a user has set the increment of a divided sequence, which still has the mark */
-	if (!descending && result.min == 1 - DIVIDED_MARK)
+	/* a user has set the increment of a divided sequence, which still has the shifted limit */
+	if (!descending && result.min == 1 - DIVIDED_SHIFT)
 		result.min = 1;
-	if (descending && result.max == -1 + DIVIDED_MARK)
+	if (descending && result.max == -1 + DIVIDED_SHIFT)
 		result.max = -1;
 	if (step == 1)
 		return result;
@@ -239,13 +239,13 @@ p2p_sequence_divide(const P2pSequence *sequence, uint32_t number, uint32_t step)
 	if (descending)
 	{
 		result.start -= modulo(result.start - 1 - number, step);
-		result.max += DIVIDED_MARK;
+		result.max += DIVIDED_SHIFT;
 		result.increment = -(int64_t) step;
 	}
 	else
 	{
 		result.start += modulo(number + 1 - result.start, step);
-		result.min -= DIVIDED_MARK;
+		result.min -= DIVIDED_SHIFT;
 		result.increment = step;
 	}
 	return result;

@@ -735,7 +735,7 @@ subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent
 	rp_drain_subxact_event(event, self);
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
-	rp_identity_marks_subxact_event(event);
+	rp_identity_overrides_subxact_event(event);
 }
 
 /*

@@ -56,7 +56,7 @@ _PG_init(void)
 	rp_launcher_register();
 	rp_standby_register();
 	rp_script_settings_install();
-	rp_identity_marks_install();
+	rp_identity_overrides_install();
 	rp_translate_install();
 	rp_scan_install();
 	rp_aggregate_install();

@@ -101,7 +101,7 @@ test_awaited_progress_far_behind(void **state)
 {
 	const uint64_t behind = 2 * P2P_AWAITED_BATCHES;
 	P2pAwaited full = {0};
-	P2pAwaitedMark mark = {0};
+	P2pAwaitedTarget target = {0};
 	uint64_t reached = 0;
 
 	(void) state;
@@ -111,14 +111,14 @@ test_awaited_progress_far_behind(void **state)
 		uint64_t now;
 
 		p2p_awaited_add(&full, seq, (P2pStamp) seq, seq * 10);
-		now = p2p_awaited_reached(&full, &mark, acked, seq * 10 + 5);
+		now = p2p_awaited_reached(&full, &target, acked, seq * 10 + 5);
 		assert_true(now >= reached);
 		assert_true(now <= (acked + 1) * 10);
 		if (seq > 3 * behind)
 			assert_true(now > (acked - behind) * 10);
 		reached = now;
 	}
-	assert_int_equal(p2p_awaited_reached(&full, &mark, full.last_seq, CAPTURED * 100),
+	assert_int_equal(p2p_awaited_reached(&full, &target, full.last_seq, CAPTURED * 100),
 					 CAPTURED * 100);
 }
 

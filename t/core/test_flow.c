@@ -41,7 +41,7 @@ static struct
 	P2pShare share;
 	int nclients;
 	Client clients[MAX_CLIENTS];
-	P2pFlowMark written;
+	P2pFlowSample written;
 	double rate;       /* of the member */
 	double done;       /* its total work */
 	uint64_t together; /* it commits this many transactions at once */
@@ -226,7 +226,7 @@ test_flow_stopped_member_delays_nobody(void **unused)
 	}
 }
 
-/* The backlog is older than all marks, or has had more ticks than there are marks. */
+/* The backlog is older than all samples, or has had more ticks than there are samples. */
 static void
 test_flow_long_backlog_leaves_half_of_the_rate(void **unused)
 {

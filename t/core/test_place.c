@@ -30,8 +30,8 @@ places_make(P2pPlace *places, uint32_t n, uint32_t key, uint32_t replicas)
 	}
 	(void) p2p_place_plan(places, n, replicas);
 	for (uint32_t i = 0; i < n; i++)
-		if (places[i].mark == P2P_PLACE_FILLS)
-			places[i].mark = P2P_PLACE_HOLDS;
+		if (places[i].replica_state == P2P_PLACE_FILLS)
+			places[i].replica_state = P2P_PLACE_HOLDS;
 }
 
 /*
@@ -55,13 +55,13 @@ test_few_tables_move(void **state)
 		places_make(after, NODES, key, 2);
 		for (uint32_t i = 0; i < NODES; i++)
 		{
-			replicas += after[i].mark == P2P_PLACE_HOLDS;
-			have[i] += after[i].mark == P2P_PLACE_HOLDS;
-			if (i < NODES - 1 && after[i].mark == P2P_PLACE_HOLDS)
-				assert_int_equal(before[i].mark, P2P_PLACE_HOLDS);
+			replicas += after[i].replica_state == P2P_PLACE_HOLDS;
+			have[i] += after[i].replica_state == P2P_PLACE_HOLDS;
+			if (i < NODES - 1 && after[i].replica_state == P2P_PLACE_HOLDS)
+				assert_int_equal(before[i].replica_state, P2P_PLACE_HOLDS);
 		}
 		assert_int_equal(replicas, 2);
-		moved += after[NODES - 1].mark == P2P_PLACE_HOLDS;
+		moved += after[NODES - 1].replica_state == P2P_PLACE_HOLDS;
 	}
 	for (uint32_t i = 0; i < NODES; i++)
 		assert_between(have[i], 2 * TABLES / NODES * 8 / 10, 2 * TABLES / NODES * 12 / 10);
@@ -78,12 +78,12 @@ test_replacement(void **state)
 
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 2));
-	assert_int_equal(places[1].mark, P2P_PLACE_HOLDS);
-	assert_int_equal(places[2].mark, P2P_PLACE_FILLS);
+	assert_int_equal(places[1].replica_state, P2P_PLACE_HOLDS);
+	assert_int_equal(places[2].replica_state, P2P_PLACE_FILLS);
 	assert_false(p2p_place_plan(places, 3, 2));
-	places[2].mark = P2P_PLACE_HOLDS;
+	places[2].replica_state = P2P_PLACE_HOLDS;
 	assert_true(p2p_place_plan(places, 3, 2));
-	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
+	assert_int_equal(places[1].replica_state, P2P_PLACE_NONE);
 	assert_false(p2p_place_plan(places, 3, 2));
 
 	/* there are not enough nodes, or none: nobody is taken from the list */
@@ -102,7 +102,7 @@ test_wanted_node_is_down(void **state)
 	assert_false(p2p_place_plan(places, 2, 1));
 	places[0].is_down = false;
 	assert_true(p2p_place_plan(places, 2, 1));
-	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
+	assert_int_equal(places[1].replica_state, P2P_PLACE_NONE);
 }
 
 /* 0 replicas: on all usable nodes. */
@@ -115,8 +115,8 @@ test_everywhere(void **state)
 
 	(void) state;
 	assert_true(p2p_place_plan(places, 3, 0));
-	assert_int_equal(places[1].mark, P2P_PLACE_NONE);
-	assert_int_equal(places[2].mark, P2P_PLACE_FILLS);
+	assert_int_equal(places[1].replica_state, P2P_PLACE_NONE);
+	assert_int_equal(places[2].replica_state, P2P_PLACE_FILLS);
 }
 
 int

@@ -40,7 +40,7 @@ typedef enum Plant
 	NO_LOCK,       /* clients do not wait for each other */
 	NO_DEMAND,     /* the holder answers before it has applied the node's commits */
 	NO_REFETCH,    /* the row of the scan counts after the lock */
-	NO_COMMITTING, /* only the mark of a complete commit is looked at */
+	NO_COMMITTING, /* only the LSN of a complete commit is looked at */
 	NO_AWAIT,      /* a client commits before its node has applied what it has read */
 	NO_OLD_ROW,    /* the holder compares only versions */
 	KEEPS_DEBT,    /* a session goes on demanding what a lost holder has shown */

@@ -46,7 +46,7 @@ static const char *const plant_names[N_PLANTS] = {"nothing", "ask_nobody", "conf
 /* One state of the list. */
 typedef struct List
 {
-	uint8_t marks[NODES];
+	uint8_t states[NODES];
 	uint8_t stamp;
 	uint8_t writer;
 } List;
@@ -93,7 +93,7 @@ list_is_useful(const State *state)
 	const List *last = &state->lists[state->nlists - 1];
 
 	for (int i = 0; i < NODES; i++)
-		if (last->marks[i] == P2P_PLACE_HOLDS && (state->replicas & 1 << i))
+		if (last->states[i] == P2P_PLACE_HOLDS && (state->replicas & 1 << i))
 			return true;
 	return false;
 }
@@ -126,14 +126,14 @@ list_take(State *state, int node, int list)
 
 /* A node writes a new list. Returns whether that was possible: the model has a limit. */
 static bool
-list_write(State *state, int node, const uint8_t marks[NODES])
+list_write(State *state, int node, const uint8_t states[NODES])
 {
 	List *list = &state->lists[state->nlists];
 
 	/* one of the planted bugs needs a long history, and is found soon in it */
 	if (state->nlists == (model_plant == NOTHING ? setting->lists : MAX_LISTS))
 		return false;
-	memcpy(list->marks, marks, NODES);
+	memcpy(list->states, states, NODES);
 	list->stamp = (uint8_t) (list_of(state, node)->stamp + 1);
 	list->writer = (uint8_t) node;
 	list_take(state, node, state->nlists++);
@@ -147,11 +147,11 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 {
 	const List *list = list_of(state, node);
 	P2pPlace places[NODES];
-	uint8_t marks[NODES];
+	uint8_t states[NODES];
 	State next = *state;
 
 	for (int i = 0; i < NODES; i++)
-		places[i] = (P2pPlace) {(P2pPlaceMark) list->marks[i], (usable & 1 << i) != 0,
+		places[i] = (P2pPlace) {(P2pReplicaState) list->states[i], (usable & 1 << i) != 0,
 								(uint64_t) (NODES - i), false};
 	if (!(state->replicas & 1 << node) || !p2p_place_plan(places, NODES, setting->wanted))
 		return true;
@@ -159,10 +159,10 @@ plan_explore(const State *state, int node, uint8_t usable, bool is_whim, int dep
 	{
 		bool is_removed = model_plant == REMOVE_EARLY && !(usable & 1 << i);
 
-		marks[i] = is_removed ? P2P_PLACE_NONE : (uint8_t) places[i].mark;
+		states[i] = is_removed ? P2P_PLACE_NONE : (uint8_t) places[i].replica_state;
 	}
 	next.whims = (uint8_t) (state->whims - is_whim);
-	if (!list_write(&next, node, marks))
+	if (!list_write(&next, node, states))
 	{
 		*limited = true;
 		return true;
@@ -177,7 +177,7 @@ static bool
 confirms(const State *state, int node)
 {
 	return (state->replicas & 1 << node) &&
-		   (list_of(state, node)->marks[node] != P2P_PLACE_NONE || model_plant == CONFIRM_ALWAYS);
+		   (list_of(state, node)->states[node] != P2P_PLACE_NONE || model_plant == CONFIRM_ALWAYS);
 }
 
 /* Have all holders on the list of a node confirmed? */
@@ -188,7 +188,7 @@ may_drop(const State *state, int node)
 	uint8_t holders = 0;
 
 	for (int i = 0; i < NODES; i++)
-		if (list->marks[i] == P2P_PLACE_HOLDS)
+		if (list->states[i] == P2P_PLACE_HOLDS)
 			holders |= (uint8_t) (1 << i);
 	if (model_plant == ASK_NOBODY)
 		return true;
@@ -201,11 +201,11 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 {
 	const List *list = list_of(state, node);
 	P2pPlaceStep step =
-		p2p_place_step((P2pPlaceMark) list->marks[node], (state->replicas & 1 << node) != 0);
-	uint8_t marks[NODES];
+		p2p_place_step((P2pReplicaState) list->states[node], (state->replicas & 1 << node) != 0);
+	uint8_t states[NODES];
 	State next = *state;
 
-	memcpy(marks, list->marks, NODES);
+	memcpy(states, list->states, NODES);
 	switch (step)
 	{
 		case P2P_PLACE_REST:
@@ -216,8 +216,8 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 			return then(&next, depth, "copies the table", node, 0);
 		case P2P_PLACE_SAY_HOLDS:
 		case P2P_PLACE_SAY_FILLS:
-			marks[node] = step == P2P_PLACE_SAY_HOLDS ? P2P_PLACE_HOLDS : P2P_PLACE_FILLS;
-			if (!list_write(&next, node, marks))
+			states[node] = step == P2P_PLACE_SAY_HOLDS ? P2P_PLACE_HOLDS : P2P_PLACE_FILLS;
+			if (!list_write(&next, node, states))
 			{
 				*limited = true;
 				return true;
@@ -235,8 +235,8 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 		/* it believes that all listed holders are gone for good (health/check_placements.c) */
 		next = *state;
 		next.whims--;
-		marks[node] = P2P_PLACE_HOLDS;
-		if (list_write(&next, node, marks))
+		states[node] = P2P_PLACE_HOLDS;
+		if (list_write(&next, node, states))
 		{
 			*any = true;
 			if (!then(&next, depth, "puts itself on the list", node, 0))
@@ -245,7 +245,7 @@ step_explore(const State *state, int node, int depth, bool *any, bool *limited)
 	}
 	for (int other = 0; other < NODES; other++)
 	{
-		if (other == node || list->marks[other] != P2P_PLACE_HOLDS ||
+		if (other == node || list->states[other] != P2P_PLACE_HOLDS ||
 			(state->confirmed[node] & 1 << other) || !confirms(state, other))
 			continue;
 		next = *state;
@@ -329,7 +329,7 @@ all_right(void)
 		start.whims = setting->whims;
 		start.replicas = setting->holders;
 		for (int node = 0; node < NODES; node++)
-			start.lists[0].marks[node] =
+			start.lists[0].states[node] =
 				setting->holders & 1 << node ? P2P_PLACE_HOLDS : P2P_PLACE_NONE;
 		seen_clear();
 		right = explore(&start, 0);

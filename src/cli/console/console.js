@@ -174,7 +174,7 @@ function roundUp(value) {
 }
 
 // Draw a line for each event, and a label to its left if there is room. Elections and then later events get it first.
-function marksDraw(events, bottom) {
+function eventLinesDraw(events, bottom) {
 	const taken = [];
 
 	return events.sort((a, b) => (b.event === 'elected') - (a.event === 'elected')).map(({x, event, node_name, message}) => {
@@ -183,7 +183,7 @@ function marksDraw(events, bottom) {
 		const y = LABEL_ROWS.find(row => start >= 0 && !taken.some(other => other.y === row && other.start < end + 8 && start < other.end + 8));
 
 		taken.push({y, start, end});
-		return svg('g', {class: 'mark'}, svg('title', {}, message),
+		return svg('g', {class: 'event-line'}, svg('title', {}, message),
 			svg('path', {d: `M${x},${y ?? LABEL_ROWS.at(-1) + 10}V${bottom}`}), y ? svg('text', {class: 'end', x: end, y}, label) : []);
 	});
 }
@@ -208,7 +208,7 @@ function chartShow(id, history, events, {field, format, least}) {
 				svg('text', {class: 'faint end', x: left - 8, y: y(value)}, format(value))]),
 			svg('text', {class: 'faint', x: left + 30, y: bottom + 14}, `${minutes} min ago`),
 			svg('text', {class: 'faint end', x: right, y: bottom + 14}, 'now'),
-			marksDraw(events.map(event => ({...event, x: x(ageOf(event.happened_at))})).filter(event => event.x >= left), bottom),
+			eventLinesDraw(events.map(event => ({...event, x: x(ageOf(event.happened_at))})).filter(event => event.x >= left), bottom),
 			series.map((values, i) => colored(svg('path', {class: 'series', d: line(values)}), i))),
 		html('p', {class: 'legend'}, names.map((name, i) =>
 			html('span', {}, colored(html('span', {}, '● '), i), `${name} ${format(series[i].at(-1)) ?? '–'}`))));

@@ -772,10 +772,10 @@ confirm_if_due(RpCapture *capture)
 	if (XLogRecPtrIsInvalid(capture->confirm_lsn) && confirm_is_due(capture))
 	{
 		capture->confirm_lsn = capture->synced_lsn;
-		rp_batch_notes_mark(node, &capture->confirm_mark);
+		rp_batch_notes_sample(node, &capture->confirm_noted);
 	}
 	if (XLogRecPtrIsInvalid(capture->confirm_lsn) ||
-		!rp_batch_notes_may_go(node, &capture->confirm_mark))
+		!rp_batch_notes_may_go(node, &capture->confirm_noted))
 		return;
 
 	Assert(capture->confirm_lsn > capture->confirmed_lsn &&

@@ -198,7 +198,7 @@ typedef struct RpCapture
 	/* LSN up to which the slot is confirmed next; invalid if no confirmation is due. */
 	XLogRecPtr confirm_lsn;
 	/* Batches that must be durable in their logs before confirm_lsn is confirmed. */
-	RpBatchMark confirm_mark;
+	RpNotedSeqs confirm_noted;
 	/*
 	 * End of the last running-transactions record that capture itself has written. Confirming the
 	 * slot beyond the record lets VACUUM remove dead catalog rows.

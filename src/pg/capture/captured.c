@@ -125,7 +125,7 @@ rp_capture_forget_released(RpCapture *capture)
 		node->progress->origins[slot].captured_seq = 0;
 		rp_progress_write_end(node);
 	}
-	capture->confirm_lsn = InvalidXLogRecPtr; /* confirm_mark may refer to these slots */
+	capture->confirm_lsn = InvalidXLogRecPtr; /* confirm_noted may refer to these slots */
 	rp_capture_sync(capture);
 	pg_atomic_write_u32(&node->capture_forgets, 0);
 }

@@ -63,13 +63,13 @@ typedef struct SpoolChunk
 } SpoolChunk;
 
 /* The place of a subtransaction's first change. */
-typedef struct SpoolMark
+typedef struct SubxactStart
 {
 	TransactionId xid;
 	uint32 chunk;
 	uint32 offset; /* in the chunk */
 	int64 rows;    /* changed rows before it */
-} SpoolMark;
+} SubxactStart;
 
 struct RpSpool
 {
@@ -82,11 +82,11 @@ struct RpSpool
 	int64 rows;
 
 	/* Subtransactions with changes, in the order of their first changes. */
-	SpoolMark *marks;
-	uint32 nmarks;
-	uint32 max_marks;
-	HTAB *marked;           /* the xids in marks, as a set; NULL = none */
-	TransactionId last_xid; /* of the last change: marked, or that of the transaction itself */
+	SubxactStart *starts;
+	uint32 nstarts;
+	uint32 max_starts;
+	HTAB *started;          /* the xids in starts, as a set; NULL = none */
+	TransactionId last_xid; /* of the last change: started, or that of the transaction itself */
 };
 
 /* Length of the complete changes in the open chunk. Only one chunk is open at a time. */
@@ -94,7 +94,7 @@ static size_t complete = 0;
 
 static RpSpool *spool_of(RpCapture *capture, TransactionId xid);
 static RpSpool *spool_make(RpCapture *capture, TransactionId xid);
-static void mark_add(RpSpool *spool, TransactionId xid, size_t offset);
+static void start_add(RpSpool *spool, TransactionId xid, size_t offset);
 static void chunk_end(RpCapture *capture);
 static void chunk_write(RpSpool *spool, const P2pWriter *writer, uint64 offset);
 static void spool_truncate(RpSpool *spool, TransactionId xid);
@@ -166,36 +166,37 @@ rp_spool_change(RpCapture *capture, TransactionId xid)
 	if (rp_body_is_part(&capture->chunk))
 		chunk_end(capture);
 	if (xid != spool->last_xid && xid != spool->xid)
-		mark_add(spool, xid, complete);
+		start_add(spool, xid, complete);
 	spool->last_xid = xid;
 }
 
 /* Remember the place of a subtransaction's first change, unless it had one before. */
 static void
-mark_add(RpSpool *spool, TransactionId xid, size_t offset)
+start_add(RpSpool *spool, TransactionId xid, size_t offset)
 {
-	SpoolMark *mark;
+	SubxactStart *start;
 	bool found;
 
-	if (spool->marked == NULL)
-		spool->marked = rp_hash_make("replp2p spooled subtransactions", spool->memory, 64,
-									 sizeof(TransactionId), sizeof(TransactionId));
-	(void) hash_search(spool->marked, &xid, HASH_ENTER, &found);
+	if (spool->started == NULL)
+		spool->started = rp_hash_make("replp2p spooled subtransactions", spool->memory, 64,
+									  sizeof(TransactionId), sizeof(TransactionId));
+	(void) hash_search(spool->started, &xid, HASH_ENTER, &found);
 	if (found)
 		return;
-	if (spool->nmarks == spool->max_marks)
+	if (spool->nstarts == spool->max_starts)
 	{
-		spool->max_marks = Max(64, spool->max_marks * 2);
-		if (spool->marks == NULL)
-			spool->marks = MemoryContextAlloc(spool->memory, spool->max_marks * sizeof(SpoolMark));
+		spool->max_starts = Max(64, spool->max_starts * 2);
+		if (spool->starts == NULL)
+			spool->starts =
+				MemoryContextAlloc(spool->memory, spool->max_starts * sizeof(SubxactStart));
 		else
-			spool->marks = repalloc_huge(spool->marks, spool->max_marks * sizeof(SpoolMark));
+			spool->starts = repalloc_huge(spool->starts, spool->max_starts * sizeof(SubxactStart));
 	}
-	mark = &spool->marks[spool->nmarks++];
-	mark->xid = xid;
-	mark->chunk = spool->nchunks;
-	mark->offset = (uint32) offset;
-	mark->rows = spool->rows;
+	start = &spool->starts[spool->nstarts++];
+	start->xid = xid;
+	start->chunk = spool->nchunks;
+	start->offset = (uint32) offset;
+	start->rows = spool->rows;
 }
 
 /* Count a replicated change as complete. */
@@ -295,32 +296,32 @@ rp_spool_abort(RpCapture *capture, TransactionId top, TransactionId xid)
 static void
 spool_truncate(RpSpool *spool, TransactionId xid)
 {
-	SpoolMark mark = {0};
+	SubxactStart start = {0};
 	bool found = false;
 
-	if (spool->marked != NULL)
-		(void) hash_search(spool->marked, &xid, HASH_FIND, &found);
+	if (spool->started != NULL)
+		(void) hash_search(spool->started, &xid, HASH_FIND, &found);
 	if (!found)
 		return;
 	do
 	{
-		Assert(spool->nmarks > 0);
-		mark = spool->marks[--spool->nmarks];
-		(void) hash_search(spool->marked, &mark.xid, HASH_REMOVE, NULL);
-	} while (mark.xid != xid);
+		Assert(spool->nstarts > 0);
+		start = spool->starts[--spool->nstarts];
+		(void) hash_search(spool->started, &start.xid, HASH_REMOVE, NULL);
+	} while (start.xid != xid);
 
-	spool->rows = mark.rows;
+	spool->rows = start.rows;
 	spool->last_xid = spool->xid;
-	if (mark.chunk >= spool->nchunks)
+	if (start.chunk >= spool->nchunks)
 		return;
 	/* the bytes after a chunk are old values of clients, which must never pass for items */
-	if (mark.offset > spool->chunks[mark.chunk].length)
+	if (start.offset > spool->chunks[start.chunk].length)
 		elog(ERROR, "subtransaction %u begins after the end of its chunk", xid);
-	spool->nchunks = mark.chunk;
-	if (mark.offset > 0)
+	spool->nchunks = start.chunk;
+	if (start.offset > 0)
 	{
-		spool->chunks[mark.chunk].length = mark.offset;
-		spool->chunks[mark.chunk].rows = mark.rows;
+		spool->chunks[start.chunk].length = start.offset;
+		spool->chunks[start.chunk].rows = start.rows;
 		spool->nchunks++;
 	}
 }

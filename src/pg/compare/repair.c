@@ -354,13 +354,13 @@ rows_write(Repair *repair, RpSentRows *sent, RpOpenRelation *open, RpLook *look,
 
 /*
  * Return whether the donor had seen all changes of the locked table's columns and types. forgotten:
- * rp_forgotten_mark() before the request.
+ * rp_forgotten_state() before the request.
  */
 static bool
 has_same_columns(const RpSentRows *sent, const char *forgotten)
 {
 	return !rp_table_is_altered_after(sent->comparison->relid, &sent->shown) &&
-		   strcmp(rp_forgotten_mark(), forgotten) == 0;
+		   strcmp(rp_forgotten_state(), forgotten) == 0;
 }
 
 /*
@@ -372,7 +372,7 @@ batch_write(Repair *repair, RpDifference *differences, uint32 n)
 {
 	Relation rel = table_open(repair->relid, AccessShareLock);
 	bool known = changes_read(repair, rel);
-	const char *forgotten = rp_forgotten_mark();
+	const char *forgotten = rp_forgotten_state();
 	RpLook look = {.node = repair->node};
 	RpOpenRelation *open;
 	RpSentRows *sent;

@@ -500,7 +500,7 @@ others_leave_out(Verify *verify, Oid relid)
 	{
 		RpOther *other = lfirst(cell);
 
-		if (rp_placement_mark(&placement, other->name) != P2P_PLACE_HOLDS)
+		if (rp_replica_state(&placement, other->name) != P2P_PLACE_HOLDS)
 			other->failed = relid;
 	}
 }

@@ -87,7 +87,7 @@ rp_flow_step(RpNode *node, RpSlotSet *asked)
 {
 	static int64 due_us = 0;
 	RpSlotSet counting = {0};
-	P2pFlowMark written;
+	P2pFlowSample written;
 	int64 now_us;
 
 	rules.max_lag_us = (int64) max_lag_ms(node) * 1000;

@@ -2,8 +2,9 @@
  * keyless.c
  *	  Lets updates and deletes in tables without a key write their old rows to the WAL.
  *
- * Other nodes find such a row by all its values (apply/keyless.c). So the tables of a statement are
- * marked while it runs (server/replica_identity.c). If a mark is lost, the statement fails.
+ * Other nodes find such a row by all its values (apply/keyless.c). So the replica identity of the
+ * tables of a statement is overridden while it runs (server/replica_identity.c). If an override is
+ * lost, the statement fails.
  *
  * A writer that does not use the executor, such as a subscription, is not covered. Capture counts
  * its updates and deletes as skipped, and health() reports them.
@@ -24,9 +25,9 @@
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"
 
-static void targets_mark(QueryDesc *query);
-static void table_mark(EState *estate, Relation rel);
-static void marks_check(const RpIdentityMark *outer);
+static void targets_override(QueryDesc *query);
+static void table_override(EState *estate, Relation rel);
+static void overrides_check(const RpIdentityOverride *outer);
 static bool lacks_key(Relation rel);
 static bool refuses_updates(Relation rel);
 static bool has_key(Relation rel);
@@ -36,25 +37,25 @@ static bool plan_changes(Plan *plan, Index table);
 void
 rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg)
 {
-	const RpIdentityMark *outer = rp_identity_marks();
+	const RpIdentityOverride *outer = rp_identity_overrides();
 
 	PG_TRY();
 	{
-		targets_mark(query);
+		targets_override(query);
 		function(arg);
-		marks_check(outer);
+		overrides_check(outer);
 	}
 	PG_CATCH();
 	{
-		rp_identity_marks_remove(outer);
+		rp_identity_overrides_remove(outer);
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	rp_identity_marks_remove(outer);
+	rp_identity_overrides_remove(outer);
 }
 
 static void
-targets_mark(QueryDesc *query)
+targets_override(QueryDesc *query)
 {
 	ListCell *cell;
 
@@ -68,36 +69,37 @@ targets_mark(QueryDesc *query)
 			continue;
 		rp_identity_validate(target->ri_RelationDesc);
 		if (lacks_key(target->ri_RelationDesc))
-			table_mark(query->estate, target->ri_RelationDesc);
+			table_override(query->estate, target->ri_RelationDesc);
 	}
 }
 
 void
-rp_keyless_partition_mark(EState *estate, Relation partition)
+rp_keyless_partition_override(EState *estate, Relation partition)
 {
 	rp_identity_validate(partition);
 	if (lacks_key(partition) && !refuses_updates(partition))
-		table_mark(estate, partition);
+		table_override(estate, partition);
 }
 
 static void
-table_mark(EState *estate, Relation rel)
+table_override(EState *estate, Relation rel)
 {
-	rp_identity_mark(MemoryContextAlloc(estate->es_query_cxt, sizeof(RpIdentityMark)), rel);
+	rp_identity_override(MemoryContextAlloc(estate->es_query_cxt, sizeof(RpIdentityOverride)), rel);
 }
 
 /* ERROR if the innermost statement can have changed a row without logging its old values. */
 static void
-marks_check(const RpIdentityMark *outer)
+overrides_check(const RpIdentityOverride *outer)
 {
-	for (const RpIdentityMark *mark = rp_identity_marks(); mark != outer; mark = mark->next)
+	for (const RpIdentityOverride *override = rp_identity_overrides(); override != outer;
+		 override = override->next)
 	{
-		if (mark->is_lost)
+		if (override->is_lost)
 			ereport(
 				ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot roll back a schema change of table \"%s\" while a statement changes "
 					   "its rows",
-					   RelationGetRelationName(mark->rel)),
+					   RelationGetRelationName(override->rel)),
 				errdetail("The table has no key, so other nodes could not find these rows."),
 				errhint(
 					"Run the schema change before or after the statement, or add a primary key."));
@@ -116,8 +118,8 @@ lacks_key(Relation rel)
 }
 
 /*
- * Return whether a publication demands a replica identity. A mark would hide that the table lacks
- * one.
+ * Return whether a publication demands a replica identity. An override would hide that the table
+ * lacks one.
  */
 static bool
 refuses_updates(Relation rel)

@@ -20,6 +20,6 @@ void rp_keyless_call(QueryDesc *query, void (*function)(void *arg), void *arg);
  * Do the same for a partition to which INSERT ... ON CONFLICT DO UPDATE routes a row, until the
  * present rp_keyless_call() ends. A partition does not inherit the replica identity.
  */
-void rp_keyless_partition_mark(EState *estate, Relation partition);
+void rp_keyless_partition_override(EState *estate, Relation partition);
 
 #endif /* RP_GUARD_KEYLESS_H */

@@ -14,7 +14,7 @@
  *
  * No hook sees a swap of files. But each change of pg_class causes an invalidation, and the server
  * marks a relation when its own commands give it a new file. So a transaction cannot commit if it
- * has given a new file to a table without that mark, unless the file is pg_repack's copy. This
+ * has given a new file to a table that is not marked so, unless the file is pg_repack's copy. This
  * costs nothing in a transaction that changes no catalog.
  */
 #include "postgres.h"

@@ -95,7 +95,7 @@ partition_watch(ModifyTableState *modify, ResultRelInfo *partition)
 {
 	table_watch(modify->ps.state, partition);
 	if (((ModifyTable *) modify->ps.plan)->onConflictAction == ONCONFLICT_UPDATE)
-		rp_keyless_partition_mark(modify->ps.state, partition->ri_RelationDesc);
+		rp_keyless_partition_override(modify->ps.state, partition->ri_RelationDesc);
 }
 
 /* Check the rows that UPDATE or MERGE routes while it works on this partition. */

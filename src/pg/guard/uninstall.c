@@ -178,8 +178,8 @@ settings_reset(void)
 					   " WHERE setdatabase = $1 AND setting ~* '^replp2p[.]'",
 					   SPI_OK_SELECT, &arg, 1);
 	for (uint64 i = 0; i < n; i++)
-		rp_role_mark(NULL, DatumGetObjectId(rp_column(i, 1)), TextDatumGetCString(rp_column(i, 2)),
-					 NULL);
+		rp_role_setting_store(NULL, DatumGetObjectId(rp_column(i, 1)),
+							  TextDatumGetCString(rp_column(i, 2)), NULL);
 	rp_catalog_close(&catalog);
 }
 

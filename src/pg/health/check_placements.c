@@ -51,7 +51,7 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark != P2P_PLACE_HOLDS)
+		if (place->replica_state != P2P_PLACE_HOLDS)
 			continue;
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
 			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))

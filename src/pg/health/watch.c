@@ -38,7 +38,7 @@
 #include "health/lasting.h"
 #include "leader/ids_work.h"
 #include "membership/log_limit.h"
-#include "membership/sent_mark.h"
+#include "membership/sent_position.h"
 #include "node/progress/leadership.h"
 #include "node/progress/progress.h"
 #include "node/status/faults.h"
@@ -268,7 +268,7 @@ rp_health_main(Datum dboid)
 			int64 marks_us = rp_mark_timer_run(&watch->marks, node, REST);
 			int64 left_us = Min(due_us, Min(ids_us, marks_us)) - rp_monotonic_us();
 
-			rp_sent_mark_advance(node);
+			rp_sent_position_advance(node);
 			rp_worker_wait(node, RP_WORKER_HEALTH, Min(Max(left_us, 0) / 1000 + 1, ALERT_MS));
 		}
 		MemoryContextReset(watch->run);

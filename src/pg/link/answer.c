@@ -17,7 +17,7 @@
 /* A reply is sent when it has this size. */
 #define REPLY_BYTES (128 * 1024)
 /* Offset of the byte that marks the last reply. */
-#define LAST_MARK 1
+#define LAST_FLAG_OFFSET 1
 
 /* Begin the next reply. */
 static void
@@ -59,7 +59,7 @@ void
 rp_answer_end(RpCopyAnswer *answer)
 {
 	Assert(answer->kept == NULL);
-	answer->reply->data[LAST_MARK] = 1;
+	answer->reply->data[LAST_FLAG_OFFSET] = 1;
 }
 
 void

@@ -202,7 +202,7 @@ bool rp_log_seek_from(RpLogReader *reader, uint64 seq, RpLogPlace *place);
  * Returns P2P_OK, or P2P_END if there is no such batch yet, or P2P_REFUSED if the next batch has
  * been trimmed. Returns P2P_CORRUPT if the file is damaged. The log is then marked as suspect, and
  * the next rp_log_open_writer() checks all of it. That check truncates the log of another origin at
- * the damage, and leaves the mark on the node's own log.
+ * the damage, and leaves the suspect flag on the node's own log.
  */
 P2pStatus rp_log_read(RpLogReader *reader, uint64 limit_seq, P2pBlock *bytes, P2pBatch *batch);
 /*

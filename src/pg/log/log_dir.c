@@ -298,7 +298,7 @@ rp_log_suspect_get(const char *folder)
 	return found;
 }
 
-/* Remove the mark. */
+/* Remove the suspect flag. */
 void
 rp_log_suspect_clear(const char *folder)
 {

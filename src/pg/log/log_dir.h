@@ -59,12 +59,12 @@ void rp_log_remove_unfinished(const char *folder);
 void rp_log_unfinished_path(const char *folder, char path[MAXPGPATH]);
 /*
  * Mark the log in `folder` as suspect, because damage was found in it. The next recovery then
- * checks all segments, and not only the last. A failure to set the mark is only logged.
+ * checks all segments, and not only the last. A failure to set this flag is only logged.
  */
 void rp_log_suspect_set(const char *folder);
 /* Return whether the log in `folder` is marked as damaged by rp_log_suspect_set(). */
 bool rp_log_suspect_get(const char *folder);
-/* Remove the mark that rp_log_suspect_set() has set, if there is one. */
+/* Remove the flag that rp_log_suspect_set() has set, if there is one. */
 void rp_log_suspect_clear(const char *folder);
 
 #endif /* RP_LOG_LOG_DIR_H */

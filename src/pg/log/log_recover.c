@@ -29,8 +29,9 @@
  * transaction, it reads the last 2, 4, 8 ... segments. Doubling limits the repeated work if a large
  * transaction extends over many segments. If a reader has marked the log as suspect, recovery
  * checks all of it. A foreign log is truncated at the damage. The own log continues to be used and
- * keeps the mark, which health() reports, until recovery finds it undamaged at a later start.
- * Damage in older segments of a log without the mark is found by the first reader that gets there.
+ * keeps the suspect flag, which health() reports, until recovery finds it undamaged at a later
+ * start. Damage in older segments of a log without that flag is found by the first reader that gets
+ * there.
  *
  * Records that a newer release has written are not damage. Recovery refuses such a log with an
  * ERROR and leaves it unchanged.

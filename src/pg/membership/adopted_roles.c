@@ -9,8 +9,8 @@
  *
  *	  ALTER ROLE name IN DATABASE database SET replp2p.adopted = on
  *
- * The server keeps this mark itself. So it follows a renamed role, is dropped with the role or the
- * database, and psql shows it by \drds. A role for peers never counts as adopted, because each
+ * The server keeps this setting itself. So it follows a renamed role, is dropped with the role or
+ * the database, and psql shows it by \drds. A role for peers never counts as adopted, because each
  * server has its own password for it.
  *
  * Called by schema/ and join/schema/roles.c, and by create_group().
@@ -38,8 +38,8 @@
 #include "server/compat_values.h"
 #include "support/texts.h"
 
-static char *mark_get(Oid database, Oid role, const char *name);
-static void mark_set(Oid database, Oid role, char *name, char *value);
+static char *setting_get(Oid database, Oid role, const char *name);
+static void setting_store(Oid database, Oid role, char *name, char *value);
 
 bool
 rp_role_is_adopted(Oid role)
@@ -53,14 +53,14 @@ rp_role_is_adopted(Oid role)
 RpAdoption
 rp_role_adoption(Oid role)
 {
-	const char *mark = rp_role_mark_get(role, RP_ADOPTED_SETTING);
+	const char *setting = rp_role_setting_get(role, RP_ADOPTED_SETTING);
 	bool is_on;
 
-	if (mark == NULL)
+	if (setting == NULL)
 		return RP_ADOPTION_NONE;
-	if (parse_bool(mark, &is_on))
+	if (parse_bool(setting, &is_on))
 		return is_on ? RP_ADOPTION_ON : RP_ADOPTION_OFF;
-	return pg_strcasecmp(mark, "group") == 0 ? RP_ADOPTION_GROUP : RP_ADOPTION_DROPPED;
+	return pg_strcasecmp(setting, "group") == 0 ? RP_ADOPTION_GROUP : RP_ADOPTION_DROPPED;
 }
 
 bool
@@ -107,30 +107,30 @@ rp_role_is_adopted_beside(RpNode *node, Oid role)
 void
 rp_role_adopt(RpNode *node, Oid role)
 {
-	rp_role_mark(node, role, RP_ADOPTED_SETTING, "group");
+	rp_role_setting_store(node, role, RP_ADOPTED_SETTING, "group");
 }
 
 void
-rp_role_mark(RpNode *node, Oid role, char *name, char *value)
+rp_role_setting_store(RpNode *node, Oid role, char *name, char *value)
 {
 	ListCell *cell;
 
-	mark_set(MyDatabaseId, role, name, value);
+	setting_store(MyDatabaseId, role, name, value);
 	foreach(cell, rp_nodes_beside(node))
-		mark_set(((RpNode *) lfirst(cell))->dboid, role, name, value);
+		setting_store(((RpNode *) lfirst(cell))->dboid, role, name, value);
 }
 
 char *
-rp_role_mark_get(Oid role, const char *name)
+rp_role_setting_get(Oid role, const char *name)
 {
-	char *value = mark_get(MyDatabaseId, role, name);
+	char *value = setting_get(MyDatabaseId, role, name);
 	ListCell *cell;
 
-	/* a database that is joining has no marks yet */
+	/* a database that is joining has no such settings yet */
 	foreach(cell, value == NULL ? rp_nodes_beside(rp_node_current()) : NIL)
 	{
 		if (value == NULL)
-			value = mark_get(((RpNode *) lfirst(cell))->dboid, role, name);
+			value = setting_get(((RpNode *) lfirst(cell))->dboid, role, name);
 	}
 	return value;
 }
@@ -205,9 +205,9 @@ rp_nodes_beside(const RpNode *node)
 	return found;
 }
 
-/* Return the value of a mark in one database, or NULL. */
+/* Return the value of a setting in one database, or NULL. */
 static char *
-mark_get(Oid database, Oid role, const char *name)
+setting_get(Oid database, Oid role, const char *name)
 {
 	Relation catalog = table_open(DbRoleSettingRelationId, AccessShareLock);
 	const char *prefix = psprintf("%s=", name);
@@ -238,9 +238,9 @@ mark_get(Oid database, Oid role, const char *name)
 	return value;
 }
 
-/* Set or reset a mark. This runs no utility command, so no hook sees it. */
+/* Set or reset a setting. This runs no utility command, so no hook sees it. */
 static void
-mark_set(Oid database, Oid role, char *name, char *value)
+setting_store(Oid database, Oid role, char *name, char *value)
 {
 	VariableSetStmt *set = makeNode(VariableSetStmt);
 	A_Const *constant = makeNode(A_Const);

@@ -15,17 +15,17 @@
  */
 #define RP_ADOPTED_SETTING "replp2p.adopted"
 
-/* What that mark says. */
+/* What that setting says. */
 typedef enum RpAdoption
 {
-	RP_ADOPTION_NONE,   /* no mark: the first command that needs the role adopts it */
+	RP_ADOPTION_NONE,   /* no setting: the first command that needs the role adopts it */
 	RP_ADOPTION_OFF,    /* an administrator keeps the role out */
 	RP_ADOPTION_ON,     /* an administrator has adopted it, but other nodes may lack it */
 	RP_ADOPTION_GROUP,  /* it is adopted, and all nodes have it */
 	RP_ADOPTION_DROPPED /* the group has dropped it: schema/roles/dropped_roles.c */
 } RpAdoption;
 
-/* Return the mark of a role in this database. This runs no query. */
+/* Return what that setting says for a role in this database. This runs no query. */
 RpAdoption rp_role_adoption(Oid role);
 /* Return whether a role is adopted, or a command that needs it may adopt it. */
 bool rp_role_can_be_adopted(Oid role);
@@ -43,16 +43,16 @@ bool rp_role_is_for_peers(Oid role);
  */
 bool rp_role_is_adopted_beside(RpNode *node, Oid role);
 /*
- * Mark the role as adopted, so that commands from other nodes may alter it. The mark is set for
- * this database, and for the group's other nodes on this server. If node is NULL, it is set only
- * for this database.
+ * Mark the role as adopted, so that commands from other nodes may alter it. The setting is stored
+ * for this database, and for the group's other nodes on this server. If node is NULL, it is stored
+ * only for this database.
  */
 void rp_role_adopt(RpNode *node, Oid role);
 /* Store a setting for the role in the same databases as rp_role_adopt(). value = NULL removes it.
  */
-void rp_role_mark(RpNode *node, Oid role, char *name, char *value);
+void rp_role_setting_store(RpNode *node, Oid role, char *name, char *value);
 /* Return such a setting of a role, palloc'd, or NULL. */
-char *rp_role_mark_get(Oid role, const char *name);
+char *rp_role_setting_get(Oid role, const char *name);
 /* Return the group's other nodes on this server, as RpNode *. node may be NULL. */
 List *rp_nodes_beside(const RpNode *node);
 /*

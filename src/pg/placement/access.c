@@ -293,15 +293,15 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 #define WITH_OLD_ROW(rel, call) \
 	do \
 	{ \
-		RpIdentityMark mark; \
-		rp_identity_mark(&mark, rel); \
+		RpIdentityOverride override; \
+		rp_identity_override(&override, rel); \
 		PG_TRY(); \
 		{ \
 			call; \
 		} \
 		PG_FINALLY(); \
 		{ \
-			rp_identity_marks_remove(mark.next); \
+			rp_identity_overrides_remove(override.next); \
 		} \
 		PG_END_TRY(); \
 	} while (0)

@@ -288,13 +288,13 @@ row_next(ScanState *state)
 	Aggregation *aggregation = (Aggregation *) state;
 	TupleTableSlot *slot = ExecClearTuple(state->ss_ScanTupleSlot);
 	MemoryContext old = MemoryContextSwitchTo(state->ps.ps_ExprContext->ecxt_per_tuple_memory);
-	P2pFetchMark mark = P2P_MARK_END;
+	P2pFetchTag tag = P2P_FETCH_TAG_END;
 	RpOwner before = {0};
 
 	while (!aggregation->has_ended &&
-		   (mark = rp_request_mark(aggregation->request)) == P2P_MARK_MORE)
+		   (tag = rp_request_tag(aggregation->request)) == P2P_FETCH_TAG_MORE)
 		rp_request_continue(aggregation->request);
-	aggregation->has_ended = mark == P2P_MARK_END;
+	aggregation->has_ended = tag == P2P_FETCH_TAG_END;
 	for (int i = 0; i < slot->tts_tupleDescriptor->natts && !aggregation->has_ended; i++)
 	{
 		if (aggregation->codecs[i].form == RP_CODEC_TEXT && !before.changed)

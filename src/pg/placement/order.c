@@ -121,7 +121,7 @@ rp_order_write(RpNode *node, Oid relid, uint32 key_hash)
 }
 
 static void
-bucket_lower(RpWritten *bucket, XLogRecPtr lsn)
+bucket_lower(RpCommitBucket *bucket, XLogRecPtr lsn)
 {
 	Assert(pg_atomic_read_u32(&bucket->committing) > 0);
 	rp_atomic_raise(&bucket->lsn, lsn);
@@ -172,8 +172,8 @@ rp_order_commit_end(XLogRecPtr lsn)
 static XLogRecPtr
 bucket_lsn(RpNode *node, uint32 number)
 {
-	RpWritten *bucket = &node->placement->written[number];
-	RpWritten *prepared = &node->placement->written[PREPARED_BUCKET];
+	RpCommitBucket *bucket = &node->placement->written[number];
+	RpCommitBucket *prepared = &node->placement->written[PREPARED_BUCKET];
 	XLogRecPtr lsn;
 
 	pg_memory_barrier();

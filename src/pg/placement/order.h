@@ -49,7 +49,7 @@ void rp_order_prepared(RpNode *node);
  */
 void rp_order_commit_begin(void);
 /*
- * Remove the marks of rp_order_commit_begin(), and publish the LSN of the commit. Call this when
+ * Undo rp_order_commit_begin(), and publish the LSN of the commit. Call this when
  * the transaction has ended. lsn is the end of its commit record, or invalid if it has none.
  */
 void rp_order_commit_end(XLogRecPtr lsn);

@@ -182,7 +182,7 @@ drained_add(const RpNodeView *view, RpPlacement *placement)
 				RpPlace *drained = rp_placement_entry(placement, place->node);
 
 				drained->drained = true;
-				drained->mark = P2P_PLACE_HOLDS; /* until now, all nodes have the rows */
+				drained->replica_state = P2P_PLACE_HOLDS; /* until now, all nodes have the rows */
 			}
 		}
 	}
@@ -220,7 +220,7 @@ placement_set(const RpNodeView *view, Oid relation, uint32 replicas, List *allow
 		usable += rp_view_member_state(view, slot) <= RP_STATE_SYNCING &&
 				  view->members[slot].m.role == RP_ROLE_PEER &&
 				  rp_placement_allows(&placement, view->members[slot].given_name) &&
-				  rp_placement_mark(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
+				  rp_replica_state(&placement, view->members[slot].given_name) == P2P_PLACE_NONE;
 	if (replicas > usable)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("the group has only %u nodes that can have replicas, and %u are wanted",
@@ -328,8 +328,8 @@ rp_drain_node(PG_FUNCTION_ARGS)
 			continue;
 		place = rp_placement_entry(&table->placement, name);
 		place->drained = drained;
-		if (drained && place->mark == P2P_PLACE_FILLS)
-			place->mark = P2P_PLACE_NONE; /* its replica is not complete yet */
+		if (drained && place->replica_state == P2P_PLACE_FILLS)
+			place->replica_state = P2P_PLACE_NONE; /* its replica is not complete yet */
 		if (drained && rp_places_usable(view, &table->placement) == 0)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("no other node can have a replica of table \"%s\"",
@@ -351,11 +351,11 @@ rp_drain_node(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
-/* Return the state of a node on a list. next: its mark on the list that is to follow. */
+/* Return the state of a node on a list. next: its replica state on the list that is to follow. */
 static const char *
-place_state(const RpPlace *place, P2pPlaceMark next)
+place_state(const RpPlace *place, P2pReplicaState next)
 {
-	switch (place->mark)
+	switch (place->replica_state)
 	{
 		case P2P_PLACE_HOLDS:
 			return place->drained || next == P2P_PLACE_NONE ? "draining" : "active";
@@ -416,8 +416,8 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 
 		if (rp_places_is_member(view, place->node))
 			place_put(out, view, table->relation, place,
-					  place_state(place, rp_placement_mark(&next, place->node)));
-		else if (place->mark == P2P_PLACE_HOLDS)
+					  place_state(place, rp_replica_state(&next, place->node)));
+		else if (place->replica_state == P2P_PLACE_HOLDS)
 			place_put(out, view, table->relation, place, "lost");
 	}
 	foreach(cell, next.nodes)

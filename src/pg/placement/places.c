@@ -46,7 +46,7 @@ can_have(const RpNodeView *view, int slot, const RpPlacement *placement)
 	if (state == RP_STATE_ACTIVE || state == RP_STATE_LEAVING)
 		return state == RP_STATE_ACTIVE;
 	if (state != RP_STATE_UNREACHABLE && state != RP_STATE_DETECTED &&
-		rp_placement_mark(placement, view->members[slot].given_name) == P2P_PLACE_NONE)
+		rp_replica_state(placement, view->members[slot].given_name) == P2P_PLACE_NONE)
 		return false; /* it is joining */
 	return view->now - Max(rp_view_state_since(view, slot), view->status_since) <
 		   rp_replace_after_s * USECS_PER_SEC;
@@ -100,7 +100,7 @@ compare_ranks(const ListCell *a, const ListCell *b)
  * rank first.
  */
 static List *
-newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mark)
+newcomers(const RpNodeView *view, const RpPlacement *placement, P2pReplicaState replica_state)
 {
 	List *found = NIL;
 
@@ -114,7 +114,7 @@ newcomers(const RpNodeView *view, const RpPlacement *placement, P2pPlaceMark mar
 			continue;
 		place = palloc0_object(RpPlace);
 		strlcpy(place->node, view->members[slot].given_name, sizeof(place->node));
-		place->mark = mark;
+		place->replica_state = replica_state;
 		place->rank = p2p_place_rank(placement->key, &m->origin.id);
 		found = lappend(found, place);
 	}
@@ -142,7 +142,7 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 
 		if (slot >= 0)
 			place->rank = p2p_place_rank(placement->key, &view->members[slot].m.origin.id);
-		places[n++] = (P2pPlace) {place->mark,
+		places[n++] = (P2pPlace) {place->replica_state,
 								  slot >= 0 && can_have(view, slot, placement) && !place->drained,
 								  place->rank,
 								  slot < 0 || rp_view_member_state(view, slot) != RP_STATE_ACTIVE};
@@ -151,12 +151,13 @@ rp_places_plan(const RpNodeView *view, RpPlacement *placement, bool everybody_ha
 	foreach(cell, nodes)
 	{
 		RpPlace *place = lfirst(cell);
-		P2pPlaceMark mark = places[foreach_current_index(cell)].mark;
+		P2pReplicaState replica_state = places[foreach_current_index(cell)].replica_state;
 
-		if (mark != place->mark || place->since == 0)
+		if (replica_state != place->replica_state || place->since == 0)
 			place->since = view->now;
-		place->mark = mark;
-		if (mark != P2P_PLACE_NONE || (place->drained && rp_places_is_member(view, place->node)))
+		place->replica_state = replica_state;
+		if (replica_state != P2P_PLACE_NONE ||
+			(place->drained && rp_places_is_member(view, place->node)))
 			kept = lappend(kept, place);
 	}
 	placement->nodes = kept;
@@ -174,7 +175,7 @@ first_running(const RpNodeView *view, const RpPlacement *placement)
 		const RpPlace *place = lfirst(cell);
 		int slot = slot_of(view, place->node);
 
-		if (place->mark == P2P_PLACE_HOLDS && slot >= 0 &&
+		if (place->replica_state == P2P_PLACE_HOLDS && slot >= 0 &&
 			rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
 			return slot;
 	}
@@ -202,9 +203,9 @@ replica_is_missed(const RpNodeView *view, const RpPlacement *placement)
 		/*
 		 * nodes can disagree about whether a holder is lost, and would then undo each other's lists
 		 */
-		holders += place->mark == P2P_PLACE_HOLDS;
+		holders += place->replica_state == P2P_PLACE_HOLDS;
 		any_is_left |=
-			place->mark == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
+			place->replica_state == P2P_PLACE_HOLDS && slot >= 0 && can_have(view, slot, placement);
 	}
 	return !any_is_left || (holders < placement->wanted && can_have(view, RP_SELF, placement) &&
 							(own == NULL || !own->drained));
@@ -217,7 +218,7 @@ rp_places_are_all(const RpNodeView *view, const RpPlacement *placement)
 
 	foreach(cell, placement->nodes)
 	{
-		if (((RpPlace *) lfirst(cell))->mark != P2P_PLACE_HOLDS)
+		if (((RpPlace *) lfirst(cell))->replica_state != P2P_PLACE_HOLDS)
 			return false;
 	}
 	return placement->wanted == 0 &&
@@ -234,7 +235,7 @@ rp_places_holders(const RpNodeView *view, const RpPlacement *placement, const ch
 	{
 		const RpPlace *place = lfirst(cell);
 
-		n += place->mark == P2P_PLACE_HOLDS && rp_places_is_member(view, place->node) &&
+		n += place->replica_state == P2P_PLACE_HOLDS && rp_places_is_member(view, place->node) &&
 			 (except == NULL || strcmp(place->node, except) != 0);
 	}
 	return n;
@@ -257,10 +258,10 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 		table->has_garbage &= !is_here;
 		return;
 	}
-	table->step = p2p_place_step(rp_placement_mark(&table->placement, self), is_here);
+	table->step = p2p_place_step(rp_replica_state(&table->placement, self), is_here);
 	if (table->step == P2P_PLACE_DROP && replica_is_missed(view, &table->placement))
 		table->step = P2P_PLACE_SAY_HOLDS;
-	table->is_retained &= rp_placement_mark(&table->placement, self) == P2P_PLACE_NONE &&
+	table->is_retained &= rp_replica_state(&table->placement, self) == P2P_PLACE_NONE &&
 						  table->step != P2P_PLACE_SAY_HOLDS;
 	if (table->is_retained)
 		table->step = is_here ? P2P_PLACE_REST : P2P_PLACE_FILL;
@@ -273,7 +274,7 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 	table->lacks_statistics &= !is_here && table->step == P2P_PLACE_REST &&
 							   first_running(view, &table->placement) > RP_SELF;
 	table->is_only = table->has_garbage &&
-					 rp_placement_mark(&table->placement, self) == P2P_PLACE_HOLDS &&
+					 rp_replica_state(&table->placement, self) == P2P_PLACE_HOLDS &&
 					 rp_places_holders(view, &table->placement, self) == 0;
 }
 
@@ -285,7 +286,8 @@ step_find(const RpNodeView *view, RpPlacedTable *table)
 static bool
 rows_look(const RpNodeView *view, RpPlacedTable *table)
 {
-	P2pPlaceMark mark = rp_placement_mark(&table->placement, view->members[RP_SELF].given_name);
+	P2pReplicaState replica_state =
+		rp_replica_state(&table->placement, view->members[RP_SELF].given_name);
 	Relation rel;
 
 	if (!ConditionalLockRelationOid(table->relation, AccessShareLock))
@@ -293,7 +295,8 @@ rows_look(const RpNodeView *view, RpPlacedTable *table)
 	rel = try_relation_open(table->relation, NoLock);
 	if (rel != NULL)
 	{
-		table->has_garbage &= mark != P2P_PLACE_HOLDS || RelationGetNumberOfBlocks(rel) > 0;
+		table->has_garbage &=
+			replica_state != P2P_PLACE_HOLDS || RelationGetNumberOfBlocks(rel) > 0;
 		relation_close(rel, NoLock);
 	}
 	UnlockRelationOid(table->relation, AccessShareLock);

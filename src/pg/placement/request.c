@@ -187,7 +187,7 @@ rp_holders_text(Oid relid)
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark == P2P_PLACE_HOLDS)
+		if (place->replica_state == P2P_PLACE_HOLDS)
 			names = names == NULL ? psprintf("\"%s\"", place->node)
 								  : psprintf("%s, \"%s\"", names, place->node);
 	}
@@ -306,7 +306,8 @@ exchange(RpNode *node, RpRequest *request, int slot, RpReading *reading, char **
 	p2p_reader_init(&request->r, request->answer.data, (size_t) request->answer.len);
 	if (p2p_get_fetch_result(&request->r, &result, &reading->vector, &reading->schema) != P2P_OK)
 		rp_codec_refuse();
-	if (result != P2P_FETCH_ROWS || request->answer.data[request->answer.len - 1] != P2P_MARK_MORE)
+	if (result != P2P_FETCH_ROWS ||
+		request->answer.data[request->answer.len - 1] != P2P_FETCH_TAG_MORE)
 		rp_handle_ended(&request->cursor);
 	return result;
 }
@@ -381,7 +382,7 @@ candidates(RpNode *node, const RpShell *shell, bool listed)
 	{
 		int at = 0;
 
-		if ((rp_placement_mark(&shell->placement, node->members[slot].name) == P2P_PLACE_HOLDS) !=
+		if ((rp_replica_state(&shell->placement, node->members[slot].name) == P2P_PLACE_HOLDS) !=
 				listed ||
 			node->members[slot].role == RP_ROLE_RELAY || !rp_holder_is_reachable(node, slot))
 			continue;
@@ -586,14 +587,14 @@ rp_request_continue(RpRequest *request)
 		loss_report(node, request->shell, slot, error);
 }
 
-P2pFetchMark
-rp_request_mark(RpRequest *request)
+P2pFetchTag
+rp_request_tag(RpRequest *request)
 {
-	P2pFetchMark mark;
+	P2pFetchTag tag;
 
-	if (p2p_get_fetch_mark(&request->r, request->fetch.step, &mark) != P2P_OK)
+	if (p2p_get_fetch_tag(&request->r, request->fetch.step, &tag) != P2P_OK)
 		rp_codec_refuse();
-	return mark;
+	return tag;
 }
 
 HeapTuple
@@ -621,7 +622,7 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 	RpNode *node = rp_shell_node(shell);
 	StringInfoData values;
 	RpOwner before = {0};
-	P2pFetchMark mark;
+	P2pFetchTag tag;
 	int sent = 0;
 	int answered = 0;
 
@@ -642,10 +643,10 @@ rp_request_keys(RpRequest *request, const List *columns, const Datum *keys, int 
 		rp_shell_refuse(shell, "look up such a long key in");
 	request->fetch.values = rp_bytes_of(&values);
 	(void) rp_request_send(request, false);
-	while ((mark = rp_request_mark(request)) >= P2P_MARK_ROW && answered < sent)
-		rows[answered++] = mark == P2P_MARK_ROW ? rp_request_row(request, columns) : NULL;
+	while ((tag = rp_request_tag(request)) >= P2P_FETCH_TAG_ROW && answered < sent)
+		rows[answered++] = tag == P2P_FETCH_TAG_ROW ? rp_request_row(request, columns) : NULL;
 	rp_owner_end(&before);
-	if (answered == 0 || mark >= P2P_MARK_ROW)
+	if (answered == 0 || tag >= P2P_FETCH_TAG_ROW)
 		rp_codec_refuse();
 	return answered;
 }

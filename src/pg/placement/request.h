@@ -36,7 +36,7 @@ typedef struct RpRequest
 
 	RpReading reading; /* which commits the answer reflects */
 	StringInfoData answer;
-	P2pReader r;     /* reads `answer`; positioned at the next P2pFetchMark */
+	P2pReader r;     /* reads `answer`; positioned at the next P2pFetchTag */
 	RpHandle cursor; /* the cursor on the holder; in use while a query has more rows */
 	MemoryContextCallback freed;
 } RpRequest;
@@ -59,16 +59,16 @@ bool rp_request_send(RpRequest *request, bool may_be_unfit);
 P2pFetchResult rp_replica_confirm(RpShell *shell, int slot);
 /*
  * Fetch the next rows of a query from the holder. The previous answer must have ended with
- * P2P_MARK_MORE.
+ * P2P_FETCH_TAG_MORE.
  */
 void rp_request_continue(RpRequest *request);
 /*
- * Read the next mark from the answer. A mark says whether a row follows or the answer ends
- * (core/p2p_fetch.h). ERROR if the mark is malformed.
+ * Read the next tag from the answer. A tag says whether a row follows or the answer ends
+ * (core/p2p_fetch.h). ERROR if the tag is malformed.
  */
-P2pFetchMark rp_request_mark(RpRequest *request);
+P2pFetchTag rp_request_tag(RpRequest *request);
 /*
- * Read the row that follows P2P_MARK_ROW in the answer, and return it as a tuple of the shell.
+ * Read the row that follows P2P_FETCH_TAG_ROW in the answer, and return it as a tuple of the shell.
  * Attributes that are not in `columns` are NULL. If shell->has_text is set, the caller must have
  * pinned the settings that affect text formats (rights/owner.h).
  */

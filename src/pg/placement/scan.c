@@ -254,18 +254,18 @@ portion_read(ShellScan *scan)
 	RpRequest *request = scan->pass->request;
 	MemoryContext old = MemoryContextSwitchTo(scan->row_memory);
 	RpOwner before = {0};
-	P2pFetchMark mark;
+	P2pFetchTag tag;
 
 	if (scan->shell->has_text)
 		rp_client_begin_pinned(&before);
-	while ((mark = rp_request_mark(request)) == P2P_MARK_ROW)
+	while ((tag = rp_request_tag(request)) == P2P_FETCH_TAG_ROW)
 	{
 		MemoryContextReset(scan->row_memory);
 		rp_fetched_add(scan->fetched, rp_request_row(request, scan->plan.columns));
 	}
 	rp_owner_end(&before);
 	MemoryContextSwitchTo(old);
-	if (mark == P2P_MARK_END)
+	if (tag == P2P_FETCH_TAG_END)
 		scan->pass->request = NULL;
 }
 

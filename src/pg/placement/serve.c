@@ -329,7 +329,7 @@ columns_read(const P2pFetch *fetch, TupleDesc desc, bool by_name, Columns *colum
 static void
 row_put(Request *request, Columns *columns, TupleTableSlot *row)
 {
-	appendStringInfoChar(&request->answer, P2P_MARK_ROW);
+	appendStringInfoChar(&request->answer, P2P_FETCH_TAG_ROW);
 	for (int i = 0; i < columns->n; i++)
 	{
 		bool isnull;
@@ -358,7 +358,7 @@ key_codecs_read(P2pReader *r, Relation rel, const RpTableKey *key)
 }
 
 /* Answer KEYS. */
-static P2pFetchMark
+static P2pFetchTag
 keys_answer(Request *request, MemoryContext row_memory)
 {
 	TupleTableSlot *row = table_slot_create(request->rel, NULL);
@@ -395,14 +395,14 @@ keys_answer(Request *request, MemoryContext row_memory)
 			MemoryContextSwitchTo(old);
 		}
 		else
-			appendStringInfoChar(&request->answer, P2P_MARK_NO_ROW);
+			appendStringInfoChar(&request->answer, P2P_FETCH_TAG_NO_ROW);
 		MemoryContextReset(row_memory);
 		CHECK_FOR_INTERRUPTS();
 	}
 	index_endscan(scan);
 	index_close(index, NoLock);
 	ExecDropSingleTupleTableSlot(row);
-	return p2p_reader_left(&r) > 0 ? P2P_MARK_MORE : P2P_MARK_END;
+	return p2p_reader_left(&r) > 0 ? P2P_FETCH_TAG_MORE : P2P_FETCH_TAG_END;
 }
 
 /* Begin the query of a request. */
@@ -429,7 +429,7 @@ cursor_open(Request *request)
 }
 
 /* Answer with the next rows of a cursor. */
-static P2pFetchMark
+static P2pFetchTag
 cursor_answer(Request *request, Kept *cursor, MemoryContext row_memory)
 {
 	MemoryContext old = CurrentMemoryContext;
@@ -455,11 +455,11 @@ cursor_answer(Request *request, Kept *cursor, MemoryContext row_memory)
 	CurrentResourceOwner = resources;
 	MemoryContextSwitchTo(old);
 	cursor->ended = !has_more;
-	return has_more ? P2P_MARK_MORE : P2P_MARK_END;
+	return has_more ? P2P_FETCH_TAG_MORE : P2P_FETCH_TAG_END;
 }
 
 /* Answer STATISTICS. */
-static P2pFetchMark
+static P2pFetchTag
 statistics_answer(Request *request)
 {
 	RpArg args[] = {rp_arg_oid(RelationGetRelid(request->rel))};
@@ -470,13 +470,13 @@ statistics_answer(Request *request)
 	n = rp_catalog_run(STATISTICS_QUERY, SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
 	{
-		appendStringInfoChar(&request->answer, P2P_MARK_ROW);
+		appendStringInfoChar(&request->answer, P2P_FETCH_TAG_ROW);
 		for (int column = 1; column <= SPI_tuptable->tupdesc->natts; column++)
 			rp_codec_put_text(&request->answer,
 							  SPI_getvalue(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, column));
 	}
 	rp_catalog_close(&catalog);
-	return P2P_MARK_END;
+	return P2P_FETCH_TAG_END;
 }
 
 /*
@@ -488,7 +488,7 @@ is_listed(const Request *request)
 	RpPlacement placement;
 
 	return rp_placement_of(RelationGetRelid(request->rel), &placement) &&
-		   rp_placement_mark(&placement, request->node->members[RP_SELF].name) != P2P_PLACE_NONE;
+		   rp_replica_state(&placement, request->node->members[RP_SELF].name) != P2P_PLACE_NONE;
 }
 
 /* Put the rows into the answer, as the owner of their table. */
@@ -497,7 +497,7 @@ rows_answer(Request *request, Kept *cursor)
 {
 	MemoryContext row_memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p row", ALLOCSET_DEFAULT_SIZES);
-	P2pFetchMark last = P2P_MARK_END;
+	P2pFetchTag last = P2P_FETCH_TAG_END;
 	RpOwner before;
 
 	request->result = P2P_FETCH_UNFIT;

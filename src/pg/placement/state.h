@@ -13,11 +13,11 @@
 #define RP_WRITTEN_HASHES 4096
 
 /* The local commits that have written to the keys or shells of one hash bucket (order.c). */
-typedef struct RpWritten
+typedef struct RpCommitBucket
 {
 	pg_atomic_uint32 committing; /* number of transactions that are committing now */
 	pg_atomic_uint64 lsn;        /* greatest end LSN of a finished commit */
-} RpWritten;
+} RpCommitBucket;
 
 /* A table for which steps of the placement worker have failed. */
 typedef struct RpPlacementFailure
@@ -34,7 +34,7 @@ typedef struct RpPlacementState
 	 * The hash buckets, followed by one bucket for all writes and one for COMMIT PREPARED
 	 * (order.c). They are never reset, because a commit may end after its node is gone.
 	 */
-	RpWritten written[RP_WRITTEN_HASHES + 2];
+	RpCommitBucket written[RP_WRITTEN_HASHES + 2];
 
 	ConditionVariable filled_cv;  /* broadcast when a replica is complete */
 	RpJob job;                    /* the placement worker */

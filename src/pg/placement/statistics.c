@@ -250,7 +250,7 @@ rp_statistics_take(Oid relation)
 
 	table_close(rel, NoLock);
 	(void) rp_request_send(request, false);
-	while (rp_request_mark(request) == P2P_MARK_ROW)
+	while (rp_request_tag(request) == P2P_FETCH_TAG_ROW)
 	{
 		Sent sent = {.relation = relation};
 		char **fields[] = {&sent.tuples,      &sent.column,    &sent.null_fraction,

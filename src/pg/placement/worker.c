@@ -91,7 +91,7 @@ replicas_are_confirmed(RpNode *node, const RpNodeView *view, const RpPlacedTable
 	{
 		const RpPlace *place = lfirst(cell);
 
-		if (place->mark != P2P_PLACE_HOLDS ||
+		if (place->replica_state != P2P_PLACE_HOLDS ||
 			strcmp(place->node, node->members[RP_SELF].name) == 0 ||
 			(table->has_garbage && (any || !rp_places_is_member(view, place->node))))
 			continue;
@@ -127,9 +127,9 @@ is_first_of_shells(RpNode *node, const RpNodeView *view, const RpPlacedTable *ta
 		const RpPlace *place = lfirst(cell);
 
 		if (strcmp(place->node, view->members[RP_SELF].given_name) == 0)
-			is_first = place->mark == P2P_PLACE_HOLDS;
+			is_first = place->replica_state == P2P_PLACE_HOLDS;
 		else if (are_shells && rp_places_is_member(view, place->node))
-			are_shells = (is_first || place->mark != P2P_PLACE_HOLDS) &&
+			are_shells = (is_first || place->replica_state != P2P_PLACE_HOLDS) &&
 						 rp_replica_confirm(rp_shell(rel), rp_member_by_name(node, place->node)) ==
 							 P2P_FETCH_SHELL;
 	}
@@ -225,7 +225,7 @@ donors_find(RpNode *node, const RpPlacedTable *table, bool listed)
 	{
 		const RpMember *member = &node->members[slot];
 
-		if ((rp_placement_mark(&table->placement, member->name) == P2P_PLACE_HOLDS) == listed &&
+		if ((rp_replica_state(&table->placement, member->name) == P2P_PLACE_HOLDS) == listed &&
 			member->role != RP_ROLE_RELAY && rp_holder_is_reachable(node, slot))
 			slots = lappend_int(slots, slot);
 	}
@@ -263,11 +263,11 @@ replica_make(RpNode *node, const RpPlacedTable *table, RpReplicaFill *fill)
  * (places.c).
  */
 static void
-mark_write(const RpNodeView *view, RpPlacedTable *table, P2pPlaceMark mark)
+own_state_write(const RpNodeView *view, RpPlacedTable *table, P2pReplicaState replica_state)
 {
 	RpPlace *own = rp_placement_entry(&table->placement, view->members[RP_SELF].given_name);
 
-	own->mark = mark;
+	own->replica_state = replica_state;
 	own->since = view->now;
 	table->placement.nodes = lappend(list_delete_ptr(table->placement.nodes, own), own);
 	rp_placement_store(table->relation, &table->placement);
@@ -331,10 +331,10 @@ table_advance(RpNode *node, const RpNodeView *view, RpPlacedTable *table, RpRepl
 			replica_make(node, table, fill);
 			break;
 		case P2P_PLACE_SAY_HOLDS:
-			mark_write(view, table, P2P_PLACE_HOLDS);
+			own_state_write(view, table, P2P_PLACE_HOLDS);
 			break;
 		case P2P_PLACE_SAY_FILLS:
-			mark_write(view, table, P2P_PLACE_FILLS);
+			own_state_write(view, table, P2P_PLACE_FILLS);
 			break;
 		case P2P_PLACE_DROP:
 			replica_drop(node, view, table);

@@ -9,7 +9,7 @@
  * drop it, as on one server.
  *
  * Other invalid indexes do exist on all nodes, as after an interrupted DROP INDEX CONCURRENTLY. So
- * an index has a mark until it is sent. That is a security label, which ends with its object.
+ * an index is marked until it is sent. That takes a security label, which ends with its object.
  *
  * DETACH PARTITION commits a CHECK constraint first. Other nodes detach in one step, and add none.
  * So the constraint is marked, and is dropped by whichever command completes the detach.

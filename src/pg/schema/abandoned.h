@@ -9,7 +9,7 @@
 
 #include "nodes/parsenodes.h"
 
-/* Set or remove the mark that no other node has an index. */
+/* Set or remove the label that says that no other node has an index. */
 void rp_abandoned_mark(Oid index, bool is_unsent);
 
 /*

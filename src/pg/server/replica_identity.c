@@ -8,8 +8,8 @@
  *
  * The server rebuilds the entry if another session changes something about the table, for example
  * by ANALYZE. That can happen even inside heap_update(). It then calls our relcache callback, which
- * marks the entry again. But the abort of a subtransaction can leave the entry invalid. The server
- * then rebuilds it later, without a callback. Such a mark is lost.
+ * changes the entry again. But the abort of a subtransaction can leave the entry invalid. The
+ * server then rebuilds it later, without a callback. Such an override is lost.
  *
  * Relies on: ExtractReplicaIdentity() and log_heap_update() in PostgreSQL's heapam.c read
  * relreplident from the entry for each row. A rebuild in PostgreSQL's relcache.c keeps the address
@@ -28,42 +28,42 @@
 #include "server/callbacks.h"
 #include "server/replica_identity.h"
 
-static RpIdentityMark *marks = NULL; /* the last one first */
+static RpIdentityOverride *overrides = NULL; /* the last one first */
 
 /* Relation cache callback. Nobody can alter the replica identity of a table that is in use. */
 static void
-marks_renew(Oid relid)
+overrides_renew(Oid relid)
 {
-	/* a FATAL error frees the marks without removing them */
+	/* a FATAL error frees the overrides without removing them */
 	if (proc_exit_inprogress)
 		return;
-	for (RpIdentityMark *mark = marks; mark != NULL; mark = mark->next)
+	for (RpIdentityOverride *override = overrides; override != NULL; override = override->next)
 	{
-		mark->is_lost |= !IsTransactionState() && !mark->rel->rd_isvalid;
-		mark->rebuilt |= mark->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
-		mark->rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
+		override->is_lost |= !IsTransactionState() && !override->rel->rd_isvalid;
+		override->rebuilt |= override->rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL;
+		override->rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
 	}
 }
 
 void
-rp_identity_marks_install(void)
+rp_identity_overrides_install(void)
 {
-	rp_relations_watch(marks_renew);
+	rp_relations_watch(overrides_renew);
 }
 
 /* An ERROR during a rebuild leaves the entry invalid, and no callback follows. */
 void
-rp_identity_marks_subxact_event(SubXactEvent event)
+rp_identity_overrides_subxact_event(SubXactEvent event)
 {
 	if (event == SUBXACT_EVENT_ABORT_SUB)
-		marks_renew(InvalidOid);
+		overrides_renew(InvalidOid);
 }
 
 void
-rp_identity_mark(RpIdentityMark *mark, Relation rel)
+rp_identity_override(RpIdentityOverride *override, Relation rel)
 {
-	*mark = (RpIdentityMark) {rel, rel->rd_rel->relreplident, .next = marks};
-	marks = mark;
+	*override = (RpIdentityOverride) {rel, rel->rd_rel->relreplident, .next = overrides};
+	overrides = override;
 	rel->rd_rel->relreplident = REPLICA_IDENTITY_FULL;
 }
 
@@ -83,21 +83,21 @@ rp_identity_replace(Relation rel, char identity)
 	return former;
 }
 
-const RpIdentityMark *
-rp_identity_marks(void)
+const RpIdentityOverride *
+rp_identity_overrides(void)
 {
-	return marks;
+	return overrides;
 }
 
 void
-rp_identity_marks_remove(const RpIdentityMark *last)
+rp_identity_overrides_remove(const RpIdentityOverride *last)
 {
-	for (; marks != last; marks = marks->next)
+	for (; overrides != last; overrides = overrides->next)
 	{
-		marks->rel->rd_rel->relreplident = marks->identity;
+		overrides->rel->rd_rel->relreplident = overrides->identity;
 		/* the server chooses the index of the replica identity when it lists the indexes */
-		if (marks->rebuilt)
-			marks->rel->rd_indexvalid = false;
+		if (overrides->rebuilt)
+			overrides->rel->rd_indexvalid = false;
 	}
-	marks_renew(InvalidOid);
+	overrides_renew(InvalidOid);
 }

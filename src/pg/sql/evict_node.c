@@ -49,7 +49,7 @@ last_replica_warn(const char *name)
 	{
 		const RpPlacedTable *table = lfirst(cell);
 
-		if (rp_placement_mark(&table->placement, name) != P2P_PLACE_HOLDS ||
+		if (rp_replica_state(&table->placement, name) != P2P_PLACE_HOLDS ||
 			rp_places_holders(view, &table->placement, name) > 0)
 			continue;
 		ereport(WARNING,

@@ -469,7 +469,7 @@ replicas_absent_required(void)
 	{
 		const RpPlacedTable *table = lfirst(cell);
 
-		if (rp_placement_mark(&table->placement, view->members[RP_SELF].m.name) != P2P_PLACE_NONE ||
+		if (rp_replica_state(&table->placement, view->members[RP_SELF].m.name) != P2P_PLACE_NONE ||
 			table->step == P2P_PLACE_DROP)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("this node has a replica of table \"%s\", which is not on all nodes",

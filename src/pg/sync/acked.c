@@ -194,27 +194,27 @@ has_followers(RpNode *node)
 XLogRecPtr
 rp_acked_lsn(RpNode *node, RpAckKind kind, XLogRecPtr flushed)
 {
-	static P2pAwaitedMark *marks = NULL; /* by node and kind */
+	static P2pAwaitedTarget *targets = NULL; /* by node and kind */
 	XLogRecPtr lsn = flushed;
 	bool has_not_begun = false; /* capture has not read anything since the start */
 	RpQuorum quorum;
 	Acks acks;
 
-	if (marks == NULL)
-		marks = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * RP_ACK_KINDS *
-															 sizeof(P2pAwaitedMark));
+	if (targets == NULL)
+		targets = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * RP_ACK_KINDS *
+															   sizeof(P2pAwaitedTarget));
 	if (rp_quorum_parse(rp_synchronous_nodes, &quorum) != NULL)
 		return InvalidXLogRecPtr;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	if (has_followers(node))
 	{
-		P2pAwaitedMark *mark = &marks[(node - rp_shared->nodes) * RP_ACK_KINDS + kind];
+		P2pAwaitedTarget *target = &targets[(node - rp_shared->nodes) * RP_ACK_KINDS + kind];
 		uint64 acked;
 
 		acks_read(node, kind, &quorum, &acks);
 		acked = p2p_awaited_quorum(acks.seqs, acks.n, acks.needed);
 		LWLockAcquire(&node->progress->lock, LW_SHARED);
-		lsn = p2p_awaited_reached(&node->progress->awaited, mark, acked,
+		lsn = p2p_awaited_reached(&node->progress->awaited, target, acked,
 								  node->progress->capture.captured_lsn);
 		has_not_begun = XLogRecPtrIsInvalid(node->progress->capture.captured_lsn);
 		LWLockRelease(&node->progress->lock);
@@ -292,16 +292,16 @@ rp_acked_is_impossible(RpNode *node, RpAckKind kind, int *needed, int *others)
 XLogRecPtr
 rp_chosen_lsn(RpNode *node)
 {
-	static P2pAwaitedMark *marks = NULL; /* by node */
+	static P2pAwaitedTarget *targets = NULL; /* by node */
 	uint64 chosen = rp_chosen_seq(node);
 	XLogRecPtr lsn;
 
-	if (marks == NULL)
-		marks =
-			MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(P2pAwaitedMark));
+	if (targets == NULL)
+		targets = MemoryContextAllocZero(TopMemoryContext,
+										 rp_shared->max_nodes * sizeof(P2pAwaitedTarget));
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	/* the transactions after the last one of a client need no majority */
-	lsn = p2p_awaited_reached(&node->progress->awaited, &marks[node - rp_shared->nodes],
+	lsn = p2p_awaited_reached(&node->progress->awaited, &targets[node - rp_shared->nodes],
 							  chosen >= node->progress->capture.led_seq ? PG_UINT64_MAX : chosen,
 							  node->progress->capture.captured_lsn);
 	LWLockRelease(&node->progress->lock);

@@ -44,7 +44,7 @@ rp_placement_read(const char *text, RpPlacement *placement)
 			continue;
 		}
 		place = rp_placement_entry(placement, entry.node);
-		place->mark = entry.mark;
+		place->replica_state = entry.replica_state;
 		place->drained = entry.drained;
 		place->since = (entry.since_s - EPOCH_SECONDS) * USECS_PER_SEC;
 	}
@@ -118,7 +118,7 @@ label_put(P2pWriter *w, const RpPlacement *placement)
 	foreach(cell, placement->nodes)
 	{
 		const RpPlace *place = lfirst(cell);
-		P2pLabelEntry entry = {.mark = place->mark, .drained = place->drained};
+		P2pLabelEntry entry = {.replica_state = place->replica_state, .drained = place->drained};
 
 		strlcpy(entry.node, place->node, sizeof(entry.node));
 		entry.since_s = place->since / USECS_PER_SEC + EPOCH_SECONDS;
@@ -174,10 +174,10 @@ rp_placement_entry(RpPlacement *placement, const char *node_name)
 	return place;
 }
 
-P2pPlaceMark
-rp_placement_mark(const RpPlacement *placement, const char *node_name)
+P2pReplicaState
+rp_replica_state(const RpPlacement *placement, const char *node_name)
 {
 	const RpPlace *place = rp_placement_find(placement, node_name);
 
-	return place != NULL ? place->mark : P2P_PLACE_NONE;
+	return place != NULL ? place->replica_state : P2P_PLACE_NONE;
 }

@@ -22,9 +22,9 @@
 typedef struct RpPlace
 {
 	char node[NAMEDATALEN];
-	P2pPlaceMark mark;
+	P2pReplicaState replica_state;
 	bool drained;      /* drain_node() has asked that the node have no replica */
-	TimestampTz since; /* when mark was set, rounded to whole seconds */
+	TimestampTz since; /* when replica_state was set, rounded to whole seconds */
 	uint64 rank;       /* the node's p2p_place_rank() for the table; set by rp_places_plan() */
 } RpPlace;
 
@@ -65,13 +65,13 @@ char *rp_placement_label(const RpPlacement *placement);
 RpPlace *rp_placement_find(const RpPlacement *placement, const char *node_name);
 /*
  * Return the entry of the named node in placement->nodes. If there is none, append one with the
- * mark P2P_PLACE_NONE.
+ * replica state P2P_PLACE_NONE.
  */
 RpPlace *rp_placement_entry(RpPlacement *placement, const char *node_name);
 /*
  * Return whether the named node holds a replica, must fill one, or has none, according to
  * placement. A node without an entry gets P2P_PLACE_NONE.
  */
-P2pPlaceMark rp_placement_mark(const RpPlacement *placement, const char *node_name);
+P2pReplicaState rp_replica_state(const RpPlacement *placement, const char *node_name);
 
 #endif /* RP_TABLES_PLACEMENT_LABEL_H */

@@ -102,7 +102,7 @@ rp_table_is_altered_after(Oid table, const P2pVector *seen)
 }
 
 char *
-rp_forgotten_mark(void)
+rp_forgotten_state(void)
 {
 	return rp_catalog_text("SELECT concat(sum(seq)) FROM replp2p.forgotten_seqs", NULL, 0);
 }

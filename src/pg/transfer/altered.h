@@ -24,6 +24,6 @@ void rp_table_unaltered_required(Oid table, Snapshot snapshot);
 bool rp_table_is_altered_after(Oid table, const P2pVector *seen);
 
 /* Return a text that is different after this node has forgotten such changes, of any table. */
-char *rp_forgotten_mark(void);
+char *rp_forgotten_state(void);
 
 #endif /* RP_TRANSFER_ALTERED_H */

@@ -103,7 +103,7 @@ is_all_captured(RpNode *node)
 static void
 displaced_rows_save(void)
 {
-	RpArg seq = rp_arg_int8((int64) rp_sent_mark_read("sent_mark").seq);
+	RpArg seq = rp_arg_int8((int64) rp_sent_position_read("sent_mark").seq);
 
 	(void) rp_catalog_run(
 		"INSERT INTO replp2p.conflict_history (relation, conflict_type, resolution, message, key,"
@@ -141,7 +141,7 @@ row_insert(RpNode *node, bool discards, bool is_known)
 	if (node != NULL && rp_node_status(node) != RP_NODE_NONE &&
 		!rp_node_has_fault(node, RP_FAULT_NO_KEY))
 	{
-		rp_versions_scan(rp_sent_mark_read("sent_mark").xid, next_xid, version_add, versions);
+		rp_versions_scan(rp_sent_position_read("sent_mark").xid, next_xid, version_add, versions);
 	}
 	args[3] = rp_arg_bytes(versions->data, versions->len);
 	args[4] = rp_arg_int8(is_captured && versions->len < MAX_VERSIONS_SIZE ? (int64) next_xid : 0);
@@ -233,7 +233,7 @@ rp_former_read(void)
 		former.is_all_sent = DatumGetBool(rp_column(0, 5));
 		former.versions = memcpy(MemoryContextAlloc(caller, size), VARDATA_ANY(versions), size);
 		former.nversions = (int) (size / sizeof(RpFormerVersion));
-		former.mark = rp_sent_mark_read("former_node");
+		former.sent_position = rp_sent_position_read("former_node");
 		former.origins = oids_read("origins", caller);
 		former.unclear = oids_read("unclear", caller);
 		former.included = oids_read("included", caller);

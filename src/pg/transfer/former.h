@@ -9,7 +9,7 @@
 
 #include "nodes/pg_list.h"
 
-#include "membership/sent_mark.h"
+#include "membership/sent_position.h"
 #include "rows/row_decode.h"
 
 /* An entry of the former member's version index. */
@@ -24,7 +24,7 @@ typedef struct RpFormerVersion
 typedef struct RpFormer
 {
 	P2pOrigin origin;
-	RpSentMark mark;
+	RpSentPosition sent_position;
 	const RpFormerVersion *versions; /* in the order of their xids */
 	int nversions;
 	uint64 next_xid; /* 0: clients may have written what capture has not seen */

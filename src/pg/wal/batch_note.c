@@ -35,11 +35,11 @@
  * flushes them. So one pass over the WAL for each opening is sufficient.
  *
  * No note is released too early. Apply raises noted_seq before it inserts the note. At some
- * position of the WAL, capture copies noted_seq of every log: the mark. It releases the WAL before
- * this position when stored_seq of every log has reached the mark. It does not wait for the current
- * noted_seq, which may always be ahead of stored_seq under load. After a start of the server it is
- * unknown which batches are noted, until gossip has read the WAL (notes_known). Until then capture
- * releases no WAL. Apply writes no notes, because it also waits for notes_known.
+ * position of the WAL, capture copies noted_seq of every log (RpNotedSeqs). It releases the WAL
+ * before this position when stored_seq of every log has reached this copy. It does not wait for the
+ * current noted_seq, which may always be ahead of stored_seq under load. After a start of the
+ * server it is unknown which batches are noted, until gossip has read the WAL (notes_known). Until
+ * then capture releases no WAL. Apply writes no notes, because it also waits for notes_known.
  *
  * No WAL is kept forever.
  *
@@ -193,18 +193,18 @@ rp_batch_notes_are_known(RpNode *node)
 
 /* Copy noted_seq of every log. */
 void
-rp_batch_notes_mark(RpNode *node, RpBatchMark *mark)
+rp_batch_notes_sample(RpNode *node, RpNotedSeqs *noted)
 {
-	memset(mark, 0, sizeof(*mark));
+	memset(noted, 0, sizeof(*noted));
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
-		mark->noted_seq[slot] = node->progress->origins[slot].noted_seq;
+		noted->noted_seq[slot] = node->progress->origins[slot].noted_seq;
 	LWLockRelease(&node->progress->lock);
 }
 
-/* Return whether every batch up to the mark is durable in its log, or its note is not needed. */
+/* Return whether every batch up to *noted is durable in its log, or its note is not needed. */
 bool
-rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark)
+rp_batch_notes_may_go(RpNode *node, const RpNotedSeqs *noted)
 {
 	bool may_go;
 
@@ -228,8 +228,8 @@ rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark)
 	{
 		const RpOriginProgress *progress = &node->progress->origins[slot];
 
-		/* noted_seq is less than the mark if notes were given up since */
-		may_go = progress->stored_seq >= Min(mark->noted_seq[slot], progress->noted_seq);
+		/* noted_seq is less than its copy if notes were given up since */
+		may_go = progress->stored_seq >= Min(noted->noted_seq[slot], progress->noted_seq);
 	}
 	LWLockRelease(&node->progress->lock);
 	return may_go;

@@ -54,21 +54,21 @@ void rp_batch_notes_are_known(RpNode *node);
  * For each member slot, the last seq that apply had written to the WAL with rp_batch_note() at one
  * moment.
  */
-typedef struct RpBatchMark
+typedef struct RpNotedSeqs
 {
 	uint64 noted_seq[RP_MAX_MEMBERS];
-} RpBatchMark;
+} RpNotedSeqs;
 
 /*
- * Store in *mark how far apply has written the batches of each member to the WAL (rp_batch_note).
+ * Store in *noted how far apply has written the batches of each member to the WAL (rp_batch_note).
  * The capture worker calls this when it chooses the next position to confirm.
  */
-void rp_batch_notes_mark(RpNode *node, RpBatchMark *mark);
+void rp_batch_notes_sample(RpNode *node, RpNotedSeqs *noted);
 /*
- * Return whether capture may release the WAL that was written before rp_batch_notes_mark() filled
- * *mark. That is the case if every batch noted up to the mark is durable in its change log, or is
+ * Return whether capture may release the WAL that was written before rp_batch_notes_sample() filled
+ * *noted. That is the case if every batch up to these seqs is durable in its change log, or is
  * no longer needed.
  */
-bool rp_batch_notes_may_go(RpNode *node, const RpBatchMark *mark);
+bool rp_batch_notes_may_go(RpNode *node, const RpNotedSeqs *noted);
 
 #endif /* RP_BATCHNOTE_H */

@@ -143,7 +143,7 @@ unsent_required(RpNode *node)
 	int64 began_us = rp_monotonic_us();
 
 	if (rp_free_term(node) == PG_UINT64_MAX ||
-		rp_free_term(node) != rp_sent_mark_read("former_node").free_term)
+		rp_free_term(node) != rp_sent_position_read("former_node").free_term)
 		withhold("the group has had a leader since");
 	if (!finds("SELECT FROM replp2p.former_node WHERE admissions + 1 = (SELECT count(*)"
 			   " FROM replp2p.membership JOIN replp2p.local_node USING (node_name)"

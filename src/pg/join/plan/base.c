@@ -6,7 +6,7 @@
  * backup is, or ahead of it. It can also have other transactions under the same seqs and xids, if
  * it has gone on after a restore. So each source counts only with a proof:
  *
- *	  the mark			 if the sponsor has the same stamp for its seq (membership/sent_mark.c)
+ *	  the sent position	 if the sponsor has the same stamp for its seq (membership/sent_position.c)
  *	  the version index	 likewise
  *	  the WAL			 up to the promotion, it is that of the primary. So the xid of the group's
  *						 last transaction divides its commits. If that xid has not committed
@@ -17,8 +17,8 @@
  *	  the sponsor		 if it is the former member itself, it has all transactions of the copy
  *	  the leave			 a node that has left in order has no other transactions than the group
  *
- * What is not proven to be in the group may be unsent. If the WAL since the mark still exists, it
- * also tells which keys that concerns. Then no table has to be compared.
+ * What is not proven to be in the group may be unsent. If the WAL since the sent position still
+ * exists, it also tells which keys that concerns. Then no table has to be compared.
  *
  * A node that rewinds needs no proof. The sponsor has all its transactions but the void ones, and
  * the own change log has these.
@@ -68,7 +68,7 @@ typedef struct Search
 	MemoryContext memory;
 	uint64 last_seq;     /* of the former member, in the group */
 	uint64 last_xid;     /* of that transaction; 0: not known */
-	XLogRecPtr promoted; /* where this server has left the timeline of the mark, or 0 */
+	XLogRecPtr promoted; /* where this server has left the timeline of the sent position, or 0 */
 	XLogRecPtr sent;     /* the group has all commits up to here */
 	uint64 base_xid;     /* of the transaction own_seq */
 	XLogRecPtr base_end; /* the commits up to here are in the base */
@@ -149,7 +149,7 @@ last_find(const RpWalCommit *commit, void *arg)
 	if (commit->xid != (TransactionId) search->last_xid ||
 		(commit->end > search->promoted && search->base->own_seq != search->last_seq))
 		return;
-	search->sent = search->base_end = Max(commit->end, search->base->former.mark.end_lsn);
+	search->sent = search->base_end = Max(commit->end, search->base->former.sent_position.end_lsn);
 	search->base->own_seq = search->last_seq;
 }
 
@@ -296,26 +296,26 @@ static void
 wal_search(Search *search)
 {
 	RpBase *base = search->base;
-	const RpSentMark *mark = &base->former.mark;
+	const RpSentPosition *sent_position = &base->former.sent_position;
 	List *timelines = readTimeLineHistory(rp_timeline());
 
-	if (!tliInHistory((TimeLineID) mark->timeline, timelines))
+	if (!tliInHistory((TimeLineID) sent_position->timeline, timelines))
 		return;
-	search->promoted = tliSwitchPoint((TimeLineID) mark->timeline, timelines, NULL);
-	search->sent = search->base_end = mark->end_lsn;
+	search->promoted = tliSwitchPoint((TimeLineID) sent_position->timeline, timelines, NULL);
+	search->sent = search->base_end = sent_position->end_lsn;
 	if (search->last_seq > base->own_seq && search->last_xid != 0)
 		search->sent = Max(search->sent, search->promoted);
-	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {last_find, .arg = search}))
+	if (!rp_wal_writes_visit(sent_position->start_lsn, &(RpWalVisitor) {last_find, .arg = search}))
 	{
 		if (has_last(search))
 			base->own_seq = search->last_seq;
 		return;
 	}
 	tables_make(search);
-	if (!rp_wal_writes_visit(mark->start_lsn, &(RpWalVisitor) {commit_add, .arg = search}))
+	if (!rp_wal_writes_visit(sent_position->start_lsn, &(RpWalVisitor) {commit_add, .arg = search}))
 		base->commits = NULL;
 	if (base->commits == NULL ||
-		!rp_wal_writes_visit(mark->start_lsn,
+		!rp_wal_writes_visit(sent_position->start_lsn,
 							 &(RpWalVisitor) {NULL, is_collected, write_add, search}))
 		base->written = NULL;
 }
@@ -349,7 +349,7 @@ rp_sponsor_has_applied(RpJoin *join)
 static bool
 may_have_voids(RpJoin *join, const RpFormer *former)
 {
-	return dot_ask(join, P2P_COPY_VOIDS, former, former->mark.seq + 1)->nrows > 0;
+	return dot_ask(join, P2P_COPY_VOIDS, former, former->sent_position.seq + 1)->nrows > 0;
 }
 
 /* Return whether the sponsor has the history on which the rows here build. */
@@ -358,8 +358,9 @@ history_is_shared(RpJoin *join, const RpFormer *former)
 {
 	if (former->origin.epoch == 0 || (join->state != NULL && !rp_sponsor_has_applied(join)))
 		return false;
-	return former->is_all_sent ? p2p_vector_get(&join->vector, &former->origin) > 0
-							   : is_in_group(join, former, former->mark.seq, former->mark.stamp);
+	return former->is_all_sent
+			   ? p2p_vector_get(&join->vector, &former->origin) > 0
+			   : is_in_group(join, former, former->sent_position.seq, former->sent_position.stamp);
 }
 
 /* Find the base of a database that may be behind the group, or ahead of it. */
@@ -373,7 +374,7 @@ proofs_collect(RpJoin *join, Search *search)
 
 	search->last_xid =
 		(uint64) transaction_ask(join, former, search->last_seq, RP_LIST_TRANSACTION_XID);
-	base->own_seq = former->mark.seq;
+	base->own_seq = former->sent_position.seq;
 	if (version.seq > base->own_seq && is_in_group(join, former, version.seq, version.stamp))
 		base->own_seq = version.seq;
 	base->has_all = former->next_xid != 0 && (is_sponsor || search->last_xid >= former->next_xid) &&
@@ -508,7 +509,7 @@ rp_base_may_lack(const RpBase *base, TupleTableSlot *row)
 		return false;
 	if (base->commits != NULL)
 		return commit_of(base, xmin).is_unsent || TransactionIdIsCurrentTransactionId(xmin);
-	return !TransactionIdPrecedes(xmin, (TransactionId) base->former.mark.xid) &&
+	return !TransactionIdPrecedes(xmin, (TransactionId) base->former.sent_position.xid) &&
 		   !is_indexed(base, xmin);
 }
 

@@ -85,7 +85,7 @@
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
-#include "membership/sent_mark.h"
+#include "membership/sent_position.h"
 #include "node/progress/leadership.h"
 #include "node/subjects/fences.h"
 #include "node/subjects/join_progress.h"
@@ -425,7 +425,7 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 	rp_join_plan_forget();
 	rp_join_roles_keep();
 	if (!join->rewinds)
-		rp_sent_mark_begin();
+		rp_sent_position_begin();
 	(void) rp_catalog_execute("DELETE FROM replp2p.outdated_rows", SPI_OK_DELETE, NULL, 0);
 	if (rp_catalog_execute("DELETE FROM replp2p.void_rows", SPI_OK_DELETE, NULL, 0) > 0)
 		rp_fence_set(RP_FENCE_SOUND);

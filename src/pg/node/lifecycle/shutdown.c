@@ -20,7 +20,8 @@
  * the last client has gone, since subscriptions and other workers would write until the end.
  *
  * A process marks itself as deferred, and then reads the pid of the launcher. The launcher clears
- * its pid, and then reads the marks. So no process waits for a launcher that has exited.
+ * its pid, and then reads which processes are deferred. So no process waits for a launcher that has
+ * exited.
  */
 #include "postgres.h"
 

@@ -98,7 +98,7 @@ role_disable(Oid role)
 		CHECK_FOR_INTERRUPTS();
 		rp_role_command_run(revoke);
 	}
-	rp_role_mark(rp_node_current(), role, RP_ADOPTED_SETTING, "dropped");
+	rp_role_setting_store(rp_node_current(), role, RP_ADOPTED_SETTING, "dropped");
 }
 
 void

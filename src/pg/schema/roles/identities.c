@@ -14,7 +14,7 @@
  *
  * The generation tells a role from former roles of the same name. It is 0 for a name that the group
  * has not used before. Otherwise it is the logical time of the command that has given the name to
- * the role, and the role has it as a mark.
+ * the role, and the role has it as a setting.
  *
  * Each server chooses the name of its first superuser, and no other node may alter that role. It is
  * the author of so many commands that the origin does not ask for it (ask_members.c). Instead, a
@@ -178,9 +178,9 @@ privilege_level_check(const RpSchemaEntry *entry, const Identity *identity, Oid 
 int32
 rp_generation_of(Oid role)
 {
-	const char *mark = rp_role_mark_get(role, RP_GENERATION_SETTING);
+	const char *setting = rp_role_setting_get(role, RP_GENERATION_SETTING);
 
-	return mark != NULL ? (int32) strtol(mark, NULL, 10) : 0;
+	return setting != NULL ? (int32) strtol(setting, NULL, 10) : 0;
 }
 
 void
@@ -199,8 +199,9 @@ rp_generation_mark(const RpSchemaEntry *entry)
 		int32 generation = (int32) strtol(identity->generation, NULL, 10);
 
 		if (strcmp(identity->name, name) == 0)
-			rp_role_mark(rp_node_current(), get_role_oid(name, false), RP_GENERATION_SETTING,
-						 generation > 0 ? psprintf("%d", generation) : NULL);
+			rp_role_setting_store(rp_node_current(), get_role_oid(name, false),
+								  RP_GENERATION_SETTING,
+								  generation > 0 ? psprintf("%d", generation) : NULL);
 	}
 }
 

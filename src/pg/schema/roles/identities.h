@@ -9,7 +9,7 @@
 
 #include "schema/entry.h"
 
-/* The mark of a role: a setting that is stored for it in the databases of the group. */
+/* The setting that has the generation of a role. It is stored in the databases of the group. */
 #define RP_GENERATION_SETTING "replp2p.generation"
 
 /*

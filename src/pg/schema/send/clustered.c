@@ -3,10 +3,10 @@
  *	  The index by which a table was last ordered.
  *
  * CLUSTER t USING i writes the rows of a table in the order of an index, and marks the index for
- * the next time. The physical order of rows is local to each node, but the mark is part of the
- * schema. So after the command, publish.c sends ALTER TABLE t CLUSTER ON i in the name of the
- * table's owner, or of the caller. That command does not run here: from PostgreSQL 17 on, CLUSTER
- * needs fewer rights.
+ * the next time. The physical order of rows is local to each node, but this flag (indisclustered)
+ * is part of the schema. So after the command, publish.c sends ALTER TABLE t CLUSTER ON i in the
+ * name of the table's owner, or of the caller. That command does not run here: from PostgreSQL 17
+ * on, CLUSTER needs fewer rights.
  *
  * Called by publish.c.
  */

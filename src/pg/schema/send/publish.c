@@ -22,7 +22,7 @@
  *	  event triggers		 may run further commands for an object that a command has just created.
  *							 So what that command has done is sent before them.
  *	  CONCURRENTLY			 It commits in between, and keeps only the turn (concurrently.c).
- *	  CLUSTER				 Only the mark of the index is sent (clustered.c).
+ *	  CLUSTER				 Only the flag of the index is sent (clustered.c).
  *	  temporary relations	 Most commands for them do not come here (local_commands.c).
  *	  extensions			 Their scripts also write to their tables, and run on each node. So
  *							 these rows are not sent.
@@ -110,7 +110,7 @@ static RpSchemaLockMode lock_mode_of(const RpOutgoing *command);
 static void command_lock(RpOutgoing *command);
 static void view_reanalyze(RpUtilityCall *call, RpOutgoing *command);
 static void command_end(RpOutgoing *command);
-static void mark_publish(RpNode *node, Oid index);
+static void clustered_publish(RpNode *node, Oid index);
 static void choice_publish(RpNode *node, const RpKeyChoice *choice);
 static void key_index_release(const RpUtilityCall *call, RpNode *node);
 static void statement_run(const RpUtilityCall *call);
@@ -176,7 +176,7 @@ statement_publish(RpUtilityCall *call)
 
 		statement_run(call);
 		foreach(cell, candidates)
-			mark_publish(command.node, lfirst_oid(cell));
+			clustered_publish(command.node, lfirst_oid(cell));
 		return;
 	}
 	key_index_release(call, command.node);
@@ -354,9 +354,9 @@ command_end(RpOutgoing *command)
 		rp_schema_unlock(command->lock_mode, command->had_turn);
 }
 
-/* After CLUSTER, send the mark of an index, if the command has set one. */
+/* After CLUSTER, send the flag indisclustered of an index, if the command has set it. */
 static void
-mark_publish(RpNode *node, Oid index)
+clustered_publish(RpNode *node, Oid index)
 {
 	RpOutgoing command = {.node = node, .text = rp_clustered_command(index)};
 	RpTouched *watched;

@@ -1,16 +1,17 @@
 /*
- * sent_mark.c
+ * sent_position.c
  *	  A recent point up to which another member has this node's writes.
  *
- * The mark is in a table, so standbys and backups have it. A database that joins again looks for
- * unsent writes only after its mark (transfer/former.c). A new mark passes three stages:
+ * The sent position is in the table replp2p.sent_mark, so standbys and backups have it. A database
+ * that joins again looks for unsent writes only after its sent position (transfer/former.c). A new
+ * position passes three stages:
  *
  *	  sampled	 the end of the WAL is noted, and then the next xid
  *	  captured	 capture has passed all earlier xids. Its position gives seq, stamp and end_lsn
  *	  written	 another member stores that seq, and it cannot become void
  *
- * An idle node writes no marks. But the mark moves on with the WAL segments, since a checkpoint
- * removes the old ones.
+ * An idle node does not write the table. But the position moves on with the WAL segments, since a
+ * checkpoint removes the old ones.
  */
 #include "postgres.h"
 
@@ -18,7 +19,7 @@
 #include "access/xlog.h"
 #include "storage/lmgr.h"
 
-#include "membership/sent_mark.h"
+#include "membership/sent_position.h"
 #include "node/lifecycle/standby.h"
 #include "node/progress/acks.h"
 #include "node/progress/leadership.h"
@@ -26,10 +27,10 @@
 #include "node/status/faults.h"
 #include "query/catalog.h"
 
-static RpSentMark written; /* by this process */
-static RpSentMark next;    /* xid = 0: not sampled; end_lsn = 0: not captured */
+static RpSentPosition written; /* by this process */
+static RpSentPosition next;    /* xid = 0: not sampled; end_lsn = 0: not captured */
 
-/* With archive_timeout, each mark in an idle segment would cause another segment. */
+/* With archive_timeout, each position in an idle segment would cause another segment. */
 static bool
 is_due(RpNode *node)
 {
@@ -59,29 +60,29 @@ position_take(RpNode *node)
 }
 
 static void
-mark_write(void)
+position_write(void)
 {
 	static RpStatement store = {"INSERT INTO replp2p.sent_mark (mark) VALUES ($1)"
 								" ON CONFLICT (singleton) DO UPDATE SET mark = $1",
 								SPI_OK_INSERT};
 	MemoryContext caller = CurrentMemoryContext;
-	RpArg mark;
+	RpArg position;
 
 	StartTransactionCommand();
 	/* VACUUM FULL may have locked it */
 	if (ConditionalLockRelationOid(rp_catalog_table("sent_mark"), RowExclusiveLock))
 	{
-		mark = rp_arg_bytes(&next, sizeof(next));
-		(void) rp_statement_execute(&store, &mark, 1);
+		position = rp_arg_bytes(&next, sizeof(next));
+		(void) rp_statement_execute(&store, &position, 1);
 		written = next;
-		next = (RpSentMark) {0};
+		next = (RpSentPosition) {0};
 	}
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 }
 
 void
-rp_sent_mark_advance(RpNode *node)
+rp_sent_position_advance(RpNode *node)
 {
 	if (rp_node_faults(node) != 0)
 		return;
@@ -89,7 +90,7 @@ rp_sent_mark_advance(RpNode *node)
 		position_take(node);
 	if (!XLogRecPtrIsInvalid(next.end_lsn) && rp_seq_stored_elsewhere(node) >= next.seq &&
 		rp_chosen_seq(node) >= Min(next.seq, rp_capture_progress(node).led_seq))
-		mark_write();
+		position_write();
 	if (next.xid == 0 && is_due(node))
 	{
 		next.free_term = rp_free_term(node);
@@ -99,29 +100,29 @@ rp_sent_mark_advance(RpNode *node)
 	}
 }
 
-RpSentMark
-rp_sent_mark_read(const char *table)
+RpSentPosition
+rp_sent_position_read(const char *table)
 {
-	RpSentMark mark = {0};
+	RpSentPosition position = {0};
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
 	if (rp_catalog_run(psprintf("SELECT mark FROM replp2p.%s WHERE mark <> ''", table),
 					   SPI_OK_SELECT, NULL, 0) > 0)
-		rp_column_bytes(0, 1, &mark, sizeof(mark));
+		rp_column_bytes(0, 1, &position, sizeof(position));
 	rp_catalog_close(&catalog);
-	return mark;
+	return position;
 }
 
 void
-rp_sent_mark_begin(void)
+rp_sent_position_begin(void)
 {
-	RpSentMark first = {.start_lsn = GetXLogInsertRecPtr(), .timeline = rp_timeline()};
-	RpArg mark;
+	RpSentPosition first = {.start_lsn = GetXLogInsertRecPtr(), .timeline = rp_timeline()};
+	RpArg position;
 
 	first.end_lsn = first.start_lsn;
 	first.xid = U64FromFullTransactionId(ReadNextFullTransactionId());
-	mark = rp_arg_bytes(&first, sizeof(first));
+	position = rp_arg_bytes(&first, sizeof(first));
 	(void) rp_catalog_execute("INSERT INTO replp2p.sent_mark (mark) VALUES ($1)", SPI_OK_INSERT,
-							  &mark, 1);
+							  &position, 1);
 }
