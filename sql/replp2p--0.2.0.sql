@@ -468,7 +468,7 @@ CREATE TABLE replp2p.included_tables (
 	relation oid PRIMARY KEY
 );
 
--- Tables that may differ between the nodes (src/pg/conflict/doubts.c). A join copies those
+-- Tables that may differ between the nodes (src/pg/conflict/unverified.c). A join copies those
 -- that verify() has not found equal since.
 CREATE TABLE replp2p.doubted_tables (
 	relation regclass PRIMARY KEY,

@@ -151,7 +151,7 @@ fuzz_gossip(const uint8_t *bytes, size_t length)
 				 again.awaits_applied_ms == gossip.awaits_applied_ms &&
 				 again.awaits_state_ms == gossip.awaits_state_ms &&
 				 again.ndigest == gossip.ndigest && again.nstates == gossip.nstates &&
-				 again.ndoubts == gossip.ndoubts && again.nrenewals == gossip.nrenewals &&
+				 again.nsuspicions == gossip.nsuspicions && again.nrenewals == gossip.nrenewals &&
 				 again.is_brief == gossip.is_brief);
 	FUZZ_REQUIRE(again.events.length == gossip.events.length &&
 				 again.events_digest == gossip.events_digest);

@@ -302,12 +302,12 @@ seed_messages(void)
 	gossip.states[0] = (P2pBlock) {state.bytes, state.length};
 	gossip.nrenewals = 1;
 	gossip.renewals[0] = p2p_renewal_of(&state);
-	gossip.ndoubts = 1;
-	gossip.doubts[0] = (P2pGossipDoubt) {.member = state.node,
-										 .counter = 99,
-										 .naccusers = 1,
-										 .accusers = {state.node},
-										 .asks = true};
+	gossip.nsuspicions = 1;
+	gossip.suspicions[0] = (P2pGossipSuspicion) {.member = state.node,
+												 .counter = 99,
+												 .naccusers = 1,
+												 .accusers = {state.node},
+												 .asks = true};
 	w = start();
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP, &gossip);
 	put_writer("gossip", 0, &w, 1);

@@ -110,7 +110,7 @@ pull_plan(Node *node)
 				continue;
 			peers[n].origin = world.origins[peer];
 			peers[n].reachable = true;
-			peers[n].doubted = false; /* all members of this world are honest */
+			peers[n].distrusted = false; /* all members of this world are honest */
 			peers[n].rtt_us = world.rtt[node->index][peer];
 			peers[n].stored =
 				node->shared.states[peer] == NULL ? NULL : node->shared.states[peer]->stored;

@@ -113,7 +113,7 @@ typedef enum P2pFindingCode
 	P2P_FOUND_UNSENT = 97,       /* 1: entries of the conflict history */
 	P2P_FOUND_SETTING_LOW = 81,  /* a: setting; 1: its value, 2: the required value */
 	P2P_FOUND_SLOT_LIMIT = 82,   /* a: setting, b: its unit; 1: its value, 2: recommended value */
-	P2P_FOUND_DOUBTFUL = 84,     /* a: hash of the tables; 1: tables */
+	P2P_FOUND_UNVERIFIED = 84,   /* a: hash of the tables; 1: tables */
 	P2P_FOUND_ENVIRONMENT = 120, /* a: member, b: the first part that differs; 1: parts */
 	P2P_FOUND_PROFILE = 119,     /* as for ENVIRONMENT */
 	P2P_FOUND_TURN_LOST = 121,   /* a: the member that has the turn */

@@ -276,29 +276,29 @@ get_renewal(P2pReader *r, P2pRenewal *renewal)
 }
 
 static void
-put_doubt(P2pWriter *w, const P2pGossipDoubt *doubt)
+put_suspicion(P2pWriter *w, const P2pGossipSuspicion *suspicion)
 {
-	p2p_put_origin(w, &doubt->member);
-	p2p_put_u64(w, doubt->counter);
-	p2p_put_varint(w, doubt->naccusers);
-	for (uint32_t i = 0; i < doubt->naccusers; i++)
-		p2p_put_origin(w, &doubt->accusers[i]);
-	p2p_put_u8(w, doubt->asks);
-	p2p_put_origin(w, &doubt->asker);
+	p2p_put_origin(w, &suspicion->member);
+	p2p_put_u64(w, suspicion->counter);
+	p2p_put_varint(w, suspicion->naccusers);
+	for (uint32_t i = 0; i < suspicion->naccusers; i++)
+		p2p_put_origin(w, &suspicion->accusers[i]);
+	p2p_put_u8(w, suspicion->asks);
+	p2p_put_origin(w, &suspicion->asker);
 }
 
 static P2pStatus
-get_doubt(P2pReader *r, P2pGossipDoubt *doubt)
+get_suspicion(P2pReader *r, P2pGossipSuspicion *suspicion)
 {
 	P2pStatus status;
 
-	p2p_get_origin(r, &doubt->member);
-	doubt->counter = p2p_get_u64(r);
-	status = get_count(r, P2P_SWIM_ACCUSERS, &doubt->naccusers);
-	for (uint32_t i = 0; i < doubt->naccusers; i++)
-		p2p_get_origin(r, &doubt->accusers[i]);
-	doubt->asks = p2p_get_bool(r);
-	p2p_get_origin(r, &doubt->asker);
+	p2p_get_origin(r, &suspicion->member);
+	suspicion->counter = p2p_get_u64(r);
+	status = get_count(r, P2P_SWIM_ACCUSERS, &suspicion->naccusers);
+	for (uint32_t i = 0; i < suspicion->naccusers; i++)
+		p2p_get_origin(r, &suspicion->accusers[i]);
+	suspicion->asks = p2p_get_bool(r);
+	p2p_get_origin(r, &suspicion->asker);
 	return status;
 }
 
@@ -308,7 +308,7 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 {
 	assert(kind == P2P_MSG_GOSSIP || kind == P2P_MSG_GOSSIP_REPLY);
 	if (gossip->ndigest > P2P_MAX_MEMBERS || gossip->nstates > P2P_MAX_MEMBERS ||
-		gossip->ndoubts > P2P_MAX_MEMBERS || gossip->nrenewals > P2P_MAX_MEMBERS)
+		gossip->nsuspicions > P2P_MAX_MEMBERS || gossip->nrenewals > P2P_MAX_MEMBERS)
 	{
 		w->overflow = true;
 		return;
@@ -328,9 +328,9 @@ p2p_put_gossip(P2pWriter *w, P2pMessageKind kind, const P2pGossip *gossip)
 	p2p_put_varint(w, gossip->nstates);
 	for (uint32_t i = 0; i < gossip->nstates; i++)
 		p2p_put_block(w, gossip->states[i].bytes, gossip->states[i].length);
-	p2p_put_varint(w, gossip->ndoubts);
-	for (uint32_t i = 0; i < gossip->ndoubts; i++)
-		put_doubt(w, &gossip->doubts[i]);
+	p2p_put_varint(w, gossip->nsuspicions);
+	for (uint32_t i = 0; i < gossip->nsuspicions; i++)
+		put_suspicion(w, &gossip->suspicions[i]);
 	p2p_put_varint(w, gossip->nrenewals);
 	for (uint32_t i = 0; i < gossip->nrenewals; i++)
 		put_renewal(w, &gossip->renewals[i]);
@@ -349,7 +349,7 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 	P2pStatus status;
 
 	gossip->nstates = 0;
-	gossip->ndoubts = 0;
+	gossip->nsuspicions = 0;
 	gossip->nrenewals = 0;
 	gossip->clock = p2p_get_i64(r);
 	gossip->awaits_stored_ms = p2p_get_u32(r);
@@ -373,9 +373,9 @@ p2p_get_gossip(P2pReader *r, P2pGossip *gossip)
 
 		state->bytes = p2p_get_block(r, P2P_STATE_MAX_SIZE, &state->length);
 	}
-	status = get_count(r, P2P_MAX_MEMBERS, &gossip->ndoubts);
-	for (uint32_t i = 0; i < gossip->ndoubts && status == P2P_OK; i++)
-		status = get_doubt(r, &gossip->doubts[i]);
+	status = get_count(r, P2P_MAX_MEMBERS, &gossip->nsuspicions);
+	for (uint32_t i = 0; i < gossip->nsuspicions && status == P2P_OK; i++)
+		status = get_suspicion(r, &gossip->suspicions[i]);
 	if (status == P2P_OK)
 		status = get_count(r, P2P_MAX_MEMBERS, &gossip->nrenewals);
 	for (uint32_t i = 0; i < gossip->nrenewals; i++)
@@ -414,7 +414,8 @@ p2p_gossip_size(const P2pGossip *gossip)
 	size += (size_t) gossip->ndigest * (P2P_ID_SIZE + 4 + 8 + 8);
 	for (uint32_t i = 0; i < gossip->nstates; i++)
 		size += 10 + gossip->states[i].length;
-	size += (size_t) gossip->ndoubts * ((2 + P2P_SWIM_ACCUSERS) * (P2P_ID_SIZE + 4) + 8 + 10 + 1);
+	size +=
+		(size_t) gossip->nsuspicions * ((2 + P2P_SWIM_ACCUSERS) * (P2P_ID_SIZE + 4) + 8 + 10 + 1);
 	size += (size_t) gossip->nrenewals * (P2P_ID_SIZE + 4 + 8 + 8 + 4 + P2P_SIGNATURE_SIZE);
 	return size;
 }

@@ -3,9 +3,9 @@
  *	  Messages between nodes within a session: one request, one reply. The first byte of the plain
  *	  text is the kind. ONLY APPEND to the kinds.
  *
- *	  GOSSIP       client's clock, digest of the states it knows, states it pushes, doubts about
+ *	  GOSSIP       client's clock, digest of the states it knows, states it pushes, suspicions about
  *				   members that do not answer (p2p_swim.h), events (p2p_event.h)
- *	  GOSSIP_REPLY server's clock, digest, states newer than the client's digest, doubts
+ *	  GOSSIP_REPLY server's clock, digest, states newer than the client's digest, suspicions
  *	  PULL         long poll: cursors of the origins wanted, wait_ms, max_bytes,
  *				   max_replies
  *	  PULL_REPLY   batches, verbatim
@@ -196,10 +196,10 @@ typedef struct P2pBlock
 } P2pBlock;
 
 /*
- * An entry in a GOSSIP message about an unresponsive member. The fields are those of P2pSwimDoubt,
- * but identify members by their origins instead of their local numbers.
+ * An entry in a GOSSIP message about an unresponsive member. The fields are those of
+ * P2pSwimSuspicion, but identify members by their origins instead of their local numbers.
  */
-typedef struct P2pGossipDoubt
+typedef struct P2pGossipSuspicion
 {
 	P2pOrigin member;
 	uint64_t counter;
@@ -207,7 +207,7 @@ typedef struct P2pGossipDoubt
 	P2pOrigin accusers[P2P_SWIM_ACCUSERS];
 	bool asks;
 	P2pOrigin asker; /* zeros unless asks */
-} P2pGossipDoubt;
+} P2pGossipSuspicion;
 
 /* The contents of a GOSSIP or GOSSIP_REPLY message. */
 typedef struct P2pGossip
@@ -229,8 +229,8 @@ typedef struct P2pGossip
 	P2pDigestEntry digest[P2P_MAX_MEMBERS];
 	uint32_t nstates;
 	P2pBlock states[P2P_MAX_MEMBERS]; /* encoded and signed states of members */
-	uint32_t ndoubts;
-	P2pGossipDoubt doubts[P2P_MAX_MEMBERS];
+	uint32_t nsuspicions;
+	P2pGossipSuspicion suspicions[P2P_MAX_MEMBERS];
 	uint32_t nrenewals;
 	P2pRenewal renewals[P2P_MAX_MEMBERS];
 	bool is_brief; /* the digest covers only the client, in a reply too */

@@ -10,7 +10,7 @@
  *	  2. Otherwise the best relay. That is the reachable peer that stores most of what is missing
  *		 here; ties go to the nearest peer, then to the smallest id. The relay is asked even if it
  *		 stores nothing new: it answers when it gets something by another route.
- *	  3. Otherwise the best of the peers that are doubted, again the origin first.
+ *	  3. Otherwise the best of the peers that are distrusted, again the origin first.
  *	  4. Otherwise no peer.
  *
  * Relays are compared only by what they store beyond `mine`. What a relay last said about its logs
@@ -65,8 +65,8 @@ is_better(const P2pPlanPeer *a, const P2pPlanPeer *b, const P2pOrigin *origin, u
 	uint64_t a_seq = stored_beyond(a, origin, my_seq);
 	uint64_t b_seq = stored_beyond(b, origin, my_seq);
 
-	if (a->doubted != b->doubted)
-		return b->doubted;
+	if (a->distrusted != b->distrusted)
+		return b->distrusted;
 	if (p2p_origin_equal(&a->origin, origin) || p2p_origin_equal(&b->origin, origin))
 		return p2p_origin_equal(&a->origin, origin);
 	if (a_seq != b_seq)

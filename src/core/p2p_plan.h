@@ -3,8 +3,8 @@
  *	  Pull planning: from which peer to pull the batches of each origin.
  *
  * The order of preference is: the origin itself, the peer that stores most of the origin's log, the
- * nearest peer by round trip time, the smallest id. Peers that are doubted come last. A peer that
- * is not reachable is never asked. A peer that stores nothing new is asked only if it is the
+ * nearest peer by round trip time, the smallest id. Peers that are distrusted come last. A peer
+ * that is not reachable is never asked. A peer that stores nothing new is asked only if it is the
  * origin, or the best relay while the origin is unreachable. That peer keeps the pull open until
  * something new arrives.
  */
@@ -18,8 +18,8 @@ typedef struct P2pPlanPeer
 {
 	P2pOrigin origin; /* identity of the peer */
 	bool reachable;
-	bool doubted;   /* it has not delivered batches that it claims to store (p2p_claim.h) */
-	int64_t rtt_us; /* round trip time */
+	bool distrusted; /* it has not delivered batches that it claims to store (p2p_claim.h) */
+	int64_t rtt_us;  /* round trip time */
 	const P2pVector *stored; /* the stored vector that it last reported; NULL = none yet */
 } P2pPlanPeer;
 

@@ -167,11 +167,11 @@ p2p_swim_remove(P2pSwim *swim, int member)
 
 /* Return the place of an accuser in the list, or the number of accusers. */
 static int
-accuser_place(const P2pSwimDoubt *doubt, int accuser)
+accuser_place(const P2pSwimSuspicion *suspicion, int accuser)
 {
 	int place = 0;
 
-	while (place < doubt->naccusers && doubt->accusers[place] != accuser)
+	while (place < suspicion->naccusers && suspicion->accusers[place] != accuser)
 		place++;
 	return place;
 }
@@ -180,12 +180,12 @@ accuser_place(const P2pSwimDoubt *doubt, int accuser)
 static void
 revive(const P2pSwim *swim, P2pSwimMember *m, int64_t now_us)
 {
-	P2pSwimDoubt *doubt = &m->doubt;
-	int place = accuser_place(doubt, swim->self);
+	P2pSwimSuspicion *suspicion = &m->suspicion;
+	int place = accuser_place(suspicion, swim->self);
 
-	if (place < doubt->naccusers)
-		doubt->accusers[place] = doubt->accusers[--doubt->naccusers];
-	doubt->asks = false;
+	if (place < suspicion->naccusers)
+		suspicion->accusers[place] = suspicion->accusers[--suspicion->naccusers];
+	suspicion->asks = false;
 	if (m->state == P2P_SWIM_DEAD)
 		m->since_us = now_us;
 	m->state = P2P_SWIM_ALIVE;
@@ -255,14 +255,14 @@ want(P2pSwim *swim, int member)
 		swim->members[member].wanted = true;
 }
 
-/* Schedule exchanges with all members that have raised a doubt. */
+/* Schedule exchanges with all members that have raised a suspicion. */
 static void
-want_doubters(P2pSwim *swim, const P2pSwimDoubt *doubt)
+want_accusers(P2pSwim *swim, const P2pSwimSuspicion *suspicion)
 {
-	for (int i = 0; i < doubt->naccusers && i < P2P_SWIM_ACCUSERS; i++)
-		want(swim, doubt->accusers[i]);
-	if (doubt->asks)
-		want(swim, doubt->asker);
+	for (int i = 0; i < suspicion->naccusers && i < P2P_SWIM_ACCUSERS; i++)
+		want(swim, suspicion->accusers[i]);
+	if (suspicion->asks)
+		want(swim, suspicion->asker);
 }
 
 void
@@ -270,63 +270,64 @@ p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us)
 {
 	P2pSwimMember *m = &swim->members[member];
 
-	if (counter <= m->doubt.counter)
+	if (counter <= m->suspicion.counter)
 		return;
-	m->doubt.counter = counter;
+	m->suspicion.counter = counter;
 	if (member == swim->self)
-		swim->doubted = false;
+		swim->suspected = false;
 	if (m->state == P2P_SWIM_ABSENT)
 		return;
-	want_doubters(swim, &m->doubt);
-	m->doubt.naccusers = 0;
+	want_accusers(swim, &m->suspicion);
+	m->suspicion.naccusers = 0;
 	m->heard_us = own_time(swim, now_us);
 	/* It may have died since. So if there is a reason to ask, ask it again. */
 	m->wanted |= m->state != P2P_SWIM_ALIVE || m->stage != P2P_SWIM_RESTS;
 	revive(swim, m, now_us);
 }
 
-/* This node is doubted. Send a new state to all members that doubt it, not only to `from`. */
+/* This node is suspected. Send a new state to all members that suspect it, not only to `from`. */
 static void
-defend(P2pSwim *swim, int from, const P2pSwimDoubt *doubt)
+defend(P2pSwim *swim, int from, const P2pSwimSuspicion *suspicion)
 {
-	if (doubt->naccusers > 0 && !swim->doubted)
+	if (suspicion->naccusers > 0 && !swim->suspected)
 		worsen(swim, 1);
-	swim->doubted = true;
+	swim->suspected = true;
 	want(swim, from);
-	want_doubters(swim, doubt);
+	want_accusers(swim, suspicion);
 }
 
 /*
- * Record a doubt that another member reports. Ignore this node in the list of accusers: the sender
- * cannot know this node's latest probes, so the entry may be an old accusation that has been
+ * Record a suspicion that another member reports. Ignore this node in the list of accusers: the
+ * sender cannot know this node's latest probes, so the entry may be an old accusation that has been
  * withdrawn here.
  */
 void
-p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt)
+p2p_swim_suspicion_received(P2pSwim *swim, int from, int member, const P2pSwimSuspicion *suspicion)
 {
 	P2pSwimMember *m = &swim->members[member];
 	bool is_new = false;
 
-	if (doubt->counter != m->doubt.counter)
+	if (suspicion->counter != m->suspicion.counter)
 		return;
 	if (member == swim->self)
-		defend(swim, from, doubt);
+		defend(swim, from, suspicion);
 	if (m->state == P2P_SWIM_ABSENT)
 		return;
-	for (int i = 0; i < doubt->naccusers && i < P2P_SWIM_ACCUSERS; i++)
+	for (int i = 0; i < suspicion->naccusers && i < P2P_SWIM_ACCUSERS; i++)
 	{
-		uint8_t accuser = doubt->accusers[i];
+		uint8_t accuser = suspicion->accusers[i];
 
-		if (accuser == swim->self || accuser == member || m->doubt.naccusers == P2P_SWIM_ACCUSERS ||
-			accuser_place(&m->doubt, accuser) < m->doubt.naccusers)
+		if (accuser == swim->self || accuser == member ||
+			m->suspicion.naccusers == P2P_SWIM_ACCUSERS ||
+			accuser_place(&m->suspicion, accuser) < m->suspicion.naccusers)
 			continue;
-		m->doubt.accusers[m->doubt.naccusers++] = accuser;
+		m->suspicion.accusers[m->suspicion.naccusers++] = accuser;
 		is_new = true;
 	}
-	if (doubt->asks && doubt->asker == from)
+	if (suspicion->asks && suspicion->asker == from)
 	{
-		m->doubt.asks = true;
-		m->doubt.asker = doubt->asker;
+		m->suspicion.asks = true;
+		m->suspicion.asker = suspicion->asker;
 		is_new = true;
 	}
 	if (is_new && m->state == P2P_SWIM_ALIVE && m->stage == P2P_SWIM_RESTS)
@@ -334,12 +335,12 @@ p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt)
 }
 
 bool
-p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt)
+p2p_swim_suspicion_get(const P2pSwim *swim, int member, P2pSwimSuspicion *suspicion)
 {
 	const P2pSwimMember *m = &swim->members[member];
 
-	*doubt = m->doubt;
-	return m->state != P2P_SWIM_ABSENT && (m->doubt.naccusers > 0 || m->doubt.asks);
+	*suspicion = m->suspicion;
+	return m->state != P2P_SWIM_ABSENT && (m->suspicion.naccusers > 0 || m->suspicion.asks);
 }
 
 /*
@@ -353,14 +354,14 @@ accuse(P2pSwim *swim, int member, int64_t t)
 	uint8_t told[P2P_SWIM_HELPERS];
 
 	m->stage = P2P_SWIM_RESTS;
-	m->doubt.asks = false;
+	m->suspicion.asks = false;
 	if (m->state != P2P_SWIM_ALIVE)
 		return;
 	m->state = P2P_SWIM_SUSPECT;
 	m->suspect_us = t;
-	if (m->doubt.naccusers == P2P_SWIM_ACCUSERS)
-		m->doubt.naccusers--;
-	m->doubt.accusers[m->doubt.naccusers++] = (uint8_t) swim->self;
+	if (m->suspicion.naccusers == P2P_SWIM_ACCUSERS)
+		m->suspicion.naccusers--;
+	m->suspicion.accusers[m->suspicion.naccusers++] = (uint8_t) swim->self;
 	(void) want_some(swim, member, told);
 }
 
@@ -392,8 +393,8 @@ seek_help(P2pSwim *swim, int member, int64_t t)
 	}
 	m->stage = P2P_SWIM_HELPED;
 	m->until_us = t + answer_timeout_us(swim);
-	m->doubt.asks = true;
-	m->doubt.asker = (uint8_t) swim->self;
+	m->suspicion.asks = true;
+	m->suspicion.asker = (uint8_t) swim->self;
 	m->nhelpers = want_some(swim, member, m->helpers);
 	m->wanted = true;
 }
@@ -422,14 +423,14 @@ give_up(P2pSwim *swim, int member, int64_t t)
  * shortened.
  */
 static int64_t
-suspicion(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t t)
+suspicion_timeout_us(const P2pSwim *swim, const P2pSwimMember *suspect, int64_t t)
 {
 	static const int64_t permille[P2P_SWIM_CONFIRMATIONS + 1][P2P_SWIM_CONFIRMATIONS + 1] = {
 		{0}, {0, 1000}, {0, 631, 1000}, {0, 500, 792, 1000}};
 	int64_t longest = swim->dead_after_us;
 	int64_t shortest = longest / P2P_SWIM_SHORTENED;
 	int wanted = 0;
-	int confirmed = suspect->doubt.naccusers - 1;
+	int confirmed = suspect->suspicion.naccusers - 1;
 
 	/* this node is always among the accusers of a suspect */
 	assert(suspect->state == P2P_SWIM_SUSPECT && confirmed >= 0);
@@ -459,7 +460,7 @@ follow(P2pSwim *swim, int member, int64_t t, int64_t now_us)
 		seek_help(swim, member, t);
 	else if (m->stage == P2P_SWIM_HELPED && t >= m->until_us)
 		give_up(swim, member, t);
-	if (m->state == P2P_SWIM_SUSPECT && t >= m->suspect_us + suspicion(swim, m, t))
+	if (m->state == P2P_SWIM_SUSPECT && t >= m->suspect_us + suspicion_timeout_us(swim, m, t))
 	{
 		m->state = P2P_SWIM_DEAD;
 		m->since_us = now_us;
@@ -543,8 +544,8 @@ p2p_swim_next(P2pSwim *swim, int64_t now_us)
 			due = m->until_us;
 		if (is_awaited(m) && m->sent_us + REPEAT_US < due)
 			due = m->sent_us + REPEAT_US;
-		if (m->state == P2P_SWIM_SUSPECT && m->suspect_us + suspicion(swim, m, t) < due)
-			due = m->suspect_us + suspicion(swim, m, t);
+		if (m->state == P2P_SWIM_SUSPECT && m->suspect_us + suspicion_timeout_us(swim, m, t) < due)
+			due = m->suspect_us + suspicion_timeout_us(swim, m, t);
 	}
 	swim->due_us = (due > t ? due : t) + swim->lost_us;
 	return -1;

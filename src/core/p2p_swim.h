@@ -10,7 +10,8 @@
  *
  *	  p2p_swim_tick(swim, now);
  *	  while ((member = p2p_swim_next(swim)) >= 0)
- *		  send it an exchange, with all doubts; or call p2p_swim_failed() if there is no connection
+ *		  send it an exchange, with all suspicions; or call p2p_swim_failed() if there is no
+ *		  connection
  *	  wait for messages, but not beyond swim->due_us
  */
 #ifndef P2P_SWIM_H
@@ -32,7 +33,7 @@
  */
 #define P2P_SWIM_CONFIRMATIONS 3
 
-/* Maximum number of accusers that a P2pSwimDoubt lists. */
+/* Maximum number of accusers that a P2pSwimSuspicion lists. */
 #define P2P_SWIM_ACCUSERS (P2P_SWIM_CONFIRMATIONS + 1)
 
 /*
@@ -73,22 +74,23 @@ typedef enum P2pSwimStage
 	P2P_SWIM_HELPED     /* the member did not answer, and helpers were asked to probe it */
 } P2pSwimStage;
 
-/* A doubt: the report that members pass to one another about a member that does not answer. */
-typedef struct P2pSwimDoubt
+/* A suspicion: the report that members pass to one another about a member that does not answer. */
+typedef struct P2pSwimSuspicion
 {
-	uint64_t counter; /* counter of the doubted member's newest state that the sender knows */
+	uint64_t counter; /* counter of the suspected member's newest state that the sender knows */
 	uint8_t naccusers;
-	uint8_t accusers[P2P_SWIM_ACCUSERS]; /* members that cannot reach the doubted member */
+	uint8_t accusers[P2P_SWIM_ACCUSERS]; /* members that cannot reach the suspected member */
 	bool asks; /* `asker` has had no answer, and asks helpers to probe the member */
 	uint8_t asker;
-} P2pSwimDoubt;
+} P2pSwimSuspicion;
 
 /* What the failure detector knows about one member. */
 typedef struct P2pSwimMember
 {
 	P2pSwimState state;
-	int64_t since_us;   /* when it last became dead, or ceased to be dead */
-	P2pSwimDoubt doubt; /* counter of its newest state, and the doubts raised since then */
+	int64_t since_us; /* when it last became dead, or ceased to be dead */
+	P2pSwimSuspicion
+		suspicion; /* counter of its newest state, and the suspicions raised since then */
 
 	/* The remaining fields are private. Their times leave out stalls of this node (own_time()). */
 	P2pSwimStage stage;
@@ -127,7 +129,7 @@ typedef struct P2pSwim
 	int64_t dead_after_us; /* longest time for which a member stays a suspect */
 
 	int64_t due_us;  /* deadline for the next p2p_swim_tick(); set by p2p_swim_next() */
-	bool doubted;    /* members doubt that this node is alive, so it must announce a new state */
+	bool suspected;  /* members suspect that this node is down, so it must announce a new state */
 	uint32_t health; /* rises if this node itself seems slow; 0 (good) to P2P_SWIM_WORST_HEALTH */
 
 	/* Private. */
@@ -184,12 +186,13 @@ void p2p_swim_failed(P2pSwim *swim, int member, int64_t now_us);
 void p2p_swim_announced(P2pSwim *swim, int member, uint64_t counter, int64_t now_us);
 
 /* Record that the member `from` reports that `member` may be dead. `member` can be this node. */
-void p2p_swim_doubted(P2pSwim *swim, int from, int member, const P2pSwimDoubt *doubt);
+void p2p_swim_suspicion_received(P2pSwim *swim, int from, int member,
+								 const P2pSwimSuspicion *suspicion);
 
 /*
- * Return whether this node has a doubt about `member` to pass on to other members, that is, a
- * report that `member` does not answer. The report is stored in *doubt.
+ * Return whether this node has a suspicion about `member` to pass on to other members, that is, a
+ * report that `member` does not answer. The report is stored in *suspicion.
  */
-bool p2p_swim_doubts(const P2pSwim *swim, int member, P2pSwimDoubt *doubt);
+bool p2p_swim_suspicion_get(const P2pSwim *swim, int member, P2pSwimSuspicion *suspicion);
 
 #endif /* P2P_SWIM_H */

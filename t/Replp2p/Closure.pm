@@ -52,14 +52,14 @@ sub output
 	return $client->{output};
 }
 
-# Test that all tables are open and equal, and that no node doubts that.
+# Test that all tables are open and equal, and that no node lists one as unverified.
 sub ends_well
 {
 	my ($g, $what) = @_;
 
 	$g->sync;
 	ok($g->eventually($_, 'SELECT count(*) = 0 FROM replp2p.closed_tables'), "all tables are open on $_") foreach $g->names;
-	is(join('', map { $g->sql($_, 'SELECT relation FROM replp2p.doubted_tables') } $g->names), '', 'none is in doubt');
+	is(join('', map { $g->sql($_, 'SELECT relation FROM replp2p.doubted_tables') } $g->names), '', 'none is unverified');
 	is($g->sql(($g->names)[0], 'SELECT * FROM replp2p.verify()'), '', $what // 'the nodes are equal');
 }
 

@@ -50,7 +50,7 @@ foreach my $body ('RETURN false', 'PERFORM pg_sleep(100)', 'RAISE out_of_memory'
 	$g->ddl("CREATE OR REPLACE FUNCTION f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN $body; END'");
 	apply_starts("the conversion of a key has become $body");
 }
-ok($g->eventually('b', 'SELECT relation::regclass FROM replp2p.doubted_tables', 'converted'), 'a transient error makes the table doubtful');
+ok($g->eventually('b', 'SELECT relation::regclass FROM replp2p.doubted_tables', 'converted'), 'a transient error makes the table unverified');
 
 $g->ddl(q{INSERT INTO named VALUES ('gone'); DELETE FROM named});
 $g->ddl('DROP TABLE gone');

@@ -66,7 +66,7 @@ $g->sync;
 $g->sql('a', q{INSERT INTO replp2p.doubted_tables VALUES ('grown', now()), ('holder', now()); SELECT replp2p.verify('holder')});
 $g->add_cluster('c');
 $g->join('c', 'a');
-is($g->sql('c', 'SELECT relation FROM replp2p.doubted_tables'), 'grown', 'a join copies no doubt that verify() has ended');
+is($g->sql('c', 'SELECT relation FROM replp2p.doubted_tables'), 'grown', 'a join does not list a table as unverified that verify() has compared');
 
 sub objects { return $g->sql($_[0], q{SELECT string_agg(DISTINCT key ->> 'object', ', ') FROM replp2p.verify()}) }
 

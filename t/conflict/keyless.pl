@@ -165,7 +165,7 @@ $g->up('a');
 $g->sql('c', $delete_one);
 between_all('resume_apply');
 all_have('SELECT count(*) FROM t', 0, 'a row that it has overruled is not spared');
-is($g->findings($_, 'equality'), '', "none of this leaves a doubt on $_") foreach $g->names;
+is($g->findings($_, 'equality'), '', "none of this leaves an unverified table on $_") foreach $g->names;
 
 # The insert is committed and sent, but waits for a standby. So it is not visible yet on its origin.
 $g->set('a', 'synchronous_standby_names', 'nobody');
@@ -187,7 +187,7 @@ $g->sql('a', 'CREATE TABLE changing (a int, b int); INSERT INTO changing VALUES 
 apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing ADD c int DEFAULT 7; ALTER TABLE changing RENAME a TO z',
 	'b: DELETE FROM changing WHERE a = 1');
 all_have('SELECT count(*), sum(c) FROM changing', '3|21', 'a delete finds its row after a column was added or renamed');
-is($g->findings('a', 'equality'), '', 'without a doubt');
+is($g->findings('a', 'equality'), '', 'no table is unverified');
 apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing DROP b', map { "$_: DELETE FROM changing WHERE (z, b) = (2, 1)" } 'b', 'c');
 like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'if a dropped column has made rows equal, health() says so');
 $g->sql('a', 'TRUNCATE changing; INSERT INTO changing VALUES (1), (2)');
@@ -196,7 +196,7 @@ is($g->sql($_, q{SELECT count(*) FROM replp2p.verify('changing')}) . $g->finding
 	"until verify() finds it equal on $_") foreach $g->names;
 apart('a: SET replp2p.ddl_lock = force; ALTER TABLE changing ADD PRIMARY KEY (z)', 'b: DELETE FROM changing WHERE z = 1');
 all_have('SELECT z FROM changing', 2, 'a delete finds its row after the table has got a key');
-like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'with a doubt');
+like($g->findings('a', 'equality'), qr/tables may differ.*changing/, 'the table is unverified');
 $g->sql('a', 'DROP TABLE changing');
 
 #

@@ -1,6 +1,7 @@
 /*
  * test_claim.c
- *	  A peer that does not deliver what it says it stores is doubted; one that is only slow is not.
+ *	  A peer that does not deliver what it says it stores is distrusted; one that is only slow is
+ *	  not.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,21 +23,21 @@ breaks(P2pClaim *claim, int64_t now_us)
 }
 
 static void
-test_claim_without_delivery_is_doubted(void **state)
+test_claim_without_delivery_is_distrusted(void **state)
 {
 	P2pClaim claim = {0};
 
 	(void) state;
-	assert_false(p2p_claim_is_doubted(&claim, SECOND));
+	assert_false(p2p_claim_is_distrusted(&claim, SECOND));
 	assert_true(breaks(&claim, SECOND));
-	assert_true(p2p_claim_is_doubted(&claim, SECOND));
-	assert_true(p2p_claim_is_doubted(&claim, 31 * SECOND - 1));
-	assert_false(p2p_claim_is_doubted(&claim, 31 * SECOND));
+	assert_true(p2p_claim_is_distrusted(&claim, SECOND));
+	assert_true(p2p_claim_is_distrusted(&claim, 31 * SECOND - 1));
+	assert_false(p2p_claim_is_distrusted(&claim, 31 * SECOND));
 }
 
 /* An answer may take any time, and bring as little as one batch. */
 static void
-test_claim_of_a_slow_peer_is_not_doubted(void **state)
+test_claim_of_a_slow_peer_is_not_distrusted(void **state)
 {
 	P2pClaim claim = {0};
 
@@ -45,7 +46,7 @@ test_claim_of_a_slow_peer_is_not_doubted(void **state)
 	{
 		p2p_claim_asked(&claim, 1000000, 90);
 		assert_false(p2p_claim_answered(&claim, true, true, now));
-		assert_false(p2p_claim_is_doubted(&claim, now));
+		assert_false(p2p_claim_is_distrusted(&claim, now));
 	}
 }
 
@@ -74,11 +75,11 @@ test_claim_is_not_judged_by_a_full_answer(void **state)
 	(void) state;
 	p2p_claim_asked(&claim, 100, 90);
 	assert_false(p2p_claim_answered(&claim, false, false, SECOND));
-	assert_false(p2p_claim_is_doubted(&claim, SECOND));
+	assert_false(p2p_claim_is_distrusted(&claim, SECOND));
 }
 
 static void
-test_claim_is_doubted_longer_each_time(void **state)
+test_claim_is_distrusted_longer_each_time(void **state)
 {
 	P2pClaim claim = {0};
 	int64_t now = SECOND;
@@ -90,23 +91,23 @@ test_claim_is_doubted_longer_each_time(void **state)
 		int64_t before = lasted;
 
 		assert_true(breaks(&claim, now));
-		lasted = claim.doubt_until_us - now;
+		lasted = claim.distrust_until_us - now;
 		assert_true(lasted == 600 * SECOND || lasted >= 2 * before);
-		now = claim.doubt_until_us;
+		now = claim.distrust_until_us;
 	}
 	assert_true(lasted == 600 * SECOND);
 
-	/* a delivery ends the doubt, and the next one is short */
+	/* a delivery ends the distrust, and the next one is short */
 	assert_true(breaks(&claim, now));
 	p2p_claim_asked(&claim, 100, 90);
 	assert_false(p2p_claim_answered(&claim, true, true, now));
-	assert_false(p2p_claim_is_doubted(&claim, now));
+	assert_false(p2p_claim_is_distrusted(&claim, now));
 	assert_true(breaks(&claim, now));
-	assert_int_equal(claim.doubt_until_us, now + 30 * SECOND);
+	assert_int_equal(claim.distrust_until_us, now + 30 * SECOND);
 }
 
 static void
-test_claim_of_a_silent_peer_is_doubted_the_second_time(void **state)
+test_claim_of_a_silent_peer_is_distrusted_the_second_time(void **state)
 {
 	P2pClaim claim = {0};
 
@@ -114,26 +115,26 @@ test_claim_of_a_silent_peer_is_doubted_the_second_time(void **state)
 	/* a link that fails while nothing is due */
 	for (int i = 0; i < 10; i++)
 		p2p_claim_unanswered(&claim, SECOND);
-	assert_false(p2p_claim_is_doubted(&claim, SECOND));
+	assert_false(p2p_claim_is_distrusted(&claim, SECOND));
 
 	p2p_claim_asked(&claim, 100, 90);
 	p2p_claim_unanswered(&claim, SECOND);
-	assert_false(p2p_claim_is_doubted(&claim, SECOND));
+	assert_false(p2p_claim_is_distrusted(&claim, SECOND));
 	p2p_claim_asked(&claim, 100, 90);
 	p2p_claim_unanswered(&claim, SECOND);
-	assert_true(p2p_claim_is_doubted(&claim, SECOND));
+	assert_true(p2p_claim_is_distrusted(&claim, SECOND));
 }
 
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_claim_without_delivery_is_doubted),
-		cmocka_unit_test(test_claim_of_a_slow_peer_is_not_doubted),
+		cmocka_unit_test(test_claim_without_delivery_is_distrusted),
+		cmocka_unit_test(test_claim_of_a_slow_peer_is_not_distrusted),
 		cmocka_unit_test(test_claim_of_nothing_new_may_be_answered_with_nothing),
 		cmocka_unit_test(test_claim_is_not_judged_by_a_full_answer),
-		cmocka_unit_test(test_claim_is_doubted_longer_each_time),
-		cmocka_unit_test(test_claim_of_a_silent_peer_is_doubted_the_second_time),
+		cmocka_unit_test(test_claim_is_distrusted_longer_each_time),
+		cmocka_unit_test(test_claim_of_a_silent_peer_is_distrusted_the_second_time),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -254,7 +254,7 @@ test_message_state_of_an_unknown_version_or_phase_is_told_apart(void **unused)
 	assert_int_equal(p2p_state_parse(state.bytes, state.length, &found), P2P_BAD_VERSION);
 }
 
-/* Write a gossip of n digest entries, n states of size bytes, and n doubts. */
+/* Write a gossip of n digest entries, n states of size bytes, and n suspicions. */
 static P2pWriter
 write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 {
@@ -268,7 +268,7 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->awaits_state_ms = 5;
 	gossip->ndigest = n;
 	gossip->nstates = n;
-	gossip->ndoubts = n;
+	gossip->nsuspicions = n;
 	gossip->nrenewals = n;
 	gossip->is_brief = n == 1;
 	gossip->applied_seq = UINT64_MAX;
@@ -276,25 +276,25 @@ write_gossip(P2pGossip *gossip, uint32_t n, size_t size)
 	gossip->wants_push = n != 3;
 	for (uint32_t i = 0; i < n && i < P2P_MAX_MEMBERS; i++)
 	{
-		P2pGossipDoubt *doubt = &gossip->doubts[i];
+		P2pGossipSuspicion *suspicion = &gossip->suspicions[i];
 
-		*doubt = (P2pGossipDoubt) {.member = {{{(uint8_t) i}}, i},
-								   .counter = UINT64_MAX - i,
-								   .asks = i % 2 == 0};
-		doubt->naccusers = i % (P2P_SWIM_ACCUSERS + 1);
-		for (uint32_t j = 0; j < doubt->naccusers; j++)
-			doubt->accusers[j].epoch = i + j;
-		doubt->asker.epoch = i;
+		*suspicion = (P2pGossipSuspicion) {.member = {{{(uint8_t) i}}, i},
+										   .counter = UINT64_MAX - i,
+										   .asks = i % 2 == 0};
+		suspicion->naccusers = i % (P2P_SWIM_ACCUSERS + 1);
+		for (uint32_t j = 0; j < suspicion->naccusers; j++)
+			suspicion->accusers[j].epoch = i + j;
+		suspicion->asker.epoch = i;
 		gossip->digest[i] = (P2pDigestEntry) {{{{(uint8_t) i}}, i}, UINT64_MAX - i, i};
 		gossip->states[i] = (P2pBlock) {state, size};
-		gossip->renewals[i] = (P2pRenewal) {doubt->member, i + 1, i + 2, i + 3, {[63] = 9}};
+		gossip->renewals[i] = (P2pRenewal) {suspicion->member, i + 1, i + 2, i + 3, {[63] = 9}};
 	}
 	p2p_put_gossip(&w, P2P_MSG_GOSSIP_REPLY, gossip);
 	return w;
 }
 
 static void
-assert_same_doubt(const P2pGossipDoubt *a, const P2pGossipDoubt *b)
+assert_same_suspicion(const P2pGossipSuspicion *a, const P2pGossipSuspicion *b)
 {
 	assert_true(p2p_origin_equal(&a->member, &b->member));
 	assert_true(a->counter == b->counter);
@@ -326,7 +326,7 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 					found.awaits_state_ms == 5);
 		assert_int_equal(found.ndigest, n);
 		assert_int_equal(found.nstates, n);
-		assert_int_equal(found.ndoubts, n);
+		assert_int_equal(found.nsuspicions, n);
 		assert_int_equal(found.nrenewals, n);
 		assert_int_equal(found.is_brief, n == 1);
 		assert_true(found.applied_seq == UINT64_MAX && found.cannot_apply == (n == 3));
@@ -338,7 +338,7 @@ test_message_gossip_round_trips_within_its_size(void **unused)
 			assert_true(found.digest[i].incarnation == gossip.digest[i].incarnation);
 			assert_int_equal(found.states[i].length, 300);
 			assert_memory_equal(found.states[i].bytes, gossip.states[i].bytes, 300);
-			assert_same_doubt(&found.doubts[i], &gossip.doubts[i]);
+			assert_same_suspicion(&found.suspicions[i], &gossip.suspicions[i]);
 			assert_true(p2p_origin_equal(&found.renewals[i].node, &gossip.renewals[i].node));
 			assert_true(found.renewals[i].same_since == i + 1 &&
 						found.renewals[i].counter == i + 2);
@@ -388,7 +388,7 @@ test_message_gossip_holds_its_limits(void **unused)
 	p2p_reader_init(&r, memory, sizeof(memory));
 	assert_int_equal(p2p_get_gossip(&r, &gossip), P2P_CORRUPT);
 
-	/* too many doubts, or accusers */
+	/* too many suspicions, or accusers */
 	for (int accusers = 0; accusers < 2; accusers++)
 	{
 		w = start();

@@ -166,7 +166,7 @@ test_plan_asks_nobody_who_is_not_reachable(void **state)
 
 /* A peer that has not delivered what it claims is asked last, whatever it claims now. */
 static void
-test_plan_asks_a_doubted_peer_last(void **state)
+test_plan_asks_a_distrusted_peer_last(void **state)
 {
 	P2pVector has = vector(20, 0, 0);
 	P2pVector boasts = vector(UINT64_MAX, 0, 0);
@@ -176,7 +176,7 @@ test_plan_asks_a_doubted_peer_last(void **state)
 
 	(void) state;
 	assert_int_equal(plan_one(peers, 3, 1, &mine), 0);
-	peers[0].doubted = true;
+	peers[0].distrusted = true;
 	assert_int_equal(plan_one(peers, 3, 1, &mine), 1);
 	peers[1].stored = NULL; /* even one that says nothing is better */
 	assert_int_equal(plan_one(peers, 3, 1, &mine), 1);
@@ -186,16 +186,16 @@ test_plan_asks_a_doubted_peer_last(void **state)
 
 /* An origin may refuse to one node what it delivers to others. They have it. */
 static void
-test_plan_asks_relays_of_a_doubted_origin(void **state)
+test_plan_asks_relays_of_a_distrusted_origin(void **state)
 {
 	P2pVector has = vector(20, 0, 0);
 	P2pVector mine = vector(10, 0, 0);
 	P2pPlanPeer peers[] = {peer(1, true, 1, &has), peer(2, true, 900, &has)};
 
 	(void) state;
-	peers[0].doubted = true;
+	peers[0].distrusted = true;
 	assert_int_equal(plan_one(peers, 2, 1, &mine), 1);
-	peers[1].doubted = true;
+	peers[1].distrusted = true;
 	assert_int_equal(plan_one(peers, 2, 1, &mine), 0);
 }
 
@@ -274,8 +274,8 @@ main(void)
 		cmocka_unit_test(test_plan_does_not_flap_between_relays_that_bring_nothing_new),
 		cmocka_unit_test(test_plan_polls_the_best_relay_of_a_dead_origin),
 		cmocka_unit_test(test_plan_asks_nobody_who_is_not_reachable),
-		cmocka_unit_test(test_plan_asks_a_doubted_peer_last),
-		cmocka_unit_test(test_plan_asks_relays_of_a_doubted_origin),
+		cmocka_unit_test(test_plan_asks_a_distrusted_peer_last),
+		cmocka_unit_test(test_plan_asks_relays_of_a_distrusted_origin),
 		cmocka_unit_test(test_plan_takes_a_silent_peer_for_an_empty_one),
 		cmocka_unit_test(test_plan_takes_an_earlier_epoch_for_another_origin),
 		cmocka_unit_test(test_plan_serves_many_origins_at_once),

@@ -83,10 +83,10 @@ until(World *w, int member, P2pSwimState wanted)
 	return w->now - start;
 }
 
-static P2pSwimDoubt
+static P2pSwimSuspicion
 accusation(uint64_t counter, uint8_t by)
 {
-	return (P2pSwimDoubt) {.counter = counter, .naccusers = 1, .accusers = {by}};
+	return (P2pSwimSuspicion) {.counter = counter, .naccusers = 1, .accusers = {by}};
 }
 
 static void
@@ -156,16 +156,16 @@ static void
 test_swim_silent_member_dies_after_the_longest_time(void **unused)
 {
 	World w = world(5);
-	P2pSwimDoubt doubt;
+	P2pSwimSuspicion suspicion;
 	int64_t time;
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
 	w.silent[3] = true;
 	(void) until(&w, 3, P2P_SWIM_SUSPECT);
-	assert_true(p2p_swim_doubts(&w.swim, 3, &doubt));
-	assert_int_equal(doubt.naccusers, 1);
-	assert_int_equal(doubt.accusers[0], 0);
+	assert_true(p2p_swim_suspicion_get(&w.swim, 3, &suspicion));
+	assert_int_equal(suspicion.naccusers, 1);
+	assert_int_equal(suspicion.accusers[0], 0);
 	time = until(&w, 3, P2P_SWIM_DEAD);
 	assert_between(time, DEAD_AFTER - 50 * MS, DEAD_AFTER + 50 * MS);
 	assert_int_equal(w.swim.health, 0);
@@ -174,7 +174,7 @@ test_swim_silent_member_dies_after_the_longest_time(void **unused)
 
 	w.silent[3] = false;
 	assert_true(until(&w, 3, P2P_SWIM_ALIVE) < 3 * SECOND);
-	assert_false(p2p_swim_doubts(&w.swim, 3, &doubt));
+	assert_false(p2p_swim_suspicion_get(&w.swim, 3, &suspicion));
 }
 
 static void
@@ -193,11 +193,11 @@ test_swim_confirmations_shorten_a_suspicion(void **unused)
 		(void) until(&w, 5, P2P_SWIM_SUSPECT);
 		for (uint8_t i = 1; i <= confirmations; i++)
 		{
-			P2pSwimDoubt doubt = accusation(0, i);
+			P2pSwimSuspicion suspicion = accusation(0, i);
 
 			/* twice counts once */
-			p2p_swim_doubted(&w.swim, i, 5, &doubt);
-			p2p_swim_doubted(&w.swim, i, 5, &doubt);
+			p2p_swim_suspicion_received(&w.swim, i, 5, &suspicion);
+			p2p_swim_suspicion_received(&w.swim, i, 5, &suspicion);
 		}
 		time = until(&w, 5, P2P_SWIM_DEAD);
 		assert_true(time < before);
@@ -219,9 +219,9 @@ test_swim_accusations_of_others_kill_nobody(void **unused)
 	{
 		for (uint8_t i = 0; i < 5; i++)
 		{
-			P2pSwimDoubt doubt = accusation(0, i);
+			P2pSwimSuspicion suspicion = accusation(0, i);
 
-			p2p_swim_doubted(&w.swim, 1, 5, &doubt);
+			p2p_swim_suspicion_received(&w.swim, 1, 5, &suspicion);
 		}
 		pass(&w, SECOND);
 		assert_int_equal(state(&w, 5), P2P_SWIM_ALIVE);
@@ -233,48 +233,48 @@ static void
 test_swim_new_state_clears_a_suspect(void **unused)
 {
 	World w = world(5);
-	P2pSwimDoubt doubt = accusation(7, 2);
+	P2pSwimSuspicion suspicion = accusation(7, 2);
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
 	p2p_swim_announced(&w.swim, 1, 7, w.now);
 	w.silent[1] = true;
 	(void) until(&w, 1, P2P_SWIM_SUSPECT);
-	p2p_swim_doubted(&w.swim, 2, 1, &doubt);
+	p2p_swim_suspicion_received(&w.swim, 2, 1, &suspicion);
 	p2p_swim_announced(&w.swim, 1, 7, w.now);
 	assert_int_equal(state(&w, 1), P2P_SWIM_SUSPECT);
 	p2p_swim_announced(&w.swim, 1, 8, w.now);
 	assert_int_equal(state(&w, 1), P2P_SWIM_ALIVE);
-	assert_false(p2p_swim_doubts(&w.swim, 1, &doubt));
+	assert_false(p2p_swim_suspicion_get(&w.swim, 1, &suspicion));
 
 	/* an accusation that is older than the state does not count */
-	doubt = accusation(7, 2);
-	p2p_swim_doubted(&w.swim, 2, 1, &doubt);
-	assert_false(p2p_swim_doubts(&w.swim, 1, &doubt));
+	suspicion = accusation(7, 2);
+	p2p_swim_suspicion_received(&w.swim, 2, 1, &suspicion);
+	assert_false(p2p_swim_suspicion_get(&w.swim, 1, &suspicion));
 }
 
 static void
 test_swim_node_defends_itself(void **unused)
 {
 	World w = world(5);
-	P2pSwimDoubt doubt = accusation(3, 4);
+	P2pSwimSuspicion suspicion = accusation(3, 4);
 
 	(void) unused;
 	p2p_swim_announced(&w.swim, 0, 3, w.now);
 	pass(&w, 5 * SECOND);
-	assert_false(w.swim.doubted);
-	p2p_swim_doubted(&w.swim, 1, 0, &doubt);
-	assert_true(w.swim.doubted);
+	assert_false(w.swim.suspected);
+	p2p_swim_suspicion_received(&w.swim, 1, 0, &suspicion);
+	assert_true(w.swim.suspected);
 	assert_int_equal(w.swim.health, 1);
 	memset(w.asked, 0, sizeof(w.asked));
 	p2p_swim_announced(&w.swim, 0, 4, w.now);
-	assert_false(w.swim.doubted);
+	assert_false(w.swim.suspected);
 	/* both who told it and who accuses it hear from it soon */
 	pass(&w, 150 * MS);
 	assert_true(w.asked[1] > 0);
 	assert_true(w.asked[4] > 0);
-	p2p_swim_doubted(&w.swim, 1, 0, &doubt);
-	assert_false(w.swim.doubted);
+	p2p_swim_suspicion_received(&w.swim, 1, 0, &suspicion);
+	assert_false(w.swim.suspected);
 }
 
 static void
@@ -334,7 +334,7 @@ test_swim_lost_connection_is_noticed_at_once(void **unused)
 }
 
 static void
-test_swim_member_that_is_rarely_asked_is_doubted_at_once(void **unused)
+test_swim_member_that_is_rarely_asked_is_suspected_at_once(void **unused)
 {
 	World w = world(50);
 	int member = 1;
@@ -356,7 +356,7 @@ test_swim_member_with_a_broken_link_is_left_alone(void **unused)
 {
 	World w = world(5);
 	uint64_t counter = 1;
-	P2pSwimDoubt doubt;
+	P2pSwimSuspicion suspicion;
 
 	(void) unused;
 	pass(&w, 5 * SECOND);
@@ -366,7 +366,7 @@ test_swim_member_with_a_broken_link_is_left_alone(void **unused)
 		p2p_swim_announced(&w.swim, 2, counter++, w.now);
 		pass(&w, DEAD_AFTER / 4);
 		assert_int_not_equal(state(&w, 2), P2P_SWIM_DEAD);
-		assert_true(time < 2 * DEAD_AFTER || !p2p_swim_doubts(&w.swim, 2, &doubt));
+		assert_true(time < 2 * DEAD_AFTER || !p2p_swim_suspicion_get(&w.swim, 2, &suspicion));
 	}
 	(void) until(&w, 2, P2P_SWIM_DEAD);
 }
@@ -386,7 +386,7 @@ main(void)
 		cmocka_unit_test(test_swim_time_without_running_does_not_count),
 		cmocka_unit_test(test_swim_node_without_answers_waits_longer),
 		cmocka_unit_test(test_swim_lost_connection_is_noticed_at_once),
-		cmocka_unit_test(test_swim_member_that_is_rarely_asked_is_doubted_at_once),
+		cmocka_unit_test(test_swim_member_that_is_rarely_asked_is_suspected_at_once),
 		cmocka_unit_test(test_swim_member_with_a_broken_link_is_left_alone),
 	};
 

@@ -14,7 +14,7 @@ cases([],
 			INSERT INTO t SELECT i, 'old' FROM generate_series(1, 10) i;
 			SQL
 		my $a = $g->node('a');
-		my $doubt = q{SELECT detail FROM replp2p.health() WHERE check_name = 'clones' AND status = 'CRITICAL'};
+		my $finding = q{SELECT detail FROM replp2p.health() WHERE check_name = 'clones' AND status = 'CRITICAL'};
 		my $named = q{SELECT detail ~ 'node "a" is running twice' FROM replp2p.health() WHERE check_name = 'clones'};
 		my $stderr;
 
@@ -41,14 +41,14 @@ cases([],
 		like($stderr, qr/does not accept writes, because it may be a clone/, 'the clone refuses writes');
 		ok($g->eventually($_, $named), "health() on $_ names it") foreach 'a', 'b', 'c';
 		ok($clone->poll_query_until('postgres',
-			"SELECT ($doubt) ~ 'another server runs as this node, and the other nodes follow that'"),
+			"SELECT ($finding) ~ 'another server runs as this node, and the other nodes follow that'"),
 			'and the clone says that it is one');
 		$g->sql('b', "INSERT INTO t VALUES (11, 'of b')");
 		ok($clone->poll_query_until('postgres', 'SELECT count(*) = 11 FROM t'), 'it follows the group');
 		my $acks = q{SELECT held_by = 'a' AND held_transactions > 0 FROM replp2p.stat_log WHERE origin = 'b'};
 		ok($g->eventually('b', $acks), 'but what it has applied does not count for the member');
 		$clone->restart;
-		$clone->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL");
+		$clone->poll_query_until('postgres', "SELECT ($finding) IS NOT NULL");
 		is($g->sql('b', $acks), 't', 'also after a restart');
 		$g->sql('a', q{SELECT replp2p.resume_apply(); INSERT INTO t VALUES (12, 'of a')});
 		$g->sql('a', 'SELECT replp2p.wait_for_replication()');
@@ -75,9 +75,9 @@ cases([],
 		rename($a->data_dir, $disk->data_dir) or die $!;
 		rename($a->data_dir . '.a', $a->data_dir) or die $!;
 		$disk->_update_pid(1);
-		ok($disk->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL"), 'a clone of the whole disk gives up');
+		ok($disk->poll_query_until('postgres', "SELECT ($finding) IS NOT NULL"), 'a clone of the whole disk gives up');
 		ok($g->eventually($_, $named), "health() on $_ names it") foreach 'a', 'b', 'c';
-		is($g->sql('a', "SELECT count(*) FROM ($doubt) x"), 0, 'the member does not');
+		is($g->sql('a', "SELECT count(*) FROM ($finding) x"), 0, 'the member does not');
 		$g->sql('b', "INSERT INTO t VALUES (13, 'of b')");
 		$g->sync;
 
@@ -91,7 +91,7 @@ cases([],
 		$g->same('t', 'the clone is the member now');
 		$g->sql('b', "SELECT replp2p.wait_for_replication()");
 		$a->start;
-		ok($g->eventually('a', "SELECT ($doubt) IS NOT NULL"), 'and the former member refuses writes when it comes back');
+		ok($g->eventually('a', "SELECT ($finding) IS NOT NULL"), 'and the former member refuses writes when it comes back');
 
 		# It starts from another folder now. That may be a clone again, so the operator has to confirm it.
 		$disk->stop('fast');
@@ -116,7 +116,7 @@ cases([],
 		my $offset = -s $disk->logfile;
 		$disk->start;
 		$disk->wait_for_log(qr/the dsn of this node leads to another server/, $offset);
-		ok($disk->poll_query_until('postgres', "SELECT ($doubt) IS NOT NULL"), 'another server has the address of the node');
+		ok($disk->poll_query_until('postgres', "SELECT ($finding) IS NOT NULL"), 'another server has the address of the node');
 		$disk->psql('postgres', 'DELETE FROM t', stderr => \$stderr);
 		like($stderr, qr/its dsn leads to another server/, 'which refuses writes until an operator has confirmed it');
 		$a->stop('fast');

@@ -115,7 +115,7 @@ cases([qw(a b)],
 	# pg_partman gives each partition the key of a template table, and then attaches it.
 	'Late changes follow their rows into a new partition that has a key of its own' => sub {
 		my ($g) = @_;
-		my $doubted = 'SELECT string_agg(relation::text, $$ $$) FROM replp2p.doubted_tables';
+		my $unverified = 'SELECT string_agg(relation::text, $$ $$) FROM replp2p.doubted_tables';
 
 		$g->ddl('CREATE TABLE p (id int NOT NULL, day int, v text) PARTITION BY LIST (day);
 			CREATE TABLE rest PARTITION OF p (PRIMARY KEY (id)) DEFAULT; INSERT INTO p VALUES (9, 9)');
@@ -123,7 +123,7 @@ cases([qw(a b)],
 			b => q{INSERT INTO p VALUES (1, 1), (2, 9); UPDATE p SET v = 'new' WHERE id = 1; UPDATE p SET day = 1 WHERE id = 9});
 		is($g->sql($_, 'SELECT tableoid::regclass, * FROM p ORDER BY id'), "one|1|1|new\nrest|2|9|\none|9|1|",
 			"inserted and updated rows are in their partitions on $_") foreach qw(a b);
-		is($g->sql($_, $doubted), '', "$_ doubts no table") foreach qw(a b);
+		is($g->sql($_, $unverified), '', "$_ has no unverified table") foreach qw(a b);
 
 		$g->ddl_at_once(a => 'CREATE TABLE two PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN (2)',
 			b => 'INSERT INTO p VALUES (3, 2), (4, 2), (5, 2); DELETE FROM p WHERE id = 3;
@@ -133,7 +133,7 @@ cases([qw(a b)],
 
 		$g->ddl_at_once(a => 'CREATE TABLE three PARTITION OF p (PRIMARY KEY (id)) FOR VALUES IN (3); INSERT INTO p VALUES (7, 3)',
 			b => q{INSERT INTO p VALUES (7, 3, 'b')});
-		like($g->sql('a', $doubted), qr/three/, 'if both nodes have written the key, health() asks for verify()');
+		like($g->sql('a', $unverified), qr/three/, 'if both nodes have written the key, health() asks for verify()');
 	},
 
 	'A row that is outside of its partition replaces no row of another one, and a difference is reported' => sub {

@@ -222,7 +222,7 @@ foreach my $i (0 .. $#cases)
 
 my ($computed) = grep { $_->{kind} eq 'expression with a function' && $_->{at} eq 'a' } @cases;
 is($g->sql('a', "SELECT count(*) FROM replp2p.doubted_tables WHERE relation = '$computed->{table}'::regclass"), 1,
-	'a function of a user may have converted a late row in another way: the table is doubted');
+	'a function of a user may have converted a late row in another way: the table is unverified');
 
 # A row of the default partition is in the new one, or else queries would not find it.
 foreach my $case (grep { $_->{kind} eq 'new partition' } @cases)

@@ -93,7 +93,7 @@ $g->sync('a');
 ok($g->halt(@load), 'clients write meanwhile');
 settle();
 $g->same($t, 'a table under load');
-is($g->findings($_, 'equality'), '', "$_ has no doubt") foreach $g->names;
+is($g->findings($_, 'equality'), '', "$_ has no unverified table") foreach $g->names;
 
 # A row is not converted by another function than the others.
 $t = new_table();
@@ -118,7 +118,7 @@ SET replp2p.ddl_lock = force;
 CREATE TABLE teens PARTITION OF split FOR VALUES FROM (10) TO (20); ALTER TABLE split ADD x float8 DEFAULT random();
 SQL
 settle();
-like($g->findings('b', 'equality'), qr/tables may differ.*\bteens\b/, 'health() doubts the partition');
+like($g->findings('b', 'equality'), qr/tables may differ.*\bteens\b/, 'health() reports the partition');
 $g->ddl('DROP TABLE split');
 
 # A member that owes a value is evicted.

@@ -31,7 +31,8 @@
 #define DEAD_AFTER (10 * SECOND)
 
 /*
- * A node that is not doubted announces a state this rarely. In the server it does so all the time.
+ * A node that is not suspected announces a state this rarely. In the server it does so all the
+ * time.
  */
 #define HEARTBEAT (60 * SECOND)
 
@@ -70,7 +71,7 @@ typedef struct Node
 	int64_t deaf_until;
 	int64_t died;    /* 0 = alive */
 	int64_t tick;    /* when its next tick is scheduled */
-	int64_t changes; /* when it next announces a state without being doubted */
+	int64_t changes; /* when it next announces a state without being suspected */
 } Node;
 
 /* What one member says about all others. */
@@ -80,8 +81,8 @@ typedef struct Message
 	int to;
 	bool is_answer;
 	uint64_t counters[P2P_MAX_MEMBERS];
-	bool has_doubt[P2P_MAX_MEMBERS];
-	P2pSwimDoubt doubts[P2P_MAX_MEMBERS];
+	bool has_suspicion[P2P_MAX_MEMBERS];
+	P2pSwimSuspicion suspicions[P2P_MAX_MEMBERS];
 } Message;
 
 typedef enum EventKind
@@ -206,9 +207,9 @@ send(Group *group, int from, int to, bool is_answer)
 	for (int i = 0; i < group->setting.nodes; i++)
 	{
 		message->counters[i] =
-			i == from ? group->nodes[from].counter : swim->members[i].doubt.counter;
-		message->has_doubt[i] = p2p_swim_doubts(swim, i, &message->doubts[i]) &&
-								!(group->setting.plant == PLANT_NO_BUDDY && i == to);
+			i == from ? group->nodes[from].counter : swim->members[i].suspicion.counter;
+		message->has_suspicion[i] = p2p_swim_suspicion_get(swim, i, &message->suspicions[i]) &&
+									!(group->setting.plant == PLANT_NO_BUDDY && i == to);
 	}
 	schedule(group, group->now + delay, EVENT_ARRIVAL, to, message);
 }
@@ -232,9 +233,9 @@ plant(const Group *group, P2pSwim *swim)
 		if (m->state != P2P_SWIM_SUSPECT)
 			continue;
 		if (plant == PLANT_SHORT_SUSPICION)
-			m->doubt.naccusers = P2P_SWIM_ACCUSERS;
+			m->suspicion.naccusers = P2P_SWIM_ACCUSERS;
 		if (plant == PLANT_LONG_SUSPICION)
-			m->doubt.naccusers = 1;
+			m->suspicion.naccusers = 1;
 	}
 }
 
@@ -282,7 +283,7 @@ tick(Group *group, int number)
 		before[i] = node->swim.members[i].state;
 	plant(group, &node->swim);
 	p2p_swim_tick(&node->swim, group->now);
-	if ((node->swim.doubted && group->setting.plant != PLANT_NO_DEFENCE) ||
+	if ((node->swim.suspected && group->setting.plant != PLANT_NO_DEFENCE) ||
 		group->now >= node->changes)
 	{
 		p2p_swim_announced(&node->swim, number, ++node->counter, group->now);
@@ -319,8 +320,8 @@ receive(Group *group, const Message *message)
 	{
 		if (i != message->to)
 			p2p_swim_announced(&node->swim, i, message->counters[i], group->now);
-		if (message->has_doubt[i])
-			p2p_swim_doubted(&node->swim, message->from, i, &message->doubts[i]);
+		if (message->has_suspicion[i])
+			p2p_swim_suspicion_received(&node->swim, message->from, i, &message->suspicions[i]);
 	}
 	if (message->is_answer)
 		p2p_swim_answered(&node->swim, message->from, group->now);

@@ -32,9 +32,9 @@
 #include "apply/notifications.h"
 #include "apply/partition.h"
 #include "apply/run.h"
-#include "conflict/doubts.h"
 #include "conflict/handlers_catalog.h"
 #include "conflict/tracked.h"
+#include "conflict/unverified.h"
 #include "membership/membership.h"
 #include "query/published.h"
 #include "rights/owner.h"
@@ -100,7 +100,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	if (map->has_key && old_values && !map->key_was_sent)
 	{
 		/* the table got its key later, and other nodes have applied the change without it */
-		rp_doubt(map->relid);
+		rp_unverified_add(map->relid);
 		if (!rp_key_is_complete(map, open->old)) /* in that case no local row matches the old row */
 			old_values = NULL;
 	}
@@ -258,7 +258,7 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChang
 	}
 	/* the origin moves only the rows that exist, so it may keep a row with this key */
 	if (from != NULL && from->relid != map->relid)
-		rp_doubt(from->relid);
+		rp_unverified_add(from->relid);
 	if (from != NULL)
 		rp_apply_change(txn, from, P2P_TAG_DELETE, old_values, NULL);
 	txn->second_half = divides;

@@ -39,8 +39,8 @@
 #include "apply/ready.h"
 #include "capture/value_sender.h"
 #include "conflict/displaced.h"
-#include "conflict/doubts.h"
 #include "conflict/handlers.h"
+#include "conflict/unverified.h"
 #include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
@@ -121,7 +121,7 @@ row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 	/* such tables keep rows outside of the table, or identify them by another key */
 	if (!map->has_key || map->by_former_key || rp_displaced_in(map->relid) ||
 		rp_handlers_of(map->relid) != NULL)
-		rp_doubt(map->relid);
+		rp_unverified_add(map->relid);
 	if (!map->has_key || map->by_former_key || !rp_row_find(open, open->incoming, open->local))
 		return false;
 	if (txn->is_migration)
@@ -215,7 +215,7 @@ debt_pay(RpNode *node)
 			!rp_log_pass_whole(node, RP_SELF, after_seq,
 							   p2p_vector_get(captured, &node->members[RP_SELF].origin),
 							   written_visit, &debt))
-			rp_doubt(relid);
+			rp_unverified_add(relid);
 		rp_value_sender_end(debt.sender);
 	}
 	rp_relation_close(debt.open);
@@ -244,14 +244,14 @@ partition_columns(const RpOpenRelation *open)
  * cannot be sent.
  */
 static void
-partitions_doubt(Oid partition)
+partitions_set_unverified(Oid partition)
 {
 	ListCell *cell;
 
 	foreach(cell, find_all_inheritors(llast_oid(get_partition_ancestors(partition)), NoLock, NULL))
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION)
-			rp_doubt(lfirst_oid(cell));
+			rp_unverified_add(lfirst_oid(cell));
 	}
 }
 
@@ -275,7 +275,7 @@ written_visit(const RpPassItem *item, void *arg)
 		return true;
 	if (!rp_pass_keys(item, partition_columns(open), &keys) ||
 		!has_same_key(rp_pass_map(item->table), open->map) || rp_displaced_in(open->map->relid))
-		rp_doubt(open->map->relid);
+		rp_unverified_add(open->map->relid);
 	if (keys.new == NULL)
 		return true;
 	rp_owner_begin(open->map->role, &before);
@@ -287,7 +287,7 @@ written_visit(const RpPassItem *item, void *arg)
 				!ExecPartitionCheck(open->result, keys.new, open->estate, false);
 	rp_owner_end(&before);
 	if (moved)
-		partitions_doubt(open->map->relid);
+		partitions_set_unverified(open->map->relid);
 	if (found && version.slot == RP_SELF && version.seq == item->version.seq)
 		rp_value_sender_add(debt->sender, open->local);
 	return true;

@@ -48,10 +48,10 @@
 #include "apply/key.h"
 #include "apply/keyless.h"
 #include "conflict/displaced.h"
-#include "conflict/doubts.h"
 #include "conflict/handlers.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
+#include "conflict/unverified.h"
 #include "rows/key_hash.h"
 #include "rows/keys.h"
 #include "rows/row.h"
@@ -112,7 +112,7 @@ unknown_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag)
 				errmsg("cannot find a row of table \"%s.%s\" by a key that was dropped",
 					   open->map->remote.schema, open->map->remote.name),
 				errhint("Call replp2p.skip_failed() for the change, and then replp2p.repair()."));
-	rp_doubt(open->map->relid); /* other nodes can have replaced a row with the same key */
+	rp_unverified_add(open->map->relid); /* other nodes can have replaced a row with the same key */
 	rp_keyless_change(txn, open, false, true);
 }
 
@@ -125,7 +125,7 @@ keyless_store(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, bool repl
 {
 	if ((replaces && op == P2P_OP_INSERT) ||
 		memchr(open->unavailable, true, open->map->natts) != NULL)
-		rp_doubt(open->map->relid);
+		rp_unverified_add(open->map->relid);
 	rp_keyless_change(txn, open, false, true);
 }
 
@@ -305,7 +305,7 @@ row_find(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *key)
 		CHECK_FOR_INTERRUPTS();
 		again = false;
 		if (!open->map->has_key && list_length(candidates) > 1)
-			rp_doubt(open->map->relid); /* see keyless_store() */
+			rp_unverified_add(open->map->relid); /* see keyless_store() */
 		foreach(cell, candidates)
 		{
 			RpSlotVersion version;

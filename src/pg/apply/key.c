@@ -45,10 +45,10 @@
 
 #include "apply/key.h"
 #include "conflict/displaced.h"
-#include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/tracked.h"
 #include "conflict/unique.h"
+#include "conflict/unverified.h"
 #include "rows/key_hash.h"
 #include "rows/row.h"
 #include "tables/excluded.h"
@@ -96,7 +96,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	/* the local row may not have the values that the writer has left unchanged */
 	if ((op == P2P_OP_UPDATE || base != NULL) &&
 		memchr(open->unavailable, true, open->map->natts) != NULL)
-		rp_doubt(open->map->relid);
+		rp_unverified_add(open->map->relid);
 	do
 	{
 		RpSlotVersion version;

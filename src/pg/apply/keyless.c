@@ -22,8 +22,8 @@
  *
  * The rule needs one notion of "equal" on all nodes. A concurrent schema change can make different
  * rows equal, or add a key. If that may have mattered, the table is marked as possibly different
- * (conflict/doubts.c). It is also marked if a row is missing and no concurrent transaction explains
- * it.
+ * (conflict/unverified.c). It is also marked if a row is missing and no concurrent transaction
+ * explains it.
  *
  * Called by change.c and truncate.c.
  */
@@ -40,9 +40,9 @@
 #include "apply/equal_rows.h"
 #include "apply/keyless.h"
 #include "conflict/concurrent_rows.h"
-#include "conflict/doubts.h"
 #include "conflict/history.h"
 #include "conflict/unique.h"
+#include "conflict/unverified.h"
 #include "node/progress/progress.h"
 #include "query/catalog.h"
 #include "rows/row.h"
@@ -65,7 +65,7 @@ typedef struct Table
 	MemoryContext lookups;
 	RpEqualRows *rows;
 	bool noted; /* the TRUNCATE that overrules the transaction is kept */
-	bool doubted;
+	bool is_unverified;
 } Table;
 
 /* How many rows with certain values a TRUNCATE has kept. */
@@ -84,7 +84,7 @@ static bool row_choose_usual(Table *table, RpOpenRelation *open);
 static bool row_store(Table *table, RpOpenRelation *open);
 static void snapshot_use(Table *table, Snapshot snapshot);
 static void miss_record(Table *table, RpOpenRelation *open, bool has_new);
-static void table_doubt(Table *table);
+static void table_set_unverified(Table *table);
 static bool loses_values(const RpRelationMap *map);
 static void truncate_keep(Table *table, const P2pVersion *version);
 static void truncate_recall(Table *table);
@@ -151,7 +151,7 @@ rp_keyless_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	}
 	table_endscan(scan);
 	if (rp_concurrent_rows(&table->query).unclear)
-		table_doubt(table);
+		table_set_unverified(table);
 	rp_keyless_end();
 }
 
@@ -232,7 +232,7 @@ row_choose(Table *table, RpOpenRelation *open)
 	}
 	concurrent = rp_concurrent_rows(query);
 	if (concurrent.unclear || (concurrent.deleted.seq != 0 && loses_values(open->map)))
-		table_doubt(table);
+		table_set_unverified(table);
 	return found;
 }
 
@@ -324,16 +324,16 @@ miss_record(Table *table, RpOpenRelation *open, bool has_new)
 	if (record.local.seq == 0 && !p2p_in_past(&truncated.dot, &txn->version.dot, txn->deps))
 		record.local = table->truncated;
 	if (record.local.seq == 0)
-		table_doubt(table);
+		table_set_unverified(table);
 	rp_conflict_record(txn, &record);
 }
 
 static void
-table_doubt(Table *table)
+table_set_unverified(Table *table)
 {
-	if (!table->doubted)
-		rp_doubt(table->query.relid);
-	table->doubted = true;
+	if (!table->is_unverified)
+		rp_unverified_add(table->query.relid);
+	table->is_unverified = true;
 }
 
 /* Return whether rows that differed on their origin can be equal here. */

@@ -33,7 +33,7 @@
 #include "utils/rel.h"
 
 #include "apply/partition.h"
-#include "conflict/doubts.h"
+#include "conflict/unverified.h"
 #include "node/slot_version.h"
 #include "query/partition_bound.h"
 #include "rights/owner.h"
@@ -135,7 +135,7 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 				errhint(
 					"Call replp2p.skip_failed(). Then compare the partition by replp2p.verify()."));
 	if (rp_table_is_placed(open->map->relid)) /* nodes without a replica have ignored the change */
-		rp_doubt(target);
+		rp_unverified_add(target);
 	return target;
 }
 
@@ -241,7 +241,7 @@ keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMo
 	rp_apply_alone(txn); /* this may wait for locks */
 	if (list_member_oid(added, change->new) &&
 		key_find(txn, map, change->new, key_of(map, change->new_values)) == KEY_CONCURRENT)
-		rp_doubt(change->new);
+		rp_unverified_add(change->new);
 	if (!map->key_was_sent || (key != NULL && change->old != map->relid))
 		return;
 	if (key == NULL)
@@ -251,7 +251,7 @@ keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMo
 		return;
 	if (change->tag == P2P_TAG_INSERT ||
 		(key_partition != change->new && key_find(txn, map, key_partition, key) == KEY_CONCURRENT))
-		rp_doubt(key_partition);
+		rp_unverified_add(key_partition);
 	if (change->tag == P2P_TAG_INSERT)
 		return;
 	change->old = key_partition;

@@ -28,11 +28,11 @@
 #include "apply/ready.h"
 #include "apply/upkeep.h"
 #include "conflict/concurrent_rows.h"
-#include "conflict/doubts.h"
 #include "conflict/handlers_follow.h"
 #include "conflict/history.h"
 #include "conflict/key_set.h"
 #include "conflict/siblings.h"
+#include "conflict/unverified.h"
 #include "membership/origins.h"
 #include "membership/release.h"
 #include "node/progress/leadership.h"
@@ -67,7 +67,7 @@ rp_apply_upkeep(RpNode *node)
 		return; /* the join worker has the tables */
 	handlers_settle(node);
 	schema_upkeep(node);
-	rp_doubt_unread_tables();
+	rp_unverified_add_unread();
 	dropped_forget(node);
 	indexes_drop_stable(node);
 	former_members_upkeep(node);

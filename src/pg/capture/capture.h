@@ -187,7 +187,7 @@ typedef struct RpCapture
 	 * The system caches may not match the historic snapshot. See catalog_changes_check() in
 	 * decode.c.
 	 */
-	bool caches_doubtful;
+	bool caches_may_be_stale;
 	int64 caches_reset_us;    /* monotonic time of the last reset of the system caches */
 	uint64 oldest_seq;        /* first seq in the log; 0 = the log is empty */
 	XLogRecPtr synced_lsn;    /* LSN in the last durable position record of the log */

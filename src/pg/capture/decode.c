@@ -258,17 +258,17 @@ catalog_changes_check(RpCapture *capture, const ReorderBufferTXN *txn)
 {
 	bool older = is_older_than_catalogs(capture, txn);
 
-	if (capture->caches_doubtful &&
+	if (capture->caches_may_be_stale &&
 		((!capture->started && !older) ||
 		 rp_monotonic_us() - capture->caches_reset_us >= CACHES_RESET_US))
 	{
 		InvalidateSystemCaches();
 		capture->caches_reset_us = rp_monotonic_us();
-		capture->caches_doubtful = false;
+		capture->caches_may_be_stale = false;
 	}
-	if (older || capture->caches_doubtful)
+	if (older || capture->caches_may_be_stale)
 		capture->repeatable = false;
-	capture->caches_doubtful |= older;
+	capture->caches_may_be_stale |= older;
 }
 
 /* Write one row change. */

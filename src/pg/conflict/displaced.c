@@ -45,7 +45,7 @@
 #include "utils/resowner.h"
 
 #include "conflict/displaced.h"
-#include "conflict/doubts.h"
+#include "conflict/unverified.h"
 #include "node/progress/progress.h"
 #include "node/progress/released.h"
 #include "node/workers/worker.h"
@@ -659,7 +659,7 @@ rp_displaced_try(Oid relid, void (*load)(Oid relid), const char *what)
 
 	if (error == NULL)
 		return;
-	rp_doubt(relid);
+	rp_unverified_add(relid);
 	ereport(WARNING,
 			errmsg("could not read %s of table \"%s\": %s", what, get_rel_name(relid),
 				   rp_is_no_cancellation(error->sqlerrcode) ? error->message

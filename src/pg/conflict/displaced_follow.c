@@ -49,9 +49,9 @@
 #include "conflict/displaced.h"
 #include "conflict/displaced_follow.h"
 #include "conflict/displaced_notes.h"
-#include "conflict/doubts.h"
 #include "conflict/key_set.h"
 #include "conflict/unique.h"
+#include "conflict/unverified.h"
 #include "membership/origins.h"
 #include "node/progress/progress.h"
 #include "node/workers/worker.h"
@@ -295,7 +295,7 @@ walk_step(Walk *walk)
 			PG_RE_THROW();
 		follow_failed(walk->context);
 		StartTransactionCommand();
-		rp_doubt(walk->relid); /* other nodes may lack that index */
+		rp_unverified_add(walk->relid); /* other nodes may lack that index */
 		CommitTransactionCommand();
 		MemoryContextSwitchTo(walk->context);
 	}

@@ -30,7 +30,7 @@
  * A displaced row is stored under its key. So in a table without a key, the lesser row is deleted,
  * and only the conflict history has it. It never returns. The result can then depend on the order
  * in which a node meets three transactions, so the table is marked as possibly different
- * (doubts.c).
+ * (unverified.c).
  *
  * Called by apply/key.c, apply/keyless.c, tracked.c and displaced_follow.c, always as the table's
  * owner.
@@ -46,7 +46,7 @@
 
 #include "conflict/displaced.h"
 #include "conflict/displaced_notes.h"
-#include "conflict/doubts.h"
+#include "conflict/unverified.h"
 #include "conflict/history.h"
 #include "conflict/key_set_build.h"
 #include "conflict/merge_columns.h"
@@ -326,7 +326,7 @@ loser_keep(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *loser,
 {
 	if (!open->map->has_key)
 	{
-		rp_doubt(open->map->relid);
+		rp_unverified_add(open->map->relid);
 		return NULL;
 	}
 	rp_displaced_put(txn, open, loser, version, winner, greater);

@@ -331,8 +331,8 @@ gossip_exchange_messages(Gossip *gossip)
 	}
 	else if (has_new_ballot)
 		changed |= gossip_publish_state(gossip, false);
-	else if (rp_acks_wanted(gossip->node, RP_ACK_STATE) || rp_detector_is_doubted(gossip->node))
-		changed |= gossip_publish_state(gossip, !rp_detector_is_doubted(gossip->node));
+	else if (rp_acks_wanted(gossip->node, RP_ACK_STATE) || rp_detector_is_suspected(gossip->node))
+		changed |= gossip_publish_state(gossip, !rp_detector_is_suspected(gossip->node));
 	if (changed && !gossip->has_left)
 		rp_stability_step(gossip->stability);
 	rp_peers_send_due(gossip->peers, changed);

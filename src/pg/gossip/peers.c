@@ -482,7 +482,7 @@ send_gossip(RpPeers *peers, int slot)
 		own_only && !has_turn && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
 	rp_states_digest(peers->node, RP_SELF, gossip);
 	peer->lacks = false;
-	rp_doubts_say(peers->node, gossip);
+	rp_suspicions_fill(peers->node, gossip);
 	rp_peer_events_say(peers->node, &peer->events, gossip);
 	peer->sent_clock = GetCurrentTimestamp();
 	gossip->clock = peer->sent_clock;

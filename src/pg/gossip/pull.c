@@ -300,7 +300,7 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 	}
 	if (!p2p_topology_relay((P2pTopology) rp_topology, places, n, 0, origin, &relay) ||
 		!reachable[slots[relay]] || log->penalty_us[slots[relay]] > now ||
-		p2p_claim_is_doubted(&log->claims[slots[relay]], now))
+		p2p_claim_is_distrusted(&log->claims[slots[relay]], now))
 		return -1;
 	if (p2p_relay_is_trusted(&log->trust, now))
 		return slots[relay];
@@ -341,11 +341,11 @@ choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us
 		}
 		peers[n].origin = other->origin;
 		peers[n].reachable = true;
-		peers[n].doubted = p2p_claim_is_doubted(&log->claims[peer], now);
-		if (peers[n].doubted)
-			pull_schedule_plan(pull, log->claims[peer].doubt_until_us);
+		peers[n].distrusted = p2p_claim_is_distrusted(&log->claims[peer], now);
+		if (peers[n].distrusted)
+			pull_schedule_plan(pull, log->claims[peer].distrust_until_us);
 		if (peer != slot)
-			peers[n].doubted |= !rp_claim_fits(log, other);
+			peers[n].distrusted |= !rp_claim_fits(log, other);
 		peers[n].rtt_us = rtt_us[peer];
 		peers[n].stored = other->heard ? &other->stored : NULL;
 		slots[n++] = peer;

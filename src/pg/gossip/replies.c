@@ -134,7 +134,7 @@ gossip_reply_merge(RpPeers *peers, int slot, const P2pGossip *gossip)
 
 	states_hear(peers, slot, gossip);
 	rp_rival_follow(peers->node, gossip);
-	(void) rp_doubts_hear(peers->node, &peer->origin.id, gossip);
+	(void) rp_suspicions_receive(peers->node, &peer->origin.id, gossip);
 
 	rp_flow_hear(slot, gossip);
 	p2p_digest_take(peer->theirs, gossip);

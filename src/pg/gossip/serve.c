@@ -135,7 +135,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 		return P2P_BAD_SIGNATURE;
 	if (!rp_events_answer(node, gossip, answer))
 		return P2P_CORRUPT;
-	if (rp_doubts_hear(node, &rp_peer_session.peer_id, gossip))
+	if (rp_suspicions_receive(node, &rp_peer_session.peer_id, gossip))
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 	rp_rival_follow(node, gossip);
 	if (MyProcPort->remote_host != NULL)
@@ -144,7 +144,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 	answer->is_brief = gossip->is_brief && !rp_detector_needs_relays(node);
 	rp_states_digest(node, peer, answer);
 	rp_states_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
-	rp_doubts_say(node, answer);
+	rp_suspicions_fill(node, answer);
 	rp_flow_answer(node, peer, answer);
 	answer->wants_push = node->contacts->members[peer].wants_push;
 	answer->clock = GetCurrentTimestamp();

@@ -376,7 +376,7 @@ rp_check_equality(RpCheckup *checkup)
 {
 	RpCatalog catalog;
 
-	find_some(checkup, P2P_FOUND_DOUBTFUL,
+	find_some(checkup, P2P_FOUND_UNVERIFIED,
 			  NAMES("SELECT k.relation::text AS name FROM replp2p.doubted_tables k"
 					" JOIN pg_catalog.pg_class c ON c.oid = k.relation"
 					" LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"

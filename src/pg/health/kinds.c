@@ -521,7 +521,7 @@ static const RpKind kinds[] = {
 		 "among them {plain b}{more}",
 		 "Make the servers equal. For a role or a setting, run ALTER ROLE or ALTER DATABASE ... "
 		 "SET on the leader, in the replicated database. Change anything else on each server."},
-	[P2P_FOUND_DOUBTFUL] =
+	[P2P_FOUND_UNVERIFIED] =
 		{"equality", WARN,
 		 "tables may differ, for example because rows were written during a schema change, or a "
 		 "row without a key was missing, or a leader's change was skipped: {1}{more}",

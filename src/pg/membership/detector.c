@@ -7,7 +7,7 @@
  * The gossip worker begins the exchanges and advances the clock, so if it stops, this node declares
  * nobody dead.
  *
- * A member refutes doubts with its signed state (member_states.c). Each new state is a sign of
+ * A member refutes suspicions with its signed state (member_states.c). Each new state is a sign of
  * life, whichever peer has relayed it.
  *
  * The detector's data is RpContacts.swim, under RpContacts.lock.
@@ -127,72 +127,72 @@ rp_detector_needs_relays(RpNode *node)
 }
 
 bool
-rp_detector_is_doubted(RpNode *node)
+rp_detector_is_suspected(RpNode *node)
 {
-	bool doubted;
+	bool suspected;
 
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
-	doubted = node->contacts->swim.doubted;
+	suspected = node->contacts->swim.suspected;
 	LWLockRelease(&node->contacts->lock);
-	return doubted;
+	return suspected;
 }
 
 void
-rp_doubts_say(RpNode *node, P2pGossip *gossip)
+rp_suspicions_fill(RpNode *node, P2pGossip *gossip)
 {
-	gossip->ndoubts = 0;
+	gossip->nsuspicions = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		P2pGossipDoubt *said = &gossip->doubts[gossip->ndoubts];
-		P2pSwimDoubt doubt;
+		P2pGossipSuspicion *said = &gossip->suspicions[gossip->nsuspicions];
+		P2pSwimSuspicion suspicion;
 
-		if (!p2p_swim_doubts(&node->contacts->swim, slot, &doubt))
+		if (!p2p_swim_suspicion_get(&node->contacts->swim, slot, &suspicion))
 			continue;
 		memset(said, 0, sizeof(*said));
 		said->member = node->members[slot].origin;
-		said->counter = doubt.counter;
-		said->naccusers = doubt.naccusers;
-		for (int i = 0; i < doubt.naccusers; i++)
-			said->accusers[i] = node->members[doubt.accusers[i]].origin;
-		said->asks = doubt.asks;
-		if (doubt.asks)
-			said->asker = node->members[doubt.asker].origin;
-		gossip->ndoubts++;
+		said->counter = suspicion.counter;
+		said->naccusers = suspicion.naccusers;
+		for (int i = 0; i < suspicion.naccusers; i++)
+			said->accusers[i] = node->members[suspicion.accusers[i]].origin;
+		said->asks = suspicion.asks;
+		if (suspicion.asks)
+			said->asker = node->members[suspicion.asker].origin;
+		gossip->nsuspicions++;
 	}
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);
 }
 
 bool
-rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
+rp_suspicions_receive(RpNode *node, const P2pId *sender, const P2pGossip *gossip)
 {
 	int from;
 
-	if (gossip->ndoubts == 0)
+	if (gossip->nsuspicions == 0)
 		return false;
 	LWLockAcquire(&node->lock, LW_SHARED);
 	from = slot_of(node, sender, 0);
-	for (uint32 i = 0; i < gossip->ndoubts && from > RP_SELF; i++)
+	for (uint32 i = 0; i < gossip->nsuspicions && from > RP_SELF; i++)
 	{
-		const P2pGossipDoubt *heard = &gossip->doubts[i];
-		P2pSwimDoubt doubt = {.counter = heard->counter, .asks = heard->asks};
+		const P2pGossipSuspicion *heard = &gossip->suspicions[i];
+		P2pSwimSuspicion suspicion = {.counter = heard->counter, .asks = heard->asks};
 		int member = slot_of(node, &heard->member.id, heard->member.epoch);
 		int asker = heard->asks ? slot_of(node, &heard->asker.id, heard->asker.epoch) : 0;
 
 		if (member < 0 || asker < 0)
 			continue;
-		doubt.asker = (uint8) asker;
+		suspicion.asker = (uint8) asker;
 		for (uint32 j = 0; j < heard->naccusers; j++)
 		{
 			int accuser = slot_of(node, &heard->accusers[j].id, heard->accusers[j].epoch);
 
 			if (accuser >= 0)
-				doubt.accusers[doubt.naccusers++] = (uint8) accuser;
+				suspicion.accusers[suspicion.naccusers++] = (uint8) accuser;
 		}
 		LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
-		p2p_swim_doubted(&node->contacts->swim, from, member, &doubt);
+		p2p_swim_suspicion_received(&node->contacts->swim, from, member, &suspicion);
 		LWLockRelease(&node->contacts->lock);
 	}
 	LWLockRelease(&node->lock);

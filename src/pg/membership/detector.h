@@ -41,22 +41,24 @@ void rp_detector_failed(RpNode *node, int slot);
  */
 bool rp_detector_has_died(RpNode *node, int slot);
 /*
- * Return whether another member doubts that this node is alive. This node should then publish a new
- * signed state as a sign of life.
+ * Return whether another member suspects that this node is down. This node should then publish a
+ * new signed state as a sign of life.
  */
-bool rp_detector_is_doubted(RpNode *node);
+bool rp_detector_is_suspected(RpNode *node);
 /*
  * Return whether this node has no link to a member that may be alive. It then gets that member's
  * states from others, which need its whole digest for that.
  */
 bool rp_detector_needs_relays(RpNode *node);
 
-/* Fill gossip->doubts, for an outgoing message, with the members that are suspected to be down. */
-void rp_doubts_say(RpNode *node, P2pGossip *gossip);
 /*
- * Pass gossip->doubts, the members that `sender` suspects to be down, to the failure detector.
+ * Fill gossip->suspicions, for an outgoing message, with the members that are suspected to be down.
+ */
+void rp_suspicions_fill(RpNode *node, P2pGossip *gossip);
+/*
+ * Pass gossip->suspicions, the members that `sender` suspects to be down, to the failure detector.
  * Return whether the caller should wake the gossip worker.
  */
-bool rp_doubts_hear(RpNode *node, const P2pId *sender, const P2pGossip *gossip);
+bool rp_suspicions_receive(RpNode *node, const P2pId *sender, const P2pGossip *gossip);
 
 #endif /* RP_DETECTOR_H */

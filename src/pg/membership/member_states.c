@@ -49,7 +49,7 @@
 
 /* Interval at which the size of the logs is measured for the own state. */
 #define LOG_MEASURE_INTERVAL_US 1000000
-/* This node defends itself against doubts no more often than this. */
+/* This node defends itself against suspicions no more often than this. */
 #define DEFENCE_PAUSE_US 100000
 
 static uint64 measured_log_bytes(RpNode *node);
@@ -284,7 +284,7 @@ measured_log_bytes(RpNode *node)
 
 /*
  * Publish this node's state if it has changed, if it is due as a heartbeat, or if another member
- * doubts that this node is alive. Members that get our states only through others need the
+ * suspects that this node is down. Members that get our states only through others need the
  * heartbeat.
  *
  * The ack needs no further flush, because capture reads only flushed WAL.
@@ -330,7 +330,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	is_same = published_us != 0 && p2p_state_is_same(&state, &last) && known <= last.counter;
 	if (is_same &&
 		rp_monotonic_us() <
-			published_us + (rp_detector_is_doubted(node) ? DEFENCE_PAUSE_US : heartbeat_us))
+			published_us + (rp_detector_is_suspected(node) ? DEFENCE_PAUSE_US : heartbeat_us))
 		return false;
 
 	state.counter = Max(known + 1, (uint64) now);

@@ -171,18 +171,18 @@ put_member(RpRow *row, const RpNodeView *view, int slot)
 static void
 put_accusers(RpRow *row, const RpNodeView *view, int slot)
 {
-	const P2pSwimDoubt *doubt = &view->members[slot].swim.doubt;
+	const P2pSwimSuspicion *suspicion = &view->members[slot].swim.suspicion;
 	Datum names[P2P_SWIM_ACCUSERS];
 
-	if (doubt->naccusers == 0 || view->members[slot].m.status != RP_MEMBER_ADMITTED)
+	if (suspicion->naccusers == 0 || view->members[slot].m.status != RP_MEMBER_ADMITTED)
 	{
 		rp_row_null(row);
 		return;
 	}
-	for (int i = 0; i < doubt->naccusers; i++)
-		names[i] = NameGetDatum((const NameData *) view->members[doubt->accusers[i]].m.name);
+	for (int i = 0; i < suspicion->naccusers; i++)
+		names[i] = NameGetDatum((const NameData *) view->members[suspicion->accusers[i]].m.name);
 	rp_row_datum(row,
-				 PointerGetDatum(construct_array(names, doubt->naccusers, NAMEOID, NAMEDATALEN,
+				 PointerGetDatum(construct_array(names, suspicion->naccusers, NAMEOID, NAMEDATALEN,
 												 false, TYPALIGN_CHAR)),
 				 false);
 }

@@ -453,10 +453,11 @@ repetition_take(const RpSchemaEntry *entry)
 
 /*
  * Store the commands that are missing here, and return those that may have to run. The first
- * *ndoubtful of them may have run before. Also creates the missing roles that none of them creates.
+ * *nuncertain of them may have run before. Also creates the missing roles that none of them
+ * creates.
  */
 static List *
-entries_take(RpJoin *join, int *ndoubtful)
+entries_take(RpJoin *join, int *nuncertain)
 {
 	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
 	List *entries = NIL;
@@ -467,7 +468,7 @@ entries_take(RpJoin *join, int *ndoubtful)
 	/* rejoin() keeps the list, so then an empty one is right */
 	if (!rp_catalog_has_row("schema_log") && !rp_catalog_has_row("former_node"))
 		entries_behind(rows, &least, &most);
-	*ndoubtful = most - least;
+	*nuncertain = most - least;
 	for (int i = 0; i < rows->nrows; i++)
 	{
 		const char *role;
@@ -556,7 +557,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	ErrorData *error;
 	const char *rights;
 	Scope scope;
-	int ndoubtful;
+	int nuncertain;
 	int n = 0;
 
 	if (difference == NULL && !rp_apply_ddl)
@@ -568,7 +569,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
 	rights = rp_join_rights();
-	entries = entries_take(join, &ndoubtful);
+	entries = entries_take(join, &nuncertain);
 	scope = difference != NULL ? SCOPE_ALL : equal_scope(entries);
 	if (scope > SCOPE_CONTENTS)
 		state_forget(join);
@@ -582,7 +583,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 		if (entry_scope(entry) > SCOPE_CONTENTS)
 			rp_join_guard_all();
 		/* it may have its result already, and roles.c corrects the roles afterwards */
-		may_fail = foreach_current_index(cell) < ndoubtful ||
+		may_fail = foreach_current_index(cell) < nuncertain ||
 				   rp_command_is_about_roles(entry->raw->stmt) || scope < SCOPE_ALL;
 		error = may_fail ? rp_attempt_any(try_complete, entry)
 						 : rp_attempt_any(replay_complete, &(Replay) {join, entry});

@@ -69,9 +69,9 @@ struct RpUnsent
 	RpRowHasher *hasher; /* for `open` */
 	uint8 seed[P2P_COMPARE_SEED_SIZE];
 	HTAB *entries;
-	P2pUnit writer;   /* of the row that is being visited */
-	bool conflicts;   /* all writers of the table are withheld */
-	bool is_doubtful; /* the sponsor has rows that may have been deleted here */
+	P2pUnit writer;           /* of the row that is being visited */
+	bool conflicts;           /* all writers of the table are withheld */
+	bool may_restore_deleted; /* the sponsor has rows that may have been deleted here */
 	/* with a key */
 	RpTableKey key;
 	Relation index;
@@ -266,7 +266,7 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	if (!is_here && !since->written.knows_keys &&
 		(!since->is_clear || (!since->base->is_exact && history == P2P_KEY_CHANGED)))
 	{
-		unsent->conflicts = unsent->is_doubtful = true;
+		unsent->conflicts = unsent->may_restore_deleted = true;
 		return;
 	}
 	verdict = p2p_unsent_judge(is_here ? local_row_judge(unsent,
@@ -373,7 +373,7 @@ keyless_judge(RpUnsent *unsent)
 
 	rows_visit(unsent, unsent->after, NULL, row_count);
 	unsent->conflicts = !can_count || unsent->others + since->growth != 0;
-	unsent->is_doubtful = unsent->conflicts && unsent->sum != 0;
+	unsent->may_restore_deleted = unsent->conflicts && unsent->sum != 0;
 	while (tuplestore_gettupleslot(unsent->rows, true, false, row))
 		row_visit(unsent, own_row_keep, row);
 	ExecDropSingleTupleTableSlot(row);
@@ -434,7 +434,7 @@ rp_unsent_end(RpUnsent *unsent, bool has_changed)
 		keyless_judge(unsent);
 	else if (!since->table->aside)
 		keys_judge(unsent, has_changed);
-	if (unsent->is_doubtful && rp_catalog_has_row("former_node"))
+	if (unsent->may_restore_deleted && rp_catalog_has_row("former_node"))
 		rp_conflict_note_replaced(since->relid, "rows that were deleted here may be back");
 	/* a shell keeps no rows, and displaced rows are gone with the former member */
 	if (since->written.keys != NIL &&
@@ -491,6 +491,6 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 		}
 		rp_join_table_clear(lfirst_oid(cell));
 		rp_join_guard_table(lfirst_oid(cell));
-		rp_shapes_doubt(lfirst_oid(cell));
+		rp_shapes_record_changed(lfirst_oid(cell));
 	}
 }

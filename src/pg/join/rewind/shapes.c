@@ -52,7 +52,7 @@ rp_shapes_compare(const char *before)
 }
 
 void
-rp_shapes_doubt(Oid table)
+rp_shapes_record_changed(Oid table)
 {
 	RpArg arg = rp_arg_oid(table);
 
@@ -100,6 +100,6 @@ rp_shapes_check_values(const AlterTableStmt *alter, const List *relations)
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
 			adds_unknown_values(alter, lfirst_oid(cell)))
-			rp_shapes_doubt(lfirst_oid(cell));
+			rp_shapes_record_changed(lfirst_oid(cell));
 	}
 }

@@ -19,7 +19,7 @@ void rp_shapes_compare(const char *before);
  */
 void rp_shapes_check_values(const AlterTableStmt *alter, const List *relations);
 /* Record one table. */
-void rp_shapes_doubt(Oid table);
+void rp_shapes_record_changed(Oid table);
 
 /*
  * Return whether a join follows the shapes through schema changes. Otherwise it compares all tables

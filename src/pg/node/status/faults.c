@@ -35,7 +35,7 @@ faults_read(Oid dboid)
 		faults |= RP_FAULT_RESTORED;
 	if (!rp_incarnation_exists(dboid))
 		return faults; /* the node has not been active yet */
-	if (rp_incarnation_is_doubtful(dboid))
+	if (rp_incarnation_may_be_clone(dboid))
 		faults |= RP_FAULT_CLONE;
 	if (!rp_identity_exists(dboid))
 		faults |= RP_FAULT_NO_KEY;

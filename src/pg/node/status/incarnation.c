@@ -170,7 +170,7 @@ rp_incarnation_exists(Oid dboid)
 }
 
 bool
-rp_incarnation_is_doubtful(Oid dboid)
+rp_incarnation_may_be_clone(Oid dboid)
 {
 	P2pIncarnation incarnation;
 	Place now;
@@ -192,5 +192,5 @@ rp_logs_may_be_shared(Oid dboid)
 	pfree(path);
 	if (is_outside)
 		pfree(logs);
-	return is_outside && rp_incarnation_is_doubtful(dboid);
+	return is_outside && rp_incarnation_may_be_clone(dboid);
 }

@@ -30,7 +30,7 @@ bool rp_incarnation_exists(Oid dboid);
  * Return whether this server may be a clone, according to the incarnation file. A damaged file
  * raises no error.
  */
-bool rp_incarnation_is_doubtful(Oid dboid);
+bool rp_incarnation_may_be_clone(Oid dboid);
 /*
  * Return whether another server may be using this node's change logs. That is so if the logs are
  * outside the data directory, and this server may be a clone. The logs must then be neither written

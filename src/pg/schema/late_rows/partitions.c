@@ -37,7 +37,7 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
-#include "conflict/doubts.h"
+#include "conflict/unverified.h"
 #include "query/catalog.h"
 #include "query/pinned_name.h"
 #include "query/tree_query.h"
@@ -321,7 +321,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 						"Move them to another table, and insert them again after this command."),
 					rp_errtable(rows->table));
 			if (rp_table_is_placed(rows->table)) /* other nodes have had nothing to move */
-				rp_doubt(lfirst_oid(partition));
+				rp_unverified_add(lfirst_oid(partition));
 			rp_table_rewritten_note(txn->node, &txn->slot_version, lfirst_oid(partition));
 		}
 	}

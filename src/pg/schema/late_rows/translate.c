@@ -63,7 +63,7 @@
 #include "utils/memutils.h"
 
 #include "conflict/displaced.h"
-#include "conflict/doubts.h"
+#include "conflict/unverified.h"
 #include "node/progress/progress.h"
 #include "node/subjects/schema_state.h"
 #include "node/workers/worker.h"
@@ -492,13 +492,13 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	rp_translate_versions();
 	/* nobody knows what such a function calls, and whether that has changed since the command */
 	if (translation != NULL && translation->calls_functions)
-		rp_doubt(map->relid);
+		rp_unverified_add(map->relid);
 	/* a former member sends no values any more */
 	for (int i = 0; translation != NULL && i < translation->nfills; i++)
 	{
 		if (translation->fills[i].follows &&
 			node->members[version->slot].status != RP_MEMBER_ADMITTED)
-			rp_doubt(map->relid);
+			rp_unverified_add(map->relid);
 	}
 	return map;
 }
@@ -766,7 +766,7 @@ changes_forget(void)
 		if (changes[i].what.kind == RP_COLUMN_ADDED && !changes[i].what.known &&
 			changes[i].what.value != NULL &&
 			atoi(changes[i].what.value) != rp_former_members(rp_this_node()))
-			rp_doubt(changes[i].relation);
+			rp_unverified_add(changes[i].relation);
 	}
 	args[0].value = makeArrayResult(positions, CurrentMemoryContext);
 	(void) rp_catalog_execute("DELETE FROM replp2p.table_changes WHERE position = ANY ($1)",
