@@ -19,12 +19,12 @@
 
 /* Report how far the held changes of one origin are ahead of group time. */
 static void
-find_held(RpCheckup *checkup, const RpMemberView *member)
+find_held(RpHealthRun *run, const RpMemberView *member)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	int64 ahead = member->progress.written_stamp - (view->now + view->group_offset_us);
 
-	rp_found(checkup, P2P_FOUND_APPLY_HELD,
+	rp_found(run, P2P_FOUND_APPLY_HELD,
 			 (RpFacts) {.a = member->m.name,
 						.number1 = Max(ahead, 0),
 						.more = !member->contact.clock_known
@@ -35,9 +35,9 @@ find_held(RpCheckup *checkup, const RpMemberView *member)
 
 /* Report that apply waits for a client's lock. */
 static void
-find_blocker(RpCheckup *checkup, const RpMemberView *member)
+find_blocker(RpHealthRun *run, const RpMemberView *member)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	const RpOriginStatus *applying = &member->applying;
 	P2pFindingCode code = P2P_FOUND_APPLY_BLOCKED;
 
@@ -45,7 +45,7 @@ find_blocker(RpCheckup *checkup, const RpMemberView *member)
 		code = P2P_FOUND_BLOCKED_BY_PREPARED;
 	else if (applying->blocker.pid != 0)
 		code = applying->blocker.idle ? P2P_FOUND_BLOCKED_BY_IDLE : P2P_FOUND_BLOCKED_BY_ACTIVE;
-	rp_found(checkup, code,
+	rp_found(run, code,
 			 (RpFacts) {.a = member->m.name,
 						.number1 = view->now_us - applying->blocked_us,
 						.number2 = applying->blocker.pid,
@@ -63,13 +63,13 @@ is_failing(const RpOriginStatus *applying)
 
 /* Are the changes of an origin paused, held or failing? Were notifications dropped? */
 void
-rp_check_apply(RpCheckup *checkup)
+rp_check_apply(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
-	TimestampTz dropped = checkup->node->applying->notifications_dropped;
+	const RpNodeView *view = run->view;
+	TimestampTz dropped = run->node->applying->notifications_dropped;
 
 	if (dropped != 0 && view->now - dropped < USECS_PER_HOUR)
-		rp_found(checkup, P2P_FOUND_NOTIFICATIONS_DROPPED, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_NOTIFICATIONS_DROPPED, (RpFacts) {0});
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
@@ -79,28 +79,28 @@ rp_check_apply(RpCheckup *checkup)
 						   .hint = applying->error.hint[0] != '\0' ? applying->error.hint : NULL};
 
 		if (m->status == RP_MEMBER_EVICTED && is_failing(applying))
-			rp_found(checkup, P2P_FOUND_APPLY_FAILS_EVICTED, failure);
+			rp_found(run, P2P_FOUND_APPLY_FAILS_EVICTED, failure);
 		if (!rp_is_peer(view, slot))
 			continue;
 		if (m->paused)
-			rp_found(checkup, P2P_FOUND_APPLY_PAUSED, (RpFacts) {.a = m->name});
+			rp_found(run, P2P_FOUND_APPLY_PAUSED, (RpFacts) {.a = m->name});
 		else if (is_failing(applying))
-			rp_found(checkup, P2P_FOUND_APPLY_FAILS, failure);
+			rp_found(run, P2P_FOUND_APPLY_FAILS, failure);
 		else if (applying->state == RP_APPLY_HELD)
-			find_held(checkup, &view->members[slot]);
+			find_held(run, &view->members[slot]);
 		/* a schema change that could not get its lock has left an error, and is reported at once */
 		if (applying->blocked_us != 0 &&
 			(applying->error.message[0] != '\0' ||
 			 view->now_us - applying->blocked_us >= BLOCKED_WARNING_US))
-			find_blocker(checkup, &view->members[slot]);
+			find_blocker(run, &view->members[slot]);
 	}
 }
 
 /* Is code of a table's owner delaying apply now? */
 void
-rp_check_slow_changes(RpCheckup *checkup)
+rp_check_slow_changes(RpHealthRun *run)
 {
-	const RpOverdue *overdue = &checkup->node->applying->overdue;
+	const RpOverdue *overdue = &run->node->applying->overdue;
 	TimestampTz since = overdue->since;
 	char table[2 * NAMEDATALEN];
 	int slot = overdue->slot;
@@ -111,8 +111,8 @@ rp_check_slow_changes(RpCheckup *checkup)
 	snprintf(table, sizeof(table), "%s.%s", overdue->schema, overdue->table);
 	if (overdue->table[0] == '\0' || overdue->since != since)
 		strlcpy(table, "unknown", sizeof(table));
-	rp_found(checkup, P2P_FOUND_SLOW_CHANGE,
-			 (RpFacts) {.a = checkup->view->members[slot].m.name,
+	rp_found(run, P2P_FOUND_SLOW_CHANGE,
+			 (RpFacts) {.a = run->view->members[slot].m.name,
 						.b = table,
 						.number1 = Max(GetCurrentTimestamp() - since, 0),
 						.since = since});
@@ -120,9 +120,9 @@ rp_check_slow_changes(RpCheckup *checkup)
 
 /* Which origins have changes that are not applied in time? */
 void
-rp_check_lag(RpCheckup *checkup)
+rp_check_lag(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
@@ -131,7 +131,7 @@ rp_check_lag(RpCheckup *checkup)
 		int64 lag = rp_view_lag_us(view, slot);
 
 		if (rp_is_peer(view, slot) && lag >= LAG_WARNING_US)
-			rp_found(checkup, P2P_FOUND_LAG,
+			rp_found(run, P2P_FOUND_LAG,
 					 (RpFacts) {.a = m->name,
 								.number1 = lag,
 								.number2 =

@@ -38,20 +38,20 @@
  * cannot continue then. Returns whether that is so.
  */
 static bool
-find_lost_slot(RpCheckup *checkup)
+find_lost_slot(RpHealthRun *run)
 {
-	RpNodeStatus status = checkup->view->status;
+	RpNodeStatus status = run->view->status;
 	const char *setting;
 	char name[NAMEDATALEN];
 
-	if (!rp_slot_is_lost(checkup->view->dboid, &setting))
+	if (!rp_slot_is_lost(run->view->dboid, &setting))
 		return false;
-	rp_slot_name(checkup->view->dboid, name, sizeof(name));
+	rp_slot_name(run->view->dboid, name, sizeof(name));
 	if (setting != NULL)
-		rp_found(checkup, P2P_FOUND_SLOT_INVALID, (RpFacts) {.a = name, .b = setting});
+		rp_found(run, P2P_FOUND_SLOT_INVALID, (RpFacts) {.a = name, .b = setting});
 	else if (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP || status == RP_NODE_REWINDING ||
 			 status == RP_NODE_LEAVING)
-		rp_found(checkup, P2P_FOUND_SLOT_MISSING, (RpFacts) {.a = name});
+		rp_found(run, P2P_FOUND_SLOT_MISSING, (RpFacts) {.a = name});
 	else
 		return false;
 	return true;
@@ -93,49 +93,49 @@ work_describe(RpNode *node, XLogRecPtr flushed)
 
 /* Is the replication slot usable, and does capture keep up with the WAL? */
 void
-rp_check_capture(RpCheckup *checkup)
+rp_check_capture(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	XLogRecPtr flushed = GetFlushRecPtr(NULL);
 	int64 late = rp_view_uncaptured_us(view);
 	const char *failure = view->workers[RP_WORKER_CAPTURE].last_error.message;
 	const char *work =
-		view->workers[RP_WORKER_CAPTURE].pid != 0 ? work_describe(checkup->node, flushed) : NULL;
+		view->workers[RP_WORKER_CAPTURE].pid != 0 ? work_describe(run->node, flushed) : NULL;
 	uint64 behind;
 
-	if (rp_is_clone(checkup->node))
+	if (rp_is_clone(run->node))
 	{
-		checkup->fine = "this clone sends nothing: see the check \"clones\"";
+		run->fine = "this clone sends nothing: see the check \"clones\"";
 		return;
 	}
-	if (find_lost_slot(checkup))
+	if (find_lost_slot(run))
 		return;
-	if (rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG))
+	if (rp_node_has_fault(run->node, RP_FAULT_NO_LOG))
 	{
-		checkup->fine =
+		run->fine =
 			"the replication slot exists; why capture does not continue, the check \"own_log\" "
 			"says";
 		return;
 	}
 	if (late >= LATE_WARNING_US)
-		rp_found(checkup, P2P_FOUND_CAPTURE_LATE,
+		rp_found(run, P2P_FOUND_CAPTURE_LATE,
 				 (RpFacts) {.number1 = late,
 							.since = view->now - late,
 							.more = work,
-							.hint = catalog_changes_hint(checkup->node),
+							.hint = catalog_changes_hint(run->node),
 							.severity = late >= LATE_CRITICAL_US ? P2P_SEVERITY_CRITICAL
 																 : P2P_SEVERITY_WARNING});
 	if (!view->capture.ready &&
 		(view->status == RP_NODE_CREATING || view->status == RP_NODE_JOINING))
-		rp_found(checkup, P2P_FOUND_SLOT_NOT_YET, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_SLOT_NOT_YET, (RpFacts) {0});
 	else if (!view->capture.ready)
-		rp_found(checkup, P2P_FOUND_CAPTURE_STARTS,
+		rp_found(run, P2P_FOUND_CAPTURE_STARTS,
 				 (RpFacts) {.more = work != NULL ? work : rp_because(failure)});
 	if (view->capture.confirmed_lsn == InvalidXLogRecPtr || view->capture.confirmed_lsn >= flushed)
 		return;
 	behind = flushed - view->capture.confirmed_lsn;
 	if (behind > WAL_WARNING_BYTES)
-		rp_found(checkup, P2P_FOUND_WAL_KEPT,
+		rp_found(run, P2P_FOUND_WAL_KEPT,
 				 (RpFacts) {.number1 = (int64) (behind / BYTES_PER_MB),
 							.more = psprintf(", at %X/%X%s",
 											 LSN_FORMAT_ARGS(view->capture.confirmed_lsn),
@@ -143,24 +143,24 @@ rp_check_capture(RpCheckup *checkup)
 }
 
 bool
-rp_find_no_key(RpCheckup *checkup)
+rp_find_no_key(RpHealthRun *run)
 {
-	if (!rp_node_has_fault(checkup->node, RP_FAULT_NO_KEY))
+	if (!rp_node_has_fault(run->node, RP_FAULT_NO_KEY))
 		return false;
-	rp_found(checkup, P2P_FOUND_NO_KEY,
-			 (RpFacts) {.more = rp_because(rp_file_path(checkup->node->dboid, RP_KEY_FILE))});
+	rp_found(run, P2P_FOUND_NO_KEY,
+			 (RpFacts) {.more = rp_because(rp_file_path(run->node->dboid, RP_KEY_FILE))});
 	return true;
 }
 
 bool
-rp_find_no_log(RpCheckup *checkup)
+rp_find_no_log(RpHealthRun *run)
 {
-	const char *folder = rp_log_folder_lost(checkup->node->dboid);
+	const char *folder = rp_log_folder_lost(run->node->dboid);
 
-	if (!rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG) ||
-		rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT))
+	if (!rp_node_has_fault(run->node, RP_FAULT_NO_LOG) ||
+		rp_node_has_fault(run->node, RP_FAULT_NO_SLOT))
 		return false;
-	rp_found(checkup, P2P_FOUND_NO_LOG,
+	rp_found(run, P2P_FOUND_NO_LOG,
 			 (RpFacts) {.more = folder == NULL ? NULL
 											   : psprintf("; there is no folder \"%s\"", folder)});
 	return true;
@@ -177,30 +177,30 @@ rp_find_no_log(RpCheckup *checkup)
  * what it has.
  */
 void
-rp_check_own_log(RpCheckup *checkup)
+rp_check_own_log(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	int teller;
 	uint64 told = rp_view_told_seq(view, RP_SELF, &teller);
 	uint64 own = view->members[RP_SELF].progress.stored_seq;
 
-	if (rp_is_clone(checkup->node))
+	if (rp_is_clone(run->node))
 	{
-		checkup->fine = "nobody misses what this clone has: see the check \"clones\"";
+		run->fine = "nobody misses what this clone has: see the check \"clones\"";
 		return;
 	}
-	(void) rp_find_no_key(checkup);
-	(void) rp_find_no_log(checkup);
+	(void) rp_find_no_key(run);
+	(void) rp_find_no_log(run);
 	if (rp_log_is_suspect(MyDatabaseId, &view->members[RP_SELF].m.origin))
-		rp_found(checkup, P2P_FOUND_LOG_DAMAGED,
+		rp_found(run, P2P_FOUND_LOG_DAMAGED,
 				 (RpFacts) {.hint = view->capture.ready ? NULL : DAMAGED_HINT});
-	if (rp_node_has_fault(checkup->node, RP_FAULT_RESTORED))
-		rp_found(checkup, P2P_FOUND_RESTORED, (RpFacts) {0});
-	if (told <= own || rp_node_faults(checkup->node) != 0 ||
+	if (rp_node_has_fault(run->node, RP_FAULT_RESTORED))
+		rp_found(run, P2P_FOUND_RESTORED, (RpFacts) {0});
+	if (told <= own || rp_node_faults(run->node) != 0 ||
 		(told <= own + RP_UNSYNCED_BATCHES &&
 		 (!view->capture.ready || view->capture.captured_lsn < GetFlushRecPtr(NULL))))
 		return;
-	rp_found(checkup, P2P_FOUND_TOLD_MORE,
+	rp_found(run, P2P_FOUND_TOLD_MORE,
 			 (RpFacts) {.a = view->members[teller].m.name,
 						.number1 = (int64) told,
 						.number2 = (int64) own,

@@ -29,14 +29,14 @@ rp_is_clone(RpNode *node)
 
 /* Is this server a clone, or may it be one? Which members have a running clone? */
 void
-rp_check_clones(RpCheckup *checkup)
+rp_check_clones(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 
 	if (rp_is_clone(node))
-		rp_found(checkup, P2P_FOUND_IS_CLONE, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_IS_CLONE, (RpFacts) {0});
 	else if (rp_node_has_fault(node, RP_FAULT_CLONE) && !rp_node_has_fault(node, RP_FAULT_RESTORED))
-		rp_found(checkup, P2P_FOUND_MAY_BE_CLONE, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_MAY_BE_CLONE, (RpFacts) {0});
 	for (int i = 0; i < RP_MAX_CLONES; i++)
 	{
 		char name[NAMEDATALEN] = "";
@@ -50,7 +50,7 @@ rp_check_clones(RpCheckup *checkup)
 		found_at = node->clones->entries[i].found_at;
 		LWLockRelease(&node->lock);
 		if (name[0] != '\0')
-			rp_found(checkup, P2P_FOUND_RUNS_TWICE,
+			rp_found(run, P2P_FOUND_RUNS_TWICE,
 					 (RpFacts) {.a = name,
 								.since = found_at,
 								.more = address[0] == '\0' ? NULL

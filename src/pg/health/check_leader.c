@@ -17,9 +17,9 @@
 
 /* Report void commits, and whether a person must act. */
 static void
-void_commits_find(RpCheckup *checkup)
+void_commits_find(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 	const char *cause = NULL;
 	const char *hint = "Call replp2p.rejoin().";
 	RpError *error = palloc_object(RpError);
@@ -34,7 +34,7 @@ void_commits_find(RpCheckup *checkup)
 		cause = "its file \"terms\" is damaged";
 	else if (rp_node_faults(node) != 0)
 		cause = "it has lost its state";
-	else if (checkup->view->status == RP_NODE_ACTIVE && rp_rejoin_mode == RP_REJOIN_MANUAL)
+	else if (run->view->status == RP_NODE_ACTIVE && rp_rejoin_mode == RP_REJOIN_MANUAL)
 		cause = "replp2p.rejoin is manual";
 	else if (nfailures >= RP_REWIND_STUCK_FAILURES)
 	{
@@ -44,16 +44,15 @@ void_commits_find(RpCheckup *checkup)
 																					  : NULL;
 	}
 	if (cause != NULL)
-		rp_found(checkup, P2P_FOUND_REWIND_STUCK,
-				 (RpFacts) {.more = rp_because(cause), .hint = hint});
+		rp_found(run, P2P_FOUND_REWIND_STUCK, (RpFacts) {.more = rp_because(cause), .hint = hint});
 	else
-		rp_found(checkup, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rp_because(error->message)});
+		rp_found(run, P2P_FOUND_VOID_COMMITS, (RpFacts) {.more = rp_because(error->message)});
 }
 
 void
-rp_check_leader(RpCheckup *checkup)
+rp_check_leader(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 	RpGate gate = rp_gate(node);
 	const RpOutcome *outcome = rp_outcome(node);
 	const P2pHistory *history = &outcome->record.history;
@@ -66,49 +65,49 @@ rp_check_leader(RpCheckup *checkup)
 	if (gate.duty == P2P_DUTY_FREE)
 		return;
 	if (gate.duty == P2P_DUTY_VOID)
-		void_commits_find(checkup);
+		void_commits_find(run);
 	else if (gate.duty == P2P_DUTY_ENDING)
 		rp_found(
-			checkup, P2P_FOUND_OPEN_COMMITS,
+			run, P2P_FOUND_OPEN_COMMITS,
 			(RpFacts) {
 				.hint =
 					"It first waits for its clients to exit, and for capture. If pg_stat_activity "
 					"shows a query that ignores its termination, restart the server."});
 	else if (rp_gate_hides(node, gate))
-		rp_found(checkup, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
 	else if (history->mode == P2P_MODE_OPENING)
-		rp_found(checkup, P2P_FOUND_NO_LEADER,
+		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
 	else if (leader == RP_SELF && gate.duty == P2P_DUTY_CLOSING)
-		rp_found(checkup, P2P_FOUND_NO_LEADER,
+		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and waits for earlier commits",
 							.hint = "See pg_prepared_xacts and pg_stat_activity."});
 	else if (leader == RP_SELF && !p2p_duty_leads(gate.duty))
-		rp_found(checkup, P2P_FOUND_NO_LEADER,
+		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and prepares its tables",
 							.hint = "See replp2p.stat_lag."});
 	else if (leader < 0 && obstacle == P2P_OBSTACLE_PRIORITY)
 		rp_found(
-			checkup, P2P_FOUND_NO_LEADER,
+			run, P2P_FOUND_NO_LEADER,
 			(RpFacts) {
 				.hint =
 					"A majority of the voters must reach one another, and one of them needs a "
 					"replp2p.leader_priority above 0. Start the other members, or raise it here."});
 	else if (leader < 0)
-		rp_found(checkup, P2P_FOUND_NO_LEADER, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_NO_LEADER, (RpFacts) {0});
 	else
-		checkup->fine = psprintf("node %s leads the group",
-								 rp_name_quoted(checkup->view->members[leader].m.name));
+		run->fine =
+			psprintf("node %s leads the group", rp_name_quoted(run->view->members[leader].m.name));
 	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
-		rp_found(checkup, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
+		rp_found(run, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
 	if (obstacle == P2P_OBSTACLE_SILENT)
-		rp_found(checkup, P2P_FOUND_SILENT_SERVER, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_SILENT_SERVER, (RpFacts) {0});
 	else if (p2p_duty_leads(gate.duty) && p2p_obstacle_is_mild(obstacle))
-		rp_found(checkup, P2P_FOUND_NO_SUCCESSOR,
+		rp_found(run, P2P_FOUND_NO_SUCCESSOR,
 				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
 	else if (gate.duty != P2P_DUTY_VOID && (!rp_obstacle_is_intended(obstacle) ||
 											(obstacle == P2P_CAN_LEAD && table_obstacle != NULL)))
-		rp_found(checkup, P2P_FOUND_CANNOT_LEAD,
+		rp_found(run, P2P_FOUND_CANNOT_LEAD,
 				 (RpFacts) {.more =
 								rp_because(table_obstacle != NULL ? table_obstacle
 																  : rp_obstacle_text(obstacle))});

@@ -10,6 +10,6 @@
 #include "health/found.h"
 
 /* Does a node lead, and could this one take over? */
-void rp_check_leader(RpCheckup *checkup);
+void rp_check_leader(RpHealthRun *run);
 
 #endif /* RP_HEALTH_CHECK_LEADER_H */

@@ -23,12 +23,12 @@
 
 /* Report a member that has done what no honest member does (gossip/link_errors.h). */
 static void
-find_fault(RpCheckup *checkup, const RpMemberView *member)
+find_fault(RpHealthRun *run, const RpMemberView *member)
 {
 	const RpContact *contact = &member->contact;
 
-	if (contact->fault_at != 0 && checkup->view->now - contact->fault_at <= RECENT_FAULT_US)
-		rp_found(checkup, P2P_FOUND_FAULT,
+	if (contact->fault_at != 0 && run->view->now - contact->fault_at <= RECENT_FAULT_US)
+		rp_found(run, P2P_FOUND_FAULT,
 				 (RpFacts) {.a = member->m.name,
 							.since = contact->fault_at,
 							.more = psprintf(": this node %s", contact->fault)});
@@ -36,13 +36,13 @@ find_fault(RpCheckup *checkup, const RpMemberView *member)
 
 /* Report that clients cannot write because of replp2p.minority_writes. */
 static void
-find_minority(RpCheckup *checkup)
+find_minority(RpHealthRun *run)
 {
 	int members;
-	int contacts = rp_majority_contacts(checkup->node, &members);
+	int contacts = rp_majority_contacts(run->node, &members);
 
-	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(checkup->node))
-		rp_found(checkup, P2P_FOUND_MINORITY, (RpFacts) {.number1 = contacts, .number2 = members});
+	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(run->node))
+		rp_found(run, P2P_FOUND_MINORITY, (RpFacts) {.number1 = contacts, .number2 = members});
 }
 
 /*
@@ -50,9 +50,9 @@ find_minority(RpCheckup *checkup)
  * changed: it still reaches the others, so it notices nothing itself.
  */
 static void
-find_no_link(RpCheckup *checkup, int slot)
+find_no_link(RpHealthRun *run, int slot)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	const RpMember *m = &view->members[slot].m;
 	const RpContact *contact = &view->members[slot].contact;
 	int64 contact_us = contact->contact_us;
@@ -63,7 +63,7 @@ find_no_link(RpCheckup *checkup, int slot)
 	if (contact->connected || rp_peer_is_cut(view->members[slot].given_name) ||
 		contact->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
 		return;
-	rp_found(checkup, P2P_FOUND_NO_LINK,
+	rp_found(run, P2P_FOUND_NO_LINK,
 			 (RpFacts) {.a = m->name,
 						.since = rp_view_time(view, contact_us),
 						.more = rp_because(rp_view_link_error(contact))});
@@ -71,12 +71,12 @@ find_no_link(RpCheckup *checkup, int slot)
 
 /* Which members are unreachable, or do not follow the protocol? */
 void
-rp_check_members(RpCheckup *checkup)
+rp_check_members(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 
 	if (view->status == RP_NODE_ACTIVE)
-		find_minority(checkup);
+		find_minority(run);
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
 		const RpMember *m = &view->members[slot].m;
@@ -86,16 +86,16 @@ rp_check_members(RpCheckup *checkup)
 		if (!rp_is_peer(view, slot))
 			continue;
 		error = rp_view_link_error(&view->members[slot].contact);
-		find_fault(checkup, &view->members[slot]);
-		rp_password_find(checkup, slot);
+		find_fault(run, &view->members[slot]);
+		rp_password_find(run, slot);
 		if (rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE)
-			rp_found(checkup, seen == 0 ? P2P_FOUND_NEVER_HEARD : P2P_FOUND_NO_CONTACT,
+			rp_found(run, seen == 0 ? P2P_FOUND_NEVER_HEARD : P2P_FOUND_NO_CONTACT,
 					 (RpFacts) {.a = m->name,
 								.since = seen,
 								.more = rp_because(error),
 								.hint = rp_password_hint(error)});
 		else if (rp_view_member_state(view, slot) == RP_STATE_ACTIVE)
-			find_no_link(checkup, slot);
+			find_no_link(run, slot);
 	}
 }
 
@@ -108,7 +108,7 @@ versions_number(const P2pVersions *versions)
 
 /* Do all members, and the SQL objects in this database, work with the loaded library? */
 void
-rp_check_versions(RpCheckup *checkup)
+rp_check_versions(RpHealthRun *run)
 {
 	P2pVersions here = rp_protocol_here();
 	RpCatalog catalog;
@@ -116,14 +116,14 @@ rp_check_versions(RpCheckup *checkup)
 	char installed[NAMEDATALEN];
 
 	/* without a common version, they cannot exchange changes */
-	for (int slot = 0; slot < checkup->view->nmembers; slot++)
+	for (int slot = 0; slot < run->view->nmembers; slot++)
 	{
-		const RpMember *m = &checkup->view->members[slot].m;
-		const RpContact *contact = &checkup->view->members[slot].contact;
+		const RpMember *m = &run->view->members[slot].m;
+		const RpContact *contact = &run->view->members[slot].contact;
 
-		if (rp_is_peer(checkup->view, slot) && contact->speaks.newest != 0 &&
+		if (rp_is_peer(run->view, slot) && contact->speaks.newest != 0 &&
 			p2p_versions_common(&contact->speaks, &here) == 0)
-			rp_found(checkup,
+			rp_found(run,
 					 rp_protocol_is_too_old(&contact->speaks, &here) ? P2P_FOUND_PEER_TOO_OLD
 																	 : P2P_FOUND_TOO_OLD,
 					 (RpFacts) {.a = m->name,
@@ -139,13 +139,13 @@ rp_check_versions(RpCheckup *checkup)
 			" WHERE name = 'replp2p'",
 			SPI_OK_SELECT, NULL, 0);
 		rp_column_text(0, 1, installed, sizeof(installed));
-		rp_found(checkup,
+		rp_found(run,
 				 strcmp(installed, p2p_release) == 0 ? P2P_FOUND_NOT_UPDATED
 													 : P2P_FOUND_NOT_RESTARTED,
 				 (RpFacts) {.a = release, .b = p2p_release});
 	}
 	rp_catalog_close(&catalog);
-	rp_environment_find(checkup);
+	rp_environment_find(run);
 }
 
 /*
@@ -153,7 +153,7 @@ rp_check_versions(RpCheckup *checkup)
  * somebody has called stat_reset().
  */
 static void
-find_dropped(RpCheckup *checkup)
+find_dropped(RpHealthRun *run)
 {
 	RpCatalog catalog;
 	uint64 n;
@@ -165,7 +165,7 @@ find_dropped(RpCheckup *checkup)
 		" AND l.position > m.position)",
 		SPI_OK_SELECT, NULL, 0);
 	for (uint64 row = 0; row < n; row++)
-		rp_found(checkup, P2P_FOUND_DROPPED,
+		rp_found(run, P2P_FOUND_DROPPED,
 				 (RpFacts) {.a = NameStr(*DatumGetName(rp_column(row, 1))),
 							.since = DatumGetTimestampTz(rp_column(row, 2))});
 	rp_catalog_close(&catalog);
@@ -177,15 +177,15 @@ find_dropped(RpCheckup *checkup)
  * act only if such a member is down.
  */
 void
-rp_check_evictions(RpCheckup *checkup)
+rp_check_evictions(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	RpCatalog catalog;
 	StringInfoData names;
 	bool any_down = false;
 	uint64 n;
 
-	find_dropped(checkup);
+	find_dropped(run);
 	if (view->evicted_settled)
 		return;
 	rp_catalog_open(&catalog);
@@ -209,21 +209,20 @@ rp_check_evictions(RpCheckup *checkup)
 		any_down |= rp_view_member_state(view, slot) == RP_STATE_UNREACHABLE;
 	}
 	if (any_down)
-		rp_found(checkup, P2P_FOUND_EVICTION_WAITS,
-				 (RpFacts) {.a = names.data, .more = names.data});
+		rp_found(run, P2P_FOUND_EVICTION_WAITS, (RpFacts) {.a = names.data, .more = names.data});
 	else if (names.len > 0)
-		rp_found(checkup, P2P_FOUND_EVICTION_GOES_ON,
+		rp_found(run, P2P_FOUND_EVICTION_GOES_ON,
 				 (RpFacts) {.more = psprintf(", and waits for confirmation%s", names.data)});
 	else
-		rp_found(checkup, P2P_FOUND_EVICTION_APPLIES, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_EVICTION_APPLIES, (RpFacts) {0});
 	rp_catalog_close(&catalog);
 }
 
 /* Do two members have the same name? Simultaneous joins by different sponsors can cause that. */
 void
-rp_check_node_names(RpCheckup *checkup)
+rp_check_node_names(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 		for (int other = slot + 1; other < view->nmembers; other++)
@@ -233,15 +232,15 @@ rp_check_node_names(RpCheckup *checkup)
 
 			if (a->m.status == RP_MEMBER_ADMITTED && b->m.status == RP_MEMBER_ADMITTED &&
 				strcmp(a->given_name, b->given_name) == 0)
-				rp_found(checkup, P2P_FOUND_SAME_NAME, (RpFacts) {.a = a->given_name});
+				rp_found(run, P2P_FOUND_SAME_NAME, (RpFacts) {.a = a->given_name});
 		}
 }
 
 /* Have clients waited under the present limit of flow control? */
 void
-rp_check_flow(RpCheckup *checkup)
+rp_check_flow(RpHealthRun *run)
 {
-	RpFlow *flow = checkup->node->flow;
+	RpFlow *flow = run->node->flow;
 	RpFacts facts = {0};
 	int slot;
 
@@ -250,21 +249,21 @@ rp_check_flow(RpCheckup *checkup)
 	facts.number1 = flow->members[slot].lag_us;
 	facts.number2 = flow->delay_us;
 	LWLockRelease(&flow->lock);
-	if (!rp_flow_is_limited(flow) || facts.number2 == 0 || slot >= checkup->view->nmembers)
+	if (!rp_flow_is_limited(flow) || facts.number2 == 0 || slot >= run->view->nmembers)
 		return;
-	facts.a = checkup->view->members[slot].m.name;
-	rp_found(checkup, P2P_FOUND_WRITES_DELAYED, facts);
+	facts.a = run->view->members[slot].m.name;
+	rp_found(run, P2P_FOUND_WRITES_DELAYED, facts);
 }
 
 /* Which clocks are wrong: this node's, or a member's? */
 void
-rp_check_clock(RpCheckup *checkup)
+rp_check_clock(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	int64 limit = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
 
 	if (view->clock_is_outlier)
-		rp_found(checkup, P2P_FOUND_OWN_CLOCK, (RpFacts) {.number1 = -view->group_offset_us});
+		rp_found(run, P2P_FOUND_OWN_CLOCK, (RpFacts) {.number1 = -view->group_offset_us});
 
 	for (int slot = 0; slot < view->nmembers; slot++)
 	{
@@ -273,6 +272,6 @@ rp_check_clock(RpCheckup *checkup)
 		int64 off = contact->clock_offset_us - view->group_offset_us;
 
 		if (rp_is_peer(view, slot) && contact->clock_known && (off > limit || off < -limit))
-			rp_found(checkup, P2P_FOUND_CLOCK, (RpFacts) {.a = m->name, .number1 = off});
+			rp_found(run, P2P_FOUND_CLOCK, (RpFacts) {.a = m->name, .number1 = off});
 	}
 }

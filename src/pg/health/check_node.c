@@ -65,34 +65,34 @@ error_copy(LWLock *lock, const RpError *shared)
 
 /* Report a node that joins its group again without a call, or a standby that does not. */
 static void
-find_rejoin(RpCheckup *checkup)
+find_rejoin(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 	RpError error = error_copy(&node->join->lock, &node->join->last_error);
 	bool has_hint = error.message[0] != '\0' && error.hint[0] != '\0';
 
 	if (rp_auto_rejoin_is_due(node))
-		rp_found(checkup, P2P_FOUND_REJOINS,
+		rp_found(run, P2P_FOUND_REJOINS,
 				 (RpFacts) {.more = rp_because(error.message),
 							.hint = has_hint ? error.hint : NULL});
 	else if (rp_was_standby(node))
-		rp_found(checkup, P2P_FOUND_PROMOTED, (RpFacts) {.more = rp_because(error.message)});
+		rp_found(run, P2P_FOUND_PROMOTED, (RpFacts) {.more = rp_because(error.message)});
 }
 
 void
-rp_check_start(RpCheckup *checkup)
+rp_check_start(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 	RpError error;
 
-	find_rejoin(checkup);
-	if (rp_was_standby(node) || rp_find_no_key(checkup) || rp_find_no_log(checkup))
+	find_rejoin(run);
+	if (rp_was_standby(node) || rp_find_no_key(run) || rp_find_no_log(run))
 		return;
 	error = error_copy(&node->lock, &node->workers[RP_WORKER_GOSSIP].last_error);
 	if (error.message[0] == '\0')
-		rp_found(checkup, P2P_FOUND_STARTING, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_STARTING, (RpFacts) {0});
 	else
-		rp_found(checkup, P2P_FOUND_START_FAILS,
+		rp_found(run, P2P_FOUND_START_FAILS,
 				 (RpFacts) {.more = rp_because(error.message), .since = error.at});
 }
 
@@ -116,27 +116,27 @@ awaited_transaction(RpNode *node, RpNodeStatus status)
 
 /* Is the node active? */
 void
-rp_check_ready(RpCheckup *checkup)
+rp_check_ready(RpHealthRun *run)
 {
-	RpNode *node = checkup->node;
-	RpNodeStatus status = checkup->view->status;
-	TimestampTz since = checkup->view->status_since;
+	RpNode *node = run->node;
+	RpNodeStatus status = run->view->status;
+	TimestampTz since = run->view->status_since;
 	RpError error = error_copy(&node->join->lock, &node->join->last_error);
 	bool fails = error.message[0] != '\0';
 	const char *hint = fails && error.hint[0] != '\0' ? error.hint : NULL;
 
-	find_rejoin(checkup);
+	find_rejoin(run);
 	if (rp_is_in_maintenance(node))
-		rp_found(checkup, P2P_FOUND_MAINTENANCE, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_MAINTENANCE, (RpFacts) {0});
 	if (status == RP_NODE_ACTIVE || status == RP_NODE_REWINDING)
 		return; /* check_leader.c reports the second */
 	if (status == RP_NODE_EVICTED)
-		rp_found(checkup, P2P_FOUND_EVICTED, (RpFacts) {.since = since});
+		rp_found(run, P2P_FOUND_EVICTED, (RpFacts) {.since = since});
 	else if (status == RP_NODE_JOINING && fails)
-		rp_found(checkup, P2P_FOUND_JOIN_FAILS,
+		rp_found(run, P2P_FOUND_JOIN_FAILS,
 				 (RpFacts) {.more = rp_because(error.message), .hint = hint, .since = since});
 	else
-		rp_found(checkup, P2P_FOUND_NOT_ACTIVE,
+		rp_found(run, P2P_FOUND_NOT_ACTIVE,
 				 (RpFacts) {.a = rp_node_status_name(status),
 							.more = awaited_transaction(node, status),
 							.since = since,
@@ -145,27 +145,27 @@ rp_check_ready(RpCheckup *checkup)
 
 /* The beginning and the end of a rewind start two workers. */
 static bool
-is_starting(const RpCheckup *checkup, int kind)
+is_starting(const RpHealthRun *run, int kind)
 {
-	return (kind == RP_WORKER_APPLY || kind == RP_WORKER_JOIN) && rp_election_runs(checkup->node) &&
-		   checkup->view->now - checkup->view->status_since < 2 * USECS_PER_SEC;
+	return (kind == RP_WORKER_APPLY || kind == RP_WORKER_JOIN) && rp_election_runs(run->node) &&
+		   run->view->now - run->view->status_since < 2 * USECS_PER_SEC;
 }
 
 /* Has a worker exited for a reason that another check reports? */
 static bool
-end_is_explained(const RpCheckup *checkup, int kind)
+end_is_explained(const RpHealthRun *run, int kind)
 {
 	if (kind != RP_WORKER_CAPTURE)
-		return rp_log_folder_lost(checkup->node->dboid) != NULL;
-	return rp_is_clone(checkup->node) || rp_node_has_fault(checkup->node, RP_FAULT_NO_SLOT) ||
-		   rp_node_has_fault(checkup->node, RP_FAULT_NO_LOG);
+		return rp_log_folder_lost(run->node->dboid) != NULL;
+	return rp_is_clone(run->node) || rp_node_has_fault(run->node, RP_FAULT_NO_SLOT) ||
+		   rp_node_has_fault(run->node, RP_FAULT_NO_LOG);
 }
 
 /* Are the launcher and all workers of the node running, and does gossip do its work? */
 void
-rp_check_workers(RpCheckup *checkup)
+rp_check_workers(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	int64 published_us = view->members[RP_SELF].contact.heard_us;
 	pid_t launcher;
 
@@ -173,44 +173,43 @@ rp_check_workers(RpCheckup *checkup)
 	launcher = rp_shared->launcher_pid;
 	LWLockRelease(&rp_shared->lock);
 	if (launcher == 0)
-		rp_found(checkup, P2P_FOUND_NO_LAUNCHER, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_NO_LAUNCHER, (RpFacts) {0});
 
 	/* the health worker has a check of its own, rp_check_report() */
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
 		if (kind == RP_WORKER_HEALTH || !rp_worker_is_wanted(view->status, kind) ||
-			view->workers[kind].pid != 0 || is_starting(checkup, kind))
+			view->workers[kind].pid != 0 || is_starting(run, kind))
 			continue;
-		if (end_is_explained(checkup, kind))
-			checkup->fine =
+		if (end_is_explained(run, kind))
+			run->fine =
 				"all other workers are running; why the capture worker is not, another check says";
 		else
-			rp_found(checkup, P2P_FOUND_NO_WORKER, (RpFacts) {.a = rp_worker_name(kind)});
+			rp_found(run, P2P_FOUND_NO_WORKER, (RpFacts) {.a = rp_worker_name(kind)});
 	}
 
 	/* it publishes a state at least each quarter of replp2p.dead_after */
 	if (view->status == RP_NODE_ACTIVE && published_us != 0 &&
 		view->workers[RP_WORKER_GOSSIP].pid != 0 &&
 		view->now_us - published_us > SILENT_US + (int64) rp_dead_after_s * USECS_PER_SEC)
-		rp_found(checkup, P2P_FOUND_GOSSIP_LATE,
+		rp_found(run, P2P_FOUND_GOSSIP_LATE,
 				 (RpFacts) {.number1 = view->now_us - published_us,
 							.since = rp_view_time(view, published_us)});
 }
 
 /* Has a worker failed within the last hour? */
 void
-rp_check_worker_errors(RpCheckup *checkup)
+rp_check_worker_errors(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
 		const RpWorkerSlot *worker = &view->workers[kind];
 
 		if (worker->last_error.message[0] != '\0' &&
-			view->now - worker->last_error.at <= RECENT_ERROR_US &&
-			!end_is_explained(checkup, kind))
-			rp_found(checkup, P2P_FOUND_WORKER_FAILED,
+			view->now - worker->last_error.at <= RECENT_ERROR_US && !end_is_explained(run, kind))
+			rp_found(run, P2P_FOUND_WORKER_FAILED,
 					 (RpFacts) {.a = rp_worker_name(kind),
 								.number1 = worker->restarts,
 								.since = worker->last_error.at,
@@ -220,14 +219,14 @@ rp_check_worker_errors(RpCheckup *checkup)
 
 /* Are there enough replication origins? Apply fails for a peer that has none. */
 void
-rp_check_origins(RpCheckup *checkup)
+rp_check_origins(RpHealthRun *run)
 {
 	int needed = 1;
 
-	for (int slot = 0; slot < checkup->view->nmembers; slot++)
-		needed += rp_is_peer(checkup->view, slot);
+	for (int slot = 0; slot < run->view->nmembers; slot++)
+		needed += rp_is_peer(run->view, slot);
 	if (needed > rp_max_origins)
-		rp_found(checkup, P2P_FOUND_FEW_ORIGINS,
+		rp_found(run, P2P_FOUND_FEW_ORIGINS,
 				 (RpFacts) {.number1 = rp_max_origins,
 							.number2 = needed,
 							.severity = needed - 1 > rp_max_origins ? P2P_SEVERITY_CRITICAL
@@ -239,9 +238,9 @@ rp_check_origins(RpCheckup *checkup)
  * their bytes.
  */
 static void
-find_full_disk(RpCheckup *checkup, int laggard, uint64 kept)
+find_full_disk(RpHealthRun *run, int laggard, uint64 kept)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	TimestampTz seen = rp_view_last_seen(view, laggard);
 	int64 down_us = view->now - seen;
 	struct statvfs disk;
@@ -253,7 +252,7 @@ find_full_disk(RpCheckup *checkup, int laggard, uint64 kept)
 		return;
 	full_us = (double) disk.f_bavail * (double) disk.f_frsize / (double) kept * (double) down_us;
 	if (full_us < FULL_WARNING_US)
-		rp_found(checkup, P2P_FOUND_DISK_FILLS,
+		rp_found(run, P2P_FOUND_DISK_FILLS,
 				 (RpFacts) {.a = view->members[laggard].m.name,
 							.since = seen,
 							.number1 = (int64) full_us / USECS_PER_SEC * USECS_PER_SEC,
@@ -264,9 +263,9 @@ find_full_disk(RpCheckup *checkup, int laggard, uint64 kept)
 
 /* Are the change logs near their limit, and which member keeps them from being trimmed? */
 void
-rp_check_log_size(RpCheckup *checkup)
+rp_check_log_size(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	uint64 limit = (uint64) rp_max_log_size_mb * BYTES_PER_MB;
 	uint64 bytes = rp_view_log_bytes(view);
 	uint64 kept;
@@ -277,7 +276,7 @@ rp_check_log_size(RpCheckup *checkup)
 					 .severity = bytes > limit ? P2P_SEVERITY_CRITICAL : P2P_SEVERITY_WARNING};
 
 	if (laggard > RP_SELF)
-		find_full_disk(checkup, laggard, kept);
+		find_full_disk(run, laggard, kept);
 	if (bytes * 100 < limit * LOG_WARNING_PERCENT)
 		return;
 	/*
@@ -290,23 +289,23 @@ rp_check_log_size(RpCheckup *checkup)
 		facts.more =
 			psprintf(", kept for node %s (%s)", rp_name_quoted(view->members[laggard].m.name),
 					 rp_member_state_name(state));
-	rp_found(checkup, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE,
+	rp_found(run, state == RP_STATE_UNREACHABLE ? P2P_FOUND_LOG_SIZE_HELD : P2P_FOUND_LOG_SIZE,
 			 facts);
 }
 
 /* Does a drill cut links on purpose? */
 void
-rp_check_drill(RpCheckup *checkup)
+rp_check_drill(RpHealthRun *run)
 {
 	if (rp_unreachable_peers != NULL && rp_unreachable_peers[0] != '\0')
-		rp_found(checkup, P2P_FOUND_DRILL, (RpFacts) {.more = rp_because(rp_unreachable_peers)});
+		rp_found(run, P2P_FOUND_DRILL, (RpFacts) {.more = rp_because(rp_unreachable_peers)});
 }
 
 /* Does the health worker check this node, so that the others hear its findings? */
 void
-rp_check_report(RpCheckup *checkup)
+rp_check_report(RpHealthRun *run)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	int64 since = view->health.checked_us;
 
 	if (!rp_worker_is_wanted(view->status, RP_WORKER_HEALTH))
@@ -315,6 +314,6 @@ rp_check_report(RpCheckup *checkup)
 	if (since == 0)
 		since = rp_view_started_us(view, RP_WORKER_APPLY);
 	if (view->now_us - since > SILENT_US)
-		rp_found(checkup, P2P_FOUND_NO_REPORT,
+		rp_found(run, P2P_FOUND_NO_REPORT,
 				 (RpFacts) {.number1 = view->now_us - since, .since = rp_view_time(view, since)});
 }

@@ -51,12 +51,12 @@ rp_password_watch(RpNode *node, const RpNodeView *view)
 }
 
 void
-rp_password_find(RpCheckup *checkup, int slot)
+rp_password_find(RpHealthRun *run, int slot)
 {
-	const RpMemberView *member = &checkup->view->members[slot];
+	const RpMemberView *member = &run->view->members[slot];
 
-	if (member->contact.connected && checkup->node->health->refuses_password[slot])
-		rp_found(checkup, P2P_FOUND_PASSWORD_REFUSED, (RpFacts) {.a = member->m.name});
+	if (member->contact.connected && run->node->health->refuses_password[slot])
+		rp_found(run, P2P_FOUND_PASSWORD_REFUSED, (RpFacts) {.a = member->m.name});
 }
 
 const char *

@@ -13,7 +13,7 @@
 bool rp_password_watch(RpNode *node, const RpNodeView *view);
 
 /* Add a finding if the member in `slot` has a link, but has refused the password. */
-void rp_password_find(RpCheckup *checkup, int slot);
+void rp_password_find(RpHealthRun *run, int slot);
 
 /* Return the hint for an error of a link if that is a refused password, and otherwise NULL. */
 const char *rp_password_hint(const char *link_error);

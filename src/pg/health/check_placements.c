@@ -34,15 +34,15 @@ typedef enum Trouble
  * REPLICA_UNREACHABLE, that is the name of the node.
  */
 static Trouble
-trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail)
+trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
 {
-	RpNode *node = checkup->node;
+	RpNode *node = run->node;
 	const char *name = get_rel_name(table->relation);
 	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
 	const char *missing = NULL;
 	bool any = !table->is_listed;
 	/* this node can be listed with a replica that it lacks */
-	uint32 replicas = rp_places_holders(checkup->view, &table->placement, NULL) -
+	uint32 replicas = rp_places_holders(run->view, &table->placement, NULL) -
 					  (table->step == P2P_PLACE_SAY_FILLS);
 	int holder;
 	ListCell *cell;
@@ -56,10 +56,10 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
 			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
 			any = true;
-		else if (rp_places_is_member(checkup->view, place->node))
+		else if (rp_places_is_member(run->view, place->node))
 			missing = place->node;
 	}
-	if (!any && rp_places_holders(checkup->view, &table->placement, NULL) == 0)
+	if (!any && rp_places_holders(run->view, &table->placement, NULL) == 0)
 	{
 		*detail = psprintf("no node that had a replica of table \"%s\" is a member any more", name);
 		return REPLICAS_LOST;
@@ -96,25 +96,25 @@ trouble_find(const RpCheckup *checkup, const RpPlacedTable *table, char **detail
 					   table->placement.wanted);
 	if (replicas >= table->placement.wanted)
 		return NO_TROUBLE;
-	return rp_places_usable(checkup->view, &table->placement) < table->placement.wanted
+	return rp_places_usable(run->view, &table->placement) < table->placement.wanted
 			   ? TOO_FEW_NODES
 			   : REPLICA_MISSING;
 }
 
 /* Report a table for which the placement worker keeps failing. */
 static void
-failure_find(RpCheckup *checkup)
+failure_find(RpHealthRun *run)
 {
 	RpPlacementFailure failure;
 	const char *name;
 
-	LWLockAcquire(&checkup->node->placement->job.lock, LW_SHARED);
-	failure = checkup->node->placement->failure;
-	LWLockRelease(&checkup->node->placement->job.lock);
+	LWLockAcquire(&run->node->placement->job.lock, LW_SHARED);
+	failure = run->node->placement->failure;
+	LWLockRelease(&run->node->placement->job.lock);
 	if (failure.count < REPORTED_FAILURES || (name = get_rel_name(failure.relation)) == NULL)
 		return;
 	rp_error_hide(&failure.error);
-	rp_finding(&checkup->out, WARNING_STATUS,
+	rp_finding(&run->out, WARNING_STATUS,
 			   "Remove the cause: see the server log. This is retried automatically.",
 			   "this node has failed %u times to create or drop a replica of table \"%s\": %s",
 			   failure.count, name, failure.error.message);
@@ -125,7 +125,7 @@ failure_find(RpCheckup *checkup)
  * hundreds, so each trouble is one finding.
  */
 void
-rp_check_placements(RpCheckup *checkup)
+rp_check_placements(RpHealthRun *run)
 {
 	static const char *const hints[NO_TROUBLE] = {
 		[REPLICAS_LOST] =
@@ -147,10 +147,10 @@ rp_check_placements(RpCheckup *checkup)
 	int tables[NO_TROUBLE + 1] = {0};
 	ListCell *cell;
 
-	foreach(cell, rp_placements_exist() ? rp_placed_tables(checkup->view, false) : NIL)
+	foreach(cell, rp_placements_exist() ? rp_placed_tables(run->view, false) : NIL)
 	{
 		char *detail;
-		Trouble trouble = trouble_find(checkup, lfirst(cell), &detail);
+		Trouble trouble = trouble_find(run, lfirst(cell), &detail);
 
 		if (tables[trouble]++ == 0)
 			details[trouble] = detail;
@@ -158,12 +158,12 @@ rp_check_placements(RpCheckup *checkup)
 	for (Trouble trouble = REPLICAS_LOST; trouble < NO_TROUBLE; trouble++)
 	{
 		if (tables[trouble] > 0 && trouble == REPLICA_UNREACHABLE)
-			rp_found(checkup, P2P_FOUND_HOLDER_UNREACHABLE, (RpFacts) {.a = details[trouble]});
+			rp_found(run, P2P_FOUND_HOLDER_UNREACHABLE, (RpFacts) {.a = details[trouble]});
 		else if (tables[trouble] > 0)
-			rp_finding(&checkup->out, trouble <= NO_REPLICA ? CRITICAL_STATUS : WARNING_STATUS,
+			rp_finding(&run->out, trouble <= NO_REPLICA ? CRITICAL_STATUS : WARNING_STATUS,
 					   hints[trouble], "%s%s", details[trouble],
 					   tables[trouble] > 1 ? psprintf("; there are %d such tables", tables[trouble])
 										   : "");
 	}
-	failure_find(checkup);
+	failure_find(run);
 }

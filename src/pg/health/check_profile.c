@@ -88,16 +88,16 @@ rp_profile_watch(RpNode *node, const RpNodeView *view)
 }
 
 void
-rp_profile_find(RpCheckup *checkup)
+rp_profile_find(RpHealthRun *run)
 {
-	const RpSchemaResult *result = &checkup->view->health.profile;
+	const RpSchemaResult *result = &run->view->health.profile;
 
 	if (result->error[0] != '\0')
-		rp_found(checkup, P2P_FOUND_NOT_CHECKED,
+		rp_found(run, P2P_FOUND_NOT_CHECKED,
 				 (RpFacts) {.a = "settings", .more = rp_because(result->error)});
 	else if (result->differences > 0)
-		rp_found(checkup, P2P_FOUND_PROFILE,
-				 (RpFacts) {.a = checkup->view->members[result->slot].m.name,
+		rp_found(run, P2P_FOUND_PROFILE,
+				 (RpFacts) {.a = run->view->members[result->slot].m.name,
 							.b = result->first,
 							.number1 = result->differences,
 							.more = result->others});

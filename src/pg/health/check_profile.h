@@ -16,6 +16,6 @@
 bool rp_profile_watch(RpNode *node, const RpNodeView *view);
 
 /* Add a finding if the profiles differ, or could not be compared. */
-void rp_profile_find(RpCheckup *checkup);
+void rp_profile_find(RpHealthRun *run);
 
 #endif /* RP_HEALTH_CHECK_PROFILE_H */

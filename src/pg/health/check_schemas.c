@@ -88,16 +88,16 @@ rp_schemas_watch(RpNode *node, const RpNodeView *view)
 }
 
 void
-rp_schemas_find(RpCheckup *checkup)
+rp_schemas_find(RpHealthRun *run)
 {
-	const RpSchemaResult *result = &checkup->view->health.schema;
+	const RpSchemaResult *result = &run->view->health.schema;
 
 	if (result->error[0] != '\0')
-		rp_found(checkup, P2P_FOUND_NOT_CHECKED,
+		rp_found(run, P2P_FOUND_NOT_CHECKED,
 				 (RpFacts) {.a = "schema", .more = rp_because(result->error)});
 	else if (result->differences > 0)
-		rp_found(checkup, P2P_FOUND_SCHEMA_DIFFERS,
-				 (RpFacts) {.a = checkup->view->members[result->slot].m.name,
+		rp_found(run, P2P_FOUND_SCHEMA_DIFFERS,
+				 (RpFacts) {.a = run->view->members[result->slot].m.name,
 							.b = result->first,
 							.number1 = result->differences,
 							.more = result->others[0] != '\0'
@@ -106,13 +106,13 @@ rp_schemas_find(RpCheckup *checkup)
 }
 
 void
-rp_environment_find(RpCheckup *checkup)
+rp_environment_find(RpHealthRun *run)
 {
-	const RpSchemaResult *result = &checkup->view->health.environment;
+	const RpSchemaResult *result = &run->view->health.environment;
 
 	if (result->differences > 0)
-		rp_found(checkup, P2P_FOUND_ENVIRONMENT,
-				 (RpFacts) {.a = checkup->view->members[result->slot].m.name,
+		rp_found(run, P2P_FOUND_ENVIRONMENT,
+				 (RpFacts) {.a = run->view->members[result->slot].m.name,
 							.b = result->first,
 							.number1 = result->differences,
 							.more = result->others});

@@ -20,10 +20,10 @@ bool rp_schemas_watch(RpNode *node, const RpNodeView *view);
  * Add a finding if the last comparison by rp_schemas_watch() has failed, or found that the schemas
  * differ.
  */
-void rp_schemas_find(RpCheckup *checkup);
+void rp_schemas_find(RpHealthRun *run);
 
 /* Add a finding if rp_schemas_watch() has found other versions (compare/environment.h). */
-void rp_environment_find(RpCheckup *checkup);
+void rp_environment_find(RpHealthRun *run);
 
 /*
  * Return the slot of the reachable member with the next id, or -1. Relays take no part, and with

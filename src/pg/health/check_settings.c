@@ -89,7 +89,7 @@ slot_limits(P2pFinding limits[2])
 }
 
 void
-rp_check_settings(RpCheckup *checkup)
+rp_check_settings(RpHealthRun *run)
 {
 	P2pFinding limits[2];
 	int n = slot_limits(limits);
@@ -103,23 +103,23 @@ rp_check_settings(RpCheckup *checkup)
 	LWLockRelease(&rp_shared->lock);
 	needed = rp_workers_needed(nodes);
 	if (max_worker_processes < needed)
-		rp_found(checkup, P2P_FOUND_SETTING_LOW,
+		rp_found(run, P2P_FOUND_SETTING_LOW,
 				 (RpFacts) {.a = "max_worker_processes",
 							.number1 = max_worker_processes,
 							.number2 = needed});
 	if (connections.severity != 0)
-		rp_found(checkup, P2P_FOUND_FEW_CONNECTIONS, connections);
+		rp_found(run, P2P_FOUND_FEW_CONNECTIONS, connections);
 	if (wal_level < RP_WAL_LEVEL)
-		rp_finding(&checkup->out, CRITICAL_STATUS,
+		rp_finding(&run->out, CRITICAL_STATUS,
 				   "Set wal_level = " RP_WAL_LEVEL_NAME " and restart the server.",
 				   "wal_level is lower than " RP_WAL_LEVEL_NAME);
 	for (int i = 0; i < n; i++)
-		rp_found(checkup, P2P_FOUND_SLOT_LIMIT,
+		rp_found(run, P2P_FOUND_SLOT_LIMIT,
 				 (RpFacts) {.a = limits[i].names[0],
 							.b = limits[i].names[1],
 							.number1 = limits[i].numbers[0],
 							.number2 = limits[i].numbers[1]});
-	rp_profile_find(checkup);
+	rp_profile_find(run);
 }
 
 void

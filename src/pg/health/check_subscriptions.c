@@ -162,20 +162,20 @@ rp_subscriptions_watch(RpNode *node, const RpNodeView *view)
 
 /* A subscription that was dropped is no finding, even before the worker has noticed that. */
 void
-rp_check_subscriptions(RpCheckup *checkup)
+rp_check_subscriptions(RpHealthRun *run)
 {
-	const RpSubscriptionResult *result = &checkup->view->health.subscription;
-	const char *member = checkup->view->members[result->slot].m.name;
+	const RpSubscriptionResult *result = &run->view->health.subscription;
+	const char *member = run->view->members[result->slot].m.name;
 	const ListCell *cell;
 
 	if (GetAllTablesPublications() != NIL)
-		rp_found(checkup, P2P_FOUND_PUBLISHES_ALL, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_PUBLISHES_ALL, (RpFacts) {0});
 	if (result->error[0] != '\0')
-		rp_found(checkup, P2P_FOUND_NOT_CHECKED,
+		rp_found(run, P2P_FOUND_NOT_CHECKED,
 				 (RpFacts) {.a = "subscriptions", .more = rp_because(result->error)});
 	foreach(cell, result->code != 0 ? rp_subscriptions_read() : NIL)
 	{
 		if (strcmp(((RpSubscription *) lfirst(cell))->name, result->name) == 0)
-			rp_found(checkup, result->code, (RpFacts) {.a = result->name, .b = member});
+			rp_found(run, result->code, (RpFacts) {.a = result->name, .b = member});
 	}
 }

@@ -13,6 +13,6 @@
 void rp_subscriptions_watch(RpNode *node, const RpNodeView *view);
 
 /* Report what that has found, and publications FOR ALL TABLES. */
-void rp_check_subscriptions(RpCheckup *checkup);
+void rp_check_subscriptions(RpHealthRun *run);
 
 #endif /* RP_HEALTH_CHECK_SUBSCRIPTIONS_H */

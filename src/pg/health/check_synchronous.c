@@ -53,7 +53,7 @@ lacking_find(RpNode *here, const RpSync *sync)
 }
 
 void
-rp_check_synchronous(RpCheckup *checkup)
+rp_check_synchronous(RpHealthRun *run)
 {
 	RpSync sync;
 	const char *lacking;
@@ -65,28 +65,26 @@ rp_check_synchronous(RpCheckup *checkup)
 		return;
 	if (max_wal_senders == 0)
 		rp_finding(
-			&checkup->out, CRITICAL_STATUS,
-			"Set max_wal_senders to 1 or more and restart the server.",
+			&run->out, CRITICAL_STATUS, "Set max_wal_senders to 1 or more and restart the server.",
 			"commits do not wait for other nodes, although synchronous_standby_names contains "
 			"replp2p: max_wal_senders is 0");
 	LWLockAcquire(&rp_shared->sync->lock, LW_SHARED);
 	sync = *rp_shared->sync;
 	LWLockRelease(&rp_shared->sync->lock);
 	if (sync.walsender == 0)
-		rp_found(checkup, P2P_FOUND_COMMITS_UNSEEN,
+		rp_found(run, P2P_FOUND_COMMITS_UNSEEN,
 				 (RpFacts) {.more = rp_because(sync.last_error.message)});
-	if (rp_acked_is_impossible(checkup->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED,
+	if (rp_acked_is_impossible(run->node, sync.waits_us != 0 ? sync.waits_for : RP_ACK_STORED,
 							   &needed, &others))
-		rp_found(checkup, P2P_FOUND_FEW_TO_AWAIT, (RpFacts) {.number1 = needed, .number2 = others});
+		rp_found(run, P2P_FOUND_FEW_TO_AWAIT, (RpFacts) {.number1 = needed, .number2 = others});
 
 	waited_us = sync.waits_us == 0 ? 0 : rp_monotonic_us() - sync.waits_us;
 	if (!sync.alone && waited_us < LONG_WAIT_US)
 		return;
-	lacking = lacking_find(checkup->node, &sync);
+	lacking = lacking_find(run->node, &sync);
 	if (lacking != NULL)
-		rp_found(checkup, sync.alone ? P2P_FOUND_COMMITS_ALONE : P2P_FOUND_COMMITS_WAIT,
+		rp_found(run, sync.alone ? P2P_FOUND_COMMITS_ALONE : P2P_FOUND_COMMITS_WAIT,
 				 (RpFacts) {.number1 = waited_us,
 							.more = lacking,
-							.hint =
-								checkup->view->status == RP_NODE_EVICTED ? EVICTED_HINT : NULL});
+							.hint = run->view->status == RP_NODE_EVICTED ? EVICTED_HINT : NULL});
 }

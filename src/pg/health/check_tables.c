@@ -45,7 +45,7 @@
  * not 0.
  */
 static void
-find_some(RpCheckup *checkup, P2pFindingCode code, const char *query)
+find_some(RpHealthRun *run, P2pFindingCode code, const char *query)
 {
 	RpCatalog catalog;
 	int64 n;
@@ -54,7 +54,7 @@ find_some(RpCheckup *checkup, P2pFindingCode code, const char *query)
 	rp_catalog_run(query, SPI_OK_SELECT, NULL, 0);
 	n = DatumGetInt64(rp_column(0, 1));
 	if (n > 0)
-		rp_found(checkup, code,
+		rp_found(run, code,
 				 (RpFacts) {.a = TextDatumGetCString(rp_column(0, 3)),
 							.number1 = n,
 							.more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 2)))});
@@ -66,7 +66,7 @@ find_some(RpCheckup *checkup, P2pFindingCode code, const char *query)
  * exclusion is deliberate.
  */
 static void
-name_excluded(RpCheckup *checkup)
+name_excluded(RpHealthRun *run)
 {
 	MemoryContext memory = CurrentMemoryContext;
 	RpCatalog catalog;
@@ -81,8 +81,8 @@ name_excluded(RpCheckup *checkup)
 		char *names = TextDatumGetCString(rp_column(0, 2));
 		MemoryContext old = MemoryContextSwitchTo(memory);
 
-		checkup->fine =
-			psprintf("%s, except those that are excluded on this node: %s", checkup->fine, names);
+		run->fine =
+			psprintf("%s, except those that are excluded on this node: %s", run->fine, names);
 		MemoryContextSwitchTo(old);
 	}
 	rp_catalog_close(&catalog);
@@ -90,29 +90,29 @@ name_excluded(RpCheckup *checkup)
 
 /* Which tables are not replicated completely, and has that already cost changes? */
 void
-rp_check_tables(RpCheckup *checkup)
+rp_check_tables(RpHealthRun *run)
 {
-	int64 skipped = (int64) pg_atomic_read_u64(&checkup->node->stats->skipped_changes);
+	int64 skipped = (int64) pg_atomic_read_u64(&run->node->stats->skipped_changes);
 
-	name_excluded(checkup);
-	find_some(checkup, P2P_FOUND_TABLES,
+	name_excluded(run);
+	find_some(run, P2P_FOUND_TABLES,
 			  NAMES("SELECT relation::text AS name FROM replp2p.tables WHERE warning IS NOT NULL"));
-	find_some(checkup, P2P_FOUND_ASIDE,
+	find_some(run, P2P_FOUND_ASIDE,
 			  NAMES("SELECT relation::text AS name FROM replp2p.aside_tables"
 					" WHERE NOT placed AND EXISTS (SELECT FROM pg_catalog.pg_class c"
 					" WHERE c.oid = relation)"));
-	find_some(checkup, P2P_FOUND_DUMP_SETTINGS,
+	find_some(run, P2P_FOUND_DUMP_SETTINGS,
 			  NAMES("SELECT DISTINCT table_name AS name FROM replp2p.restored_settings"));
 	if (skipped > 0)
-		rp_found(checkup, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
+		rp_found(run, P2P_FOUND_UNREPLICATED, (RpFacts) {.number1 = skipped});
 	if (rp_table_is_replicated(rp_table_of("cron", "job")) &&
 		OidIsValid(get_extension_oid("pg_cron", true)))
-		rp_found(checkup, P2P_FOUND_CRON_JOBS, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_CRON_JOBS, (RpFacts) {0});
 }
 
 /* Which triggers have failed for rows of other nodes, since stat_reset()? */
 void
-rp_check_triggers(RpCheckup *checkup)
+rp_check_triggers(RpHealthRun *run)
 {
 	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
 	RpCatalog catalog;
@@ -126,7 +126,7 @@ rp_check_triggers(RpCheckup *checkup)
 					   " WHERE oid = relation) ORDER BY first_failure",
 					   SPI_OK_SELECT, args, lengthof(args));
 	for (uint64 i = 0; i < n; i++)
-		rp_found(checkup, P2P_FOUND_TRIGGER_FAILS,
+		rp_found(run, P2P_FOUND_TRIGGER_FAILS,
 				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 1)),
 							.b = TextDatumGetCString(rp_column(i, 2)),
 							.number1 = DatumGetInt64(rp_column(i, 3)),
@@ -137,29 +137,28 @@ rp_check_triggers(RpCheckup *checkup)
 
 /* Report what keeps this node from changing the schema until somebody acts. */
 static void
-find_turn_obstacles(RpCheckup *checkup)
+find_turn_obstacles(RpHealthRun *run)
 {
-	int slot = rp_turn_lost_owner(checkup->node);
+	int slot = rp_turn_lost_owner(run->node);
 
-	if (slot >= 0 && slot < checkup->view->nmembers && rp_gate(checkup->node).duty == P2P_DUTY_FREE)
-		rp_found(checkup, P2P_FOUND_TURN_LOST,
-				 (RpFacts) {.a = checkup->view->members[slot].m.name});
+	if (slot >= 0 && slot < run->view->nmembers && rp_gate(run->node).duty == P2P_DUTY_FREE)
+		rp_found(run, P2P_FOUND_TURN_LOST, (RpFacts) {.a = run->view->members[slot].m.name});
 	if (rp_catalog_has_row("skipped_commands"))
-		rp_found(checkup, P2P_FOUND_COMMAND_SKIPPED, (RpFacts) {0});
+		rp_found(run, P2P_FOUND_COMMAND_SKIPPED, (RpFacts) {0});
 }
 
 /* Report a client that holds the schema lock while it is idle. */
 static void
-find_schema_lock(RpCheckup *checkup)
+find_schema_lock(RpHealthRun *run)
 {
 	RpBlocker session;
 	int64 idle_us;
 
-	if (!rp_blockers_schema_lock(checkup->node, &session) || !session.idle)
+	if (!rp_blockers_schema_lock(run->node, &session) || !session.idle)
 		return;
 	idle_us = GetCurrentTimestamp() - session.state_since;
 	if (idle_us >= IDLE_WARNING_US)
-		rp_found(checkup, P2P_FOUND_SCHEMA_LOCKED,
+		rp_found(run, P2P_FOUND_SCHEMA_LOCKED,
 				 (RpFacts) {.a = GetUserNameFromId(session.role, false),
 							.number1 = idle_us,
 							.number2 = session.pid,
@@ -171,7 +170,7 @@ find_schema_lock(RpCheckup *checkup)
  * for long.
  */
 static void
-find_long_commands(RpCheckup *checkup, P2pFindingCode code, const char *query)
+find_long_commands(RpHealthRun *run, P2pFindingCode code, const char *query)
 {
 	RpCatalog catalog;
 	uint64 n;
@@ -182,7 +181,7 @@ find_long_commands(RpCheckup *checkup, P2pFindingCode code, const char *query)
 	{
 		int64 running_us = DatumGetInt64(rp_column(i, 2));
 
-		rp_found(checkup, code,
+		rp_found(run, code,
 				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)),
 							.number1 = running_us,
 							.number2 = DatumGetInt64(rp_column(i, 1)),
@@ -194,7 +193,7 @@ find_long_commands(RpCheckup *checkup, P2pFindingCode code, const char *query)
 
 /* Report the commands that have failed in the background, with the error of the first one. */
 static void
-find_failed_commands(RpCheckup *checkup)
+find_failed_commands(RpHealthRun *run)
 {
 	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
 	RpCatalog catalog;
@@ -210,7 +209,7 @@ find_failed_commands(RpCheckup *checkup)
 		" ORDER BY position",
 		SPI_OK_SELECT, args, lengthof(args));
 	if (n > 0)
-		rp_found(checkup, P2P_FOUND_SCHEMA_FAILS,
+		rp_found(run, P2P_FOUND_SCHEMA_FAILS,
 				 (RpFacts) {.number1 = (int64) n,
 							.more = psprintf(" (%s)", TextDatumGetCString(rp_column(0, 1))),
 							.hint = psprintf("%s See replp2p.schema_changes.",
@@ -220,7 +219,7 @@ find_failed_commands(RpCheckup *checkup)
 
 /* Find the roles that schema/roles/dropped_roles.c has disabled. */
 static void
-find_dropped_roles(RpCheckup *checkup)
+find_dropped_roles(RpHealthRun *run)
 {
 	const char *roles = rp_catalog_text(
 		"SELECT coalesce(string_agg(setrole::regrole || coalesce(' (in ' || ("
@@ -233,7 +232,7 @@ find_dropped_roles(RpCheckup *checkup)
 
 	if (roles[0] != '\0')
 		rp_finding(
-			&checkup->out, WARNING_STATUS,
+			&run->out, WARNING_STATUS,
 			"They can no longer log in. In each of these databases, run REASSIGN OWNED to "
 			"keep their objects, and then DROP OWNED for their privileges. Then run DROP "
 			"ROLE on this server.",
@@ -246,12 +245,12 @@ find_dropped_roles(RpCheckup *checkup)
  * from changing the schema? Which constraints do old rows violate?
  */
 void
-rp_check_schema(RpCheckup *checkup)
+rp_check_schema(RpHealthRun *run)
 {
-	find_schema_lock(checkup);
-	find_turn_obstacles(checkup);
+	find_schema_lock(run);
+	find_turn_obstacles(run);
 	find_long_commands(
-		checkup, P2P_FOUND_TABLES_CLOSED,
+		run, P2P_FOUND_TABLES_CLOSED,
 		"SELECT count(DISTINCT relation), (extract(epoch FROM clock_timestamp() - min(since)) *"
 		" 1000000)::bigint, left(string_agg(DISTINCT relation::text, ', '), 200), node_name::text"
 		" FROM replp2p.closed_tables JOIN replp2p.members ON holder = node_id || int4send(epoch)"
@@ -259,18 +258,18 @@ rp_check_schema(RpCheckup *checkup)
 		"s'");
 	/* apply runs it itself, and everything else waits. Its query_start is a time of the origin */
 	find_long_commands(
-		checkup, P2P_FOUND_SLOW_COMMAND,
+		run, P2P_FOUND_SLOW_COMMAND,
 		"SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - state_change) *"
 		" 1000000)::bigint,"
 		" ': ' || left(query, 100), '' FROM pg_stat_activity WHERE backend_type = 'replp2p apply'"
 		" AND datname = current_database() AND state = 'active'"
 		" AND clock_timestamp() - state_change > interval '10 s'");
-	find_failed_commands(checkup);
-	find_dropped_roles(checkup);
-	rp_schemas_find(checkup);
+	find_failed_commands(run);
+	find_dropped_roles(run);
+	rp_schemas_find(run);
 	/* a process of its own runs it */
 	find_long_commands(
-		checkup, P2P_FOUND_LONG_COMMAND,
+		run, P2P_FOUND_LONG_COMMAND,
 		"SELECT s.position, (extract(epoch FROM clock_timestamp() - s.since) * 1000000)::bigint,"
 		" format(' by PID %s: %s', s.pid, left(l.command, 100)), m.node_name::text"
 		" FROM replp2p.schema_states s JOIN replp2p.schema_log l USING (author_id, author_epoch,"
@@ -278,7 +277,7 @@ rp_check_schema(RpCheckup *checkup)
 		" JOIN replp2p.member_names m ON m.node_id = l.author_id AND m.epoch = l.author_epoch"
 		" WHERE s.state = 'running' AND s.since < clock_timestamp() - interval '10 min'"
 		" ORDER BY position");
-	find_some(checkup, P2P_FOUND_NOT_VALID,
+	find_some(run, P2P_FOUND_NOT_VALID,
 			  NAMES("SELECT relation::text || '.' || constraint_name AS name"
 					" FROM replp2p.relaxed_constraints r"
 					" WHERE EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = r.relation)"
@@ -292,9 +291,9 @@ rp_check_schema(RpCheckup *checkup)
  * only if fk_violations() has found them, because it has to read the tables.
  */
 void
-rp_check_orphans(RpCheckup *checkup)
+rp_check_orphans(RpHealthRun *run)
 {
-	find_some(checkup, P2P_FOUND_ORPHANS,
+	find_some(run, P2P_FOUND_ORPHANS,
 			  NAMES("SELECT relation::text || '.' || constraint_name AS name"
 					" FROM (SELECT relation, constraint_name FROM replp2p.relaxed_constraints"
 					"  UNION SELECT relation, constraint_name FROM replp2p.violated_keys) r"
@@ -305,7 +304,7 @@ rp_check_orphans(RpCheckup *checkup)
 
 /* Which sequences can cause conflicts, or will end? Their warnings are in the view sequences. */
 void
-rp_check_sequences(RpCheckup *checkup)
+rp_check_sequences(RpHealthRun *run)
 {
 	RpCatalog catalog;
 	uint64 n;
@@ -320,7 +319,7 @@ rp_check_sequences(RpCheckup *checkup)
 		" GROUP BY collide ORDER BY collide DESC",
 		SPI_OK_SELECT, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
-		rp_found(checkup,
+		rp_found(run,
 				 DatumGetBool(rp_column(i, 1)) ? P2P_FOUND_SEQUENCES_COLLIDE
 											   : P2P_FOUND_SEQUENCES_END,
 				 (RpFacts) {.a = TextDatumGetCString(rp_column(i, 4)),
@@ -331,9 +330,9 @@ rp_check_sequences(RpCheckup *checkup)
 
 /* Are there rows that are not in their tables because of a unique key? */
 void
-rp_check_displaced(RpCheckup *checkup)
+rp_check_displaced(RpHealthRun *run)
 {
-	find_some(checkup, P2P_FOUND_DISPLACED,
+	find_some(run, P2P_FOUND_DISPLACED,
 			  "SELECT count(*),"
 			  " coalesce(string_agg(DISTINCT relation::text, ', '), '')," HASH(
 				  "string_agg(DISTINCT relation::text, ',')")
@@ -342,9 +341,9 @@ rp_check_displaced(RpCheckup *checkup)
 
 /* Do several nodes write the same rows all the time? */
 void
-rp_check_conflicts(RpCheckup *checkup)
+rp_check_conflicts(RpHealthRun *run)
 {
-	int64 conflicts = checkup->view->health.conflicts;
+	int64 conflicts = run->view->health.conflicts;
 	RpCatalog catalog;
 	int64 unsent;
 
@@ -354,29 +353,29 @@ rp_check_conflicts(RpCheckup *checkup)
 	unsent = DatumGetInt64(rp_column(0, 1));
 	rp_catalog_close(&catalog);
 	if (unsent > 0)
-		rp_found(checkup, P2P_FOUND_UNSENT, (RpFacts) {.number1 = unsent});
+		rp_found(run, P2P_FOUND_UNSENT, (RpFacts) {.number1 = unsent});
 	if (rp_conflict_warning > 0 && conflicts > rp_conflict_warning)
-		rp_found(checkup, P2P_FOUND_CONFLICTS,
+		rp_found(run, P2P_FOUND_CONFLICTS,
 				 (RpFacts) {.number1 = conflicts, .number2 = rp_conflict_warning});
 }
 
 /* Has somebody skipped changes, so that this node may differ from the others? */
 void
-rp_check_skipped(RpCheckup *checkup)
+rp_check_skipped(RpHealthRun *run)
 {
-	int64 skipped = rp_conflicts_total(checkup->node, true);
+	int64 skipped = rp_conflicts_total(run->node, true);
 
 	if (skipped > 0)
-		rp_found(checkup, P2P_FOUND_SKIPPED, (RpFacts) {.number1 = skipped});
+		rp_found(run, P2P_FOUND_SKIPPED, (RpFacts) {.number1 = skipped});
 }
 
 /* May rows differ between the nodes, or has verify() found such rows? */
 void
-rp_check_equality(RpCheckup *checkup)
+rp_check_equality(RpHealthRun *run)
 {
 	RpCatalog catalog;
 
-	find_some(checkup, P2P_FOUND_UNVERIFIED,
+	find_some(run, P2P_FOUND_UNVERIFIED,
 			  NAMES("SELECT k.relation::text AS name FROM replp2p.doubted_tables k"
 					" JOIN pg_catalog.pg_class c ON c.oid = k.relation"
 					" LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"
@@ -391,7 +390,7 @@ rp_check_equality(RpCheckup *checkup)
 		" AND relation NOT IN (SELECT a.relation FROM replp2p.aside_tables a WHERE a.placed)",
 		SPI_OK_SELECT, NULL, 0);
 	if (DatumGetInt64(rp_column(0, 1)) > 0)
-		rp_found(checkup, P2P_FOUND_DIFFERENCES,
+		rp_found(run, P2P_FOUND_DIFFERENCES,
 				 (RpFacts) {.number1 = DatumGetInt64(rp_column(0, 1)),
 							.since = DatumGetTimestampTz(rp_column(0, 2)),
 							.more = psprintf(" (in %s)", TextDatumGetCString(rp_column(0, 3)))});

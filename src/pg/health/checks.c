@@ -80,38 +80,37 @@ is_no_interruption(int sqlerrcode)
 	return ERRCODE_TO_CATEGORY(sqlerrcode) != ERRCODE_TO_CATEGORY(ERRCODE_OPERATOR_INTERVENTION);
 }
 
-typedef struct Run
+typedef struct Call
 {
-	RpCheckup *checkup;
+	RpHealthRun *run;
 	const RpCheck *check;
-} Run;
+} Call;
 
 /* Callback of rp_attempt_if(). */
 static void
-run_call(void *run)
+run_call(void *call)
 {
-	((Run *) run)->check->run(((Run *) run)->checkup);
+	((Call *) call)->check->run(((Call *) call)->run);
 }
 
 void
-rp_check_run(RpCheckup *checkup, const RpCheck *check)
+rp_check_run(RpHealthRun *run, const RpCheck *check)
 {
 	char text[RP_ERROR_TEXT_SIZE];
 	ErrorData *error;
 
-	checkup->out.check = check->name;
-	checkup->fine = check->fine;
-	if (check->of_members && checkup->view->status == RP_NODE_EVICTED)
+	run->out.check = check->name;
+	run->fine = check->fine;
+	if (check->of_members && run->view->status == RP_NODE_EVICTED)
 	{
-		checkup->fine = "an evicted node has no contact with the group: see the check \"ready\"";
+		run->fine = "an evicted node has no contact with the group: see the check \"ready\"";
 		return;
 	}
-	error = rp_attempt_if(run_call, &(Run) {checkup, check}, is_no_interruption);
+	error = rp_attempt_if(run_call, &(Call) {run, check}, is_no_interruption);
 	if (error == NULL)
 		return;
 	strlcpy(text, error->message, sizeof(text));
 	rp_error_hide_rows(text, rp_error_quotes_rows(error->sqlerrcode));
 	FreeErrorData(error);
-	rp_found(checkup, P2P_FOUND_NOT_CHECKED,
-			 (RpFacts) {.a = check->name, .more = rp_because(text)});
+	rp_found(run, P2P_FOUND_NOT_CHECKED, (RpFacts) {.a = check->name, .more = rp_because(text)});
 }

@@ -37,32 +37,32 @@ first_found_at(const RpNodeView *view, const P2pFinding *finding)
 static void
 text_keep(RpFindings *out, const char *status, const char *detail, const char *hint)
 {
-	RpCheckup *checkup = (RpCheckup *) out;
+	RpHealthRun *run = (RpHealthRun *) out;
 	RpFound *found;
 
-	rp_found(checkup, P2P_FOUND_OTHER,
+	rp_found(run, P2P_FOUND_OTHER,
 			 (RpFacts) {.a = out->check,
 						.severity = strcmp(status, CRITICAL_STATUS) == 0 ? P2P_SEVERITY_CRITICAL
 																		 : P2P_SEVERITY_WARNING});
-	found = llast(checkup->found);
-	found->detail = MemoryContextStrdup(checkup->memory, detail);
-	found->hint = hint == NULL ? NULL : MemoryContextStrdup(checkup->memory, hint);
+	found = llast(run->found);
+	found->detail = MemoryContextStrdup(run->memory, detail);
+	found->hint = hint == NULL ? NULL : MemoryContextStrdup(run->memory, hint);
 }
 
 void
-rp_checkup_begin(RpCheckup *checkup, RpNode *node, const RpNodeView *view, MemoryContext memory)
+rp_health_run_begin(RpHealthRun *run, RpNode *node, const RpNodeView *view, MemoryContext memory)
 {
-	memset(checkup, 0, sizeof(*checkup));
-	checkup->out.keep = text_keep;
-	checkup->node = node;
-	checkup->view = view;
-	checkup->memory = memory;
+	memset(run, 0, sizeof(*run));
+	run->out.keep = text_keep;
+	run->node = node;
+	run->view = view;
+	run->memory = memory;
 }
 
 void
-rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts)
+rp_found(RpHealthRun *run, P2pFindingCode code, RpFacts facts)
 {
-	MemoryContext old = MemoryContextSwitchTo(checkup->memory);
+	MemoryContext old = MemoryContextSwitchTo(run->memory);
 	RpFound *found = palloc0(sizeof(RpFound));
 	P2pFinding *finding = &found->finding;
 
@@ -74,10 +74,10 @@ rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts)
 	finding->numbers[1] = facts.number2;
 	name_copy(finding->names[0], facts.a);
 	name_copy(finding->names[1], facts.b);
-	finding->since = facts.since != 0 ? facts.since : first_found_at(checkup->view, finding);
+	finding->since = facts.since != 0 ? facts.since : first_found_at(run->view, finding);
 	found->more = facts.more == NULL ? NULL : pstrdup(facts.more);
 	found->hint = facts.hint == NULL ? NULL : pstrdup(facts.hint);
-	checkup->found = lappend(checkup->found, found);
+	run->found = lappend(run->found, found);
 	MemoryContextSwitchTo(old);
 }
 

@@ -25,7 +25,7 @@ typedef struct RpFound
 } RpFound;
 
 /* The state of one run of the health checks, with the findings so far. */
-typedef struct RpCheckup
+typedef struct RpHealthRun
 {
 	/*
 	 * Pass this to rp_finding() to add a finding in free text. Other nodes get only the name of the
@@ -38,7 +38,7 @@ typedef struct RpCheckup
 	List *found;            /* RpFound *: the findings so far */
 	/* The detail that is shown if the check finds nothing. A check may replace this text. */
 	const char *fine;
-} RpCheckup;
+} RpHealthRun;
 
 /* The details of a finding, which a check passes to rp_found(). Unused fields are zero. */
 typedef struct RpFacts
@@ -54,14 +54,14 @@ typedef struct RpFacts
 } RpFacts;
 
 /*
- * Initialize *checkup for a run of the health checks. The checks read the node's state from `view`.
+ * Initialize *run for a run of the health checks. The checks read the node's state from `view`.
  * All findings are allocated in the context `memory`.
  */
-void rp_checkup_begin(RpCheckup *checkup, RpNode *node, const RpNodeView *view,
-					  MemoryContext memory);
+void rp_health_run_begin(RpHealthRun *run, RpNode *node, const RpNodeView *view,
+						 MemoryContext memory);
 
-/* Add a finding with this code to checkup->found. The strings in facts are copied. */
-void rp_found(RpCheckup *checkup, P2pFindingCode code, RpFacts facts);
+/* Add a finding with this code to run->found. The strings in facts are copied. */
+void rp_found(RpHealthRun *run, P2pFindingCode code, RpFacts facts);
 
 /*
  * Return text with ": " before it, palloc'd, for use as RpFacts.more. Returns NULL if text is NULL

@@ -170,7 +170,7 @@ static bool
 watch_run(Watch *watch)
 {
 	RpNode *node = watch->node;
-	RpCheckup checkup;
+	RpHealthRun run;
 	P2pReport *report = MemoryContextAllocZero(watch->run, sizeof(P2pReport));
 	int64 conflicts = conflicts_count(watch);
 	bool places_due;
@@ -188,26 +188,26 @@ watch_run(Watch *watch)
 	StartTransactionCommand();
 	PushActiveSnapshot(GetTransactionSnapshot());
 	MemoryContextSwitchTo(watch->run);
-	rp_checkup_begin(&checkup, node, rp_node_view(), watch->run);
+	rp_health_run_begin(&run, node, rp_node_view(), watch->run);
 	/* before the checks, which can take long */
-	places_due = checkup.view != NULL && rp_placement_start(node, checkup.view);
-	for (const RpCheck *check = rp_checks; checkup.view != NULL && check->name != NULL; check++)
+	places_due = run.view != NULL && rp_placement_start(node, run.view);
+	for (const RpCheck *check = rp_checks; run.view != NULL && check->name != NULL; check++)
 	{
 		/* that this worker runs is what the last check is about */
 		if (check->run != rp_check_report)
-			rp_check_run(&checkup, check);
+			rp_check_run(&run, check);
 	}
-	if (checkup.view != NULL)
+	if (run.view != NULL)
 	{
-		lacking_note(node, checkup.view);
-		rp_log_limit_enforce(node, checkup.view);
-		rp_subscriptions_watch(node, checkup.view);
+		lacking_note(node, run.view);
+		rp_log_limit_enforce(node, run.view);
+		rp_subscriptions_watch(node, run.view);
 	}
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	(void) pgstat_report_stat(false);
 
-	report_fill(report, checkup.found);
+	report_fill(report, run.found);
 	MemoryContextSwitchTo(watch->run);
 	rp_lasting_report(node, report);
 	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);

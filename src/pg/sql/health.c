@@ -92,18 +92,15 @@ absent_name(const RpNodeView *view, const P2pFinding *finding)
 
 /* Add what a check of this node has found, which begins at this place of the list. */
 static void
-put_own(RpRow *out, const RpCheckup *checkup, const RpCheck *check, int first)
+put_own(RpRow *out, const RpHealthRun *run, const RpCheck *check, int first)
 {
-	HealthRow row = {.check = check->name,
-					 .status = "OK",
-					 .detail = checkup->fine,
-					 .slot = RP_SELF};
+	HealthRow row = {.check = check->name, .status = "OK", .detail = run->fine, .slot = RP_SELF};
 
-	if (first == list_length(checkup->found))
-		put_row(out, checkup->view, &row, 0);
-	for (int i = first; i < list_length(checkup->found); i++)
+	if (first == list_length(run->found))
+		put_row(out, run->view, &row, 0);
+	for (int i = first; i < list_length(run->found); i++)
 	{
-		const RpFound *found = list_nth(checkup->found, i);
+		const RpFound *found = list_nth(run->found, i);
 		const RpKind *kind = rp_kind(found->finding.code);
 
 		row.status = rp_severity_name(found->finding.severity);
@@ -114,8 +111,8 @@ put_own(RpRow *out, const RpCheckup *checkup, const RpCheck *check, int first)
 					   ? found->hint
 					   : rp_kind_text(kind->hint, &found->finding, found->more);
 		row.since = found->finding.since;
-		row.about = absent_name(checkup->view, &found->finding);
-		put_row(out, checkup->view, &row, 0);
+		row.about = absent_name(run->view, &found->finding);
+		put_row(out, run->view, &row, 0);
 	}
 }
 
@@ -142,18 +139,18 @@ member_finding(const RpNodeView *view, int slot, const P2pFinding *finding)
  * names this member?
  */
 static bool
-is_shown(const RpCheckup *checkup, int slot, const P2pFinding *finding)
+is_shown(const RpHealthRun *run, int slot, const P2pFinding *finding)
 {
 	ListCell *cell;
 
-	foreach(cell, checkup->found)
+	foreach(cell, run->found)
 	{
 		if (p2p_finding_same(&((RpFound *) lfirst(cell))->finding, finding))
 			return true;
 	}
 	for (int earlier = RP_SELF + 1; earlier < slot; earlier++)
 	{
-		if (member_finding(checkup->view, earlier, finding) != NULL)
+		if (member_finding(run->view, earlier, finding) != NULL)
 			return true;
 	}
 	return false;
@@ -236,9 +233,9 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 
 /* Add what another member has found, or that it has found nothing. */
 static void
-put_heard(RpRow *out, const RpCheckup *checkup, int slot)
+put_heard(RpRow *out, const RpHealthRun *run, int slot)
 {
-	const RpNodeView *view = checkup->view;
+	const RpNodeView *view = run->view;
 	const RpMemberView *member = &view->members[slot];
 	const P2pReport *report = &member->state.report;
 	/* if it has said nothing at all: since this node could have heard it */
@@ -275,7 +272,7 @@ put_heard(RpRow *out, const RpCheckup *checkup, int slot)
 		const RpKind *kind = rp_kind(finding->code);
 		bool common = kind != NULL && kind->common;
 
-		if (is_stale(view, slot, finding) || (common && is_shown(checkup, slot, finding)))
+		if (is_stale(view, slot, finding) || (common && is_shown(run, slot, finding)))
 			continue;
 		describe_heard(view, finding, &row);
 		row.about = absent_name(view, finding);
@@ -293,7 +290,7 @@ rp_health(PG_FUNCTION_ARGS)
 	RpNodeView *view = rp_node_view();
 	const RpWriteRefusal *refusal;
 	RpNode *node;
-	RpCheckup checkup;
+	RpHealthRun run;
 	RpRow out;
 
 	/* In a clone, such as pg_upgrade creates, this raises an ERROR that says so. */
@@ -306,25 +303,25 @@ rp_health(PG_FUNCTION_ARGS)
 	{
 		view = palloc0(sizeof(RpNodeView));
 		view->now = GetCurrentTimestamp();
-		rp_checkup_begin(&checkup, node, view, CurrentMemoryContext);
-		rp_check_start(&checkup);
-		put_own(&out, &checkup, &start, 0);
+		rp_health_run_begin(&run, node, view, CurrentMemoryContext);
+		rp_check_start(&run);
+		put_own(&out, &run, &start, 0);
 		return (Datum) 0;
 	}
-	rp_checkup_begin(&checkup, node, view, CurrentMemoryContext);
+	rp_health_run_begin(&run, node, view, CurrentMemoryContext);
 
 	for (const RpCheck *check = rp_checks; check->name != NULL; check++)
 	{
-		int first = list_length(checkup.found);
+		int first = list_length(run.found);
 
-		rp_check_run(&checkup, check);
-		put_own(&out, &checkup, check, first);
+		rp_check_run(&run, check);
+		put_own(&out, &run, check, first);
 	}
-	for (int slot = 0; slot < checkup.view->nmembers; slot++)
+	for (int slot = 0; slot < run.view->nmembers; slot++)
 	{
 		/* what an evicted node has heard is old */
-		if (rp_is_peer(checkup.view, slot) && checkup.view->status != RP_NODE_EVICTED)
-			put_heard(&out, &checkup, slot);
+		if (rp_is_peer(run.view, slot) && run.view->status != RP_NODE_EVICTED)
+			put_heard(&out, &run, slot);
 	}
 	return (Datum) 0;
 }
