@@ -75,7 +75,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_USER_MAPPINGS = 30,
 	P2P_COPY_EXTENSION_FACTS = 31, /* join/tables/extensions.c */
 	P2P_COPY_RIGHTS = 32,          /* join/schema/rights.c */
-	P2P_COPY_OBJECTS = 33,         /* join/rewind/afresh.c */
+	P2P_COPY_OBJECTS = 33,         /* join/rewind/full_resync.c */
 	P2P_COPY_PRIVILEGES = 34,      /* join/rewind/take_back.c */
 	P2P_COPY_VOIDS = 35,           /* join/plan/base.c */
 	/* Like CHANGED_KEYS, also across schema changes. The asking node has judged these:

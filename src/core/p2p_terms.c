@@ -307,7 +307,7 @@ p2p_terms_stand(P2pElector *e)
 
 /* Return whether all members decide, in place of the voters. */
 static bool
-begins_afresh(const P2pElector *e)
+all_members_decide(const P2pElector *e)
 {
 	return p2p_record_is_off(&e->record) || (e->order == P2P_ORDER_FORCE && !e->leads);
 }
@@ -321,7 +321,8 @@ is_self(const P2pElector *e, const P2pTermPeer *peer)
 static bool
 has_electorate(const P2pElector *e, P2pMeasure measure)
 {
-	return (begins_afresh(e) ? p2p_members_reach(e, measure) : p2p_quorum_reach(e, measure)) != 0;
+	return (all_members_decide(e) ? p2p_members_reach(e, measure) : p2p_quorum_reach(e, measure)) !=
+		   0;
 }
 
 /*
@@ -334,7 +335,7 @@ is_eligible(const P2pElector *e)
 	P2pObstacle obstacle = own(e).obstacle;
 
 	if (obstacle == P2P_OBSTACLE_COMMITS || obstacle == P2P_OBSTACLE_RELAY ||
-		(e->record.chosen_term > e->record.history.term && !begins_afresh(e)))
+		(e->record.chosen_term > e->record.history.term && !all_members_decide(e)))
 		return false;
 	if (e->facts.may_be_clone && !e->leads && !has_electorate(e, is_self))
 		return false;
@@ -350,7 +351,7 @@ is_eligible(const P2pElector *e)
 static void
 configuration_choose(const P2pElector *e, P2pHistory *next)
 {
-	if (begins_afresh(e))
+	if (all_members_decide(e))
 	{
 		next->mode = next->mode == P2P_MODE_OFF ? P2P_MODE_OPENING : next->mode;
 		next->voters = e->facts.members;
@@ -422,7 +423,7 @@ turns_to_wait(const P2pElector *e)
 	bool has_successor = e->ended == me.tenure && e->successor.epoch != 0;
 	int64_t turns = (int64_t) PREFERRED_TURNS * (has_successor + p2p_superiors_count(e));
 
-	if (begins_afresh(e) || (has_successor && p2p_origin_equal(&e->successor, &e->self)))
+	if (all_members_decide(e) || (has_successor && p2p_origin_equal(&e->successor, &e->self)))
 		return 0;
 	for (uint32_t i = 0; i < e->npeers; i++)
 	{

@@ -52,7 +52,7 @@ sub cross
 }
 
 # Truncate the table, which also removes displaced rows.
-sub afresh
+sub start_over
 {
 	$g->sync;
 	$g->sql('a', "TRUNCATE t");
@@ -70,7 +70,7 @@ foreach my $gone (2, 3)
 	ends('displaced by two rows of one transaction', '2y 3y', '1x<3');
 	$g->sql('c', "DELETE FROM t WHERE id = $gone");
 	ends("and by row $left alone", "${left}y", "1x<$left");
-	afresh();
+	start_over();
 }
 
 # Two rows with the same value, in every order.
@@ -93,7 +93,7 @@ foreach my $pair ([ 'a', 'b' ], [ 'b', 'a' ], [ 'b', 'c' ], [ 'c', 'a' ])
 	ends("update on $x, then on $y", '2y', '1x<2');
 	$g->sql($x, "UPDATE t SET u = 98, v = 'z' WHERE id = 2");
 	ends('the displacing row gives up the value', '1x 2z', '');
-	afresh();
+	start_over();
 }
 
 # Three rows in every order, and conflicts in both unique keys.
@@ -106,14 +106,14 @@ foreach my $order ([ 'a', 'b', 'c' ], [ 'c', 'b', 'a' ], [ 'b', 'c', 'a' ])
 	ends("one displaces two, @$order", '3z', '1x<3 2y<3');
 	$g->sql($x, "DELETE FROM t WHERE id = 3");
 	ends('and both come back', '1x 2y', '');
-	afresh();
+	start_over();
 
 	cross($x, "INSERT INTO t VALUES (3, 30, 1, 'x')", $y, "INSERT INTO t VALUES (2, 20, 1, 'y')",
 		$z, "INSERT INTO t VALUES (1, 20, 5, 'z')");
 	ends("who is displaced displaces nobody, @$order", '1z 3x', '2y<1');
 	$g->sql($y, "DELETE FROM t WHERE id = 1");
 	ends('who comes back displaces a row that stood', '2y', '3x<2');
-	afresh();
+	start_over();
 }
 
 # The key of a displaced row can still be written, deleted and truncated.
@@ -123,7 +123,7 @@ $g->sql('c', "INSERT INTO t VALUES (1, 11, 1, 'anew')");
 ends('its key is inserted anew with another value', '1anew 2y', '');
 $g->sql('b', "DELETE FROM t WHERE id = 2");
 ends('the older version does not come back', '1anew', '');
-afresh();
+start_over();
 $g->sql('a', "INSERT INTO t VALUES (1, 1, 1, 'x'), (2, 2, 2, 'y')");
 $g->sync;
 cross('a', "UPDATE t SET u = 7 WHERE id = 1", 'b', "UPDATE t SET u = 7 WHERE id = 2", 'c', "DELETE FROM t WHERE id = 1");
@@ -142,7 +142,7 @@ $g->sql('a', "INSERT INTO t VALUES (1, 1, 1, 'x'), (2, 2, 2, 'y')");
 $g->sync;
 cross('a', "UPDATE t SET u = 7 WHERE id = 1", 'b', "UPDATE t SET u = 7 WHERE id = 2", 'c', "UPDATE t SET id = 3 WHERE id = 1");
 ends('its key is changed by who still saw it', '2y 3x', '');
-afresh();
+start_over();
 
 # The row returns with exactly its old version. An older write that arrives later loses to it, on
 # the node that wrote the row and on others. The row is not sent again.
@@ -164,7 +164,7 @@ $g->sql('a', "DELETE FROM t WHERE id = 9");
 $g->eventually($_, $rows, '2newer') foreach ('a', 'b');
 $g->sql_all("SELECT replp2p.resume_apply()");
 ends('an older write loses to a row that came back', '2newer', '');
-afresh();
+start_over();
 
 # Unique keys that are partial, an expression or generated; nulls; TOAST values; and columns that
 # are added while a row is displaced.

@@ -2,7 +2,7 @@
  * local_objects.c
  *	  Records the objects that a user has created on this node only.
  *
- * A node that copies its database afresh must keep these (join/rewind/afresh.c). The catalogs
+ * A full resync of a node must keep these (join/rewind/full_resync.c). The catalogs
  * cannot tell them from objects that a void command has created, or that the group has dropped.
  *
  * Called by hooks.c and join/worker/join_group.c.

@@ -593,7 +593,8 @@ rp_join_replay(RpJoin *join, const char *difference)
 				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 				help_expect(join);
 			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))
-				rp_rewind_afresh(join, "A schema change of the group has failed here.");
+				rp_rewind_require_full_resync(join,
+											  "A schema change of the group has failed here.");
 			entries_commit(join, entries, foreach_current_index(cell), rights);
 			failure_report(entry, error, difference);
 		}

@@ -9,7 +9,7 @@
  *	  begin		 Stop apply, and record which transactions the tables contain (former.c).
  *	  open		 Take a snapshot that has all these. So it has each write of this node that counts.
  *	  schema	 Take back void schema changes (take_back.c), and run the missed ones (replay.c).
- *				 If that is impossible, drop the schema, and copy everything (afresh.c).
+ *				 If that is impossible, drop the schema, and copy everything (full_resync.c).
  *	  rows		 Copy the rows that either side has changed (since.c).
  *	  pass		 Apply advances exactly to the snapshot. It applies only changes of the members and
  *				 of the turn (apply/stream.c), so these tables are not copied.
@@ -181,7 +181,7 @@ rp_rewind_open(RpNode *node, uint32 lock_wait_ms)
 }
 
 void
-rp_rewind_afresh(RpJoin *join, const char *reason)
+rp_rewind_require_full_resync(RpJoin *join, const char *reason)
 {
 	ereport(LOG, errmsg("this node copies the database afresh"), errdetail_internal("%s", reason));
 	(void) rp_catalog_execute("UPDATE replp2p.local_node SET copy_differences = false",

@@ -14,9 +14,10 @@ void rp_rewind_begin(RpNode *node);
 
 /* Begin an attempt: choose a sponsor, and take a snapshot there. ERROR if no member can serve. */
 RpJoin *rp_rewind_open(RpNode *node, uint32 lock_wait_ms);
-/* Let this attempt and all later ones copy the database afresh. `reason` is a sentence. In a write.
+/*
+ * Let this attempt and all later ones copy the whole database. `reason` is a sentence. In a write.
  */
-void rp_rewind_afresh(RpJoin *join, const char *reason);
+void rp_rewind_require_full_resync(RpJoin *join, const char *reason);
 /*
  * Adapt the sponsor's RpJoinTable * to the tables that only one of the nodes replicates. ERROR if
  * the sponsor lacks rows that this node needs. In a write.

@@ -6,7 +6,7 @@
  * uses them if that is so, and otherwise replaces them. The values are saved as text, because their
  * types get new OIDs.
  *
- * Called by afresh.c.
+ * Called by full_resync.c.
  */
 #include "postgres.h"
 

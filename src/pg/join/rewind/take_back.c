@@ -4,7 +4,7 @@
  *
  * A command can be taken back if it has destroyed nothing, or only what the rewind copies anyway.
  * That is done for the kinds that applications run without a migration, and for added columns.
- * After any other command, the node copies the database afresh, which is always right.
+ * After any other command, the node does a full resync, which is always right.
  *
  * Called by copy.c, before replay.c runs the commands that the node has missed.
  */
@@ -231,7 +231,7 @@ rp_take_back_commands(RpJoin *join)
 
 	rp_join_write_begin(join);
 	if ((reason = commands_undo(join)) != NULL)
-		rp_rewind_afresh(join, reason);
+		rp_rewind_require_full_resync(join, reason);
 	rp_join_write_commit(join);
 }
 

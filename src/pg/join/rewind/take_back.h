@@ -11,7 +11,8 @@
 
 /*
  * Give this database the schema after its last chosen command, except for roles and privileges. If
- * that is impossible, or the sponsor has forgotten the next command, call rp_rewind_afresh().
+ * that is impossible, or the sponsor has forgotten the next command, call
+ * rp_rewind_require_full_resync().
  */
 void rp_take_back_commands(RpJoin *join);
 

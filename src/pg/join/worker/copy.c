@@ -66,7 +66,7 @@
 #include "join/differences/differences.h"
 #include "join/plan/plan.h"
 #include "join/progress.h"
-#include "join/rewind/afresh.h"
+#include "join/rewind/full_resync.h"
 #include "join/rewind/rewind.h"
 #include "join/rewind/take_back.h"
 #include "join/schema/guard.h"
@@ -121,7 +121,7 @@ statements_of(const RpJoin *join, const char *script)
 {
 	List *statements = rp_join_statements(script);
 
-	return join->rewinds ? rp_afresh_statements(statements) : statements;
+	return join->rewinds ? rp_full_resync_statements(statements) : statements;
 }
 
 void
@@ -228,7 +228,7 @@ schema_create(RpJoin *join, const Described *described, const char *script, cons
 	rp_join_write_begin(join);
 	before = RegisterSnapshot(GetLatestSnapshot());
 	if (join->rewinds)
-		saved = rp_afresh_drop(join);
+		saved = rp_full_resync_drop(join);
 	rp_join_extension_rows_check(described->tables);
 	rp_join_execute(statements_of(join, script), described->operators, orders, described->rights);
 	rp_join_rights_take(described->rights);
@@ -236,7 +236,7 @@ schema_create(RpJoin *join, const Described *described, const char *script, cons
 	rp_join_comparisons_check(described->comparisons, false);
 	user_mappings_copy(join);
 	if (join->rewinds)
-		rp_afresh_restore(join, &saved);
+		rp_full_resync_restore(join, &saved);
 	else
 		rp_join_undo_note(before);
 	UnregisterSnapshot(before);

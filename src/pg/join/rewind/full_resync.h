@@ -1,9 +1,9 @@
 /*
- * afresh.h
- *	  Drops the group's objects from a database that a rewind copies afresh.
+ * full_resync.h
+ *	  Drops the group's objects for a full resync: a rewind that copies the whole database.
  */
-#ifndef RP_JOIN_REWIND_AFRESH_H
-#define RP_JOIN_REWIND_AFRESH_H
+#ifndef RP_JOIN_REWIND_FULL_RESYNC_H
+#define RP_JOIN_REWIND_FULL_RESYNC_H
 
 #include "postgres.h"
 
@@ -17,10 +17,10 @@ typedef struct RpSaved
 } RpSaved;
 
 /* Drop the objects of the group, in a write. ERROR if a local object depends on one of them. */
-RpSaved rp_afresh_drop(RpJoin *join);
+RpSaved rp_full_resync_drop(RpJoin *join);
 /* Adapt the RpJoinStatement * of a dump to the objects that have stayed. */
-List *rp_afresh_statements(List *statements);
+List *rp_full_resync_statements(List *statements);
 /* Complete the sponsor's pre-data section, in the same write. */
-void rp_afresh_restore(RpJoin *join, const RpSaved *saved);
+void rp_full_resync_restore(RpJoin *join, const RpSaved *saved);
 
-#endif /* RP_JOIN_REWIND_AFRESH_H */
+#endif /* RP_JOIN_REWIND_FULL_RESYNC_H */

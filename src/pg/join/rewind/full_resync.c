@@ -1,6 +1,6 @@
 /*
- * afresh.c
- *	  Drops the group's objects from a database that a rewind copies afresh.
+ * full_resync.c
+ *	  Drops the group's objects for a full resync: a rewind that copies the whole database.
  *
  * replp2p._group_objects() says what goes. Excluded tables and other local objects stay. So do the
  * schemas, extensions and enums that the sponsor has, too, because local objects often need them.
@@ -20,7 +20,7 @@
 #include "parser/parse_type.h"
 #include "utils/builtins.h"
 
-#include "join/rewind/afresh.h"
+#include "join/rewind/full_resync.h"
 #include "join/rewind/saved_replicas.h"
 #include "join/rewind/take_back.h"
 #include "join/schema/schema.h"
@@ -63,7 +63,7 @@ objects_find(const RpArg *there)
 }
 
 RpSaved
-rp_afresh_drop(RpJoin *join)
+rp_full_resync_drop(RpJoin *join)
 {
 	RpArg there = rp_join_column(rp_join_list(join, P2P_COPY_OBJECTS), RP_LIST_OBJECT_ADDRESS);
 	ObjectAddresses *objects = objects_find(&there);
@@ -161,7 +161,7 @@ kept_object(const Node *statement)
 }
 
 List *
-rp_afresh_statements(List *statements)
+rp_full_resync_statements(List *statements)
 {
 	ListCell *cell;
 
@@ -179,7 +179,7 @@ rp_afresh_statements(List *statements)
 }
 
 void
-rp_afresh_restore(RpJoin *join, const RpSaved *saved)
+rp_full_resync_restore(RpJoin *join, const RpSaved *saved)
 {
 	rp_take_back_privileges(join);
 	rp_sequences_resume(saved->sequences);
