@@ -22,7 +22,7 @@
 
 #define HISTORY_POINTS 300
 /* How long a request waits for earlier ones, if the server is slow. */
-#define TURN_TIMEOUT_S 4
+#define LOCK_TIMEOUT_S 4
 
 #define JSON "application/json"
 
@@ -92,7 +92,7 @@ shared_query(Shared *shared, const char *sql, Args args)
 {
 	PGresult *result;
 
-	if (pthread_mutex_timedlock(&shared->lock, &(struct timespec) {time(NULL) + TURN_TIMEOUT_S}) !=
+	if (pthread_mutex_timedlock(&shared->lock, &(struct timespec) {time(NULL) + LOCK_TIMEOUT_S}) !=
 		0)
 		return PQmakeEmptyPGresult(NULL, PGRES_FATAL_ERROR);
 	result = reader_query(&shared->reader, sql, args);

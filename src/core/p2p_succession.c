@@ -3,8 +3,8 @@
  *	  Which node should lead next. The election is safe with any answer.
  *
  * A node is up to date if it has applied what was chosen one lease ago. Only then does its priority
- * count, since clients wait while a new leader applies the rest. A candidate leaves the first turns
- * to the nodes of a higher rank.
+ * count, since clients wait while a new leader applies the rest. A candidate leaves the first time
+ * slices to the nodes of a higher rank.
  *
  * A leader hands over in two cases. In both, it pauses its commits for at most one lease, so that
  * none of them becomes void:

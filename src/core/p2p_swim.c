@@ -471,27 +471,27 @@ follow(P2pSwim *swim, int member, int64_t t, int64_t now_us)
 		m->wanted = true;
 }
 
-/* Return when the next member has its turn. */
+/* Return when the next regular probe is due. */
 static int64_t
-next_turn(const P2pSwim *swim)
+next_probe_us(const P2pSwim *swim)
 {
 	int others = 0;
 
 	for (int i = 0; i < swim->n && others < P2P_SWIM_PARTNERS; i++)
 		others += swim->members[i].state != P2P_SWIM_ABSENT;
-	return swim->turn_us + swim->interval_us / (others == 0 ? 1 : others);
+	return swim->probed_us + swim->interval_us / (others == 0 ? 1 : others);
 }
 
-/* Begin an exchange with the member whose turn it is, if the time has come. */
+/* Begin an exchange with the next member, if the time has come. */
 static void
-take_turn(P2pSwim *swim, int64_t t)
+probe_if_due(P2pSwim *swim, int64_t t)
 {
 	bool alone = true;
 	uint32_t member;
 
-	if (t < next_turn(swim))
+	if (t < next_probe_us(swim))
 		return;
-	swim->turn_us = t;
+	swim->probed_us = t;
 	for (int i = 0; i < swim->n && alone; i++)
 		alone = swim->members[i].state == P2P_SWIM_ABSENT;
 	if (alone)
@@ -513,14 +513,14 @@ p2p_swim_tick(P2pSwim *swim, int64_t now_us)
 	t = own_time(swim, now_us);
 	for (int member = 0; member < swim->n; member++)
 		follow(swim, member, t, now_us);
-	take_turn(swim, t);
+	probe_if_due(swim, t);
 }
 
 int
 p2p_swim_next(P2pSwim *swim, int64_t now_us)
 {
 	int64_t t = own_time(swim, now_us);
-	int64_t due = next_turn(swim);
+	int64_t due = next_probe_us(swim);
 
 	for (int member = 0; member < swim->n; member++)
 	{

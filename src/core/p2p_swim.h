@@ -137,7 +137,7 @@ typedef struct P2pSwim
 	int n; /* all members have numbers below this */
 	uint64_t random;
 	int64_t lost_us;     /* for how long this node was not able to run */
-	int64_t turn_us;     /* when the last regular probe began */
+	int64_t probed_us;   /* when the last regular probe began */
 	int64_t answered_us; /* when any member last answered */
 	P2pSwimOrder order;
 	P2pSwimMember members[P2P_MAX_MEMBERS];

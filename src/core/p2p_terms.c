@@ -44,10 +44,12 @@
 
 /* A leader gives up this part of each lease, since clocks differ in their speed. */
 #define DRIFT_PARTS 10
-/* A candidate waits this part of a lease for each better one. */
-#define TURN_PARTS 10
-/* A successor, or a node of a higher rank, gets so many turns. It may have to fetch batches. */
-#define PREFERRED_TURNS 3
+/* A candidate waits this part of a lease for each better one: a time slice. */
+#define SLICE_PARTS 10
+/*
+ * A successor, or a node of a higher rank, gets so many time slices. It may have to fetch batches.
+ */
+#define PREFERRED_SLICES 3
 
 /* Return the time at which a part of a lease will have passed. */
 static int64_t
@@ -144,7 +146,7 @@ p2p_terms_resign(P2pElector *e)
 	p2p_duty_follow(e);
 }
 
-/* Let another node have its turn. */
+/* Let another node try first. */
 static void
 stand_back(P2pElector *e)
 {
@@ -415,13 +417,16 @@ propose(P2pElector *e)
 	e->bound_until_us = 0;
 }
 
-/* Return how many turns this node leaves to others: to a successor, and to those that are ahead. */
+/*
+ * Return how many time slices this node leaves to others: to a successor, and to those that are
+ * ahead.
+ */
 static int64_t
-turns_to_wait(const P2pElector *e)
+slices_to_wait(const P2pElector *e)
 {
 	P2pTermPeer me = own(e);
 	bool has_successor = e->ended == me.tenure && e->successor.epoch != 0;
-	int64_t turns = (int64_t) PREFERRED_TURNS * (has_successor + p2p_superiors_count(e));
+	int64_t slices = (int64_t) PREFERRED_SLICES * (has_successor + p2p_superiors_count(e));
 
 	if (all_members_decide(e) || (has_successor && p2p_origin_equal(&e->successor, &e->self)))
 		return 0;
@@ -432,11 +437,11 @@ turns_to_wait(const P2pElector *e)
 							? peer->applied > me.applied
 							: p2p_origin_compare(&peer->origin, &e->self) > 0;
 
-		turns += p2p_peer_is_fresh(e, peer) && peer->obstacle == P2P_CAN_LEAD &&
-				 p2p_peer_rank(peer) == p2p_peer_rank(&me) &&
-				 (has_more(peer, &me) || (is_ahead && !has_more(&me, peer)));
+		slices += p2p_peer_is_fresh(e, peer) && peer->obstacle == P2P_CAN_LEAD &&
+				  p2p_peer_rank(peer) == p2p_peer_rank(&me) &&
+				  (has_more(peer, &me) || (is_ahead && !has_more(&me, peer)));
 	}
-	return turns;
+	return slices;
 }
 
 /* Stand only if a majority would agree. So a node with a bad link deposes no leader. */
@@ -447,7 +452,7 @@ candidacy_consider(P2pElector *e)
 
 	if (own(e).is_bound || !is_eligible(e) || !has_electorate(e, would_support))
 		e->eligible_us = e->eligible_us > now_us ? e->eligible_us : now_us;
-	else if (now_us >= e->eligible_us + turns_to_wait(e) * p2p_elector_lease_us(e) / TURN_PARTS)
+	else if (now_us >= e->eligible_us + slices_to_wait(e) * p2p_elector_lease_us(e) / SLICE_PARTS)
 		p2p_terms_stand(e);
 }
 

@@ -55,12 +55,12 @@ static const struct
 	[NO_PLANT] = {"none", "by the rules"},
 	/* these two are correct as well */
 	[CERTIFY_INSERTS_ONLY] = {"certify_inserts_only", "only inserts are certified"},
-	[FLOOR_WHEN_FIRST] = {"floor_at_turn", "the floor is raised at the group's turn"},
+	[FLOOR_WHEN_FIRST] = {"floor_when_first", "the floor is raised at the head of the queue"},
 	/* bugs */
 	[IGNORE_DEPS] = {"ignore_deps", "a group is queued before its past"},
 	[FLOOR_OF_FIRST] = {"floor_of_first", "the floor is the group's first stamp"},
 	[FLOOR_AT_COMMIT] = {"floor_at_commit", "the floor is raised just before the commit"},
-	[NEXT_BEFORE_VISIBLE] = {"next_before_visible", "the turn ends with the commit record"},
+	[NEXT_BEFORE_VISIBLE] = {"next_before_visible", "the next waits only for the record"},
 	[ANY_OLDER_ROW] = {"any_older_row", "a row with a lower version is simple"},
 	[UNDECODED_IS_ANCIENT] = {"undecoded_is_ancient", "an undecoded row counts as ancient"},
 	[DELETE_MISSING_ROW] = {"delete_missing_row", "a delete without a row is simple"},
@@ -76,7 +76,7 @@ static const struct
 	[CERTIFY_BY_STAMP] = {"certify_by_stamp", "any lower tombstone passes"},
 	[CERTIFY_BY_LAST] = {"certify_by_last", "the deps of the last transaction are used"},
 	[TOMBSTONES_BEFORE_COMMIT] = {"tombstones_before_commit", "certifying enters tombstones"},
-	[PUBLISH_WITH_ORIGIN] = {"publish_with_origin", "the origin is released after the turn"},
+	[PUBLISH_WITH_ORIGIN] = {"publish_with_origin", "the origin is released too late"},
 	[DEAD_MEANS_ABORTED] = {"dead_means_aborted", "a dead worker's group is always retried"},
 	[DEAD_LEAVES_NO_TOMBSTONES] = {"dead_leaves_no_tombstones", "a dead worker's deletes are lost"},
 	[EARLY_SUCCESSOR] = {"early_successor", "a new apply worker starts at once"},

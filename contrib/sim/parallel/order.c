@@ -190,7 +190,7 @@ item_store(Session *s, Item *item, bool wins)
 		row_lock(s, key);
 }
 
-/* React to the parallel worker whose commit group has its turn. */
+/* React to the parallel worker whose commit group is first in the queue. */
 static void
 worker_attend(CommitGroup *group)
 {
@@ -275,7 +275,7 @@ keys_certify(const CommitGroup *group)
 	return true;
 }
 
-/* Take note of a commit, and pass the turn on. */
+/* Take note of a commit, and go on to the next commit group. */
 static void
 group_finish(const CommitGroup *group, bool with_tombstones)
 {

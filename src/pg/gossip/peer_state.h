@@ -32,7 +32,7 @@ typedef struct RpPeer
 	RpLink *control;
 	RpLink *poll;
 	bool heard;          /* the control link has had a valid answer */
-	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = it is not its turn */
+	int64 gossip_due_us; /* monotonic; PG_INT64_MAX = no exchange is due */
 	int64 awaited_us;    /* when it was last asked to hurry with acknowledgements */
 	int64 states_due_us; /* 0 = the peer lacks no state */
 	bool lacks;          /* its last answer shows that it lacks a state */
@@ -61,7 +61,7 @@ struct RpPeers
 	char application_name[NAMEDATALEN + 16];
 	bool plan_due;
 	char evicted_by[NAMEDATALEN]; /* the member that proved our eviction; '' = none */
-	int64 turn_us;                /* monotonic; when a turn or flow control is due */
+	int64 due_us;                 /* monotonic; when an exchange or flow control is due */
 	bool more;                    /* a peer has more than its reply could hold */
 	int64 line_due_us;            /* monotonic; when replp2p.remote_bandwidth allows more */
 	RpLinkSet *set;

@@ -2,11 +2,11 @@
  * peers.c
  *	  The gossip worker's links, two to each member, and the requests on them.
  *
- * On the control link GOSSIP is sent whenever it is the peer's turn (membership/detector.h), soon
- * after the state of this node has changed, and soon after an answer which shows that the peer
- * lacks a state. On the poll link, a PULL is always waiting at the peer. It would delay any other
- * message, which is why there are two links. A member counts as reachable, and is asked for
- * batches, only after a valid answer on its control link.
+ * On the control link GOSSIP is sent whenever the failure detector chooses the peer
+ * (membership/detector.h), soon after the state of this node has changed, and soon after an answer
+ * which shows that the peer lacks a state. On the poll link, a PULL is always waiting at the peer.
+ * It would delay any other message, which is why there are two links. A member counts as reachable,
+ * and is asked for batches, only after a valid answer on its control link.
  *
  *	  control:  open -> GOSSIP -> reply: heard -> ... -> fails: not heard
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
@@ -71,7 +71,7 @@ static long next_timeout(RpPeers *peers, long timeout_ms);
 static void control_link_continue(RpPeers *peers, int slot, bool ready);
 static void poll_link_continue(RpPeers *peers, int slot, bool ready);
 static void control_failed(RpPeers *peers, int slot, const char *why);
-static void take_turns(RpPeers *peers);
+static void exchanges_schedule(RpPeers *peers);
 static void note_unreachable(RpPeers *peers, int slot);
 static bool states_are_urgent(RpNode *node);
 static void send_gossip(RpPeers *peers, int slot);
@@ -253,7 +253,7 @@ static long
 next_timeout(RpPeers *peers, long timeout_ms)
 {
 	int64 now = rp_monotonic_us();
-	int64 until = Min(now + timeout_ms * 1000, peers->turn_us);
+	int64 until = Min(now + timeout_ms * 1000, peers->due_us);
 	long question_ms = rp_restored_link() == NULL ? -1 : rp_link_timeout(rp_restored_link(), now);
 
 	if (question_ms >= 0)
@@ -371,8 +371,8 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 	RpSlotSet asked = {0};
 	int64 flow_due_us = rp_flow_step(peers->node, &asked);
 
-	take_turns(peers);
-	peers->turn_us = Min(peers->turn_us, flow_due_us);
+	exchanges_schedule(peers);
+	peers->due_us = Min(peers->due_us, flow_due_us);
 	if (peers->plan_due || states_changed || rp_pull_plan_is_stale(peers->pull))
 		peers_renew_plan(peers);
 	for (int slot = RP_SELF + 1; slot < RP_MAX_MEMBERS; slot++)
@@ -401,14 +401,14 @@ rp_peers_send_due(RpPeers *peers, bool states_changed)
 	rp_push_send_due(peers);
 }
 
-/* Let members have their turn to gossip. */
+/* Make GOSSIP due for the members that the failure detector chooses. */
 static void
-take_turns(RpPeers *peers)
+exchanges_schedule(RpPeers *peers)
 {
 	int slot;
 
 	rp_detector_tick(peers->node);
-	while ((slot = rp_detector_next(peers->node, &peers->turn_us)) >= 0)
+	while ((slot = rp_detector_next(peers->node, &peers->due_us)) >= 0)
 	{
 		RpPeer *peer = &peers->peers[slot];
 
@@ -458,7 +458,7 @@ peers_renew_plan(RpPeers *peers)
 /*
  * Return whether the states of others are sent to members that may have them already. Each member
  * sends its own state to all that it can reach. The remaining members get it from a third member,
- * when it is their turn. If a client waits for states or votes, that is too late.
+ * in their next regular exchange. If a client waits for states or votes, that is too late.
  */
 static bool
 states_are_urgent(RpNode *node)
@@ -474,12 +474,12 @@ send_gossip(RpPeers *peers, int slot)
 	RpPeer *peer = &peers->peers[slot];
 	P2pGossip *gossip = palloc0(sizeof(P2pGossip));
 	bool own_only = !peer->lacks && !states_are_urgent(peers->node);
-	bool has_turn = peer->gossip_due_us != PG_INT64_MAX;
+	bool is_scheduled = peer->gossip_due_us != PG_INT64_MAX;
 	StringInfoData request;
 
 	rp_states_newer(peers->node, peer->theirs, own_only ? RP_SELF : RP_ALL_STATES, gossip);
 	gossip->is_brief =
-		own_only && !has_turn && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
+		own_only && !is_scheduled && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
 	rp_states_digest(peers->node, RP_SELF, gossip);
 	peer->lacks = false;
 	rp_suspicions_fill(peers->node, gossip);

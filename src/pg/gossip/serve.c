@@ -165,7 +165,7 @@ rp_serve_pull(RpNode *node, int peer, P2pPull *pull, StringInfo reply)
 	fetch_note(wants, n, rested_us);
 	pull_wait(node, peer, pull, wants, n);
 	/*
-	 * Acknowledgements and batches take turns. A peer that does not wait only wants to know what is
+	 * Acknowledgements and batches alternate. A peer that does not wait only wants to know what is
 	 * in the log.
 	 */
 	told_last = wait_ms > 0 && !(told_last && any_new_batch(node, wants, n)) &&

@@ -74,7 +74,7 @@ ticket_await(RpFlow *flow, P2pTicket ticket, int64 begun_us, int64 wait_us)
 
 /* Wait until the earlier commits of this role are within the limit, and count the wait. */
 static void
-turn_await(RpFlow *flow)
+limit_await(RpFlow *flow)
 {
 	int64 begun_us = rp_monotonic_us();
 	RpFlowMember *slowest;
@@ -103,7 +103,7 @@ static void
 transaction_admit(RpFlow *flow)
 {
 	if (rp_flow_is_limited(flow) && !rp_schema_has_turn())
-		turn_await(flow);
+		limit_await(flow);
 	admitted = flow;
 	records_before = pgWalUsage.wal_records;
 }

@@ -10,7 +10,7 @@
 #include "leader/vote.h"
 
 /*
- * Send this node's ballot to the members whose turn it is. NULL closes all links. Returns the
+ * Send this node's ballot to the members for which it is due. NULL closes all links. Returns the
  * monotonic time at which the next call is due. `speaks` is the result of p2p_terms_speaks().
  */
 int64 rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us);

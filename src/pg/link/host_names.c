@@ -75,7 +75,7 @@ static bool needs_look_up(const RpHost *host);
 static bool try_free(RpResolve *resolve);
 static int endpoints(RpResolve *resolve, RpEndpoint *out);
 static int endpoints_of_host(RpHost *host, RpEndpoint *out);
-static const char *join_list(const RpEndpoint *list, int n, int turn, size_t field);
+static const char *join_list(const RpEndpoint *list, int n, int start, size_t field);
 
 /* Parse a dsn and start the lookups that it needs. */
 RpResolve *
@@ -222,7 +222,7 @@ keyword_is_ours(const char *keyword)
 
 /* Build the parameter arrays for PQconnectStartParams. */
 void
-rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name,
+rp_resolve_parameters(RpResolve *resolve, int start, const char *application_name,
 					  const char ***keywords, const char ***values)
 {
 	RpEndpoint *list = palloc(sizeof(RpEndpoint) * RP_MAX_HOSTS * RP_MAX_ADDRESSES);
@@ -242,9 +242,9 @@ rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name
 		if (o->val != NULL && !keyword_is_ours(o->keyword))
 			PUT(o->keyword, o->val);
 	}
-	PUT("host", join_list(list, n, turn, offsetof(RpEndpoint, host)));
-	PUT("hostaddr", join_list(list, n, turn, offsetof(RpEndpoint, hostaddr)));
-	PUT("port", join_list(list, n, turn, offsetof(RpEndpoint, port)));
+	PUT("host", join_list(list, n, start, offsetof(RpEndpoint, host)));
+	PUT("hostaddr", join_list(list, n, start, offsetof(RpEndpoint, hostaddr)));
+	PUT("port", join_list(list, n, start, offsetof(RpEndpoint, port)));
 	/* several hosts are a node and its standbys */
 	PUT("target_session_attrs", n > 1 ? "primary" : "any");
 	PUT("application_name", application_name);
@@ -291,16 +291,16 @@ endpoints_of_host(RpHost *host, RpEndpoint *out)
 	return n;
 }
 
-/* Join one field of all endpoints with commas, starting with endpoint number turn. */
+/* Join one field of all endpoints with commas, starting with endpoint number `start`. */
 static const char *
-join_list(const RpEndpoint *list, int n, int turn, size_t field)
+join_list(const RpEndpoint *list, int n, int start, size_t field)
 {
 	StringInfoData joined;
 
 	initStringInfo(&joined);
 	for (int i = 0; i < n; i++)
 	{
-		const RpEndpoint *e = &list[(i + turn) % n];
+		const RpEndpoint *e = &list[(i + start) % n];
 
 		if (i > 0)
 			appendStringInfoChar(&joined, ',');

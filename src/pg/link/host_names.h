@@ -40,10 +40,10 @@ RpResolveStatus rp_resolve_poll(RpResolve *resolve, char **error);
  * and end with NULL. The values may point into `resolve`.
  *
  * The arrays have the parameters of the dsn and the addresses of its hosts. They also have the
- * parameters that libpq would otherwise take from this server's environment. `turn` selects the
+ * parameters that libpq would otherwise take from this server's environment. `start` selects the
  * address to try first, so that a dead address does not hide the others forever.
  */
-void rp_resolve_parameters(RpResolve *resolve, int turn, const char *application_name,
+void rp_resolve_parameters(RpResolve *resolve, int start, const char *application_name,
 						   const char ***keywords, const char ***values);
 /* Free resolve. May be called at any time; a running lookup ends in the background. */
 void rp_resolve_free(RpResolve *resolve);

@@ -215,12 +215,12 @@ static bool
 row_lock(Relation rel, HeapTuple row, const Datum *key, LockWaitPolicy policy, RpKeyState *state)
 {
 	RpOverlay *overlay = rp_overlay(rel, false);
-	BlockNumber turn = policy == LockWaitBlock ? 0 : rp_shell_key_hash(rp_shell(rel), key);
+	BlockNumber hash = policy == LockWaitBlock ? 0 : rp_shell_key_hash(rp_shell(rel), key);
 	bool locks;
 
 	/* of two sessions that do not wait, the second one must find the row of the first */
 	if (policy != LockWaitBlock)
-		LockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)},
+		LockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (hash % MaxOffsetNumber + 1)},
 				  ExclusiveLock);
 	memset(state, 0, sizeof(*state));
 	if (overlay != NULL || policy != LockWaitBlock)
@@ -229,7 +229,7 @@ row_lock(Relation rel, HeapTuple row, const Datum *key, LockWaitPolicy policy, R
 	if (locks)
 		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row);
 	if (policy != LockWaitBlock)
-		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (turn % MaxOffsetNumber + 1)},
+		UnlockTuple(rel, &(ItemPointerData) {{0, 0}, (OffsetNumber) (hash % MaxOffsetNumber + 1)},
 					ExclusiveLock);
 	if (!locks && !state->is_ours && policy == LockWaitError)
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
