@@ -433,7 +433,7 @@ apply_next(int slot)
 			done = commit.n;
 			origin->retry.delay_ms = 0;
 			origin->capture_lsn = InvalidXLogRecPtr;
-			rp_failure_over(slot);
+			rp_failure_forget(slot);
 		}
 	}
 	PG_CATCH();

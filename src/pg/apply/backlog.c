@@ -259,7 +259,7 @@ group_try(Queued *group)
 	}
 	PG_CATCH();
 	{
-		/* only a conflict gives the second way a chance (rp_apply_alone) */
+		/* only a conflict gives the second way a chance (rp_apply_require_alone) */
 		if (geterrcode() != ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
 			PG_RE_THROW();
 		rp_commit_group_abort(this_round.memory);

@@ -57,11 +57,11 @@ static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored)
 static void slots_clear(RpOpenRelation *open);
 static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row,
 								bool is_schema_change);
-static void change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map,
-							 const RpMovedChange *change);
+static void change_reroute(RpApplyTransaction *txn, RpRelationMap *map,
+						   const RpMovedChange *change);
 static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
-static void old_key_accept(RpOpenRelation *open, bool is_update);
+static void old_key_check(RpOpenRelation *open, bool is_update);
 static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 					   const P2pValue *old_values, const P2pValue *new_values);
 
@@ -84,7 +84,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	RpOwner before;
 
 	if (is_published(map) && !map->is_mark && !map->is_notification)
-		rp_apply_alone(txn);
+		rp_apply_require_alone(txn);
 	if (tag != P2P_TAG_INSERT || !map->has_key)
 		(void) rp_run_flush(txn); /* the change may concern a row of the run */
 
@@ -105,7 +105,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 			old_values = NULL;
 	}
 	if ((map->has_key || map->by_former_key) && old_values)
-		old_key_accept(open, new_values != NULL);
+		old_key_check(open, new_values != NULL);
 	moved = (RpMovedChange) {tag, old_values, new_values};
 	/* VALUES have a key, but perhaps not the columns by which the table is partitioned */
 	if (tag != P2P_TAG_VALUES && rp_partitions_differ(txn, open, &moved))
@@ -113,7 +113,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		rp_owner_end(&before);
 		ResetPerTupleExprContext(open->estate);
 		MemoryContextSwitchTo(old);
-		change_elsewhere(txn, map, &moved);
+		change_reroute(txn, map, &moved);
 		return;
 	}
 	if (txn->is_parallel && map->has_key)
@@ -233,7 +233,7 @@ published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema
 
 /* Apply a change to the partitions to which its rows belong now. */
 static void
-change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChange *change)
+change_reroute(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChange *change)
 {
 	const P2pValue *old_values = change->old_values;
 	const P2pValue *new_values = change->new_values;
@@ -241,7 +241,7 @@ change_elsewhere(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChang
 	RpRelationMap *from = NULL;
 	RpRelationMap *to = NULL;
 
-	rp_apply_alone(txn); /* this may wait for locks */
+	rp_apply_require_alone(txn); /* this may wait for locks */
 	if (old_values && (divides || !new_values))
 		from = rp_translate_map_to(map, change->old, &txn->slot_version, txn->deps);
 	if (new_values)
@@ -371,7 +371,7 @@ rp_apply_close_relations(RpApplyTransaction *txn)
 	rp_keyless_end();
 	rp_triggers_fire(); /* a TRUNCATE or a schema change may follow */
 	foreach(cell, txn->opened)
-		rp_relation_give(lfirst(cell));
+		rp_relation_give_back(lfirst(cell));
 	txn->opened = NIL;
 }
 
@@ -405,7 +405,7 @@ rp_apply_relation_of(RpApplyTransaction *txn, RpRelationMap *map)
  * only.
  */
 static void
-old_key_accept(RpOpenRelation *open, bool is_update)
+old_key_check(RpOpenRelation *open, bool is_update)
 {
 	const RpRelationMap *map =
 		open->map->by_former_key ? rp_former_key(open->map->relid) : open->map;

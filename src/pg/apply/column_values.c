@@ -77,7 +77,7 @@ rp_column_value_apply(RpApplyTransaction *txn, RpOpenRelation *open, const P2pVa
 	bool has_triggers = open->has_triggers;
 	RpUpdated updated;
 
-	rp_apply_alone(txn);
+	rp_apply_require_alone(txn);
 	if (!row_takes_value(txn, open))
 		return;
 	if (!list_member_oid(txn->revalued, map->relid))

@@ -29,10 +29,10 @@
  * Apply never waits for a commit group to fill. A commit group does not wait for clients either,
  * because it holds the locks of its earlier transactions; only its first one may wait for the lock
  * of a table. If a transaction would have to wait, or cannot be part of a commit group
- * (rp_apply_alone), it raises an error. Then the whole commit group is rolled back. The earlier
- * transactions form a commit group again, and the one that failed is applied alone. If the next
- * commit groups fail early, too, more and more transactions after it are applied one by one before
- * another commit group is tried.
+ * (rp_apply_require_alone), it raises an error. Then the whole commit group is rolled back. The
+ * earlier transactions form a commit group again, and the one that failed is applied alone. If the
+ * next commit groups fail early, too, more and more transactions after it are applied one by one
+ * before another commit group is tried.
  *
  * A commit group has the same result as applying its transactions one by one, for nodes, clients
  * and joins:
@@ -48,9 +48,9 @@
  *					xid for each seq. So a joining node can copy from here (transfer/snapshot.c).
  *
  * Large transactions are not grouped, nor are those of an origin with failed or skipped changes.
- * rp_apply_alone also excludes transactions with a TRUNCATE, a change of membership or handlers, or
- * a conflict in a second unique index. Such transactions wait for clients, or change state in
- * apply's memory that the abort of a subtransaction would not restore.
+ * rp_apply_require_alone also excludes transactions with a TRUNCATE, a change of membership or
+ * handlers, or a conflict in a second unique index. Such transactions wait for clients, or change
+ * state in apply's memory that the abort of a subtransaction would not restore.
  *
  * Early transactions: a large transaction arrives in parts. If nothing else is to be applied, apply
  * begins it with the first part (early.c). If that attempt fails, it leaves no trace, and the
@@ -148,7 +148,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	} while (commit_group_takes_another(commit, &next, &deps));
 	rp_applying->change = 0;
 	rp_apply_close_relations(&commit->txn);
-	rp_stream_secure(origin->stream, commit->seq);
+	rp_stream_make_durable(origin->stream, commit->seq);
 	rp_commit_finish(commit);
 	MemoryContextSwitchTo(context);
 	if (commit->n > 1)
@@ -162,7 +162,7 @@ origin_use(const RpCommit *commit, const P2pBegin *begin)
 	RpNode *node = rp_this_node();
 
 	if (commit->txn.is_parallel)
-		rp_apply_origin_name(node, commit->origin->slot, begin->stamp);
+		rp_apply_origin_set_for_rows(node, commit->origin->slot, begin->stamp);
 	else
 		rp_apply_origin_set(node, commit->origin->slot, begin->seq, begin->stamp);
 }
@@ -340,7 +340,7 @@ items_apply(RpCommit *commit)
 		if (item.awaited)
 		{
 			if (!commit->early)
-				rp_stream_has_no_end(stream);
+				rp_stream_fail_incomplete(stream);
 			rp_applying->change = 0;
 			rp_early_wait(txn, stream);
 			continue;

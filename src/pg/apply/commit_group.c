@@ -293,7 +293,7 @@ rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGr
 	rp_applying->change = 0;
 	rp_apply_close_relations(txn);
 	if (skips && rp_relations_used_by_code != relations_used)
-		rp_apply_alone(txn);
+		rp_apply_require_alone(txn);
 }
 
 void

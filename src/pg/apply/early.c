@@ -6,7 +6,7 @@
  * gossip has verified and written, and continues as further parts arrive, in one open local
  * transaction. No other transaction sees its changes before it commits. It commits only after the
  * last part is applied, and under the same rules for durability as any other transaction
- * (rp_stream_secure). So when the last part arrives, the earlier parts are already applied.
+ * (rp_stream_make_durable). So when the last part arrives, the earlier parts are already applied.
  *
  *	  parts     1 . . 2 . . . . 3 . . . 4 . . 5 COMMIT
  *	  applied     1 1 . 2 2 - - - 3 3 - - 4 4 - 5 5 commit
@@ -34,8 +34,8 @@
  *	  - a client is changing one of its rows, or a process waits for any lock that it holds;
  *	  - another origin has a transaction that can be applied now;
  *	  - the catalog has changed (membership or a pause, for example), or the workers must stop;
- *	  - it meets a change that must be applied alone (rp_apply_alone), or there are displaced rows
- *		or conflict handlers, which need work between transactions;
+ *	  - it meets a change that must be applied alone (rp_apply_require_alone), or there are
+ *		displaced rows or conflict handlers, which need work between transactions;
  *	  - no part has arrived for PART_TIMEOUT_US, or the last part is not here after MAX_US.
  *
  * A failed attempt leaves no trace: no error, no delay, no row in a view. A worker begins each
@@ -149,7 +149,7 @@ attempt_end_reason(RpApplyTransaction *txn)
 		node->loaded_generation != begun_generation ||
 		pg_atomic_read_u64(&node->wanted_generation) > begun_generation)
 		return "the members or the requests to apply have changed";
-	if (rp_apply_has_followers(node))
+	if (rp_apply_has_follow_up(node))
 		return "work that must run between transactions is due";
 	if (rp_monotonic_us() - begun_us > MAX_US)
 		return "timed out while waiting for the end of the transaction";

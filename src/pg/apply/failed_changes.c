@@ -735,7 +735,7 @@ rp_failure_end(RpApplyTransaction *txn)
 }
 
 void
-rp_failure_over(int slot)
+rp_failure_forget(int slot)
 {
 	Assert(!IsTransactionOrTransactionBlock());
 	failures[slot] = 0;

@@ -51,6 +51,6 @@ void rp_failure_end(RpApplyTransaction *txn);
  * skipped changes of that transaction to the key index and the key sets, as the next start of apply
  * would. So a skipped delete still wins over earlier writes.
  */
-void rp_failure_over(int slot);
+void rp_failure_forget(int slot);
 
 #endif /* RP_APPLY_FAILED_CHANGES_H */

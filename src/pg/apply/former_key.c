@@ -81,7 +81,7 @@ rp_former_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, 
 {
 	const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
 
-	rp_apply_alone(txn);
+	rp_apply_require_alone(txn);
 	if (handlers != NULL && handlers->tracked)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("a row of table \"%s.%s\" was written before the table got another key",

@@ -92,7 +92,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
 		return;
 	if (txn->is_parallel || txn->supersedes || (txn->early && !is_plain))
-		rp_apply_alone(txn);
+		rp_apply_require_alone(txn);
 	/* the local row may not have the values that the writer has left unchanged */
 	if ((op == P2P_OP_UPDATE || base != NULL) &&
 		memchr(open->unavailable, true, open->map->natts) != NULL)

@@ -214,7 +214,7 @@ row_choose(Table *table, RpOpenRelation *open)
 	bool found;
 
 	if (query->txn->early)
-		rp_apply_alone(query->txn); /* a lookup may read the rest of it */
+		rp_apply_require_alone(query->txn); /* a lookup may read the rest of it */
 	query->hash = rp_row_values_hash(open->map, open->old);
 	found = !table->exact && row_choose_usual(table, open);
 	for (bool renew = !table->exact; !found; renew = true)
@@ -271,7 +271,7 @@ row_store(Table *table, RpOpenRelation *open)
 	int rounds = 0;
 
 	if (open->arbiters == NIL)
-		rp_row_insert_anyway(open);
+		rp_row_insert_keyless(open);
 	while (open->arbiters != NIL && stored == RP_STORE_AGAIN)
 	{
 		rp_unique_round_count(open, &rounds);

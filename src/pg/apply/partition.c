@@ -94,7 +94,7 @@ partition_find(RpOpenRelation *open, TupleTableSlot *row)
 	Oid found;
 
 	if (!ConditionalLockRelationOid(top, RowExclusiveLock))
-		rp_relation_busy(open->map);
+		rp_relation_fail_busy(open->map);
 	rel = table_open(top, NoLock);
 	/* the keys and indexes of other partitions can belong to other roles */
 	rp_owner_begin(rp_tree_role(top, true), &before);
@@ -238,7 +238,7 @@ keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMo
 	const P2pValue *key = change->old_values;
 	Oid key_partition;
 
-	rp_apply_alone(txn); /* this may wait for locks */
+	rp_apply_require_alone(txn); /* this may wait for locks */
 	if (list_member_oid(added, change->new) &&
 		key_find(txn, map, change->new, key_of(map, change->new_values)) == KEY_CONCURRENT)
 		rp_unverified_add(change->new);

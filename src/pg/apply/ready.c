@@ -134,13 +134,13 @@ early_is_possible(int slot, uint64 seq)
 
 	return rp_apply_origins[slot].begun_early != seq &&
 		   (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP) &&
-		   node->members[slot].status == RP_MEMBER_ADMITTED && !rp_apply_has_followers(node) &&
+		   node->members[slot].status == RP_MEMBER_ADMITTED && !rp_apply_has_follow_up(node) &&
 		   !rp_apply_others_are_ready(slot);
 }
 
 /* Return whether changes may leave work that apply has to do between transactions. */
 bool
-rp_apply_has_followers(RpNode *node)
+rp_apply_has_follow_up(RpNode *node)
 {
 	return node->progress->displaced != RP_DISPLACED_NONE || rp_handlers_unsettled(node) ||
 		   rp_handlers_are_known();

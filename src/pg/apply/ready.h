@@ -72,7 +72,7 @@ bool rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBe
  * Return whether the node has displaced rows or conflict handlers. Changes can then leave work that
  * apply must do between transactions, so no large transaction is begun early.
  */
-bool rp_apply_has_followers(RpNode *node);
+bool rp_apply_has_follow_up(RpNode *node);
 /* Make the apply worker's next sleep end no later than at_us, a time of the monotonic clock. */
 void rp_apply_wake_by(int64 at_us);
 /*

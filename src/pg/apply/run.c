@@ -190,13 +190,13 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 	for (int index = 0; index < open->result->ri_NumIndices; index++)
 		index_fill(open, index, met);
 	if (*met != NULL && txn->is_parallel)
-		rp_apply_alone(txn);
+		rp_apply_require_alone(txn);
 	CommandCounterIncrement();
 	while ((row = bms_next_member(*met, row)) >= 0)
 		rp_row_delete(open, open->run[row]);
 	if (*met == NULL)
 		return;
-	rp_row_inserts_meet(open);
+	rp_row_note_clash(open);
 	CommandCounterIncrement();
 }
 

@@ -10,8 +10,8 @@
  * writing, the stream is reset and the next peek seeks its place again.
  *
  * A stream reads what gossip has written, even if it is not flushed yet. But a batch must not be
- * less durable than the commit that applies it. So rp_stream_secure() runs before each commit, and
- * handles each batch from which the local transaction has applied changes:
+ * less durable than the commit that applies it. So rp_stream_make_durable() runs before each
+ * commit, and handles each batch from which the local transaction has applied changes:
  *
  *	  already durable					nothing to do
  *	  one small transaction				its bytes go into the WAL before the commit record, which
@@ -181,7 +181,7 @@ stream_read_limit(RpStream *stream)
 }
 
 void
-rp_stream_secure(RpStream *stream, uint64 seq)
+rp_stream_make_durable(RpStream *stream, uint64 seq)
 {
 	Assert(IsTransactionState());
 	if (stream->in_use)
@@ -493,7 +493,7 @@ rp_stream_part_has_come(RpStream *stream)
 }
 
 void
-rp_stream_has_no_end(RpStream *stream)
+rp_stream_fail_incomplete(RpStream *stream)
 {
 	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
 			errmsg("transaction " UINT64_FORMAT " is incomplete in the change log",
@@ -528,7 +528,7 @@ rp_stream_step(RpStream *stream)
 	if (item == NULL && !stream->batch.span.final)
 		return RP_STREAM_AWAITED;
 	if (item == NULL)
-		rp_stream_has_no_end(stream);
+		rp_stream_fail_incomplete(stream);
 	if (item->tag == P2P_TAG_COMMIT)
 	{
 		stream->peeked = false;

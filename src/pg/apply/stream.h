@@ -37,8 +37,8 @@ typedef enum RpStreamStep
 } RpStreamStep;
 
 /*
- * Read on in the stream's current transaction, without looking up a table. rp_stream_secure() does
- * not cover a transaction that was read in this way.
+ * Read on in the stream's current transaction, without looking up a table. rp_stream_make_durable()
+ * does not cover a transaction that was read in this way.
  */
 RpStreamStep rp_stream_step(RpStream *stream);
 /* Go back to the beginning of the current transaction. It must not be large. */
@@ -65,7 +65,7 @@ typedef struct RpStreamItem
  * false at the transaction's COMMIT. For INSERT, UPDATE and DELETE, item->map and the values are
  * set. For TRUNCATE, item->truncated lists the tables that exist on this node. The tables are
  * locked as the change requires. If a lock is not free and may_wait is false, raise an ERROR
- * (rp_relation_busy). Call in a transaction.
+ * (rp_relation_fail_busy). Call in a transaction.
  */
 bool rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *item);
 /*
@@ -75,7 +75,7 @@ bool rp_stream_next(RpStream *stream, bool may_wait, RpStreamItem *item);
  * waits until the log is flushed. If that takes too long, it raises a serialization failure, and
  * the transaction must be retried.
  */
-void rp_stream_secure(RpStream *stream, uint64 seq);
+void rp_stream_make_durable(RpStream *stream, uint64 seq);
 /*
  * Return whether the stream's current transaction (rp_stream_peek) is spread over several batches.
  */
@@ -86,7 +86,7 @@ bool rp_stream_has(RpStream *stream, uint64 after_seq, uint64 n);
  * Raise an ERROR which says that the log ends before the COMMIT of the stream's current
  * transaction. Call this if the transaction was expected to be complete.
  */
-pg_noreturn void rp_stream_has_no_end(RpStream *stream);
+pg_noreturn void rp_stream_fail_incomplete(RpStream *stream);
 /*
  * Return whether the next part of the current transaction has arrived. Call after rp_stream_next()
  * has returned an item with awaited set.

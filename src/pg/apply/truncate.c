@@ -64,7 +64,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	bool is_reload = (flags & P2P_TRUNCATE_RELOAD) != 0;
 	bool truncates;
 
-	rp_apply_alone(txn);
+	rp_apply_require_alone(txn);
 	txn->step = rp_step_removing(txn->item);
 	rp_apply_close_relations(txn); /* open relations hold indexes open, which TRUNCATE refuses */
 	foreach(cell, maps)

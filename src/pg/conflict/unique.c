@@ -259,7 +259,7 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 	bool existed = in_table;
 	int rounds = 0;
 
-	rp_apply_alone(txn);
+	rp_apply_require_alone(txn);
 	for (;;)
 	{
 		List *neighbours;

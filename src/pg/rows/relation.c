@@ -4,12 +4,12 @@
  *
  * Opening a table for writing creates executor state, slots and index descriptions, which costs
  * more than applying a row. So this state is kept with the map until the map is stale
- * (rp_relation_take, rp_relation_give). Each transaction then only opens the relations, locks the
- * indexes, and enters them into the kept state. The state is not kept if it refers to more than the
- * relations. This is the case for tables with generated columns or defaults to fill in, for tables
- * with triggers that fire, and for those with expression, partial, exclusion or non-btree indexes.
- * After an error all state that was in use is freed, since its slots refer to buffers that the
- * abort has released.
+ * (rp_relation_take, rp_relation_give_back). Each transaction then only opens the relations, locks
+ * the indexes, and enters them into the kept state. The state is not kept if it refers to more than
+ * the relations. This is the case for tables with generated columns or defaults to fill in, for
+ * tables with triggers that fire, and for those with expression, partial, exclusion or non-btree
+ * indexes. After an error all state that was in use is freed, since its slots refer to buffers that
+ * the abort has released.
  *
  * The server evaluates IMMUTABLE functions when it opens indexes on expressions or with predicates.
  * So this file becomes the owner of the table first (rights/owner.h).
@@ -177,7 +177,7 @@ rp_relation_take(RpRelationMap *map)
 
 /* Raise an ERROR that leads to a retry: a client has the table or a row locked. */
 void
-rp_relation_busy(RpRelationMap *map)
+rp_relation_fail_busy(RpRelationMap *map)
 {
 	ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 			errmsg("could not lock table \"%s.%s\" or a row in it", map->remote.schema,
@@ -206,7 +206,7 @@ rp_relation_forget_kept(RpRelationMap *map)
 
 /* Close a table that was taken; keep its executor state if possible. */
 void
-rp_relation_give(RpOpenRelation *open)
+rp_relation_give_back(RpOpenRelation *open)
 {
 	ResourceOwner owner = CurrentResourceOwner;
 	RpOpenRelation **at = &taken;

@@ -99,19 +99,19 @@ void rp_relation_close(RpOpenRelation *open);
  * Open the local table of map for writing in one of apply's transactions. Unlike
  * rp_relation_open(), this reuses the executor state of earlier transactions as long as the table's
  * definition is unchanged. May be called in the top transaction or a subtransaction. The table
- * stays open until rp_relation_give() or the end of the top transaction.
+ * stays open until rp_relation_give_back() or the end of the top transaction.
  */
 RpOpenRelation *rp_relation_take(RpRelationMap *map);
 /*
  * Raise an ERROR which says that a client has locked the table of map or a row in it. Call this
  * instead of waiting where apply may not wait. The transaction is then retried.
  */
-void rp_relation_busy(RpRelationMap *map);
+void rp_relation_fail_busy(RpRelationMap *map);
 /*
  * Close a table that rp_relation_take() has opened. If possible, keep its executor state in the map
  * for the next transaction.
  */
-void rp_relation_give(RpOpenRelation *open);
+void rp_relation_give_back(RpOpenRelation *open);
 /*
  * Return whether the executor state that map keeps for reuse (map->kept) includes the index relid.
  */

@@ -265,7 +265,7 @@ entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may
 	if (may_wait)
 		LockRelationOid(map->relid, lock);
 	else if (!ConditionalLockRelationOid(map->relid, lock))
-		rp_relation_busy(map);
+		rp_relation_fail_busy(map);
 	/* the transaction that held the lock before may have altered the table */
 	return !map->stale || is_held;
 }

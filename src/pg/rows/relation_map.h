@@ -143,7 +143,7 @@ void rp_relation_maps_hold(bool hold);
  * ends, and return its map. translation describes later schema changes, or is NULL if there were
  * none. The map's relid is InvalidOid if the table does not exist. Raises an ERROR if the tables do
  * not match (a missing column, no matching unique index, another owner). If the lock is not free
- * and may_wait is false, raises the ERROR of rp_relation_busy().
+ * and may_wait is false, raises the ERROR of rp_relation_fail_busy().
  */
 RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);

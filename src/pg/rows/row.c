@@ -121,7 +121,7 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 			if (TransactionIdIsValid(wait_for))
 			{
 				if (open->never_wait)
-					rp_relation_busy(open->map);
+					rp_relation_fail_busy(open->map);
 				XactLockTableWait(wait_for, NULL, NULL, XLTW_None);
 				continue;
 			}
@@ -153,7 +153,7 @@ rp_row_lock(RpOpenRelation *open, ItemPointer tid, TupleTableSlot *out)
 							  0, &failure);
 	PopActiveSnapshot();
 	if (result == TM_WouldBlock)
-		rp_relation_busy(open->map);
+		rp_relation_fail_busy(open->map);
 	/* the last two: a trigger has changed it in our transaction */
 	if (result != TM_Ok && result != TM_Updated && result != TM_Deleted && result != TM_Invisible &&
 		result != TM_SelfModified)
@@ -286,7 +286,7 @@ rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column)
 	return sqlerrcode == ERRCODE_NOT_NULL_VIOLATION && OidIsValid(*relation);
 }
 
-/* Compute the generated columns of `store`, and prepare it for storing. */
+/* Compute the generated columns of `store`, and check it. */
 static void
 store_complete(RpOpenRelation *open, CmdType command)
 {
@@ -357,7 +357,7 @@ rp_row_insert_new(RpOpenRelation *open)
 								  open->arbiters, 0);
 	if (!clash)
 		return true;
-	rp_row_inserts_meet(open);
+	rp_row_note_clash(open);
 	CommandCounterIncrement();
 	row_remove(open, open->store);
 	CommandCounterIncrement();
@@ -366,7 +366,7 @@ rp_row_insert_new(RpOpenRelation *open)
 
 /* Note that an insert has met a row, so that the next inserts look for a row first. */
 void
-rp_row_inserts_meet(RpOpenRelation *open)
+rp_row_note_clash(RpOpenRelation *open)
 {
 	open->map->insert_lookups = LOOKUPS_AFTER_CLASH;
 }
@@ -423,7 +423,7 @@ rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
 
 /* Insert `store` into a table without a key. */
 void
-rp_row_insert_anyway(RpOpenRelation *open)
+rp_row_insert_keyless(RpOpenRelation *open)
 {
 	Assert(open->arbiters == NIL);
 	store_complete(open, CMD_INSERT);

@@ -52,11 +52,11 @@ bool rp_row_claim(RpOpenRelation *open, TupleTableSlot *key);
  * Insert open->store without checking for conflicting rows. This is for a table without a key, and
  * without other immediate unique or exclusion constraints.
  */
-void rp_row_insert_anyway(RpOpenRelation *open);
+void rp_row_insert_keyless(RpOpenRelation *open);
 /*
  * Insert open->store, more cheaply than rp_row_insert() if its key is not in use. The key's index
  * must be the table's only unique index. If a row with the key exists, insert nothing, call
- * rp_row_inserts_meet(), and return false.
+ * rp_row_note_clash(), and return false.
  */
 bool rp_row_insert_new(RpOpenRelation *open);
 /*
@@ -75,7 +75,7 @@ bool rp_row_null_refused(int sqlerrcode, Oid *relation, AttrNumber *column);
  * Make the next inserts into the table look for an existing row first. Call after an insert has
  * found its key in use.
  */
-void rp_row_inserts_meet(RpOpenRelation *open);
+void rp_row_note_clash(RpOpenRelation *open);
 
 /* The result of rp_row_update(). */
 typedef enum RpUpdated

@@ -41,11 +41,11 @@ rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp)
 	}
 	session_seq = seq;
 	session_stamp = stamp;
-	rp_apply_origin_name(node, slot, stamp);
+	rp_apply_origin_set_for_rows(node, slot, stamp);
 }
 
 void
-rp_apply_origin_name(RpNode *node, int slot, P2pStamp stamp)
+rp_apply_origin_set_for_rows(RpNode *node, int slot, P2pStamp stamp)
 {
 	replorigin_session_origin = node->members[slot].roident;
 	replorigin_session_origin_lsn = InvalidXLogRecPtr;
@@ -91,7 +91,7 @@ rp_apply_origin_forget(void)
 }
 
 void
-rp_apply_alone(const RpApplyTransaction *txn)
+rp_apply_require_alone(const RpApplyTransaction *txn)
 {
 	if (txn->commit_group != NULL || txn->early)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -69,7 +69,7 @@ void rp_apply_origin_set(RpNode *node, int slot, uint64 seq, P2pStamp stamp);
  * Write rows as after rp_apply_origin_set(), but leave the replication origin to other processes.
  * Call that function before the commit, or rp_apply_origin_forget() before any abort.
  */
-void rp_apply_origin_name(RpNode *node, int slot, P2pStamp stamp);
+void rp_apply_origin_set_for_rows(RpNode *node, int slot, P2pStamp stamp);
 /* Detach this session from its replication origin, so that the origin can be dropped. */
 void rp_apply_origin_release(void);
 /*
@@ -88,6 +88,6 @@ void rp_apply_origin_forget(void);
  * before waiting for a client. Also call it before changing state in memory that the abort of a
  * subtransaction would not restore.
  */
-void rp_apply_alone(const RpApplyTransaction *txn);
+void rp_apply_require_alone(const RpApplyTransaction *txn);
 
 #endif /* RP_ROWS_TRANSACTION_H */

@@ -111,7 +111,7 @@ rp_fill_receive(const RpApplyTransaction *txn, TupleTableSlot *row)
 {
 	if (rp_mark_decode(row).number != RP_MARK_FILL)
 		return false;
-	rp_apply_alone(txn);
+	rp_apply_require_alone(txn);
 	if (positions == NIL && !rp_log_pass_one(txn->node, txn->slot_version.slot,
 											 txn->slot_version.seq, position_collect, NULL))
 		elog(ERROR, "the transaction that is being applied is not in its change log");

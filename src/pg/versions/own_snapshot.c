@@ -53,7 +53,7 @@ rp_own_snapshot(RpApplyTransaction *txn, RpOpenRelation *open, uint64 *seq)
 			return snapshot;
 		UnregisterSnapshotFromOwner(snapshot, TopTransactionResourceOwner);
 		if (open->never_wait)
-			rp_relation_busy(open->map);
+			rp_relation_fail_busy(open->map);
 		XactLockTableWait(hidden.first_xid, NULL, NULL, XLTW_None);
 	}
 }
