@@ -7,7 +7,7 @@
  */
 #include <string.h>
 
-#include "p2p_ballot.h"
+#include "p2p_vote_message.h"
 #include "p2p_compare.h"
 #include "p2p_copy.h"
 #include "p2p_fetch.h"
@@ -125,8 +125,9 @@ fuzz_message(const uint8_t *bytes, size_t length)
 		case P2P_MSG_REJOIN:
 			ROUND_TRIP(P2pRejoin, p2p_get_rejoin, p2p_put_rejoin, P2P_REJOIN_SIZE);
 			break;
-		case P2P_MSG_BALLOT:
-			ROUND_TRIP(P2pBallot, p2p_get_ballot, p2p_put_ballot, P2P_BALLOT_MAX_SIZE);
+		case P2P_MSG_VOTE:
+			ROUND_TRIP(P2pVoteMessage, p2p_get_vote_message, p2p_put_vote_message,
+					   P2P_VOTE_MESSAGE_MAX_SIZE);
 			break;
 		case P2P_MSG_ACKS:
 			ROUND_TRIP(P2pAcks, p2p_get_acks, p2p_put_acks, P2P_ACKS_SIZE);

@@ -11,7 +11,7 @@
 
 #include <lz4.h>
 
-#include "p2p_ballot.h"
+#include "p2p_vote_message.h"
 #include "p2p_answer.h"
 #include "p2p_body.h"
 #include "p2p_compare.h"
@@ -370,7 +370,7 @@ seed_requests(void)
 	put_message(&w);
 	p2p_put_rejoin(&w, &(P2pRejoin) {1, {2}, 3, true, false});
 	put_message(&w);
-	p2p_put_ballot(&w, &(P2pBallot) {.record.promised = 1, .asks = true});
+	p2p_put_vote_message(&w, &(P2pVoteMessage) {.record.promised = 1, .asks = true});
 	put_message(&w);
 	fuzz_put_evicted(&w);
 	put_message(&w);

@@ -118,9 +118,9 @@ TURN := turn/group.c turn/group.h $(patsubst %,$(CORE)/p2p_%,turn.c turn.h types
 $(BUILD)/turn: turn/seeds.c random.c $(TURN) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=5 $(filter %.c,$^) -o $@
 
-# with short logs and without late ballots, so that its states are small
+# with short logs and without late messages, so that its states are small
 $(BUILD)/turn_search: turn/search.c $(MODEL) $(TURN) | $(FOLDERS)
-	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=2 -DRECORDS=12 -DBALLOTS=1 $(filter %.c,$^) -o $@
+	@$(CC) $(CFLAGS) -flto -Imodel -DP2P_MAX_MEMBERS=2 -DRECORDS=12 -DMESSAGES=1 $(filter %.c,$^) -o $@
 
 $(BUILD)/parallel: $(wildcard parallel/*.[ch] $(CORE)/*.h) random.c \
 		$(patsubst %,$(CORE)/p2p_%.c,resolve stamp vector buf types) | $(FOLDERS)

@@ -5,7 +5,7 @@
 #ifndef P2P_ELECTOR_H
 #define P2P_ELECTOR_H
 
-#include "p2p_ballot.h"
+#include "p2p_vote_message.h"
 
 /* What the caller knows about its node. It updates this before each call of p2p_terms.h. */
 typedef struct P2pTermFacts
@@ -26,7 +26,10 @@ typedef struct P2pTermFacts
 	int64_t probation_us; /* for so long, a node must be healthy before it replaces a leader */
 } P2pTermFacts;
 
-/* The last ballot of another member. The fields without a comment are those of P2pBallot. */
+/*
+ * The last vote message of another member. The fields without a comment are those of
+ * P2pVoteMessage.
+ */
 typedef struct P2pTermPeer
 {
 	P2pOrigin origin;
@@ -42,7 +45,7 @@ typedef struct P2pTermPeer
 	uint32_t priority;
 	P2pReadiness readiness;
 	bool is_bound;
-	int64_t asked_us;       /* when the request for that ballot was sent */
+	int64_t asked_us;       /* when the request for that vote message was sent */
 	int64_t fresh_until_us; /* until when its last reply counts as recent */
 	int64_t lease_until_us; /* the lease that it has given to this node */
 } P2pTermPeer;

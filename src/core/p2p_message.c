@@ -63,31 +63,31 @@ phase_known(uint8_t phase)
 }
 
 static void
-put_turn_ballot(P2pWriter *w, const P2pTurnBallot *ballot)
+put_turn_message(P2pWriter *w, const P2pTurnMessage *turn_message)
 {
-	p2p_put_varint(w, ballot->next.rank);
-	p2p_put_id(w, &ballot->next.forcer);
-	p2p_put_varint(w, ballot->next.count);
-	p2p_put_varint(w, ballot->request);
-	p2p_put_u8(w, ballot->asks);
-	p2p_put_i64(w, ballot->waits_since);
-	p2p_put_u8(w, ballot->retires);
-	p2p_put_origin(w, &ballot->vote.member);
-	p2p_put_varint(w, ballot->vote.request);
+	p2p_put_varint(w, turn_message->next.rank);
+	p2p_put_id(w, &turn_message->next.forcer);
+	p2p_put_varint(w, turn_message->next.count);
+	p2p_put_varint(w, turn_message->request);
+	p2p_put_u8(w, turn_message->asks);
+	p2p_put_i64(w, turn_message->waits_since);
+	p2p_put_u8(w, turn_message->retires);
+	p2p_put_origin(w, &turn_message->vote.member);
+	p2p_put_varint(w, turn_message->vote.request);
 }
 
 static void
-get_turn_ballot(P2pReader *r, P2pTurnBallot *ballot)
+get_turn_message(P2pReader *r, P2pTurnMessage *turn_message)
 {
-	ballot->next.rank = p2p_get_varint(r);
-	p2p_get_id(r, &ballot->next.forcer);
-	ballot->next.count = p2p_get_varint(r);
-	ballot->request = p2p_get_varint(r);
-	ballot->asks = p2p_get_bool(r);
-	ballot->waits_since = p2p_get_i64(r);
-	ballot->retires = p2p_get_bool(r);
-	p2p_get_origin(r, &ballot->vote.member);
-	ballot->vote.request = p2p_get_varint(r);
+	turn_message->next.rank = p2p_get_varint(r);
+	p2p_get_id(r, &turn_message->next.forcer);
+	turn_message->next.count = p2p_get_varint(r);
+	turn_message->request = p2p_get_varint(r);
+	turn_message->asks = p2p_get_bool(r);
+	turn_message->waits_since = p2p_get_i64(r);
+	turn_message->retires = p2p_get_bool(r);
+	p2p_get_origin(r, &turn_message->vote.member);
+	turn_message->vote.request = p2p_get_varint(r);
 }
 
 /* Encode the part of a state that is signed. */
@@ -114,7 +114,7 @@ state_encode(const P2pNodeState *state, const P2pId *group, uint8_t *memory, siz
 	p2p_put_text_field(&w, state->location, sizeof(state->location));
 	p2p_put_i64(&w, state->yields_to);
 	p2p_put_u8(&w, (uint8_t) state->service);
-	put_turn_ballot(&w, &state->ballot);
+	put_turn_message(&w, &state->turn_message);
 	p2p_put_u32(&w, state->turn_session_pid);
 	p2p_put_u64(&w, state->same_since);
 	return w;
@@ -164,7 +164,7 @@ p2p_state_parse(const void *bytes, size_t length, P2pNodeState *state)
 	p2p_get_text(&r, state->location, sizeof(state->location));
 	state->yields_to = p2p_get_i64(&r);
 	state->service = (P2pService) p2p_get_u8(&r);
-	get_turn_ballot(&r, &state->ballot);
+	get_turn_message(&r, &state->turn_message);
 	state->turn_session_pid = p2p_get_u32(&r);
 	state->same_since = p2p_get_u64(&r);
 	(void) p2p_get_bytes(&r, P2P_SIGNATURE_SIZE);

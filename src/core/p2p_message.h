@@ -63,7 +63,7 @@ typedef enum P2pMessageKind
 	P2P_MSG_REJOIN = 15,
 	P2P_MSG_ACKS = 16,
 	P2P_MSG_FETCH = 17,
-	P2P_MSG_BALLOT = 18,
+	P2P_MSG_VOTE = 18,
 	P2P_MSG_PUSH = 19
 } P2pMessageKind;
 
@@ -115,7 +115,7 @@ typedef struct P2pNodeState
 	 */
 	P2pStamp yields_to;
 	P2pService service;
-	P2pTurnBallot ballot;      /* its part in the turn for schema changes */
+	P2pTurnMessage turn_message; /* its part in the turn for schema changes */
 	uint32_t turn_session_pid; /* the session that has the turn while another member waits; or 0 */
 	/* All states from this counter on differ only in counter and report.age_s; 0 = not known. */
 	uint64_t same_since;
@@ -128,9 +128,9 @@ typedef struct P2pNodeState
  * Maximum size in bytes of an encoded state. The format is: u8 protocol, group id, u8 reads, node
  * (id, u32 epoch), u64 counter, u8 phase, u64 log_bytes, vectors stored, oldest, ack, u64
  * dsn_serial, text dsn, incarnation, report (p2p_finding.h), text location, i64 yields_to, u8
- * service, ballot, u32 turn_session_pid, u64 same_since; then a signature of 64 bytes over
- * everything before it. A ballot is: varint rank, id forcer, varint count, varint request, u8 asks,
- * i64 waits_since, u8 retires, and the vote: origin, varint request. ONLY APPEND to phases.
+ * service, turn message, u32 turn_session_pid, u64 same_since; then a signature of 64 bytes over
+ * everything before it. A turn message is: varint rank, id forcer, varint count, varint request, u8
+ * asks, i64 waits_since, u8 retires, and the vote: origin, varint request. ONLY APPEND to phases.
  */
 #define P2P_STATE_MAX_SIZE \
 	(189 + 3 * P2P_VECTOR_MAX_SIZE + P2P_DSN_SIZE + P2P_INCARNATION_MAX_SIZE + \

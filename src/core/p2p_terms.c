@@ -530,11 +530,11 @@ p2p_terms_speaks(const P2pElector *e)
 }
 
 void
-p2p_terms_tell(const P2pElector *e, P2pBallot *ballot)
+p2p_terms_tell(const P2pElector *e, P2pVoteMessage *vote_message)
 {
 	P2pTermPeer me = own(e);
 
-	*ballot = (P2pBallot) {
+	*vote_message = (P2pVoteMessage) {
 		.record = e->record,
 		.length = me.length,
 		.applied = me.applied,
@@ -605,20 +605,21 @@ p2p_terms_learn(P2pElector *e, const P2pTermRecord *other)
 
 /* Learn from a request or a reply. */
 static void
-ballot_learn(P2pElector *e, const P2pBallot *ballot)
+message_learn(P2pElector *e, const P2pVoteMessage *vote_message)
 {
 	P2pTermRecord *record = &e->record;
 
 	time_pass(e);
-	p2p_terms_learn(e, &ballot->record);
-	if (ballot->ended > e->ended)
+	p2p_terms_learn(e, &vote_message->record);
+	if (vote_message->ended > e->ended)
 	{
-		e->ended = ballot->ended;
-		e->successor = ballot->successor;
+		e->ended = vote_message->ended;
+		e->successor = vote_message->successor;
 	}
-	if (ballot->ended == record->history.tenure || record->chosen_tenure > record->history.tenure)
+	if (vote_message->ended == record->history.tenure ||
+		record->chosen_tenure > record->history.tenure)
 		e->bound_until_us = 0;
-	history_adopt(e, &ballot->record.history);
+	history_adopt(e, &vote_message->record.history);
 }
 
 /*
@@ -626,7 +627,7 @@ ballot_learn(P2pElector *e, const P2pBallot *ballot)
  * none, because it cannot commit.
  */
 static bool
-lease_grant(P2pElector *e, const P2pBallot *request)
+lease_grant(P2pElector *e, const P2pVoteMessage *request)
 {
 	const P2pHistory *history = &e->record.history;
 	uint64_t stored = p2p_vector_get(&e->facts.stored, &history->leader);
@@ -642,12 +643,12 @@ lease_grant(P2pElector *e, const P2pBallot *request)
 }
 
 uint64_t
-p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request)
+p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *request)
 {
 	uint64_t term = request->record.promised;
 	uint64_t granted;
 
-	ballot_learn(e, request);
+	message_learn(e, request);
 	granted = lease_grant(e, request) ? e->record.history.tenure : 0;
 	if (request->asks && term > e->record.promised &&
 		(!own(e).is_bound || p2p_origin_equal(from, &e->record.history.leader)))
@@ -665,14 +666,14 @@ p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request)
 }
 
 void
-p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us)
+p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply, int64_t sent_us)
 {
 	P2pTermPeer *peer = peer_enter(e, from);
 	int64_t until_us = sent_us + held_us(e);
 
 	if (sent_us < peer->asked_us)
 		return;
-	ballot_learn(e, reply);
+	message_learn(e, reply);
 	peer->asked_us = sent_us;
 	peer->promised = reply->record.promised;
 	peer->supports = p2p_origin_equal(&reply->record.promised_to, &e->self);

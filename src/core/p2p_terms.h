@@ -23,11 +23,12 @@ void p2p_terms_step(P2pElector *e);
 /* Return whether this node has to send requests to all members. */
 bool p2p_terms_speaks(const P2pElector *e);
 /* Describe this node. The fields that only requests or only replies have are set to zero. */
-void p2p_terms_tell(const P2pElector *e, P2pBallot *ballot);
+void p2p_terms_tell(const P2pElector *e, P2pVoteMessage *vote_message);
 /* Take a member's request. Returns the field `granted` of the reply. */
-uint64_t p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pBallot *request);
+uint64_t p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *request);
 /* Take a member's reply to a request that this node has sent at sent_us. */
-void p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pBallot *reply, int64_t sent_us);
+void p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply,
+					int64_t sent_us);
 /* Take from another node's record only what is chosen. This needs no facts. */
 void p2p_terms_learn(P2pElector *e, const P2pTermRecord *other);
 /* Return when a leader has sent the last request for which a majority has voted. */

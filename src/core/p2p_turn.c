@@ -14,7 +14,7 @@
  * these, so all requests for one number count the same voters, and two quorums have one in common.
  * That voter takes its vote back only when the request can have no effect any more:
  *
- *	  withdrawn		A later ballot of the requester is not open, and does not call the turn used.
+ *	  withdrawn		A later message of the requester is not open, and does not call the turn used.
  *					A node that has committed a command calls it used, also after a restart.
  *	  evicted		The eviction is settled. So the voter has applied all commands of that node
  *					that will ever count, and knows whether the turn is used.
@@ -26,9 +26,9 @@
  * reject that commit only afterwards, with all later transactions of its node.
  *
  * A voter need not have applied the earlier turns: a command can take an hour there. It keeps only
- * the last ballot of each member. If that has a greater number, an earlier vote for that member may
- * have been used, so the voter refuses the lower number. Its requester will learn that the turn is
- * over. This must not outlast an eviction, as the rule of Raft would: the survivors may need a
+ * the last message of each member. If that has a greater number, an earlier vote for that member
+ * may have been used, so the voter refuses the lower number. Its requester will learn that the turn
+ * is over. This must not outlast an eviction, as the rule of Raft would: the survivors may need a
  * number again that only the evicted node had used.
  *
  * Progress. The node whose transaction has waited longest goes first. The others withdraw, and a
@@ -184,7 +184,7 @@ peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
 
 void
 p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
-			  const P2pTurnBallot *ballot)
+			  const P2pTurnMessage *message)
 {
 	P2pTurnRecord *record = &turn->record;
 	P2pTurnPeer *peer;
@@ -200,18 +200,18 @@ p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
 	}
 	peer = &record->peers[peer_find(turn, from)];
 	/* a request is open first, and closed later */
-	if (ballot->request < peer->request ||
-		(ballot->request == peer->request && ballot->asks && !peer->asks))
+	if (message->request < peer->request ||
+		(message->request == peer->request && message->asks && !peer->asks))
 		return;
-	peer->has_our_vote &= ballot->asks && ballot->request == peer->request;
-	peer->next = ballot->next;
-	peer->request = ballot->request;
-	peer->asks = ballot->asks;
-	peer->waits_since = ballot->waits_since;
-	peer->retires = ballot->retires;
-	if (p2p_origin_equal(&ballot->vote.member, &facts->self) &&
-		ballot->vote.request > peer->voted_request)
-		peer->voted_request = ballot->vote.request;
+	peer->has_our_vote &= message->asks && message->request == peer->request;
+	peer->next = message->next;
+	peer->request = message->request;
+	peer->asks = message->asks;
+	peer->waits_since = message->waits_since;
+	peer->retires = message->retires;
+	if (p2p_origin_equal(&message->vote.member, &facts->self) &&
+		message->vote.request > peer->voted_request)
+		peer->voted_request = message->vote.request;
 }
 
 void
@@ -429,31 +429,31 @@ votes_give(P2pTurn *turn, const P2pTurnFacts *facts)
 }
 
 void
-p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *ballot)
+p2p_turn_message(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnMessage *message)
 {
 	const P2pTurnPeer *chosen = NULL;
 
 	assert(!turn->is_dirty);
-	memset(ballot, 0, sizeof(*ballot));
-	ballot->next = next_number(&facts->history);
-	ballot->request = turn->record.request;
-	ballot->asks = asks(turn, facts);
-	ballot->waits_since = facts->waits_since;
-	ballot->retires = facts->retires;
+	memset(message, 0, sizeof(*message));
+	message->next = next_number(&facts->history);
+	message->request = turn->record.request;
+	message->asks = asks(turn, facts);
+	message->waits_since = facts->waits_since;
+	message->retires = facts->retires;
 	for (uint32_t i = 0; i < turn->record.npeers; i++)
 	{
 		const P2pTurnPeer *peer = &turn->record.peers[i];
 
 		if (peer->has_our_vote && is_present(facts, &peer->origin) &&
-			p2p_turn_compare(&peer->next, chosen != NULL ? &chosen->next : &ballot->next) >= 0)
+			p2p_turn_compare(&peer->next, chosen != NULL ? &chosen->next : &message->next) >= 0)
 			chosen = peer;
 	}
 	if (chosen != NULL)
-		ballot->vote = (P2pTurnVote) {chosen->origin, chosen->request};
+		message->vote = (P2pTurnVote) {chosen->origin, chosen->request};
 }
 
 bool
-p2p_turn_ballots_equal(const P2pTurnBallot *a, const P2pTurnBallot *b)
+p2p_turn_messages_equal(const P2pTurnMessage *a, const P2pTurnMessage *b)
 {
 	return p2p_turn_compare(&a->next, &b->next) == 0 && a->request == b->request &&
 		   a->asks == b->asks && a->waits_since == b->waits_since && a->retires == b->retires &&

@@ -7,9 +7,9 @@
  *
  * The caller does this for one node, and protects the P2pTurn from concurrent use:
  *
- * - It passes each ballot of another member to p2p_turn_hear().
+ * - It passes each message of another member to p2p_turn_hear().
  * - After that, and whenever a fact has changed, it calls p2p_turn_step(). If is_dirty is set, it
- *   flushes `record` and clears the flag. Then it publishes p2p_turn_ballot().
+ *   flushes `record` and clears the flag. Then it publishes p2p_turn_message().
  * - A schema transaction waits for p2p_turn_may_enter(), and sets is_busy.
  * - In the phase P2P_TURN_ENDING, the caller commits the record of p2p_turn_end().
  * - It adds the commands and ends of all nodes to the history.
@@ -53,8 +53,8 @@ typedef struct P2pTurnVote
 	uint64_t request;
 } P2pTurnVote;
 
-/* All that a node says about the turn. Ballots may be lost, repeated or late. */
-typedef struct P2pTurnBallot
+/* All that a node says about the turn. Messages may be lost, repeated or late. */
+typedef struct P2pTurnMessage
 {
 	P2pTurnNumber next;   /* the first turn that it does not know to be used */
 	uint64_t request;     /* how many requests it has made so far */
@@ -62,9 +62,9 @@ typedef struct P2pTurnBallot
 	P2pStamp waits_since; /* see P2pTurnFacts */
 	bool retires;
 	P2pTurnVote vote; /* for the greatest turn, since the others are over; request 0 = none */
-} P2pTurnBallot;
+} P2pTurnMessage;
 
-/* What a node has heard from another member. The first five fields are those of its ballot. */
+/* What a node has heard from another member. The first five fields are those of its message. */
 typedef struct P2pTurnPeer
 {
 	P2pTurnNumber next;
@@ -97,7 +97,7 @@ typedef enum P2pTurnPhase
 typedef struct P2pTurn
 {
 	P2pTurnRecord record;
-	bool is_dirty; /* `record` must be flushed before the next ballot */
+	bool is_dirty; /* `record` must be flushed before the next message */
 	P2pTurnPhase phase;
 	P2pTurnNumber number; /* that the node asks for, holds or ends */
 } P2pTurn;
@@ -136,15 +136,17 @@ void p2p_turn_note_command(P2pTurnHistory *history, const P2pTurnNumber *number,
 /* Add the end of a turn to the history. The order does not matter. */
 void p2p_turn_note_end(P2pTurnHistory *history, const P2pTurnEnd *end);
 
-/* Take in a ballot of the member `from`. It is ignored unless that is another present member. */
+/* Take in a message of the member `from`. It is ignored unless that is another present member. */
 void p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
-				   const P2pTurnBallot *ballot);
+				   const P2pTurnMessage *message);
 /* Ask for the turn, take it or give it up, and vote. */
 void p2p_turn_step(P2pTurn *turn, const P2pTurnFacts *facts);
-/* Fill in this node's ballot. Call it only after p2p_turn_step(), and not while is_dirty is set. */
-void p2p_turn_ballot(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnBallot *ballot);
-/* Return whether two ballots say the same. */
-bool p2p_turn_ballots_equal(const P2pTurnBallot *a, const P2pTurnBallot *b);
+/*
+ * Fill in this node's message. Call it only after p2p_turn_step(), and not while is_dirty is set.
+ */
+void p2p_turn_message(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnMessage *message);
+/* Return whether two messages say the same. */
+bool p2p_turn_messages_equal(const P2pTurnMessage *a, const P2pTurnMessage *b);
 
 /* Return whether a schema transaction may begin. Its commands then name turn->number. */
 bool p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts);

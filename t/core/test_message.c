@@ -66,11 +66,11 @@ describe_state(P2pNodeState *state, uint32_t n)
 	strcpy(state->location, "lisbon");
 	state->yields_to = 66;
 	state->service = P2P_SERVICE_BEHIND;
-	state->ballot = (P2pTurnBallot) {.next = {UINT64_MAX, {{1}}, UINT64_MAX - 1},
-									 .request = UINT64_MAX - 2,
-									 .asks = true,
-									 .waits_since = 77,
-									 .vote = {{{{2}}, 3}, UINT64_MAX - 3}};
+	state->turn_message = (P2pTurnMessage) {.next = {UINT64_MAX, {{1}}, UINT64_MAX - 1},
+											.request = UINT64_MAX - 2,
+											.asks = true,
+											.waits_since = 77,
+											.vote = {{{{2}}, 3}, UINT64_MAX - 3}};
 	state->turn_session_pid = 4711;
 	for (int i = 0; i < P2P_INCARNATION_EARLIER + 2; i++)
 		p2p_incarnation_next(&state->incarnation, 100 + (uint64_t) i);
@@ -120,7 +120,7 @@ test_message_state_round_trips_and_verifies(void **unused)
 	assert_string_equal(found.location, state.location);
 	assert_int_equal(found.yields_to, 66);
 	assert_int_equal(found.service, P2P_SERVICE_BEHIND);
-	assert_true(p2p_turn_ballots_equal(&found.ballot, &state.ballot));
+	assert_true(p2p_turn_messages_equal(&found.turn_message, &state.turn_message));
 	assert_int_equal(found.turn_session_pid, 4711);
 	assert_memory_equal(&found.incarnation, &state.incarnation, sizeof(P2pIncarnation));
 	assert_int_equal(found.report.age_s, 3);
@@ -684,7 +684,7 @@ read_message(const uint8_t *bytes, size_t length, void *context)
 			break; /* test_compare.c */
 		case P2P_MSG_FETCH:
 			break; /* test_fetch.c */
-		case P2P_MSG_BALLOT:
+		case P2P_MSG_VOTE:
 		case P2P_MSG_PUSH:
 			break; /* contrib/fuzz */
 		case P2P_MSG_REJOIN:

@@ -142,7 +142,7 @@ cases([],
 		$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_replication WHERE application_name = 'replp2p'})
 		  or die 'no sync worker';
 		$g->eventually('c', q{SELECT count(*) > 0 FROM pg_stat_activity WHERE application_name ~ 'replp2p leader'})
-		  or die 'no ballots';
+		  or die 'no vote messages';
 		like(refusal($g, 'b', q{SELECT replp2p.set_leader('b')}), qr/ERROR/, 'the clone is not elected');
 		unlike($g->node('c')->log_text, qr/this node leads/, 'nor is the node that lags');
 

@@ -326,7 +326,7 @@ message_make(Group *g, int from, int to, Message *m)
 	m->to = to;
 	m->is_reply = false;
 	m->sent_us = node->e.facts.now_us;
-	p2p_terms_tell(&node->e, &m->ballot);
+	p2p_terms_tell(&node->e, &m->vote_message);
 	return true;
 }
 
@@ -342,17 +342,17 @@ message_deliver(Group *g, Message *m)
 		return false;
 	if (m->is_reply)
 	{
-		p2p_terms_hear(node_enter(g, i), &from, &m->ballot, m->sent_us);
+		p2p_terms_hear(node_enter(g, i), &from, &m->vote_message, m->sent_us);
 		node_leave(g, i);
 		if (node->sponsor == 1 + m->from &&
-			node->e.record.history.term >= m->ballot.record.history.term)
+			node->e.record.history.term >= m->vote_message.record.history.term)
 			node->sponsor = 0;
 		return false;
 	}
-	granted = p2p_terms_serve(node_enter(g, i), &from, &m->ballot);
+	granted = p2p_terms_serve(node_enter(g, i), &from, &m->vote_message);
 	node_leave(g, i);
-	p2p_terms_tell(&node->e, &m->ballot);
-	m->ballot.granted = granted;
+	p2p_terms_tell(&node->e, &m->vote_message);
+	m->vote_message.granted = granted;
 	m->to = m->from;
 	m->from = i;
 	m->is_reply = true;
@@ -360,7 +360,7 @@ message_deliver(Group *g, Message *m)
 }
 
 void
-ballots_exchange(Group *g, int from, int to)
+messages_exchange(Group *g, int from, int to)
 {
 	Message m;
 
@@ -435,7 +435,7 @@ group_round(Group *g)
 			for (int o = 0; o < g->n; o++)
 				while (node_pull(g, i, other, o))
 					;
-			ballots_exchange(g, i, other);
+			messages_exchange(g, i, other);
 			node_rewind(g, i, other);
 		}
 		node_apply(g, i);

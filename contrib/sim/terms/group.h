@@ -62,7 +62,7 @@ typedef struct Message
 	int to;
 	bool is_reply;
 	int64_t sent_us; /* of the request */
-	P2pBallot ballot;
+	P2pVoteMessage vote_message;
 } Message;
 
 P2pOrigin origin_of(int i);
@@ -90,7 +90,7 @@ bool message_make(Group *g, int from, int to, Message *m);
 /* Deliver a message. Returns true if it has become a reply. */
 bool message_deliver(Group *g, Message *m);
 /* Make and deliver a request and its reply. */
-void ballots_exchange(Group *g, int from, int to);
+void messages_exchange(Group *g, int from, int to);
 
 void client_read(Group *g, int i);
 /* Begin a write, or commit the one that has begun. */

@@ -232,7 +232,7 @@ dependency_lose(int leader, int writer)
 	{
 		while (node_pull(g, i, leader, leader))
 			;
-		ballots_exchange(g, leader, i);
+		messages_exchange(g, leader, i);
 	}
 	node_kill(leader);
 	node_kill(writer);

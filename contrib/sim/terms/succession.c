@@ -43,7 +43,7 @@ node_act(int i, bool asks_all)
 			while (node_pull(g, i, other, o))
 				;
 		if ((mute >> i & 1) == 0 && (asks_all || p2p_terms_speaks(&g->nodes[i].e)))
-			ballots_exchange(g, i, other);
+			messages_exchange(g, i, other);
 	}
 	if ((stalled >> i & 1) == 0 || g->nodes[i].e.leads)
 		node_apply(g, i);

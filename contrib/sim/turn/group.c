@@ -134,7 +134,7 @@ node_step(Group *g, int i)
 {
 	Node *node = &g->nodes[i];
 	P2pTurnFacts facts;
-	P2pTurnBallot ballot;
+	P2pTurnMessage message;
 
 	if (!is_working(g, i))
 		return;
@@ -143,11 +143,11 @@ node_step(Group *g, int i)
 	if (node->turn.is_dirty)
 		node->disk = node->turn.record;
 	node->turn.is_dirty = false;
-	p2p_turn_ballot(&node->turn, &facts, &ballot);
-	if (memcmp(&ballot, &node->ballots[0], sizeof(ballot)) == 0)
+	p2p_turn_message(&node->turn, &facts, &message);
+	if (memcmp(&message, &node->messages[0], sizeof(message)) == 0)
 		return;
-	memmove(&node->ballots[1], &node->ballots[0], (BALLOTS - 1) * sizeof(ballot));
-	memcpy(&node->ballots[0], &ballot, sizeof(ballot));
+	memmove(&node->messages[1], &node->messages[0], (MESSAGES - 1) * sizeof(message));
+	memcpy(&node->messages[0], &message, sizeof(message));
 }
 
 static bool
@@ -380,7 +380,7 @@ pair_happen(Group *g, Event event, int i, int other)
 		case HEAR_LATE:
 			facts_read(g, i, &facts);
 			p2p_turn_hear(&node->turn, &facts, &origin,
-						  &g->nodes[other].ballots[event == HEAR ? 0 : BALLOTS - 1]);
+						  &g->nodes[other].messages[event == HEAR ? 0 : MESSAGES - 1]);
 			return true;
 		case APPLY:
 			return record_apply(g, i, other, node->db.gone);

@@ -11,8 +11,8 @@
 #ifndef RECORDS
 #define RECORDS 48 /* in the log of one node */
 #endif
-#ifndef BALLOTS
-#define BALLOTS 3 /* of one node that can still arrive */
+#ifndef MESSAGES
+#define MESSAGES 3 /* of one node that can still arrive */
 #endif
 
 typedef enum RecordKind
@@ -49,7 +49,7 @@ typedef struct Node
 {
 	P2pTurn turn;
 	P2pTurnRecord disk;
-	P2pTurnBallot ballots[BALLOTS]; /* the newest one first */
+	P2pTurnMessage messages[MESSAGES]; /* the newest one first */
 	Database db;
 	Database flushed; /* what survives a crash, and what other nodes can get */
 	Record log[RECORDS];
@@ -77,7 +77,7 @@ typedef struct Group
 /* What node i can do. The first ones concern another node, too. */
 typedef enum Event
 {
-	HEAR,      /* the newest ballot of the other node */
+	HEAR,      /* the newest message of the other node */
 	HEAR_LATE, /* its oldest one */
 	APPLY,     /* its next record */
 	SUSPECT,   /* take it for dead, or for alive again */
@@ -107,7 +107,7 @@ extern const char *const event_names[EVENTS];
 void group_init(Group *g, int n);
 /* Let an event happen to node i. Returns false if it cannot. It may set g->wrong. */
 bool group_happen(Group *g, Event event, int i, int other);
-/* Let node i follow the rules, and publish its ballot. */
+/* Let node i follow the rules, and publish its message. */
 void node_step(Group *g, int i);
 /*
  * Repair all faults, and let the work end. Then check that the nodes are equal, and that they can

@@ -17,7 +17,7 @@
  * Which peer may send what. The backend checks this for every message, because membership changes:
  *
  *	  member		GOSSIP, PULL, PUSH, JOIN_CHECK, JOIN (again), COPY (only while it joins:
- *					transfer/serve.c), COMPARE, FETCH, BALLOT
+ *					transfer/serve.c), COMPARE, FETCH, VOTE
  *	  left			GOSSIP, to learn when all members have its changes; JOIN_CHECK, JOIN
  *	  stranger		JOIN_CHECK, JOIN
  *	  evicted		nothing: it is told that it is evicted
@@ -409,8 +409,8 @@ answer(RpNode *node, const uint8 *plain, size_t length, StringInfo reply)
 		case P2P_MSG_FETCH:
 			Assert(peer.kind == PEER_MEMBER);
 			return answer_fetch(node, &r, reply);
-		case P2P_MSG_BALLOT:
-			return rp_serve_ballot(node, &peer.origin, (P2pBlock) {plain, length}, reply);
+		case P2P_MSG_VOTE:
+			return rp_serve_vote(node, &peer.origin, (P2pBlock) {plain, length}, reply);
 		case P2P_MSG_REJOIN:
 			return answer_rejoin(node, &r, reply);
 		case P2P_MSG_JOIN_CHECK:

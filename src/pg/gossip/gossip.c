@@ -67,7 +67,7 @@
 #include "query/catalog.h"
 #include "schema/closure/drain.h"
 #include "schema/closure/gate.h"
-#include "schema/turn/ballots.h"
+#include "schema/turn/voting.h"
 #include "sequences/alone.h"
 #include "sequences/numbers.h"
 #include "server/callbacks.h"
@@ -305,7 +305,7 @@ gossip_exchange_messages(Gossip *gossip)
 {
 	bool changed = false;
 	bool is_tick;
-	bool has_new_ballot;
+	bool has_new_turn_message;
 	int64 due_us;
 	int64 left_us;
 	const char *evicted_by;
@@ -323,13 +323,13 @@ gossip_exchange_messages(Gossip *gossip)
 	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
 	gate_due_us = rp_closure_gate_watch(gossip->node);
 	rp_drain_step(gossip->node); /* first, because a shutdown waits for the end of the turn */
-	has_new_ballot = rp_ballots_step(gossip->node, changed || is_tick);
+	has_new_turn_message = rp_turn_voting_step(gossip->node, changed || is_tick);
 	if (is_tick)
 	{
 		gossip_run_interval(gossip);
 		changed = true;
 	}
-	else if (has_new_ballot)
+	else if (has_new_turn_message)
 		changed |= gossip_publish_state(gossip, false);
 	else if (rp_acks_wanted(gossip->node, RP_ACK_STATE) || rp_detector_is_suspected(gossip->node))
 		changed |= gossip_publish_state(gossip, !rp_detector_is_suspected(gossip->node));
@@ -340,7 +340,7 @@ gossip_exchange_messages(Gossip *gossip)
 	rp_pull_prepare(gossip->pull);
 	rp_events_save(gossip->node);
 
-	due_us = Min(gossip->tick_due_us, rp_ballots_due_us());
+	due_us = Min(gossip->tick_due_us, rp_turn_voting_due_us());
 	due_us = Min(due_us, gate_due_us);
 	if (rp_pull_due_us(gossip->pull) != 0)
 		due_us = Min(due_us, rp_pull_due_us(gossip->pull));
@@ -480,7 +480,7 @@ gossip_absorb_states(Gossip *gossip, bool *any_differs)
 		*any_differs |= state.same_since == 0 || state.same_since > gossip->seen[slot];
 		gossip->seen[slot] = state.counter;
 		rp_pull_heard(gossip->pull, slot, &state);
-		rp_ballots_hear(slot, &state.ballot);
+		rp_turn_voting_hear(slot, &state.turn_message);
 		rp_released_strip(node, &state.ack); /* the next ack must cover this one */
 		rp_stability_hear(gossip->stability, slot, &state.node, &state.ack);
 		any = true;

@@ -2,9 +2,9 @@
  * leader_sql.c
  *	  SQL functions set_leader(), force_leader() and is_leader().
  *
- * The first two check the ballots of all members. Then they repeat an order until the workers have
- * carried it out. An order lapses if its session ends. The checks only serve for clear errors: the
- * election is safe with any order but that of force_leader().
+ * The first two check the vote messages of all members. Then they repeat an order until the workers
+ * have carried it out. An order lapses if its session ends. The checks only serve for clear errors:
+ * the election is safe with any order but that of force_leader().
  */
 #include "postgres.h"
 
@@ -61,13 +61,13 @@ poll_take(RpNode *node)
 static const P2pTermRecord *
 latest_record(const List *poll)
 {
-	const P2pTermRecord *latest = &((RpPolled *) linitial(poll))->ballot.record;
+	const P2pTermRecord *latest = &((RpPolled *) linitial(poll))->vote_message.record;
 	const ListCell *cell;
 
 	foreach(cell, poll)
 	{
 		const RpPolled *polled = lfirst(cell);
-		const P2pTermRecord *record = &polled->ballot.record;
+		const P2pTermRecord *record = &polled->vote_message.record;
 
 		if (polled->has_answered && (record->history.term != latest->history.term
 										 ? record->history.term > latest->history.term
@@ -116,7 +116,7 @@ is_last_candidate(RpNode *node, const List *poll, int slot)
 		const RpPolled *polled = lfirst(cell);
 
 		if (!polled->has_answered || node->members[polled->slot].role != RP_ROLE_PEER ||
-			polled->ballot.priority == 0)
+			polled->vote_message.priority == 0)
 			continue;
 		if (polled->slot != slot)
 			return false;
@@ -170,7 +170,7 @@ member_refuse(const RpPolled *polled, const char *reason)
 static void
 fitness_required(const RpPolled *polled, bool shall_lead)
 {
-	P2pObstacle obstacle = polled->ballot.obstacle;
+	P2pObstacle obstacle = polled->vote_message.obstacle;
 
 	if (!polled->has_answered)
 		member_refuse(polled, "it cannot be reached, or is not active");
@@ -184,8 +184,8 @@ ending_await(RpNode *node, const List *poll, const RpPolled *member, bool must_e
 {
 	int64 until_us = after_leases(2);
 
-	while (member->has_answered &&
-		   (member->ballot.duty == P2P_DUTY_ENDING || (must_end && member->ballot.leads)))
+	while (member->has_answered && (member->vote_message.duty == P2P_DUTY_ENDING ||
+									(must_end && member->vote_message.leads)))
 	{
 		if (rp_monotonic_us() >= until_us)
 			member_refuse(member, "it has not finished its last time as leader");
@@ -219,8 +219,9 @@ nearness_required(RpNode *node, const List *poll, const RpPolled *target)
 	uint64 seq = p2p_vector_get(&latest_record(poll)->chosen, &history.leader);
 	int64 until_us = after_leases(1);
 
-	while (target->ballot.record.history.tenure < history.tenure ||
-		   (target->ballot.record.history.tenure == history.tenure && target->ballot.applied < seq))
+	while (target->vote_message.record.history.tenure < history.tenure ||
+		   (target->vote_message.record.history.tenure == history.tenure &&
+			target->vote_message.applied < seq))
 	{
 		if (rp_monotonic_us() >= until_us)
 			member_refuse(target, "it is far behind");
@@ -236,12 +237,12 @@ is_carried_out(const List *poll, const RpPolled *target)
 	const ListCell *cell;
 
 	if (target != NULL)
-		return target->has_answered && target->ballot.duty == P2P_DUTY_LEADING;
+		return target->has_answered && target->vote_message.duty == P2P_DUTY_LEADING;
 	foreach(cell, poll)
 	{
 		const RpPolled *polled = lfirst(cell);
 
-		if (polled->has_answered && !p2p_record_is_off(&polled->ballot.record))
+		if (polled->has_answered && !p2p_record_is_off(&polled->vote_message.record))
 			return false;
 	}
 	return ((RpPolled *) linitial(poll))->has_answered;
@@ -295,9 +296,9 @@ superior_report(const List *poll, const RpPolled *leader)
 	foreach(cell, poll)
 	{
 		const RpPolled *polled = lfirst(cell);
-		P2pObstacle obstacle = polled->ballot.obstacle;
+		P2pObstacle obstacle = polled->vote_message.obstacle;
 
-		if (polled->has_answered && polled->ballot.priority > best->ballot.priority &&
+		if (polled->has_answered && polled->vote_message.priority > best->vote_message.priority &&
 			(obstacle == P2P_CAN_LEAD || !rp_obstacle_is_intended(obstacle)))
 			best = polled;
 	}

@@ -1,6 +1,6 @@
 /*
  * links.c
- *	  The leader worker's links, and when it sends a ballot on each.
+ *	  The leader worker's links, and when it sends a vote message on each.
  *
  * All nodes keep their links, since clients may take all connections when the leader fails. But
  * only a leader, and a node that hears none, send more than one request in a lease:
@@ -30,7 +30,7 @@ typedef struct Member
 	int number;        /* in the set */
 	int64 sent_us;     /* of the last request */
 	int64 answered_us; /* when the request of the last reply was sent */
-	uint64 voted_term; /* in the last reply; 0 = it had no vote, or was no ballot */
+	uint64 voted_term; /* in the last reply; 0 = it had no vote, or was no vote message */
 	uint64 length;
 } Member;
 
@@ -38,7 +38,7 @@ static Member members[RP_MAX_MEMBERS];
 static int nmembers = 0;
 static RpLinkSet *set = NULL;
 static RpIdentity *me = NULL;
-static uint64 news[6]; /* what the ballot has said since news_us */
+static uint64 news[6]; /* what the vote message has said since news_us */
 static int64 news_us;
 
 /* Open or close the link to one member. dsn is NULL if there is to be none. */
@@ -93,11 +93,12 @@ links_follow(RpNode *node, bool are_needed)
 }
 
 static void
-news_note(const P2pBallot *ballot, int64 now_us)
+news_note(const P2pVoteMessage *vote_message, int64 now_us)
 {
-	const P2pTermRecord *record = &ballot->record;
-	uint64 now[lengthof(news)] = {1 + record->promised, record->history.term, record->chosen_term,
-								  ballot->ended,        ballot->duty,         ballot->is_bound};
+	const P2pTermRecord *record = &vote_message->record;
+	uint64 now[lengthof(news)] = {1 + record->promised, record->history.term,
+								  record->chosen_term,  vote_message->ended,
+								  vote_message->duty,   vote_message->is_bound};
 
 	if (memcmp(now, news, sizeof(news)) != 0)
 		news_us = now_us;
@@ -105,45 +106,45 @@ news_note(const P2pBallot *ballot, int64 now_us)
 }
 
 static bool
-awaits_next_vote(const Member *member, const P2pBallot *ballot)
+awaits_next_vote(const Member *member, const P2pVoteMessage *vote_message)
 {
-	const P2pTermRecord *record = &ballot->record;
+	const P2pTermRecord *record = &vote_message->record;
 
-	return ballot->duty == P2P_DUTY_LEADING && member->voted_term == record->promised &&
+	return vote_message->duty == P2P_DUTY_LEADING && member->voted_term == record->promised &&
 		   p2p_record_is_chosen(record) &&
 		   member->length <= p2p_vector_get(&record->chosen, &record->history.leader);
 }
 
 int64
-rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us)
+rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks, int64 lease_us)
 {
 	int64 now_us = rp_monotonic_us();
 	int64 heartbeat_us = lease_us / HEARTBEATS_PER_LEASE;
 	int64 interval_us;
 	uint32 wait_ms = rp_majority_is_asked(node) ? 1 : (uint32) (heartbeat_us / 1000);
 
-	links_follow(node, ballot != NULL);
-	if (ballot == NULL)
+	links_follow(node, vote_message != NULL);
+	if (vote_message == NULL)
 	{
 		news[0] = 0;
 		return now_us + lease_us;
 	}
-	news_note(ballot, now_us);
+	news_note(vote_message, now_us);
 	interval_us =
 		!speaks ? lease_us : Min(Max((now_us - news_us) / 4, SHORTEST_INTERVAL_US), heartbeat_us);
 	for (Member *member = members; member < members + nmembers; member++)
 	{
-		bool waits = awaits_next_vote(member, ballot);
+		bool waits = awaits_next_vote(member, vote_message);
 		StringInfoData request;
 
 		if (member->link == NULL || member->link->state != RP_LINK_READY ||
 			(!waits && (member->sent_us >= news_us || !speaks) &&
 			 now_us < member->sent_us + interval_us / 2))
 			continue;
-		ballot->wait_ms = waits ? wait_ms : 0;
-		ballot->known_length = member->length;
+		vote_message->wait_ms = waits ? wait_ms : 0;
+		vote_message->known_length = member->length;
 		initStringInfo(&request);
-		rp_ballot_write(&request, ballot);
+		rp_vote_message_write(&request, vote_message);
 		member->sent_us = now_us;
 		rp_link_send(member->link, request.data, request.len, lease_us / 1000);
 	}
@@ -153,12 +154,12 @@ rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us)
 static void
 reply_take(RpNode *node, Member *member)
 {
-	static P2pBallot reply;
+	static P2pVoteMessage reply;
 	P2pElector *e;
 
 	member->answered_us = member->sent_us;
 	member->voted_term = 0;
-	if (!rp_ballot_read(node, member->link->reply.data, member->link->reply.len, &reply) ||
+	if (!rp_vote_message_read(node, member->link->reply.data, member->link->reply.len, &reply) ||
 		(e = rp_vote_begin(node)) == NULL)
 		return;
 	p2p_terms_hear(e, &member->origin, &reply, member->sent_us);
@@ -169,7 +170,7 @@ reply_take(RpNode *node, Member *member)
 }
 
 void
-rp_ballots_receive(RpNode *node, int64 until_us)
+rp_vote_messages_receive(RpNode *node, int64 until_us)
 {
 	int64 now_us = rp_monotonic_us();
 	long timeout_ms = Max(rp_timeout_ms(until_us - now_us), 0);
@@ -197,7 +198,7 @@ rp_ballots_receive(RpNode *node, int64 until_us)
 }
 
 bool
-rp_ballots_are_answered(void)
+rp_vote_messages_are_answered(void)
 {
 	for (const Member *member = members; member < members + nmembers; member++)
 	{

@@ -1,6 +1,6 @@
 /*
  * links.h
- *	  The leader worker's links, and when it sends a ballot on each.
+ *	  The leader worker's links, and when it sends a vote message on each.
  */
 #ifndef RP_LEADER_LINKS_H
 #define RP_LEADER_LINKS_H
@@ -10,14 +10,18 @@
 #include "leader/vote.h"
 
 /*
- * Send this node's ballot to the members for which it is due. NULL closes all links. Returns the
- * monotonic time at which the next call is due. `speaks` is the result of p2p_terms_speaks().
+ * Send this node's vote message to the members for which it is due. NULL closes all links. Returns
+ * the monotonic time at which the next call is due. `speaks` is the result of p2p_terms_speaks().
  */
-int64 rp_ballots_send(RpNode *node, P2pBallot *ballot, bool speaks, int64 lease_us);
+int64 rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks,
+							int64 lease_us);
 /* Wait for replies or the latch, at most until the monotonic time until_us, and take the replies.
  */
-void rp_ballots_receive(RpNode *node, int64 until_us);
-/* Return whether each member with an open link has answered since the last change of the ballot. */
-bool rp_ballots_are_answered(void);
+void rp_vote_messages_receive(RpNode *node, int64 until_us);
+/*
+ * Return whether each member with an open link has answered since the last change of the vote
+ * message.
+ */
+bool rp_vote_messages_are_answered(void);
 
 #endif /* RP_LEADER_LINKS_H */

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "p2p_ballot.h"
+#include "p2p_vote_message.h"
 
 /* Return why a node cannot lead, as a clause that begins with "it" or "its". */
 const char *rp_obstacle_text(P2pObstacle obstacle);

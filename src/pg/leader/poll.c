@@ -1,8 +1,8 @@
 /*
  * poll.c
- *	  Asks the members for their ballots, on behalf of an SQL function or a join.
+ *	  Asks the members for their vote messages, on behalf of an SQL function or a join.
  *
- * The request is the ballot of a new group, which changes nothing at its receiver.
+ * The request is the vote message of a new group, which changes nothing at its receiver.
  *
  * A node can join while the mode is switched on. If its sponsor admits it before refusing writes,
  * the first leader applies the admission, and waits for the new node, too. Otherwise the sponsor
@@ -22,7 +22,7 @@
 #define LOOK_MS 100
 
 static bool
-ballot_ask(RpNode *node, RpPeerSession *session, P2pBallot *ballot)
+message_ask(RpNode *node, RpPeerSession *session, P2pVoteMessage *vote_message)
 {
 	StringInfoData request;
 	StringInfoData reply;
@@ -31,11 +31,11 @@ ballot_ask(RpNode *node, RpPeerSession *session, P2pBallot *ballot)
 
 	initStringInfo(&request);
 	initStringInfo(&reply);
-	rp_ballot_write(&request, ballot);
+	rp_vote_message_write(&request, vote_message);
 	has_answered = session != NULL && rp_peer_session_is_open(session) &&
 				   rp_peer_session_call(session, request.data, request.len,
 										rp_connect_timeout_s * INT64CONST(1000), &reply, &error) &&
-				   rp_ballot_read(node, reply.data, reply.len, ballot);
+				   rp_vote_message_read(node, reply.data, reply.len, vote_message);
 	pfree(request.data);
 	pfree(reply.data);
 	return has_answered;
@@ -78,13 +78,14 @@ rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *o
 	{
 		RpPolled *polled = lfirst(cell);
 
-		memset(&polled->ballot, 0, sizeof(P2pBallot));
-		polled->ballot.order = order;
+		memset(&polled->vote_message, 0, sizeof(P2pVoteMessage));
+		polled->vote_message.order = order;
 		if (ordered != NULL)
-			polled->ballot.ordered = *ordered;
-		polled->has_answered = polled->slot == RP_SELF
-								   ? rp_ballot_answer(node, &polled->origin, &polled->ballot)
-								   : ballot_ask(node, polled->session, &polled->ballot);
+			polled->vote_message.ordered = *ordered;
+		polled->has_answered =
+			polled->slot == RP_SELF
+				? rp_vote_message_answer(node, &polled->origin, &polled->vote_message)
+				: message_ask(node, polled->session, &polled->vote_message);
 	}
 }
 
@@ -104,17 +105,17 @@ rp_poll_close(List *poll)
 uint64
 rp_history_learn(RpNode *node, RpPeerSession *sponsor)
 {
-	P2pBallot *ballot = palloc0_object(P2pBallot);
+	P2pVoteMessage *vote_message = palloc0_object(P2pVoteMessage);
 
-	if (!ballot_ask(node, sponsor, ballot))
+	if (!message_ask(node, sponsor, vote_message))
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 				errmsg("the sponsor does not say whether the group has a leader"),
 				errhint("The join is retried automatically. See replp2p.health() there."));
 	(void) rp_gate(node);
 	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
-	p2p_terms_learn(&node->leadership->elector, &ballot->record);
+	p2p_terms_learn(&node->leadership->elector, &vote_message->record);
 	rp_vote_end(node);
-	return Max(ballot->record.history.term, ballot->record.chosen_term);
+	return Max(vote_message->record.history.term, vote_message->record.chosen_term);
 }
 
 void
@@ -126,7 +127,7 @@ rp_history_note(RpNode *node, RpPeerSession *sponsor)
 		rp_file_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
 }
 
-/* Learn from the ballots of all members. Returns the term of this node's history, or 0. */
+/* Learn from the vote messages of all members. Returns the term of this node's history, or 0. */
 static uint64
 history_fetch(RpNode *node)
 {
@@ -143,7 +144,7 @@ history_fetch(RpNode *node)
 
 		if (e == NULL)
 			continue;
-		p2p_terms_hear(e, &polled->origin, &polled->ballot, asked_us);
+		p2p_terms_hear(e, &polled->origin, &polled->vote_message, asked_us);
 		term = e->record.history.term;
 		rp_vote_end(node);
 	}

@@ -1,6 +1,6 @@
 /*
  * poll.h
- *	  Asks the members for their ballots, on behalf of an SQL function or a join.
+ *	  Asks the members for their vote messages, on behalf of an SQL function or a join.
  */
 #ifndef RP_LEADER_POLL_H
 #define RP_LEADER_POLL_H
@@ -19,7 +19,7 @@ typedef struct RpPolled
 	char name[NAMEDATALEN];
 	RpPeerSession *session;
 	bool has_answered; /* in the last round */
-	P2pBallot ballot;
+	P2pVoteMessage vote_message;
 } RpPolled;
 
 /*
@@ -27,7 +27,7 @@ typedef struct RpPolled
  * node first. The connections end with CurrentMemoryContext, or by rp_poll_close().
  */
 List *rp_poll_open(RpNode *node);
-/* Ask each member for its ballot, and give it an order unless that is P2P_ORDER_NONE. */
+/* Ask each member for its vote message, and give it an order unless that is P2P_ORDER_NONE. */
 void rp_poll_round(RpNode *node, const List *poll, P2pOrder order, const P2pOrigin *ordered);
 void rp_poll_close(List *poll);
 

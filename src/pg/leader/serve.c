@@ -1,6 +1,6 @@
 /*
  * serve.c
- *	  Answers BALLOT.
+ *	  Answers VOTE.
  *
  * The leader keeps one request waiting at each member. The reply leaves when gossip has flushed
  * more of the leader's log, and is the vote for it. The next request says what is chosen.
@@ -20,55 +20,55 @@
 
 /* Describe this node, and unlock the elector. */
 static void
-reply_make(RpNode *node, const P2pElector *e, uint64 granted, P2pBallot *ballot)
+reply_make(RpNode *node, const P2pElector *e, uint64 granted, P2pVoteMessage *vote_message)
 {
-	p2p_terms_tell(e, ballot);
-	ballot->granted = granted;
+	p2p_terms_tell(e, vote_message);
+	vote_message->granted = granted;
 	rp_vote_end(node);
 }
 
 bool
-rp_ballot_answer(RpNode *node, const P2pOrigin *from, P2pBallot *ballot)
+rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote_message)
 {
 	ConditionVariable *stored_cv = &node->leadership->stored_cv;
-	int64 until_us = rp_monotonic_us() + Min(ballot->wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
-	uint64 known_length = ballot->known_length;
-	bool is_ordered = ballot->order != P2P_ORDER_NONE;
+	int64 until_us = rp_monotonic_us() + Min(vote_message->wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
+	uint64 known_length = vote_message->known_length;
+	bool is_ordered = vote_message->order != P2P_ORDER_NONE;
 	P2pElector *e;
 	uint64 granted;
 
 	/* a successor must soon know that it has applied all */
-	if (ballot->duty == P2P_DUTY_PAUSING || ballot->duty == P2P_DUTY_PAUSED)
+	if (vote_message->duty == P2P_DUTY_PAUSING || vote_message->duty == P2P_DUTY_PAUSED)
 		rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_HURRY_MS);
 	if ((e = rp_vote_begin(node)) == NULL &&
 		(!rp_captured_await(node, node->leadership->start_lsn,
 							rp_monotonic_us() + START_TIMEOUT_US) ||
 		 (e = rp_vote_begin(node)) == NULL))
 		return false;
-	granted = p2p_terms_serve(e, from, ballot);
-	reply_make(node, e, granted, ballot);
+	granted = p2p_terms_serve(e, from, vote_message);
+	reply_make(node, e, granted, vote_message);
 	if (is_ordered)
 		rp_worker_wake(node, RP_WORKER_LEADER);
-	while (ballot->length <= known_length &&
+	while (vote_message->length <= known_length &&
 		   rp_sleep_on(stored_cv, until_us, MAX_WAIT_MS, RP_WAIT_ELECTION) &&
 		   (e = rp_vote_begin(node)) != NULL)
 	{
 		p2p_terms_step(e);
-		reply_make(node, e, granted, ballot);
+		reply_make(node, e, granted, vote_message);
 	}
 	ConditionVariableCancelSleep();
 	return true;
 }
 
 P2pStatus
-rp_serve_ballot(RpNode *node, const P2pOrigin *from, P2pBlock message, StringInfo reply)
+rp_serve_vote(RpNode *node, const P2pOrigin *from, P2pBlock message, StringInfo reply)
 {
-	static P2pBallot ballot;
+	static P2pVoteMessage vote_message;
 
-	if (!rp_ballot_read(node, message.bytes, message.length, &ballot))
+	if (!rp_vote_message_read(node, message.bytes, message.length, &vote_message))
 		return P2P_CORRUPT;
-	if (rp_ballot_answer(node, from, &ballot))
-		rp_ballot_write(reply, &ballot);
+	if (rp_vote_message_answer(node, from, &vote_message))
+		rp_vote_message_write(reply, &vote_message);
 	else
 		rp_serve_error(reply, P2P_ERROR_NOT_READY, "this node does not vote now");
 	return P2P_OK;

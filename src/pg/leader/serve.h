@@ -1,6 +1,6 @@
 /*
  * serve.h
- *	  Answers BALLOT.
+ *	  Answers VOTE.
  */
 #ifndef RP_LEADER_SERVE_H
 #define RP_LEADER_SERVE_H
@@ -13,8 +13,8 @@
  * Take a request, and replace it by the reply. Returns false if this node must not vote now. `from`
  * can be this node itself, if the request has nothing but an order.
  */
-bool rp_ballot_answer(RpNode *node, const P2pOrigin *from, P2pBallot *ballot);
+bool rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote_message);
 /* Append the answer to a member's message, which includes its kind byte. */
-P2pStatus rp_serve_ballot(RpNode *node, const P2pOrigin *from, P2pBlock message, StringInfo reply);
+P2pStatus rp_serve_vote(RpNode *node, const P2pOrigin *from, P2pBlock message, StringInfo reply);
 
 #endif /* RP_LEADER_SERVE_H */

@@ -226,25 +226,25 @@ rp_vote_end(RpNode *node)
 }
 
 void
-rp_ballot_write(StringInfo message, const P2pBallot *ballot)
+rp_vote_message_write(StringInfo message, const P2pVoteMessage *vote_message)
 {
-	uint8 bytes[P2P_BALLOT_MAX_SIZE];
+	uint8 bytes[P2P_VOTE_MESSAGE_MAX_SIZE];
 	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
-	p2p_put_ballot(&w, ballot);
+	p2p_put_vote_message(&w, vote_message);
 	Assert(!w.overflow);
 	appendBinaryStringInfo(message, (const char *) bytes, (int) w.length);
 }
 
 bool
-rp_ballot_read(RpNode *node, const void *bytes, size_t length, P2pBallot *ballot)
+rp_vote_message_read(RpNode *node, const void *bytes, size_t length, P2pVoteMessage *vote_message)
 {
 	P2pReader r;
 
 	p2p_reader_init(&r, bytes, length);
-	if (p2p_get_u8(&r) != P2P_MSG_BALLOT || p2p_get_ballot(&r, ballot) != P2P_OK)
+	if (p2p_get_u8(&r) != P2P_MSG_VOTE || p2p_get_vote_message(&r, vote_message) != P2P_OK)
 		return false;
-	record_strip(node, &ballot->record);
+	record_strip(node, &vote_message->record);
 	return true;
 }

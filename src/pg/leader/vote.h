@@ -16,13 +16,18 @@
  * p2p_terms.h. Returns NULL, without a lock, if this node must not vote now. It then does not lead.
  */
 P2pElector *rp_vote_begin(RpNode *node);
-/* Store and publish what has changed, and unlock the elector. Only then may a ballot be sent. */
+/*
+ * Store and publish what has changed, and unlock the elector. Only then may a vote message be sent.
+ */
 void rp_vote_end(RpNode *node);
 
-/* Append a ballot to a message. */
-void rp_ballot_write(StringInfo message, const P2pBallot *ballot);
-/* Decode a message of a peer, with its kind byte. Returns false unless it is a valid ballot. */
-bool rp_ballot_read(RpNode *node, const void *bytes, size_t length, P2pBallot *ballot);
+/* Append an encoded vote message to a buffer. */
+void rp_vote_message_write(StringInfo message, const P2pVoteMessage *vote_message);
+/*
+ * Decode a message of a peer, with its kind byte. Returns false unless it is a valid vote message.
+ */
+bool rp_vote_message_read(RpNode *node, const void *bytes, size_t length,
+						  P2pVoteMessage *vote_message);
 
 /* With fewer voters, the loss of one stops all writes. */
 #define RP_MIN_VOTERS 3

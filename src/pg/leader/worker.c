@@ -4,7 +4,8 @@
  *
  * It runs on each node while the group has a leader, and exits when the mode is off.
  *
- *	  probe.c -> step of the election -> ballots (links.c) -> duty (tasks.c) -> wait for replies
+ *	  probe.c -> step of the election -> vote messages (links.c) -> duty (tasks.c) -> wait for
+ *	  replies
  *
  * Commits on the leader put off SIGTERM until this worker releases them. So it steps down whenever
  * it exits. At a fast shutdown it also tells the others, which then need not wait for the lease.
@@ -60,7 +61,7 @@ tenure_end(int code, Datum arg)
 static bool
 round_run(RpNode *node)
 {
-	static P2pBallot ballot;
+	static P2pVoteMessage vote_message;
 	int64 probe_us = rp_probe_continue(node);
 	P2pElector *e = rp_vote_begin(node);
 	int64 due_us = rp_monotonic_us() + LOOK_US;
@@ -74,17 +75,17 @@ round_run(RpNode *node)
 			p2p_terms_resign(e);
 		else
 			p2p_terms_step(e);
-		p2p_terms_tell(e, &ballot);
+		p2p_terms_tell(e, &vote_message);
 		speaks = p2p_terms_speaks(e);
 		lease_us = p2p_elector_lease_us(e);
 		if (e->duty == P2P_DUTY_FOLLOWING && !speaks && !ShutdownRequestPending)
 			due_us = e->bound_until_us;
 		rp_vote_end(node);
 	}
-	next_us = rp_ballots_send(node, e != NULL ? &ballot : NULL, speaks, lease_us);
+	next_us = rp_vote_messages_send(node, e != NULL ? &vote_message : NULL, speaks, lease_us);
 	if (rp_task_continue(node))
 		due_us = rp_monotonic_us() + SOON_MS * INT64CONST(1000);
-	rp_ballots_receive(node, Min(Min(due_us, probe_us), next_us));
+	rp_vote_messages_receive(node, Min(Min(due_us, probe_us), next_us));
 	MemoryContextReset(CurrentMemoryContext);
 	return speaks;
 }
@@ -110,6 +111,6 @@ rp_leader_main(Datum dboid)
 	}
 	until_us = rp_monotonic_us() + FAREWELL_US;
 	SetLatch(MyLatch);
-	while (round_run(node) && !rp_ballots_are_answered() && rp_monotonic_us() < until_us)
+	while (round_run(node) && !rp_vote_messages_are_answered() && rp_monotonic_us() < until_us)
 		;
 }

@@ -54,7 +54,7 @@
 
 static uint64 measured_log_bytes(RpNode *node);
 static void own_address(RpNode *node, P2pNodeState *state);
-static void own_ballot(RpNode *node, P2pNodeState *state);
+static void own_turn_message(RpNode *node, P2pNodeState *state);
 static void own_report(RpNode *node, P2pReport *report);
 static P2pNodePhase own_phase(RpNode *node);
 static bool has_awaited_news(RpNode *node, const P2pNodeState *state, const P2pNodeState *before);
@@ -310,7 +310,7 @@ rp_state_publish(RpNode *node, const RpIdentity *me, uint8 reads, P2pService ser
 	state.log_bytes = measured_log_bytes(node);
 	own_address(node, &state);
 	own_report(node, &state.report);
-	own_ballot(node, &state);
+	own_turn_message(node, &state);
 	strlcpy(state.location, rp_location, sizeof(state.location));
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
 	state.yields_to = node->progress->yields_to;
@@ -446,10 +446,10 @@ own_address(RpNode *node, P2pNodeState *state)
 }
 
 static void
-own_ballot(RpNode *node, P2pNodeState *state)
+own_turn_message(RpNode *node, P2pNodeState *state)
 {
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	state->ballot = node->schema->ballot;
+	state->turn_message = node->schema->turn_message;
 	state->turn_session_pid = node->schema->is_wanted ? (uint32) node->schema->turn_session_pid : 0;
 	LWLockRelease(&node->schema->lock);
 }

@@ -18,17 +18,17 @@ typedef struct RpSchemaState
 
 	/* Writer: gossip. A backend that forces a turn also writes `turn` and is_forced. */
 	P2pTurn turn;
-	P2pTurnFacts facts;    /* at the last step */
-	P2pTurnBallot ballot;  /* for the signed state */
-	bool has_record;       /* turn.record was read from its file */
-	bool is_damaged;       /* that file, so the node must not vote */
-	bool is_voting;        /* the node takes part; otherwise the fields above are stale */
-	bool is_open;          /* a transaction may enter the turn without waiting */
-	bool is_forced;        /* only transactions that force a turn may enter this one */
-	bool is_wanted;        /* a transaction of another member waits for the turn */
-	bool has_votes;        /* a living member still votes for this node */
-	uint64 admissions;     /* how often the waiting transactions were let in */
-	uint64 loaded_records; /* the value of `records` that facts.history includes */
+	P2pTurnFacts facts;          /* at the last step */
+	P2pTurnMessage turn_message; /* for the signed state */
+	bool has_record;             /* turn.record was read from its file */
+	bool is_damaged;             /* that file, so the node must not vote */
+	bool is_voting;              /* the node takes part; otherwise the fields above are stale */
+	bool is_open;                /* a transaction may enter the turn without waiting */
+	bool is_forced;              /* only transactions that force a turn may enter this one */
+	bool is_wanted;              /* a transaction of another member waits for the turn */
+	bool has_votes;              /* a living member still votes for this node */
+	uint64 admissions;           /* how often the waiting transactions were let in */
+	uint64 loaded_records;       /* the value of `records` that facts.history includes */
 
 	/* Writers: the transactions that change the schema. Gossip moves those that it lets in. */
 	int nwaiting;

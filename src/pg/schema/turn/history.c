@@ -9,7 +9,7 @@
  * A row of its own marks a turn as used, and not a column of the commands. So the history is also
  * right on a node that skips a command, or has forgotten it.
  *
- * Only gossip reads the table (ballots.c), whenever RpSchemaState.records has increased.
+ * Only gossip reads the table (voting.c), whenever RpSchemaState.records has increased.
  */
 #include "postgres.h"
 

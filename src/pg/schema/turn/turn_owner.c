@@ -3,8 +3,8 @@
  *	  Who has the turn, and why this node does not get it: for errors, health() and the view
  *	  schema_turn.
  *
- * This is what the last step of gossip and the members' last ballots say. No rule depends on it,
- * except on the commits of former leaders.
+ * This is what the last step of gossip and the members' last turn messages say. No rule depends on
+ * it, except on the commits of former leaders.
  */
 #include "postgres.h"
 
@@ -41,7 +41,8 @@ typedef struct TurnView
 PG_FUNCTION_INFO_V1(rp_get_schema_turn);
 
 static TurnView *view_find(RpNode *node);
-static void ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state);
+static void message_consider(TurnView *view, const P2pTurnMember *member,
+							 const P2pNodeState *state);
 static void owner_consider(TurnView *view, const P2pOrigin *origin);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static char *missing_voters(RpNode *node, const P2pTurnFacts *facts);
@@ -175,13 +176,13 @@ view_find(RpNode *node)
 {
 	TurnView *view = palloc0_object(TurnView);
 	const P2pTurnFacts *facts = &view->facts;
-	P2pTurnBallot own;
+	P2pTurnMessage own;
 
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	view->is_voting = node->schema->is_voting;
 	view->is_ours = node->schema->turn.phase >= P2P_TURN_HOLDING;
 	view->facts = node->schema->facts;
-	own = node->schema->ballot;
+	own = node->schema->turn_message;
 	LWLockRelease(&node->schema->lock);
 	view->next = own.next;
 	view->is_behind = !rp_turn_leaders_are_applied(node);
@@ -195,17 +196,17 @@ view_find(RpNode *node)
 		P2pNodeState state;
 
 		if (slot > RP_SELF && !member->is_gone && rp_state_read(node, slot, memory, &state))
-			ballot_consider(view, member, &state);
+			message_consider(view, member, &state);
 	}
 	return view;
 }
 
 /* Add what the last state of another member says. */
 static void
-ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state)
+message_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState *state)
 {
-	const P2pTurnBallot *ballot = &state->ballot;
-	int order = p2p_turn_compare(&ballot->next, &view->next);
+	const P2pTurnMessage *turn_message = &state->turn_message;
+	int order = p2p_turn_compare(&turn_message->next, &view->next);
 
 	if (!member->is_alive)
 	{
@@ -214,10 +215,10 @@ ballot_consider(TurnView *view, const P2pTurnMember *member, const P2pNodeState 
 		return;
 	}
 	view->is_behind |= order > 0;
-	if (order == 0 && ballot->vote.request != 0 &&
-		!p2p_origin_equal(&ballot->vote.member, &view->facts.self))
-		owner_consider(view, &ballot->vote.member);
-	if (view->rival_pid == 0 && (state->turn_session_pid != 0 || ballot->waits_since != 0))
+	if (order == 0 && turn_message->vote.request != 0 &&
+		!p2p_origin_equal(&turn_message->vote.member, &view->facts.self))
+		owner_consider(view, &turn_message->vote.member);
+	if (view->rival_pid == 0 && (state->turn_session_pid != 0 || turn_message->waits_since != 0))
 	{
 		view->rival = member;
 		view->rival_pid = state->turn_session_pid;

@@ -8,7 +8,7 @@
  *	  u64 request, n * { origin, u64 rank, id forcer, u64 count, u64 request, u8 asks,
  *	  u8 has_our_vote }, a BLAKE2b-256 hash of these bytes
  *
- * The other fields of a peer concern only progress, and its next ballot brings them again.
+ * The other fields of a peer concern only progress, and its next turn message brings them again.
  */
 #include "postgres.h"
 

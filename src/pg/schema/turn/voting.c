@@ -1,11 +1,13 @@
 /*
- * ballots.c
+ * voting.c
  *	  Asks for the turn, votes, and ends the turn: runs core/p2p_turn.c for this node.
  *
- * A ballot is a part of the member's signed state, so other members pass it on. One step is:
+ * A turn message is a part of the member's signed state, so other members pass it on. One step is:
  *
- *	  read the history and the members -> hear the ballots -> step -> let waiting transactions in
- *		  -> flush the votes -> make the ballot; if the turn is over, commit its end and repeat
+ *	  read the history and the members -> hear the turn messages -> step -> let waiting transactions
+ *	  in
+ *		  -> flush the votes -> make the turn message; if the turn is over, commit its end and
+ *		  repeat
  *
  * The gossip worker does all that. It never waits for apply, and it still runs during a shutdown.
  * Its P2pTurn is in shared memory, because transactions can be in the turn while it restarts.
@@ -26,9 +28,9 @@
 #include "node/status/faults.h"
 #include "node/status/maintenance.h"
 #include "node/subjects/schema_state.h"
-#include "schema/turn/ballots.h"
 #include "schema/turn/history.h"
 #include "schema/turn/votes_file.h"
+#include "schema/turn/voting.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
 #include "support/wait.h"
@@ -36,7 +38,7 @@
 /* A turn ends when no transaction has been in it for so long. */
 #define IDLE_US USECS_PER_SEC
 
-static P2pTurnBallot heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
+static P2pTurnMessage heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
 static P2pTurnFacts facts;
 static int slots[RP_MAX_MEMBERS];              /* of facts.members */
 static uint64 history_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.history */
@@ -49,25 +51,25 @@ static bool may_vote(RpNode *node);
 static void history_follow(RpNode *node);
 static bool members_read(RpNode *node);
 static bool turn_advance(RpNode *node, P2pTurnEnd *end);
-static void ballots_take(RpSchemaState *state);
+static void messages_take(RpSchemaState *state);
 static void waiters_admit(RpSchemaState *state);
-static bool ballot_make(RpSchemaState *state);
+static bool message_make(RpSchemaState *state);
 static void end_commit(const P2pTurnEnd *end);
 
 void
-rp_ballots_hear(int slot, const P2pTurnBallot *ballot)
+rp_turn_voting_hear(int slot, const P2pTurnMessage *turn_message)
 {
-	heard[slot] = *ballot;
+	heard[slot] = *turn_message;
 }
 
 int64
-rp_ballots_due_us(void)
+rp_turn_voting_due_us(void)
 {
 	return due_us;
 }
 
 bool
-rp_ballots_step(RpNode *node, bool is_due)
+rp_turn_voting_step(RpNode *node, bool is_due)
 {
 	RpSchemaState *state = node->schema;
 	bool was_wanted = state->is_wanted;
@@ -90,7 +92,7 @@ rp_ballots_step(RpNode *node, bool is_due)
 		state->turn.is_dirty = false;
 	}
 	/* the state also names the session for which another member waits */
-	is_news = ballot_make(state) || (facts.is_busy && state->is_wanted != was_wanted);
+	is_news = message_make(state) || (facts.is_busy && state->is_wanted != was_wanted);
 	if (end.nvoters > 0)
 		end_commit(&end); /* the commit wakes this process for the next step */
 	if (is_due && state->is_wanted && facts.is_busy)
@@ -105,8 +107,9 @@ has_work(RpNode *node)
 	const volatile RpSchemaState *state = node->schema;
 
 	return is_step_owed || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
-		   state->waits_since != state->ballot.waits_since || state->records != history_records ||
-		   rp_shutdown_has_begun() || facts.retires != rp_is_in_maintenance(node);
+		   state->waits_since != state->turn_message.waits_since ||
+		   state->records != history_records || rp_shutdown_has_begun() ||
+		   facts.retires != rp_is_in_maintenance(node);
 }
 
 /*
@@ -206,7 +209,7 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 		LWLockRelease(&state->lock);
 		return false;
 	}
-	ballots_take(state);
+	messages_take(state);
 	facts.is_busy = state->nentered > 0;
 	/* an ordinary transaction does not use a forced turn, so that ends for it */
 	facts.is_idle = now_us >= state->left_us + IDLE_US || (state->is_forced && state->nwaiting > 0);
@@ -227,9 +230,9 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	return true;
 }
 
-/* Pass the last ballot of each member to the rules, and note what the living ones want. */
+/* Pass the last turn message of each member to the rules, and note what the living ones want. */
 static void
-ballots_take(RpSchemaState *state)
+messages_take(RpSchemaState *state)
 {
 	bool is_urgent = state->nwaiting > 0;
 
@@ -237,18 +240,19 @@ ballots_take(RpSchemaState *state)
 	for (uint32 i = 0; i < facts.nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts.members[i];
-		const P2pTurnBallot *ballot = &heard[slots[i]];
+		const P2pTurnMessage *turn_message = &heard[slots[i]];
 
 		/* the first turn has the number 1, so a member with 0 has not taken a step yet */
-		if (is_settled && ballot->next.count > 0)
-			p2p_turn_hear(&state->turn, &facts, &member->origin, ballot);
+		if (is_settled && turn_message->next.count > 0)
+			p2p_turn_hear(&state->turn, &facts, &member->origin, turn_message);
 		if (member->is_alive && !member->is_gone)
 		{
-			state->is_wanted |= ballot->waits_since != 0;
-			state->has_votes |= slots[i] != RP_SELF && ballot->vote.request != 0 &&
-								p2p_origin_equal(&ballot->vote.member, &facts.self) &&
-								p2p_turn_compare(&ballot->next, &state->ballot.next) == 0;
-			is_urgent |= ballot->asks;
+			state->is_wanted |= turn_message->waits_since != 0;
+			state->has_votes |=
+				slots[i] != RP_SELF && turn_message->vote.request != 0 &&
+				p2p_origin_equal(&turn_message->vote.member, &facts.self) &&
+				p2p_turn_compare(&turn_message->next, &state->turn_message.next) == 0;
+			is_urgent |= turn_message->asks;
 		}
 	}
 	pg_atomic_write_u32(&state->is_urgent, is_urgent || state->is_wanted);
@@ -272,16 +276,19 @@ waiters_admit(RpSchemaState *state)
 	state->admissions++;
 }
 
-/* Put the ballot into shared memory, and return whether it has changed. The votes are flushed. */
+/*
+ * Put the turn message into shared memory, and return whether it has changed. The votes are
+ * flushed.
+ */
 static bool
-ballot_make(RpSchemaState *state)
+message_make(RpSchemaState *state)
 {
-	P2pTurnBallot before = state->ballot;
+	P2pTurnMessage before = state->turn_message;
 
 	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
-	p2p_turn_ballot(&state->turn, &facts, &state->ballot);
+	p2p_turn_message(&state->turn, &facts, &state->turn_message);
 	LWLockRelease(&state->lock);
-	return !p2p_turn_ballots_equal(&before, &state->ballot);
+	return !p2p_turn_messages_equal(&before, &state->turn_message);
 }
 
 static void

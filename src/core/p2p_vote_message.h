@@ -1,9 +1,9 @@
 /*
- * p2p_ballot.h
+ * p2p_vote_message.h
  *	  What a node stores and says about the election of a leader. p2p_terms.c has the rules.
  */
-#ifndef P2P_BALLOT_H
-#define P2P_BALLOT_H
+#ifndef P2P_VOTE_MESSAGE_H
+#define P2P_VOTE_MESSAGE_H
 
 #include "p2p_vector.h"
 #include "p2p_voids.h"
@@ -98,8 +98,8 @@ typedef enum P2pOrder
 	P2P_ORDER_FORCE = 3 /* the present members replace the voters, without a majority of these */
 } P2pOrder;
 
-/* The message BALLOT. Request and reply both have the whole state of their sender. */
-typedef struct P2pBallot
+/* The message VOTE. Request and reply both have the whole state of their sender. */
+typedef struct P2pVoteMessage
 {
 	P2pTermRecord record;
 	uint64_t length;     /* it stores the leader's log up to this seq, with all deps */
@@ -123,21 +123,21 @@ typedef struct P2pBallot
 
 	/* In a reply. */
 	uint64_t granted; /* the request has renewed the lease of this tenure; 0 = none */
-} P2pBallot;
+} P2pVoteMessage;
 
 /* The greatest sizes of the encoded forms, in bytes. */
 #define P2P_TERM_RECORD_MAX_SIZE (104 + 5 * P2P_VECTOR_MAX_SIZE + 2 * P2P_VOIDS_MAX_SIZE)
-#define P2P_BALLOT_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 117)
+#define P2P_VOTE_MESSAGE_MAX_SIZE (P2P_TERM_RECORD_MAX_SIZE + 117)
 
 /* Encode a record for the disk. */
 void p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record);
 /* Decode a record. The reader is bad afterwards if the bytes are invalid. */
 void p2p_get_term_record(P2pReader *r, P2pTermRecord *record);
 
-/* Encode BALLOT, with its kind byte. */
-void p2p_put_ballot(P2pWriter *w, const P2pBallot *ballot);
+/* Encode VOTE, with its kind byte. */
+void p2p_put_vote_message(P2pWriter *w, const P2pVoteMessage *vote_message);
 /* Decode what follows the kind byte. Returns P2P_CORRUPT if it is invalid, or has a wrong length.
  */
-P2pStatus p2p_get_ballot(P2pReader *r, P2pBallot *ballot);
+P2pStatus p2p_get_vote_message(P2pReader *r, P2pVoteMessage *vote_message);
 
-#endif /* P2P_BALLOT_H */
+#endif /* P2P_VOTE_MESSAGE_H */

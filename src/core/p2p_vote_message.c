@@ -1,9 +1,9 @@
 /*
- * p2p_ballot.c
- *	  Encode and decode ballots. The fields follow each other in the order of their structs, with
- *	  integers as in p2p_buf.h. An enum or a bool takes one byte.
+ * p2p_vote_message.c
+ *	  Encode and decode vote messages. The fields follow each other in the order of their structs,
+ *	  with integers as in p2p_buf.h. An enum or a bool takes one byte.
  */
-#include "p2p_ballot.h"
+#include "p2p_vote_message.h"
 
 #include "p2p_message.h"
 
@@ -72,49 +72,49 @@ p2p_get_term_record(P2pReader *r, P2pTermRecord *record)
 }
 
 void
-p2p_put_ballot(P2pWriter *w, const P2pBallot *ballot)
+p2p_put_vote_message(P2pWriter *w, const P2pVoteMessage *vote_message)
 {
-	p2p_put_u8(w, P2P_MSG_BALLOT);
-	p2p_put_term_record(w, &ballot->record);
-	p2p_put_u64(w, ballot->length);
-	p2p_put_u64(w, ballot->applied);
-	p2p_put_u64(w, ballot->closed_seq);
-	p2p_put_u64(w, ballot->ended);
-	p2p_put_origin(w, &ballot->successor);
-	p2p_put_u8(w, (uint8_t) ballot->duty);
-	p2p_put_u8(w, (uint8_t) ballot->obstacle);
-	p2p_put_u32(w, ballot->priority);
-	p2p_put_u8(w, (uint8_t) ballot->readiness);
-	p2p_put_u8(w, ballot->asks);
-	p2p_put_u8(w, ballot->leads);
-	p2p_put_u8(w, ballot->is_bound);
-	p2p_put_u32(w, ballot->wait_ms);
-	p2p_put_u64(w, ballot->known_length);
-	p2p_put_u8(w, (uint8_t) ballot->order);
-	p2p_put_origin(w, &ballot->ordered);
-	p2p_put_u64(w, ballot->granted);
+	p2p_put_u8(w, P2P_MSG_VOTE);
+	p2p_put_term_record(w, &vote_message->record);
+	p2p_put_u64(w, vote_message->length);
+	p2p_put_u64(w, vote_message->applied);
+	p2p_put_u64(w, vote_message->closed_seq);
+	p2p_put_u64(w, vote_message->ended);
+	p2p_put_origin(w, &vote_message->successor);
+	p2p_put_u8(w, (uint8_t) vote_message->duty);
+	p2p_put_u8(w, (uint8_t) vote_message->obstacle);
+	p2p_put_u32(w, vote_message->priority);
+	p2p_put_u8(w, (uint8_t) vote_message->readiness);
+	p2p_put_u8(w, vote_message->asks);
+	p2p_put_u8(w, vote_message->leads);
+	p2p_put_u8(w, vote_message->is_bound);
+	p2p_put_u32(w, vote_message->wait_ms);
+	p2p_put_u64(w, vote_message->known_length);
+	p2p_put_u8(w, (uint8_t) vote_message->order);
+	p2p_put_origin(w, &vote_message->ordered);
+	p2p_put_u64(w, vote_message->granted);
 }
 
 P2pStatus
-p2p_get_ballot(P2pReader *r, P2pBallot *ballot)
+p2p_get_vote_message(P2pReader *r, P2pVoteMessage *vote_message)
 {
-	p2p_get_term_record(r, &ballot->record);
-	ballot->length = p2p_get_u64(r);
-	ballot->applied = p2p_get_u64(r);
-	ballot->closed_seq = p2p_get_u64(r);
-	ballot->ended = p2p_get_u64(r);
-	p2p_get_origin(r, &ballot->successor);
-	ballot->duty = (P2pDuty) get_enum(r, P2P_DUTY_VOID);
-	ballot->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_PRIORITY);
-	ballot->priority = p2p_get_u32(r);
-	ballot->readiness = (P2pReadiness) get_enum(r, P2P_READINESS_PROVEN);
-	ballot->asks = p2p_get_bool(r);
-	ballot->leads = p2p_get_bool(r);
-	ballot->is_bound = p2p_get_bool(r);
-	ballot->wait_ms = p2p_get_u32(r);
-	ballot->known_length = p2p_get_u64(r);
-	ballot->order = (P2pOrder) get_enum(r, P2P_ORDER_FORCE);
-	p2p_get_origin(r, &ballot->ordered);
-	ballot->granted = p2p_get_u64(r);
+	p2p_get_term_record(r, &vote_message->record);
+	vote_message->length = p2p_get_u64(r);
+	vote_message->applied = p2p_get_u64(r);
+	vote_message->closed_seq = p2p_get_u64(r);
+	vote_message->ended = p2p_get_u64(r);
+	p2p_get_origin(r, &vote_message->successor);
+	vote_message->duty = (P2pDuty) get_enum(r, P2P_DUTY_VOID);
+	vote_message->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_PRIORITY);
+	vote_message->priority = p2p_get_u32(r);
+	vote_message->readiness = (P2pReadiness) get_enum(r, P2P_READINESS_PROVEN);
+	vote_message->asks = p2p_get_bool(r);
+	vote_message->leads = p2p_get_bool(r);
+	vote_message->is_bound = p2p_get_bool(r);
+	vote_message->wait_ms = p2p_get_u32(r);
+	vote_message->known_length = p2p_get_u64(r);
+	vote_message->order = (P2pOrder) get_enum(r, P2P_ORDER_FORCE);
+	p2p_get_origin(r, &vote_message->ordered);
+	vote_message->granted = p2p_get_u64(r);
 	return r->bad || p2p_reader_left(r) > 0 ? P2P_CORRUPT : P2P_OK;
 }
