@@ -585,7 +585,7 @@ p2p_put_rejoin(P2pWriter *w, const P2pRejoin *rejoin)
 	p2p_put_u8(w, P2P_MSG_REJOIN);
 	p2p_put_u64(w, rejoin->incarnation);
 	p2p_put_bytes(w, rejoin->secret_hash, P2P_HASH_SIZE);
-	p2p_put_u64(w, rejoin->claimant);
+	p2p_put_u64(w, rejoin->requester);
 	p2p_put_u8(w, (uint8_t) (rejoin->only_asks | rejoin->is_automatic << 1));
 }
 
@@ -596,7 +596,7 @@ p2p_get_rejoin(P2pReader *r, P2pRejoin *rejoin)
 
 	rejoin->incarnation = p2p_get_u64(r);
 	p2p_get_raw(r, rejoin->secret_hash, P2P_HASH_SIZE);
-	rejoin->claimant = p2p_get_u64(r);
+	rejoin->requester = p2p_get_u64(r);
 	flags = p2p_get_u8(r);
 	rejoin->only_asks = (flags & 1) != 0;
 	rejoin->is_automatic = (flags & 2) != 0;

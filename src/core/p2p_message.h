@@ -367,9 +367,9 @@ typedef struct P2pRejoin
 	uint64_t incarnation; /* incarnation of the asking server */
 	/* hash of the secret of an invite that the sender has created for itself */
 	uint8_t secret_hash[P2P_HASH_SIZE];
-	uint64_t claimant; /* tells the asking server from other standbys of the same member */
-	bool only_asks;    /* whether the member is silent; nobody is evicted yet */
-	bool is_automatic; /* no operator has called for this */
+	uint64_t requester; /* tells the asking server from other standbys of the same member */
+	bool only_asks;     /* whether the member is silent; nobody is evicted yet */
+	bool is_automatic;  /* no operator has called for this */
 } P2pRejoin;
 
 #define P2P_REJOIN_SIZE (18 + P2P_HASH_SIZE)

@@ -18,8 +18,8 @@ typedef struct P2pPlanPeer
 {
 	P2pOrigin origin; /* identity of the peer */
 	bool reachable;
-	bool distrusted; /* it has not delivered batches that it claims to store (p2p_claim.h) */
-	int64_t rtt_us;  /* round trip time */
+	bool distrusted;         /* it has not delivered batches that it advertises (p2p_delivery.h) */
+	int64_t rtt_us;          /* round trip time */
 	const P2pVector *stored; /* the stored vector that it last reported; NULL = none yet */
 } P2pPlanPeer;
 

@@ -164,7 +164,7 @@ test_plan_asks_nobody_who_is_not_reachable(void **state)
 	assert_int_equal(plan_one(NULL, 0, 1, &mine), P2P_PLAN_NOBODY);
 }
 
-/* A peer that has not delivered what it claims is asked last, whatever it claims now. */
+/* A peer that has not delivered what it advertises is asked last, whatever it advertises now. */
 static void
 test_plan_asks_a_distrusted_peer_last(void **state)
 {

@@ -1,7 +1,7 @@
 /*
  * fetch.c
- *	  Clients of a node without a replica change one row (src/pg/placement/claim.c and order.c), in
- *	  every order of events.
+ *	  Clients of a node without a replica change one row (src/pg/placement/key_lock.c and order.c),
+ *	  in every order of events.
  *
  * usage: fetch [plants]
  *

@@ -24,7 +24,7 @@
  *    row, and store it if it differs from the row here.
  * 3. After an insert, wait until capture has read all local deletes, as for any table. If the set
  *    has more versions then, judge the key again. Also do so if the result is "no row" and can
- *    depend on more than the winner, but first hold the key until our commit (rp_row_claim).
+ *    depend on more than the winner, but first hold the key until our commit (rp_row_reserve_key).
  *    Otherwise a client could insert the key at the same time, and neither transaction would see
  *    the other.
  *    Judging the key again after the client's insert would not be enough. The exhaustive model
@@ -347,7 +347,7 @@ absent_key_hold(RpApplyTransaction *txn, RpTrackedKey *t, bool *inserted)
 		rp_displaced_drop(txn, t->open, t->key);
 	if (t->held || t->newcomer < 0 || !absence_matters(t))
 		return true;
-	if (!rp_row_claim(t->open, t->key))
+	if (!rp_row_reserve_key(t->open, t->key))
 		return false;
 	t->held = true;
 	*inserted = true;

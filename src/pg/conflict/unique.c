@@ -313,7 +313,7 @@ key_hold(RpOpenRelation *open)
 
 	ExecCopySlot(row, open->store);
 	slot_getallattrs(row);
-	held = rp_row_claim(open, row);
+	held = rp_row_reserve_key(open, row);
 	ExecCopySlot(open->store, row);
 	ExecDropSingleTupleTableSlot(row);
 	return held;

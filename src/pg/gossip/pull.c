@@ -10,7 +10,7 @@
  * - the origin,
  * - the best relay (core/p2p_plan.h).
  *
- * A peer that does not deliver what it says it stores comes last (pull_claims.c).
+ * A peer that does not deliver what it says it stores comes last (pull_delivery.c).
  *
  * One long poll (PULL) then asks a peer for all origins for which it was chosen. A batch in the
  * reply passes these steps:
@@ -48,7 +48,7 @@
 #include "utils/memutils.h"
 
 #include "gossip/link_errors.h"
-#include "gossip/pull_claims.h"
+#include "gossip/pull_delivery.h"
 #include "gossip/pull_refill.h"
 #include "gossip/pull_store.h"
 #include "log/log_pack.h"
@@ -300,7 +300,7 @@ choose_relay(RpPull *pull, int slot, const bool *reachable)
 	}
 	if (!p2p_topology_relay((P2pTopology) rp_topology, places, n, 0, origin, &relay) ||
 		!reachable[slots[relay]] || log->penalty_us[slots[relay]] > now ||
-		p2p_claim_is_distrusted(&log->claims[slots[relay]], now))
+		p2p_delivery_is_distrusted(&log->deliveries[slots[relay]], now))
 		return -1;
 	if (p2p_relay_is_trusted(&log->trust, now))
 		return slots[relay];
@@ -341,11 +341,11 @@ choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us
 		}
 		peers[n].origin = other->origin;
 		peers[n].reachable = true;
-		peers[n].distrusted = p2p_claim_is_distrusted(&log->claims[peer], now);
+		peers[n].distrusted = p2p_delivery_is_distrusted(&log->deliveries[peer], now);
 		if (peers[n].distrusted)
-			pull_schedule_plan(pull, log->claims[peer].distrust_until_us);
+			pull_schedule_plan(pull, log->deliveries[peer].distrust_until_us);
 		if (peer != slot)
-			peers[n].distrusted |= !rp_claim_fits(log, other);
+			peers[n].distrusted |= !rp_delivery_is_possible(log, other);
 		peers[n].rtt_us = rtt_us[peer];
 		peers[n].stored = other->heard ? &other->stored : NULL;
 		slots[n++] = peer;
@@ -446,7 +446,7 @@ rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request)
 			continue;
 		message->wants[message->nwants++] = want_of(log);
 		rp_slots_add(asked, slot);
-		rp_claim_asked(pull, peer, slot);
+		rp_delivery_asked(pull, peer, slot);
 	}
 	if (message->nwants == 0 && !rp_acks_any_awaited(pull->node))
 		return false;
@@ -510,7 +510,7 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 		*error = psprintf("malformed reply: %s", p2p_status_text(status));
 		return false;
 	}
-	if (rp_claims_judge(pull, peer, !taken->full))
+	if (rp_delivery_judge(pull, peer, !taken->full))
 		pull->stale_us = rp_monotonic_us();
 	LWLockAcquire(&pull->node->contacts->lock, LW_EXCLUSIVE);
 	contact->bytes_received += (int64) length;
@@ -544,7 +544,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		if (known)
 		{
 			pull->logs[slot].skip = true;
-			pull->logs[slot].delivered = true; /* the peer does deliver what it claims */
+			pull->logs[slot].delivered = true; /* the peer does deliver what it advertises */
 		}
 		return true;
 	}
@@ -561,7 +561,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		return true;
 	}
 	log = &pull->logs[slot];
-	rp_claim_delivered(pull, peer, slot, &batch);
+	rp_delivery_received(pull, peer, slot, &batch);
 	if (log->skip)
 		return true;
 	switch (p2p_cursor_judge(&log->run_end, &batch.span))

@@ -63,7 +63,7 @@ bool rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo requ
  */
 bool rp_pull_request_stands(const RpPull *pull, int peer);
 /*
- * Return whether `peer` claims to store transactions that this node lacks, of an origin that the
+ * Return whether `peer` advertises transactions that this node lacks, of an origin that the
  * last PULL request to this peer asked for.
  */
 bool rp_pull_is_owed(const RpPull *pull, int peer);

@@ -7,7 +7,7 @@
 
 #include "postgres.h"
 
-#include "p2p_claim.h"
+#include "p2p_delivery.h"
 #include "p2p_relay.h"
 
 #include "gossip/pull.h"
@@ -47,8 +47,8 @@ typedef struct PulledLog
 	int source;      /* slot of the peer that is asked for this log; -1 = none */
 	bool over_relay; /* source is the relay between the origin and this node */
 	P2pRelayTrust trust;
-	int64 penalty_us[RP_MAX_MEMBERS]; /* by peer: do not ask it before this monotonic time */
-	P2pClaim claims[RP_MAX_MEMBERS];  /* by peer: does it deliver what it says it stores? */
+	int64 penalty_us[RP_MAX_MEMBERS];       /* by peer: do not ask it before this monotonic time */
+	P2pDelivery deliveries[RP_MAX_MEMBERS]; /* by peer: does it deliver what it says it stores? */
 	/*
 	 * For each peer, the value of cursor.seq when the peer was last asked for this log.
 	 * RP_CUT_SINCE means that the log was truncated since then, and has lost batches that the peer

@@ -240,7 +240,8 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 	line_due_us = rp_line_take(peers, slot, link->replied_us, link->reply.len);
 	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
 	/*
-	 * Only the first reply to a request proves a false claim. So ask again if a later one is empty.
+	 * Only the first reply to a request proves that a peer does not deliver. So ask again if a
+	 * later one is empty.
 	 */
 	if (link->state == RP_LINK_BUSY && (!rp_pull_request_stands(peers->pull, slot) ||
 										(taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))

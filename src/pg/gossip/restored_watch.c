@@ -195,9 +195,9 @@ contact_is_due(RpNode *node)
 }
 
 /*
- * Return a linked member to ask, or -1: one that claims to have transactions after own_seq of this
+ * Return a linked member to ask, or -1: one that advertises transactions after own_seq of this
  * node, or else one whose last transaction of this node was not compared yet. *told_seq is the last
- * one that it has. *any_ahead: does any linked member claim to have more? For an operator, a member
+ * one that it has. *any_ahead: does any linked member advertise more? For an operator, a member
  * that was asked a short time ago is the last choice.
  */
 static int

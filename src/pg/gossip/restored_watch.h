@@ -13,8 +13,8 @@
  * Check whether this node was restored from a backup, by comparing its own change log with what
  * other members store of its transactions. The gossip worker calls this once in each interval.
  *
- * Return false if the result is still open. That is so if a member claims to have more
- * transactions, and capture must read more WAL before the claim can be judged. It is also so while
+ * Return false if the result is still open. That is so if a member advertises more
+ * transactions, and capture must read more WAL before that can be judged. It is also so while
  * a member is being asked on behalf of confirm_node().
  */
 bool rp_restored_watch(RpNode *node, const RpIdentity *me);

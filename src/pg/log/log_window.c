@@ -6,7 +6,7 @@
  * contains the bytes around the current record; callers use records in place. It reads 8 kB ahead
  * at first and doubles that with each further read, up to 256 kB. So a reader that follows a log at
  * its end does not read all the zeros after the last record (log_write.c). For a record that is
- * larger than its buffer, the window compares the claimed length with the size of the file before
+ * larger than its buffer, the window compares the stated length with the size of the file before
  * it allocates memory. A flipped bit in a length therefore cannot make it allocate much.
  *
  * The file descriptor lives as long as the window's owner, mostly as long as a worker. So it is not

@@ -18,8 +18,8 @@
 #include "node/shmem.h"
 
 /*
- * Hint for a node that was told that it is evicted. A single hostile member can sign that claim, so
- * an administrator must check another node first.
+ * Hint for a node that was told that it is evicted. A single hostile member can sign that
+ * statement, so an administrator must check another node first.
  */
 #define RP_EVICTED_HINT \
 	"See replp2p.stat_members on other nodes. If this node is \"evicted\" there, stop its " \

@@ -2,7 +2,7 @@
  * shmem.c
  *	  Creation of the shared memory, and access to it.
  *
- * create_group, join_group and the launcher claim entries (RpNode). The launcher frees them.
+ * create_group, join_group and the launcher reserve entries (RpNode). The launcher frees them.
  *
  * Entries never move. Their locks and condition variables are initialized once, and are reused by
  * the next node in the same entry. This is necessary because a process may still read an entry
@@ -140,9 +140,9 @@ rp_node_current(void)
 	return NULL;
 }
 
-/* Return the entry of a database, or claim a free one; NULL if there is none. Raises no error. */
+/* Return the entry of a database, or reserve a free one; NULL if there is none. Raises no error. */
 RpNode *
-rp_node_claim(Oid dboid)
+rp_node_reserve(Oid dboid)
 {
 	RpNode *node;
 
@@ -157,7 +157,7 @@ rp_node_claim(Oid dboid)
 		node = &rp_shared->nodes[i];
 		node_reset(node);
 		node->dboid = dboid;
-		rp_shared->claims++;
+		rp_shared->reservations++;
 		pg_write_barrier();
 		node->in_use = true;
 	}

@@ -279,7 +279,7 @@ typedef struct RpNode
 typedef struct RpShared
 {
 	LWLock lock;
-	ConditionVariable entries_cv; /* an entry was claimed or released */
+	ConditionVariable entries_cv; /* an entry was reserved or released */
 	Latch *launcher_latch;        /* NULL = not running; written under RpShared.lock */
 	pid_t launcher_pid;
 	pid_t rejoin_pid;         /* the worker of rejoin() or restore_group(), or 0: blockers.c */
@@ -287,7 +287,8 @@ typedef struct RpShared
 	bool is_shutting_down;    /* shutdown.c; writer: launcher */
 	volatile uint32 clients;  /* changes at each authentication; no lock (leader/probe.c) */
 	pg_atomic_uint32 reloads; /* of the configuration: reload.c; writer: launcher */
-	volatile uint32 claims; /* counts the entries that were claimed; written under RpShared.lock */
+	volatile uint32
+		reservations; /* counts the entries that were reserved; written under RpShared.lock */
 	int max_nodes;
 	struct RpFences *fences;                  /* fences.h */
 	struct RpSync *sync;                      /* sync_state.h */
@@ -318,7 +319,7 @@ RpNode *rp_node_current(void);
  * Return the node of a database. If it has none, take a free entry of RpShared.nodes for it. Return
  * NULL if all replp2p.max_databases entries are in use. Raises no error.
  */
-RpNode *rp_node_claim(Oid dboid);
+RpNode *rp_node_reserve(Oid dboid);
 /*
  * Free the node's entry in RpShared.nodes. Only the launcher calls this, after all workers of the
  * node have exited.

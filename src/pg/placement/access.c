@@ -3,10 +3,10 @@
  *	  Lets the executor write to a shell as to any table.
  *
  * While a statement uses a shell, its entry in the relation cache points to the functions of this
- * file in place of the heap's. These functions claim the row or the key that the executor is about
- * to use (claim.h), and then call the heap. To the executor, a row that has changed since the scan
- * looks like a concurrent update. So it is the server that rechecks conditions, fires triggers,
- * resolves ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
+ * file in place of the heap's. These functions lock the key of the row that the executor is about
+ * to use (key_lock.h), and then call the heap. To the executor, a row that has changed since the
+ * scan looks like a concurrent update. So it is the server that rechecks conditions, fires
+ * triggers, resolves ON CONFLICT, routes rows to partitions and raises errors, in its usual order.
  *
  * A rebuild of the entry restores the heap's functions. Normally a callback follows, and installs
  * ours again. But the end of a subtransaction can leave the entry invalid, and the server would
@@ -33,8 +33,8 @@
 
 #include "node/workers/worker.h"
 #include "placement/access.h"
-#include "placement/claim.h"
 #include "placement/fetched.h"
+#include "placement/key_lock.h"
 #include "placement/overlay.h"
 #include "server/callbacks.h"
 #include "server/compat_tables.h"
@@ -155,7 +155,7 @@ static bool
 key_prepare(Relation rel, TupleTableSlot *slot, CommandId cid, bool on_conflict)
 {
 	MemoryContext old = row_begin();
-	bool is_checked = rp_claim_key(rel, slot, cid, on_conflict);
+	bool is_checked = rp_key_lock_new(rel, slot, cid, on_conflict);
 
 	row_end(old);
 	return is_checked;
@@ -166,7 +166,7 @@ row_stored(Relation rel, TupleTableSlot *slot, bool is_checked)
 {
 	rp_overlay_note(rp_overlay(rel, true), &slot->tts_tid);
 	if (!is_checked)
-		rp_claim_later(rel, slot);
+		rp_key_check_later(rel, slot);
 }
 
 static void
@@ -178,7 +178,7 @@ shell_multi_insert(Relation rel, TupleTableSlot **slots, int n, CommandId cid,
 
 	if (writes)
 	{
-		rp_claims_check(false);
+		rp_key_checks_run(false);
 		for (int i = 0; i < n; i++)
 			nchecked += key_prepare(rel, slots[i], cid, false);
 		options &= ~TABLE_INSERT_FROZEN; /* the rows must stay this transaction's */
@@ -199,13 +199,15 @@ shell_tuple_insert(Relation rel, TupleTableSlot *slot, CommandId cid, RpInsertOp
 		heap->tuple_insert(rel, slot, cid, options, state);
 		return;
 	}
-	rp_claims_check(false);
+	rp_key_checks_run(false);
 	is_checked = key_prepare(rel, slot, cid, false);
 	heap->tuple_insert(rel, slot, cid, options & ~TABLE_INSERT_FROZEN, state);
 	row_stored(rel, slot, is_checked);
 }
 
-/* If the claim fetches a row, the executor finds it in the index and retries, as after a race. */
+/*
+ * If the key lock fetches a row, the executor finds it in the index and retries, as after a race.
+ */
 static void
 shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid,
 							   RpInsertOptions options, struct BulkInsertStateData *state,
@@ -221,29 +223,29 @@ shell_tuple_insert_speculative(Relation rel, TupleTableSlot *slot, CommandId cid
 }
 
 /*
- * If a ctid is made up, claim its row, and replace the ctid by the real one. A row that has changed
- * is refused with TM_Updated, unless the caller `follows` updates.
+ * If a ctid is made up, lock the key of its row, and replace the ctid by the real one. A row that
+ * has changed is refused with TM_Updated, unless the caller `follows` updates.
  */
 static TM_Result
-row_claim(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid, LockWaitPolicy policy,
-		  bool follows, TM_FailureData *failure)
+row_key_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
+			 LockWaitPolicy policy, bool follows, TM_FailureData *failure)
 {
 	MemoryContext old;
 	ItemPointerData base;
-	RpClaim claim;
+	RpKeyLockResult locked;
 	uint32 number;
 
 	*failure = (TM_FailureData) {*ctid, InvalidTransactionId, InvalidCommandId, false};
 	if (rp_fetched_find(ctid, &number) == NULL)
 		return TM_Ok;
 	old = row_begin();
-	claim = rp_claim_row(rel, ctid, snapshot, cid, policy, &base);
+	locked = rp_key_lock_row(rel, ctid, snapshot, cid, policy, &base);
 	row_end(old);
-	if (claim == RP_CLAIM_BUSY || claim == RP_CLAIM_GONE)
-		return claim == RP_CLAIM_BUSY ? TM_WouldBlock : TM_Deleted;
-	if (claim == RP_CLAIM_CHANGED && !follows)
+	if (locked == RP_KEY_LOCK_BUSY || locked == RP_KEY_LOCK_GONE)
+		return locked == RP_KEY_LOCK_BUSY ? TM_WouldBlock : TM_Deleted;
+	if (locked == RP_KEY_LOCK_CHANGED && !follows)
 		return TM_Updated;
-	failure->traversed = claim == RP_CLAIM_CHANGED;
+	failure->traversed = locked == RP_KEY_LOCK_CHANGED;
 	*ctid = base;
 	return TM_Ok;
 }
@@ -253,8 +255,8 @@ shell_tuple_lock(Relation rel, ItemPointer ctid, Snapshot snapshot, TupleTableSl
 				 CommandId cid, LockTupleMode mode, LockWaitPolicy policy, uint8 flags,
 				 TM_FailureData *failure)
 {
-	TM_Result result = row_claim(rel, ctid, snapshot, cid, policy,
-								 (flags & TUPLE_LOCK_FLAG_FIND_LAST_VERSION) != 0, failure);
+	TM_Result result = row_key_lock(rel, ctid, snapshot, cid, policy,
+									(flags & TUPLE_LOCK_FLAG_FIND_LAST_VERSION) != 0, failure);
 	bool traversed = failure->traversed;
 
 	if (result == TM_Ok)
@@ -313,7 +315,7 @@ shell_tuple_delete(RP_TUPLE_DELETE_ARGS)
 
 	if (!is_used_for(rel, RP_ACCESS_WRITE))
 		return heap->tuple_delete(RP_TUPLE_DELETE_PASS);
-	result = row_claim(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
+	result = row_key_lock(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
 	if (result != TM_Ok)
 		return result;
 	(void) change_prepare(rel, ctid, NULL);
@@ -329,9 +331,9 @@ shell_tuple_update(RP_TUPLE_UPDATE_ARGS)
 
 	if (!is_used_for(rel, RP_ACCESS_WRITE))
 		return heap->tuple_update(RP_TUPLE_UPDATE_PASS);
-	rp_claims_check(false);
+	rp_key_checks_run(false);
 	*mode = LockTupleExclusive;
-	result = row_claim(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
+	result = row_key_lock(rel, ctid, snapshot, cid, LockWaitBlock, false, failure);
 	if (result != TM_Ok)
 		return result;
 	if (change_prepare(rel, ctid, slot))

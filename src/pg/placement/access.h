@@ -22,7 +22,7 @@ typedef struct RpAccess RpAccess;
 
 /*
  * Open a shell, and replace the heap's access method functions in its relcache entry with those of
- * access.c. The replacements lock and fetch each row (claim.h) before they call the heap. The
+ * access.c. The replacements lock and fetch each row (key_lock.h) before they call the heap. The
  * caller must have locked the table. The access lasts until rp_access_end(), or until
  * CurrentMemoryContext is reset after an ERROR.
  */

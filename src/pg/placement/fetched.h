@@ -23,7 +23,7 @@ typedef struct RpFetched
 	uint32 count;      /* number of rows ever added */
 
 	/*
-	 * The current versions of nnewer consecutive rows, which claim.c has fetched a second time.
+	 * The current versions of nnewer consecutive rows, which key_lock.c has fetched a second time.
 	 * newer[0] belongs to row number newer_first. An element is NULL if the row was deleted.
 	 */
 	HeapTuple *newer;

@@ -3,7 +3,7 @@
  *	  What happens for shells when a statement or a transaction begins and ends.
  *
  *	  a statement begins	the shells that it writes to get their access functions (access.h)
- *	  it has run			the keys that it has inserted are checked (claim.h)
+ *	  it has run			the keys that it has inserted are checked (key_lock.h)
  *	  before the commit		this node catches up with what was read (order.h), and the shells are
  *							emptied (overlay.h)
  *
@@ -37,7 +37,7 @@
 #include "node/progress/status_wait.h"
 #include "node/subjects/fast_path.h"
 #include "placement/access.h"
-#include "placement/claim.h"
+#include "placement/key_lock.h"
 #include "placement/overlay.h"
 #include "placement/state.h"
 #include "placement/statement.h"
@@ -329,7 +329,7 @@ tables_prepare(QueryDesc *query)
 	writes = accesses != NIL;
 	/* the subquery of a view could show more about the row that has the key already */
 	if (writes && query->plannedstmt->subplans != NIL && reads_stored_rows(query))
-		rp_claims_suspend_batches();
+		rp_key_checks_suspend_batches();
 	for (Index i = 0;
 		 scans != NULL && estate->es_rowmarks != NULL && i < estate->es_range_table_size; i++)
 	{
@@ -380,7 +380,7 @@ rp_shell_statement_starts(QueryDesc *query, int eflags)
 {
 	/* a function must see neither a duplicate of the outer statement, nor what it has caused */
 	if (query->plannedstmt->relationOids != NIL && !rp_owner_is_catalog())
-		rp_claims_check(true);
+		rp_key_checks_run(true);
 	if (will_write(query, eflags) && rp_shells_exist() && !RecoveryInProgress())
 		first_command_pass();
 }
@@ -403,13 +403,13 @@ rp_shell_statement_finish(QueryDesc *query, void (*finish)(QueryDesc *query))
 	const ListCell *cell;
 
 	if (writes)
-		rp_claims_check(true);
+		rp_key_checks_run(true);
 	finish(query);
 	foreach(cell, query->estate->es_tuple_routing_result_relations)
 		routing_check(statement != NULL ? statement->accesses : NIL,
 					  RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc));
 	if (writes)
-		rp_claims_check(true);
+		rp_key_checks_run(true);
 }
 
 void
@@ -518,7 +518,7 @@ copy_from_run(RpUtilityCall *call)
 			routing_check(accesses, lfirst_oid(cell));
 	}
 	if (accesses != NIL)
-		rp_claims_check(true);
+		rp_key_checks_run(true);
 	accesses_end(accesses);
 }
 
@@ -594,7 +594,7 @@ rp_shell_xact_event(XactEvent event)
 	{
 		if (IsLogicalWorker())
 			subscription_check();
-		rp_claims_check(true);
+		rp_key_checks_run(true);
 		rp_handles_release(true); /* a holder's apply may wait for their locks */
 		if (has_written)
 			rp_order_await();
@@ -605,7 +605,7 @@ rp_shell_xact_event(XactEvent event)
 	{
 		rp_order_commit_end(event == XACT_EVENT_COMMIT ? XactLastCommitEnd : InvalidXLogRecPtr);
 		rp_overlays_forget();
-		rp_claims_forget();
+		rp_key_checks_forget();
 		rp_views_forget();
 		rp_handles_release(true);
 		has_written = false;

@@ -88,7 +88,7 @@ rp_asking_begin(RpNode *node, bool is_automatic)
 	rp_crypto_required();
 	asking->node = node;
 	rp_key_copy_read(&asking->me);
-	asking->request.claimant = (uint64) PgStartTime ^ (uint64) PostmasterPid << 32;
+	asking->request.requester = (uint64) PgStartTime ^ (uint64) PostmasterPid << 32;
 	asking->request.is_automatic = is_automatic;
 	rp_catalog_open(&catalog);
 	asking->n =

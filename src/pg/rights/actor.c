@@ -294,7 +294,7 @@ rp_actor_call_begin(void)
 {
 	Oid previous = caller;
 
-	rp_session_claim();
+	rp_session_hand_over();
 	caller = GetUserId();
 	ncalls++;
 	return previous;
@@ -308,7 +308,7 @@ rp_actor_call_end(Oid previous)
 }
 
 void
-rp_session_claim(void)
+rp_session_hand_over(void)
 {
 	const RpActor *last = rp_actor_last();
 

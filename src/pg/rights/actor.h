@@ -136,6 +136,6 @@ void rp_actor_call_end(Oid previous);
  * Call this before a function runs that can use the state of the session. It gives the session to
  * the role whose code is running (leftovers.c). It does nothing in a client's session.
  */
-void rp_session_claim(void);
+void rp_session_hand_over(void);
 
 #endif /* RP_RIGHTS_ACTOR_H */

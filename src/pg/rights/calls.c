@@ -300,7 +300,7 @@ rp_function_needs_hook(Oid function)
 	if (form.prolang == SQLlanguageId && !rp_body_path_differs(function) &&
 		inlining_allow(function, is_ordinary))
 	{
-		rp_session_claim();
+		rp_session_hand_over();
 		has_inlined |= is_ordinary;
 		return false;
 	}
@@ -466,7 +466,7 @@ rp_function_access(ObjectAccessType access, Oid class_id, Oid object, int sub_id
 	rp_compiled_call(object, rp_function_is_running() || rp_code_caller() == RP_CALLED_FOR_COMMAND);
 	/* call_wrap() does not see a built-in function, such as random() */
 	if (object < FirstNormalObjectId && func_volatile(object) == PROVOLATILE_VOLATILE)
-		rp_session_claim();
+		rp_session_hand_over();
 	if (compiles_functions(object))
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("function %s cannot be called during replication", format_procedure(object)),
@@ -486,7 +486,7 @@ rp_function_statement_starts(QueryDesc *query)
 
 		/* a built-in function, or one in SQL, can use the connection of a foreign table */
 		if (entry->relkind == RELKIND_FOREIGN_TABLE)
-			rp_session_claim();
+			rp_session_hand_over();
 		if (entry->rtekind == RTE_RELATION && rp_code_caller() == RP_CALLED_FOR_TABLE &&
 			!rp_owner_is_catalog())
 			rp_relations_used_by_code++;

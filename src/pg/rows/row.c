@@ -380,7 +380,7 @@ rp_row_note_clash(RpOpenRelation *open)
  * The row may violate NOT NULL, because no scan ever returns it.
  */
 bool
-rp_row_claim(RpOpenRelation *open, TupleTableSlot *key)
+rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key)
 {
 	RpRelationMap *map = open->map;
 	ResultRelInfo only_key = *open->result;

@@ -47,7 +47,7 @@ bool rp_row_insert(RpOpenRelation *open);
  * Block other transactions from inserting key, which has no row, until the current transaction
  * ends. Return false if a row with the key has appeared meanwhile. Overwrites open->store.
  */
-bool rp_row_claim(RpOpenRelation *open, TupleTableSlot *key);
+bool rp_row_reserve_key(RpOpenRelation *open, TupleTableSlot *key);
 /*
  * Insert open->store without checking for conflicting rows. This is for a table without a key, and
  * without other immediate unique or exclusion constraints.

@@ -9,7 +9,7 @@
  * RelationIdGetRelation() in PostgreSQL's relcache.c rebuilds an open entry only if rd_isvalid is
  * false, and keeps its address.
  *
- * If a server differs: a statement writes to a shell without claiming its rows, so it misses rows
+ * If a server differs: a statement writes to a shell without key locks, so it misses rows
  * or duplicate keys.
  *
  * Test: "table_methods" in t/server/private_state.pl.

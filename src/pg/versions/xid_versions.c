@@ -84,7 +84,8 @@ static char folder[MAXPGPATH];       /* of the version index */
 static pg_atomic_uint64 *generation; /* mapped; NULL = not attached */
 static dev_t generation_dev;         /* device and inode of the mapped file */
 static ino_t generation_ino;
-static uint32 known_claims; /* RpShared.claims when that file was last found to be the right one */
+static uint32 known_reservations; /* RpShared.reservations when that file was last found to be the
+									 right one */
 
 /* The numbers of the files that existed at known_generation, ascending. */
 static uint64 known_generation;
@@ -231,12 +232,12 @@ unmap_all(void)
 static inline void
 refresh_piece_list(void)
 {
-	uint32 claims = rp_shared->claims;
+	uint32 reservations = rp_shared->reservations;
 
 	/* a session can outlive its node, and the next node of the database has a new index */
-	if (generation == NULL || claims != known_claims)
+	if (generation == NULL || reservations != known_reservations)
 		index_attach();
-	known_claims = claims;
+	known_reservations = reservations;
 	if (pg_atomic_read_u64(generation) != known_generation)
 		read_piece_list();
 }

@@ -157,7 +157,7 @@ place_promise(RpNode *node, int slot, const P2pRejoin *request)
 	LWLockAcquire(&node->contacts->lock, LW_EXCLUSIVE);
 	runs |=
 		node->members[slot].incarnation.id != request->incarnation && is_recent(contact->heard_us);
-	if (runs || (contact->claimant != request->claimant && is_recent(contact->claimed_us)))
+	if (runs || (contact->requester != request->requester && is_recent(contact->requested_us)))
 		refusal = (Refusal) {
 			P2P_ERROR_NAME_TAKEN,
 			"another server runs as this node, or has done so within replp2p.dead_after"};
@@ -167,8 +167,8 @@ place_promise(RpNode *node, int slot, const P2pRejoin *request)
 							 "this node was started less than replp2p.dead_after ago"};
 	else
 	{
-		contact->claimant = request->claimant;
-		contact->claimed_us = rp_monotonic_us();
+		contact->requester = request->requester;
+		contact->requested_us = rp_monotonic_us();
 	}
 	LWLockRelease(&node->contacts->lock);
 	LWLockRelease(&node->lock);

@@ -7,7 +7,7 @@
  * this file watches the end of the transaction, including its savepoints:
  *
  *	  abort   of the (sub)transaction that created the node: remove its files
- *	  commit  of the whole transaction: claim the node's entry in shared memory and
+ *	  commit  of the whole transaction: reserve the node's entry in shared memory and
  *			  wake the launcher; for an existing node, tell its workers to reload
  *
  * The commit of such a transaction waits for no other node, whatever synchronous_commit says.
@@ -15,7 +15,7 @@
  * one.
  *
  * If the server crashes after the file is written and before the commit, a key file without a node
- * remains. The launcher then claims an entry for it at its next start, gossip finds no node
+ * remains. The launcher then reserves an entry for it at its next start, gossip finds no node
  * (rp_members_load), and the sweep worker removes the file.
  *
  * The commit callback runs after the transaction has become visible, so a worker that it wakes sees
@@ -48,11 +48,13 @@ static struct
 	SubTransactionId made_in; /* subtransaction that created the node, or invalid */
 } this_transaction = {false, false, false, false, InvalidSubTransactionId};
 
-/* Claim the entry of a node that has just been committed. The launcher then starts its workers. */
+/*
+ * Reserve the entry of a node that has just been committed. The launcher then starts its workers.
+ */
 static void
 node_committed(void)
 {
-	if (rp_node_claim(MyDatabaseId) == NULL)
+	if (rp_node_reserve(MyDatabaseId) == NULL)
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("could not start the node: limit of replp2p.max_databases nodes reached"),
 				errhint("Raise replp2p.max_databases and restart the server."));
@@ -190,7 +192,7 @@ rp_at_commit_start_node(void)
 
 /*
  * Make the node's workers reload after this transaction has committed. node may be NULL if its
- * entry is not claimed yet.
+ * entry is not reserved yet.
  */
 void
 rp_members_changed(RpNode *node)

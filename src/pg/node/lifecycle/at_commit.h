@@ -11,7 +11,7 @@
 
 /*
  * Note that the current transaction creates the node of this database. If it aborts, the node's
- * files are removed. If it commits, the node's entry in shared memory is claimed and the launcher
+ * files are removed. If it commits, the node's entry in shared memory is reserved and the launcher
  * is woken. Call this before the first file is written.
  */
 void rp_at_commit_start_node(void);

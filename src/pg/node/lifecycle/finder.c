@@ -6,7 +6,7 @@
  * created before its database became a node has neither, but it has the tables of the node. After
  * its promotion, clients would write there, and nobody would notice that these writes reach no
  * other node. The standby also has the node's replication origins, because they are in a catalog
- * that all databases share. So this worker claims an entry for each database that appears in the
+ * that all databases share. So this worker reserves an entry for each database that appears in the
  * name of an origin. The gossip worker then determines whether the database is a node.
  */
 #include "postgres.h"
@@ -24,12 +24,12 @@
 #include "node/workers/worker.h"
 #include "support/wait.h"
 
-/* Claim the entry of a database. Return whether it needs a failover, as on a promoted standby. */
+/* Reserve the entry of a database. Return whether it needs a failover, as on a promoted standby. */
 static bool
 node_resume(Oid dboid)
 {
 	bool is_new = rp_node_find(dboid) == NULL;
-	RpNode *node = rp_node_claim(dboid);
+	RpNode *node = rp_node_reserve(dboid);
 
 	if (node == NULL)
 		return false;

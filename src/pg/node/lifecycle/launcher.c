@@ -7,7 +7,7 @@
  * is a leftover and is swept. If there is no key file, create_group may be about to write it, and
  * the launcher ignores the subfolder. It also reads the replication slots: pg_upgrade may have
  * carried over the slot of a node and nothing else of it. The gossip worker finds that out, and the
- * slot is swept, since it would retain WAL forever. Later, create_group and join_group claim
+ * slot is swept, since it would retain WAL forever. Later, create_group and join_group reserve
  * entries themselves and wake the launcher.
  *
  * The status of a node determines which workers it needs (wanted_workers):
@@ -191,18 +191,20 @@ launcher_find_database(Oid dboid)
 	return found ? dboid : other;
 }
 
-/* Claim an entry for the database of a folder or slot, and sweep it if the database is dropped. */
+/*
+ * Reserve an entry for the database of a folder or slot, and sweep it if the database is dropped.
+ */
 static void
-launcher_claim_node(Oid dboid)
+launcher_reserve_node(Oid dboid)
 {
 	bool is_dropped;
 	RpNode *node;
 
-	/* Already claimed before this launcher started, or by a concurrent create_group. */
+	/* Already reserved before this launcher started, or by a concurrent create_group. */
 	if (rp_node_find(dboid) != NULL)
 		return;
 	is_dropped = launcher_find_database(dboid) != dboid;
-	node = rp_node_claim(dboid);
+	node = rp_node_reserve(dboid);
 	if (node == NULL)
 		ereport(WARNING, errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
 				errmsg("could not start the node of database %u: limit of "
@@ -224,7 +226,7 @@ launcher_claim_node(Oid dboid)
  * renamed.
  */
 static void
-launcher_claim_folder(const char *name)
+launcher_reserve_folder(const char *name)
 {
 	char *end;
 	unsigned long number;
@@ -234,7 +236,7 @@ launcher_claim_folder(const char *name)
 	if (errno != 0 || end == name || number == 0 || number > PG_UINT32_MAX)
 		return;
 	if (*end == '\0')
-		launcher_claim_node((Oid) number);
+		launcher_reserve_node((Oid) number);
 	else if (strcmp(end, RP_REMOVED_SUFFIX) == 0)
 	{
 		char *path = psprintf("%s/%s", RP_DIRECTORY, name);
@@ -244,14 +246,14 @@ launcher_claim_folder(const char *name)
 	}
 }
 
-/* Claim entries for all nodes that have a replication slot. */
+/* Reserve entries for all nodes that have a replication slot. */
 static void
 launcher_scan_slots(void)
 {
 	ListCell *cell;
 
 	foreach(cell, rp_slot_databases())
-		launcher_claim_node(lfirst_oid(cell));
+		launcher_reserve_node(lfirst_oid(cell));
 }
 
 /* Return the names in a folder; NIL if it does not exist. */
@@ -273,7 +275,7 @@ folder_names(const char *path)
 	return names;
 }
 
-/* Claim entries for all nodes in the folder replp2p/, and remove leftovers. */
+/* Reserve entries for all nodes in the folder replp2p/, and remove leftovers. */
 static void
 launcher_scan_folders(void)
 {
@@ -281,7 +283,7 @@ launcher_scan_folders(void)
 	ListCell *cell;
 
 	foreach(cell, names)
-		launcher_claim_folder(lfirst(cell));
+		launcher_reserve_folder(lfirst(cell));
 	list_free_deep(names);
 }
 

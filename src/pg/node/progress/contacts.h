@@ -32,7 +32,7 @@ typedef struct RpContact
 	int64 link_errors;
 	char link_error[RP_ERROR_TEXT_SIZE];
 	int64 link_error_us;
-	int64 undelivered; /* how often the member did not send batches it claims to store */
+	int64 undelivered;              /* how often the member did not send batches it advertises */
 	char fault[RP_ERROR_TEXT_SIZE]; /* the member's last protocol violation */
 	TimestampTz fault_at;           /* 0 = never */
 
@@ -55,8 +55,8 @@ typedef struct RpContact
 	uint8 reads;  /* newest protocol version that it can read; 0 = unknown */
 
 	/* The server to which this node has promised the member's place: join/admission/successor.c. */
-	uint64 claimant;
-	int64 claimed_us;
+	uint64 requester;
+	int64 requested_us;
 } RpContact;
 
 /* The value of an RpContact before any contact with the member. */

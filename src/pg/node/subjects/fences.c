@@ -32,7 +32,7 @@ entry_find(void)
 
 /* A reused entry keeps its xids. They have ended, so they can refuse only an old snapshot. */
 static RpFences *
-entry_claim(void)
+entry_reserve(void)
 {
 	RpFences *entry = entry_find();
 
@@ -60,7 +60,7 @@ transaction_ends(XactEvent event, void *arg)
 			uint64 xid = U64FromFullTransactionId(GetTopFullTransactionId());
 
 			LWLockAcquire(&rp_shared->lock, LW_EXCLUSIVE);
-			pg_atomic_write_u64(&entry_claim()->xids[fence], xid);
+			pg_atomic_write_u64(&entry_reserve()->xids[fence], xid);
 			LWLockRelease(&rp_shared->lock);
 		}
 		wanted[fence] = false;

@@ -70,7 +70,7 @@ rp_later_main(Datum dboid)
 
 		MemoryContextReset(memory);
 		StartTransactionCommand();
-		found = rp_pending_claim(&entry);
+		found = rp_pending_take(&entry);
 		CommitTransactionCommand();
 		if (!found)
 			proc_exit(0);
@@ -114,7 +114,10 @@ run_one(MemoryContext memory, RpSchemaEntry *entry)
 	return is_over;
 }
 
-/* Record the result of a claimed command. Release it and return true, unless it must run again. */
+/*
+ * Record the result of a command that this worker has taken. Release it and return true, unless it
+ * must run again.
+ */
 static bool
 result_record(const RpSchemaEntry *entry, ErrorData *error)
 {

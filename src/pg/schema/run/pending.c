@@ -6,7 +6,7 @@
  * it can take hours, and no row depends on that. So the command is listed here, and a schema worker
  * does the rest (later.c):
  *
- *	  waiting --claimed--> running --done--> not listed
+ *	  waiting ---taken---> running --done--> not listed
  *		 ^					  |
  *		 +------failed--------+		 the delay grows with each failure, up to a minute
  *
@@ -151,7 +151,7 @@ entry_tag(const RpSchemaEntry *entry)
 }
 
 bool
-rp_pending_claim(RpSchemaEntry *entry)
+rp_pending_take(RpSchemaEntry *entry)
 {
 	Assert(!rp_worker_is(RP_WORKER_APPLY) && IsTransactionState());
 	for (int skip = 0; next_find(skip, entry); skip++)

@@ -20,18 +20,18 @@ void rp_pending_refresh(const RpSchemaEntry *entry);
 void rp_pending_ignore(const RpSchemaEntry *entry);
 
 /*
- * Claim a waiting command for this schema worker, and identify the command in *entry. The command
+ * Take a waiting command for this schema worker, and identify the command in *entry. The command
  * stays locked until rp_pending_release(). Returns false if no waiting command is free. Call this
  * in a transaction.
  */
-bool rp_pending_claim(RpSchemaEntry *entry);
+bool rp_pending_take(RpSchemaEntry *entry);
 
-/* Release the lock that rp_pending_claim() or rp_pending_keep() has taken on a command. */
+/* Release the lock that rp_pending_take() or rp_pending_keep() has taken on a command. */
 void rp_pending_release(const RpSchemaEntry *entry);
 
 /*
- * Lock a command from rp_pending_claim() again, after an abort has released the lock. Returns false
- * if another process has claimed the command in the meantime.
+ * Lock a command from rp_pending_take() again, after an abort has released the lock. Returns false
+ * if another process has taken the command in the meantime.
  */
 bool rp_pending_keep(const RpSchemaEntry *entry);
 
@@ -41,7 +41,7 @@ void rp_pending_done(const RpSchemaEntry *entry);
 /* Record that an attempt has failed, and schedule the next one. */
 void rp_pending_failed(const RpSchemaEntry *entry, const ErrorData *error);
 
-/* Record the lock timeout of a command that stays claimed, and runs again when it can. */
+/* Record the lock timeout of a command that stays taken, and runs again when it can. */
 void rp_pending_blocked(const RpSchemaEntry *entry, const ErrorData *error);
 
 /*

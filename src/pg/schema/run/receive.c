@@ -149,7 +149,7 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 		rp_pending_ignore(entry);
 		return;
 	}
-	/* a client can be in a forced turn, and its commit would claim to have seen this command */
+	/* a client can be in a forced turn, and its commit would count as having seen this command */
 	rp_own_lock(RP_LOCK_SCHEMA, RP_EXCLUSIVE);
 	rp_commands_seen_required(txn, entry);
 	if (rp_roles_concern_server(statement) && !rp_shared_roles_take(txn, entry))

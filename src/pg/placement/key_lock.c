@@ -1,5 +1,5 @@
 /*
- * claim.c
+ * key_lock.c
  *	  Locks a key in a shell, and makes sure that the shell has the newest row of that key.
  *
  * The order of these steps keeps clients of this node from losing each other's updates:
@@ -32,8 +32,8 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
-#include "placement/claim.h"
 #include "placement/fetched.h"
+#include "placement/key_lock.h"
 #include "placement/overlay.h"
 #include "support/monotonic.h"
 
@@ -60,7 +60,7 @@ typedef struct Unchecked
 
 static List *unchecked = NIL; /* in TopTransactionContext */
 static int nunchecked = 0;    /* total number of keys in that list */
-static int suspensions = 0;   /* see rp_claims_suspend_batches() */
+static int suspensions = 0;   /* see rp_key_checks_suspend_batches() */
 
 /* Fetch the row of a key: the newest one, or the one that a view shows. */
 static HeapTuple
@@ -75,7 +75,7 @@ key_fetch(RpShell *shell, const Datum *key, RpView *view)
 }
 
 /*
- * Fetch a row of a scan again. If the claims follow the order of the scan, fetch the next ones,
+ * Fetch a row of a scan again. If the locks follow the order of the scan, fetch the next ones,
  * too.
  */
 static void
@@ -187,7 +187,7 @@ moved_find(Relation rel, HeapTuple row, List *updated)
  * A row has changed since the scan. Follow it, as the server does, to the key that it has now.
  * *base is the row of the present key; invalid: there is none.
  */
-static RpClaim
+static RpKeyLockResult
 row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, Snapshot snapshot,
 		   CommandId cid, ItemPointer base)
 {
@@ -204,7 +204,7 @@ row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, S
 		}
 		*base = state->base;
 	}
-	return ItemPointerIsValid(base) ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
+	return ItemPointerIsValid(base) ? RP_KEY_LOCK_CHANGED : RP_KEY_LOCK_GONE;
 }
 
 /*
@@ -238,9 +238,9 @@ row_lock(Relation rel, HeapTuple row, const Datum *key, LockWaitPolicy policy, R
 	return locks;
 }
 
-RpClaim
-rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
-			 LockWaitPolicy policy, ItemPointer base)
+RpKeyLockResult
+rp_key_lock_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
+				LockWaitPolicy policy, ItemPointer base)
 {
 	uint32 number;
 	RpFetched *fetched = rp_fetched_find(ctid, &number);
@@ -257,7 +257,7 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 	rp_shell_key(shell, scanned, key);
 	is_new = row_lock(rel, scanned, key, policy, &state);
 	if (!is_new && !state.is_ours)
-		return RP_CLAIM_BUSY;
+		return RP_KEY_LOCK_BUSY;
 	overlay = rp_overlay(rel, false);
 	*base = state.base;
 	written = rp_order_key_lsn(node, rp_shell_key_hash(shell, key));
@@ -270,7 +270,7 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 	if (is_new)
 		rp_order_await();
 	if (newest == scanned || rp_rows_are_same(shell->desc, scanned, newest, NULL, 0))
-		return state.updated != NIL ? RP_CLAIM_CHANGED : RP_CLAIM_SAME;
+		return state.updated != NIL ? RP_KEY_LOCK_CHANGED : RP_KEY_LOCK_SAME;
 	if (is_new)
 		rp_overlay_void(overlay, rel, base, cid);
 	if (newest == NULL)
@@ -278,7 +278,7 @@ rp_claim_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid,
 	else if (is_new)
 		*base = rp_overlay_store(overlay, rel, newest);
 	if (IsolationUsesXactSnapshot())
-		return newest != NULL || state.updated != NIL ? RP_CLAIM_CHANGED : RP_CLAIM_GONE;
+		return newest != NULL || state.updated != NIL ? RP_KEY_LOCK_CHANGED : RP_KEY_LOCK_GONE;
 	return row_follow(overlay, rel, scanned, &state, snapshot, cid, base);
 }
 
@@ -309,7 +309,7 @@ slot_key(const RpShell *shell, TupleTableSlot *row, Datum *key)
 }
 
 bool
-rp_claim_key(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
+rp_key_lock_new(Relation rel, TupleTableSlot *row, CommandId cid, bool on_conflict)
 {
 	RpShell *shell = rp_shell(rel);
 	RpOverlay *overlay = rp_overlay(rel, true);
@@ -358,7 +358,7 @@ aborted_keys_forget(Unchecked *keys)
 }
 
 void
-rp_claim_later(Relation rel, TupleTableSlot *row)
+rp_key_check_later(Relation rel, TupleTableSlot *row)
 {
 	RpShell *shell = rp_shell(rel);
 	Unchecked *keys = unchecked_of(rel);
@@ -448,7 +448,7 @@ keys_check(Unchecked *keys)
 }
 
 void
-rp_claims_check(bool all)
+rp_key_checks_run(bool all)
 {
 	ListCell *cell;
 
@@ -472,7 +472,7 @@ suspension_end(void *arg)
 }
 
 void
-rp_claims_suspend_batches(void)
+rp_key_checks_suspend_batches(void)
 {
 	MemoryContextCallback *end = palloc0_object(MemoryContextCallback);
 
@@ -482,7 +482,7 @@ rp_claims_suspend_batches(void)
 }
 
 void
-rp_claims_forget(void)
+rp_key_checks_forget(void)
 {
 	unchecked = NIL;
 	nunchecked = 0;

@@ -1,8 +1,8 @@
 /*
- * pull_claims.c
+ * pull_delivery.c
  *	  Compares what peers deliver with what they say that they store.
  *
- * core/p2p_claim.c has the rule. A peer that breaks it is asked last for this log (pull.c), the
+ * core/p2p_delivery.c has the rule. A peer that breaks it is asked last for this log (pull.c), the
  * error is noted at the link to it, stat_links.undelivered counts it, and health() names it.
  *
  * Batches that are refused, or that leave a gap, do not break the rule. The peer may have them from
@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "gossip/link_errors.h"
-#include "gossip/pull_claims.h"
+#include "gossip/pull_delivery.h"
 #include "node/progress/contacts.h"
 #include "support/monotonic.h"
 
@@ -26,7 +26,7 @@ next_is_known(const PulledLog *log)
 }
 
 bool
-rp_claim_fits(const PulledLog *log, const PulledLog *peer)
+rp_delivery_is_possible(const PulledLog *log, const PulledLog *peer)
 {
 	uint64 oldest = p2p_vector_get(&peer->oldest, &log->origin);
 
@@ -37,19 +37,20 @@ rp_claim_fits(const PulledLog *log, const PulledLog *peer)
 
 /* Return the seq up to which a peer has to deliver a log if it is asked now. */
 static uint64
-claimed_seq(const PulledLog *log, const PulledLog *peer)
+advertised_seq(const PulledLog *log, const PulledLog *peer)
 {
-	return peer->heard && next_is_known(log) && rp_claim_fits(log, peer)
+	return peer->heard && next_is_known(log) && rp_delivery_is_possible(log, peer)
 			   ? p2p_vector_get(&peer->stored, &log->origin)
 			   : 0;
 }
 
 void
-rp_claim_asked(RpPull *pull, int peer, int slot)
+rp_delivery_asked(RpPull *pull, int peer, int slot)
 {
 	PulledLog *log = &pull->logs[slot];
 
-	p2p_claim_asked(&log->claims[peer], claimed_seq(log, &pull->logs[peer]), log->cursor.seq);
+	p2p_delivery_asked(&log->deliveries[peer], advertised_seq(log, &pull->logs[peer]),
+					   log->cursor.seq);
 	log->asked_after[peer] = log->cursor.seq;
 }
 
@@ -61,14 +62,14 @@ rp_pull_is_owed(const RpPull *pull, int peer)
 		const PulledLog *log = &pull->logs[slot];
 
 		if (rp_slots_has(&pull->asked[peer], slot) &&
-			claimed_seq(log, &pull->logs[peer]) > log->cursor.seq)
+			advertised_seq(log, &pull->logs[peer]) > log->cursor.seq)
 			return true;
 	}
 	return false;
 }
 
 void
-rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch)
+rp_delivery_received(RpPull *pull, int peer, int slot, const P2pBatch *batch)
 {
 	PulledLog *log = &pull->logs[slot];
 
@@ -77,7 +78,7 @@ rp_claim_delivered(RpPull *pull, int peer, int slot, const P2pBatch *batch)
 		log->delivered = true;
 }
 
-/* Count that the peer has not delivered what it claims, and note it as an error of the link. */
+/* Count that the peer has not delivered what it advertises, and note it as an error of the link. */
 static void
 note_undelivered(RpPull *pull, int peer, const PulledLog *log)
 {
@@ -93,7 +94,7 @@ note_undelivered(RpPull *pull, int peer, const PulledLog *log)
 }
 
 bool
-rp_claims_judge(RpPull *pull, int peer, bool complete)
+rp_delivery_judge(RpPull *pull, int peer, bool complete)
 {
 	int64 now = rp_monotonic_us();
 	bool any = false;
@@ -103,7 +104,7 @@ rp_claims_judge(RpPull *pull, int peer, bool complete)
 		PulledLog *log = &pull->logs[slot];
 
 		if (!rp_slots_has(&pull->asked[peer], slot) ||
-			!p2p_claim_answered(&log->claims[peer], log->delivered, complete, now))
+			!p2p_delivery_answered(&log->deliveries[peer], log->delivered, complete, now))
 			continue;
 		note_undelivered(pull, peer, log);
 		any = true;
@@ -119,6 +120,6 @@ rp_pull_unanswered(RpPull *pull, int peer)
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
 		if (rp_slots_has(&pull->asked[peer], slot))
-			p2p_claim_unanswered(&pull->logs[slot].claims[peer], now);
+			p2p_delivery_unanswered(&pull->logs[slot].deliveries[peer], now);
 	}
 }
