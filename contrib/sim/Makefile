@@ -105,7 +105,7 @@ $(BUILD)/ids: ids/ids.c $(MODEL) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -Imodel $(filter %.c,$^) -o $@
 
 TERMS := terms/group.c terms/group.h $(wildcard $(CORE)/*.h) \
-	$(patsubst %,$(CORE)/p2p_%.c,terms duty succession elector voids awaited vector buf types)
+	$(patsubst %,$(CORE)/p2p_%.c,terms election_state succession elector voids awaited vector buf types)
 
 $(BUILD)/terms: terms/seeds.c terms/succession.c random.c $(TERMS) | $(FOLDERS)
 	@$(CC) $(CFLAGS) -flto -I. -DP2P_MAX_MEMBERS=8 -DP2P_MAX_VOIDS=1 $(filter %.c,$^) -o $@

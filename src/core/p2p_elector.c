@@ -2,7 +2,7 @@
  * p2p_elector.c
  *	  Questions about the state of an election. Nothing here changes it.
  *
- * Called by p2p_terms.c, p2p_duty.c and src/pg/leader.
+ * Called by p2p_terms.c, p2p_election_state.c and src/pg/leader.
  */
 #include "p2p_elector.h"
 
@@ -80,7 +80,7 @@ keeps_own_commits(const P2pElector *e)
 {
 	const P2pHistory *history = &e->record.history;
 
-	if (e->duty == P2P_DUTY_ENDING || e->duty == P2P_DUTY_VOID)
+	if (e->state == P2P_ELECTION_ENDING || e->state == P2P_ELECTION_VOID)
 		return false;
 	/* it can enter void transactions only in a list that is current, and has room */
 	if (p2p_elector_owes_voids(e))
@@ -105,7 +105,7 @@ self_describe(const P2pElector *e)
 		.length = history->mode == P2P_MODE_ON ? p2p_vector_get(&e->reach, &history->leader) : 0,
 		.applied = p2p_vector_get(&e->facts.applied, &history->leader),
 		.closed_seq = e->closed_seq,
-		.duty = e->duty,
+		.state = e->state,
 		.obstacle = keeps_own_commits(e) ? e->facts.obstacle : P2P_OBSTACLE_COMMITS,
 		.priority = e->facts.priority,
 		.readiness = e->readiness,

@@ -40,7 +40,7 @@ typedef struct P2pTermPeer
 	uint64_t length;
 	uint64_t applied;
 	uint64_t closed_seq;
-	P2pDuty duty;
+	P2pElectionState state;
 	P2pObstacle obstacle;
 	uint32_t priority;
 	P2pReadiness readiness;
@@ -59,8 +59,8 @@ typedef struct P2pElector
 	bool is_dirty; /* the caller must store `record` before it sends or shows anything */
 
 	P2pVector reach; /* the cuts, the leader's log as far as it is here, and all their deps */
-	P2pDuty duty;
-	uint32_t duties; /* counts the changes of duty */
+	P2pElectionState state;
+	uint32_t state_changes; /* counts the changes of election state */
 	uint64_t closed_seq;
 
 	bool asks;

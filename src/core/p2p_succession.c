@@ -42,7 +42,7 @@ p2p_readiness_follow(P2pElector *e)
 		e->goal_seq = chosen;
 		e->goal_us = now_us;
 	}
-	if (me.obstacle != P2P_CAN_LEAD || me.duty != P2P_DUTY_FOLLOWING || !me.is_bound ||
+	if (me.obstacle != P2P_CAN_LEAD || me.state != P2P_ELECTION_FOLLOWING || !me.is_bound ||
 		!p2p_quorum_reach(e, is_in_contact))
 		e->healthy_us = now_us;
 	if (now_us >= e->current_until_us)
@@ -89,7 +89,7 @@ p2p_successor_find(const P2pElector *e)
 	bool must_go = p2p_obstacle_is_mild(e->facts.obstacle);
 	const P2pTermPeer *best = NULL;
 
-	if (!p2p_duty_leads(e->duty) ||
+	if (!p2p_election_leads(e->state) ||
 		(!must_go && (e->order != P2P_ORDER_NONE || e->facts.now_us < e->stays_until_us)))
 		return NULL;
 	for (const P2pTermPeer *peer = e->peers; peer < e->peers + e->npeers; peer++)

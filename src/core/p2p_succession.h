@@ -5,7 +5,7 @@
 #ifndef P2P_SUCCESSION_H
 #define P2P_SUCCESSION_H
 
-#include "p2p_duty.h"
+#include "p2p_election_state.h"
 
 /* Return whether a leader with this obstacle serves its clients until another node can lead. */
 static inline bool

@@ -123,7 +123,7 @@ is_at_hand(const P2pElector *e, const P2pTermPeer *peer)
 static uint64_t
 is_drained(const P2pElector *e, const P2pTermPeer *peer)
 {
-	return peer->tenure == e->record.history.tenure && peer->duty == P2P_DUTY_FOLLOWING &&
+	return peer->tenure == e->record.history.tenure && peer->state == P2P_ELECTION_FOLLOWING &&
 		   p2p_vector_get(&e->facts.applied, &peer->origin) >= peer->closed_seq;
 }
 
@@ -143,7 +143,7 @@ p2p_terms_resign(P2pElector *e)
 	}
 	e->leads = e->asks = false;
 	e->gives_up_us = e->lease_until_us = e->retires_us = 0;
-	p2p_duty_follow(e);
+	p2p_election_state_follow(e);
 }
 
 /* Let another node try first. */
@@ -158,7 +158,7 @@ stand_back(P2pElector *e)
 static bool
 is_at_rest(const P2pElector *e)
 {
-	return (e->duty == P2P_DUTY_PAUSED || e->duty == P2P_DUTY_FOLLOWING) &&
+	return (e->state == P2P_ELECTION_PAUSED || e->state == P2P_ELECTION_FOLLOWING) &&
 		   p2p_elector_fate(e) == P2P_FATE_CHOSEN;
 }
 
@@ -346,7 +346,7 @@ is_eligible(const P2pElector *e)
 			   !p2p_elector_must_yield(e);
 	return obstacle == P2P_CAN_LEAD || e->order == P2P_ORDER_OFF ||
 		   e->record.history.mode == P2P_MODE_OFF ||
-		   (p2p_obstacle_is_mild(obstacle) && p2p_duty_leads(e->duty));
+		   (p2p_obstacle_is_mild(obstacle) && p2p_election_leads(e->state));
 }
 
 /* Set the mode and the voters of the next history. */
@@ -465,7 +465,7 @@ p2p_terms_start(P2pElector *e)
 {
 	const P2pHistory *history = &e->record.history;
 
-	e->duty = p2p_duty_at_start(&e->record);
+	e->state = p2p_election_state_at_start(&e->record);
 	e->reach = history->cuts;
 	if (p2p_origin_equal(&history->leader, &e->self))
 		e->ended = history->tenure;
@@ -498,14 +498,14 @@ void
 p2p_terms_step(P2pElector *e)
 {
 	time_pass(e);
-	p2p_duty_follow(e);
+	p2p_election_state_follow(e);
 	if (!e->leads && !e->asks)
 		candidacy_consider(e);
 	if (e->asks && has_electorate(e, supports))
 		propose(e);
 	if (e->leads)
 		lead(e);
-	p2p_duty_follow(e);
+	p2p_election_state_follow(e);
 }
 
 int64_t
@@ -526,7 +526,7 @@ bool
 p2p_terms_speaks(const P2pElector *e)
 {
 	return e->leads || e->facts.now_us < e->speaks_until_us ||
-		   (!own(e).is_bound && (e->duty != P2P_DUTY_FREE || is_eligible(e)));
+		   (!own(e).is_bound && (e->state != P2P_ELECTION_FREE || is_eligible(e)));
 }
 
 void
@@ -541,7 +541,7 @@ p2p_terms_tell(const P2pElector *e, P2pVoteMessage *vote_message)
 		.closed_seq = e->closed_seq,
 		.ended = e->facts.may_be_clone ? 0 : e->ended,
 		.successor = e->successor,
-		.duty = e->duty,
+		.state = e->state,
 		.obstacle = me.obstacle,
 		.priority = me.priority,
 		.readiness = me.readiness,
@@ -682,7 +682,7 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply
 	peer->length = reply->length;
 	peer->applied = reply->applied;
 	peer->closed_seq = reply->closed_seq;
-	peer->duty = reply->duty;
+	peer->state = reply->state;
 	peer->obstacle = reply->obstacle;
 	peer->priority = reply->priority;
 	peer->readiness = reply->readiness;

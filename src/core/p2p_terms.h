@@ -8,7 +8,7 @@
 #ifndef P2P_TERMS_H
 #define P2P_TERMS_H
 
-#include "p2p_duty.h"
+#include "p2p_election_state.h"
 
 /* Begin after a start of the server. Of the facts, only the time is needed. */
 void p2p_terms_start(P2pElector *e);

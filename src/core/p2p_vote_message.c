@@ -81,7 +81,7 @@ p2p_put_vote_message(P2pWriter *w, const P2pVoteMessage *vote_message)
 	p2p_put_u64(w, vote_message->closed_seq);
 	p2p_put_u64(w, vote_message->ended);
 	p2p_put_origin(w, &vote_message->successor);
-	p2p_put_u8(w, (uint8_t) vote_message->duty);
+	p2p_put_u8(w, (uint8_t) vote_message->state);
 	p2p_put_u8(w, (uint8_t) vote_message->obstacle);
 	p2p_put_u32(w, vote_message->priority);
 	p2p_put_u8(w, (uint8_t) vote_message->readiness);
@@ -104,7 +104,7 @@ p2p_get_vote_message(P2pReader *r, P2pVoteMessage *vote_message)
 	vote_message->closed_seq = p2p_get_u64(r);
 	vote_message->ended = p2p_get_u64(r);
 	p2p_get_origin(r, &vote_message->successor);
-	vote_message->duty = (P2pDuty) get_enum(r, P2P_DUTY_VOID);
+	vote_message->state = (P2pElectionState) get_enum(r, P2P_ELECTION_VOID);
 	vote_message->obstacle = (P2pObstacle) get_enum(r, P2P_OBSTACLE_PRIORITY);
 	vote_message->priority = p2p_get_u32(r);
 	vote_message->readiness = (P2pReadiness) get_enum(r, P2P_READINESS_PROVEN);

@@ -48,20 +48,20 @@ typedef struct P2pTermRecord
 	bool has_led;         /* its tables may contain transactions that are not chosen */
 } P2pTermRecord;
 
-/* What clients can do on a node. p2p_duty.c has the transitions. ONLY APPEND. */
-typedef enum P2pDuty
+/* What clients can do on a node. p2p_election_state.c has the transitions. ONLY APPEND. */
+typedef enum P2pElectionState
 {
-	P2P_DUTY_FREE = 0,      /* the group has no leader: read and write */
-	P2P_DUTY_CLOSING = 1,   /* read; earlier commits are still running */
-	P2P_DUTY_FOLLOWING = 2, /* read */
-	P2P_DUTY_PREPARING = 3, /* read; the node is about to lead */
-	P2P_DUTY_LEADING = 4,   /* read and write while the lease lasts */
-	P2P_DUTY_PAUSING = 5,   /* likewise, but new commits wait; earlier ones are still running */
-	P2P_DUTY_PAUSED = 6,    /* likewise, and no commit is running */
-	P2P_DUTY_ENDING = 7,    /* nothing; the node ends the sessions that it has served as leader */
-	P2P_DUTY_DOUBTING = 8,  /* nothing; it has commits that may not be chosen */
-	P2P_DUTY_VOID = 9       /* nothing; it has void commits, and rewinds */
-} P2pDuty;
+	P2P_ELECTION_FREE = 0,      /* the group has no leader: read and write */
+	P2P_ELECTION_CLOSING = 1,   /* read; earlier commits are still running */
+	P2P_ELECTION_FOLLOWING = 2, /* read */
+	P2P_ELECTION_PREPARING = 3, /* read; the node is about to lead */
+	P2P_ELECTION_LEADING = 4,   /* read and write while the lease lasts */
+	P2P_ELECTION_PAUSING = 5,   /* likewise, but new commits wait; earlier ones are still running */
+	P2P_ELECTION_PAUSED = 6,    /* likewise, and no commit is running */
+	P2P_ELECTION_ENDING = 7, /* nothing; the node ends the sessions that it has served as leader */
+	P2P_ELECTION_DOUBTING = 8, /* nothing; it has commits that may not be chosen */
+	P2P_ELECTION_VOID = 9      /* nothing; it has void commits, and rewinds */
+} P2pElectionState;
 
 /* Why a node cannot lead. ONLY APPEND. */
 typedef enum P2pObstacle
@@ -107,7 +107,7 @@ typedef struct P2pVoteMessage
 	uint64_t closed_seq; /* its own last seq when it began to refuse writes */
 	uint64_t ended;      /* the leader of this tenure has stepped down, */
 	P2pOrigin successor; /* in favor of this node, unless it is all zeros */
-	P2pDuty duty;
+	P2pElectionState state;
 	P2pObstacle obstacle;
 	uint32_t priority;
 	P2pReadiness readiness;

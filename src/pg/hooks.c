@@ -691,7 +691,7 @@ subjects_xact_event(XactEvent event)
 		rp_leader_before_commit();
 	rp_read_only_report_xact_event(event);
 	rp_writable_xact_event(event);
-	/* from here on, a change of the node's duty waits for this transaction */
+	/* from here on, a change of the node's election state waits for this transaction */
 	rp_leader_xact_event(event);
 	rp_write_guard_xact_event(event);
 	rp_closures_xact_event(event);

@@ -165,7 +165,7 @@ node_leave(Group *g, int i)
 
 		if (fate_at(g, i, o, g->shown[o]) == P2P_FATE_VOID)
 			g->wrong = "a client has seen a void transaction";
-		if (origin->duty == P2P_DUTY_VOID && g->shown[o] >= origin->facts.led_seq)
+		if (origin->state == P2P_ELECTION_VOID && g->shown[o] >= origin->facts.led_seq)
 			g->wrong = "a client has seen a transaction that its origin undoes";
 	}
 }
@@ -204,12 +204,12 @@ node_work(Group *g, int i)
 	Node *node = &g->nodes[i];
 	P2pElector *e = node_enter(g, i);
 
-	if (e->duty == P2P_DUTY_ENDING)
+	if (e->state == P2P_ELECTION_ENDING)
 		node->visible = node->stored[i];
-	if (!node->is_writing && e->duty != P2P_DUTY_VOID)
-		p2p_duty_done(e, e->duties);
+	if (!node->is_writing && e->state != P2P_ELECTION_VOID)
+		p2p_election_state_done(e, e->state_changes);
 	p2p_terms_step(e);
-	if (e->duty == P2P_DUTY_PREPARING && e->facts.obstacle != P2P_CAN_LEAD)
+	if (e->state == P2P_ELECTION_PREPARING && e->facts.obstacle != P2P_CAN_LEAD)
 		g->wrong = "a node with an obstacle is about to lead";
 	node_leave(g, i);
 }
@@ -236,7 +236,7 @@ node_apply(Group *g, int i)
 			const Transaction *t = &g->nodes[o].log[seq];
 
 			if (!covers(node->applied, t->deps) || fate_at(g, i, o, seq) == P2P_FATE_OPEN ||
-				(t->tenure != 0 && p2p_duty_hides(node->e.duty)))
+				(t->tenure != 0 && p2p_election_hides(node->e.state)))
 			{
 				node->applied[o]--;
 				break;
@@ -294,8 +294,8 @@ node_rewind(Group *g, int i, int donor)
 	Node *node = &g->nodes[i];
 	const Node *from = &g->nodes[donor];
 
-	if (node->e.duty != P2P_DUTY_VOID || from->is_gone || from->is_relay || from->sponsor != 0 ||
-		p2p_elector_fate(node_enter(g, donor)) != P2P_FATE_CHOSEN ||
+	if (node->e.state != P2P_ELECTION_VOID || from->is_gone || from->is_relay ||
+		from->sponsor != 0 || p2p_elector_fate(node_enter(g, donor)) != P2P_FATE_CHOSEN ||
 		!covers(from->applied, node->applied) || !covers(node->stored, from->applied))
 		return;
 	for (uint8_t seq = 1; seq <= node->stored[i]; seq++)
@@ -307,7 +307,7 @@ node_rewind(Group *g, int i, int donor)
 	}
 	memcpy(node->applied, from->applied, sizeof(Seqs));
 	node->members |= from->members;
-	p2p_duty_done(node_enter(g, i), node->e.duties);
+	p2p_election_state_done(node_enter(g, i), node->e.state_changes);
 	node_leave(g, i);
 }
 
@@ -371,7 +371,7 @@ messages_exchange(Group *g, int from, int to)
 static bool
 has_lease(const Group *g, const Node *node)
 {
-	return p2p_duty_leads(node->e.duty) && g->now_us + node->clock_us < node->e.lease_until_us;
+	return p2p_election_leads(node->e.state) && g->now_us + node->clock_us < node->e.lease_until_us;
 }
 
 void
@@ -379,7 +379,7 @@ client_read(Group *g, int i)
 {
 	const Node *node = &g->nodes[i];
 
-	if (p2p_duty_hides(node->e.duty))
+	if (p2p_election_hides(node->e.state))
 		return;
 	for (uint8_t seq = g->shown[i]; seq <= node->visible; seq++)
 	{
@@ -410,14 +410,14 @@ client_write(Group *g, int i)
 		node->is_writing = false;
 		return;
 	}
-	node->writing = node->e.duty == P2P_DUTY_LEADING ? node->e.record.history.tenure : 0;
-	node->is_writing = has_room(g, i) && (node->writing != 0 || node->e.duty == P2P_DUTY_FREE);
+	node->writing = node->e.state == P2P_ELECTION_LEADING ? node->e.record.history.tenure : 0;
+	node->is_writing = has_room(g, i) && (node->writing != 0 || node->e.state == P2P_ELECTION_FREE);
 }
 
 void
 client_write_anywhere(Group *g, int i)
 {
-	if (has_room(g, i) && g->nodes[i].e.duty == P2P_DUTY_FOLLOWING)
+	if (has_room(g, i) && g->nodes[i].e.state == P2P_ELECTION_FOLLOWING)
 		(void) commit(g, i, 0);
 }
 

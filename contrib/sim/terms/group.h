@@ -40,7 +40,7 @@ typedef struct Node
 	Seqs applied;
 	uint8_t visible;  /* the later own transactions wait for a majority */
 	uint32_t undone;  /* the own transactions that its tables lack, one bit each */
-	bool is_writing;  /* a client has passed the gate, and has not committed yet */
+	bool is_writing;  /* a client was allowed to write, and has not committed yet */
 	uint64_t writing; /* the tenure that it has seen there */
 	Transaction log[LOG_SIZE + 1];
 } Node;
@@ -73,7 +73,7 @@ void group_init(Group *g, int n);
 P2pElector *node_enter(Group *g, int i);
 void node_leave(Group *g, int i);
 
-/* Let a node act on the time, and do the task of its duty. */
+/* Let a node act on the time, and do the task of its election state. */
 void node_work(Group *g, int i);
 void node_crash(Group *g, int i);
 /* Store the next transaction of an origin. Returns false if `from` lacks it. */

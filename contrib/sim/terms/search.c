@@ -66,7 +66,7 @@ happen(State *s, Event event, int i, int other)
 		case WRITE:
 			client_write(g, i);
 			client_write(g, i);
-			return g->nodes[i].e.duty == P2P_DUTY_LEADING && s->writes++ < MAX_WRITES;
+			return g->nodes[i].e.state == P2P_ELECTION_LEADING && s->writes++ < MAX_WRITES;
 		case CRASH:
 			node_crash(g, i);
 			return s->crashes++ < MAX_CRASHES;
@@ -88,7 +88,7 @@ settle(Group *g)
 		node_work(g, i);
 		node_work(g, i);
 		client_read(g, i);
-		g->nodes[i].e.duties = 0;
+		g->nodes[i].e.state_changes = 0;
 	}
 }
 
@@ -128,7 +128,7 @@ all_right(void)
 
 	group_init(g, NODES);
 	p2p_terms_order(node_enter(g, 0), P2P_ORDER_LEADER, &leader);
-	while (g->nodes[0].e.duty != P2P_DUTY_LEADING)
+	while (g->nodes[0].e.state != P2P_ELECTION_LEADING)
 		group_round(g);
 	settle(g);
 	seen_clear();

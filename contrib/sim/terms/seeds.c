@@ -141,7 +141,7 @@ node_act(int i)
 static void
 clients_act(int i)
 {
-	if (one_in(g->nodes[i].e.duty == P2P_DUTY_FREE ? 10 : 4))
+	if (one_in(g->nodes[i].e.state == P2P_ELECTION_FREE ? 10 : 4))
 		client_write(g, i);
 	if (one_in(40))
 		client_write_anywhere(g, i);
@@ -170,7 +170,7 @@ phase_run(void)
 	int hung = any(3 * g->n);
 	int ordered = any(g->n);
 	P2pOrder order = one_in(8) ? P2P_ORDER_OFF : P2P_ORDER_LEADER;
-	bool is_ordered = one_in(3) || g->nodes[ordered].e.duty == P2P_DUTY_FREE;
+	bool is_ordered = one_in(3) || g->nodes[ordered].e.state == P2P_ELECTION_FREE;
 
 	faults_choose();
 	g->now_us += one_in(3) ? any(LEASE_MS * 1000) : 0;
@@ -206,11 +206,11 @@ is_healed(void)
 			continue;
 		for (int o = 0; o < g->n; o++)
 		{
-			if (node->applied[o] < g->shown[o] || p2p_duty_hides(node->e.duty))
+			if (node->applied[o] < g->shown[o] || p2p_election_hides(node->e.state))
 				return false;
 		}
-		accepts |= node->e.duty == P2P_DUTY_FREE ||
-				   (node->e.duty == P2P_DUTY_LEADING && node->visible == node->stored[i]);
+		accepts |= node->e.state == P2P_ELECTION_FREE ||
+				   (node->e.state == P2P_ELECTION_LEADING && node->visible == node->stored[i]);
 	}
 	return accepts;
 }
@@ -220,7 +220,7 @@ static void
 dependency_lose(int leader, int writer)
 {
 	if (g->nodes[leader].is_gone || g->nodes[writer].is_gone ||
-		g->nodes[leader].e.duty != P2P_DUTY_LEADING)
+		g->nodes[leader].e.state != P2P_ELECTION_LEADING)
 		return;
 	client_write_anywhere(g, writer);
 	while (node_pull(g, leader, writer, writer))
@@ -291,9 +291,9 @@ nodes_print(void)
 		const P2pHistory *history = &e->record.history;
 
 		printf(
-			"  node %d%s: duty %d, obstacle %d, promised %d, chosen %d; term %d of node %d, mode "
+			"  node %d%s: state %d, obstacle %d, promised %d, chosen %d; term %d of node %d, mode "
 			"%d, %u voters after %u\n",
-			i, g->nodes[i].is_gone ? " (gone)" : "", e->duty,
+			i, g->nodes[i].is_gone ? " (gone)" : "", e->state,
 			p2p_elector_peer(e, &e->self).obstacle, (int) e->record.promised,
 			(int) e->record.chosen_term, (int) history->term, history->leader.id.bytes[0],
 			history->mode, history->voters.count, history->old_voters.count);

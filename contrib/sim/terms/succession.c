@@ -66,7 +66,7 @@ run(int steps)
 			if (!g->nodes[(first + k) % g->n].is_gone)
 				node_act((first + k) % g->n, step % STEPS_PER_LEASE == 0);
 		}
-		pauses += g->nodes[0].e.duty != P2P_DUTY_LEADING;
+		pauses += g->nodes[0].e.state != P2P_ELECTION_LEADING;
 	}
 }
 
@@ -91,7 +91,7 @@ best_leads(uint32_t except)
 		if (except >> i & 1)
 			continue;
 		highest = node->priority > highest ? node->priority : highest;
-		leading = node->e.duty == P2P_DUTY_LEADING ? node->priority : leading;
+		leading = node->e.state == P2P_ELECTION_LEADING ? node->priority : leading;
 	}
 	return leading == highest;
 }
@@ -118,7 +118,7 @@ leader_retires(void)
 	client_write(g, 0);
 	run(10);
 	expect(best_leads(1), "a leader that takes no clients does not hand over to the best node");
-	expect(g->nodes[0].e.duty == P2P_DUTY_FOLLOWING, "a handover leaves void commits");
+	expect(g->nodes[0].e.state == P2P_ELECTION_FOLLOWING, "a handover leaves void commits");
 }
 
 static void
@@ -134,7 +134,8 @@ successors_fail(void)
 	commit();
 	g->nodes[1].trouble = P2P_CAN_LEAD;
 	run(2 * STEPS_PER_LEASE);
-	expect(g->nodes[1].e.duty == P2P_DUTY_LEADING, "a successor that lags prevents the handover");
+	expect(g->nodes[1].e.state == P2P_ELECTION_LEADING,
+		   "a successor that lags prevents the handover");
 }
 
 static void
@@ -176,7 +177,8 @@ operator_moves(void)
 	g->nodes[0].priority = 1;
 	g->nodes[1].is_gone = false;
 	run(PROBATION - 10);
-	expect(g->nodes[2].e.duty == P2P_DUTY_LEADING, "a priority undoes an operator's move at once");
+	expect(g->nodes[2].e.state == P2P_ELECTION_LEADING,
+		   "a priority undoes an operator's move at once");
 }
 
 /* First a commit keeps the leader from coming to rest. Then the preferred node falls behind. */

@@ -46,10 +46,10 @@ rp_admissions_upkeep(RpNode *node)
 	static uint64 read_seq[RP_MAX_MEMBERS];
 	static RpBackoff pause;
 
-	if (!rp_election_runs(node) || !p2p_duty_hides(rp_gate(node).duty))
+	if (!rp_election_runs(node) || !p2p_election_hides(rp_election(node).state))
 		return;
 	rp_apply_wake_by(rp_monotonic_us() + INTERVAL_MS * INT64CONST(1000));
-	if (rp_gate(node).duty != P2P_DUTY_VOID || !rp_backoff_is_due(&pause))
+	if (rp_election(node).state != P2P_ELECTION_VOID || !rp_backoff_is_due(&pause))
 		return;
 	rp_backoff_set(&pause, INTERVAL_MS);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)

@@ -111,7 +111,7 @@ is_decided(const RpApplyOrigin *origin, uint64 seq)
 	if (rp_fate(node, author, seq, tenure) == P2P_FATE_OPEN)
 		return false;
 	if (!rp_apply_rewinds)
-		return tenure == 0 || !p2p_duty_hides(rp_gate(node).duty);
+		return tenure == 0 || !p2p_election_hides(rp_election(node).state);
 	LWLockAcquire(&node->join->lock, LW_SHARED);
 	last_seq = p2p_vector_get(&node->join->passes_to, author);
 	LWLockRelease(&node->join->lock);

@@ -456,7 +456,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 	}
 	if ((kind == P2P_MSG_COPY || kind == P2P_MSG_COMPARE || kind == P2P_MSG_FETCH ||
 		 kind == P2P_MSG_JOIN || kind == P2P_MSG_JOIN_CHECK) &&
-		rp_gate_hides(node, rp_gate(node)))
+		rp_must_hide_tables(node, rp_election(node)))
 	{
 		rp_serve_error(reply, P2P_ERROR_NOT_READY,
 					   "this node may have commits that are not chosen");

@@ -32,7 +32,8 @@ max_lag_ms(RpNode *node)
 {
 	if (rp_max_lag_ms >= 0)
 		return rp_max_lag_ms;
-	return rp_election_runs(node) && p2p_duty_leads(rp_gate(node).duty) ? LEADER_MAX_LAG_MS : 0;
+	return rp_election_runs(node) && p2p_election_leads(rp_election(node).state) ? LEADER_MAX_LAG_MS
+																				 : 0;
 }
 
 /* Find the members that are active and reachable, and forget the others. */

@@ -132,7 +132,7 @@ rp_gossip_main(Datum dboid)
 	rp_crypto_required();
 	rp_shutdown_defer();
 	rp_password_file_protect();
-	(void) rp_gate(node); /* lets the launcher know whether an election runs */
+	(void) rp_election(node); /* lets the launcher know whether an election runs */
 	rp_before_exit(gossip_save_events, PointerGetDatum(node));
 	gossip->node = node;
 	gossip->step =

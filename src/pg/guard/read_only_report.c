@@ -10,7 +10,7 @@
  * For "primary" and "standby", libpq reads in_hot_standby. That shows "on" in the same cases. Peers
  * and the program replp2p use the exception, to tell a node from its physical standbys.
  *
- * Only the shown values change. The gate (writes.c) decides about each write. So temporary tables
+ * Only the shown values change. writes.c decides about each write. So temporary tables
  * and our own functions work there, and a session can write again as soon as its node can.
  *
  * Called by hooks.c.

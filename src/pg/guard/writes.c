@@ -56,7 +56,7 @@
 #include "tables/replicated.h"
 #include "tables/writable_label.h"
 
-static bool has_passed = false; /* the gate was open for a statement of this transaction */
+static bool has_passed = false; /* a statement of this transaction was allowed to write */
 
 /* Return why this client cannot write to replicated tables now, or NULL. */
 static const RpWriteRefusal *
@@ -235,7 +235,7 @@ static void
 row_locks_check(const PlannedStmt *planned)
 {
 	RpNode *node = rp_client_node();
-	bool is_guarded = node != NULL && (rp_gate(node).duty != P2P_DUTY_FREE ||
+	bool is_guarded = node != NULL && (rp_election(node).state != P2P_ELECTION_FREE ||
 									   ((volatile RpNode *) node)->status == RP_NODE_JOINING);
 	const RpWriteRefusal *refusal = is_guarded ? rp_write_refusal_now() : NULL;
 	const ListCell *cell;

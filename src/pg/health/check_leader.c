@@ -53,36 +53,37 @@ void
 rp_check_leader(RpHealthRun *run)
 {
 	RpNode *node = run->node;
-	RpGate gate = rp_gate(node);
+	RpElection election = rp_election(node);
 	const RpOutcome *outcome = rp_outcome(node);
 	const P2pHistory *history = &outcome->record.history;
 	P2pObstacle obstacle = outcome->obstacle;
 	int leader = rp_leader_slot(node, outcome);
-	const char *table_obstacle = gate.duty == P2P_DUTY_FOLLOWING ? rp_takeover_obstacle() : NULL;
+	const char *table_obstacle =
+		election.state == P2P_ELECTION_FOLLOWING ? rp_takeover_obstacle() : NULL;
 
 	if (!IsolationUsesXactSnapshot())
 		node->leadership->lacks_rows = table_obstacle != NULL;
-	if (gate.duty == P2P_DUTY_FREE)
+	if (election.state == P2P_ELECTION_FREE)
 		return;
-	if (gate.duty == P2P_DUTY_VOID)
+	if (election.state == P2P_ELECTION_VOID)
 		void_commits_find(run);
-	else if (gate.duty == P2P_DUTY_ENDING)
+	else if (election.state == P2P_ELECTION_ENDING)
 		rp_found(
 			run, P2P_FOUND_OPEN_COMMITS,
 			(RpFacts) {
 				.hint =
 					"It first waits for its clients to exit, and for capture. If pg_stat_activity "
 					"shows a query that ignores its termination, restart the server."});
-	else if (rp_gate_hides(node, gate))
+	else if (rp_must_hide_tables(node, election))
 		rp_found(run, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
 	else if (history->mode == P2P_MODE_OPENING)
 		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
-	else if (leader == RP_SELF && gate.duty == P2P_DUTY_CLOSING)
+	else if (leader == RP_SELF && election.state == P2P_ELECTION_CLOSING)
 		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and waits for earlier commits",
 							.hint = "See pg_prepared_xacts and pg_stat_activity."});
-	else if (leader == RP_SELF && !p2p_duty_leads(gate.duty))
+	else if (leader == RP_SELF && !p2p_election_leads(election.state))
 		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": this node is elected, and prepares its tables",
 							.hint = "See replp2p.stat_lag."});
@@ -102,11 +103,12 @@ rp_check_leader(RpHealthRun *run)
 		rp_found(run, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
 	if (obstacle == P2P_OBSTACLE_SILENT)
 		rp_found(run, P2P_FOUND_SILENT_SERVER, (RpFacts) {0});
-	else if (p2p_duty_leads(gate.duty) && p2p_obstacle_is_mild(obstacle))
+	else if (p2p_election_leads(election.state) && p2p_obstacle_is_mild(obstacle))
 		rp_found(run, P2P_FOUND_NO_SUCCESSOR,
 				 (RpFacts) {.more = rp_because(rp_obstacle_text(obstacle))});
-	else if (gate.duty != P2P_DUTY_VOID && (!rp_obstacle_is_intended(obstacle) ||
-											(obstacle == P2P_CAN_LEAD && table_obstacle != NULL)))
+	else if (election.state != P2P_ELECTION_VOID &&
+			 (!rp_obstacle_is_intended(obstacle) ||
+			  (obstacle == P2P_CAN_LEAD && table_obstacle != NULL)))
 		rp_found(run, P2P_FOUND_CANNOT_LEAD,
 				 (RpFacts) {.more =
 								rp_because(table_obstacle != NULL ? table_obstacle

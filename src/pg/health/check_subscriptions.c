@@ -28,7 +28,7 @@
 
 /* While the subscriptions here stay the same, the others are asked again after this time. */
 #define AGAIN_US (60 * USECS_PER_SEC)
-/* The worker has other duties, so it does not wait for replp2p.connect_timeout. */
+/* The worker has other work, so it does not wait for replp2p.connect_timeout. */
 #define TIMEOUT_S 2
 
 /* The slots of a database, and the slot and table of all that it subscribes to. */

@@ -141,7 +141,8 @@ find_turn_obstacles(RpHealthRun *run)
 {
 	int slot = rp_turn_lost_owner(run->node);
 
-	if (slot >= 0 && slot < run->view->nmembers && rp_gate(run->node).duty == P2P_DUTY_FREE)
+	if (slot >= 0 && slot < run->view->nmembers &&
+		rp_election(run->node).state == P2P_ELECTION_FREE)
 		rp_found(run, P2P_FOUND_TURN_LOST, (RpFacts) {.a = run->view->members[slot].m.name});
 	if (rp_catalog_has_row("skipped_commands"))
 		rp_found(run, P2P_FOUND_COMMAND_SKIPPED, (RpFacts) {0});

@@ -254,7 +254,7 @@ rp_health_main(Datum dboid)
 	for (;;)
 	{
 		bool comparing = schemas_compare(watch); /* it keeps its own pace */
-		bool was_void = rp_gate(node).duty == P2P_DUTY_VOID;
+		bool was_void = rp_election(node).state == P2P_ELECTION_VOID;
 		int64 before_us = rp_processor_us();
 		bool alert = watch_run(watch) || comparing;
 		int64 rest_us = Max((alert ? ALERT_MS : CALM_MS) * INT64CONST(1000),
@@ -262,7 +262,8 @@ rp_health_main(Datum dboid)
 		int64 due_us = rp_monotonic_us() + rest_us;
 
 		/* the others must not go on reporting a rewind that has ended */
-		while (rp_monotonic_us() < due_us && (!was_void || rp_gate(node).duty == P2P_DUTY_VOID))
+		while (rp_monotonic_us() < due_us &&
+			   (!was_void || rp_election(node).state == P2P_ELECTION_VOID))
 		{
 			int64 ids_us = rp_ids_step(node);
 			int64 marks_us = rp_mark_timer_run(&watch->marks, node, REST);

@@ -79,7 +79,7 @@ rp_election_announce(RpNode *node)
 	RpLeadership *shared = node->leadership;
 	const P2pElector *e = &shared->elector;
 	const P2pTermRecord *before = &shared->outcome.record;
-	P2pDuty duty = rp_gate(node).duty;
+	P2pElectionState state = rp_election(node).state;
 	RpEvent event = {.term = e->record.history.term};
 
 	if (e->leads && e->record.history.tenure != before->history.tenure)
@@ -91,18 +91,18 @@ rp_election_announce(RpNode *node)
 		event.key = rp_event_key(event.kind, &e->record.history.leader, event.term);
 		rp_event_report(node, event, "the leader is switched off, and each node accepts writes");
 	}
-	else if (!p2p_duty_leads(duty) && p2p_duty_leads(e->duty))
+	else if (!p2p_election_leads(state) && p2p_election_leads(e->state))
 	{
 		event.kind = RP_EVENT_ELECTED;
 		rp_event_report(node, event, "%s leads the group in term " UINT64_FORMAT ": %s%s",
 						node_text(node, &e->self), event.term, shared->victory, gap_text(shared));
 	}
-	else if (p2p_duty_leads(duty) && e->duty == P2P_DUTY_ENDING)
+	else if (p2p_election_leads(state) && e->state == P2P_ELECTION_ENDING)
 		rp_event_report(node, (RpEvent) {RP_EVENT_STEPPED_DOWN, .term = before->history.term},
 						"%s has stopped leading in term " UINT64_FORMAT ": %s",
 						node_text(node, &e->self), before->history.term,
 						resignation_reason(node, e));
-	else if (duty != P2P_DUTY_VOID && e->duty == P2P_DUTY_VOID)
+	else if (state != P2P_ELECTION_VOID && e->state == P2P_ELECTION_VOID)
 		rp_event_report(node, (RpEvent) {RP_EVENT_VOID_COMMITS},
 						"%s has commits from its time as leader that it has confirmed to no "
 						"client, and must take them back",
@@ -111,7 +111,7 @@ rp_election_announce(RpNode *node)
 	/* after a start, the node is bound although it has not heard from a leader */
 	if (p2p_record_is_off(&e->record))
 		shared->leader_seen_us = 0;
-	else if (p2p_duty_leads(e->duty) || (!e->leads && shared->outcome.led_until_us != 0 &&
-										 e->bound_until_us > shared->outcome.led_until_us))
+	else if (p2p_election_leads(e->state) || (!e->leads && shared->outcome.led_until_us != 0 &&
+											  e->bound_until_us > shared->outcome.led_until_us))
 		shared->leader_seen_us = e->facts.now_us;
 }

@@ -100,25 +100,27 @@ waits_unasked(void)
 		   rp_sync_is_wanted() && SyncRepConfig->nmembers == 1;
 }
 
-/* Count as committing, and return the gate. It waits while a tenure begins or is to end. */
-static RpGate
-gate_pass(void)
+/*
+ * Count as committing, and return the election state. It waits while a tenure begins or is to end.
+ */
+static RpElection
+committing_begin(void)
 {
-	RpGate gate;
+	RpElection election;
 
 	for (;;)
 	{
 		rp_session()->is_committing = true;
 		pg_memory_barrier();
-		gate = rp_leader_enter(node);
-		if (gate.duty != P2P_DUTY_PREPARING && gate.duty != P2P_DUTY_PAUSING &&
-			gate.duty != P2P_DUTY_PAUSED)
+		election = rp_leader_enter(node);
+		if (election.state != P2P_ELECTION_PREPARING && election.state != P2P_ELECTION_PAUSING &&
+			election.state != P2P_ELECTION_PAUSED)
 			break;
 		rp_session()->is_committing = false;
 		(void) rp_sleep_on(&node->leadership->chosen_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_ELECTION);
 	}
 	ConditionVariableCancelSleep();
-	return gate;
+	return election;
 }
 
 /*
@@ -130,7 +132,8 @@ majority_confirm(RpNode *leader)
 {
 	int64 began_us = rp_monotonic_us();
 
-	while (rp_gate_leads(leader, rp_gate(leader)) && rp_outcome(leader)->confirmed_us < began_us)
+	while (rp_leads_with_lease(leader, rp_election(leader)) &&
+		   rp_outcome(leader)->confirmed_us < began_us)
 	{
 		pg_atomic_write_u64(&leader->leadership->asks_until_us,
 							(uint64) rp_monotonic_us() + ASK_US);
@@ -144,7 +147,7 @@ static void
 commit_begin(bool prepares)
 {
 	const RpWriteRefusal *refusal;
-	RpGate gate;
+	RpElection election;
 
 	tenure = 0;
 	/* such a node may not know yet that its group has a leader */
@@ -162,22 +165,24 @@ commit_begin(bool prepares)
 		majority_confirm(rp_client_node());
 	/* without WAL, it has written only temporary and unlogged tables */
 	if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || (XactLastRecEnd == 0 && !prepares) ||
-		(node = rp_client_node()) == NULL || (gate = gate_pass()).duty == P2P_DUTY_FREE)
+		(node = rp_client_node()) == NULL ||
+		(election = committing_begin()).state == P2P_ELECTION_FREE)
 		return;
 	if (prepares)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot prepare a transaction while the group has a leader"),
 				errdetail("The next leader could not commit it."), errhint("Use COMMIT."));
-	/* its statements have passed a gate that is closed now */
+	/* its statements were allowed in an election state that has ended */
 	if ((rp_xact_was_free() || rp_xact_tenure != 0) && (refusal = rp_write_refusal_now()) != NULL &&
-		(gate.duty != P2P_DUTY_LEADING || rp_xact_tenure != gate.tenure))
+		(election.state != P2P_ELECTION_LEADING || rp_xact_tenure != election.tenure))
 		rp_write_refuse(refusal);
-	if (gate.duty == P2P_DUTY_LEADING && pg_atomic_read_u64(&rp_session()->tenure) != gate.tenure)
+	if (election.state == P2P_ELECTION_LEADING &&
+		pg_atomic_read_u64(&rp_session()->tenure) != election.tenure)
 		ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 				errmsg("cannot commit, because the lease of this leader has ended"),
 				errhint("Use another node."));
-	if (gate.duty == P2P_DUTY_LEADING)
-		tenure = gate.tenure;
+	if (election.state == P2P_ELECTION_LEADING)
+		tenure = election.tenure;
 	else if (waits_unasked())
 		level_set("local");
 }

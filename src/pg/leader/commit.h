@@ -9,7 +9,7 @@
 
 #include "access/xact.h"
 
-/* Transaction callback. It must run before the last check of the write gate. */
+/* Transaction callback. It must run before the last check of guard/writes.c. */
 void rp_leader_xact_event(XactEvent event);
 /* Transaction callback. It must run after all others that can wait or fail. */
 void rp_leader_xact_event_last(XactEvent event);

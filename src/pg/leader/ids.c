@@ -51,8 +51,8 @@ is_switching(RpNode *node)
 
 	if (likely(until_us == 0) || rp_monotonic_us() >= (int64) until_us)
 		return false;
-	if (rp_gate(node).duty != P2P_DUTY_FREE)
-		return rp_gate(node).duty == P2P_DUTY_LEADING;
+	if (rp_election(node).state != P2P_ELECTION_FREE)
+		return rp_election(node).state == P2P_ELECTION_LEADING;
 	AcceptInvalidationMessages();
 	return rp_led_exist();
 }
@@ -99,9 +99,9 @@ rp_ids_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 static bool
 xact_leads(RpNode *node)
 {
-	RpGate gate = rp_leader_enter(node);
+	RpElection election = rp_leader_enter(node);
 
-	return p2p_duty_leads(gate.duty) && rp_xact_tenure == gate.tenure;
+	return p2p_election_leads(election.state) && rp_xact_tenure == election.tenure;
 }
 
 pg_noreturn static void
@@ -120,15 +120,15 @@ sequence_refuse(Oid relation)
 static bool
 is_allowed(RpNode *node, const RpLed *led)
 {
-	RpGate gate = rp_gate(node);
+	RpElection election = rp_election(node);
 
 	if (rp_sequence_is_local(led->relation))
 		return true;
 	/* on a follower, that is a command for this node only */
 	if (rp_sequence_is_altered(led->relation))
 		return !calls_nextval && rp_write_refusal_now() != NULL;
-	return gate.duty == P2P_DUTY_FREE && gate.tenure != 0 &&
-		   gate.tenure == rp_outcome(node)->record.history.tenure &&
+	return election.state == P2P_ELECTION_FREE && election.tenure != 0 &&
+		   election.tenure == rp_outcome(node)->record.history.tenure &&
 		   (!led->is_whole || rp_bound_holds(led));
 }
 

@@ -26,7 +26,9 @@ void rp_ids_check_setval(Oid relation);
 void rp_ids_schema_follow(void);
 /* Let this transaction fail unless it commits in a tenure. */
 void rp_ids_tenure_require(void);
-/* Call this when the commit has passed the gate. tenure is that of the commit, or 0. */
+/*
+ * Call this when the commit is allowed by the election state. tenure is that of the commit, or 0.
+ */
 void rp_ids_commit(uint64 tenure);
 /* Call this at the end of a transaction. */
 void rp_ids_forget(void);

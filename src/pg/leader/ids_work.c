@@ -199,7 +199,8 @@ sequence_release(void *relation)
 	rp_led_release(*(Oid *) relation, false);
 	rp_session()->is_committing = true;
 	pg_memory_barrier();
-	if (rp_gate(rp_node_current()).duty != P2P_DUTY_FREE || !leader_is_past(rp_node_current()))
+	if (rp_election(rp_node_current()).state != P2P_ELECTION_FREE ||
+		!leader_is_past(rp_node_current()))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg_internal("the group has a leader again"));
 }
@@ -230,17 +231,18 @@ static bool
 step_run(RpNode *node)
 {
 	uint64 until_us = pg_atomic_read_u64(&node->leadership->ids_until_us);
-	P2pDuty duty = rp_gate(node).duty;
+	P2pElectionState state = rp_election(node).state;
 	RpScratch scratch;
 	bool is_done;
 
-	if (duty != P2P_DUTY_LEADING && duty != P2P_DUTY_FOLLOWING && duty != P2P_DUTY_FREE)
+	if (state != P2P_ELECTION_LEADING && state != P2P_ELECTION_FOLLOWING &&
+		state != P2P_ELECTION_FREE)
 		return true;
 	scratch = rp_scratch_begin();
 	transaction_begin();
-	is_done = duty == P2P_DUTY_LEADING ? leader_step(node)
-			  : duty == P2P_DUTY_FREE  ? free_step(node)
-									   : follower_step();
+	is_done = state == P2P_ELECTION_LEADING ? leader_step(node)
+			  : state == P2P_ELECTION_FREE  ? free_step(node)
+											: follower_step();
 	(void) rp_catalog_execute("DELETE FROM replp2p.sequence_reports WHERE claim NOT IN"
 							  " (SELECT claim FROM replp2p.led_sequences WHERE NOT is_whole)",
 							  SPI_OK_DELETE, NULL, 0);
@@ -269,7 +271,7 @@ rp_ids_step(RpNode *node)
 	due_us = step_run(node) ? PG_INT64_MAX : rp_monotonic_us() + pause_us;
 	rests_until_us = rp_monotonic_us() + FIRST_PAUSE_US;
 	/* without a leader, clients get errors until the work is done */
-	pause_us =
-		Min(2 * pause_us, rp_gate(node).duty == P2P_DUTY_FREE ? USECS_PER_SEC : LAST_PAUSE_US);
+	pause_us = Min(2 * pause_us,
+				   rp_election(node).state == P2P_ELECTION_FREE ? USECS_PER_SEC : LAST_PAUSE_US);
 	return due_us;
 }

@@ -130,7 +130,7 @@ rp_majority_without_required(RpNode *node, int slot)
 {
 	List *poll;
 
-	if (rp_gate(node).duty == P2P_DUTY_FREE)
+	if (rp_election(node).state == P2P_ELECTION_FREE)
 		return;
 	poll = poll_take(node);
 	if (!((RpPolled *) linitial(poll))->has_answered || !has_majority(poll, slot))
@@ -153,7 +153,7 @@ rp_majority_without_required(RpNode *node, int slot)
 void
 rp_follower_required(RpNode *node, const char *function)
 {
-	if (p2p_duty_leads(rp_gate(node).duty))
+	if (p2p_election_leads(rp_election(node).state))
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot execute %s on the leader", function),
 				errhint("Call replp2p.set_leader() with the name of another node first."));
@@ -184,7 +184,7 @@ ending_await(RpNode *node, const List *poll, const RpPolled *member, bool must_e
 {
 	int64 until_us = after_leases(2);
 
-	while (member->has_answered && (member->vote_message.duty == P2P_DUTY_ENDING ||
+	while (member->has_answered && (member->vote_message.state == P2P_ELECTION_ENDING ||
 									(must_end && member->vote_message.leads)))
 	{
 		if (rp_monotonic_us() >= until_us)
@@ -237,7 +237,7 @@ is_carried_out(const List *poll, const RpPolled *target)
 	const ListCell *cell;
 
 	if (target != NULL)
-		return target->has_answered && target->vote_message.duty == P2P_DUTY_LEADING;
+		return target->has_answered && target->vote_message.state == P2P_ELECTION_LEADING;
 	foreach(cell, poll)
 	{
 		const RpPolled *polled = lfirst(cell);
@@ -432,5 +432,5 @@ rp_is_leader(PG_FUNCTION_ARGS)
 {
 	RpNode *node = rp_shared != NULL ? rp_node_current() : NULL;
 
-	PG_RETURN_BOOL(node != NULL && rp_gate_leads(node, rp_gate(node)));
+	PG_RETURN_BOOL(node != NULL && rp_leads_with_lease(node, rp_election(node)));
 }

@@ -5,7 +5,7 @@
  * All nodes keep their links, since clients may take all connections when the leader fails. But
  * only a leader, and a node that hears none, send more than one request in a lease:
  *
- *	  news			 A new term or duty is sent at once.
+ *	  news			 A new term or election state is sent at once.
  *	  commits		 A leader asks a voter again as soon as its last vote is chosen. That request
  *					 waits there for the next batch (serve.c). An earlier one would delay the news
  *					 of what is chosen, and could choose nothing sooner.
@@ -98,7 +98,7 @@ news_note(const P2pVoteMessage *vote_message, int64 now_us)
 	const P2pTermRecord *record = &vote_message->record;
 	uint64 now[lengthof(news)] = {1 + record->promised, record->history.term,
 								  record->chosen_term,  vote_message->ended,
-								  vote_message->duty,   vote_message->is_bound};
+								  vote_message->state,  vote_message->is_bound};
 
 	if (memcmp(now, news, sizeof(news)) != 0)
 		news_us = now_us;
@@ -110,7 +110,7 @@ awaits_next_vote(const Member *member, const P2pVoteMessage *vote_message)
 {
 	const P2pTermRecord *record = &vote_message->record;
 
-	return vote_message->duty == P2P_DUTY_LEADING && member->voted_term == record->promised &&
+	return vote_message->state == P2P_ELECTION_LEADING && member->voted_term == record->promised &&
 		   p2p_record_is_chosen(record) &&
 		   member->length <= p2p_vector_get(&record->chosen, &record->history.leader);
 }

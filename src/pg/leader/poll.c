@@ -111,7 +111,7 @@ rp_history_learn(RpNode *node, RpPeerSession *sponsor)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_EXCEPTION),
 				errmsg("the sponsor does not say whether the group has a leader"),
 				errhint("The join is retried automatically. See replp2p.health() there."));
-	(void) rp_gate(node);
+	(void) rp_election(node);
 	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
 	p2p_terms_learn(&node->leadership->elector, &vote_message->record);
 	rp_vote_end(node);

@@ -38,7 +38,7 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 	uint64 granted;
 
 	/* a successor must soon know that it has applied all */
-	if (vote_message->duty == P2P_DUTY_PAUSING || vote_message->duty == P2P_DUTY_PAUSED)
+	if (vote_message->state == P2P_ELECTION_PAUSING || vote_message->state == P2P_ELECTION_PAUSED)
 		rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_HURRY_MS);
 	if ((e = rp_vote_begin(node)) == NULL &&
 		(!rp_captured_await(node, node->leadership->start_lsn,

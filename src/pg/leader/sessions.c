@@ -5,8 +5,8 @@
  * When a node stops leading, all sessions end that clients have opened before. A background worker
  * of another extension ends only if it has run a statement in the tenure.
  *
- * A session writes its entry, and then reads the gate. The worker changes the gate, and then reads
- * the entries. So one of them sees the other.
+ * A session writes its entry, and then reads the election state. The worker changes the election
+ * state, and then reads the entries. So one of them sees the other.
  *
  * A commit that waits for a majority becomes visible when its session ends. So these sessions end
  * last, when no reader is left.
@@ -52,10 +52,12 @@ rp_session(void)
 void
 rp_session_enlist(RpNode *node)
 {
-	RpGate gate = node != NULL && rp_election_runs(node) ? rp_gate(node) : (RpGate) {P2P_DUTY_FREE};
+	RpElection election = node != NULL && rp_election_runs(node) ? rp_election(node)
+																 : (RpElection) {P2P_ELECTION_FREE};
 
-	(void) pg_atomic_exchange_u64(&rp_session()->ends_from,
-								  p2p_duty_leads(gate.duty) ? gate.tenure : gate.tenure + 1);
+	(void) pg_atomic_exchange_u64(&rp_session()->ends_from, p2p_election_leads(election.state)
+																? election.tenure
+																: election.tenure + 1);
 }
 
 void
@@ -126,7 +128,7 @@ rp_sessions_end(uint64 tenure)
 
 	if (tenure == 0)
 		return true;
-	/* a session that begins to commit from now on sees the gate */
+	/* a session that begins to commit from now on sees the election state */
 	return (sessions_terminate(tenure, is_quiet) == 0 && sessions_terminate(tenure, true) == 0) ||
 		   is_quiet;
 }

@@ -18,7 +18,7 @@ typedef struct RpSession
 	volatile Oid dboid;
 	pg_atomic_uint64 tenure;     /* in which this node has served it as leader; 0 = none */
 	pg_atomic_uint64 ends_from;  /* it also ends with this tenure, or a later one; 0 = with none */
-	volatile bool is_committing; /* from before it reads the gate until its commit has ended */
+	volatile bool is_committing; /* from before it reads the election state until its commit ends */
 	volatile bool is_released;   /* SIGTERM may end its wait for a majority */
 } RpSession;
 

@@ -1,6 +1,6 @@
 /*
  * statement.c
- *	  Checks each statement of a client against the duty of its node.
+ *	  Checks each statement of a client against the election state of its node.
  *
  * A session that has run a statement on the leader belongs to that tenure, and ends with it. Its
  * client relies on its locks, and on reading the latest rows. Each statement checks the lease
@@ -86,11 +86,11 @@ rp_leader_spare_peer(void)
 void
 rp_leader_spare_caller(RpNode *node)
 {
-	RpGate gate = rp_gate(node);
+	RpElection election = rp_election(node);
 
-	if (!p2p_duty_leads(gate.duty))
+	if (!p2p_election_leads(election.state))
 		return;
-	spared_tenure = gate.tenure;
+	spared_tenure = election.tenure;
 	rp_session_spare();
 }
 
@@ -98,11 +98,11 @@ static bool
 spared_tenure_is_over(void)
 {
 	RpNode *node = spared_tenure != 0 ? rp_client_node() : NULL;
-	RpGate gate;
+	RpElection election;
 
-	if (node == NULL || (gate = rp_gate(node)).duty == P2P_DUTY_FREE)
+	if (node == NULL || (election = rp_election(node)).state == P2P_ELECTION_FREE)
 		return false;
-	return gate.tenure != spared_tenure || !rp_gate_leads(node, gate);
+	return election.tenure != spared_tenure || !rp_leads_with_lease(node, election);
 }
 
 /* Timeout handler. */
@@ -154,37 +154,39 @@ snapshot_is_early(RpNode *node)
 			   pg_atomic_read_u64(&node->leadership->first_xid);
 }
 
-RpGate
+RpElection
 rp_leader_enter(RpNode *node)
 {
-	RpGate gate = rp_gate(node);
+	RpElection election = rp_election(node);
 	bool is_served;
 
 	if (unlikely(is_dismissed))
 		session_end();
-	if (likely(gate.duty == P2P_DUTY_FREE))
+	if (likely(election.state == P2P_ELECTION_FREE))
 	{
 		was_free = true;
 		rp_xact_tenure = 0;
-		return gate;
+		return election;
 	}
 	rp_fast_path_leave();
-	while (pg_atomic_read_u64(&rp_session()->tenure) != gate.tenure && rp_gate_leads(node, gate))
+	while (pg_atomic_read_u64(&rp_session()->tenure) != election.tenure &&
+		   rp_leads_with_lease(node, election))
 	{
-		(void) pg_atomic_exchange_u64(&rp_session()->tenure, gate.tenure);
-		gate = rp_gate(node);
+		(void) pg_atomic_exchange_u64(&rp_session()->tenure, election.tenure);
+		election = rp_election(node);
 		if (snapshot_is_early(node))
 			rp_xact_tenure = 0;
 	}
-	is_served = gate.tenure != 0 && pg_atomic_read_u64(&rp_session()->tenure) == gate.tenure;
+	is_served =
+		election.tenure != 0 && pg_atomic_read_u64(&rp_session()->tenure) == election.tenure;
 	/* the death of the postmaster ends the waits of all commits */
-	was_hidden |= rp_gate_hides(node, gate) ||
-				  (p2p_duty_leads(gate.duty) && (!is_served || !PostmasterIsAlive()));
+	was_hidden |= rp_must_hide_tables(node, election) ||
+				  (p2p_election_leads(election.state) && (!is_served || !PostmasterIsAlive()));
 	if (was_hidden && is_served)
 		session_end();
 	if (rp_xact_tenure == RP_NOT_BEGUN)
-		rp_xact_tenure = is_served && p2p_duty_leads(gate.duty) ? gate.tenure : 0;
-	return gate;
+		rp_xact_tenure = is_served && p2p_election_leads(election.state) ? election.tenure : 0;
+	return election;
 }
 
 void

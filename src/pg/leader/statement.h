@@ -1,6 +1,6 @@
 /*
  * statement.h
- *	  Checks each statement of a client against the duty of its node.
+ *	  Checks each statement of a client against the election state of its node.
  */
 #ifndef RP_LEADER_STATEMENT_H
 #define RP_LEADER_STATEMENT_H
@@ -22,10 +22,10 @@ void rp_leader_before_commit(void);
 void rp_leader_serve_helper(void);
 
 /*
- * Let this session take part in the tenure of its node, and return the gate. Terminates the session
- * if its tenure has ended.
+ * Let this session take part in the tenure of its node, and return the election state. Terminates
+ * the session if its tenure has ended.
  */
-RpGate rp_leader_enter(RpNode *node);
+RpElection rp_leader_enter(RpNode *node);
 /* Call before each query, and after it has run. */
 void rp_leader_statement(void);
 /* The same as a step for utility statements. */

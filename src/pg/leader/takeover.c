@@ -129,11 +129,11 @@ rp_takeover_main(Datum dboid)
 	RpNode *node = rp_worker_open_helper(DatumGetObjectId(dboid), "takeover");
 	const char *table_obstacle;
 	P2pElector *e;
-	uint32 duties;
+	uint32 state_changes;
 	uint64 xid;
 	bool is_first; /* this node has switched the mode on */
 
-	memcpy(&duties, MyBgworkerEntry->bgw_extra, sizeof(duties));
+	memcpy(&state_changes, MyBgworkerEntry->bgw_extra, sizeof(state_changes));
 	is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
 	rp_owners_limit();
 	transaction_begin();
@@ -153,6 +153,6 @@ rp_takeover_main(Datum dboid)
 	if ((e = rp_vote_begin(node)) == NULL)
 		return;
 	pg_atomic_write_u64(&node->leadership->first_xid, xid + 1);
-	p2p_duty_done(e, duties);
+	p2p_election_state_done(e, state_changes);
 	rp_vote_end(node);
 }

@@ -1,6 +1,7 @@
 /*
  * tasks.c
- *	  What the leader worker does for each duty of its node. core/p2p_duty.c lists the tasks.
+ *	  What the leader worker does in each election state of its node. core/p2p_election_state.c
+ *	  lists the tasks.
  *
  * The worker must keep the lease meanwhile. So nothing here waits, and a helper does the work on
  * tables (takeover.c).
@@ -27,15 +28,15 @@
 
 /* A node that could not take over leaves the lead to the others for so many leases. */
 #define UNFIT_LEASES 3
-/* After this time, a change of duty no longer waits for the locks of clients. */
+/* After this time, a change of election state no longer waits for the locks of clients. */
 #define STUCK_US USECS_PER_SEC
 #define REJOIN_FIRST_MS 500
 #define REJOIN_LAST_MS 5000
 
 typedef struct Task
 {
-	uint32 duties; /* P2pElector.duties when it began */
-	P2pDuty duty;
+	uint32 state_changes; /* P2pElector.state_changes when it began */
+	P2pElectionState state;
 	int64 began_us;
 	XLogRecPtr barrier; /* after the last commit; 0 = commits may still run */
 	BackgroundWorkerHandle *helper;
@@ -61,14 +62,14 @@ has_prepared_transactions(void)
 	return found;
 }
 
-/* Return whether all commits that have passed an earlier gate are captured. */
+/* Return whether all commits that began in an earlier election state are captured. */
 static bool
 commits_are_captured(RpNode *node)
 {
 	if (XLogRecPtrIsInvalid(task.barrier))
 	{
-		if (rp_sessions_committing(task.duty == P2P_DUTY_PAUSING) != NIL ||
-			(task.duty == P2P_DUTY_CLOSING && max_prepared_xacts > 0 &&
+		if (rp_sessions_committing(task.state == P2P_ELECTION_PAUSING) != NIL ||
+			(task.state == P2P_ELECTION_CLOSING && max_prepared_xacts > 0 &&
 			 has_prepared_transactions()))
 			return false;
 		task.barrier = rp_barrier_insert();
@@ -82,7 +83,7 @@ helper_start(RpNode *node, const char *role, const char *main_name)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
-	if (!rp_worker_start(node->dboid, role, main_name, task.duties, &task.helper))
+	if (!rp_worker_start(node->dboid, role, main_name, task.state_changes, &task.helper))
 	{
 		rp_worker_error(node, RP_WORKER_LEADER, RP_NO_SLOT_TEXT, false);
 		rp_worker_slot_warn(role);
@@ -140,15 +141,17 @@ stuck_commits_end(void)
 	{
 		pid_t pid = lfirst_int(cell);
 
-		if (task.duty == P2P_DUTY_PREPARING ||
-			(task.duty != P2P_DUTY_PAUSING && rp_blocking_pids(pid, blockers) > 0))
+		if (task.state == P2P_ELECTION_PREPARING ||
+			(task.state != P2P_ELECTION_PAUSING && rp_blocking_pids(pid, blockers) > 0))
 			(void) kill(pid, SIGTERM);
-		else if (task.duty == P2P_DUTY_PAUSING)
+		else if (task.state == P2P_ELECTION_PAUSING)
 			blockers_terminate(pid);
 	}
 }
 
-/* Step down, and leave the lead to the others for a while, unless the duty has changed. */
+/*
+ * Step down, and leave the lead to the others for a while, unless the election state has changed.
+ */
 static void
 lead_give_up(RpNode *node)
 {
@@ -156,7 +159,7 @@ lead_give_up(RpNode *node)
 
 	if (e == NULL)
 		return;
-	if (e->duties == task.duties)
+	if (e->state_changes == task.state_changes)
 		node->leadership->unfit_until_us = e->facts.now_us + UNFIT_LEASES * p2p_elector_lease_us(e);
 	rp_vote_end(node);
 }
@@ -227,7 +230,7 @@ cuts_applied(const P2pElector *e)
 	return sum;
 }
 
-/* Let the node begin to rewind. The join worker of the last rewind ends the duty. */
+/* Let the node begin to rewind. The join worker of the last rewind ends the state VOID. */
 static void
 rejoin_start(RpNode *node)
 {
@@ -242,27 +245,27 @@ rejoin_start(RpNode *node)
 }
 
 static void
-task_begin(RpNode *node, uint32 duties, P2pDuty duty)
+task_begin(RpNode *node, uint32 state_changes, P2pElectionState state)
 {
 	static const char *const messages[] = {
-		[P2P_DUTY_FREE] = "the group has no leader, and each node accepts writes",
-		[P2P_DUTY_FOLLOWING] = "this node follows the leader of its group",
-		[P2P_DUTY_LEADING] = "this node leads its group",
-		[P2P_DUTY_ENDING] = "this node has stopped leading its group",
-		[P2P_DUTY_VOID] =
+		[P2P_ELECTION_FREE] = "the group has no leader, and each node accepts writes",
+		[P2P_ELECTION_FOLLOWING] = "this node follows the leader of its group",
+		[P2P_ELECTION_LEADING] = "this node leads its group",
+		[P2P_ELECTION_ENDING] = "this node has stopped leading its group",
+		[P2P_ELECTION_VOID] =
 			"this node has commits that its group has not chosen, and must take them back",
 	};
 
-	if (task.helper != NULL && duty != P2P_DUTY_LEADING)
+	if (task.helper != NULL && state != P2P_ELECTION_LEADING)
 	{
 		TerminateBackgroundWorker(task.helper);
 		pfree(task.helper);
 		task.helper = NULL;
 	}
-	if (messages[duty] != NULL && duty != task.duty)
-		ereport(LOG, errmsg_internal("%s", messages[duty]));
-	task = (Task) {duties, duty, rp_monotonic_us(), .helper = task.helper};
-	if (duty == P2P_DUTY_PREPARING)
+	if (messages[state] != NULL && state != task.state)
+		ereport(LOG, errmsg_internal("%s", messages[state]));
+	task = (Task) {state_changes, state, rp_monotonic_us(), .helper = task.helper};
+	if (state == P2P_ELECTION_PREPARING)
 		helper_start(node, "takeover", "rp_takeover_main");
 }
 
@@ -270,60 +273,60 @@ bool
 rp_task_continue(RpNode *node)
 {
 	P2pElector *e = &node->leadership->elector;
-	uint32 duties;
-	P2pDuty duty;
+	uint32 state_changes;
+	P2pElectionState state;
 	bool is_elected;
 	bool catches_up;
 	uint64 applied;
 
 	LWLockAcquire(&node->leadership->vote_lock, LW_SHARED);
-	duties = e->duties;
-	duty = e->duty;
+	state_changes = e->state_changes;
+	state = e->state;
 	is_elected = e->leads;
 	catches_up = e->leads && e->record.history.mode == P2P_MODE_ON &&
-				 (duty == P2P_DUTY_FOLLOWING || duty == P2P_DUTY_CLOSING);
+				 (state == P2P_ELECTION_FOLLOWING || state == P2P_ELECTION_CLOSING);
 	applied = catches_up ? cuts_applied(e) : 0;
 	LWLockRelease(&node->leadership->vote_lock);
-	if (duty != rp_gate(node).duty)
+	if (state != rp_election(node).state)
 		return true; /* it is not published yet */
-	if (duties != task.duties)
-		task_begin(node, duties, duty);
-	if (duty != P2P_DUTY_FREE && duty != P2P_DUTY_FOLLOWING && duty != P2P_DUTY_LEADING &&
-		rp_monotonic_us() - task.began_us > STUCK_US)
+	if (state_changes != task.state_changes)
+		task_begin(node, state_changes, state);
+	if (state != P2P_ELECTION_FREE && state != P2P_ELECTION_FOLLOWING &&
+		state != P2P_ELECTION_LEADING && rp_monotonic_us() - task.began_us > STUCK_US)
 		stuck_commits_end();
 	if (catches_up)
 		catch_up_watch(node, applied);
 	else
 		task.advanced_us = 0;
-	switch (duty)
+	switch (state)
 	{
-		case P2P_DUTY_ENDING:
-		case P2P_DUTY_CLOSING:
-		case P2P_DUTY_PAUSING:
-			if ((duty != P2P_DUTY_ENDING || rp_sessions_end(rp_gate(node).tenure)) &&
+		case P2P_ELECTION_ENDING:
+		case P2P_ELECTION_CLOSING:
+		case P2P_ELECTION_PAUSING:
+			if ((state != P2P_ELECTION_ENDING || rp_sessions_end(rp_election(node).tenure)) &&
 				commits_are_captured(node) && (e = rp_vote_begin(node)) != NULL)
 			{
-				p2p_duty_done(e, duties);
+				p2p_election_state_done(e, state_changes);
 				rp_vote_end(node);
 			}
 			return rp_monotonic_us() - task.began_us < USECS_PER_SEC;
-		case P2P_DUTY_PREPARING:
+		case P2P_ELECTION_PREPARING:
 			takeover_watch(node);
 			break;
-		case P2P_DUTY_FOLLOWING:
+		case P2P_ELECTION_FOLLOWING:
 			if (is_elected)
 				rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_REPEAT_US / 1000);
 			builds_watch(node);
 			break;
-		case P2P_DUTY_VOID:
+		case P2P_ELECTION_VOID:
 			rejoin_start(node);
 			break;
-		case P2P_DUTY_LEADING:
+		case P2P_ELECTION_LEADING:
 			ids_helper_start(node);
 			break;
-		case P2P_DUTY_FREE:
-		case P2P_DUTY_PAUSED:
-		case P2P_DUTY_DOUBTING:
+		case P2P_ELECTION_FREE:
+		case P2P_ELECTION_PAUSED:
+		case P2P_ELECTION_DOUBTING:
 			break;
 	}
 	return false;

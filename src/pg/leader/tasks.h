@@ -1,6 +1,6 @@
 /*
  * tasks.h
- *	  What the leader worker does for each duty of its node.
+ *	  What the leader worker does in each election state of its node.
  */
 #ifndef RP_LEADER_TASKS_H
 #define RP_LEADER_TASKS_H

@@ -81,7 +81,7 @@ workers_work(RpNode *node, const P2pElector *e)
 
 	if (rp_sync_walsender() == 0 || node->workers[RP_WORKER_CAPTURE].pid == 0)
 		return false;
-	if (e->duty == P2P_DUTY_FREE)
+	if (e->state == P2P_ELECTION_FREE)
 		return true;
 	if (silent_us > lease_us)
 		rp_sync_wake();
@@ -93,7 +93,7 @@ obstacle_find(RpNode *node, const P2pElector *e)
 {
 	if (rp_node_status(node) != RP_NODE_ACTIVE)
 		return P2P_OBSTACLE_STATUS;
-	if (e->duty == P2P_DUTY_FREE && !has_processes())
+	if (e->state == P2P_ELECTION_FREE && !has_processes())
 		return P2P_OBSTACLE_PROCESSES;
 	if (pg_atomic_read_u32(&node->own_role) != 1 + RP_ROLE_PEER)
 		return rp_node_is_relay(node) ? P2P_OBSTACLE_RELAY : P2P_OBSTACLE_READ_ONLY;
@@ -104,7 +104,7 @@ obstacle_find(RpNode *node, const P2pElector *e)
 		return P2P_OBSTACLE_WORKER;
 	if (rp_is_in_maintenance(node))
 		return P2P_OBSTACLE_MAINTENANCE;
-	if (!p2p_duty_leads(e->duty) && apply_is_stuck(node, e))
+	if (!p2p_election_leads(e->state) && apply_is_stuck(node, e))
 		return P2P_OBSTACLE_APPLY;
 	/* these come last, because a leader can go on with them */
 	if (rp_shutdown_has_begun())
@@ -195,7 +195,7 @@ rp_vote_begin(RpNode *node)
 {
 	P2pElector *e = &node->leadership->elector;
 
-	(void) rp_gate(node);
+	(void) rp_election(node);
 	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
 	e->facts.now_us = rp_monotonic_us();
 	e->facts.lease_ms = (uint32) rp_leader_lease_ms;

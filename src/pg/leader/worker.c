@@ -4,8 +4,8 @@
  *
  * It runs on each node while the group has a leader, and exits when the mode is off.
  *
- *	  probe.c -> step of the election -> vote messages (links.c) -> duty (tasks.c) -> wait for
- *	  replies
+ *	  probe.c -> step of the election -> vote messages (links.c) -> election state (tasks.c) -> wait
+ *	  for replies
  *
  * Commits on the leader put off SIGTERM until this worker releases them. So it steps down whenever
  * it exits. At a fast shutdown it also tells the others, which then need not wait for the lease.
@@ -39,7 +39,7 @@ static void
 tenure_end(int code, Datum arg)
 {
 	RpNode *node = (RpNode *) DatumGetPointer(arg);
-	bool has_led = p2p_duty_leads(node->leadership->elector.duty);
+	bool has_led = p2p_election_leads(node->leadership->elector.state);
 
 	LWLockReleaseAll();
 	node->leadership->is_silent = false;
@@ -51,8 +51,8 @@ tenure_end(int code, Datum arg)
 		rp_event_report(node, (RpEvent) {RP_EVENT_STEPPED_DOWN},
 						"node \"%s\" has stopped leading: its leader worker has ended",
 						rp_member_name(node, RP_SELF));
-	while (rp_gate(node).duty == P2P_DUTY_ENDING && !rp_sessions_end(rp_gate(node).tenure) &&
-		   PostmasterIsAlive())
+	while (rp_election(node).state == P2P_ELECTION_ENDING &&
+		   !rp_sessions_end(rp_election(node).tenure) && PostmasterIsAlive())
 		(void) WaitLatch(NULL, WL_TIMEOUT | WL_POSTMASTER_DEATH, SOON_MS,
 						 rp_wait_event(RP_WAIT_ELECTION));
 }
@@ -78,7 +78,7 @@ round_run(RpNode *node)
 		p2p_terms_tell(e, &vote_message);
 		speaks = p2p_terms_speaks(e);
 		lease_us = p2p_elector_lease_us(e);
-		if (e->duty == P2P_DUTY_FOLLOWING && !speaks && !ShutdownRequestPending)
+		if (e->state == P2P_ELECTION_FOLLOWING && !speaks && !ShutdownRequestPending)
 			due_us = e->bound_until_us;
 		rp_vote_end(node);
 	}

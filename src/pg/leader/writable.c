@@ -125,7 +125,8 @@ rp_writable_xact_event(XactEvent event)
 	RpNode *node = is_unchecked ? rp_client_node() : NULL;
 
 	is_unchecked = false;
-	if (node != NULL && event == XACT_EVENT_PRE_COMMIT && rp_gate(node).duty != P2P_DUTY_FREE)
+	if (node != NULL && event == XACT_EVENT_PRE_COMMIT &&
+		rp_election(node).state != P2P_ELECTION_FREE)
 		foreign_keys_check();
 }
 

@@ -2,7 +2,7 @@
  * write_refusal.c
  *	  Why clients cannot write to the replicated tables of this node.
  *
- * The gate is closed unless the node is known to be sound. It is also closed for these reasons:
+ * Writes are refused unless the node is known to be sound. They are also refused for these reasons:
  *
  *	  joining	The tables are not those of the group yet.
  *	  faults	The node cannot send its changes (node/status/faults.h). What clients write can be
@@ -157,20 +157,21 @@ static const RpWriteRefusal of_early_transaction = {
 static const RpWriteRefusal *
 leader_refusal(RpNode *node)
 {
-	RpGate gate = rp_gate(node);
+	RpElection election = rp_election(node);
 
-	if (likely(gate.duty == P2P_DUTY_FREE))
+	if (likely(election.state == P2P_ELECTION_FREE))
 		return NULL;
-	if (rp_gate_hides(node, gate))
+	if (rp_must_hide_tables(node, election))
 		return &of_former_leader;
 	if (rp_in_worker)
 		return NULL;
-	if (!p2p_duty_leads(gate.duty))
+	if (!p2p_election_leads(election.state))
 		return &of_follower;
 	if (MyBackendType == B_AUTOVAC_WORKER)
 		return &of_autovacuum;
-	return rp_xact_tenure == gate.tenure || rp_xact_tenure == RP_NOT_BEGUN ? NULL
-																		   : &of_early_transaction;
+	return rp_xact_tenure == election.tenure || rp_xact_tenure == RP_NOT_BEGUN
+			   ? NULL
+			   : &of_early_transaction;
 }
 
 /* Return a sentence with the name and the address of the leader. */

@@ -162,7 +162,7 @@ has_workers(const Rejoin *rejoin)
 static bool
 has_void_commits(RpNode *node)
 {
-	return rp_gate(node).duty == P2P_DUTY_VOID && !node->leadership->is_damaged &&
+	return rp_election(node).state == P2P_ELECTION_VOID && !node->leadership->is_damaged &&
 		   rp_node_faults(node) == 0;
 }
 
@@ -359,7 +359,7 @@ group_leave(const Rejoin *rejoin)
 	rp_worker_stop(rejoin->node, RP_WORKER_APPLY);
 	transaction_begin();
 	node_remember(rejoin, rejoin->node);
-	if (p2p_duty_hides(rp_gate(rejoin->node).duty))
+	if (p2p_election_hides(rp_election(rejoin->node).state))
 		rp_former_hide();
 	(void) rp_catalog_execute("SELECT replp2p.leave_group(force => true)", SPI_OK_SELECT, NULL, 0);
 	transaction_end();

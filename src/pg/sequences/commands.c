@@ -310,7 +310,7 @@ static void
 logged_note(Oid relation)
 {
 	RpNode *node = rp_node_current();
-	bool has_leader = node != NULL && rp_gate(node).duty != P2P_DUTY_FREE;
+	bool has_leader = node != NULL && rp_election(node).state != P2P_ELECTION_FREE;
 	P2pSequence sequence;
 	ListCell *cell;
 	RpLed led;

@@ -64,7 +64,7 @@ rp_is_ready(PG_FUNCTION_ARGS)
 				errmsg("max_lag must not be negative"), errhint("Use NULL to accept any lag."));
 	PG_RETURN_BOOL(node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
 				   pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
-				   !rp_node_is_relay(node) && !rp_gate_hides(node, rp_gate(node)) &&
+				   !rp_node_is_relay(node) && !rp_must_hide_tables(node, rp_election(node)) &&
 				   !rp_is_in_maintenance(node) && !rp_shutdown_has_begun() &&
 				   !node->leadership->is_silent &&
 				   (!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&

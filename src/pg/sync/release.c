@@ -32,9 +32,10 @@
 static bool
 needs_majority(RpNode *node)
 {
-	RpGate gate = rp_election_runs(node) ? rp_gate(node) : (RpGate) {0};
+	RpElection election = rp_election_runs(node) ? rp_election(node) : (RpElection) {0};
 
-	return p2p_duty_leads(gate.duty) || (gate.duty == P2P_DUTY_ENDING && gate.tenure != 0);
+	return p2p_election_leads(election.state) ||
+		   (election.state == P2P_ELECTION_ENDING && election.tenure != 0);
 }
 
 bool

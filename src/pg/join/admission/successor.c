@@ -200,7 +200,7 @@ sponsor_judge(RpNode *node)
 {
 	const char *failure;
 
-	if (rp_node_faults(node) != 0 || rp_gate_hides(node, rp_gate(node)))
+	if (rp_node_faults(node) != 0 || rp_must_hide_tables(node, rp_election(node)))
 		return (Refusal) {P2P_ERROR_LOST, "this node has lost its state, too"};
 	failure = rp_node_is_relay(node) ? "a relay has no tables to copy" : rp_dump_check();
 	return (Refusal) {failure != NULL ? P2P_ERROR_NOT_READY : 0, failure};

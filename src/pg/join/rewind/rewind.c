@@ -13,9 +13,9 @@
  *	  rows		 Copy the rows that either side has changed (since.c).
  *	  pass		 Apply advances exactly to the snapshot. It applies only changes of the members and
  *				 of the turn (apply/stream.c), so these tables are not copied.
- *	  end		 The commit of the rows makes the node active. Then its duty ends.
+ *	  end		 The commit of the rows makes the node active. Then it leaves the state VOID.
  *
- * Each attempt can use another sponsor. After a crash just before the end of the duty, the node
+ * Each attempt can use another sponsor. After a crash just before it leaves VOID, the node
  * rewinds again, and finds nothing to change.
  */
 #include "postgres.h"
@@ -265,7 +265,7 @@ rp_rewind_end(RpNode *node)
 	rp_worker_wake(node, RP_WORKER_APPLY);
 	while ((e = rp_vote_begin(node)) == NULL)
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
-	if (e->duty == P2P_DUTY_VOID)
-		p2p_duty_done(e, e->duties);
+	if (e->state == P2P_ELECTION_VOID)
+		p2p_election_state_done(e, e->state_changes);
 	rp_vote_end(node);
 }

@@ -535,7 +535,7 @@ step_rewind(RpNode *node)
 
 	progress_reset(node);
 	/* after a start, the node first finds out again which of its commits are void */
-	while (rp_gate(node).duty != P2P_DUTY_VOID || node->leadership->is_damaged)
+	while (rp_election(node).state != P2P_ELECTION_VOID || node->leadership->is_damaged)
 		rp_worker_wait(node, RP_WORKER_JOIN, COVER_WAIT_MS);
 	rp_join_phase(node, "connecting", NULL);
 	join = rp_rewind_open(node, LOCK_WAIT_MS);

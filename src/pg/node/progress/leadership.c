@@ -19,7 +19,7 @@
 
 #define FILE_NAME "terms"
 #define FILE_SIZE (P2P_TERM_RECORD_MAX_SIZE + P2P_HASH_SIZE)
-#define DUTY_BITS 8
+#define STATE_BITS 8
 #define LOOK_MS 200
 #define IDS_TIMEOUT_US (5 * USECS_PER_SEC)
 
@@ -66,10 +66,10 @@ leadership_load(RpNode *node)
 	P2pElector *e = &shared->elector;
 
 	LWLockAcquire(&shared->vote_lock, LW_EXCLUSIVE);
-	if (pg_atomic_read_u64(&shared->gate) == 0)
+	if (pg_atomic_read_u64(&shared->election) == 0)
 	{
 		shared->is_damaged = !record_read(node->dboid, &e->record);
-		e->duty = shared->is_damaged ? P2P_DUTY_VOID : p2p_duty_at_start(&e->record);
+		e->state = shared->is_damaged ? P2P_ELECTION_VOID : p2p_election_state_at_start(&e->record);
 		if (shared->is_damaged)
 			ereport(WARNING, errcode(ERRCODE_DATA_CORRUPTED),
 					errmsg("file \"%s\" is damaged", rp_file_path(node->dboid, FILE_NAME)),
@@ -80,34 +80,36 @@ leadership_load(RpNode *node)
 	LWLockRelease(&shared->vote_lock);
 }
 
-RpGate
-rp_gate(RpNode *node)
+RpElection
+rp_election(RpNode *node)
 {
 	uint64 word;
 
-	while (unlikely((word = pg_atomic_read_u64(&node->leadership->gate)) == 0))
+	while (unlikely((word = pg_atomic_read_u64(&node->leadership->election)) == 0))
 		leadership_load(node);
-	return (RpGate) {(P2pDuty) (word % (1 << DUTY_BITS) - 1), word >> DUTY_BITS};
+	return (RpElection) {(P2pElectionState) (word % (1 << STATE_BITS) - 1), word >> STATE_BITS};
 }
 
 bool
-rp_gate_leads(RpNode *node, RpGate gate)
+rp_leads_with_lease(RpNode *node, RpElection election)
 {
 	pg_read_barrier();
-	return p2p_duty_leads(gate.duty) &&
+	return p2p_election_leads(election.state) &&
 		   rp_monotonic_us() < (int64) pg_atomic_read_u64(&node->leadership->lease_until_us);
 }
 
 bool
-rp_gate_hides(RpNode *node, RpGate gate)
+rp_must_hide_tables(RpNode *node, RpElection election)
 {
-	return p2p_duty_leads(gate.duty) ? !rp_gate_leads(node, gate) : p2p_duty_hides(gate.duty);
+	return p2p_election_leads(election.state) ? !rp_leads_with_lease(node, election)
+											  : p2p_election_hides(election.state);
 }
 
 bool
 rp_may_have_voids(RpNode *node)
 {
-	return pg_atomic_read_u64(&node->leadership->gate) == 0 || rp_gate_hides(node, rp_gate(node));
+	return pg_atomic_read_u64(&node->leadership->election) == 0 ||
+		   rp_must_hide_tables(node, rp_election(node));
 }
 
 RpOutcome *
@@ -115,7 +117,7 @@ rp_outcome(RpNode *node)
 {
 	RpOutcome *copy = palloc_object(RpOutcome);
 
-	(void) rp_gate(node);
+	(void) rp_election(node);
 	LWLockAcquire(&node->leadership->lock, LW_SHARED);
 	*copy = node->leadership->outcome;
 	LWLockRelease(&node->leadership->lock);
@@ -153,7 +155,7 @@ rp_fate(RpNode *node, const P2pOrigin *origin, uint64 seq, uint64 tenure)
 
 	if (tenure == 0)
 		return P2P_FATE_CHOSEN;
-	(void) rp_gate(node);
+	(void) rp_election(node);
 	LWLockAcquire(&node->leadership->lock, LW_SHARED);
 	fate = p2p_fate(record, origin, seq, tenure);
 	LWLockRelease(&node->leadership->lock);
@@ -178,7 +180,7 @@ rp_chosen_await(RpNode *node)
 
 	for (;;)
 	{
-		bool leads = rp_gate_leads(node, rp_gate(node));
+		bool leads = rp_leads_with_lease(node, rp_election(node));
 
 		if (rp_chosen_seq(node) >= seq)
 			break;
@@ -191,19 +193,19 @@ rp_chosen_await(RpNode *node)
 	ConditionVariableCancelSleep();
 }
 
-/* Publish the gate. Returns whether it has changed. */
+/* Publish the election state and the tenure. Returns whether they have changed. */
 static bool
-gate_publish(RpLeadership *shared)
+election_publish(RpLeadership *shared)
 {
 	const P2pElector *e = &shared->elector;
-	uint64 before = pg_atomic_read_u64(&shared->gate);
-	uint64 tenure = p2p_duty_leads(e->duty) ? e->record.history.tenure : before >> DUTY_BITS;
-	uint64 word = tenure << DUTY_BITS | (1 + e->duty);
+	uint64 before = pg_atomic_read_u64(&shared->election);
+	uint64 tenure = p2p_election_leads(e->state) ? e->record.history.tenure : before >> STATE_BITS;
+	uint64 word = tenure << STATE_BITS | (1 + e->state);
 
-	if (p2p_duty_leads(e->duty))
+	if (p2p_election_leads(e->state))
 		pg_atomic_write_u64(&shared->lease_until_us, (uint64) e->lease_until_us);
 	pg_atomic_write_u32(&shared->is_alone, e->leads && e->record.history.voters.count == 1);
-	return word != before && pg_atomic_exchange_u64(&shared->gate, word) != word;
+	return word != before && pg_atomic_exchange_u64(&shared->election, word) != word;
 }
 
 bool
@@ -211,7 +213,7 @@ rp_leadership_publish(RpNode *node)
 {
 	RpLeadership *shared = node->leadership;
 	P2pElector *e = &shared->elector;
-	bool wants_worker = e->duty != P2P_DUTY_FREE || p2p_terms_speaks(e);
+	bool wants_worker = e->state != P2P_ELECTION_FREE || p2p_terms_speaks(e);
 	bool is_news = e->is_dirty;
 	bool has_grown = !p2p_vector_covers(&shared->outcome.record.chosen, &e->record.chosen);
 
@@ -226,10 +228,10 @@ rp_leadership_publish(RpNode *node)
 	shared->outcome.led_until_us = e->leads ? e->lease_until_us : e->bound_until_us;
 	shared->outcome.confirmed_us = p2p_terms_confirmed_us(e);
 	LWLockRelease(&shared->lock);
-	if (e->duty == P2P_DUTY_FREE &&
-		(rp_election_runs(node) || pg_atomic_read_u64(&shared->gate) == 0))
+	if (e->state == P2P_ELECTION_FREE &&
+		(rp_election_runs(node) || pg_atomic_read_u64(&shared->election) == 0))
 		rp_ids_switch(node);
-	is_news |= gate_publish(shared);
+	is_news |= election_publish(shared);
 	if (is_news)
 		rp_ids_wake(node);
 
@@ -280,8 +282,8 @@ rp_leadership_resign(RpNode *node)
 
 	LWLockAcquire(&shared->vote_lock, LW_EXCLUSIVE);
 	p2p_terms_resign(&shared->elector);
-	if (shared->elector.duty == P2P_DUTY_ENDING)
-		(void) gate_publish(shared);
+	if (shared->elector.state == P2P_ELECTION_ENDING)
+		(void) election_publish(shared);
 	LWLockRelease(&shared->vote_lock);
 }
 

@@ -32,11 +32,11 @@ typedef struct RpLeadership
 	LWLock vote_lock;
 	LWLock lock;                 /* for `outcome` */
 	ConditionVariable stored_cv; /* a log of another origin was flushed */
-	ConditionVariable chosen_cv; /* the duty has changed, or more is chosen */
+	ConditionVariable chosen_cv; /* the election state has changed, or more is chosen */
 
 	/* Writer of these: rp_leadership_publish(). */
 	RpOutcome outcome;
-	pg_atomic_uint64 gate; /* an encoded RpGate; 0 = the record is not loaded */
+	pg_atomic_uint64 election; /* an encoded RpElection; 0 = the record is not loaded */
 	pg_atomic_uint64 lease_until_us;
 	pg_atomic_uint32 wants_worker;
 	pg_atomic_uint32 is_alone; /* this node leads, and is the only voter */
@@ -73,23 +73,26 @@ typedef struct RpLeadership
 } RpLeadership;
 
 /* What clients can do on this node. */
-typedef struct RpGate
+typedef struct RpElection
 {
-	P2pDuty duty;
+	P2pElectionState state;
 	uint64 tenure; /* the last one in which this node has served them; 0 = none since the start */
-} RpGate;
+} RpElection;
 
 /* The tenure in which the transaction has begun: 0 for none, and RP_NOT_BEGUN before a statement.
  */
 extern uint64 rp_xact_tenure;
 #define RP_NOT_BEGUN PG_UINT64_MAX
 
-/* Return the gate of a node. The first call reads a file, so hold no lock. Later ones take none. */
-RpGate rp_gate(RpNode *node);
-/* Return whether a node with this gate leads, and its lease has not ended. */
-bool rp_gate_leads(RpNode *node, RpGate gate);
+/*
+ * Return the election state and the tenure of a node. The first call reads a file, so hold no lock.
+ * Later ones take none.
+ */
+RpElection rp_election(RpNode *node);
+/* Return whether a node in this election state leads, and its lease has not ended. */
+bool rp_leads_with_lease(RpNode *node, RpElection election);
 /* Return whether it must hide its tables. That includes a leader whose lease has ended. */
-bool rp_gate_hides(RpNode *node, RpGate gate);
+bool rp_must_hide_tables(RpNode *node, RpElection election);
 /* Return whether that is so now, or not known yet. The caller may hold locks. */
 bool rp_may_have_voids(RpNode *node);
 

@@ -194,7 +194,7 @@ static bool
 has_other_writers(RpNode *node, Oid table)
 {
 	return !is_new(table) &&
-		   (!p2p_duty_leads(rp_gate(node).duty) || rp_is_writable_anywhere(table)) &&
+		   (!p2p_election_leads(rp_election(node).state) || rp_is_writable_anywhere(table)) &&
 		   rp_other_writers(node) != NIL;
 }
 

@@ -73,7 +73,7 @@ bool
 rp_schema_lock_try(RpNode *node, RpSchemaLockMode mode)
 {
 	Assert(IsTransactionState());
-	if (mode != RP_SCHEMA_LIST && p2p_duty_leads(rp_gate(node).duty))
+	if (mode != RP_SCHEMA_LIST && p2p_election_leads(rp_election(node).state))
 		led_node = node;
 	else if (mine.node == NULL && !turn_await(node))
 		return false;
@@ -286,7 +286,7 @@ void
 rp_schema_lock_xact_event(XactEvent event)
 {
 	if (event == XACT_EVENT_PRE_COMMIT && led_node != NULL &&
-		!p2p_duty_leads(rp_gate(led_node).duty))
+		!p2p_election_leads(rp_election(led_node).state))
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("cannot commit a schema change, because this node has stopped leading"),
 				errhint("Run the transaction again."));
