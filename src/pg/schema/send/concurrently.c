@@ -112,11 +112,12 @@ rp_concurrently_end(RpOutgoing *command)
 {
 	if (OidIsValid(command->index))
 		rp_abandoned_mark(command->index, false);
-	command->has_locked = false;
+	if (command->lock == RP_OUTGOING_LOCKED) /* the commit has released the lock */
+		command->lock = RP_OUTGOING_UNLOCKED;
 	if (!OidIsValid(command->schema))
 		return;
 	rp_schema_lock(command->node, command->lock_mode);
-	command->has_locked = true;
+	command->lock = RP_OUTGOING_LOCKED;
 	if (pg_atomic_read_u64(&command->node->schema->schema_changes) == command->schema_changes)
 		return;
 	AcceptInvalidationMessages();

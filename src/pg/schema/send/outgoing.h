@@ -14,6 +14,22 @@
 #include "schema/touched.h"
 #include "schema/turn/lock.h"
 
+/* Whom a command is expected to concern, before it runs (classify.c). */
+typedef enum RpCommandScope
+{
+	RP_SCOPE_NOT_READY, /* the node cannot send, so the command may change only local objects */
+	RP_SCOPE_LOCAL,     /* the command names only local objects, or will do nothing */
+	RP_SCOPE_GROUP      /* the command can be about replicated objects */
+} RpCommandScope;
+
+/* Whether a command has the schema lock. */
+typedef enum RpOutgoingLock
+{
+	RP_OUTGOING_UNLOCKED = 0, /* it has not asked for the lock, or has left it to its transaction */
+	RP_OUTGOING_LOCKED,       /* it releases the lock if nothing is sent */
+	RP_OUTGOING_TIMED_OUT     /* it has not got the turn, and fails if it has to be sent */
+} RpOutgoingLock;
+
 /* A schema change that is running in this process. */
 typedef struct RpOutgoing
 {
@@ -21,22 +37,22 @@ typedef struct RpOutgoing
 	RpNode *node;             /* NULL: the node of this database is just being started */
 	Node *statement;
 	RpCommandKind kind;
+	RpCommandScope scope;
 	Oid relation; /* of a command that is not ordered; otherwise InvalidOid */
 	char *text;
 	int location;         /* of the text in the client's string */
 	const char *verifier; /* of the password that it sets, or NULL */
 	CommandId before;     /* the transaction's command id when it began */
 	RpTouched touched;
-	Datum bindings; /* from rp_bindings_find() */
-	bool idle;      /* it changes nothing: if_exists.c */
-	bool published;
+	Datum bindings;        /* from rp_bindings_find() */
+	bool is_no_op;         /* IF EXISTS or IF NOT EXISTS will make it do nothing: if_exists.c */
+	bool published;        /* it was sent, or was found not to need that */
 	TransactionId sent_in; /* the subtransaction of an inner command that has sent it, if any */
 	int sent_at;           /* touched.naccesses at that time, or 0 */
 	RpEffect effect;
 	RpSchemaLockMode lock_mode;
-	bool has_locked; /* it has taken the schema lock, and releases it if nothing is sent */
+	RpOutgoingLock lock;
 	bool had_turn;   /* its transaction was in the turn before */
-	bool lacks_turn; /* it has waited in vain, and runs because it may change nothing */
 	int sent_before; /* rows that the transaction had inserted */
 	Oid owner;       /* as in RpSchemaEntry, or InvalidOid */
 	/* only with CONCURRENTLY, as they were when it began */
@@ -48,8 +64,6 @@ typedef struct RpOutgoing
 	/* as they were when it began, because code that it calls may run as somebody else */
 	Oid role;
 	RpPrivilegeLevel privilege_level; /* of the role, before the command could lower it */
-	bool may_be_sent;                 /* it can be about replicated objects */
-	bool node_sends; /* when the command began; otherwise it is not checked, and cannot be sent */
 	Datum settings;
 	Datum stored_values; /* or 0: there are none */
 	Datum roles;         /* from rp_identities_of(), or 0: not known yet */

@@ -31,7 +31,6 @@
  */
 #include "postgres.h"
 
-#include "access/parallel.h"
 #include "access/transam.h"
 #include "access/xact.h"
 #include "catalog/index.h"
@@ -78,6 +77,7 @@
 #include "schema/roles/roles.h"
 #include "schema/run/needed.h"
 #include "schema/send/bring_roles.h"
+#include "schema/send/classify.h"
 #include "schema/send/clustered.h"
 #include "schema/send/concurrently.h"
 #include "schema/send/early_commands.h"
@@ -91,7 +91,6 @@
 #include "schema/send/raises.h"
 #include "schema/send/refusals.h"
 #include "schema/send/reload.h"
-#include "schema/send/repack_commands.h"
 #include "schema/send/table_as.h"
 #include "schema/stored_settings.h"
 #include "schema/touched.h"
@@ -103,34 +102,31 @@ static RpOutgoing *current = NULL;
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 
-static void statement_publish(RpUtilityCall *call);
+static void statement_publish(RpUtilityCall *call, RpNode *node);
+static void cluster_publish(const RpUtilityCall *call, RpNode *node);
 static void command_begin(RpOutgoing *command);
 static void roles_begin(RpOutgoing *command);
 static RpSchemaLockMode lock_mode_of(const RpOutgoing *command);
 static void command_lock(RpOutgoing *command);
+static void locked_prepare(RpUtilityCall *call, RpOutgoing *command);
 static void view_reanalyze(RpUtilityCall *call, RpOutgoing *command);
 static void command_end(RpOutgoing *command);
-static void clustered_publish(RpNode *node, Oid index);
+static void cluster_flag_publish(RpNode *node, Oid index);
 static void choice_publish(RpNode *node, const RpKeyChoice *choice);
 static void key_index_release(const RpUtilityCall *call, RpNode *node);
 static void statement_run(const RpUtilityCall *call);
 static void touched_begin(RpOutgoing *command);
-static bool node_sends(RpNode *node);
-static bool is_replicated(Node *statement);
-static bool is_before_group(void);
-static bool is_sent(Node *statement, RpNode **node);
 static void session_user_check(const RpOutgoing *command);
 static char *statement_text(const PlannedStmt *pstmt, const char *query);
 static void command_publish(RpOutgoing *command);
 static void outer_publish(RpOutgoing *command);
 static void table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create);
-static bool is_node(const RpOutgoing *command);
 
 void
 rp_publish_utility(RpUtilityCall *call)
 {
 	Node *statement = call->planned->utilityStmt;
-	bool is_early;
+	RpStatementClass class;
 
 	changes_catalogs |=
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
@@ -141,45 +137,59 @@ rp_publish_utility(RpUtilityCall *call)
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
 		rp_publish_is_on())
 		rp_refuse_explained(rp_command_explained(statement));
-	if (call->context == PROCESS_UTILITY_SUBCOMMAND || !is_replicated(statement))
-	{
-		statement_run(call);
-		return;
-	}
-	is_early = is_before_group();
-	if (is_early)
+	class = rp_statement_classify(call, send_all);
+	if (class.precedes_group)
 		rp_early_command_note();
-	statement_publish(call);
+	switch (class.route)
+	{
+		case RP_ROUTE_IGNORE:
+			statement_run(call);
+			return;
+		case RP_ROUTE_RUN:
+			statement_run(call);
+			break;
+		case RP_ROUTE_RUN_WARNING:
+			ereport(
+				WARNING,
+				errmsg("this command acts only on this server, because the node is not ready"),
+				errhint(
+					"A join can undo it. If it is meant for the group, run it on another node."));
+			statement_run(call);
+			break;
+		case RP_ROUTE_CLUSTER:
+			cluster_publish(call, class.node);
+			break;
+		case RP_ROUTE_PUBLISH:
+			statement_publish(call, class.node);
+			break;
+	}
 	rp_roles_warn_elsewhere(statement);
-	if (is_early) /* CONCURRENTLY ends in another transaction */
+	if (class.precedes_group) /* CONCURRENTLY ends in another transaction */
 		rp_early_command_note();
 }
 
-/* Run a statement of a kind that is replicated, and send it if the node's state allows that. */
+/* Run CLUSTER ... USING, and send by which index the table is clustered now. */
 static void
-statement_publish(RpUtilityCall *call)
+cluster_publish(const RpUtilityCall *call, RpNode *node)
 {
-	RpOutgoing command = {0};
+	List *candidates = rp_clustered_candidates(call->planned->utilityStmt);
+	ListCell *cell;
+
+	statement_run(call);
+	foreach(cell, candidates)
+		cluster_flag_publish(node, lfirst_oid(cell));
+}
+
+/* Run a statement, record what it touches, and send it if it has changed a replicated object. */
+static void
+statement_publish(RpUtilityCall *call, RpNode *node)
+{
+	RpOutgoing command = {.node = node};
 	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
-	const List *unbuilt;
+	const List *unbuilt = NIL;
 
-	if (!is_sent(statement, &command.node))
-	{
-		statement_run(call);
-		return;
-	}
-	if (rp_clustered_by(statement))
-	{
-		List *candidates = rp_clustered_candidates(statement);
-		ListCell *cell;
-
-		statement_run(call);
-		foreach(cell, candidates)
-			clustered_publish(command.node, lfirst_oid(cell));
-		return;
-	}
-	key_index_release(call, command.node);
+	key_index_release(call, node);
 	/* an event trigger has run this command for what the outer one has done */
 	if (current != NULL && !current->published && current->touched.objects != NIL)
 		outer_publish(current);
@@ -191,26 +201,19 @@ statement_publish(RpUtilityCall *call)
 	command.role = GetUserId();
 	command.settings = rp_exec_context_settings(command.statement);
 	command.stored_values = rp_stored_values(command.statement);
-	command.idle = !send_all && rp_if_exists_is_idle(statement);
+	command.is_no_op = !send_all && rp_if_exists_is_idle(statement);
 	command_begin(&command);
-	if (command.has_locked && IsA(statement, CreateTableAsStmt) &&
-		rp_command_table_as(statement) == NULL)
-		view_reanalyze(call, &command);
-	if (command.has_locked && rp_runs_concurrently(statement))
-		rp_concurrently_begin(&command);
-	if (command.has_locked && IsA(statement, AlterTableStmt))
-	{
-		rp_table_reload_prepare(&command);
-		rp_concurrently_clear(&command);
-	}
-	if (!command.idle && rp_command_table_as(statement) != NULL)
+	if (command.lock == RP_OUTGOING_LOCKED)
+		locked_prepare(call, &command);
+	if (!command.is_no_op && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
-	unbuilt = command.has_locked && !rp_runs_concurrently(statement) ? rp_unbuilt_indexes() : NIL;
+	if (command.lock == RP_OUTGOING_LOCKED && !rp_runs_concurrently(statement))
+		unbuilt = rp_unbuilt_indexes();
 	command.effect = rp_effect_begin();
 	current = &command;
 	/* the server reports ADD VALUE IF NOT EXISTS also if it has done nothing */
 	watched = rp_touched_watch(
-		command.idle && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
+		command.is_no_op && IsA(command.statement, AlterEnumStmt) ? NULL : &command.touched);
 	PG_TRY();
 	{
 		statement_run(call);
@@ -238,20 +241,24 @@ command_begin(RpOutgoing *command)
 	command->kind = kind != RP_COMMAND_OTHER ? kind : RP_COMMAND_ORDERED;
 	command->lock_mode = lock_mode_of(command);
 	command->had_turn = rp_schema_has_turn();
-	command->node_sends = node_sends(command->node);
-	command->may_be_sent =
-		command->node_sends && !command->idle && (send_all || !rp_is_surely_local(statement));
-	if (command->may_be_sent)
+	command->scope = rp_command_scope(command, send_all);
+	switch (command->scope)
 	{
-		rp_write_require();
-		session_user_check(command);
-		if (command->kind != RP_COMMAND_REFRESH)
-			command_lock(command);
+		case RP_SCOPE_NOT_READY:
+		case RP_SCOPE_LOCAL:
+			/* a command for local objects must not depend on other nodes, so it takes no lock */
+			break;
+		case RP_SCOPE_GROUP:
+			rp_write_require();
+			session_user_check(command);
+			if (command->kind != RP_COMMAND_REFRESH) /* it changes no definition */
+				command_lock(command);
+			break;
 	}
 	command->before = GetCurrentCommandId(false);
 	command->privilege_level = rp_privilege_level(command->role);
 	touched_begin(command);
-	if (command->may_be_sent)
+	if (command->scope == RP_SCOPE_GROUP)
 	{
 		if (command->touched.permanent) /* CONCURRENTLY commits before command_send() */
 			rp_refuse_predefined(command->role);
@@ -269,7 +276,8 @@ command_begin(RpOutgoing *command)
 static void
 roles_begin(RpOutgoing *command)
 {
-	bool is_for_group = command->has_locked && (send_all || command->touched.permanent);
+	bool is_for_group =
+		command->lock == RP_OUTGOING_LOCKED && (send_all || command->touched.permanent);
 
 	if (is_for_group && rp_runs_concurrently(command->statement))
 		rp_roles_bring_check(command);
@@ -301,12 +309,31 @@ static void
 command_lock(RpOutgoing *command)
 {
 	rp_drain_before_command();
-	command->has_locked = rp_schema_lock_try(command->node, command->lock_mode);
-	command->lacks_turn = !command->has_locked;
-	if (command->lacks_turn && !rp_may_change_nothing(command->statement))
+	if (rp_schema_lock_try(command->node, command->lock_mode))
+		command->lock = RP_OUTGOING_LOCKED;
+	else if (rp_may_change_nothing(command->statement))
+		command->lock = RP_OUTGOING_TIMED_OUT;
+	else
 		rp_turn_refuse(command->node);
 	/* another command may have done its work meanwhile */
-	command->idle = !send_all && rp_if_exists_is_idle(command->statement);
+	command->is_no_op = !send_all && rp_if_exists_is_idle(command->statement);
+}
+
+/* Do what some types of statements need between taking the schema lock and running. */
+static void
+locked_prepare(RpUtilityCall *call, RpOutgoing *command)
+{
+	Node *statement = call->planned->utilityStmt;
+
+	if (IsA(statement, CreateTableAsStmt) && rp_command_table_as(statement) == NULL)
+		view_reanalyze(call, command);
+	if (rp_runs_concurrently(statement))
+		rp_concurrently_begin(command);
+	if (IsA(statement, AlterTableStmt))
+	{
+		rp_table_reload_prepare(command);
+		rp_concurrently_clear(command);
+	}
 }
 
 /* The server has looked up the names in the query of a materialized view before it had the lock. */
@@ -350,13 +377,13 @@ command_end(RpOutgoing *command)
 		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (!command->published)
 		command_publish(command);
-	if (command->has_locked && rp_outgoing_count() == command->sent_before)
+	if (command->lock == RP_OUTGOING_LOCKED && rp_outgoing_count() == command->sent_before)
 		rp_schema_unlock(command->lock_mode, command->had_turn);
 }
 
 /* After CLUSTER, send the flag indisclustered of an index, if the command has set it. */
 static void
-clustered_publish(RpNode *node, Oid index)
+cluster_flag_publish(RpNode *node, Oid index)
 {
 	RpOutgoing command = {.node = node, .text = rp_clustered_command(index)};
 	RpTouched *watched;
@@ -406,7 +433,7 @@ static void
 key_index_release(const RpUtilityCall *call, RpNode *node)
 {
 	MemoryContext portal = CurrentMemoryContext;
-	const RpKeyChoice *choice = node_sends(node) ? rp_key_choice_before(call) : NULL;
+	const RpKeyChoice *choice = rp_node_sends_commands(node) ? rp_key_choice_before(call) : NULL;
 	LOCKTAG tag;
 
 	if (choice == NULL)
@@ -427,8 +454,9 @@ key_index_release(const RpUtilityCall *call, RpNode *node)
 static void
 statement_run(const RpUtilityCall *call)
 {
-	rp_query_watch_run(call,
-					   current != NULL && current->may_be_sent ? &current->has_written : NULL);
+	bool is_for_group = current != NULL && current->scope == RP_SCOPE_GROUP;
+
+	rp_query_watch_run(call, is_for_group ? &current->has_written : NULL);
 }
 
 /* Note what the statement itself names. */
@@ -439,102 +467,16 @@ touched_begin(RpOutgoing *command)
 
 	AcceptInvalidationMessages(); /* a lookup without a lock does not */
 	rp_touched_begin(&command->touched,
-					 command->idle || is_about_roles ? NULL : command->statement);
+					 command->is_no_op || is_about_roles ? NULL : command->statement);
 	if (is_about_roles)
 		rp_roles_touch(&command->touched, command->statement, send_all);
-}
-
-/* Return whether a node is in a state in which its commands reach the others. It may be NULL. */
-static bool
-node_sends(RpNode *node)
-{
-	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
-
-	/* shared memory learns later that the node has left */
-	return status == RP_NODE_ACTIVE || (status == RP_NODE_LEAVING && rp_local_node_exists());
 }
 
 bool
 rp_publish_is_on(void)
 {
 	return rp_shared != NULL && !rp_in_worker && rp_replicate_ddl &&
-		   node_sends(rp_node_current()) && rp_local_node_exists();
-}
-
-/* Return whether a command about roles is for the group. A joining node may need local ones. */
-static bool
-has_group_roles(RpNode *node, Node *statement)
-{
-	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
-
-	if (!rp_local_node_exists_or_rejoins())
-		return false;
-	/* a new password must not stay on this node, and the group may have revoked CREATEROLE */
-	if (!superuser() || (!rp_status_copies(status) && status != RP_NODE_CATCHUP &&
-						 status != RP_NODE_EVICTED && rp_local_node_exists()))
-		return true;
-	if (!IsA(statement, CreateRoleStmt))
-		ereport(WARNING,
-				errmsg("this command acts only on this server, because the node is not ready"),
-				errhint(
-					"A join can undo it. If it is meant for the group, run it on another node."));
-	return false;
-}
-
-/* Return whether an active node would send the statement, if it touches a permanent object. */
-static bool
-is_replicated(Node *statement)
-{
-	if (rp_shared == NULL || creating_extension || IsParallelWorker())
-		return false;
-	if (send_all)
-		return !rp_is_about_extension(statement);
-	return (rp_command_kind(statement) != RP_COMMAND_OTHER ||
-			rp_command_table_as(statement) != NULL || rp_clustered_by(statement)) &&
-		   !rp_in_worker && rp_replicate_ddl && !rp_is_about_extension(statement) &&
-		   !rp_is_repack_command(statement);
-}
-
-/*
- * Return whether this database is no node, or a new group that is not active yet. This first waits
- * until the workers have checked the node.
- */
-static bool
-is_before_group(void)
-{
-	RpNode *node;
-
-	if (rp_write_refusal() != NULL)
-		return false;
-	node = rp_node_current();
-	return node == NULL || !(node_sends(node) || rp_node_status(node) == RP_NODE_EVICTED);
-}
-
-/* Return whether other nodes may have to be told of the statement in the node's present state. */
-static bool
-is_sent(Node *statement, RpNode **node)
-{
-	*node = rp_node_current();
-	if (rp_command_is_about_roles(statement) && !send_all)
-		return !rp_roles_are_switched_off(statement) && has_group_roles(*node, statement);
-	if (*node == NULL)
-		return rp_write_refusal_now() != NULL;
-	switch (rp_node_status(*node))
-	{
-		case RP_NODE_NONE:
-		case RP_NODE_JOINING:
-		case RP_NODE_CATCHUP:
-		case RP_NODE_REWINDING:
-		case RP_NODE_ACTIVE:
-		case RP_NODE_LEAVING:
-			return true;
-		case RP_NODE_GONE:
-		case RP_NODE_EVICTED: /* is_node() refuses what would hinder its next join */
-			return rp_write_refusal_now() != NULL;
-		case RP_NODE_CREATING: /* it has no peers, and nodes that join later copy its schema */
-			break;
-	}
-	return false;
+		   rp_node_sends_commands(rp_node_current()) && rp_local_node_exists();
 }
 
 /*
@@ -591,9 +533,9 @@ was_overtaken(const RpOutgoing *command)
 {
 	const RpTouched *touched = &command->touched;
 
-	if (command->idle)
+	if (command->is_no_op)
 		return touched->permanent || touched->parts || !rp_if_exists_is_idle(command->statement);
-	return !command->may_be_sent && !touched->permanent &&
+	return command->scope != RP_SCOPE_GROUP && !touched->permanent &&
 		   rp_names_replicated_relation(command->statement);
 }
 
@@ -603,11 +545,19 @@ command_insert(RpOutgoing *command)
 {
 	RpTouched *touched = &command->touched;
 
-	if (command->lacks_turn)
-		rp_turn_refuse(command->node);
-	/* a command for a local object can reach others, for example by CASCADE */
-	if (!command->has_locked && command->kind != RP_COMMAND_REFRESH)
-		rp_schema_lock(command->node, command->lock_mode);
+	switch (command->lock)
+	{
+		case RP_OUTGOING_TIMED_OUT:
+			rp_turn_refuse(command->node);
+			break;
+		case RP_OUTGOING_UNLOCKED:
+			/* a command for a local object can reach others, for example by CASCADE */
+			if (command->kind != RP_COMMAND_REFRESH)
+				rp_schema_lock(command->node, command->lock_mode);
+			break;
+		case RP_OUTGOING_LOCKED:
+			break;
+	}
 	if (command->kind != RP_COMMAND_ORDERED)
 		command->relation = linitial_oid(touched->relations);
 	rp_refuse_predefined(command->role);
@@ -630,14 +580,14 @@ command_send(RpOutgoing *command)
 {
 	RpTouched *touched = &command->touched;
 	bool has_committed = !ActiveSnapshotSet(); /* after CONCURRENTLY */
-	bool is_void;
-	bool matters;
+	bool has_no_effect;
+	bool is_for_group;
 
 	if (has_committed)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
-	is_void = rp_effect_is_none(&command->effect, command->statement, touched);
-	if (IsA(command->statement, AlterTableStmt) && command->has_locked)
+	has_no_effect = rp_effect_is_none(&command->effect, command->statement, touched);
+	if (IsA(command->statement, AlterTableStmt) && command->lock == RP_OUTGOING_LOCKED)
 		rp_abandoned_checks_drop();
 	if (has_committed)
 		rp_concurrently_end(command);
@@ -646,17 +596,21 @@ command_send(RpOutgoing *command)
 	command->bindings =
 		rp_bindings_find(command->statement, command->text, touched, command->before);
 	rp_touched_finish(touched);
-	if (!is_void && was_overtaken(command) && is_node(command))
+	if (!has_no_effect && was_overtaken(command) && rp_command_has_receivers(command))
+	{
+		rp_command_ready_require(command); /* otherwise the hint would be wrong */
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 				errmsg("another session has changed the schema at the same time"),
 				errhint("Run the command again."));
-	matters = send_all || (touched->permanent && !is_void);
-	if (matters)
+	}
+	is_for_group = send_all || (touched->permanent && !has_no_effect);
+	if (is_for_group)
 		rp_roles_follow(command->statement);
-	if (matters && is_node(command))
+	if (is_for_group && rp_command_has_receivers(command))
 	{
+		rp_command_ready_require(command);
 		command_insert(command);
-		command->has_locked = false; /* from now on, the lock belongs to the transaction */
+		command->lock = RP_OUTGOING_UNLOCKED; /* the transaction keeps the lock until it ends */
 		key_indexes_follow(command, has_committed);
 	}
 	if (has_committed)
@@ -694,29 +648,6 @@ outer_publish(RpOutgoing *command)
 		command->sent_in = InvalidTransactionId;
 }
 
-/* Return whether this database is a node; ERROR unless it can replicate a schema change now. */
-static bool
-is_node(const RpOutgoing *command)
-{
-	/*
-	 * shared memory learns later that the node has left, or that DROP OWNED has dropped the
-	 * extension
-	 */
-	if (!rp_local_node_exists_or_rejoins())
-		return false;
-	if (command->node_sends && node_sends(command->node))
-		return true;
-	/* a new group has no peers yet, also before its status is in shared memory */
-	if (rp_local_node_status() == RP_NODE_CREATING)
-		return false;
-	rp_write_refuse_if_upgrading();
-	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
-			errmsg("cannot change the schema: this node is not ready"),
-			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "
-					"To remove only what hinders a join, run SET replp2p.replicate_ddl = off "
-					"first."));
-}
-
 /* Send CREATE TABLE AS as a plain CREATE TABLE, before its rows. */
 static void
 table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
@@ -724,8 +655,9 @@ table_as_publish(RpOutgoing *command, const CreateTableAsStmt *create)
 	command->published = true;
 	/* in a read-only transaction, the server refuses the command itself */
 	command->table_schema = XactReadOnly ? InvalidOid : rp_table_as_schema(create);
-	if (!OidIsValid(command->table_schema) || !is_node(command))
+	if (!OidIsValid(command->table_schema) || !rp_command_has_receivers(command))
 		return;
+	rp_command_ready_require(command);
 	rp_refuse_predefined(command->role);
 	rp_roles_bring(command);
 	rp_outgoing_insert(command, rp_table_as_command(create), send_all);
@@ -765,7 +697,7 @@ rp_publish_xact_event(XactEvent event)
 bool
 rp_publish_forbids_inlining(Oid function)
 {
-	return current != NULL && current->may_be_sent &&
+	return current != NULL && current->scope == RP_SCOPE_GROUP &&
 		   (IsA(current->statement, IndexStmt) || IsA(current->statement, CreateStmt) ||
 			IsA(current->statement, AlterTableStmt)) &&
 		   func_volatile(function) != PROVOLATILE_IMMUTABLE &&
