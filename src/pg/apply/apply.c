@@ -704,7 +704,7 @@ transaction_failed(int slot, bool overdue)
 		error->elevel = WARNING;
 		ThrowErrorData(error);
 	}
-	has_known_cause = rp_schema_failure_explain(error);
+	has_known_cause = rp_schema_failure_handle(error);
 	rp_failure_store(slot, failure);
 	rp_overdue_forget();
 

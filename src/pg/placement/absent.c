@@ -253,7 +253,7 @@ rows_required(Node *statement)
 
 	if (!command_needs_rows(statement) || rp_in_worker || rp_node_current() == NULL ||
 		(needs_all_nodes(statement) == NULL && !rp_shells_exist()) ||
-		rp_if_exists_is_idle(statement))
+		rp_if_exists_is_no_op(statement))
 		return;
 	tables = tables_checked(statement);
 	foreach(cell, tables)

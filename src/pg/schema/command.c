@@ -196,7 +196,7 @@ rp_command_may_be_requested(Node *statement)
 }
 
 bool
-rp_command_is_beside(const Node *statement)
+rp_command_sets_metadata(const Node *statement)
 {
 	return IsA(statement, CommentStmt) || IsA(statement, SecLabelStmt) || IsA(statement, GrantStmt);
 }

@@ -26,7 +26,7 @@ RpCommandKind rp_command_kind(Node *statement);
 bool rp_command_changes_schema(Node *statement);
 
 /* Return whether the command sets a comment, a security label or a privilege of an object. */
-bool rp_command_is_beside(const Node *statement);
+bool rp_command_sets_metadata(const Node *statement);
 
 /*
  * Return whether the command is an ALTER TABLE that calls functions for existing rows, in the

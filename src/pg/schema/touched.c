@@ -122,7 +122,7 @@ relation_add(RpTouched *touched, Oid relation, const Node *statement)
 	/*
 	 * the definition of a system table belongs to each server, but its privileges to the database
 	 */
-	touched->permanent |= relation < FirstNormalObjectId && rp_command_is_beside(statement);
+	touched->permanent |= relation < FirstNormalObjectId && rp_command_sets_metadata(statement);
 	place_count(touched, place_of_relation(relation));
 	touched->relations = list_append_unique_oid(touched->relations, relation);
 	if (IsA(statement, AlterTableStmt) && get_rel_relkind(relation) == RELKIND_RELATION &&

@@ -53,7 +53,7 @@ static void step_begin(const Build *build, int phase);
 static void writers_await(const Build *build);
 
 Oid
-rp_index_enter(const char *text, IndexStmt *statement)
+rp_index_create_unbuilt(const char *text, IndexStmt *statement)
 {
 	Oid table = RangeVarGetRelidExtended(statement->relation, ShareLock, 0,
 										 RangeVarCallbackOwnsRelation, NULL);

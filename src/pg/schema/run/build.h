@@ -13,7 +13,7 @@
  * Enter an index into the catalog without building it. Until it is built, nobody uses it or inserts
  * into it. Returns InvalidOid if IF NOT EXISTS finds the index.
  */
-Oid rp_index_enter(const char *text, IndexStmt *statement);
+Oid rp_index_create_unbuilt(const char *text, IndexStmt *statement);
 
 /*
  * Lock a table against schema changes, until rp_index_build() ends or a transaction aborts. Call

@@ -177,7 +177,7 @@ list_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 }
 
 bool
-rp_schema_failure_explain(ErrorData *error)
+rp_schema_failure_handle(ErrorData *error)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	Failed *failed = last.aborting;
@@ -339,7 +339,7 @@ command_context(void *arg)
 
 /* Note that this node owes values for the rows that it has written without these columns. */
 static void
-values_owe(RpApplyTransaction *txn, const List *columns)
+owed_values_note(RpApplyTransaction *txn, const List *columns)
 {
 	uint64 seen = p2p_vector_get(txn->deps, &txn->node->members[RP_SELF].origin);
 	const ListCell *cell;
@@ -433,7 +433,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	done.began_at = entry->context.began_at;
 	(void) rp_table_changes_note(txn->node, &done, &txn->slot_version, &entry->added_values,
 								 &volatile_columns);
-	values_owe(txn, volatile_columns);
+	owed_values_note(txn, volatile_columns);
 	rp_catalog_close(&catalog);
 	rp_unseen_rows_check(unseen.by_value);
 	error_context_stack = callback.previous;

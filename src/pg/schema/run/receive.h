@@ -25,6 +25,6 @@ void rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row);
  * rows of an unlogged table have made a schema change fail, replace error->hint by one that names
  * the cause, and return true. Also terminates the sessions of such objects that stay idle.
  */
-bool rp_schema_failure_explain(ErrorData *error);
+bool rp_schema_failure_handle(ErrorData *error);
 
 #endif /* RP_SCHEMA_RUN_RECEIVE_H */

@@ -48,7 +48,7 @@ rp_reloaded_tables(const RpSchemaEntry *entry)
 
 /* Lock the table of a command and its descendants, and return whether they have a row. */
 static bool
-meets_rows(AlterTableStmt *statement)
+table_tree_has_rows(AlterTableStmt *statement)
 {
 	Oid table = AlterTableLookupRelation(statement, AccessExclusiveLock);
 	bool has_rows;
@@ -75,7 +75,7 @@ rp_reloaded_prepare(const RpSchemaEntry *entry)
 	(void) AlterTableLookupRelation((AlterTableStmt *) entry->raw->stmt, AccessExclusiveLock);
 	foreach(cell, entry->emptied)
 		rp_table_files_renew(lfirst_oid(cell));
-	if (meets_rows((AlterTableStmt *) entry->raw->stmt))
+	if (table_tree_has_rows((AlterTableStmt *) entry->raw->stmt))
 		return entry->raw;
 	raw = copyObject(entry->raw);
 	foreach(cell, castNode(AlterTableStmt, raw->stmt)->cmds)

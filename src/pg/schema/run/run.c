@@ -133,7 +133,7 @@ statement_process(const char *text, RawStmt *raw, bool builds_at_once)
 	if (IsA(query->utilityStmt, IndexStmt))
 	{
 		if (!builds_at_once && is_built_later((IndexStmt *) query->utilityStmt))
-			return rp_index_enter(text, (IndexStmt *) query->utilityStmt);
+			return rp_index_create_unbuilt(text, (IndexStmt *) query->utilityStmt);
 		((IndexStmt *) query->utilityStmt)->concurrent = false;
 	}
 	view = filled_view(query->utilityStmt);

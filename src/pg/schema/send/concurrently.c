@@ -128,7 +128,7 @@ rp_concurrently_end(RpOutgoing *command)
 }
 
 void
-rp_concurrently_clear(const RpOutgoing *command)
+rp_concurrently_drop_abandoned(const RpOutgoing *command)
 {
 	const AlterTableStmt *alter = castNode(AlterTableStmt, command->statement);
 	Oid table = RangeVarGetRelid(alter->relation, NoLock, true);

@@ -25,6 +25,6 @@ void rp_concurrently_commits(RpOutgoing *command);
 void rp_concurrently_end(RpOutgoing *command);
 
 /* Before an ALTER TABLE that may rebuild indexes, drop those that failed commands have left. */
-void rp_concurrently_clear(const RpOutgoing *command);
+void rp_concurrently_drop_abandoned(const RpOutgoing *command);
 
 #endif /* RP_SCHEMA_SEND_CONCURRENTLY_H */

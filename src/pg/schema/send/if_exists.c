@@ -51,7 +51,7 @@ static bool would_exist(const RangeVar *name);
 static bool exists(const RangeVar *name);
 
 bool
-rp_if_exists_is_idle(Node *statement)
+rp_if_exists_is_no_op(Node *statement)
 {
 	CreateTableAsStmt *table_as = rp_command_table_as(statement);
 

@@ -14,6 +14,6 @@
  * Raises an ERROR if the command names a schema that the user may not use, or a schema in which
  * nothing can be created.
  */
-bool rp_if_exists_is_idle(Node *statement);
+bool rp_if_exists_is_no_op(Node *statement);
 
 #endif /* RP_SCHEMA_SEND_IF_EXISTS_H */

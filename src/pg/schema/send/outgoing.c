@@ -71,7 +71,7 @@ definitions_of(const RpOutgoing *command)
  * table nor its rows. After a failover, these must not keep unsent writes from being published.
  */
 static bool
-spares_rows(const RpOutgoing *command)
+leaves_rows_alone(const RpOutgoing *command)
 {
 	const Node *statement = command->statement;
 
@@ -114,7 +114,7 @@ row_insert(const RpOutgoing *command, const RpSchemaEntry *entry)
 		rp_arg_int4(command->privilege_level),
 		rp_arg_name(OidIsValid(owner) ? GetUserNameFromId(owner, false) : ""),
 		rp_arg_text(command->verifier != NULL ? command->verifier : ""),
-		rp_arg_bool(spares_rows(command)),
+		rp_arg_bool(leaves_rows_alone(command)),
 		{TEXTARRAYOID, entry->roles, false},
 		{TEXTARRAYOID, command->stored_values, false},
 		{TEXTARRAYOID, command->bindings != (Datum) 0 ? command->bindings : rp_texts_array(NIL),

@@ -201,7 +201,7 @@ statement_publish(RpUtilityCall *call, RpNode *node)
 	command.role = GetUserId();
 	command.settings = rp_exec_context_settings(command.statement);
 	command.stored_values = rp_stored_values(command.statement);
-	command.is_no_op = !send_all && rp_if_exists_is_idle(statement);
+	command.is_no_op = !send_all && rp_if_exists_is_no_op(statement);
 	command_begin(&command);
 	if (command.lock == RP_OUTGOING_LOCKED)
 		locked_prepare(call, &command);
@@ -316,7 +316,7 @@ command_lock(RpOutgoing *command)
 	else
 		rp_turn_refuse(command->node);
 	/* another command may have done its work meanwhile */
-	command->is_no_op = !send_all && rp_if_exists_is_idle(command->statement);
+	command->is_no_op = !send_all && rp_if_exists_is_no_op(command->statement);
 }
 
 /* Do what some types of statements need between taking the schema lock and running. */
@@ -332,7 +332,7 @@ locked_prepare(RpUtilityCall *call, RpOutgoing *command)
 	if (IsA(statement, AlterTableStmt))
 	{
 		rp_table_reload_prepare(command);
-		rp_concurrently_clear(command);
+		rp_concurrently_drop_abandoned(command);
 	}
 }
 
@@ -534,7 +534,7 @@ was_overtaken(const RpOutgoing *command)
 	const RpTouched *touched = &command->touched;
 
 	if (command->is_no_op)
-		return touched->permanent || touched->parts || !rp_if_exists_is_idle(command->statement);
+		return touched->permanent || touched->parts || !rp_if_exists_is_no_op(command->statement);
 	return command->scope != RP_SCOPE_GROUP && !touched->permanent &&
 		   rp_names_replicated_relation(command->statement);
 }

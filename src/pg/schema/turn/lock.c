@@ -58,7 +58,7 @@ static RpNode *led_node = NULL; /* set if the transaction has taken the lock as 
 
 static bool turn_await(RpNode *node);
 static bool turn_enter(RpNode *node);
-static bool entry_is_free(RpSchemaState *state, bool *has_forced);
+static bool turn_admits_at_once(RpSchemaState *state, bool *has_forced);
 static void apply_unblocked_required(RpNode *node);
 static void skipped_refuse(void);
 static void turn_leave(void);
@@ -134,7 +134,8 @@ turn_enter(RpNode *node)
 	bool has_entered;
 
 	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
-	has_entered = mine.waits ? state->admissions != mine.ticket : entry_is_free(state, &has_forced);
+	has_entered =
+		mine.waits ? state->admissions != mine.ticket : turn_admits_at_once(state, &has_forced);
 	if (has_entered)
 	{
 		state->nentered += !mine.waits;
@@ -170,7 +171,7 @@ turn_enter(RpNode *node)
 
 /* Return whether a transaction need not wait for gossip. Force a turn if its session says so. */
 static bool
-entry_is_free(RpSchemaState *state, bool *has_forced)
+turn_admits_at_once(RpSchemaState *state, bool *has_forced)
 {
 	if (!state->is_voting || state->loaded_records != state->records)
 		return false;
