@@ -10,7 +10,7 @@
  *	  COPY_REPLY  u8 last, then bytes up to the end
  *
  * One COPY has any number of replies, and the bytes of all of them together are the answer. Only
- * the last reply has last = 1, so an answer that was cut off is noticed.
+ * the last reply has last = 1, so an answer that was truncated is noticed.
  *
  * The answer to a request for rows is
  *

@@ -414,7 +414,7 @@ typedef enum P2pErrorCode
 	P2P_ERROR_GONE = 7, /* the log was trimmed beyond the requested batches */
 	P2P_ERROR_BAD_REQUEST = 8,
 	P2P_ERROR_INTERNAL = 9,
-	P2P_ERROR_UNREACHABLE = 10,  /* a setting cuts this link, for a drill */
+	P2P_ERROR_UNREACHABLE = 10,  /* a setting blocks this link, for a drill */
 	P2P_ERROR_INCOMPATIBLE = 11, /* encoding or version */
 	P2P_ERROR_EVICTED = 12,      /* the client was evicted, which is final */
 	P2P_ERROR_NO_DUMP = 13,      /* pg_dump does not work on this node */

@@ -382,7 +382,7 @@ rp_body_is_part(const RpBody *body)
 
 /* Append the body as a part of the open transaction, and begin the next part. */
 void
-rp_transaction_cut(RpCapture *capture)
+rp_transaction_end_part(RpCapture *capture)
 {
 	part_end(capture, false);
 }

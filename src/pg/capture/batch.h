@@ -50,7 +50,7 @@ void rp_transaction_begin(RpCapture *capture);
  * Append capture->body to the change log as one part of the open transaction, and begin the next
  * part.
  */
-void rp_transaction_cut(RpCapture *capture);
+void rp_transaction_end_part(RpCapture *capture);
 /*
  * End the open transaction by writing its COMMIT. If the transaction was split into parts, its last
  * part is appended to the change log at once. Otherwise the transaction stays in capture->body

@@ -374,7 +374,7 @@ chunks_copy(RpCapture *capture, RpSpool *spool)
 		const SpoolChunk *chunk = &spool->chunks[i];
 
 		if (i > 0)
-			rp_transaction_cut(capture);
+			rp_transaction_end_part(capture);
 		rp_body_reserve(capture, chunk->length);
 		chunk_read(spool, fd, chunk, &capture->body.writer);
 		capture->body.nrelations = chunk->nrelations;

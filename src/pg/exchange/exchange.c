@@ -462,7 +462,7 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 					   "this node may have commits that are not chosen");
 		return false;
 	}
-	if (peer->kind != PEER_STRANGER && rp_peer_is_cut(peer->name))
+	if (peer->kind != PEER_STRANGER && rp_peer_is_blocked(peer->name))
 	{
 		rp_serve_error(reply, P2P_ERROR_UNREACHABLE,
 					   "this link is cut by replp2p.unreachable_peers");
@@ -500,7 +500,7 @@ answer_gossip(RpNode *node, const Peer *peer, P2pReader *r, StringInfo reply)
 
 /*
  * Return whether a PULL may have further replies. Settings are reloaded only between statements,
- * and the new ones may cut this link. A peer that changes its plan interrupts an open PULL by
+ * and the new ones may block this link. A peer that changes its plan interrupts an open PULL by
  * connecting again, which a server refuses during its shutdown.
  */
 static bool

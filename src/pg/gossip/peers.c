@@ -12,7 +12,7 @@
  *	  poll:     (heard) open -> (the plan wants something) PULL -> reply, reply ... -> PULL ...
  *
  * There are links to every admitted member except this node itself and the members that
- * replp2p.unreachable_peers cuts off. They are closed when that changes. replies.c handles what
+ * replp2p.unreachable_peers blocks. They are closed when that changes. replies.c handles what
  * the peers answer. The control link also carries PUSH (push.c).
  */
 #include "postgres.h"
@@ -138,7 +138,7 @@ link_is_wanted(RpNode *node, int slot, RpPeer *wanted)
 		strlcpy(wanted->dsn, member->dsn, sizeof(wanted->dsn));
 	}
 	LWLockRelease(&node->lock);
-	return admitted && !rp_peer_is_cut(wanted->name);
+	return admitted && !rp_peer_is_blocked(wanted->name);
 }
 
 /* Create both links to a member. They connect when stepped. */

@@ -464,7 +464,7 @@ rp_pull_request_stands(const RpPull *pull, int peer)
 
 		if (log->writer != NULL && !rp_pull_is_complete(log) &&
 			((log->source == peer) != rp_slots_has(&pull->asked[peer], slot) ||
-			 (log->source == peer && log->asked_after[peer] == RP_CUT_SINCE)))
+			 (log->source == peer && log->asked_after[peer] == RP_TRUNCATED_SINCE)))
 			return false;
 	}
 	return true;

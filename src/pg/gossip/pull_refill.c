@@ -129,7 +129,7 @@ rp_pull_repair(RpPull *pull)
 		log->writer = NULL;
 		rp_pull_open_log(pull, slot);
 		for (int peer = 0; peer < RP_MAX_MEMBERS; peer++)
-			log->asked_after[peer] = RP_CUT_SINCE;
+			log->asked_after[peer] = RP_TRUNCATED_SINCE;
 		pull->stale_us = rp_monotonic_us();
 		rp_slots_add(&reopened, slot);
 		rp_pull_refill(pull, &reopened);

@@ -15,7 +15,7 @@
 #include "node/progress/pollers.h"
 
 /* A value of PulledLog.asked_after: the change log was truncated after the peer was last asked. */
-#define RP_CUT_SINCE PG_UINT64_MAX
+#define RP_TRUNCATED_SINCE PG_UINT64_MAX
 
 /*
  * The gossip worker's data about one other member, present or former. Most fields describe the
@@ -51,8 +51,8 @@ typedef struct PulledLog
 	P2pDelivery deliveries[RP_MAX_MEMBERS]; /* by peer: does it deliver what it says it stores? */
 	/*
 	 * For each peer, the value of cursor.seq when the peer was last asked for this log.
-	 * RP_CUT_SINCE means that the log was truncated since then, and has lost batches that the peer
-	 * sent.
+	 * RP_TRUNCATED_SINCE means that the log was truncated since then, and has lost batches that the
+	 * peer sent.
 	 */
 	uint64 asked_after[RP_MAX_MEMBERS];
 	bool delivered; /* the current reply contains batches after asked_after */

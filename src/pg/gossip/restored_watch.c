@@ -3,11 +3,11 @@
  *	  Detects that this node runs on a restored data directory.
  *
  * A member says in its state how many transactions it has of this node. If these are more than the
- * node has itself, the end of its log may only be missing: a capture worker that starts can cut the
- * log back, and then produces the last batches again from the WAL. So the log counts as complete
- * only when capture has read a barrier that was inserted after it opened the log. No member is
- * asked before that. If the log is opened again, all answers so far are void, and members are asked
- * again. That also covers an answer that was compared while the file was being cut.
+ * node has itself, the end of its log may only be missing: a capture worker that starts can
+ * truncate the log, and then produces the last batches again from the WAL. So the log counts
+ * as complete only when capture has read a barrier that was inserted after it opened the log. No
+ * member is asked before that. If the log is opened again, all answers so far are void, and members
+ * are asked again. That also covers an answer that was compared while the file was being truncated.
  *
  * If a restored node has written as many new transactions as it lost, the seqs match but the
  * transactions differ. So after each start it also asks each member for the last transaction of
@@ -313,7 +313,7 @@ batch_judge(RpNode *node, const RpIdentity *me, const P2pBatch *batch)
 	bool is_lost =
 		batch->span.first_seq > own_seq || !rp_own_batch_is_same(node, me, batch, own_seq);
 
-	/* only now, because the log can be cut back during the comparison */
+	/* only now, because the log can be truncated during the comparison */
 	if (log_is_reopened(node))
 		return;
 	if (is_lost)

@@ -322,7 +322,7 @@ pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, 
 
 			ResetLatch(MyLatch);
 			CHECK_FOR_INTERRUPTS();
-			/* settings are reloaded only between statements, and the new ones may cut this link */
+			/* settings are reloaded only between statements, and new ones may block this link */
 			if (any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks) ||
 				rp_workers_are_stopped(node) || ConfigReloadPending || left_us <= 0 ||
 				!latch_wait(rp_timeout_ms(left_us)))

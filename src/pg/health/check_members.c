@@ -60,7 +60,7 @@ find_no_link(RpHealthRun *run, int slot)
 	if (contact_us == 0) /* it has not answered since the start, or since it became a member */
 		contact_us = Max(rp_view_started_us(view, RP_WORKER_GOSSIP), contact->heard_phase_us);
 	/* when a member stops, its last state can arrive a little later than its last answer */
-	if (contact->connected || rp_peer_is_cut(view->members[slot].given_name) ||
+	if (contact->connected || rp_peer_is_blocked(view->members[slot].given_name) ||
 		contact->heard_us - contact_us < (int64) rp_dead_after_s * USECS_PER_SEC)
 		return;
 	rp_found(run, P2P_FOUND_NO_LINK,

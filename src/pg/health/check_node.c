@@ -293,7 +293,7 @@ rp_check_log_size(RpHealthRun *run)
 			 facts);
 }
 
-/* Does a drill cut links on purpose? */
+/* Does a drill block links on purpose? */
 void
 rp_check_drill(RpHealthRun *run)
 {

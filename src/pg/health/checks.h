@@ -53,7 +53,7 @@ void rp_check_origins(RpHealthRun *run);
 /* Check whether the change logs are near their limit, and which member prevents trimming. */
 void rp_check_log_size(RpHealthRun *run);
 
-/* Report that replp2p.unreachable_peers cuts links on purpose. */
+/* Report that replp2p.unreachable_peers blocks links on purpose. */
 void rp_check_drill(RpHealthRun *run);
 
 /* Check that the health worker checks this node, so that the other nodes get its findings. */

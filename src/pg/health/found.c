@@ -12,7 +12,7 @@
 #include "health/found.h"
 #include "health/kinds.h"
 
-/* Copy a name, cut between two characters if it is too long. */
+/* Copy a name, truncated between two characters if it is too long. */
 static void
 name_copy(char *to, const char *from)
 {

@@ -81,7 +81,7 @@ links_follow(RpNode *node, bool are_needed)
 
 		LWLockAcquire(&node->lock, LW_SHARED);
 		is_needed =
-			are_needed && member->status == RP_MEMBER_ADMITTED && !rp_peer_is_cut(member->name);
+			are_needed && member->status == RP_MEMBER_ADMITTED && !rp_peer_is_blocked(member->name);
 		origin = member->origin;
 		strlcpy(dsn, member->dsn, sizeof(dsn));
 		LWLockRelease(&node->lock);

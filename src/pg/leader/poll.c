@@ -62,7 +62,7 @@ rp_poll_open(RpNode *node)
 		polled->origin = node->members[slot].origin;
 		strlcpy(polled->name, node->members[slot].name, NAMEDATALEN);
 		LWLockRelease(&node->lock);
-		if (slot != RP_SELF && !rp_peer_is_cut(polled->name))
+		if (slot != RP_SELF && !rp_peer_is_blocked(polled->name))
 			polled->session = rp_member_session_open(node, slot, me, "replp2p", &error);
 		poll = lappend(poll, polled);
 	}

@@ -36,10 +36,10 @@ typedef struct RpLogEnd
 	P2pCursor cursor; /* last seq, and hash of the last batch */
 	/* seq of the first whole transaction in the log; 0 = the log is empty */
 	uint64 oldest_seq;
-	P2pStamp last_stamp;  /* stamp of the last complete transaction */
-	bool has_position;    /* `position` is valid; only in the node's own log */
-	P2pPosition position; /* the last POSITION record */
-	uint64 cut_bytes;     /* length of the torn tail that recovery removed */
+	P2pStamp last_stamp;    /* stamp of the last complete transaction */
+	bool has_position;      /* `position` is valid; only in the node's own log */
+	P2pPosition position;   /* the last POSITION record */
+	uint64 truncated_bytes; /* length of the torn tail that recovery removed */
 } RpLogEnd;
 
 /*

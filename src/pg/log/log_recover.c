@@ -11,9 +11,9 @@
  * does not matter if peers have some of it already.
  *
  *	  own      | P B B P | P B P B P B ~~~~      B batch, P position, ~ torn
- *	                               ^ cut
+ *	                               ^ truncated here
  *	  foreign  | B B B B | B B B ~~~~
- *	                            ^ cut
+ *	                            ^ truncated here
  *
  * Damage to flushed records looks like a torn tail. A foreign log may lose such records, since
  * gossip pulls them again. The own log may not, because peers have them under these seqs. One flush
@@ -94,9 +94,9 @@ static P2pStatus scan_batch(SegmentScan *scan, const uint8 *payload, size_t leng
 static P2pStatus scan_position(SegmentScan *scan, const uint8 *payload, size_t length);
 static void check_own_damage(SegmentScan *scan);
 static int count_positions(SegmentScan *scan, int limit);
-static uint64 apply_cut(SegmentScan *scan);
-static void cut_segment(const char *path, uint64 length);
-static void fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery);
+static uint64 tail_truncate(SegmentScan *scan);
+static void segment_truncate(const char *path, uint64 length);
+static void fill_recovery(const SegmentScan *scan, uint64 truncated_bytes, RpLogRecovery *recovery);
 static void close_scan(void *arg);
 
 /* Find the end of a log, remove what follows it, and make the result durable. */
@@ -110,7 +110,7 @@ rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecov
 	SegmentScan *scan = palloc0(sizeof(SegmentScan));
 	bool suspect = rp_log_suspect_get(folder);
 	bool whole = true;
-	uint64 cut_bytes;
+	uint64 truncated_bytes;
 
 	scan->folder = folder;
 	scan->origin = origin;
@@ -125,18 +125,18 @@ rp_log_recover(const char *folder, const P2pOrigin *origin, bool own, RpLogRecov
 	if (suspect && own)
 		whole = is_whole(scan);
 	scan_log(scan, suspect && !own);
-	cut_bytes = apply_cut(scan);
+	truncated_bytes = tail_truncate(scan);
 	if (suspect && whole)
 		rp_log_suspect_clear(folder);
 	fsync_fname(folder, true);
-	fill_recovery(scan, cut_bytes, recovery);
+	fill_recovery(scan, truncated_bytes, recovery);
 
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(context);
-	if (cut_bytes > 0)
+	if (truncated_bytes > 0)
 		ereport(LOG,
 				errmsg("removed %llu bytes from the end of change log \"%s\"",
-					   (unsigned long long) cut_bytes, folder),
+					   (unsigned long long) truncated_bytes, folder),
 				errdetail("The log now ends at sequence number %llu.",
 						  (unsigned long long) recovery->end.cursor.seq));
 }
@@ -401,7 +401,7 @@ count_positions(SegmentScan *scan, int limit)
  * Remove everything after scan->keep, fsync what is left of that segment; return the bytes removed.
  */
 static uint64
-apply_cut(SegmentScan *scan)
+tail_truncate(SegmentScan *scan)
 {
 	const ScanPlace *keep = &scan->keep;
 	uint64 removed = 0;
@@ -428,13 +428,13 @@ apply_cut(SegmentScan *scan)
 	if (rp_window_open(&scan->window, path) && !is_blank_from(scan, keep->offset))
 		removed += size - keep->offset;
 	rp_window_close(&scan->window);
-	cut_segment(path, keep->offset);
+	segment_truncate(path, keep->offset);
 	return removed;
 }
 
 /* Truncate a segment durably. */
 static void
-cut_segment(const char *path, uint64 length)
+segment_truncate(const char *path, uint64 length)
 {
 	int fd = OpenTransientFile(path, O_RDWR | PG_BINARY);
 	int result;
@@ -454,13 +454,13 @@ cut_segment(const char *path, uint64 length)
 
 /* Fill in what is left of the log. */
 static void
-fill_recovery(const SegmentScan *scan, uint64 cut_bytes, RpLogRecovery *recovery)
+fill_recovery(const SegmentScan *scan, uint64 truncated_bytes, RpLogRecovery *recovery)
 {
 	const ScanPlace *keep = &scan->keep;
 	RpLogEnd *end = &recovery->end;
 
 	memset(recovery, 0, sizeof(*recovery));
-	end->cut_bytes = cut_bytes;
+	end->truncated_bytes = truncated_bytes;
 	recovery->empty = keep->segment < 0;
 	if (recovery->empty)
 		return;

@@ -589,7 +589,9 @@ writer_rotate(RpLogWriter *writer)
 	RP_CRASH_POINT("log_after_rotate");
 }
 
-/* Close a full segment and cut off its zeros. If the truncation fails, they do no harm. */
+/*
+ * Close a full segment and remove the zeros at its end. If the truncation fails, they do no harm.
+ */
 static void
 writer_leave_segment(RpLogWriter *writer)
 {

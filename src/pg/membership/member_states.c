@@ -5,7 +5,7 @@
  * Each member publishes a signed state: which transactions it stores, which it has applied (its
  * ack), in which phase it is, at which address the others reach it, and what it has found wrong
  * with itself. Because the state is signed, any peer can relay it. So a member whose link to this
- * node is cut still reaches us through the other members, and its acks continue to count.
+ * node is blocked still reaches us through the other members, and its acks continue to count.
  * RpMember.state_bytes has the newest state of each member, by its counter.
  *
  * The counter also increases across restarts, because it is at least the time of the own clock. If

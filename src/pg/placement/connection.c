@@ -76,7 +76,7 @@ bool
 rp_holder_is_lost(RpNode *node, int slot)
 {
 	return slot <= RP_SELF || node->members[slot].status != RP_MEMBER_ADMITTED ||
-		   rp_peer_is_cut(node->members[slot].name) || rp_detector_has_died(node, slot) ||
+		   rp_peer_is_blocked(node->members[slot].name) || rp_detector_has_died(node, slot) ||
 		   rp_holder_service(node, slot) == P2P_SERVICE_NONE;
 }
 

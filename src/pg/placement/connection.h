@@ -23,8 +23,8 @@ typedef struct RpHandle
 } RpHandle;
 
 /*
- * Return whether the member in `slot` is not worth waiting for: it has died, is cut off, has lost
- * its state, or is no member any more.
+ * Return whether the member in `slot` is not worth waiting for: it has died, is blocked by
+ * replp2p.unreachable_peers, has lost its state, or is no member any more.
  */
 bool rp_holder_is_lost(RpNode *node, int slot);
 /*

@@ -330,7 +330,8 @@ block_read(RpOverlay *overlay, Relation rel, BlockNumber block, Snapshot snapsho
 static List *
 blocks_list(RpOverlay *overlay, Relation rel)
 {
-	BlockNumber end = RelationGetNumberOfBlocks(rel); /* VACUUM may have cut off rolled back rows */
+	BlockNumber end =
+		RelationGetNumberOfBlocks(rel); /* VACUUM may have truncated rolled back rows */
 	List *blocks = NIL;
 	HASH_SEQ_STATUS scan;
 	BlockNumber *block;

@@ -121,7 +121,7 @@ static void
 member_ask(RpAsking *asking, Member *member, bool only_asks)
 {
 	char *error = pstrdup("this link is cut by replp2p.unreachable_peers");
-	RpPeerSession *session = rp_peer_is_cut(member->name)
+	RpPeerSession *session = rp_peer_is_blocked(member->name)
 								 ? NULL
 								 : rp_peer_open(member->dsn, &asking->me, &asking->me.group,
 												&member->id, "replp2p", &error);

@@ -29,7 +29,7 @@ StaticAssertDecl(MaxSizeOfXLogRecordBlockHeader == SizeOfXLogRecordBlockHeader +
 				 "the header of a block has no other parts");
 
 static char *main_length_find(XLogRecord *record);
-static void main_data_cut(XLogReaderState *reader);
+static void main_data_truncate(XLogReaderState *reader);
 
 void
 rp_reader_skip(XLogReaderState *reader, XLogRecPtr end, XLogRecPtr next)
@@ -57,7 +57,7 @@ rp_reader_head_decode(XLogReaderState *reader, XLogRecord *head, uint32 size, XL
 	decoded->next_lsn = reader->EndRecPtr;
 	reader->record = reader->decode_queue_head = reader->decode_queue_tail = decoded;
 	reader->ReadRecPtr = start;
-	main_data_cut(reader);
+	main_data_truncate(reader);
 }
 
 /* Return where a record states the length of its main data. See XLogRecordDataHeaderLong. */
@@ -93,7 +93,7 @@ main_length_find(XLogRecord *record)
 
 /* Let the current record say that its message is empty, or that it has no old row. */
 static void
-main_data_cut(XLogReaderState *reader)
+main_data_truncate(XLogReaderState *reader)
 {
 	void *data = XLogRecGetData(reader);
 

@@ -477,7 +477,7 @@ put_link(RpRow *row, const RpNodeView *view, int slot)
 	rp_row_text(row, contact->link_error);
 	rp_row_int64(row, contact->undelivered);
 	rp_row_time(row, contact->connect_failed_at);
-	rp_row_bool(row, rp_peer_is_cut(view->members[slot].given_name));
+	rp_row_bool(row, rp_peer_is_blocked(view->members[slot].given_name));
 	rp_row_time(row, view->stats_reset);
 	rp_row_time(row, rp_view_time(view, contact->link_error_us));
 	rp_row_end(row);

@@ -393,14 +393,14 @@ rp_settings_define(void)
 
 /* Return whether replp2p.unreachable_peers contains name. Blanks around the commas are ignored. */
 bool
-rp_peer_is_cut(const char *name)
+rp_peer_is_blocked(const char *name)
 {
 	const char *at = rp_unreachable_peers;
-	char cut[NAMEDATALEN];
+	char blocked[NAMEDATALEN];
 
-	while (at != NULL && rp_list_next(&at, cut))
+	while (at != NULL && rp_list_next(&at, blocked))
 	{
-		if (strcmp(cut, name) == 0)
+		if (strcmp(blocked, name) == 0)
 			return true;
 	}
 	return false;

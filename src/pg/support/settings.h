@@ -155,6 +155,6 @@ typedef enum RpDdlLock
 /* Define all settings. Called by _PG_init. */
 void rp_settings_define(void);
 /* Return whether replp2p.unreachable_peers lists the member with this name. */
-bool rp_peer_is_cut(const char *name);
+bool rp_peer_is_blocked(const char *name);
 
 #endif /* RP_SETTINGS_H */

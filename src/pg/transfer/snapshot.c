@@ -79,41 +79,42 @@
 #define MAX_UNSEEN (UINT64CONST(1) << 26)
 
 /* One origin in steps 3 to 5. */
-typedef struct OriginCut
+typedef struct OriginCoverage
 {
 	uint64 captured;     /* H */
 	uint64 first_unseen; /* B; 0 = S sees all seqs up to H */
 	uint64 unseen;       /* number of seqs from B to H that S does not see */
 	uint8 *seen_not;     /* bit i: S does not see seq B + i */
-} OriginCut;
+} OriginCoverage;
 
-typedef struct Cut
+/* Which transactions of each origin the snapshot S sees. */
+typedef struct Coverage
 {
 	Snapshot snapshot;
 	int nmembers;
 	bool unclean; /* S sees a seq after B, and so has no vector */
 	P2pOrigin origins[RP_MAX_MEMBERS];
-	OriginCut of[RP_MAX_MEMBERS];
+	OriginCoverage of[RP_MAX_MEMBERS];
 	P2pStamp stamp;
-} Cut;
+} Coverage;
 
 static void donor_check(RpNode *node, P2pStamp stamp);
-static void captured_read(RpNode *node, Cut *cut);
-static bool cut_is_clean(Cut *cut);
-static char *cut_encode(const Cut *cut);
+static void captured_read(RpNode *node, Coverage *coverage);
+static bool coverage_is_clean(Coverage *coverage);
+static char *coverage_encode(const Coverage *coverage);
 
 char *
 rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 {
-	Cut *cut = palloc0(sizeof(Cut));
+	Coverage *coverage = palloc0(sizeof(Coverage));
 
 	Assert(snapshot->snapshot_type == SNAPSHOT_MVCC);
-	cut->snapshot = snapshot;
+	coverage->snapshot = snapshot;
 	rp_barrier(node, BARRIER_TIMEOUT_MS);
-	captured_read(node, cut);
+	captured_read(node, coverage);
 	rp_chosen_await(node);
-	donor_check(node, cut->stamp);
-	return cut_is_clean(cut) ? cut_encode(cut) : NULL;
+	donor_check(node, coverage->stamp);
+	return coverage_is_clean(coverage) ? coverage_encode(coverage) : NULL;
 }
 
 /* Return the transactions that count as running, but are committed: palloc'd, and *n of them. */
@@ -205,17 +206,17 @@ donor_check(RpNode *node, P2pStamp stamp)
 
 /* Read H of each origin, and the greatest stamp, at one moment. */
 static void
-captured_read(RpNode *node, Cut *cut)
+captured_read(RpNode *node, Coverage *coverage)
 {
 	LWLockAcquire(&node->lock, LW_SHARED);
-	cut->nmembers = node->nmembers;
+	coverage->nmembers = node->nmembers;
 	LWLockAcquire(&node->progress->lock, LW_SHARED);
-	for (int slot = 0; slot < cut->nmembers; slot++)
-		cut->of[slot].captured = node->progress->origins[slot].captured_seq;
-	cut->stamp = Max(node->progress->capture.last_stamp, node->progress->capture.floor);
+	for (int slot = 0; slot < coverage->nmembers; slot++)
+		coverage->of[slot].captured = node->progress->origins[slot].captured_seq;
+	coverage->stamp = Max(node->progress->capture.last_stamp, node->progress->capture.floor);
 	LWLockRelease(&node->progress->lock);
-	for (int slot = 0; slot < cut->nmembers; slot++)
-		cut->origins[slot] = node->members[slot].origin;
+	for (int slot = 0; slot < coverage->nmembers; slot++)
+		coverage->origins[slot] = node->members[slot].origin;
 	LWLockRelease(&node->lock);
 }
 
@@ -232,25 +233,25 @@ snapshot_first_xid(Snapshot snapshot, FullTransactionId next)
  * Return the origin of an entry. NULL if its seq is after H, or the origin is no member, or the xid
  * has only returned a displaced row.
  */
-static OriginCut *
-entry_origin(Cut *cut, const RpVersionEntry *entry)
+static OriginCoverage *
+entry_origin(Coverage *coverage, const RpVersionEntry *entry)
 {
-	if (entry->slot >= cut->nmembers || entry->seq > cut->of[entry->slot].captured ||
+	if (entry->slot >= coverage->nmembers || entry->seq > coverage->of[entry->slot].captured ||
 		entry->returned)
 		return NULL;
-	return &cut->of[entry->slot];
+	return &coverage->of[entry->slot];
 }
 
 /* Callback of the scan for step 4: find B of each origin. */
 static void
 find_first_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 {
-	Cut *cut = arg;
-	OriginCut *of = entry_origin(cut, entry);
+	Coverage *coverage = arg;
+	OriginCoverage *of = entry_origin(coverage, entry);
 
 	if (of == NULL || (of->first_unseen != 0 && of->first_unseen <= entry->seq))
 		return;
-	if (XidInMVCCSnapshot((TransactionId) xid, cut->snapshot))
+	if (XidInMVCCSnapshot((TransactionId) xid, coverage->snapshot))
 		of->first_unseen = entry->seq;
 }
 
@@ -262,15 +263,15 @@ find_first_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 static void
 count_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 {
-	Cut *cut = arg;
-	OriginCut *of = entry_origin(cut, entry);
+	Coverage *coverage = arg;
+	OriginCoverage *of = entry_origin(coverage, entry);
 	uint64 i;
 
 	if (of == NULL || of->first_unseen == 0 || entry->seq < of->first_unseen)
 		return;
-	if (!XidInMVCCSnapshot((TransactionId) xid, cut->snapshot))
+	if (!XidInMVCCSnapshot((TransactionId) xid, coverage->snapshot))
 	{
-		cut->unclean |= entry->slot == RP_SELF;
+		coverage->unclean |= entry->slot == RP_SELF;
 		return;
 	}
 	i = entry->seq - of->first_unseen;
@@ -284,17 +285,17 @@ count_unseen(uint64 xid, const RpVersionEntry *entry, void *arg)
 
 /* Do steps 4 and 5 for all origins. Return whether the snapshot has a vector. */
 static bool
-cut_is_clean(Cut *cut)
+coverage_is_clean(Coverage *coverage)
 {
 	FullTransactionId next = ReadNextFullTransactionId();
-	uint64 first = snapshot_first_xid(cut->snapshot, next);
+	uint64 first = snapshot_first_xid(coverage->snapshot, next);
 	uint64 end = U64FromFullTransactionId(next);
 	bool anything = false;
 
-	rp_versions_scan(first, end, find_first_unseen, cut);
-	for (int slot = 0; slot < cut->nmembers; slot++)
+	rp_versions_scan(first, end, find_first_unseen, coverage);
+	for (int slot = 0; slot < coverage->nmembers; slot++)
 	{
-		OriginCut *of = &cut->of[slot];
+		OriginCoverage *of = &coverage->of[slot];
 
 		if (of->first_unseen == 0)
 			continue;
@@ -306,20 +307,20 @@ cut_is_clean(Cut *cut)
 	if (!anything)
 		return true;
 
-	rp_versions_scan(first, end, count_unseen, cut);
-	for (int slot = 0; slot < cut->nmembers && !cut->unclean; slot++)
+	rp_versions_scan(first, end, count_unseen, coverage);
+	for (int slot = 0; slot < coverage->nmembers && !coverage->unclean; slot++)
 	{
-		OriginCut *of = &cut->of[slot];
+		OriginCoverage *of = &coverage->of[slot];
 
 		if (of->first_unseen != 0 && of->unseen != of->captured - of->first_unseen + 1)
-			cut->unclean = true;
+			coverage->unclean = true;
 	}
-	return !cut->unclean;
+	return !coverage->unclean;
 }
 
 /* Return the vector and the stamp as hex digits. */
 static char *
-cut_encode(const Cut *cut)
+coverage_encode(const Coverage *coverage)
 {
 	size_t capacity = P2P_VECTOR_MAX_SIZE + sizeof(int64);
 	char *bytes = palloc(capacity);
@@ -328,17 +329,17 @@ cut_encode(const Cut *cut)
 	P2pWriter w;
 
 	p2p_vector_clear(vector);
-	for (int slot = 0; slot < cut->nmembers; slot++)
+	for (int slot = 0; slot < coverage->nmembers; slot++)
 	{
-		const OriginCut *of = &cut->of[slot];
+		const OriginCoverage *of = &coverage->of[slot];
 		uint64 seq = of->first_unseen != 0 ? of->first_unseen - 1 : of->captured;
 
-		if (seq > 0 && !p2p_vector_set(vector, &cut->origins[slot], seq))
+		if (seq > 0 && !p2p_vector_set(vector, &coverage->origins[slot], seq))
 			elog(ERROR, "too many members in a vector");
 	}
 	p2p_writer_init(&w, bytes, capacity);
 	p2p_put_vector(&w, vector);
-	p2p_put_i64(&w, cut->stamp);
+	p2p_put_i64(&w, coverage->stamp);
 	if (w.overflow)
 		elog(ERROR, "a vector does not fit");
 	hex[hex_encode(bytes, w.length, hex)] = '\0';

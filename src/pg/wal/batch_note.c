@@ -43,8 +43,8 @@
  *
  * No WAL is kept forever.
  *
- *	 - If a log was damaged on disk, it is cut before the damage. The noted batches may then begin
- *	   after a gap, and cannot be appended. So noted_seq is lowered to the end of the log, and
+ *	 - If a log was damaged on disk, it is truncated before the damage. The noted batches may then
+ *	   begin after a gap, and cannot be appended. So noted_seq is lowered to the end of the log, and
  *	   gossip pulls everything after it from peers.
  *	 - The log of an evicted origin is treated like any other. The entries and logs of members are
  *	   removed only together with this node.

@@ -255,7 +255,8 @@ rp_join_donors_open(RpJoin *join)
 
 		if (list_length(join->others) >= max || failures >= MAX_FAILURES)
 			break;
-		if (!member_is_wanted(&candidate->id, planned, foreign) || rp_peer_is_cut(candidate->name))
+		if (!member_is_wanted(&candidate->id, planned, foreign) ||
+			rp_peer_is_blocked(candidate->name))
 			continue;
 		other = donor_try(join, &candidate->id, candidate->name, candidate->dsn);
 		if (other != NULL)

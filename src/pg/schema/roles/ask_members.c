@@ -119,7 +119,7 @@ neighbors_take(RpNode *node, StringInfo asked)
 		const RpContact *contact = &node->contacts->members[slot];
 		/* just after a start or a join, gossip has not tried the link yet */
 		bool is_linked = contact->connected ||
-						 (contact->connect_failed_at == 0 && !rp_peer_is_cut(member->name));
+						 (contact->connect_failed_at == 0 && !rp_peer_is_blocked(member->name));
 
 		if (member->status != RP_MEMBER_ADMITTED || !is_linked ||
 			is_asked(asked, &member->origin.id))
