@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 
-my $LOGGED_PER_MINUTE = 16;    # RP_REFUSAL_SLOTS
+my $LOGGED_PER_MINUTE = 16;    # RP_REFUSAL_ENTRIES
 my $LARGE = 5_000_000;         # larger than exchange() accepts
 my $ATTEMPTS = 200;
 

@@ -3,9 +3,9 @@
  *	  Logs refused messages, and limits how often.
  *
  * The callers count every refusal. This file logs at most one per minute for each key or address,
- * and at most RP_REFUSAL_SLOTS per minute in total. So a stranger cannot fill the server's log. All
- * backends share the table of recently logged refusals (RpRefusals), because a stranger can open a
- * new connection for each message.
+ * and at most RP_REFUSAL_ENTRIES per minute in total. So a stranger cannot fill the server's log.
+ * All backends share the table of recently logged refusals (RpRefusals), because a stranger can
+ * open a new connection for each message.
  */
 #include "postgres.h"
 
@@ -58,7 +58,7 @@ logging_is_due(RpNode *node, uint64 who)
 	bool due;
 
 	LWLockAcquire(&node->refusals->lock, LW_EXCLUSIVE);
-	for (int i = 0; i < RP_REFUSAL_SLOTS; i++)
+	for (int i = 0; i < RP_REFUSAL_ENTRIES; i++)
 	{
 		RpRefusal *slot = &node->refusals->entries[i];
 

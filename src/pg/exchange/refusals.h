@@ -17,13 +17,13 @@ typedef struct RpRefusal
 } RpRefusal;
 
 /* The maximum number of refusals that are logged per minute, for all senders together. */
-#define RP_REFUSAL_SLOTS 16
+#define RP_REFUSAL_ENTRIES 16
 
 /* The refusals that were logged recently. Writers: backends that serve peers. */
 typedef struct RpRefusals
 {
 	LWLock lock;
-	RpRefusal entries[RP_REFUSAL_SLOTS];
+	RpRefusal entries[RP_REFUSAL_ENTRIES];
 } RpRefusals;
 
 /*

@@ -205,7 +205,7 @@ rp_check_worker_errors(RpHealthRun *run)
 
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
-		const RpWorkerSlot *worker = &view->workers[kind];
+		const RpWorkerEntry *worker = &view->workers[kind];
 
 		if (worker->last_error.message[0] != '\0' &&
 			view->now - worker->last_error.at <= RECENT_ERROR_US && !end_is_explained(run, kind))

@@ -37,7 +37,7 @@ typedef struct RpNodeView
 	TimestampTz status_since;
 	P2pId group;
 	TimestampTz stats_reset;
-	RpWorkerSlot workers[RP_WORKER_KINDS];
+	RpWorkerEntry workers[RP_WORKER_KINDS];
 
 	RpCaptureProgress capture;
 	int64 group_offset_us;

@@ -308,7 +308,7 @@ rp_member_name(RpNode *node, int slot)
 void
 rp_worker_wake(RpNode *node, RpWorkerKind kind)
 {
-	Latch *latch = ((volatile RpWorkerSlot *) &node->workers[kind])->latch;
+	Latch *latch = ((volatile RpWorkerEntry *) &node->workers[kind])->latch;
 
 	if (latch != NULL)
 		SetLatch(latch);

@@ -107,7 +107,7 @@ typedef enum RpWorkerKind
  * The worker writes pid, latch, started_us and last_error. The launcher writes retry_us, restarts
  * and last_error. Commands that need the workers out of the database write `stop` (drops.c).
  */
-typedef struct RpWorkerSlot
+typedef struct RpWorkerEntry
 {
 	pid_t pid;        /* 0 = not running */
 	Latch *latch;     /* of the running worker, or NULL */
@@ -118,7 +118,7 @@ typedef struct RpWorkerSlot
 	bool renews;     /* the worker has exited in order to be started again: rp_worker_renew() */
 	bool is_renewed; /* its predecessor has exited in that way, so started_us stays */
 	RpError last_error;
-} RpWorkerSlot;
+} RpWorkerEntry;
 
 /* A present or former member. Lock: RpNode.lock. */
 typedef struct RpMember
@@ -261,7 +261,7 @@ typedef struct RpNode
 	 */
 	pg_atomic_uint64 majority_until_us;
 
-	RpWorkerSlot workers[RP_WORKER_KINDS];
+	RpWorkerEntry workers[RP_WORKER_KINDS];
 	RpMember members[RP_MAX_MEMBERS];
 
 	/* Lock: RpNode.lock. Writer: rp_members_load. */

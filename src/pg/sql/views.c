@@ -62,7 +62,7 @@ counter(pg_atomic_uint64 *value)
 
 /* Add the pid of a worker, NULL if it is not running. */
 static void
-put_pid(RpRow *row, const RpWorkerSlot *worker)
+put_pid(RpRow *row, const RpWorkerEntry *worker)
 {
 	if (worker->pid == 0)
 		rp_row_null(row);
@@ -337,7 +337,7 @@ rp_get_stat_capture(PG_FUNCTION_ARGS)
 	RpRow row;
 	RpNodeView *view = rp_node_view();
 	RpNodeStats *stats;
-	const RpWorkerSlot *worker;
+	const RpWorkerEntry *worker;
 	char slot_name[NAMEDATALEN];
 
 	rp_row_begin(&row, fcinfo);
@@ -403,7 +403,7 @@ rp_get_stat_apply(PG_FUNCTION_ARGS)
 {
 	RpRow row;
 	RpNodeView *view = rp_node_view();
-	const RpWorkerSlot *worker;
+	const RpWorkerEntry *worker;
 	RpOriginStatus sum = {0};
 
 	rp_row_begin(&row, fcinfo);

@@ -39,7 +39,9 @@ node_resume(Oid dboid)
 	return rp_is_successor(node);
 }
 
-/* Start the failover of a node. Queries that began on the standby can still have all slots. */
+/*
+ * Start the failover of a node. Queries that began on the standby can still have all worker slots.
+ */
 static void
 failover_start(Oid dboid)
 {

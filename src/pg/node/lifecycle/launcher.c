@@ -26,8 +26,8 @@
  * The launcher restarts workers, after a delay that doubles from 100 ms to 30 s. The postmaster
  * does not restart them (BGW_NEVER_RESTART), because after a crash of the cluster both would start
  * each worker. A worker that has run for a minute resets the delay. A restarted launcher has no
- * handles of workers that still run. It finds those workers by their slots in shared memory, and a
- * worker that was started twice exits.
+ * handles of workers that still run. It finds those workers by their entries in shared memory, and
+ * a worker that was started twice exits.
  *
  * There is one sync worker for all nodes, if synchronous_standby_names asks for it (sync/sync.c).
  *
@@ -379,7 +379,7 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 static int64
 worker_supervise(RpNode *node, RpWorkerKind kind, SupervisedWorker *state, bool wanted)
 {
-	RpWorkerSlot slot;
+	RpWorkerEntry entry;
 	pid_t pid;
 
 	if (state->handle != NULL)
@@ -389,14 +389,14 @@ worker_supervise(RpNode *node, RpWorkerKind kind, SupervisedWorker *state, bool 
 		worker_ended(node, kind, state);
 	}
 	LWLockAcquire(&node->lock, LW_SHARED);
-	slot = node->workers[kind];
+	entry = node->workers[kind];
 	LWLockRelease(&node->lock);
-	if (slot.stop)
+	if (entry.stop)
 		rp_backoff_reset(&state->backoff);
-	if (!wanted || slot.stop || slot.pid != 0)
+	if (!wanted || entry.stop || entry.pid != 0)
 		return NEVER;
-	if (slot.retry_us > rp_monotonic_us())
-		return slot.retry_us;
+	if (entry.retry_us > rp_monotonic_us())
+		return entry.retry_us;
 	worker_launch(node, kind, state);
 	return state->handle != NULL ? NEVER : rp_monotonic_us();
 }

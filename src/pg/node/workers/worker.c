@@ -2,8 +2,8 @@
  * worker.c
  *	  What all background workers of replp2p have in common: how they start, wait and exit.
  *
- * A worker registers in its slot (RpNode.workers) under RpNode.lock before it connects to the
- * database, and only if the slot's stop flag is not set. It clears the slot after it has left the
+ * A worker registers in its entry (RpNode.workers) under RpNode.lock before it connects to the
+ * database, and only if the entry's stop flag is not set. It clears the entry after it has left the
  * server's list of backends of that database. So a process that sets the stop flag under the same
  * lock, and then sees pid = 0, knows that no worker is in the database or can enter it. The
  * commands that drop, rename or copy a database rely on that (drops.c).
@@ -12,7 +12,7 @@
  * that do not check this in time. A worker also exits when the postmaster dies, whether it waits or
  * not.
  *
- * If an error terminates a worker, last_error in its slot has the message. A log hook saves it
+ * If an error terminates a worker, last_error in its entry has the message. A log hook saves it
  * there, because no PG_CATCH sees this error. The launcher starts the worker again.
  */
 #include "postgres.h"
@@ -52,7 +52,7 @@ RpNode *rp_node_of_worker = NULL;
 bool rp_in_worker = false;
 bool rp_worker_fetches = false;
 
-/* The node and kind of the slot that this process holds; NULL in processes without a slot. */
+/* The node and kind of the worker entry of this process; NULL if the process has none. */
 static RpNode *my_node = NULL;
 static RpWorkerKind my_kind;
 
@@ -130,20 +130,20 @@ rp_worker_log_note(const ErrorData *error)
 }
 
 /*
- * Clear the slot. Runs after this process has left the list of backends, before it gives up its
+ * Clear the entry. Runs after this process has left the list of backends, before it gives up its
  * PGPROC.
  */
 static void
 worker_leave(int code, Datum unused)
 {
-	RpWorkerSlot *slot = &my_node->workers[my_kind];
+	RpWorkerEntry *entry = &my_node->workers[my_kind];
 
 	(void) unused;
 	if (code != 0 && fatal_text[0] != '\0')
 		rp_worker_error(my_node, my_kind, fatal_text, fatal_quotes_rows);
 	LWLockAcquire(&my_node->lock, LW_EXCLUSIVE);
-	slot->pid = 0;
-	slot->latch = NULL;
+	entry->pid = 0;
+	entry->latch = NULL;
 	LWLockRelease(&my_node->lock);
 	ConditionVariableBroadcast(&my_node->status_cv);
 	rp_launcher_wake();
@@ -160,24 +160,24 @@ worker_must_leave(RpNode *node, RpWorkerKind kind)
 }
 
 /*
- * Register in the slot. Exit with code 0 if the worker must not run, or another process has the
- * slot.
+ * Register in the entry. Exit with code 0 if the worker must not run, or another process has the
+ * entry.
  */
 static void
 worker_enter(RpNode *node, RpWorkerKind kind)
 {
-	RpWorkerSlot *slot = &node->workers[kind];
+	RpWorkerEntry *entry = &node->workers[kind];
 	bool enter;
 
 	Assert(my_node == NULL);
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
-	enter = slot->pid == 0 && !worker_must_leave(node, kind);
+	enter = entry->pid == 0 && !worker_must_leave(node, kind);
 	if (enter)
 	{
-		slot->pid = MyProcPid;
-		slot->latch = MyLatch;
-		if (!slot->is_renewed)
-			slot->started_us = rp_monotonic_us();
+		entry->pid = MyProcPid;
+		entry->latch = MyLatch;
+		if (!entry->is_renewed)
+			entry->started_us = rp_monotonic_us();
 	}
 	LWLockRelease(&node->lock);
 	if (!enter)
@@ -334,7 +334,7 @@ rp_worker_open(Datum dboid, RpWorkerKind kind)
 	return rp_worker_open_in(DatumGetObjectId(dboid), kind, DatumGetObjectId(dboid));
 }
 
-/* Start a helper process, which has no slot. The worker that started it must also terminate it. */
+/* Start a helper process, which has no entry. The worker that started it must also terminate it. */
 RpNode *
 rp_worker_open_helper(Oid dboid, const char *role)
 {
@@ -396,20 +396,20 @@ rp_workers_push_out(RpNode *node, bool force)
 	bool running = false;
 
 	/*
-	 * A process whose pid is in the slot is alive: it clears the slot under the same lock before it
-	 * ends.
+	 * A process whose pid is in the entry is alive: it clears the entry under the same lock before
+	 * it ends.
 	 */
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{
-		RpWorkerSlot *slot = &node->workers[kind];
+		RpWorkerEntry *entry = &node->workers[kind];
 
-		if (slot->pid == 0 || slot->pid == MyProcPid || !worker_must_leave(node, kind))
+		if (entry->pid == 0 || entry->pid == MyProcPid || !worker_must_leave(node, kind))
 			continue;
 		running = true;
-		SetLatch(slot->latch);
+		SetLatch(entry->latch);
 		if (force)
-			(void) kill(slot->pid, SIGTERM);
+			(void) kill(entry->pid, SIGTERM);
 	}
 	LWLockRelease(&node->lock);
 	return running;

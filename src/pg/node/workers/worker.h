@@ -19,7 +19,7 @@
 bool rp_worker_start(Oid dboid, const char *role, const char *main_name, uint32 extra,
 					 BackgroundWorkerHandle **handle);
 
-/* If there is no slot, a process that needs one retries at this interval. */
+/* If no background worker slot is free, a process that needs one retries at this interval. */
 #define RP_NO_SLOT_RETRY_MS 1000
 /* The error that health() then shows for a worker. */
 #define RP_NO_SLOT_TEXT "no free slot for a background worker"

@@ -324,7 +324,7 @@ processes_start(RpNode *node)
 		return all > 0;
 	rp_before_exit(processes_end, (Datum) 0);
 	if (!rp_worker_start(node->dboid, "schema", "rp_later_main", 0, free_one))
-		*free_one = NULL; /* no free slot: retried */
+		*free_one = NULL; /* no free worker slot: retried */
 	return true;
 }
 
