@@ -1,6 +1,6 @@
 /*
  * events.c
- *	  The command events: prints the history of the group, follows it, and runs a command for each
+ *	  The command events: prints the event log of the group, follows it, and runs a command for each
  *	  new event.
  *
  * The ids of events differ between nodes, and a connection string can name several. So after each
@@ -16,7 +16,7 @@
 #include "session.h"
 
 #define LOOK_US 250000
-/* More than a history holds. */
+/* More than an event log holds. */
 #define MAX_SEEN 4096
 #define KEY_SIZE 17
 

@@ -20,7 +20,7 @@
 #include "hints.h"
 #include "pages.h"
 
-#define HISTORY_POINTS 300
+#define CHART_POINTS 300
 /* How long a request waits for earlier ones, if the server is slow. */
 #define LOCK_TIMEOUT_S 4
 
@@ -47,7 +47,7 @@ static struct
 {
 	pthread_mutex_t lock;
 	Page status;
-	char *points[HISTORY_POINTS]; /* a ring */
+	char *points[CHART_POINTS]; /* a ring */
 	int oldest;
 } seen = {PTHREAD_MUTEX_INITIALIZER};
 
@@ -81,7 +81,7 @@ pages_update(Group *group, const PGresult *look)
 		seen.status = (Page) {MHD_HTTP_OK, JSON, hints_translate_json(PQgetvalue(summary, 0, 0))};
 		free(seen.points[seen.oldest]);
 		seen.points[seen.oldest] = pg_strdup(PQgetvalue(look, 0, 1));
-		seen.oldest = (seen.oldest + 1) % HISTORY_POINTS;
+		seen.oldest = (seen.oldest + 1) % CHART_POINTS;
 	}
 	pthread_mutex_unlock(&seen.lock);
 	PQclear(full);
@@ -179,16 +179,16 @@ page_status(void)
 }
 
 Page
-page_history(void)
+page_chart_points(void)
 {
 	StringInfoData array;
 
 	initStringInfo(&array);
 	appendStringInfoChar(&array, '[');
 	pthread_mutex_lock(&seen.lock);
-	for (int i = 0; i < HISTORY_POINTS; i++)
+	for (int i = 0; i < CHART_POINTS; i++)
 	{
-		const char *point = seen.points[(seen.oldest + i) % HISTORY_POINTS];
+		const char *point = seen.points[(seen.oldest + i) % CHART_POINTS];
 
 		if (point != NULL)
 			appendStringInfo(&array, "%s%s", array.len > 1 ? "," : "", point);

@@ -43,6 +43,6 @@ Page page_conflicts(void);
 /* Return the last summary of the group. */
 Page page_status(void);
 /* Return the points of the last summaries, the oldest first. */
-Page page_history(void);
+Page page_chart_points(void);
 
 #endif /* CLI_PAGES_H */

@@ -82,7 +82,7 @@ page_find(struct MHD_Connection *client, const char *method, const char *path)
 	if (strcmp(path, "/status") == 0)
 		return page_status();
 	if (strcmp(path, "/history") == 0)
-		return page_history();
+		return page_chart_points();
 	for (size_t i = 0; i < lengthof(files); i++)
 	{
 		if (strcmp(path, files[i].path) == 0)

@@ -6,7 +6,7 @@
  * the equal rows that were inserted in its past, and as many deletes as possible get a row. So the
  * number of rows depends on the set of transactions, and not on their order of arrival.
  *
- * A node needs no history of old rows for this. It applies an incoming change like this:
+ * A node needs no record of old rows for this. It applies an incoming change like this:
  *
  *	  insert	 adds a row.
  *	  delete	 removes a row, if the table has more equal rows than the concurrent transactions

@@ -42,14 +42,14 @@ state_set(P2pElector *e, P2pElectionState state)
 static bool
 shall_serve(const P2pElector *e)
 {
-	return e->leads && e->record.history.mode == P2P_MODE_ON && !p2p_elector_must_yield(e);
+	return e->leads && e->record.config.mode == P2P_MODE_ON && !p2p_elector_must_yield(e);
 }
 
 static bool
 can_begin(const P2pElector *e)
 {
 	return shall_serve(e) && p2p_elector_is_established(e) &&
-		   p2p_vector_covers(&e->facts.applied, &e->record.history.cuts);
+		   p2p_vector_covers(&e->facts.applied, &e->record.config.cuts);
 }
 
 /* Return the next election state of a node that serves as leader. */

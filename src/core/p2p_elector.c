@@ -21,10 +21,10 @@ p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq, uin
 bool
 p2p_elector_owes_voids(const P2pElector *e)
 {
-	/* an entry that the history has forgotten is before its end */
+	/* an entry that the configuration has forgotten is before its end */
 	return e->record.rewound_seq == e->facts.led_seq &&
-		   e->facts.led_seq > p2p_vector_get(&e->record.history.ends, &e->self) &&
-		   !p2p_voids_have(&e->record.history.voids, e->facts.led_tenure, e->facts.led_seq);
+		   e->facts.led_seq > p2p_vector_get(&e->record.config.ends, &e->self) &&
+		   !p2p_voids_have(&e->record.config.voids, e->facts.led_tenure, e->facts.led_seq);
 }
 
 P2pFate
@@ -38,13 +38,13 @@ p2p_elector_fate(const P2pElector *e)
 bool
 p2p_record_is_chosen(const P2pTermRecord *record)
 {
-	return record->history.term == record->chosen_term;
+	return record->config.term == record->chosen_term;
 }
 
 bool
 p2p_record_is_off(const P2pTermRecord *record)
 {
-	return record->history.mode == P2P_MODE_OFF && p2p_record_is_chosen(record);
+	return record->config.mode == P2P_MODE_OFF && p2p_record_is_chosen(record);
 }
 
 bool
@@ -56,9 +56,9 @@ p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member)
 int64_t
 p2p_elector_lease_us(const P2pElector *e)
 {
-	return INT64_C(1000) * (p2p_record_is_off(&e->record) || e->record.history.term == 0
+	return INT64_C(1000) * (p2p_record_is_off(&e->record) || e->record.config.term == 0
 								? e->facts.lease_ms
-								: e->record.history.lease_ms);
+								: e->record.config.lease_ms);
 }
 
 bool
@@ -74,36 +74,38 @@ p2p_elector_must_yield(const P2pElector *e)
 		   (e->order == P2P_ORDER_LEADER && !p2p_origin_equal(&e->ordered, &e->self));
 }
 
-/* Return whether the history that this node would propose has just the commits in its tables. */
+/*
+ * Return whether the configuration that this node would propose has just the commits in its tables.
+ */
 static bool
 keeps_own_commits(const P2pElector *e)
 {
-	const P2pHistory *history = &e->record.history;
+	const P2pConfiguration *config = &e->record.config;
 
 	if (e->state == P2P_ELECTION_ENDING || e->state == P2P_ELECTION_VOID)
 		return false;
 	/* it can enter void transactions only in a list that is current, and has room */
 	if (p2p_elector_owes_voids(e))
-		return history->term >= e->record.chosen_term &&
-			   (history->voids.count < P2P_MAX_VOIDS ||
-				p2p_vector_covers(&e->facts.stable, &history->cuts));
-	return e->facts.led_tenure == history->tenure || e->facts.led_seq <= e->record.rewound_seq ||
-		   e->facts.led_seq <= p2p_vector_get(&history->ends, &e->self);
+		return config->term >= e->record.chosen_term &&
+			   (config->voids.count < P2P_MAX_VOIDS ||
+				p2p_vector_covers(&e->facts.stable, &config->cuts));
+	return e->facts.led_tenure == config->tenure || e->facts.led_seq <= e->record.rewound_seq ||
+		   e->facts.led_seq <= p2p_vector_get(&config->ends, &e->self);
 }
 
 static P2pTermPeer
 self_describe(const P2pElector *e)
 {
-	const P2pHistory *history = &e->record.history;
+	const P2pConfiguration *config = &e->record.config;
 
 	return (P2pTermPeer) {
 		.origin = e->self,
 		.promised = e->record.promised,
 		.supports = e->asks,
-		.term = history->term,
-		.tenure = history->tenure,
-		.length = history->mode == P2P_MODE_ON ? p2p_vector_get(&e->reach, &history->leader) : 0,
-		.applied = p2p_vector_get(&e->facts.applied, &history->leader),
+		.term = config->term,
+		.tenure = config->tenure,
+		.length = config->mode == P2P_MODE_ON ? p2p_vector_get(&e->reach, &config->leader) : 0,
+		.applied = p2p_vector_get(&e->facts.applied, &config->leader),
 		.closed_seq = e->closed_seq,
 		.state = e->state,
 		.obstacle = keeps_own_commits(e) ? e->facts.obstacle : P2P_OBSTACLE_COMMITS,
@@ -157,12 +159,12 @@ p2p_majority_reach(const P2pElector *e, const P2pVoters *voters, P2pMeasure meas
 uint64_t
 p2p_quorum_reach(const P2pElector *e, P2pMeasure measure)
 {
-	uint64_t reached = p2p_majority_reach(e, &e->record.history.voters, measure);
+	uint64_t reached = p2p_majority_reach(e, &e->record.config.voters, measure);
 	uint64_t by_old;
 
 	if (p2p_record_is_chosen(&e->record))
 		return reached;
-	by_old = p2p_majority_reach(e, &e->record.history.old_voters, measure);
+	by_old = p2p_majority_reach(e, &e->record.config.old_voters, measure);
 	return by_old < reached ? by_old : reached;
 }
 

@@ -19,7 +19,7 @@ typedef struct P2pTermFacts
 	uint64_t led_tenure;  /* that tenure */
 	P2pObstacle obstacle; /* except P2P_OBSTACLE_COMMITS */
 	bool is_evicting;     /* transactions of an evicted member can still arrive */
-	bool hears_leader;    /* it can pull from the leader of its history */
+	bool hears_leader;    /* it can pull from the leader of its configuration */
 	bool may_be_clone;    /* no member has connected to this server since its start */
 	uint32_t lease_ms;    /* for a tenure of its own */
 	uint32_t priority;    /* with 0, there must be an obstacle */
@@ -67,7 +67,7 @@ typedef struct P2pElector
 	bool leads;
 	int64_t gives_up_us;     /* a candidate, or a winner that has had no lease yet; else 0 */
 	int64_t lease_until_us;  /* as leader */
-	int64_t bound_until_us;  /* the lease that it has given to the leader of its history */
+	int64_t bound_until_us;  /* the lease that it has given to the leader of its configuration */
 	uint64_t bound_seq;      /* how much of that leader's log it stored then */
 	int64_t eligible_us;     /* since when it could have won; can be in the future */
 	int64_t speaks_until_us; /* after it has stepped down */
@@ -103,12 +103,12 @@ typedef enum P2pFate
 /* Return the fate of a transaction whose batch names `tenure`, or 0, as far as a record tells. */
 P2pFate p2p_fate(const P2pTermRecord *record, const P2pOrigin *origin, uint64_t seq,
 				 uint64_t tenure);
-/* Return whether this node has void transactions that its history does not list yet. */
+/* Return whether this node has void transactions that its configuration does not list yet. */
 bool p2p_elector_owes_voids(const P2pElector *e);
 /* Return the fate of the last transaction of this node as leader that is still in its tables. */
 P2pFate p2p_elector_fate(const P2pElector *e);
 
-/* Return whether the history of a record is the latest one that is known to be chosen. */
+/* Return whether the configuration of a record is the latest one that is known to be chosen. */
 bool p2p_record_is_chosen(const P2pTermRecord *record);
 /* Return whether that is so, and its mode is off. */
 bool p2p_record_is_off(const P2pTermRecord *record);
@@ -117,7 +117,7 @@ bool p2p_record_is_off(const P2pTermRecord *record);
 bool p2p_voters_have(const P2pVoters *voters, const P2pOrigin *member);
 /* Return the length of a lease in microseconds. All other times are parts of it. */
 int64_t p2p_elector_lease_us(const P2pElector *e);
-/* Return whether this node leads with a chosen history and a valid lease. */
+/* Return whether this node leads with a chosen configuration and a valid lease. */
 bool p2p_elector_is_established(const P2pElector *e);
 /* Return whether this leader has an order to give up its tenure, which can be its own. */
 bool p2p_elector_must_yield(const P2pElector *e);
@@ -132,7 +132,9 @@ typedef uint64_t (*P2pMeasure)(const P2pElector *e, const P2pTermPeer *peer);
 
 /* Return the greatest number that a majority of a set has reached. UINT64_MAX if it is empty. */
 uint64_t p2p_majority_reach(const P2pElector *e, const P2pVoters *voters, P2pMeasure measure);
-/* Return the same for the voters of the history. Until it is chosen, the old ones count, too. */
+/*
+ * Return the same for the voters of the configuration. Until it is chosen, the old ones count, too.
+ */
 uint64_t p2p_quorum_reach(const P2pElector *e, P2pMeasure measure);
 /* Return the least number of all members. */
 uint64_t p2p_members_reach(const P2pElector *e, P2pMeasure measure);

@@ -1,6 +1,6 @@
 /*
  * p2p_event.c
- *	  The history of a group: how events are merged, chosen for a peer, and encoded.
+ *	  The event log of a group: how events are merged, chosen for a peer, and encoded.
  *
  * A node sends a peer its new events, and then older and older ones, until their digests are equal.
  * So after a restart, only the events since the last contact are sent again. This is the "peel

@@ -1,6 +1,6 @@
 /*
  * p2p_event.h
- *	  The history of a group: a bounded set of events, which all members exchange.
+ *	  The event log of a group: a bounded set of events, which all members exchange.
  *
  * Events travel in GOSSIP, and not in the change logs. So they also arrive while apply is stopped,
  * and they are never void.
@@ -30,7 +30,7 @@ typedef struct P2pEvent
 	char message[P2P_EVENT_MESSAGE_SIZE];
 } P2pEvent;
 
-/* An event in the history of one node. Both numbers are values of P2pEventLog.serial. */
+/* An event in the event log of one node. Both numbers are values of P2pEventLog.serial. */
 typedef struct P2pEventEntry
 {
 	uint64_t id;     /* when the first report arrived */
@@ -38,7 +38,7 @@ typedef struct P2pEventEntry
 	P2pEvent event;
 } P2pEventEntry;
 
-/* The latest P2P_MAX_EVENTS events that a node knows. All zeros is the empty history. */
+/* The latest P2P_MAX_EVENTS events that a node knows. All zeros is the empty event log. */
 typedef struct P2pEventLog
 {
 	uint64_t serial; /* counts the changes */
@@ -55,7 +55,7 @@ typedef enum P2pEventFate
 	P2P_EVENT_NEW
 } P2pEventFate;
 
-/* A peer has had the entries of a history with low < serial <= high. */
+/* A peer has had the entries of an event log with low < serial <= high. */
 typedef struct P2pEventRange
 {
 	uint64_t low;
@@ -69,7 +69,7 @@ typedef struct P2pEventRange
 #define P2P_EVENT_FILE_MAX_SIZE (8 + 4 + 8 + 4 + P2P_MAX_EVENTS * (8 + P2P_EVENT_MAX_SIZE))
 
 /*
- * Add a report of an event. Of several reports with one key, the earliest stays. A full history
+ * Add a report of an event. Of several reports with one key, the earliest stays. A full event log
  * drops its oldest event. So the result does not depend on the order of the calls.
  */
 P2pEventFate p2p_events_add(P2pEventLog *log, const P2pEvent *event);
@@ -80,15 +80,15 @@ P2pEventFate p2p_events_add(P2pEventLog *log, const P2pEvent *event);
  */
 P2pEventRange p2p_events_send(const P2pEventLog *log, P2pEventRange had, P2pWriter *w);
 /*
- * Take note that a peer has these entries, and a history with this digest. Return whether there is
- * more to send.
+ * Take note that a peer has these entries, and an event log with this digest. Return whether there
+ * is more to send.
  */
 bool p2p_events_confirm(const P2pEventLog *log, P2pEventRange *had, uint64_t digest);
 
 /* Read one event that p2p_events_send() has written. Sets r->bad if it is malformed. */
 void p2p_get_event(P2pReader *r, P2pEvent *event);
 
-/* Write a history as the content of a file. */
+/* Write an event log as the content of a file. */
 void p2p_put_event_file(P2pWriter *w, const P2pEventLog *log);
 /* Read such a file. Returns P2P_CORRUPT if it is damaged, and then *log is empty. */
 P2pStatus p2p_get_event_file(P2pReader *r, P2pEventLog *log);

@@ -239,7 +239,7 @@ typedef struct P2pGossip
 	bool cannot_apply;    /* the next one is paused, held, blocked or failing */
 	bool wants_push;      /* only in a reply: the server gets no connection to the client's node */
 	P2pBlock events;      /* only in a request: p2p_events_send() */
-	uint64_t events_digest; /* only in a reply: of the server's history, with these events */
+	uint64_t events_digest; /* only in a reply: of the server's event log, with these events */
 } P2pGossip;
 
 /*

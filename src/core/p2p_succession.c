@@ -32,7 +32,7 @@ void
 p2p_readiness_follow(P2pElector *e)
 {
 	P2pTermPeer me = p2p_elector_peer(e, &e->self);
-	uint64_t chosen = p2p_vector_get(&e->record.chosen, &e->record.history.leader);
+	uint64_t chosen = p2p_vector_get(&e->record.chosen, &e->record.config.leader);
 	int64_t now_us = e->facts.now_us;
 
 	if (me.applied >= chosen || me.applied >= e->goal_seq)
@@ -68,7 +68,7 @@ p2p_superiors_count(const P2pElector *e)
 
 	for (const P2pTermPeer *peer = e->peers; peer < e->peers + e->npeers; peer++)
 	{
-		bool has_led = p2p_origin_equal(&peer->origin, &e->record.history.leader);
+		bool has_led = p2p_origin_equal(&peer->origin, &e->record.config.leader);
 
 		n += (has_led ? p2p_peer_is_fresh(e, peer) : is_in_contact(e, peer)) &&
 			 peer->obstacle == P2P_CAN_LEAD && p2p_peer_rank(peer) > p2p_peer_rank(&me);
@@ -95,7 +95,7 @@ p2p_successor_find(const P2pElector *e)
 	for (const P2pTermPeer *peer = e->peers; peer < e->peers + e->npeers; peer++)
 	{
 		if (!p2p_peer_is_fresh(e, peer) || peer->obstacle != P2P_CAN_LEAD ||
-			peer->tenure != e->record.history.tenure)
+			peer->tenure != e->record.config.tenure)
 			continue;
 		if (best == NULL || is_better(peer, best))
 			best = peer;

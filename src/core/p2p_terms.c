@@ -9,21 +9,23 @@
  *	  promise	A candidate asks for promises for a new term. A node gives one promise in a term,
  *				and votes in no lower term afterwards.
  *	  propose	The candidate needs the promises of a majority that has no more than itself: first
- *				by the term of the history, then by the length of that term's log. It proposes what
- *				it has as the cuts of a new history.
- *	  adopt		A node takes over any later history when it stores the cuts. That is a vote, unless
- *				it has promised a greater term. Its length then is a vote for the leader's log.
+ *				by the term of the configuration, then by the length of that term's log. It proposes
+ *				what it has as the cuts of a new configuration.
+ *	  adopt		A node takes over any later configuration when it stores the cuts. That is a vote,
+ *				unless it has promised a greater term. Its length then is a vote for the leader's
+ *				log.
  *	  choose	What a majority has voted for is chosen. Any node passes that on.
  *
  * Two majorities share a node. So each proposal contains all that was or will be chosen in lower
- * terms. A transaction beyond the cut of a chosen history is void. It stays in the logs, and
+ * terms. A transaction beyond the cut of a chosen configuration is void. It stays in the logs, and
  * all nodes pass over it (p2p_voids.c). Its origin rewinds its tables, and votes meanwhile.
  *
  * A leader begins a new term to change the voters or the mode, or to overtake a failed candidate.
  * Its clients do not notice that. All these terms form a tenure, and its batches name the tenure.
  *
- * Only a chosen history can be followed by one with other voters. The new history needs a majority
- * of both sets. A group without a leader has no voters, so there a candidate needs all members.
+ * Only a chosen configuration can be followed by one with other voters. The new configuration needs
+ * a majority of both sets. A group without a leader has no voters, so there a candidate needs all
+ * members.
  *
  * Lease. A node that votes for a leader's request is bound for the time of a lease, also after a
  * restart. Meanwhile it supports no other tenure. The leader counts from when it sent the request,
@@ -97,11 +99,11 @@ supports(const P2pElector *e, const P2pTermPeer *peer)
 	return peer->supports && peer->promised == me.promised && !has_more(peer, &me);
 }
 
-/* Return 0 if a member has not voted for the history, and else 1 + its length. */
+/* Return 0 if a member has not voted for the configuration, and else 1 + its length. */
 static uint64_t
 vote_of(const P2pElector *e, const P2pTermPeer *peer)
 {
-	bool votes = peer->term == e->record.history.term && peer->promised == peer->term;
+	bool votes = peer->term == e->record.config.term && peer->promised == peer->term;
 
 	return votes ? 1 + peer->length : 0;
 }
@@ -123,7 +125,7 @@ is_at_hand(const P2pElector *e, const P2pTermPeer *peer)
 static uint64_t
 is_drained(const P2pElector *e, const P2pTermPeer *peer)
 {
-	return peer->tenure == e->record.history.tenure && peer->state == P2P_ELECTION_FOLLOWING &&
+	return peer->tenure == e->record.config.tenure && peer->state == P2P_ELECTION_FOLLOWING &&
 		   p2p_vector_get(&e->facts.applied, &peer->origin) >= peer->closed_seq;
 }
 
@@ -134,9 +136,9 @@ is_drained(const P2pElector *e, const P2pTermPeer *peer)
 void
 p2p_terms_resign(P2pElector *e)
 {
-	if (e->leads && e->ended < e->record.history.tenure)
+	if (e->leads && e->ended < e->record.config.tenure)
 	{
-		e->ended = e->record.history.tenure;
+		e->ended = e->record.config.tenure;
 		e->successor = e->order == P2P_ORDER_LEADER ? e->ordered : (P2pOrigin) {0};
 		e->retires_by_itself = e->retires_us != 0;
 		e->speaks_until_us = after_part(e, 1);
@@ -166,7 +168,7 @@ is_at_rest(const P2pElector *e)
 static void
 voters_choose(const P2pElector *e, P2pVoters *voters)
 {
-	const P2pVoters *present = &e->record.history.voters;
+	const P2pVoters *present = &e->record.config.voters;
 
 	p2p_vector_clear(voters);
 	for (uint32_t i = 0; i < e->facts.members.count; i++)
@@ -187,10 +189,10 @@ mode_choose(const P2pElector *e)
 {
 	if (e->order == P2P_ORDER_OFF && is_at_rest(e))
 		return P2P_MODE_OFF;
-	if (e->record.history.mode == P2P_MODE_OPENING && !e->facts.is_evicting &&
+	if (e->record.config.mode == P2P_MODE_OPENING && !e->facts.is_evicting &&
 		p2p_members_reach(e, is_drained))
 		return P2P_MODE_ON;
-	return e->record.history.mode;
+	return e->record.config.mode;
 }
 
 static uint64_t
@@ -217,8 +219,8 @@ needs_new_term(const P2pElector *e)
 	if (e->asks)
 		return false;
 	voters_choose(e, &voters);
-	return mode_choose(e) != e->record.history.mode ||
-		   !p2p_vector_equal(&voters, &e->record.history.voters);
+	return mode_choose(e) != e->record.config.mode ||
+		   !p2p_vector_equal(&voters, &e->record.config.voters);
 }
 
 static void
@@ -232,10 +234,10 @@ votes_count(P2pElector *e)
 	(void) p2p_vector_raise(&record->chosen, &e->self, votes - 1);
 	if (p2p_record_is_chosen(record))
 		return;
-	(void) p2p_vector_merge(&record->chosen, &record->history.ends);
-	record->chosen_voids = record->history.voids;
-	record->chosen_term = record->history.term;
-	record->chosen_tenure = record->history.tenure;
+	(void) p2p_vector_merge(&record->chosen, &record->config.ends);
+	record->chosen_voids = record->config.voids;
+	record->chosen_term = record->config.term;
+	record->chosen_tenure = record->config.tenure;
 	e->is_dirty = true;
 }
 
@@ -337,7 +339,7 @@ is_eligible(const P2pElector *e)
 	P2pObstacle obstacle = own(e).obstacle;
 
 	if (obstacle == P2P_OBSTACLE_COMMITS || obstacle == P2P_OBSTACLE_RELAY ||
-		(e->record.chosen_term > e->record.history.term && !all_members_decide(e)))
+		(e->record.chosen_term > e->record.config.term && !all_members_decide(e)))
 		return false;
 	if (e->facts.may_be_clone && !e->leads && !has_electorate(e, is_self))
 		return false;
@@ -345,13 +347,13 @@ is_eligible(const P2pElector *e)
 		return obstacle == P2P_CAN_LEAD && e->order == P2P_ORDER_LEADER &&
 			   !p2p_elector_must_yield(e);
 	return obstacle == P2P_CAN_LEAD || e->order == P2P_ORDER_OFF ||
-		   e->record.history.mode == P2P_MODE_OFF ||
+		   e->record.config.mode == P2P_MODE_OFF ||
 		   (p2p_obstacle_is_mild(obstacle) && p2p_election_leads(e->state));
 }
 
-/* Set the mode and the voters of the next history. */
+/* Set the mode and the voters of the next configuration. */
 static void
-configuration_choose(const P2pElector *e, P2pHistory *next)
+configuration_choose(const P2pElector *e, P2pConfiguration *next)
 {
 	if (all_members_decide(e))
 	{
@@ -371,22 +373,22 @@ configuration_choose(const P2pElector *e, P2pHistory *next)
 	}
 }
 
-/* Say in the next history which transactions of the earlier terms count. */
+/* Say in the next configuration which transactions of the earlier terms count. */
 static void
-past_settle(const P2pElector *e, P2pHistory *next)
+past_settle(const P2pElector *e, P2pConfiguration *next)
 {
 	const P2pTermRecord *record = &e->record;
-	const P2pOrigin *last = &record->history.leader;
+	const P2pOrigin *last = &record->config.leader;
 
-	/* only force lets a node lead that could not adopt the last chosen history */
-	if (record->history.term < record->chosen_term)
+	/* only force lets a node lead that could not adopt the last chosen configuration */
+	if (record->config.term < record->chosen_term)
 	{
 		next->ends = record->chosen;
 		next->voids = record->chosen_voids;
 	}
-	else if (p2p_vector_covers(&e->facts.stable, &record->history.cuts))
+	else if (p2p_vector_covers(&e->facts.stable, &record->config.cuts))
 		p2p_voids_forget(&next->voids);
-	if (record->history.tenure >= record->chosen_tenure)
+	if (record->config.tenure >= record->chosen_tenure)
 		(void) p2p_vector_raise(&next->ends, last, p2p_vector_get(&e->reach, last));
 	if (p2p_elector_owes_voids(e))
 		p2p_voids_add(&next->voids, e->facts.led_tenure, p2p_vector_get(&record->chosen, &e->self));
@@ -396,7 +398,7 @@ past_settle(const P2pElector *e, P2pHistory *next)
 static void
 propose(P2pElector *e)
 {
-	P2pHistory next = e->record.history;
+	P2pConfiguration next = e->record.config;
 
 	assert(e->record.promised > next.term);
 	configuration_choose(e, &next);
@@ -411,7 +413,7 @@ propose(P2pElector *e)
 		for (uint32_t i = 0; i < e->npeers; i++)
 			e->peers[i].lease_until_us = 0;
 	}
-	e->record.history = next;
+	e->record.config = next;
 	e->is_dirty = e->leads = true;
 	e->asks = false;
 	e->bound_until_us = 0;
@@ -463,12 +465,12 @@ candidacy_consider(P2pElector *e)
 void
 p2p_terms_start(P2pElector *e)
 {
-	const P2pHistory *history = &e->record.history;
+	const P2pConfiguration *config = &e->record.config;
 
 	e->state = p2p_election_state_at_start(&e->record);
-	e->reach = history->cuts;
-	if (p2p_origin_equal(&history->leader, &e->self))
-		e->ended = history->tenure;
+	e->reach = config->cuts;
+	if (p2p_origin_equal(&config->leader, &e->self))
+		e->ended = config->tenure;
 	else if (!p2p_record_is_off(&e->record))
 		e->bound_until_us = after_part(e, 1); /* it may have given a lease */
 }
@@ -476,7 +478,7 @@ p2p_terms_start(P2pElector *e)
 void
 p2p_terms_reach(P2pElector *e, uint64_t tenure, const P2pVector *tail)
 {
-	if (tenure == e->record.history.tenure)
+	if (tenure == e->record.config.tenure)
 		(void) p2p_vector_merge(&e->reach, tail);
 }
 
@@ -572,19 +574,19 @@ peer_enter(P2pElector *e, const P2pOrigin *member)
 }
 
 static void
-history_adopt(P2pElector *e, const P2pHistory *history)
+configuration_adopt(P2pElector *e, const P2pConfiguration *config)
 {
-	if (history->term <= e->record.history.term ||
-		(own(e).is_bound && history->tenure != e->record.history.tenure) ||
-		!p2p_vector_covers(&e->facts.stored, &history->cuts))
+	if (config->term <= e->record.config.term ||
+		(own(e).is_bound && config->tenure != e->record.config.tenure) ||
+		!p2p_vector_covers(&e->facts.stored, &config->cuts))
 		return;
 	stand_back(e);
-	if (history->tenure != e->record.history.tenure)
+	if (config->tenure != e->record.config.tenure)
 		e->healthy_us = e->facts.now_us;
-	if (history->term >= e->record.promised)
-		promise(e, history->term, &history->leader);
-	e->record.history = *history;
-	e->reach = history->cuts;
+	if (config->term >= e->record.promised)
+		promise(e, config->term, &config->leader);
+	e->record.config = *config;
+	e->reach = config->cuts;
 	e->is_dirty = true;
 }
 
@@ -616,10 +618,10 @@ message_learn(P2pElector *e, const P2pVoteMessage *vote_message)
 		e->ended = vote_message->ended;
 		e->successor = vote_message->successor;
 	}
-	if (vote_message->ended == record->history.tenure ||
-		record->chosen_tenure > record->history.tenure)
+	if (vote_message->ended == record->config.tenure ||
+		record->chosen_tenure > record->config.tenure)
 		e->bound_until_us = 0;
-	history_adopt(e, &vote_message->record.history);
+	configuration_adopt(e, &vote_message->record.config);
 }
 
 /*
@@ -629,14 +631,14 @@ message_learn(P2pElector *e, const P2pVoteMessage *vote_message)
 static bool
 lease_grant(P2pElector *e, const P2pVoteMessage *request)
 {
-	const P2pHistory *history = &e->record.history;
-	uint64_t stored = p2p_vector_get(&e->facts.stored, &history->leader);
+	const P2pConfiguration *config = &e->record.config;
+	uint64_t stored = p2p_vector_get(&e->facts.stored, &config->leader);
 
-	if (!request->leads || request->record.history.tenure != history->tenure ||
-		e->record.promised != history->term || e->ended == history->tenure ||
+	if (!request->leads || request->record.config.tenure != config->tenure ||
+		e->record.promised != config->term || e->ended == config->tenure ||
 		(stored < request->length && stored == e->bound_seq && !e->facts.hears_leader))
 		return false;
-	e->bound_until_us = e->facts.now_us + INT64_C(1000) * history->lease_ms;
+	e->bound_until_us = e->facts.now_us + INT64_C(1000) * config->lease_ms;
 	e->bound_seq = stored;
 	e->eligible_us = e->facts.now_us;
 	return true;
@@ -649,9 +651,9 @@ p2p_terms_serve(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *requ
 	uint64_t granted;
 
 	message_learn(e, request);
-	granted = lease_grant(e, request) ? e->record.history.tenure : 0;
+	granted = lease_grant(e, request) ? e->record.config.tenure : 0;
 	if (request->asks && term > e->record.promised &&
-		(!own(e).is_bound || p2p_origin_equal(from, &e->record.history.leader)))
+		(!own(e).is_bound || p2p_origin_equal(from, &e->record.config.leader)))
 	{
 		stand_back(e);
 		promise(e, term, from);
@@ -677,8 +679,8 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply
 	peer->asked_us = sent_us;
 	peer->promised = reply->record.promised;
 	peer->supports = p2p_origin_equal(&reply->record.promised_to, &e->self);
-	peer->term = reply->record.history.term;
-	peer->tenure = reply->record.history.tenure;
+	peer->term = reply->record.config.term;
+	peer->tenure = reply->record.config.tenure;
 	peer->length = reply->length;
 	peer->applied = reply->applied;
 	peer->closed_seq = reply->closed_seq;
@@ -688,7 +690,7 @@ p2p_terms_hear(P2pElector *e, const P2pOrigin *from, const P2pVoteMessage *reply
 	peer->readiness = reply->readiness;
 	peer->is_bound = reply->is_bound;
 	peer->fresh_until_us = after_part(e, 3);
-	if (e->leads && reply->granted == e->record.history.tenure && until_us > peer->lease_until_us)
+	if (e->leads && reply->granted == e->record.config.tenure && until_us > peer->lease_until_us)
 		peer->lease_until_us = until_us;
 	p2p_terms_step(e);
 }

@@ -14,7 +14,7 @@
 void p2p_terms_start(P2pElector *e);
 /*
  * Report a transaction of a tenure that this node stores with all its deps. `tail` has its seq and
- * its deps. The caller must report the last such transaction of e->record.history.tenure.
+ * its deps. The caller must report the last such transaction of e->record.config.tenure.
  */
 void p2p_terms_reach(P2pElector *e, uint64_t tenure, const P2pVector *tail);
 /* Act on the time and the facts. */

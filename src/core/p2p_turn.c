@@ -43,8 +43,8 @@
 
 #include "p2p_turn.h"
 
-static P2pTurnNumber next_number(const P2pTurnHistory *history);
-static bool is_open(const P2pTurnHistory *history);
+static P2pTurnNumber next_number(const P2pTurnLog *turn_log);
+static bool is_open(const P2pTurnLog *turn_log);
 static bool is_own_open(const P2pTurnFacts *facts);
 static const P2pTurnMember *member_find(const P2pTurnFacts *facts, const P2pOrigin *origin);
 static bool is_present(const P2pTurnFacts *facts, const P2pOrigin *origin);
@@ -76,26 +76,26 @@ p2p_turn_compare(const P2pTurnNumber *a, const P2pTurnNumber *b)
 }
 
 void
-p2p_turn_note_command(P2pTurnHistory *history, const P2pTurnNumber *number, const P2pOrigin *author)
+p2p_turn_note_command(P2pTurnLog *turn_log, const P2pTurnNumber *number, const P2pOrigin *author)
 {
-	if (p2p_turn_compare(number, &history->used) <= 0)
+	if (p2p_turn_compare(number, &turn_log->used) <= 0)
 		return;
-	history->used = *number;
-	history->user = *author;
+	turn_log->used = *number;
+	turn_log->user = *author;
 }
 
 void
-p2p_turn_note_end(P2pTurnHistory *history, const P2pTurnEnd *end)
+p2p_turn_note_end(P2pTurnLog *turn_log, const P2pTurnEnd *end)
 {
-	if (p2p_turn_compare(&end->number, &history->end.number) >= 0)
-		history->end = *end;
+	if (p2p_turn_compare(&end->number, &turn_log->end.number) >= 0)
+		turn_log->end = *end;
 }
 
 /* Return the first turn that has neither a command nor an end. */
 static P2pTurnNumber
-next_number(const P2pTurnHistory *history)
+next_number(const P2pTurnLog *turn_log)
 {
-	P2pTurnNumber number = is_open(history) ? history->used : history->end.number;
+	P2pTurnNumber number = is_open(turn_log) ? turn_log->used : turn_log->end.number;
 
 	number.count++;
 	return number;
@@ -103,15 +103,15 @@ next_number(const P2pTurnHistory *history)
 
 /* Return whether the last turn has a command, but no end. */
 static bool
-is_open(const P2pTurnHistory *history)
+is_open(const P2pTurnLog *turn_log)
 {
-	return p2p_turn_compare(&history->used, &history->end.number) > 0;
+	return p2p_turn_compare(&turn_log->used, &turn_log->end.number) > 0;
 }
 
 static bool
 is_own_open(const P2pTurnFacts *facts)
 {
-	return is_open(&facts->history) && p2p_origin_equal(&facts->history.user, &facts->self);
+	return is_open(&facts->turn_log) && p2p_origin_equal(&facts->turn_log.user, &facts->self);
 }
 
 static const P2pTurnMember *
@@ -236,12 +236,12 @@ phase_next(P2pTurn *turn, const P2pTurnFacts *facts)
 		case P2P_TURN_IDLE:
 			if (is_own_open(facts)) /* after a restart */
 			{
-				turn->number = facts->history.used;
+				turn->number = facts->turn_log.used;
 				return P2P_TURN_ENDING;
 			}
 			if (!should_ask(turn, facts))
 				return P2P_TURN_IDLE;
-			turn->number = next_number(&facts->history);
+			turn->number = next_number(&facts->turn_log);
 			turn->record.request++;
 			turn->is_dirty = true;
 			return P2P_TURN_ASKING;
@@ -261,15 +261,15 @@ phase_next(P2pTurn *turn, const P2pTurnFacts *facts)
 		case P2P_TURN_ENDING:
 			break;
 	}
-	return p2p_turn_compare(&facts->history.end.number, &turn->number) >= 0 ? P2P_TURN_IDLE
-																			: P2P_TURN_ENDING;
+	return p2p_turn_compare(&facts->turn_log.end.number, &turn->number) >= 0 ? P2P_TURN_IDLE
+																			 : P2P_TURN_ENDING;
 }
 
 /* Return whether the request of this node is open: its turn has no record yet. */
 static bool
 asks(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	P2pTurnNumber next = next_number(&facts->history);
+	P2pTurnNumber next = next_number(&facts->turn_log);
 
 	return turn->phase != P2P_TURN_IDLE && p2p_turn_compare(&turn->number, &next) == 0;
 }
@@ -278,11 +278,11 @@ asks(const P2pTurn *turn, const P2pTurnFacts *facts)
 static bool
 should_ask(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pTurnHistory *history = &facts->history;
-	P2pTurnNumber next = next_number(history);
+	const P2pTurnLog *turn_log = &facts->turn_log;
+	P2pTurnNumber next = next_number(turn_log);
 
 	/* a settled eviction ends the turn of that node */
-	if (is_open(history) && (is_present(facts, &history->user) || !facts->is_settled))
+	if (is_open(turn_log) && (is_present(facts, &turn_log->user) || !facts->is_settled))
 		return false;
 	return (facts->waits_since != 0 || wants_end(turn, facts)) && !is_preceded(turn, facts) &&
 		   vote_is_free(turn, &next);
@@ -295,7 +295,7 @@ should_ask(const P2pTurn *turn, const P2pTurnFacts *facts)
 static bool
 is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	P2pTurnNumber next = next_number(&facts->history);
+	P2pTurnNumber next = next_number(&facts->turn_log);
 
 	for (uint32_t i = 0; i < turn->record.npeers; i++)
 	{
@@ -318,7 +318,7 @@ is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts)
 static bool
 wants_end(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pTurnEnd *end = &facts->history.end;
+	const P2pTurnEnd *end = &facts->turn_log.end;
 
 	return voters_are_outdated(facts) ||
 		   (end->nvoters % 2 == 0 && p2p_origin_equal(&end->heir, &facts->self) &&
@@ -329,7 +329,7 @@ wants_end(const P2pTurn *turn, const P2pTurnFacts *facts)
 static bool
 voters_are_outdated(const P2pTurnFacts *facts)
 {
-	const P2pTurnEnd *end = &facts->history.end;
+	const P2pTurnEnd *end = &facts->turn_log.end;
 	bool is_outdated = false;
 
 	for (uint32_t i = 0; i < end->nvoters; i++)
@@ -347,10 +347,10 @@ voters_are_outdated(const P2pTurnFacts *facts)
 static bool
 heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pOrigin *heir = &facts->history.end.heir;
+	const P2pOrigin *heir = &facts->turn_log.end.heir;
 	int i = peer_find(turn, heir);
 
-	return !is_open(&facts->history) && i >= 0 && is_alive(facts, heir) &&
+	return !is_open(&facts->turn_log) && i >= 0 && is_alive(facts, heir) &&
 		   !turn->record.peers[i].retires;
 }
 
@@ -364,7 +364,7 @@ heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
 
 		if (!peer->retires && is_alive(facts, &peer->origin) &&
 			(member_find(facts, &peer->origin)->can_vote ||
-			 is_voter(&facts->history.end, &peer->origin)))
+			 is_voter(&facts->turn_log.end, &peer->origin)))
 			return &peer->origin;
 	}
 	return &facts->self;
@@ -388,7 +388,7 @@ vote_is_free(const P2pTurn *turn, const P2pTurnNumber *number)
 static bool
 has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pTurnEnd *end = &facts->history.end;
+	const P2pTurnEnd *end = &facts->turn_log.end;
 	uint32_t votes = 0;
 	bool has_all = facts->is_settled;
 
@@ -413,7 +413,7 @@ has_vote_of(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *ori
 static void
 votes_give(P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	P2pTurnNumber next = next_number(&facts->history);
+	P2pTurnNumber next = next_number(&facts->turn_log);
 
 	for (uint32_t i = 0; i < turn->record.npeers; i++)
 	{
@@ -435,7 +435,7 @@ p2p_turn_message(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnMessage 
 
 	assert(!turn->is_dirty);
 	memset(message, 0, sizeof(*message));
-	message->next = next_number(&facts->history);
+	message->next = next_number(&facts->turn_log);
 	message->request = turn->record.request;
 	message->asks = asks(turn, facts);
 	message->waits_since = facts->waits_since;
@@ -463,18 +463,18 @@ p2p_turn_messages_equal(const P2pTurnMessage *a, const P2pTurnMessage *b)
 bool
 p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pTurnHistory *history = &facts->history;
+	const P2pTurnLog *turn_log = &facts->turn_log;
 
 	/* a forced turn of another node can overtake it */
 	return turn->phase == P2P_TURN_HOLDING &&
-		   p2p_turn_compare(&turn->number, &history->used) >= 0 &&
-		   p2p_turn_compare(&turn->number, &history->end.number) > 0;
+		   p2p_turn_compare(&turn->number, &turn_log->used) >= 0 &&
+		   p2p_turn_compare(&turn->number, &turn_log->end.number) > 0;
 }
 
 const P2pOrigin *
-p2p_turn_user(const P2pTurnHistory *history)
+p2p_turn_user(const P2pTurnLog *turn_log)
 {
-	return is_open(history) ? &history->user : NULL;
+	return is_open(turn_log) ? &turn_log->user : NULL;
 }
 
 void
@@ -482,7 +482,7 @@ p2p_turn_force(P2pTurn *turn, const P2pTurnFacts *facts)
 {
 	if (p2p_turn_may_enter(turn, facts))
 		return;
-	turn->number = next_number(&facts->history);
+	turn->number = next_number(&facts->turn_log);
 	turn->number.rank++;
 	turn->number.forcer = facts->self.id;
 	turn->phase = P2P_TURN_HOLDING;
@@ -494,13 +494,13 @@ p2p_turn_end(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnEnd *end)
 	assert(turn->phase == P2P_TURN_ENDING);
 	memset(end, 0, sizeof(*end));
 	end->number = turn->number;
-	end->heir = heir_stays(turn, facts) ? facts->history.end.heir : *heir_choose(turn, facts);
+	end->heir = heir_stays(turn, facts) ? facts->turn_log.end.heir : *heir_choose(turn, facts);
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts->members[i];
 
 		if (!member->is_gone &&
-			(member->can_vote || is_voter(&facts->history.end, &member->origin)))
+			(member->can_vote || is_voter(&facts->turn_log.end, &member->origin)))
 			end->voters[end->nvoters++] = member->origin;
 	}
 }

@@ -12,7 +12,7 @@
  *   flushes `record` and clears the flag. Then it publishes p2p_turn_message().
  * - A schema transaction waits for p2p_turn_may_enter(), and sets is_busy.
  * - In the phase P2P_TURN_ENDING, the caller commits the record of p2p_turn_end().
- * - It adds the commands and ends of all nodes to the history.
+ * - It adds the commands and ends of all nodes to the turn log.
  *
  * After a start, a P2pTurn is all zeros but for `record`. contrib/sim/turn runs this code.
  */
@@ -39,12 +39,12 @@ typedef struct P2pTurnEnd
 } P2pTurnEnd;
 
 /* What a node knows from the records that it has applied or committed. It commits with them. */
-typedef struct P2pTurnHistory
+typedef struct P2pTurnLog
 {
 	P2pTurnEnd end;     /* the one with the greatest number */
 	P2pTurnNumber used; /* the greatest turn that has a command */
 	P2pOrigin user;     /* the owner of that turn */
-} P2pTurnHistory;
+} P2pTurnLog;
 
 /* A vote for one request of a member. */
 typedef struct P2pTurnVote
@@ -115,14 +115,14 @@ typedef struct P2pTurnMember
 typedef struct P2pTurnFacts
 {
 	P2pOrigin self;
-	P2pTurnHistory history;
+	P2pTurnLog turn_log;
 	uint32_t nmembers;
 	P2pTurnMember members[P2P_MAX_MEMBERS]; /* with this node; without released members */
 	/* No member will apply more transactions of those that are gone than this node has applied. */
 	bool is_settled;
 	/* Since when a transaction has waited for the turn; 0 = none waits. Any clock will do. */
 	P2pStamp waits_since;
-	bool is_busy; /* a transaction has entered the turn, and `history` may lack its commands */
+	bool is_busy; /* a transaction has entered the turn, and `turn_log` may lack its commands */
 	bool is_idle; /* none has done so for a while */
 	bool retires; /* the node is about to stop, or is in maintenance */
 } P2pTurnFacts;
@@ -130,11 +130,11 @@ typedef struct P2pTurnFacts
 /* Compare the numbers of two turns. Returns < 0, 0 or > 0, like memcmp(). */
 int p2p_turn_compare(const P2pTurnNumber *a, const P2pTurnNumber *b);
 
-/* Add a command of `author` in the turn `number` to the history. The order does not matter. */
-void p2p_turn_note_command(P2pTurnHistory *history, const P2pTurnNumber *number,
+/* Add a command of `author` in the turn `number` to the turn log. The order does not matter. */
+void p2p_turn_note_command(P2pTurnLog *turn_log, const P2pTurnNumber *number,
 						   const P2pOrigin *author);
-/* Add the end of a turn to the history. The order does not matter. */
-void p2p_turn_note_end(P2pTurnHistory *history, const P2pTurnEnd *end);
+/* Add the end of a turn to the turn log. The order does not matter. */
+void p2p_turn_note_end(P2pTurnLog *turn_log, const P2pTurnEnd *end);
 
 /* Take in a message of the member `from`. It is ignored unless that is another present member. */
 void p2p_turn_hear(P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *from,
@@ -151,7 +151,7 @@ bool p2p_turn_messages_equal(const P2pTurnMessage *a, const P2pTurnMessage *b);
 /* Return whether a schema transaction may begin. Its commands then name turn->number. */
 bool p2p_turn_may_enter(const P2pTurn *turn, const P2pTurnFacts *facts);
 /* Return the owner of the last turn if that has a command, but no end. Otherwise NULL. */
-const P2pOrigin *p2p_turn_user(const P2pTurnHistory *history);
+const P2pOrigin *p2p_turn_user(const P2pTurnLog *turn_log);
 /* Take a turn without votes, unless this node has one. It ranks above all that the node knows. */
 void p2p_turn_force(P2pTurn *turn, const P2pTurnFacts *facts);
 /* Fill in the record that ends the turn. The phase must be P2P_TURN_ENDING. */

@@ -27,11 +27,11 @@
 #include "p2p_unsent.h"
 
 P2pUnsent
-p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history, bool is_equal)
+p2p_unsent_judge(P2pLocalRow row, P2pKeyActivity activity, bool is_equal)
 {
-	if (row == P2P_ROW_SHARED || (row == P2P_ROW_MISSING && history == P2P_KEY_INSERTED))
+	if (row == P2P_ROW_SHARED || (row == P2P_ROW_MISSING && activity == P2P_KEY_INSERTED))
 		return P2P_OUTDATED;
-	if (history != P2P_KEY_UNCHANGED)
+	if (activity != P2P_KEY_UNCHANGED)
 		return P2P_CONFLICTING;
 	return is_equal ? P2P_OUTDATED : P2P_UNSENT;
 }

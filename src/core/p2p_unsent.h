@@ -8,12 +8,12 @@
 #include <stdbool.h>
 
 /* What the group has done to a key since the base: p2p_unsent.c. */
-typedef enum P2pKeyHistory
+typedef enum P2pKeyActivity
 {
 	P2P_KEY_UNCHANGED,
 	P2P_KEY_CHANGED,
 	P2P_KEY_INSERTED /* one of the changes has inserted the key */
-} P2pKeyHistory;
+} P2pKeyActivity;
 
 /* What this node has for a key. */
 typedef enum P2pLocalRow
@@ -31,7 +31,7 @@ typedef enum P2pUnsent
 } P2pUnsent;
 
 /* Judge a key. is_equal says whether the group has the same row as this node, or both have none. */
-P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyHistory history, bool is_equal);
+P2pUnsent p2p_unsent_judge(P2pLocalRow row, P2pKeyActivity activity, bool is_equal);
 
 /* The number of a transaction, from 1 on. A unit has the least number of its transactions. */
 typedef int P2pUnit;

@@ -4,7 +4,8 @@
  *
  * A log is never truncated, so void transactions keep their seqs. While no later tenure follows
  * them, they are simply those after the chosen seq of their origin. When the origin leads again,
- * that seq passes them. So the origin first enters them in this list, as a part of its history.
+ * that seq passes them. So the origin first enters them in this list, as a part of its
+ * configuration.
  *
  * Called by p2p_terms.c and p2p_elector.c.
  */

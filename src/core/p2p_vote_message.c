@@ -21,20 +21,20 @@ get_enum(P2pReader *r, uint8_t last)
 void
 p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record)
 {
-	const P2pHistory *history = &record->history;
+	const P2pConfiguration *config = &record->config;
 
 	p2p_put_u64(w, record->promised);
 	p2p_put_origin(w, &record->promised_to);
-	p2p_put_u64(w, history->term);
-	p2p_put_u64(w, history->tenure);
-	p2p_put_origin(w, &history->leader);
-	p2p_put_u8(w, (uint8_t) history->mode);
-	p2p_put_u32(w, history->lease_ms);
-	p2p_put_vector(w, &history->cuts);
-	p2p_put_vector(w, &history->ends);
-	p2p_put_voids(w, &history->voids);
-	p2p_put_vector(w, &history->voters);
-	p2p_put_vector(w, &history->old_voters);
+	p2p_put_u64(w, config->term);
+	p2p_put_u64(w, config->tenure);
+	p2p_put_origin(w, &config->leader);
+	p2p_put_u8(w, (uint8_t) config->mode);
+	p2p_put_u32(w, config->lease_ms);
+	p2p_put_vector(w, &config->cuts);
+	p2p_put_vector(w, &config->ends);
+	p2p_put_voids(w, &config->voids);
+	p2p_put_vector(w, &config->voters);
+	p2p_put_vector(w, &config->old_voters);
 	p2p_put_u64(w, record->chosen_term);
 	p2p_put_u64(w, record->chosen_tenure);
 	p2p_put_vector(w, &record->chosen);
@@ -46,28 +46,28 @@ p2p_put_term_record(P2pWriter *w, const P2pTermRecord *record)
 void
 p2p_get_term_record(P2pReader *r, P2pTermRecord *record)
 {
-	P2pHistory *history = &record->history;
+	P2pConfiguration *config = &record->config;
 
 	record->promised = p2p_get_u64(r);
 	p2p_get_origin(r, &record->promised_to);
-	history->term = p2p_get_u64(r);
-	history->tenure = p2p_get_u64(r);
-	p2p_get_origin(r, &history->leader);
-	history->mode = (P2pLeaderMode) get_enum(r, P2P_MODE_ON);
-	history->lease_ms = p2p_get_u32(r);
-	p2p_get_vector(r, &history->cuts);
-	p2p_get_vector(r, &history->ends);
-	p2p_get_voids(r, &history->voids);
-	p2p_get_vector(r, &history->voters);
-	p2p_get_vector(r, &history->old_voters);
+	config->term = p2p_get_u64(r);
+	config->tenure = p2p_get_u64(r);
+	p2p_get_origin(r, &config->leader);
+	config->mode = (P2pLeaderMode) get_enum(r, P2P_MODE_ON);
+	config->lease_ms = p2p_get_u32(r);
+	p2p_get_vector(r, &config->cuts);
+	p2p_get_vector(r, &config->ends);
+	p2p_get_voids(r, &config->voids);
+	p2p_get_vector(r, &config->voters);
+	p2p_get_vector(r, &config->old_voters);
 	record->chosen_term = p2p_get_u64(r);
 	record->chosen_tenure = p2p_get_u64(r);
 	p2p_get_vector(r, &record->chosen);
 	p2p_get_voids(r, &record->chosen_voids);
 	record->rewound_seq = p2p_get_u64(r);
 	record->has_led = p2p_get_bool(r);
-	if (history->tenure > history->term || history->term > record->promised ||
-		(history->mode == P2P_MODE_OFF) != (history->voters.count == 0))
+	if (config->tenure > config->term || config->term > record->promised ||
+		(config->mode == P2P_MODE_OFF) != (config->voters.count == 0))
 		p2p_reader_fail(r);
 }
 

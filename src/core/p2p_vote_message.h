@@ -19,8 +19,8 @@ typedef enum P2pLeaderMode
 	P2P_MODE_ON = 2
 } P2pLeaderMode;
 
-/* What the winner of a term proposes. All zeros is the history of a new group. */
-typedef struct P2pHistory
+/* What the winner of a term proposes. All zeros is the configuration of a new group. */
+typedef struct P2pConfiguration
 {
 	uint64_t term;
 	uint64_t tenure;  /* the first term since which the winner has led without a break */
@@ -31,18 +31,18 @@ typedef struct P2pHistory
 	P2pVector ends;       /* of each former leader, its cut when it last led */
 	P2pVoids voids;       /* the exceptions before these ends */
 	P2pVoters voters;     /* empty if the mode is off */
-	P2pVoters old_voters; /* these must accept the history, too */
-} P2pHistory;
+	P2pVoters old_voters; /* these must accept the configuration, too */
+} P2pConfiguration;
 
 /* What a node must not forget in a crash. */
 typedef struct P2pTermRecord
 {
 	uint64_t promised; /* it votes in no lower term */
 	P2pOrigin promised_to;
-	P2pHistory history;   /* the latest one whose cuts it stores */
-	uint64_t chosen_term; /* of the latest history that it knows to be chosen */
+	P2pConfiguration config; /* the latest one whose cuts it stores */
+	uint64_t chosen_term;    /* of the latest configuration that it knows to be chosen */
 	uint64_t chosen_tenure;
-	P2pVector chosen; /* covers the ends of that history. Only that much must be durable */
+	P2pVector chosen; /* covers the ends of that configuration. Only that much must be durable */
 	P2pVoids chosen_voids;
 	uint64_t rewound_seq; /* its tables contain no void transaction up to this own seq */
 	bool has_led;         /* its tables may contain transactions that are not chosen */
@@ -75,7 +75,7 @@ typedef enum P2pObstacle
 	P2P_OBSTACLE_MAINTENANCE = 6, /* it is out of service */
 	P2P_OBSTACLE_RELAY = 7,
 	P2P_OBSTACLE_PROCESSES = 8, /* its server has no room for the workers of an election */
-	P2P_OBSTACLE_COMMITS = 9,   /* it has commits that its history lacks */
+	P2P_OBSTACLE_COMMITS = 9,   /* it has commits that its configuration lacks */
 	P2P_OBSTACLE_SHUTDOWN = 10,
 	P2P_OBSTACLE_SILENT = 11,  /* its server does not answer new connections */
 	P2P_OBSTACLE_PRIORITY = 12 /* its priority is 0 */
@@ -112,7 +112,7 @@ typedef struct P2pVoteMessage
 	uint32_t priority;
 	P2pReadiness readiness;
 	bool asks;     /* for promises for record.promised */
-	bool leads;    /* it has proposed record.history, and has not stepped down */
+	bool leads;    /* it has proposed record.config, and has not stepped down */
 	bool is_bound; /* by a lease */
 
 	/* In a request. */

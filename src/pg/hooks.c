@@ -82,7 +82,7 @@
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
 #include "schema/touched.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "schema/turn/lock.h"
 #include "sequences/commands.h"
 #include "sequences/created.h"

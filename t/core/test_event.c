@@ -1,6 +1,6 @@
 /*
  * test_event.c
- *	  Histories of events become equal whatever the order of the reports, stay within their bound,
+ *	  Event logs become equal whatever the order of the reports, stay within their bound,
  *	  and survive in a file.
  */
 #include "hostile.h"
@@ -97,7 +97,7 @@ test_event_earliest_report_stays_with_its_id(void **unused)
 }
 
 static void
-test_event_full_history_drops_the_oldest(void **unused)
+test_event_full_log_drops_the_oldest(void **unused)
 {
 	(void) unused;
 	memset(logs, 0, sizeof(logs));
@@ -110,7 +110,7 @@ test_event_full_history_drops_the_oldest(void **unused)
 }
 
 static void
-test_event_histories_become_equal_and_then_cheap(void **unused)
+test_event_logs_become_equal_and_then_cheap(void **unused)
 {
 	uint64_t random = hostile_seed();
 
@@ -183,8 +183,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_event_earliest_report_stays_with_its_id),
-		cmocka_unit_test(test_event_full_history_drops_the_oldest),
-		cmocka_unit_test(test_event_histories_become_equal_and_then_cheap),
+		cmocka_unit_test(test_event_full_log_drops_the_oldest),
+		cmocka_unit_test(test_event_logs_become_equal_and_then_cheap),
 		cmocka_unit_test(test_event_file_round_trips_and_shows_damage),
 	};
 

@@ -101,15 +101,15 @@ stable_make(const Group *g, P2pVector *v)
 static void
 tail_report(Group *g, Node *node)
 {
-	const P2pHistory *history = &node->e.record.history;
-	int leader = history->leader.id.bytes[0];
+	const P2pConfiguration *config = &node->e.record.config;
+	int leader = config->leader.id.bytes[0];
 
-	for (int seq = node->stored[leader]; seq > 0 && history->tenure != 0; seq--)
+	for (int seq = node->stored[leader]; seq > 0 && config->tenure != 0; seq--)
 	{
 		const Transaction *t = &g->nodes[leader].log[seq];
 		P2pVector tail;
 
-		if (t->tenure != history->tenure || !covers(node->stored, t->deps))
+		if (t->tenure != config->tenure || !covers(node->stored, t->deps))
 			continue;
 		vector_make(&tail, t->deps);
 		p2p_terms_reach(&node->e, t->tenure, &tail);
@@ -345,7 +345,7 @@ message_deliver(Group *g, Message *m)
 		p2p_terms_hear(node_enter(g, i), &from, &m->vote_message, m->sent_us);
 		node_leave(g, i);
 		if (node->sponsor == 1 + m->from &&
-			node->e.record.history.term >= m->vote_message.record.history.term)
+			node->e.record.config.term >= m->vote_message.record.config.term)
 			node->sponsor = 0;
 		return false;
 	}
@@ -410,7 +410,7 @@ client_write(Group *g, int i)
 		node->is_writing = false;
 		return;
 	}
-	node->writing = node->e.state == P2P_ELECTION_LEADING ? node->e.record.history.tenure : 0;
+	node->writing = node->e.state == P2P_ELECTION_LEADING ? node->e.record.config.tenure : 0;
 	node->is_writing = has_room(g, i) && (node->writing != 0 || node->e.state == P2P_ELECTION_FREE);
 }
 

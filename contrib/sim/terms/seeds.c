@@ -99,11 +99,11 @@ node_kill(int victim)
 	for (int i = 0; i < g->n; i++)
 	{
 		const Node *node = &g->nodes[i];
-		const P2pHistory *history = &node->e.record.history;
+		const P2pConfiguration *config = &node->e.record.config;
 
 		if (node->is_gone)
 			continue;
-		if (!has_majority(&history->voters, gone) || !has_majority(&history->old_voters, gone) ||
+		if (!has_majority(&config->voters, gone) || !has_majority(&config->old_voters, gone) ||
 			node->sponsor != 0)
 			return;
 		has_tables |= i != victim && !node->is_relay && !node->e.record.has_led;
@@ -288,15 +288,15 @@ nodes_print(void)
 	for (int i = 0; i < g->n; i++)
 	{
 		const P2pElector *e = &g->nodes[i].e;
-		const P2pHistory *history = &e->record.history;
+		const P2pConfiguration *config = &e->record.config;
 
 		printf(
 			"  node %d%s: state %d, obstacle %d, promised %d, chosen %d; term %d of node %d, mode "
 			"%d, %u voters after %u\n",
 			i, g->nodes[i].is_gone ? " (gone)" : "", e->state,
 			p2p_elector_peer(e, &e->self).obstacle, (int) e->record.promised,
-			(int) e->record.chosen_term, (int) history->term, history->leader.id.bytes[0],
-			history->mode, history->voters.count, history->old_voters.count);
+			(int) e->record.chosen_term, (int) config->term, config->leader.id.bytes[0],
+			config->mode, config->voters.count, config->old_voters.count);
 	}
 }
 

@@ -54,7 +54,7 @@ number_of(const Record *record)
 }
 
 static void
-end_note(P2pTurnHistory *history, const Record *record)
+end_note(P2pTurnLog *turn_log, const Record *record)
 {
 	P2pTurnEnd end = {.number = number_of(record), .heir = origin_of(record->subject)};
 
@@ -63,7 +63,7 @@ end_note(P2pTurnHistory *history, const Record *record)
 		if (record->voters & BIT(i))
 			end.voters[end.nvoters++] = origin_of(i);
 	}
-	p2p_turn_note_end(history, &end);
+	p2p_turn_note_end(turn_log, &end);
 }
 
 /* Let a node apply or commit the next record of origin o. */
@@ -81,10 +81,10 @@ record_run(Group *g, int i, int o)
 			if (record->previous != db->last_command && (g->evicted & BIT(i)) == 0)
 				g->wrong = "a command runs on another schema than at its author";
 			db->last_command = (uint8_t) (o * RECORDS + db->applied[o]);
-			p2p_turn_note_command(&db->history, &number, &author);
+			p2p_turn_note_command(&db->turn_log, &number, &author);
 			break;
 		case END:
-			end_note(&db->history, record);
+			end_note(&db->turn_log, record);
 			break;
 		case ADMISSION:
 			db->known |= BIT(record->subject);
@@ -102,7 +102,7 @@ facts_read(const Group *g, int i, P2pTurnFacts *facts)
 	const Node *node = &g->nodes[i];
 
 	facts->self = origin_of(i);
-	facts->history = node->db.history;
+	facts->turn_log = node->db.turn_log;
 	facts->nmembers = 0;
 	facts->is_settled = true;
 	for (int m = 0; m < NODES; m++)
@@ -169,7 +169,7 @@ group_init(Group *g, int n)
 
 		node->exists = node->has_joined = node->is_idle = true;
 		node->db.known = (uint8_t) (BIT(n) - 1);
-		end_note(&node->db.history, &(Record) {.voters = node->db.known});
+		end_note(&node->db.turn_log, &(Record) {.voters = node->db.known});
 		node_flush(node);
 	}
 	for (int i = 0; i < n; i++)
@@ -204,7 +204,7 @@ turn_end(Group *g, int i, const P2pTurnFacts *facts)
 	P2pTurnEnd end;
 
 	if (turn->phase != P2P_TURN_ENDING ||
-		p2p_turn_compare(&facts->history.end.number, &turn->number) >= 0)
+		p2p_turn_compare(&facts->turn_log.end.number, &turn->number) >= 0)
 		return false;
 	p2p_turn_end(turn, facts, &end);
 	record.subject = (uint8_t) (end.heir.id.bytes[0] - 1);

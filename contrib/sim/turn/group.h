@@ -37,7 +37,7 @@ typedef struct Record
 /* What a node has applied or committed, and what follows from that. */
 typedef struct Database
 {
-	P2pTurnHistory history;
+	P2pTurnLog turn_log;
 	uint8_t applied[NODES];
 	uint8_t known;         /* the present and former members */
 	uint8_t gone;          /* the former ones */

@@ -102,10 +102,10 @@ row_at(const State *state, const int *vector, int key)
 }
 
 /* Return what the group has for a key after `base`, in the logs from origin `first` on. */
-static P2pKeyHistory
-history_of(const State *state, const int *base, int key, int first)
+static P2pKeyActivity
+activity_of(const State *state, const int *base, int key, int first)
 {
-	P2pKeyHistory history = P2P_KEY_UNCHANGED;
+	P2pKeyActivity activity = P2P_KEY_UNCHANGED;
 
 	for (int origin = first; origin < ORIGINS; origin++)
 	{
@@ -114,10 +114,10 @@ history_of(const State *state, const int *base, int key, int first)
 			if (state->logs[origin][i].changes[key] == INSERT)
 				return P2P_KEY_INSERTED;
 			if (state->logs[origin][i].changes[key] != NONE)
-				history = P2P_KEY_CHANGED;
+				activity = P2P_KEY_CHANGED;
 		}
 	}
-	return history;
+	return activity;
 }
 
 /* The circumstances of a join, and its result. */
@@ -168,7 +168,7 @@ rejoin(const State *state, Join *join)
 
 		if (!is_equal || (is_exact && model_plant != IGNORES_EQUAL_ROWS))
 			verdict = p2p_unsent_judge(here.value == 0 ? P2P_ROW_MISSING : row,
-									   history_of(state, base, key, NODE), is_equal);
+									   activity_of(state, base, key, NODE), is_equal);
 		writers[key] = join->knows_bounds ? writers_unite(state, join, key, units) : 1;
 		if (!is_exact || (verdict == P2P_CONFLICTING && model_plant != IGNORES_CONFLICT) ||
 			(verdict == P2P_UNSENT && key == join->late_key && model_plant != IGNORES_LATE_WRITE))
@@ -205,12 +205,12 @@ rejoin_is_right(const State *state, Join join, int depth)
 	{
 		Row here = row_at(state, state->database, key);
 		bool differs = here.value != row_at(state, state->has[GROUP], key).value ||
-					   history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
+					   activity_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
 		bool is_unsent = differs && here.origin == NODE && here.seq > state->has[GROUP][NODE];
 		bool is_changed = key == join.late_key ||
-						  history_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
+						  activity_of(state, state->database, key, NODE) != P2P_KEY_UNCHANGED;
 		bool is_overtaken =
-			here.value == 0 && history_of(state, state->database, key, GROUP) == P2P_KEY_INSERTED;
+			here.value == 0 && activity_of(state, state->database, key, GROUP) == P2P_KEY_INSERTED;
 
 		is_withheld[key] = is_unsent && !join.publishes[key];
 		if (join.publishes[key] && (!is_unsent || is_changed))

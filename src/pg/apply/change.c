@@ -46,7 +46,7 @@
 #include "schema/closure/confirm.h"
 #include "schema/late_rows/translate.h"
 #include "schema/run/receive.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "sequences/fill.h"
 #include "sequences/led.h"
 #include "sequences/marks.h"

@@ -1,10 +1,10 @@
 /*
  * events.c
- *	  Sends the history of events to the other members, as a part of GOSSIP.
+ *	  Sends the event log to the other members, as a part of GOSSIP.
  *
  * A node sends its own reports to all peers at once. Each reply has the digest of the peer's
- * history. If that differs from the own one, the node also sends what it has heard from others, and
- * older events (core/p2p_event.c). So events reach members that have no link to their reporter.
+ * event log. If that differs from the own one, the node also sends what it has heard from others,
+ * and older events (core/p2p_event.c). So events reach members that have no link to their reporter.
  */
 #include "postgres.h"
 

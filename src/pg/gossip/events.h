@@ -1,6 +1,6 @@
 /*
  * events.h
- *	  Sends the history of events to the other members, as a part of GOSSIP.
+ *	  Sends the event log to the other members, as a part of GOSSIP.
  */
 #ifndef RP_GOSSIP_EVENTS_H
 #define RP_GOSSIP_EVENTS_H
@@ -9,7 +9,7 @@
 
 #include "node/status/events.h"
 
-/* Which events of this node's history a peer has. */
+/* Which events of this node's event log a peer has. */
 typedef struct RpPeerEvents
 {
 	P2pEventRange had;

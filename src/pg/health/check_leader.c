@@ -55,7 +55,7 @@ rp_check_leader(RpHealthRun *run)
 	RpNode *node = run->node;
 	RpElection election = rp_election(node);
 	const RpOutcome *outcome = rp_outcome(node);
-	const P2pHistory *history = &outcome->record.history;
+	const P2pConfiguration *config = &outcome->record.config;
 	P2pObstacle obstacle = outcome->obstacle;
 	int leader = rp_leader_slot(node, outcome);
 	const char *table_obstacle =
@@ -76,7 +76,7 @@ rp_check_leader(RpHealthRun *run)
 					"shows a query that ignores its termination, restart the server."});
 	else if (rp_must_hide_tables(node, election))
 		rp_found(run, P2P_FOUND_OPEN_COMMITS, (RpFacts) {0});
-	else if (history->mode == P2P_MODE_OPENING)
+	else if (config->mode == P2P_MODE_OPENING)
 		rp_found(run, P2P_FOUND_NO_LEADER,
 				 (RpFacts) {.more = ": the first one waits for the last writes of all members"});
 	else if (leader == RP_SELF && election.state == P2P_ELECTION_CLOSING)
@@ -99,8 +99,8 @@ rp_check_leader(RpHealthRun *run)
 	else
 		run->fine =
 			psprintf("node %s leads the group", rp_name_quoted(run->view->members[leader].m.name));
-	if (history->mode == P2P_MODE_ON && history->voters.count < RP_MIN_VOTERS)
-		rp_found(run, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = history->voters.count});
+	if (config->mode == P2P_MODE_ON && config->voters.count < RP_MIN_VOTERS)
+		rp_found(run, P2P_FOUND_FEW_VOTERS, (RpFacts) {.number1 = config->voters.count});
 	if (obstacle == P2P_OBSTACLE_SILENT)
 		rp_found(run, P2P_FOUND_SILENT_SERVER, (RpFacts) {0});
 	else if (p2p_election_leads(election.state) && p2p_obstacle_is_mild(obstacle))

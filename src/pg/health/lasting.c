@@ -2,8 +2,8 @@
  * lasting.c
  *	  Reports the CRITICAL findings that last, and their end, as events.
  *
- * So the history also has the rare faults that no subject reports itself. Short ones are left out:
- * during each election, for example, all nodes find that they have no leader.
+ * So the event log also has the rare faults that no subject reports itself. Short ones are left
+ * out: during each election, for example, all nodes find that they have no leader.
  */
 #include "postgres.h"
 

@@ -25,9 +25,9 @@ node_text(RpNode *node, const P2pOrigin *origin)
 	return slot < 0 ? "a former member" : psprintf("node \"%s\"", rp_member_name(node, slot));
 }
 
-/* Return why this node has begun a tenure after the history `before`. */
+/* Return why this node has begun a tenure after the configuration `before`. */
 static const char *
-victory_reason(RpNode *node, const P2pElector *e, const P2pHistory *before)
+victory_reason(RpNode *node, const P2pElector *e, const P2pConfiguration *before)
 {
 	if (before->mode == P2P_MODE_OFF)
 		return "set_leader() has switched the leader on";
@@ -55,8 +55,8 @@ resignation_reason(RpNode *node, const P2pElector *e)
 		return rp_obstacle_text(P2P_OBSTACLE_SHUTDOWN);
 	if (e->facts.obstacle != P2P_CAN_LEAD)
 		return rp_obstacle_text(e->facts.obstacle);
-	if (!p2p_origin_equal(&e->record.history.leader, &e->self))
-		return psprintf("%s has won a later term", node_text(node, &e->record.history.leader));
+	if (!p2p_origin_equal(&e->record.config.leader, &e->self))
+		return psprintf("%s has won a later term", node_text(node, &e->record.config.leader));
 	if (e->successor.epoch == 0)
 		return "no majority has renewed its lease";
 	return psprintf(e->retires_by_itself ? "%s has a higher priority"
@@ -80,15 +80,14 @@ rp_election_announce(RpNode *node)
 	const P2pElector *e = &shared->elector;
 	const P2pTermRecord *before = &shared->outcome.record;
 	P2pElectionState state = rp_election(node).state;
-	RpEvent event = {.term = e->record.history.term};
+	RpEvent event = {.term = e->record.config.term};
 
-	if (e->leads && e->record.history.tenure != before->history.tenure)
-		strlcpy(shared->victory, victory_reason(node, e, &before->history),
-				sizeof(shared->victory));
+	if (e->leads && e->record.config.tenure != before->config.tenure)
+		strlcpy(shared->victory, victory_reason(node, e, &before->config), sizeof(shared->victory));
 	if (!p2p_record_is_off(before) && p2p_record_is_off(&e->record))
 	{
 		event.kind = RP_EVENT_LEADER_OFF;
-		event.key = rp_event_key(event.kind, &e->record.history.leader, event.term);
+		event.key = rp_event_key(event.kind, &e->record.config.leader, event.term);
 		rp_event_report(node, event, "the leader is switched off, and each node accepts writes");
 	}
 	else if (!p2p_election_leads(state) && p2p_election_leads(e->state))
@@ -98,9 +97,9 @@ rp_election_announce(RpNode *node)
 						node_text(node, &e->self), event.term, shared->victory, gap_text(shared));
 	}
 	else if (p2p_election_leads(state) && e->state == P2P_ELECTION_ENDING)
-		rp_event_report(node, (RpEvent) {RP_EVENT_STEPPED_DOWN, .term = before->history.term},
+		rp_event_report(node, (RpEvent) {RP_EVENT_STEPPED_DOWN, .term = before->config.term},
 						"%s has stopped leading in term " UINT64_FORMAT ": %s",
-						node_text(node, &e->self), before->history.term,
+						node_text(node, &e->self), before->config.term,
 						resignation_reason(node, e));
 	else if (state != P2P_ELECTION_VOID && e->state == P2P_ELECTION_VOID)
 		rp_event_report(node, (RpEvent) {RP_EVENT_VOID_COMMITS},

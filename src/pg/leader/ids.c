@@ -128,7 +128,7 @@ is_allowed(RpNode *node, const RpLed *led)
 	if (rp_sequence_is_altered(led->relation))
 		return !calls_nextval && rp_write_refusal_now() != NULL;
 	return election.state == P2P_ELECTION_FREE && election.tenure != 0 &&
-		   election.tenure == rp_outcome(node)->record.history.tenure &&
+		   election.tenure == rp_outcome(node)->record.config.tenure &&
 		   (!led->is_whole || rp_bound_holds(led));
 }
 

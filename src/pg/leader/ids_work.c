@@ -180,14 +180,14 @@ static bool
 leader_is_past(RpNode *node)
 {
 	RpOutcome *outcome = rp_outcome(node);
-	P2pHistory *history = &outcome->record.history;
+	P2pConfiguration *config = &outcome->record.config;
 	P2pVector applied;
 	bool is_past;
 
 	rp_vector_captured(node, &applied);
-	rp_released_strip(node, &history->cuts);
-	is_past = history->term != 0 && p2p_record_is_off(&outcome->record) &&
-			  p2p_vector_covers(&applied, &history->cuts);
+	rp_released_strip(node, &config->cuts);
+	is_past = config->term != 0 && p2p_record_is_off(&outcome->record) &&
+			  p2p_vector_covers(&applied, &config->cuts);
 	pfree(outcome);
 	return is_past;
 }

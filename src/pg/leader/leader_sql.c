@@ -69,8 +69,8 @@ latest_record(const List *poll)
 		const RpPolled *polled = lfirst(cell);
 		const P2pTermRecord *record = &polled->vote_message.record;
 
-		if (polled->has_answered && (record->history.term != latest->history.term
-										 ? record->history.term > latest->history.term
+		if (polled->has_answered && (record->config.term != latest->config.term
+										 ? record->config.term > latest->config.term
 										 : record->chosen_term > latest->chosen_term))
 			latest = record;
 	}
@@ -99,9 +99,9 @@ has_majority(const List *poll, int except)
 {
 	const P2pTermRecord *record = latest_record(poll);
 
-	return majority_answers(poll, &record->history.voters, except) &&
+	return majority_answers(poll, &record->config.voters, except) &&
 		   (p2p_record_is_chosen(record) ||
-			majority_answers(poll, &record->history.old_voters, except));
+			majority_answers(poll, &record->config.old_voters, except));
 }
 
 /* Return whether the member in slot is the only one that answers, and that may lead. */
@@ -215,12 +215,12 @@ group_required(const List *poll)
 static void
 nearness_required(RpNode *node, const List *poll, const RpPolled *target)
 {
-	P2pHistory history = latest_record(poll)->history;
-	uint64 seq = p2p_vector_get(&latest_record(poll)->chosen, &history.leader);
+	P2pConfiguration config = latest_record(poll)->config;
+	uint64 seq = p2p_vector_get(&latest_record(poll)->chosen, &config.leader);
 	int64 until_us = after_leases(1);
 
-	while (target->vote_message.record.history.tenure < history.tenure ||
-		   (target->vote_message.record.history.tenure == history.tenure &&
+	while (target->vote_message.record.config.tenure < config.tenure ||
+		   (target->vote_message.record.config.tenure == config.tenure &&
 			target->vote_message.applied < seq))
 	{
 		if (rp_monotonic_us() >= until_us)

@@ -96,7 +96,7 @@ static void
 news_note(const P2pVoteMessage *vote_message, int64 now_us)
 {
 	const P2pTermRecord *record = &vote_message->record;
-	uint64 now[lengthof(news)] = {1 + record->promised, record->history.term,
+	uint64 now[lengthof(news)] = {1 + record->promised, record->config.term,
 								  record->chosen_term,  vote_message->ended,
 								  vote_message->state,  vote_message->is_bound};
 
@@ -112,7 +112,7 @@ awaits_next_vote(const Member *member, const P2pVoteMessage *vote_message)
 
 	return vote_message->state == P2P_ELECTION_LEADING && member->voted_term == record->promised &&
 		   p2p_record_is_chosen(record) &&
-		   member->length <= p2p_vector_get(&record->chosen, &record->history.leader);
+		   member->length <= p2p_vector_get(&record->chosen, &record->config.leader);
 }
 
 int64
@@ -164,7 +164,7 @@ reply_take(RpNode *node, Member *member)
 		return;
 	p2p_terms_hear(e, &member->origin, &reply, member->sent_us);
 	rp_vote_end(node);
-	member->voted_term = reply.record.history.term;
+	member->voted_term = reply.record.config.term;
 	member->length = reply.length;
 	node->leadership->priorities[member - members] = 1 + reply.priority;
 }

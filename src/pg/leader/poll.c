@@ -6,7 +6,7 @@
  *
  * A node can join while the mode is switched on. If its sponsor admits it before refusing writes,
  * the first leader applies the admission, and waits for the new node, too. Otherwise the sponsor
- * has the new history by then.
+ * has the new configuration by then.
  */
 #include "postgres.h"
 
@@ -17,7 +17,7 @@
 #include "node/workers/worker.h"
 #include "support/small_file.h"
 
-/* A file with the term of the sponsor's history, in the byte order of this machine. */
+/* A file with the term of the sponsor's configuration, in the byte order of this machine. */
 #define AWAITED_FILE "terms.awaited"
 #define LOOK_MS 100
 
@@ -103,7 +103,7 @@ rp_poll_close(List *poll)
 }
 
 uint64
-rp_history_learn(RpNode *node, RpPeerSession *sponsor)
+rp_configuration_learn(RpNode *node, RpPeerSession *sponsor)
 {
 	P2pVoteMessage *vote_message = palloc0_object(P2pVoteMessage);
 
@@ -115,21 +115,23 @@ rp_history_learn(RpNode *node, RpPeerSession *sponsor)
 	LWLockAcquire(&node->leadership->vote_lock, LW_EXCLUSIVE);
 	p2p_terms_learn(&node->leadership->elector, &vote_message->record);
 	rp_vote_end(node);
-	return Max(vote_message->record.history.term, vote_message->record.chosen_term);
+	return Max(vote_message->record.config.term, vote_message->record.chosen_term);
 }
 
 void
-rp_history_note(RpNode *node, RpPeerSession *sponsor)
+rp_configuration_note(RpNode *node, RpPeerSession *sponsor)
 {
-	uint64 term = rp_history_learn(node, sponsor);
+	uint64 term = rp_configuration_learn(node, sponsor);
 
 	if (term != 0)
 		rp_file_write(node->dboid, AWAITED_FILE, &term, sizeof(term));
 }
 
-/* Learn from the vote messages of all members. Returns the term of this node's history, or 0. */
+/*
+ * Learn from the vote messages of all members. Returns the term of this node's configuration, or 0.
+ */
 static uint64
-history_fetch(RpNode *node)
+configuration_fetch(RpNode *node)
 {
 	List *poll = rp_poll_open(node);
 	int64 asked_us = rp_monotonic_us();
@@ -145,7 +147,7 @@ history_fetch(RpNode *node)
 		if (e == NULL)
 			continue;
 		p2p_terms_hear(e, &polled->origin, &polled->vote_message, asked_us);
-		term = e->record.history.term;
+		term = e->record.config.term;
 		rp_vote_end(node);
 	}
 	rp_poll_close(poll);
@@ -153,13 +155,13 @@ history_fetch(RpNode *node)
 }
 
 void
-rp_history_await(RpNode *node)
+rp_configuration_await(RpNode *node)
 {
 	uint64 term;
 
 	if (rp_file_read(node->dboid, AWAITED_FILE, &term, sizeof(term)) < 0)
 		return;
-	while (history_fetch(node) < term)
+	while (configuration_fetch(node) < term)
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 	rp_file_remove(node->dboid, AWAITED_FILE);
 }

@@ -33,10 +33,10 @@ void rp_poll_close(List *poll);
 
 /* Learn which transactions of a sponsor's snapshot are void. Returns its term; ERROR if it is
  * silent. */
-uint64 rp_history_learn(RpNode *node, RpPeerSession *sponsor);
-/* After the admission of this node, note durably which history its sponsor has. */
-void rp_history_note(RpNode *node, RpPeerSession *sponsor);
-/* Wait until this node has that history, or a later one. Only then may it accept writes. */
-void rp_history_await(RpNode *node);
+uint64 rp_configuration_learn(RpNode *node, RpPeerSession *sponsor);
+/* After the admission of this node, note durably which configuration its sponsor has. */
+void rp_configuration_note(RpNode *node, RpPeerSession *sponsor);
+/* Wait until this node has that configuration, or a later one. Only then may it accept writes. */
+void rp_configuration_await(RpNode *node);
 
 #endif /* RP_LEADER_POLL_H */

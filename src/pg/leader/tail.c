@@ -19,7 +19,7 @@
 static struct
 {
 	RpLogReader *reader;
-	uint64 term;    /* of the history for which it was opened */
+	uint64 term;    /* of the configuration for which it was opened */
 	uint64 opened;  /* RpLogExtent */
 	bool is_placed; /* after `seq` */
 	uint64 seq;
@@ -27,22 +27,22 @@ static struct
 } tail;
 
 static void
-tail_open(RpNode *node, const P2pHistory *history, uint64 opened)
+tail_open(RpNode *node, const P2pConfiguration *config, uint64 opened)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
 	if (tail.reader != NULL)
 		rp_log_close_reader(tail.reader);
 	memset(&tail, 0, sizeof(tail));
-	tail.reader = rp_log_open_reader(node->dboid, &history->leader);
-	tail.term = history->term;
+	tail.reader = rp_log_open_reader(node->dboid, &config->leader);
+	tail.term = config->term;
 	tail.opened = opened;
 	MemoryContextSwitchTo(old);
 }
 
 /* Read the next batch. ERROR if that fails, because this node may have voted for it before. */
 static void
-batch_read(RpNode *node, const P2pHistory *history, uint64 stored_seq)
+batch_read(RpNode *node, const P2pConfiguration *config, uint64 stored_seq)
 {
 	bool is_placed = tail.is_placed;
 	P2pBlock bytes;
@@ -56,27 +56,27 @@ batch_read(RpNode *node, const P2pHistory *history, uint64 stored_seq)
 				errhint("This node votes again when it has fetched that from another member."));
 	tail.seq = batch.span.last_seq;
 	tail.is_placed = batch.span.final; /* further parts have the same deps */
-	if (batch.tenure != history->tenure)
+	if (batch.tenure != config->tenure)
 		return;
 	tail.needs = batch.deps;
-	(void) p2p_vector_set(&tail.needs, &history->leader, tail.seq);
+	(void) p2p_vector_set(&tail.needs, &config->leader, tail.seq);
 }
 
 void
 rp_tail_report(RpNode *node, P2pElector *e)
 {
-	const P2pHistory *history = &e->record.history;
-	uint64 stored = p2p_vector_get(&e->facts.stored, &history->leader);
-	uint64 known = Max(p2p_vector_get(&e->reach, &history->leader),
-					   p2p_vector_get(&e->facts.applied, &history->leader));
-	int slot = stored > known ? rp_member_by_origin(node, &history->leader) : -1;
+	const P2pConfiguration *config = &e->record.config;
+	uint64 stored = p2p_vector_get(&e->facts.stored, &config->leader);
+	uint64 known = Max(p2p_vector_get(&e->reach, &config->leader),
+					   p2p_vector_get(&e->facts.applied, &config->leader));
+	int slot = stored > known ? rp_member_by_origin(node, &config->leader) : -1;
 	uint64 opened;
 
-	if (history->mode != P2P_MODE_ON || slot <= RP_SELF)
+	if (config->mode != P2P_MODE_ON || slot <= RP_SELF)
 		return;
 	opened = rp_log_extent(node, slot).opened;
-	if (tail.term != history->term || tail.opened != opened)
-		tail_open(node, history, opened);
+	if (tail.term != config->term || tail.opened != opened)
+		tail_open(node, config, opened);
 	if (tail.seq < known)
 	{
 		tail.seq = known;
@@ -87,9 +87,9 @@ rp_tail_report(RpNode *node, P2pElector *e)
 		rp_released_strip(node, &tail.needs);
 		if (!p2p_vector_covers(&e->facts.stored, &tail.needs))
 			return;
-		p2p_terms_reach(e, history->tenure, &tail.needs);
+		p2p_terms_reach(e, config->tenure, &tail.needs);
 		if (tail.seq >= stored)
 			return;
-		batch_read(node, history, stored);
+		batch_read(node, config, stored);
 	}
 }

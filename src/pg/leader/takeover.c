@@ -134,7 +134,7 @@ rp_takeover_main(Datum dboid)
 	bool is_first; /* this node has switched the mode on */
 
 	memcpy(&state_changes, MyBgworkerEntry->bgw_extra, sizeof(state_changes));
-	is_first = rp_outcome(node)->record.history.tenure == node->leadership->opening_tenure;
+	is_first = rp_outcome(node)->record.config.tenure == node->leadership->opening_tenure;
 	rp_owners_limit();
 	transaction_begin();
 	xid = U64FromFullTransactionId(GetTopFullTransactionId());

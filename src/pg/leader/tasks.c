@@ -221,7 +221,7 @@ builds_watch(RpNode *node)
 static uint64
 cuts_applied(const P2pElector *e)
 {
-	const P2pVector *cuts = &e->record.history.cuts;
+	const P2pVector *cuts = &e->record.config.cuts;
 	uint64 sum = 0;
 
 	for (uint32 i = 0; i < cuts->count; i++)
@@ -283,7 +283,7 @@ rp_task_continue(RpNode *node)
 	state_changes = e->state_changes;
 	state = e->state;
 	is_elected = e->leads;
-	catches_up = e->leads && e->record.history.mode == P2P_MODE_ON &&
+	catches_up = e->leads && e->record.config.mode == P2P_MODE_ON &&
 				 (state == P2P_ELECTION_FOLLOWING || state == P2P_ELECTION_CLOSING);
 	applied = catches_up ? cuts_applied(e) : 0;
 	LWLockRelease(&node->leadership->vote_lock);

@@ -128,7 +128,7 @@ members_read(RpNode *node, P2pElector *e)
 
 		if (member->status == RP_MEMBER_ADMITTED || slot == RP_SELF)
 			(void) p2p_vector_set(&facts->members, &member->origin, 1);
-		if (p2p_origin_equal(&member->origin, &e->record.history.leader))
+		if (p2p_origin_equal(&member->origin, &e->record.config.leader))
 			facts->hears_leader = node->contacts->members[slot].connected;
 	}
 	facts->is_evicting = !rp_evict_is_settled(node);
@@ -139,8 +139,8 @@ members_read(RpNode *node, P2pElector *e)
 static void
 record_strip(RpNode *node, P2pTermRecord *record)
 {
-	rp_released_strip(node, &record->history.cuts);
-	rp_released_strip(node, &record->history.ends);
+	rp_released_strip(node, &record->config.cuts);
+	rp_released_strip(node, &record->config.ends);
 	rp_released_strip(node, &record->chosen);
 }
 
@@ -213,11 +213,11 @@ void
 rp_vote_end(RpNode *node)
 {
 	RpLeadership *shared = node->leadership;
-	const P2pHistory *history = &shared->elector.record.history;
+	const P2pConfiguration *config = &shared->elector.record.config;
 	bool has_chosen;
 
-	if (shared->elector.leads && history->mode == P2P_MODE_OPENING)
-		shared->opening_tenure = history->tenure;
+	if (shared->elector.leads && config->mode == P2P_MODE_OPENING)
+		shared->opening_tenure = config->tenure;
 	rp_election_announce(node);
 	has_chosen = rp_leadership_publish(node);
 	LWLockRelease(&shared->vote_lock);

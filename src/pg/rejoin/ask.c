@@ -82,7 +82,7 @@ RpAsking *
 rp_asking_begin(RpNode *node, bool is_automatic)
 {
 	RpAsking *asking = rp_secret_alloc(sizeof(RpAsking));
-	P2pId leader = rp_outcome(node)->record.history.leader.id;
+	P2pId leader = rp_outcome(node)->record.config.leader.id;
 	RpCatalog catalog;
 
 	rp_crypto_required();

@@ -2,15 +2,15 @@
  * restore.c
  *	  Lets a group begin again with the tables of one restored node.
  *
- * The group gets a new history, in which this node is the first member. The node keeps its key and
+ * The group starts over, with this node as its first member. The node keeps its key and
  * the id of the group, so that the other nodes can still authenticate it. It takes a random epoch,
- * so no vector, token or batch from before fits the new history. So nothing of the old history is
- * applied or published here, whichever node still has it.
+ * so no vector, token or batch from before fits the restored group. So no transaction from before
+ * is applied or published here, whichever node still has it.
  *
  * The other members are strangers now. replp2p.awaited_members lets each of them join once, by
  * rejoin() (join/admission/successor.c).
  *
- * Versions mean nothing in the new history. So handlers and merges are set again, as those of a
+ * Versions mean nothing in the restored group. So handlers and merges are set again, as those of a
  * dump are, and rows that had lost against others go to the conflict history. Placements name their
  * nodes, and stay as they are.
  */

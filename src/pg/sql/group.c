@@ -55,7 +55,7 @@
 #include "rejoin/rejoin.h"
 #include "rejoin/restore.h"
 #include "schema/send/key_index.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "sequences/numbers.h"
 #include "support/monotonic.h"
 #include "support/random.h"

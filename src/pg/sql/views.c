@@ -110,7 +110,7 @@ put_election(RpRow *row, const RpMember *member, int slot)
 {
 	RpNode *node = rp_node_current(); /* it may have gone since the view was taken */
 	RpOutcome *outcome = node != NULL ? rp_outcome(node) : palloc0_object(RpOutcome);
-	const P2pHistory *history = &outcome->record.history;
+	const P2pConfiguration *config = &outcome->record.config;
 	bool is_off = p2p_record_is_off(&outcome->record);
 	int priority = -1;
 
@@ -118,8 +118,8 @@ put_election(RpRow *row, const RpMember *member, int slot)
 		priority =
 			slot == RP_SELF ? rp_leader_priority : (int) (node->leadership->priorities[slot] - 1);
 	rp_row_datum(row, BoolGetDatum(rp_leader_slot(node, outcome) == slot), is_off);
-	rp_row_datum(row, BoolGetDatum(p2p_voters_have(&history->voters, &member->origin)), is_off);
-	rp_row_datum(row, Int64GetDatum((int64) history->term), is_off);
+	rp_row_datum(row, BoolGetDatum(p2p_voters_have(&config->voters, &member->origin)), is_off);
+	rp_row_datum(row, Int64GetDatum((int64) config->term), is_off);
 	rp_row_datum(row, Int32GetDatum(priority), is_off || priority < 0);
 	pfree(outcome);
 }

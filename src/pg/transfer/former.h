@@ -38,7 +38,7 @@ typedef struct RpFormer
 
 /*
  * Record the node in the transaction in which it leaves. Apply must not run. With is_known = false,
- * the group's history says nothing about the rows here. node is NULL after pg_upgrade.
+ * the group's change logs say nothing about the rows here. node is NULL after pg_upgrade.
  */
 void rp_former_record(RpNode *node, bool discards, bool is_known);
 /* Likewise for a node that has left in order, so that all members have its writes. */

@@ -53,7 +53,7 @@
 typedef struct Entry
 {
 	RpKeyHash hash;
-	P2pKeyHistory history;
+	P2pKeyActivity activity;
 	P2pUnit writer; /* one of those that the WAL names */
 	int nwrites;    /* in the WAL, and not judged yet */
 	bool is_judged;
@@ -75,7 +75,7 @@ struct RpUnsent
 	/* with a key */
 	RpTableKey key;
 	Relation index;
-	P2pKeyHistory history; /* that history_note() gives to a key */
+	P2pKeyActivity activity; /* that activity_note() gives to a key */
 	/* without a key */
 	Tuplestorestate *rows; /* that the group may lack */
 	uint64 sum;            /* of the hashes of all rows here, minus those of the sponsor */
@@ -156,34 +156,34 @@ snapshot_now(void)
  */
 
 static void
-history_note(RpUnsent *unsent, TupleTableSlot *key)
+activity_note(RpUnsent *unsent, TupleTableSlot *key)
 {
-	entry_of(unsent, rp_key_hash(unsent->open->map, key), HASH_ENTER)->history = unsent->history;
+	entry_of(unsent, rp_key_hash(unsent->open->map, key), HASH_ENTER)->activity = unsent->activity;
 }
 
 static void
-history_visit(TupleTableSlot *key, void *unsent)
+activity_visit(TupleTableSlot *key, void *unsent)
 {
-	row_visit(unsent, history_note, key);
+	row_visit(unsent, activity_note, key);
 }
 
 /* Ask the sponsor what the group has done to the keys. */
 static void
-history_ask(RpUnsent *unsent)
+activity_ask(RpUnsent *unsent)
 {
 	RpSince *since = &unsent->since;
 	const P2pOrigin *own = &since->base->former.origin;
 	P2pVector *after = palloc_object(P2pVector);
 
 	*after = *since->join->state;
-	unsent->history = P2P_KEY_CHANGED;
+	unsent->activity = P2P_KEY_CHANGED;
 	since->is_clear = rp_since_keys_visit(since, P2P_COPY_CHANGED_KEYS, after, unsent->open,
-										  history_visit, unsent);
+										  activity_visit, unsent);
 	/* if the former member has inserted a key, its delete here can be the later change */
 	(void) p2p_vector_set(after, own, p2p_vector_get(&since->join->vector, own));
-	unsent->history = P2P_KEY_INSERTED;
+	unsent->activity = P2P_KEY_INSERTED;
 	since->is_clear &= rp_since_keys_visit(since, P2P_COPY_INSERTED_KEYS, after, unsent->open,
-										   history_visit, unsent);
+										   activity_visit, unsent);
 }
 
 /* Visit the keys that the WAL names. */
@@ -249,7 +249,7 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 	RpOpenRelation *open = unsent->open;
 	RpKeyHash hash = rp_key_hash(open->map, key);
 	Entry *entry = entry_of(unsent, hash, HASH_FIND);
-	P2pKeyHistory history = entry != NULL ? entry->history : P2P_KEY_UNCHANGED;
+	P2pKeyActivity activity = entry != NULL ? entry->activity : P2P_KEY_UNCHANGED;
 	bool is_here = row_find(unsent, unsent->before, key, open->local);
 	bool is_there = row_find(unsent, unsent->after, key, open->found);
 	bool is_equal = is_here == is_there && (!is_here || values_hash(unsent, open->local).h1 ==
@@ -264,15 +264,15 @@ key_judge(RpUnsent *unsent, TupleTableSlot *key)
 		return;
 	/* it is probably a new row of the group */
 	if (!is_here && !since->written.knows_keys &&
-		(!since->is_clear || (!since->base->is_exact && history == P2P_KEY_CHANGED)))
+		(!since->is_clear || (!since->base->is_exact && activity == P2P_KEY_CHANGED)))
 	{
 		unsent->conflicts = unsent->may_restore_deleted = true;
 		return;
 	}
 	verdict = p2p_unsent_judge(is_here ? local_row_judge(unsent,
-														 !is_equal && history == P2P_KEY_UNCHANGED)
+														 !is_equal && activity == P2P_KEY_UNCHANGED)
 									   : P2P_ROW_MISSING,
-							   since->is_clear ? history : P2P_KEY_CHANGED, is_equal);
+							   since->is_clear ? activity : P2P_KEY_CHANGED, is_equal);
 	if (verdict == P2P_OUTDATED)
 		return;
 	if (is_here || since->is_clear || !rp_former_was_displaced(since->relid, hash))
@@ -313,7 +313,7 @@ static void
 keys_judge(RpUnsent *unsent, bool has_changed)
 {
 	if (unsent->since.is_clear)
-		history_ask(unsent);
+		activity_ask(unsent);
 	rp_table_key(unsent->open->rel, &unsent->key);
 	unsent->index = index_open(unsent->key.index, AccessShareLock);
 	if (unsent->since.written.knows_keys)

@@ -352,9 +352,9 @@ may_have_voids(RpJoin *join, const RpFormer *former)
 	return dot_ask(join, P2P_COPY_VOIDS, former, former->sent_position.seq + 1)->nrows > 0;
 }
 
-/* Return whether the sponsor has the history on which the rows here build. */
+/* Return whether the sponsor has the transactions on which the rows here build. */
 static bool
-history_is_shared(RpJoin *join, const RpFormer *former)
+base_is_shared(RpJoin *join, const RpFormer *former)
 {
 	if (former->origin.epoch == 0 || (join->state != NULL && !rp_sponsor_has_applied(join)))
 		return false;
@@ -394,7 +394,7 @@ base_prove(RpJoin *join, RpBase *base)
 
 	*former = rp_former_read();
 	rp_join_known_load(join);
-	if (!history_is_shared(join, former))
+	if (!base_is_shared(join, former))
 	{
 		*former = (RpFormer) {.discards = former->discards};
 		join->state = NULL;

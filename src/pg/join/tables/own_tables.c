@@ -24,7 +24,7 @@
 #include "transfer/lists.h"
 #include "transfer/receive_table.h"
 
-/* Return whether a table contains the history of members, handlers or turns. A relay needs it. */
+/* Return whether a table contains the log of members, handlers or turns. A relay needs it. */
 static bool
 is_about_group(const char *schema, const char *table)
 {

@@ -10,7 +10,7 @@
 #include "transfer/donor_session.h"
 
 /*
- * Copy the tables of replp2p with the history of members, handlers and schema changes, displaced
+ * Copy the tables of replp2p with the logs of members, handlers and schema changes, displaced
  * rows and siblings.
  */
 void rp_join_own_tables_copy(RpJoin *join);

@@ -422,7 +422,7 @@ step_copy(RpNode *node)
 	rp_join_phase(node, "admission", NULL);
 	admission_request(join);
 	snapshots_take(join);
-	rp_history_note(node, join->donor);
+	rp_configuration_note(node, join->donor);
 	rp_join_copy(join);
 	rp_peer_close(join->donor);
 	members_reload(node);
@@ -514,7 +514,7 @@ step_catch_up(RpNode *node)
 	rp_join_phase(node, "catching up", NULL);
 	copy_completion_report(join);
 	members_reload(node);
-	rp_history_await(node);
+	rp_configuration_await(node);
 	wait_for_target(node);
 	rp_unsent_publish(node);
 	rp_join_secret_remove(node->dboid);
@@ -539,7 +539,7 @@ step_rewind(RpNode *node)
 		rp_worker_wait(node, RP_WORKER_JOIN, COVER_WAIT_MS);
 	rp_join_phase(node, "connecting", NULL);
 	join = rp_rewind_open(node, LOCK_WAIT_MS);
-	(void) rp_history_learn(node, join->donor);
+	(void) rp_configuration_learn(node, join->donor);
 	/* the others must not keep their logs, or wait with an eviction, for a node that is stuck */
 	if (node->join->nfailures >= RP_REWIND_STUCK_FAILURES)
 		rp_rewind_pass(join);

@@ -129,10 +129,10 @@ rp_leader_slot(RpNode *node, const RpOutcome *outcome)
 {
 	const P2pTermRecord *record = &outcome->record;
 
-	if (record->history.mode != P2P_MODE_ON || record->chosen_tenure != record->history.tenure ||
+	if (record->config.mode != P2P_MODE_ON || record->chosen_tenure != record->config.tenure ||
 		rp_monotonic_us() >= outcome->led_until_us)
 		return -1;
-	return rp_member_by_origin(node, &record->history.leader);
+	return rp_member_by_origin(node, &record->config.leader);
 }
 
 uint64
@@ -199,12 +199,12 @@ election_publish(RpLeadership *shared)
 {
 	const P2pElector *e = &shared->elector;
 	uint64 before = pg_atomic_read_u64(&shared->election);
-	uint64 tenure = p2p_election_leads(e->state) ? e->record.history.tenure : before >> STATE_BITS;
+	uint64 tenure = p2p_election_leads(e->state) ? e->record.config.tenure : before >> STATE_BITS;
 	uint64 word = tenure << STATE_BITS | (1 + e->state);
 
 	if (p2p_election_leads(e->state))
 		pg_atomic_write_u64(&shared->lease_until_us, (uint64) e->lease_until_us);
-	pg_atomic_write_u32(&shared->is_alone, e->leads && e->record.history.voters.count == 1);
+	pg_atomic_write_u32(&shared->is_alone, e->leads && e->record.config.voters.count == 1);
 	return word != before && pg_atomic_exchange_u64(&shared->election, word) != word;
 }
 
@@ -292,7 +292,7 @@ rp_free_term(RpNode *node)
 {
 	RpOutcome *outcome = rp_outcome(node);
 	uint64 term = p2p_record_is_off(&outcome->record) && !outcome->record.has_led
-					  ? outcome->record.history.term
+					  ? outcome->record.config.term
 					  : PG_UINT64_MAX;
 
 	pfree(outcome);

@@ -18,7 +18,7 @@ typedef struct RpOutcome
 {
 	P2pTermRecord record;
 	P2pObstacle obstacle;
-	int64 led_until_us; /* until then the leader of the history has a lease; monotonic */
+	int64 led_until_us; /* until then the leader of the configuration has a lease; monotonic */
 	int64 confirmed_us; /* of a leader: p2p_terms_confirmed_us() */
 } RpOutcome;
 

@@ -1,14 +1,14 @@
 /*
  * events.c
- *	  Reports events to the history in shared memory, and keeps that history in a file.
+ *	  Reports events to the event log in shared memory, and keeps that log in a file.
  *
  *	  replp2p/<database oid>/events, in the format of core/p2p_event.c
  *
- * The history is no table, because events happen outside of transactions, and when the node cannot
- * commit. A crash can lose the events that gossip has neither saved nor sent. A node that has lost
- * the file gets the history from the other members.
+ * The event log is no table, because events happen outside of transactions, and when the node
+ * cannot commit. A crash can lose the events that gossip has neither saved nor sent. A node that
+ * has lost the file gets the event log from the other members.
  *
- * The history must never stop replication. So a failure to read or write the file is only logged.
+ * The event log must never stop replication. So a failure to read or write the file is only logged.
  */
 #include "postgres.h"
 

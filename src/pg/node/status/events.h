@@ -1,9 +1,9 @@
 /*
  * events.h
- *	  What has happened in the group: the history behind the view `events`.
+ *	  What has happened in the group: the event log behind the view `events`.
  *
- * Any process reports an event to shared memory. The gossip worker saves the history, and sends it
- * to the other members (gossip/events.c).
+ * Any process reports an event to shared memory. The gossip worker saves the event log, and sends
+ * it to the other members (gossip/events.c).
  */
 #ifndef RP_NODE_STATUS_EVENTS_H
 #define RP_NODE_STATUS_EVENTS_H
@@ -14,7 +14,7 @@
 
 #include "p2p_event.h"
 
-/* The history of a node, in shared memory. */
+/* The event log of a node, in shared memory. */
 typedef struct RpEvents
 {
 	LWLock lock;
@@ -82,13 +82,13 @@ uint64 rp_event_key(RpEventKind kind, const P2pOrigin *member, uint64 number);
 bool rp_events_hear(RpNode *node, const P2pBlock *events);
 
 /*
- * Add the saved history to shared memory, unless that was done. Call this before reading
+ * Add the saved event log to shared memory, unless that was done. Call this before reading
  * RpEvents.log. A file that cannot be read is logged, and counts as empty.
  */
 void rp_events_load(RpNode *node);
 /*
- * Save the history if it has changed. Only the gossip worker calls this, outside of transactions. A
- * failure is only logged, and a later call tries again.
+ * Save the event log if it has changed. Only the gossip worker calls this, outside of transactions.
+ * A failure is only logged, and a later call tries again.
  */
 void rp_events_save(RpNode *node);
 

@@ -28,7 +28,7 @@ typedef struct RpSchemaState
 	bool is_wanted;              /* a transaction of another member waits for the turn */
 	bool has_votes;              /* a living member still votes for this node */
 	uint64 admissions;           /* how often the waiting transactions were let in */
-	uint64 loaded_records;       /* the value of `records` that facts.history includes */
+	uint64 loaded_records;       /* the value of `records` that facts.turn_log includes */
 
 	/* Writers: the transactions that change the schema. Gossip moves those that it lets in. */
 	int nwaiting;

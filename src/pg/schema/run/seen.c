@@ -26,7 +26,7 @@
 #include "rows/key_hash.h"
 #include "schema/run/adapt.h"
 #include "schema/run/seen.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "server/compat_origins.h"
 #include "support/monotonic.h"
 #include "tables/replicated.h"

@@ -27,8 +27,8 @@
 #include "node/subjects/schema_state.h"
 #include "query/blocking.h"
 #include "query/catalog.h"
-#include "schema/turn/history.h"
 #include "schema/turn/lock.h"
+#include "schema/turn/turn_log.h"
 #include "schema/turn/turn_owner.h"
 #include "support/monotonic.h"
 #include "support/own_lock.h"
@@ -140,7 +140,7 @@ turn_enter(RpNode *node)
 	{
 		state->nentered += !mine.waits;
 		mine.number = state->turn.number;
-		mine.is_used = p2p_turn_compare(&mine.number, &state->facts.history.used) == 0;
+		mine.is_used = p2p_turn_compare(&mine.number, &state->facts.turn_log.used) == 0;
 		mine.waits = false;
 	}
 	else if (!mine.waits && rp_ddl_lock != RP_DDL_LOCK_FORCE)

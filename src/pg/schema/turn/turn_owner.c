@@ -62,7 +62,7 @@ rp_turn_leaders_are_applied(RpNode *node)
 		if (member->status == RP_MEMBER_ADMITTED ||
 			(member->status == RP_MEMBER_EVICTED && !rp_evict_is_settled(node)))
 			are_applied &= rp_origin_progress(node, slot).applied_seq >=
-						   p2p_vector_get(&outcome->record.history.cuts, &member->origin);
+						   p2p_vector_get(&outcome->record.config.cuts, &member->origin);
 	}
 	LWLockRelease(&node->lock);
 	pfree(outcome);
@@ -156,7 +156,7 @@ rp_get_schema_turn(PG_FUNCTION_ARGS)
 	rp_row_begin(&out, fcinfo);
 	if (view == NULL || !view->is_voting)
 		return (Datum) 0;
-	end = &view->facts.history.end;
+	end = &view->facts.turn_log.end;
 	for (uint32 i = 0; i < end->nvoters; i++)
 		(void) accumArrayResult(voters, CStringGetDatum(name_of(node, &end->voters[i])), false,
 								NAMEOID, CurrentMemoryContext);
@@ -186,7 +186,7 @@ view_find(RpNode *node)
 	LWLockRelease(&node->schema->lock);
 	view->next = own.next;
 	view->is_behind = !rp_turn_leaders_are_applied(node);
-	owner_consider(view, view->is_ours ? &facts->self : p2p_turn_user(&facts->history));
+	owner_consider(view, view->is_ours ? &facts->self : p2p_turn_user(&facts->turn_log));
 	owner_consider(view, own.vote.request != 0 ? &own.vote.member : NULL);
 	for (const P2pTurnMember *member = facts->members; member < facts->members + facts->nmembers;
 		 member++)
@@ -250,7 +250,7 @@ member_find(const P2pTurnFacts *facts, const P2pOrigin *origin)
 static char *
 missing_voters(RpNode *node, const P2pTurnFacts *facts)
 {
-	const P2pTurnEnd *end = &facts->history.end;
+	const P2pTurnEnd *end = &facts->turn_log.end;
 	StringInfo names = makeStringInfo();
 	uint32 halves = 0; /* the heir has half a vote more */
 

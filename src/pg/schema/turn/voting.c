@@ -4,15 +4,15 @@
  *
  * A turn message is a part of the member's signed state, so other members pass it on. One step is:
  *
- *	  read the history and the members -> hear the turn messages -> step -> let waiting transactions
- *	  in
+ *	  read the turn log and the members -> hear the turn messages -> step -> let waiting
+ *	  transactions in
  *		  -> flush the votes -> make the turn message; if the turn is over, commit its end and
  *		  repeat
  *
  * The gossip worker does all that. It never waits for apply, and it still runs during a shutdown.
  * Its P2pTurn is in shared memory, because transactions can be in the turn while it restarts.
  *
- * The history and the members must be of the same moment. An end can name a member that is not
+ * The turn log and the members must be of the same moment. An end can name a member that is not
  * loaded yet, and a settled eviction is of use only with all commands of that member. So a step is
  * left out if either has a commit that is not loaded. That commit wakes this worker again.
  */
@@ -28,7 +28,7 @@
 #include "node/status/faults.h"
 #include "node/status/maintenance.h"
 #include "node/subjects/schema_state.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "schema/turn/votes_file.h"
 #include "schema/turn/voting.h"
 #include "support/crashpoint.h"
@@ -40,15 +40,15 @@
 
 static P2pTurnMessage heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
 static P2pTurnFacts facts;
-static int slots[RP_MAX_MEMBERS];              /* of facts.members */
-static uint64 history_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.history */
-static bool is_settled = false;                /* the incarnation of this node */
+static int slots[RP_MAX_MEMBERS];               /* of facts.members */
+static uint64 turn_log_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.turn_log */
+static bool is_settled = false;                 /* the incarnation of this node */
 static bool is_step_owed = true;
 static int64 due_us = RP_NO_DEADLINE;
 
 static bool has_work(RpNode *node);
 static bool may_vote(RpNode *node);
-static void history_follow(RpNode *node);
+static void turn_log_follow(RpNode *node);
 static bool members_read(RpNode *node);
 static bool turn_advance(RpNode *node, P2pTurnEnd *end);
 static void messages_take(RpSchemaState *state);
@@ -82,7 +82,7 @@ rp_turn_voting_step(RpNode *node, bool is_due)
 	is_step_owed = true;
 	if (!may_vote(node))
 		return false;
-	history_follow(node);
+	turn_log_follow(node);
 	if (!members_read(node) || !turn_advance(node, &end))
 		return false;
 	is_step_owed = false;
@@ -108,7 +108,7 @@ has_work(RpNode *node)
 
 	return is_step_owed || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
 		   state->waits_since != state->turn_message.waits_since ||
-		   state->records != history_records || rp_shutdown_has_begun() ||
+		   state->records != turn_log_records || rp_shutdown_has_begun() ||
 		   facts.retires != rp_is_in_maintenance(node);
 }
 
@@ -142,9 +142,9 @@ may_vote(RpNode *node)
 	return may;
 }
 
-/* Read the history if it has a new record. */
+/* Read the turn log if it has a new record. */
 static void
-history_follow(RpNode *node)
+turn_log_follow(RpNode *node)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	uint64 records;
@@ -152,13 +152,13 @@ history_follow(RpNode *node)
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
 	records = node->schema->records;
 	LWLockRelease(&node->schema->lock);
-	if (records == history_records)
+	if (records == turn_log_records)
 		return;
 	StartTransactionCommand();
-	rp_turns_read(&facts.history);
+	rp_turns_read(&facts.turn_log);
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
-	history_records = records;
+	turn_log_records = records;
 }
 
 /* Copy the members to the facts. Returns false if shared memory lacks a change of them. */
@@ -194,7 +194,7 @@ members_read(RpNode *node)
 }
 
 /*
- * Take a step, unless the history has a new record by now. If the turn is over, *end is its end.
+ * Take a step, unless the turn log has a new record by now. If the turn is over, *end is its end.
  * Otherwise *end has no voters.
  */
 static bool
@@ -204,7 +204,7 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	int64 now_us = rp_monotonic_us();
 
 	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
-	if (state->records != history_records)
+	if (state->records != turn_log_records)
 	{
 		LWLockRelease(&state->lock);
 		return false;
@@ -223,7 +223,7 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	if (state->turn.phase == P2P_TURN_HOLDING)
 		due_us = (facts.is_busy || facts.is_idle ? now_us : state->left_us) + IDLE_US;
 	state->facts = facts;
-	state->loaded_records = history_records;
+	state->loaded_records = turn_log_records;
 	state->is_voting = true;
 	LWLockRelease(&state->lock);
 	ConditionVariableBroadcast(&state->changed_cv);

@@ -1,12 +1,12 @@
 /*
- * history.c
+ * turn_log.c
  *	  Which turns have been used and ended: the table replp2p.turns.
  *
  * The first schema transaction of a turn inserts a row, and so does the end of the turn. The rows
  * are replicated like any others. So a node has the end of a turn only after all its commands, and
- * the history commits together with what it describes. A join copies the table.
+ * the turn log commits together with what it describes. A join copies the table.
  *
- * A row of its own marks a turn as used, and not a column of the commands. So the history is also
+ * A row of its own marks a turn as used, and not a column of the commands. So the turn log is also
  * right on a node that skips a command, or has forgotten it.
  *
  * Only gossip reads the table (voting.c), whenever RpSchemaState.records has increased.
@@ -18,7 +18,7 @@
 #include "node/subjects/schema_state.h"
 #include "p2p_buf.h"
 #include "query/catalog.h"
-#include "schema/turn/history.h"
+#include "schema/turn/turn_log.h"
 #include "tables/replicated.h"
 
 /* The size of an encoded P2pOrigin. */
@@ -78,7 +78,7 @@ rp_turns_received(void)
 }
 
 void
-rp_turns_read(P2pTurnHistory *history)
+rp_turns_read(P2pTurnLog *turn_log)
 {
 	static RpStatement rows = {
 		"SELECT author_id, author_epoch, rank, forcer, count, members <> '', members"
@@ -87,7 +87,7 @@ rp_turns_read(P2pTurnHistory *history)
 	RpCatalog catalog;
 	uint64 n;
 
-	memset(history, 0, sizeof(*history));
+	memset(turn_log, 0, sizeof(*turn_log));
 	rp_catalog_open(&catalog);
 	n = rp_statement_run(&rows, NULL, 0);
 	for (uint64 i = 0; i < n; i++)
@@ -101,10 +101,10 @@ rp_turns_read(P2pTurnHistory *history)
 		if (DatumGetBool(rp_column(i, 6)))
 		{
 			end_read(i, &end);
-			p2p_turn_note_end(history, &end);
+			p2p_turn_note_end(turn_log, &end);
 		}
 		else
-			p2p_turn_note_command(history, &end.number, &author);
+			p2p_turn_note_command(turn_log, &end.number, &author);
 	}
 	rp_catalog_close(&catalog);
 }

@@ -1,9 +1,9 @@
 /*
- * history.h
+ * turn_log.h
  *	  Which turns have been used and ended: the table replp2p.turns.
  */
-#ifndef RP_SCHEMA_TURN_HISTORY_H
-#define RP_SCHEMA_TURN_HISTORY_H
+#ifndef RP_SCHEMA_TURN_TURN_LOG_H
+#define RP_SCHEMA_TURN_TURN_LOG_H
 
 #include "postgres.h"
 
@@ -23,8 +23,8 @@ void rp_turns_add_end(const P2pTurnEnd *end);
 /* Call this when apply has stored a row of another node. */
 void rp_turns_received(void);
 
-/* Read the history from the table. Needs a transaction. */
-void rp_turns_read(P2pTurnHistory *history);
+/* Read the turn log from the table. Needs a transaction. */
+void rp_turns_read(P2pTurnLog *turn_log);
 
 /* Delete the rows of earlier turns. The transaction must be one that capture ignores. */
 void rp_turns_forget(void);
@@ -32,4 +32,4 @@ void rp_turns_forget(void);
 /* Transaction callback: tell gossip that the table has a new row. */
 void rp_turns_xact_event(XactEvent event);
 
-#endif /* RP_SCHEMA_TURN_HISTORY_H */
+#endif /* RP_SCHEMA_TURN_TURN_LOG_H */
