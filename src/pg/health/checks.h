@@ -31,7 +31,7 @@ extern const RpCheck rp_checks[];
 const char *rp_check_name(const char *name);
 
 /*
- * Run one check, which adds its findings to run. An error in the check becomes a finding, too.
+ * Run one check, which adds its findings to `run`. An error in the check becomes a finding, too.
  * Call this in a transaction with a snapshot.
  */
 void rp_check_run(RpHealthRun *run, const RpCheck *check);
