@@ -2234,7 +2234,7 @@ COMMENT ON FUNCTION replp2p._different_rights IS
 -- Queries: the tables that a join copies (src/pg/transfer/lists.c, src/pg/transfer/list_columns.h)
 --
 
--- This combines rp_never_replicated() and rp_system_relation() of src/pg/tables/replicated.h, for
+-- This combines rp_never_replicated_reason() and rp_system_relation_reason() of src/pg/tables/replicated.h, for
 -- queries that must see the catalog in their own snapshot. The view tables has the same condition.
 CREATE FUNCTION replp2p._is_user_table(c pg_class, n pg_namespace)
 RETURNS boolean

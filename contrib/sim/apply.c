@@ -169,7 +169,7 @@ transaction_choose(Node *node)
 			continue;
 		}
 		if (!PLANTED(no_deps) &&
-			!p2p_follow_deps(t->deps, &world.origins[origin], applied_seq_of, node))
+			!p2p_follow_deps_are_applied(t->deps, &world.origins[origin], applied_seq_of, node))
 			continue;
 		transaction_begin(node, origin, t);
 		return true;

@@ -64,7 +64,7 @@ relay_of(Node *node, uint32_t origin)
 	uint8_t *known;
 
 	if (node->gossip.over_relay[origin])
-		(void) p2p_relay_is_late(trust, have_seq, world.tick, RELAY_TIMEOUT_TICKS);
+		(void) p2p_relay_detect_late(trust, have_seq, world.tick, RELAY_TIMEOUT_TICKS);
 	if (node->status == STATUS_CATCHUP || !p2p_relay_is_trusted(trust, world.tick))
 		return NONE;
 	for (uint32_t i = 0; i < world.nnodes; i++)

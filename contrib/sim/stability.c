@@ -88,7 +88,7 @@ stable_vector_find(Node *node, P2pVector *stable)
 			continue;
 		if (PLANTED(gossip_admission) && i != node->index && node->shared.states[i] == NULL)
 			continue;
-		(void) p2p_ack_ripen(ack, &world.origins[i], applied);
+		(void) p2p_ack_promote(ack, &world.origins[i], applied);
 		acks[n] = ack;
 		if (PLANTED(immature_acks) && (ack->has_waiting || ack->has_newest))
 		{

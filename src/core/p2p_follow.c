@@ -25,7 +25,8 @@
 
 /* Has this node applied everything that the transaction's origin had applied? */
 bool
-p2p_follow_deps(const P2pVector *deps, const P2pOrigin *origin, P2pAppliedSeq applied, void *arg)
+p2p_follow_deps_are_applied(const P2pVector *deps, const P2pOrigin *origin, P2pAppliedSeq applied,
+							void *arg)
 {
 	for (uint32_t i = 0; i < deps->count; i++)
 	{

@@ -11,8 +11,8 @@
 #include "p2p_vector.h"
 
 /*
- * Callback of p2p_follow_deps(). Returns the last seq of origin that this node has applied, or 0 if
- * the origin is not known.
+ * Callback of p2p_follow_deps_are_applied(). Returns the last seq of origin that this node has
+ * applied, or 0 if the origin is not known.
  */
 typedef uint64_t (*P2pAppliedSeq)(void *arg, const P2pOrigin *origin);
 
@@ -21,8 +21,8 @@ typedef uint64_t (*P2pAppliedSeq)(void *arg, const P2pOrigin *origin);
  * `applied` is called with arg to get the applied seq of each other origin. The caller must ensure
  * that the transactions of `origin` itself are applied in order.
  */
-bool p2p_follow_deps(const P2pVector *deps, const P2pOrigin *origin, P2pAppliedSeq applied,
-					 void *arg);
+bool p2p_follow_deps_are_applied(const P2pVector *deps, const P2pOrigin *origin,
+								 P2pAppliedSeq applied, void *arg);
 
 /*
  * Return whether apply must delay a transaction because its stamp is too far in the future. That is

@@ -151,7 +151,7 @@ p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq, int
 
 /* Is the relay late? If so, avoid relays for a while. */
 bool
-p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t timeout_us)
+p2p_relay_detect_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t timeout_us)
 {
 	if (trust->awaited_seq <= have_seq || now_us - trust->since_us < timeout_us)
 		return false;
@@ -165,7 +165,8 @@ p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64
 
 /* Is the relay slow? If so, replace it, or return to the first relay if it was the replacement. */
 bool
-p2p_relay_is_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq, int64_t now_us)
+p2p_relay_detect_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq,
+					  int64_t now_us)
 {
 	if (trust->awaited_seq <= have_seq || now_us - trust->asked_us < SLOW_AFTER_US)
 		return false;

@@ -60,7 +60,8 @@ void p2p_relay_expect(P2pRelayTrust *trust, uint64_t head_seq, uint64_t have_seq
  * and has delivered nothing for timeout_us. have_seq is the last delivered seq. If the relay is
  * late, all relays of this origin are avoided for a while, and for longer each time.
  */
-bool p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, int64_t timeout_us);
+bool p2p_relay_detect_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us,
+						   int64_t timeout_us);
 
 /*
  * Return whether `relay` is too slow: although it delivers, it has not delivered a transaction that
@@ -68,16 +69,19 @@ bool p2p_relay_is_late(P2pRelayTrust *trust, uint64_t have_seq, int64_t now_us, 
  * caller must choose a relay again, and skip the member for which p2p_relay_is_replaced() returns
  * true.
  */
-bool p2p_relay_is_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq,
-					   int64_t now_us);
+bool p2p_relay_detect_slow(P2pRelayTrust *trust, const P2pOrigin *relay, uint64_t have_seq,
+						   int64_t now_us);
 
 /*
- * Return whether `member` must not be chosen as the relay now, because p2p_relay_is_slow() has
+ * Return whether `member` must not be chosen as the relay now, because p2p_relay_detect_slow() has
  * recently found it too slow.
  */
 bool p2p_relay_is_replaced(const P2pRelayTrust *trust, const P2pOrigin *member, int64_t now_us);
 
-/* Record that the relay has delivered batches. This restarts the timeout of p2p_relay_is_late(). */
+/*
+ * Record that the relay has delivered batches. This restarts the timeout of
+ * p2p_relay_detect_late().
+ */
 void p2p_relay_advance(P2pRelayTrust *trust, int64_t now_us);
 
 /*

@@ -81,7 +81,7 @@ latest_heard(const P2pAck *ack)
 
 /* Promote the waiting acks that have become mature. Returns whether ack->mature has changed. */
 bool
-p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq)
+p2p_ack_promote(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq)
 {
 	bool moved = false;
 

@@ -42,7 +42,7 @@ void p2p_ack_hear(P2pAck *ack, const P2pOrigin *member, const P2pVector *vector)
  * Promote the waiting acks of `member` that have become mature. applied_seq is the member's last
  * transaction that this node has applied. Returns whether ack->mature has changed.
  */
-bool p2p_ack_ripen(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq);
+bool p2p_ack_promote(P2pAck *ack, const P2pOrigin *member, uint64_t applied_seq);
 
 /*
  * Compute the stable vector, which is the minimum of the mature acks of all members. acks has one

@@ -525,7 +525,7 @@ p2p_terms_order(P2pElector *e, P2pOrder order, const P2pOrigin *ordered)
 }
 
 bool
-p2p_terms_speaks(const P2pElector *e)
+p2p_terms_must_send(const P2pElector *e)
 {
 	return e->leads || e->facts.now_us < e->speaks_until_us ||
 		   (!own(e).is_bound && (e->state != P2P_ELECTION_FREE || is_eligible(e)));

@@ -21,7 +21,7 @@ void p2p_terms_reach(P2pElector *e, uint64_t tenure, const P2pVector *tail);
 void p2p_terms_step(P2pElector *e);
 
 /* Return whether this node has to send requests to all members. */
-bool p2p_terms_speaks(const P2pElector *e);
+bool p2p_terms_must_send(const P2pElector *e);
 /* Describe this node. The fields that only requests or only replies have are set to zero. */
 void p2p_terms_tell(const P2pElector *e, P2pVoteMessage *vote_message);
 /* Take a member's request. Returns the field `granted` of the reply. */

@@ -46,16 +46,16 @@ test_follow_waits_for_each_dependency(void **state)
 	P2pOrigin origin = node(3);
 
 	(void) state;
-	assert_true(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_true(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	vector_set(&deps, 1, 5);
 	vector_set(&deps, 2, 2);
-	assert_false(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_false(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	vector_set(&applied, 1, 5);
-	assert_false(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_false(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	vector_set(&applied, 2, 1);
-	assert_false(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_false(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	vector_set(&applied, 2, 2);
-	assert_true(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_true(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 }
 
 static void
@@ -67,10 +67,10 @@ test_follow_passes_over_the_origin_itself(void **state)
 
 	(void) state;
 	vector_set(&deps, 3, 9);
-	assert_true(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_true(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	/* an earlier epoch of the node is another origin */
 	origin.epoch = 2;
-	assert_false(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_false(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 }
 
 static void
@@ -82,9 +82,9 @@ test_follow_needs_nothing_of_an_unknown_origin_with_seq_0(void **state)
 
 	(void) state;
 	vector_set(&deps, 7, 0);
-	assert_true(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_true(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 	vector_set(&deps, 7, 1);
-	assert_false(p2p_follow_deps(&deps, &origin, applied_in, &applied));
+	assert_false(p2p_follow_deps_are_applied(&deps, &origin, applied_in, &applied));
 }
 
 static void

@@ -157,7 +157,7 @@ test_relay_that_keeps_up_is_trusted(void **state)
 
 		/* always behind the newest report of the origin, never behind the one a second before */
 		p2p_relay_expect(&trust, head, head - 500, now);
-		assert_false(p2p_relay_is_late(&trust, head + 500, now + SECOND, TIMEOUT_US));
+		assert_false(p2p_relay_detect_late(&trust, head + 500, now + SECOND, TIMEOUT_US));
 		assert_true(p2p_relay_is_trusted(&trust, now + SECOND));
 	}
 }
@@ -171,13 +171,13 @@ test_relay_that_lags_is_avoided(void **state)
 	p2p_relay_expect(&trust, 100, 90, SECOND);
 	/* a later report of the origin does not give the relay more time */
 	p2p_relay_expect(&trust, 200, 95, SECOND + SECOND / 2);
-	assert_false(p2p_relay_is_late(&trust, 99, 2 * SECOND - 1, TIMEOUT_US));
-	assert_true(p2p_relay_is_late(&trust, 99, 2 * SECOND, TIMEOUT_US));
+	assert_false(p2p_relay_detect_late(&trust, 99, 2 * SECOND - 1, TIMEOUT_US));
+	assert_true(p2p_relay_detect_late(&trust, 99, 2 * SECOND, TIMEOUT_US));
 	assert_false(p2p_relay_is_trusted(&trust, 2 * SECOND));
 	assert_false(p2p_relay_is_trusted(&trust, 32 * SECOND - 1));
 	assert_true(p2p_relay_is_trusted(&trust, 32 * SECOND));
 	/* a late relay is reported once */
-	assert_false(p2p_relay_is_late(&trust, 99, 3 * SECOND, TIMEOUT_US));
+	assert_false(p2p_relay_detect_late(&trust, 99, 3 * SECOND, TIMEOUT_US));
 }
 
 static void
@@ -194,7 +194,7 @@ test_relay_is_avoided_longer_each_time(void **state)
 
 		p2p_relay_expect(&trust, 100, 90, now);
 		now += TIMEOUT_US;
-		assert_true(p2p_relay_is_late(&trust, 90, now, TIMEOUT_US));
+		assert_true(p2p_relay_detect_late(&trust, 90, now, TIMEOUT_US));
 		avoided = trust.avoid_until_us - now;
 		assert_true(avoided == 600 * SECOND || avoided >= 2 * before);
 		now = trust.avoid_until_us;
@@ -204,7 +204,7 @@ test_relay_is_avoided_longer_each_time(void **state)
 	/* after the relay has delivered what was expected, the time to avoid it starts at 30 s again */
 	p2p_relay_expect(&trust, 100, 90, now);
 	p2p_relay_expect(&trust, 200, 150, now + 1);
-	assert_true(p2p_relay_is_late(&trust, 150, now + 1 + TIMEOUT_US, TIMEOUT_US));
+	assert_true(p2p_relay_detect_late(&trust, 150, now + 1 + TIMEOUT_US, TIMEOUT_US));
 	assert_int_equal(trust.avoid_until_us, now + 1 + TIMEOUT_US + 30 * SECOND);
 }
 
@@ -216,10 +216,10 @@ test_relay_nothing_is_awaited_of_others(void **state)
 	(void) state;
 	p2p_relay_expect(&trust, 100, 90, SECOND);
 	p2p_relay_forget(&trust);
-	assert_false(p2p_relay_is_late(&trust, 90, 100 * SECOND, TIMEOUT_US));
+	assert_false(p2p_relay_detect_late(&trust, 90, 100 * SECOND, TIMEOUT_US));
 	/* an origin that has nothing new */
 	p2p_relay_expect(&trust, 90, 90, SECOND);
-	assert_false(p2p_relay_is_late(&trust, 90, 100 * SECOND, TIMEOUT_US));
+	assert_false(p2p_relay_detect_late(&trust, 90, 100 * SECOND, TIMEOUT_US));
 }
 
 /*
@@ -239,13 +239,13 @@ test_relay_that_is_slow_is_replaced(void **state)
 	{
 		p2p_relay_expect(&trust, 1000 * (uint64_t) now, have++, now);
 		p2p_relay_advance(&trust, now);
-		assert_false(p2p_relay_is_late(&trust, have, now, TIMEOUT_US));
-		assert_false(p2p_relay_is_slow(&trust, &members[0], have, now));
+		assert_false(p2p_relay_detect_late(&trust, have, now, TIMEOUT_US));
+		assert_false(p2p_relay_detect_slow(&trust, &members[0], have, now));
 	}
-	assert_true(p2p_relay_is_slow(&trust, &members[0], have, now));
+	assert_true(p2p_relay_detect_slow(&trust, &members[0], have, now));
 	assert_true(p2p_relay_is_replaced(&trust, &members[0], now));
 	assert_false(p2p_relay_is_replaced(&trust, &members[1], now));
-	assert_false(p2p_relay_is_slow(&trust, &members[1], have, now + 59 * SECOND));
+	assert_false(p2p_relay_detect_slow(&trust, &members[1], have, now + 59 * SECOND));
 
 	/* the other one delivers everything: the first one is asked again only after ten minutes */
 	trust.awaited_seq = 0;
@@ -254,7 +254,7 @@ test_relay_that_is_slow_is_replaced(void **state)
 
 	/* the other one is as slow */
 	p2p_relay_expect(&trust, have + 100, have, now);
-	assert_true(p2p_relay_is_slow(&trust, &members[1], have, now + 60 * SECOND));
+	assert_true(p2p_relay_detect_slow(&trust, &members[1], have, now + 60 * SECOND));
 	for (int i = 0; i < 2; i++)
 		assert_false(p2p_relay_is_replaced(&trust, &members[i], now + 60 * SECOND));
 }

@@ -34,7 +34,7 @@ ripen(P2pAck *ack, int member, uint64_t applied_seq)
 {
 	P2pOrigin origin = node((uint32_t) member);
 
-	return p2p_ack_ripen(ack, &origin, applied_seq);
+	return p2p_ack_promote(ack, &origin, applied_seq);
 }
 
 static void

@@ -20,7 +20,7 @@ void displaced_walk(const History *history, Node *node, int self, bool partly);
 unsigned displaced_may_forget(const History *history, const Node *node, unsigned own,
 							  unsigned stable);
 /*
- * Return the node's own forgotten transactions that a restart can find again. rp_item_left()
+ * Return the node's own forgotten transactions that a restart can find again. rp_item_filter()
  * leaves out the others.
  */
 unsigned displaced_still_logged(const History *history, const Node *node, unsigned own);

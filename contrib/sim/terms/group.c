@@ -318,7 +318,7 @@ message_make(Group *g, int from, int to, Message *m)
 
 	/* a follower keeps its links alive */
 	if (from == to || (node->members >> to & 1) == 0 ||
-		(!p2p_terms_speaks(&node->e) && node->sponsor != 1 + to && g->now_us % 16 != 0))
+		(!p2p_terms_must_send(&node->e) && node->sponsor != 1 + to && g->now_us % 16 != 0))
 		return false;
 	p2p_terms_step(node_enter(g, from));
 	node_leave(g, from);

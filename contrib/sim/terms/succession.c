@@ -42,7 +42,7 @@ node_act(int i, bool asks_all)
 		for (int o = 0; o < g->n; o++)
 			while (node_pull(g, i, other, o))
 				;
-		if ((mute >> i & 1) == 0 && (asks_all || p2p_terms_speaks(&g->nodes[i].e)))
+		if ((mute >> i & 1) == 0 && (asks_all || p2p_terms_must_send(&g->nodes[i].e)))
 			messages_exchange(g, i, other);
 	}
 	if ((stalled >> i & 1) == 0 || g->nodes[i].e.leads)

@@ -190,7 +190,7 @@ rp_apply_main(Datum dboid)
 		if (rp_node_status(node) == RP_NODE_EVICTED)
 			proc_exit(0); /* an evicted node applies nothing any more */
 		if (rp_apply_rewinds && rp_node_status(node) == RP_NODE_ACTIVE)
-			rp_worker_renew(node, RP_WORKER_APPLY);
+			rp_worker_exit_for_restart(node, RP_WORKER_APPLY);
 		rp_apply_wake_reset();
 		for (int slot = 1; slot < node->nmembers; slot++)
 			progress |= origin_apply_ready(slot);
@@ -267,7 +267,7 @@ settings_refresh(void)
 	if (!node->schema->has_new_settings)
 		return;
 	node->schema->has_new_settings = false;
-	rp_worker_renew(node, RP_WORKER_APPLY);
+	rp_worker_exit_for_restart(node, RP_WORKER_APPLY);
 }
 
 /*
@@ -293,7 +293,7 @@ members_refresh(void)
 	nmembers = node->nmembers;
 	LWLockRelease(&node->lock);
 	if (node->is_releasing)
-		rp_worker_renew(node, RP_WORKER_APPLY); /* see free_slots.c */
+		rp_worker_exit_for_restart(node, RP_WORKER_APPLY); /* see free_slots.c */
 	known_generation = generation;
 	pg_atomic_write_u32(&node->apply_generation, (uint32) generation);
 	ConditionVariableBroadcast(&node->progress->applied_cv);

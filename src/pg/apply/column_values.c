@@ -119,7 +119,7 @@ row_takes_value(RpApplyTransaction *txn, RpOpenRelation *open)
 	P2pVersion version;
 
 	/* such tables keep rows outside of the table, or identify them by another key */
-	if (!map->has_key || map->by_former_key || rp_displaced_in(map->relid) ||
+	if (!map->has_key || map->by_former_key || rp_displaced_may_be_in_table(map->relid) ||
 		rp_handlers_of(map->relid) != NULL)
 		rp_unverified_add(map->relid);
 	if (!map->has_key || map->by_former_key || !rp_row_find(open, open->incoming, open->local))
@@ -274,7 +274,8 @@ written_visit(const RpPassItem *item, void *arg)
 		rp_map_has_column(rp_pass_map(item->table), debt->column - 1))
 		return true;
 	if (!rp_pass_keys(item, partition_columns(open), &keys) ||
-		!has_same_key(rp_pass_map(item->table), open->map) || rp_displaced_in(open->map->relid))
+		!has_same_key(rp_pass_map(item->table), open->map) ||
+		rp_displaced_may_be_in_table(open->map->relid))
 		rp_unverified_add(open->map->relid);
 	if (keys.new == NULL)
 		return true;

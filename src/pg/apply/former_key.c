@@ -203,7 +203,7 @@ displaced_remove(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 {
 	ListCell *cell;
 
-	if (!rp_displaced_in(open->map->relid))
+	if (!rp_displaced_may_be_in_table(open->map->relid))
 		return;
 	foreach(cell, rp_displaced_list(open->map->relid, NULL, INT_MAX))
 	{
@@ -250,7 +250,7 @@ place_is_free(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot **ot
 {
 	RpRelationMap *map = open->map;
 
-	(void) rp_apply_deletes_complete(txn, map->relid);
+	(void) rp_apply_deletes_catch_up(txn, map->relid);
 	*other = open->image;
 	if (rp_displaced_find(open, open->incoming, version, open->image))
 		return rp_row_has_former_key(txn, open, open->image, version);

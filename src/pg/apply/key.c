@@ -116,7 +116,8 @@ static bool
 key_is_plain(RpOpenRelation *open, TupleTableSlot *key)
 {
 	return rp_handlers_of(open->map->relid) == NULL &&
-		   !(rp_displaced_in(open->map->relid) && rp_displaced_key(rp_key_hash(open->map, key)));
+		   !(rp_displaced_may_be_in_table(open->map->relid) &&
+			 rp_displaced_may_have_key(rp_key_hash(open->map, key)));
 }
 
 /*
@@ -172,7 +173,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 			if (!store_optimistic(txn, open, false))
 				return false;
 			/* if the index was complete, the tombstone above is still the greatest one */
-			if (rp_apply_deletes_complete(txn, relid))
+			if (rp_apply_deletes_catch_up(txn, relid))
 				rp_insert_reconsider(txn, open, op, key);
 			break;
 		case P2P_UPDATE_ROW:
@@ -330,7 +331,7 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 	here.row = rp_version_of(txn->node, &row);
 	/* a client may have deleted the row as well, and that is a conflict */
 	if (op == P2P_OP_DELETE && !here.row_exists)
-		(void) rp_apply_deletes_complete(txn, open->map->relid);
+		(void) rp_apply_deletes_catch_up(txn, open->map->relid);
 	if (rp_keyindex_tombstone(open->map->relid, hash, &tombstone))
 		here.tombstone = rp_version_of(txn->node, &tombstone);
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
@@ -403,7 +404,7 @@ insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tup
 	P2pKeyState here = {0};
 	P2pDecision decision;
 
-	(void) rp_apply_deletes_complete(txn, open->map->relid);
+	(void) rp_apply_deletes_catch_up(txn, open->map->relid);
 	if (!rp_keyindex_tombstone(open->map->relid, rp_key_hash(open->map, key), &tombstone) ||
 		rp_slot_version_compare(&tombstone, &txn->slot_version) <= 0)
 		return false;

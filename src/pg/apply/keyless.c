@@ -198,7 +198,7 @@ table_of(RpApplyTransaction *txn, Oid relid)
 	table->query.txn = txn;
 	table->query.relid = relid;
 	/* the table lock blocks further local truncates */
-	(void) rp_apply_deletes_complete(txn, relid);
+	(void) rp_apply_deletes_catch_up(txn, relid);
 	if (rp_keyindex_tombstone(relid, (RpKeyHash) {0}, &table->truncated))
 		table->query.truncated = rp_version_of(txn->node, &table->truncated);
 	return table;

@@ -111,7 +111,7 @@ tables_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written, RpRel
 		if (maps[i] == NULL || maps[i]->relid != written->tables[i].relid)
 			return false;
 		if (set->tables[i].has_inserts)
-			(void) rp_apply_deletes_complete(&(RpApplyTransaction) {.node = node}, maps[i]->relid);
+			(void) rp_apply_deletes_catch_up(&(RpApplyTransaction) {.node = node}, maps[i]->relid);
 		rp_displaced_touch(maps[i]->relid);
 	}
 	return true;
@@ -131,7 +131,7 @@ keys_certify(RpNode *node, const RpChangeSet *set, RpChangeSet *written)
 
 		if (change->is_superseded)
 			continue;
-		if (rp_displaced_in(relid) && rp_displaced_key(key))
+		if (rp_displaced_may_be_in_table(relid) && rp_displaced_may_have_key(key))
 			return false;
 		if (rp_keyindex_tombstone(relid, key, &known) && !has_seen(node, set, judge, &known))
 			return false;

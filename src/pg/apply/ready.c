@@ -87,7 +87,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 		*state = RP_APPLY_HELD;
 		rp_apply_wake_by(rp_monotonic_us() + HELD_RECHECK_MS * INT64CONST(1000));
 	}
-	else if (!p2p_follow_deps(*deps, &member->origin, applied_seq_of, NULL))
+	else if (!p2p_follow_deps_are_applied(*deps, &member->origin, applied_seq_of, NULL))
 		*state = RP_APPLY_WAITING;
 	else if (capture_is_late(origin->capture_lsn))
 	{

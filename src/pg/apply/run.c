@@ -109,7 +109,7 @@ row_fits_run(RpApplyTransaction *txn, RpOpenRelation *open)
 
 	return !txn->careful &&
 		   (txn->is_parallel ? open->only_stores : open->plain && open->key_alone) &&
-		   open->map->insert_lookups == 0 && !rp_displaced_in(relid) &&
+		   open->map->insert_lookups == 0 && !rp_displaced_may_be_in_table(relid) &&
 		   rp_handlers_of(relid) == NULL &&
 		   !rp_keyindex_tombstone(relid, rp_key_hash(open->map, open->incoming), &tombstone);
 }
@@ -207,7 +207,7 @@ run_store(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset **met)
 static void
 run_reconsider(RpApplyTransaction *txn, RpOpenRelation *open, Bitmapset *met)
 {
-	bool deletes = rp_apply_deletes_complete(txn, open->map->relid);
+	bool deletes = rp_apply_deletes_catch_up(txn, open->map->relid);
 
 	if (!deletes && met == NULL)
 		return;

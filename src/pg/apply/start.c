@@ -124,7 +124,7 @@ indexes_load(RpNode *node)
 	PopActiveSnapshot();
 	CommitTransactionCommand();
 	rp_keysets_commit();
-	rp_apply_deletes_known_to(captured);
+	rp_apply_deletes_set_known(captured);
 }
 
 void

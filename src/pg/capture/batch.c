@@ -244,7 +244,7 @@ vector_copy(P2pVector *to, const P2pVector *from)
 
 /* Prepare for a replicated change: begin the transaction, or a new part of a large one. */
 void
-rp_transaction_change(RpCapture *capture)
+rp_transaction_change_prepare(RpCapture *capture)
 {
 	if (!capture->tx.open)
 		rp_transaction_begin(capture);
@@ -525,7 +525,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	if (!plain || capture->appended)
 		capture->repeatable = false;
 	capture->appended = true;
-	rp_life_sign(capture->node, &capture->node->leadership->capture_us);
+	rp_liveness_report(capture->node, &capture->node->leadership->capture_us);
 	if (capture->oldest_seq == 0)
 		capture->oldest_seq = span.first_seq;
 	pg_atomic_fetch_add_u64(&stats->captured_bytes, batch.raw_length);
@@ -582,14 +582,14 @@ rp_capture_flush(RpCapture *capture)
 		RP_CRASH_POINT("capture_after_write");
 	}
 	else
-		rp_capture_sync(capture);
+		rp_capture_log_flush(capture);
 	capture->appended = false;
 
 	rp_ahead_flush_await(capture);
 	pending_versions_put(capture);
 	rp_capture_publish(capture);
-	if (capture->unsynced >= RP_UNSYNCED_BATCHES || rp_capture_sync_is_due(capture))
-		rp_capture_sync(capture);
+	if (capture->unsynced >= RP_UNSYNCED_BATCHES || rp_capture_log_flush_is_due(capture))
+		rp_capture_log_flush(capture);
 	if (!capture->started && capture->seq >= capture->start_seq + RP_UNSYNCED_BATCHES)
 		capture->started = true;
 	rp_log_prepare(capture->writer);
@@ -598,14 +598,14 @@ rp_capture_flush(RpCapture *capture)
 
 /* Has the oldest batch that was published without an fsync waited for SYNC_DELAY_US? */
 bool
-rp_capture_sync_is_due(const RpCapture *capture)
+rp_capture_log_flush_is_due(const RpCapture *capture)
 {
 	return capture->unsynced > 0 && rp_monotonic_us() - capture->unsynced_us >= SYNC_DELAY_US;
 }
 
 /* Append a position record, and make the log durable. */
 void
-rp_capture_sync(RpCapture *capture)
+rp_capture_log_flush(RpCapture *capture)
 {
 	RpNode *node = capture->node;
 

@@ -40,7 +40,7 @@ uint32 rp_body_describe(RpCapture *capture, P2pRelation *relation, size_t size);
  * a new part of the open transaction if the body is full. Call this before each change that does
  * not go to a spool.
  */
-void rp_transaction_change(RpCapture *capture);
+void rp_transaction_change_prepare(RpCapture *capture);
 /*
  * Begin writing the transaction of the current commit record into capture->body. The transaction
  * gets its seq, stamp and deps, and becomes the open transaction (capture->tx).
@@ -76,12 +76,12 @@ void rp_capture_flush(RpCapture *capture);
  * continues from the last such record. The log must not end with a part of an unfinished
  * transaction.
  */
-void rp_capture_sync(RpCapture *capture);
+void rp_capture_log_flush(RpCapture *capture);
 /*
- * Return whether rp_capture_sync() is due because a published batch has waited too long to be
+ * Return whether rp_capture_log_flush() is due because a published batch has waited too long to be
  * flushed to disk.
  */
-bool rp_capture_sync_is_due(const RpCapture *capture);
+bool rp_capture_log_flush_is_due(const RpCapture *capture);
 /*
  * Publish capture's progress in shared memory, and wake the processes that wait for it. No
  * transaction may be waiting for rp_capture_flush().

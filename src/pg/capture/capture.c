@@ -223,8 +223,8 @@ sync_at_end(int code, Datum arg)
 
 	(void) code;
 	if (capture->unsynced > 0 && !capture->tx.open && !capture->appended &&
-		capture->body.first_seq == 0 && rp_log_is_sound(capture->writer))
-		rp_capture_sync(capture);
+		capture->body.first_seq == 0 && rp_log_writer_is_usable(capture->writer))
+		rp_capture_log_flush(capture);
 }
 
 /* Allocate the state of this process, in a context that lives as long as the worker. */
@@ -336,7 +336,7 @@ protocol_follow(RpCapture *capture)
 		return;
 	Assert(capture->body.first_seq == 0 && !capture->appended && !capture->tx.open);
 	capture->protocol = version;
-	rp_capture_sync(capture);
+	rp_capture_log_flush(capture);
 	ereport(LOG, errmsg("change log of this node now uses protocol version %d", version));
 }
 
@@ -746,7 +746,8 @@ position_is_due(RpCapture *capture)
 	return capture->remote_commits >= POSITION_REMOTE_COMMITS ||
 		   (capture->synced_lsn < capture->release_lsn &&
 			capture->release_lsn <= capture->done_lsn) ||
-		   time_is_up(capture->synced_us, POSITION_INTERVAL_MS) || rp_capture_sync_is_due(capture);
+		   time_is_up(capture->synced_us, POSITION_INTERVAL_MS) ||
+		   rp_capture_log_flush_is_due(capture);
 }
 
 /* Is it time to confirm the slot? */

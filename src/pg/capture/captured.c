@@ -126,7 +126,7 @@ rp_capture_forget_released(RpCapture *capture)
 		rp_progress_write_end(node);
 	}
 	capture->confirm_lsn = InvalidXLogRecPtr; /* confirm_noted may refer to these slots */
-	rp_capture_sync(capture);
+	rp_capture_log_flush(capture);
 	pg_atomic_write_u32(&node->capture_forgets, 0);
 }
 

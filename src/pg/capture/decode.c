@@ -395,7 +395,7 @@ plugin_stream_stop(LogicalDecodingContext *ctx, ReorderBufferTXN *txn)
 	if (!IsTransactionState())
 		rp_feed_run_interrupted(txn->xid);
 	rp_spool_stop(ctx->output_plugin_private);
-	rp_decode_relation_check();
+	rp_decode_relations_recover();
 }
 
 /* Note the subtransaction of the next change, and make sure that the server reports its abort. */
@@ -447,9 +447,9 @@ static void
 change_begin(RpCapture *capture)
 {
 	if (capture->spool != NULL)
-		rp_spool_change(capture, subtransaction);
+		rp_spool_change_prepare(capture, subtransaction);
 	else
-		rp_transaction_change(capture);
+		rp_transaction_change_prepare(capture);
 }
 
 /* Count a change that is complete. */
@@ -457,7 +457,7 @@ static void
 change_end(RpCapture *capture, int64 rows)
 {
 	if (capture->spool != NULL)
-		rp_spool_changed(capture, rows);
+		rp_spool_change_end(capture, rows);
 	else
 		capture->tx.changes += rows;
 }

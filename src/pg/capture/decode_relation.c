@@ -164,7 +164,7 @@ rp_decode_relations_release(void)
 
 /* Invalidate all entries if one is incomplete: it is marked as valid while it is being built. */
 void
-rp_decode_relation_check(void)
+rp_decode_relations_recover(void)
 {
 	if (building)
 		relations_forget();
@@ -279,7 +279,7 @@ relation_is_replicated(RpDecodeRelation *entry, Relation relation)
 				 strcmp(name, RP_SENT_NOTIFICATIONS) == 0);
 	entry->is_schema_log = ours && strcmp(name, RP_SCHEMA_LOG) == 0;
 	return relation->rd_rel->relkind == RELKIND_RELATION &&
-		   rp_never_replicated(entry->relid, relation->rd_rel) == NULL &&
+		   rp_never_replicated_reason(entry->relid, relation->rd_rel) == NULL &&
 		   (ours || !rule_holds(entry->relid, 0));
 }
 

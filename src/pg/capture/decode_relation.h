@@ -90,7 +90,7 @@ void rp_decode_relations_release(void);
  * Invalidate all cached tables if an ERROR has left an entry half built. Call this after a decoding
  * callback that may have ended with an ERROR.
  */
-void rp_decode_relation_check(void);
+void rp_decode_relations_recover(void);
 /*
  * Invalidate all cached tables. Call this when a change of replp2p.excluded_tables or
  * replp2p.table_handlers is decoded.

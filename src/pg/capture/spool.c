@@ -159,7 +159,7 @@ spool_make(RpCapture *capture, TransactionId xid)
 
 /* Prepare for a replicated change: end a full chunk, and remember where a subtransaction begins. */
 void
-rp_spool_change(RpCapture *capture, TransactionId xid)
+rp_spool_change_prepare(RpCapture *capture, TransactionId xid)
 {
 	RpSpool *spool = capture->spool;
 
@@ -201,7 +201,7 @@ start_add(RpSpool *spool, TransactionId xid, size_t offset)
 
 /* Count a replicated change as complete. */
 void
-rp_spool_changed(RpCapture *capture, int64 rows)
+rp_spool_change_end(RpCapture *capture, int64 rows)
 {
 	if (capture->chunk.writer.overflow)
 		elog(ERROR, "could not encode a change for a spool");

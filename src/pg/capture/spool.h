@@ -29,12 +29,12 @@ void rp_spool_stop(RpCapture *capture);
  * full, and remembers where each subtransaction begins. xid is the transaction or subtransaction
  * that made the change.
  */
-void rp_spool_change(RpCapture *capture, TransactionId xid);
+void rp_spool_change_prepare(RpCapture *capture, TransactionId xid);
 /*
  * Mark the change that was just encoded for the open spool as complete, and add `rows` to the
  * spool's count of changed rows. Call this after each replicated change.
  */
-void rp_spool_changed(RpCapture *capture, int64 rows);
+void rp_spool_change_end(RpCapture *capture, int64 rows);
 /*
  * Remove the changes of the aborted subtransaction xid from the spool of the top-level transaction
  * `top`. If xid equals top, remove the whole spool.

@@ -281,7 +281,7 @@ rp_comparison_next(RpComparison *comparison)
 }
 
 void
-rp_comparison_return(RpComparison *comparison, const P2pPiece *piece)
+rp_comparison_revisit(RpComparison *comparison, const P2pPiece *piece)
 {
 	comparison->piece = *piece;
 	comparison->piece.limit = 0;
@@ -342,7 +342,7 @@ answer_collect(RpOther *other, StringInfo answer)
 
 	initStringInfo(answer);
 	other->error = NULL;
-	rp_peer_session_hurry(other->session, REPLY_MS);
+	rp_peer_session_timeout_set(other->session, REPLY_MS);
 	for (;;)
 	{
 		switch (rp_peer_answer_next(other->session, &complete, &bytes, &length, &other->error))

@@ -94,7 +94,7 @@ bool rp_comparison_next(RpComparison *comparison);
  * Make an earlier piece of the table current again, and hash its local rows. No member may shorten
  * the piece this time.
  */
-void rp_comparison_return(RpComparison *comparison, const P2pPiece *piece);
+void rp_comparison_revisit(RpComparison *comparison, const P2pPiece *piece);
 /*
  * Open the current piece of the local table for reading, in a snapshot that includes the vector
  * `covers`. The caller must pass *look to rp_look_end() (look.h).

@@ -152,7 +152,7 @@ rp_serve_environment(RpNode *node, P2pCompareWhat what, StringInfo reply)
 	RpCatalog catalog;
 	uint64 n;
 
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	rp_answer_begin(&answer, node, reply);
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	rp_catalog_open(&catalog);

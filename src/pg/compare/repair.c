@@ -629,7 +629,7 @@ pieces_check(Repair *repair, const List *different)
 	{
 		int64 found;
 
-		rp_comparison_return(repair->comparison, lfirst(cell));
+		rp_comparison_revisit(repair->comparison, lfirst(cell));
 		if (!rp_comparison_run(repair->comparison, &repair->donor))
 			donor_error(repair);
 		found = hash_get_num_entries(repair->comparison->found);
@@ -661,7 +661,7 @@ pass_run(Repair *repair)
 	comparison_begin(repair);
 	foreach(cell, repair->pieces)
 	{
-		rp_comparison_return(repair->comparison, lfirst(cell));
+		rp_comparison_revisit(repair->comparison, lfirst(cell));
 		piece_repair(repair, &different);
 	}
 	while (repair->pieces == NIL)

@@ -39,7 +39,7 @@ static RpOther *
 donor_required(RpNode *node, const char *name)
 {
 	int slot = name == NULL ? -1 : rp_member_find(node, name);
-	List *members = name != NULL && slot < 0 ? NIL : rp_verify_members(node, slot);
+	List *members = name != NULL && slot < 0 ? NIL : rp_members_to_verify(node, slot);
 
 	if (slot == RP_SELF)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -193,12 +193,12 @@ repair_await(RpNode *node, Oid relid, const RpOther *donor, FunctionCallInfo fci
 static List *
 tables_required(Oid relid, const char *function)
 {
-	ReleaseSysCache(rp_own_relation(relid));
+	ReleaseSysCache(rp_owned_relation_required(relid));
 	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		ereport(ERROR, errcode(ERRCODE_ACTIVE_SQL_TRANSACTION),
 				errmsg("cannot execute %s in a transaction that has written", function),
 				errhint("COMMIT first."));
-	return rp_verify_table(relid);
+	return rp_tables_to_verify(relid);
 }
 
 /*

@@ -49,7 +49,7 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	uint8 state = P2P_SCHEMA_UNSETTLED;
 	ListCell *cell;
 
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	rp_answer_begin(&answer, node, reply);
 	rp_answer_keep(&answer, P2P_COMPARE_MAX_ANSWER);
 	rp_vector_applied(node, &schema->vector);

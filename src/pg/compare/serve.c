@@ -320,7 +320,7 @@ rp_serve_compare(RpNode *node, const P2pCompare *compare, StringInfo reply)
 										   compare->schema, compare->table));
 		return;
 	}
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	/* first, because the rows may be dropped while we wait */
 	LockRelationOid(relid, AccessShareLock);
 	if (rp_table_aside(relid) != RP_NOT_ASIDE)

@@ -96,7 +96,7 @@ typedef struct ShownTable
 } ShownTable;
 
 List *
-rp_verify_members(RpNode *node, int only)
+rp_members_to_verify(RpNode *node, int only)
 {
 	List *members = NIL;
 
@@ -620,7 +620,7 @@ readable_required(Oid relid)
 }
 
 List *
-rp_verify_table(Oid relid)
+rp_tables_to_verify(Oid relid)
 {
 	List *tables = NIL;
 	ListCell *cell;
@@ -645,7 +645,7 @@ static List *
 named_tables(Oid relid)
 {
 	if (get_rel_relkind(relid) != RELKIND_MATVIEW)
-		return rp_verify_table(relid);
+		return rp_tables_to_verify(relid);
 	readable_required(relid);
 	return list_make1_oid(relid);
 }
@@ -770,6 +770,6 @@ rp_verify(PG_FUNCTION_ARGS)
 	List *tables = PG_ARGISNULL(0) ? all_tables() : named_tables(PG_GETARG_OID(0));
 
 	copies_required(tables);
-	(void) rp_verify_run(node, tables, rp_verify_members(node, -1), true, fcinfo);
+	(void) rp_verify_run(node, tables, rp_members_to_verify(node, -1), true, fcinfo);
 	return (Datum) 0;
 }

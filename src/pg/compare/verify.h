@@ -16,12 +16,12 @@
  * Return the other members to compare with, as a list of RpOther. These are all admitted members
  * except relays. If `only` is not negative, consider only the member in that slot.
  */
-List *rp_verify_members(RpNode *node, int only);
+List *rp_members_to_verify(RpNode *node, int only);
 /*
  * Return the OIDs of the tables to compare for relid: the table itself, or its leaf partitions if
  * it is partitioned. ERROR if the table is not replicated, or if the user may not read it.
  */
-List *rp_verify_table(Oid relid);
+List *rp_tables_to_verify(Oid relid);
 /*
  * Compare `tables` (OIDs) with `members` (RpOther), and put the rows that differ into the result
  * set of the SQL function call fcinfo. Returns the number of keys that differ. If `record` is set,

@@ -308,7 +308,7 @@ rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row, const RpSlotVe
 }
 
 bool
-rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version)
+rp_displaced_pin_find(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version)
 {
 	static RpStatement select = {"SELECT node_id, epoch, seq, stamp FROM replp2p.displacing_rows"
 								 " WHERE relation = $1 AND key_hash = $2",
@@ -316,7 +316,7 @@ rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *ve
 	RpRelationMap *maps[] = {open->map, rp_former_key(open->map->relid)};
 	bool found = false;
 
-	if (!rp_displaced_in(open->map->relid))
+	if (!rp_displaced_may_be_in_table(open->map->relid))
 		return false;
 	for (size_t i = 0; i < lengthof(maps) && maps[i] != NULL && !found; i++)
 	{
@@ -367,10 +367,10 @@ rp_displaced_find(RpOpenRelation *open, TupleTableSlot *key, RpSlotVersion *vers
 {
 	RpKeyHash hash;
 
-	if (!rp_displaced_in(open->map->relid))
+	if (!rp_displaced_may_be_in_table(open->map->relid))
 		return false;
 	hash = rp_key_hash(open->map, key);
-	return rp_displaced_key(hash) && row_fetch(open, hash, version, out);
+	return rp_displaced_may_have_key(hash) && row_fetch(open, hash, version, out);
 }
 
 void
@@ -391,7 +391,7 @@ rp_displaced_drop(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 {
 	RpKeyHash hash = rp_key_hash(open->map, key);
 
-	if (rp_displaced_key(hash))
+	if (rp_displaced_may_have_key(hash))
 		rp_displaced_forget(open->map->relid, hash);
 	rp_displaced_touch(open->map->relid);
 }
@@ -450,7 +450,7 @@ rp_displaced_truncate(RpApplyTransaction *txn, Oid relid)
 {
 	RpArg args[] = {arg_table(relid), ARGS_VERSION(txn->version)};
 
-	if (!rp_displaced_in(relid))
+	if (!rp_displaced_may_be_in_table(relid))
 		return;
 	rp_displaced_touch(relid);
 	rp_catalog_execute("DELETE FROM replp2p.displaced_rows WHERE relation = $1"
@@ -560,7 +560,7 @@ rp_displaced_open(Oid relid)
 void
 rp_displaced_rekey(Oid relid)
 {
-	if (rp_displaced_in(relid))
+	if (rp_displaced_may_be_in_table(relid))
 		rp_displaced_try(relid, table_rehash, "the displaced rows");
 }
 

@@ -59,7 +59,7 @@ void rp_displaced_pin_renew(RpOpenRelation *open, TupleTableSlot *row,
  * Set *version to the version that rp_displaced_pin() has stored for the key of row. Return false
  * if the key has no pin.
  */
-bool rp_displaced_pinned(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
+bool rp_displaced_pin_find(RpOpenRelation *open, TupleTableSlot *row, RpSlotVersion *version);
 /*
  * Compute the key hashes of a table's displaced rows and pins again. Call after the table has got
  * another key, or a key column has got another type.

@@ -84,13 +84,13 @@ rp_displaced_filters_add(Oid relid, RpKeyHash hash)
 }
 
 bool
-rp_displaced_in(Oid relid)
+rp_displaced_may_be_in_table(Oid relid)
 {
 	return table_find(relid) != NULL;
 }
 
 bool
-rp_displaced_key(RpKeyHash hash)
+rp_displaced_may_have_key(RpKeyHash hash)
 {
 	return !rp_displaced_is_empty() && hash_search(keys, &hash, HASH_FIND, NULL) != NULL;
 }

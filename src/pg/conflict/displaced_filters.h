@@ -15,9 +15,9 @@
  */
 void rp_displaced_filters_add(Oid relid, RpKeyHash hash);
 /* Return whether the table may have displaced rows. Reads memory only. */
-bool rp_displaced_in(Oid relid);
+bool rp_displaced_may_be_in_table(Oid relid);
 /* Return whether the key with this hash may have a displaced row. Reads memory only. */
-bool rp_displaced_key(RpKeyHash hash);
+bool rp_displaced_may_have_key(RpKeyHash hash);
 /* Return whether it is certain that no table has displaced rows. */
 bool rp_displaced_is_empty(void);
 /* Return whether rp_displaced_is_dirty() is true for any table. */

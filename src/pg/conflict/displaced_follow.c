@@ -409,7 +409,7 @@ neighbour_pin(Walk *walk, RpOpenRelation *open, const RpNeighbour *other)
 	bool is_pinned;
 	Pin *pin = hash_search(walk->pins, &hash, HASH_ENTER, &is_pinned);
 
-	is_pinned = is_pinned || rp_displaced_pinned(open, other->row, &pin->version);
+	is_pinned = is_pinned || rp_displaced_pin_find(open, other->row, &pin->version);
 	if (!is_pinned || rp_slot_version_compare(&other->version, &pin->version) != 0)
 		rp_displaced_pin(open, other->row, &other->version);
 	pin->version = other->version;
@@ -536,7 +536,7 @@ row_is_superseded(RpApplyTransaction *txn, RpOpenRelation *open)
 static void
 row_confirm(RpApplyTransaction *txn, RpOpenRelation *open, const RpDisplacedRow *row)
 {
-	rp_apply_deletes_complete(txn, open->map->relid);
+	rp_apply_deletes_catch_up(txn, open->map->relid);
 	if (!rp_displaced_is_superseded(open->map->relid, row))
 		return;
 	CommandCounterIncrement();

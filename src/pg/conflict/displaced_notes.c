@@ -100,21 +100,21 @@ rp_displaced_visit(const RpPassItem *item)
 			Oid relid = rp_pass_relid(item->tables[i]);
 			RpKeyHash hash = truncate_hash(relid);
 
-			if (!rp_displaced_in(relid))
+			if (!rp_displaced_may_be_in_table(relid))
 				continue;
 			rp_displaced_touch(relid);
 			note_add(relid, hash, true, &item->version);
 		}
 		return;
 	}
-	if (!rp_displaced_in(rp_pass_relid(item->table)))
+	if (!rp_displaced_may_be_in_table(rp_pass_relid(item->table)))
 		return;
 	rp_displaced_touch(rp_pass_relid(item->table));
 	if (!rp_pass_keys(item, NULL, &found))
 		return;
-	if (found.old && rp_displaced_key(found.old_key))
+	if (found.old && rp_displaced_may_have_key(found.old_key))
 		note_add(rp_pass_relid(item->table), found.old_key, false, &item->version);
-	if (found.new && rp_displaced_key(found.new_key))
+	if (found.new && rp_displaced_may_have_key(found.new_key))
 	{
 		note_add(rp_pass_relid(item->table), found.new_key, false, &item->version);
 		if (has_counter(rp_handlers_of(rp_pass_relid(item->table))))
@@ -241,7 +241,7 @@ rp_displaced_notes_apply_to(Oid relid, RpKeyHash hash)
 	{
 		const LocalNote *note = hash_search(notes, &names[i], HASH_FIND, NULL);
 
-		if (note != NULL && rp_displaced_key(hash))
+		if (note != NULL && rp_displaced_may_have_key(hash))
 			note_apply(&(LocalNote) {hash, relid, false, note->version});
 	}
 }

@@ -511,7 +511,7 @@ rp_merge_is_seen(const RpColumnMerge *merge, const P2pKeyVersion *version)
 }
 
 const RpPassItem *
-rp_item_left(const RpPassItem *item, RpPassItem *left)
+rp_item_filter(const RpPassItem *item, RpPassItem *left)
 {
 	if (!rp_handlers_in_use())
 		return item;

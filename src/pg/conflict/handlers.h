@@ -128,6 +128,6 @@ bool rp_handlers_are_known(void);
  * NULL if its table is left out. For a TRUNCATE, the result may be a copy in *left with fewer
  * tables, whose array is allocated in CurrentMemoryContext.
  */
-const RpPassItem *rp_item_left(const RpPassItem *item, RpPassItem *left);
+const RpPassItem *rp_item_filter(const RpPassItem *item, RpPassItem *left);
 
 #endif /* RP_HANDLERS_H */

@@ -247,7 +247,7 @@ rp_handlers_accept(const RpApplyTransaction *txn, TupleTableSlot *slot)
 	if (!row_translate(txn, &row))
 		return;
 	relid = rp_table_of(row.schema, row.table);
-	why = rp_table_refusal(relid, rp_system_relation);
+	why = rp_table_refusal(relid, rp_system_relation_reason);
 	if (why != NULL)
 		row_refuse(&row, why);
 	if (OidIsValid(relid) && !rp_owner_fits(relid, row.owner))
@@ -310,7 +310,7 @@ rp_handlers_register(const RpApplyTransaction *txn, TupleTableSlot *slot)
 	rp_handler_row_resolve(&row, &relid, &attno);
 	if (rp_handler_entry_add(node, &row, relid, attno, &made) && attno > 0 &&
 		rp_merge_kind_by_name(row.setting, &merge) && merge == RP_MERGE_COUNTER)
-		(void) rp_old_values_required(relid);
+		(void) rp_replica_identity_set_full(relid);
 	rp_catalog_close(&catalog);
 }
 
@@ -370,7 +370,7 @@ rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *attno)
 	*relid = OidIsValid(schema) ? get_relname_relid(row->table, schema) : InvalidOid;
 	*attno = 0;
 	if (OidIsValid(*relid) && (get_rel_relkind(*relid) != RELKIND_RELATION ||
-							   rp_table_refusal(*relid, rp_system_relation) != NULL ||
+							   rp_table_refusal(*relid, rp_system_relation_reason) != NULL ||
 							   !rp_owner_fits(*relid, row->owner)))
 		*relid = InvalidOid;
 	if (OidIsValid(*relid) && row->column[0] != '\0')
@@ -451,7 +451,7 @@ rp_handler_entry_is_new(const RpHandlerRow *row)
 
 /* Set REPLICA IDENTITY FULL unless the table has it. Locks the table exclusively. */
 bool
-rp_old_values_required(Oid relid)
+rp_replica_identity_set_full(Oid relid)
 {
 	Relation rel = table_open(relid, AccessExclusiveLock);
 	char identity = rel->rd_rel->relreplident;
@@ -679,7 +679,7 @@ row_resolve_late(RpNode *node, RpHandlerEntry *entry)
 	by_key = rel->rd_rel->relreplident == REPLICA_IDENTITY_DEFAULT;
 	table_close(rel, NoLock);
 	if (by_key)
-		(void) rp_old_values_required(entry->relid);
+		(void) rp_replica_identity_set_full(entry->relid);
 }
 
 /* Store what is known of an entry by now. */

@@ -160,7 +160,7 @@ void rp_handler_row_resolve(const RpHandlerRow *row, Oid *relid, AttrNumber *att
  * identity index other than the primary key. Locks the table exclusively. The caller must have
  * called rp_catalog_open().
  */
-bool rp_old_values_required(Oid relid);
+bool rp_replica_identity_set_full(Oid relid);
 /* Return how many committed transactions of this process have changed replp2p.table_handlers. */
 uint64 rp_handlers_writes(void);
 

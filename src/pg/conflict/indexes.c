@@ -10,7 +10,7 @@
  * harm, with one exception: a change of a table's conflict handler. A version that has seen the
  * change wins over one that has not, even if its stamp is less. Once the change is settled,
  * versions are compared by their stamps only. So items whose transaction has not seen a settled
- * change are left out (rp_item_left).
+ * change are left out (rp_item_filter).
  *
  * Called by apply, in a transaction.
  */
@@ -52,7 +52,7 @@ static bool
 foreign_visit(const RpPassItem *whole, void *arg)
 {
 	RpPassItem left;
-	const RpPassItem *item = rp_item_left(whole, &left);
+	const RpPassItem *item = rp_item_filter(whole, &left);
 
 	if (item == NULL)
 		return true;
@@ -85,7 +85,7 @@ some_visit(const RpPassItem *item, void *arg)
 	if (some->n > 0 && some->numbers[0] == item->number)
 	{
 		RpPassItem left;
-		const RpPassItem *wanted = rp_item_left(item, &left);
+		const RpPassItem *wanted = rp_item_filter(item, &left);
 
 		if (wanted != NULL)
 		{
@@ -101,7 +101,7 @@ bool
 rp_own_log_index(const RpPassItem *whole, void *arg)
 {
 	RpPassItem left;
-	const RpPassItem *item = rp_item_left(whole, &left);
+	const RpPassItem *item = rp_item_filter(whole, &left);
 
 	if (item == NULL)
 		return true;

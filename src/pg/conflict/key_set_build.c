@@ -122,7 +122,7 @@ static bool
 build_visit(const RpPassItem *whole, void *arg)
 {
 	RpPassItem left;
-	const RpPassItem *item = rp_item_left(whole, &left);
+	const RpPassItem *item = rp_item_filter(whole, &left);
 
 	if (item != NULL)
 		item_versions_add(item, *(Oid *) arg);

@@ -301,7 +301,7 @@ rp_neighbour_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSl
 	if (handlers != NULL && handlers->tracked)
 		return tracked_row_version(txn->node, open, row, &version);
 	if (version.seq == 0)
-		(void) rp_displaced_pinned(open, row, &version);
+		(void) rp_displaced_pin_find(open, row, &version);
 	return version;
 }
 
@@ -329,6 +329,6 @@ tracked_row_version(RpNode *node, RpOpenRelation *open, TupleTableSlot *row,
 		if (version.seq == by_xmin->seq && version.slot == by_xmin->slot)
 			return version;
 	}
-	(void) rp_displaced_pinned(open, row, &version);
+	(void) rp_displaced_pin_find(open, row, &version);
 	return version;
 }

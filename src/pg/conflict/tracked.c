@@ -97,7 +97,7 @@ rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	if (op == P2P_OP_UPDATE && txn->second_half)
 		op = P2P_OP_INSERT;
 	t.hash = rp_key_hash(open->map, key);
-	rp_tracked_look(txn, &t);
+	rp_tracked_key_load(txn, &t);
 	before = t.here;
 	newcomer_add(txn, &t, op);
 	if (!rp_tracked_settle(txn, &t))
@@ -128,7 +128,7 @@ rp_tracked_certify(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op)
 	newcomer_add(txn, &t, op);
 	return t.set->uncovered == 1 && !t.set->versions[t.newcomer].covered &&
 		   (op == P2P_OP_DELETE || row_is_complete(&t)) && !rp_siblings_may_be(relid, t.hash) &&
-		   !rp_displaced_pinned(open, key, &pin);
+		   !rp_displaced_pin_find(open, key, &pin);
 }
 
 /* Return whether the incoming row has all its values, and no counter that is null. */
@@ -146,7 +146,7 @@ row_is_complete(const RpTrackedKey *t)
 }
 
 void
-rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
+rp_tracked_key_load(RpApplyTransaction *txn, RpTrackedKey *t)
 {
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
@@ -169,7 +169,7 @@ rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
 		slot_getallattrs(open->local);
 		t->here = rp_image_of_slot(open->local);
 	}
-	if (rp_displaced_in(open->map->relid))
+	if (rp_displaced_may_be_in_table(open->map->relid))
 	{
 		/*
 		 * A local delete or TRUNCATE that supersedes a displaced row does not touch it, so there is
@@ -177,7 +177,7 @@ rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t)
 		 * being applied, and then this change must not find the displaced row.
 		 */
 		if (!t->row_exists)
-			(void) rp_apply_deletes_complete(txn, open->map->relid);
+			(void) rp_apply_deletes_catch_up(txn, open->map->relid);
 		rp_keysets_follow_own();
 		rp_displaced_notes_apply_to(open->map->relid, t->hash);
 	}
@@ -440,7 +440,7 @@ set_has_grown(RpApplyTransaction *txn, RpTrackedKey *t, uint32 added, const P2pK
 	RpOpenRelation *open = t->open;
 	RpSlotVersion version;
 
-	rp_apply_deletes_complete(txn, open->map->relid);
+	rp_apply_deletes_catch_up(txn, open->map->relid);
 	rp_keysets_follow_own();
 	t->set = rp_keyset_of(open->map->relid, t->hash);
 	if (t->newcomer >= 0)
@@ -515,7 +515,7 @@ rp_tracked_truncate(RpApplyTransaction *txn, RpOpenRelation *open)
 	keys = rp_keysets_contested(open->map->relid, &nkeys);
 	for (int i = 0; i < nkeys; i++)
 		truncate_absent_key(txn, open, keys[i], &version);
-	if (rp_displaced_in(open->map->relid))
+	if (rp_displaced_may_be_in_table(open->map->relid))
 		truncate_displaced(txn, open);
 	rp_owner_end(&before);
 }
@@ -573,7 +573,7 @@ truncate_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 
 	slot_getallattrs(row);
 	t.hash = rp_key_hash(open->map, row);
-	rp_tracked_look(txn, &t);
+	rp_tracked_key_load(txn, &t);
 	newcomer_find(&t, version);
 	if (!rp_tracked_settle(txn, &t))
 		elog(ERROR, "a row appeared in a table that is locked");
@@ -600,7 +600,7 @@ truncate_absent_key(RpApplyTransaction *txn, RpOpenRelation *open, RpKeyHash has
 	if (rp_tracked_key_values(&t, key))
 	{
 		t.key = key;
-		rp_tracked_look(txn, &t);
+		rp_tracked_key_load(txn, &t);
 		newcomer_find(&t, version);
 		if (!t.row_exists && !rp_tracked_settle(txn, &t))
 			elog(ERROR, "a row appeared in a table that is locked");

@@ -16,11 +16,11 @@
  * and adds the local versions that capture has read to the key set. The set then includes the
  * version of the row. The caller must have set t->node, t->open, t->key and t->hash.
  */
-void rp_tracked_look(RpApplyTransaction *txn, RpTrackedKey *t);
+void rp_tracked_key_load(RpApplyTransaction *txn, RpTrackedKey *t);
 /*
  * Compute the row of a key from its key set (t->set), and make the table match the result. Call
- * after rp_tracked_look(). Return false if a client has inserted the key meanwhile; the caller must
- * then retry.
+ * after rp_tracked_key_load(). Return false if a client has inserted the key meanwhile; the caller
+ * must then retry.
  */
 bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
 

@@ -183,7 +183,7 @@ row_follow(RpApplyTransaction *txn, RpTrackedKey *t)
 		do
 		{
 			rp_unique_round_count(t->open, &rounds);
-			rp_tracked_look(txn, t);
+			rp_tracked_key_load(txn, t);
 			t->hands_off = !row_is_raw(t) && !t->over_displaced;
 		} while (!rp_tracked_settle(txn, t));
 	}
@@ -253,8 +253,8 @@ key_follow_failed(RpNode *node)
 	rp_keysets_abort();
 	rp_displaced_hold(node);
 	if (!late)
-		rp_worker_error(node, RP_WORKER_APPLY, error->message,
-						rp_error_quotes_rows(error->sqlerrcode));
+		rp_worker_error_record(node, RP_WORKER_APPLY, error->message,
+							   rp_error_quotes_rows(error->sqlerrcode));
 	FreeErrorData(error);
 	left_over = true;
 	rp_backoff_fail(&retry, RETRY_FIRST_MS, RETRY_LAST_MS);

@@ -3,7 +3,7 @@
  *	  The state of one key of a tracked table while it is being judged, and the rows of its
  *	  versions.
  *
- * The state is allocated in the CurrentMemoryContext of rp_tracked_look, which lasts for one
+ * The state is allocated in the CurrentMemoryContext of rp_tracked_key_load, which lasts for one
  * change.
  */
 #ifndef RP_CONFLICT_TRACKED_IMAGE_H
@@ -26,7 +26,7 @@ typedef struct RpImage
 
 /*
  * The working state for one key of a tracked table, while apply computes the key's row from its key
- * set. rp_tracked_look() loads the state, and rp_tracked_settle() computes the row.
+ * set. rp_tracked_key_load() loads the state, and rp_tracked_settle() computes the row.
  */
 typedef struct RpTrackedKey
 {

@@ -121,7 +121,7 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 		stored = store_clashing(txn, open, here, version);
 	if (stored == RP_STORED)
 		pin_renew(open, version);
-	if (stored == RP_STORED && !in_table && rp_displaced_in(open->map->relid))
+	if (stored == RP_STORED && !in_table && rp_displaced_may_be_in_table(open->map->relid))
 		rp_displaced_drop(txn, open, open->store); /* the key's older displaced row */
 	return stored;
 }
@@ -132,7 +132,7 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 static void
 pin_renew(RpOpenRelation *open, const RpSlotVersion *version)
 {
-	if (is_tracked(open) && rp_displaced_in(open->map->relid))
+	if (is_tracked(open) && rp_displaced_may_be_in_table(open->map->relid))
 		rp_displaced_pin_renew(open, open->store, version);
 }
 
@@ -413,7 +413,7 @@ neighbour_add_up(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *
 	TupleTableSlot *summed = NULL;
 	RpSlotVersion version;
 
-	if (!is_tracked(open) || !rp_displaced_in(open->map->relid))
+	if (!is_tracked(open) || !rp_displaced_may_be_in_table(open->map->relid))
 		return NULL;
 	t.hash = rp_key_hash(open->map, row);
 	rp_displaced_notes_apply_to(open->map->relid, t.hash);

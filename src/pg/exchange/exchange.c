@@ -30,9 +30,10 @@
  * A PULL can wait for a long time, and so can a large reply to a slow client. If the backend held a
  * snapshot meanwhile, VACUUM could not remove dead rows. So the procedure first commits the
  * transaction in which it was called, and SPI_commit starts one without a snapshot
- * (rp_exchange_let_go). The server allows this only outside a transaction block, in a procedure
- * without SECURITY DEFINER and without a SET clause. Small replies that are sent immediately do not
- * need it. Only COPY and FETCH run in a transaction block, to keep their snapshots.
+ * (rp_exchange_snapshot_release). The server allows this only outside a transaction block, in a
+ * procedure without SECURITY DEFINER and without a SET clause. Small replies that are sent
+ * immediately do not need it. Only COPY and FETCH run in a transaction block, to keep their
+ * snapshots.
  *
  * No timeout ends a long poll or the connection of an idle peer (link/host_names.c). The backend
  * does not log the sealed bytes that members send. A shutdown ends the session only when the node
@@ -189,7 +190,7 @@ rp_exchange(PG_FUNCTION_ARGS)
 	else
 		values[0] = PointerGetDatum(handle(bytes, length));
 	if (VARSIZE(DatumGetPointer(values[0])) > SMALL_REPLY)
-		rp_exchange_let_go();
+		rp_exchange_snapshot_release();
 	PG_RETURN_DATUM(HeapTupleGetDatum(heap_form_tuple(descriptor, values, nulls)));
 }
 
@@ -346,7 +347,7 @@ refuse_versions(RpNode *node, const P2pVersions *here)
 
 	end_session();
 	pg_atomic_fetch_add_u64(&node->stats->refused_messages, 1);
-	rp_refused_client(node, "greeting", rp_protocol_conflict(&peer, here));
+	rp_client_refusal_log(node, "greeting", rp_protocol_conflict(&peer, here));
 }
 
 /* Unseal a frame, answer the message in it, and seal the answer. */
@@ -446,8 +447,8 @@ may_speak(RpNode *node, const Peer *peer, uint8 kind, StringInfo reply)
 	if (!allowed)
 	{
 		pg_atomic_fetch_add_u64(&node->stats->refused_strangers, 1);
-		rp_refused_key(node, rp_peer_session.peer_key, "request",
-					   "its sender is not a member of the group");
+		rp_key_refusal_log(node, rp_peer_session.peer_key, "request",
+						   "its sender is not a member of the group");
 		rp_serve_error(reply, P2P_ERROR_UNKNOWN_NODE,
 					   rp_member_is_awaited(rp_peer_session.peer_key)
 						   ? RP_RESTORED_TEXT
@@ -606,7 +607,7 @@ answer_join(RpNode *node, bool check_only, P2pReader *r, StringInfo reply)
 	P2pJoin *join = rp_secret_alloc(sizeof(P2pJoin));
 	P2pStatus status = p2p_get_join(r, join);
 
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	if (status == P2P_OK)
 		rp_serve_join(node, &identity, check_only, join, rp_peer_session.peer_key, reply);
 	return status;
@@ -619,7 +620,7 @@ answer_rejoin(RpNode *node, P2pReader *r, StringInfo reply)
 
 	if (p2p_get_rejoin(r, &rejoin) != P2P_OK)
 		return P2P_CORRUPT;
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	rp_serve_rejoin(node, &identity, rp_peer_session.peer_key, &rejoin, reply);
 	return P2P_OK;
 }
@@ -696,7 +697,7 @@ refuse_message(RpNode *node, const char *why)
 	if (node != NULL)
 	{
 		pg_atomic_fetch_add_u64(&node->stats->refused_messages, 1);
-		rp_refused_client(node, "message", why);
+		rp_client_refusal_log(node, "message", why);
 	}
 	return refusal(psprintf("message refused: %s", why));
 }

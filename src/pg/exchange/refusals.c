@@ -24,8 +24,8 @@ static void refusal_log(const char *address, const char *what, const char *why);
 static void client_address(char address[ADDRESS_SIZE]);
 
 void
-rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
-			   const char *why)
+rp_key_refusal_log(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
+				   const char *why)
 {
 	char address[ADDRESS_SIZE];
 
@@ -36,7 +36,7 @@ rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *w
 }
 
 void
-rp_refused_client(RpNode *node, const char *what, const char *why)
+rp_client_refusal_log(RpNode *node, const char *what, const char *why)
 {
 	char address[ADDRESS_SIZE];
 

@@ -31,12 +31,12 @@ typedef struct RpRefusals
  * no member. `what` is the kind of message, such as "request", and `why` is the reason. Logs at
  * most once per minute for each key.
  */
-void rp_refused_key(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
-					const char *why);
+void rp_key_refusal_log(RpNode *node, const uint8 key[P2P_PUBLIC_KEY_SIZE], const char *what,
+						const char *why);
 /*
- * Like rp_refused_key(), but for a sender that has not proven any key. The rate limit applies to
- * the sender's network address.
+ * Like rp_key_refusal_log(), but for a sender that has not proven any key. The rate limit applies
+ * to the sender's network address.
  */
-void rp_refused_client(RpNode *node, const char *what, const char *why);
+void rp_client_refusal_log(RpNode *node, const char *what, const char *why);
 
 #endif /* RP_EXCHANGE_REFUSALS_H */

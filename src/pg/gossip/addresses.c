@@ -77,9 +77,9 @@ address_is_allowed(RpNode *node, int slot, const P2pNodeState *state)
 	if (refused_serial[slot] != state->dsn_serial)
 	{
 		refused_serial[slot] = state->dsn_serial;
-		rp_peer_error(node, slot,
-					  psprintf("refused its new dsn, which %s%s%s", rp_dsn_fault_text(fault),
-							   detail[0] != '\0' ? ": " : "", detail));
+		rp_peer_error_record(node, slot,
+							 psprintf("refused its new dsn, which %s%s%s", rp_dsn_fault_text(fault),
+									  detail[0] != '\0' ? ": " : "", detail));
 	}
 	return false;
 }

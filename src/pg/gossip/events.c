@@ -29,7 +29,7 @@ rp_peer_events_are_urgent(RpNode *node, const RpPeerEvents *peer)
 }
 
 void
-rp_peer_events_say(RpNode *node, RpPeerEvents *peer, P2pGossip *gossip)
+rp_peer_events_fill(RpNode *node, RpPeerEvents *peer, P2pGossip *gossip)
 {
 	P2pWriter w;
 

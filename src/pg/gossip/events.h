@@ -22,7 +22,7 @@ void rp_peer_events_reset(RpNode *node, RpPeerEvents *peer);
 /* Return whether this node has reported an event that the peer has not had. Takes no lock. */
 bool rp_peer_events_are_urgent(RpNode *node, const RpPeerEvents *peer);
 /* Put the next events into a GOSSIP, palloc'd. */
-void rp_peer_events_say(RpNode *node, RpPeerEvents *peer, P2pGossip *gossip);
+void rp_peer_events_fill(RpNode *node, RpPeerEvents *peer, P2pGossip *gossip);
 /* Handle the reply to that GOSSIP. Afterwards, peer->lacks says whether another one is due. */
 void rp_peer_events_confirm(RpNode *node, RpPeerEvents *peer, const P2pGossip *reply);
 

@@ -384,7 +384,7 @@ gossip_prepare(Gossip *gossip)
 	pg_atomic_write_u32(&gossip->node->gossip_released, gossip->node->nreleased);
 	LWLockRelease(&gossip->node->lock);
 	gossip->pull = rp_pull_make(gossip->node, gossip->me);
-	rp_pull_donor(gossip->pull, &gossip->sponsor);
+	rp_pull_donor_set(gossip->pull, &gossip->sponsor);
 	gossip->peers = rp_peers_make(gossip->node, gossip->me, gossip->pull);
 	gossip->stability = rp_stability_make(gossip->node);
 	gossip->leave = rp_leave_make(gossip->node, gossip->me, rp_numbers_hand_over);
@@ -415,7 +415,7 @@ gossip_follow_membership(Gossip *gossip)
 	if (pg_atomic_read_u32(&gossip->node->gossip_released) != gossip->node->nreleased)
 	{
 		rp_pull_commit(gossip->pull);
-		rp_worker_renew(gossip->node, RP_WORKER_GOSSIP); /* see apply/free_slots.c */
+		rp_worker_exit_for_restart(gossip->node, RP_WORKER_GOSSIP); /* see apply/free_slots.c */
 	}
 	gossip->generation = loaded;
 	rp_pull_refresh(gossip->pull);
@@ -535,7 +535,7 @@ static void
 gossip_continue_leave(Gossip *gossip)
 {
 	if (!gossip->has_left)
-		rp_leave_say(gossip->leave);
+		rp_leave_announce(gossip->leave);
 	else if (rp_leave_may_go(gossip->leave))
 		gossip_remove_node(gossip);
 	MemoryContextSwitchTo(gossip->step);

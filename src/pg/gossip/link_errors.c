@@ -41,7 +41,7 @@ may_log(int slot, bool news)
 
 /* Note an error of the link to a member. */
 void
-rp_peer_error(RpNode *node, int slot, const char *text)
+rp_peer_error_record(RpNode *node, int slot, const char *text)
 {
 	RpMember *member = &node->members[slot];
 	RpContact *contact = &node->contacts->members[slot];
@@ -64,7 +64,7 @@ rp_peer_error(RpNode *node, int slot, const char *text)
 
 /* Note an error that an honest member does not cause. */
 void
-rp_peer_fault(RpNode *node, int slot, const char *text)
+rp_peer_fault_record(RpNode *node, int slot, const char *text)
 {
 	RpContact *contact = &node->contacts->members[slot];
 	TimestampTz now = GetCurrentTimestamp();
@@ -73,5 +73,5 @@ rp_peer_fault(RpNode *node, int slot, const char *text)
 	strlcpy(contact->fault, text, sizeof(contact->fault));
 	contact->fault_at = now;
 	LWLockRelease(&node->contacts->lock);
-	rp_peer_error(node, slot, text);
+	rp_peer_error_record(node, slot, text);
 }

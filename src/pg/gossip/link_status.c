@@ -44,7 +44,7 @@ rp_link_status_answered(RpNode *node, int slot, const RpLink *control, Timestamp
 	contact->clock_offset_us = offset;
 	contact->clock_known = true;
 	LWLockRelease(&node->contacts->lock);
-	rp_states_clock(node);
+	rp_group_offset_update(node);
 }
 
 void

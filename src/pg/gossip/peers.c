@@ -291,7 +291,7 @@ control_link_continue(RpPeers *peers, int slot, bool ready)
 	RpPeer *peer = &peers->peers[slot];
 
 	if (rp_election_runs(peers->node))
-		rp_link_hasten(peer->control);
+		rp_link_backoff_shorten(peer->control);
 	switch (rp_link_step(peer->control, ready))
 	{
 		case RP_LINK_NOTHING:
@@ -338,7 +338,7 @@ poll_link_continue(RpPeers *peers, int slot, bool ready)
 				rp_poll_reply_handle(peers, slot);
 				break;
 			case RP_LINK_FAILED:
-				rp_peer_error(peers->node, slot, peer->poll->error);
+				rp_peer_error_record(peers->node, slot, peer->poll->error);
 				rp_pull_unanswered(peers->pull, slot);
 				peers->plan_due = true;
 				break;
@@ -352,7 +352,7 @@ control_failed(RpPeers *peers, int slot, const char *why)
 {
 	RpPeer *peer = &peers->peers[slot];
 
-	rp_peer_error(peers->node, slot, why);
+	rp_peer_error_record(peers->node, slot, why);
 	note_unreachable(peers, slot);
 	peer->heard = false;
 	peer->states_due_us = 0;
@@ -477,13 +477,13 @@ send_gossip(RpPeers *peers, int slot)
 	bool is_scheduled = peer->gossip_due_us != PG_INT64_MAX;
 	StringInfoData request;
 
-	rp_states_newer(peers->node, peer->theirs, own_only ? RP_SELF : RP_ALL_STATES, gossip);
+	rp_states_fill_newer(peers->node, peer->theirs, own_only ? RP_SELF : RP_ALL_STATES, gossip);
 	gossip->is_brief =
 		own_only && !is_scheduled && gossip->nstates == 0 && !rp_detector_needs_relays(peers->node);
 	rp_states_digest(peers->node, RP_SELF, gossip);
 	peer->lacks = false;
 	rp_suspicions_fill(peers->node, gossip);
-	rp_peer_events_say(peers->node, &peer->events, gossip);
+	rp_peer_events_fill(peers->node, &peer->events, gossip);
 	peer->sent_clock = GetCurrentTimestamp();
 	gossip->clock = peer->sent_clock;
 	if (rp_acks_any_awaited(peers->node))

@@ -112,7 +112,7 @@ rp_pull_make(RpNode *node, const RpIdentity *me)
 
 /* Set the donor of the copy with which this node began. */
 void
-rp_pull_donor(RpPull *pull, const P2pId *donor)
+rp_pull_donor_set(RpPull *pull, const P2pId *donor)
 {
 	pull->donor = *donor;
 }
@@ -213,10 +213,11 @@ rp_pull_watch(RpPull *pull)
 		PulledLog *log = &pull->logs[slot];
 
 		if (log->over_relay &&
-			(p2p_relay_is_late(&log->trust, log->cursor.seq, now,
-							   rp_pull_is_remote(pull, slot) ? REMOTE_TIMEOUT_US
-															 : RELAY_TIMEOUT_US) ||
-			 p2p_relay_is_slow(&log->trust, &pull->logs[log->source].origin, log->cursor.seq, now)))
+			(p2p_relay_detect_late(&log->trust, log->cursor.seq, now,
+								   rp_pull_is_remote(pull, slot) ? REMOTE_TIMEOUT_US
+																 : RELAY_TIMEOUT_US) ||
+			 p2p_relay_detect_slow(&log->trust, &pull->logs[log->source].origin, log->cursor.seq,
+								   now)))
 			pull->stale_us = now;
 	}
 }
@@ -456,7 +457,7 @@ rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo request)
 
 /* Return whether the last PULL to a peer asked for exactly what the plan wants from it now. */
 bool
-rp_pull_request_stands(const RpPull *pull, int peer)
+rp_pull_request_is_current(const RpPull *pull, int peer)
 {
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
@@ -717,9 +718,9 @@ refuse_batch(RpPull *pull, int slot, int peer, bool is_fault, const char *why)
 	else
 		snprintf(text, sizeof(text), "refused a batch: %s", why);
 	if (is_fault)
-		rp_peer_fault(pull->node, peer, text);
+		rp_peer_fault_record(pull->node, peer, text);
 	else
-		rp_peer_error(pull->node, peer, text);
+		rp_peer_error_record(pull->node, peer, text);
 	if (slot >= 0)
 		peer_penalise(pull, slot, peer);
 }

@@ -34,7 +34,7 @@ void rp_pull_refresh(RpPull *pull);
  * Record the donor from which this node has copied its tables. While the node catches up, it asks
  * only the donor for the transactions that the copy includes.
  */
-void rp_pull_donor(RpPull *pull, const P2pId *donor);
+void rp_pull_donor_set(RpPull *pull, const P2pId *donor);
 /*
  * Record which transactions the member in `slot` stores, and its location, from its signed state.
  */
@@ -61,7 +61,7 @@ bool rp_pull_request(RpPull *pull, int peer, uint32 max_replies, StringInfo requ
  * Return whether the last PULL request to `peer` is still current. It is stale if rp_pull_plan()
  * has since assigned other origins to this peer, or if one of the requested logs was truncated.
  */
-bool rp_pull_request_stands(const RpPull *pull, int peer);
+bool rp_pull_request_is_current(const RpPull *pull, int peer);
 /*
  * Return whether `peer` advertises transactions that this node lacks, of an origin that the
  * last PULL request to this peer asked for.

@@ -90,7 +90,7 @@ note_undelivered(RpPull *pull, int peer, const PulledLog *log)
 	LWLockRelease(&pull->node->contacts->lock);
 	snprintf(text, sizeof(text), "did not get transactions of node \"%s\" that it says it stores",
 			 log->name);
-	rp_peer_fault(pull->node, peer, text);
+	rp_peer_fault_record(pull->node, peer, text);
 }
 
 bool

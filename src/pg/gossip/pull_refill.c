@@ -57,9 +57,9 @@ rp_pull_refill(RpPull *pull, const RpSlotSet *opened)
 	for (int slot = RP_SELF + 1; slot < pull->nslots; slot++)
 	{
 		if (rp_slots_has(opened, slot))
-			rp_batch_notes_are_back(pull->node, slot, pull->logs[slot].cursor.seq);
+			rp_batch_notes_set_restored(pull->node, slot, pull->logs[slot].cursor.seq);
 	}
-	rp_batch_notes_are_known(pull->node);
+	rp_batch_notes_set_searched(pull->node);
 	if (refill.batches > 0)
 		ereport(LOG,
 				errmsg_plural("restored %llu batch from the WAL to its change log",

@@ -179,7 +179,7 @@ rp_serve_push(RpNode *node, int peer, const P2pPush *push, StringInfo reply)
 {
 	P2pPull *next = palloc0_object(P2pPull);
 
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	if (push->incarnation == incarnation_of(node, peer))
 		parcel_deliver(node, peer, &push->batches, next);
 	rp_pull_write(reply, next);
@@ -204,8 +204,9 @@ parcel_take(RpPeers *peers, int slot, Parcel *parcel)
 	if (push_is_wanted(peers, slot) && parcel->length > 0)
 	{
 		if (!rp_pull_receive_pushed(peers->pull, slot, parcel->batches, parcel->length, &error))
-			rp_peer_error(peers->node, slot, error);
-		peer->push_after_us = rp_line_take(peers, slot, rp_monotonic_us(), (int) parcel->length);
+			rp_peer_error_record(peers->node, slot, error);
+		peer->push_after_us =
+			rp_bandwidth_charge(peers, slot, rp_monotonic_us(), (int) parcel->length);
 	}
 	memset(&parcel->next, 0, sizeof(parcel->next));
 	if (push_is_wanted(peers, slot))

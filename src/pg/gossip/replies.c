@@ -67,7 +67,7 @@ rp_control_reply_handle(RpPeers *peers, int slot)
 		rp_link_fail(link, "malformed answer to GOSSIP");
 		return false;
 	}
-	rp_link_prosper(link);
+	rp_link_backoff_reset(link);
 	gossip_reply_merge(peers, slot, gossip);
 	return true;
 }
@@ -91,7 +91,7 @@ eviction_hear(RpPeers *peers, int slot)
 	if (p2p_get_evicted(&r, &peers->me->group, &peers->me->self, key))
 		strlcpy(peers->evicted_by, peers->peers[slot].name, sizeof(peers->evicted_by));
 	else
-		rp_peer_fault(peers->node, slot, "was told without proof that it is evicted");
+		rp_peer_fault_record(peers->node, slot, "was told without proof that it is evicted");
 }
 
 /* Return whether the reply is an ERROR. If so, read it, and clean its text. */
@@ -120,7 +120,7 @@ states_hear(RpPeers *peers, int slot, const P2pGossip *gossip)
 		bool newer;
 
 		if (!rp_state_hear(peers->node, &gossip->states[i], &newer))
-			rp_peer_fault(peers->node, slot, "refused an invalid state of a member");
+			rp_peer_fault_record(peers->node, slot, "refused an invalid state of a member");
 	}
 	(void) rp_renewals_hear(peers->node, gossip);
 }
@@ -168,7 +168,7 @@ rp_states_plan(RpPeers *peers, int slot, int64 now, bool own_only)
 }
 
 int64
-rp_line_take(RpPeers *peers, int slot, int64 now, int length)
+rp_bandwidth_charge(RpPeers *peers, int slot, int64 now, int length)
 {
 	if (rp_remote_bandwidth_kb == 0 || !rp_pull_is_remote(peers->pull, slot))
 		return 0;
@@ -190,14 +190,14 @@ poll_acks_handle(RpPeers *peers, int slot)
 	if (p2p_get_acks(&r, &acks) != P2P_OK)
 	{
 		rp_link_fail(link, "malformed acknowledgement in an answer to PULL");
-		rp_peer_error(peers->node, slot, link->error);
+		rp_peer_error_record(peers->node, slot, link->error);
 		peers->plan_due = true;
 		return;
 	}
 	/* an honest peer sends nothing twice */
 	peer->poll_due_us =
 		link->replied_us + (rp_acks_hear(peers->node, slot, &acks) ? 0 : EMPTY_DELAY_US);
-	if (link->state == RP_LINK_BUSY && !rp_pull_request_stands(peers->pull, slot))
+	if (link->state == RP_LINK_BUSY && !rp_pull_request_is_current(peers->pull, slot))
 		rp_link_restart(link);
 }
 
@@ -213,7 +213,7 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 
 	if (reply_is_error(link, &refusal))
 	{
-		rp_peer_error(peers->node, slot, refusal.text);
+		rp_peer_error_record(peers->node, slot, refusal.text);
 		peers->plan_due = true;
 		if (!refusal.has_origin || !rp_pull_refused(peers->pull, slot, &refusal.origin))
 			rp_link_fail(link, refusal.text);
@@ -229,21 +229,21 @@ rp_poll_reply_handle(RpPeers *peers, int slot)
 						 &error))
 	{
 		rp_link_fail(link, error);
-		rp_peer_error(peers->node, slot, link->error);
+		rp_peer_error_record(peers->node, slot, link->error);
 		peers->plan_due = true;
 		return;
 	}
-	rp_link_prosper(link);
+	rp_link_backoff_reset(link);
 	peers->more |= taken.full;
 	if (taken.full)
 		peer->full_us = link->replied_us;
-	line_due_us = rp_line_take(peers, slot, link->replied_us, link->reply.len);
+	line_due_us = rp_bandwidth_charge(peers, slot, link->replied_us, link->reply.len);
 	peer->poll_due_us = Max(link->replied_us + poll_delay(peers, peer, &taken), line_due_us);
 	/*
 	 * Only the first reply to a request proves that a peer does not deliver. So ask again if a
 	 * later one is empty.
 	 */
-	if (link->state == RP_LINK_BUSY && (!rp_pull_request_stands(peers->pull, slot) ||
+	if (link->state == RP_LINK_BUSY && (!rp_pull_request_is_current(peers->pull, slot) ||
 										(taken.batches == 0 && rp_pull_is_owed(peers->pull, slot))))
 		rp_link_restart(link);
 	else if (link->state == RP_LINK_BUSY && line_due_us > link->replied_us)

@@ -25,6 +25,6 @@ void rp_states_plan(RpPeers *peers, int slot, int64 now, bool own_only);
  * Charge a message of this length to replp2p.remote_bandwidth, and return the time until which the
  * peer must pause; 0 = no limit. All links to other locations share the limit.
  */
-int64 rp_line_take(RpPeers *peers, int slot, int64 now, int length);
+int64 rp_bandwidth_charge(RpPeers *peers, int slot, int64 now, int length);
 
 #endif /* RP_GOSSIP_REPLIES_H */

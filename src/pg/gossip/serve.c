@@ -24,9 +24,9 @@
  * it keep it, and it remains valid.
  *
  * While the backend waits, it holds no snapshot, and no lock except that on its own virtual
- * transaction id (rp_exchange_let_go). The process that appends a batch wakes the backends that
- * wait for this origin (node/progress/pollers.c). A command that needs the database without other
- * connections wakes them all (node/lifecycle/drops.c).
+ * transaction id (rp_exchange_snapshot_release). The process that appends a batch wakes the
+ * backends that wait for this origin (node/progress/pollers.c). A command that needs the database
+ * without other connections wakes them all (node/lifecycle/drops.c).
  *
  * The backend has a reader for each log. It stays open between requests, at the position where the
  * last reply ended, so the next request needs no seek. After an ERROR the position can be unknown,
@@ -143,7 +143,7 @@ rp_serve_gossip(RpNode *node, int peer, const P2pGossip *gossip, StringInfo repl
 
 	answer->is_brief = gossip->is_brief && !rp_detector_needs_relays(node);
 	rp_states_digest(node, peer, answer);
-	rp_states_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
+	rp_states_fill_newer(node, gossip, gossip->is_brief ? peer : RP_ALL_STATES, answer);
 	rp_suspicions_fill(node, answer);
 	rp_flow_answer(node, peer, answer);
 	answer->wants_push = node->contacts->members[peer].wants_push;
@@ -308,7 +308,7 @@ pull_wait(RpNode *node, int peer, const P2pPull *pull, const ServedWant *wants, 
 
 	if (wait_ms == 0 || any_new_batch(node, wants, n) || rp_acks_are_news(node, peer, &told, &acks))
 		return;
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	for (int i = 0; i < n; i++)
 		rp_slots_add(&slots, wants[i].slot);
 	polling.number = rp_poller_enter(node, &slots, peer, &told);

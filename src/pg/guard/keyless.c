@@ -113,7 +113,7 @@ lacks_key(Relation rel)
 	return rel->rd_rel->relkind == RELKIND_RELATION &&
 		   RelationGetRelid(rel) >= FirstNormalObjectId &&
 		   rel->rd_rel->relreplident != REPLICA_IDENTITY_FULL && !has_key(rel) &&
-		   rp_never_replicated(RelationGetRelid(rel), rel->rd_rel) == NULL &&
+		   rp_never_replicated_reason(RelationGetRelid(rel), rel->rd_rel) == NULL &&
 		   !rp_table_is_excluded(RelationGetRelid(rel));
 }
 

@@ -145,7 +145,7 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 	/* after DROP EXTENSION, shared memory has the node until the commit */
 	if (!OidIsValid(relid) || !OidIsValid(rp_schema_oid()))
 		return;
-	if (rp_table_refusal(relid, rp_never_replicated) != NULL || rp_table_is_excluded(relid))
+	if (rp_table_refusal(relid, rp_never_replicated_reason) != NULL || rp_table_is_excluded(relid))
 	{
 		if (refusal == NULL)
 			bypass_check(relid);
@@ -156,7 +156,7 @@ table_check(Oid relid, const RpWriteRefusal *refusal)
 	/* what remains are the published tables of the extension */
 	refusal = rp_write_refusal();
 	if (refusal != NULL && !(refusal->is_follower && rp_is_writable_anywhere(relid)) &&
-		(refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation) == NULL))
+		(refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation_reason) == NULL))
 		rp_write_refuse(refusal);
 }
 

@@ -41,7 +41,7 @@ find_minority(RpHealthRun *run)
 	int members;
 	int contacts = rp_majority_contacts(run->node, &members);
 
-	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(run->node))
+	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_reachable(run->node))
 		rp_found(run, P2P_FOUND_MINORITY, (RpFacts) {.number1 = contacts, .number2 = members});
 }
 

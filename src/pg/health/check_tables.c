@@ -114,7 +114,7 @@ rp_check_tables(RpHealthRun *run)
 void
 rp_check_triggers(RpHealthRun *run)
 {
-	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
+	RpArg args[] = {rp_arg_bool(rp_user_may_see_error_rows())};
 	RpCatalog catalog;
 	uint64 n;
 
@@ -196,7 +196,7 @@ find_long_commands(RpHealthRun *run, P2pFindingCode code, const char *query)
 static void
 find_failed_commands(RpHealthRun *run)
 {
-	RpArg args[] = {rp_arg_bool(rp_error_shows_rows())};
+	RpArg args[] = {rp_arg_bool(rp_user_may_see_error_rows())};
 	RpCatalog catalog;
 	uint64 n;
 

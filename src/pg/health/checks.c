@@ -63,7 +63,7 @@ const RpCheck rp_checks[] = {
 	{NULL, NULL, NULL}};
 
 const char *
-rp_check_name(const char *name)
+rp_check_name_find(const char *name)
 {
 	for (const RpCheck *check = rp_checks; check->name != NULL; check++)
 	{

@@ -28,7 +28,7 @@ extern const RpCheck rp_checks[];
  * Look up a check by name, and return the static copy of the name in rp_checks. Returns NULL if
  * there is no such check.
  */
-const char *rp_check_name(const char *name);
+const char *rp_check_name_find(const char *name);
 
 /*
  * Run one check, which adds its findings to `run`. An error in the check becomes a finding, too.

@@ -8,7 +8,7 @@
 #include "node/subjects/join_progress.h"
 
 void
-rp_join_phase(RpNode *node, const char *phase, const char *waits_for)
+rp_join_phase_set(RpNode *node, const char *phase, const char *waits_for)
 {
 	LWLockAcquire(&node->join->lock, LW_EXCLUSIVE);
 	strlcpy(node->join->phase, phase, sizeof(node->join->phase));

@@ -13,7 +13,7 @@
  * Set the phase of the join that the view stat_join shows. waits_for says what the join is waiting
  * for, or is NULL.
  */
-void rp_join_phase(RpNode *node, const char *phase, const char *waits_for);
+void rp_join_phase_set(RpNode *node, const char *phase, const char *waits_for);
 
 /* Return whether an error with this SQLSTATE usually persists until an operator acts. */
 bool rp_join_error_lasts(int sqlstate);

@@ -191,7 +191,7 @@ rp_vote_messages_receive(RpNode *node, int64 until_us)
 	{
 		if (member->link == NULL)
 			continue;
-		rp_link_hasten(member->link);
+		rp_link_backoff_shorten(member->link);
 		if (rp_link_step(member->link, rp_linkset_ready(set, member->number)) == RP_LINK_REPLIED)
 			reply_take(node, member);
 	}

@@ -11,7 +11,8 @@
 
 /*
  * Send this node's vote message to the members for which it is due. NULL closes all links. Returns
- * the monotonic time at which the next call is due. `speaks` is the result of p2p_terms_speaks().
+ * the monotonic time at which the next call is due. `speaks` is the result of
+ * p2p_terms_must_send().
  */
 int64 rp_vote_messages_send(RpNode *node, P2pVoteMessage *vote_message, bool speaks,
 							int64 lease_us);

@@ -85,7 +85,7 @@ helper_start(RpNode *node, const char *role, const char *main_name)
 
 	if (!rp_worker_start(node->dboid, role, main_name, task.state_changes, &task.helper))
 	{
-		rp_worker_error(node, RP_WORKER_LEADER, RP_NO_SLOT_TEXT, false);
+		rp_worker_error_record(node, RP_WORKER_LEADER, RP_NO_SLOT_TEXT, false);
 		rp_worker_slot_warn(role);
 	}
 	MemoryContextSwitchTo(old);

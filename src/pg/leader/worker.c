@@ -57,7 +57,7 @@ tenure_end(int code, Datum arg)
 						 rp_wait_event(RP_WAIT_ELECTION));
 }
 
-/* Take one step, and wait until the next one is due. Returns p2p_terms_speaks(). */
+/* Take one step, and wait until the next one is due. Returns p2p_terms_must_send(). */
 static bool
 round_run(RpNode *node)
 {
@@ -76,7 +76,7 @@ round_run(RpNode *node)
 		else
 			p2p_terms_step(e);
 		p2p_terms_tell(e, &vote_message);
-		speaks = p2p_terms_speaks(e);
+		speaks = p2p_terms_must_send(e);
 		lease_us = p2p_elector_lease_us(e);
 		if (e->state == P2P_ELECTION_FOLLOWING && !speaks && !ShutdownRequestPending)
 			due_us = e->bound_until_us;
@@ -105,7 +105,7 @@ rp_leader_main(Datum dboid)
 	{
 		(void) rp_worker_check(node, RP_WORKER_LEADER);
 		if (!rp_election_runs(node))
-			rp_worker_renew(node, RP_WORKER_LEADER);
+			rp_worker_exit_for_restart(node, RP_WORKER_LEADER);
 		RP_CRASH_POINT("leader_before_round");
 		(void) round_run(node);
 	}

@@ -61,7 +61,7 @@ label_check(const ObjectAddress *object, const char *label)
 
 	if ((kind != RELKIND_RELATION && kind != RELKIND_PARTITIONED_TABLE) ||
 		get_rel_persistence(object->objectId) == RELPERSISTENCE_TEMP ||
-		rp_table_refusal(object->objectId, rp_system_relation) != NULL ||
+		rp_table_refusal(object->objectId, rp_system_relation_reason) != NULL ||
 		(label != NULL && strcmp(label, ANYWHERE) != 0))
 		ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				errmsg("only a permanent table of a user can be writable anywhere"),

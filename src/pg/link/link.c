@@ -11,7 +11,7 @@
  *   time.
  * - Any failure closes the connection, wipes the secrets of the session, and starts a backoff: 0.2
  *   s, doubled each time up to 5 s. It becomes short again when the caller reports that the peer
- *   answers correctly (rp_link_prosper). A successful handshake alone does not prove that.
+ *   answers correctly (rp_link_backoff_reset). A successful handshake alone does not prove that.
  * - A connection is closed at once if the role is a superuser there, or if it leads through a
  *   pooler (dsn_text.c).
  * - Nothing that the peer sends is trusted. Its texts are cleaned before they reach a log or a
@@ -283,14 +283,14 @@ rp_link_restart(RpLink *link)
 }
 
 void
-rp_link_hasten(RpLink *link)
+rp_link_backoff_shorten(RpLink *link)
 {
 	link->retry.delay_ms = 0;
 }
 
 /* Reset the backoff. */
 void
-rp_link_prosper(RpLink *link)
+rp_link_backoff_reset(RpLink *link)
 {
 	link->retry.delay_ms = 0;
 	link->attempts = 0;

@@ -160,9 +160,9 @@ void rp_link_restart(RpLink *link);
  * Reset the link's backoff, so that it reconnects quickly after the next failure. Call this when
  * the peer has sent a valid reply.
  */
-void rp_link_prosper(RpLink *link);
+void rp_link_backoff_reset(RpLink *link);
 /* Let the link reconnect soon after its next failure, because commits may need the peer. */
-void rp_link_hasten(RpLink *link);
+void rp_link_backoff_shorten(RpLink *link);
 
 /*
  * Copy the first line of `text` to `clean`, a buffer of `size` bytes. Each byte that is not

@@ -149,7 +149,7 @@ rp_peer_session_is_open(RpPeerSession *session)
 }
 
 void
-rp_peer_session_hurry(RpPeerSession *session, int64 timeout_ms)
+rp_peer_session_timeout_set(RpPeerSession *session, int64 timeout_ms)
 {
 	RpLink *link = session->link;
 

@@ -76,7 +76,7 @@ bool rp_peer_session_is_open(RpPeerSession *session);
  * Change the timeout of the running request: from now on it fails after timeout_ms without
  * progress.
  */
-void rp_peer_session_hurry(RpPeerSession *session, int64 timeout_ms);
+void rp_peer_session_timeout_set(RpPeerSession *session, int64 timeout_ms);
 
 /* The result of waiting for the next reply to a request. */
 typedef enum RpPeerReply

@@ -41,7 +41,7 @@ rp_exchange_transaction(void)
 }
 
 void
-rp_exchange_let_go(void)
+rp_exchange_snapshot_release(void)
 {
 	if (rp_call_holds_snapshot)
 		rp_exchange_renew_transaction();
@@ -75,7 +75,7 @@ rp_exchange_send_ahead(const bytea *message, bool may_wait)
 {
 	StringInfoData row;
 
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	pq_beginmessage(&row, DATA_ROW);
 	pq_sendint16(&row, 1);
 	pq_sendint32(&row, (uint32) (VARSIZE(message) - VARHDRSZ));

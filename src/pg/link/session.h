@@ -20,8 +20,8 @@
  */
 extern P2pSession rp_peer_session;
 /*
- * True if the current CALL of replp2p.exchange() has a snapshot that rp_exchange_let_go() can
- * release.
+ * True if the current CALL of replp2p.exchange() has a snapshot that rp_exchange_snapshot_release()
+ * can release.
  */
 extern bool rp_call_holds_snapshot;
 
@@ -35,7 +35,7 @@ bool rp_exchange_peer(P2pId *id, uint8 key[P2P_PUBLIC_KEY_SIZE]);
  * this before any code that can wait or that runs its own transactions. Does nothing if the
  * snapshot is already released, or belongs to the transaction block of a copy.
  */
-void rp_exchange_let_go(void);
+void rp_exchange_snapshot_release(void);
 /*
  * Commit the transaction of the current CALL of replp2p.exchange(), and start another. Raises an
  * ERROR within a transaction block.

@@ -90,7 +90,7 @@ void rp_log_append_position(RpLogWriter *writer, const P2pPosition *position);
  */
 void rp_log_write(RpLogWriter *writer);
 /* Return whether the writer can still be used. It cannot after an ERROR has interrupted it. */
-bool rp_log_is_sound(const RpLogWriter *writer);
+bool rp_log_writer_is_usable(const RpLogWriter *writer);
 /*
  * Flush all appended records to disk. Then start a new segment if the current one is full. The
  * node's own log starts a new segment only if the flush ended with a POSITION record, which is

@@ -275,7 +275,7 @@ is_blank_from(SegmentScan *scan, uint64 offset)
 	for (;;)
 	{
 		size_t available;
-		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
+		const uint8 *bytes = rp_window_read(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
 
 		CHECK_FOR_INTERRUPTS();
 		for (size_t i = 0; i < available; i++)
@@ -381,7 +381,7 @@ count_positions(SegmentScan *scan, int limit)
 	while (found < limit)
 	{
 		size_t available;
-		const uint8 *bytes = rp_window_want(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
+		const uint8 *bytes = rp_window_read(&scan->window, offset, RP_LOG_BUFFER_SIZE, &available);
 		/* a position that begins later may extend beyond the buffer */
 		size_t sure = available < RP_LOG_BUFFER_SIZE
 						  ? available

@@ -105,7 +105,7 @@ file_size(const RpLogWindow *window)
 
 /* Return a pointer to up to length bytes at offset, and read those that are not in memory. */
 const uint8 *
-rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *available)
+rp_window_read(RpLogWindow *window, uint64 offset, size_t length, size_t *available)
 {
 	uint64 end = window->start + window->filled;
 	size_t keep = 0;
@@ -193,7 +193,7 @@ rp_window_peek(RpLogWindow *window, uint64 offset, RpLogRecord *record)
 	uint32 payload_length;
 	P2pStatus status;
 
-	bytes = rp_window_want(window, offset, P2P_LOGREC_HEADER_SIZE + BATCH_SPAN_END, &available);
+	bytes = rp_window_read(window, offset, P2P_LOGREC_HEADER_SIZE + BATCH_SPAN_END, &available);
 	if (p2p_logrec_is_blank(bytes, available))
 		return P2P_END;
 	status = p2p_logrec_peek(bytes, available, &record->type, &payload_length);
@@ -235,7 +235,7 @@ rp_window_record(RpLogWindow *window, uint64 offset, RpLogRecord *record, const 
 
 	if (status != P2P_OK)
 		return status;
-	*bytes = rp_window_want(window, offset, (size_t) record->size, &available);
+	*bytes = rp_window_read(window, offset, (size_t) record->size, &available);
 	if (available < record->size)
 		return P2P_TORN;
 	return p2p_logrec_check(*bytes, available);

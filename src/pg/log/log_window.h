@@ -52,7 +52,7 @@ void rp_window_drop(RpLogWindow *window);
  * buffered. *available is set to `length`, or to less at the end of the file. The pointer is valid
  * until the next call.
  */
-const uint8 *rp_window_want(RpLogWindow *window, uint64 offset, size_t length, size_t *available);
+const uint8 *rp_window_read(RpLogWindow *window, uint64 offset, size_t length, size_t *available);
 /*
  * Parse the header of the record at `offset` into *record, without verifying the checksum. Returns
  * P2P_OK on success, and P2P_END if the file ends at offset or continues with zeros. Returns

@@ -329,7 +329,7 @@ rp_log_roll_back(RpLogWriter *writer)
 }
 
 bool
-rp_log_is_sound(const RpLogWriter *writer)
+rp_log_writer_is_usable(const RpLogWriter *writer)
 {
 	return !writer->failed;
 }

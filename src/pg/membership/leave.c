@@ -6,8 +6,8 @@
  * but is otherwise a normal member. Leaving then has two phases. core/p2p_member.c explains why
  * both are necessary.
  *
- * Phase 1, rp_leave_say(): all other members must have applied everything that this node has. The
- * steps are
+ * Phase 1, rp_leave_announce(): all other members must have applied everything that this node has.
+ * The steps are
  *
  *	  insert a barrier into the WAL -> capture has passed it
  *		-> the acks of all admitted members cover the captured vector of that moment
@@ -143,7 +143,7 @@ rp_leave_make(RpNode *node, const RpIdentity *me, RpHandOver hand_over)
 }
 
 void
-rp_leave_say(RpLeave *leave)
+rp_leave_announce(RpLeave *leave)
 {
 	RpNode *node = leave->node;
 	uint64 loaded;

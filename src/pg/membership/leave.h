@@ -25,7 +25,7 @@ RpLeave *rp_leave_make(RpNode *node, const RpIdentity *me, RpHandOver hand_over)
  * this node had. Call repeatedly, outside of a transaction, until rp_membership_has_left() returns
  * true.
  */
-void rp_leave_say(RpLeave *leave);
+void rp_leave_announce(RpLeave *leave);
 /*
  * Return the PID of the oldest open transaction of a client that may have written to a replicated
  * table, and began before a time. Return -1 for a prepared transaction, or 0 if there is none.

@@ -59,7 +59,7 @@ rp_log_limit_enforce(RpNode *node, const RpNodeView *view)
 	RpIdentity *me;
 
 	if (rp_log_limit_action != RP_LOG_LIMIT_DROP_MEMBER || view->status != RP_NODE_ACTIVE ||
-		rp_view_log_bytes(view) <= limit || !rp_majority_is_near(node))
+		rp_view_log_bytes(view) <= limit || !rp_majority_is_reachable(node))
 		return;
 	laggard = member_choose(view, limit);
 	if (laggard < 0)

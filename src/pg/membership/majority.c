@@ -65,7 +65,7 @@ rp_majority_update(RpNode *node)
 }
 
 bool
-rp_majority_is_near(RpNode *node)
+rp_majority_is_reachable(RpNode *node)
 {
 	return rp_monotonic_us() < (int64) pg_atomic_read_u64(&node->majority_until_us);
 }

@@ -16,7 +16,7 @@
  */
 void rp_majority_update(RpNode *node);
 /* Return whether this node has contact with a majority of the members now. Takes no lock. */
-bool rp_majority_is_near(RpNode *node);
+bool rp_majority_is_reachable(RpNode *node);
 /*
  * Return the number of members with which this node has contact, itself included. *members is set
  * to the number of all members.

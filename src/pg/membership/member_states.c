@@ -519,7 +519,7 @@ rp_states_digest(RpNode *node, int client, P2pGossip *gossip)
 }
 
 void
-rp_states_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip)
+rp_states_fill_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip)
 {
 	gossip->nrenewals = 0;
 	gossip->nstates = 0;
@@ -594,7 +594,7 @@ rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossip)
 
 /* Recompute group time, and whether it is this node whose clock is wrong. */
 void
-rp_states_clock(RpNode *node)
+rp_group_offset_update(RpNode *node)
 {
 	int64 offsets[RP_MAX_MEMBERS];
 	uint32 n = 0;

@@ -64,7 +64,7 @@ void rp_states_digest(RpNode *node, int client, P2pGossip *gossip);
  * member in slot `only`, unless that is RP_ALL_STATES. The states of running clones are always
  * added.
  */
-void rp_states_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip);
+void rp_states_fill_newer(RpNode *node, const P2pGossip *theirs, int only, P2pGossip *gossip);
 #define RP_ALL_STATES (-1)
 /*
  * Return whether a peer lacks a signed state that this node has, according to the digest in its
@@ -78,6 +78,6 @@ void rp_states_write(StringInfo out, P2pMessageKind kind, const P2pGossip *gossi
  * Recompute the offset of group time from this server's clock, as the median of the members' clock
  * offsets. Only the gossip worker calls this.
  */
-void rp_states_clock(RpNode *node);
+void rp_group_offset_update(RpNode *node);
 
 #endif /* RP_STATES_H */

@@ -25,7 +25,7 @@
 #define LOOK_US INT64CONST(500000)
 
 bool
-rp_others_have(RpNode *node, int64 since_us, P2pVector *target)
+rp_others_stored_read(RpNode *node, int64 since_us, P2pVector *target)
 {
 	uint8 *memory = palloc(P2P_STATE_MAX_SIZE);
 	P2pNodeState *state = palloc(sizeof(P2pNodeState));
@@ -121,7 +121,7 @@ is_behind(RpNode *node)
 	{
 		if (since_us != 0)
 			behind = now_us - since_us > BEHIND_US;
-		since_us = rp_others_have(node, now_us - BEHIND_US, &target) ? now_us : 0;
+		since_us = rp_others_stored_read(node, now_us - BEHIND_US, &target) ? now_us : 0;
 	}
 	return behind;
 }

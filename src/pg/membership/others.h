@@ -17,7 +17,7 @@
  * members' newest states. Return false if there are other members, but no state of theirs has
  * arrived since since_us (monotonic).
  */
-bool rp_others_have(RpNode *node, int64 since_us, P2pVector *target);
+bool rp_others_stored_read(RpNode *node, int64 since_us, P2pVector *target);
 /*
  * Return how many transactions in target this node has yet to apply. Its own transactions do not
  * count.

@@ -164,8 +164,8 @@ stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stabl
 		if (member->status != RP_MEMBER_ADMITTED &&
 			(member->status != RP_MEMBER_EVICTED || rp_evict_is_settled(node)))
 			continue;
-		(void) p2p_ack_ripen(ack_of(stability, slot), &member->origin,
-							 p2p_vector_get(durable, &member->origin));
+		(void) p2p_ack_promote(ack_of(stability, slot), &member->origin,
+							   p2p_vector_get(durable, &member->origin));
 		acks[n++] = stability->acks[slot];
 	}
 	LWLockRelease(&node->lock);

@@ -302,7 +302,7 @@ rp_write_refusal_now(void)
 		return rp_node_is_relay(node) ? &of_relay : &of_read_only;
 	if (pg_atomic_read_u32(&node->stops_sending) != 0)
 		return &of_shutdown;
-	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_near(node))
+	if (rp_minority_writes == RP_MINORITY_WRITES_REJECT && !rp_majority_is_reachable(node))
 		return &of_minority;
 	return leader_refusal(node);
 }

@@ -328,7 +328,7 @@ rp_launcher_wake(void)
 }
 
 void
-rp_worker_error(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows)
+rp_worker_error_record(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	rp_error_set(&node->workers[kind].last_error, text, NULL, quotes_rows);

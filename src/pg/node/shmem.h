@@ -114,8 +114,9 @@ typedef struct RpWorkerEntry
 	int64 started_us; /* monotonic; 0 = never */
 	int64 retry_us;   /* monotonic; the launcher does not restart it before this time */
 	int64 restarts;
-	bool stop;       /* the worker must exit, and the launcher must not start it */
-	bool renews;     /* the worker has exited in order to be started again: rp_worker_renew() */
+	bool stop;   /* the worker must exit, and the launcher must not start it */
+	bool renews; /* the worker has exited in order to be started again: rp_worker_exit_for_restart()
+				  */
 	bool is_renewed; /* its predecessor has exited in that way, so started_us stays */
 	RpError last_error;
 } RpWorkerEntry;
@@ -363,7 +364,7 @@ void rp_launcher_wake(void);
  * Record `text` as a worker's last error, for the views. quotes_rows is true if the text may
  * contain values from users' rows.
  */
-void rp_worker_error(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows);
+void rp_worker_error_record(RpNode *node, RpWorkerKind kind, const char *text, bool quotes_rows);
 
 /*
  * Return whether a change of conflict handlers may not be settled yet (conflict/handlers_catalog.c

@@ -282,7 +282,7 @@ change_prepare(Relation rel, ItemPointer ctid, TupleTableSlot *slot)
 	Datum key[INDEX_MAX_KEYS];
 
 	rp_shell_key(shell, before, key);
-	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
+	rp_order_write_note(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
 	if (slot != NULL && HeapTupleHasExternal(after))
 		ExecForceStoreHeapTuple(toast_flatten_tuple(after, shell->desc), slot, false);
 	if (slot != NULL)

@@ -196,11 +196,11 @@ row_follow(RpOverlay *overlay, Relation rel, HeapTuple row, RpKeyState *state, S
 		Datum key[INDEX_MAX_KEYS];
 
 		rp_shell_key(rp_shell(rel), row, key);
-		rp_overlay_look(overlay, rel, key, NULL, state);
+		rp_overlay_lookup(overlay, rel, key, NULL, state);
 		if (!state->is_ours)
 		{
 			(void) key_bring(overlay, rel, key, cid, base);
-			rp_overlay_look(overlay, rel, key, snapshot, state);
+			rp_overlay_lookup(overlay, rel, key, snapshot, state);
 		}
 		*base = state->base;
 	}
@@ -224,7 +224,7 @@ row_lock(Relation rel, HeapTuple row, const Datum *key, LockWaitPolicy policy, R
 				  ExclusiveLock);
 	memset(state, 0, sizeof(*state));
 	if (overlay != NULL || policy != LockWaitBlock)
-		rp_overlay_look(overlay, rel, key, NULL, state);
+		rp_overlay_lookup(overlay, rel, key, NULL, state);
 	locks = !state->is_ours && (policy == LockWaitBlock || !state->is_busy);
 	if (locks)
 		state->base = rp_overlay_store(rp_overlay(rel, true), rel, row);
@@ -266,7 +266,7 @@ rp_key_lock_row(Relation rel, ItemPointer ctid, Snapshot snapshot, CommandId cid
 	else
 		newest = ItemPointerIsValid(base) ? rp_overlay_version(rel, base) : NULL;
 	if (newest != scanned || IsolationUsesXactSnapshot())
-		rp_overlay_look(overlay, rel, key, snapshot, &state);
+		rp_overlay_lookup(overlay, rel, key, snapshot, &state);
 	if (is_new)
 		rp_order_await();
 	if (newest == scanned || rp_rows_are_same(shell->desc, scanned, newest, NULL, 0))
@@ -320,15 +320,15 @@ rp_key_lock_new(Relation rel, TupleTableSlot *row, CommandId cid, bool on_confli
 	HeapTuple found;
 
 	slot_key(shell, row, key);
-	rp_order_write(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
-	if (rp_overlay_is_all(overlay))
+	rp_order_write_note(rp_shell_node(shell), shell->relid, rp_shell_key_hash(shell, key));
+	if (rp_overlay_is_whole_table(overlay))
 		return true;
 	keys->nchecked = keys->cid == cid ? keys->nchecked : 0;
 	keys->cid = cid;
 	if (!on_conflict && suspensions == 0 && keys->nchecked >= KEYS_AT_ONCE)
 		return false;
 	keys->nchecked++;
-	rp_overlay_look(overlay, rel, key, NULL, &state);
+	rp_overlay_lookup(overlay, rel, key, NULL, &state);
 	if (state.is_ours)
 		return true;
 	found = key_bring(overlay, rel, key, cid, &base);
@@ -408,7 +408,7 @@ duplicate_check(Relation rel, Datum *key, Oid writer)
 	Relation index;
 	char *described;
 
-	rp_overlay_look(rp_overlay(rel, false), rel, key, NULL, &state);
+	rp_overlay_lookup(rp_overlay(rel, false), rel, key, NULL, &state);
 	if (state.was_fetched)
 		return;
 	index = index_open(rp_shell(rel)->key.index, AccessShareLock);

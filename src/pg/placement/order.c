@@ -109,7 +109,7 @@ table_bucket(Oid relid)
 }
 
 void
-rp_order_write(RpNode *node, Oid relid, uint32 key_hash)
+rp_order_write_note(RpNode *node, Oid relid, uint32 key_hash)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopTransactionContext);
 

@@ -28,7 +28,7 @@ typedef struct RpReading
  * rp_shell_key_hash(). After the commit, later fetches of the row make the holder apply this
  * transaction first.
  */
-void rp_order_write(RpNode *node, Oid relid, uint32 key_hash);
+void rp_order_write_note(RpNode *node, Oid relid, uint32 key_hash);
 /*
  * Return the end LSN of the last local commit that may have changed the row with key_hash in a
  * shell. Returns RP_ALL_COMMITS if a transaction that may have changed the row is committing now.
@@ -44,8 +44,8 @@ XLogRecPtr rp_order_any_lsn(RpNode *node);
  */
 void rp_order_prepared(RpNode *node);
 /*
- * Mark the keys and tables from rp_order_write() as "committing" in shared memory. Call this before
- * the transaction commits or is prepared.
+ * Mark the keys and tables from rp_order_write_note() as "committing" in shared memory. Call this
+ * before the transaction commits or is prepared.
  */
 void rp_order_commit_begin(void);
 /*

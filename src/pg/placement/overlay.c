@@ -119,7 +119,7 @@ rp_overlay(Relation rel, bool make)
 }
 
 bool
-rp_overlay_is_all(const RpOverlay *overlay)
+rp_overlay_is_whole_table(const RpOverlay *overlay)
 {
 	return overlay != NULL && overlay->is_all;
 }
@@ -267,8 +267,8 @@ own_look(RpOverlay *overlay, HeapTuple row, Buffer buffer, Snapshot snapshot, Rp
 }
 
 void
-rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
-				RpKeyState *state)
+rp_overlay_lookup(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
+				  RpKeyState *state)
 {
 	RpShell *shell = rp_shell(rel);
 	Relation index = index_open(shell->key.index, AccessShareLock);

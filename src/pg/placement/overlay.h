@@ -20,7 +20,7 @@
 typedef struct RpOverlay RpOverlay;
 
 /*
- * What a shell contains for one key: the result of rp_overlay_look(). The head of this file
+ * What a shell contains for one key: the result of rp_overlay_lookup(). The head of this file
  * explains base rows and void base rows.
  */
 typedef struct RpKeyState
@@ -31,7 +31,7 @@ typedef struct RpKeyState
 	bool is_busy;         /* another transaction has locked the key */
 	List *updated; /* row versions (HeapTuple) that were replaced by commits after the snapshot */
 
-	/* The following fields are set only if rp_overlay_look() gets a snapshot. */
+	/* The following fields are set only if rp_overlay_lookup() gets a snapshot. */
 	bool hides;              /* this transaction's rows take the place of the holder's row */
 	ItemPointerData visible; /* ctid of the row that the snapshot sees; invalid if there is none */
 } RpKeyState;
@@ -53,7 +53,7 @@ RpOverlay *rp_overlay(Relation rel, bool make);
  * Return whether this transaction has truncated the shell. If so, the overlay is the whole table,
  * and the holder's rows must be ignored. overlay may be NULL.
  */
-bool rp_overlay_is_all(const RpOverlay *overlay);
+bool rp_overlay_is_whole_table(const RpOverlay *overlay);
 /* Add the row at ctid to the overlay, after the executor has stored it in the shell. */
 void rp_overlay_note(RpOverlay *overlay, ItemPointer ctid);
 /*
@@ -71,8 +71,8 @@ void rp_overlay_void(RpOverlay *overlay, Relation rel, ItemPointer ctid, Command
  * Look up `key` in the shell's index, and describe its rows and locks in *state. Does not ask a
  * holder. overlay and snapshot may be NULL.
  */
-void rp_overlay_look(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
-					 RpKeyState *state);
+void rp_overlay_lookup(RpOverlay *overlay, Relation rel, const Datum *key, Snapshot snapshot,
+					   RpKeyState *state);
 /*
  * Return the ctids of this transaction's rows in a shell that are visible to `snapshot`. The array
  * has *n elements, and is allocated in CurrentMemoryContext.

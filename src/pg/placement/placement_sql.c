@@ -284,16 +284,16 @@ rp_set_placement(PG_FUNCTION_ARGS)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("a table needs at least one replica"),
 				errhint("With replicas => NULL, the table is on all nodes."));
-	ReleaseSysCache(rp_own_relation(relation));
+	ReleaseSysCache(rp_owned_relation_required(relation));
 	allowed = PG_ARGISNULL(2) ? NIL : nodes_read(node, PG_GETARG_ARRAYTYPE_P(2));
 	replicas = replicas > 0 ? replicas : list_length(allowed);
 	rp_schema_lock(node, RP_SCHEMA_LIST); /* nobody else writes a list now */
 	LockRelationOid(relation, ShareUpdateExclusiveLock);
-	/* rp_verify_table() would refuse some of these tables for another reason */
+	/* rp_tables_to_verify() would refuse some of these tables for another reason */
 	if (replicas > 0 && get_rel_relkind(relation) == RELKIND_RELATION &&
 		!rp_table_is_placed(relation))
 		table_required(relation);
-	foreach(cell, rp_verify_table(relation))
+	foreach(cell, rp_tables_to_verify(relation))
 		placement_set(rp_node_view_required(), lfirst_oid(cell), (uint32) replicas, allowed);
 	PG_RETURN_VOID();
 }

@@ -327,7 +327,7 @@ rp_placed_tables(const RpNodeView *view, bool due)
 		table->has_garbage = DatumGetBool(rp_column(i, 5)) && due;
 		table->is_retained = DatumGetBool(rp_column(i, 6)) ||
 							 rp_table_is_excluded(table->relation) ||
-							 rp_table_refusal(table->relation, rp_never_replicated) != NULL;
+							 rp_table_refusal(table->relation, rp_never_replicated_reason) != NULL;
 		table->is_listed =
 			rp_placement_read(TextDatumGetCString(rp_column(i, 2)), &table->placement);
 		tables = lappend(tables, table);

@@ -152,7 +152,7 @@ scan_begin(CustomScanState *state, EState *estate, int eflags)
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p scan", ALLOCSET_DEFAULT_SIZES);
 	scan->row_memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p scanned row", ALLOCSET_DEFAULT_SIZES);
-	rp_statement_scans(estate, state->ss.ss_currentRelation, scan->plan.is_written);
+	rp_statement_scan_note(estate, state->ss.ss_currentRelation, scan->plan.is_written);
 }
 
 /* Put a row into the scan's slot. Its values last until the next row is loaded. */
@@ -300,8 +300,8 @@ fetched_peek(ShellScan *scan, bool keeps, ItemPointer ctid)
 
 			MemoryContextReset(scan->row_memory);
 			rp_shell_key(scan->shell, rp_fetched_row(scan->fetched, pass->next), key);
-			rp_overlay_look(pass->overlay, scan->state.ss.ss_currentRelation, key,
-							scan->state.ss.ps.state->es_snapshot, &state);
+			rp_overlay_lookup(pass->overlay, scan->state.ss.ss_currentRelation, key,
+							  scan->state.ss.ps.state->es_snapshot, &state);
 			MemoryContextSwitchTo(old);
 			CHECK_FOR_INTERRUPTS();
 		}
@@ -386,11 +386,11 @@ key_begin(ShellScan *scan, const Datum *key)
 	HeapTuple row;
 
 	if (scan->pass->overlay != NULL)
-		rp_overlay_look(scan->pass->overlay, scan->state.ss.ss_currentRelation, key,
-						scan->state.ss.ps.state->es_snapshot, &state);
+		rp_overlay_lookup(scan->pass->overlay, scan->state.ss.ss_currentRelation, key,
+						  scan->state.ss.ps.state->es_snapshot, &state);
 	if (ItemPointerIsValid(&state.visible))
 		listed_add(scan, state.visible);
-	if (state.hides || rp_overlay_is_all(scan->pass->overlay))
+	if (state.hides || rp_overlay_is_whole_table(scan->pass->overlay))
 		return;
 	request = request_make(scan, P2P_FETCH_KEYS);
 	(void) rp_request_keys(request, scan->plan.columns, key, 1, &row);
@@ -452,7 +452,7 @@ current_begin(ShellScan *scan)
 		!TransactionIdIsCurrentTransactionId(HeapTupleHeaderGetXmin(row->t_data)))
 	{
 		rp_shell_key(scan->shell, row, key);
-		rp_overlay_look(scan->pass->overlay, rel, key, snapshot, &state);
+		rp_overlay_lookup(scan->pass->overlay, rel, key, snapshot, &state);
 		if (!state.hides)
 			key_begin(scan, key);
 		if (!state.hides || !ItemPointerIsValid(&state.base))
@@ -486,7 +486,7 @@ pass_begin(ShellScan *scan)
 		own = rp_overlay_rows(pass->overlay, rel, scan->state.ss.ps.state->es_snapshot, &nown);
 	for (size_t i = 0; i < nown; i++)
 		listed_add(scan, own[i]);
-	if (!rp_overlay_is_all(pass->overlay))
+	if (!rp_overlay_is_whole_table(pass->overlay))
 		query_begin(scan);
 	if (scan->plan.sorts != NIL && pass->nlisted > 1)
 		qsort_arg(pass->listed, pass->nlisted, sizeof(Listed), listed_compare, scan);

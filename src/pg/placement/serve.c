@@ -196,7 +196,8 @@ seen_await(RpNode *node, const P2pFetch *fetch)
 		return P2P_FETCH_NO_REPLICA;
 	if (kept_find(fetch->snapshot) != NULL || rp_applied_await(node, &fetch->seen, 0))
 		return P2P_FETCH_ROWS;
-	rp_exchange_let_go(); /* apply may wait for an index, and the index build for older snapshots */
+	rp_exchange_snapshot_release(); /* apply may wait for an index, and the index build for older
+									   snapshots */
 	if (rp_applied_await(node, &fetch->seen, rp_monotonic_us() + WAIT_MS * INT64CONST(1000)))
 		return P2P_FETCH_ROWS;
 	return rp_apply_approaches(node, &fetch->seen) ? P2P_FETCH_CATCHING_UP : P2P_FETCH_BEHIND;
@@ -275,8 +276,8 @@ table_enter(Request *request)
 		LockRelationOid(relid, AccessShareLock);
 	if (!OidIsValid(relid) || relid != rp_table_of(fetch->schema, fetch->table) ||
 		get_rel_relkind(relid) != RELKIND_RELATION || rp_node_is_relay(request->node) ||
-		rp_table_refusal(relid, rp_never_replicated) != NULL ||
-		rp_table_refusal(relid, rp_system_relation) != NULL || rp_table_is_excluded(relid))
+		rp_table_refusal(relid, rp_never_replicated_reason) != NULL ||
+		rp_table_refusal(relid, rp_system_relation_reason) != NULL || rp_table_is_excluded(relid))
 		return P2P_FETCH_NO_REPLICA;
 	if (rp_table_aside(relid) != RP_NOT_ASIDE)
 		return fetch->step == P2P_FETCH_CONFIRM && rp_is_shell(relid) ? P2P_FETCH_SHELL

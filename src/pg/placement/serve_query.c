@@ -204,7 +204,7 @@ rp_fetch_plan(const P2pFetch *fetch, Relation rel)
 					   query))
 		query_refuse();
 	orders_check(query->sortClause);
-	rp_query_needs_no_rights(query);
+	rp_query_privilege_checks_skip(query);
 
 	/* an order is asked for when the client may need only the first rows */
 	plan = rp_query_plan(query, text, query->sortClause != NIL ? CURSOR_OPT_FAST_PLAN : 0, params);

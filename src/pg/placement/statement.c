@@ -162,7 +162,7 @@ is_cursor(void)
 }
 
 void
-rp_statement_scans(EState *estate, Relation rel, bool is_written)
+rp_statement_scan_note(EState *estate, Relation rel, bool is_written)
 {
 	Statement *statement = statement_of(estate);
 
@@ -175,7 +175,7 @@ rp_statement_scans(EState *estate, Relation rel, bool is_written)
 			arrival_report(RelationGetRelid(rel));
 	}
 	statement->is_cursor = is_cursor();
-	if (statement->is_cursor && !rp_overlay_is_all(rp_overlay(rel, false)))
+	if (statement->is_cursor && !rp_overlay_is_whole_table(rp_overlay(rel, false)))
 	{
 		RpRequest *request = rp_request_make(rp_shell(rel), P2P_FETCH_OPEN, NIL);
 
@@ -468,7 +468,7 @@ truncate_end(const TruncateStmt *truncate)
 		if (rp_is_shell(RelationGetRelid(rel)))
 		{
 			(void) rp_shell_node(rp_shell(rel));
-			if (!rp_overlay_is_all(rp_overlay(rel, false)))
+			if (!rp_overlay_is_whole_table(rp_overlay(rel, false)))
 				rp_definition_refuse(rp_shell(rel));
 		}
 		table_close(rel, NoLock);

@@ -25,7 +25,7 @@ bool rp_reads_once(const PlannerInfo *root);
  * is_written says whether the statement changes or locks the rows. For a cursor, this also takes
  * the snapshot on a holder at once.
  */
-void rp_statement_scans(EState *estate, Relation rel, bool is_written);
+void rp_statement_scan_note(EState *estate, Relation rel, bool is_written);
 /*
  * Return the snapshots on holders (RpView) in which a statement's scans of shells must read.
  * reads_once is the result of rp_reads_once() for the scan. Returns NULL if the statement needs no

@@ -195,7 +195,7 @@ rp_asking_restored(RpAsking *asking)
 }
 
 const char *
-rp_asking_sound(const RpAsking *asking)
+rp_asking_intact_member(const RpAsking *asking)
 {
 	for (int i = 0; i < asking->n; i++)
 	{

@@ -37,7 +37,7 @@ bool rp_asking_invite(RpAsking *asking, char invite[P2P_INVITE_TEXT_SIZE]);
 const char *rp_invite_file(void);
 
 /* After rp_asking_restored(): return the name of a member that runs with its state, or NULL. */
-const char *rp_asking_sound(const RpAsking *asking);
+const char *rp_asking_intact_member(const RpAsking *asking);
 
 /* After rp_asking_restored(): return whether a member says that this node was evicted. */
 bool rp_asking_is_evicted(const RpAsking *asking);

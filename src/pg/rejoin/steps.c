@@ -263,10 +263,10 @@ need_required(const Rejoin *rejoin)
 				errmsg("there is nothing to do: this node has not lost its state"),
 				errhint("See replp2p.health(). To make the rows of a table equal, call "
 						"replp2p.repair()."));
-	if (rejoin->request.restores && rp_asking_sound(asking) != NULL)
+	if (rejoin->request.restores && rp_asking_intact_member(asking) != NULL)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("cannot restore the group while it still runs on node \"%s\"",
-					   rp_asking_sound(asking)),
+					   rp_asking_intact_member(asking)),
 				errhint("To bring back only this node, call replp2p.rejoin(). To take the whole "
 						"group back in time, first stop all nodes that are not restored."));
 }

@@ -165,7 +165,7 @@ rp_is_users_statement(const char *text, Oid table)
 }
 
 void
-rp_owner_statement(const char *text, Oid table)
+rp_owner_statement_declare(const char *text, Oid table)
 {
 	Assert(nactors > 0);
 	actors[nactors - 1].statement = text;

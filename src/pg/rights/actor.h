@@ -70,7 +70,7 @@ bool rp_is_users_statement(const char *text, Oid table);
  * switched. rp_is_users_statement() then returns false for this table and this `text`, which is
  * compared by address. Call this again with text = NULL after the statement.
  */
-void rp_owner_statement(const char *text, Oid table);
+void rp_owner_statement_declare(const char *text, Oid table);
 
 /* Return the role that has called our code. In a worker, a function counts as a client, too. */
 Oid rp_client_role(void);
@@ -115,8 +115,8 @@ typedef struct RpActor
 	int before_context;
 	RpSessionUser before_session;
 	int settings_level;    /* 0: closed */
-	const char *statement; /* rp_owner_statement() */
-	Oid written;           /* the table passed to rp_owner_statement() */
+	const char *statement; /* rp_owner_statement_declare() */
+	Oid written;           /* the table passed to rp_owner_statement_declare() */
 } RpActor;
 
 /* Put an actor on the stack. ERROR if they are nested too deeply. */

@@ -83,7 +83,7 @@ rp_map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock
 		relid = RangeVarGetRelidExtended(makeRangeVar(schema, name, -1), lock,
 										 RVR_MISSING_OK | (may_wait ? 0 : RVR_NOWAIT), table_accept,
 										 NULL);
-	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL)
+	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated_reason) != NULL)
 		return;
 	rel = map->for_reading ? RelationIdGetRelation(relid) : table_open(relid, NoLock);
 	if (rel == NULL)
@@ -134,7 +134,7 @@ rp_map_build(RpRelationMap *map, const RpTranslation *translation, LOCKMODE lock
 static void
 table_accept(const RangeVar *name, Oid relid, Oid old_relid, void *arg)
 {
-	const char *why = rp_table_refusal(relid, rp_never_replicated);
+	const char *why = rp_table_refusal(relid, rp_never_replicated_reason);
 
 	if (why != NULL)
 		ereport(ERROR, errcode(RP_REFUSED_CHANGE),

@@ -246,7 +246,7 @@ value_jsonb(const RpImageColumn *column)
 	Oid type = getBaseType(column->type);
 	bool is_json = type == JSONOID || type == JSONARRAYOID;
 
-	if (is_json && rp_attempt_once(column_convert, &converted))
+	if (is_json && rp_attempt_catch_lasting(column_convert, &converted))
 		return DatumGetJsonbP(converted.value);
 	if (is_json || type >= FirstNormalObjectId || type_is_rowtype(type) ||
 		type_is_rowtype(get_element_type(type)) ||

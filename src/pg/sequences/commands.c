@@ -230,7 +230,7 @@ restart_prepare(Oid relation, DefElem *restart, bool sets_type)
 	bool is_used_up = false;
 
 	if (!rp_pool_set(relation, rp_in_worker, &value, &is_used_up))
-		return !rp_in_worker || sets_type || !rp_sequence_pass(relation, value);
+		return !rp_in_worker || sets_type || !rp_sequence_exhaust_if_passed(relation, value);
 	restart->arg = (Node *) makeFloat(psprintf(INT64_FORMAT, value));
 	return !is_used_up;
 }
@@ -256,7 +256,7 @@ alter_prepare(PlannedStmt *pstmt)
 		return pstmt; /* IF EXISTS */
 	if (rp_sequence_is_divided(relation))
 		relation_note(&opened, relation);
-	rp_created_moves(relation, false);
+	rp_created_move_note(relation, false);
 	restart = options_read(statement, &change, &type);
 	change.restarts = restart != NULL;
 	if (restart != NULL && restart->arg != NULL && !change.sets_limits &&
@@ -274,7 +274,7 @@ alter_prepare(PlannedStmt *pstmt)
 		change.restarts = true;
 	}
 	resumes |= !change.restarts && rp_sequence_has_ended(relation);
-	rp_sequence_open(relation, &change);
+	rp_sequence_undivide_for_alter(relation, &change);
 	if (rp_in_worker)
 		rp_sequence_fit(relation, &change);
 	return result;

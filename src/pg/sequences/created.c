@@ -75,7 +75,7 @@ rp_created_all(void)
 
 /* If a pool is moved to a later range, its last position says nothing about the first range. */
 void
-rp_created_moves(Oid relation, bool by_setval)
+rp_created_move_note(Oid relation, bool by_setval)
 {
 	RpCreated *entry = rp_created_find(relation);
 	P2pSequence sequence;

@@ -25,7 +25,7 @@ RpCreated *rp_created_find(Oid relation);
 /* Return all entries. */
 const List *rp_created_all(void);
 /* Call this before setval() or ALTER SEQUENCE changes any sequence. */
-void rp_created_moves(Oid relation, bool by_setval);
+void rp_created_move_note(Oid relation, bool by_setval);
 /* Divide the sequences before a commit. is_sent: the transaction sends commands to other nodes. */
 void rp_created_commit(bool is_sent);
 /* Call this at the end of a transaction. */

@@ -565,7 +565,7 @@ rp_sequence_has_ended(Oid relation)
 }
 
 void
-rp_sequence_open(Oid relation, const RpSequenceChange *change)
+rp_sequence_undivide_for_alter(Oid relation, const RpSequenceChange *change)
 {
 	int64 increment = change->increment;
 	P2pSequence now;
@@ -623,7 +623,7 @@ rp_sequence_fit(Oid relation, const RpSequenceChange *change)
 }
 
 bool
-rp_sequence_pass(Oid relation, int64 value)
+rp_sequence_exhaust_if_passed(Oid relation, int64 value)
 {
 	P2pSequence now;
 

@@ -92,7 +92,7 @@ typedef struct RpSequenceChange
  * user's own definition. change describes the command. The caller must divide the sequence again
  * after the command.
  */
-void rp_sequence_open(Oid relation, const RpSequenceChange *change);
+void rp_sequence_undivide_for_alter(Oid relation, const RpSequenceChange *change);
 /*
  * Return whether a sequence has no values left. Always false for a pool, which is a sequence that
  * the user has defined with an increment above 1.
@@ -109,7 +109,7 @@ void rp_sequence_fit(Oid relation, const RpSequenceChange *change);
  * the local sequence. If so, also mark the local sequence as exhausted, unless it is a pool. A pool
  * is a sequence that the user has defined with an increment above 1.
  */
-bool rp_sequence_pass(Oid relation, int64 value);
+bool rp_sequence_exhaust_if_passed(Oid relation, int64 value);
 /*
  * Adjust *value and *called, the arguments of a user's setval() on a pool, so that the value lies
  * in this node's range. A pool is a sequence that the user has defined with an increment above 1;

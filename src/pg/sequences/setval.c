@@ -97,7 +97,7 @@ rp_setval_adjust(Oid relation, int64 value, bool is_called)
 	/* setval() refuses other callers, who must not make us read the table before */
 	may_set = pg_class_aclcheck(relation, GetUserId(), ACL_UPDATE) == ACLCHECK_OK;
 	if (may_set)
-		rp_created_moves(relation, true);
+		rp_created_move_note(relation, true);
 	if (may_set && rp_pool_set(relation, false, &result.next, &result.is_called))
 	{
 		result.raises = true; /* the other nodes search for values of their own ranges */

@@ -104,7 +104,7 @@ rp_selected_columns(const Query *query, RangeTblEntry *entry)
 
 /* Make the executor skip the privilege checks for the only table of a query. */
 static inline void
-rp_query_needs_no_rights(Query *query)
+rp_query_privilege_checks_skip(Query *query)
 {
 #if PG_VERSION_NUM >= 160000
 	linitial_node(RTEPermissionInfo, query->rteperminfos)->checkAsUser = BOOTSTRAP_SUPERUSERID;

@@ -43,9 +43,9 @@ PG_FUNCTION_INFO_V1(rp_set_aside);
 static void
 table_required(Oid relation)
 {
-	HeapTuple tuple = rp_own_relation(relation);
+	HeapTuple tuple = rp_owned_relation_required(relation);
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
-	const char *why = rp_never_replicated(relation, class);
+	const char *why = rp_never_replicated_reason(relation, class);
 
 	if (why == NULL && class->relnamespace == rp_schema_oid())
 		why = "It belongs to the extension itself.";
@@ -173,7 +173,7 @@ rp_set_aside(PG_FUNCTION_ARGS)
 	rp_writable_required("replp2p.set_aside()");
 	node = rp_active_node_required("replp2p.set_aside()");
 	table_required(relation);
-	foreach(cell, rp_verify_table(relation))
+	foreach(cell, rp_tables_to_verify(relation))
 	{
 		if (!rp_aside_set_copying(lfirst_oid(cell), false))
 			rp_aside_add(lfirst_oid(cell), RP_ASIDE_BY_REQUEST);

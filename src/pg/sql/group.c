@@ -187,7 +187,7 @@ rp_create_invite(PG_FUNCTION_ARGS)
 				errhint("Create the invite shortly before you use it."));
 
 	rp_invite_make(node, expires_at, text);
-	rp_commit_waits_for_nobody();
+	rp_commit_wait_disable();
 	result = PointerGetDatum(cstring_to_text(text));
 	p2p_wipe(text, sizeof(text));
 	return result;

@@ -224,8 +224,9 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 	row->check = kind->check;
 	/* these are about a check, which the member names */
 	if (finding->code == P2P_FOUND_OTHER || finding->code == P2P_FOUND_NOT_CHECKED)
-		row->check =
-			rp_check_name(finding->names[0]) != NULL ? rp_check_name(finding->names[0]) : "report";
+		row->check = rp_check_name_find(finding->names[0]) != NULL
+						 ? rp_check_name_find(finding->names[0])
+						 : "report";
 	row->detail = rp_kind_text(kind->detail, &here, NULL);
 	row->hint =
 		psprintf("On node %s: %s", rp_name_quoted(m->name), rp_kind_text(kind->hint, &here, NULL));

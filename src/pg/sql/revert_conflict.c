@@ -280,7 +280,7 @@ table_required(const Loser *loser)
 				errmsg("the table of conflict " INT64_FORMAT " does not exist", loser->id),
 				errdetail("It was dropped, or has never existed on this node."),
 				errhint("Find the row in replp2p.conflicts, and insert it where it belongs now."));
-	why = rp_system_relation(loser->relation, rel->rd_rel);
+	why = rp_system_relation_reason(loser->relation, rel->rd_rel);
 	if (why != NULL)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("cannot write to table \"%s\"", RelationGetRelationName(rel)),

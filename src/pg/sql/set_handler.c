@@ -165,7 +165,7 @@ node_active_required(void)
 static Relation
 table_required(Oid relid, LOCKMODE mode)
 {
-	HeapTuple tuple = rp_own_relation(relid);
+	HeapTuple tuple = rp_owned_relation_required(relid);
 	Form_pg_class class = (Form_pg_class) GETSTRUCT(tuple);
 	Relation rel;
 
@@ -365,7 +365,7 @@ change_make(RpNode *node, RpHandlerRow *row, Oid relid, AttrNumber attno)
 		change_publish(row, relid);
 		(void) rp_handler_entry_add(node, row, relid, attno, NULL);
 		if (attno > 0 && rp_merge_kind_by_name(row->setting, &merge) && merge == RP_MERGE_COUNTER &&
-			rp_old_values_required(relid))
+			rp_replica_identity_set_full(relid))
 			ereport(NOTICE,
 					errmsg("table \"%s\" now has REPLICA IDENTITY FULL", get_rel_name(relid)),
 					errdetail("A counter needs the old values of updates. The table gets this "

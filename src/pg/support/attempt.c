@@ -111,7 +111,7 @@ rp_attempt_on_rows(void (*function)(void *arg), void *arg)
 }
 
 bool
-rp_attempt_once(void (*function)(void *arg), void *arg)
+rp_attempt_catch_lasting(void (*function)(void *arg), void *arg)
 {
 	return has_succeeded(rp_attempt_if(function, arg, rp_error_is_lasting));
 }
@@ -147,7 +147,7 @@ race_classify(void *arg)
 }
 
 void
-rp_races_count_as_locks(void)
+rp_catalog_races_reclassify(void)
 {
 	static ErrorContextCallback callback = {.callback = race_classify};
 

@@ -25,7 +25,7 @@ bool rp_attempt_on_rows(void (*function)(void *arg), void *arg);
  * Call function(arg) in a subtransaction, and return whether it succeeded. This catches all errors
  * but those that come from a resource, a lock or a cancellation.
  */
-bool rp_attempt_once(void (*function)(void *arg), void *arg);
+bool rp_attempt_catch_lasting(void (*function)(void *arg), void *arg);
 /*
  * Call function(arg) in a subtransaction, and catch any ERROR. Returns a copy of the error in
  * CurrentMemoryContext, or NULL if there was none.
@@ -57,6 +57,6 @@ bool rp_error_is_lasting(int sqlerrcode);
  * From now on, an ERROR about a concurrent update of a catalog row has the code of a lock timeout.
  * Every role can cause one, because GRANT takes no lock. Call this once, when a worker starts.
  */
-void rp_races_count_as_locks(void);
+void rp_catalog_races_reclassify(void);
 
 #endif /* RP_SUPPORT_ATTEMPT_H */

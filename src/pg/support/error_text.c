@@ -35,12 +35,12 @@ rp_error_quotes_rows(int sqlerrcode)
 void
 rp_error_hide_rows(char *text, bool quotes_rows)
 {
-	if (text[0] != '\0' && quotes_rows && !rp_error_shows_rows())
+	if (text[0] != '\0' && quotes_rows && !rp_user_may_see_error_rows())
 		strcpy(text, RP_HIDDEN_ERROR);
 }
 
 bool
-rp_error_shows_rows(void)
+rp_user_may_see_error_rows(void)
 {
 	return has_privs_of_role(GetUserId(), ROLE_PG_READ_ALL_DATA);
 }

@@ -47,15 +47,15 @@ void rp_text_store(char *to, size_t size, const char *text);
 bool rp_error_quotes_rows(int sqlerrcode);
 /*
  * Replace an error text by RP_HIDDEN_ERROR if quotes_rows is true, and the current user may not see
- * rows (rp_error_shows_rows). `text` is a buffer of RP_ERROR_TEXT_SIZE bytes. This reads the system
- * catalogs, so the caller must hold no LWLock.
+ * rows (rp_user_may_see_error_rows). `text` is a buffer of RP_ERROR_TEXT_SIZE bytes. This reads the
+ * system catalogs, so the caller must hold no LWLock.
  */
 void rp_error_hide_rows(char *text, bool quotes_rows);
 /*
  * Return whether the current user may see error texts that quote rows. This requires the privileges
  * of pg_read_all_data.
  */
-bool rp_error_shows_rows(void);
+bool rp_user_may_see_error_rows(void);
 
 /* The text that replaces an error which the user may not see, as in the server's own views. */
 #define RP_HIDDEN_ERROR "<insufficient privilege>"

@@ -173,7 +173,7 @@ commits_hurry(void)
 
 		if (node == NULL)
 			continue;
-		rp_life_sign(node, &node->leadership->sync_us);
+		rp_liveness_report(node, &node->leadership->sync_us);
 		if (waits && woken_lsn < flushed && rp_captured_lsn(node) < flushed)
 			rp_worker_wake(node, RP_WORKER_CAPTURE);
 		for (size_t k = 0; k < lengthof(levels); k++)

@@ -43,7 +43,7 @@
 #include "tables/replicated.h"
 
 const char *
-rp_system_relation(Oid relation, Form_pg_class class)
+rp_system_relation_reason(Oid relation, Form_pg_class class)
 {
 	const char *schema = get_namespace_name(class->relnamespace);
 
@@ -74,13 +74,13 @@ is_published(Form_pg_class class)
 }
 
 const char *
-rp_never_replicated(Oid relation, Form_pg_class class)
+rp_never_replicated_reason(Oid relation, Form_pg_class class)
 {
 	if (class->relkind != RELKIND_RELATION && class->relkind != RELKIND_PARTITIONED_TABLE)
 		return "It is not a table.";
 	if (class->relpersistence != RELPERSISTENCE_PERMANENT)
 		return "It is temporary or unlogged.";
-	return is_published(class) ? NULL : rp_system_relation(relation, class);
+	return is_published(class) ? NULL : rp_system_relation_reason(relation, class);
 }
 
 const char *

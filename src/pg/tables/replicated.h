@@ -26,17 +26,18 @@
  * reason as a sentence in static memory. class is the relation's pg_class row.
  * replp2p.exclude_table() is not taken into account.
  */
-const char *rp_never_replicated(Oid relation, Form_pg_class class);
+const char *rp_never_replicated_reason(Oid relation, Form_pg_class class);
 /*
  * Check whether a relation is a system table or belongs to the extension. If so, return a sentence
- * in static memory that says which; otherwise return NULL. Unlike in rp_never_replicated(), the
- * extension's replicated tables are no exception.
+ * in static memory that says which; otherwise return NULL. Unlike in rp_never_replicated_reason(),
+ * the extension's replicated tables are no exception.
  */
-const char *rp_system_relation(Oid relation, Form_pg_class class);
+const char *rp_system_relation_reason(Oid relation, Form_pg_class class);
 
 /*
  * Look up the current pg_class row of relation, call rule with it, and return the result. rule is
- * rp_never_replicated or rp_system_relation. Return NULL if the relation does not exist.
+ * rp_never_replicated_reason or rp_system_relation_reason. Return NULL if the relation does not
+ * exist.
  */
 const char *rp_table_refusal(Oid relation, const char *(*rule)(Oid relation, Form_pg_class class));
 /*

@@ -35,8 +35,8 @@ rp_table_is_replicated(Oid relid)
 
 	if (!HeapTupleIsValid(tuple))
 		return false;
-	replicated = rp_never_replicated(relid, (Form_pg_class) GETSTRUCT(tuple)) == NULL &&
-				 rp_system_relation(relid, (Form_pg_class) GETSTRUCT(tuple)) == NULL;
+	replicated = rp_never_replicated_reason(relid, (Form_pg_class) GETSTRUCT(tuple)) == NULL &&
+				 rp_system_relation_reason(relid, (Form_pg_class) GETSTRUCT(tuple)) == NULL;
 	ReleaseSysCache(tuple);
 	return replicated && !rp_table_is_excluded(relid);
 }
@@ -86,7 +86,7 @@ rp_table_is_readable(Oid relation)
 }
 
 HeapTuple
-rp_own_relation(Oid relid)
+rp_owned_relation_required(Oid relid)
 {
 	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(relid));
 	Form_pg_class class;

@@ -22,7 +22,7 @@ bool rp_table_is_readable(Oid relation);
  * pg_class tuple. The caller releases it with ReleaseSysCache(). Raises an ERROR if the check fails
  * or the relation does not exist.
  */
-HeapTuple rp_own_relation(Oid relid);
+HeapTuple rp_owned_relation_required(Oid relid);
 /*
  * Return whether a table, or one of its partitions, has rows. This scans the table directly. A
  * query would let the planner run code of the table's owner, such as functions in index

@@ -101,11 +101,11 @@ rows_delete(Relation rel, const char *alias, const char *condition)
 	LockRelation(rel, RowExclusiveLock);
 	rp_owner_begin(rel->rd_rel->relowner, &before);
 	rp_setting_override("max_parallel_workers_per_gather", "0"); /* parallel mode forbids writes */
-	rp_owner_statement(sql, RelationGetRelid(rel));
+	rp_owner_statement_declare(sql, RelationGetRelid(rel));
 	if (SPI_connect() != SPI_OK_CONNECT || SPI_execute_extended(sql, &options) < 0 ||
 		SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not run \"%s\"", sql);
-	rp_owner_statement(NULL, InvalidOid);
+	rp_owner_statement_declare(NULL, InvalidOid);
 	rp_owner_end(&before);
 	CommandCounterIncrement();
 	return deleter.ndeleted;
@@ -362,7 +362,7 @@ table_truncate(Oid relid)
 	RpOwner before;
 
 	rp_owner_begin(rp_table_owner(relid), &before);
-	rp_owner_statement(sql, relid);
+	rp_owner_statement_declare(sql, relid);
 	rp_sql_command_run(sql);
 	rp_owner_end(&before);
 	CommandCounterIncrement();

@@ -465,14 +465,14 @@ static size_t nrewrites = 0;
 static size_t max_rewrites = 0;
 
 void
-rp_keyindex_rewritten(Oid table, TransactionId xid)
+rp_keyindex_rewrite_note(Oid table, TransactionId xid)
 {
 	rewrites = array_extend(rewrites, nrewrites, &max_rewrites, sizeof(Rewrite));
 	rewrites[nrewrites++] = (Rewrite) {table, xid};
 }
 
 void
-rp_keyindex_rewritten_forget(void)
+rp_keyindex_rewrites_forget(void)
 {
 	nrewrites = 0;
 }

@@ -51,12 +51,13 @@ bool rp_keyindex_copied_row(RpKeyHash key, RpSlotVersion *version);
  * their versions, so the versions are looked up in the key index, as for rows that a join copied.
  * The caller must add them to the key index.
  */
-void rp_keyindex_rewritten(Oid table, TransactionId xid);
+void rp_keyindex_rewrite_note(Oid table, TransactionId xid);
 /*
- * Forget all calls of rp_keyindex_rewritten(). Call this before noting the rewritten tables again.
+ * Forget all calls of rp_keyindex_rewrite_note(). Call this before noting the rewritten tables
+ * again.
  */
-void rp_keyindex_rewritten_forget(void);
-/* Return whether rp_keyindex_rewritten() has noted that table was rewritten under xid. */
+void rp_keyindex_rewrites_forget(void);
+/* Return whether rp_keyindex_rewrite_note() has noted that table was rewritten under xid. */
 bool rp_keyindex_is_rewritten(Oid table, TransactionId xid);
 
 /*

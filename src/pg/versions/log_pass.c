@@ -593,7 +593,7 @@ decoding_try(RpPassTable *table, void (*decode)(void *arg), void *arg)
 	MemoryContext old;
 
 	if (table->map != NULL && !table->map->runs_code && !table->map->converts)
-		return rp_attempt_once(decode, arg);
+		return rp_attempt_catch_lasting(decode, arg);
 	/* a conversion runs code of users, for which only workers have all rules */
 	if (table->map != NULL && table->map->converts && !rp_owners_are_in_worker())
 		return false;

@@ -111,7 +111,7 @@ rp_own_log_follow_captured(void)
 }
 
 void
-rp_apply_deletes_known_to(XLogRecPtr lsn)
+rp_apply_deletes_set_known(XLogRecPtr lsn)
 {
 	deletes_known_to = lsn;
 }
@@ -122,7 +122,7 @@ rp_apply_deletes_known_to(XLogRecPtr lsn)
  * memory.
  */
 bool
-rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table)
+rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table)
 {
 	RpNode *node = txn->node;
 	XLogRecPtr captured;

@@ -29,11 +29,11 @@ void rp_own_log_follow_captured(void);
  * Note that the key index has all local deletes that committed up to lsn. Call when apply starts,
  * after it has built the index.
  */
-void rp_apply_deletes_known_to(XLogRecPtr lsn);
+void rp_apply_deletes_set_known(XLogRecPtr lsn);
 /*
  * Make sure that the key index has all local deletes from table that have committed so far. This
  * may wait for capture. Return false if the index was already known to have them all.
  */
-bool rp_apply_deletes_complete(RpApplyTransaction *txn, Oid table);
+bool rp_apply_deletes_catch_up(RpApplyTransaction *txn, Oid table);
 
 #endif /* RP_OWNLOG_H */

@@ -171,7 +171,7 @@ rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg)
 
 /* Stop keeping the notes of a log after seq, where the log ends. */
 void
-rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
+rp_batch_notes_set_restored(RpNode *node, int slot, uint64 seq)
 {
 	RpOriginProgress *progress = &node->progress->origins[slot];
 
@@ -184,7 +184,7 @@ rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq)
 
 /* Allow capture to release WAL: gossip has read the notes since the start of the server. */
 void
-rp_batch_notes_are_known(RpNode *node)
+rp_batch_notes_set_searched(RpNode *node)
 {
 	rp_progress_write_begin(node);
 	node->progress->notes_known = true;

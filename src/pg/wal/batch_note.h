@@ -42,13 +42,13 @@ void rp_batch_notes_read(RpNode *node, RpBatchNoteTake take, void *arg);
  * of the member in `slot`. The log now ends at seq. WAL is no longer kept for noted batches after
  * seq. Only the gossip worker calls this.
  */
-void rp_batch_notes_are_back(RpNode *node, int slot, uint64 seq);
+void rp_batch_notes_set_restored(RpNode *node, int slot, uint64 seq);
 /*
  * Record that gossip has searched the WAL for the missing batches of all change logs since the
  * server started. Until this call, capture releases no WAL and apply writes no batch notes. Called
  * by the gossip worker.
  */
-void rp_batch_notes_are_known(RpNode *node);
+void rp_batch_notes_set_searched(RpNode *node);
 
 /*
  * For each member slot, the last seq that apply had written to the WAL with rp_batch_note() at one

@@ -111,7 +111,7 @@ schema_match(RpJoin *join)
 	if (difference == NULL && rp_join_roles_are_reused(join))
 		difference = "The group has given the name of a role to another role.";
 	was_different = rp_join_replay(join, difference);
-	rp_join_roles(join);
+	rp_join_roles_copy(join);
 	if (was_different)
 	{
 		labels_take(join, facts);
@@ -294,7 +294,7 @@ table_copy(const RpSince *since)
 		ereport(LOG, errmsg(UINT64_FORMAT " rows of table \"%s.%s\" were different", work.rows,
 							table->schema, table->name));
 	RP_CRASH_POINT("join_before_differences");
-	rp_join_renewed(work.join, work.relid);
+	rp_join_table_set_renewed(work.join, work.relid);
 	rows_record(&work);
 	rp_join_progress_load(work.join->node);
 }
@@ -421,7 +421,7 @@ rp_join_differences_copy(RpJoin *join)
 	const char *views;
 	List *tables;
 
-	rp_join_phase(join->node, "schema", NULL);
+	rp_join_phase_set(join->node, "schema", NULL);
 	rp_join_write_begin(join);
 	rp_repack_remains_drop();
 	rp_join_write_commit(join);
@@ -436,7 +436,7 @@ rp_join_differences_copy(RpJoin *join)
 	exclusions_compare(tables);
 	(void) rp_catalog_execute("DELETE FROM replp2p.excluded_tables", SPI_OK_DELETE, NULL, 0);
 	rp_join_plan_make(join, no_hash, tables);
-	rp_join_phase(join->node, "data", NULL);
+	rp_join_phase_set(join->node, "data", NULL);
 	tables_copy(join, tables);
 	return empty_views(views);
 }
@@ -451,11 +451,11 @@ rp_join_changes_copy(RpJoin *join)
 	List *tables = rp_join_tables(join); /* first, because it keeps further commands away */
 	const char *views;
 
-	rp_join_phase(join->node, "schema", NULL);
+	rp_join_phase_set(join->node, "schema", NULL);
 	rp_join_pending_finish(join);
 	if (rp_apply_ddl)
 		(void) rp_join_replay(join, "This node has missed it.");
-	rp_join_roles(join);
+	rp_join_roles_copy(join);
 	rp_join_write_begin(join);
 	if (rp_catalog_execute("SELECT FROM replp2p.former_node WHERE has_void_grants", SPI_OK_SELECT,
 						   NULL, 0) > 0)
@@ -464,7 +464,7 @@ rp_join_changes_copy(RpJoin *join)
 	tables = rp_rewind_tables(join, tables);
 	(void) rp_join_plan_drop();
 	rp_join_plan_make(join, no_hash, tables);
-	rp_join_phase(join->node, "data", NULL);
+	rp_join_phase_set(join->node, "data", NULL);
 	tables_copy(join, tables);
 	return empty_views(views);
 }

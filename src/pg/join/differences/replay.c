@@ -226,7 +226,7 @@ replay_complete(void *replay)
 
 /*
  * Commit the first ndone commands. The others are forgotten, so the next attempt runs them.
- * `rights` is the result of rp_join_rights() before the first command.
+ * `rights` is the result of rp_join_rights_fingerprint() before the first command.
  */
 static void
 entries_commit(RpJoin *join, const List *entries, int ndone, const char *rights)
@@ -568,7 +568,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	rp_join_write_commit(join); /* also if a user must complete the schema */
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
-	rights = rp_join_rights();
+	rights = rp_join_rights_fingerprint();
 	entries = entries_take(join, &nuncertain);
 	scope = difference != NULL ? SCOPE_ALL : equal_scope(entries);
 	if (scope > SCOPE_CONTENTS)

@@ -51,11 +51,11 @@ rp_reprints_agree(const RpSchemaObject *object, const char *ours, const char *th
 	Reprint reprint = {object, {ours, theirs}};
 
 	rp_join_conditions_set(RP_CONDITIONS_OFF);
-	(void) rp_attempt_once(facts_compare, &reprint);
+	(void) rp_attempt_catch_lasting(facts_compare, &reprint);
 	return reprint.agree;
 }
 
-/* Callback of rp_attempt_once(). */
+/* Callback of rp_attempt_catch_lasting(). */
 static void
 facts_compare(void *arg)
 {

@@ -154,8 +154,8 @@ unsent_required(RpNode *node)
 		int members;
 		int contacts = rp_majority_contacts(node, &members);
 
-		rp_join_phase(node, "catching up",
-					  "all members to confirm that they lack the unsent writes");
+		rp_join_phase_set(node, "catching up",
+						  "all members to confirm that they lack the unsent writes");
 		if (finds(MEMBERS_WHERE_UNSENT " IS FALSE") ||
 			!rp_sleep_on(&node->progress->applied_cv,
 						 began_us +
@@ -260,7 +260,7 @@ entry_publish(Resend *resend, RpOpenRelation *open, RpArg id)
 	unit = DatumGetInt32(rp_column(0, 3));
 	rp_catalog_close(&catalog);
 	open->estate->es_output_cid = GetCurrentCommandId(true);
-	if (rp_attempt_once(row_decode, &(Saved) {open, body}))
+	if (rp_attempt_catch_lasting(row_decode, &(Saved) {open, body}))
 		row_write(resend, open, is_delete, unit);
 	else
 		unit_withhold(resend, unit, "one of these rows has a value that other nodes cannot read");
@@ -398,7 +398,7 @@ entries_publish(Resend *resend)
 	CommandCounterIncrement();
 	foreach(cell, resend->checks)
 	{
-		if (resend->round >= MAX_ROUNDS / 2 || !rp_attempt_once(check_run, lfirst(cell)))
+		if (resend->round >= MAX_ROUNDS / 2 || !rp_attempt_catch_lasting(check_run, lfirst(cell)))
 			unit_withhold(resend, ((Check *) lfirst(cell))->unit,
 						  "one of these rows may violate a foreign key or a deferrable key");
 	}

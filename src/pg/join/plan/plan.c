@@ -106,7 +106,7 @@ rp_join_tables(RpJoin *join)
 }
 
 bool
-rp_join_plan_is_there(void)
+rp_join_plan_exists(void)
 {
 	return rp_catalog_execute("SELECT FROM replp2p.join_steps", SPI_OK_SELECT, NULL, 0) > 0;
 }
@@ -341,7 +341,7 @@ rp_join_step_is_done(const char *statement)
 }
 
 void
-rp_join_step_done(const char *statement)
+rp_join_step_set_done(const char *statement)
 {
 	RpArg args[] = {step_arg(statement)};
 
@@ -395,7 +395,7 @@ rp_join_piece_take(RpJoin *join, RpJoinPiece *piece)
 }
 
 void
-rp_join_piece_done(RpJoin *join, const RpJoinPiece *piece, int64 rows)
+rp_join_piece_set_done(RpJoin *join, const RpJoinPiece *piece, int64 rows)
 {
 	RpArg args[] = {rp_arg_int4(piece->number), rp_arg_text(join->seen),
 					rp_arg_int8((int64) join->seen_xmin), rp_arg_int8(rows)};
@@ -440,7 +440,7 @@ rp_join_progress_load(RpNode *node)
 }
 
 List *
-rp_join_stale(RpJoin *join)
+rp_join_stale_tables(RpJoin *join)
 {
 	MemoryContext context = CurrentMemoryContext;
 	RpArg args[] = {rp_arg_text(join->seen)};
@@ -469,7 +469,7 @@ rp_join_stale(RpJoin *join)
 }
 
 void
-rp_join_renewed(RpJoin *join, Oid relation)
+rp_join_table_set_renewed(RpJoin *join, Oid relation)
 {
 	RpArg args[] = {rp_arg_oid(relation), rp_arg_text(join->seen),
 					rp_arg_int8((int64) join->seen_xmin)};
@@ -481,7 +481,7 @@ rp_join_renewed(RpJoin *join, Oid relation)
 }
 
 List *
-rp_join_foreign(void)
+rp_join_tables_of_other_donors(void)
 {
 	MemoryContext context = CurrentMemoryContext;
 	RpCatalog catalog;
@@ -555,5 +555,5 @@ rp_join_table_to_sponsor(RpJoin *join, Oid relation, bool taken)
 		table_copy_again(relation);
 	rp_catalog_close(&catalog);
 	if (taken)
-		rp_join_renewed(join, relation);
+		rp_join_table_set_renewed(join, relation);
 }

@@ -102,7 +102,7 @@ bool rp_join_plan_fits(const uint8 hash[P2P_HASH_SIZE]);
  * Return whether this database has a join plan, which lists the tables and pieces to copy. Call
  * this between rp_join_write_begin() and rp_join_write_commit().
  */
-bool rp_join_plan_is_there(void);
+bool rp_join_plan_exists(void);
 
 /*
  * Store the join plan, which lists the tables and pieces to copy. hash identifies the sponsor's
@@ -125,7 +125,7 @@ void rp_join_plan_renew(RpJoin *join, List *tables);
 void rp_join_plan_forget(void);
 
 /*
- * Return whether rp_join_step_done() has recorded this statement as executed. Call this between
+ * Return whether rp_join_step_set_done() has recorded this statement as executed. Call this between
  * rp_join_write_begin() and rp_join_write_commit().
  */
 bool rp_join_step_is_done(const char *statement);
@@ -134,11 +134,11 @@ bool rp_join_step_is_done(const char *statement);
  * Record in the join plan that a statement of pg_dump's post-data section was executed. Call this
  * between rp_join_write_begin() and rp_join_write_commit().
  */
-void rp_join_step_done(const char *statement);
+void rp_join_step_set_done(const char *statement);
 
 /*
  * Return whether `statements`, a list of RpJoinStatement *, contains every statement that
- * rp_join_step_done() has recorded. Call this between rp_join_write_begin() and
+ * rp_join_step_set_done() has recorded. Call this between rp_join_write_begin() and
  * rp_join_write_commit().
  */
 bool rp_join_steps_fit(const List *statements);
@@ -154,7 +154,7 @@ bool rp_join_piece_take(RpJoin *join, RpJoinPiece *piece);
  * Record that a piece is copied, and how many rows it had. Call this in the transaction that locked
  * the piece with rp_join_piece_take().
  */
-void rp_join_piece_done(RpJoin *join, const RpJoinPiece *piece, int64 rows);
+void rp_join_piece_set_done(RpJoin *join, const RpJoinPiece *piece, int64 rows);
 
 /*
  * Return the number of pieces of tables that are not copied yet. Call this between
@@ -172,19 +172,19 @@ void rp_join_progress_load(RpNode *node);
  * Return the tables that have pieces from an earlier snapshot than the current one, as a list of
  * RpJoinStale *. Call this between rp_join_write_begin() and rp_join_write_commit().
  */
-List *rp_join_stale(RpJoin *join);
+List *rp_join_stale_tables(RpJoin *join);
 
 /*
  * Record that a table now matches the sponsor's current snapshot. Call this between
  * rp_join_write_begin() and rp_join_write_commit().
  */
-void rp_join_renewed(RpJoin *join, Oid relation);
+void rp_join_table_set_renewed(RpJoin *join, Oid relation);
 
 /*
  * Return the tables that are assigned to donors other than the sponsor, as a list of RpJoinForeign
  * *. Call this between rp_join_write_begin() and rp_join_write_commit().
  */
-List *rp_join_foreign(void);
+List *rp_join_tables_of_other_donors(void);
 
 /*
  * Make the sponsor the donor of a table that was assigned to another donor. Pass taken = true if

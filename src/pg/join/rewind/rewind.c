@@ -174,7 +174,7 @@ rp_rewind_open(RpNode *node, uint32 lock_wait_ms)
 			return join;
 		if (rp_monotonic_us() >= until_us)
 			rp_join_donor_error(join, "It has not applied all transactions that this node has.");
-		rp_join_phase(node, "connecting", "the sponsor to apply what this node has");
+		rp_join_phase_set(node, "connecting", "the sponsor to apply what this node has");
 		rp_join_snapshot_end(join);
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 	}
@@ -233,7 +233,7 @@ rp_rewind_complete(const RpJoin *join)
 	RpNode *node = join->node;
 	P2pVector *applied = palloc0_object(P2pVector);
 
-	rp_join_phase(node, "completing", "apply to reach the snapshot of the sponsor");
+	rp_join_phase_set(node, "completing", "apply to reach the snapshot of the sponsor");
 	rp_rewind_pass(join);
 	while (!rp_vector_covers(node, applied, &join->vector))
 	{

@@ -320,7 +320,7 @@ rp_join_guard_all(void)
 }
 
 char *
-rp_join_rights(void)
+rp_join_rights_fingerprint(void)
 {
 	return rp_catalog_text(
 		"SELECT concat(datdba, ARRAY(SELECT to_jsonb(m) - '{oid,grantor}'::text[] FROM "
@@ -333,6 +333,6 @@ rp_join_rights(void)
 void
 rp_join_guard_rights(const char *before)
 {
-	if (strcmp(before, rp_join_rights()) != 0)
+	if (strcmp(before, rp_join_rights_fingerprint()) != 0)
 		rp_join_guard_all();
 }

@@ -42,7 +42,7 @@ void rp_join_guard_table(Oid relid);
 void rp_join_guard_all(void);
 
 /* Return a text that changes with the memberships and attributes of the roles. In a write. */
-char *rp_join_rights(void);
+char *rp_join_rights_fingerprint(void);
 /* Call rp_join_guard_all() if that text has changed. */
 void rp_join_guard_rights(const char *before);
 

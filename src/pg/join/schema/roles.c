@@ -172,7 +172,7 @@ static void
 setting_try(Command *command)
 {
 	rp_stored_value_keep_whole(linitial(rp_stored_settings(command->statement)));
-	if (!rp_attempt_once(command_run, command))
+	if (!rp_attempt_catch_lasting(command_run, command))
 		ereport(WARNING, errmsg("could not take over a setting of the sponsor"),
 				errdetail("The command is: %s", command->text),
 				errhint("Run it here to see the error. The join continues."));
@@ -182,7 +182,7 @@ setting_try(Command *command)
 static void
 reset_try(Command *command)
 {
-	if (!rp_attempt_once(command_run, command))
+	if (!rp_attempt_catch_lasting(command_run, command))
 		ereport(WARNING, errmsg("could not remove a setting that the sponsor does not have"),
 				errdetail("It was stored by: %s", command->text),
 				errhint("Check its value in pg_db_role_setting. The join continues."));
@@ -252,7 +252,7 @@ role_drop(const RoleSpec *role)
 {
 	const char *text = psprintf("DROP ROLE %s", quote_identifier(role->rolename));
 
-	return rp_attempt_once(command_run, &(Command) {text, rp_command_parse(text)->stmt});
+	return rp_attempt_catch_lasting(command_run, &(Command) {text, rp_command_parse(text)->stmt});
 }
 
 /*
@@ -503,7 +503,7 @@ former_roles_check(RpJoin *join, const RpJoinRows *rows)
 }
 
 void
-rp_join_roles(RpJoin *join)
+rp_join_roles_copy(RpJoin *join)
 {
 	RpJoinRows *rows;
 	List *taken = NIL;
@@ -515,7 +515,7 @@ rp_join_roles(RpJoin *join)
 		return;
 	rows = rp_join_list(join, P2P_COPY_ROLES);
 	rp_join_write_begin(join);
-	rights = rp_join_rights();
+	rights = rp_join_rights_fingerprint();
 	if (rp_replicate_roles)
 		former_roles_check(join, rows);
 	own = own_commands();

@@ -14,7 +14,7 @@
  * transaction. Does nothing if replp2p.apply_ddl is off, and copies only the settings of the
  * database if replp2p.replicate_roles is. The function is idempotent.
  */
-void rp_join_roles(RpJoin *join);
+void rp_join_roles_copy(RpJoin *join);
 /* Forget what a later attempt would have to take back. Call this in the last write of the copy. */
 void rp_join_roles_keep(void);
 

@@ -242,11 +242,11 @@ rp_join_donors_open(RpJoin *join)
 		return;
 	rp_join_write_begin(join);
 	MemoryContextSwitchTo(join->memory);
-	planned = rp_join_plan_is_there();
-	foreign = rp_join_foreign();
+	planned = rp_join_plan_exists();
+	foreign = rp_join_tables_of_other_donors();
 	rp_join_write_commit(join);
 
-	rp_join_phase(join->node, "admission", "other members to copy from");
+	rp_join_phase_set(join->node, "admission", "other members to copy from");
 	candidates = candidates_read(join);
 	foreach(cell, candidates)
 	{
@@ -570,7 +570,7 @@ foreign_can_continue(RpJoin *join, const RpJoinForeign *foreign, const char *sch
 void
 rp_join_donors_resume(RpJoin *join)
 {
-	List *foreign = rp_join_foreign();
+	List *foreign = rp_join_tables_of_other_donors();
 	ListCell *cell;
 
 	if (foreign == NIL)

@@ -81,10 +81,10 @@ rp_join_patch(RpJoin *join)
 		List *foreign;
 
 		rp_join_write_begin(join);
-		foreign = rp_join_foreign();
+		foreign = rp_join_tables_of_other_donors();
 		if (foreign != NIL)
 		{
-			rp_join_phase(join->node, "patching", NULL);
+			rp_join_phase_set(join->node, "patching", NULL);
 			all &= table_patch(join, linitial(foreign));
 			RP_CRASH_POINT("join_before_patch");
 		}

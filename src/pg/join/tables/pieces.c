@@ -83,7 +83,7 @@ piece_copy(RpJoin *join)
 		copy->end_block = piece.end_block < 0 ? P2P_COPY_TO_END : (uint64) piece.end_block;
 		rows = rp_join_copy_rows(join, copy, rel);
 		table_close(rel, NoLock);
-		rp_join_piece_done(join, &piece, rows);
+		rp_join_piece_set_done(join, &piece, rows);
 		if (piece.bytes >= DURABLE_BYTES)
 			ForceSyncCommit();
 		RP_CRASH_POINT("join_before_piece");
@@ -207,7 +207,7 @@ tables_take_over(RpJoin *join)
 	ListCell *cell;
 
 	rp_join_write_begin(join);
-	foreach(cell, rp_join_foreign())
+	foreach(cell, rp_join_tables_of_other_donors())
 	{
 		const RpJoinForeign *foreign = lfirst(cell);
 
@@ -235,7 +235,7 @@ pieces_copy_all(RpJoin *join, int64 left)
 	{
 		pieces_copy(join);
 		copiers_wait(join);
-		rp_join_phase(join->node, "data", NULL);
+		rp_join_phase_set(join->node, "data", NULL);
 		left = tables_take_over(join);
 	}
 }

@@ -50,7 +50,7 @@ table_renew(RpJoin *join, const RpJoinStale *stale)
 	copy->what = P2P_COPY_NEW_ROWS;
 	(void) rp_join_copy_rows(join, copy, rel);
 	table_close(rel, NoLock);
-	rp_join_renewed(join, stale->relation);
+	rp_join_table_set_renewed(join, stale->relation);
 }
 
 void
@@ -61,10 +61,10 @@ rp_join_renew(RpJoin *join)
 		List *stale;
 
 		rp_join_write_begin(join);
-		stale = rp_join_stale(join);
+		stale = rp_join_stale_tables(join);
 		if (stale != NIL)
 		{
-			rp_join_phase(join->node, "renewing", NULL);
+			rp_join_phase_set(join->node, "renewing", NULL);
 			table_renew(join, linitial(stale));
 		}
 		rp_join_write_commit(join);

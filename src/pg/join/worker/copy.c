@@ -147,16 +147,16 @@ rp_join_copy(RpJoin *join)
 					  &described);
 		return;
 	}
-	rp_join_roles(join);
+	rp_join_roles_copy(join);
 	rp_join_owners_check(join);
 	post_data = schema_copy(join, &described);
-	rp_join_phase(join->node, "data", NULL);
+	rp_join_phase_set(join->node, "data", NULL);
 	do
 		rp_join_pieces_copy(join);
 	while (!rp_join_patch(join));
 	rp_join_donors_close(join);
 	rp_join_renew(join);
-	rp_join_phase(join->node, "indexes", NULL);
+	rp_join_phase_set(join->node, "indexes", NULL);
 	rp_join_write_begin(join);
 	rp_join_progress_load(join->node);
 	MemoryContextSwitchTo(join->memory);
@@ -262,7 +262,7 @@ schema_copy(RpJoin *join, Described *described)
 	uint8 hash[P2P_HASH_SIZE];
 	bool fits;
 
-	rp_join_phase(join->node, "schema", NULL);
+	rp_join_phase_set(join->node, "schema", NULL);
 	/* before the dump, which fails if the schema has changed since the snapshot */
 	described->comparisons = rp_join_list(join, P2P_COPY_COMPARISONS);
 	described->operators = rp_join_operators(described->comparisons);
@@ -340,7 +340,7 @@ indexes_create(RpJoin *join, List *statements, const List *operators)
 		if (!rp_join_step_is_done(statement->text))
 		{
 			rp_join_execute(list_make1(statement), operators, NULL, NULL);
-			rp_join_step_done(statement->text);
+			rp_join_step_set_done(statement->text);
 			RP_CRASH_POINT("join_before_index");
 		}
 		rp_join_write_commit(join);
@@ -401,7 +401,7 @@ rewind_commit(RpJoin *join)
 static void
 copy_complete(RpJoin *join, List *statements, const Described *described)
 {
-	rp_join_phase(join->node, "completing", NULL);
+	rp_join_phase_set(join->node, "completing", NULL);
 	if (!join->differences)
 	{
 		rp_join_write_begin(join);
@@ -469,7 +469,7 @@ copy_commit(RpJoin *join)
 {
 	AtEOXact_GUC(false, join->settings_level);
 	rp_join_versions_enter();
-	rp_join_phase(join->node, "catching up", "the capture worker to read the copy");
+	rp_join_phase_set(join->node, "catching up", "the capture worker to read the copy");
 	PG_TRY();
 	{
 		commit_announce(join);

@@ -205,7 +205,7 @@ rp_join_main(Datum dboid)
 		else if (status == RP_NODE_REWINDING)
 			code = step_attempt(node, step_rewind);
 		else
-			rp_worker_renew(node, RP_WORKER_JOIN); /* a later rewind needs no delay */
+			rp_worker_exit_for_restart(node, RP_WORKER_JOIN); /* a later rewind needs no delay */
 		if (status == RP_NODE_JOINING && ERRCODE_TO_CATEGORY(code) == ERRCODE_CONNECTION_EXCEPTION)
 			(void) step_attempt(node, step_replace_sponsor);
 		if (code == 0)
@@ -377,7 +377,7 @@ snapshot_is_early(RpJoin *join, int tries, int64 until_us)
 {
 	if (join->state == NULL || rp_sponsor_has_applied(join))
 		return tries < COVER_TRIES && !rp_join_donors_covered(join);
-	rp_join_phase(join->node, "admission", "the sponsor to apply what this node has");
+	rp_join_phase_set(join->node, "admission", "the sponsor to apply what this node has");
 	return rp_monotonic_us() < until_us;
 }
 
@@ -416,10 +416,10 @@ step_copy(RpNode *node)
 
 	progress_reset(node);
 	wait_for_capture(node);
-	rp_join_phase(node, "connecting", NULL);
+	rp_join_phase_set(node, "connecting", NULL);
 	RP_CRASH_POINT("join_before_admission");
 	rp_join_donor_open(join);
-	rp_join_phase(node, "admission", NULL);
+	rp_join_phase_set(node, "admission", NULL);
 	admission_request(join);
 	snapshots_take(join);
 	rp_configuration_note(node, join->donor);
@@ -459,7 +459,7 @@ target_is_reached(RpNode *node, const P2pVector *target)
 
 	snprintf(waits_for, sizeof(waits_for), UINT64_FORMAT " transactions of other nodes", lacking);
 	if (lacking > 0)
-		rp_join_phase(node, "catching up", waits_for);
+		rp_join_phase_set(node, "catching up", waits_for);
 	return lacking == 0;
 }
 
@@ -470,8 +470,8 @@ wait_for_target(RpNode *node)
 	int64 began_us = rp_monotonic_us();
 	P2pVector *target = palloc(sizeof(P2pVector));
 
-	rp_join_phase(node, "catching up", "contact with another member");
-	while (!rp_others_have(node, began_us, target))
+	rp_join_phase_set(node, "catching up", "contact with another member");
+	while (!rp_others_stored_read(node, began_us, target))
 		rp_worker_wait(node, RP_WORKER_JOIN, LOOK_MS);
 	ConditionVariablePrepareToSleep(&node->progress->applied_cv);
 	while (!target_is_reached(node, target))
@@ -511,7 +511,7 @@ step_catch_up(RpNode *node)
 {
 	RpJoin *join = rp_join_begin(node);
 
-	rp_join_phase(node, "catching up", NULL);
+	rp_join_phase_set(node, "catching up", NULL);
 	copy_completion_report(join);
 	members_reload(node);
 	rp_configuration_await(node);
@@ -520,7 +520,7 @@ step_catch_up(RpNode *node)
 	rp_join_secret_remove(node->dboid);
 	rp_join_errors_forget(node);
 	/* the phase first, because a client that has waited for the status may read it next */
-	rp_join_phase(node, "ready", NULL);
+	rp_join_phase_set(node, "ready", NULL);
 	activate(join);
 	MemoryContextSwitchTo(join->memory);
 	members_reload(node);
@@ -537,7 +537,7 @@ step_rewind(RpNode *node)
 	/* after a start, the node first finds out again which of its commits are void */
 	while (rp_election(node).state != P2P_ELECTION_VOID || node->leadership->is_damaged)
 		rp_worker_wait(node, RP_WORKER_JOIN, COVER_WAIT_MS);
-	rp_join_phase(node, "connecting", NULL);
+	rp_join_phase_set(node, "connecting", NULL);
 	join = rp_rewind_open(node, LOCK_WAIT_MS);
 	(void) rp_configuration_learn(node, join->donor);
 	/* the others must not keep their logs, or wait with an eviction, for a node that is stuck */
@@ -548,7 +548,7 @@ step_rewind(RpNode *node)
 	rp_peer_close(join->donor);
 	members_reload(node);
 	rp_join_errors_forget(node);
-	rp_join_phase(node, "ready", NULL);
+	rp_join_phase_set(node, "ready", NULL);
 	rp_rewind_end(node);
 	rp_event_report(node, (RpEvent) {RP_EVENT_REWOUND},
 					"node \"%s\" has taken back its void commits, and follows the leader",

@@ -210,7 +210,7 @@ rp_members_changed_for_apply(RpNode *node)
 }
 
 void
-rp_commit_waits_for_nobody(void)
+rp_commit_wait_disable(void)
 {
 	callbacks_install();
 	this_transaction.is_local = true;

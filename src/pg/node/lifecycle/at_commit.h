@@ -30,6 +30,6 @@ void rp_members_changed_for_apply(RpNode *node);
  * Make the current transaction commit without waiting for other nodes, whatever synchronous_commit
  * says. rp_members_changed() and rp_at_commit_start_node() already imply this.
  */
-void rp_commit_waits_for_nobody(void);
+void rp_commit_wait_disable(void);
 
 #endif /* RP_AT_COMMIT_H */

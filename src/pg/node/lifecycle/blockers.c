@@ -339,7 +339,7 @@ session_read(RpNode *node, pid_t pid, RpBlocker *blocker)
 		return false;
 	blocker->idle = is_idle_in_transaction(session);
 	/* clients choose their application_name */
-	blocker->copying = node != NULL && rp_copying_is(node, pid);
+	blocker->copying = node != NULL && rp_copying_serves_join(node, pid);
 	blocker->state_since = session->st_state_start_timestamp;
 	blocker->role = session->st_userid;
 	return true;

@@ -343,7 +343,7 @@ rp_drops_extension_utility(RpUtilityCall *call)
 	bool stopped = extension_drop_begin(call->planned->utilityStmt);
 
 	if (stopped)
-		rp_commit_waits_for_nobody(); /* capture is stopped, so nobody could acknowledge it */
+		rp_commit_wait_disable(); /* capture is stopped, so nobody could acknowledge it */
 	rp_utility_continue(call);
 	if (stopped && dropped_extension_in == InvalidSubTransactionId)
 		stopped_allow();
@@ -375,7 +375,7 @@ rp_drops_database_utility(RpUtilityCall *call)
 	/* the workers go on while the command waits for this lock */
 	LockSharedObject(DatabaseRelationId, dboid, 0,
 					 IsA(statement, CreatedbStmt) ? ShareLock : AccessExclusiveLock);
-	rp_commit_waits_for_nobody();
+	rp_commit_wait_disable();
 	PG_ENSURE_ERROR_CLEANUP(command_failed, ObjectIdGetDatum(dboid));
 	{
 		rp_workers_stop_and_wait(dboid);

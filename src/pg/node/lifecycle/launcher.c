@@ -362,7 +362,7 @@ worker_launch(RpNode *node, RpWorkerKind kind, SupervisedWorker *state)
 		state->handle = NULL;
 		rp_backoff_set(&state->backoff, RP_NO_SLOT_RETRY_MS);
 		worker_retry_after(node, kind, &state->backoff);
-		rp_worker_error(node, kind, RP_NO_SLOT_TEXT, false);
+		rp_worker_error_record(node, kind, RP_NO_SLOT_TEXT, false);
 		rp_worker_slot_warn(rp_worker_name(kind));
 		return;
 	}
@@ -411,8 +411,8 @@ node_workers_ended(RpNode *node, SupervisedNode *supervised)
 
 	if (supervised->gone_since_us == 0)
 		supervised->gone_since_us = now;
-	if (rp_workers_push_out(node,
-							now - supervised->gone_since_us >= GONE_GRACE_MS * INT64CONST(1000)))
+	if (rp_workers_signal_exit(node,
+							   now - supervised->gone_since_us >= GONE_GRACE_MS * INT64CONST(1000)))
 		return false;
 	for (int kind = 0; kind < RP_WORKER_KINDS; kind++)
 	{

@@ -213,7 +213,7 @@ rp_leadership_publish(RpNode *node)
 {
 	RpLeadership *shared = node->leadership;
 	P2pElector *e = &shared->elector;
-	bool wants_worker = e->state != P2P_ELECTION_FREE || p2p_terms_speaks(e);
+	bool wants_worker = e->state != P2P_ELECTION_FREE || p2p_terms_must_send(e);
 	bool is_news = e->is_dirty;
 	bool has_grown = !p2p_vector_covers(&shared->outcome.record.chosen, &e->record.chosen);
 
@@ -237,8 +237,8 @@ rp_leadership_publish(RpNode *node)
 
 	if (pg_atomic_exchange_u32(&shared->wants_worker, wants_worker) != wants_worker)
 	{
-		rp_life_sign(node, &shared->capture_us);
-		rp_life_sign(node, &shared->sync_us);
+		rp_liveness_report(node, &shared->capture_us);
+		rp_liveness_report(node, &shared->sync_us);
 		rp_launcher_wake();
 	}
 	if (is_news)

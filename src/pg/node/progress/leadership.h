@@ -112,7 +112,7 @@ rp_majority_is_asked(RpNode *node)
 
 /* Show that a worker which commits need does not hang. `sign` is its field of RpLeadership. */
 static inline void
-rp_life_sign(RpNode *node, pg_atomic_uint64 *sign)
+rp_liveness_report(RpNode *node, pg_atomic_uint64 *sign)
 {
 	if (rp_election_runs(node))
 		pg_atomic_write_u64(sign, (uint64) rp_monotonic_us());

@@ -113,7 +113,7 @@ rp_copying_tables(RpNode *node, pid_t pids[RP_MAX_COPYING])
 }
 
 bool
-rp_copying_is(RpNode *node, pid_t pid)
+rp_copying_serves_join(RpNode *node, pid_t pid)
 {
 	bool found = false;
 

@@ -65,6 +65,6 @@ void rp_copying_limit(const struct RpNode *node, uint64 *seqs, int nslots);
  */
 int rp_copying_tables(struct RpNode *node, pid_t pids[RP_MAX_COPYING]);
 /* Return whether process `pid` is registered as serving the copy of a join. */
-bool rp_copying_is(struct RpNode *node, pid_t pid);
+bool rp_copying_serves_join(struct RpNode *node, pid_t pid);
 
 #endif /* RP_COPYING_H */

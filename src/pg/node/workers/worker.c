@@ -140,7 +140,7 @@ worker_leave(int code, Datum unused)
 
 	(void) unused;
 	if (code != 0 && fatal_text[0] != '\0')
-		rp_worker_error(my_node, my_kind, fatal_text, fatal_quotes_rows);
+		rp_worker_error_record(my_node, my_kind, fatal_text, fatal_quotes_rows);
 	LWLockAcquire(&my_node->lock, LW_EXCLUSIVE);
 	entry->pid = 0;
 	entry->latch = NULL;
@@ -298,7 +298,7 @@ process_begin(void)
 	rp_old_blockers_watch();
 	BackgroundWorkerUnblockSignals();
 	rp_in_worker = true;
-	rp_races_count_as_locks();
+	rp_catalog_races_reclassify();
 }
 
 /* Call process_begin(), and return the node. Exit with code 0 if there is none. */
@@ -365,7 +365,7 @@ rp_worker_check(RpNode *node, RpWorkerKind kind)
 		proc_exit(0);
 	SetCurrentStatementStartTimestamp(); /* now() in the next transaction */
 	if (kind == RP_WORKER_CAPTURE)
-		rp_life_sign(node, &node->leadership->capture_us);
+		rp_liveness_report(node, &node->leadership->capture_us);
 	return rp_reload_process();
 }
 
@@ -391,7 +391,7 @@ rp_worker_wait(RpNode *node, RpWorkerKind kind, long timeout_ms)
 
 /* Wake all workers that must exit; with force, also send SIGTERM. Return whether one still runs. */
 bool
-rp_workers_push_out(RpNode *node, bool force)
+rp_workers_signal_exit(RpNode *node, bool force)
 {
 	bool running = false;
 
@@ -425,7 +425,7 @@ rp_worker_restart(RpNode *node, RpWorkerKind kind)
 }
 
 void
-rp_worker_renew(RpNode *node, RpWorkerKind kind)
+rp_worker_exit_for_restart(RpNode *node, RpWorkerKind kind)
 {
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	node->workers[kind].renews = true;
@@ -471,7 +471,8 @@ rp_workers_stop_and_wait(Oid dboid)
 	/* backends that hold a long poll must also leave the database */
 	rp_pollers_wake(node, NULL);
 	ConditionVariablePrepareToSleep(&node->status_cv);
-	while (rp_workers_push_out(node, rp_monotonic_us() - start >= STOP_GRACE_MS * INT64CONST(1000)))
+	while (
+		rp_workers_signal_exit(node, rp_monotonic_us() - start >= STOP_GRACE_MS * INT64CONST(1000)))
 		(void) rp_sleep_on(&node->status_cv, RP_NO_DEADLINE, STOP_POLL_MS, RP_WAIT_WORKER);
 	ConditionVariableCancelSleep();
 }
@@ -502,7 +503,7 @@ rp_node_sweep_after_commit(Oid dboid)
 	node->status = RP_NODE_GONE;
 	LWLockRelease(&node->lock);
 	workers_set_stop(node, false);
-	(void) rp_workers_push_out(node, false);
+	(void) rp_workers_signal_exit(node, false);
 	ConditionVariableBroadcast(&node->status_cv);
 	rp_launcher_wake();
 }

@@ -135,11 +135,11 @@ const char *rp_worker_name(RpWorkerKind kind);
  * Wake the workers that must exit because they are told to stop or their node is gone. If `force`
  * is true, also send them SIGTERM. Return whether any of them still runs.
  */
-bool rp_workers_push_out(RpNode *node, bool force);
+bool rp_workers_signal_exit(RpNode *node, bool force);
 /* Terminate a worker. The launcher starts it again. */
 void rp_worker_restart(RpNode *node, RpWorkerKind kind);
 /* Exit this worker. The launcher starts the next one at once, and counts no failure. */
-pg_noreturn void rp_worker_renew(RpNode *node, RpWorkerKind kind);
+pg_noreturn void rp_worker_exit_for_restart(RpNode *node, RpWorkerKind kind);
 /*
  * Stop all workers of a database's node, and wait until they have left the database. The caller
  * must call rp_workers_allow() afterwards, even after an error.

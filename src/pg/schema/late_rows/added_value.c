@@ -78,7 +78,7 @@ bool
 rp_added_value_compute(const RpColumn *column, char **value)
 {
 	RpColumn filled = *column;
-	bool known = rp_attempt_once(default_evaluate, &filled);
+	bool known = rp_attempt_catch_lasting(default_evaluate, &filled);
 
 	*value = known ? filled.value : NULL;
 	return known;

@@ -185,7 +185,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	rows->array_type = get_array_type(rel->rd_rel->reltype);
 	SPI_connect();
 	rp_owner_begin_statement(rp_table_role(table, NULL), &before);
-	rp_owner_statement(sql, table);
+	rp_owner_statement_declare(sql, table);
 	rp_tree_query_run(sql, list_make1(collations_keep(there, NULL)));
 	rp_owner_end(&before);
 	if (SPI_gettypeid(SPI_tuptable->tupdesc, 1) != rows->array_type)
@@ -301,7 +301,7 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 
 		SPI_connect();
 		rp_owner_begin_statement(role, &before);
-		rp_owner_statement(sql, taken->parent);
+		rp_owner_statement_declare(sql, taken->parent);
 		if (SPI_execute_with_args(sql, 1, &rows->array_type, &rows->array, NULL, false, 0) !=
 			SPI_OK_SELECT)
 			elog(ERROR, "could not move rows to another partition");

@@ -522,7 +522,7 @@ rp_relax_for_row(Oid relation, AttrNumber column, const RpSlotVersion *version,
 			Oid top = not_null_source(relation, name, version, deps);
 
 			/* a sibling can have another owner, or a key on the column */
-			if (top == relation || !rp_attempt_once(not_null_relax, &(Column) {top, name}))
+			if (top == relation || !rp_attempt_catch_lasting(not_null_relax, &(Column) {top, name}))
 				not_null_relax(&(Column) {relation, name});
 			relaxed = true;
 		}

@@ -232,7 +232,7 @@ changes_load(void)
 	settling = false;
 	indexed_in = InvalidTransactionId;
 	keys_known = n == 0;
-	rp_keyindex_rewritten_forget();
+	rp_keyindex_rewrites_forget();
 	rp_former_keys_forget();
 	for (int i = 0; i < nchanges; i++)
 	{
@@ -241,7 +241,7 @@ changes_load(void)
 		if (changes[i].what.kind == RP_TABLE_KEY)
 			former_key_note(i);
 		else
-			rp_keyindex_rewritten(changes[i].relation, changes[i].xid);
+			rp_keyindex_rewrite_note(changes[i].relation, changes[i].xid);
 		rewrites_known &= changes[i].indexed;
 	}
 }
@@ -426,7 +426,7 @@ passes_over(const P2pRelation *described, const RpTranslation *translation, LOCK
 							translation ? translation->name : described->name);
 
 	/* a lock on a system catalog could stop the server: rp_relation_map() refuses such tables */
-	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated) != NULL)
+	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated_reason) != NULL)
 		return false;
 	if (may_wait)
 		LockRelationOid(relid, lock);

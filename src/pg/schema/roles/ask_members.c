@@ -198,7 +198,7 @@ rp_serve_role(RpNode *node, const P2pCompare *request, StringInfo reply)
 	if (request->nkeys > 0)
 		appendBinaryStringInfo(asked, (const char *) request->keys,
 							   (int) request->nkeys * P2P_ID_SIZE);
-	rp_exchange_let_go();
+	rp_exchange_snapshot_release();
 	rp_answer_begin(&out, node, reply);
 	foreach(cell, lcons(own, neighbors_ask(node, request->table, asked)))
 	{

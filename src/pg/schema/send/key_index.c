@@ -221,7 +221,8 @@ wants_identity(Relation rel, Oid doomed, Oid *index)
 			   (present == rel->rd_pkindex || !rp_table_has_other_versions(table));
 	if (rp_relation_key(rel) != NULL && !has_index)
 		return false;
-	if (!index_serves(rel, rel->rd_pkindex) && rp_never_replicated(table, rel->rd_rel) == NULL)
+	if (!index_serves(rel, rel->rd_pkindex) &&
+		rp_never_replicated_reason(table, rel->rd_rel) == NULL)
 		*index = best_index(rel, doomed);
 	return has_index || OidIsValid(*index);
 }

@@ -138,7 +138,7 @@ rp_refuse_command(const Node *statement, const RpTouched *touched, CommandId bef
 		Oid relation = lfirst_oid(cell);
 
 		if (get_rel_relkind(relation) != RELKIND_RELATION ||
-			rp_table_refusal(relation, rp_never_replicated) != NULL ||
+			rp_table_refusal(relation, rp_never_replicated_reason) != NULL ||
 			rp_table_is_excluded(relation))
 			continue;
 		table_check(relation, brings_columns(statement), brings_expressions(statement));

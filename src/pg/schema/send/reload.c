@@ -68,11 +68,11 @@ rp_table_reload_prepare(const RpOutgoing *command)
 
 	/* the server reports the errors of the command itself */
 	if (rp_alteration_is_possible(command->statement) && !XactReadOnly &&
-		rp_attempt_once(needs_foresee, &needs))
+		rp_attempt_catch_lasting(needs_foresee, &needs))
 		needs_drain(&needs);
 }
 
-/* Callback of rp_attempt_once(). */
+/* Callback of rp_attempt_catch_lasting(). */
 static void
 needs_foresee(void *arg)
 {
