@@ -215,7 +215,7 @@ CREATE TABLE replp2p.turns (
 	rank bigint NOT NULL,					-- with the next two: the number of the turn
 	forcer bytea NOT NULL,
 	count bigint NOT NULL,
-	members bytea NOT NULL,					-- of an end: the heir, and the voters of the next turn; else empty
+	members bytea NOT NULL,					-- of an end: the tie-breaker, and the voters of the next turn; else empty
 	PRIMARY KEY (author_id, author_epoch, xid)
 );
 

@@ -10,9 +10,9 @@
  *						  +------withdraws-----+-----> IDLE
  *
  * One owner. A member has one vote for each number, and flushes it before it says so. A quorum is
- * more than half of the voters, or exactly half with the heir. Only the end of a turn changes
- * these, so all requests for one number count the same voters, and two quorums have one in common.
- * That voter takes its vote back only when the request can have no effect any more:
+ * more than half of the voters, or exactly half with the tie-breaker. Only the end of a turn
+ * changes these, so all requests for one number count the same voters, and two quorums have one in
+ * common. That voter takes its vote back only when the request can have no effect any more:
  *
  *	  withdrawn		A later message of the requester is not open, and does not call the turn used.
  *					A node that has committed a command calls it used, also after a restart.
@@ -33,7 +33,8 @@
  *
  * Progress. The node whose transaction has waited longest goes first. The others withdraw, and a
  * owner ends its turn. That also resolves split votes. A node takes a turn without a transaction
- * if the voters are outdated, or if it retires while it is the heir of an even number of voters.
+ * if the voters are outdated, or if it retires while it is the tie-breaker of an even number of
+ * voters.
  *
  * A forced turn needs no votes, so two nodes can then commit commands concurrently. Apply must
  * notice that: the deps of a command must cover all commands that its node has applied.
@@ -58,8 +59,8 @@ static bool should_ask(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool is_preceded(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool wants_end(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool voters_are_outdated(const P2pTurnFacts *facts);
-static bool heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts);
-static const P2pOrigin *heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
+static bool tie_breaker_stays(const P2pTurn *turn, const P2pTurnFacts *facts);
+static const P2pOrigin *tie_breaker_choose(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool vote_is_free(const P2pTurn *turn, const P2pTurnNumber *number);
 static bool has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts);
 static bool has_vote_of(const P2pTurn *turn, const P2pTurnFacts *facts, const P2pOrigin *origin);
@@ -321,8 +322,8 @@ wants_end(const P2pTurn *turn, const P2pTurnFacts *facts)
 	const P2pTurnEnd *end = &facts->turn_log.end;
 
 	return voters_are_outdated(facts) ||
-		   (end->nvoters % 2 == 0 && p2p_origin_equal(&end->heir, &facts->self) &&
-			heir_choose(turn, facts) != &facts->self);
+		   (end->nvoters % 2 == 0 && p2p_origin_equal(&end->tie_breaker, &facts->self) &&
+			tie_breaker_choose(turn, facts) != &facts->self);
 }
 
 /* Voters are added and removed only once each. So nodes that disagree cannot undo each other. */
@@ -343,20 +344,20 @@ voters_are_outdated(const P2pTurnFacts *facts)
 	return is_outdated;
 }
 
-/* Return whether the heir stays, because this turn only renews the voters. */
+/* Return whether the tie-breaker stays, because this turn only renews the voters. */
 static bool
-heir_stays(const P2pTurn *turn, const P2pTurnFacts *facts)
+tie_breaker_stays(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
-	const P2pOrigin *heir = &facts->turn_log.end.heir;
-	int i = peer_find(turn, heir);
+	const P2pOrigin *tie_breaker = &facts->turn_log.end.tie_breaker;
+	int i = peer_find(turn, tie_breaker);
 
-	return !is_open(&facts->turn_log) && i >= 0 && is_alive(facts, heir) &&
+	return !is_open(&facts->turn_log) && i >= 0 && is_alive(facts, tie_breaker) &&
 		   !turn->record.peers[i].retires;
 }
 
 /* Return this node, or, if it retires, a living voter that does not. */
 static const P2pOrigin *
-heir_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
+tie_breaker_choose(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
 	for (uint32_t i = 0; i < turn->record.npeers && facts->retires; i++)
 	{
@@ -397,7 +398,7 @@ has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts)
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 		has_all &= facts->members[i].is_gone || has_vote_of(turn, facts, &facts->members[i].origin);
 	return has_all || 2 * votes > end->nvoters ||
-		   (2 * votes == end->nvoters && has_vote_of(turn, facts, &end->heir));
+		   (2 * votes == end->nvoters && has_vote_of(turn, facts, &end->tie_breaker));
 }
 
 static bool
@@ -494,7 +495,8 @@ p2p_turn_end(const P2pTurn *turn, const P2pTurnFacts *facts, P2pTurnEnd *end)
 	assert(turn->phase == P2P_TURN_ENDING);
 	memset(end, 0, sizeof(*end));
 	end->number = turn->number;
-	end->heir = heir_stays(turn, facts) ? facts->turn_log.end.heir : *heir_choose(turn, facts);
+	end->tie_breaker = tie_breaker_stays(turn, facts) ? facts->turn_log.end.tie_breaker
+													  : *tie_breaker_choose(turn, facts);
 	for (uint32_t i = 0; i < facts->nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts->members[i];

@@ -33,7 +33,7 @@ typedef struct P2pTurnNumber
 typedef struct P2pTurnEnd
 {
 	P2pTurnNumber number;
-	P2pOrigin heir; /* the voter that decides if exactly half of the voters agree */
+	P2pOrigin tie_breaker; /* the voter that decides if exactly half of the voters agree */
 	uint32_t nvoters;
 	P2pOrigin voters[P2P_MAX_MEMBERS]; /* of the next turn */
 } P2pTurnEnd;

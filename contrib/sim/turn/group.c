@@ -56,7 +56,7 @@ number_of(const Record *record)
 static void
 end_note(P2pTurnLog *turn_log, const Record *record)
 {
-	P2pTurnEnd end = {.number = number_of(record), .heir = origin_of(record->subject)};
+	P2pTurnEnd end = {.number = number_of(record), .tie_breaker = origin_of(record->subject)};
 
 	for (int i = 0; i < NODES; i++)
 	{
@@ -207,7 +207,7 @@ turn_end(Group *g, int i, const P2pTurnFacts *facts)
 		p2p_turn_compare(&facts->turn_log.end.number, &turn->number) >= 0)
 		return false;
 	p2p_turn_end(turn, facts, &end);
-	record.subject = (uint8_t) (end.heir.id.bytes[0] - 1);
+	record.subject = (uint8_t) (end.tie_breaker.id.bytes[0] - 1);
 	for (uint32_t v = 0; v < end.nvoters; v++)
 		record.voters |= BIT(end.voters[v].id.bytes[0] - 1);
 	return record_write(g, i, record);

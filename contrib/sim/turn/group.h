@@ -29,7 +29,7 @@ typedef struct Record
 	uint8_t kind;
 	uint8_t deps[NODES];
 	uint8_t rank, forcer, count; /* the turn of a command or an end */
-	uint8_t subject;             /* the heir, the new member, or the evicted one */
+	uint8_t subject;             /* the tie-breaker, the new member, or the evicted one */
 	uint8_t voters;
 	uint8_t previous; /* the last command that its author had run when the transaction began */
 } Record;
@@ -103,7 +103,7 @@ typedef enum Event
 
 extern const char *const event_names[EVENTS];
 
-/* Make a group of n voters, of which node 0 is the heir. */
+/* Make a group of n voters, of which node 0 is the tie-breaker. */
 void group_init(Group *g, int n);
 /* Let an event happen to node i. Returns false if it cannot. It may set g->wrong. */
 bool group_happen(Group *g, Event event, int i, int other);

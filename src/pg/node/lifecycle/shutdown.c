@@ -46,7 +46,7 @@
 
 /* Containers get SIGKILL after 10 seconds, and the server needs time for its checkpoint, too. */
 #define FAST_SHUTDOWN_TIMEOUT_US (5 * USECS_PER_SEC)
-/* Naming an heir needs votes, which may never come. */
+/* Naming a tie-breaker needs votes, which may never come. */
 #define TURN_TIMEOUT_US (2 * USECS_PER_SEC)
 /* An event that is not sent in this time is sent after the next start. */
 #define EVENTS_TIMEOUT_US USECS_PER_SEC
@@ -271,8 +271,9 @@ node_hand_over(RpNode *node, bool has_clients)
 }
 
 /*
- * Return whether gossip has yet to end this node's turn for schema changes, or to name an heir. A
- * turn without a commit is withdrawn instead, and only the votes show that others have heard that.
+ * Return whether gossip has yet to end this node's turn for schema changes, or to name a
+ * tie-breaker. A turn without a commit is withdrawn instead, and only the votes show that others
+ * have heard that.
  */
 static bool
 turn_is_awaited(RpNode *node)

@@ -34,7 +34,7 @@ static void end_read(uint64 row, P2pTurnEnd *end);
 void
 rp_turns_begin(const P2pOrigin *founder)
 {
-	rp_turns_add_end(&(P2pTurnEnd) {.heir = *founder, .nvoters = 1, .voters = {*founder}});
+	rp_turns_add_end(&(P2pTurnEnd) {.tie_breaker = *founder, .nvoters = 1, .voters = {*founder}});
 }
 
 void
@@ -50,7 +50,7 @@ rp_turns_add_end(const P2pTurnEnd *end)
 	P2pWriter w;
 
 	p2p_writer_init(&w, bytes, sizeof(bytes));
-	p2p_put_origin(&w, &end->heir);
+	p2p_put_origin(&w, &end->tie_breaker);
 	for (uint32 i = 0; i < end->nvoters; i++)
 		p2p_put_origin(&w, &end->voters[i]);
 	Assert(!w.overflow);
@@ -109,7 +109,7 @@ rp_turns_read(P2pTurnLog *turn_log)
 	rp_catalog_close(&catalog);
 }
 
-/* Read the heir and the voters of a row. */
+/* Read the tie-breaker and the voters of a row. */
 static void
 end_read(uint64 row, P2pTurnEnd *end)
 {
@@ -117,7 +117,7 @@ end_read(uint64 row, P2pTurnEnd *end)
 	P2pReader r;
 
 	p2p_reader_init(&r, VARDATA_ANY(members), VARSIZE_ANY_EXHDR(members));
-	p2p_get_origin(&r, &end->heir);
+	p2p_get_origin(&r, &end->tie_breaker);
 	while (p2p_reader_left(&r) >= ORIGIN_SIZE && end->nvoters < P2P_MAX_MEMBERS)
 		p2p_get_origin(&r, &end->voters[end->nvoters++]);
 }

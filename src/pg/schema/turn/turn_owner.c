@@ -166,7 +166,7 @@ rp_get_schema_turn(PG_FUNCTION_ARGS)
 	else
 		rp_row_null(&out);
 	rp_row_datum(&out, makeArrayResult(voters, CurrentMemoryContext), false);
-	rp_row_name(&out, name_of(node, &end->heir));
+	rp_row_name(&out, name_of(node, &end->tie_breaker));
 	rp_row_end(&out);
 	return (Datum) 0;
 }
@@ -252,14 +252,14 @@ missing_voters(RpNode *node, const P2pTurnFacts *facts)
 {
 	const P2pTurnEnd *end = &facts->turn_log.end;
 	StringInfo names = makeStringInfo();
-	uint32 halves = 0; /* the heir has half a vote more */
+	uint32 halves = 0; /* the tie-breaker has half a vote more */
 
 	for (uint32 i = 0; i < end->nvoters; i++)
 	{
 		const P2pTurnMember *voter = member_find(facts, &end->voters[i]);
 
 		if (voter != NULL && !voter->is_gone && voter->is_alive)
-			halves += 2 + p2p_origin_equal(&voter->origin, &end->heir);
+			halves += 2 + p2p_origin_equal(&voter->origin, &end->tie_breaker);
 	}
 	for (uint32 i = 0; i < facts->nmembers; i++)
 	{
