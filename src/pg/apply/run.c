@@ -78,7 +78,7 @@ rp_run_take(RpApplyTransaction *txn, RpOpenRelation *open)
 	if (run.memory == NULL)
 		run.memory = AllocSetContextCreate(TopMemoryContext, "replp2p run", ALLOCSET_DEFAULT_SIZES);
 	rp_row_build(open, NULL);
-	rp_row_prepare(open);
+	rp_row_validate(open);
 	old = MemoryContextSwitchTo(open->memory); /* keeps the slots */
 	if (open->run == NULL)
 		open->run = palloc0_array(TupleTableSlot *, RUN_ROWS);

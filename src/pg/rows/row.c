@@ -231,7 +231,7 @@ rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
 }
 
 void
-rp_row_prepare(RpOpenRelation *open)
+rp_row_validate(RpOpenRelation *open)
 {
 	nulls_check(open);
 	/* queries would not find such a row; apply/partition.c has routed only the sent row */
@@ -295,7 +295,7 @@ store_complete(RpOpenRelation *open, CmdType command)
 	open->store->tts_tableOid = RelationGetRelid(open->rel); /* an expression can use tableoid */
 	if (constraints && constraints->has_generated_stored)
 		ExecComputeStoredGenerated(open->result, open->estate, open->store, command);
-	rp_row_prepare(open);
+	rp_row_validate(open);
 }
 
 /*
@@ -349,7 +349,7 @@ rp_row_insert_new(RpOpenRelation *open)
 	bool clash = false;
 
 	Assert(open->plain && open->key_alone);
-	rp_row_prepare(open); /* the caller uses this only for tables without generated columns */
+	rp_row_validate(open); /* the caller uses this only for tables without generated columns */
 	open->estate->es_output_cid = GetCurrentCommandId(true);
 	open->store->tts_tableOid = RelationGetRelid(open->rel);
 	table_tuple_insert(open->rel, open->store, open->estate->es_output_cid, 0, NULL);

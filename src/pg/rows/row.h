@@ -63,10 +63,10 @@ bool rp_row_insert_new(RpOpenRelation *open);
  * Raise an ERROR if open->store has a NULL in a column that is NOT NULL on this node, or
  * violates the partition bound. All functions that store rows call this.
  */
-void rp_row_prepare(RpOpenRelation *open);
+void rp_row_validate(RpOpenRelation *open);
 /*
  * Return whether the error that was just caught, with code sqlerrcode, came from
- * rp_row_prepare(). If so, *relation and *column identify the column. The fields of the error
+ * rp_row_validate(). If so, *relation and *column identify the column. The fields of the error
  * cannot be trusted for this, because code of the table's owner can raise the same error and name
  * any table.
  */
