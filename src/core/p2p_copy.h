@@ -79,7 +79,7 @@ typedef enum P2pCopyWhat
 	P2P_COPY_PRIVILEGES = 34,      /* join/rewind/take_back.c */
 	P2P_COPY_VOIDS = 35,           /* join/plan/base.c */
 	/* Like CHANGED_KEYS, also across schema changes. The asking node has judged these:
-	 * join/rewind/shapes.c. */
+	 * join/rewind/layouts.c. */
 	P2P_COPY_LOGGED_KEYS = 36,
 	P2P_COPY_SCHEMA_FACTS = 37, /* the answer is a list: join/differences/same_schema.c */
 	P2P_COPY_LAST = P2P_COPY_SCHEMA_FACTS

@@ -12,10 +12,10 @@
 #include "support/texts.h"
 
 void
-rp_definition_add(RpDefinition *definition, char *shape, char *rest)
+rp_definition_add(RpDefinition *definition, char *structure, char *rest)
 {
-	if (shape != NULL)
-		definition->shape = lappend(definition->shape, shape);
+	if (structure != NULL)
+		definition->structure = lappend(definition->structure, structure);
 	if (rest != NULL)
 		definition->rest = lappend(definition->rest, rest);
 }
@@ -34,7 +34,7 @@ rp_definition_query(RpDefinition *definition, RpStatement *query, RpArg object)
 static char *
 texts_hash(List *texts)
 {
-	int length = atoi(RP_SHAPE_LENGTH);
+	int length = atoi(RP_STRUCTURE_LENGTH);
 	char *digits = palloc0(length + 1);
 	StringInfoData all;
 	ListCell *cell;
@@ -52,7 +52,7 @@ texts_hash(List *texts)
 char *
 rp_definition_digest(RpDefinition *definition)
 {
-	if (definition->shape == NIL)
+	if (definition->structure == NIL)
 		return NULL;
-	return psprintf("%s%s", texts_hash(definition->shape), texts_hash(definition->rest));
+	return psprintf("%s%s", texts_hash(definition->structure), texts_hash(definition->rest));
 }

@@ -5,7 +5,7 @@
  * A node that was restored from a backup requests these tables, and copies no others
  * (join/differences/since.c). The change logs name each table as it was called when a row was
  * written. So the answer says whether there is a schema change in between. Only a node that follows
- * the names through these changes can use it then (join/rewind/shapes.c). But a change without a
+ * the names through these changes can use it then (join/rewind/layouts.c). But a change without a
  * leader can be a late row, which has gone to a table of another name. If that is possible, there
  * is no answer.
  *

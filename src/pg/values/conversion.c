@@ -94,8 +94,8 @@ struct RpConversion
 	bool reshaped_later; /* the result of an expression has changed since */
 	bool casts_differ;   /* from those that the commands have used */
 	char column[NAMEDATALEN];
-	List *shapes; /* how its text has changed since, RpShape * */
-	List *steps;  /* Step * */
+	List *reshapes; /* how its text has changed since, RpReshape * */
+	List *steps;    /* Step * */
 	/* if a value cannot be converted; NULL if a schema change has changed the type */
 	const char *hint;
 };
@@ -240,10 +240,10 @@ conversion_make(Oid from, const List *changes, const Target *target)
 			getBaseType(((RpChangedType *) linitial(change.types))->id) == from &&
 			is_sent_as(target, linitial(change.types)))
 			type = *(RpChangedType *) linitial(change.types);
-		if (change.shape != NULL && conversion->computes)
+		if (change.reshape != NULL && conversion->computes)
 			conversion->reshaped_later = true;
-		else if (change.shape != NULL)
-			conversion->shapes = lappend(conversion->shapes, change.shape);
+		else if (change.reshape != NULL)
+			conversion->reshapes = lappend(conversion->reshapes, change.reshape);
 		if (change.using != NULL)
 			using_add(conversion, &change, target->table, &type);
 		else
@@ -669,7 +669,7 @@ static Datum
 value_read(const RpConversion *conversion, const P2pValue *value)
 {
 	/* a type that can be reshaped is always sent as text */
-	if (value->kind == P2P_VALUE_TEXT || conversion->shapes != NIL)
+	if (value->kind == P2P_VALUE_TEXT || conversion->reshapes != NIL)
 	{
 		const char *text;
 		ListCell *cell;
@@ -678,8 +678,8 @@ value_read(const RpConversion *conversion, const P2pValue *value)
 		(void) pg_verify_mbstr(GetDatabaseEncoding(), (const char *) value->data,
 							   (int) value->length, false);
 		text = pnstrdup((const char *) value->data, value->length);
-		foreach(cell, conversion->shapes)
-			text = rp_shape_apply(lfirst(cell), text);
+		foreach(cell, conversion->reshapes)
+			text = rp_reshape_apply(lfirst(cell), text);
 		return rp_datum_parse(conversion->from, unconstify(char *, text));
 	}
 	return rp_value_receive(value, conversion->from);

@@ -90,7 +90,7 @@ record_parse(Oid type, char *string)
 	return HeapTupleGetDatum(record);
 }
 
-/* Return an array with the shape of `texts`, whose elements are containers. */
+/* Return an array with the dimensions of `texts`, whose elements are containers. */
 static ArrayType *
 elements_parse(Oid element, ArrayType *texts)
 {

@@ -46,13 +46,13 @@ static const char *const kinds[] = {
 	[ARRAY] = "array", [RANGE] = "range", [ROW] = "row",
 };
 
-struct RpShape
+struct RpReshape
 {
 	Kind kind;
 	const char *old_label;
 	const char *new_label;
 	int nparts;
-	RpShape **parts;
+	RpReshape **parts;
 	int nadded;
 };
 
@@ -63,20 +63,20 @@ typedef struct Texts
 	char *const *end;
 } Texts;
 
-static RpShape *shape_next(Texts *texts, int depth);
-static void array_reshape(const RpShape *part, const char *text, StringInfo out);
-static void ranges_reshape(const RpShape *part, const char *text, StringInfo out);
-static void row_reshape(const RpShape *row, const char *text, StringInfo out);
+static RpReshape *reshape_next(Texts *texts, int depth);
+static void array_reshape(const RpReshape *part, const char *text, StringInfo out);
+static void ranges_reshape(const RpReshape *part, const char *text, StringInfo out);
+static void row_reshape(const RpReshape *row, const char *text, StringInfo out);
 
-RpShape *
-rp_shape_of(const char *description)
+RpReshape *
+rp_reshape_parse(const char *description)
 {
 	Datum array = OidFunctionCall3(F_ARRAY_IN, CStringGetDatum(description),
 								   ObjectIdGetDatum(TEXTOID), Int32GetDatum(-1));
 	Datum *datums;
 	char **texts;
 	Texts all;
-	RpShape *shape;
+	RpReshape *reshape;
 	int n;
 
 	deconstruct_array(DatumGetArrayTypeP(array), TEXTOID, -1, false, TYPALIGN_INT, &datums, NULL,
@@ -87,10 +87,10 @@ rp_shape_of(const char *description)
 	for (int i = 1; i < n; i++)
 		texts[i] = TextDatumGetCString(datums[i]);
 	all = (Texts) {texts + 1, texts + n};
-	shape = shape_next(&all, 0);
+	reshape = reshape_next(&all, 0);
 	if (all.next != all.end)
 		rp_change_refuse();
-	return shape;
+	return reshape;
 }
 
 void
@@ -110,57 +110,58 @@ text_next(Texts *texts)
 }
 
 /* Read a part, and the parts in it. */
-static RpShape *
-shape_next(Texts *texts, int depth)
+static RpReshape *
+reshape_next(Texts *texts, int depth)
 {
 	const char *name = text_next(texts);
-	RpShape *shape = palloc0_object(RpShape);
+	RpReshape *reshape = palloc0_object(RpReshape);
 
 	if (depth > MAX_DEPTH)
 		rp_change_refuse();
-	while (strcmp(kinds[shape->kind], name) != 0)
+	while (strcmp(kinds[reshape->kind], name) != 0)
 	{
-		if (++shape->kind == lengthof(kinds))
+		if (++reshape->kind == lengthof(kinds))
 			rp_change_refuse();
 	}
-	if (shape->kind == LABEL)
+	if (reshape->kind == LABEL)
 	{
-		shape->old_label = text_next(texts);
-		shape->new_label = text_next(texts);
+		reshape->old_label = text_next(texts);
+		reshape->new_label = text_next(texts);
 	}
-	if (shape->kind == ARRAY || shape->kind == RANGE)
-		shape->nparts = 1;
-	if (shape->kind == ROW)
-		shape->nparts = pg_strtoint32(text_next(texts));
-	if (shape->nparts < 0 || shape->nparts > texts->end - texts->next)
+	if (reshape->kind == ARRAY || reshape->kind == RANGE)
+		reshape->nparts = 1;
+	if (reshape->kind == ROW)
+		reshape->nparts = pg_strtoint32(text_next(texts));
+	if (reshape->nparts < 0 || reshape->nparts > texts->end - texts->next)
 		rp_change_refuse();
-	shape->parts = palloc_array(RpShape *, Max(shape->nparts, 1));
-	for (int i = 0; i < shape->nparts; i++)
-		shape->parts[i] = shape_next(texts, depth + 1);
-	if (shape->kind == ROW)
-		shape->nadded = pg_strtoint32(text_next(texts));
-	if (shape->nadded < 0 || shape->nadded > MaxHeapAttributeNumber)
+	reshape->parts = palloc_array(RpReshape *, Max(reshape->nparts, 1));
+	for (int i = 0; i < reshape->nparts; i++)
+		reshape->parts[i] = reshape_next(texts, depth + 1);
+	if (reshape->kind == ROW)
+		reshape->nadded = pg_strtoint32(text_next(texts));
+	if (reshape->nadded < 0 || reshape->nadded > MaxHeapAttributeNumber)
 		rp_change_refuse();
-	return shape;
+	return reshape;
 }
 
 const char *
-rp_shape_apply(const RpShape *shape, const char *text)
+rp_reshape_apply(const RpReshape *reshape, const char *text)
 {
 	StringInfoData out;
 
-	if (shape->kind == LABEL)
-		return strcmp(text, shape->old_label) == 0 ? shape->new_label : text;
-	if (shape->kind != ARRAY && shape->kind != RANGE && (shape->kind != ROW || text[0] != '('))
+	if (reshape->kind == LABEL)
+		return strcmp(text, reshape->old_label) == 0 ? reshape->new_label : text;
+	if (reshape->kind != ARRAY && reshape->kind != RANGE &&
+		(reshape->kind != ROW || text[0] != '('))
 		return text;
 	CHECK_FOR_INTERRUPTS();
 	initStringInfo(&out);
-	if (shape->kind == ARRAY)
-		array_reshape(shape->parts[0], text, &out);
-	else if (shape->kind == RANGE)
-		ranges_reshape(shape->parts[0], text, &out);
+	if (reshape->kind == ARRAY)
+		array_reshape(reshape->parts[0], text, &out);
+	else if (reshape->kind == RANGE)
+		ranges_reshape(reshape->parts[0], text, &out);
 	else
-		row_reshape(shape, text, &out);
+		row_reshape(reshape, text, &out);
 	return out.data;
 }
 
@@ -193,10 +194,10 @@ element_read(const char **at, const char *ends, bool *quoted)
 
 /* Write the present text of an element, in quotes. */
 static void
-element_write(StringInfo out, const RpShape *part, const char *element)
+element_write(StringInfo out, const RpReshape *part, const char *element)
 {
 	appendStringInfoChar(out, '"');
-	for (const char *c = rp_shape_apply(part, element); *c != '\0'; c++)
+	for (const char *c = rp_reshape_apply(part, element); *c != '\0'; c++)
 	{
 		if (*c == '"' || *c == '\\')
 			appendStringInfoChar(out, '\\');
@@ -207,7 +208,7 @@ element_write(StringInfo out, const RpShape *part, const char *element)
 
 /* An array can begin with its bounds, and have several dimensions: [0:1][1:1]={{a},{b}} */
 static void
-array_reshape(const RpShape *part, const char *text, StringInfo out)
+array_reshape(const RpReshape *part, const char *text, StringInfo out)
 {
 	const char *at = text + strcspn(text, "{");
 
@@ -232,7 +233,7 @@ array_reshape(const RpShape *part, const char *text, StringInfo out)
 
 /* A range, such as [a,b), or a multirange, such as {[a,b),[c,)}. A missing bound is infinite. */
 static void
-ranges_reshape(const RpShape *part, const char *text, StringInfo out)
+ranges_reshape(const RpReshape *part, const char *text, StringInfo out)
 {
 	const char *at = text;
 
@@ -256,7 +257,7 @@ ranges_reshape(const RpShape *part, const char *text, StringInfo out)
 
 /* A row, such as (a,"b c",). An empty attribute is null. */
 static void
-row_reshape(const RpShape *row, const char *text, StringInfo out)
+row_reshape(const RpReshape *row, const char *text, StringInfo out)
 {
 	const char *at = text;
 	int written = 0;

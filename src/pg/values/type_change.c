@@ -20,8 +20,8 @@ rp_type_change_read(const char *description, Oid table, RpTypeChange *change)
 	bool in_settings = true;
 	List *texts;
 
-	*change = (RpTypeChange) {rp_shape_of(description), .cast_code = ""};
-	if (change->shape != NULL)
+	*change = (RpTypeChange) {rp_reshape_parse(description), .cast_code = ""};
+	if (change->reshape != NULL)
 		return;
 	texts = rp_texts_split(description);
 	for (int i = 0; i + 1 < list_length(texts); i += 2)

@@ -48,7 +48,7 @@ typedef struct RpChangedType
 /* A type change, as schema/late_rows/retype.c has written it. */
 typedef struct RpTypeChange
 {
-	RpShape *shape;     /* how the text of values has changed; if set, no other field is */
+	RpReshape *reshape; /* how the text of values has changed; if set, no other field is */
 	List *settings;     /* of its command, char *: name, value, name, value ... */
 	List *types;        /* RpChangedType *: the old one, those to which USING casts, the new one */
 	const char *using;  /* the text of an expression; "": it cannot be repeated; NULL: none */

@@ -45,8 +45,8 @@
 #include "join/differences/replay.h"
 #include "join/differences/unsent.h"
 #include "join/progress.h"
+#include "join/rewind/layouts.h"
 #include "join/rewind/rewind.h"
-#include "join/rewind/shapes.h"
 #include "join/schema/guard.h"
 #include "join/schema/roles.h"
 #include "join/schema/schema.h"
@@ -145,7 +145,7 @@ entry_run(void *arg)
 	rp_schema_entry_run(entry, &touched);
 	AtEOXact_GUC(false, level);
 	if (IsA(entry->raw->stmt, AlterTableStmt))
-		rp_shapes_check_values((AlterTableStmt *) entry->raw->stmt, touched.relations);
+		rp_layouts_check_values((AlterTableStmt *) entry->raw->stmt, touched.relations);
 	if (get_rel_relkind(entry->to_build) == RELKIND_INDEX)
 		rp_join_reindex(entry->to_build);
 }
@@ -216,12 +216,12 @@ static void
 replay_complete(void *replay)
 {
 	RpSchemaEntry *entry = ((Replay *) replay)->entry;
-	const char *shapes =
-		rp_shapes_are_followed(((Replay *) replay)->join) ? rp_shapes_read() : NULL;
+	const char *layouts =
+		rp_layouts_are_followed(((Replay *) replay)->join) ? rp_layouts_read() : NULL;
 
 	rp_schema_entry_ensure_done(entry, replay_run, replay);
-	if (shapes != NULL)
-		rp_shapes_compare(shapes);
+	if (layouts != NULL)
+		rp_layouts_compare(layouts);
 }
 
 /*
@@ -318,7 +318,7 @@ entries_behind(const RpJoinRows *rows, int *least, int *most)
 		" FROM unnest($1::text[]) l, jsonb_each(l::jsonb -> 'definitions') d"
 		" WHERE left(d.key, 2) IN ('r:', 't:', 'f:', 'n:', 'e:')";
 	static const char place_sql[] =
-		"SELECT * FROM replp2p._commands_done($1, $2, " RP_SHAPE_LENGTH ")";
+		"SELECT * FROM replp2p._commands_done($1, $2, " RP_STRUCTURE_LENGTH ")";
 	RpArg args[2] = {entries_array(rows)};
 	RpCatalog catalog;
 
@@ -340,8 +340,8 @@ entries_behind(const RpJoinRows *rows, int *least, int *most)
 static void
 state_forget(const RpJoin *join)
 {
-	if (rp_shapes_are_followed(join))
-		return; /* shapes.c records which tables that concerns */
+	if (rp_layouts_are_followed(join))
+		return; /* layouts.c records which tables that concerns */
 	(void) rp_catalog_execute(FORGET_STATE, SPI_OK_UPDATE, NULL, 0);
 }
 

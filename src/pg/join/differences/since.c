@@ -20,7 +20,7 @@
  * a replayed schema change can empty a table (replay.c). The change logs have the schema changes,
  * except for those that were run by hand. So these logs are not trusted if replp2p.replicate_ddl is
  * off, or if the local schema was different. A join that has nothing to publish compares only the
- * tables that shapes.c finds.
+ * tables that layouts.c finds.
  */
 #include "postgres.h"
 
@@ -33,7 +33,7 @@
 
 #include "conflict/displaced.h"
 #include "join/differences/since.h"
-#include "join/rewind/shapes.h"
+#include "join/rewind/layouts.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rows/key_hash.h"
@@ -63,7 +63,7 @@ rp_since_ask(RpJoin *join)
 	changed = rp_join_list_of(join, copy);
 	if (changed->nrows == 0 ||
 		rp_join_value(changed, changed->nrows - 1, RP_LIST_CHANGED_SCHEMA) != NULL ||
-		(!rp_shapes_are_followed(join) &&
+		(!rp_layouts_are_followed(join) &&
 		 rp_join_bool(changed, changed->nrows - 1, RP_LIST_CHANGED_IS_UNCLEAR)))
 	{
 		ereport(LOG, errmsg("comparing all tables, because the sponsor does not know what has "
@@ -170,7 +170,7 @@ written_rows_delete(const RpSince *since)
 	RpOpenRelation *open = rp_since_open(since);
 	Deleting deleting = {open};
 	P2pCopyWhat what =
-		rp_shapes_are_followed(since->join) ? P2P_COPY_LOGGED_KEYS : P2P_COPY_CHANGED_KEYS;
+		rp_layouts_are_followed(since->join) ? P2P_COPY_LOGGED_KEYS : P2P_COPY_CHANGED_KEYS;
 	bool is_clear =
 		rp_since_keys_visit(since, what, since->join->state, open, row_delete, &deleting);
 	ListCell *cell;

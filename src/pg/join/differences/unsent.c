@@ -32,7 +32,7 @@
 #include "conflict/displaced.h"
 #include "conflict/history.h"
 #include "join/differences/unsent.h"
-#include "join/rewind/shapes.h"
+#include "join/rewind/layouts.h"
 #include "join/schema/guard.h"
 #include "node/identity.h"
 #include "query/catalog.h"
@@ -491,6 +491,6 @@ rp_join_table_empty(RpJoin *join, Oid relid)
 		}
 		rp_join_table_clear(lfirst_oid(cell));
 		rp_join_guard_table(lfirst_oid(cell));
-		rp_shapes_record_changed(lfirst_oid(cell));
+		rp_layouts_record_changed(lfirst_oid(cell));
 	}
 }

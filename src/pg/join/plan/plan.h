@@ -13,13 +13,13 @@
 
 /*
  * A donor's description of a table that can be copied from any member. A donor is used for the
- * table only if it reports the same `shape` as the sponsor.
+ * table only if it reports the same `definition` as the sponsor.
  */
 typedef struct RpJoinFacts
 {
 	const char *schema;
 	const char *name;
-	const char *shape; /* description of the table's columns, key and owner */
+	const char *definition; /* description of the table's columns, key and owner */
 	Oid oid;
 	Oid file; /* filenode */
 	int64 blocks;

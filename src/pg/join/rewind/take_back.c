@@ -14,8 +14,8 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
+#include "join/rewind/layouts.h"
 #include "join/rewind/rewind.h"
-#include "join/rewind/shapes.h"
 #include "join/rewind/take_back.h"
 #include "join/schema/schema.h"
 #include "join/schema/views.h"
@@ -162,14 +162,14 @@ entries_undo(void *entries)
 	{
 		RpSchemaEntry *entry = lfirst(cell);
 		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
-		const char *shapes = rp_shapes_read();
+		const char *layouts = rp_layouts_read();
 
 		rp_schema_entry_load(entry);
 		if (!entry_undo(entry))
 			ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					errmsg("there is no inverse of \"%s\"", entry->command));
 		CommandCounterIncrement();
-		rp_shapes_compare(shapes);
+		rp_layouts_compare(layouts);
 		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_ENTRY_WHERE,
 								  SPI_OK_DELETE, args, lengthof(args));
 	}

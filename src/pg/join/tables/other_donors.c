@@ -14,10 +14,10 @@
  *					 key. So the table must have one unique index, which is its replica identity,
  *					 with columns of built-in types. It must have no exclusion constraint, conflict
  *					 handler, merge or displaced row.
- *	  same table	 The table has the same columns, key and owner (its "shape") at A and B. Each
- *					 of them reports shape, oid and filenode before its snapshot, and again when
- *					 it has locked the table. If both reports are equal, no command has renamed,
- *					 truncated or rewritten the table in between.
+ *	  same table	 The table has the same columns, key and owner (its definition) at A and B. Each
+ *					 of them reports definition, oid and filenode before its snapshot, and again
+ *					 when it has locked the table. If both reports are equal, no command has
+ *					 renamed, truncated or rewritten the table in between.
  *	  no gaps		 Neither A nor B has failed transactions or skipped changes. If A has any,
  *					 all tables are copied from A. If B has any, it is not used as a donor.
  *
@@ -124,7 +124,7 @@ facts_read(RpJoin *join)
 		of->oid = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_OID);
 		of->schema = rp_join_text(rows, i, RP_LIST_TABLE_SCHEMA);
 		of->name = rp_join_text(rows, i, RP_LIST_TABLE_NAME);
-		of->shape = rp_join_text(rows, i, RP_LIST_TABLE_KEY);
+		of->definition = rp_join_text(rows, i, RP_LIST_TABLE_KEY);
 		of->file = (Oid) rp_join_number(rows, i, RP_LIST_TABLE_FILE);
 		of->blocks = rp_join_number(rows, i, RP_LIST_TABLE_BLOCKS);
 		of->bytes = rp_join_number(rows, i, RP_LIST_TABLE_BYTES);
@@ -146,7 +146,7 @@ facts_stable(List *before, List *after)
 		const RpJoinFacts *then = facts_find(before, now->schema, now->name);
 
 		if (then != NULL && then->oid == now->oid && then->file == now->file &&
-			strcmp(then->shape, now->shape) == 0)
+			strcmp(then->definition, now->definition) == 0)
 			stable = lappend(stable, now);
 	}
 	return stable;
@@ -428,7 +428,7 @@ donor_close(RpJoin *join, RpJoin *other, const char *why)
 
 /*
  * Return what a donor has reported of a table. NULL if the table cannot be copied from this donor,
- * or has another shape than at the sponsor.
+ * or has another definition than at the sponsor.
  */
 static const RpJoinFacts *
 shared_facts(const RpJoin *join, const RpJoin *other, const char *schema, const char *name)
@@ -436,7 +436,8 @@ shared_facts(const RpJoin *join, const RpJoin *other, const char *schema, const 
 	const RpJoinFacts *here = facts_find(join->facts, schema, name);
 	const RpJoinFacts *there = facts_find(other->facts, schema, name);
 
-	return here != NULL && there != NULL && strcmp(here->shape, there->shape) == 0 ? there : NULL;
+	return here != NULL && there != NULL && strcmp(here->definition, there->definition) == 0 ? there
+																							 : NULL;
 }
 
 /* Compare tables by size, larger ones first. */

@@ -1,5 +1,5 @@
 /*
- * shapes.c
+ * layouts.c
  *	  Finds the tables that a join must compare because of a schema change.
  *
  * since.c copies the rows whose keys the change logs name. That is right across schema changes if
@@ -7,8 +7,9 @@
  *	  - the name of the table, and the names and types of its key, have meant the same all the time;
  *	  - the commands have done to all other rows here what they have done on the sponsor.
  *
- * The shape of a table has these names and types, and its file. So a command that keeps the shape
- * has computed no row again. It can only have added a column with one value for all rows.
+ * The layout of a table has these names and types, and its file (replp2p._table_shapes()). So a
+ * command that keeps the layout has computed no row again. It can only have added a column with one
+ * value for all rows.
  *
  * Called by replay.c and take_back.c, for each command.
  */
@@ -20,11 +21,11 @@
 #include "rewrite/rewriteHandler.h"
 #include "utils/lsyscache.h"
 
-#include "join/rewind/shapes.h"
+#include "join/rewind/layouts.h"
 #include "query/catalog.h"
 
 bool
-rp_shapes_are_followed(const RpJoin *join)
+rp_layouts_are_followed(const RpJoin *join)
 {
 	return join->rewinds ||
 		   rp_catalog_execute("SELECT FROM replp2p.former_node"
@@ -33,26 +34,26 @@ rp_shapes_are_followed(const RpJoin *join)
 }
 
 const char *
-rp_shapes_read(void)
+rp_layouts_read(void)
 {
 	return rp_catalog_text("SELECT ARRAY(SELECT shape FROM replp2p._table_shapes())::text", NULL,
 						   0);
 }
 
 void
-rp_shapes_compare(const char *before)
+rp_layouts_compare(const char *before)
 {
-	RpArg shapes = rp_arg_text(before);
+	RpArg layouts = rp_arg_text(before);
 
 	(void) rp_catalog_execute(
 		"UPDATE replp2p.former_node SET unclear = ARRAY(SELECT unnest(unclear) UNION SELECT "
 		"relation"
 		" FROM replp2p._table_shapes() WHERE shape NOT IN (SELECT unnest($1::text[])))",
-		SPI_OK_UPDATE, &shapes, 1);
+		SPI_OK_UPDATE, &layouts, 1);
 }
 
 void
-rp_shapes_record_changed(Oid table)
+rp_layouts_record_changed(Oid table)
 {
 	RpArg arg = rp_arg_oid(table);
 
@@ -92,7 +93,7 @@ adds_unknown_values(const AlterTableStmt *alter, Oid table)
 }
 
 void
-rp_shapes_check_values(const AlterTableStmt *alter, const List *relations)
+rp_layouts_check_values(const AlterTableStmt *alter, const List *relations)
 {
 	const ListCell *cell;
 
@@ -100,6 +101,6 @@ rp_shapes_check_values(const AlterTableStmt *alter, const List *relations)
 	{
 		if (get_rel_relkind(lfirst_oid(cell)) == RELKIND_RELATION &&
 			adds_unknown_values(alter, lfirst_oid(cell)))
-			rp_shapes_record_changed(lfirst_oid(cell));
+			rp_layouts_record_changed(lfirst_oid(cell));
 	}
 }
