@@ -126,6 +126,19 @@ static struct
  * steps_list() names the steps that all statements have. It leaves three places for the steps of
  * the statement's type, which are in a row of steps_by_type.
  *
+ * For example, ALTER TABLE orders ADD COLUMN status text DEFAULT 'new' runs through:
+ *
+ *	  common steps		may delay the client, or end its session
+ *	  outer steps		check what the command means for a placed or a restored table
+ *	  common steps		refuse the command if code that runs for another node has issued it
+ *	  middle steps		still run without the schema lock
+ *	  publish			rp_publish_utility() takes the schema lock
+ *	  inner steps		may change the statement for this node only
+ *	  execute			the server adds the column
+ *
+ * Then the steps return in the opposite order. On that way back, rp_publish_utility() writes the
+ * command to the schema log.
+ *
  * The server also calls the hook for the parts of a command, such as the index of CREATE TABLE or
  * the tables of CREATE SCHEMA. Each part has the steps of its own type. It does not call the hook
  * for the command in EXPLAIN ANALYZE.
@@ -348,15 +361,19 @@ temporary_execute(RpUtilityCall *call)
 }
 
 /*
- * All steps of a command that reaches only temporary relations. These concern the session, and not
- * the objects. What its functions and event triggers run passes the hooks separately.
+ * All steps of a command that reaches only temporary relations. These steps concern the session,
+ * and not the objects. The statements of the command's functions and event triggers pass the hooks
+ * separately.
  */
 static const RpUtilityStep temporary_steps[] = {
 	rp_delay_utility,       rp_ids_utility,        rp_leader_utility, rp_sequences_utility,
 	rp_write_guard_utility, rp_join_guard_utility, temporary_execute,
 };
 
-/* Inside a schema change, the objects of an unwatched command would count as those of the outer. */
+/*
+ * Return whether a command can take temporary_steps, and if so, confine it to temporary objects.
+ * No command inside a schema change can: its objects would be recorded for the outer command.
+ */
 static bool
 temporary_confine(RpUtilityCall *call)
 {

@@ -2,24 +2,29 @@
  * receive.c
  *	  Applies the schema changes of other nodes.
  *
- * A schema change is a row of replp2p.schema_log in order with the other changes of its
- * transaction. Apply stores the row, and this file runs its command in the same local transaction.
- * So the command, the rows around it and the replication progress commit together, and each command
- * runs exactly once, even across a crash. Apply never combines this transaction with others in one
- * local commit.
+ * A schema change arrives as an entry of the schema log: a row of replp2p.schema_log, in order with
+ * the other changes of its transaction. Apply stores the row, and this file runs its command in the
+ * same local transaction. So the command, the rows around it and the replication progress commit
+ * together, and each command runs exactly once, even across a crash. Apply never combines this
+ * transaction with others in one local commit.
  *
- *	  it is no schema change			 unordered.c
- *	  its origin had missed a command	 apply stops (seen.c)
- *	  it succeeds						 what it did to tables is recorded (late_rows/)
- *	  it leaves an index or view empty	 a process of its own fills that (pending.c)
- *	  it needs an index that is empty	 apply waits for the build (needed.c)
- *	  it fails, and its result is here	 it counts as done (definitions.c)
- *	  it fails otherwise				 apply stops at its transaction, and retries
+ *	  the command							what happens
+ *	  changes no definition, as REFRESH		unordered.c runs it
+ *	  has missed an earlier command			apply stops (seen.c)
+ *	  succeeds								its changes of tables are recorded (late_rows/)
+ *	  leaves an index or view empty			a schema worker fills that later (pending.c)
+ *	  needs an index that is empty			apply waits for the build (needed.c)
+ *	  fails, and its result is here			it counts as done (definitions.c)
+ *	  fails otherwise						apply stops at its transaction, and retries
  *
- * Nothing passes a command that has failed. If older rows violate its constraints, the next attempt
- * relaxes the constraints (relax.c), displaces rows (duplicates.c), or moves rows to another
- * partition (partitions.c). That is not done for rows of unlogged tables. Otherwise the view
- * failed_changes shows the command until it succeeds, or until skip_failed() skips it.
+ * Suppose that node A runs ALTER TABLE orders ADD CHECK (total > 0), while a client of this node
+ * inserts an order with total = 0. The command fails here, and apply rolls its transaction back.
+ * failed_note() chooses a remedy by the error. So the next attempt adds the constraint as NOT VALID
+ * (relax.c), and succeeds. The other remedies displace rows (duplicates.c), or move rows to another
+ * partition (partitions.c). Constraints are not relaxed for the rows of an unlogged table.
+ *
+ * No later transaction of the origin passes a command that has failed. The view failed_changes
+ * shows the command until it succeeds, or until skip_failed() skips it.
  *
  * Called by apply/change.c and apply/apply.c.
  */
@@ -121,6 +126,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 				errdetail("Its author is not the node that published it."),
 				errhint("Check whether replp2p.schema_log was modified manually on the node that "
 						"published the change."));
+	/* a relay does not have the users' tables */
 	if (rp_node_is_relay(txn->node))
 		return;
 	rp_progress_write_begin(txn->node);
@@ -137,7 +143,7 @@ rp_schema_receive(RpApplyTransaction *txn, TupleTableSlot *row)
 	RP_CRASH_POINT("schema_after_command");
 }
 
-/* Run a schema change, unless this node leaves it to others. */
+/* Run a schema change, unless the settings of this node exclude it. */
 static void
 ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 {
@@ -152,6 +158,7 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 	/* a client can be in a forced turn, and its commit would count as having seen this command */
 	rp_own_lock(RP_LOCK_SCHEMA, RP_EXCLUSIVE);
 	rp_commands_seen_required(txn, entry);
+	/* the nodes of one server share their roles, so only one of them runs the command */
 	if (rp_roles_concern_server(statement) && !rp_shared_roles_take(txn, entry))
 		return;
 	command_try(txn, entry, failed != NULL ? failed->remedy : NO_REMEDY);
@@ -159,7 +166,10 @@ ordered_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 		rp_pending_add(entry);
 }
 
-/* Set a list of replicas. Like a schema change, it does not wait for the lock of a build. */
+/*
+ * Set a list of replicas. A failure is noted as that of a schema change, so that an index build
+ * which holds the table's lock is interrupted.
+ */
 static void
 list_apply(RpApplyTransaction *txn, RpSchemaEntry *entry)
 {
@@ -185,20 +195,23 @@ rp_schema_failure_handle(ErrorData *error)
 	ListCell *cell;
 
 	last.aborting = NULL;
+	/* the command waits for an index, so builds that were interrupted must go on */
 	if (rp_needed_take_failure())
 	{
 		rp_pending_resume();
 		return true;
 	}
+	/* the error was not that of a command */
 	if (failed == NULL)
 		return false;
+	/* a schema worker may hold the lock for a long build */
 	if (failed->is_lock)
 		rp_pending_yield(last.slot);
 	StartTransactionCommand();
 	cause = rp_failure_cause_find(error);
 	if (cause.hint != NULL)
 		error->hint = MemoryContextStrdup(GetMemoryChunkContext(error), cause.hint);
-	/* a relaxed constraint would make later commands fail that rely on it */
+	/* for unlogged rows, relax nothing: later commands that rely on the constraint would fail */
 	if (cause.kind == RP_CAUSE_ROWS && failed->remedy != MOVE)
 		failed->remedy = NO_REMEDY;
 	if (cause.kind == RP_CAUSE_TEMPORARY && failed->prevented_since == 0)
@@ -234,6 +247,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaEntry *entry)
 	int sqlerrcode = geterrcode();
 	Failed *failed = failed_find(txn, entry->number);
 
+	/* only the failures of one transaction are kept */
 	if (last.slot != txn->slot_version.slot || last.seq != txn->slot_version.seq)
 	{
 		list_free_deep(last.commands);
@@ -249,7 +263,7 @@ failed_note(const RpApplyTransaction *txn, const RpSchemaEntry *entry)
 	}
 	failed->is_lock =
 		sqlerrcode == ERRCODE_LOCK_NOT_AVAILABLE || sqlerrcode == ERRCODE_T_R_DEADLOCK_DETECTED;
-	if (!failed->is_lock) /* otherwise the remedy has not been tried yet */
+	if (!failed->is_lock) /* after a lock timeout, the remedy has yet to be tried */
 		failed->remedy = remedy_for(failed, entry, sqlerrcode);
 	last.aborting = failed;
 	MemoryContextSwitchTo(old);
@@ -283,7 +297,7 @@ remedy_for(const Failed *failed, const RpSchemaEntry *entry, int sqlerrcode)
 	return rp_relax_helps(entry->raw->stmt, sqlerrcode) ? RELAX : NO_REMEDY;
 }
 
-/* Callback of rp_schema_entry_ensure_done(). */
+/* Check the roles of a command, and run it. Callback of rp_schema_entry_ensure_done(). */
 static void
 attempt_run(void *arg)
 {
@@ -304,7 +318,7 @@ attempt_run(void *arg)
 	PG_END_TRY();
 }
 
-/* Run a command. If it fails, remember that for the next attempt. */
+/* Run a command. If it fails, remember the error for the next attempt. */
 static void
 command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 {
@@ -319,6 +333,7 @@ command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	PG_CATCH();
 	{
 		pgstat_report_activity(STATE_IDLE, "");
+		/* a timeout in a wait for capture says nothing about the command */
 		if (geterrcode() != RP_CAPTURE_IS_LATE)
 		{
 			failed_note(txn, entry);
@@ -355,7 +370,10 @@ owed_values_note(RpApplyTransaction *txn, const List *columns)
 	}
 }
 
-/* The names in ALTER TABLE and ALTER DOMAIN depend on the settings of the command. */
+/*
+ * Find the tables whose displaced rows a command constrains. The names in ALTER TABLE and ALTER
+ * DOMAIN depend on the execution context of the command.
+ */
 static RpUnseenRows
 unseen_rows_find(const RpSchemaEntry *entry, const List *narrowed)
 {
@@ -370,7 +388,10 @@ unseen_rows_find(const RpSchemaEntry *entry, const List *narrowed)
 	return unseen;
 }
 
-/* Run a command, and check the rows that the server has not. Returns what remains to be checked. */
+/*
+ * Run a command, and check its constraints for the rows that the server does not check, such as
+ * displaced rows. Returns the tables that remain to be checked.
+ */
 static RpUnseenRows
 command_run_checked(RpSchemaEntry *entry, RpTouched *touched, List **narrowed)
 {
@@ -388,7 +409,10 @@ command_run_checked(RpSchemaEntry *entry, RpTouched *touched, List **narrowed)
 	return unseen;
 }
 
-/* Run the command, and record what it does to tables. */
+/*
+ * Run the command with a remedy, and record its changes of tables, by which late rows are
+ * converted.
+ */
 static void
 command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 {
@@ -409,7 +433,7 @@ command_apply(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	if (remedy == DISPLACE)
 	{
 		rp_duplicates_displace(txn, entry);
-		/* its other constraints would miss these rows */
+		/* the other constraints of the command cannot be validated for the displaced rows */
 		unseen = unseen_rows_find(entry, NIL);
 		if (IsA(entry->raw->stmt, AlterTableStmt) &&
 			(unseen.by_check != NIL || unseen.by_value != NIL))

@@ -2,9 +2,18 @@
  * reloaded.c
  *	  Prepares a command whose origin sends the resulting rows (send/reload.c).
  *
- * The command runs on empty tables, so it computes no value, and no row can make it fail. A table
- * that is set aside gets no rows, and keeps those that it has. So does an unlogged one, whose rows
- * only an operator may remove.
+ * Suppose that node A runs ALTER TABLE orders ALTER code TYPE int USING pg_temp.decode(code). No
+ * other node has that function. So A sends the command, and then all rows of orders with their new
+ * values. This node empties orders, runs the command with USING NULL, and then applies A's rows. On
+ * an empty table, the command computes no value, and no row can make it fail.
+ *
+ * Two kinds of tables get no rows from A, and are not emptied. The command converts their own rows:
+ *
+ *	  - a table that is set aside: apply skips its changes until sync_table() copies it again
+ *		(tables/excluded.h);
+ *	  - an unlogged table, whose rows only an operator may remove.
+ *
+ * Called by receive.c and run.c, and by join/differences/replay.c.
  */
 #include "postgres.h"
 
@@ -30,6 +39,7 @@ rp_reloaded_tables(const RpSchemaEntry *entry)
 	{
 		Oid table = lfirst_oid(cell);
 
+		/* a partitioned table stores no rows itself */
 		if (get_rel_relkind(table) != RELKIND_RELATION)
 			continue;
 		if (rp_table_is_excluded(table) && rp_table_has_pages(table))
@@ -46,7 +56,7 @@ rp_reloaded_tables(const RpSchemaEntry *entry)
 	return tables;
 }
 
-/* Lock the table of a command and its descendants, and return whether they have a row. */
+/* Lock the table of a command and its descendants, and return whether one of them has a row. */
 static bool
 table_tree_has_rows(AlterTableStmt *statement)
 {
@@ -62,7 +72,6 @@ table_tree_has_rows(AlterTableStmt *statement)
 	return has_rows;
 }
 
-/* USING becomes NULL. It may name what only its origin has, such as a temporary function. */
 RawStmt *
 rp_reloaded_prepare(const RpSchemaEntry *entry)
 {
@@ -71,12 +80,14 @@ rp_reloaded_prepare(const RpSchemaEntry *entry)
 
 	if (rp_tables_named(entry->reloaded) == NIL || !IsA(entry->raw->stmt, AlterTableStmt))
 		return entry->raw;
-	/* in the order of clients: a parent before its partitions */
+	/* lock the parent before its partitions, as clients do, to avoid a deadlock */
 	(void) AlterTableLookupRelation((AlterTableStmt *) entry->raw->stmt, AccessExclusiveLock);
 	foreach(cell, entry->emptied)
 		rp_table_files_renew(lfirst_oid(cell));
+	/* rows that were kept need the real USING expression */
 	if (table_tree_has_rows((AlterTableStmt *) entry->raw->stmt))
 		return entry->raw;
+	/* replace each USING by NULL, because it may name what only the origin has */
 	raw = copyObject(entry->raw);
 	foreach(cell, castNode(AlterTableStmt, raw->stmt)->cmds)
 	{

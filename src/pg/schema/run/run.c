@@ -2,14 +2,17 @@
  * run.c
  *	  Runs a command that another node has sent, as the role that ran it there.
  *
+ * Suppose that alice has run ALTER TABLE orders ADD COLUMN seen timestamptz DEFAULT now() on node
+ * A, at 12:00 and with search_path = shop. Node B runs the same text at 12:05, in the execution
+ * context that the entry describes (exec_context.c): as B's role alice, with search_path = shop,
+ * and with a now() of 12:00. So the existing rows get the same value on both nodes. Afterwards, B
+ * checks that "orders" has meant shop.orders here, too (bindings.c).
+ *
  * Code that the command calls cannot switch back to the superuser that owns the process
  * (rights/command_role.h). Scripts of extensions may leave state in the session, since some use
  * temporary tables. They are trusted because this server's administrator has installed them. But a
- * script can fire triggers of the role, so whatever these defer to the commit is finished earlier
- * (rp_role_finish()).
- *
- * The command sees the now() of the transaction that ran it first, so a default such as now() gives
- * existing rows the same value everywhere.
+ * script can fire triggers of the role, so whatever these triggers defer to the commit is finished
+ * earlier (rp_role_finish()).
  */
 #include "postgres.h"
 
@@ -64,9 +67,9 @@
 #define LARGE_TABLE 4096
 
 /*
- * Return whether a separate process builds an index later. It does if the origin built the index
+ * Return whether a separate process builds an index later. That is so if the origin built the index
  * concurrently, if the build takes long, or if the index runs functions of a role that is not a
- * superuser. No row depends on an index that is not unique. A unique one of an unlogged table is
+ * superuser. No row depends on an index that is not unique. A unique index of an unlogged table is
  * built at once, so that its duplicates are reported before a constraint needs it.
  */
 static bool
@@ -134,6 +137,7 @@ statement_process(const char *text, RawStmt *raw, bool builds_at_once)
 	{
 		if (!builds_at_once && is_built_later((IndexStmt *) query->utilityStmt))
 			return rp_index_create_unbuilt(text, (IndexStmt *) query->utilityStmt);
+		/* CONCURRENTLY cannot run inside the transaction of apply */
 		((IndexStmt *) query->utilityStmt)->concurrent = false;
 	}
 	view = filled_view(query->utilityStmt);
@@ -174,7 +178,7 @@ command_run(const RpSchemaEntry *entry)
 	Assert(rp_command_running == NULL);
 	rp_stored_settings_load(raw->stmt, role);
 	rp_role_begin(role, !is_script, &before);
-	/* stays when statements on our own tables interrupt the command */
+	/* a level of its own, which stays when statements on our own tables interrupt the command */
 	settings_level = NewGUCNestLevel();
 	rp_exec_context_set(context, raw->stmt, false);
 	(void) set_config_option("lock_timeout",
@@ -186,6 +190,7 @@ command_run(const RpSchemaEntry *entry)
 	{
 		rp_now_set(context->began_at, context->began_at);
 		rp_command_running = raw->stmt;
+		/* an index that a failed command has left here could have a name that this one needs */
 		rp_abandoned_drop(InvalidOid);
 		rp_dropped_role_free_name(rp_command_new_role_name(raw->stmt));
 		rp_roles_guard(raw->stmt);
@@ -209,7 +214,10 @@ command_run(const RpSchemaEntry *entry)
 	return to_build;
 }
 
-/* A role that only loses something is not brought along. If it is missing, it has nothing here. */
+/*
+ * Remove the roles that this server lacks from a command such as REVOKE ... FROM alice. The origin
+ * does not send a role that only loses something, and a missing role has nothing to lose.
+ */
 static void
 missing_roles_remove(Node *statement)
 {
@@ -252,7 +260,7 @@ command_watch(RpSchemaEntry *entry, RpTouched *touched)
 	RpOwner before;
 	int level;
 
-	/* the names depend on search_path, and "$user" there on the role */
+	/* the names depend on search_path, and "$user" in search_path depends on the role */
 	level = rp_exec_context_begin(&entry->context, NULL, &before);
 	rp_touched_begin(touched, entry->raw->stmt);
 	rp_exec_context_end(level, &before);
@@ -294,7 +302,10 @@ rp_schema_entry_has_result(const RpSchemaEntry *entry)
 
 	if (!rp_schema_entry_brings_role(entry))
 		return rp_definitions_are_here(entry->definitions);
-	/* the next commands define the role. As in a join, this server need not accept each setting */
+	/*
+	 * The entry creates a role for a later command. It is enough that the role is adopted, because
+	 * the next entries define it. As in a join, this server need not accept each of its settings.
+	 */
 	return (OidIsValid(role) && rp_role_is_adopted(role)) ||
 		   IsA(entry->raw->stmt, AlterRoleSetStmt);
 }
@@ -304,10 +315,12 @@ rp_schema_entry_ensure_done(RpSchemaEntry *entry, void (*run)(void *arg), void *
 {
 	Oid to_build = entry->to_build;
 
+	/* run the command even if its result seems to be here: it may do more than definitions show */
 	if (!rp_schema_entry_has_result(entry))
 		run(arg);
 	else if (!rp_attempt(run, arg))
 	{
+		/* the attempt was rolled back, and has left nothing to build */
 		entry->to_build = to_build;
 		rp_generation_mark(entry);
 	}

@@ -2,8 +2,17 @@
  * outgoing.c
  *	  Writes the row of replp2p.schema_log for a schema change of this node.
  *
- * The row has all that another node needs to run the command with the same meaning; run/adapt.c
- * reads it. publish.c decides whether and when a command is sent.
+ * The row is an entry of the schema log (entry.h). It has all that another node needs to run the
+ * command with the same meaning. If alice runs ALTER TABLE orders ADD COLUMN status text DEFAULT
+ * 'new', these are some of its columns:
+ *
+ *	  command		 the text, as alice wrote it
+ *	  role_name		 alice
+ *	  settings		 search_path and others, which decide what "orders" and the literal mean
+ *	  added_values	 that the existing rows of public.orders have got 'new' in status
+ *	  bindings		 that "orders" has meant public.orders
+ *
+ * publish.c decides whether and when a command is sent. run/adapt.c reads the entry.
  */
 #include "postgres.h"
 
@@ -54,7 +63,10 @@ encoding_check(const RpArg *arg)
 					"Check the command, and the settings with which the client has connected."));
 }
 
-/* Return the definitions by which another node can tell that it has the result already. */
+/*
+ * Return the definitions by which another node can tell that it has the result already. Only a
+ * command that fails when it is repeated needs them, and they must show its whole result.
+ */
 static Datum
 definitions_of(const RpOutgoing *command)
 {
@@ -68,7 +80,8 @@ definitions_of(const RpOutgoing *command)
 
 /*
  * Return whether a command is one of those that applications run all day, and that change neither a
- * table nor its rows. After a failover, these must not keep unsent writes from being published.
+ * table nor its rows. After a failover, such commands must not keep unsent writes from being
+ * published.
  */
 static bool
 leaves_rows_alone(const RpOutgoing *command)
@@ -156,13 +169,16 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 				errhint("Use shorter commands."));
 	if (command->kind == RP_COMMAND_ORDERED || command->kind == RP_COMMAND_LIST)
 		rp_schema_turn_use();
+	/* the entry names the relation, so that name must stay until the commit */
 	if (OidIsValid(command->relation))
 		(void) rp_name_pin(command->relation);
+	/* without a name, each node runs the command as its first superuser */
 	if (!command->brings_role)
 		strlcpy(entry.context.role, GetUserNameFromId(command->role, false), NAMEDATALEN);
 	if (entry.roles == (Datum) 0)
 		entry.roles =
 			rp_identities_of(command->statement, command->brings_role ? InvalidOid : command->role);
+	/* a partition bound such as now() would have another value on other nodes */
 	if (rp_computes_bounds(command->statement))
 		command->stored_values = rp_computed_bounds(command->statement, touched->inheriting);
 	if (command->stored_values == (Datum) 0)
@@ -177,6 +193,7 @@ rp_outgoing_insert(RpOutgoing *command, const char *text, bool on_request)
 		rp_fill_announce();
 	if (row_insert(command, &entry))
 		rp_generation_mark(&entry);
+	/* other nodes cannot compute a default such as random(), so the values follow the entry */
 	foreach(cell, volatile_columns)
 		rp_values_send_all(((RpColumn *) lfirst(cell))->relation,
 						   ((RpColumn *) lfirst(cell))->number);

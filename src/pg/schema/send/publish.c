@@ -2,25 +2,32 @@
  * publish.c
  *	  Sends the schema changes of this node to the others.
  *
- * A hook sees every utility statement exactly once, whether a client sends it alone or among others
- * in one string, or a function or DO block runs it. Statements that are part of another one, such
- * as the sequence of a serial column, are skipped, and so are those in the script of an extension:
- * only the outer statement is sent.
+ * Suppose that a client runs ALTER TABLE orders ADD COLUMN status text DEFAULT 'new':
  *
- * A schema change first takes the schema lock (turn/lock.c), and only then looks at the catalogs.
- * So it sees all earlier schema changes of the group, and no other one can come between it and its
- * commit.
+ *	  rp_publish_utility()	 classifies the statement (classify.c): other nodes may need it
+ *	  command_begin()		 takes the schema lock (turn/lock.c)
+ *	  statement_run()		 the server adds the column; touched.c records that orders was altered
+ *	  command_send()		 finds that all nodes have orders, so the command must be sent
+ *	  command_insert()		 refuses what other nodes could not repeat (refusals.c), and inserts
+ *							 an entry with the text of the command into replp2p.schema_log
  *
- * When a schema change has succeeded, and has touched something that the other nodes have, too, the
- * same transaction inserts a row into replp2p.schema_log. Capture sends it in order with the other
- * changes of the transaction, and receive.c runs the command on the other nodes. So a transaction
- * that creates a table and fills it arrives in this order.
+ * The entry is a row of the client's transaction. Capture sends it in order with the other rows,
+ * and run/receive.c runs the command on the other nodes. So if the transaction goes on to set
+ * status = 'paid' in a row, every node has the column before it gets that UPDATE.
+ *
+ * A schema change looks at the catalogs only when it has the schema lock. So it sees all earlier
+ * schema changes of the group, and no other schema change can run before its commit.
+ *
+ * The hook sees every utility statement exactly once, whether a client sends it alone or among
+ * others in one string, or a function or DO block runs it. Statements that are part of another one,
+ * such as the sequence of a serial column, are skipped, and so are those in the script of an
+ * extension: only the outer statement is sent.
  *
  * These cases differ:
  *
  *	  CREATE TABLE AS		 A plain CREATE TABLE is sent before the statement runs (table_as.c).
  *	  event triggers		 may run further commands for an object that a command has just created.
- *							 So what that command has done is sent before them.
+ *							 So the outer command is sent before those further commands.
  *	  CONCURRENTLY			 It commits in between, and keeps only the turn (concurrently.c).
  *	  CLUSTER				 Only the flag of the index is sent (clustered.c).
  *	  temporary relations	 Most commands for them do not come here (local_commands.c).
@@ -98,7 +105,7 @@
 #include "support/settings.h"
 #include "support/texts.h"
 
-static RpOutgoing *current = NULL;
+static RpOutgoing *current = NULL;    /* the innermost command that is running */
 static bool send_all = false;         /* the next command is sent whatever it is */
 static bool changes_catalogs = false; /* the current transaction has run a schema change */
 
@@ -130,6 +137,7 @@ rp_publish_utility(RpUtilityCall *call)
 
 	changes_catalogs |=
 		rp_command_kind(statement) != RP_COMMAND_OTHER || rp_command_table_as(statement) != NULL;
+	/* these two lock tables, but do not pass command_lock() */
 	if (IsA(statement, LockStmt) || IsA(statement, TruncateStmt))
 		rp_drain_before_command();
 	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
@@ -190,12 +198,12 @@ statement_publish(RpUtilityCall *call, RpNode *node)
 	const List *unbuilt = NIL;
 
 	key_index_release(call, node);
-	/* an event trigger has run this command for what the outer one has done */
+	/* an event trigger runs this command, which may need the objects of the outer command */
 	if (current != NULL && !current->published && current->touched.objects != NIL)
 		outer_publish(current);
 
 	command.outer = current;
-	command.statement = copyObject(statement); /* running it may change the original */
+	command.statement = copyObject(statement); /* the server may change the original */
 	command.text = statement_text(call->planned, call->query);
 	command.location = Max(call->planned->stmt_location, 0);
 	command.role = GetUserId();
@@ -205,6 +213,7 @@ statement_publish(RpUtilityCall *call, RpNode *node)
 	command_begin(&command);
 	if (command.lock == RP_OUTGOING_LOCKED)
 		locked_prepare(call, &command);
+	/* other nodes need the table before the rows that the statement inserts */
 	if (!command.is_no_op && rp_command_table_as(statement) != NULL)
 		table_as_publish(&command, rp_command_table_as(statement));
 	if (command.lock == RP_OUTGOING_LOCKED && !rp_runs_concurrently(statement))
@@ -263,15 +272,19 @@ command_begin(RpOutgoing *command)
 		if (command->touched.permanent) /* CONCURRENTLY commits before command_send() */
 			rp_refuse_predefined(command->role);
 		rp_reset_settings_load(statement, command->role);
-		rp_raises_send(); /* it may alter one of these sequences */
+		rp_raises_send(); /* the command may alter a sequence whose setval() is not sent yet */
 	}
 	command->sent_before = rp_outgoing_count();
 	roles_begin(command);
 }
 
 /*
- * A command about roles changes what it needs, so it brings that along before it runs. Other
- * commands do so when they are sent, but CONCURRENTLY could not be undone by then.
+ * Send the roles that a command about roles names, and that the group lacks (bring_roles.c). This
+ * must precede the command, which changes these roles: after ALTER ROLE alice RENAME TO bob, the
+ * name alice denotes no role.
+ *
+ * For other commands, command_insert() sends the roles. But a command with CONCURRENTLY has
+ * committed by then, and an error would not undo it. So its roles are checked here.
  */
 static void
 roles_begin(RpOutgoing *command)
@@ -304,7 +317,13 @@ lock_mode_of(const RpOutgoing *command)
 			   : RP_SCHEMA_ALL;
 }
 
-/* Take the schema lock. Without a turn, only a command goes on that may well change nothing. */
+/*
+ * Take the schema lock, or raise an ERROR if the node does not get the turn in time.
+ *
+ * Some commands often change nothing, such as a GRANT of a privilege that the role has already.
+ * After the timeout, these run without the lock. If one does change a replicated object,
+ * command_insert() raises the ERROR.
+ */
 static void
 command_lock(RpOutgoing *command)
 {
@@ -315,7 +334,7 @@ command_lock(RpOutgoing *command)
 		command->lock = RP_OUTGOING_TIMED_OUT;
 	else
 		rp_turn_refuse(command->node);
-	/* another command may have done its work meanwhile */
+	/* during the wait, another session may have created or dropped the object */
 	command->is_no_op = !send_all && rp_if_exists_is_no_op(command->statement);
 }
 
@@ -336,7 +355,10 @@ locked_prepare(RpUtilityCall *call, RpOutgoing *command)
 	}
 }
 
-/* The server has looked up the names in the query of a materialized view before it had the lock. */
+/*
+ * Analyze CREATE MATERIALIZED VIEW again. The server has resolved the names in the query before we
+ * had the schema lock, and they may denote other objects now.
+ */
 static void
 view_reanalyze(RpUtilityCall *call, RpOutgoing *command)
 {
@@ -350,7 +372,7 @@ view_reanalyze(RpUtilityCall *call, RpOutgoing *command)
 	command->statement = copyObject(query->utilityStmt);
 }
 
-/* ERROR unless a command has ended as it was when outer_publish() checked it. */
+/* ERROR if the entry that outer_publish() has written does not match what the command has done. */
 static void
 outer_check(RpOutgoing *command)
 {
@@ -371,6 +393,7 @@ outer_check(RpOutgoing *command)
 static void
 command_end(RpOutgoing *command)
 {
+	/* the command was sent while it was running */
 	if (command->sent_at > 0)
 		outer_check(command);
 	if (rp_command_table_as(command->statement) != NULL)
@@ -426,8 +449,9 @@ transaction_restart(void)
 }
 
 /*
- * Before DROP INDEX CONCURRENTLY of a replica identity, commit another one. That needs an exclusive
- * lock. So first wait for long transactions as the command does, without keeping others away.
+ * Before DROP INDEX CONCURRENTLY of a replica identity, give the table another identity, and
+ * commit. This needs an exclusive lock on the table. So first wait for long transactions as the
+ * command does, without blocking other sessions.
  */
 static void
 key_index_release(const RpUtilityCall *call, RpNode *node)
@@ -444,13 +468,14 @@ key_index_release(const RpUtilityCall *call, RpNode *node)
 	WaitForLockers(tag, AccessExclusiveLock, false);
 	rp_schema_lock(node, RP_SCHEMA_ALL);
 	AcceptInvalidationMessages();
+	/* the indexes of the table may have changed during the waits */
 	if ((choice = rp_key_choice_before(call)) != NULL)
 		choice_publish(node, choice);
 	transaction_restart();
 	MemoryContextSwitchTo(portal);
 }
 
-/* Pass a statement on. */
+/* Run the remaining steps of the hook, the last of which executes the statement. */
 static void
 statement_run(const RpUtilityCall *call)
 {
@@ -459,13 +484,13 @@ statement_run(const RpUtilityCall *call)
 	rp_query_watch_run(call, is_for_group ? &current->has_written : NULL);
 }
 
-/* Note what the statement itself names. */
+/* Record the objects that the statement names, before it can rename or drop them. */
 static void
 touched_begin(RpOutgoing *command)
 {
 	bool is_about_roles = rp_command_is_about_roles(command->statement);
 
-	AcceptInvalidationMessages(); /* a lookup without a lock does not */
+	AcceptInvalidationMessages(); /* a lookup without a lock could use stale caches */
 	rp_touched_begin(&command->touched,
 					 command->is_no_op || is_about_roles ? NULL : command->statement);
 	if (is_about_roles)
@@ -504,8 +529,8 @@ statement_text(const PlannedStmt *pstmt, const char *query)
 
 /*
  * Adjust the replica identities after a command that was sent. After CREATE UNIQUE INDEX
- * CONCURRENTLY, that has a transaction of its own. Other nodes can then commit the index first, and
- * build it without keeping writers away.
+ * CONCURRENTLY, the adjustment has a transaction of its own. Other nodes can then commit the index
+ * first, and build it without blocking writers.
  */
 static void
 key_indexes_follow(const RpOutgoing *command, bool has_committed)
@@ -525,8 +550,9 @@ key_indexes_follow(const RpOutgoing *command, bool has_committed)
 }
 
 /*
- * Return whether a command without the schema lock has found other objects than we did just before.
- * The server does not report all that it may have done to them.
+ * Return whether a command has found other objects than command_begin() did. For example, DROP
+ * TABLE IF EXISTS orders took no schema lock because there was no such table, and then another
+ * session created one. Such a command cannot be sent: touched.c may have missed what it did.
  */
 static bool
 was_overtaken(const RpOutgoing *command)
@@ -539,7 +565,7 @@ was_overtaken(const RpOutgoing *command)
 		   rp_names_replicated_relation(command->statement);
 }
 
-/* Check a command that has changed something of the group, and insert its row. */
+/* Check a command that has changed a replicated object, and insert its entry. */
 static void
 command_insert(RpOutgoing *command)
 {
@@ -558,6 +584,7 @@ command_insert(RpOutgoing *command)
 		case RP_OUTGOING_LOCKED:
 			break;
 	}
+	/* other nodes find the relation of such a command as they find that of a row */
 	if (command->kind != RP_COMMAND_ORDERED)
 		command->relation = linitial_oid(touched->relations);
 	rp_refuse_predefined(command->role);
@@ -567,6 +594,7 @@ command_insert(RpOutgoing *command)
 	rp_relax_end(command->statement, touched);
 	command->verifier = rp_password_take(command->statement, &command->text, command->location);
 	rp_exec_context_check_text(command->settings, command->text, command->statement);
+	/* roles_begin() has sent the roles of a command about roles */
 	if (rp_command_is_about_roles(command->statement))
 		rp_new_role_check(command, send_all);
 	else if (command->kind == RP_COMMAND_ORDERED)
@@ -574,7 +602,7 @@ command_insert(RpOutgoing *command)
 	rp_outgoing_insert(command, command->text, send_all);
 }
 
-/* The work of command_publish(). */
+/* Decide by what a command has touched whether other nodes need it, and if so, insert its entry. */
 static void
 command_send(RpOutgoing *command)
 {
@@ -586,11 +614,13 @@ command_send(RpOutgoing *command)
 	if (has_committed)
 		PushActiveSnapshot(GetTransactionSnapshot());
 	command->published = true;
+	/* first, because our own writes would count as an effect of the command */
 	has_no_effect = rp_effect_is_none(&command->effect, command->statement, touched);
 	if (IsA(command->statement, AlterTableStmt) && command->lock == RP_OUTGOING_LOCKED)
 		rp_abandoned_checks_drop();
 	if (has_committed)
 		rp_concurrently_end(command);
+	/* OR REPLACE keeps the owner, so other nodes must check that they have the same one */
 	if (IsA(command->statement, CreateFunctionStmt) || IsA(command->statement, ViewStmt))
 		command->owner = rp_touched_owner(touched);
 	command->bindings =
@@ -635,7 +665,10 @@ command_publish(RpOutgoing *command)
 	PG_END_TRY();
 }
 
-/* Send a command that is still running. Its code can roll that back, and continue. */
+/*
+ * Send a command that is still running. An EXCEPTION clause in its event trigger or function can
+ * roll the entry back, so note the subtransaction for outer_check().
+ */
 static void
 outer_publish(RpOutgoing *command)
 {

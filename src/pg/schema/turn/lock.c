@@ -6,13 +6,19 @@
  *		 |											 ^
  *		 +--> waiting --gossip has the votes---------+
  *
- * The turn orders the nodes. Within a node, an ordinary lock orders the sessions, so the deadlock
- * detector sees it. The turn comes first, because apply needs that lock for the commands that a
- * waiting transaction is to see.
+ * The turn is the right of one node to change the schema. Suppose that node B has the turn and has
+ * run ALTER TABLE orders RENAME note TO remark, when a client of node A runs ALTER TABLE orders
+ * DROP note. The client waits, and A's gossip worker asks the members for their votes. It lets the
+ * client in when B's turn has ended and A has applied B's command. The DROP then fails on A as it
+ * would on a single server, and no other node gets it.
+ *
+ * The turn orders the nodes. Within a node, the heavyweight lock RP_LOCK_SCHEMA orders the
+ * sessions, so the deadlock detector sees their waits. A transaction enters the turn first, because
+ * apply needs RP_LOCK_SCHEMA to run the commands for which the transaction waits.
  *
  * A leader needs no turn: no other node accepts schema changes, and its successor must not wait
- * for it. Instead, the next owner of a turn first applies all that was chosen. Lists of replicas
- * need the turn in any case, because followers write them, too.
+ * for it. Instead, the next owner of a turn first applies all that leaders have committed. Lists of
+ * replicas need the turn in any case, because followers write them, too.
  *
  * Called by send/publish.c, and by the writers of lists.
  */
@@ -77,6 +83,7 @@ rp_schema_lock_try(RpNode *node, RpSchemaLockMode mode)
 		led_node = node;
 	else if (mine.node == NULL && !turn_await(node))
 		return false;
+	/* a list of replicas is no part of the schema, and the lock on its table protects it */
 	if (mode != RP_SCHEMA_LIST)
 	{
 		skipped_refuse();
@@ -110,6 +117,7 @@ turn_await(RpNode *node)
 	ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 	for (;;)
 	{
+		/* leaders take no turn, so the votes would not prove that their commands are applied */
 		may_ask = may_ask || rp_turn_leaders_are_applied(node);
 		has_entered = may_ask && turn_enter(node);
 		if (has_entered || rp_monotonic_us() >= deadline_us)
@@ -134,6 +142,7 @@ turn_enter(RpNode *node)
 	bool has_entered;
 
 	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+	/* gossip lets all waiting transactions in at once, and counts them in nentered */
 	has_entered =
 		mine.waits ? state->admissions != mine.ticket : turn_admits_at_once(state, &has_forced);
 	if (has_entered)
@@ -169,10 +178,13 @@ turn_enter(RpNode *node)
 	return has_entered;
 }
 
-/* Return whether a transaction need not wait for gossip. Force a turn if its session says so. */
+/*
+ * Return whether a transaction need not wait for gossip. Force a turn if replp2p.ddl_lock says so.
+ */
 static bool
 turn_admits_at_once(RpSchemaState *state, bool *has_forced)
 {
+	/* the state is stale until gossip has loaded all rows of replp2p.turns */
 	if (!state->is_voting || state->loaded_records != state->records)
 		return false;
 	if (rp_ddl_lock != RP_DDL_LOCK_FORCE)
@@ -186,7 +198,10 @@ turn_admits_at_once(RpSchemaState *state, bool *has_forced)
 	return true;
 }
 
-/* ERROR if the apply worker waits for a lock that this transaction holds. */
+/*
+ * ERROR if the apply worker waits for a lock that this transaction holds, while the turn waits for
+ * apply. The deadlock detector cannot see that cycle.
+ */
 static void
 apply_unblocked_required(RpNode *node)
 {
@@ -238,9 +253,10 @@ turn_leave(void)
 		return;
 	state = node->schema;
 	LWLockAcquire(&state->lock, LW_EXCLUSIVE);
+	/* if gossip has let the transaction in meanwhile, it counts as entered */
 	if (mine.waits && state->admissions == mine.ticket)
 	{
-		/* the others put their own times back when they wake up */
+		/* the other waiting transactions set waits_since again when they wake up */
 		if (--state->nwaiting <= 0)
 			state->waits_since = state->nwaiting = 0;
 		else if (state->waits_since == mine.waits_since)
@@ -277,6 +293,7 @@ rp_schema_turn_use(void)
 {
 	if (mine.node == NULL && led_node == NULL)
 		elog(ERROR, "a schema change was about to be sent outside of a turn");
+	/* one row for each turn is enough, unless its subtransaction was rolled back */
 	if (mine.node == NULL || mine.is_used || TransactionIdIsCurrentTransactionId(mine.used_in))
 		return;
 	rp_turns_add_use(&mine.number);
@@ -286,6 +303,7 @@ rp_schema_turn_use(void)
 void
 rp_schema_lock_xact_event(XactEvent event)
 {
+	/* the transaction has no turn, and only a leader may change the schema without one */
 	if (event == XACT_EVENT_PRE_COMMIT && led_node != NULL &&
 		!p2p_election_leads(rp_election(led_node).state))
 		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
