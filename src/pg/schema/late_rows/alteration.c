@@ -165,7 +165,7 @@ column_dropped(const Table *table, const RpColumn *column)
 }
 
 static bool
-has_obstacle(const Table *table, const RpColumn *column)
+using_is_unrepeatable(const Table *table, const RpColumn *column)
 {
 	const RpUsing *using = rp_using_read(table->command, &table->before, column);
 
@@ -191,7 +191,7 @@ table_compare(const Table *table)
 			column_dropped(table, old);
 		else /* nodes do not send generated columns */
 			alteration->is_unrepeatable |=
-				(old->computed && !new->computed) || has_obstacle(table, old);
+				(old->computed && !new->computed) || using_is_unrepeatable(table, old);
 	}
 	for (uint64 i = 0; i < table->now.n && alteration->rewrites; i++)
 	{
