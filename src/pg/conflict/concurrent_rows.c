@@ -2,15 +2,25 @@
  * concurrent_rows.c
  *	  An index of the recent changes of tables without a key, by the values of their rows.
  *
- * The rule for these tables (p2p_bag.h) needs only the transactions that are concurrent with the
- * one being applied. Those transactions are not stable, so the logs have them. The index is built
- * from the logs when it is first needed, and only for tables from which another node deletes. So a
- * table that only gets inserts costs nothing.
+ * For example, the table tags(name) has no key, and one row 'x'. Nodes a and b write concurrently:
  *
- * The index covers a range of each log, and each range grows at its end. It contains only
+ *	  a:5	DELETE 'x'
+ *	  b:7	DELETE 'x'
+ *	  b:8	INSERT 'x'
+ *
+ * When b applies a:5, it finds a row 'x', but must not delete that row: a has never seen it. Apply
+ * asks this index about (tags, 'x'), and the index has b:7 and b:8. These two alone would leave one
+ * row, the "survivor". The table has no more rows than survivors, so a:5 deletes nothing.
+ *
+ * This rule (p2p_bag.h) needs only the transactions that are concurrent with the one being applied.
+ * Those transactions are not stable, so the logs have them. The index is built from the logs when
+ * it is first needed, and only for tables from which another node deletes. So a table that only
+ * gets inserts costs nothing.
+ *
+ * The index covers a range of each log, and each range grows at its end. The index contains only
  * transactions that are committed here, so an abort does not affect it. The index is discarded if a
- * query needs transactions outside of its ranges. It is also discarded if the definition of one of
- * its tables changes, because the hashes depend on the columns.
+ * query needs another table, or transactions before the start of a range. It is also discarded if
+ * the definition of one of its tables changes, because the hashes depend on the columns.
  *
  * Called by apply/keyless.c, in a transaction.
  */
@@ -49,8 +59,8 @@ typedef struct Entry
 	uint32 n;
 	uint32 room;
 	Change *changes;
-	uint64 question; /* the query for which survivors was computed; 0: none */
-	uint32 survivors;
+	uint64 generation; /* of the index when survivors was computed; 0: never */
+	uint32 survivors;  /* cached result of rp_concurrent_survivors() */
 } Entry;
 
 /* The part of a member's log that is in the index. */
@@ -61,7 +71,7 @@ typedef struct Range
 	RpLogPass *pass; /* NULL: nothing was read yet */
 } Range;
 
-/* The transactions that a query covers. It has no padding. */
+/* The transactions that a query covers. Compared by memcmp(), so it must have no padding. */
 typedef struct Bounds
 {
 	uint64 after_seq[RP_MAX_MEMBERS];
@@ -73,18 +83,18 @@ typedef struct ConcurrentIndex
 	MemoryContext memory;
 	RpNode *node;
 	int nmembers;
-	bool stale;
+	bool stale;    /* the next query must discard the index */
 	bool used;     /* since the last sweep */
 	List *tables;  /* OIDs */
-	List *unclear; /* those that were changed while they had a key */
+	List *unclear; /* OIDs of the tables that were changed while they had a key */
 	HTAB *entries;
 	Range ranges[RP_MAX_MEMBERS];
-	uint64 question; /* increases when one of the next two changes */
-	Bounds bounds;   /* of the last query */
-	P2pVersion truncated;
+	Bounds bounds;         /* of the last query */
+	P2pVersion truncated;  /* of the last query */
+	uint64 generation;     /* increases when bounds or truncated changes */
 	RpSlotVersion reading; /* the transaction of the last change that was read */
-	List *written;         /* the tables that it has changed */
-	uint64 *deps;          /* its deps, by slot */
+	List *written;         /* the tables that this transaction has changed */
+	uint64 *deps;          /* the deps of this transaction, by slot */
 } ConcurrentIndex;
 
 static ConcurrentIndex *recent = NULL;
@@ -130,8 +140,11 @@ rp_concurrent_survivors(const RpConcurrentQuery *query)
 	uint32 *scratch;
 	uint32 n = 0;
 
-	if (entry == NULL || entry->question == recent->question)
-		return entry == NULL ? 0 : entry->survivors;
+	if (entry == NULL)
+		return 0;
+	/* a transaction that deletes many equal rows repeats the same query for each */
+	if (entry->generation == recent->generation)
+		return entry->survivors;
 	changes = palloc_extended(sizeof(P2pBagChange) * entry->n, MCXT_ALLOC_HUGE);
 	for (uint32 i = 0; i < entry->n; i++)
 	{
@@ -141,15 +154,15 @@ rp_concurrent_survivors(const RpConcurrentQuery *query)
 	qsort(changes, n, sizeof(P2pBagChange), change_compare);
 	scratch = palloc_extended(sizeof(uint32) * p2p_bag_scratch(changes, n), MCXT_ALLOC_HUGE);
 	entry->survivors = p2p_bag_survivors(changes, n, scratch);
-	entry->question = recent->question;
+	entry->generation = recent->generation;
 	pfree(scratch);
 	pfree(changes);
 	return entry->survivors;
 }
 
 /*
- * The index is freed if it is unused, or if at most half of it is needed. So rebuilding it costs
- * less than building it did.
+ * The index is freed if no query has used it since the last sweep, or if the last query needed at
+ * most half of its transactions. So building the index again costs less than the first time.
  */
 void
 rp_concurrent_rows_sweep(void)
@@ -170,7 +183,7 @@ rp_concurrent_rows_sweep(void)
 		recent->used = false;
 }
 
-/* Read what a query needs into the index, and return its entry; NULL if there is none. */
+/* Read what a query needs into the index, and return the entry for the query's values, or NULL. */
 static Entry *
 entry_find(const RpConcurrentQuery *query)
 {
@@ -188,7 +201,8 @@ entry_find(const RpConcurrentQuery *query)
 	if (memcmp(&bounds, &recent->bounds, sizeof(Bounds)) != 0 ||
 		p2p_version_compare(&query->truncated, &recent->truncated) != 0)
 	{
-		recent->question++;
+		/* other transactions count now, so the cached survivors of all entries are stale */
+		recent->generation++;
 		recent->bounds = bounds;
 		recent->truncated = query->truncated;
 	}
@@ -207,6 +221,7 @@ change_counts(const Change *change)
 		change->bag.seq > recent->bounds.last_seq[slot])
 		return false;
 	version = rp_version_of(recent->node, &(RpSlotVersion) {slot, change->bag.seq, change->stamp});
+	/* an equal version is that of a write after the TRUNCATE, in the same transaction */
 	return p2p_version_compare(&version, &recent->truncated) >= 0;
 }
 
@@ -221,7 +236,7 @@ change_compare(const void *a, const void *b)
 	return x->seq < y->seq ? -1 : x->seq > y->seq;
 }
 
-/* Find the transactions that are applied here, and that the applied one has not seen. */
+/* Find the transactions that are applied here, and that query->txn has not seen. */
 static void
 bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 {
@@ -234,6 +249,7 @@ bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 
 		/* only this process writes the applied_seq of another member */
 		bounds->last_seq[slot] = slot == RP_SELF ? query->own_seq : progress->applied_seq;
+		/* txn has seen all earlier transactions of its own origin, so that range is empty */
 		bounds->after_seq[slot] =
 			slot == txn->slot_version.slot
 				? bounds->last_seq[slot]
@@ -241,6 +257,7 @@ bounds_find(const RpConcurrentQuery *query, Bounds *bounds)
 	}
 }
 
+/* Return whether the index can answer a query, if necessary after its ranges are extended. */
 static bool
 recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 {
@@ -249,6 +266,7 @@ recent_covers(const RpConcurrentQuery *query, const Bounds *bounds)
 		return false;
 	for (int slot = 0; slot < recent->nmembers; slot++)
 	{
+		/* a range cannot grow at its start; but the query may need nothing from this log */
 		if (bounds->after_seq[slot] < Min(recent->ranges[slot].after_seq, bounds->last_seq[slot]))
 			return false;
 	}
@@ -271,7 +289,7 @@ recent_begin(const RpConcurrentQuery *query, const Bounds *bounds)
 	made->memory = memory;
 	made->node = query->txn->node;
 	made->nmembers = made->node->nmembers;
-	made->question = 1;
+	made->generation = 1;
 	made->tables = list_append_unique_oid(recent ? list_copy(recent->tables) : NIL, query->relid);
 	made->entries =
 		rp_hash_make("replp2p concurrent rows", memory, 256, sizeof(EntryKey), sizeof(Entry));
@@ -325,12 +343,14 @@ range_extend(int slot, uint64 last_seq)
 	}
 	PG_CATCH();
 	{
+		/* the index may have only a part of a transaction */
 		recent->stale = true;
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
 }
 
+/* Add one change from a log to the index. An update counts as a delete and an insert. */
 static bool
 item_visit(const RpPassItem *item, void *arg)
 {
@@ -345,6 +365,7 @@ item_visit(const RpPassItem *item, void *arg)
 	if (item->version.slot != recent->reading.slot || item->version.seq != recent->reading.seq)
 		transaction_begin(item);
 	recent->written = list_append_unique_oid(recent->written, relid);
+	/* such a change names its old row by the key, so the old values may be unknown */
 	if (item->tag != P2P_TAG_INSERT && rp_pass_map(item->table)->key_was_sent)
 		recent->unclear = list_append_unique_oid(recent->unclear, relid);
 	MemoryContextSwitchTo(old);
@@ -355,7 +376,7 @@ item_visit(const RpPassItem *item, void *arg)
 	return true;
 }
 
-/* Note the transaction of an item. Consecutive ones share their deps if these are equal. */
+/* Note the transaction of an item. Consecutive transactions share one copy of equal deps. */
 static void
 transaction_begin(const RpPassItem *item)
 {
@@ -408,7 +429,8 @@ row_note(const RpPassItem *item, const P2pValue *values, bool is_insert)
 }
 
 /*
- * A TRUNCATE has the version of its transaction, but undoes the earlier writes of that transaction.
+ * Remove the changes that a transaction has made to a table before it truncates the table. They
+ * have the same version as the TRUNCATE, so change_counts() would count them.
  */
 static void
 truncate_note(const RpPassItem *item, Oid relid)
@@ -422,6 +444,7 @@ truncate_note(const RpPassItem *item, Oid relid)
 	hash_seq_init(&status, recent->entries);
 	while ((entry = hash_seq_search(&status)) != NULL)
 	{
+		/* the transaction is still being read, so its change is the last one of an entry */
 		if (entry->key.relid == relid && change_of(entry, item) != NULL)
 			entry->n--;
 	}

@@ -1,16 +1,29 @@
 /*
  * extensions.c
- *	  Makes the members of other extensions equal to those of the sponsor, or refuses the join.
+ *	  Checks the objects of other extensions against the sponsor's, and copies their rows.
  *
- * A join runs the script of each extension, unless this database has the extension already. The
- * sponsor's schema then sets row security (transfer/undumped.c). For owners, see rights.c.
+ * pg_dump does not describe the objects of an extension. It only writes CREATE EXTENSION. So a join
+ * runs the script of each extension, unless this database has the extension already. What users
+ * have changed since the script ran on the sponsor needs extra work. For example, PostGIS creates
+ * the table spatial_ref_sys, and fills it with coordinate systems:
  *
- * Writes to the tables of an extension are replicated. So the rows of the sponsor replace those of
- * the script. That happens in the last transaction, because a join that is undone must leave an
- * older extension its rows. A new one gets them before, too: an index can need them, as it does a
- * coordinate system of PostGIS. For differences.c, these tables are like all others.
+ *	  on the sponsor, a user has			the join
+ *	  inserted the row srid = 990001		replaces all rows of the script by the sponsor's
+ *	  added a policy						creates the policy (transfer/undumped.c)
+ *	  granted SELECT						copies the privilege (join/schema/rights.c)
+ *	  added a trigger						fails, because only the sponsor has the trigger
  *
- * Called by copy.c.
+ * The rows must be copied because writes to the tables of an extension are replicated. The join
+ * copies them at up to two times:
+ *
+ *	  1  With the schema, if the join itself has created the table. An index on a user's table can
+ *		 need the row 990001, and the indexes are built before the last transaction.
+ *	  2  In the last transaction, for all tables. A table that was here before the join changes only
+ *		 now, so it still has its own rows if the join is undone.
+ *
+ * join/differences/differences.c treats these tables like all others.
+ *
+ * Called by join/worker/copy.c.
  */
 #include "postgres.h"
 
@@ -40,8 +53,9 @@ rp_join_extensions_compare(RpJoin *join)
 					   " there (name, version, fact) AS"
 					   "  (SELECT * FROM unnest($1::text[], $2::text[], $3::text[]))"
 					   " SELECT name, fact, there.name IS NULL FROM here NATURAL FULL JOIN there"
-					   /* missing policies are created later */
+					   /* a policy that only the sponsor has is created later */
 					   " WHERE (there.name IS NULL OR here.name IS NULL AND NOT fact ^@ 'policy ')"
+					   /* only extensions with the same version on both nodes are compared */
 					   " AND (name, version, '') IN (TABLE here INTERSECT TABLE there)"
 					   " ORDER BY name COLLATE \"C\", fact COLLATE \"C\"",
 					   SPI_OK_SELECT, args, lengthof(args)) > 0)
@@ -59,7 +73,11 @@ rp_join_extensions_compare(RpJoin *join)
 	rp_catalog_close(&catalog);
 }
 
-/* Return whether a table has rows that no script of an extension is known to have written. */
+/*
+ * Return whether a table has rows that no script of an extension is known to have written. A script
+ * writes its rows in the same transaction as the catalog rows of its extension, so their xmin is
+ * the same.
+ */
 static bool
 has_own_rows(Oid table)
 {
@@ -100,6 +118,7 @@ rp_join_extension_rows_check(const List *tables)
 		Oid here = table->of_extension && !table->excluded ? rp_table_of(table->schema, table->name)
 														   : InvalidOid;
 
+		/* the table exists only if this database had its extension before the join */
 		if (get_rel_relkind(here) == RELKIND_RELATION && has_own_rows(here))
 			ereport(
 				ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
@@ -111,19 +130,23 @@ rp_join_extension_rows_check(const List *tables)
 	}
 }
 
-/* Return whether this transaction has created a table, and no policy of it is still to come. */
+/*
+ * Return whether a table can get its rows together with the schema: this transaction has created
+ * the table, and the table has no row security, whose policies come only with the post-data
+ * section.
+ */
 static bool
-may_be_filled_early(Oid table)
+can_copy_with_schema(Oid table)
 {
 	Relation rel = table_open(table, AccessShareLock);
-	bool may = rel->rd_createSubid != InvalidSubTransactionId && !rel->rd_rel->relrowsecurity;
+	bool can = rel->rd_createSubid != InvalidSubTransactionId && !rel->rd_rel->relrowsecurity;
 
 	table_close(rel, NoLock);
-	return may;
+	return can;
 }
 
 void
-rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool is_early)
+rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool with_schema)
 {
 	const ListCell *cell;
 
@@ -133,7 +156,7 @@ rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool is_early)
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
 		if (table->of_extension && !table->excluded && !table->aside &&
-			(!is_early || may_be_filled_early(rp_join_table_here(table))))
+			(!with_schema || can_copy_with_schema(rp_join_table_here(table))))
 			rp_join_table_replace(join, rp_join_table_here(table));
 	}
 }

@@ -1,6 +1,6 @@
 /*
  * extensions.h
- *	  Makes the members of other extensions equal to those of the sponsor, or refuses the join.
+ *	  Checks the objects of other extensions against the sponsor's, and copies their rows.
  */
 #ifndef RP_JOIN_TABLES_EXTENSIONS_H
 #define RP_JOIN_TABLES_EXTENSIONS_H
@@ -14,8 +14,9 @@
 /* Call all these functions between rp_join_write_begin() and rp_join_write_commit(). */
 
 /*
- * ERROR if an extension has the same version as at the sponsor, but its members differ in what the
- * join does not copy. Call this after the pre-data section has run.
+ * ERROR if an extension has the same version as at the sponsor, but its objects differ in something
+ * that the join does not copy: see replp2p._extension_facts(). Call this after the pre-data section
+ * has run.
  */
 void rp_join_extensions_compare(RpJoin *join);
 
@@ -26,9 +27,9 @@ void rp_join_extensions_compare(RpJoin *join);
 void rp_join_extension_rows_check(const List *tables);
 
 /*
- * Replace the rows of the replicated tables of extensions by those of the sponsor. is_early is true
- * in the transaction that creates the schema.
+ * Replace the rows of the replicated tables of extensions by those of the sponsor. with_schema is
+ * true in the transaction that creates the schema.
  */
-void rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool is_early);
+void rp_join_extension_rows_copy(RpJoin *join, const List *tables, bool with_schema);
 
 #endif /* RP_JOIN_TABLES_EXTENSIONS_H */

@@ -2,7 +2,31 @@
  * own_tables.c
  *	  Copies the tables of replp2p from the sponsor, and adapts their rows to this node.
  *
- * Called by copy.c, in the last transaction of the copy.
+ * Some of our tables describe the group, such as the membership log, the schema log and the
+ * displaced rows. replp2p._special_tables() lists them. A new node cannot build these tables from
+ * the change logs, because the logs are trimmed. So the last transaction of the copy takes them
+ * from the sponsor's snapshot, in two steps:
+ *
+ *	  copy		Copy the rows. Reset the columns that have a meaning only on the sponsor, such as
+ *				its xids and process ids.
+ *	  complete	When the schema is complete, fill the tables that each node keeps for itself: the
+ *				conflict handlers in force, and replp2p.members.
+ *
+ * For example, c joins through a. The snapshot of a has 120 transactions of a, and 45 of b. The
+ * copied membership log names a, b and c. From the log and the snapshot, c gets these rows in
+ * replp2p.members:
+ *
+ *	  node_name	 applied_seq  required_seq
+ *	  a			 120		  120
+ *	  b			 45			  45
+ *
+ * So apply on c continues with transaction 46 of b. It may look up the versions of copied rows once
+ * c stores the change logs up to required_seq (see "Versions" in join/worker/copy.c).
+ *
+ * A relay copies only the logs of members, handlers and turns. A node that rewinds is a member
+ * already, so it keeps its own membership log, turns and list of members.
+ *
+ * Called by join/worker/copy.c.
  */
 #include "postgres.h"
 
@@ -15,6 +39,7 @@
 #include "join/tables/own_tables.h"
 #include "membership/members.h"
 #include "membership/membership.h"
+#include "membership/membership_row.h"
 #include "node/names.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
@@ -43,7 +68,11 @@ special_rows_clear(const char *schema, const char *table, Relation rel)
 		rp_join_rows_clear(rel, condition);
 }
 
-/* Adapt the copied table table_changes to this node. ERROR if a version in it is not known yet. */
+/*
+ * Adapt the copied table table_changes to this node. ERROR if the sponsor has not captured one of
+ * its schema changes yet. Such a row has no seq, and only the sponsor can find the seq from the
+ * xid.
+ */
 static void
 table_changes_take_over(void)
 {
@@ -52,6 +81,7 @@ table_changes_take_over(void)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("the sponsor does not know the version of a schema change yet"),
 				errhint("The join is retried automatically."));
+	/* the sponsor's xids mean nothing on this server */
 	(void) rp_catalog_execute("UPDATE replp2p.table_changes SET xid = 0", SPI_OK_UPDATE, NULL, 0);
 	(void) rp_catalog_execute(
 		"SELECT setval(pg_get_serial_sequence('replp2p.table_changes', 'position'),"
@@ -60,9 +90,9 @@ table_changes_take_over(void)
 }
 
 /*
- * Adapt the copied table schema_states to this node. Its rows are the materialized views that the
- * sponsor has still to fill, so this node must do that, too. An index that the sponsor has still to
- * build is a part of the copied schema (transfer/undumped.c).
+ * Adapt the copied table schema_states to this node. The copied rows stand for the materialized
+ * views that the sponsor has still to fill, so this node must fill these views, too. An index that
+ * the sponsor has still to build is a part of the copied schema (transfer/undumped.c).
  */
 static void
 schema_states_take_over(void)
@@ -71,6 +101,7 @@ schema_states_take_over(void)
 		"UPDATE replp2p.schema_states SET state = 'waiting', pid = NULL, error_message = NULL,"
 		" error_hint = NULL, attempts = 0, next_attempt = now(), since = now()",
 		SPI_OK_UPDATE, NULL, 0);
+	/* the positions come from this sequence, and new ones must follow the copied ones */
 	(void) rp_catalog_execute("SELECT setval('replp2p.failed_transactions_id_seq', max(position))"
 							  " FROM replp2p.schema_states",
 							  SPI_OK_SELECT, NULL, 0);
@@ -90,6 +121,7 @@ rp_join_own_tables_copy(RpJoin *join)
 		Relation rel;
 
 		rp_worker_check(join->node, RP_WORKER_JOIN);
+		/* a rewind has applied all rows of some tables already, and a relay needs only a few */
 		if (join->rewinds ? rp_table_is_never_void(schema, table)
 						  : rp_node_is_relay(join->node) && !is_about_group(schema, table))
 			continue;
@@ -98,6 +130,7 @@ rp_join_own_tables_copy(RpJoin *join)
 					errmsg("table \"%s.%s\" of the sponsor does not exist here", schema, table),
 					errhint("Use the same version of replp2p on both servers."));
 		rel = table_open(relation, RowExclusiveLock);
+		/* a former member still has its old rows */
 		if (rp_join_had_tables(join))
 			special_rows_clear(schema, table, rel);
 		rp_join_request(copy, P2P_COPY_SPECIAL_ROWS, rel);
@@ -106,15 +139,18 @@ rp_join_own_tables_copy(RpJoin *join)
 	}
 	table_changes_take_over();
 	schema_states_take_over();
-	/* their holder may not know this node, and then does not wait for it */
+	/*
+	 * The node that has closed a table may not know this new node, and then does not wait for our
+	 * confirmation. So refuse the writes of our clients to the table at once.
+	 */
 	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true", SPI_OK_UPDATE,
 							  NULL, 0);
 }
 
 /*
  * Adapt the copied displaced rows: from now on, their known_seq counts transactions of the sponsor
- * (conflict/displaced_notes.c). If the sponsor itself got a row by a join, all of the sponsor's
- * transactions are later, so known_seq becomes 0.
+ * (conflict/displaced_notes.c). If the sponsor itself got a row by a join (known_slot is not 0),
+ * all of the sponsor's transactions are later, so known_seq becomes 0.
  */
 static void
 displaced_rows_take_over(RpJoin *join)
@@ -151,8 +187,8 @@ handler_read(const RpJoinRows *rows, int i, RpHandlerRow *row, RpChangeVersion *
 
 /*
  * Record the conflict handlers that are in force at the sponsor. The copied table handler_changes
- * is not enough: it has no versions, and the change logs no longer have those of old changes. A
- * change that is settled at the sponsor is settled everywhere.
+ * is not enough: its rows have no versions, and the change logs no longer have the versions of old
+ * changes. A change that is settled at the sponsor is settled everywhere.
  */
 static void
 handlers_take_over(RpJoin *join)
@@ -169,6 +205,7 @@ handlers_take_over(RpJoin *join)
 		AttrNumber attno;
 
 		handler_read(rows, i, &row, &made);
+		/* the sponsor has made this change, and has not captured it yet */
 		if (made.version.dot.seq == 0)
 			ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 					errmsg("the sponsor does not know the version of a conflict handler yet"),
@@ -188,17 +225,22 @@ own_admission_required(const RpJoin *join)
 	RpArg args[] = {
 		rp_arg_bytes(&join->me.self.id, P2P_ID_SIZE),
 		rp_arg_int4((int32) join->me.self.epoch),
+		rp_arg_char(RP_MEMBERSHIP_ADMIT),
 	};
 
 	if (rp_catalog_run("SELECT FROM replp2p.membership WHERE subject_id = $1 AND subject_epoch = $2"
-					   " AND change = 'a'",
+					   " AND change = $3",
 					   SPI_OK_SELECT, args, lengthof(args)) == 0)
 		ereport(ERROR, errcode(ERRCODE_OBJECT_IN_USE),
 				errmsg("the sponsor's snapshot does not contain the admission of this node"),
 				errhint("The join is retried automatically."));
 }
 
-/* Record the last seqs of members that have left, and of those with which the sponsor is done. */
+/*
+ * Record the last seq of each member that has left. If the sponsor no longer needs a former member
+ * (membership/release.c), this node gets no change log of that member, and the copy has all of the
+ * member's transactions.
+ */
 static void
 left_seqs_copy(const RpJoinRows *rows)
 {
@@ -247,9 +289,9 @@ required_seq_set(const P2pVectorEntry *entry)
 }
 
 /*
- * Accept all stamps up to those of the copy. They may be far ahead of group time, if the members
- * have accepted them. What members write later is even greater, and must not be held. Needs an open
- * catalog.
+ * Accept all stamps up to the greatest one in the copy. Apply normally delays a transaction whose
+ * stamp is far ahead of group time. But the members may have accepted such a stamp, and then their
+ * later transactions have even greater ones. Needs an open catalog.
  */
 static void
 stamps_accept(const RpJoin *join)
@@ -286,6 +328,7 @@ progress_set(RpJoin *join)
 		rp_origin_name(join->node->dboid, &origins[i], name, sizeof(name));
 		origin = replorigin_by_name(name, false);
 		LockRelationOid(ReplicationOriginRelationId, RowExclusiveLock);
+		/* in place of a remote LSN, our replication origins store the last applied seq */
 		replorigin_advance(origin, (XLogRecPtr) p2p_vector_get(&join->vector, &origins[i]),
 						   GetXLogInsertRecPtr(), true, true);
 		UnlockRelationOid(ReplicationOriginRelationId, RowExclusiveLock);
@@ -309,14 +352,22 @@ members_take_over(RpJoin *join)
 			required_seq_set(&join->vector.entries[i]);
 	}
 	stamps_accept(join);
-	/* the server may have too few states for former members, so apply drops their origins unused */
+	/*
+	 * The server tracks the progress of only a few replication origins. So set none for former
+	 * members: applied_seq has their progress, and apply drops their origins
+	 * (membership/origins.c).
+	 */
 	rp_catalog_run("UPDATE replp2p.members SET has_origin = false WHERE status <> 'admitted'",
 				   SPI_OK_UPDATE, NULL, 0);
 	progress_set(join);
 	rp_catalog_close(&catalog);
 }
 
-/* After a rewind, the versions of all rows come from the logs, also those of own writes. */
+/*
+ * Record up to which seq the snapshot of a rewind covers each origin. This includes this node,
+ * because the versions of all rows now come from the change logs, also for rows that this node
+ * wrote.
+ */
 static void
 required_seqs_set(const RpJoin *join)
 {
