@@ -398,8 +398,9 @@ check_cut(const Node *node, const Batch *batch)
 {
 	uint64_t cuts[MAX_NODES];
 
-	if (node->shared.catalog.members[batch->origin] == MEMBER_EVICTED && evict_is_settled(node) &&
-		evict_cuts(node, cuts) && batch->span.last_seq > cuts[batch->origin])
+	if (node->shared.catalog.members[batch->origin] == MEMBER_EVICTED &&
+		evictions_are_final(node) && evict_cuts(node, cuts) &&
+		batch->span.last_seq > cuts[batch->origin])
 		violation("evict: node %u stores seq %u of node %u, which ended at %u", node->index,
 				  (uint32_t) batch->span.last_seq, batch->origin, (uint32_t) cuts[batch->origin]);
 }

@@ -59,7 +59,7 @@ evict_cuts(const Node *node, uint64_t *cuts)
 }
 
 bool
-evict_is_settled(const Node *node)
+evictions_are_final(const Node *node)
 {
 	P2pEvicted evicted[MAX_NODES];
 	uint32_t which[MAX_NODES];

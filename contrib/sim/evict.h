@@ -13,6 +13,6 @@ P2pEvictStatus evict_status(uint8_t status);
 /* Find the last seqs of the evicted nodes. Return false if they are not known yet. */
 bool evict_cuts(const Node *node, uint64_t *cuts);
 /* Return whether the evicted nodes no longer count for stability. */
-bool evict_is_settled(const Node *node);
+bool evictions_are_final(const Node *node);
 
 #endif /* SIM_EVICT_H */

@@ -89,7 +89,7 @@ leave_write(Node *node)
 	if (node->leave_generation != node->shared.wanted_generation)
 		node->leave_barrier = 0;
 	if (node->shared.loaded_generation != node->shared.wanted_generation || !leave_looked(node) ||
-		(!evict_is_settled(node) && !hasty))
+		(!evictions_are_final(node) && !hasty))
 		return false;
 	vector_build(&wished_at, node->leave_deps);
 	for (uint32_t i = 0; i < world.nnodes && !hasty; i++)

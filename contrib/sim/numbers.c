@@ -3,7 +3,7 @@
  *	  The model of src/pg/sequences/numbers.c: when members transfer sequence numbers. The rules
  *	  are in the core (p2p_numbers.c).
  *
- * The owners are those of the committed tables. Who is a member, and whether evictions are settled,
+ * The owners are those of the committed tables. Who is a member, and whether evictions are final,
  * is known from shared memory, which can be older.
  */
 #include "numbers.h"
@@ -76,7 +76,7 @@ static void
 inherit(Node *node)
 {
 	const Catalog *loaded = &node->shared.catalog;
-	bool settled = evict_is_settled(node) || PLANTED(hasty_heir);
+	bool is_final = evictions_are_final(node) || PLANTED(hasty_heir);
 	P2pHeirState states[MAX_NODES] = {P2P_HEIR_MEMBER};
 	uint32_t heirs[MAX_NODES];
 
@@ -89,7 +89,7 @@ inherit(Node *node)
 		if (evicted && PLANTED(many_heirs) && world.evicts[node->index][i])
 			heirs[i] = node->index;
 		states[i] = loaded->members[i] == MEMBER_ADMITTED ? P2P_HEIR_MEMBER
-					: evicted && !settled                 ? P2P_HEIR_UNSETTLED
+					: evicted && !is_final                ? P2P_HEIR_NOT_FINAL
 														  : P2P_HEIR_GONE;
 	}
 	for (uint32_t i = 0; i < world.nnodes; i++)

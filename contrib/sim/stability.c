@@ -72,7 +72,7 @@ stable_vector_find(Node *node, P2pVector *stable)
 	static P2pAck unripe[MAX_NODES];
 	const P2pAck *acks[MAX_NODES];
 	uint32_t n = 0;
-	bool settled = evict_is_settled(node) || PLANTED(early_drop);
+	bool is_final = evictions_are_final(node) || PLANTED(early_drop);
 
 	for (uint32_t i = 0; i < world.nnodes; i++)
 	{
@@ -84,7 +84,7 @@ stable_vector_find(Node *node, P2pVector *stable)
 		uint32_t applied = node->shared.captured[i];
 
 		if (node->shared.catalog.members[i] != MEMBER_ADMITTED &&
-			(node->shared.catalog.members[i] != MEMBER_EVICTED || settled))
+			(node->shared.catalog.members[i] != MEMBER_EVICTED || is_final))
 			continue;
 		if (PLANTED(gossip_admission) && i != node->index && node->shared.states[i] == NULL)
 			continue;

@@ -66,7 +66,7 @@ typedef enum P2pCompareWhat
 typedef enum P2pSchemaState
 {
 	/* the node has not applied all of P2pCompare.covers, or commands are under way */
-	P2P_SCHEMA_UNSETTLED = 1,
+	P2P_SCHEMA_CHANGING = 1,
 	P2P_SCHEMA_EQUAL = 2, /* its schema has the digest of the request */
 	P2P_SCHEMA_LISTED = 3 /* its schema has another digest; a list of its objects follows */
 } P2pSchemaState;

@@ -12,8 +12,9 @@
  *
  *	  the member's rate * (max_lag / lag)^2
  *
- * So the lag settles at max_lag, where both rates are equal, and the member never runs out of work.
- * Several origins need no agreement, because each measures its own share of the member's rate.
+ * So the lag levels off at max_lag, where both rates are equal, and the member never runs out of
+ * work. Several origins need no agreement, because each measures its own share of the member's
+ * rate.
  *
  * The origin always keeps half of the member's rate, even if the member was down for a day. And the
  * limit falls by at most half in one tick, so one slow transaction does not cause a sudden stop.

@@ -70,13 +70,13 @@ p2p_incarnation_next(P2pIncarnation *incarnation, uint64_t id)
 				sizeof(incarnation->earlier) - sizeof(incarnation->earlier[0]));
 		incarnation->earlier[0] = incarnation->id;
 	}
-	if (incarnation->stage == P2P_INCARNATION_SETTLED)
+	if (incarnation->stage == P2P_INCARNATION_ESTABLISHED)
 		incarnation->stage = P2P_INCARNATION_YOUNG;
 	incarnation->id = id;
 	incarnation->denied = 0;
 	incarnation->number++;
 	if (incarnation->number == 1)
-		incarnation->stage = P2P_INCARNATION_SETTLED; /* no clone can exist yet */
+		incarnation->stage = P2P_INCARNATION_ESTABLISHED; /* no clone can exist yet */
 }
 
 P2pIncarnationHeard
@@ -126,7 +126,7 @@ p2p_incarnation_act(const P2pIncarnation *self, const P2pIncarnation *other, boo
 void
 p2p_incarnation_give_up(P2pIncarnation *incarnation, bool by_decision)
 {
-	incarnation->stage = incarnation->stage == P2P_INCARNATION_SETTLED && !by_decision
+	incarnation->stage = incarnation->stage == P2P_INCARNATION_ESTABLISHED && !by_decision
 							 ? P2P_INCARNATION_DISPUTED
 							 : P2P_INCARNATION_NEWCOMER;
 }
@@ -135,7 +135,7 @@ bool
 p2p_incarnation_counts(const P2pIncarnation *incarnation)
 {
 	return incarnation->stage == P2P_INCARNATION_YOUNG ||
-		   incarnation->stage == P2P_INCARNATION_SETTLED;
+		   incarnation->stage == P2P_INCARNATION_ESTABLISHED;
 }
 
 void

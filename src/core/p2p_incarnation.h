@@ -14,14 +14,14 @@
  *    incarnation denies the clone in its state. A restarted server is never denied, because its
  *    ancestors no longer run.
  * 4. An incarnation is young at first. A young incarnation acknowledges nothing, and members stop
- *    following it if its ancestor denies it. It becomes settled after it has been in contact with
- *    members for some time.
+ *    following it if its ancestor denies it. It becomes established after it has been in contact
+ *    with members for some time.
  * 5. A member follows only one line of descent, and does not switch to an unrelated line. It tells
  *    each incarnation which incarnation it follows. If the member follows another line, the
  *    incarnation gives up: it accepts no writes and acknowledges nothing. A young incarnation gives
- *    up at once, and is then called a newcomer. A settled incarnation gives up only after a delay,
- *    so that a young rival gives up first. If both are settled, both give up, and are called
- *    disputed.
+ *    up at once, and is then called a newcomer. An established incarnation gives up only after a
+ *    delay, so that a young rival gives up first. If both are established, both give up, and are
+ *    called disputed.
  * 6. An operator can decide for an incarnation, which records the time of the decision. The latest
  *    decision wins, and later starts inherit it.
  *
@@ -43,10 +43,10 @@
  */
 typedef enum P2pIncarnationStage
 {
-	P2P_INCARNATION_YOUNG = 0,    /* recently started; acknowledges nothing yet */
-	P2P_INCARNATION_SETTLED = 1,  /* has been in contact with members for some time */
-	P2P_INCARNATION_NEWCOMER = 2, /* gave up while young, or by an operator's decision */
-	P2P_INCARNATION_DISPUTED = 3  /* gave up after it had settled */
+	P2P_INCARNATION_YOUNG = 0,       /* recently started; acknowledges nothing yet */
+	P2P_INCARNATION_ESTABLISHED = 1, /* has been in contact with members for some time */
+	P2P_INCARNATION_NEWCOMER = 2,    /* gave up while young, or by an operator's decision */
+	P2P_INCARNATION_DISPUTED = 3     /* gave up after it was established */
 } P2pIncarnationStage;
 
 /*

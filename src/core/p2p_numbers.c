@@ -166,7 +166,7 @@ p2p_numbers_heir(const uint32_t *heirs, const P2pHeirState *states, uint32_t n, 
 	/* more steps than nodes: they have evicted one another, and there is no heir */
 	for (uint32_t steps = 0; steps <= n; steps++)
 	{
-		if (heir == P2P_NO_HEIR || states[heir] == P2P_HEIR_UNSETTLED)
+		if (heir == P2P_NO_HEIR || states[heir] == P2P_HEIR_NOT_FINAL)
 			return P2P_NO_HEIR;
 		if (states[heir] == P2P_HEIR_MEMBER)
 			return heir;

@@ -52,7 +52,7 @@ typedef enum P2pHeirState
 {
 	P2P_HEIR_MEMBER,   /* a current member */
 	P2P_HEIR_GONE,     /* a former member; all its transactions that count are applied here */
-	P2P_HEIR_UNSETTLED /* evicted, but more of its transactions may still be applied */
+	P2P_HEIR_NOT_FINAL /* evicted, but more of its transactions may still be applied */
 } P2pHeirState;
 
 /* Return whether the set contains no number. */

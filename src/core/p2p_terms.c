@@ -375,7 +375,7 @@ configuration_choose(const P2pElector *e, P2pConfiguration *next)
 
 /* Say in the next configuration which transactions of the earlier terms count. */
 static void
-past_settle(const P2pElector *e, P2pConfiguration *next)
+past_describe(const P2pElector *e, P2pConfiguration *next)
 {
 	const P2pTermRecord *record = &e->record;
 	const P2pOrigin *last = &record->config.leader;
@@ -404,7 +404,7 @@ propose(P2pElector *e)
 	configuration_choose(e, &next);
 	next.term = e->record.promised;
 	next.leader = e->self;
-	past_settle(e, &next);
+	past_describe(e, &next);
 	if (!e->leads)
 	{
 		next.tenure = next.term;

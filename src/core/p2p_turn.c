@@ -16,10 +16,10 @@
  *
  *	  withdrawn		A later message of the requester is not open, and does not call the turn used.
  *					A node that has committed a command calls it used, also after a restart.
- *	  evicted		The eviction is settled. So the voter has applied all commands of that node
+ *	  evicted		The eviction is final. So the voter has applied all commands of that node
  *					that will ever count, and knows whether the turn is used.
  *
- * The votes of all members are a quorum, too, once all evictions are settled. This frees a group
+ * The votes of all members are a quorum, too, once all evictions are final. This frees a group
  * that has lost most of its voters.
  *
  * A turn never expires. The server commits before any other node has the command, so a fence could
@@ -31,9 +31,9 @@
  * is over. This must not outlast an eviction, as the rule of Raft would: the survivors may need a
  * number again that only the evicted node had used.
  *
- * Progress. The node whose transaction has waited longest goes first. The others withdraw, and a
- * owner ends its turn. That also resolves split votes. A node takes a turn without a transaction
- * if the voters are outdated, or if it retires while it is the tie-breaker of an even number of
+ * Progress. The node whose transaction has waited longest goes first. The others withdraw, and an
+ * owner ends its turn. That also resolves split votes. A node takes a turn without a transaction if
+ * the voters are outdated, or if it retires while it is the tie-breaker of an even number of
  * voters.
  *
  * A forced turn needs no votes, so two nodes can then commit commands concurrently. Apply must
@@ -164,8 +164,8 @@ peer_find(const P2pTurn *turn, const P2pOrigin *origin)
 }
 
 /*
- * Remove the released members from the record, and the former ones once that is settled. Their cuts
- * are final, so they must not bind the vote again while a later eviction or join is unsettled.
+ * Remove the released members from the record, and the former ones once the evictions are final.
+ * Their cuts cannot change, so they must not bind the vote again during a later eviction or join.
  */
 static void
 peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
@@ -176,7 +176,7 @@ peers_forget(P2pTurn *turn, const P2pTurnFacts *facts)
 	{
 		const P2pTurnMember *member = member_find(facts, &record->peers[i - 1].origin);
 
-		if (member != NULL && !(member->is_gone && facts->is_settled))
+		if (member != NULL && !(member->is_gone && facts->evictions_are_final))
 			continue;
 		record->peers[i - 1] = record->peers[--record->npeers];
 		turn->is_dirty = true;
@@ -282,8 +282,8 @@ should_ask(const P2pTurn *turn, const P2pTurnFacts *facts)
 	const P2pTurnLog *turn_log = &facts->turn_log;
 	P2pTurnNumber next = next_number(turn_log);
 
-	/* a settled eviction ends the turn of that node */
-	if (is_open(turn_log) && (is_present(facts, &turn_log->user) || !facts->is_settled))
+	/* a final eviction ends the turn of that node */
+	if (is_open(turn_log) && (is_present(facts, &turn_log->user) || !facts->evictions_are_final))
 		return false;
 	return (facts->waits_since != 0 || wants_end(turn, facts)) && !is_preceded(turn, facts) &&
 		   vote_is_free(turn, &next);
@@ -391,7 +391,7 @@ has_quorum(const P2pTurn *turn, const P2pTurnFacts *facts)
 {
 	const P2pTurnEnd *end = &facts->turn_log.end;
 	uint32_t votes = 0;
-	bool has_all = facts->is_settled;
+	bool has_all = facts->evictions_are_final;
 
 	for (uint32_t i = 0; i < end->nvoters; i++)
 		votes += has_vote_of(turn, facts, &end->voters[i]);

@@ -119,7 +119,7 @@ typedef struct P2pTurnFacts
 	uint32_t nmembers;
 	P2pTurnMember members[P2P_MAX_MEMBERS]; /* with this node; without released members */
 	/* No member will apply more transactions of those that are gone than this node has applied. */
-	bool is_settled;
+	bool evictions_are_final;
 	/* Since when a transaction has waited for the turn; 0 = none waits. Any clock will do. */
 	P2pStamp waits_since;
 	bool is_busy; /* a transaction has entered the turn, and `turn_log` may lack its commands */

@@ -158,7 +158,7 @@ test_numbers_heir_is_the_next_successor_that_is_a_member(void **state)
 
 	(void) state;
 	assert_int_equal(p2p_numbers_heir(heirs, states, 6, 0), 2);
-	states[1] = P2P_HEIR_UNSETTLED;
+	states[1] = P2P_HEIR_NOT_FINAL;
 	assert_int_equal(p2p_numbers_heir(heirs, states, 6, 0), P2P_NO_HEIR);
 	/* nodes that have evicted one another, and one that has named no heir */
 	assert_int_equal(p2p_numbers_heir(heirs, states, 6, 3), P2P_NO_HEIR);

@@ -31,9 +31,9 @@
 
 static void both_truncate(const History *history, Node *node, int self, int txn);
 static bool key_is_deleted(const Node *node, int key);
-static void both_settle_truncated(Work *w, int key, int txn, bool in_table);
+static void both_resolve_truncated(Work *w, int key, int txn, bool in_table);
 static void both_look(Work *w);
-static void both_settle(Work *w);
+static void both_resolve(Work *w);
 static void both_judge(Work *w);
 static bool both_store(Work *w);
 
@@ -58,7 +58,7 @@ both_act(const History *history, Node *node, int self, int txn)
 		both_look(&w);
 		key_set_add(history, node, txn, op);
 		w.newcomer = key_set_index(&node->sets[op->key], op);
-		both_settle(&w);
+		both_resolve(&w);
 		if (op->op == P2P_OP_DELETE && node->tombstone[op->key] <= txn)
 			node->tombstone[op->key] = (uint8_t) (txn + 1);
 	}
@@ -83,10 +83,10 @@ both_truncate(const History *history, Node *node, int self, int txn)
 	}
 	for (int key = 0; key < n_keys; key++)
 		if (in(rows, key))
-			both_settle_truncated(&w, key, txn, true);
+			both_resolve_truncated(&w, key, txn, true);
 	for (int key = 0; key < n_keys; key++)
 		if (key_is_contested(node, key))
-			both_settle_truncated(&w, key, txn, false);
+			both_resolve_truncated(&w, key, txn, false);
 	for (int key = 0; key < n_keys; key++)
 	{
 		node->locked |= (uint8_t) (1u << key);
@@ -113,7 +113,7 @@ key_is_deleted(const Node *node, int key)
 
 /* Judge a key of a truncated table, if it has a row in the table or has none, as in_table says. */
 static void
-both_settle_truncated(Work *w, int key, int txn, bool in_table)
+both_resolve_truncated(Work *w, int key, int txn, bool in_table)
 {
 	Node *node = w->node;
 	const Op *op = &w->history->txns[txn].ops[key];
@@ -124,7 +124,7 @@ both_settle_truncated(Work *w, int key, int txn, bool in_table)
 	w->held = w->hands_off = false;
 	both_look(w);
 	w->newcomer = key_set_index(&node->sets[key], op);
-	both_settle(w);
+	both_resolve(w);
 }
 
 void
@@ -146,7 +146,7 @@ both_follow_up(const History *history, Node *node, int self, int key)
 			   (plant == PLANT_fold_winner ||
 				set->versions[i].version.stamp != p2p_keyset_winner(set)->version.stamp);
 	w.hands_off = !raw && !w.over_displaced;
-	both_settle(&w);
+	both_resolve(&w);
 	node->locked = 0;
 	node->values_locked = 0;
 }
@@ -180,7 +180,7 @@ both_look(Work *w)
 
 /* Judge a key, and store the result. */
 static void
-both_settle(Work *w)
+both_resolve(Work *w)
 {
 	Node *node = w->node;
 	P2pKeySet *set = &node->sets[w->key];

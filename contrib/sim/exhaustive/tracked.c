@@ -21,8 +21,8 @@
 
 #define NOBODY (-1) /* no newcomer: a follow-up */
 
-static void tracked_settle(const History *history, Node *node, int self, int key, int newcomer,
-						   Row here);
+static void tracked_resolve(const History *history, Node *node, int self, int key, int newcomer,
+							Row here);
 static bool tracked_fold(const P2pKeyVersion *const *siblings, uint32_t n, Row *row);
 static void merge_column(const History *history, Node *node, int key, int newcomer, Row here,
 						 const P2pKeyVersion *const *siblings, uint32_t n, Row *row, bool *rewrite);
@@ -56,7 +56,7 @@ tracked_act(const History *history, Node *node, int self, int txn)
 		newcomer = key_set_index(&node->sets[op->key], op);
 		if (t->truncate && here.image == 0 && plant == PLANT_truncate_rows_only)
 			continue;
-		tracked_settle(history, node, self, op->key, newcomer, here);
+		tracked_resolve(history, node, self, op->key, newcomer, here);
 		if (here.image != 0 || row->image == 0)
 			continue;
 
@@ -68,7 +68,7 @@ tracked_act(const History *history, Node *node, int self, int txn)
 		if (plant != PLANT_unmoved)
 			newcomer = key_set_index(&node->sets[op->key], op);
 		if (node->sets[op->key].count > known)
-			tracked_settle(history, node, self, op->key, newcomer, here);
+			tracked_resolve(history, node, self, op->key, newcomer, here);
 	}
 }
 
@@ -80,19 +80,19 @@ tracked_follow_up(const History *history, Node *node, int self, int key)
 	{
 		if (plant != PLANT_no_delete_barrier)
 			node_capture(history, node, self, history->n - 1);
-		tracked_settle(history, node, self, key, NOBODY, node->rows[key]);
+		tracked_resolve(history, node, self, key, NOBODY, node->rows[key]);
 	}
 	else if (plant != PLANT_no_follow_up && node->rows[key].raw)
 	{
 		node_capture(history, node, self, node->rows[key].writer - 1);
-		tracked_settle(history, node, self, key, NOBODY, node->rows[key]);
+		tracked_resolve(history, node, self, key, NOBODY, node->rows[key]);
 	}
 	node->touched &= (uint8_t) ~(1u << key);
 }
 
 /* Store the row that results from the set, the previous row and the newcomer. */
 static void
-tracked_settle(const History *history, Node *node, int self, int key, int newcomer, Row here)
+tracked_resolve(const History *history, Node *node, int self, int key, int newcomer, Row here)
 {
 	Verdict verdict = tracked_judge(history, node, self, key, newcomer, here);
 	Row row = verdict.row;

@@ -37,17 +37,17 @@
 typedef enum Plant
 {
 	NOTHING,
-	NO_DENIAL,        /* nobody denies a clone */
-	SETTLE_AT_ONCE,   /* an incarnation acknowledges from its start on */
-	GIVE_UP_TOGETHER, /* a settled incarnation gives up as soon as a newcomer */
-	FORGET_GIVING_UP, /* a server that has given up forgets that in a restart */
-	FORGET_EARLIER,   /* an incarnation does not name its ancestors */
+	NO_DENIAL,         /* nobody denies a clone */
+	ESTABLISH_AT_ONCE, /* an incarnation acknowledges from its start on */
+	GIVE_UP_TOGETHER,  /* an established incarnation gives up as soon as a newcomer */
+	FORGET_GIVING_UP,  /* a server that has given up forgets that in a restart */
+	FORGET_EARLIER,    /* an incarnation does not name its ancestors */
 	N_PLANTS
 } Plant;
 
-static const char *const plant_names[N_PLANTS] = {"nothing",          "no_denial",
-												  "settle_at_once",   "give_up_together",
-												  "forget_giving_up", "forget_earlier"};
+static const char *const plant_names[N_PLANTS] = {"nothing",           "no_denial",
+												  "establish_at_once", "give_up_together",
+												  "forget_giving_up",  "forget_earlier"};
 
 /* An incarnation as it was at some time. */
 typedef struct Known
@@ -223,10 +223,10 @@ time_explore(const State *state, int depth, bool *idle)
 				continue;
 			if (it->is.stage == P2P_INCARNATION_YOUNG)
 			{
-				it->is.stage = P2P_INCARNATION_SETTLED;
+				it->is.stage = P2P_INCARNATION_ESTABLISHED;
 				it->version++;
 				*idle = false;
-				if (!then(&next, depth, "settles", server, peer))
+				if (!then(&next, depth, "is established", server, peer))
 					return false;
 			}
 			else if (act_on(it, &state->followed[peer]) == P2P_ACT_GIVE_UP_LATER)
@@ -261,7 +261,7 @@ servers_explore(const State *state, int depth, bool quiet)
 		}
 		else if (state->starts < setting->starts &&
 				 (!setting->calm || server == 0 || !p2p_incarnation_counts(&it->is) ||
-				  (state->running[0] && state->servers[0].is.stage == P2P_INCARNATION_SETTLED)))
+				  (state->running[0] && state->servers[0].is.stage == P2P_INCARNATION_ESTABLISHED)))
 		{
 			if (model_plant == FORGET_GIVING_UP && !p2p_incarnation_counts(&it->is))
 				it->is.stage = P2P_INCARNATION_YOUNG;
@@ -269,8 +269,8 @@ servers_explore(const State *state, int depth, bool quiet)
 			p2p_incarnation_next(&it->is, next.starts);
 			if (model_plant == FORGET_EARLIER)
 				memset(it->is.earlier, 0, sizeof it->is.earlier);
-			if (model_plant == SETTLE_AT_ONCE && p2p_incarnation_counts(&it->is))
-				it->is.stage = P2P_INCARNATION_SETTLED;
+			if (model_plant == ESTABLISH_AT_ONCE && p2p_incarnation_counts(&it->is))
+				it->is.stage = P2P_INCARNATION_ESTABLISHED;
 			it->version = 0;
 			next.running[server] = 1;
 			if (!then(&next, depth, "starts", server, -1))
@@ -331,7 +331,7 @@ others_explore(const State *state, int depth, bool quiet)
 		if (!state->running[server])
 			continue;
 		next.servers[server].is.decided = 1;
-		next.servers[server].is.stage = P2P_INCARNATION_SETTLED;
+		next.servers[server].is.stage = P2P_INCARNATION_ESTABLISHED;
 		next.servers[server].version++;
 		next.decided = (uint8_t) (server + 1);
 		if (!then(&next, depth, "is decided for", server, -1))
@@ -384,7 +384,7 @@ state_is_right(const State *state, int depth, bool quiet)
 	for (int peer = 0; peer < PEERS; peer++)
 		if (state->servers[1].is.id != state->servers[0].is.id && state->copied &&
 			state->running[1] && state->followed[peer].is.id == state->servers[1].is.id &&
-			state->followed[peer].is.stage == P2P_INCARNATION_SETTLED)
+			state->followed[peer].is.stage == P2P_INCARNATION_ESTABLISHED)
 			return model_wrong("an acknowledgement of the clone counts", depth);
 	return !quiet || !state->running[1] || !p2p_incarnation_counts(&state->servers[1].is) ||
 		   model_wrong("the clone does not give up", depth);

@@ -104,7 +104,7 @@ facts_read(const Group *g, int i, P2pTurnFacts *facts)
 	facts->self = origin_of(i);
 	facts->turn_log = node->db.turn_log;
 	facts->nmembers = 0;
-	facts->is_settled = true;
+	facts->evictions_are_final = true;
 	for (int m = 0; m < NODES; m++)
 	{
 		bool is_gone = (node->db.gone & BIT(m)) != 0;
@@ -114,7 +114,7 @@ facts_read(const Group *g, int i, P2pTurnFacts *facts)
 		facts->members[facts->nmembers++] =
 			(P2pTurnMember) {origin_of(m), is_gone, (node->suspects & BIT(m)) == 0,
 							 g->nodes[m].has_joined};
-		facts->is_settled &= is_gone || node->db.frozen[m] == node->db.gone;
+		facts->evictions_are_final &= is_gone || node->db.frozen[m] == node->db.gone;
 	}
 	facts->waits_since = node->waits_since;
 	facts->is_busy = node->is_busy;

@@ -96,7 +96,7 @@
 #define BLOCKED_BY_NOBODY_US 10000000
 /* Minimum time between two wake-ups of the launcher, which identifies the blocker. */
 #define BLOCKED_NEWS_US 1000000
-#define SETTLE_INTERVAL_MS 1000
+#define FINALIZE_INTERVAL_MS 1000
 /*
  * Time between two requests to make our commits durable. Each one costs a flush to the disk, and
  * acknowledgements are not that urgent.
@@ -131,7 +131,7 @@ static void transaction_postponed(int slot);
 static bool transaction_failed(int slot, bool overdue);
 static void state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp);
 static void deps_note(int slot, uint64 seq, const P2pVector *deps);
-static void evicted_settle(void);
+static void evictions_finalize(void);
 static bool follow_up(void);
 
 /* The transaction that an error message names as its context. */
@@ -196,7 +196,7 @@ rp_apply_main(Datum dboid)
 			progress |= origin_apply_ready(slot);
 		listening_set();
 		progress |= !rp_apply_rewinds && follow_up();
-		evicted_settle();
+		evictions_finalize();
 		rp_apply_upkeep(node);
 		notifications_deliver();
 		if (progress)
@@ -730,7 +730,7 @@ transaction_failed(int slot, bool overdue)
 
 /*
  * Remember the deps of the next transaction of an evicted member. They may never be applied here,
- * and evicted_settle() has to know that.
+ * and evictions_finalize() has to know that.
  */
 static void
 deps_note(int slot, uint64 seq, const P2pVector *deps)
@@ -750,12 +750,12 @@ deps_note(int slot, uint64 seq, const P2pVector *deps)
  * applied.
  */
 static void
-evicted_settle(void)
+evictions_finalize(void)
 {
 	uint64 applied[RP_MAX_MEMBERS];
 	const P2pVector *deps[RP_MAX_MEMBERS];
 
-	if (!node->any_evicted || node->settled_generation == known_generation)
+	if (!node->any_evicted || node->final_generation == known_generation)
 		return;
 	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
 	{
@@ -764,9 +764,9 @@ evicted_settle(void)
 		applied[slot] = origin->applied_seq;
 		deps[slot] = origin->deps_seq == origin->applied_seq + 1 ? origin->deps : NULL;
 	}
-	if (!rp_evict_settle(node, applied, deps))
+	if (!rp_evictions_finalize(node, applied, deps))
 	{
 		commits_publish(); /* they count as applied once capture has read them */
-		rp_apply_wake_by(rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000));
+		rp_apply_wake_by(rp_monotonic_us() + FINALIZE_INTERVAL_MS * INT64CONST(1000));
 	}
 }

@@ -265,7 +265,7 @@ rp_commit_leave(RpCommit *commit)
 
 	(void) rp_run_flush(txn);
 	rp_keyless_end();
-	rp_unique_settle(txn);
+	rp_unique_resolve(txn);
 	rp_triggers_end();
 	if (commit->grouped)
 		ReleaseCurrentSubTransaction();

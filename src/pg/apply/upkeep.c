@@ -47,7 +47,7 @@
 #include "versions/key_index.h"
 #include "versions/log_lookup.h"
 
-#define SETTLE_INTERVAL_MS 1000
+#define CHECK_INTERVAL_MS 1000
 #define FORGET_INTERVAL_MS 60000
 
 static void dropped_forget(RpNode *node);
@@ -94,7 +94,7 @@ former_members_upkeep(RpNode *node)
 		again |= rp_column_values_are_owed() || rp_release_follow(node);
 		if (!again)
 			finished = generation;
-		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
+		next_us = rp_monotonic_us() + CHECK_INTERVAL_MS * INT64CONST(1000);
 	}
 	rp_apply_wake_by(next_us);
 }
@@ -119,7 +119,7 @@ schema_upkeep(RpNode *node)
 		rp_apply_wake_by(due_us);
 }
 
-/* After a relation has changed, check for dropped objects, at most once in SETTLE_INTERVAL_MS. */
+/* After a relation has changed, check for dropped objects, at most once in CHECK_INTERVAL_MS. */
 static void
 dropped_forget(RpNode *node)
 {
@@ -133,7 +133,7 @@ dropped_forget(RpNode *node)
 		rp_dropped_forget();
 		due = rp_merges_retire(node);
 		CommitTransactionCommand();
-		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
+		next_us = rp_monotonic_us() + CHECK_INTERVAL_MS * INT64CONST(1000);
 		due |= rp_dropped_may_exist();
 	}
 	if (due)
@@ -141,7 +141,7 @@ dropped_forget(RpNode *node)
 }
 
 /*
- * Check changes of conflict handlers every SETTLE_INTERVAL_MS while one is not settled, or concerns
+ * Check changes of conflict handlers every CHECK_INTERVAL_MS while one is not settled, or concerns
  * a table that may yet be created here.
  */
 static void
@@ -158,7 +158,7 @@ handlers_settle(RpNode *node)
 		StartTransactionCommand();
 		some_lack_table = rp_handlers_settle(node);
 		CommitTransactionCommand();
-		next_us = rp_monotonic_us() + SETTLE_INTERVAL_MS * INT64CONST(1000);
+		next_us = rp_monotonic_us() + CHECK_INTERVAL_MS * INT64CONST(1000);
 	}
 	rp_apply_wake_by(next_us);
 }

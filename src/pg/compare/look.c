@@ -333,24 +333,24 @@ rp_look_at(RpLook *look, const uint8 *key, uint64 place, TupleTableSlot *row)
 	return memcmp(found, key, sizeof(found)) == 0;
 }
 
-typedef struct Unsettled
+typedef struct Superseded
 {
 	RpRowHasher *hasher;
 	HTAB *displaced;
-} Unsettled;
+} Superseded;
 
 /* Callback of rp_changed_keys_visit(): a client has written a key. */
 static void
-unsettled_note(TupleTableSlot *key, void *arg)
+superseded_note(TupleTableSlot *key, void *arg)
 {
-	Unsettled *unsettled = arg;
+	Superseded *superseded = arg;
 	uint8 hash[P2P_COMPARE_KEY_SIZE];
 	RpDisplacedKey *row;
 
-	rp_row_hash_key(unsettled->hasher, key, hash);
-	row = hash_search(unsettled->displaced, hash, HASH_FIND, NULL);
+	rp_row_hash_key(superseded->hasher, key, hash);
+	row = hash_search(superseded->displaced, hash, HASH_FIND, NULL);
 	if (row != NULL)
-		row->is_settled = false;
+		row->is_current = false;
 }
 
 /*
@@ -360,9 +360,9 @@ unsettled_note(TupleTableSlot *key, void *arg)
  * rows were displaced.
  */
 static void
-unsettled_mark(RpLook *look, HTAB *displaced, uint64 known_seq)
+superseded_mark(RpLook *look, HTAB *displaced, uint64 known_seq)
 {
-	Unsettled unsettled = {look->hasher, displaced};
+	Superseded superseded = {look->hasher, displaced};
 	P2pVector *after = palloc(sizeof(P2pVector));
 	HASH_SEQ_STATUS scan;
 	RpDisplacedKey *row;
@@ -371,11 +371,11 @@ unsettled_mark(RpLook *look, HTAB *displaced, uint64 known_seq)
 	(void) p2p_vector_set(after, &look->node->members[RP_SELF].origin,
 						  Max(look->followed_seq, known_seq));
 	if (rp_changed_keys_visit(look->node, RelationGetRelid(look->rel), after, &look->vector, NULL,
-							  unsettled_note, &unsettled))
+							  superseded_note, &superseded))
 		return;
 	hash_seq_init(&scan, displaced);
 	while ((row = hash_seq_search(&scan)) != NULL)
-		row->is_settled = false;
+		row->is_current = false;
 }
 
 HTAB *
@@ -410,14 +410,14 @@ rp_look_displaced(RpLook *look)
 		row = hash_search(displaced, key, HASH_ENTER, NULL);
 		row->hash = ~hash;
 		row->place = (uint64) DatumGetTransactionId(rp_column(i, 4)) << 16;
-		row->is_settled = true;
+		row->is_current = true;
 		row->in_table = false;
 		rp_column_bytes(i, 2, &row->stored, sizeof(row->stored));
 		known_seq = Min(known_seq, (uint64) DatumGetInt64(rp_column(i, 3)));
 	}
 	rp_catalog_close(&catalog);
 	if (displaced != NULL)
-		unsettled_mark(look, displaced, known_seq);
+		superseded_mark(look, displaced, known_seq);
 	return displaced;
 }
 
@@ -484,7 +484,7 @@ rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n)
 		hash_seq_init(&scan, displaced);
 		while ((row = hash_seq_search(&scan)) != NULL)
 		{
-			if (!row->is_settled)
+			if (!row->is_current)
 				appendBinaryStringInfo(&changes.keys, (const char *) row->key, sizeof(row->key));
 		}
 	}

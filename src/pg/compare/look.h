@@ -102,7 +102,7 @@ typedef struct RpDisplacedKey
 	uint64 place;     /* changes when the row is displaced again, or by another row version */
 	RpKeyHash stored; /* the row's key_hash in replp2p.displaced_rows */
 	/* false if a local client may have superseded the row by a later write to its key */
-	bool is_settled;
+	bool is_current;
 	bool in_table; /* set by rp_look_sums() if a row in the table has the same key */
 } RpDisplacedKey;
 
@@ -114,7 +114,7 @@ typedef struct RpDisplacedKey
 HTAB *rp_look_displaced(RpLook *look);
 /*
  * Return the hashes of all keys that changed between the vector `since` and look->snapshot. The
- * keys of displaced rows without is_settled are included. The result is an array of *n hashes of
+ * keys of displaced rows without is_current are included. The result is an array of *n hashes of
  * P2P_COMPARE_KEY_SIZE bytes each. Returns NULL if the changed keys cannot be determined.
  */
 uint8 *rp_look_changes(RpLook *look, const P2pVector *since, uint32 *n);

@@ -268,7 +268,7 @@ row_delete(RpOpenRelation *open, RpLook *look, HTAB *displaced, const RpDifferen
 	bool in_table = difference->here != 0 && !rp_place_is_displaced(difference->here);
 
 	if (row == NULL ? rp_place_is_displaced(difference->here)
-					: difference->here == 0 || !row->is_settled)
+					: difference->here == 0 || !row->is_current)
 		return false;
 	if (in_table && !rp_look_at(look, difference->key, difference->here, open->local))
 		return false;

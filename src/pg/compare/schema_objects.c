@@ -46,7 +46,7 @@ rp_serve_schema(RpNode *node, const P2pCompare *compare, StringInfo reply)
 	RpSchemaObjects *schema = palloc0_object(RpSchemaObjects);
 	RpCopyAnswer answer;
 	P2pReader seed;
-	uint8 state = P2P_SCHEMA_UNSETTLED;
+	uint8 state = P2P_SCHEMA_CHANGING;
 	ListCell *cell;
 
 	rp_exchange_snapshot_release();
@@ -153,11 +153,11 @@ state_read(List **tables)
 								   SPI_OK_SELECT};
 	MemoryContext caller = CurrentMemoryContext;
 	RpCatalog catalog;
-	bool settled;
+	bool is_quiet;
 
 	rp_catalog_open(&catalog);
-	settled = rp_statement_run(&pending, NULL, 0) == 0;
+	is_quiet = rp_statement_run(&pending, NULL, 0) == 0;
 	*tables = rp_column_oids(rp_statement_run(&left_out, NULL, 0), caller);
 	rp_catalog_close(&catalog);
-	return settled;
+	return is_quiet;
 }

@@ -141,7 +141,7 @@ row_fetch(RpLook *look, HTAB *displaced, const uint8 *key, uint64 place,
 	const P2pValue *values;
 
 	if (rp_place_is_displaced(place))
-		return other != NULL && other->is_settled ? P2P_FETCHED_DISPLACED : P2P_FETCHED_MOVED;
+		return other != NULL && other->is_current ? P2P_FETCHED_DISPLACED : P2P_FETCHED_MOVED;
 	if (place == 0)
 		return other == NULL ? P2P_FETCHED_NOTHING : P2P_FETCHED_MOVED;
 	if (body->len >= FETCHED_BYTES)

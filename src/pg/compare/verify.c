@@ -666,7 +666,7 @@ copies_required(const List *tables)
 	}
 }
 
-/* Compare the schema with the members that are left. If it is equal, skipped commands are settled.
+/* Compare the schema with the members that are left. If it is equal, skipped commands are resolved.
  */
 static void
 schema_verify(Verify *verify)

@@ -116,8 +116,8 @@ static bool walk_waits = false; /* walked_seqs is published after touched keys a
 
 static bool own_log_is_new(void);
 static void own_log_note(void);
-static bool tables_walk(bool *settled);
-static bool table_walk(Oid relid, bool *settled);
+static bool tables_walk(bool *is_complete);
+static bool table_walk(Oid relid, bool *is_complete);
 static bool walk_continue(Walk *walk);
 static void row_judge(Walk *walk, RpApplyTransaction *txn, RpOpenRelation *open,
 					  RpDisplacedRow *row);
@@ -138,7 +138,7 @@ rp_displaced_follow_up(RpNode *node)
 {
 	MemoryContext old;
 	volatile bool done = false;
-	volatile bool settled = true;
+	volatile bool is_complete = true;
 	int64 start = rp_monotonic_us();
 
 	Assert(!IsTransactionOrTransactionBlock());
@@ -170,7 +170,7 @@ rp_displaced_follow_up(RpNode *node)
 		seqs_read(walked_seqs);
 		own_log_note();
 		done = tables_walk(&all);
-		settled = all;
+		is_complete = all;
 		if (all)
 		{
 			if (rp_keysets_any_touched())
@@ -183,12 +183,12 @@ rp_displaced_follow_up(RpNode *node)
 	PG_CATCH();
 	{
 		follow_failed(follow_context);
-		settled = false;
+		is_complete = false;
 	}
 	PG_END_TRY();
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(follow_context);
-	if (!settled)
+	if (!is_complete)
 	{
 		/* keep a longer delay that was set after a timeout in the owner's code */
 		rp_backoff_fail(&retry, RETRY_MS, Max(retry.delay_ms, RETRY_LAST_MS));
@@ -247,11 +247,11 @@ own_log_note(void)
 }
 
 /*
- * Walk all tables that have changed; true if a row came back. *settled becomes false if a walk is
- * not complete.
+ * Walk all tables that have changed; true if a row came back. *is_complete becomes false if a walk
+ * is not complete.
  */
 static bool
-tables_walk(bool *settled)
+tables_walk(bool *is_complete)
 {
 	List *relids = rp_displaced_tables();
 	ListCell *cell;
@@ -260,7 +260,7 @@ tables_walk(bool *settled)
 	foreach(cell, relids)
 	{
 		if (rp_displaced_is_dirty(lfirst_oid(cell)))
-			changed |= table_walk(lfirst_oid(cell), settled);
+			changed |= table_walk(lfirst_oid(cell), is_complete);
 	}
 	return changed;
 }
@@ -305,7 +305,7 @@ walk_step(Walk *walk)
 
 /* Walk the displaced rows of one table. If that fails, the other tables are still walked. */
 static bool
-table_walk(Oid relid, bool *settled)
+table_walk(Oid relid, bool *is_complete)
 {
 	Walk walk = {.relid = relid, .context = CurrentMemoryContext};
 
@@ -328,7 +328,7 @@ table_walk(Oid relid, bool *settled)
 	if (walk.busy)
 	{
 		rp_displaced_set_dirty(relid, true);
-		*settled = false;
+		*is_complete = false;
 	}
 	return walk.changed;
 }
@@ -631,7 +631,7 @@ static void
 transaction_end(RpApplyTransaction *txn)
 {
 	rp_owner_end(&before);
-	rp_unique_settle(txn);
+	rp_unique_resolve(txn);
 	rp_triggers_end();
 	PopActiveSnapshot();
 	rp_apply_origin_commit();

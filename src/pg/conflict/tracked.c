@@ -100,7 +100,7 @@ rp_tracked_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	rp_tracked_key_load(txn, &t);
 	before = t.here;
 	newcomer_add(txn, &t, op);
-	if (!rp_tracked_settle(txn, &t))
+	if (!rp_tracked_resolve(txn, &t))
 		return false;
 	if (op == P2P_OP_DELETE)
 		rp_keyindex_delete(t.hash, &txn->slot_version); /* in case the table ceases to be tracked */
@@ -235,7 +235,7 @@ newcomer_find(RpTrackedKey *t, const P2pKeyVersion *version)
 }
 
 bool
-rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t)
+rp_tracked_resolve(RpApplyTransaction *txn, RpTrackedKey *t)
 {
 	P2pKeyVersion newcomer = {0};
 	P2pKeySet judged;
@@ -575,7 +575,7 @@ truncate_key(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 	t.hash = rp_key_hash(open->map, row);
 	rp_tracked_key_load(txn, &t);
 	newcomer_find(&t, version);
-	if (!rp_tracked_settle(txn, &t))
+	if (!rp_tracked_resolve(txn, &t))
 		elog(ERROR, "a row appeared in a table that is locked");
 	rp_siblings_show(&t);
 	CommandCounterIncrement();
@@ -602,7 +602,7 @@ truncate_absent_key(RpApplyTransaction *txn, RpOpenRelation *open, RpKeyHash has
 		t.key = key;
 		rp_tracked_key_load(txn, &t);
 		newcomer_find(&t, version);
-		if (!t.row_exists && !rp_tracked_settle(txn, &t))
+		if (!t.row_exists && !rp_tracked_resolve(txn, &t))
 			elog(ERROR, "a row appeared in a table that is locked");
 		CommandCounterIncrement();
 	}

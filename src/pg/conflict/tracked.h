@@ -22,7 +22,7 @@ void rp_tracked_key_load(RpApplyTransaction *txn, RpTrackedKey *t);
  * after rp_tracked_key_load(). Return false if a client has inserted the key meanwhile; the caller
  * must then retry.
  */
-bool rp_tracked_settle(RpApplyTransaction *txn, RpTrackedKey *t);
+bool rp_tracked_resolve(RpApplyTransaction *txn, RpTrackedKey *t);
 
 /*
  * Apply an insert, update or delete (op) to a key of a tracked table, that is, a table with a

@@ -130,7 +130,7 @@ key_follow_next(RpNode *node)
 			AllocSetContextCreate(TopTransactionContext, "replp2p change", ALLOCSET_DEFAULT_SIZES);
 		MemoryContextSwitchTo(txn.change_context);
 		key_follow(&txn, relid, hash);
-		rp_unique_settle(&txn);
+		rp_unique_resolve(&txn);
 		rp_triggers_end();
 	}
 	PopActiveSnapshot();
@@ -185,13 +185,13 @@ row_follow(RpApplyTransaction *txn, RpTrackedKey *t)
 			rp_unique_round_count(t->open, &rounds);
 			rp_tracked_key_load(txn, t);
 			t->hands_off = !row_is_raw(t) && !t->over_displaced;
-		} while (!rp_tracked_settle(txn, t));
+		} while (!rp_tracked_resolve(txn, t));
 	}
 	else
 	{
 		t->newcomer = -1;
 		t->hands_off = true;
-		(void) rp_tracked_settle(txn, t);
+		(void) rp_tracked_resolve(txn, t);
 	}
 	rp_siblings_show(t);
 	ExecDropSingleTupleTableSlot(key);

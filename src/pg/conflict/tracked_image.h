@@ -26,7 +26,7 @@ typedef struct RpImage
 
 /*
  * The working state for one key of a tracked table, while apply computes the key's row from its key
- * set. rp_tracked_key_load() loads the state, and rp_tracked_settle() computes the row.
+ * set. rp_tracked_key_load() loads the state, and rp_tracked_resolve() computes the row.
  */
 typedef struct RpTrackedKey
 {
@@ -53,7 +53,7 @@ typedef struct RpTrackedKey
 	/* the rows of the versions, by index in set; a cache for rp_tracked_image() */
 	RpImage **images;
 
-	/* rp_tracked_settle() sets the remaining fields. */
+	/* rp_tracked_resolve() sets the remaining fields. */
 	const P2pKeyVersion *winner;    /* the version that wins; NULL if the set is empty */
 	const P2pKeyVersion **siblings; /* in ascending order */
 	uint32 nsiblings;

@@ -25,7 +25,7 @@
  * entry is written before ours, we see it. If ours is written first, the client waits for us.
  *
  * Deferrable constraints are not arbiters, because a transaction may violate them until its end. At
- * the end, rp_unique_settle() judges the rows that may violate them.
+ * the end, rp_unique_resolve() judges the rows that may violate them.
  *
  * A displaced row is stored under its key. So in a table without a key, the lesser row is deleted,
  * and only the conflict history has it. It never returns. The result can then depend on the order
@@ -137,7 +137,7 @@ pin_renew(RpOpenRelation *open, const RpSlotVersion *version)
 }
 
 void
-rp_unique_settle(RpApplyTransaction *txn)
+rp_unique_resolve(RpApplyTransaction *txn)
 {
 	List *rows = rp_deferred_take();
 	RpOpenRelation *open = NULL;
@@ -169,7 +169,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 		if (!rp_deferred_find(open->rel, row, &tid))
 			continue;
 		rp_owner_begin(open->map->role, &before);
-		rp_unique_settle_row(txn, open, tid);
+		rp_unique_resolve_row(txn, open, tid);
 		ResetPerTupleExprContext(open->estate);
 		rp_owner_end(&before);
 	}
@@ -180,7 +180,7 @@ rp_unique_settle(RpApplyTransaction *txn)
 }
 
 void
-rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid)
+rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid)
 {
 	Snapshot snapshot = RegisterSnapshot(GetLatestSnapshot());
 	bool exists = table_tuple_fetch_row_version(open->rel, &tid, snapshot, open->local);

@@ -52,13 +52,13 @@ void rp_unique_delete(RpApplyTransaction *txn, RpOpenRelation *open);
  * Resolve the conflicts of the rows that txn has written and that may violate a deferrable
  * constraint. Call at the end of each transaction that writes rows.
  */
-void rp_unique_settle(RpApplyTransaction *txn);
+void rp_unique_resolve(RpApplyTransaction *txn);
 /*
  * Resolve the conflicts that the row at tid has with other rows in unique and exclusion
  * constraints. Does nothing if there is no row at tid. Deferrable constraints count only if
  * txn->complete is set. Call as the table's owner.
  */
-void rp_unique_settle_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid);
+void rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointerData tid);
 
 /*
  * Count a round of a loop that stores one row, and repeats if a client interferes. *rounds begins

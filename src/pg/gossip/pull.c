@@ -90,7 +90,7 @@ static int choose_source(RpPull *pull, int slot, const bool *reachable, const in
 static bool batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 						  char **error);
 static void batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes);
-static void batch_run_settle(RpPull *pull, int slot, int peer, RpPullTaken *taken);
+static void batch_run_append(RpPull *pull, int slot, int peer, RpPullTaken *taken);
 static void batch_parse_again(const P2pBlock *bytes, P2pBatch *batch);
 static P2pStatus batch_check_body(RpPull *pull, const PulledLog *log, const P2pBatch *batch);
 static void peer_penalise(RpPull *pull, int slot, int peer);
@@ -503,7 +503,7 @@ rp_pull_receive(RpPull *pull, int peer, const void *bytes, size_t length, RpPull
 		sound = batch_receive(pull, peer, &block, taken, error);
 	}
 	for (int slot = 0; slot < pull->nslots; slot++)
-		batch_run_settle(pull, slot, peer, taken);
+		batch_run_append(pull, slot, peer, taken);
 	if (!sound)
 		return false;
 	if (status != P2P_END)
@@ -586,7 +586,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		batch_run_add(log, &batch, bytes);
 		return true;
 	}
-	batch_run_settle(pull, slot, peer, taken);
+	batch_run_append(pull, slot, peer, taken);
 	if (log->skip)
 		return true;
 	status = p2p_batch_verify(&batch, bytes->bytes, &pull->me->group, log->public_key);
@@ -616,7 +616,7 @@ batch_run_add(PulledLog *log, const P2pBatch *batch, const P2pBlock *bytes)
 
 /* Append the run if its last signature is valid, else the batches before the first invalid one. */
 static void
-batch_run_settle(RpPull *pull, int slot, int peer, RpPullTaken *taken)
+batch_run_append(RpPull *pull, int slot, int peer, RpPullTaken *taken)
 {
 	PulledLog *log = &pull->logs[slot];
 	const P2pBlock *last;

@@ -186,7 +186,7 @@ rp_check_evictions(RpHealthRun *run)
 	uint64 n;
 
 	find_dropped(run);
-	if (view->evicted_settled)
+	if (view->evictions_are_final)
 		return;
 	rp_catalog_open(&catalog);
 	n = rp_catalog_run(

@@ -131,7 +131,7 @@ members_read(RpNode *node, P2pElector *e)
 		if (p2p_origin_equal(&member->origin, &e->record.config.leader))
 			facts->hears_leader = node->contacts->members[slot].connected;
 	}
-	facts->is_evicting = !rp_evict_is_settled(node);
+	facts->is_evicting = !rp_evictions_are_final(node);
 	LWLockRelease(&node->lock);
 }
 

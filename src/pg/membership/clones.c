@@ -27,13 +27,13 @@
 #include "support/settings.h"
 
 /*
- * Time of contact with members after which an incarnation is settled. Until then it acknowledges
- * nothing. No event can shorten this time: a message can prove that a clone runs, but not that
- * there is none.
+ * Time of contact with members after which an incarnation is established. Until then it
+ * acknowledges nothing. No event can shorten this time: a message can prove that a clone runs, but
+ * not that there is none.
  */
-#define SETTLE_US (1000000 + 4 * (int64) rp_gossip_interval_ms * 1000)
-/* Time after which a settled incarnation gives up, if a member follows another one. */
-#define GIVE_UP_US (3 * SETTLE_US)
+#define ESTABLISH_US (1000000 + 4 * (int64) rp_gossip_interval_ms * 1000)
+/* Time after which an established incarnation gives up, if a member follows another one. */
+#define GIVE_UP_US (3 * ESTABLISH_US)
 
 static RpClone *clone_find(RpNode *node, uint64 incarnation);
 static int64 member_heard_us(RpNode *node, int slot);
@@ -112,7 +112,7 @@ bool
 rp_clone_runs_beside(RpNode *node, const RpClone *copy)
 {
 	/* earlier states may have been on their way when one of the two stopped */
-	int64 since_us = Max(copy->first_us + SETTLE_US, rp_monotonic_us() - RP_CLONE_ENDED_US);
+	int64 since_us = Max(copy->first_us + ESTABLISH_US, rp_monotonic_us() - RP_CLONE_ENDED_US);
 
 	Assert(LWLockHeldByMe(&node->lock));
 	return copy->incarnation != 0 && copy->heard_us > since_us &&
@@ -225,7 +225,7 @@ rp_rival_hear(RpNode *node, const P2pNodeState *state)
 		rival->incarnation = state->incarnation;
 		rival->counter = state->counter;
 		/* earlier ones may have been in transit when the rival stopped */
-		if (now_us - rival->first_us > SETTLE_US)
+		if (now_us - rival->first_us > ESTABLISH_US)
 			rival->alive_us = now_us;
 	}
 	LWLockRelease(&node->lock);
@@ -243,7 +243,7 @@ rp_rival_follow(RpNode *node, const P2pGossip *gossip)
 	{
 		if (gossip->digest[i].incarnation != node->clones->rival.incarnation.id)
 			continue;
-		if (node->clones->rival.followed_us < now_us - SETTLE_US)
+		if (node->clones->rival.followed_us < now_us - ESTABLISH_US)
 			node->clones->rival.followed_since_us = now_us;
 		node->clones->rival.followed_us = now_us;
 	}
@@ -257,7 +257,7 @@ rp_rival_misleads(RpNode *node)
 
 	LWLockAcquire(&node->lock, LW_SHARED);
 	misleads = p2p_incarnation_counts(&node->members[RP_SELF].incarnation) &&
-			   node->clones->rival.followed_us > Max(rp_monotonic_us() - SETTLE_US, 0);
+			   node->clones->rival.followed_us > Max(rp_monotonic_us() - ESTABLISH_US, 0);
 	LWLockRelease(&node->lock);
 	return misleads;
 }
@@ -274,7 +274,7 @@ rp_rival_may_run(RpNode *node)
 	rival = node->clones->rival;
 	LWLockRelease(&node->lock);
 	return stage == P2P_INCARNATION_YOUNG ||
-		   (stage != P2P_INCARNATION_SETTLED && Max(rival.first_us, rival.alive_us) > since_us);
+		   (stage != P2P_INCARNATION_ESTABLISHED && Max(rival.first_us, rival.alive_us) > since_us);
 }
 
 bool
@@ -315,7 +315,7 @@ rp_clones_judge(RpNode *node, bool may_decide)
 		return;
 	}
 
-	followed = rival.followed_us != 0 && now_us - rival.followed_us < SETTLE_US;
+	followed = rival.followed_us != 0 && now_us - rival.followed_us < ESTABLISH_US;
 	switch (rival.incarnation.id == 0 ? P2P_ACT_NOTHING
 									  : p2p_incarnation_act(&self, &rival.incarnation, followed))
 	{
@@ -334,9 +334,9 @@ rp_clones_judge(RpNode *node, bool may_decide)
 			break;
 		case P2P_ACT_NOTHING:
 			if (self.stage != P2P_INCARNATION_YOUNG || contact_us == 0 ||
-				now_us - contact_us < SETTLE_US)
+				now_us - contact_us < ESTABLISH_US)
 				break;
-			self.stage = P2P_INCARNATION_SETTLED;
+			self.stage = P2P_INCARNATION_ESTABLISHED;
 			incarnation_change(node, &self, false);
 			break;
 	}
@@ -387,7 +387,7 @@ decision_take(RpNode *node, const P2pIncarnation *self, const RpRival *rival)
 	if (!rp_node_has_fault(node, RP_FAULT_RESTORED))
 	{
 		next.decided = Max(decided, Max(self->decided, rival->incarnation.decided) + 1);
-		next.stage = P2P_INCARNATION_SETTLED;
+		next.stage = P2P_INCARNATION_ESTABLISHED;
 		incarnation_change(node, &next, true);
 	}
 	pg_atomic_write_u64(&node->clones->decided, 0);

@@ -15,8 +15,8 @@
  *			   must not undo a freeze from which this node has already drawn conclusions.
  *	  cut      Each process that loads the membership computes the cuts from the freezes
  *			   (RpMember.left_seq).
- *	  settle   Apply finds that nothing more of any evicted member can be applied, and sets
- *			   RpNode.settled_generation. This is valid for the current membership only:
+ *	  final    Apply finds that nothing more of any evicted member can be applied, and sets
+ *			   RpNode.final_generation. This is valid for the current membership only:
  *			   after a change of membership apply checks again.
  *	  forget   From then on stability.c ignores the evicted members.
  *
@@ -160,20 +160,20 @@ rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed)
 	return done;
 }
 
-/* Record that the present evictions are settled. The caller holds node->lock exclusively. */
+/* Record that the present evictions are final. The caller holds node->lock exclusively. */
 static void
-settlement_note(RpNode *node)
+final_note(RpNode *node)
 {
-	node->settled_generation = node->loaded_generation;
+	node->final_generation = node->loaded_generation;
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		if (rp_member_is_former(&node->members[slot]))
-			node->settled_members[slot] = node->members[slot].origin;
+			node->final_members[slot] = node->members[slot].origin;
 	}
 }
 
 bool
-rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps)
+rp_evictions_finalize(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps)
 {
 	P2pEvicted evicted[RP_MAX_MEMBERS];
 	int slots[RP_MAX_MEMBERS];
@@ -184,7 +184,7 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 	Assert(rp_worker_is(RP_WORKER_APPLY));
 	LWLockAcquire(&node->lock, LW_SHARED);
 	generation = node->loaded_generation;
-	known = !rp_evict_is_settled(node) && node->cuts_known;
+	known = !rp_evictions_are_final(node) && node->cuts_known;
 	for (int slot = 0; slot < node->nmembers && known; slot++)
 	{
 		if (node->members[slot].status != RP_MEMBER_EVICTED)
@@ -211,24 +211,23 @@ rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *nex
 
 	LWLockAcquire(&node->lock, LW_EXCLUSIVE);
 	if (generation == node->loaded_generation)
-		settlement_note(node);
+		final_note(node);
 	LWLockRelease(&node->lock);
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
 	return true;
 }
 
 bool
-rp_evict_was_settled(const RpNode *node)
+rp_evictions_were_final(const RpNode *node)
 {
-	bool are_settled = true;
+	bool are_final = true;
 
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
 		if (rp_member_is_former(&node->members[slot]))
-			are_settled &=
-				p2p_origin_equal(&node->settled_members[slot], &node->members[slot].origin);
+			are_final &= p2p_origin_equal(&node->final_members[slot], &node->members[slot].origin);
 	}
-	return are_settled || rp_evict_is_settled(node);
+	return are_final || rp_evictions_are_final(node);
 }
 
 void

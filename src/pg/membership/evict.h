@@ -1,6 +1,6 @@
 /*
  * evict.h
- *	  Eviction of a member: freezes, cuts, and when the evicted member is settled.
+ *	  Eviction of a member: freezes, cuts, and when the eviction is final.
  *
  * A freeze is a row in the membership log. Its author states that it accepts nothing from a former
  * member any more, and up to which seq it stores that member's transactions.
@@ -8,8 +8,8 @@
  * The cut of an evicted member is the greatest seq in the freezes of all members: its last
  * transaction that counts.
  *
- * An evicted member is settled when no member can apply anything more of it. (In the core: it is
- * "over".) Until then it limits what is stable.
+ * An eviction is final when no member can apply anything more of the evicted member. (In the core,
+ * that member is then "over".) Until then the evicted member limits what is stable.
  */
 #ifndef RP_EVICT_H
 #define RP_EVICT_H
@@ -40,32 +40,32 @@
 bool rp_evict_freeze(RpNode *node, const RpIdentity *me, const bool *closed);
 
 /*
- * Check whether all evicted members are settled, which means that no more of their transactions can
- * be applied. If so, record that in RpNode.settled_generation. Return false if the caller should
+ * Check whether all evictions are final, which means that no more transactions of evicted members
+ * can be applied. If so, record that in RpNode.final_generation. Return false if the caller should
  * check again soon. Only the apply worker calls this.
  *
  * applied[slot] is the last seq applied of each member. next_deps[slot] is the deps of the member's
  * next transaction, or NULL.
  */
-bool rp_evict_settle(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps);
+bool rp_evictions_finalize(RpNode *node, const uint64 *applied, const P2pVector *const *next_deps);
 
 /*
  * Return true if no more transactions of any evicted member can be applied, or if no member is
  * evicted. The caller holds RpNode.lock.
  */
 static inline bool
-rp_evict_is_settled(const RpNode *node)
+rp_evictions_are_final(const RpNode *node)
 {
 	Assert(LWLockHeldByMe(unconstify(LWLock *, &node->lock)));
-	return !node->any_evicted || node->settled_generation == node->loaded_generation;
+	return !node->any_evicted || node->final_generation == node->loaded_generation;
 }
 
 /*
- * Like rp_evict_is_settled(), but stay true while a node joins. A new member confirms the evictions
- * only when its join is complete, and that join can wait for a schema change. But a cut is final
- * once it is settled. The caller holds RpNode.lock.
+ * Like rp_evictions_are_final(), but stay true while a node joins. A new member confirms the
+ * evictions only when its join is complete, and that join can wait for a schema change. But a cut
+ * of a final eviction never changes. The caller holds RpNode.lock.
  */
-bool rp_evict_was_settled(const RpNode *node);
+bool rp_evictions_were_final(const RpNode *node);
 
 /*
  * Set this node's status to evicted, which stops its replication, and log a WARNING. `teller` is

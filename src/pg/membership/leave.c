@@ -11,7 +11,7 @@
  *
  *	  insert a barrier into the WAL -> capture has passed it
  *		-> the acks of all admitted members cover the captured vector of that moment
- *		-> all evicted members are settled here (evict.c)
+ *		-> all evictions are final here (evict.c)
  *		-> refuse writes of clients (write_refusal.c), and repeat these steps -> no transaction that
  *		began to write before is open -> insert the leave row into replp2p.membership
  *
@@ -147,19 +147,20 @@ rp_leave_announce(RpLeave *leave)
 {
 	RpNode *node = leave->node;
 	uint64 loaded;
-	bool settled;
+	bool is_final;
 
 	Assert(rp_worker_is(RP_WORKER_GOSSIP) && !IsTransactionState());
 	LWLockAcquire(&node->lock, LW_SHARED);
 	loaded = node->loaded_generation;
-	settled = rp_evict_is_settled(node) && pg_atomic_read_u64(&node->wanted_generation) == loaded;
+	is_final =
+		rp_evictions_are_final(node) && pg_atomic_read_u64(&node->wanted_generation) == loaded;
 	LWLockRelease(&node->lock);
 	if (loaded != leave->generation)
 	{
 		leave->generation = loaded;
 		leave->barrier = InvalidXLogRecPtr;
 	}
-	if (barrier_is_passed(leave) && settled && members_satisfy(leave, state_has_applied))
+	if (barrier_is_passed(leave) && is_final && members_satisfy(leave, state_has_applied))
 	{
 		if (leave->closed_at == 0 && rp_monotonic_us() >= leave->change_us)
 			writes_refuse(leave, true);

@@ -401,7 +401,7 @@ ack_limit(RpNode *node, P2pVector *ack)
 static bool
 acks_count(RpNode *node, const P2pIncarnation *incarnation)
 {
-	return incarnation->stage == P2P_INCARNATION_SETTLED && copy_is_covered(node);
+	return incarnation->stage == P2P_INCARNATION_ESTABLISHED && copy_is_covered(node);
 }
 
 void

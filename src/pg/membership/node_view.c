@@ -68,7 +68,7 @@ rp_node_view(void)
 	view->status_since = node->status_since;
 	view->group = node->group;
 	view->stats_reset = node->stats->reset_at;
-	view->evicted_settled = rp_evict_is_settled(node);
+	view->evictions_are_final = rp_evictions_are_final(node);
 	view->cuts_known = node->cuts_known;
 	memcpy(view->workers, node->workers, sizeof(view->workers));
 	copy_positions(node, view);
@@ -456,7 +456,7 @@ rp_view_log_laggard(const RpNodeView *view, int slot, uint64 *lacks)
 		uint64 ack;
 
 		if (member->m.status != RP_MEMBER_ADMITTED &&
-			(member->m.status != RP_MEMBER_EVICTED || view->evicted_settled))
+			(member->m.status != RP_MEMBER_EVICTED || view->evictions_are_final))
 			continue;
 		ack = member->has_state ? p2p_vector_get(&member->state.ack, &m->origin) : 0;
 		if (ack < smallest)

@@ -42,7 +42,7 @@ typedef struct RpNodeView
 	RpCaptureProgress capture;
 	int64 group_offset_us;
 	bool clock_is_outlier;
-	bool evicted_settled; /* evicted members no longer hold back trimming */
+	bool evictions_are_final; /* evicted members no longer hold back trimming */
 	bool cuts_known;
 	RpHealth health;
 

@@ -3,7 +3,7 @@
  *	  Drops the replication origins of former members, and creates them again if necessary.
  *
  * A server has only a few states for replication origins, 10 by default. So a node does not wait
- * until the group has settled an eviction, which takes as long as any member is down. It drops the
+ * until an eviction is final, which takes as long as any member is down. It drops the
  * origin as soon as the origin is idle, in these steps:
  *
  *	  1  Wait until the replication slot is confirmed beyond the last commit under the origin. If

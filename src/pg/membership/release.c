@@ -13,11 +13,11 @@
  *			   replp2p.membership and replp2p.members stay.
  *
  * Why no node diverges. Each transaction that has not seen all of the former member precedes the
- * "done" of its origin, or is that of a settled former member. So it is applied before the release.
- * Deps lose their entry only after a release, so such a transaction is applied after it. By then
- * the rows of the former member count as older than everything, like those of any trimmed
- * transaction. Conflict handlers and siblings keep their versions for ever. For them, the stamp in
- * the release tells why deps have no entry (node/progress/released.h).
+ * "done" of its origin, or is that of a former member whose eviction is final. So it is applied
+ * before the release. Deps lose their entry only after a release, so such a transaction is applied
+ * after it. By then the rows of the former member count as older than everything, like those of any
+ * trimmed transaction. Conflict handlers and siblings keep their versions for ever. For them, the
+ * stamp in the release tells why deps have no entry (node/progress/released.h).
  *
  * Joins. If the author of a release does not know a joining node, then its sponsor was done before
  * it admitted the node. The joining node takes that over, and needs no log of the former member.
@@ -80,17 +80,17 @@ kept_count(RpNode *node)
 	return former > kept ? kept : -1;
 }
 
-/* Return whether shared memory has the present membership, and all evictions in it are settled. */
+/* Return whether shared memory has the present membership, and all evictions in it are final. */
 static bool
-membership_is_settled(RpNode *node)
+membership_is_final(RpNode *node)
 {
-	bool settled;
+	bool is_final;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	settled = node->status == RP_NODE_ACTIVE && rp_evict_is_settled(node) &&
-			  pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
+	is_final = node->status == RP_NODE_ACTIVE && rp_evictions_are_final(node) &&
+			   pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
 	LWLockRelease(&node->lock);
-	return settled;
+	return is_final;
 }
 
 /* Find up to which seq each log could be trimmed now. */
@@ -209,11 +209,11 @@ rp_release_follow(RpNode *node)
 
 	if (kept < 0)
 		return false;
-	if (rp_node_faults(node) != 0 || !membership_is_settled(node))
+	if (rp_node_faults(node) != 0 || !membership_is_final(node))
 		return true;
 	StartTransactionCommand();
 	rp_catalog_open(&catalog);
-	again = !rp_own_lock_try(RP_LOCK_MEMBERS, RP_EXCLUSIVE) || !membership_is_settled(node) ||
+	again = !rp_own_lock_try(RP_LOCK_MEMBERS, RP_EXCLUSIVE) || !membership_is_final(node) ||
 			rows_publish(node, kept);
 	rp_catalog_close(&catalog);
 	CommitTransactionCommand();

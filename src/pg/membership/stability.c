@@ -17,8 +17,8 @@
  * generation of the membership in shared memory with the wanted one, which is incremented before
  * apply publishes an admission as applied. If they differ, wait for the reload.
  *
- * An evicted member counts until it is settled (evict.h). Otherwise its earlier writes could arrive
- * after the tombstones that win over them are gone.
+ * An evicted member counts until its eviction is final (evict.h). Otherwise its earlier writes
+ * could arrive after the tombstones that win over them are gone.
  *
  * Stable transactions remain stable, because a node that joins later starts with a copy that covers
  * them. So RpOriginProgress.stable_seq never decreases. But two more limits apply to trimming the
@@ -162,7 +162,7 @@ stable_vector(RpStability *stability, const P2pVector *durable, P2pVector *stabl
 		const RpMember *member = &node->members[slot];
 
 		if (member->status != RP_MEMBER_ADMITTED &&
-			(member->status != RP_MEMBER_EVICTED || rp_evict_is_settled(node)))
+			(member->status != RP_MEMBER_EVICTED || rp_evictions_are_final(node)))
 			continue;
 		(void) p2p_ack_promote(ack_of(stability, slot), &member->origin,
 							   p2p_vector_get(durable, &member->origin));

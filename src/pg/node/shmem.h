@@ -224,8 +224,8 @@ typedef struct RpNode
 	 * The value of loaded_generation at which apply found that no more transactions of any evicted
 	 * member can be applied. Writer: apply.
 	 */
-	uint64 settled_generation;
-	P2pOrigin settled_members[RP_MAX_MEMBERS]; /* by slot: the former members at that time */
+	uint64 final_generation;
+	P2pOrigin final_members[RP_MAX_MEMBERS]; /* by slot: the former members at that time */
 	bool swept; /* the slot, origins and files are removed; writer: the sweep worker */
 
 	/*

@@ -197,7 +197,7 @@ reports_read(RpNode *node, int64 claim, int64 *positions)
 	}
 	rp_catalog_close(&catalog);
 	LWLockAcquire(&node->lock, LW_SHARED);
-	is_complete = rp_evict_is_settled(node);
+	is_complete = rp_evictions_are_final(node);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
 		if (node->members[slot].status != RP_MEMBER_ADMITTED)

@@ -355,15 +355,15 @@ transfer_add(RpNode *node, const RpIdentity *me, RpMembershipChange change,
 
 /*
  * Find the local slot of each node in the log, or -1, and its state. Returns whether all evictions
- * are settled. The log must be read after this: it may know more of the nodes, which does no harm.
+ * are final. The log must be read after this: it may know more of the nodes, which does no harm.
  */
 static bool
 states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nslots)
 {
-	bool settled;
+	bool is_final;
 
 	LWLockAcquire(&node->lock, LW_SHARED);
-	settled = rp_evict_is_settled(node);
+	is_final = rp_evictions_are_final(node);
 	*nslots = node->nmembers;
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
@@ -371,7 +371,7 @@ states_find(RpNode *node, P2pOrigin *origins, RpMemberStatus *statuses, int *nsl
 		statuses[slot] = node->members[slot].status;
 	}
 	LWLockRelease(&node->lock);
-	return settled;
+	return is_final;
 }
 
 int
@@ -400,7 +400,7 @@ rp_numbers_are_shared(void)
 	P2pOrigin origins[RP_MAX_MEMBERS];
 	RpMemberStatus statuses[RP_MAX_MEMBERS];
 	int nslots = 0;
-	/* until its eviction is settled, a member's admission of another one can still arrive */
+	/* until its eviction is final, a member's admission of another one can still arrive */
 	bool found = node != NULL && !states_find(node, origins, statuses, &nslots);
 
 	for (int slot = RP_SELF + 1; slot < nslots; slot++)

@@ -68,7 +68,7 @@ void rp_numbers_hand_over(RpNode *node, const RpIdentity *me);
  * also gives unused numbers to a member that has no unused ones. Only the gossip worker calls this,
  * outside of a transaction.
  *
- * Return false if the caller must retry later. That happens if an eviction is not settled
+ * Return false if the caller must retry later. That happens if an eviction is not final
  * (membership/evict.h), or if a user's transaction that changes the membership is still open.
  */
 bool rp_numbers_follow(RpNode *node, const RpIdentity *me);

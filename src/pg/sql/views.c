@@ -202,7 +202,7 @@ rp_get_stat_lag(PG_FUNCTION_ARGS)
 
 		if (m->status == RP_MEMBER_ADMITTED ||
 			(m->status == RP_MEMBER_LEFT && progress->applied_seq < m->left_seq) ||
-			(m->status == RP_MEMBER_EVICTED && !view->evicted_settled))
+			(m->status == RP_MEMBER_EVICTED && !view->evictions_are_final))
 			put_lag(&row, view, slot);
 	}
 	return (Datum) 0;

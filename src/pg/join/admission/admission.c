@@ -117,7 +117,7 @@ request_carry_out(Request *request, bool check_only)
 
 /* Wait until capture has processed the admission, and load the member into shared memory. */
 static void
-admission_settle(const Request *request)
+admission_load(const Request *request)
 {
 	/* the transaction has no snapshot and no xid during the wait */
 	rp_barrier(request->node, ADMISSION_TIMEOUT_MS);
@@ -146,7 +146,7 @@ rp_serve_join(RpNode *node, const RpIdentity *me, bool check_only, const P2pJoin
 		elog(ERROR, "could not connect to SPI");
 	refusal = request_carry_out(&request, check_only);
 	if (refusal.code == 0 && !check_only)
-		admission_settle(&request);
+		admission_load(&request);
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not finish SPI");
 

@@ -44,7 +44,7 @@
 #define INVITE_LIFE_US USECS_PER_DAY
 #define EVICTION_TIMEOUT_MS 60000
 /* How long the answer waits until this node has all transactions of the evicted member. */
-#define SETTLE_TIMEOUT_US (5 * USECS_PER_SEC)
+#define FINAL_EVICTIONS_TIMEOUT_US (5 * USECS_PER_SEC)
 #define LOOK_MS 20
 
 /* The field `role` of an eviction that its subject has asked for. */
@@ -211,19 +211,19 @@ sponsor_judge(RpNode *node)
  * transactions of the evicted one. resend.c checks that, and publishes nothing otherwise.
  */
 static void
-settlement_await(RpNode *node)
+final_evictions_await(RpNode *node)
 {
-	int64 until_us = rp_monotonic_us() + SETTLE_TIMEOUT_US;
-	bool is_settled;
+	int64 until_us = rp_monotonic_us() + FINAL_EVICTIONS_TIMEOUT_US;
+	bool evictions_are_final;
 	int members;
 	int contacts = rp_majority_contacts(node, &members);
 
 	do
 	{
 		LWLockAcquire(&node->lock, LW_SHARED);
-		is_settled = rp_evict_is_settled(node);
+		evictions_are_final = rp_evictions_are_final(node);
 		LWLockRelease(&node->lock);
-	} while (!is_settled && contacts == members &&
+	} while (!evictions_are_final && contacts == members &&
 			 rp_sleep_on(&node->status_cv, until_us, LOOK_MS, RP_WAIT_NODE_STATUS));
 	ConditionVariableCancelSleep();
 }
@@ -271,7 +271,7 @@ request_grant(RpNode *node, const RpIdentity *me, const uint8 *key, const P2pRej
 	SPI_commit();
 	if (SPI_finish() != SPI_OK_FINISH)
 		elog(ERROR, "could not finish SPI");
-	settlement_await(node);
+	final_evictions_await(node);
 	return refusal;
 }
 

@@ -14,7 +14,7 @@
  * it. A later one copies the list, and must not write to these tables at all
  * (join/tables/own_tables.c).
  *
- * A closure never expires, because its closing node may have committed the command. Only a settled
+ * A closure never expires, because its closing node may have committed the command. Only a final
  * eviction ends it without a message.
  */
 #include "postgres.h"
@@ -52,7 +52,7 @@ enum
 #define MEMBER "(m.node_id || int4send(m.epoch))"
 #define MEMBER_IN(slot) "(SELECT " MEMBER " FROM replp2p.members m WHERE slot = " slot ")"
 #define SELF MEMBER_IN("0")
-/* SQL: changes of the member m can still arrive. $1 is settled_members(). */
+/* SQL: changes of the member m can still arrive. $1 is final_members(). */
 #define CAN_SEND "m.slot >= 0 AND m.status <> 'left' AND " MEMBER " <> ALL ($1)"
 
 #define TABLES_WHERE(condition) \
@@ -66,7 +66,7 @@ static List *oids_find(RpStatement *query, const RpArg *args, int nargs);
 static void message_send(char kind, const char *fields, RpArg arg);
 static void tables_insert(int slot, int64 serial, const List *tables);
 static void tables_delete(int slot);
-static RpArg settled_members(RpNode *node);
+static RpArg final_members(RpNode *node);
 
 List *
 rp_closed_tables(RpClosed which)
@@ -229,39 +229,39 @@ rp_closed_tables_writers(RpNode *node)
 										" WHERE holder = " SELF " AND " MEMBER
 										" <> ALL (confirmed_by)) ORDER BY node_name",
 								SPI_OK_SELECT, .is_generic = true};
-	RpArg settled = settled_members(node);
+	RpArg members = final_members(node);
 
-	return oids_find(&query, &settled, 1);
+	return oids_find(&query, &members, 1);
 }
 
 List *
 rp_other_writers(RpNode *node)
 {
 	static RpStatement query = {WRITERS " ORDER BY node_name", SPI_OK_SELECT, .is_generic = true};
-	RpArg settled = settled_members(node);
+	RpArg members = final_members(node);
 
-	return oids_find(&query, &settled, 1);
+	return oids_find(&query, &members, 1);
 }
 
 bool
 rp_closed_tables_abandon(RpNode *node)
 {
-	RpArg settled = settled_members(node);
+	RpArg members = final_members(node);
 
 	return rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE holder NOT IN"
 							  " (SELECT " MEMBER " FROM replp2p.members m WHERE " CAN_SEND ")",
-							  SPI_OK_DELETE, &settled, 1) > 0;
+							  SPI_OK_DELETE, &members, 1) > 0;
 }
 
 /* Return the former members whose last transaction is applied here, as bytea[]. */
 static RpArg
-settled_members(RpNode *node)
+final_members(RpNode *node)
 {
 	ArrayBuildState *array = initArrayResult(BYTEAOID, CurrentMemoryContext, false);
 	const P2pTurnFacts *facts = &node->schema->facts;
 
 	LWLockAcquire(&node->schema->lock, LW_SHARED);
-	for (uint32 i = 0; i < facts->nmembers && facts->is_settled; i++)
+	for (uint32 i = 0; i < facts->nmembers && facts->evictions_are_final; i++)
 	{
 		uint32 epoch = pg_hton32(facts->members[i].origin.epoch);
 		uint8 bytes[P2P_ID_SIZE + sizeof(epoch)];

@@ -52,7 +52,7 @@ static List *indexes_read(const RpSchemaEntry *entry, Oid table);
 static bool columns_exist(const IndexStmt *index, Oid table);
 static Oid index_make(Oid table, IndexStmt *statement);
 static void index_remove(Oid index);
-static void rows_settle(RpApplyTransaction *txn, RpOpenRelation *open);
+static void rows_resolve(RpApplyTransaction *txn, RpOpenRelation *open);
 
 bool
 rp_duplicates_help(Node *statement, int sqlerrcode)
@@ -100,7 +100,7 @@ table_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry, Oid table)
 
 	if (open != NULL) /* otherwise the table is not replicated, and the command will fail again */
 	{
-		rows_settle(txn, open);
+		rows_resolve(txn, open);
 		rp_relation_close(open);
 		rp_triggers_fire();
 	}
@@ -242,7 +242,7 @@ index_remove(Oid index)
 
 /* Let conflict/unique.c check each row of the table, as the table's owner. */
 static void
-rows_settle(RpApplyTransaction *txn, RpOpenRelation *open)
+rows_resolve(RpApplyTransaction *txn, RpOpenRelation *open)
 {
 	MemoryContext memory =
 		AllocSetContextCreate(CurrentMemoryContext, "replp2p duplicates", ALLOCSET_DEFAULT_SIZES);
@@ -258,7 +258,7 @@ rows_settle(RpApplyTransaction *txn, RpOpenRelation *open)
 	{
 		CHECK_FOR_INTERRUPTS();
 		rp_owner_next();
-		rp_unique_settle_row(txn, open, row->tts_tid);
+		rp_unique_resolve_row(txn, open, row->tts_tid);
 		ResetPerTupleExprContext(open->estate);
 		MemoryContextReset(memory);
 	}

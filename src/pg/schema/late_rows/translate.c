@@ -108,8 +108,8 @@ static int nchanges = 0;
  * The applied vector at the time when all schema changes were stable. They are forgotten once this
  * vector is stable.
  */
-static P2pVector settle_at;
-static bool settling = false;
+static P2pVector forget_at;
+static bool has_forget_at = false;
 static bool rewrites_known = true; /* the key index has the versions of rewritten tables */
 /* the transaction that put them there, if they must be indexed again after it */
 static TransactionId indexed_in = InvalidTransactionId;
@@ -229,7 +229,7 @@ changes_load(void)
 	}
 	nchanges = (int) n;
 	rp_catalog_close(&catalog);
-	settling = false;
+	has_forget_at = false;
 	indexed_in = InvalidTransactionId;
 	keys_known = n == 0;
 	rp_keyindex_rewrites_forget();
@@ -711,15 +711,15 @@ rp_translate_upkeep(bool may_forget)
 		changes_load();
 	if (nchanges > 0 && may_forget && changes_are_stable(&stable))
 	{
-		if (!settling)
+		if (!has_forget_at)
 		{
-			rp_vector_applied(node, &settle_at);
-			settling = true;
+			rp_vector_applied(node, &forget_at);
+			has_forget_at = true;
 		}
-		else if (p2p_vector_covers(&stable, &settle_at))
+		else if (p2p_vector_covers(&stable, &forget_at))
 		{
 			changes_forget();
-			rp_log_forget(&settle_at);
+			rp_log_forget(&forget_at);
 		}
 	}
 	last_us = rp_monotonic_us();

@@ -60,7 +60,7 @@ rp_turn_leaders_are_applied(RpNode *node)
 		const RpMember *member = &node->members[slot];
 
 		if (member->status == RP_MEMBER_ADMITTED ||
-			(member->status == RP_MEMBER_EVICTED && !rp_evict_is_settled(node)))
+			(member->status == RP_MEMBER_EVICTED && !rp_evictions_are_final(node)))
 			are_applied &= rp_origin_progress(node, slot).applied_seq >=
 						   p2p_vector_get(&outcome->record.config.cuts, &member->origin);
 	}
@@ -231,7 +231,8 @@ owner_consider(TurnView *view, const P2pOrigin *origin)
 {
 	const P2pTurnMember *member = origin != NULL ? member_find(&view->facts, origin) : NULL;
 
-	if (view->owner == NULL && member != NULL && !(member->is_gone && view->facts.is_settled))
+	if (view->owner == NULL && member != NULL &&
+		!(member->is_gone && view->facts.evictions_are_final))
 		view->owner = member;
 }
 

@@ -13,7 +13,7 @@
  * Its P2pTurn is in shared memory, because transactions can be in the turn while it restarts.
  *
  * The turn log and the members must be of the same moment. An end can name a member that is not
- * loaded yet, and a settled eviction is of use only with all commands of that member. So a step is
+ * loaded yet, and a final eviction is of use only with all commands of that member. So a step is
  * left out if either has a commit that is not loaded. That commit wakes this worker again.
  */
 #include "postgres.h"
@@ -42,7 +42,7 @@ static P2pTurnMessage heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is kn
 static P2pTurnFacts facts;
 static int slots[RP_MAX_MEMBERS];               /* of facts.members */
 static uint64 turn_log_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.turn_log */
-static bool is_settled = false;                 /* the incarnation of this node */
+static bool is_established = false;             /* the incarnation of this node */
 static bool is_step_owed = true;
 static int64 due_us = RP_NO_DEADLINE;
 
@@ -130,9 +130,9 @@ may_vote(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	may &=
 		(node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) && !state->is_damaged;
-	is_settled = node->members[RP_SELF].incarnation.stage == P2P_INCARNATION_SETTLED;
+	is_established = node->members[RP_SELF].incarnation.stage == P2P_INCARNATION_ESTABLISHED;
 	LWLockRelease(&node->lock);
-	may = may && (is_settled || !rp_any_member_connected(node));
+	may = may && (is_established || !rp_any_member_connected(node));
 	if (!may && state->is_voting)
 	{
 		LWLockAcquire(&state->lock, LW_EXCLUSIVE);
@@ -172,7 +172,7 @@ members_read(RpNode *node)
 	LWLockAcquire(&node->lock, LW_SHARED);
 	is_current = pg_atomic_read_u64(&node->wanted_generation) == node->loaded_generation;
 	facts.self = node->members[RP_SELF].origin;
-	facts.is_settled = rp_evict_was_settled(node);
+	facts.evictions_are_final = rp_evictions_were_final(node);
 	LWLockAcquire(&node->contacts->lock, LW_SHARED);
 	for (int slot = 0; slot < node->nmembers; slot++)
 	{
@@ -243,7 +243,7 @@ messages_take(RpSchemaState *state)
 		const P2pTurnMessage *turn_message = &heard[slots[i]];
 
 		/* the first turn has the number 1, so a member with 0 has not taken a step yet */
-		if (is_settled && turn_message->next.count > 0)
+		if (is_established && turn_message->next.count > 0)
 			p2p_turn_hear(&state->turn, &facts, &member->origin, turn_message);
 		if (member->is_alive && !member->is_gone)
 		{
