@@ -210,7 +210,7 @@ sub group
 }
 
 # Wait until a node knows that no node has the turn for schema changes, and that all members vote.
-# Each turn ends with a transaction of its holder, a second after its last command.
+# Each turn ends with a transaction of its owner, a second after its last command.
 sub turn_is_free
 {
 	my ($self, $name) = @_;

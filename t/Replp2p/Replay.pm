@@ -381,13 +381,13 @@ SQL
 sub _differences
 {
 	my (%lists) = @_;
-	my %holders;
+	my %nodes_with;
 
 	foreach my $name (keys %lists)
 	{
-		push @{ $holders{$_} }, $name foreach uniq @{ $lists{$name} };
+		push @{ $nodes_with{$_} }, $name foreach uniq @{ $lists{$name} };
 	}
-	return map { "only on @{ $holders{$_} }: $_" } grep { @{ $holders{$_} } == 1 } sort keys %holders;
+	return map { "only on @{ $nodes_with{$_} }: $_" } grep { @{ $nodes_with{$_} } == 1 } sort keys %nodes_with;
 }
 
 sub _nodes_compare

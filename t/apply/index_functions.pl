@@ -86,13 +86,13 @@ cases([qw(a b)],
 		$g->ddl($index);
 
 		# Another role adds a function that fits better, while apply is in the caller.
-		my $holder = $g->node('b')->background_psql('postgres');
-		$holder->query_safe('SELECT pg_advisory_lock(1)');
+		my $blocker = $g->node('b')->background_psql('postgres');
+		$blocker->query_safe('SELECT pg_advisory_lock(1)');
 		$g->sql('a', 'INSERT INTO price VALUES (1)');
 		$g->eventually('b', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'advisory'}) or die;
 		$g->ddl_alone($_, q{SET ROLE rival; CREATE FUNCTION tax(int) RETURNS int LANGUAGE plpgsql
 			AS $$BEGIN RAISE LOG 'taken over from %', current_user; RETURN 1; END$$}) foreach qw(a b);
-		$holder->quit;
+		$blocker->quit;
 		my $cure = qr/(ALTER FUNCTION public\.gross\(integer\) SET search_path = public, pg_temp;)/;
 		ok($g->wait_until(sub { $g->sql('b', 'SELECT error_hint FROM replp2p.failed_changes') =~ $cure }),
 			'the failed change names the cure');

@@ -26,14 +26,14 @@ cases([qw(a b)],
 		$g->sync;
 		$g->same('t', 'it is applied after a restart, once it can be');
 
-		my $holder = $g->client('b', '', 'psql', '-XAtq', '-c', 'BEGIN', '-c', 'SELECT FROM t WHERE id = 1 FOR UPDATE',
+		my $blocker = $g->client('b', '', 'psql', '-XAtq', '-c', 'BEGIN', '-c', 'SELECT FROM t WHERE id = 1 FOR UPDATE',
 			'-c', 'SELECT pg_sleep(600)');
 		$g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity WHERE query ~ '^SELECT pg_sleep'");
 		$g->sql('a', "INSERT INTO t VALUES (3, 'three'); UPDATE t SET v = 'last' WHERE id = 1");
 		ok($g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity
 			WHERE backend_type = 'replp2p apply' AND wait_event_type = 'Lock'"), 'a change waits for a client');
 		$g->restart('b', 'fast');
-		$holder->{handle}->finish;
+		$blocker->{handle}->finish;
 		$g->up('b');
 		$g->sync;
 		$g->same('t', 'it is applied after a restart in the middle');

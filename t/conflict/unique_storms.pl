@@ -58,13 +58,13 @@ cases([qw(a b c)], { conf => "deadlock_timeout = 100ms\n" },
 		# Return one line for each row that only some nodes have, with the names of these nodes.
 		my sub differences
 		{
-			my %holders;
+			my %nodes_with;
 
 			foreach my $name (@nodes)
 			{
-				push @{ $holders{$_} }, $name foreach split /\n/, $g->sql($name, $state);
+				push @{ $nodes_with{$_} }, $name foreach split /\n/, $g->sql($name, $state);
 			}
-			return join "\n", map { "@{ $holders{$_} }: $_" } grep { @{ $holders{$_} } != @nodes } sort keys %holders;
+			return join "\n", map { "@{ $nodes_with{$_} }: $_" } grep { @{ $nodes_with{$_} } != @nodes } sort keys %nodes_with;
 		}
 
 		# Test that all nodes end the same, with correct displaced rows.

@@ -128,15 +128,15 @@ cases([qw(a b)],
 
 		$g->eventually('a', $link, 'f|t') or die 'no link';
 		my $gossip = $g->pid('a', 'gossip');
-		my $holder = $g->node('a')->background_psql('postgres');
+		my $blocker = $g->node('a')->background_psql('postgres');
 
 		# The next worker reads this table before it opens a link.
-		$holder->query_safe("BEGIN; LOCK replp2p.members; SELECT pg_terminate_backend($gossip, 60000)");
+		$blocker->query_safe("BEGIN; LOCK replp2p.members; SELECT pg_terminate_backend($gossip, 60000)");
 		$g->sql('a', q{ALTER SYSTEM SET replp2p.unreachable_peers = 'b'});
 		$g->sql('a', 'SELECT pg_reload_conf()');
 		$g->eventually('a', 'SHOW replp2p.unreachable_peers', 'b') or die 'no reload';
 		$g->sql('a', q{SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE backend_type = 'replp2p gossip'});
-		$holder->quit;
+		$blocker->quit;
 		ok($g->eventually('a', $link, 't|f'), 'a link that was cut between two workers is not shown as connected');
 	});
 

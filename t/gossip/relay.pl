@@ -76,16 +76,16 @@ sub batches
 	return \%batches;
 }
 
-# Test that the batches which `holder` stores of an origin have the origin's own bytes, from seq on.
+# Test that the batches which `receiver` stores of an origin have the origin's own bytes, from seq on.
 sub verbatim
 {
-	my ($origin, $holder, $seq) = @_;
+	my ($origin, $receiver, $seq) = @_;
 	my $own = batches($origin, $origin);
-	my $stored = batches($holder, $origin);
+	my $stored = batches($receiver, $origin);
 	my @keys = grep { $_ >= $seq } sort { $a <=> $b } keys %$own;
 	my @different = grep { ($stored->{$_} // '') ne $own->{$_} } @keys;
 
-	ok(@keys > 1 && !@different, "$holder stores the very bytes of $origin (" . @keys . ' batches)')
+	ok(@keys > 1 && !@different, "$receiver stores the very bytes of $origin (" . @keys . ' batches)')
 	  or diag("different: @different");
 }
 

@@ -76,7 +76,7 @@ cases([],
 		$g->sql('b', 'CREATE ROLE nobody LOGIN; CREATE EXTENSION IF NOT EXISTS replp2p');
 
 		# Run statements as nobody, and leave the transaction open. Return the session and its PID.
-		my sub holder
+		my sub blocker
 		{
 			my ($name, $sql) = @_;
 			my $session = $g->node($name)->background_psql('postgres', extra_params => [ '-U', 'nobody' ]);
@@ -92,7 +92,7 @@ cases([],
 			ok($g->eventually($name, "SELECT count(*) > 0 FROM replp2p.health() WHERE detail ~ 'process $pid\\M'"), $what);
 		}
 
-		my ($with_xid, $pid) = holder('b', 'SELECT txid_current()');
+		my ($with_xid, $pid) = blocker('b', 'SELECT txid_current()');
 
 		unlike($g->sql_as('postgres', 'b', sprintf(q{SET statement_timeout = '%d s'; SELECT replp2p.join_group('b', '%s', '%s')},
 					$PostgreSQL::Test::Utils::timeout_default, $g->dsn_of('b'), $g->sql('a', 'SELECT replp2p.create_invite()'))),
@@ -102,8 +102,8 @@ cases([],
 		$g->ready('b');
 
 		$g->sql_as('postgres', 'b', 'GRANT INSERT ON t TO nobody');
-		my ($temporary) = holder('b', 'CREATE TEMP TABLE x (i int PRIMARY KEY); INSERT INTO x VALUES (1)');
-		(my $writer, $pid) = holder('b', 'INSERT INTO t VALUES (2)');
+		my ($temporary) = blocker('b', 'CREATE TEMP TABLE x (i int PRIMARY KEY); INSERT INTO x VALUES (1)');
+		(my $writer, $pid) = blocker('b', 'INSERT INTO t VALUES (2)');
 
 		$g->sql('b', 'SELECT replp2p.leave_group()');
 		names('b', $pid, 'health() names the writer for which a leave waits');

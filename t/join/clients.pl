@@ -32,15 +32,15 @@ cases([],
 			$g->sql('a', 'SELECT replp2p.create_invite()'));
 		$g->stopped_at('b', 'join_after_piece');
 		my $reader = session_of_eve('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s');
-		my $holder = session_of_eve('BEGIN; PREPARE p AS DELETE FROM docs_id_seq');
-		my $pid = $holder->query_safe('SELECT pg_backend_pid()');
+		my $blocker = session_of_eve('BEGIN; PREPARE p AS DELETE FROM docs_id_seq');
+		my $pid = $blocker->query_safe('SELECT pg_backend_pid()');
 		kill 'CONT', $g->pid('b', 'join');
 
 		ok($g->eventually('b', "SELECT count(*) > 0 FROM replp2p.health() h WHERE h::text ~ 'process $pid'"),
 			'health() names a lock that holds up the join');
 		$g->set('b', 'replp2p.blocker_timeout', '100ms');
 		ok($g->eventually('b', "SELECT count(*) = 0 FROM pg_stat_activity WHERE pid = $pid"), 'its idle session is terminated');
-		$holder->{run}->kill_kill;
+		$blocker->{run}->kill_kill;
 		$g->ready('b');
 
 		is(scalar $reader->query('TABLE shown'), '', 'a snapshot with half of the copy shows nothing');
@@ -105,11 +105,11 @@ cases([],
 		$g->add_cluster('b', conf => 'max_prepared_transactions = 2');
 		is($g->sql('b', $prepare), '', 'a database without a group accepts it');
 		my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
-		my $holder = $g->node('a')->background_psql('postgres');
-		$holder->query_safe('BEGIN; LOCK t');
+		my $blocker = $g->node('a')->background_psql('postgres');
+		$blocker->query_safe('BEGIN; LOCK t');
 		$g->sql('b', sprintf q{SELECT replp2p.join_group('b', $d$%s$d$, '%s')}, $g->dsn_of('b'), $invite);
 		like(eval { $g->sql('b', $prepare) } // $@, qr/does not accept writes/, 'a node that joins refuses it');
-		$holder->quit;
+		$blocker->quit;
 		$g->ready('b');
 		is($g->sql('b', $prepare), '', 'without a leader, it is accepted afterwards');
 	},
@@ -122,24 +122,24 @@ cases([],
 		$g->sql('a', 'CREATE VIEW early AS SELECT; CREATE VIEW late AS SELECT; CREATE TABLE t (id int)');
 
 		# Neither a holder nor a waiter of this lock has a transaction ID, so create_group() does not wait for them.
-		my (%holders, %commands);
+		my (%blockers, %commands);
 		foreach my $name ('early', 'late')
 		{
-			$holders{$name} = $g->node('a')->background_psql('postgres');
-			$holders{$name}->query_safe("BEGIN; LOCK $name IN SHARE MODE");
+			$blockers{$name} = $g->node('a')->background_psql('postgres');
+			$blockers{$name}->query_safe("BEGIN; LOCK $name IN SHARE MODE");
 			$commands{$name} = $g->psql('a', "COMMENT ON VIEW $name IS '$name';\n");
 		}
-		$holders{late}->query_safe('LOCK t IN SHARE MODE; SET client_min_messages = error; DROP TABLE IF EXISTS t_does_not_exist');
+		$blockers{late}->query_safe('LOCK t IN SHARE MODE; SET client_min_messages = error; DROP TABLE IF EXISTS t_does_not_exist');
 		$commands{index} = $g->psql('a', "CREATE UNIQUE INDEX CONCURRENTLY i ON t (id);\n");
 		$g->eventually('a', 'SELECT count(*) = 3 FROM pg_locks WHERE NOT granted') or die;
 		$g->sql('a', sprintf(q{SELECT replp2p.create_group('a', '%s')}, $g->dsn_of('a')));
 		$g->ready('a');
 
-		$holders{early}->quit;
+		$blockers{early}->quit;
 		ok($g->succeeded($commands{early}), 'it commits while the node is alone');
 		$g->join('b', 'a');
-		$holders{late}->query_safe('COMMIT');
-		$holders{late}->quit;
+		$blockers{late}->query_safe('COMMIT');
+		$blockers{late}->quit;
 		$commands{$_}{handle}->finish foreach 'late', 'index';
 		like($commands{late}{output}, qr/began before this database was in its group/, 'and fails afterwards');
 		is($g->sql($_, q{SELECT obj_description('early'::regclass), obj_description('late'::regclass)}), 'early|',

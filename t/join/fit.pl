@@ -117,15 +117,15 @@ is(objection('disk_space') . objection('sponsor'), '', 'otherwise the disk and t
 # The join is stopped at the end of its first and its last transaction.
 #
 my $locks = q{SELECT count(DISTINCT (relation, classid, objid)) FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE backend_type = 'replp2p join'};
-my $holder = $joiner->background_psql('postgres');
-$g->set('b', 'replp2p.blocker_timeout', 0);    # the holder is idle for as long as the schema takes
+my $blocker = $joiner->background_psql('postgres');
+$g->set('b', 'replp2p.blocker_timeout', 0);    # the blocker is idle for as long as the schema takes
 $g->set('b', 'replp2p.crash_point', 'stop:join_before_commit');
 $g->sql('b', "SELECT replp2p.join_group('b', '" . $g->dsn_of('b') . "', '$invite')");
-$holder->query_safe('BEGIN; LOCK replp2p.aside_tables IN SHARE MODE');
+$blocker->query_safe('BEGIN; LOCK replp2p.aside_tables IN SHARE MODE');
 ok($g->eventually('b', q{SELECT count(*) > 0 FROM pg_locks WHERE NOT granted AND relation = 'replp2p.aside_tables'::regclass}),
 	'the join has created the schema');
 cmp_ok($g->sql('b', $locks), '<', $TABLES + 100, '... and needs few locks for that');
-$holder->quit;
+$blocker->quit;
 my $worker = $g->stopped_at('b', 'join_before_commit');
 cmp_ok($g->sql('b', $locks), '<', 2 * $TABLES + 200, 'in the end, it has a lock for each table and sequence');
 $g->set('b', 'replp2p.crash_point', undef);

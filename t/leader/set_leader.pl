@@ -97,7 +97,7 @@ $g->sql('a', $insert);
 like(refusal($g, 'a', q{SELECT replp2p.set_leader('b')}), qr/far behind/, 'a node that is behind cannot lead');
 $lock->query_safe('ROLLBACK; BEGIN; SELECT FROM item');
 $g->sync;
-my $holder = $g->psql('a', "SELECT pg_advisory_lock(1), pg_sleep(3600);\n");
+my $blocker = $g->psql('a', "SELECT pg_advisory_lock(1), pg_sleep(3600);\n");
 $g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE locktype = 'advisory' AND objid = 1});
 $id = $g->sql('a', q{BEGIN; SELECT max(nextval('item_id_seq')) FROM generate_series(1, 2000); ROLLBACK});
 $g->sql('a', "INSERT INTO item VALUES ($id)");
@@ -106,7 +106,7 @@ my $peers = $g->sql('a', q{SELECT array_agg(pid) FROM pg_stat_activity WHERE app
 ok(eval { push @idle, idle(q{LISTEN news; SELECT replp2p.set_leader('b')}) }, 'the session that moves the leader gets its answer');
 ok($g->eventually('a', q{SELECT count(*) FROM pg_stat_activity WHERE application_name = 'idle'}, 0), 'it ends, like all idle ones');
 is($g->sql('a', "SELECT array_agg(pid) \@> '$peers' FROM pg_stat_activity"), 't', 'those of peers stay');
-is($g->succeeded($holder), 0, 'a move ends the sessions of the former leader');
+is($g->succeeded($blocker), 0, 'a move ends the sessions of the former leader');
 all_follow($g);
 is($modes->(), 'f|on t|off f|on', 'the leader has moved');
 is(chosen(), 'b a a', 'libpq follows it');

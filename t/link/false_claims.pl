@@ -69,12 +69,12 @@ cases([],
 		my $invite = $g->sql('a', 'SELECT replp2p.create_invite()');
 		$g->sql('a', 'DELETE FROM replp2p.invites WHERE used_at IS NULL');
 		$g->add_cluster('c');
-		my $holder = $g->node('a')->background_psql('postgres');
-		$holder->query_safe(q{BEGIN; SELECT replp2p.set_node_role('b', 'read_only')});
+		my $blocker = $g->node('a')->background_psql('postgres');
+		$blocker->query_safe(q{BEGIN; SELECT replp2p.set_node_role('b', 'read_only')});
 		like($g->sql_as($g->sql('c', 'SELECT current_user'), 'c',
 			sprintf("SELECT replp2p.join_group('c', '%s', '%s')", $g->dsn_of('c'), $invite)),
 			qr/invite was not created/, 'a request without a valid invite is refused before the list of members is locked');
-		$holder->quit;
+		$blocker->quit;
 
 		my sub message { return $_[0] . pack('N', 4 + length $_[1]) . $_[1] }
 

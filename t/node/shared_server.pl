@@ -156,13 +156,13 @@ cases([],
 		}
 
 		# a client on b locks the row for longer than any timeout, and apply waits for it
-		my $holder = $g->client('b', '', 'psql', '-XAtq', '-c', 'BEGIN', '-c', 'SELECT FROM t WHERE id = 1 FOR UPDATE',
+		my $blocker = $g->client('b', '', 'psql', '-XAtq', '-c', 'BEGIN', '-c', 'SELECT FROM t WHERE id = 1 FOR UPDATE',
 			'-c', 'SELECT pg_sleep(2)', '-c', 'COMMIT');
 		$g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity WHERE query ~ '^SELECT pg_sleep'");
 		$g->sql('a', "UPDATE t SET v = 'changed' WHERE id = 1");
 		ok($g->eventually('b', "SELECT count(*) > 0 FROM pg_stat_activity
 			WHERE backend_type = 'replp2p apply' AND wait_event_type = 'Lock'"), 'apply waits for a client');
-		is($g->succeeded($holder), 1, 'the client ends');
+		is($g->succeeded($blocker), 1, 'the client ends');
 
 		# changes that come one by one are the rows of one statement
 		PostgreSQL::Test::Utils::append_to_file("$PostgreSQL::Test::Utils::tmp_check/trickle.sql",

@@ -264,14 +264,14 @@ cases([],
 		my sub during_join
 		{
 			my ($name, $call, $code) = @_;
-			my $holder = $g->node($name)->background_psql('postgres');
+			my $blocker = $g->node($name)->background_psql('postgres');
 
-			$holder->query_safe('SELECT pg_advisory_lock(7)');
+			$blocker->query_safe('SELECT pg_advisory_lock(7)');
 			$g->sql($name, $call);
 			$g->eventually($name, q{SELECT count(*) > 0 FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted})
 			  or die 'it does not wait';
 			$code->();
-			$holder->quit;
+			$blocker->quit;
 			$g->ready($name);
 		}
 

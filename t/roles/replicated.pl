@@ -209,8 +209,8 @@ is(sql('b', q{SELECT rolconfig, acts(1), ARRAY(SELECT proconfig::text FROM pg_pr
 # No password is shown.
 #
 
-my $holder = $server{b}->background_psql('shop');
-$holder->query_safe('BEGIN; SET LOCAL replp2p.replicate_roles = off; ALTER ROLE bo CONNECTION LIMIT 5');
+my $blocker = $server{b}->background_psql('shop');
+$blocker->query_safe('BEGIN; SET LOCAL replp2p.replicate_roles = off; ALTER ROLE bo CONNECTION LIMIT 5');
 sql('a', q{SET SESSION AUTHORIZATION bo; ALTER ROLE bo PASSWORD 'tenth secret'});
 ok(soon('b', q{SELECT count(*) = 1 FROM replp2p.failed_changes}), 'a command waits for a lock');
 foreach my $name (qw(a b))
@@ -218,7 +218,7 @@ foreach my $name (qw(a b))
 	unlike(sql($name, 'TABLE replp2p.schema_changes; TABLE replp2p.failed_changes; TABLE replp2p.conflicts; SELECT * FROM replp2p.health()'),
 		qr/secret|SCRAM-SHA/, "no view shows a password or a verifier: $name");
 }
-$holder->quit;
+$blocker->quit;
 unlike(slurp_file($server{b}->logfile), qr/secret|SCRAM-SHA/, 'nor does the log');
 unlike(sql('a', 'TABLE replp2p.schema_log'), qr/secret/, 'and no password is stored');
 

@@ -52,7 +52,7 @@ cases([qw(a b c)], { schema => $schema },
 		}
 	},
 
-	'The holder waits for an open transaction of a writer, but not for ever' => sub {
+	'The closing node waits for an open transaction of a writer, but not for ever' => sub {
 		my ($g) = @_;
 		my $writer = begun($g, 'b', 'INSERT INTO t VALUES (1)');
 
@@ -124,7 +124,7 @@ cases([qw(a b c)], { schema => $schema },
 		ends_well($g);
 	},
 
-	'Without a member, nothing is closed, and the eviction of a holder opens its tables' => sub {
+	'Without a member, nothing is closed, and the eviction of a closing node opens its tables' => sub {
 		my ($g) = @_;
 
 		$g->node('c')->stop;
@@ -138,7 +138,7 @@ cases([qw(a b c)], { schema => $schema },
 		my $writer = waiting($g, 'b', 'INSERT INTO t VALUES (1)');
 		$g->node('c')->stop('immediate');
 		eval { $migration->quit };
-		ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /cannot write, because node \W?c/ }), 'health() names the holder');
+		ok($g->wait_until(sub { $g->findings('b', 'schema') =~ /cannot write, because node \W?c/ }), 'health() names the closing node');
 		$g->sql('a', q{SELECT replp2p.evict_node('c')});
 		ok($g->succeeded($writer), 'the writer continues');
 

@@ -40,10 +40,10 @@ sub goes_on
 $g->sql('b', 'SELECT replp2p.pause_apply()');
 $g->sql('a', 'CREATE TABLE noted (id int PRIMARY KEY); ALTER TABLE noted ADD v int; ALTER TABLE noted RENAME TO renamed');
 $g->eventually('a', 'SELECT count(*) = 2 FROM replp2p.table_changes WHERE seq IS NOT NULL');
-my $holder = $g->node('a')->background_psql('postgres');
-$holder->query('BEGIN; SELECT FROM replp2p.table_changes FOR UPDATE');
+my $blocker = $g->node('a')->background_psql('postgres');
+$blocker->query('BEGIN; SELECT FROM replp2p.table_changes FOR UPDATE');
 ok(eval { $g->sql('a', q{SET lock_timeout = '5 s'; DROP TABLE renamed}); 1 }, 'DROP TABLE locks no row that apply can lock');
-$holder->quit;
+$blocker->quit;
 $g->sql('b', 'SELECT replp2p.resume_apply()');
 
 #

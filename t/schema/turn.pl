@@ -48,7 +48,7 @@ cases([qw(a b c)], { schema => $schema },
 
 		refused($g, 'b', qr/55P03: node "a" is changing the schema\nDETAIL:  The session with PID $pid there/,
 			'after its timeout, the error names the session');
-		is($g->sql('b', 'SELECT holder, voters::text[] @> $${a,b,c}$$ FROM replp2p.schema_turn'), 'a|t', 'a view shows the holder');
+		is($g->sql('b', 'SELECT holder, voters::text[] @> $${a,b,c}$$ FROM replp2p.schema_turn'), 'a|t', 'a view shows the owner');
 		unlike(with_short_timeout($g, 'b', <<~'SQL'), qr/ERROR/, 'what is no schema change of the group needs no turn');
 			DROP TABLE IF EXISTS nosuch, nor.this; DROP TYPE IF EXISTS nosuch; DROP FUNCTION IF EXISTS nosuch;
 			CREATE TABLE IF NOT EXISTS t (id int); CREATE TABLE IF NOT EXISTS t AS SELECT 1; CREATE SCHEMA IF NOT EXISTS public;
@@ -98,7 +98,7 @@ cases([qw(a b c)], { schema => $schema },
 		$g->turn_is_free('a');
 		my $before = $g->sql('a', $turn);
 		$g->sql('a', 'COMMENT ON TABLE t IS $$x$$;' x 40);
-		cmp_ok($g->sql('a', $turn), '<=', $before + 5, 'the turn stays with its holder');
+		cmp_ok($g->sql('a', $turn), '<=', $before + 5, 'the turn stays with its owner');
 	},
 
 	'Nothing passes a command that fails, and a node that skips it gets no turn until it is verified' => sub {
@@ -159,7 +159,7 @@ cases([qw(a b c)], { schema => $schema },
 		$g->restart('b', 'immediate');
 		$g->set('a', 'replp2p.unreachable_peers', undef);
 		refused($g, $_, $lost, "$_ gets no turn") foreach 'b', 'a';
-		like($g->findings('a', 'schema'), qr/node "c" has the turn/, 'health() names the holder');
+		like($g->findings('a', 'schema'), qr/node "c" has the turn/, 'health() names the owner');
 		$g->node('c')->start;
 		$g->set($_, 'replp2p.unreachable_peers', undef) foreach 'b', 'c';
 		$g->sql('a', q{SET replp2p.ddl_lock_timeout = '10min'; ALTER TABLE t RENAME first TO second});
@@ -191,12 +191,12 @@ cases([qw(a b)], { schema => $schema },
 		}
 	},
 
-	'Of two nodes, the last holder can go on alone, and so can the one that stays when the other is stopped' => sub {
+	'Of two nodes, the last owner can go on alone, and so can the one that stays when the other is stopped' => sub {
 		my ($g) = @_;
 		my $tie_breaker = 'SELECT tie_breaker FROM replp2p.schema_turn WHERE holder IS NULL';
 
 		$g->sql('b', 'ALTER TABLE t ADD first int');
-		ok($g->eventually('a', $tie_breaker, 'b'), 'the last holder breaks a tie');
+		ok($g->eventually('a', $tie_breaker, 'b'), 'the last owner breaks a tie');
 		$g->set('a', 'replp2p.unreachable_peers', 'b');
 		refused($g, 'a', qr/too few nodes can be reached\nDETAIL:.* missing: "b"/, 'the other one is refused');
 		$g->sql('b', 'ALTER TABLE t ADD second int');

@@ -171,15 +171,15 @@ cases([qw(a b)],
 			GRANT UPDATE ON ALL SEQUENCES IN SCHEMA public, closed TO eve; GRANT SELECT ON busy TO pg_monitor WITH GRANT OPTION;
 			SQL
 
-		my $holder = $g->node('b')->background_psql('postgres');
-		my $first = $holder->query_safe(q{SET ROLE eve; BEGIN; SELECT nextval('busy')});
+		my $blocker = $g->node('b')->background_psql('postgres');
+		my $first = $blocker->query_safe(q{SET ROLE eve; BEGIN; SELECT nextval('busy')});
 		$g->sql_as('eve', 'a', q{SELECT setval('busy', 900000)});
 		nothing_fails('setval() does not wait for the users of a sequence');
-		my $next = $holder->query_safe(q{SELECT nextval('busy')});
+		my $next = $blocker->query_safe(q{SELECT nextval('busy')});
 		cmp_ok($next, '>', 900000, 'they get a greater value');
 		is(($next - $first) % $g->sql('b', q{SELECT increment_by FROM pg_sequences WHERE sequencename = 'busy'}), 0,
 			'which belongs to their node');
-		$holder->quit;
+		$blocker->quit;
 
 		$g->sql_as('eve', 'a', q{SELECT setval('closed.t_id_seq', 5000), setval('of_predefined', 5000)});
 		nothing_fails('it needs no right of the owner');

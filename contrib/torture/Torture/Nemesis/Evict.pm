@@ -15,7 +15,7 @@ use parent 'Torture::Mishap';
 
 use Torture::Nemesis::Members;
 
-my $HOLDER = 'SELECT holder FROM replp2p.schema_turn';
+my $TURN_OWNER = 'SELECT holder FROM replp2p.schema_turn';
 
 sub name { 'evict' }
 sub lasts { 15 }
@@ -27,11 +27,11 @@ sub fault
 {
 	my ($self, $group) = @_;
 	my $kind = Torture::Nemesis::one_of('lost', 'cut off', 'running');
-	my ($holder, $cluster);
+	my ($owner, $cluster);
 
 	$group->without_faults(sub {
-		$holder = eval { $group->retry('no node has the turn', sub { $group->victim->value($HOLDER) }, 5) };
-		$cluster = $group->cluster($holder // '') // $group->victim;
+		$owner = eval { $group->retry('no node has the turn', sub { $group->victim->value($TURN_OWNER) }, 5) };
+		$cluster = $group->cluster($owner // '') // $group->victim;
 		$self->lose($group, $cluster, $kind);
 	});
 	$self->insist($group, 'evict', sub { evict($group, $cluster) }) if $kind ne 'running';
@@ -39,7 +39,7 @@ sub fault
 	$self->ready_await($group, $cluster);
 	$cluster->open_to_clients;
 	$group->without_faults(sub { $group->link_nodes($cluster->name) });
-	return $kind . ($holder ? ' in its turn' : '');
+	return $kind . ($owner ? ' in its turn' : '');
 }
 
 # Put an empty server in the place of a node.

@@ -19,10 +19,10 @@ sub fault
 	my $kind = Torture::Nemesis::one_of(qw(row table reader reader prepared));
 	my $leader = $group->next_leader or return undef;
 	my $next = Torture::Nemesis::one_of(grep { $_ != $leader } $group->clusters);
-	my $holder = $kind eq 'reader' ? $next : $leader;
-	my $session = eval { locks_take($holder, $kind) } or return undef;
+	my $blocker = $kind eq 'reader' ? $next : $leader;
+	my $session = eval { locks_take($blocker, $kind) } or return undef;
 
-	$self->log($group, "$kind on " . $holder->name);
+	$self->log($group, "$kind on " . $blocker->name);
 	if ($kind eq 'prepared')
 	{
 		die "a leader has prepared a transaction\n" if eval { $session->query(q{PREPARE TRANSACTION 'forgotten'}); 1 };
