@@ -312,7 +312,8 @@ nodes_yield(bool waits, int64 now_us)
 	{
 		RpNode *node = rp_node_at(i);
 
-		if (node == NULL || (!waits && node->progress->yields_to == 0) || !rp_yield_look(node))
+		if (node == NULL || (!waits && node->progress->yields_to == 0) ||
+			!rp_yields_to_update(node))
 			continue;
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 		rp_pollers_acknowledge(node);

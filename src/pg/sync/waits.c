@@ -31,17 +31,17 @@
 #define MAX_PROCESSES 64
 
 /* The commit to which each node yields, by the index of the node. */
-typedef struct Yielded
+typedef struct WaitingCommit
 {
 	const PGPROC *proc; /* NULL = none */
 	XLogRecPtr lsn;
-} Yielded;
+} WaitingCommit;
 
 typedef struct Search
 {
 	int n;
 	pid_t pids[MAX_PROCESSES];
-	Yielded found; /* the one with the least LSN */
+	WaitingCommit found; /* the one with the least LSN */
 } Search;
 
 static void
@@ -50,7 +50,7 @@ search_note(Search *search, const PGPROC *proc)
 	XLogRecPtr lsn = rp_commit_awaited_lsn(proc);
 
 	if (!XLogRecPtrIsInvalid(lsn) && (search->found.proc == NULL || lsn < search->found.lsn))
-		search->found = (Yielded) {proc, lsn};
+		search->found = (WaitingCommit) {proc, lsn};
 }
 
 /*
@@ -88,7 +88,7 @@ search_blockers(Search *search, pid_t pid)
 }
 
 /* Find the waiting commit that blocks the apply worker of a node. */
-static Yielded
+static WaitingCommit
 blocker_find(RpNode *node)
 {
 	Search search = {0};
@@ -117,22 +117,23 @@ blocker_find(RpNode *node)
 }
 
 bool
-rp_yield_look(RpNode *node)
+rp_yields_to_update(RpNode *node)
 {
-	static Yielded *yielded = NULL;
-	Yielded *current;
+	static WaitingCommit *blockers = NULL;
+	WaitingCommit *blocker;
 	P2pStamp before;
 	P2pStamp after = 0;
 
-	if (yielded == NULL)
-		yielded = MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(Yielded));
-	current = &yielded[node - rp_shared->nodes];
-	if (current->proc == NULL || rp_commit_awaited_lsn(current->proc) != current->lsn)
-		*current = blocker_find(node);
+	if (blockers == NULL)
+		blockers =
+			MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(WaitingCommit));
+	blocker = &blockers[node - rp_shared->nodes];
+	if (blocker->proc == NULL || rp_commit_awaited_lsn(blocker->proc) != blocker->lsn)
+		*blocker = blocker_find(node);
 
 	rp_progress_write_begin(node);
-	if (current->proc != NULL)
-		after = p2p_awaited_stamp(&node->progress->awaited, current->lsn);
+	if (blocker->proc != NULL)
+		after = p2p_awaited_stamp(&node->progress->awaited, blocker->lsn);
 	before = node->progress->yields_to;
 	node->progress->yields_to = after;
 	rp_progress_write_end(node);

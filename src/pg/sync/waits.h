@@ -14,6 +14,6 @@
  * waits for other members. Stores the stamp of that commit, or 0, in RpProgress.yields_to. Returns
  * whether the stored value has changed.
  */
-bool rp_yield_look(RpNode *node);
+bool rp_yields_to_update(RpNode *node);
 
 #endif /* RP_SYNC_WAITS_H */

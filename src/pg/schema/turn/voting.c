@@ -38,28 +38,28 @@
 /* A turn ends when no transaction has been in it for so long. */
 #define IDLE_US USECS_PER_SEC
 
-static P2pTurnMessage heard[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
+static P2pTurnMessage last_messages[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
 static P2pTurnFacts facts;
 static int slots[RP_MAX_MEMBERS];               /* of facts.members */
 static uint64 turn_log_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.turn_log */
 static bool is_established = false;             /* the incarnation of this node */
-static bool is_step_owed = true;
+static bool must_retry_step = true;
 static int64 due_us = RP_NO_DEADLINE;
 
 static bool has_work(RpNode *node);
 static bool may_vote(RpNode *node);
-static void turn_log_follow(RpNode *node);
+static void turn_log_load(RpNode *node);
 static bool members_read(RpNode *node);
 static bool turn_advance(RpNode *node, P2pTurnEnd *end);
 static void messages_take(RpSchemaState *state);
 static void waiters_admit(RpSchemaState *state);
-static bool message_make(RpSchemaState *state);
+static bool own_message_update(RpSchemaState *state);
 static void end_commit(const P2pTurnEnd *end);
 
 void
 rp_turn_voting_hear(int slot, const P2pTurnMessage *turn_message)
 {
-	heard[slot] = *turn_message;
+	last_messages[slot] = *turn_message;
 }
 
 int64
@@ -74,30 +74,30 @@ rp_turn_voting_step(RpNode *node, bool is_due)
 	RpSchemaState *state = node->schema;
 	bool was_wanted = state->is_wanted;
 	P2pTurnEnd end;
-	bool is_news;
+	bool must_publish;
 
 	if (!is_due && !has_work(node))
 		return false;
 	due_us = RP_NO_DEADLINE;
-	is_step_owed = true;
+	must_retry_step = true;
 	if (!may_vote(node))
 		return false;
-	turn_log_follow(node);
+	turn_log_load(node);
 	if (!members_read(node) || !turn_advance(node, &end))
 		return false;
-	is_step_owed = false;
+	must_retry_step = false;
 	if (state->turn.is_dirty)
 	{
 		rp_votes_write(&state->turn.record);
 		state->turn.is_dirty = false;
 	}
 	/* the state also names the session for which another member waits */
-	is_news = message_make(state) || (facts.is_busy && state->is_wanted != was_wanted);
+	must_publish = own_message_update(state) || (facts.is_busy && state->is_wanted != was_wanted);
 	if (end.nvoters > 0)
 		end_commit(&end); /* the commit wakes this process for the next step */
 	if (is_due && state->is_wanted && facts.is_busy)
 		rp_blockers_schema_lock_wanted(node);
-	return is_news;
+	return must_publish;
 }
 
 /* Return whether a step can change something. Reads without a lock: each writer wakes gossip. */
@@ -106,7 +106,7 @@ has_work(RpNode *node)
 {
 	const volatile RpSchemaState *state = node->schema;
 
-	return is_step_owed || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
+	return must_retry_step || state->turn.phase != P2P_TURN_IDLE || state->nwaiting > 0 ||
 		   state->waits_since != state->turn_message.waits_since ||
 		   state->records != turn_log_records || rp_shutdown_has_begun() ||
 		   facts.retires != rp_is_in_maintenance(node);
@@ -121,30 +121,30 @@ static bool
 may_vote(RpNode *node)
 {
 	RpSchemaState *state = node->schema;
-	bool may = rp_node_faults(node) == 0 && pg_atomic_read_u32(&node->checked_by) != 0 &&
-			   pg_atomic_read_u32(&node->leaves) == 0;
+	bool is_allowed = rp_node_faults(node) == 0 && pg_atomic_read_u32(&node->checked_by) != 0 &&
+					  pg_atomic_read_u32(&node->leaves) == 0;
 
 	if (!state->has_record)
 		state->is_damaged = !rp_votes_read(&state->turn.record);
 	state->has_record = true;
 	LWLockAcquire(&node->lock, LW_SHARED);
-	may &=
+	is_allowed &=
 		(node->status == RP_NODE_ACTIVE || node->status == RP_NODE_LEAVING) && !state->is_damaged;
 	is_established = node->members[RP_SELF].incarnation.stage == P2P_INCARNATION_ESTABLISHED;
 	LWLockRelease(&node->lock);
-	may = may && (is_established || !rp_any_member_connected(node));
-	if (!may && state->is_voting)
+	is_allowed = is_allowed && (is_established || !rp_any_member_connected(node));
+	if (!is_allowed && state->is_voting)
 	{
 		LWLockAcquire(&state->lock, LW_EXCLUSIVE);
 		state->is_voting = state->is_open = false;
 		LWLockRelease(&state->lock);
 	}
-	return may;
+	return is_allowed;
 }
 
 /* Read the turn log if it has a new record. */
 static void
-turn_log_follow(RpNode *node)
+turn_log_load(RpNode *node)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	uint64 records;
@@ -240,7 +240,7 @@ messages_take(RpSchemaState *state)
 	for (uint32 i = 0; i < facts.nmembers; i++)
 	{
 		const P2pTurnMember *member = &facts.members[i];
-		const P2pTurnMessage *turn_message = &heard[slots[i]];
+		const P2pTurnMessage *turn_message = &last_messages[slots[i]];
 
 		/* the first turn has the number 1, so a member with 0 has not taken a step yet */
 		if (is_established && turn_message->next.count > 0)
@@ -281,7 +281,7 @@ waiters_admit(RpSchemaState *state)
  * flushed.
  */
 static bool
-message_make(RpSchemaState *state)
+own_message_update(RpSchemaState *state)
 {
 	P2pTurnMessage before = state->turn_message;
 
