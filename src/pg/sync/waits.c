@@ -1,18 +1,28 @@
 /*
  * waits.c
- *	  The commits of this server that wait for synchronous standbys.
+ *	  Finds a synchronous commit that blocks the apply worker, to break a deadlock between nodes.
  *
- * The server keeps a queue of them for each level of synchronous_commit.
+ * A commit that waits for other members keeps its locks. Suppose that clients on two nodes run
+ * UPDATE accounts SET balance = 0 WHERE id = 1, with synchronous_commit = remote_apply:
  *
- * A waiting commit keeps its locks. If apply needs one of these, the other node cannot get an
- * acknowledgement, and its own commits may block the commit here. So this node yields
- * (core/p2p_awaited.c). To detect this case, this file follows the chain of lock waits that starts
- * at the apply worker:
+ *	  berlin	Commit B, with the stamp 10, locks row 1 and waits until lisbon has applied B.
+ *	  lisbon	Commit L, with the stamp 12, locks row 1 and waits until berlin has applied L.
+ *
+ * Each apply worker needs the lock on row 1, so neither commit would ever return. Therefore a node
+ * "yields": it lets commits of other nodes return although it has not applied them yet. Here lisbon
+ * finds that L blocks its apply worker, and announces yields_to = 12. berlin then counts each of
+ * its batches with a stamp up to 12 as acknowledged, once lisbon stores the batch (acked.c). So B
+ * returns and releases its lock, berlin applies L, and L returns, too. berlin announces 10, which
+ * has no effect on L. core/p2p_awaited.c says why this always ends the deadlock.
+ *
+ * This file only finds the commit, and sets RpProgress.yields_to. The commit can also block apply
+ * through other sessions, so the search follows the lock waits, breadth first:
  *
  *	  apply -> client, which waits for a lock -> commit, which waits for other nodes
  *
- * Apply waits for a lock for some time before it gives up and tries again (apply/commit.c), so it
- * is found waiting.
+ * The sync worker calls this repeatedly while commits wait (sync.c). Apply waits for a lock for
+ * some time before it gives up and tries again (apply/commit.c), so one of the calls finds it
+ * waiting.
  */
 #include "postgres.h"
 
@@ -30,7 +40,7 @@
 /* Maximum number of processes that a search visits. */
 #define MAX_PROCESSES 64
 
-/* The commit to which each node yields, by the index of the node. */
+/* A commit that waits for other members. The LSN tells it from later commits of its process. */
 typedef struct WaitingCommit
 {
 	const PGPROC *proc; /* NULL = none */
@@ -40,10 +50,14 @@ typedef struct WaitingCommit
 typedef struct Search
 {
 	int n;
-	pid_t pids[MAX_PROCESSES];
-	WaitingCommit found; /* the one with the least LSN */
+	pid_t pids[MAX_PROCESSES]; /* that block apply, directly or not; 0 = a prepared transaction */
+	WaitingCommit found;       /* the earliest waiting commit among them */
 } Search;
 
+/*
+ * If a process waits in its commit, consider that commit. Of several, the earliest is kept. If the
+ * others still block apply after that commit has returned, a later search finds them.
+ */
 static void
 search_note(Search *search, const PGPROC *proc)
 {
@@ -54,8 +68,9 @@ search_note(Search *search, const PGPROC *proc)
 }
 
 /*
- * A prepared transaction holds the lock. If it is being committed, another process waits in COMMIT
- * PREPARED, which has no transaction id of its own.
+ * A prepared transaction holds the lock, and has no process. If the transaction is being committed,
+ * some session waits in COMMIT PREPARED. Such a session has no transaction id of its own, so
+ * consider every process without one.
  */
 static void
 search_prepared(Search *search)
@@ -69,7 +84,7 @@ search_prepared(Search *search)
 	}
 }
 
-/* Add the processes that hold the lock for which a process waits. */
+/* Add the processes that block `pid`. Each is added only once, since lock waits can be cyclic. */
 static void
 search_blockers(Search *search, pid_t pid)
 {
@@ -87,7 +102,7 @@ search_blockers(Search *search, pid_t pid)
 	}
 }
 
-/* Find the waiting commit that blocks the apply worker of a node. */
+/* Return the waiting commit that blocks the apply worker of a node. Its `proc` is NULL if none. */
 static WaitingCommit
 blocker_find(RpNode *node)
 {
@@ -99,9 +114,11 @@ blocker_find(RpNode *node)
 	pid = node->workers[RP_WORKER_APPLY].pid;
 	LWLockRelease(&node->lock);
 	apply = pid != 0 ? BackendPidGetProc(pid) : NULL;
+	/* usually apply waits for no lock; find that out without locking the lock manager */
 	if (apply == NULL || ((volatile PGPROC *) apply)->waitLock == NULL)
 		return search.found;
 	search_blockers(&search, pid);
+	/* search.n grows in this loop. A process that has ended meanwhile is skipped */
 	for (int i = 0; i < search.n; i++)
 	{
 		const PGPROC *proc = search.pids[i] != 0 ? BackendPidGetProc(search.pids[i]) : NULL;
@@ -119,7 +136,7 @@ blocker_find(RpNode *node)
 bool
 rp_yields_to_update(RpNode *node)
 {
-	static WaitingCommit *blockers = NULL;
+	static WaitingCommit *blockers = NULL; /* the last result for each node of this server */
 	WaitingCommit *blocker;
 	P2pStamp before;
 	P2pStamp after = 0;
@@ -128,6 +145,10 @@ rp_yields_to_update(RpNode *node)
 		blockers =
 			MemoryContextAllocZero(TopMemoryContext, rp_shared->max_nodes * sizeof(WaitingCommit));
 	blocker = &blockers[node - rp_shared->nodes];
+	/*
+	 * Keep the commit that was found for as long as it waits. A new search would find nothing
+	 * whenever apply is between two attempts.
+	 */
 	if (blocker->proc == NULL || rp_commit_awaited_lsn(blocker->proc) != blocker->lsn)
 		*blocker = blocker_find(node);
 

@@ -1,6 +1,6 @@
 /*
  * waits.h
- *	  The commits of this server that wait for synchronous standbys.
+ *	  Finds a synchronous commit that blocks the apply worker, to break a deadlock between nodes.
  */
 #ifndef RP_SYNC_WAITS_H
 #define RP_SYNC_WAITS_H

@@ -1,20 +1,36 @@
 /*
  * voting.c
- *	  Asks for the turn, votes, and ends the turn: runs core/p2p_turn.c for this node.
+ *	  Asks for the turn, votes, and ends the turn: runs the rules of core/p2p_turn.c for this node.
  *
- * A turn message is a part of the member's signed state, so other members pass it on. One step is:
+ * An example with the voters berlin, lisbon and oslo. Turn 7 has ended, and a client on oslo runs
+ * ALTER TABLE orders ADD COLUMN note text:
  *
- *	  read the turn log and the members -> hear the turn messages -> step -> let waiting
- *	  transactions in
- *		  -> flush the votes -> make the turn message; if the turn is over, commit its end and
- *		  repeat
+ *	  oslo		The transaction waits (lock.c). The turn message of oslo now asks for turn 8.
+ *	  lisbon	hears the request, flushes a vote for oslo to its file, and then puts the vote
+ *				into its own turn message.
+ *	  oslo		has two of three votes, with its own, and lets the transaction in. The transaction
+ *				commits the command, and a row of the turn log which says that turn 8 is used.
+ *	  oslo		commits the end of turn 8 when no transaction has been in the turn for IDLE_US, or
+ *				earlier if another member waits. A node that has applied the end can get turn 9.
  *
- * The gossip worker does all that. It never waits for apply, and it still runs during a shutdown.
- * Its P2pTurn is in shared memory, because transactions can be in the turn while it restarts.
+ * A turn message is a part of a member's signed state, so other members pass it on. In each part of
+ * the example, the node calls rp_turn_voting_step(), which does the following:
  *
- * The turn log and the members must be of the same moment. An end can name a member that is not
- * loaded yet, and a final eviction is of use only with all commands of that member. So a step is
- * left out if either has a commit that is not loaded. That commit wakes this worker again.
+ *	  1. Collect the facts that the rules need: the turn log and the members.
+ *	  2. Give the members' turn messages to the rules, and let the rules decide.
+ *	  3. If this node has the turn, let the waiting transactions in.
+ *	  4. Flush new votes and requests, and only then update this node's turn message.
+ *	  5. If this node's turn is over, commit the end.
+ *
+ * The turn log and the members are loaded separately, and one can be older than the other. Suppose
+ * that the members show the eviction of oslo as final, while the loaded turn log still lacks the
+ * row of turn 8. The rules would take turn 8 for unused, and give it to a second node. Conversely,
+ * the end of a turn can name a voter that is not among the loaded members yet. So a step is skipped
+ * while either has a commit that is not loaded. That commit wakes the worker again.
+ *
+ * Only the gossip worker runs this file, because gossip never waits for apply, and still runs
+ * during a shutdown. The P2pTurn is in shared memory, because transactions can be in the turn while
+ * gossip restarts.
  */
 #include "postgres.h"
 
@@ -40,11 +56,11 @@
 
 static P2pTurnMessage last_messages[RP_MAX_MEMBERS]; /* by slot; all zeros if none is known */
 static P2pTurnFacts facts;
-static int slots[RP_MAX_MEMBERS];               /* of facts.members */
-static uint64 turn_log_records = PG_UINT64_MAX; /* the RpSchemaState.records in facts.turn_log */
-static bool is_established = false;             /* the incarnation of this node */
-static bool must_retry_step = true;
-static int64 due_us = RP_NO_DEADLINE;
+static int slots[RP_MAX_MEMBERS];               /* for each entry of facts.members */
+static uint64 turn_log_records = PG_UINT64_MAX; /* RpSchemaState.records at the last load */
+static bool is_established = false;             /* this node's incarnation: see may_vote() */
+static bool must_retry_step = true;             /* the last step was skipped, or none has run yet */
+static int64 due_us = RP_NO_DEADLINE;           /* when to check again whether the turn is idle */
 
 static bool has_work(RpNode *node);
 static bool may_vote(RpNode *node);
@@ -86,21 +102,29 @@ rp_turn_voting_step(RpNode *node, bool is_due)
 	if (!members_read(node) || !turn_advance(node, &end))
 		return false;
 	must_retry_step = false;
+	/* flush first: after a crash, this node must not give a published vote a second time */
 	if (state->turn.is_dirty)
 	{
 		rp_votes_write(&state->turn.record);
 		state->turn.is_dirty = false;
 	}
-	/* the state also names the session for which another member waits */
+	/*
+	 * While another member waits, the signed state also names the session that is in the turn here.
+	 * So a change of is_wanted changes the state, even if the turn message is the same.
+	 */
 	must_publish = own_message_update(state) || (facts.is_busy && state->is_wanted != was_wanted);
 	if (end.nvoters > 0)
 		end_commit(&end); /* the commit wakes this process for the next step */
+	/* an idle session in the turn could keep the other member waiting for ever */
 	if (is_due && state->is_wanted && facts.is_busy)
 		rp_blockers_schema_lock_wanted(node);
 	return must_publish;
 }
 
-/* Return whether a step can change something. Reads without a lock: each writer wakes gossip. */
+/*
+ * Return whether a step can change something, although no member has a new state. This needs no
+ * lock, because each process that writes one of these fields wakes gossip afterwards.
+ */
 static bool
 has_work(RpNode *node)
 {
@@ -113,9 +137,13 @@ has_work(RpNode *node)
 }
 
 /*
- * Return whether this node takes part, and publish that. A node that may be a clone, or a restored
- * backup, could vote a second time. Only contact with members removes that doubt. So a node that
- * has started alone gives and counts no vote but its own, which may be enough in a small group.
+ * Return whether this node takes part in the voting. If not, close the turn to new transactions.
+ *
+ * A clone or a restored backup does not know all votes of its node, and could vote a second time.
+ * So capture must have checked the node's slot and log, and the incarnation must be established,
+ * which takes some time in contact with members. While no member is connected, a young incarnation
+ * takes part, too. But it gives and counts no vote except its own (messages_take), which may be
+ * enough in a small group.
  */
 static bool
 may_vote(RpNode *node)
@@ -124,6 +152,7 @@ may_vote(RpNode *node)
 	bool is_allowed = rp_node_faults(node) == 0 && pg_atomic_read_u32(&node->checked_by) != 0 &&
 					  pg_atomic_read_u32(&node->leaves) == 0;
 
+	/* read the file only once: afterwards the record in shared memory is the newer one */
 	if (!state->has_record)
 		state->is_damaged = !rp_votes_read(&state->turn.record);
 	state->has_record = true;
@@ -142,7 +171,7 @@ may_vote(RpNode *node)
 	return is_allowed;
 }
 
-/* Read the turn log if it has a new record. */
+/* Read the turn log into the facts, if the table has a new row. */
 static void
 turn_log_load(RpNode *node)
 {
@@ -161,12 +190,13 @@ turn_log_load(RpNode *node)
 	turn_log_records = records;
 }
 
-/* Copy the members to the facts. Returns false if shared memory lacks a change of them. */
+/* Copy the members to the facts. Returns false if a change of membership is not loaded yet. */
 static bool
 members_read(RpNode *node)
 {
 	bool is_current;
 
+	/* a node that is about to be unavailable should not remain the tie-breaker */
 	facts.retires = rp_shutdown_has_begun() || rp_is_in_maintenance(node);
 	facts.nmembers = 0;
 	LWLockAcquire(&node->lock, LW_SHARED);
@@ -194,8 +224,9 @@ members_read(RpNode *node)
 }
 
 /*
- * Take a step, unless the turn log has a new record by now. If the turn is over, *end is its end.
- * Otherwise *end has no voters.
+ * Let the rules decide, and show the result to the waiting transactions. If this node's turn is
+ * over, *end is the record to commit. Otherwise end->nvoters is 0. Returns false, and does nothing,
+ * if the turn log has got a new row since turn_log_load().
  */
 static bool
 turn_advance(RpNode *node, P2pTurnEnd *end)
@@ -211,7 +242,10 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	}
 	messages_take(state);
 	facts.is_busy = state->nentered > 0;
-	/* an ordinary transaction does not use a forced turn, so that ends for it */
+	/*
+	 * The waiting transactions need a turn with votes, and must not enter a forced one. So hide
+	 * them from the rules, and let a forced turn end as soon as it is empty.
+	 */
 	facts.is_idle = now_us >= state->left_us + IDLE_US || (state->is_forced && state->nwaiting > 0);
 	facts.waits_since = state->is_forced ? 0 : state->waits_since;
 	p2p_turn_step(&state->turn, &facts);
@@ -220,6 +254,7 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	end->nvoters = 0;
 	if (state->turn.phase == P2P_TURN_ENDING)
 		p2p_turn_end(&state->turn, &facts, end);
+	/* no event tells gossip that the turn has become idle, so set a timer */
 	if (state->turn.phase == P2P_TURN_HOLDING)
 		due_us = (facts.is_busy || facts.is_idle ? now_us : state->left_us) + IDLE_US;
 	state->facts = facts;
@@ -230,7 +265,11 @@ turn_advance(RpNode *node, P2pTurnEnd *end)
 	return true;
 }
 
-/* Pass the last turn message of each member to the rules, and note what the living ones want. */
+/*
+ * Pass the last turn message of each member to the rules. Also note whether a living member waits
+ * for the turn, asks for it, or still votes for this node. A shutdown waits until such votes are
+ * taken back (node/lifecycle/shutdown.c).
+ */
 static void
 messages_take(RpSchemaState *state)
 {
@@ -259,8 +298,9 @@ messages_take(RpSchemaState *state)
 }
 
 /*
- * Let the waiting transactions in, if this node has the turn. While another member waits, that
- * happens only when the turn is empty, because only then can the rules give it away.
+ * Let the waiting transactions in, if this node has the turn. The rules can give the turn away only
+ * while no transaction is in it. So while another member waits, new transactions must queue, and
+ * enter only an empty turn. Otherwise overlapping transactions could keep the turn here for ever.
  */
 static void
 waiters_admit(RpSchemaState *state)
@@ -277,8 +317,8 @@ waiters_admit(RpSchemaState *state)
 }
 
 /*
- * Put the turn message into shared memory, and return whether it has changed. The votes are
- * flushed.
+ * Put this node's turn message into shared memory, and return whether the message has changed. The
+ * caller must have flushed the votes.
  */
 static bool
 own_message_update(RpSchemaState *state)
@@ -291,6 +331,7 @@ own_message_update(RpSchemaState *state)
 	return !p2p_turn_messages_equal(&before, &state->turn_message);
 }
 
+/* Add the end of this node's turn to the turn log, in a transaction of its own. */
 static void
 end_commit(const P2pTurnEnd *end)
 {
