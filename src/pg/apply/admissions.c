@@ -30,7 +30,7 @@ admission_visit(const RpPassItem *item, void *arg)
 	TupleTableSlot *stored;
 	RpMembershipRow row;
 
-	if (item->tag != P2P_TAG_INSERT || !rp_pass_map(item->table)->is_membership ||
+	if (item->tag != P2P_TAG_INSERT || rp_pass_map(item->table)->control != RP_CONTROL_MEMBERSHIP ||
 		(stored = rp_pass_row(item, item->new_values)) == NULL)
 		return true;
 	rp_membership_row_read(stored, &row);

@@ -4,7 +4,7 @@
  *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the
  *	  table has other partitions now, the two keys can be in two tables (partition.c).
  *
- * Changes of the membership, of conflict handlers and of the schema also take effect here.
+ * A row of one of our own tables is a control message, and takes another way (control.c).
  *
  * Triggers fire after each change (rows/triggers.h). Only unique, exclusion and NOT NULL
  * constraints are checked here; the origin has checked the others. Code of the table's owner (index
@@ -26,16 +26,14 @@
 
 #include "apply/change.h"
 #include "apply/column_values.h"
+#include "apply/control.h"
 #include "apply/former_key.h"
 #include "apply/key.h"
 #include "apply/keyless.h"
-#include "apply/notifications.h"
 #include "apply/partition.h"
 #include "apply/run.h"
-#include "conflict/handlers_catalog.h"
 #include "conflict/tracked.h"
 #include "conflict/unverified.h"
-#include "membership/membership.h"
 #include "query/published.h"
 #include "rights/owner.h"
 #include "rows/key_hash.h"
@@ -43,60 +41,43 @@
 #include "rows/row.h"
 #include "rows/row_decode.h"
 #include "rows/triggers.h"
-#include "schema/closure/confirm.h"
 #include "schema/late_rows/translate.h"
-#include "schema/run/receive.h"
-#include "schema/turn/turn_log.h"
-#include "sequences/fill.h"
-#include "sequences/led.h"
-#include "sequences/marks.h"
 #include "versions/step.h"
-#include "wal/barrier.h"
 
-static void membership_register(RpApplyTransaction *txn, TupleTableSlot *stored);
+static void control_apply(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
+						  const P2pValue *old_values, const P2pValue *new_values);
+static void control_carry_out(RpApplyTransaction *txn, RpOpenRelation *open, RpControlStep step);
+static void values_decode(RpOpenRelation *open, const P2pValue *old_values,
+						  const P2pValue *new_values);
 static void slots_clear(RpOpenRelation *open);
-static void published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row,
-								bool is_schema_change);
 static void change_reroute(RpApplyTransaction *txn, RpRelationMap *map,
 						   const RpMovedChange *change);
-static void published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag);
 static void key_update(RpApplyTransaction *txn, RpOpenRelation *open);
 static void old_key_check(RpOpenRelation *open, bool is_update);
 static void row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag,
 					   const P2pValue *old_values, const P2pValue *new_values);
 
-/* Return whether the table is one of the extension, to which other members only add rows. */
-static inline bool
-is_published(const RpRelationMap *map)
-{
-	return map->is_membership || map->is_handler_change || map->is_schema_change || map->is_turn ||
-		   map->is_mark || map->is_closure || map->is_notification;
-}
-
 void
 rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P2pValue *old_values,
 				const P2pValue *new_values)
 {
-	RpOpenRelation *open = rp_apply_relation_of(txn, map);
-	MemoryContext old = MemoryContextSwitchTo(txn->change_context);
-	TupleTableSlot *published = NULL;
+	RpOpenRelation *open;
+	MemoryContext old;
 	RpMovedChange moved;
 	RpOwner before;
 
-	if (is_published(map) && !map->is_mark && !map->is_notification)
-		rp_apply_require_alone(txn);
+	if (map->control != RP_CONTROL_NONE)
+	{
+		control_apply(txn, map, tag, old_values, new_values);
+		return;
+	}
+	open = rp_apply_relation_of(txn, map);
+	old = MemoryContextSwitchTo(txn->change_context);
 	if (tag != P2P_TAG_INSERT || !map->has_key)
 		(void) rp_run_flush(txn); /* the change may concern a row of the run */
 
 	rp_owner_begin(map->role, &before);
-	/* a complete old row also needs the values of columns added later */
-	if (old_values)
-		rp_values_to_slot(map, old_values, open->old, map->key_was_sent ? NULL : open->given, NULL);
-	if (new_values)
-		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
-
-	if (is_published(map))
-		published_accept(txn, open, tag);
+	values_decode(open, old_values, new_values);
 	if (map->has_key && old_values && !map->key_was_sent)
 	{
 		/* the table got its key later, and other nodes have applied the change without it */
@@ -122,28 +103,8 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 	rp_owner_end(&before);
 	if (open->has_triggers || open->is_repacked)
 		rp_triggers_continue();
-
-	if (map->is_mark && !rp_fill_receive(txn, open->incoming) &&
-		!rp_led_receive(txn->node, txn->slot_version.slot, open->incoming))
-		rp_mark_receive(open->incoming);
-	if (map->is_closure)
-		rp_closure_receive(txn->node, txn->slot_version.slot, open->incoming);
-	if (map->is_notification)
-		rp_notification_receive(open->incoming);
-	if (map->is_turn)
-		rp_turns_received();
-	if (map->is_membership)
-		membership_register(txn, open->incoming);
-	if (map->is_handler_change || map->is_schema_change)
-	{
-		published = MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(open->rel)),
-											 &TTSOpsHeapTuple);
-		ExecCopySlot(published, open->incoming);
-	}
 	txn->changes++;
 	slots_clear(open);
-	if (published)
-		published_carry_out(txn, published, map->is_schema_change);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(txn->change_context);
 }
@@ -178,20 +139,77 @@ rp_apply_load_row(RpApplyTransaction *txn, RpRelationMap *map, const P2pValue *v
 	RpOpenRelation *open = rp_apply_relation_of(txn, map);
 	bool has_triggers = open->has_triggers;
 
-	rp_apply_insert_only(map);
+	rp_control_table_refuse(map);
 	open->has_triggers = false; /* none has fired on the origin either */
 	rp_apply_change(txn, map, P2P_TAG_INSERT, NULL, values);
 	open->has_triggers = has_triggers;
 }
 
+/* Apply a row of one of our own tables, by the rules for its kind (control.c). */
 static void
-membership_register(RpApplyTransaction *txn, TupleTableSlot *stored)
+control_apply(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P2pValue *old_values,
+			  const P2pValue *new_values)
 {
-	RpMembershipRow row;
+	const RpControlRules *rules = rp_control_rules(map->control);
+	RpOpenRelation *open = rp_apply_relation_of(txn, map);
+	MemoryContext old = MemoryContextSwitchTo(txn->change_context);
+	RpOwner before;
 
-	rp_membership_row_read(stored, &row);
-	rp_membership_register(txn->node, &row, txn->slot_version.seq);
-	txn->membership_changed = true;
+	if (rules->needs_own_commit)
+		rp_apply_require_alone(txn);
+	if (tag != P2P_TAG_INSERT || !map->has_key)
+		(void) rp_run_flush(txn);
+
+	rp_owner_begin(map->role, &before);
+	values_decode(open, old_values, new_values);
+	if (tag != P2P_TAG_INSERT)
+		rp_control_table_refuse(map);
+	if (rules->check != NULL)
+		rules->check(txn, open->incoming);
+	if (rules->is_stored)
+		row_change(txn, open, tag, NULL, new_values);
+	rp_owner_end(&before);
+	if (open->has_triggers || open->is_repacked)
+		rp_triggers_continue();
+
+	if (rules->receive != NULL)
+		rules->receive(txn, open->incoming);
+	txn->changes++;
+	if (rules->carry_out != NULL)
+		control_carry_out(txn, open, rules->carry_out);
+	else
+		slots_clear(open);
+	MemoryContextSwitchTo(old);
+	MemoryContextReset(txn->change_context);
+}
+
+/* Close all tables, because `step` may alter one. Then run it with a copy of the incoming row. */
+static void
+control_carry_out(RpApplyTransaction *txn, RpOpenRelation *open, RpControlStep step)
+{
+	TupleTableSlot *row = MakeSingleTupleTableSlot(CreateTupleDescCopy(RelationGetDescr(open->rel)),
+												   &TTSOpsHeapTuple);
+
+	ExecCopySlot(row, open->incoming);
+	slots_clear(open);
+	rp_apply_close_relations(txn);
+	rp_relation_maps_hold(false);
+	step(txn, row);
+	CommandCounterIncrement(); /* the maps of the altered tables become stale */
+	rp_relation_maps_hold(true);
+}
+
+/* Convert the rows that the origin has sent into open->old and open->incoming. */
+static void
+values_decode(RpOpenRelation *open, const P2pValue *old_values, const P2pValue *new_values)
+{
+	RpRelationMap *map = open->map;
+
+	/* a complete old row also needs the values of columns added later */
+	if (old_values)
+		rp_values_to_slot(map, old_values, open->old, map->key_was_sent ? NULL : open->given, NULL);
+	if (new_values)
+		rp_values_to_slot(map, new_values, open->incoming, open->given, open->unavailable);
 }
 
 static void
@@ -204,31 +222,6 @@ slots_clear(RpOpenRelation *open)
 	open->old_values = NULL;
 	ExecClearTuple(open->store);
 	ResetPerTupleExprContext(open->estate);
-}
-
-/* Carry out a schema change or a change of a handler, whose row was stored. */
-static void
-published_carry_out(RpApplyTransaction *txn, TupleTableSlot *row, bool is_schema_change)
-{
-	rp_apply_close_relations(txn); /* the change may alter one of the open tables */
-	rp_relation_maps_hold(false);
-	if (is_schema_change)
-	{
-		rp_schema_receive(txn, row);
-		txn->schema_changed = txn->is_migration = true;
-		rp_column_values_expect();
-	}
-	else
-	{
-		/*
-		 * Local handler changes that committed before our floor note need their versions first.
-		 * Later ones get greater stamps.
-		 */
-		rp_barrier(txn->node, 0);
-		rp_handlers_register(txn, row);
-	}
-	CommandCounterIncrement(); /* the maps that it concerns become stale */
-	rp_relation_maps_hold(true);
 }
 
 /* Apply a change to the partitions to which its rows belong now. */
@@ -275,9 +268,8 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 {
 	RpRelationMap *map = open->map;
 
-	if ((old_values == NULL && new_values == NULL) || map->is_mark || map->is_closure ||
-		map->is_notification)
-		return;
+	if (old_values == NULL && new_values == NULL)
+		return; /* a delete whose old row lacks the key */
 	open->old_values = old_values;
 	if (tag == P2P_TAG_VALUES)
 		rp_column_value_apply(txn, open, new_values);
@@ -301,34 +293,6 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 		key_update(txn, open);
 	else
 		rp_key_change(txn, open, P2P_OP_UPDATE, open->incoming, NULL, NULL);
-}
-
-void
-rp_apply_insert_only(const RpRelationMap *map)
-{
-	if (is_published(map))
-		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
-				errmsg("no other node may change or delete rows of table \"%s.%s\"",
-					   map->remote.schema, map->remote.name),
-				errhint(RP_SENDER_HINT));
-}
-
-/* ERROR unless a row for the membership log, or a change of a handler, may be stored. */
-static void
-published_accept(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag)
-{
-	if (tag != P2P_TAG_INSERT)
-		rp_apply_insert_only(open->map);
-	if (open->map->is_membership)
-	{
-		RpMembershipRow row;
-
-		rp_membership_row_read(open->incoming, &row);
-		rp_membership_accept(&row, &txn->version.dot.origin);
-	}
-	else if (open->map->is_handler_change)
-		rp_handlers_accept(txn, open->incoming);
-	/* schema/run/receive.c checks schema changes */
 }
 
 /*

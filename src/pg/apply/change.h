@@ -29,11 +29,6 @@ void rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 bool rp_apply_certify_tracked(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag,
 							  const P2pValue *old_values, const P2pValue *new_values);
 /*
- * Raise an ERROR if map is for a table that accepts only inserts: replp2p.membership,
- * handler_changes or schema_log. Call for any change that is not an insert.
- */
-void rp_apply_insert_only(const RpRelationMap *map);
-/*
  * Close the tables that txn has opened. Before that, store the inserts that are still buffered
  * (run.h), and fire the pending triggers.
  */

@@ -20,7 +20,7 @@
  * it owes (schema/late_rows/translate.c), or if a further command has given the row another
  * partition, health() asks for a call of verify().
  *
- * Called by change.c and apply.c.
+ * Called by change.c, control.c and apply.c.
  */
 #include "postgres.h"
 

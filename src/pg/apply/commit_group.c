@@ -234,7 +234,7 @@ tables_lock(RpChangeSet *set, RpRelationMap **maps)
 		if (maps[i] == NULL || (set->tables[i].may_skip && !rp_simple_may_skip(maps[i])))
 			rp_commit_group_give_up("a table has changed");
 		set->tables[i].relid = maps[i]->relid;
-		set->tables[i].has_marks = maps[i]->is_mark;
+		set->tables[i].has_marks = maps[i]->control == RP_CONTROL_MARK;
 		set->tables[i].is_tracked = rp_handlers_of(maps[i]->relid) != NULL;
 	}
 }
@@ -282,7 +282,7 @@ rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGr
 			CHECK_FOR_INTERRUPTS();
 			*rp_applying = (RpOverdueChange) {set->slot, commit->seq, ++txn->item};
 			commit->superseded += skips_here && change->is_superseded;
-			if ((skips_here && change->is_superseded) || maps[change->table]->is_mark)
+			if ((skips_here && change->is_superseded) || set->tables[change->table].has_marks)
 				continue;
 			hook(commit, change);
 			change_write(txn, set, maps[change->table], change, skips_here);

@@ -33,6 +33,7 @@
 #include "utils/snapmgr.h"
 
 #include "apply/change.h"
+#include "apply/control.h"
 #include "apply/keyless.h"
 #include "apply/truncate.h"
 #include "conflict/displaced.h"
@@ -71,7 +72,7 @@ rp_apply_truncate(RpApplyTransaction *txn, List *maps, uint8 flags)
 	{
 		RpRelationMap *map = lfirst(cell);
 
-		rp_apply_insert_only(map);
+		rp_control_table_refuse(map);
 		if (is_reload)
 			table_empty(map);
 		rels = lappend(rels, table_open(map->relid, NoLock));

@@ -368,18 +368,6 @@ map_create(const P2pRelation *remote, bool for_reading)
 	map->remote = *remote;
 	map->remote.columns = MemoryContextAlloc(memory, size);
 	memcpy(map->remote.columns, remote->columns, sizeof(P2pColumn) * remote->ncolumns);
-	map->is_mark =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SENT_SEQUENCE_MARKS) == 0;
-	map->is_membership =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_MEMBERSHIP_LOG) == 0;
-	map->is_handler_change =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_HANDLER_LOG) == 0;
-	map->is_closure =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SENT_CLOSURES) == 0;
-	map->is_notification =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SENT_NOTIFICATIONS) == 0;
-	map->is_turn = strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_TURNS) == 0;
-	map->is_schema_change =
-		strcmp(remote->schema, RP_SCHEMA) == 0 && strcmp(remote->name, RP_SCHEMA_LOG) == 0;
+	map->control = rp_control_kind(remote->schema, remote->name);
 	return map;
 }

@@ -14,6 +14,8 @@
 
 #include "p2p_body.h"
 
+#include "tables/replicated.h"
+
 /*
  * Maps one column of the origin's table to a local column, with the functions that read its values.
  */
@@ -104,13 +106,7 @@ typedef struct RpRelationMap
 	FmgrInfo key_equal[INDEX_MAX_KEYS];
 	Oid key_collation[INDEX_MAX_KEYS];
 	Oid key_types[INDEX_MAX_KEYS];
-	bool is_mark;           /* the table is replp2p.sent_sequence_marks */
-	bool is_membership;     /* the table is replp2p.membership */
-	bool is_handler_change; /* the table is replp2p.handler_changes */
-	bool is_schema_change;  /* the table is replp2p.schema_log */
-	bool is_closure;        /* the table is replp2p.sent_closures */
-	bool is_notification;   /* the table is replp2p.sent_notifications */
-	bool is_turn;           /* the table is replp2p.turns */
+	RpControlKind control; /* RP_CONTROL_NONE for a table of users */
 	int nrequired; /* number of local columns that are NOT NULL, listed in required_attnos */
 	int *required_attnos;
 	/* number of local columns that the origin's table lacks, listed in default_attnos */

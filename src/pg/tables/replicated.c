@@ -57,20 +57,36 @@ rp_system_relation_reason(Oid relation, Form_pg_class class)
 	return NULL;
 }
 
+RpControlKind
+rp_control_kind(const char *schema, const char *table)
+{
+	static const char *const tables[RP_CONTROL_KINDS] = {
+		[RP_CONTROL_MEMBERSHIP] = RP_MEMBERSHIP_LOG,
+		[RP_CONTROL_HANDLER_CHANGE] = RP_HANDLER_LOG,
+		[RP_CONTROL_SCHEMA_CHANGE] = RP_SCHEMA_LOG,
+		[RP_CONTROL_TURN] = RP_TURNS,
+		[RP_CONTROL_CLOSURE] = RP_SENT_CLOSURES,
+		[RP_CONTROL_MARK] = RP_SENT_SEQUENCE_MARKS,
+		[RP_CONTROL_NOTIFICATION] = RP_SENT_NOTIFICATIONS,
+	};
+
+	if (strcmp(schema, RP_SCHEMA) != 0)
+		return RP_CONTROL_NONE;
+	for (int kind = RP_CONTROL_NONE + 1; kind < RP_CONTROL_KINDS; kind++)
+	{
+		if (strcmp(table, tables[kind]) == 0)
+			return (RpControlKind) kind;
+	}
+	return RP_CONTROL_NONE;
+}
+
 /* Return whether other members add rows to this table of the extension. */
 static bool
 is_published(Form_pg_class class)
 {
 	const char *schema = get_namespace_name(class->relnamespace);
 
-	return schema != NULL && strcmp(schema, RP_SCHEMA) == 0 &&
-		   (strcmp(NameStr(class->relname), RP_MEMBERSHIP_LOG) == 0 ||
-			strcmp(NameStr(class->relname), RP_HANDLER_LOG) == 0 ||
-			strcmp(NameStr(class->relname), RP_SENT_SEQUENCE_MARKS) == 0 ||
-			strcmp(NameStr(class->relname), RP_SENT_CLOSURES) == 0 ||
-			strcmp(NameStr(class->relname), RP_SENT_NOTIFICATIONS) == 0 ||
-			strcmp(NameStr(class->relname), RP_TURNS) == 0 ||
-			strcmp(NameStr(class->relname), RP_SCHEMA_LOG) == 0);
+	return schema != NULL && rp_control_kind(schema, NameStr(class->relname)) != RP_CONTROL_NONE;
 }
 
 const char *

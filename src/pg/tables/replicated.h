@@ -21,6 +21,23 @@
 #define RP_SENT_NOTIFICATIONS "sent_notifications"
 #define RP_SENT_SEQUENCE_MARKS "sent_sequence_marks"
 
+/* A row of one of these tables is a control message (apply/control.c). The table gives its kind. */
+typedef enum RpControlKind
+{
+	RP_CONTROL_NONE,
+	RP_CONTROL_MEMBERSHIP,
+	RP_CONTROL_HANDLER_CHANGE,
+	RP_CONTROL_SCHEMA_CHANGE,
+	RP_CONTROL_TURN,
+	RP_CONTROL_CLOSURE,
+	RP_CONTROL_MARK,
+	RP_CONTROL_NOTIFICATION,
+	RP_CONTROL_KINDS
+} RpControlKind;
+
+/* Return the kind of the control messages in a table; RP_CONTROL_NONE for any other table. */
+RpControlKind rp_control_kind(const char *schema, const char *table);
+
 /*
  * Check whether a relation can be replicated at all. Return NULL if it can, and otherwise the
  * reason as a sentence in static memory. class is the relation's pg_class row.
