@@ -80,7 +80,7 @@ schema_provide(Remains *found)
 static void
 remains_read(Remains *found)
 {
-	found->positions = rp_alone_plan();
+	found->positions = rp_alone_positions_find();
 	/* a publication needs the identity, too */
 	found->keyed_tables = rp_catalog_oids(
 		"SELECT c.oid FROM replp2p.chosen_keys JOIN pg_class c ON c.oid = relation"

@@ -26,12 +26,12 @@ typedef struct Position
 } Position;
 
 List *
-rp_alone_plan(void)
+rp_alone_positions_find(void)
 {
 	bool is_last = rp_catalog_execute("SELECT FROM replp2p.members"
 									  " HAVING bool_and(slot = 0 OR status = 'left')",
 									  SPI_OK_SELECT, NULL, 0) > 0;
-	List *plan = NIL;
+	List *positions = NIL;
 	ListCell *cell;
 
 	foreach(cell, rp_sequences_find(NIL))
@@ -42,18 +42,18 @@ rp_alone_plan(void)
 		position->relation = lfirst_oid(cell);
 		if (rp_sequence_is_of_node(position->relation) &&
 			rp_marks_end(position->relation, is_last, &position->value))
-			plan = lappend(plan, position);
+			positions = lappend(positions, position);
 	}
-	return plan;
+	return positions;
 }
 
 void
-rp_alone_continue(const List *plan)
+rp_alone_continue(const List *positions)
 {
 	const ListCell *cell;
 
 	rp_sequences_restore();
-	foreach(cell, plan)
+	foreach(cell, positions)
 	{
 		const Position *position = lfirst(cell);
 
@@ -66,5 +66,5 @@ rp_alone_continue(const List *plan)
 void
 rp_alone_after_leave(void)
 {
-	rp_alone_continue(rp_catalog_has_row("rejoining") ? NIL : rp_alone_plan());
+	rp_alone_continue(rp_catalog_has_row("rejoining") ? NIL : rp_alone_positions_find());
 }
