@@ -2,16 +2,19 @@
  * writes.c
  *	  Refuses writes to replicated tables when they could not be replicated.
  *
- *	  clients	on a node that does not accept writes (membership/write_refusal.h)
- *	  triggers	and other code of users that runs in a worker. What it writes would reach no other
- *				node, or bypass triggers and foreign keys
- *	  reads		of other nodes can call functions of users. These may change no table at all
+ * Three kinds of writers are checked. For a replicated table orders and an excluded table audit:
+ *
+ *	  writer									INSERT INTO orders	INSERT INTO audit
+ *	  a client, while the node refuses writes	ERROR				allowed
+ *	  a user's code in a worker					ERROR				see worker_table_check()
+ *	  a user's code in the session of a peer	ERROR				ERROR
+ *
+ * A node refuses writes while it joins, for example (membership/write_refusal.h). Code in a worker
+ * is a trigger that apply fires, for example. What it wrote to orders would reach no other node.
+ * Code in the session of a peer is a function that a read of another node calls.
  *
  * A client is checked when a statement starts, and again before the commit. The node may have lost
  * its state in between, and subscriptions and other extensions write without statements.
- *
- * Tables that are not replicated can be written to. A worker fires no ordinary triggers and rules,
- * so code there needs the owner's rights for a table that has some.
  *
  * Only superusers may write to the tables of the extension, and our own code runs as one
  * (query/catalog.h). Privileges cannot enforce that, because pg_write_all_data may write to every
@@ -56,16 +59,17 @@
 #include "tables/replicated.h"
 #include "tables/writable_label.h"
 
-static bool has_passed = false; /* a statement of this transaction was allowed to write */
+/* The node has accepted writes when a statement of this transaction began to write. */
+static bool was_accepted = false;
 
-/* Return why this client cannot write to replicated tables now, or NULL. */
-static const RpWriteRefusal *
-client_refusal(void)
+/* Return whether this process serves a client, and the node refuses writes of clients now. */
+static bool
+client_is_refused(void)
 {
-	const RpWriteRefusal *refusal = rp_in_worker ? NULL : rp_write_refusal_now();
+	bool is_refused = !rp_in_worker && rp_write_refusal_now() != NULL;
 
-	has_passed |= refusal == NULL;
-	return refusal;
+	was_accepted |= !is_refused;
+	return is_refused;
 }
 
 void
@@ -75,19 +79,6 @@ rp_own_table_check(Oid relid)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("permission denied for table %s", get_rel_name(relid)),
 				errdetail("Only superusers can write to the tables of replp2p."));
-}
-
-/* ERROR, because code of a user in a worker has tried to write to this table. */
-static void
-code_refuse(Oid relid)
-{
-	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-			errmsg("code that runs for a change of another node cannot write to replicated table "
-				   "\"%s\"",
-				   get_rel_name(relid)),
-			errdetail("The other nodes would not get what it writes."),
-			errhint("Let a trigger at the origin write it, or exclude the table by "
-					"replp2p.exclude_table() on all nodes."));
 }
 
 /* Return whether a relation has a trigger, foreign key or rule that a worker does not fire. */
@@ -107,17 +98,16 @@ has_origin_code(Oid relid)
 }
 
 /*
- * Check a write to a relation that is not replicated, by code in a worker. ERROR if it would pass
- * triggers or rules that its role cannot disable.
+ * Check a write by a user's code in a worker, to a relation that is not replicated. A worker fires
+ * no ordinary triggers, foreign keys and rules. So if the relation has some, the code needs the
+ * rights of the relation's owner, who could disable them anyway.
  */
 static void
 bypass_check(Oid relid)
 {
 	Oid role = rp_owner_running();
 
-	/*
-	 * the join relies on empty tables (join/schema/schema.c), and has not created the triggers yet
-	 */
+	/* a join relies on empty tables, and has created no triggers yet (join/schema/schema.c) */
 	if (OidIsValid(role) && rp_join_forbids_writes())
 		ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				errmsg("code of a table cannot write to \"%s\" while a join creates the schema",
@@ -135,34 +125,71 @@ bypass_check(Oid relid)
 						"table one owner."));
 }
 
-/*
- * Refuse a write to this table if it is replicated. refusal: the reason to report to a client; NULL
- * in a worker.
- */
-static void
-table_check(Oid relid, const RpWriteRefusal *refusal)
+/* After DROP EXTENSION nothing is checked, although shared memory has the node until the commit. */
+static bool
+is_checked(Oid relid)
 {
-	/* after DROP EXTENSION, shared memory has the node until the commit */
-	if (!OidIsValid(relid) || !OidIsValid(rp_schema_oid()))
+	return OidIsValid(relid) && OidIsValid(rp_schema_oid());
+}
+
+static bool
+is_replicated(Oid relid)
+{
+	return rp_table_refusal(relid, rp_never_replicated_reason) == NULL &&
+		   !rp_table_is_excluded(relid);
+}
+
+/* Check a write by a user's code in a worker. */
+static void
+worker_table_check(Oid relid)
+{
+	if (!is_checked(relid))
 		return;
-	if (rp_table_refusal(relid, rp_never_replicated_reason) != NULL || rp_table_is_excluded(relid))
-	{
-		if (refusal == NULL)
-			bypass_check(relid);
+	if (is_replicated(relid))
+		ereport(
+			ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("code that runs for a change of another node cannot write to replicated table "
+				   "\"%s\"",
+				   get_rel_name(relid)),
+			errdetail("The other nodes would not get what it writes."),
+			errhint("Let a trigger at the origin write it, or exclude the table by "
+					"replp2p.exclude_table() on all nodes."));
+	bypass_check(relid);
+}
+
+/* Check a write by a client, after rp_write_refusal_now() has returned a reason to refuse it. */
+static void
+client_table_check(Oid relid)
+{
+	const RpWriteRefusal *refusal;
+
+	if (!is_checked(relid) || !is_replicated(relid))
 		return;
-	}
-	if (refusal == NULL)
-		code_refuse(relid);
-	/* what remains are the published tables of the extension */
+	/* this waits for a node that is just starting, so the reason may be gone afterwards */
 	refusal = rp_write_refusal();
-	if (refusal != NULL && !(refusal->is_follower && rp_is_writable_anywhere(relid)) &&
-		(refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation_reason) == NULL))
+	if (refusal == NULL || (refusal->is_follower && rp_is_writable_anywhere(relid)))
+		return;
+	/*
+	 * Our own replicated tables, such as replp2p.membership, stay writable as long as their rows
+	 * reach the group. So the functions that change the group still work.
+	 */
+	if (refusal->is_cut_off || rp_table_refusal(relid, rp_system_relation_reason) == NULL)
 		rp_write_refuse(refusal);
+}
+
+/* Check a write to one table, by a refused client or by a user's code in a worker. */
+static void
+table_check(Oid relid)
+{
+	if (rp_in_worker)
+		worker_table_check(relid);
+	else
+		client_table_check(relid);
 }
 
 /* Call table_check() for a table and its partitions, to which its rows go. */
 static void
-tree_check(Oid relid, const RpWriteRefusal *refusal)
+tree_check(Oid relid)
 {
 	List *tables = get_rel_relkind(relid) == RELKIND_PARTITIONED_TABLE
 					   ? find_all_inheritors(relid, NoLock, NULL)
@@ -170,7 +197,7 @@ tree_check(Oid relid, const RpWriteRefusal *refusal)
 	ListCell *cell;
 
 	foreach(cell, tables)
-		table_check(lfirst_oid(cell), refusal);
+		table_check(lfirst_oid(cell));
 }
 
 /* Return the OIDs of all tables that a TRUNCATE empties. */
@@ -227,9 +254,11 @@ target_check(Oid relid, bool stores_rows)
 }
 
 /*
- * ERROR if a query locks rows that only the leader writes. The lock would keep no writer away. A
- * joining node does not know yet whether there is a leader. It also replaces rows, and a query that
- * has waited for their lock would miss them.
+ * ERROR if a query locks rows of a table to which the client cannot write, in two cases:
+ *
+ *	  - The group has a leader. A row lock on another node would not block the leader's writers.
+ *	  - The node joins, and does not know yet whether there is a leader. A join also replaces rows,
+ *		and a query that has waited for their lock would miss them.
  */
 static void
 row_locks_check(const PlannedStmt *planned)
@@ -237,19 +266,23 @@ row_locks_check(const PlannedStmt *planned)
 	RpNode *node = rp_client_node();
 	bool is_guarded = node != NULL && (rp_election(node).state != P2P_ELECTION_FREE ||
 									   ((volatile RpNode *) node)->status == RP_NODE_JOINING);
-	const RpWriteRefusal *refusal = is_guarded ? rp_write_refusal_now() : NULL;
 	const ListCell *cell;
 
-	foreach(cell, refusal != NULL ? planned->rowMarks : NIL)
+	if (!is_guarded || rp_write_refusal_now() == NULL)
+		return;
+	foreach(cell, planned->rowMarks)
 	{
 		const PlanRowMark *mark = lfirst(cell);
 
 		if (RowMarkRequiresRowShareLock(mark->markType))
-			table_check(rt_fetch(mark->rti, planned->rtable)->relid, refusal);
+			client_table_check(rt_fetch(mark->rti, planned->rtable)->relid);
 	}
 }
 
-/* ERROR if a function of a user runs in the session of a peer. command: what it tries to run. */
+/*
+ * ERROR if code of a table runs `command` in the session of a peer. Our own statements on our
+ * catalog are allowed there.
+ */
 static void
 peer_code_check(Node *command)
 {
@@ -272,7 +305,7 @@ only_reads(const Node *statement)
 void
 rp_write_guard_started(QueryDesc *query, int eflags)
 {
-	const RpWriteRefusal *refusal;
+	bool is_refused;
 	ListCell *cell;
 
 	if (query->plannedstmt->rowMarks != NIL && (eflags & EXEC_FLAG_EXPLAIN_ONLY) == 0)
@@ -286,18 +319,22 @@ rp_write_guard_started(QueryDesc *query, int eflags)
 	foreach(cell, query->estate->es_opened_result_relations)
 		target_check(RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc),
 					 query->operation != CMD_DELETE || query->plannedstmt->hasModifyingCTE);
-	refusal = client_refusal();
-	if (refusal == NULL && !rp_in_worker)
+	is_refused = client_is_refused();
+	if (!is_refused && !rp_in_worker)
 		return;
 	foreach(cell, query->estate->es_opened_result_relations)
 	{
 		Oid relid = RelationGetRelid(((ResultRelInfo *) lfirst(cell))->ri_RelationDesc);
 
-		if (refusal != NULL || rp_is_users_statement(query->sourceText, relid))
-			tree_check(relid, refusal);
+		/* the worker's own statements may write to replicated tables */
+		if (is_refused || rp_is_users_statement(query->sourceText, relid))
+			tree_check(relid);
 	}
-	/* a write to a view has gone to its table, if a rule or trigger of the view did not apply */
-	foreach(cell, refusal == NULL ? query->plannedstmt->rtable : NIL)
+	/*
+	 * A worker fires no ordinary rules. So a write to a view can bypass a rule of the view, and go
+	 * to its table. The view is no result relation then, and appears only in the range table.
+	 */
+	foreach(cell, rp_in_worker ? query->plannedstmt->rtable : NIL)
 	{
 		const RangeTblEntry *entry = lfirst(cell);
 
@@ -327,13 +364,13 @@ void
 rp_write_guard_copy_utility(RpUtilityCall *call)
 {
 	const CopyStmt *copy = castNode(CopyStmt, call->planned->utilityStmt);
-	const RpWriteRefusal *refusal = client_refusal();
+	bool is_refused = client_is_refused();
 	Oid relid = RangeVarGetRelid(copy->relation, NoLock, true);
-	bool refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, relid));
+	bool must_check = is_refused || (rp_in_worker && rp_is_users_statement(call->query, relid));
 
 	target_check(relid, true);
-	if (refused)
-		tree_check(relid, refusal);
+	if (must_check)
+		tree_check(relid);
 	rp_utility_continue(call);
 }
 
@@ -341,16 +378,16 @@ void
 rp_write_guard_truncate_utility(RpUtilityCall *call)
 {
 	TruncateStmt *truncate = castNode(TruncateStmt, call->planned->utilityStmt);
-	const RpWriteRefusal *refusal = client_refusal();
+	bool is_refused = client_is_refused();
 	Oid first = RangeVarGetRelid(linitial_node(RangeVar, truncate->relations), NoLock, true);
-	bool refused = refusal != NULL || (rp_in_worker && rp_is_users_statement(call->query, first));
+	bool must_check = is_refused || (rp_in_worker && rp_is_users_statement(call->query, first));
 	ListCell *cell;
 
 	foreach(cell, truncated_tables(truncate))
 	{
 		target_check(lfirst_oid(cell), false);
-		if (refused)
-			table_check(lfirst_oid(cell), refusal);
+		if (must_check)
+			table_check(lfirst_oid(cell));
 	}
 	rp_utility_continue(call);
 }
@@ -399,27 +436,28 @@ rp_writes_reach_group(void)
 	RpNodeStatus status = node != NULL ? rp_node_status(node) : RP_NODE_NONE;
 
 	return (status == RP_NODE_ACTIVE || status == RP_NODE_LEAVING) &&
-		   (refusal == NULL || (has_passed && !refusal->is_cut_off));
+		   (refusal == NULL || (was_accepted && !refusal->is_cut_off));
 }
 
 void
 rp_write_guard_xact_event(XactEvent event)
 {
-	bool had_passed = has_passed;
+	bool had_been_accepted = was_accepted;
 	const RpWriteRefusal *refusal;
 	const ListCell *cell;
 
-	has_passed = false;
+	was_accepted = false;
 	if ((event != XACT_EVENT_PRE_COMMIT && event != XACT_EVENT_PRE_PREPARE) || rp_in_worker ||
 		!OidIsValid(MyDatabaseId) || !TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		return;
 	refusal = rp_write_refusal_now();
-	/* what has begun may finish, as long as it reaches the group */
-	if (refusal == NULL || (had_passed && !refusal->is_cut_off))
+	/* a transaction whose writes were accepted may commit, as long as they reach the group */
+	if (refusal == NULL || (had_been_accepted && !refusal->is_cut_off))
 		return;
 	foreach(cell, rp_written_tables())
 	{
+		/* a lock on one of our tables can come from our own functions, and is no write of a user */
 		if (get_rel_namespace(lfirst_oid(cell)) != rp_schema_oid())
-			table_check(lfirst_oid(cell), refusal);
+			table_check(lfirst_oid(cell));
 	}
 }
