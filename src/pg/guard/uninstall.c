@@ -2,13 +2,24 @@
  * uninstall.c
  *	  Undoes what the extension has changed in a database, when it is dropped.
  *
- * Afterwards a dump does not mention the extension. Two things of ours can be needed without it:
- * next_id(), and the displaced rows. They move to a new schema. The function keeps its OID, so all
- * defaults, domains and views that call it continue to work.
+ * Afterwards a dump does not mention the extension. But users can still need two things of ours:
+ * next_id(), and the displaced rows. Both move to a new schema, former_group. For example:
  *
- * The work has two steps. The inner one runs when the workers have stopped, and reads our tables.
- * The outer one changes the objects of users when the extension is gone. Its commands bypass our
- * hooks, so they are neither sent nor refused.
+ *	  CREATE TABLE customer (id bigint PRIMARY KEY DEFAULT replp2p.next_id(), email text UNIQUE)
+ *
+ *	  before DROP EXTENSION					afterwards
+ *	  the default calls replp2p.next_id()	it calls former_group.next_id(), which draws from an
+ *											ordinary sequence that begins above all earlier ids
+ *	  (7, 'ann@example.com') is displaced	the row is in the table former_group.displaced, as JSON
+ *
+ * The function keeps its OID, so all defaults, domains and views that call it continue to work.
+ *
+ * The work has two steps, which hooks.c nests around the server's DROP:
+ *
+ *	  inner		rp_uninstall_read_utility() runs before the DROP, when the workers have stopped. It
+ *				reads our tables into a Remains, and takes next_id() out of the extension.
+ *	  outer		rp_uninstall_utility() changes the objects of users after the DROP. Its commands
+ *				bypass our hooks, so they are neither sent nor refused.
  */
 #include "postgres.h"
 
@@ -36,12 +47,12 @@
 /* What the inner step has read. A text is empty if there is nothing. */
 typedef struct Remains
 {
-	List *positions;
-	List *keyed_tables;
-	char *incomplete_tables;
-	char *displaced_rows; /* as JSON */
-	char *first_id;       /* if an object calls next_id() */
-	char *schema;         /* NULL until it is created */
+	List *sequence_positions; /* where the divided sequences continue (sequences/alone.h) */
+	List *keyed_tables;       /* OIDs of the tables whose replica identity we have chosen */
+	char *incomplete_tables;  /* names of the shells, and of the tables that are set aside */
+	char *displaced_rows;     /* as JSON */
+	char *first_id;           /* of the new next_id(); empty if no object calls the function */
+	char *schema;             /* name of the new schema; NULL until it is created */
 } Remains;
 
 /* Belongs to the innermost running DROP. */
@@ -63,7 +74,10 @@ command_run(const char *text)
 	CommandCounterIncrement();
 }
 
-/* Return the name of the new schema. One that exists could belong to any role. */
+/*
+ * Create the new schema on the first call, and return its name. Never use an existing schema, which
+ * could belong to any role: try former_group_2 and so on.
+ */
 static const char *
 schema_provide(Remains *found)
 {
@@ -80,8 +94,8 @@ schema_provide(Remains *found)
 static void
 remains_read(Remains *found)
 {
-	found->positions = rp_alone_positions_find();
-	/* a publication needs the identity, too */
+	found->sequence_positions = rp_alone_positions_find();
+	/* a table in a publication keeps its replica identity, which the publication needs, too */
 	found->keyed_tables = rp_catalog_oids(
 		"SELECT c.oid FROM replp2p.chosen_keys JOIN pg_class c ON c.oid = relation"
 		" WHERE relreplident = 'i' AND NOT EXISTS (SELECT FROM replp2p._publications_of(c.oid))");
@@ -93,7 +107,11 @@ remains_read(Remains *found)
 		"SELECT concat(json_agg(json_build_object('table_name', relation, 'row_data', row_data)))"
 		" FROM replp2p.displaced_rows JOIN pg_class c ON c.oid = relation",
 		NULL, 0);
-	/* a day ahead, since the clocks of other nodes can differ; see sequences/next_id.c */
+	/*
+	 * An id has the milliseconds since 2000 above its lowest 22 bits (sequences/next_id.c). Begin a
+	 * day ahead, since the clocks of other nodes can differ. The join with pg_depend leaves no row
+	 * if no object calls next_id().
+	 */
 	found->first_id =
 		rp_catalog_text("SELECT concat(max((greatest(last_value, 1000 * extract(epoch FROM"
 						"  now() - '2000-01-01 UTC'::timestamptz))::bigint + 86400000) << 22))"
@@ -108,6 +126,7 @@ rp_uninstall_read_utility(RpUtilityCall *call)
 	if (rp_command_drops_extension(call->planned->utilityStmt))
 	{
 		remains_read(remains);
+		/* otherwise the DROP would fail, or remove the defaults that call next_id() */
 		if (remains->first_id[0] != '\0')
 		{
 			command_run("ALTER EXTENSION replp2p DROP FUNCTION replp2p.next_id()");
@@ -118,6 +137,7 @@ rp_uninstall_read_utility(RpUtilityCall *call)
 	rp_utility_continue(call);
 }
 
+/* Give the moved next_id() a body that needs no extension. */
 static void
 next_id_replace(const char *schema, const char *first_id)
 {
@@ -183,18 +203,19 @@ settings_reset(void)
 	rp_catalog_close(&catalog);
 }
 
+/* The outer step, after the extension is dropped. */
 static void
 traces_remove(Remains *found)
 {
 	ListCell *cell;
 
-	rp_alone_continue(found->positions);
+	rp_alone_continue(found->sequence_positions);
 	rp_placements_forget();
 	(void) rp_catalog_execute("DELETE FROM pg_seclabel WHERE provider ^@ 'replp2p_'", SPI_OK_DELETE,
 							  NULL, 0);
 	foreach(cell, found->keyed_tables)
 	{
-		/* the command can have dropped tables, too */
+		/* set REPLICA IDENTITY DEFAULT again, unless the DROP has removed the table, too */
 		if (get_rel_name(lfirst_oid(cell)) != NULL)
 			command_run(rp_key_choice_command(&(RpKeyChoice) {lfirst_oid(cell)}));
 	}
@@ -218,6 +239,7 @@ rp_uninstall_utility(RpUtilityCall *call)
 	Remains found = {.incomplete_tables = "", .displaced_rows = "", .first_id = ""};
 	Remains *outer = remains;
 
+	/* an event trigger of this DROP can run another DROP */
 	remains = &found;
 	PG_TRY();
 	{

@@ -1,6 +1,20 @@
 /*
  * check_placements.c
  *	  Checks whether placed tables have all their replicas, and whether this node can reach them.
+ *
+ * A table has at most one trouble: the worst that applies. For example, two replicas of the table
+ * orders are wanted, and node lisbon runs the check:
+ *
+ *	  nodes listed with a replica	state of the group					trouble
+ *	  berlin, oslo					lisbon reaches both					none
+ *	  berlin, oslo					lisbon reaches only berlin			REPLICA_UNREACHABLE
+ *	  berlin, oslo					lisbon reaches neither				NO_REPLICA
+ *	  berlin, oslo					both were evicted					REPLICAS_LOST
+ *	  berlin						oslo still fills its replica		REPLICA_MISSING
+ *	  berlin						all other nodes are drained			TOO_FEW_NODES
+ *
+ * The two other troubles concern the replica of this node itself: a lock keeps the node from
+ * filling or dropping it (TABLE_LOCKED), or a drained node still needs it (REPLICA_RETAINED).
  */
 #include "postgres.h"
 
@@ -13,7 +27,7 @@
 #include "placement/state.h"
 #include "placement/table_lock.h"
 
-/* A step of the placement worker is reported when it has failed so often. */
+/* A step of the placement worker is reported when it has failed this many times. */
 #define REPORTED_FAILURES 3
 
 /* What can be wrong with the replicas of a table, the worst first. */
@@ -29,9 +43,20 @@ typedef enum Trouble
 	NO_TROUBLE
 } Trouble;
 
+/* Return how many members have a replica of a table, whether or not they are reachable. */
+static uint32
+replicas_count(const RpNodeView *view, const RpPlacedTable *table)
+{
+	uint32 listed = rp_places_holders(view, &table->placement, NULL);
+	/* the list says that this node has a replica, but it has none, and must correct the list */
+	bool is_listed_wrongly = table->step == P2P_PLACE_SAY_FILLS;
+
+	return is_listed_wrongly ? listed - 1 : listed;
+}
+
 /*
  * Return what is wrong with the replicas of a table, and describe it in *detail. With
- * REPLICA_UNREACHABLE, that is the name of the node.
+ * REPLICA_UNREACHABLE, *detail is only the name of the unreachable node.
  */
 static Trouble
 trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
@@ -39,11 +64,10 @@ trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
 	RpNode *node = run->node;
 	const char *name = get_rel_name(table->relation);
 	const RpPlace *own = rp_placement_find(&table->placement, node->members[RP_SELF].name);
-	const char *missing = NULL;
-	bool any = !table->is_listed;
-	/* this node can be listed with a replica that it lacks */
-	uint32 replicas = rp_places_holders(run->view, &table->placement, NULL) -
-					  (table->step == P2P_PLACE_SAY_FILLS);
+	const char *unreachable = NULL;
+	/* a table without a list belongs on all nodes, so the other nodes have its rows */
+	bool is_any_reachable = !table->is_listed;
+	uint32 replicas = replicas_count(run->view, table);
 	int holder;
 	ListCell *cell;
 
@@ -55,25 +79,26 @@ trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
 			continue;
 		if (strcmp(place->node, node->members[RP_SELF].name) == 0 ||
 			rp_holder_is_reachable(node, rp_member_by_name(node, place->node)))
-			any = true;
+			is_any_reachable = true;
 		else if (rp_places_is_member(run->view, place->node))
-			missing = place->node;
+			unreachable = place->node;
 	}
-	if (!any && rp_places_holders(run->view, &table->placement, NULL) == 0)
+	if (!is_any_reachable && rp_places_holders(run->view, &table->placement, NULL) == 0)
 	{
 		*detail = psprintf("no node that had a replica of table \"%s\" is a member any more", name);
 		return REPLICAS_LOST;
 	}
-	if (!any)
+	if (!is_any_reachable)
 	{
 		*detail = psprintf("this node can reach no node that has a replica of table \"%s\"", name);
 		return NO_REPLICA;
 	}
-	if (missing != NULL)
+	if (unreachable != NULL)
 	{
-		*detail = pstrdup(missing);
+		*detail = pstrdup(unreachable);
 		return REPLICA_UNREACHABLE;
 	}
+	/* a lock matters only while the placement worker has work to do on the table */
 	if ((table->step != P2P_PLACE_REST || table->has_garbage) &&
 		rp_placement_is_blocked(node, table->relation, &holder))
 	{
@@ -96,6 +121,7 @@ trouble_find(const RpHealthRun *run, const RpPlacedTable *table, char **detail)
 					   table->placement.wanted);
 	if (replicas >= table->placement.wanted)
 		return NO_TROUBLE;
+	/* with enough usable nodes, the placement workers create the missing replica automatically */
 	return rp_places_usable(run->view, &table->placement) < table->placement.wanted
 			   ? TOO_FEW_NODES
 			   : REPLICA_MISSING;
@@ -121,8 +147,8 @@ failure_find(RpHealthRun *run)
 }
 
 /*
- * Can the nodes be reached that have the replicas of placed tables? One lost node can concern
- * hundreds, so each trouble is one finding.
+ * One lost node can concern hundreds of tables. So each kind of trouble is one finding, which
+ * describes the first table that has it.
  */
 void
 rp_check_placements(RpHealthRun *run)

@@ -1,11 +1,20 @@
 /*
  * connection.c
- *	  The connections of a session to holders, and what the holders keep for it.
+ *	  The connections of a session to holders, and its snapshots and cursors on them.
  *
- * A session has one connection to each holder that it has asked, and one request at a time. Each
- * request lists the handles that are still needed. So an abort only has to drop its handles
- * locally, and never waits for the network. An interrupted request closes its connection, which
- * ends the holder's work.
+ * A session has one connection to each holder that it has asked, and one request at a time. Between
+ * requests, the holder keeps snapshots and cursors open for the session. The session refers to each
+ * of them by a handle (RpHandle), which has a number. Each request lists the numbers that are still
+ * needed, and the holder frees everything else. For example, a client scans the placed table
+ * orders, which needs two answers:
+ *
+ *	  the session				  request	lists	open on the holder afterwards
+ *	  takes handles 1 and 2		  QUERY		1, 2	snapshot 1, cursor 2
+ *	  fetches the last rows		  MORE		1, 2	snapshot 1; the cursor has ended
+ *	  drops handle 1			  RELEASE	none	nothing
+ *
+ * So an abort only has to drop its handles locally and to send RELEASE. It never waits for an
+ * answer. An interrupted request closes its connection, which ends the holder's work.
  */
 #include "postgres.h"
 
@@ -23,7 +32,7 @@
 #include "support/monotonic.h"
 #include "values/codec.h"
 
-/* A query can take any time while the holder is alive. */
+/* In effect no timeout: a query can take any time. wait_is_futile() notices a lost holder. */
 #define REPLY_TIMEOUT_MS (INT64CONST(1000) * 1000 * 1000)
 /* After an attempt to connect that has failed, do not try for at least this time. */
 #define RETRY_US 1000000
@@ -34,17 +43,17 @@ typedef struct Connection
 {
 	MemoryContext memory;   /* NULL: never connected */
 	RpPeerSession *session; /* NULL: closed */
-	P2pOrigin holder;       /* of the session; its slot can pass to another member */
-	dlist_head handles;
-	bool keeps;     /* the holder may keep something */
-	bool releasing; /* the answer to a RELEASE is still to be read */
-	int64 retry_us; /* monotonic: do not connect before this time */
+	P2pOrigin holder;       /* at the other end; its slot can pass to another member */
+	dlist_head handles;     /* RpHandle: the snapshots and cursors that the session still needs */
+	bool must_release;      /* the holder may have a snapshot or cursor open */
+	bool awaits_release_answer; /* the answer to a RELEASE is still to be read */
+	int64 retry_us;             /* monotonic: do not connect before this time */
 } Connection;
 
 static Connection connections[RP_MAX_MEMBERS]; /* by slot */
 static int nconnections = 0;                   /* one more than the highest slot ever used */
 
-/* Return whether the gossip worker has a connection to a member, so that it is running. */
+/* Return whether the gossip worker has a connection to a member. Then the member is running. */
 static bool
 is_linked(RpNode *node, int slot)
 {
@@ -65,7 +74,7 @@ rp_holder_service(RpNode *node, int slot)
 	LWLockRelease(&node->contacts->lock);
 	if (heard_us == 0) /* this server was just started, or the member is joining */
 		return member->newcomer ? P2P_SERVICE_BEHIND : P2P_SERVICE_FULL;
-	/* it has missed two heartbeats, and another incarnation of it is heard: it was restored */
+	/* the member has missed two heartbeats, and another incarnation is heard: it was restored */
 	if (rp_monotonic_us() - heard_us > RP_CLONE_ENDED_US / 2 &&
 		rp_clone_is_heard(node, slot, heard_us))
 		return P2P_SERVICE_NONE;
@@ -83,6 +92,7 @@ rp_holder_is_lost(RpNode *node, int slot)
 bool
 rp_holder_is_reachable(RpNode *node, int slot)
 {
+	/* a link of the gossip worker ends the pause after a failed attempt to connect */
 	return !rp_holder_is_lost(node, slot) &&
 		   (connections[slot].retry_us <= rp_monotonic_us() || is_linked(node, slot));
 }
@@ -94,7 +104,7 @@ rp_handle_take(RpHandle *handle, int slot)
 
 	Assert(slot > RP_SELF && slot < RP_MAX_MEMBERS);
 	Assert(handle->number == 0);
-	last = last % PG_UINT32_MAX + 1;
+	last = last % PG_UINT32_MAX + 1; /* wraps around to 1, since 0 means unused */
 	handle->number = last;
 	handle->slot = slot;
 	dlist_push_tail(&connections[slot].handles, &handle->link);
@@ -108,18 +118,19 @@ rp_handle_drop(RpHandle *handle)
 	handle->number = 0;
 }
 
+/* Close a connection by freeing its memory. The holder then frees its snapshots and cursors. */
 static void
 connection_close(Connection *connection)
 {
 	while (!dlist_is_empty(&connection->handles))
 		rp_handle_drop(dlist_head_element(RpHandle, link, &connection->handles));
 	connection->session = NULL;
-	connection->keeps = connection->releasing = false;
+	connection->must_release = connection->awaits_release_answer = false;
 	if (connection->memory != NULL)
 		MemoryContextReset(connection->memory);
 }
 
-/* Callback of a connection that waits: should it give up? */
+/* Callback while a connection waits for an answer: return whether to give up. */
 static bool
 wait_is_futile(void *connection)
 {
@@ -153,7 +164,7 @@ connection_open(RpNode *node, int slot, char **error)
 		return true;
 	}
 	*error = pstrdup(*error);
-	/* if that took long, the other members soon know that the node is dead */
+	/* pause longer after a slow failure, so that the failure detector has time to notice it */
 	connection->retry_us = rp_monotonic_us() + RETRY_US + 2 * (rp_monotonic_us() - began_us);
 	return false;
 }
@@ -196,14 +207,17 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 	dlist_iter iter;
 	size_t size;
 
-	if (connection->releasing && !answer_read(connection, NULL, error))
+	/* rp_handles_release() has not waited for its answer, which precedes that of this request */
+	if (connection->awaits_release_answer && !answer_read(connection, NULL, error))
 		connection->session = NULL;
-	connection->releasing = false;
+	connection->awaits_release_answer = false;
+	/* the holder can have closed an idle connection, or another member can have its slot by now */
 	if (connection->session != NULL &&
 		(!rp_peer_session_is_open(connection->session) ||
 		 !p2p_origin_equal(&connection->holder, &node->members[slot].origin)))
 		connection->session = NULL;
-	if (connection->session == NULL && connection->keeps)
+	/* a new connection would lack the snapshots and cursors of the old one */
+	if (connection->session == NULL && connection->must_release)
 	{
 		*error = "The connection was closed.";
 		return false;
@@ -221,7 +235,7 @@ call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char **error)
 		p2p_put_u32(&w, dlist_container(RpHandle, link, iter.cur)->number);
 		kept.len += sizeof(uint32);
 	}
-	connection->keeps = kept.len > 0;
+	connection->must_release = kept.len > 0;
 	fetch->kept = rp_bytes_of(&kept);
 	size = REQUEST_OVERHEAD + P2P_VECTOR_MAX_SIZE + fetch->kept.length + fetch->columns.length +
 		   fetch->query.length + fetch->collations.length + fetch->values.length;
@@ -248,6 +262,7 @@ rp_holder_call(RpNode *node, int slot, P2pFetch *fetch, StringInfo answer, char 
 	}
 	PG_CATCH();
 	{
+		/* the rest of this answer must not be taken for the answer to the next request */
 		connection_close(&connections[slot]);
 		PG_RE_THROW();
 	}
@@ -268,10 +283,11 @@ rp_handles_release(bool ends_transaction)
 	{
 		while (ends_transaction && !dlist_is_empty(&connection->handles))
 			rp_handle_drop(dlist_head_element(RpHandle, link, &connection->handles));
-		if (!connection->keeps || !dlist_is_empty(&connection->handles))
+		/* RELEASE lists no handle, so it must wait until the session needs none */
+		if (!connection->must_release || !dlist_is_empty(&connection->handles))
 			continue;
-		connection->keeps = false;
-		connection->releasing = true;
+		connection->must_release = false;
+		connection->awaits_release_answer = true;
 		request_send(connection, &release, message, sizeof(message));
 	}
 }
@@ -282,7 +298,10 @@ rp_handle_ended(RpHandle *handle)
 	bool was_kept = handle->number != 0;
 
 	rp_handle_drop(handle);
-	/* the last request has listed it, so the holder has released all that was not listed */
+	/*
+	 * The holder has freed this handle, and all that the last request did not list. So without
+	 * another handle, nothing is left for a RELEASE.
+	 */
 	if (was_kept && dlist_is_empty(&connections[handle->slot].handles))
-		connections[handle->slot].keeps = false;
+		connections[handle->slot].must_release = false;
 }

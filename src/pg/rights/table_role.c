@@ -2,18 +2,31 @@
  * table_role.c
  *	  Chooses the role that evaluates the expressions of a superuser's table.
  *
- * The code of a table runs as its owner. If that is a superuser, calls.c switches to the owner of
- * each function. But an ordinary role can also supply code that is no function. No hook sees:
+ * The code of a table runs as the table's owner. If the owner is a superuser, the code of an
+ * ordinary role must not get these rights. For functions, calls.c ensures this: a hook switches to
+ * the owner of each function. But no hook sees the following code, which this file calls exposed:
  *
  *	  - the conditions of a domain,
  *	  - the default arguments of a function, which the server computes in the caller's expression,
- *	  - the expressions that a table inherits from that role's table.
+ *	  - the expressions that a table inherits from an ordinary role's table.
  *
- * If the expressions of a superuser's table use such code, they all run as its owner. A column of a
- * domain does not count, because we do not check received values against its conditions.
+ * If the expressions of a superuser's table use exposed code, they all run as the owner of that
+ * code. For example, the superuser postgres owns the table address(id, code), and apply inserts
+ * (1, '10115'). Role alice owns the domain zip and the function trimmed(). Role bob owns padded().
  *
- * The result depends on who owns a domain, and not on what its conditions are now. The owner can
- * change these at any moment, without a lock on the table.
+ *	  index of address on	  the index is computed as
+ *	  lower(code)			  postgres
+ *	  trimmed(code)			  postgres; calls.c switches to alice for the call
+ *	  code::zip				  alice, who could put pg_read_file() into the condition of zip
+ *	  padded(code::zip)		  no role fits: ERROR
+ *
+ * A column of type zip does not count, because we do not check received values against the
+ * conditions of a domain. The result depends on who owns a domain, and not on what its conditions
+ * are now: alice can change them at any moment, without a lock on the table.
+ *
+ * The entry points all work alike. They put objects into a Search, and search_run() follows
+ * pg_depend from there. They differ in the objects with which they begin, and in the result that
+ * they use: search_role() for those that return a role, one field of the Search for the others.
  */
 #include "postgres.h"
 
@@ -42,11 +55,13 @@
 typedef struct Search
 {
 	RpWalk walk;
-	bool has_checks;  /* also look at CHECK constraints */
-	bool has_columns; /* and at the types of the columns */
-	bool has_code;    /* a domain was found, or a function that is not written in C */
-	List *owners;     /* the ordinary roles among the owners of the code */
-	bool is_exposed;  /* some of their code runs outside of a function */
+	/* Input: what table_add() adds, besides indexes, generated columns and partition keys. */
+	bool with_checks;       /* the constraints of the table */
+	bool with_column_types; /* the types of its columns */
+	/* Results. */
+	bool found_code;    /* a domain, a composite type, or a function that function_visit() counts */
+	List *owners;       /* the ordinary roles among the owners of the code */
+	bool found_exposed; /* some code of these roles is exposed */
 } Search;
 
 static Oid ordinary_ancestor(Oid table);
@@ -64,6 +79,7 @@ rp_table_role(Oid table, Node *others)
 	Oid role = ordinary_ancestor(table);
 	Search search = {0};
 
+	/* an ordinary role owns the table, or can give it expressions through a parent */
 	if (OidIsValid(role))
 		return role;
 	table_add(&search, table);
@@ -72,10 +88,10 @@ rp_table_role(Oid table, Node *others)
 }
 
 Oid
-rp_tree_role(Oid table, bool is_routing)
+rp_tree_role(Oid table, bool only_routes)
 {
 	Oid role = ordinary_ancestor(table);
-	Search search = {.has_checks = !is_routing};
+	Search search = {.with_checks = !only_routes};
 	const ListCell *cell;
 
 	if (OidIsValid(role))
@@ -84,11 +100,15 @@ rp_tree_role(Oid table, bool is_routing)
 	{
 		Oid owner = rp_object_owner(RelationRelationId, lfirst_oid(cell));
 
+		/*
+		 * All expressions of an ordinary role's partition count as exposed code of that role. If
+		 * the statement only routes a row, a partition without any code is harmless.
+		 */
 		if (OidIsValid(owner) && !superuser_arg(owner) &&
-			(!is_routing || rp_storing_runs_code(lfirst_oid(cell))))
+			(!only_routes || rp_storing_runs_code(lfirst_oid(cell))))
 		{
 			search.owners = list_append_unique_oid(search.owners, owner);
-			search.is_exposed = true;
+			search.found_exposed = true;
 		}
 		else
 			table_add(&search, lfirst_oid(cell));
@@ -101,6 +121,7 @@ rp_expression_role(Node *expression, Oid role)
 {
 	Search search = {0};
 
+	/* an ordinary role trusts the code that it uses, as on a single server */
 	if (expression == NULL || !superuser_arg(role))
 		return role;
 	(void) expression_add(expression, &search);
@@ -157,7 +178,7 @@ rp_build_is_exposed(Oid index)
 	else
 		indexes_add(&search, index);
 	search_run(&search);
-	return search.is_exposed;
+	return search.found_exposed;
 }
 
 bool
@@ -175,11 +196,11 @@ rp_table_uses_others_code(Oid table)
 bool
 rp_storing_runs_code(Oid table)
 {
-	Search search = {.has_checks = true, .has_columns = true};
+	Search search = {.with_checks = true, .with_column_types = true};
 
 	table_add(&search, table);
 	search_run(&search);
-	return search.has_code;
+	return search.found_code;
 }
 
 static bool
@@ -190,7 +211,7 @@ is_superusers(Oid relation)
 	return OidIsValid(owner) && superuser_arg(owner);
 }
 
-/* Return whether a row of a table's dependencies leads to its parent. */
+/* Return whether a row of pg_depend leads from a table to its parent: both as whole relations. */
 static bool
 is_parent(const FormData_pg_depend *row)
 {
@@ -198,7 +219,10 @@ is_parent(const FormData_pg_depend *row)
 		   row->refobjid != row->objid;
 }
 
-/* Return the owner of a table or of its nearest ancestor that is no superuser, or InvalidOid. */
+/*
+ * Return the first ordinary role among the owners of a table and of its ancestors. Return
+ * InvalidOid if superusers own them all, or if the table is gone.
+ */
 static Oid
 ordinary_ancestor(Oid table)
 {
@@ -218,17 +242,18 @@ ordinary_ancestor(Oid table)
 	return InvalidOid;
 }
 
-/* Return whether a row of a table's dependents comes from a column or constraint that counts. */
+/* Return whether a dependent of a table is a generated column, or a constraint that is wanted. */
 static bool
-is_part(const Search *search, const FormData_pg_depend *row)
+is_evaluated_part(const Search *search, const FormData_pg_depend *row)
 {
 	if (row->classid == AttrDefaultRelationId)
-		return row->deptype == DEPENDENCY_INTERNAL; /* a generated column */
+		return row->deptype == DEPENDENCY_INTERNAL; /* a plain default has DEPENDENCY_AUTO */
+	/* DEPENDENCY_NORMAL can also be a foreign key that refers to the table */
 	return row->classid == ConstraintRelationId && row->deptype != DEPENDENCY_NORMAL &&
-		   search->has_checks;
+		   search->with_checks;
 }
 
-/* Add the indexes of a table. That of a constraint can depend on the table only through it. */
+/* Add the indexes of a table. The index of a constraint may depend only on that constraint. */
 static void
 indexes_add(Search *search, Oid table)
 {
@@ -245,7 +270,7 @@ indexes_add(Search *search, Oid table)
 	}
 }
 
-/* Add the indexes and generated columns of a table, and the partition keys above it. */
+/* Add the indexes and generated columns of a table, and the same for its ancestors. */
 static void
 table_add(Search *search, Oid table)
 {
@@ -257,16 +282,17 @@ table_add(Search *search, Oid table)
 	{
 		const FormData_pg_depend *row = lfirst(cell);
 
-		if (is_part(search, row))
+		if (is_evaluated_part(search, row))
 			object_add(search, row->classid, row->objid);
 	}
 	foreach(cell, rp_dependencies(RelationRelationId, table))
 	{
 		const FormData_pg_depend *row = lfirst(cell);
 
+		/* objsubid is 0 for what the partition key uses, and else the column that has the type */
 		if (is_parent(row))
 			table_add(search, row->refobjid);
-		else if (row->objsubid == 0 || search->has_columns)
+		else if (row->objsubid == 0 || search->with_column_types)
 			object_add(search, row->refclassid, row->refobjid);
 	}
 }
@@ -279,7 +305,10 @@ call_add(Oid function, void *search)
 	return false;
 }
 
-/* Add the functions that an expression calls, and the types of which it makes new values. */
+/*
+ * Add the functions that an expression calls, and the types of the values that it computes. The
+ * server checks the conditions of a domain for a new value, but not for one read from a column.
+ */
 static bool
 expression_add(Node *node, void *search)
 {
@@ -292,7 +321,7 @@ expression_add(Node *node, void *search)
 	return expression_tree_walker(node, expression_add, search);
 }
 
-/* Built-in objects use nothing of users. */
+/* Queue an object for search_run(). Skip built-in objects, which use no code of users. */
 static void
 object_add(Search *search, Oid class_id, Oid object)
 {
@@ -300,19 +329,21 @@ object_add(Search *search, Oid class_id, Oid object)
 		(void) rp_walk_add(&search->walk, class_id, object);
 }
 
-/* Count a piece of code. Returns whether it belongs to a superuser. */
+/* Record a function or domain in the results. Return whether its owner is a superuser. */
 static bool
-code_count(Search *search, Oid owner, bool is_outside_of_functions)
+code_count(Search *search, Oid owner, bool is_exposed)
 {
-	search->has_code = true;
+	search->found_code = true;
 	if (superuser_arg(owner))
 		return true;
 	search->owners = list_append_unique_oid(search->owners, owner);
-	search->is_exposed |= is_outside_of_functions;
+	search->found_exposed |= is_exposed;
 	return false;
 }
 
-/* Count a function. Returns whether the server can evaluate its parts in the caller's expression.
+/*
+ * Count a function, unless it is written in C and has no default arguments. Return whether the
+ * search must go on to the objects that the function uses.
  */
 static bool
 function_visit(Search *search, Oid function)
@@ -327,11 +358,12 @@ function_visit(Search *search, Oid function)
 	has_defaults = form->pronargdefaults > 0;
 	if (!has_defaults && (form->prolang == ClanguageId || form->prolang == INTERNALlanguageId))
 		return false;
+	/* default arguments and an inlined SQL body become part of the caller's expression */
 	return code_count(search, form->proowner, has_defaults) &&
 		   (has_defaults || form->prolang == SQLlanguageId);
 }
 
-/* Count a type. Returns whether the search must go on to the types and conditions in it. */
+/* Count a type. Return whether the search must go on to the objects that the type uses. */
 static bool
 type_visit(Search *search, Oid type)
 {
@@ -343,12 +375,13 @@ type_visit(Search *search, Oid type)
 		return false;
 	form = (Form_pg_type) GETSTRUCT(row);
 	/* a composite type can get an attribute of a domain at any moment */
-	search->has_code |= form->typtype == TYPTYPE_COMPOSITE;
+	search->found_code |= form->typtype == TYPTYPE_COMPOSITE;
 	object_add(search, RelationRelationId, form->typrelid);
 	if (form->typtype != TYPTYPE_DOMAIN)
 		return true;
 	if (!code_count(search, form->typowner, true))
 		return false;
+	/* the conditions of a superuser's domain can use code of an ordinary role */
 	foreach(cell, rp_dependents(TypeRelationId, type))
 	{
 		const FormData_pg_depend *part = lfirst(cell);
@@ -359,7 +392,10 @@ type_visit(Search *search, Oid type)
 	return true;
 }
 
-/* What the code of an ordinary role uses is the choice of that role. So the search ends there. */
+/*
+ * Visit the queued objects, and the types, functions and operators that they use. Do not look into
+ * the code of an ordinary role: that role has chosen what its code uses, and so trusts it.
+ */
 static void
 search_run(Search *search)
 {
@@ -383,14 +419,14 @@ search_run(Search *search)
 	rp_walk_end(&search->walk);
 }
 
-/* Run a search, and return the role for what it has found. */
+/* Run a search. Return the owner of the exposed code, or `superuser` if no code is exposed. */
 static Oid
 search_role(Search *search, Oid superuser)
 {
 	search_run(search);
-	if (!search->is_exposed)
+	if (!search->found_exposed)
 		return superuser;
-	/* the code of the second role would get the rights of the first one */
+	/* all expressions run as one role, so code of the other role could get that role's rights */
 	if (list_length(search->owners) > 1)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("a table of a superuser cannot use code of both role \"%s\" and role \"%s\"",

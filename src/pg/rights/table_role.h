@@ -20,9 +20,9 @@
 Oid rp_table_role(Oid table, Node *others);
 /*
  * Like rp_table_role(), for a statement that can store a row in any partition of a table. If it
- * only chooses the partition, pass is_routing = true.
+ * only chooses the partition, pass only_routes = true.
  */
-Oid rp_tree_role(Oid table, bool is_routing);
+Oid rp_tree_role(Oid table, bool only_routes);
 /* Like rp_table_role(), for one analyzed expression that `role` would evaluate. */
 Oid rp_expression_role(Node *expression, Oid role);
 /* The same for reading a value of a type, which checks the domains in it. */
