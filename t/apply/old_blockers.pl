@@ -35,7 +35,7 @@ sub behind_old_blocker
 		'it leaves the queue of the table, and waits for the old transaction');
 	unlike($g->node('b')->log_text, qr/still waiting for AccessExclusiveLock/, 'its timeout there was shorter than deadlock_timeout');
 	ok($g->eventually('b', "SELECT bool_or(text ~ 'PID $pid') FROM (SELECT detail FROM replp2p.health()
-		UNION ALL SELECT last_error FROM replp2p.stat_lag) AS said (text)"), 'the holder is named');
+		UNION ALL SELECT last_error FROM replp2p.stat_lag) AS said (text)"), 'the blocker is named');
 	is($g->sql('b', 'SELECT count(*) FROM replp2p.failed_changes'), 1, 'the command could be skipped') if $command =~ /^ALTER/;
 	$old->quit;
 	$g->sync;
