@@ -207,7 +207,7 @@ CREATE TABLE replp2p.schema_log (
 );
 CREATE INDEX ON replp2p.schema_log (logical_time);
 
--- Which turns for schema changes were used and ended (src/pg/schema/turn/history.c): replicated in the stream.
+-- Which turns for schema changes were used and ended (src/pg/schema/turn/turn_log.c): replicated in the stream.
 CREATE TABLE replp2p.turns (
 	author_id bytea NOT NULL,
 	author_epoch integer NOT NULL,
