@@ -195,7 +195,7 @@ statement_publish(RpUtilityCall *call, RpNode *node)
 	RpOutgoing command = {.node = node};
 	RpTouched *watched;
 	Node *statement = call->planned->utilityStmt;
-	const List *unbuilt = NIL;
+	const List *volatile unbuilt = NIL;
 
 	key_index_release(call, node);
 	/* an event trigger runs this command, which may need the objects of the outer command */
