@@ -168,6 +168,32 @@ fires('BEGIN; INSERT INTO t VALUES (9000, 0); TRUNCATE t; INSERT INTO t VALUES (
 	"always insert (9000,0,)\nalways insert (9001,0,)", 'a table that is truncated after a row was written');
 
 #
+# What an operator sees of the apply worker.
+#
+
+my $worker = q{FROM pg_stat_activity WHERE backend_type = 'replp2p apply'};
+large('PERFORM pg_sleep(0.5);');
+$g->sql('a', 'INSERT INTO t SELECT i, 11 FROM generate_series(9101, 9106) i');
+ok($g->eventually('b', "SELECT state = 'active' AND wait_event = 'PgSleep' $worker"), 'the worker is active while it applies');
+$g->sync('a');
+ok($g->eventually('b', "SELECT state = 'idle' $worker"), 'and idle afterwards');
+
+$g->ddl_alone('b', <<'SQL');
+SET ROLE alice;
+CREATE FUNCTION warns(v int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
+BEGIN
+	IF v = 4711 THEN RAISE WARNING 'from an index'; END IF;
+	RETURN v;
+END $$;
+CREATE INDEX warning ON t (warns(v));
+SQL
+$g->sql('a', 'UPDATE t SET v = 4711 WHERE id = 9101');
+$g->sync('a');
+like(slurp_file($g->node('b')->logfile), qr/applying transaction \d+ of node "a": UPDATE on table "public\.t"$/m,
+	'the context of a message names the operation and the table');
+$g->ddl_alone('b', 'DROP INDEX warning');
+
+#
 # A client that listens, and stays in a transaction, lets the queue of notifications fill up. Then apply drops
 # its notifications.
 #

@@ -39,6 +39,7 @@
 #include "utils/builtins.h"
 #include "utils/memutils.h"
 
+#include "apply/activity.h"
 #include "apply/column_values.h"
 #include "apply/commit.h"
 #include "apply/failed_changes.h"
@@ -134,23 +135,6 @@ static void deps_note(int slot, uint64 seq, const P2pVector *deps);
 static void evictions_finalize(void);
 static bool follow_up(void);
 
-/* The transaction that an error message names as its context. */
-typedef struct ApplyPlace
-{
-	int slot;
-	uint64 seq;
-} ApplyPlace;
-
-/* Add the transaction to the context of an error message. */
-static void
-error_context_add(void *arg)
-{
-	ApplyPlace *place = arg;
-
-	errcontext("applying transaction " UINT64_FORMAT " of node \"%s\"", place->seq,
-			   node->members[place->slot].name);
-}
-
 /*
  * Sleep although more transactions arrive, if they are frequent and their commits wait until they
  * are stored here. Their origin then collects none for a batch. Applying each one alone would take
@@ -171,6 +155,7 @@ rp_apply_main(Datum dboid)
 {
 	node = rp_worker_open(dboid, RP_WORKER_APPLY);
 	step_context = AllocSetContextCreate(TopMemoryContext, "replp2p apply", ALLOCSET_DEFAULT_SIZES);
+	rp_apply_report_active(false);
 	rp_overdue_watch(&commit);
 	rp_owners_keep_session_user();
 	rp_apply_wait_until_ready(node);
@@ -201,6 +186,7 @@ rp_apply_main(Datum dboid)
 		notifications_deliver();
 		if (progress)
 			continue;
+		rp_apply_report_active(false);
 		commits_publish();
 		transactions_gather();
 		if (rp_apply_wake_us() != 0)
@@ -401,8 +387,7 @@ apply_next(int slot)
 {
 	MemoryContext old = MemoryContextSwitchTo(step_context);
 	RpApplyOrigin *origin = &rp_apply_origins[slot];
-	ApplyPlace place = {slot, origin->applied_seq + 1};
-	ErrorContextCallback callback = {error_context_stack, error_context_add, &place};
+	ErrorContextCallback callback = {error_context_stack, rp_commit_error_context, NULL};
 	volatile int done = 0;
 
 	error_context_stack = &callback;
@@ -476,13 +461,15 @@ backlog_serve(RpApplyOrigin *origin)
 /*
  * Publish the state of an origin, if it has changed, and the next transaction to apply. The next
  * transaction is not updated while the state stays "applying": readers can derive it from the last
- * applied one.
+ * applied one. The worker is "active" from the first "applying" until it sleeps.
  */
 static void
 state_set(int slot, RpApplyState state, uint64 next_seq, P2pStamp next_stamp)
 {
 	RpOriginStatus *status = &node->applying->origins[slot];
 
+	if (state == RP_APPLY_APPLYING)
+		rp_apply_report_active(true);
 	if (status->state == state && (state == RP_APPLY_APPLYING || status->next_seq == next_seq))
 		return;
 	LWLockAcquire(&node->applying->lock, LW_EXCLUSIVE);

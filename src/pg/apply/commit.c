@@ -105,6 +105,7 @@
 #define MAX_ALONE 1000
 
 static MemoryContext change_context = NULL; /* reset after each change */
+static const RpCommit *current = NULL;      /* the commit that has begun and not ended */
 
 static bool commit_group_is_possible(const RpApplyOrigin *origin);
 static bool commit_group_takes_another(const RpCommit *commit, P2pBegin *begin,
@@ -126,6 +127,9 @@ rp_commit_begin(RpCommit *commit, RpApplyOrigin *origin)
 	commit->reads_ahead = false;
 	commit->txn.storing_run = false;
 	commit->txn.complete = false;
+	commit->stream = NULL;
+	commit->set_table = NULL;
+	current = commit;
 }
 
 void
@@ -137,6 +141,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 
 	Assert(begin->seq == origin->applied_seq + 1);
 	commit->seq = begin->seq;
+	commit->stream = origin->stream;
 	commit->grouped = commit_group_is_possible(origin);
 	commit->early = !rp_stream_has(origin->stream, begin->seq - 1, 1);
 	rp_commit_start(commit, begin);
@@ -406,6 +411,7 @@ rp_commit_finish(RpCommit *commit)
 	progress_publish(commit);
 	rp_keyindex_commit();
 	rp_keysets_commit();
+	current = NULL;
 	RESUME_INTERRUPTS();
 }
 
@@ -438,6 +444,38 @@ progress_publish(const RpCommit *commit)
 	ConditionVariableBroadcast(&node->progress->applied_cv);
 	if (captured)
 		rp_acks_advanced(node);
+}
+
+/* Set the operation and the table in *change. Return false if no single change is at work. */
+static bool
+change_identify(const RpCommit *commit, RpStreamChange *change)
+{
+	/* these work on the rows of earlier or later changes, perhaps of other tables */
+	if (commit->txn.storing_run || commit->reads_ahead || rp_triggers_are_firing())
+		return false;
+	if (commit->stream != NULL)
+		return rp_stream_change(commit->stream, change);
+	*change = (RpStreamChange) {.tag = commit->set_tag, .relation = commit->set_table};
+	return commit->set_table != NULL;
+}
+
+void
+rp_commit_error_context(void *arg)
+{
+	RpStreamChange change;
+	const char *origin;
+	uint64 seq;
+
+	if (current == NULL)
+		return;
+	origin = rp_this_node()->members[current->origin->slot].name;
+	seq = current->n > 0 ? current->seq : current->origin->applied_seq + 1;
+	if (change_identify(current, &change))
+		errcontext("applying transaction " UINT64_FORMAT " of node \"%s\": %s on table \"%s.%s\"",
+				   seq, origin, rp_operation_name(change.tag), change.relation->schema,
+				   change.relation->name);
+	else
+		errcontext("applying transaction " UINT64_FORMAT " of node \"%s\"", seq, origin);
 }
 
 bool
@@ -476,6 +514,7 @@ rp_commit_undo(RpCommit *commit)
 void
 rp_commit_abort(void)
 {
+	current = NULL;
 	rp_applying->change = 0;
 	rp_waits_limit(0, 0);
 	/* before the abort, which could record the seq as the origin's progress */

@@ -29,6 +29,10 @@ typedef struct RpCommit
 	P2pStamp stamp;
 	int superseded;   /* number of updates that it has not written (commit_group.c) */
 	bool reads_ahead; /* so an error is not caused by the last change that was read */
+	/* for the error context: the stream that has the changes; NULL if they are in a change set */
+	RpStream *stream;
+	const P2pRelation *set_table; /* else the table of the change that is being written, or NULL */
+	P2pTag set_tag;               /* and its operation */
 	/* the origin's transaction that was begun last; its counters cover the whole commit */
 	RpApplyTransaction txn;
 	/* if grouped, lists the subtransactions and the transactions that they apply */
@@ -63,6 +67,12 @@ void rp_commit_give_up(RpCommit *commit);
  * for it. This also resets the origin's stream.
  */
 void rp_commit_undo(RpCommit *commit);
+
+/*
+ * An error context callback. It names the transaction and the origin of the commit that has begun
+ * and not ended, and the operation and table of the current change. It never shows values.
+ */
+void rp_commit_error_context(void *arg);
 
 /* Like rp_commit_undo(), but leave the streams alone. */
 void rp_commit_abort(void);

@@ -284,8 +284,11 @@ rp_commit_group_write(RpCommit *commit, RpChangeSet *set, bool skips, RpCommitGr
 			commit->superseded += skips_here && change->is_superseded;
 			if ((skips_here && change->is_superseded) || set->tables[change->table].has_marks)
 				continue;
+			commit->set_table = &set->tables[change->table].described;
+			commit->set_tag = change->tag;
 			hook(commit, change);
 			change_write(txn, set, maps[change->table], change, skips_here);
+			commit->set_table = NULL;
 		}
 		rp_commit_leave(commit);
 	}

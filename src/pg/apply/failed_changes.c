@@ -130,7 +130,6 @@ static void column_raw(const P2pValue *value, RpImageColumn *out);
 static Oid table_of(const RpFailure *failure);
 static const char *hint_of(const RpFailure *failure);
 static void failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered);
-static const char *operation_name(P2pTag tag);
 static void blocked_load(void);
 
 RpFailure *
@@ -479,7 +478,7 @@ static void
 stop_report(RpNode *node, int slot, const RpFailure *failure)
 {
 	const ErrorData *error = failure->error;
-	const char *operation = failure->change != 0 ? operation_name(failure->tag) : NULL;
+	const char *operation = failure->change != 0 ? rp_operation_name(failure->tag) : NULL;
 
 	rp_event_report_at_commit(
 		node, (RpEvent) {RP_EVENT_APPLY_STOPPED},
@@ -507,7 +506,7 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 		{INT8OID, Int64GetDatum((int64) failure->change), !single},
 		rp_arg_name(single ? failure->schema : NULL),
 		rp_arg_name(single ? failure->table : NULL),
-		rp_arg_text(single ? operation_name(failure->tag) : NULL),
+		rp_arg_text(single ? rp_operation_name(failure->tag) : NULL),
 		arg_json(&rendered->key),
 		arg_exact(&rendered->key, rendered->exact),
 		arg_json(&rendered->row),
@@ -552,8 +551,8 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 	rp_catalog_close(&catalog);
 }
 
-static const char *
-operation_name(P2pTag tag)
+const char *
+rp_operation_name(P2pTag tag)
 {
 	switch (tag)
 	{

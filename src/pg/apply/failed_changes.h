@@ -52,5 +52,7 @@ void rp_failure_end(RpApplyTransaction *txn);
  * would. So a skipped delete still wins over earlier writes.
  */
 void rp_failure_forget(int slot);
+/* Return the SQL command that makes a change with this tag, such as "UPDATE". */
+const char *rp_operation_name(P2pTag tag);
 
 #endif /* RP_APPLY_FAILED_CHANGES_H */

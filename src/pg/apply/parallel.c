@@ -263,8 +263,10 @@ static void
 group_apply(RpMailbox *mailbox)
 {
 	static RpCommit commit;
+	ErrorContextCallback callback = {error_context_stack, rp_commit_error_context, NULL};
 	int64 read_us = rp_read_time_us();
 
+	error_context_stack = &callback;
 	task = mailbox;
 	waited_us = 0;
 	RP_CRASH_POINT("parallel_before_write");
@@ -278,6 +280,7 @@ group_apply(RpMailbox *mailbox)
 		rp_commit_group_give_up("the commit group was canceled");
 	rp_commit_group_commit(&commit, &task->set);
 	task->commit_end = XactLastCommitEnd;
+	error_context_stack = callback.previous;
 }
 
 void

@@ -11,6 +11,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
+#include "apply/activity.h"
 #include "apply/commit_group.h"
 #include "apply/pool_worker.h"
 #include "node/workers/reload.h"
@@ -87,6 +88,7 @@ rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox))
 	while ((state = rp_task_state(mailbox)) != RP_TASK_DISMISSED)
 	{
 		(void) rp_reload_process();
+		rp_apply_report_active(state != RP_TASK_NONE);
 		if (state == RP_TASK_NONE)
 			rp_pause(IDLE_WAIT_MS, RP_WAIT_PARALLEL_MAIN);
 		else

@@ -263,7 +263,7 @@ rp_check_schema(RpHealthRun *run)
 		"SELECT pid::bigint, (extract(epoch FROM clock_timestamp() - state_change) *"
 		" 1000000)::bigint,"
 		" ': ' || left(query, 100), '' FROM pg_stat_activity WHERE backend_type = 'replp2p apply'"
-		" AND datname = current_database() AND state = 'active'"
+		" AND datname = current_database() AND state = 'active' AND query <> ''"
 		" AND clock_timestamp() - state_change > interval '10 s'");
 	find_failed_commands(run);
 	find_dropped_roles(run);

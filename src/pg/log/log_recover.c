@@ -49,6 +49,7 @@
 
 #include "log/log_recover.h"
 #include "log/log_window.h"
+#include "support/wait.h"
 #include "wal/wal_read.h"
 
 /* Hint of errors about the own log, which peers cannot restore. */
@@ -441,7 +442,7 @@ segment_truncate(const char *path, uint64 length)
 
 	if (fd < 0)
 		ereport(ERROR, errcode_for_file_access(), errmsg("could not open file \"%s\": %m", path));
-	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_TRUNCATE);
+	pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_TRUNCATE));
 	result = ftruncate(fd, (off_t) length);
 	if (result == 0)
 		result = pg_fsync(fd);

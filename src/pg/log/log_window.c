@@ -25,6 +25,7 @@
 #include "utils/wait_event.h"
 
 #include "log/log_window.h"
+#include "support/wait.h"
 
 /* Offsets in a batch of the fields that make up its span: see p2p_batch.h. */
 #define BATCH_FLAGS_AT 6
@@ -169,7 +170,7 @@ window_fill(RpLogWindow *window, size_t goal)
 	{
 		ssize_t got;
 
-		pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_READ);
+		pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_READ));
 		got = pg_pread(window->fd, window->data + window->filled, goal - window->filled,
 					   (off_t) (window->start + window->filled));
 		pgstat_report_wait_end();

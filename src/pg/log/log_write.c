@@ -58,6 +58,7 @@
 #include "support/crashpoint.h"
 #include "support/directory.h"
 #include "support/random.h"
+#include "support/wait.h"
 
 /*
  * How many zeros a small flush appends when it reaches the end of the file, and the maximum size of
@@ -454,7 +455,7 @@ writer_write_pieces(RpLogWriter *writer, struct iovec *pieces, int npieces, size
 	ssize_t written;
 
 	errno = 0;
-	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_WRITE);
+	pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_WRITE));
 	written = pg_pwritev_with_retry(writer->fd, pieces, npieces, (off_t) writer->now.length);
 	pgstat_report_wait_end();
 	if (written != (ssize_t) length)
@@ -490,8 +491,11 @@ static void
 writer_put_zeros(RpLogWriter *writer)
 {
 	static const uint8 zeros[PREPARE_SIZE];
-	ssize_t written = pg_pwrite(writer->fd, zeros, sizeof(zeros), (off_t) writer->prepared);
+	ssize_t written;
 
+	pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_WRITE));
+	written = pg_pwrite(writer->fd, zeros, sizeof(zeros), (off_t) writer->prepared);
+	pgstat_report_wait_end();
 	if (written > 0)
 		writer->prepared += (uint64) written;
 }
@@ -521,7 +525,7 @@ writer_make_durable(RpLogWriter *writer)
 
 	Assert(writer->buffered == 0 && writer->now.length >= writer->synced.length);
 	writer_lose_tail(writer);
-	pgstat_report_wait_start(WAIT_EVENT_DATA_FILE_SYNC);
+	pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_SYNC));
 	error = writer_begun_await(writer);
 	if (error == 0 && !has_begun && pg_fdatasync(writer->fd) != 0)
 		error = errno;
@@ -653,6 +657,7 @@ writer_create_segment(RpLogWriter *writer, const char *path, size_t *length)
 	uint8 record[P2P_LOGREC_HEADER_SIZE + P2P_POSITION_MAX_SIZE];
 	P2pWriter w;
 	int fd = open_segment_file(path, O_RDWR | O_CREAT | O_TRUNC, LOG);
+	bool is_durable;
 
 	if (fd < 0)
 		return -1;
@@ -663,7 +668,10 @@ writer_create_segment(RpLogWriter *writer, const char *path, size_t *length)
 	*length = P2P_LOGREC_HEADER_SIZE + w.length;
 
 	errno = 0;
-	if (pg_pwrite(fd, record, *length, 0) == (ssize_t) *length && pg_fsync(fd) == 0)
+	pgstat_report_wait_start(rp_wait_event(RP_WAIT_LOG_SYNC));
+	is_durable = pg_pwrite(fd, record, *length, 0) == (ssize_t) *length && pg_fsync(fd) == 0;
+	pgstat_report_wait_end();
+	if (is_durable)
 		return fd;
 	if (errno == 0)
 		errno = ENOSPC;

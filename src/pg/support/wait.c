@@ -24,6 +24,10 @@ static const char *const names[RP_WAITS] = {
 	[RP_WAIT_APPLIED] = "Replp2pApplied",
 	[RP_WAIT_CAPTURED] = "Replp2pCaptured",
 	[RP_WAIT_BATCHES] = "Replp2pBatches",
+	[RP_WAIT_LOG_READ] = "Replp2pChangeLogRead",
+	[RP_WAIT_LOG_WRITE] = "Replp2pChangeLogWrite",
+	[RP_WAIT_LOG_SYNC] = "Replp2pChangeLogSync",
+	[RP_WAIT_LOG_TRUNCATE] = "Replp2pChangeLogTruncate",
 	[RP_WAIT_PEER] = "Replp2pPeer",
 	[RP_WAIT_NODE_STATUS] = "Replp2pNodeStatus",
 	[RP_WAIT_SCHEMA_LOCK] = "Replp2pSchemaLock",
@@ -38,6 +42,14 @@ static const char *const names[RP_WAITS] = {
 	[RP_WAIT_FLOW_CONTROL] = "Replp2pFlowControl",
 };
 
+/* If the server has no names for our events, these say more than "Extension". */
+static const uint32 substitutes[RP_WAITS] = {
+	[RP_WAIT_LOG_READ] = WAIT_EVENT_DATA_FILE_READ,
+	[RP_WAIT_LOG_WRITE] = WAIT_EVENT_DATA_FILE_WRITE,
+	[RP_WAIT_LOG_SYNC] = WAIT_EVENT_DATA_FILE_SYNC,
+	[RP_WAIT_LOG_TRUNCATE] = WAIT_EVENT_DATA_FILE_TRUNCATE,
+};
+
 static uint32 events[RP_WAITS];
 
 void
@@ -47,6 +59,8 @@ rp_waits_register(void)
 	{
 		Assert(names[wait] != NULL);
 		events[wait] = rp_wait_event_new(names[wait]);
+		if (events[wait] == PG_WAIT_EXTENSION && substitutes[wait] != 0)
+			events[wait] = substitutes[wait];
 	}
 }
 

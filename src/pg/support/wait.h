@@ -23,6 +23,10 @@ typedef enum RpWait
 	RP_WAIT_APPLIED,
 	RP_WAIT_CAPTURED,
 	RP_WAIT_BATCHES,
+	RP_WAIT_LOG_READ,
+	RP_WAIT_LOG_WRITE,
+	RP_WAIT_LOG_SYNC,
+	RP_WAIT_LOG_TRUNCATE,
 	RP_WAIT_PEER,
 	RP_WAIT_NODE_STATUS,
 	RP_WAIT_SCHEMA_LOCK,
@@ -45,7 +49,8 @@ typedef enum RpWait
 void rp_waits_register(void);
 /*
  * Return the wait_event_info value of one of our wait events, for WaitLatch() and similar
- * functions. Before PostgreSQL 17, all of them are shown as "Extension".
+ * functions. Before PostgreSQL 17, they are shown as "Extension", or as the server's own events for
+ * I/O on a data file.
  */
 uint32 rp_wait_event(RpWait wait);
 

@@ -332,7 +332,7 @@ command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 	}
 	PG_CATCH();
 	{
-		pgstat_report_activity(STATE_IDLE, "");
+		pgstat_report_activity(STATE_RUNNING, "");
 		/* a timeout in a wait for capture says nothing about the command */
 		if (geterrcode() != RP_CAPTURE_IS_LATE)
 		{
@@ -342,7 +342,7 @@ command_try(RpApplyTransaction *txn, RpSchemaEntry *entry, Remedy remedy)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	pgstat_report_activity(STATE_IDLE, "");
+	pgstat_report_activity(STATE_RUNNING, "");
 }
 
 /* Error context callback: name the command. */
