@@ -69,7 +69,8 @@ static P2pConflict fetched_conflict(const RpApplyTransaction *txn, RpOpenRelatio
 static RpSlotVersion version_here(RpApplyTransaction *txn, RpOpenRelation *open,
 								  TupleTableSlot *row, RpSlotVersion version);
 static bool insert_is_promising(RpOpenRelation *open);
-static bool store_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table);
+static bool insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open);
+static bool update_optimistic(RpApplyTransaction *txn, RpOpenRelation *open);
 static bool change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
 						TupleTableSlot *key);
 static bool insert_is_overruled(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op,
@@ -170,14 +171,14 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 		case P2P_REMEMBER_DELETE:
 			return false;
 		case P2P_INSERT_ROW:
-			if (!store_optimistic(txn, open, false))
+			if (!insert_optimistic(txn, open))
 				return false;
 			/* if the index was complete, the tombstone above is still the greatest one */
 			if (rp_apply_deletes_catch_up(txn, relid))
 				rp_insert_reconsider(txn, open, op, key);
 			break;
 		case P2P_UPDATE_ROW:
-			if (!store_optimistic(txn, open, true))
+			if (!update_optimistic(txn, open))
 				return false;
 			break;
 		case P2P_DELETE_ROW:
@@ -285,21 +286,34 @@ insert_is_promising(RpOpenRelation *open)
 	return false;
 }
 
-/*
- * Store the incoming row over the one in open->local (in_table), or where the lookup found none.
- * Return false if the state of the key has changed since the optimistic lookup.
- */
+/* Insert the incoming row. Return false, with nothing written, if its key has a row after all. */
 static bool
-store_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, bool in_table)
+insert_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
 {
-	rp_row_build(open, in_table ? open->local : NULL);
-	if (!in_table && open->plain && open->key_alone)
+	rp_row_build(open, NULL);
+	if (open->plain && open->key_alone)
 	{
 		rp_displaced_touch(open->map->relid);
 		return rp_row_insert_new(open);
 	}
-	return rp_unique_store(txn, open, in_table ? RP_HERE_UNLOCKED : RP_HERE_NOTHING,
-						   &txn->slot_version) != RP_STORE_AGAIN;
+	return rp_unique_store(txn, open, RP_HERE_NOTHING, &txn->slot_version) != RP_STORE_AGAIN;
+}
+
+/*
+ * Overwrite the row in open->local, which is not locked, with the incoming row. Return false, with
+ * nothing written, if a client has locked or changed the local row.
+ */
+static bool
+update_optimistic(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	RpUpdated updated;
+
+	rp_row_build(open, open->local);
+	rp_displaced_touch(open->map->relid); /* the update may free a unique value */
+	updated = rp_row_update(open, false);
+	if (updated == RP_UPDATED_CLASHING)
+		rp_unique_resolve_update(txn, open);
+	return updated != RP_UPDATE_AGAIN;
 }
 
 /*

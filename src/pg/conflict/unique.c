@@ -103,20 +103,14 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 				const RpSlotVersion *version)
 {
 	RpStored stored = RP_STORED;
-	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_UNLOCKED;
+	bool in_table = here == RP_HERE_LOCKED;
 	bool clashes = false;
 
 	rp_displaced_touch(open->map->relid);
 	if (!in_table)
 		clashes = !rp_row_insert(open);
 	else
-	{
-		RpUpdated updated = rp_row_update(open, here == RP_HERE_LOCKED);
-
-		if (updated == RP_UPDATE_AGAIN)
-			return RP_STORE_AGAIN;
-		clashes = updated == RP_UPDATED_CLASHING;
-	}
+		clashes = rp_row_update(open, true) == RP_UPDATED_CLASHING;
 	if (clashes)
 		stored = store_clashing(txn, open, here, version);
 	if (stored == RP_STORED)
@@ -124,6 +118,13 @@ rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 	if (stored == RP_STORED && !in_table && rp_displaced_may_be_in_table(open->map->relid))
 		rp_displaced_drop(txn, open, open->store); /* the key's older displaced row */
 	return stored;
+}
+
+void
+rp_unique_resolve_update(RpApplyTransaction *txn, RpOpenRelation *open)
+{
+	Assert(!is_tracked(open)); /* so there is no pin to renew */
+	(void) store_clashing(txn, open, RP_HERE_LOCKED, &txn->slot_version);
 }
 
 /*
@@ -255,7 +256,7 @@ static RpStored
 store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			   const RpSlotVersion *version)
 {
-	bool in_table = here == RP_HERE_LOCKED || here == RP_HERE_UNLOCKED;
+	bool in_table = here == RP_HERE_LOCKED;
 	bool existed = in_table;
 	int rounds = 0;
 

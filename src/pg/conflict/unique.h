@@ -19,9 +19,7 @@ typedef enum RpHere
 	RP_HERE_NOTHING,
 	/* no row; if the new row gets displaced, block inserts of the key until the commit */
 	RP_HERE_NOTHING_HOLD,
-	RP_HERE_LOCKED,  /* open->local has the existing row, which is locked */
-	RP_HERE_UNLOCKED /* open->local has the existing row, which is not locked
-						(rp_row_find_optimistic) */
+	RP_HERE_LOCKED /* open->local has the existing row, which is locked */
 } RpHere;
 
 /* The result of rp_unique_store(). */
@@ -42,6 +40,12 @@ typedef enum RpStored
  */
 RpStored rp_unique_store(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 						 const RpSlotVersion *version);
+/*
+ * Call this if rp_row_update() has returned RP_UPDATED_CLASHING for a change of txn. Among
+ * open->store and the rows that conflict with it, those with lesser versions are displaced. The
+ * table must not be tracked.
+ */
+void rp_unique_resolve_update(RpApplyTransaction *txn, RpOpenRelation *open);
 /*
  * Delete the locked row in open->local. After the commit, apply checks whether rows that it had
  * displaced can return.
