@@ -4,6 +4,12 @@
  *	  concerns (key.c), or to keyless.c. An update that changed the key concerns two keys. If the
  *	  table has other partitions now, the two keys can be in two tables (partition.c).
  *
+ * For example, node A sends an UPDATE of items (id, name, price) with the new row (7, 'pen', 12).
+ * The values are converted into the tuple slot open->incoming, in the order of the local columns.
+ * The change has no old row, so the key is the same, and key.c updates the row with id = 7. If A
+ * had also changed the id from 7 to 8, the change would have the old key. It would then be applied
+ * as a delete of key 7 and a write of key 8.
+ *
  * A row of one of our own tables is a control message, and takes another way (control.c).
  *
  * Triggers fire after each change (rows/triggers.h). Only unique, exclusion and NOT NULL
@@ -97,6 +103,7 @@ rp_apply_change(RpApplyTransaction *txn, RpRelationMap *map, P2pTag tag, const P
 		change_reroute(txn, map, &moved);
 		return;
 	}
+	/* the apply worker needs the key to certify the change (parallel.c) */
 	if (txn->is_parallel && map->has_key)
 		txn->key_hash = rp_key_hash(map, new_values ? open->incoming : open->old);
 	row_change(txn, open, tag, old_values, new_values);
@@ -230,6 +237,7 @@ change_reroute(RpApplyTransaction *txn, RpRelationMap *map, const RpMovedChange 
 {
 	const P2pValue *old_values = change->old_values;
 	const P2pValue *new_values = change->new_values;
+	/* an update whose rows are in two partitions becomes a delete and an insert */
 	bool divides = old_values && new_values && change->old != change->new;
 	RpRelationMap *from = NULL;
 	RpRelationMap *to = NULL;
@@ -271,14 +279,17 @@ row_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pTag tag, const P2pV
 	if (old_values == NULL && new_values == NULL)
 		return; /* a delete whose old row lacks the key */
 	open->old_values = old_values;
+	/* the value of a new column in an existing row */
 	if (tag == P2P_TAG_VALUES)
 		rp_column_value_apply(txn, open, new_values);
+	/* the table's key was replaced or dropped after the origin made the change */
 	else if (map->by_former_key || (map->key_was_sent && !map->has_key))
 		rp_former_key_change(txn, open, tag, old_values != NULL);
 	else if (!map->has_key)
 		rp_keyless_change(txn, open, old_values != NULL, new_values != NULL);
 	else if (tag == P2P_TAG_INSERT)
 	{
+		/* consecutive inserts are buffered, and stored together */
 		if (!rp_run_take(txn, open))
 		{
 			/* a flush overwrites our slots */

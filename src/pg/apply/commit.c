@@ -2,6 +2,12 @@
  * commit.c
  *	  Applies one transaction of an origin, or several of them, in one local transaction.
  *
+ * For example, transaction 41 of node A has updated two rows of table items. Apply begins a local
+ * transaction, say with xid 900, and records that xid 900 has the version of A's transaction 41. It
+ * passes each change to change.c, and commits. Both rows now have xmin 900, and the replication
+ * origin of A is at 41. If 42 and 43 are ready, too, all three share the commit, as the
+ * subtransactions 901, 902 and 903.
+ *
  * The session uses the replication origin of the transaction, with origin_lsn = seq and
  * origin_timestamp = stamp. So rows and progress commit together, and each transaction is applied
  * exactly once, even after a crash. Capture later reads from the commit record which transaction it
@@ -156,6 +162,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	rp_stream_make_durable(origin->stream, commit->seq);
 	rp_commit_finish(commit);
 	MemoryContextSwitchTo(context);
+	/* a commit group has succeeded, so the next failure suspends them for a shorter time */
 	if (commit->n > 1)
 		origin->alone /= 2;
 }
@@ -166,6 +173,7 @@ origin_use(const RpCommit *commit, const P2pBegin *begin)
 {
 	RpNode *node = rp_this_node();
 
+	/* only one process at a time can hold a replication origin; see rp_commit_finish() */
 	if (commit->txn.is_parallel)
 		rp_apply_origin_set_for_rows(node, commit->origin->slot, begin->stamp);
 	else
@@ -187,6 +195,7 @@ rp_commit_start(RpCommit *commit, const P2pBegin *first)
 	commit->txn = (RpApplyTransaction) {
 		.node = node,
 		.change_context = change_context,
+		/* after a failure, go row by row, so that an error shows which change has caused it */
 		.careful = origin->retry.delay_ms != 0 || first->seq <= origin->careful_until,
 		.commit_group = commit->grouped ? &commit->note : NULL,
 		.is_parallel = !rp_worker_is(RP_WORKER_APPLY),
@@ -227,6 +236,7 @@ commit_group_takes_another(const RpCommit *commit, P2pBegin *begin, const P2pVec
 	RpNode *node = rp_this_node();
 	RpApplyState state;
 
+	/* a change of the catalog, such as a pause, ends the commit group: apply.c must load it */
 	return commit->grouped && commit->n < RP_COMMIT_GROUP_MAX &&
 		   commit->txn.changes < RP_COMMIT_GROUP_CHANGES &&
 		   commit->seq + 1 != commit->origin->alone_from &&
@@ -319,6 +329,7 @@ timeouts_set(const RpCommit *commit)
 void
 rp_commit_read_ahead(RpCommit *commit, uint64 change)
 {
+	/* in a retry, each error must belong to the current change */
 	if (commit->txn.careful)
 		return;
 	commit->reads_ahead = true;
@@ -335,6 +346,7 @@ items_apply(RpCommit *commit)
 	RpStreamItem item;
 
 	rp_relation_maps_hold(true);
+	/* an origin with failed or skipped changes forms no commit groups */
 	if (!commit->grouped)
 		rp_failure_begin(txn, stream);
 	if (commit->early)
@@ -342,6 +354,7 @@ items_apply(RpCommit *commit)
 	while (rp_stream_next(stream, may_wait_for_tables(txn), &item))
 	{
 		CHECK_FOR_INTERRUPTS();
+		/* the next part of a large transaction is not here; only an early attempt expects that */
 		if (item.awaited)
 		{
 			if (!commit->early)
@@ -353,18 +366,25 @@ items_apply(RpCommit *commit)
 		txn->item++;
 		*rp_applying = (RpOverdueChange) {commit->origin->slot, commit->seq, item.change};
 		rp_commit_read_ahead(commit, item.change);
+		/* an operator has called skip_failed() for this change */
 		if (item.skipped)
 			rp_failure_skip(txn, item.change);
 		else if (item.tag == P2P_TAG_TRUNCATE)
 			rp_apply_truncate(txn, item.truncated, item.truncate_flags);
 		else if (item.map == NULL)
 			txn->changes++; /* its table was dropped (schema/late_rows/translate.c) */
+		/* a schema change on the origin sends all rows of the table again */
 		else if (item.is_loaded)
 			rp_apply_load_row(txn, item.map, item.new_values);
 		else
 			rp_apply_change(txn, item.map, item.tag, item.old_values, item.new_values);
+		/*
+		 * The previous worker exited in this transaction. Fire the triggers after each change, so
+		 * that another exit is blamed on the right change (overdue.c).
+		 */
 		if (commit->seq == commit->origin->suspect_seq)
 			rp_triggers_fire();
+		/* the stream's maps of the tables may be out of date */
 		if (txn->schema_changed)
 			rp_stream_tables_changed(stream);
 		txn->schema_changed = false;
@@ -442,6 +462,7 @@ progress_publish(const RpCommit *commit)
 	rp_progress_write_end(node);
 	LWLockRelease(&node->applying->lock);
 	ConditionVariableBroadcast(&node->progress->applied_cv);
+	/* capture has read the commit before it was published here, so the ack is due now */
 	if (captured)
 		rp_acks_advanced(node);
 }
@@ -495,11 +516,13 @@ rp_commit_give_up(RpCommit *commit)
 	RpApplyOrigin *origin = commit->origin;
 
 	rp_commit_undo(commit);
+	/* begun_early already prevents a second early attempt */
 	if (commit->early)
 		return;
 	if (commit->txn.storing_run || commit->reads_ahead)
 		origin->careful_until = commit->seq;
 	origin->alone = Min(origin->alone * 2 + 1, MAX_ALONE);
+	/* 0 after a repeated failure: then the earlier transactions are applied one by one, too */
 	origin->alone_from = commit->seq > origin->alone_until ? commit->seq : 0;
 	origin->alone_until = Max(origin->alone_until, commit->seq + origin->alone - 1);
 }

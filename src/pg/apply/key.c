@@ -3,6 +3,15 @@
  *	  Applies one operation to the row of a key: finds the row, compares versions, and lets the
  *	  greater version win.
  *
+ * For example, node A has set the price of item 7 to 12, with the stamp 10:00:05. The local row
+ * with id = 7 can be in these states:
+ *
+ *	  last written by a transaction that A had seen	  no conflict; the price becomes 12
+ *	  updated here at 10:00:03, unknown to A		  a conflict; A wins, the price becomes 12
+ *	  updated here at 10:00:08						  a conflict; the local row stays
+ *	  deleted here at 10:00:03, unknown to A		  a conflict; A wins, its row is inserted
+ *	  deleted here at 10:00:08						  a conflict; the row stays deleted
+ *
  * Local clients write to the same tables at the same time. The order of the steps makes this safe:
  *
  *	  1  commit.c has raised the floor to this transaction's stamp, with a note in the WAL, before
@@ -92,6 +101,11 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 	txn->step = op == P2P_OP_DELETE ? rp_step_removing(txn->item) : rp_step_storing(txn->item);
 	if (is_plain && base == NULL && change_optimistic(txn, open, op, key))
 		return;
+	/*
+	 * Only the optimistic way is right for a parallel worker, which knows no tombstones, and for an
+	 * update that stands for skipped ones. An early attempt cannot use key sets or displaced rows.
+	 * The error makes the caller retry in another way.
+	 */
 	if (txn->is_parallel || txn->supersedes || (txn->early && !is_plain))
 		rp_apply_require_alone(txn);
 	/* the local row may not have the values that the writer has left unchanged */
@@ -105,6 +119,7 @@ rp_key_change(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTabl
 		rp_unique_round_count(open, &rounds);
 		if (base)
 			*has_base = false;
+		/* read the previous row in each round, because a client may have replaced it */
 		if (base && rp_row_find(open, key, open->local))
 			*has_base = ExecCopySlot(base, open->local) != NULL;
 		else if (base && rp_displaced_find(open, key, &version, open->image))
@@ -137,12 +152,14 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	RpKeyHash hash;
 	RpLookup lookup;
 
+	/* the last attempt has failed, so take all the steps */
 	if (txn->careful)
 		return false;
 	if (op == P2P_OP_INSERT && insert_is_promising(open))
 		lookup = RP_LOOKUP_NOTHING;
 	else
 		lookup = rp_row_find_optimistic(open, key, open->local);
+	/* an update or a delete without a row has met a conflict, or the lookup has missed the row */
 	if (lookup == RP_LOOKUP_BUSY || (lookup == RP_LOOKUP_NOTHING && op != P2P_OP_INSERT))
 		return false;
 	here.row_exists = lookup == RP_LOOKUP_ROW;
@@ -160,6 +177,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 	if (rp_keyindex_tombstone(relid, hash, &tombstone))
 		here.tombstone = rp_version_of(txn->node, &tombstone);
 	decision = p2p_resolve(op, &txn->version, txn->deps, &here);
+	/* only change_once() records conflicts */
 	if (decision.conflict != P2P_NO_CONFLICT ||
 		former_conflict(txn, op, &written, &row) != P2P_NO_CONFLICT ||
 		fetched_conflict(txn, open, op, here.row_exists ? open->local : NULL) != P2P_NO_CONFLICT)
@@ -187,6 +205,7 @@ change_optimistic(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, Tuple
 				return false;
 			break;
 	}
+	/* the tombstone lets this delete win over older writes that arrive later */
 	if (decision.remember)
 		rp_keyindex_delete(hash, &txn->slot_version);
 	CommandCounterIncrement();
@@ -208,7 +227,7 @@ version_here(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot *row,
 
 /*
  * A change under the present key wins over a row that was last written under a former one. Return
- * the conflict if its origin had not seen that row.
+ * the conflict if the change's origin had not seen that row.
  */
 static P2pConflict
 former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *written,
@@ -216,6 +235,7 @@ former_conflict(const RpApplyTransaction *txn, P2pOp op, const RpSlotVersion *wr
 {
 	P2pVersion version;
 
+	/* version_here() has kept the row's version, so the row has the present key */
 	if (written->seq == compared->seq)
 		return P2P_NO_CONFLICT;
 	version = rp_version_of(txn->node, written);
@@ -381,6 +401,7 @@ change_once(RpApplyTransaction *txn, RpOpenRelation *open, P2pOp op, TupleTableS
 									 &txn->slot_version);
 			if (stored == RP_STORE_AGAIN)
 				return false;
+			/* step 5: look for local deletes only after the insert */
 			if (!in_table && insert_is_overruled(txn, open, op, key, stored))
 				return true;
 			if (decision.conflict == P2P_NO_CONFLICT && !here.row_exists)

@@ -2,22 +2,31 @@
  * partition.c
  *	  Finds the partition to which a row belongs now.
  *
- * A row is sent under the name of its partition. Meanwhile, a schema change can have added a
- * partition which takes values away from the default one, or given a partition other bounds. If the
- * row were stored in its original partition, queries that search for it by its value would not find
- * it: the server reads only the partition that can have this value. So the row goes to that
- * partition, as it does on its origin when the schema change arrives there
- * (schema/late_rows/partitions.c).
+ * A change names the partition that had the row on its origin. A schema change that the origin had
+ * not seen can have added a partition, or changed bounds. For example, table events (id, day) is
+ * partitioned by day:
  *
- * That does not hold for a table that was attached meanwhile. Its writers may have no right on the
- * other partitions, and its keys name other rows there. Such a row fails (rows/row.c). For the same
- * reason, no row moves into a table where it could replace an older row: one that was attached with
- * rows, or an old partition with a unique key that the other partitions lack.
+ *	  node A	inserts (7, March 5). It has no partition for March, so it uses events_default.
+ *	  node B	creates events_march at the same time, and then gets A's insert.
  *
- * A new partition can have such a key: pg_partman gives it that of a template table. The key then
- * need not contain the columns of the bound, so an update or a delete does not say where its row
- * is. We look for the key in the partitions that the change's origin did not have yet. If the
- * origin had seen the row that we find there, that row has moved.
+ * If B stored the row in events_default, a query for March 5 would not find it, because the server
+ * reads only events_march. So B stores the row in events_march. A moves its row there when B's
+ * command arrives (schema/late_rows/partitions.c).
+ *
+ * Finding a row by its key. Usually the key contains the columns of the bound, so the key of an
+ * update or a delete says which partition has the row. But each partition can have a key of its
+ * own, such as (id) alone; pg_partman creates such keys. If A now deletes its row, the change says
+ * only "events_default, id = 7". So B looks for id = 7 in events_default, and then in the
+ * partitions that A did not have yet. If A had seen the row that B finds in events_march, that row
+ * has moved there, and B deletes it. A row that A had not seen is another row with the same id.
+ *
+ * A move must not overwrite an unrelated row that has the same key. So the change fails if
+ *
+ *	  - the target partition was attached with rows in it, and the origin had not seen that;
+ *	  - the origin knew the target partition, and that partition has a unique key of its own;
+ *	  - the row is outside the bound of its table, which the origin did not know as a partition
+ *		(rows/row.c raises this error). The role that wrote the row may also have no privileges on
+ *		the other partitions.
  *
  * Called by change.c.
  */
@@ -51,13 +60,14 @@
 typedef enum KeyState
 {
 	KEY_ABSENT,
-	KEY_SEEN, /* a row that the change's origin had seen */
-	KEY_CONCURRENT
+	KEY_SEEN,      /* a row that the change's origin had seen */
+	KEY_CONCURRENT /* a row that the change's origin had not seen */
 } KeyState;
 
 /*
- * Return whether a row is known to be outside of its partition. It lacks the generated columns, and
- * those in `missing`, which can be NULL.
+ * Return whether a row is known to be outside of its partition. The row lacks the generated
+ * columns, and the columns in `missing`, which can be NULL. If the bound uses one of them, the
+ * check proves nothing, and the result is false.
  */
 static bool
 is_outside(RpOpenRelation *open, TupleTableSlot *row, const bool *missing)
@@ -124,6 +134,7 @@ target_find(const RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSlot 
 {
 	Oid target = partition_find(open, row);
 
+	/* the first two cases in the list at the head of this file */
 	if ((rp_partition_has_own_key(target, open->map->relid) &&
 		 !rp_translate_has_missed(target, RP_TABLE_ATTACHED, &txn->slot_version, txn->deps)) ||
 		rp_translate_has_missed(target, RP_ROWS_ATTACHED, &txn->slot_version, txn->deps))
@@ -145,7 +156,10 @@ root_of(Oid partition)
 	return llast_oid(get_partition_ancestors(partition));
 }
 
-/* Return the partitions beside `here` that have a key of their own, and are new to the change. */
+/*
+ * Return the partitions to which a row of `here` can have moved without its key showing that: those
+ * that the change's origin did not have, that began empty, and that have a key of their own.
+ */
 static List *
 new_partitions(const RpApplyTransaction *txn, Oid here)
 {
@@ -184,6 +198,7 @@ key_find(RpApplyTransaction *txn, RpRelationMap *sent, Oid partition, const P2pV
 	{
 		RpSlotVersion row = rp_row_version(txn, open, open->local);
 		P2pDot dot = rp_version_of(txn->node, &row).dot;
+		/* seq 0: the row is older than all changes that can still arrive */
 		bool is_seen = row.seq == 0 || row.slot == txn->slot_version.slot ||
 					   p2p_vector_covers_dot(txn->deps, &dot);
 
@@ -228,30 +243,40 @@ key_of(const RpRelationMap *map, const P2pValue *values)
 }
 
 /*
- * Find the old row of a change by its key. The origin moves its rows without their versions
- * (schema/late_rows/partitions.c), so the nodes may decide a conflict about a moved row
- * differently.
+ * Find the old row of a change by its key, in the partition that the change names or in one of
+ * `added`. If the row must be removed from there, set change->old and change->old_values.
+ *
+ * The origin moves its rows without their versions (schema/late_rows/partitions.c), so the nodes
+ * may decide a conflict about a moved row differently. In each such case, the partition is recorded
+ * as unverified.
  */
 static void
-keys_follow(RpApplyTransaction *txn, RpRelationMap *map, const List *added, RpMovedChange *change)
+old_row_locate(RpApplyTransaction *txn, RpRelationMap *map, const List *added,
+			   RpMovedChange *change)
 {
 	const P2pValue *key = change->old_values;
 	Oid key_partition;
 
 	rp_apply_require_alone(txn); /* this may wait for locks */
+	/* the new row meets a concurrent row with its key in a new partition */
 	if (list_member_oid(added, change->new) &&
 		key_find(txn, map, change->new, key_of(map, change->new_values)) == KEY_CONCURRENT)
 		rp_unverified_add(change->new);
+	/* there is no key to look for, or the values of the old row have shown its partition */
 	if (!map->key_was_sent || (key != NULL && change->old != map->relid))
 		return;
+	/* an insert, or an update that keeps the key */
 	if (key == NULL)
 		key = key_of(map, change->new_values);
 	key_partition = key_partition_find(txn, map, added, key);
+	/* no partition has the key, or the new row replaces the old one in place */
 	if (!OidIsValid(key_partition) || (change->old_values == NULL && key_partition == change->new))
 		return;
+	/* an insert leaves the key in two partitions; another change may remove a concurrent row */
 	if (change->tag == P2P_TAG_INSERT ||
 		(key_partition != change->new && key_find(txn, map, key_partition, key) == KEY_CONCURRENT))
 		rp_unverified_add(key_partition);
+	/* an insert has no old row to remove */
 	if (change->tag == P2P_TAG_INSERT)
 		return;
 	change->old = key_partition;
@@ -268,16 +293,19 @@ rp_partitions_differ(RpApplyTransaction *txn, RpOpenRelation *open, RpMovedChang
 
 	if (!open->rel->rd_rel->relispartition)
 		return false;
+	/* if the table has a key, the old row can lack the other columns, which are then NULL */
 	old_moves = change->old_values != NULL &&
 				is_outside(open, open->old, open->map->key_was_sent ? open->old->tts_isnull : NULL);
 	new_moves = change->new_values != NULL && is_outside(open, open->incoming, open->unavailable);
+	/* an insert that stays in its partition need not look at others */
 	added = change->tag != P2P_TAG_INSERT || new_moves ? new_partitions(txn, here) : NIL;
+	/* nothing can have moved, or the origin did not know the table as a partition */
 	if ((!old_moves && !new_moves && added == NIL) ||
 		rp_translate_has_missed(here, RP_TABLE_ATTACHED, &txn->slot_version, txn->deps))
 		return false;
 	change->old = old_moves ? target_find(txn, open, open->old) : here;
 	change->new = new_moves ? target_find(txn, open, open->incoming) : here;
 	if (added != NIL)
-		keys_follow(txn, open->map, added, change);
+		old_row_locate(txn, open->map, added, change);
 	return change->old != here || change->new != here;
 }

@@ -5,7 +5,13 @@
  * A transaction is ready if it is here and everything that it depends on is applied, unless its
  * origin is paused or its stamp is too far ahead of group time. The first part of a large
  * transaction is enough if the transaction may begin early (early.c). A leader's transaction must
- * also be chosen or void. While the node rewinds, only those of the sponsor's snapshot are ready.
+ * also be chosen or void. While the node rewinds, only the transactions in the sponsor's snapshot
+ * are ready.
+ *
+ * For example, node C inserts order 5 in its transaction 9. Node A applies that, and then updates
+ * order 5 in its transaction 41, whose deps say "C up to 9". If this node has applied C only up to
+ * 8, A's transaction 41 is not ready, and A's state in stat_lag is "waiting". So the update never
+ * comes before its insert.
  *
  * apply.c asks for the next transaction of an origin, commit.c for further transactions of a commit
  * group, and early.c whether another origin is waiting.
@@ -73,6 +79,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 {
 	const RpMember *member = &rp_this_node()->members[origin->slot];
 
+	/* the transaction will never be applied, or not enough of it has arrived */
 	if (member->is_done || is_after_leave(member, after_seq + 1) ||
 		!rp_stream_peek(origin->stream, after_seq, begin, deps) ||
 		(!rp_stream_has(origin->stream, after_seq, 1) &&
@@ -89,6 +96,7 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 	}
 	else if (!p2p_follow_deps_are_applied(*deps, &member->origin, applied_seq_of, NULL))
 		*state = RP_APPLY_WAITING;
+	/* the last attempt timed out while it waited for capture (apply.c) */
 	else if (capture_is_late(origin->capture_lsn))
 	{
 		*state = RP_APPLY_WAITING;
@@ -132,6 +140,7 @@ early_is_possible(int slot, uint64 seq)
 	RpNode *node = rp_this_node();
 	RpNodeStatus status = rp_node_status(node);
 
+	/* only once, and not if the attempt would have to give way immediately (early.c) */
 	return rp_apply_origins[slot].begun_early != seq &&
 		   (status == RP_NODE_ACTIVE || status == RP_NODE_CATCHUP) &&
 		   node->members[slot].status == RP_MEMBER_ADMITTED && !rp_apply_has_follow_up(node) &&
@@ -156,6 +165,7 @@ rp_apply_others_are_ready(int slot)
 		const P2pVector *deps;
 		RpApplyState state;
 
+		/* an incomplete transaction, or one that waits for its retry, does not count */
 		if (other == slot || origin->stream == NULL || origin->retry.due_us > rp_monotonic_us() ||
 			!rp_stream_has(origin->stream, origin->applied_seq, 1))
 			continue;
@@ -184,6 +194,7 @@ applied_seq_of(void *arg, const P2pOrigin *origin)
 			return rp_apply_last_seq(&rp_apply_origins[slot]);
 		return rp_origin_progress(node, RP_SELF).captured_seq;
 	}
+	/* the origin is no member here: it is either released, or not admitted yet */
 	return rp_released_find(node, origin, &released) ? released.last_seq : 0;
 }
 

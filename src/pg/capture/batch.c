@@ -5,6 +5,11 @@
  *
  *	  changes --> body --seal--> log --write or fsync--> published
  *
+ * For example, capture reads the commits of three small transactions, which get the seqs 41 to 43.
+ * Then the WAL ends. The body with all three becomes one batch, which has the hash of the batch
+ * that ended with seq 40, and this node's signature. Capture appends the batch, flushes the log,
+ * and publishes seq 43. Now other nodes can pull the three transactions.
+ *
  * Called by decode.c and spool.c (inside decoding callbacks) and by capture.c. RpProgress.lock is
  * taken to give stamps and to publish, and is never held across I/O.
  *
@@ -276,6 +281,7 @@ rp_transaction_begin(RpCapture *capture)
 	tx->start = body->writer.length;
 	Assert(body->first_seq == 0 || body->tenure == commit->tenure);
 	body->tenure = commit->tenure;
+	/* a BEGIN encodes only how its deps differ from the previous ones in the batch */
 	if (body->first_seq == 0)
 	{
 		vector_copy(&body->deps, &tx->deps);
@@ -397,6 +403,7 @@ part_end(RpCapture *capture, bool final)
 	Assert(tx->open && capture->out == &capture->body);
 	if (!tx->partial)
 	{
+		/* a part contains no other transaction */
 		if (capture->body.first_seq != 0)
 			body_split(capture);
 		tx->partial = true;
@@ -522,6 +529,7 @@ batch_append(RpCapture *capture, P2pSpan span, P2pStamp last_stamp, const P2pVec
 	rp_log_append_batch(capture->writer, &batch, header, batch.header_length, stored,
 						stored_length);
 	p2p_cursor_advance(&capture->cursor, &span, batch.hash);
+	/* only a single small transaction is sure to give the same batch again */
 	if (!plain || capture->appended)
 		capture->repeatable = false;
 	capture->appended = true;
@@ -590,6 +598,7 @@ rp_capture_flush(RpCapture *capture)
 	rp_capture_publish(capture);
 	if (capture->unsynced >= RP_UNSYNCED_BATCHES || rp_capture_log_flush_is_due(capture))
 		rp_capture_log_flush(capture);
+	/* peers may have at most this many batches that were lost before the start */
 	if (!capture->started && capture->seq >= capture->start_seq + RP_UNSYNCED_BATCHES)
 		capture->started = true;
 	rp_log_prepare(capture->writer);

@@ -7,6 +7,11 @@
  *			   |
  *			   commit record: parse, decode (decode.c writes the body), account
  *
+ * For example, a client of node A commits "UPDATE items SET price = 12 WHERE id = 7". A's last seq
+ * is 40, and A has applied B's transactions up to 17. When capture reads the commit record, the
+ * transaction gets seq 41, its commit time as its stamp, and deps that say "B up to 17". If apply
+ * has begun a transaction of B with a later stamp, the new stamp is raised above that one.
+ *
  * The launcher starts one capture worker for each node. It decodes in its own process from one
  * slot, however many peers there are. While it holds the slot it runs no query and writes no
  * table, because VACUUM ignores its snapshots.
@@ -438,8 +443,8 @@ insert_end(void)
 }
 
 /*
- * Read what a committing client is flushing (ahead.c). Return whether that gives a batch, and
- * leaves nothing unread that another process waits for.
+ * Read what a committing client is flushing (ahead.c). Return whether these records give a batch,
+ * and nothing is left unread that another process waits for.
  */
 static bool
 capture_read_ahead(RpCapture *capture)
@@ -486,11 +491,13 @@ record_process(RpCapture *capture)
 	RpWalNote note;
 	bool is_commit;
 
+	/* decoding begins before the start position; the log already has the earlier commits */
 	if (!capture->caught_up && reader->ReadRecPtr >= capture->start_lsn)
 		start_reached(capture);
 	(void) rp_commit_group_note_read(reader, &capture->commit_group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
 		floor_raise(capture, note.floor);
+	/* a sequence has changed, so its mark may be out of date */
 	if (XLogRecGetRmid(reader) == RM_SEQ_ID &&
 		pg_atomic_exchange_u32(&capture->node->progress->marks_current, 0) != 0)
 		rp_worker_wake(capture->node, RP_WORKER_HEALTH);
@@ -498,6 +505,7 @@ record_process(RpCapture *capture)
 	is_commit = capture->commit.known;
 	rp_capture_tenure_follow(capture);
 	rp_decoding_memory_limit(capture);
+	/* the server decodes the record; for a commit, it calls decode.c with each change */
 	rp_feed_record(capture);
 	/* The server may have decoded inside a transaction, which changes both of these. */
 	CurrentResourceOwner = capture->owner;
@@ -505,6 +513,7 @@ record_process(RpCapture *capture)
 	if (is_commit)
 	{
 		capture->commits++;
+		/* only a local transaction with replicated changes has got a seq */
 		if (capture->seq != seq_before)
 			commit_local(capture, seq_before);
 		else
@@ -518,6 +527,7 @@ record_process(RpCapture *capture)
 		return;
 	Assert(end >= capture->done_lsn);
 	capture->done_lsn = end;
+	/* publish a batch that is sealed or full now, without waiting for the end of the WAL */
 	if (is_commit &&
 		(capture->appended || (capture->body.first_seq != 0 && batch_is_full(capture))))
 		rp_capture_flush(capture);
@@ -553,10 +563,12 @@ commit_account(RpCapture *capture, XLogRecPtr end)
 			commit_refill(capture, slot);
 		return;
 	}
+	/* a join records a stamp in origin_lsn */
 	if (commit->origin == RP_COPY_ORIGIN)
 		floor_raise(capture, (P2pStamp) commit->origin_lsn);
 	if (slot > 0)
 		commit_remote(capture, slot);
+	/* a displaced row of this node has returned, under its old version */
 	else if (slot == RP_SELF)
 	{
 		RpVersionEntry entry = {RP_SELF, commit->origin_lsn, commit->origin_timestamp,
@@ -582,8 +594,8 @@ commit_refill(RpCapture *capture, int slot)
 }
 
 /*
- * Return whether the last commit group note describes this commit. An xid alone can come round
- * again.
+ * Return whether the last commit group note describes this commit. The xid alone does not prove
+ * that, because xids wrap around.
  */
 static bool
 is_commit_group(const RpCommitGroupNote *note, const RpCommitRecord *commit)

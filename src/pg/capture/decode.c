@@ -5,6 +5,14 @@
  * The library is its own output plugin, so that capture can decode in its own process. Other
  * processes cannot use it (plugin_startup).
  *
+ * For example, table items (id, name, price) has the key id. "UPDATE items SET price = 12 WHERE id
+ * = 7" becomes these items of the body:
+ *
+ *	  BEGIN     seq, stamp, deps
+ *	  RELATION  number 0 is public.items (id, name, price); only once in each body
+ *	  UPDATE    table 0, new row (7, 'pen', 12); no old row, because the key is the same
+ *	  COMMIT
+ *
  * When callbacks run. The callbacks of a transaction run while capture processes its commit
  * record, because the plugin does not support two-phase decoding. So capture->commit
  * describes the transaction whose changes arrive. There is one exception: when running
@@ -283,10 +291,12 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 
 	(void) txn;
 	entry = rp_decode_relation(relation);
+	/* a row of this table can change what is replicated of other tables */
 	if (entry->is_rule)
 		rp_decode_rules_changed();
 	if (entry->is_sent_values && change->action == REORDER_BUFFER_CHANGE_INSERT)
 		put_sent_values(capture, RelationGetDescr(relation), change);
+	/* the sender of a message deletes its row again, and only the insert is sent */
 	else if (entry->replicated &&
 			 (!entry->keeps_no_rows || change->action == REORDER_BUFFER_CHANGE_INSERT))
 	{

@@ -11,6 +11,11 @@
  *	one is greater		the new row goes to replp2p.displaced_rows instead of the table
  *	all are less		they go there and the new row to the table, in one transaction
  *
+ * For example, table users has the key id and a unique column email. A local client has inserted
+ * (1, 'ann@example.com') at 10:00:03. Then (2, 'ann@example.com') arrives from node A, with the
+ * stamp 10:00:05. Row 2 is greater, so row 1 moves to replp2p.displaced_rows. Node A gets row 1,
+ * finds its greater row 2, and displaces row 1, too. If row 2 is deleted later, row 1 returns.
+ *
  * A row that is displaced here may have kept other rows out of the table. displaced_follow.c brings
  * these back later, each in a transaction of its own. Until then, a row may be missing that the
  * rule would keep. But two conflicting rows are never committed: the indexes report each
@@ -203,6 +208,7 @@ rp_unique_resolve_row(RpApplyTransaction *txn, RpOpenRelation *open, ItemPointer
 		neighbours != NIL)
 	{
 		version = rp_neighbour_version(txn, open, open->local);
+		/* the row has the version of another transaction, which the history must name */
 		if (rp_slot_version_compare(&version, &txn->slot_version) != 0)
 		{
 			writer.slot_version = version;
@@ -279,11 +285,15 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 					errdetail("A local transaction holds a conflicting lock."));
 		if (verdict == RP_DISPLACED)
 		{
+			/*
+			 * a displaced row is in no index, so nothing else keeps clients from inserting its key
+			 */
 			if (here == RP_HERE_NOTHING_HOLD && !key_hold(open))
 			{
 				rp_neighbours_release(neighbours);
 				return RP_STORE_AGAIN;
 			}
+			/* the update is written already, and has lost */
 			if (in_table)
 				rp_row_delete(open, open->store);
 			store_displaced(txn, open, version, existed, neighbours, greatest);
@@ -291,12 +301,13 @@ store_clashing(RpApplyTransaction *txn, RpOpenRelation *open, RpHere here,
 			return RP_STORED_DISPLACED;
 		}
 		if (neighbours == NIL && !in_table)
-			return RP_STORE_AGAIN; /* the key itself has a row, or the row in the way is gone */
+			return RP_STORE_AGAIN; /* the key itself has a row, or the conflicting row is gone */
 		neighbours_displace(txn, open, version, existed, neighbours);
 		rp_neighbours_release(neighbours);
 		if (in_table)
 			return RP_STORED;
 		CommandCounterIncrement();
+		/* this fails if a client has written another conflicting row meanwhile */
 		if (rp_row_insert(open))
 			return RP_STORED;
 	}

@@ -21,6 +21,12 @@
  *	      -> append -> (all replies) -> write: apply and other peers can have it
  *	      -> (soon) fsync -> publish as stored
  *
+ * For example, the log of origin A ends at seq 40 here, and a reply has three batches of A: 38-40,
+ * 41-43 and 44. The first is a duplicate, and is ignored. The second must contain the hash of the
+ * last batch in the log, and the third the hash of the second. If A's signature of the third is
+ * valid, both are appended, and the cursor is at 44. A batch 46 would leave a gap, so another peer
+ * would be asked.
+ *
  * The sender of a batch does not matter: only the signature of its origin makes it valid. Each
  * batch contains the hash of the previous one, signature included. So in a run of consecutive
  * batches the signature of the last one vouches for all, and only that one is verified. If it is
@@ -318,6 +324,7 @@ choose_source(RpPull *pull, int slot, const bool *reachable, const int64 *rtt_us
 {
 	const PulledLog *log = &pull->logs[slot];
 	int64 now = rp_monotonic_us();
+	/* only the donor is sure to have the versions of the copied rows */
 	bool donor_only =
 		log->cursor.seq < log->required_seq && rp_node_status(pull->node) == RP_NODE_CATCHUP;
 	P2pPlanPeer peers[RP_MAX_MEMBERS];
@@ -531,6 +538,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 	PulledLog *log;
 	int slot;
 
+	/* the origin has a newer release; the batches of other origins in the reply are still usable */
 	if (status == P2P_BAD_VERSION)
 	{
 		bool known;
@@ -563,6 +571,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 	}
 	log = &pull->logs[slot];
 	rp_delivery_received(pull, peer, slot, &batch);
+	/* an earlier batch of this origin in the reply was not accepted, so this one cannot follow */
 	if (log->skip)
 		return true;
 	switch (p2p_cursor_judge(&log->run_end, &batch.span))
@@ -586,6 +595,7 @@ batch_receive(RpPull *pull, int peer, const P2pBlock *bytes, RpPullTaken *taken,
 		batch_run_add(log, &batch, bytes);
 		return true;
 	}
+	/* The batch is bad. Keep the good ones before it, and find the reason for the refusal. */
 	batch_run_append(pull, slot, peer, taken);
 	if (log->skip)
 		return true;
@@ -621,6 +631,7 @@ batch_run_append(RpPull *pull, int slot, int peer, RpPullTaken *taken)
 	PulledLog *log = &pull->logs[slot];
 	const P2pBlock *last;
 	P2pBatch batch;
+	/* a commit waits for this batch, so its signature is verified while the log is flushed */
 	bool overlaps = log->nrun == 1 && peer == slot && rp_pull_flush_is_awaited(pull, log);
 	bool vouched;
 

@@ -6,11 +6,16 @@
  * digest of all states known here, and the states that are newer than in the peer's digest.
  *
  * PULL. The peer requests batches of some origins. The backend sends them with the same bytes as in
- * the change logs here. It does so for all origins, so every member can be a relay. It waits until
- * one of these origins has more batches than the peer. Then it takes one batch of each origin in
- * turn until the reply has max_bytes, so that a long backlog of one origin does not delay the
- * others. If no new batch arrives within wait_ms, the reply is empty. If the peer allows several
- * replies, the backend then waits for the next batches in the same statement (exchange/exchange.c).
+ * the change logs here. The backend does so for all origins, so every member can be a relay. It
+ * waits until one of these origins has more batches than the peer. Then it takes one batch of each
+ * origin, round robin, until the reply has max_bytes, so that a long backlog of one origin does not
+ * delay the others. If no new batch arrives within wait_ms, the reply is empty. If the peer allows
+ * several replies, the backend then waits for the next batches in the same statement
+ * (exchange/exchange.c).
+ *
+ * For example, node B has A's transactions up to seq 40, and sends PULL "origin A, after seq 40".
+ * The log of A here ends at 40, too, so the backend waits. Then a batch with the seqs 41 to 43 is
+ * appended. The backend wakes up, and replies with this batch. Its next reply continues after 43.
  *
  * If members wait for acknowledgements, a reply can also be ACKS (node/progress/acks.h).
  *
@@ -431,6 +436,7 @@ pull_reply_fill(RpNode *node, ServedWant *wants, int n, uint32 max_bytes, String
 			}
 		}
 	}
+	/* batches of other origins come first; a later reply reports the failure */
 	if (failed != NULL && reply->len == start + 1)
 	{
 		reply->len = start;
@@ -453,9 +459,11 @@ pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 	P2pStatus status;
 	P2pWriter w;
 
+	/* nothing is new, or this node has a fault and must not spread its own transactions */
 	if (want->extent.readable_seq <= want->want->after_seq ||
 		(want->slot == RP_SELF && rp_node_faults(node) != 0))
 		return P2P_END;
+	/* batches that are not durable yet can vanish from the log; that is no damage */
 	limit.unsure = want->want->after_seq >= want->extent.durable_seq;
 	if (!reader_seek(want))
 		return limit.unsure ? P2P_END : P2P_REFUSED;
@@ -469,8 +477,10 @@ pull_reply_add_batch(RpNode *node, ServedWant *want, StringInfo reply)
 		return status;
 	}
 	log->placed = true;
+	/* a transaction counts only with its last part */
 	log->seq = batch.span.final ? batch.span.last_seq : batch.span.first_seq - 1;
 	log->parts = batch.span.final ? 0 : batch.span.part + 1;
+	/* the next batch, and the next reply to this PULL, continue here */
 	*want->want =
 		(P2pPullWant) {.origin = want->want->origin, .after_seq = log->seq, .parts = log->parts};
 

@@ -2,6 +2,13 @@
  * row.c
  *	  Finds, locks, inserts, updates and deletes single rows, as apply/key.c decides.
  *
+ * The functions work on the tuple slots of an RpOpenRelation. For example, an update sets the price
+ * of item 7 to 12, and this node's table has a further column, note:
+ *
+ *	  incoming	(7, 'pen', 12)			 what the origin has sent
+ *	  local		(7, 'pen', 10, 'red')	 found by rp_row_find() or rp_row_find_optimistic()
+ *	  store		(7, 'pen', 12, 'red')	 made by rp_row_build(), written by rp_row_update()
+ *
  * A row is found through the index of its key and locked until the transaction ends. Most inserts
  * are speculative, as in INSERT ... ON CONFLICT. If a live row conflicts with ours in a unique or
  * exclusion constraint, our row is removed again, and the caller looks up the other row. An update
@@ -125,6 +132,7 @@ rp_row_find(RpOpenRelation *open, TupleTableSlot *key, TupleTableSlot *out)
 				XactLockTableWait(wait_for, NULL, NULL, XLTW_None);
 				continue;
 			}
+			/* if the row has changed since the lookup, look again */
 			if (rp_row_lock(open, &out->tts_tid, out))
 				return true;
 		}
@@ -222,6 +230,7 @@ rp_row_build(RpOpenRelation *open, TupleTableSlot *base)
 	}
 	for (int a = 0; a < map->natts; a++)
 	{
+		/* the origin's table lacks the column, or its unchanged value was not sent */
 		if (!open->given[a] || open->unavailable[a])
 			continue;
 		store->tts_values[a] = open->incoming->tts_values[a];
@@ -438,9 +447,10 @@ rp_row_insert_keyless(RpOpenRelation *open)
 
 /*
  * Overwrite the row in `local` with `store`. A row that rp_row_find_optimistic() has found is not
- * locked by us. If another transaction had locked it then, or has changed it since, nothing is
- * written, and the result is RP_UPDATE_AGAIN. This waits only for a transaction that has taken the
- * row since the lookup: heap_update() does not support a caller that never waits.
+ * locked by us. If another transaction had locked the row at the lookup, or has changed the row
+ * since, nothing is written, and the result is RP_UPDATE_AGAIN. This waits only for a transaction
+ * that has taken the row since the lookup: heap_update() does not support a caller that never
+ * waits.
  */
 RpUpdated
 rp_row_update(RpOpenRelation *open, bool locked)
@@ -452,6 +462,7 @@ rp_row_update(RpOpenRelation *open, bool locked)
 	TM_Result result;
 	CommandId cid = GetCurrentCommandId(true);
 
+	/* the update would wait for that lock */
 	if (!locked && row_was_locked(open->local))
 		return RP_UPDATE_AGAIN;
 	store_complete(open, CMD_UPDATE);
@@ -465,6 +476,10 @@ rp_row_update(RpOpenRelation *open, bool locked)
 			elog(ERROR, "unexpected result of updating a row: %d", (int) result);
 		return RP_UPDATE_AGAIN;
 	}
+	/*
+	 * A HOT update needs no index entries. Otherwise an arbiter index reports a conflict in
+	 * `clash`, and the other indexes that report one are deferrable.
+	 */
 	if (update_indexes)
 		rp_deferred_note(open, list_difference_oid(rp_index_tuples_insert(open->result, open->store,
 																		  open->estate, true, true,
@@ -483,6 +498,7 @@ row_was_locked(TupleTableSlot *row)
 
 	if (header->t_infomask & HEAP_XMAX_INVALID)
 		return false;
+	/* a multixact counts as running, which saves looking it up */
 	return (header->t_infomask & HEAP_XMAX_IS_MULTI) ||
 		   TransactionIdIsInProgress(HeapTupleHeaderGetRawXmax(header));
 }
