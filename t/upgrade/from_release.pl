@@ -4,7 +4,7 @@
 # "make check-update" builds the release. rolling_update.pl tests the rules for later protocol versions.
 use strict;
 use warnings;
-use File::Basename qw(dirname);
+use File::Basename qw(basename dirname);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
@@ -33,7 +33,38 @@ sub update
 	$g->sql($other, "ALTER TABLE t ADD missed_by_$name int DEFAULT 7");
 	$g->install($name, undef);
 	$g->up($name);
+	return_to_release($g, $name, $other) if $name eq 'b';
 	$g->sql($name, 'SET replp2p.replicate_ddl = off; ALTER EXTENSION replp2p UPDATE');
+}
+
+# Until ALTER EXTENSION, a node can return to the release. First let it write its votes in today's format.
+sub return_to_release
+{
+	my ($g, $name, $other) = @_;
+	my @files = glob $g->node($name)->data_dir . '/replp2p/*/{terms,votes}';
+	my $has_leader = grep { /terms$/ } @files;
+
+	$g->sync;
+	$g->sql($other, "COMMENT ON TABLE t IS '$name votes'");
+	if ($has_leader)
+	{
+		all_follow($g);
+		leader_set($g, $name);
+		$g->sql($name, "COMMENT ON TABLE t IS '$name leads'");
+	}
+	else
+	{
+		$g->sql($name, "COMMENT ON TABLE t IS '$name has the turn'");
+	}
+	is(scalar @files, $has_leader ? 2 : 1, "the release has left the votes of $name");
+	ok($g->wait_until(sub { slurp_file($_) =~ /P2PVOTES.{32}\z/s }), "$name has written its " . basename($_)) foreach @files;
+	foreach my $install_path ($release, undef)
+	{
+		$g->install($name, $install_path);
+		$g->up($name);
+		all_follow($g) if $has_leader;
+		$g->sql($has_leader ? leader_await($g, $g->names) : $name, 'COMMENT ON TABLE t IS NULL');
+	}
 }
 
 sub is_sound

@@ -3,8 +3,8 @@
  *	  What all processes must know about the leader of the group.
  *
  * The record of the election is the file "terms" in the folder of the node: p2p_put_term_record(),
- * and then a BLAKE2b-256 hash of these bytes. A group that has never had a leader has no such file.
- * No process learns of a change before it is in the file.
+ * and then a format version and a hash (support/versioned_file.c). A group that has never had a
+ * leader has no such file. No process learns of a change before it is in the file.
  */
 #include "postgres.h"
 
@@ -14,11 +14,11 @@
 #include "node/progress/sync_state.h"
 #include "support/monotonic.h"
 #include "support/small_file.h"
+#include "support/versioned_file.h"
 #include "support/wait.h"
-#include "p2p_crypto.h"
 
 #define FILE_NAME "terms"
-#define FILE_SIZE (P2P_TERM_RECORD_MAX_SIZE + P2P_HASH_SIZE)
+#define FILE_FORMAT 1
 #define STATE_BITS 8
 #define LOOK_MS 200
 #define IDS_TIMEOUT_US (5 * USECS_PER_SEC)
@@ -28,33 +28,25 @@ uint64 rp_xact_tenure = RP_NOT_BEGUN;
 static void
 record_write(Oid dboid, const P2pTermRecord *record)
 {
-	uint8 bytes[FILE_SIZE];
+	uint8 bytes[P2P_TERM_RECORD_MAX_SIZE];
 	P2pWriter w;
 
-	p2p_writer_init(&w, bytes, P2P_TERM_RECORD_MAX_SIZE);
+	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_term_record(&w, record);
-	Assert(!w.overflow);
-	p2p_hash(bytes, w.length, NULL, 0, bytes + w.length);
-	rp_file_write(dboid, FILE_NAME, bytes, w.length + P2P_HASH_SIZE);
+	rp_versioned_file_write(dboid, FILE_NAME, FILE_FORMAT, &w);
 }
 
 /* Read the record, if there is one. Returns false if it is damaged. */
 static bool
 record_read(Oid dboid, P2pTermRecord *record)
 {
-	uint8 bytes[FILE_SIZE];
-	uint8 hash[P2P_HASH_SIZE];
-	int length = rp_file_read(dboid, FILE_NAME, bytes, sizeof(bytes));
+	RpFileState state;
 	P2pReader r;
 
-	if (length < P2P_HASH_SIZE)
-		return length < 0;
-	length -= P2P_HASH_SIZE;
 	rp_crypto_required();
-	p2p_hash(bytes, length, NULL, 0, hash);
-	if (memcmp(hash, bytes + length, sizeof(hash)) != 0)
-		return false;
-	p2p_reader_init(&r, bytes, length);
+	state = rp_versioned_file_read(dboid, FILE_NAME, FILE_FORMAT, &r);
+	if (state != RP_FILE_INTACT)
+		return state == RP_FILE_MISSING;
 	p2p_get_term_record(&r, record);
 	return !r.bad;
 }

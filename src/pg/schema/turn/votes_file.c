@@ -6,7 +6,7 @@
  * commit, and no client can delay it. The format is, with integers as in core/p2p_buf.h:
  *
  *	  u64 request, n * { origin, u64 rank, id forcer, u64 count, u64 request, u8 asks,
- *	  u8 has_our_vote }, a BLAKE2b-256 hash of these bytes
+ *	  u8 has_our_vote }, a format version and a hash (support/versioned_file.c)
  *
  * The other fields of a peer concern only progress, and its next turn message brings them again.
  */
@@ -15,23 +15,24 @@
 #include "miscadmin.h"
 
 #include "p2p_buf.h"
-#include "p2p_crypto.h"
 #include "schema/turn/votes_file.h"
 #include "support/small_file.h"
+#include "support/versioned_file.h"
 
 #define FILE_NAME "votes"
+#define FILE_FORMAT 1
 #define PEER_SIZE (2 * P2P_ID_SIZE + 30)
 #define RECORD_MAX_SIZE (8 + P2P_MAX_MEMBERS * PEER_SIZE)
 
-static bool record_decode(const uint8 *bytes, int length, P2pTurnRecord *record);
+static bool record_decode(P2pReader *r, P2pTurnRecord *record);
 
 void
 rp_votes_write(const P2pTurnRecord *record)
 {
-	uint8 bytes[RECORD_MAX_SIZE + P2P_HASH_SIZE];
+	uint8 bytes[RECORD_MAX_SIZE];
 	P2pWriter w;
 
-	p2p_writer_init(&w, bytes, RECORD_MAX_SIZE);
+	p2p_writer_init(&w, bytes, sizeof(bytes));
 	p2p_put_u64(&w, record->request);
 	for (const P2pTurnPeer *peer = record->peers; peer < record->peers + record->npeers; peer++)
 	{
@@ -43,19 +44,17 @@ rp_votes_write(const P2pTurnRecord *record)
 		p2p_put_u8(&w, peer->asks);
 		p2p_put_u8(&w, peer->has_our_vote);
 	}
-	Assert(!w.overflow);
-	p2p_hash(bytes, w.length, NULL, 0, bytes + w.length);
-	rp_file_write(MyDatabaseId, FILE_NAME, bytes, w.length + P2P_HASH_SIZE);
+	rp_versioned_file_write(MyDatabaseId, FILE_NAME, FILE_FORMAT, &w);
 }
 
 bool
 rp_votes_read(P2pTurnRecord *record)
 {
-	uint8 bytes[RECORD_MAX_SIZE + P2P_HASH_SIZE];
-	int length = rp_file_read(MyDatabaseId, FILE_NAME, bytes, sizeof(bytes));
+	P2pReader r;
+	RpFileState state = rp_versioned_file_read(MyDatabaseId, FILE_NAME, FILE_FORMAT, &r);
 
 	memset(record, 0, sizeof(*record));
-	if (length < 0 || record_decode(bytes, length - P2P_HASH_SIZE, record))
+	if (state == RP_FILE_MISSING || (state == RP_FILE_INTACT && record_decode(&r, record)))
 		return true;
 	ereport(WARNING, errcode(ERRCODE_DATA_CORRUPTED),
 			errmsg("file \"%s\" is damaged", rp_file_path(MyDatabaseId, FILE_NAME)),
@@ -64,31 +63,23 @@ rp_votes_read(P2pTurnRecord *record)
 	return false;
 }
 
-/* Check the hash that follows `length` bytes, and decode these. */
 static bool
-record_decode(const uint8 *bytes, int length, P2pTurnRecord *record)
+record_decode(P2pReader *r, P2pTurnRecord *record)
 {
-	uint8 hash[P2P_HASH_SIZE];
-	P2pReader r;
-
-	if (length < 0 || length > RECORD_MAX_SIZE)
+	if (p2p_reader_left(r) > RECORD_MAX_SIZE)
 		return false;
-	p2p_hash(bytes, length, NULL, 0, hash);
-	if (memcmp(hash, bytes + length, sizeof(hash)) != 0)
-		return false;
-	p2p_reader_init(&r, bytes, length);
-	record->request = p2p_get_u64(&r);
-	while (p2p_reader_left(&r) >= PEER_SIZE)
+	record->request = p2p_get_u64(r);
+	while (p2p_reader_left(r) >= PEER_SIZE)
 	{
 		P2pTurnPeer *peer = &record->peers[record->npeers++];
 
-		p2p_get_origin(&r, &peer->origin);
-		peer->next.rank = p2p_get_u64(&r);
-		p2p_get_id(&r, &peer->next.forcer);
-		peer->next.count = p2p_get_u64(&r);
-		peer->request = p2p_get_u64(&r);
-		peer->asks = p2p_get_bool(&r);
-		peer->has_our_vote = p2p_get_bool(&r);
+		p2p_get_origin(r, &peer->origin);
+		peer->next.rank = p2p_get_u64(r);
+		p2p_get_id(r, &peer->next.forcer);
+		peer->next.count = p2p_get_u64(r);
+		peer->request = p2p_get_u64(r);
+		peer->asks = p2p_get_bool(r);
+		peer->has_our_vote = p2p_get_bool(r);
 	}
-	return !r.bad;
+	return !r->bad;
 }

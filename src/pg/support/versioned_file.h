@@ -1,0 +1,28 @@
+/*
+ * versioned_file.h
+ *	  Small files that end with a format version and a hash: "terms" and "votes".
+ */
+#ifndef RP_VERSIONED_FILE_H
+#define RP_VERSIONED_FILE_H
+
+#include "postgres.h"
+
+#include "p2p_buf.h"
+
+typedef enum RpFileState
+{
+	RP_FILE_MISSING,
+	RP_FILE_INTACT,
+	RP_FILE_DAMAGED
+} RpFileState;
+
+/* Create or replace the file `name` in a database's directory, durably and atomically. */
+void rp_versioned_file_write(Oid dboid, const char *name, uint32 format, const P2pWriter *content);
+/*
+ * Read that file. If it is intact, set up *content to read what was written, from a copy in
+ * CurrentMemoryContext. Raises an ERROR if its format version is higher than `newest_format`.
+ */
+RpFileState rp_versioned_file_read(Oid dboid, const char *name, uint32 newest_format,
+								   P2pReader *content);
+
+#endif /* RP_VERSIONED_FILE_H */
