@@ -162,7 +162,7 @@ rp_commit_apply(RpCommit *commit, const P2pBegin *begin, const P2pVector *deps)
 	rp_stream_make_durable(origin->stream, commit->seq);
 	rp_commit_finish(commit);
 	MemoryContextSwitchTo(context);
-	/* a commit group has succeeded, so the next failure suspends them for a shorter time */
+	/* a commit group has succeeded, so the next failure suspends grouping for a shorter time */
 	if (commit->n > 1)
 		origin->alone /= 2;
 }

@@ -5,8 +5,8 @@
  * The library is its own output plugin, so that capture can decode in its own process. Other
  * processes cannot use it (plugin_startup).
  *
- * For example, table items (id, name, price) has the key id. "UPDATE items SET price = 12 WHERE id
- * = 7" becomes these items of the body:
+ * For example, table items (id, name, price) has the key id. The statement
+ * "UPDATE items SET price = 12 WHERE id = 7" becomes this in the body:
  *
  *	  BEGIN     seq, stamp, deps
  *	  RELATION  number 0 is public.items (id, name, price); only once in each body
