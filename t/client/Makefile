@@ -8,7 +8,8 @@ PG_CONFIG ?= pg_config
 
 CFLAGS = -std=c11 -D_GNU_SOURCE -O1 -Wall -Wextra -Werror -I$(CORE) \
 	-I$(shell $(PG_CONFIG) --includedir) -I/usr/include/postgresql
-LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium
+# the objects of the core were compiled with the options of the server
+LIBS = -L$(shell $(PG_CONFIG) --libdir) -lpq -lsodium $(filter -fsanitize=%,$(shell $(PG_CONFIG) --cflags))
 CORE_OBJECTS := $(patsubst %.c,%.o,$(wildcard $(CORE)/*.c))
 
 all: $(patsubst %.c,build/%,$(wildcard *.c))
