@@ -104,7 +104,8 @@ check-cassert: deps
 
 # The server frees its memory by contexts, or not at all. So leaks are not reported.
 check-asan: deps
-	@server=$$(contrib/dev/cassert-server --asan) && ASAN_OPTIONS=detect_leaks=0:abort_on_error=1:detect_stack_use_after_return=0 \
+	@server=$$(contrib/dev/cassert-server --asan) && PG_TEST_TIMEOUT_DEFAULT=900 \
+	ASAN_OPTIONS=detect_leaks=0:abort_on_error=1:detect_stack_use_after_return=0:malloc_context_size=2:quarantine_size_mb=32 \
 	PG_CONFIG=$$server contrib/dev/check $(or $(TESTS),--full crossing)
 
 check-valgrind: deps

@@ -43,6 +43,7 @@
 #include "schema/exec_context.h"
 #include "schema/late_rows/duplicates.h"
 #include "schema/late_rows/partitions.h"
+#include "schema/late_rows/translate.h"
 #include "server/compat_indexes.h"
 #include "server/compat_tables.h"
 
@@ -64,10 +65,13 @@ rp_duplicates_help(Node *statement, int sqlerrcode)
 void
 rp_duplicates_displace(RpApplyTransaction *txn, const RpSchemaEntry *entry)
 {
-	Oid table = rp_command_table(entry->raw->stmt, &entry->context, AccessExclusiveLock);
-	Oid attached = rp_partition_attached(entry);
+	Oid table;
+	Oid attached;
 	ListCell *cell;
 
+	rp_translate_versions(); /* an earlier command may have rewritten the table */
+	table = rp_command_table(entry->raw->stmt, &entry->context, AccessExclusiveLock);
+	attached = rp_partition_attached(entry);
 	if (OidIsValid(attached))
 		table = attached;
 	if (get_rel_relkind(table) != RELKIND_PARTITIONED_TABLE)

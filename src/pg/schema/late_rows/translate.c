@@ -489,7 +489,9 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 	} while (stale && map != NULL);
 	if (map == NULL)
 		return NULL;
-	rp_translate_versions();
+	/* each command of a migration would otherwise read the logs for the rewrite before it */
+	if (strcmp(described->schema, RP_SCHEMA) != 0 || strcmp(described->name, RP_SCHEMA_LOG) != 0)
+		rp_translate_versions();
 	/* nobody knows what such a function calls, and whether that has changed since the command */
 	if (translation != NULL && translation->calls_functions)
 		rp_unverified_add(map->relid);

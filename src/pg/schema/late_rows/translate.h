@@ -59,7 +59,8 @@ int64 rp_translate_upkeep(bool may_forget);
 /*
  * Load the row versions of rewritten tables from the change logs into the key index, unless that is
  * done already. A rewrite gives the rows a new xmin, so the version index cannot find their
- * versions. rp_translate_map() calls this function itself.
+ * versions. rp_translate_map() calls this function itself, except for a schema change. A command
+ * that compares versions must call it.
  */
 void rp_translate_versions(void);
 
