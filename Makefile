@@ -1,6 +1,7 @@
 # replp2p: peer-to-peer multi-master replication for PostgreSQL
 #
 #   make, make install, make installcheck, make clean     as any PGXS extension
+#   make -f SOURCES/Makefile                              the same in another directory
 #   make demo, make demo-stop                             three clusters at work
 #   make check                                            each promise once, in minutes
 #   make check TESTS=schema                               all quick tests of one subject, or of one file
@@ -35,7 +36,7 @@
 #   make container-up, make container-down                three nodes in containers, with HAProxy and the console
 #   make dist                                             the release for PGXN, a zip file
 #
-# All but the first line work on a bare Debian: they install what is missing.
+# All but the first two lines work on a bare Debian: they install what is missing.
 
 OURS = check check-long check-full check-update check-tools check-apps check-postgres check-cassert check-asan check-valgrind coverage matrix demo demo-stop lint deps unit bench \
 	fuzz sim sim-plants sim-terms sim-parallel sim-gossip torture deb dist docs mixed format lint-deps long-deps full-deps compile_commands.json
@@ -185,24 +186,32 @@ $(filter-out $(OURS),$(MAKECMDGOALS)):
 
 else
 
+# In a build in another directory, TOP is the path of the sources with a slash. Otherwise it is empty.
+# PGXS defines srcdir too late for the lists below.
+TOP := $(patsubst ./,,$(if $(VPATH),$(VPATH:%/=%)/,$(dir $(firstword $(MAKEFILE_LIST)))))
+# the files that match these patterns, relative to the sources
+sources = $(patsubst $(TOP)%,%,$(wildcard $(addprefix $(TOP),$1)))
+
 EXTENSION = replp2p
 MODULE_big = replp2p
-DATA = $(wildcard sql/replp2p--*.sql)
-DOCS = $(wildcard contrib/docs/*)
+DATA = $(call sources,sql/replp2p--*.sql)
+DOCS = $(call sources,contrib/docs/*)
 
-CORE_OBJS = $(patsubst %.c,%.o,$(wildcard src/core/*.c))
-PG_OBJS = $(patsubst %.c,%.o,$(wildcard src/pg/*.c src/pg/*/*.c src/pg/*/*/*.c))
+CORE_OBJS = $(patsubst %.c,%.o,$(call sources,src/core/*.c))
+PG_OBJS = $(patsubst %.c,%.o,$(call sources,src/pg/*.c src/pg/*/*.c src/pg/*/*/*.c))
 OBJS = $(CORE_OBJS) $(PG_OBJS)
 CLI = src/cli/replp2p
-CLI_OBJS = $(patsubst %.c,%.o,$(wildcard src/cli/*.c))
+CLI_OBJS = $(patsubst %.c,%.o,$(call sources,src/cli/*.c))
 
-REGRESS = $(patsubst sql/%.sql,%,$(wildcard sql/[0-9]*.sql))
+REGRESS = $(patsubst sql/%.sql,%,$(call sources,sql/[0-9]*.sql))
+# the expected output is sorted as in the C locale
+NO_LOCALE = 1
 
 # WARNINGS= builds with a compiler that knows warnings we have not met yet; also as an
 # environment variable, for packagers
 WARNINGS ?= -Wall -Wextra -Wmissing-prototypes -Wno-unused-parameter \
 	-Wno-missing-field-initializers -Wno-sign-compare -Werror
-PG_CPPFLAGS = -Isrc/core -Isrc/pg -I$(shell $(PG_CONFIG) --includedir) $(EXTRA_CPPFLAGS)
+PG_CPPFLAGS = -I$(TOP)src/core -I$(TOP)src/pg -I$(shell $(PG_CONFIG) --includedir) $(EXTRA_CPPFLAGS)
 PG_CFLAGS = $(WARNINGS)
 SHLIB_LINK = -lpq -lsodium -llz4
 PRECOMPILED = contrib/dev/precompiled.h
@@ -217,6 +226,18 @@ endif
 override with_llvm = no
 include $(PGXS)
 
+ifneq ($(TOP),)
+# With the VPATH of PGXS, make would also use the objects of a build in the sources.
+override srcdir := $(TOP:%/=%)
+override VPATH =
+vpath %.c $(TOP)
+vpath %.control $(TOP)
+FOLDERS = $(sort $(dir $(OBJS) $(CLI_OBJS) $(PRECOMPILED)))
+$(OBJS) $(CLI_OBJS) $(PRECOMPILED).gch: | $(FOLDERS)
+$(FOLDERS):
+	@$(MKDIR_P) $@
+endif
+
 # the headers of this version are no valid C23, which newer compilers expect
 ifeq ($(MAJORVERSION),15)
 override CFLAGS += -std=gnu17
@@ -226,10 +247,10 @@ endif
 # replace the server's -O2 and -g, and the common headers are compiled once.
 ifdef QUICK
 override CFLAGS += $(QUICK) -pipe
-$(OBJS) $(PRECOMPILED).gch: Makefile
+$(OBJS) $(PRECOMPILED).gch: $(TOP)Makefile
 $(PG_OBJS): $(PRECOMPILED).gch
 $(PG_OBJS): private override CPPFLAGS += -include $(PRECOMPILED)
-$(PRECOMPILED).gch: $(PRECOMPILED)
+$(PRECOMPILED).gch: $(TOP)$(PRECOMPILED)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -x c-header -c -o $@ $<
 endif
 
@@ -238,7 +259,8 @@ all: $(CLI)
 $(CLI): $(CLI_OBJS) src/core/p2p_version.o
 	$(CC) $(CFLAGS) -pthread $^ -L$(pkglibdir) $(LDFLAGS) $(LDFLAGS_EX) \
 		-lpgfeutils -lpgcommon -lpgport -lpq -lmicrohttpd -lsodium -lm -o $@
-src/cli/files.o: $(wildcard src/cli/queries/* src/cli/console/*)
+src/cli/files.o: $(wildcard $(TOP)src/cli/queries/* $(TOP)src/cli/console/*)
+src/cli/files.o: private override CPPFLAGS += -DSOURCES='"$(TOP)"'
 
 install: install-cli
 uninstall: uninstall-cli
@@ -246,8 +268,8 @@ uninstall: uninstall-cli
 install-cli: $(CLI)
 	$(MKDIR_P) '$(DESTDIR)$(bindir)' '$(DESTDIR)$(mandir)/man1' '$(DESTDIR)$(datadir)/replp2p'
 	$(INSTALL_PROGRAM) $(CLI) '$(DESTDIR)$(bindir)/'
-	$(INSTALL_DATA) $(CLI).1 '$(DESTDIR)$(mandir)/man1/'
-	$(INSTALL_DATA) $(CLI).bash '$(DESTDIR)$(datadir)/replp2p/'
+	$(INSTALL_DATA) $(TOP)$(CLI).1 '$(DESTDIR)$(mandir)/man1/'
+	$(INSTALL_DATA) $(TOP)$(CLI).bash '$(DESTDIR)$(datadir)/replp2p/'
 uninstall-cli:
 	rm -f '$(DESTDIR)$(bindir)/replp2p' '$(DESTDIR)$(mandir)/man1/replp2p.1' \
 		'$(DESTDIR)$(datadir)/replp2p/replp2p.bash'
@@ -267,6 +289,6 @@ DEPFILES = $(OBJS:.o=.d) $(CLI_OBJS:.o=.d) $(PRECOMPILED).d
 override CPPFLAGS += -MMD
 -include $(DEPFILES)
 # a header that no longer exists: compile the files that included it again
-src/%.h: ;
+$(TOP)src/%.h: ;
 
 endif

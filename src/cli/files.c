@@ -6,9 +6,14 @@
 
 #include "files.h"
 
+/* The path of the sources with a slash, if the build is in another directory. */
+#ifndef SOURCES
+#define SOURCES ""
+#endif
+
 #define EMBED(name, path) \
-	__asm__(".pushsection .rodata\n.global " #name "\n" #name ":\n.incbin \"src/cli/" path \
-			"\"\n.byte 0\n.popsection")
+	__asm__(".pushsection .rodata\n.global " #name "\n" #name ":\n.incbin \"" SOURCES \
+			"src/cli/" path "\"\n.byte 0\n.popsection")
 
 EMBED(check_sql, "queries/check.sql");
 EMBED(settings_sql, "queries/settings.sql");
