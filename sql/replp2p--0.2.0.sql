@@ -902,7 +902,8 @@ CREATE FUNCTION replp2p.health(
 	OUT hint text,
 	OUT since timestamptz,
 	OUT node_name name,
-	OUT heard interval)
+	OUT heard interval,
+	OUT hint_code integer)
 RETURNS SETOF record
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 30 AS 'MODULE_PATHNAME', 'rp_health';
 COMMENT ON FUNCTION replp2p.health() IS

@@ -1,51 +1,39 @@
 /*
  * hints.c
- *	  Lets the hints of the server name commands of the program.
+ *	  Hints that name commands of the program, in place of the server's hints for users of SQL.
  *
- * The server writes its hints for users of SQL, and health() also shows those of other nodes. So
- * the program replaces phrases. A function without a command keeps its name.
+ * For a row of health(), the column hint_code chooses the hint (finding_hints.c). An error has no
+ * such code, because many errors share one SQLSTATE. Nor has a finding with a special hint, or one
+ * from the SQL objects of 0.1.0. For these, the program shows the server's hint, and replaces only
+ * names of the SQL interface:
+ *
+ *	  See replp2p.health().    ->    See "replp2p health".
+ *
+ * Released names do not change, so the server may reword any hint.
  */
 #include "postgres_fe.h"
 
 #include "lib/stringinfo.h"
 
+#include "finding_hints.h"
 #include "hints.h"
 
-#define HINT_KEY "\"hint\":"
-
-/* The first row that matches counts. */
-static const struct
+typedef struct SqlName
 {
 	const char *sql;
-	const char *words;
-} phrases[] = {
-	{"replp2p.evict_node() with the name of this node and replp2p.create_invite() on a member that "
-	 "you trust, and give the invite to replp2p.rejoin()",
-	 "\"replp2p remove --evict --name NODE\" for this node on a member that you trust, and then "
-	 "\"replp2p rejoin --via MEMBER\" here"},
-	{"replp2p.create_invite() on a member, and give the invite to replp2p.rejoin()",
-	 "\"replp2p rejoin --via MEMBER\""},
-	{"replp2p.create_invite() on another member, and give the invite to replp2p.rejoin()",
-	 "\"replp2p rejoin --via MEMBER\""},
-	{"Call replp2p.create_invite() on ", "Use --via with "},
-	{"Make a new one with replp2p.create_invite()", "Run the command again"},
-	{"Give replp2p.rejoin() an invite of another member", "Run \"replp2p rejoin --via MEMBER\""},
-	{"with an invite of another node", "with --via"},
-	{"with an invite", "with --via"},
-	{"with a new invite", "with --via"},
-	{"with a new dsn", "with --peer-dsn"},
-	{"copy => 'differences'", "--copy=differences"},
+	const char *text;
+} SqlName;
+
+/* SQL, and the command or option that does the same. The first row that matches counts. */
+static const SqlName commands[] = {
 	{"replp2p.create_group()", "\"replp2p init\""},
 	{"replp2p.join_group()", "\"replp2p add\""},
 	{"join_group()", "\"replp2p add\""},
-	{"all replp2p.wait_for_ready()", "ontinue with \"replp2p add\" or \"replp2p rejoin\""},
-	{"ait with replp2p.wait_for_ready()", "ait until \"replp2p status\" shows the node as active"},
-	{"replp2p.wait_for_ready() has returned", "the node is active"},
+	{"copy => 'differences'", "--copy=differences"},
 	{"replp2p.rejoin()", "\"replp2p rejoin\""},
-	{"replp2p.leave_group(), and wait until replp2p.stat_members is empty", "\"replp2p remove\""},
 	{"replp2p.leave_group()", "\"replp2p remove\""},
 	{"replp2p.leave_group(force => true)", "\"replp2p remove --force\""},
-	{"ith force => true", "ith \"replp2p remove --force\""},
+	{"force => true", "\"replp2p remove --force\""},
 	{"replp2p.evict_node()", "\"replp2p remove --evict --name NODE\""},
 	{"DROP EXTENSION replp2p and CREATE EXTENSION replp2p", "\"replp2p uninstall\""},
 	{"DROP EXTENSION replp2p", "\"replp2p uninstall\""},
@@ -55,46 +43,65 @@ static const struct
 	{"replp2p.health()", "\"replp2p health\""},
 	{"health()", "\"replp2p health\""},
 	{"replp2p.verify()", "\"replp2p verify\""},
-	{"a later call of verify()", "a later \"replp2p verify\""},
 	{"replp2p.repair()", "\"replp2p repair\""},
 	{"replp2p.sync_table()", "\"replp2p repair\""},
 };
 
-/* Replace the end of a text, if it has that end. */
-static void
-end_replace(StringInfo text, const char *end, const char *replacement)
-{
-	int kept = text->len - (int) strlen(end);
+/* Functions and arguments without a command of their own, and a sentence that follows the hint. */
+static const SqlName notes[] = {
+	{"invite", " With --via MEMBER, \"replp2p add\" and \"replp2p rejoin\" create the invite."},
+	{"wait_for_ready()",
+	 " \"replp2p add\" and \"replp2p rejoin\" also continue a join, and wait for "
+	 "it. \"replp2p status\" shows whether a node is active."},
+};
 
-	if (kept < 0 || strcmp(text->data + kept, end) != 0)
-		return;
-	text->len = kept;
-	appendStringInfoString(text, replacement);
+/* Append a text of the program, with its quotes escaped if `out` is JSON. */
+static void
+text_append(StringInfo out, const char *text, bool is_json)
+{
+	for (const char *c = text; *c != '\0'; c++)
+	{
+		if (*c == '"' && is_json)
+			appendStringInfoChar(out, '\\');
+		appendStringInfoChar(out, *c);
+	}
 }
 
-/* Append the next phrase or character of a hint, and return the rest. */
-static const char *
-next_append(StringInfo out, const char *hint, bool is_json)
+/* Return the row of `commands` with whose SQL a text begins, or NULL. */
+static const SqlName *
+command_find(const char *text)
 {
-	for (size_t i = 0; i < lengthof(phrases); i++)
+	for (size_t i = 0; i < lengthof(commands); i++)
 	{
-		if (strncmp(hint, phrases[i].sql, strlen(phrases[i].sql)) != 0)
-			continue;
-		end_replace(out, "Call ", "Run ");
-		end_replace(out, " call ", " run ");
-		end_replace(out, " it calls ", " you run ");
-		for (const char *c = phrases[i].words; *c != '\0'; c++)
-		{
-			if (*c == '"' && is_json)
-				appendStringInfoChar(out, '\\');
-			appendStringInfoChar(out, *c);
-		}
-		return hint + strlen(phrases[i].sql);
+		if (strncmp(text, commands[i].sql, strlen(commands[i].sql)) == 0)
+			return &commands[i];
 	}
-	if (is_json && hint[0] == '\\' && hint[1] != '\0')
-		appendStringInfoChar(out, *hint++);
-	appendStringInfoChar(out, *hint);
-	return hint + 1;
+	return NULL;
+}
+
+/* Append a hint of the server, with commands in place of SQL. In JSON, it is escaped already. */
+static void
+server_hint_append(StringInfo out, const char *hint, bool is_json)
+{
+	for (const char *rest = hint; *rest != '\0';)
+	{
+		const SqlName *command = command_find(rest);
+
+		if (command != NULL)
+		{
+			text_append(out, command->text, is_json);
+			rest += strlen(command->sql);
+			continue;
+		}
+		if (is_json && rest[0] == '\\' && rest[1] != '\0')
+			appendStringInfoChar(out, *rest++);
+		appendStringInfoChar(out, *rest++);
+	}
+	for (size_t i = 0; i < lengthof(notes); i++)
+	{
+		if (strstr(hint, notes[i].sql) != NULL)
+			text_append(out, notes[i].text, is_json);
+	}
 }
 
 char *
@@ -103,30 +110,94 @@ hint_translate(const char *hint)
 	StringInfoData out;
 
 	initStringInfo(&out);
-	while (*hint != '\0')
-		hint = next_append(&out, hint, false);
+	server_hint_append(&out, hint, false);
 	return out.data;
+}
+
+/* Return the closing quote of the JSON string that begins at `quote`. The server has written it. */
+static const char *
+string_end(const char *quote)
+{
+	const char *c = quote + 1;
+
+	while (*c != '"')
+		c += *c == '\\' ? 2 : 1;
+	return c;
+}
+
+/* Return the value of a key of a JSON object, or "null". The search ends at an inner object. */
+static const char *
+value_find(const char *object, const char *key)
+{
+	for (const char *c = object + 1; *(c += strcspn(c, "\"{}")) == '"'; c = string_end(c) + 1)
+	{
+		const char *end = string_end(c);
+
+		if (end[1] == ':' && end - c - 1 == strlen(key) && strncmp(c + 1, key, strlen(key)) == 0)
+			return end + 2 + strspn(end + 2, " ");
+	}
+	return "null";
+}
+
+/*
+ * Append the words that say where a hint applies. Quotes in the name are doubled, as in health().
+ */
+static void
+node_append(StringInfo out, const char *name)
+{
+	const char *end = string_end(name);
+
+	text_append(out, "On node \"", true);
+	for (const char *c = name + 1; c < end; c++)
+	{
+		if (*c == '"')
+			appendStringInfoString(out, "\"\\");
+		appendStringInfoChar(out, *c);
+	}
+	text_append(out, "\": ", true);
+}
+
+/* Append the hint for a row of health(), without quotes. `hint` is the row's own JSON string. */
+static void
+row_hint_append(StringInfo out, const char *row, const char *hint)
+{
+	const FindingHint *ours = finding_hint(strtol(value_find(row, "hint_code"), NULL, 10));
+	const char *node_name = value_find(row, "node_name");
+	bool is_of_other_node = *value_find(row, "heard") == '"' && *node_name == '"';
+
+	if (ours == NULL)
+	{
+		char *text = pnstrdup(hint + 1, string_end(hint) - hint - 1);
+
+		server_hint_append(out, text, true);
+		free(text);
+		return;
+	}
+	if (is_of_other_node && !ours->is_about_absence)
+		node_append(out, node_name);
+	text_append(out, ours->text, true);
 }
 
 char *
 hints_translate_json(const char *json)
 {
 	StringInfoData out;
-	const char *value;
+	const char *copied = json; /* `out` has all before this */
 
 	initStringInfo(&out);
-	while ((value = strstr(json, HINT_KEY)) != NULL)
+	for (const char *c = json; *(c += strcspn(c, "\"{")) != '\0'; c++)
 	{
-		bool is_string;
+		const char *hint;
 
-		value += strlen(HINT_KEY);
-		value += strspn(value, " ");
-		is_string = *value == '"';
-		appendBinaryStringInfo(&out, json, (int) (value + is_string - json));
-		json = value + is_string;
-		while (is_string && *json != '"' && *json != '\0')
-			json = next_append(&out, json, true);
+		if (*c == '"')
+			c = string_end(c);
+		else if (*(hint = value_find(c, "hint")) == '"')
+		{
+			appendBinaryStringInfo(&out, copied, (int) (hint + 1 - copied));
+			row_hint_append(&out, c, hint);
+			copied = string_end(hint);
+		}
 	}
-	appendStringInfoString(&out, json);
+	appendStringInfoString(&out, copied);
 	return out.data;
 }

@@ -174,4 +174,27 @@ foreach my $release (@releases)
 	is($node->safe_psql($db, 'SELECT captured_changes > 0 FROM replp2p.stat_capture'), 't', 'the node goes on');
 }
 
+# health() has got a column since 0.1.0.
+$node->safe_psql('postgres', 'CREATE DATABASE used; CREATE ROLE watcher');
+Replp2p::create_extension($node, 'used', "VERSION '0.1.0'");
+$node->safe_psql('used', sprintf(<<'SQL', Replp2p::dsn($node, 'used')));
+SELECT replp2p.create_group('a', '%s');
+SELECT replp2p.wait_for_ready('1 minute');
+SELECT replp2p.set_maintenance(true);
+CREATE VIEW findings AS SELECT * FROM replp2p.health();
+GRANT EXECUTE ON FUNCTION replp2p.health() TO watcher;
+SQL
+my @health = ('replp2p', 'health', '--json', '-d', $node->connstr('used'));
+like((run_command(\@health))[0], qr/call \\"replp2p maintenance off/, "with the objects of 0.1.0, the program shows the server's hint");
+is($node->safe_psql('used', <<'SQL'), "WARNING\nWARNING|95", 'the views of users work after the update, also in its session');
+SET client_min_messages = warning;
+CREATE TEMP TABLE before AS SELECT * FROM replp2p.health();
+ALTER EXTENSION replp2p UPDATE;
+SELECT status FROM findings WHERE check_name = 'ready';
+SELECT status, hint_code FROM replp2p.health() WHERE check_name = 'ready';
+SQL
+like((run_command([ 'pg_dump', '--schema-only', $node->connstr('used') ]))[0], qr/^GRANT ALL ON FUNCTION replp2p\.health\(.* TO watcher;/m,
+	'their privileges are kept, and dumped');
+like((run_command(\@health))[0], qr/run \\"replp2p maintenance off/, 'the program chooses its own hint by the code');
+
 done_testing();

@@ -11,7 +11,8 @@
  *   says. Such a hint says to check the other nodes first.
  *
  * To add a kind: a code in core/p2p_finding.h, a line in this table, a call of rp_found() in one of
- * the files check_*.c, and a row in contrib/docs/monitoring.md.
+ * the files check_*.c, and a row in contrib/docs/monitoring.md. If a hint names a function
+ * for which the program has a command, keep its row in cli/finding_hints.c in step.
  */
 #include "postgres.h"
 

@@ -45,6 +45,7 @@ typedef struct HealthRow
 	const char *status;
 	const char *detail;
 	const char *hint;
+	uint16 hint_code;  /* the kind whose hint that is, for cli/hints.c; 0 = another text */
 	TimestampTz since; /* 0 = unknown, or all is well */
 	int slot;          /* of the node that says this */
 	const char *about; /* the node that it concerns, if that is another one */
@@ -66,6 +67,7 @@ put_row(RpRow *out, const RpNodeView *view, const HealthRow *row, int64 heard_us
 		rp_row_null(out);
 	else
 		rp_row_interval(out, heard_us);
+	rp_row_datum(out, Int32GetDatum(row->hint_code), row->hint_code == 0);
 	rp_row_end(out);
 }
 
@@ -102,14 +104,15 @@ put_own(RpRow *out, const RpHealthRun *run, const RpCheck *check, int first)
 	{
 		const RpFound *found = list_nth(run->found, i);
 		const RpKind *kind = rp_kind(found->finding.code);
+		bool has_special_hint = found->detail != NULL || found->hint != NULL;
 
 		row.status = rp_severity_name(found->finding.severity);
 		row.detail = found->detail != NULL
 						 ? found->detail
 						 : rp_kind_text(kind->detail, &found->finding, found->more);
-		row.hint = found->detail != NULL || found->hint != NULL
-					   ? found->hint
-					   : rp_kind_text(kind->hint, &found->finding, found->more);
+		row.hint =
+			has_special_hint ? found->hint : rp_kind_text(kind->hint, &found->finding, found->more);
+		row.hint_code = has_special_hint ? 0 : found->finding.code;
 		row.since = found->finding.since;
 		row.about = absent_name(run->view, &found->finding);
 		put_row(out, run->view, &row, 0);
@@ -210,6 +213,7 @@ describe_heard(const RpNodeView *view, const P2pFinding *finding, HealthRow *row
 	here.since = time_here(view, &view->members[row->slot].contact, finding->since);
 	row->status = rp_severity_name(finding->severity);
 	row->since = here.since;
+	row->hint_code = kind != NULL ? finding->code : 0;
 	if (kind == NULL)
 	{
 		row->check = "report";
@@ -283,7 +287,9 @@ put_heard(RpRow *out, const RpHealthRun *run, int slot)
 	}
 }
 
-/* SQL: health() -> rows of (check_name, status, detail, hint, since, node_name, heard). */
+/*
+ * SQL: health() -> rows of (check_name, status, detail, hint, since, node_name, heard, hint_code).
+ */
 Datum
 rp_health(PG_FUNCTION_ARGS)
 {
