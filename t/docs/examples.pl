@@ -19,6 +19,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
 
 # In the order in which their examples run: the first page forms the group, and later pages may use
 # the tables of earlier ones.
@@ -385,6 +386,7 @@ sub show
 sub lose_slot
 {
 	my ($name) = @_;
+	may_end($SLOT_IS_MISSING);
 	$cluster{$name}->stop;
 	rmtree([ glob($cluster{$name}->data_dir . '/pg_replslot/*') ]);
 	$cluster{$name}->start;
