@@ -4,6 +4,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "executor/instrument.h"
 #include "miscadmin.h"
 #include "pgstat.h"
@@ -88,6 +89,7 @@ rp_pool_serve(Datum dboid, void (*run)(RpMailbox *mailbox))
 	while ((state = rp_task_state(mailbox)) != RP_TASK_DISMISSED)
 	{
 		(void) rp_reload_process();
+		SetCurrentStatementStartTimestamp(); /* for xact_start in pg_stat_activity */
 		rp_apply_report_active(state != RP_TASK_NONE);
 		if (state == RP_TASK_NONE)
 			rp_pause(IDLE_WAIT_MS, RP_WAIT_PARALLEL_MAIN);
