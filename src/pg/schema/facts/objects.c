@@ -400,7 +400,7 @@ index_is_valid(Oid index)
  * server stores such a default depends on the type that the column had at that time.
  */
 static bool
-default_is_void(Relation catalog, HeapTuple row)
+default_has_no_effect(Relation catalog, HeapTuple row)
 {
 	Node *stored =
 		stringToNode(SPI_getvalue(row, RelationGetDescr(catalog), Anum_pg_attrdef_adbin));
@@ -429,7 +429,7 @@ row_counts(const Reading *reading, Relation catalog, HeapTuple row)
 			return column->attnum > 0 && !column->attisdropped && kind != RELKIND_SEQUENCE &&
 				   kind != RELKIND_INDEX && kind != RELKIND_PARTITIONED_INDEX;
 		case AttrDefaultRelationId:
-			return !default_is_void(catalog, row);
+			return !default_has_no_effect(catalog, row);
 		case ConstraintRelationId:
 			/* A restore derives inherited constraints again, unless they have an index. */
 			if (constraint->contype == CONSTRAINT_FOREIGN)
