@@ -23,8 +23,8 @@ typedef struct Upgrade
 	Session *node;
 	const char *dsn;
 	const char *group;
-	const char *cut_off_id; /* of the member, if pg_upgrade has run without a preparation */
-	bool has_left;          /* or is leaving */
+	const char *unprepared_id; /* of the member, if pg_upgrade has run without a preparation */
+	bool has_left;             /* or is leaving */
 } Upgrade;
 
 /* The members by which the database could join, as far as it knows them. */
@@ -141,7 +141,7 @@ upgrade_prepare(const Upgrade *upgrade)
 	Session *node = upgrade->node;
 	const char *others;
 
-	if (upgrade->cut_off_id != NULL)
+	if (upgrade->unprepared_id != NULL)
 		fail("Run \"replp2p upgrade finish\".", "pg_upgrade has already run");
 	if (!upgrade->has_left)
 	{
@@ -174,9 +174,9 @@ eviction_is_due(const Upgrade *upgrade, Session *via)
 	if (via == NULL || sql_value(via,
 								 "SELECT 1 FROM replp2p.stat_members WHERE node_id = $1"
 								 " AND state NOT IN ('left', 'evicted')",
-								 ARGS(upgrade->cut_off_id)) == NULL)
+								 ARGS(upgrade->unprepared_id)) == NULL)
 		return false;
-	if (!member_is_silent(via, upgrade->cut_off_id))
+	if (!member_is_silent(via, upgrade->unprepared_id))
 		fail("Stop the old server first. If this database is a trial, \"replp2p uninstall\" lets "
 			 "you write to it.",
 			 "node \"%s\" still runs on another server", options.name);
@@ -202,7 +202,7 @@ group_enter(const Upgrade *upgrade)
 					 options.name));
 	unguarded_rows_distrust(node);
 	settings_require(node, via, dsn);
-	if (upgrade->cut_off_id == NULL)
+	if (upgrade->unprepared_id == NULL)
 		departure_await(node);
 	if (via == NULL)
 	{
@@ -213,7 +213,7 @@ group_enter(const Upgrade *upgrade)
 	peer_password_copy(node, via, dsn);
 	links_require(node, via, dsn);
 	if (evicts)
-		member_evict(via, upgrade->cut_off_id);
+		member_evict(via, upgrade->unprepared_id);
 	sql_change(node, psprintf("SELECT replp2p.rejoin($1, %s)", sql_literal(node, dsn)),
 			   ARGS(sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS)));
 }
@@ -221,7 +221,7 @@ group_enter(const Upgrade *upgrade)
 static int
 upgrade_finish(const Upgrade *upgrade)
 {
-	if (upgrade->has_left || upgrade->cut_off_id != NULL)
+	if (upgrade->has_left || upgrade->unprepared_id != NULL)
 		group_enter(upgrade);
 	ready_await(upgrade->node);
 	if (options.dry_run)

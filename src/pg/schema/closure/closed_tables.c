@@ -52,13 +52,15 @@ enum
 #define MEMBER "(m.node_id || int4send(m.epoch))"
 #define MEMBER_IN(slot) "(SELECT " MEMBER " FROM replp2p.members m WHERE slot = " slot ")"
 #define SELF MEMBER_IN("0")
+/* SQL: the column that names the closing node. It has nothing to do with placed tables. */
+#define CLOSING_NODE "holder"
 /* SQL: changes of the member m can still arrive. $1 is final_members(). */
 #define CAN_SEND "m.slot >= 0 AND m.status <> 'left' AND " MEMBER " <> ALL ($1)"
 
 #define TABLES_WHERE(condition) \
 	"SELECT relation::oid FROM replp2p.closed_tables c WHERE " condition " GROUP BY relation" \
 	" ORDER BY (SELECT relkind FROM pg_class WHERE oid = relation), 1"
-#define UNCONFIRMED "holder <> " SELF " AND " SELF " <> ALL (confirmed_by)"
+#define UNCONFIRMED CLOSING_NODE " <> " SELF " AND " SELF " <> ALL (confirmed_by)"
 #define WRITERS \
 	"SELECT slot::oid FROM replp2p.members m WHERE slot > 0 AND role <> 'relay' AND " CAN_SEND
 
@@ -72,8 +74,8 @@ List *
 rp_closed_tables(RpClosed which)
 {
 	static RpStatement queries[] = {
-		[RP_CLOSED_HERE] = {TABLES_WHERE("holder = " SELF), SPI_OK_SELECT},
-		[RP_CLOSED_ELSEWHERE] = {TABLES_WHERE("holder <> " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_HERE] = {TABLES_WHERE(CLOSING_NODE " = " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_ELSEWHERE] = {TABLES_WHERE(CLOSING_NODE " <> " SELF), SPI_OK_SELECT},
 		[RP_CLOSED_UNCONFIRMED] = {TABLES_WHERE(UNCONFIRMED), SPI_OK_SELECT},
 		[RP_CLOSED_OWING] = {TABLES_WHERE("relation IN (SELECT relation FROM replp2p.owed_values)"),
 							 SPI_OK_SELECT},
@@ -89,7 +91,7 @@ rp_closed_table_closing_node(Oid table)
 	RpArg arg = rp_arg_oid(table);
 
 	return rp_catalog_text("SELECT concat(min(node_name::text)) FROM replp2p.closed_tables"
-						   " JOIN replp2p.members m ON holder = " MEMBER
+						   " JOIN replp2p.members m ON " CLOSING_NODE " = " MEMBER
 						   " WHERE relation = $1 AND slot <> 0",
 						   &arg, 1);
 }
@@ -151,8 +153,8 @@ void
 rp_closed_tables_confirm(void)
 {
 	message_send(MESSAGE_CONFIRM,
-				 "holder, max(serial), $2 FROM replp2p.closed_tables WHERE " UNCONFIRMED
-				 " GROUP BY holder",
+				 CLOSING_NODE ", max(serial), $2 FROM replp2p.closed_tables WHERE " UNCONFIRMED
+							  " GROUP BY " CLOSING_NODE "",
 				 (RpArg) {TEXTARRAYOID, rp_texts_array(NIL)});
 	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true,"
 							  " confirmed_by = confirmed_by || " SELF " WHERE " UNCONFIRMED,
@@ -176,8 +178,8 @@ rp_closed_tables_receive(int slot, TupleTableSlot *row)
 {
 	static const char confirmed_sql[] =
 		"UPDATE replp2p.closed_tables SET confirmed_by = confirmed_by || " MEMBER
-		" FROM replp2p.members m WHERE slot = $1 AND holder = $2 AND serial <= $3"
-		" AND holder = " SELF;
+		" FROM replp2p.members m WHERE slot = $1 AND " CLOSING_NODE " = $2 AND serial <= $3"
+		" AND " CLOSING_NODE " = " SELF;
 	char kind = DatumGetChar(rp_published_column(row, SENT_KIND));
 	int64 serial = DatumGetInt64(rp_published_column(row, SENT_SERIAL));
 	RpArg args[] = {rp_arg_int4(slot),
@@ -217,7 +219,8 @@ tables_delete(int slot)
 {
 	RpArg arg = rp_arg_int4(slot);
 
-	(void) rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE holder = " MEMBER_IN("$1"),
+	(void) rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE " CLOSING_NODE
+							  " = " MEMBER_IN("$1"),
 							  SPI_OK_DELETE, &arg, 1);
 }
 
@@ -226,7 +229,7 @@ List *
 rp_closed_tables_writers(RpNode *node)
 {
 	static RpStatement query = {WRITERS " AND EXISTS (SELECT FROM replp2p.closed_tables"
-										" WHERE holder = " SELF " AND " MEMBER
+										" WHERE " CLOSING_NODE " = " SELF " AND " MEMBER
 										" <> ALL (confirmed_by)) ORDER BY node_name",
 								SPI_OK_SELECT, .is_generic = true};
 	RpArg members = final_members(node);
@@ -248,7 +251,7 @@ rp_closed_tables_abandon(RpNode *node)
 {
 	RpArg members = final_members(node);
 
-	return rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE holder NOT IN"
+	return rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE " CLOSING_NODE " NOT IN"
 							  " (SELECT " MEMBER " FROM replp2p.members m WHERE " CAN_SEND ")",
 							  SPI_OK_DELETE, &members, 1) > 0;
 }
