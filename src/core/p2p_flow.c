@@ -32,7 +32,7 @@
 /* These two are fractions of max_lag: the shortest measurement that counts, and for how long it
  * does. */
 #define LEAST_BUSY (1.0 / 16)
-#define MEMORY (1.0 / 4)
+#define DECAY_TIME (1.0 / 4)
 /* The fraction of a member's rate that the origin always keeps. */
 #define LEAST_FACTOR 0.5
 /* These keep the arithmetic finite, whatever a member says. */
@@ -133,11 +133,11 @@ member_limit(const P2pFlow *flow, P2pFlowMember *m, int64_t now_us)
 void
 p2p_flow_tick(P2pFlow *flow, P2pFlowSample written, int64_t now_us)
 {
-	double before = (double) (written.work - flow->tick_work) /
-					greater((double) (now_us - flow->tick_us), 1) * SECOND_US;
+	double previous_rate = (double) (written.work - flow->tick_work) /
+						   greater((double) (now_us - flow->tick_us), 1) * SECOND_US;
 
 	if (flow->limit > 0)
-		before = lesser(before, flow->limit);
+		previous_rate = lesser(previous_rate, flow->limit);
 	flow->tick_us = now_us;
 	flow->tick_work = written.work;
 	if (flow->nsamples == P2P_FLOW_SAMPLES)
@@ -157,7 +157,7 @@ p2p_flow_tick(P2pFlow *flow, P2pFlowSample written, int64_t now_us)
 		}
 	}
 	if (flow->limit > 0)
-		flow->limit = greater(flow->limit, before / 2);
+		flow->limit = greater(flow->limit, previous_rate / 2);
 }
 
 void
@@ -173,8 +173,8 @@ p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool cannot_appl
 		*m = (P2pFlowMember) {.is_stalled = !has_caught_up && !has_advanced};
 	else if (has_advanced)
 	{
-		double memory_us = (double) flow->max_lag_us * MEMORY;
-		double weight = memory_us / (memory_us + (double) elapsed_us);
+		double decay_us = (double) flow->max_lag_us * DECAY_TIME;
+		double weight = decay_us / (decay_us + (double) elapsed_us);
 
 		m->work =
 			m->work * weight + work_after(flow, m->applied_seq) - work_after(flow, applied_seq);

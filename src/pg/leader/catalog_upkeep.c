@@ -24,7 +24,7 @@
 #include "server/compat_statements.h"
 #include "server/xact_flags.h"
 
-static bool has_run_other = false; /* statement in this transaction */
+static bool has_run_other_statement = false; /* statement in this transaction */
 
 void
 rp_catalog_upkeep_note(Node *utility)
@@ -32,16 +32,16 @@ rp_catalog_upkeep_note(Node *utility)
 	const char *index;
 
 	if (utility == NULL)
-		has_run_other |= !rp_owner_is_catalog();
+		has_run_other_statement |= !rp_owner_is_catalog();
 	else if (!IsA(utility, VacuumStmt) && !IsA(utility, ReindexStmt) &&
 			 rp_ordered_table(utility, &index) == NULL)
-		has_run_other = true;
+		has_run_other_statement = true;
 }
 
 void
 rp_catalog_upkeep_forget(void)
 {
-	has_run_other = false;
+	has_run_other_statement = false;
 }
 
 bool
@@ -50,7 +50,7 @@ rp_xact_is_catalog_upkeep(void)
 	const LockData *locks;
 	bool locks_catalog = false;
 
-	if (has_run_other || !rp_xact_locked_exclusively())
+	if (has_run_other_statement || !rp_xact_locked_exclusively())
 		return false;
 	locks = GetLockStatusData();
 	for (int i = 0; i < locks->nelements; i++)

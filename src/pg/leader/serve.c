@@ -20,10 +20,10 @@
 
 /* Describe this node, and unlock the elector. */
 static void
-reply_make(RpNode *node, const P2pElector *e, uint64 granted, P2pVoteMessage *vote_message)
+reply_make(RpNode *node, const P2pElector *e, uint64 leased_tenure, P2pVoteMessage *vote_message)
 {
 	p2p_terms_tell(e, vote_message);
-	vote_message->granted = granted;
+	vote_message->granted = leased_tenure;
 	rp_vote_end(node);
 }
 
@@ -33,9 +33,9 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 	ConditionVariable *stored_cv = &node->leadership->stored_cv;
 	int64 until_us = rp_monotonic_us() + Min(vote_message->wait_ms, MAX_WAIT_MS) * INT64CONST(1000);
 	uint64 known_length = vote_message->known_length;
-	bool is_ordered = vote_message->order != P2P_ORDER_NONE;
+	bool has_order = vote_message->order != P2P_ORDER_NONE;
 	P2pElector *e;
-	uint64 granted;
+	uint64 leased_tenure;
 
 	/* a successor must soon know that it has applied all */
 	if (vote_message->state == P2P_ELECTION_PAUSING || vote_message->state == P2P_ELECTION_PAUSED)
@@ -45,16 +45,16 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 							rp_monotonic_us() + START_TIMEOUT_US) ||
 		 (e = rp_vote_begin(node)) == NULL))
 		return false;
-	granted = p2p_terms_serve(e, from, vote_message);
-	reply_make(node, e, granted, vote_message);
-	if (is_ordered)
+	leased_tenure = p2p_terms_serve(e, from, vote_message);
+	reply_make(node, e, leased_tenure, vote_message);
+	if (has_order)
 		rp_worker_wake(node, RP_WORKER_LEADER);
 	while (vote_message->length <= known_length &&
 		   rp_sleep_on(stored_cv, until_us, MAX_WAIT_MS, RP_WAIT_ELECTION) &&
 		   (e = rp_vote_begin(node)) != NULL)
 	{
 		p2p_terms_step(e);
-		reply_make(node, e, granted, vote_message);
+		reply_make(node, e, leased_tenure, vote_message);
 	}
 	ConditionVariableCancelSleep();
 	return true;

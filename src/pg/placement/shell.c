@@ -35,7 +35,7 @@
 typedef struct Entry
 {
 	Oid relid;
-	bool is_listed;
+	bool has_replica_list;
 	bool is_shell;
 	bool is_filled;
 	bool is_described; /* shell is up to date */
@@ -46,7 +46,7 @@ static HTAB *entries = NULL; /* of all tables that were placed during this proce
 static Oid aside_tables = InvalidOid;
 static bool is_loaded = false;
 static bool any_placed = false;
-static uint64 version = 1;
+static uint64 invalidations = 1;
 
 static Entry *
 entry_find(Oid relid)
@@ -74,7 +74,7 @@ relation_changed(Oid relid)
 
 	if (!OidIsValid(relid) || relid == aside_tables || !OidIsValid(aside_tables))
 		is_loaded = false;
-	version += entry != NULL || !is_loaded;
+	invalidations += entry != NULL || !is_loaded;
 	if (entry != NULL)
 		entry->is_described = false;
 	if (OidIsValid(relid))
@@ -94,7 +94,7 @@ entries_load(void)
 	}
 	while (!is_loaded)
 	{
-		uint64 before = version;
+		uint64 before = invalidations;
 		List *filled = NIL;
 		List *shells;
 		List *listed;
@@ -106,15 +106,15 @@ entries_load(void)
 		shells = rp_tables_elsewhere(&filled);
 		listed = OidIsValid(aside_tables) ? rp_tables_listed() : NIL;
 		for (hash_seq_init(&scan, entries); (entry = hash_seq_search(&scan)) != NULL;)
-			entry->is_listed = entry->is_shell = entry->is_filled = false;
+			entry->has_replica_list = entry->is_shell = entry->is_filled = false;
 		foreach(cell, listed)
-			entry_make(lfirst_oid(cell))->is_listed = true;
+			entry_make(lfirst_oid(cell))->has_replica_list = true;
 		foreach(cell, shells)
 			entry_make(lfirst_oid(cell))->is_shell = true;
 		foreach(cell, filled)
 			entry_make(lfirst_oid(cell))->is_filled = true;
 		any_placed = shells != NIL || listed != NIL;
-		is_loaded = version == before;
+		is_loaded = invalidations == before;
 	}
 }
 
@@ -147,7 +147,7 @@ rp_may_be_shell(Oid relid)
 	const Entry *entry =
 		relid >= FirstNormalObjectId && rp_shells_exist() ? entry_find(relid) : NULL;
 
-	return entry != NULL && (entry->is_listed || entry->is_shell);
+	return entry != NULL && (entry->has_replica_list || entry->is_shell);
 }
 
 bool
@@ -182,23 +182,24 @@ rp_shells_list(void)
 bool
 rp_replica_is_newer(Oid relid, Snapshot snapshot)
 {
-	uint64 arrived =
+	uint64 fill_xid =
 		relid >= FirstNormalObjectId && !rp_in_worker ? rp_fence_xid(RP_FENCE_FILLED) : 0;
-	RpAside then;
+	RpAside aside_then;
 	Oid file;
 
-	if (arrived == 0 || TransactionIdPrecedes((TransactionId) arrived, snapshot->xmin) ||
-		arrived < rp_versions_full_xid(snapshot->xmin) || !rp_extension_exists() ||
+	if (fill_xid == 0 || TransactionIdPrecedes((TransactionId) fill_xid, snapshot->xmin) ||
+		fill_xid < rp_versions_full_xid(snapshot->xmin) || !rp_extension_exists() ||
 		rp_is_shell(relid))
 		return false;
 	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
-	then = rp_table_aside_in(relid, snapshot);
+	aside_then = rp_table_aside_in(relid, snapshot);
 	/* the replica may have been dropped and filled again; a cursor keeps a snapshot, too */
-	if (then == RP_NOT_ASIDE &&
-		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot((TransactionId) arrived, snapshot)))
+	if (aside_then == RP_NOT_ASIDE &&
+		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot((TransactionId) fill_xid, snapshot)))
 		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
 			   file != rp_table_file(relid, NULL);
-	return (then == RP_ASIDE || (then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
+	return (aside_then == RP_ASIDE ||
+			(aside_then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
 		   rp_table_aside(relid) == RP_NOT_ASIDE;
 }
 
@@ -213,7 +214,7 @@ rp_table_is_fetched(Oid relid)
 uint64
 rp_shells_version(void)
 {
-	return version;
+	return invalidations;
 }
 
 /* Find out how keys are looked up, hashed and sent. */
@@ -289,14 +290,14 @@ rp_shell(Relation rel)
 		entry->is_described = false;
 	while (!entry->is_described)
 	{
-		uint64 before = version;
+		uint64 before = invalidations;
 		RpShell *shell = shell_describe(rel);
 
 		if (entry->shell != NULL) /* a running statement may use it */
 			MemoryContextSetParent(entry->shell->memory, TopTransactionContext);
 		MemoryContextSetParent(shell->memory, CacheMemoryContext);
 		entry->shell = shell;
-		entry->is_described = version == before;
+		entry->is_described = invalidations == before;
 	}
 	return entry->shell;
 }

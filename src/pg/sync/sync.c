@@ -81,9 +81,9 @@ typedef struct Level
 	 * The flush position at since_us. The oldest commit has been waiting since that time. since_us
 	 * 0 = none waits.
 	 */
-	XLogRecPtr flushed;
+	XLogRecPtr target_lsn;
 	int64 since_us;
-	bool alone; /* commits do not wait, because of a timeout */
+	bool timed_out; /* commits do not wait, because of a timeout */
 } Level;
 
 static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
@@ -91,7 +91,7 @@ static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
 static XLogRecPtr flushed;   /* by this server, as of the current step */
 static XLogRecPtr chosen;    /* all commits of leaders before it are chosen */
 static XLogRecPtr woken_lsn; /* capture was woken for what was flushed up to here */
-static RpBackoff yielding = {YIELD_FIRST_MS};
+static RpBackoff yield_check = {YIELD_FIRST_MS};
 static char role[NAMEDATALEN];
 
 /* Clear the entry in shared memory when this process exits. */
@@ -177,7 +177,7 @@ commits_hurry(void)
 		if (waits && woken_lsn < flushed && rp_captured_lsn(node) < flushed)
 			rp_worker_wake(node, RP_WORKER_CAPTURE);
 		for (size_t k = 0; k < lengthof(levels); k++)
-			if ((levels[k].waits || levels[k].alone) && rp_needs_acks(node, levels[k].kind))
+			if ((levels[k].waits || levels[k].timed_out) && rp_needs_acks(node, levels[k].kind))
 				rp_acks_await(node, levels[k].kind);
 	}
 	if (waits)
@@ -186,11 +186,11 @@ commits_hurry(void)
 
 /* Log that commits of this level no longer wait, or wait again. */
 static void
-alone_log(const Level *level)
+timeout_log(const Level *level)
 {
 	StringInfoData lacking;
 
-	if (!level->alone)
+	if (!level->timed_out)
 	{
 		ereport(LOG, errmsg("commits wait for the acknowledgements of other nodes again"));
 		return;
@@ -219,25 +219,25 @@ alone_log(const Level *level)
 static void
 level_watch(Level *level, int64 now_us)
 {
-	bool before = level->alone;
+	bool before = level->timed_out;
 
-	if (level->alone)
+	if (level->timed_out)
 	{
-		level->alone = level->acked < level->flushed && rp_synchronous_timeout_ms != 0;
-		if (level->alone && now_us - level->since_us < RESUME_US)
+		level->timed_out = level->acked < level->target_lsn && rp_synchronous_timeout_ms != 0;
+		if (level->timed_out && now_us - level->since_us < RESUME_US)
 			return;
 	}
-	else if (level->waits && level->since_us != 0 && level->acked < level->flushed)
+	else if (level->waits && level->since_us != 0 && level->acked < level->target_lsn)
 	{
-		level->alone = rp_synchronous_timeout_ms != 0 &&
-					   now_us - level->since_us >= rp_synchronous_timeout_ms * INT64CONST(1000);
-		if (!level->alone)
+		level->timed_out = rp_synchronous_timeout_ms != 0 &&
+						   now_us - level->since_us >= rp_synchronous_timeout_ms * INT64CONST(1000);
+		if (!level->timed_out)
 			return;
 	}
-	level->flushed = flushed;
-	level->since_us = level->waits || level->alone ? now_us : 0;
-	if (before != level->alone)
-		alone_log(level);
+	level->target_lsn = flushed;
+	level->since_us = level->waits || level->timed_out ? now_us : 0;
+	if (before != level->timed_out)
+		timeout_log(level);
 }
 
 /* Publish for health() whether commits wait, and for what. */
@@ -252,19 +252,20 @@ waits_publish(void)
 	{
 		const Level *level = &levels[k];
 
-		if (level->alone > shown->alone ||
-			(level->alone == shown->alone && level->since_us != 0 &&
+		if (level->timed_out > shown->timed_out ||
+			(level->timed_out == shown->timed_out && level->since_us != 0 &&
 			 (shown->since_us == 0 || level->since_us < shown->since_us)))
 			shown = level;
 	}
-	waits_us = shown->alone ? 0 : shown->since_us;
-	if (waits_us == sync->waits_us && shown->kind == sync->waits_for && shown->alone == sync->alone)
+	waits_us = shown->timed_out ? 0 : shown->since_us;
+	if (waits_us == sync->waits_us && shown->kind == sync->waits_for &&
+		shown->timed_out == sync->alone)
 		return;
 	LWLockAcquire(&rp_shared->sync->lock, LW_EXCLUSIVE);
 	sync->waits_us = waits_us;
-	sync->waits_lsn = shown->alone ? InvalidXLogRecPtr : shown->flushed;
+	sync->waits_lsn = shown->timed_out ? InvalidXLogRecPtr : shown->target_lsn;
 	sync->waits_for = shown->kind;
-	sync->alone = shown->alone;
+	sync->alone = shown->timed_out;
 	LWLockRelease(&rp_shared->sync->lock);
 }
 
@@ -285,13 +286,13 @@ levels_update(int64 now_us)
 		Level *level = &levels[k];
 
 		if (level->acked != reach.acked[level->kind])
-			yielding.delay_ms = YIELD_FIRST_MS;
+			yield_check.delay_ms = YIELD_FIRST_MS;
 		level->acked = reach.acked[level->kind];
 		level->waits = rp_any_commit_is_queued(level->kind == RP_ACK_APPLIED);
 		level_watch(level, now_us);
-		if (level->alone)
+		if (level->timed_out)
 			reach.acked[level->kind] = flushed;
-		waits |= level->waits || level->alone;
+		waits |= level->waits || level->timed_out;
 	}
 	rp_reach_report(&reach);
 	return waits;
@@ -306,8 +307,8 @@ nodes_yield(bool waits, int64 now_us)
 	if (now_us < due_us)
 		return;
 	if (!waits)
-		rp_backoff_reset(&yielding);
-	rp_backoff_fail(&yielding, YIELD_FIRST_MS, YIELD_LAST_MS);
+		rp_backoff_reset(&yield_check);
+	rp_backoff_fail(&yield_check, YIELD_FIRST_MS, YIELD_LAST_MS);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
 		RpNode *node = rp_node_at(i);
@@ -317,9 +318,9 @@ nodes_yield(bool waits, int64 now_us)
 			continue;
 		rp_worker_wake(node, RP_WORKER_GOSSIP);
 		rp_pollers_acknowledge(node);
-		yielding.delay_ms = YIELD_FIRST_MS;
+		yield_check.delay_ms = YIELD_FIRST_MS;
 	}
-	due_us = now_us + yielding.delay_ms * 1000;
+	due_us = now_us + yield_check.delay_ms * 1000;
 }
 
 /* Connect if necessary. Return whether there is a connection. */
@@ -345,7 +346,7 @@ connection_continue(int64 now_us)
 
 /* Return whether a commit could still begin to wait for what was flushed. */
 static bool
-any_outstanding(void)
+any_wal_is_unacknowledged(void)
 {
 	return chosen < flushed || levels[RP_ACK_STORED].acked < flushed ||
 		   levels[RP_ACK_APPLIED].acked < flushed;
@@ -355,7 +356,7 @@ any_outstanding(void)
 static void
 sync_step(void)
 {
-	static RpBackoff looking = {LOOK_AGAIN_MS};
+	static RpBackoff recheck = {LOOK_AGAIN_MS};
 	int64 now_us = rp_monotonic_us();
 	XLogRecPtr before = flushed;
 	bool waits;
@@ -370,14 +371,14 @@ sync_step(void)
 	waits_publish();
 	nodes_yield(waits, now_us);
 	if (waits || flushed != before)
-		rp_backoff_reset(&looking);
-	rp_backoff_fail(&looking, LOOK_AGAIN_MS, LOOK_LAST_MS);
+		rp_backoff_reset(&recheck);
+	rp_backoff_fail(&recheck, LOOK_AGAIN_MS, LOOK_LAST_MS);
 	if (waits)
-		rp_standby_wait(flushed, yielding.delay_ms);
+		rp_standby_wait(flushed, yield_check.delay_ms);
 	else if (flushed != before)
-		rp_standby_wait(InvalidXLogRecPtr, looking.delay_ms);
+		rp_standby_wait(InvalidXLogRecPtr, recheck.delay_ms);
 	else
-		rp_standby_wait(flushed, any_outstanding() ? looking.delay_ms : -1);
+		rp_standby_wait(flushed, any_wal_is_unacknowledged() ? recheck.delay_ms : -1);
 }
 
 /* Main function of the worker. */
