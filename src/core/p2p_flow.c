@@ -7,6 +7,11 @@
  * limit. So the lag here is the time that the member needs for its backlog. That is the age which
  * the newest transaction will reach.
  *
+ * "Work" is the size of transactions, in a unit that the caller chooses. The extension counts WAL
+ * records. A rate is work per second. In each "tick", a periodic call, the origin records a
+ * "sample": its last seq, and its total work up to that seq. Members report only the seq that they
+ * have applied, and the samples translate that seq into work.
+ *
  * The rate of a member is measured only while it has a backlog. Otherwise it is merely the rate of
  * the origin. From half of max_lag on, the origin may write at
  *
@@ -19,6 +24,19 @@
  * The origin always keeps half of the member's rate, even if the member was down for a day. And the
  * limit falls by at most half in one tick, so one slow transaction does not cause a sudden stop.
  *
+ * For example, max_lag is 10 s, and lisbon's applied seq advances from 100 to 150 in half a second.
+ * The samples (100, 7000) and (200, 8000) make that 500 units of work, so its rate is 1000. Then:
+ *
+ *	  backlog	lag		limit
+ *	  4000		4 s		none
+ *	  8000		8 s		1562
+ *	  10000		10 s	1000
+ *	  30000		30 s	500, half of the rate
+ *
+ * A member is "stalled" if it lacks transactions and applies none: it says that it cannot, or has
+ * not advanced for max_lag. A stalled member has no rate and limits nobody, so a paused or stuck
+ * member does not stop the origin.
+ *
  * Called by pg/gossip/flow.c. t/core/test_flow.c runs it against a model of clients and members.
  */
 #include "p2p_flow.h"
@@ -29,9 +47,12 @@
 #define TICKS_PER_MAX_LAG 32
 #define SHORTEST_TICK_US 20000
 #define LONGEST_TICK_US 1000000
-/* These two are fractions of max_lag: the shortest measurement that counts, and for how long it
- * does. */
+/* A rate counts only if it was measured for this fraction of max_lag. */
 #define LEAST_BUSY (1.0 / 16)
+/*
+ * A rate is a moving average, and this fraction of max_lag is its time constant: a measurement of
+ * that length halves the weight of all earlier ones.
+ */
 #define DECAY_TIME (1.0 / 4)
 /* The fraction of a member's rate that the origin always keeps. */
 #define LEAST_FACTOR 0.5
@@ -65,7 +86,11 @@ last_seq(const P2pFlow *flow)
 	return flow->nsamples == 0 ? 0 : flow->samples[flow->nsamples - 1].seq;
 }
 
-/* Remove the sample that leaves the smallest gap, relative to its age. */
+/*
+ * Make room for a sample. Remove the one whose neighbors are closest to each other, relative to
+ * their distance from the last seq. work_after() interpolates between samples, so its error stays
+ * small in proportion to the backlog, whether that is short or long.
+ */
 static void
 samples_thin(P2pFlow *flow)
 {
@@ -88,7 +113,10 @@ samples_thin(P2pFlow *flow)
 	memmove(&samples[best], &samples[best + 1], (flow->nsamples - best) * sizeof(*samples));
 }
 
-/* Estimate the work after a seq. Transactions before the first sample count as average ones. */
+/*
+ * Estimate the work of the origin's transactions after seq: the backlog of a member that has
+ * applied seq. Transactions before the first sample count as average ones.
+ */
 static double
 work_after(const P2pFlow *flow, uint64_t seq)
 {
@@ -119,6 +147,7 @@ member_limit(const P2pFlow *flow, P2pFlowMember *m, int64_t now_us)
 	double ratio;
 
 	m->lag_us = 0;
+	/* the measurement is too short, or the member has reported no progress for max_lag */
 	if (m->busy_us < max_lag_us * LEAST_BUSY || now_us - m->since_us > flow->max_lag_us)
 		return 0;
 	rate = greater(m->work / m->busy_us * SECOND_US, LEAST_RATE);
@@ -168,6 +197,15 @@ p2p_flow_heard(P2pFlow *flow, int member, uint64_t applied_seq, bool cannot_appl
 	bool has_caught_up = applied_seq >= m->since_seq;
 	bool has_advanced = applied_seq > m->applied_seq;
 
+	/*
+	 * The time since the measurement began shows the member's rate only if the member was applying
+	 * all along. In these cases it may not have been, so its rate is forgotten:
+	 *
+	 *	  has_caught_up		it has applied all that existed then, and may have been idle since
+	 *	  is_stalled		it was not applying then, and may have resumed at any time
+	 *	  elapsed_us		it has reported no progress for max_lag: it is stuck, or was not heard
+	 *	  cannot_apply		it is paused, blocked or failing, and has not advanced
+	 */
 	if (has_caught_up || m->is_stalled || elapsed_us > flow->max_lag_us ||
 		(cannot_apply && !has_advanced))
 		*m = (P2pFlowMember) {.is_stalled = !has_caught_up && !has_advanced};

@@ -2,10 +2,23 @@
  * catalog_upkeep.c
  *	  Recognizes a transaction that only rewrites or reindexes a catalog.
  *
- * VACUUM FULL and REINDEX keep their lock until the commit returns. Our workers need the catalogs
- * and our own tables, so they could never confirm that commit. But it has nothing to replicate.
- * Such a transaction has run no other statement, and has locked no table of users. The locks alone
- * would prove nothing, because every role can lock pg_settings.
+ * A commit can wait for other nodes: on a leader for a majority, and elsewhere if it is
+ * synchronous. It keeps its locks during the wait. That would be a deadlock for VACUUM FULL
+ * pg_class:
+ *
+ *	  the client	has locked pg_class exclusively, and waits until its commit is acknowledged
+ *	  capture		must read that commit first, and waits for the lock on pg_class
+ *
+ * The same holds for REINDEX and CLUSTER, and for the tables in the schema replp2p, which our
+ * workers need as well. Such "upkeep" has nothing to replicate, so commit.c lets it commit without
+ * waiting for any other node. A transaction is upkeep if
+ *
+ *	  - it has run no statement but VACUUM, REINDEX and CLUSTER;
+ *	  - it has an exclusive lock on a system catalog, on one of our tables, or on an index of these;
+ *	  - it has locked no table of users exclusively or for writing, and none of ours for writing.
+ *
+ * The locks alone would prove nothing. Every role can add LOCK pg_settings to a transaction, and
+ * would so spare its commit the wait for a majority.
  *
  * Called by commit.c, statement.c and hooks.c.
  */
@@ -24,17 +37,26 @@
 #include "server/compat_statements.h"
 #include "server/xact_flags.h"
 
-static bool has_run_other_statement = false; /* statement in this transaction */
+/* This transaction has run a statement that is not upkeep. */
+static bool has_run_other_statement = false;
+
+/* Return whether a command is VACUUM, REINDEX, or CLUSTER (REPACK since version 19) of a table. */
+static bool
+is_upkeep_command(Node *utility)
+{
+	const char *index;
+
+	return IsA(utility, VacuumStmt) || IsA(utility, ReindexStmt) ||
+		   rp_ordered_table(utility, &index) != NULL;
+}
 
 void
 rp_catalog_upkeep_note(Node *utility)
 {
-	const char *index;
-
+	/* NULL is a query, such as SELECT or UPDATE. Those that replp2p itself runs do not count. */
 	if (utility == NULL)
 		has_run_other_statement |= !rp_owner_is_catalog();
-	else if (!IsA(utility, VacuumStmt) && !IsA(utility, ReindexStmt) &&
-			 rp_ordered_table(utility, &index) == NULL)
+	else if (!is_upkeep_command(utility))
 		has_run_other_statement = true;
 }
 
@@ -50,6 +72,7 @@ rp_xact_is_catalog_upkeep(void)
 	const LockData *locks;
 	bool locks_catalog = false;
 
+	/* most commits end here, and need not copy the lock table of the whole server */
 	if (has_run_other_statement || !rp_xact_locked_exclusively())
 		return false;
 	locks = GetLockStatusData();
@@ -63,6 +86,10 @@ rp_xact_is_catalog_upkeep(void)
 		if (lock->pid != MyProcPid || lock->locktag.locktag_type != LOCKTAG_RELATION ||
 			(!is_exclusive && !writes))
 			continue;
+		/*
+		 * Rows of system catalogs are never replicated, so writing them does no harm. A write to
+		 * one of our tables may be replicated, so it counts like a write to a table of users.
+		 */
 		if (relid < FirstNormalObjectId)
 			locks_catalog |= is_exclusive;
 		else if (get_rel_relkind(relid) == '\0')

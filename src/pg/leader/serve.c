@@ -2,8 +2,24 @@
  * serve.c
  *	  Answers VOTE.
  *
- * The leader keeps one request waiting at each member. The reply leaves when gossip has flushed
- * more of the leader's log, and is the vote for it. The next request says what is chosen.
+ * Request and reply both describe their sender (core/p2p_vote_message.h). The "length" of a node is
+ * the seq up to which it stores the leader's log. To report a length is to vote for the
+ * transactions up to that seq.
+ *
+ * The leader keeps one request waiting at each member, so that a vote leaves as soon as possible.
+ * Here berlin leads, and this node is lisbon:
+ *
+ *	  berlin	sends a request with known_length = 41, the last length that lisbon has reported
+ *	  lisbon	renews berlin's lease, and waits, because its length is still 41
+ *	  lisbon	gossip flushes berlin's transaction 42; the reply leaves with length = 42
+ *	  berlin	sends the next request, which says that 42 is chosen if a majority has it now
+ *
+ * If no transaction arrives within the request's wait_ms, the reply leaves with the old length.
+ *
+ * A request can also carry an "order" of an operator, such as "lisbon shall lead" (P2pOrder).
+ *
+ * The "elector" is this node's state of the election, in shared memory. rp_vote_begin() locks it,
+ * or returns NULL if this node must not vote now (vote.c). The elector is not locked during a wait.
  */
 #include "postgres.h"
 
@@ -18,7 +34,10 @@
 /* How long the first request after a start waits for capture. */
 #define START_TIMEOUT_US USECS_PER_SEC
 
-/* Describe this node, and unlock the elector. */
+/*
+ * Overwrite vote_message with the reply, and unlock the elector. leased_tenure is the tenure whose
+ * lease the request has renewed, or 0.
+ */
 static void
 reply_make(RpNode *node, const P2pElector *e, uint64 leased_tenure, P2pVoteMessage *vote_message)
 {
@@ -37,9 +56,18 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 	P2pElector *e;
 	uint64 leased_tenure;
 
-	/* a successor must soon know that it has applied all */
+	/*
+	 * A leader pauses its commits to hand over. It steps down only when the next leader reports
+	 * that it has applied all of the old leader's transactions. Clients wait meanwhile, so apply
+	 * must publish its progress without the usual delay.
+	 */
 	if (vote_message->state == P2P_ELECTION_PAUSING || vote_message->state == P2P_ELECTION_PAUSED)
 		rp_acks_want(node, RP_ACK_APPLIED, RP_ACKS_HURRY_MS);
+	/*
+	 * A node must never report less than it has voted for, so after a start it does not vote until
+	 * capture has read the WAL up to start_lsn. The first rp_vote_begin() sets that position. Wait
+	 * for capture and try again, rather than refuse the first request.
+	 */
 	if ((e = rp_vote_begin(node)) == NULL &&
 		(!rp_captured_await(node, node->leadership->start_lsn,
 							rp_monotonic_us() + START_TIMEOUT_US) ||
@@ -47,8 +75,13 @@ rp_vote_message_answer(RpNode *node, const P2pOrigin *from, P2pVoteMessage *vote
 		return false;
 	leased_tenure = p2p_terms_serve(e, from, vote_message);
 	reply_make(node, e, leased_tenure, vote_message);
+	/* the leader worker sends the requests that carry out an order */
 	if (has_order)
 		rp_worker_wake(node, RP_WORKER_LEADER);
+	/*
+	 * vote_message is the reply now, so `length` is that of this node. If this node must stop
+	 * voting during the wait, the last reply that was made is sent.
+	 */
 	while (vote_message->length <= known_length &&
 		   rp_sleep_on(stored_cv, until_us, MAX_WAIT_MS, RP_WAIT_ELECTION) &&
 		   (e = rp_vote_begin(node)) != NULL)

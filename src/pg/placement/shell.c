@@ -2,10 +2,26 @@
  * shell.c
  *	  Shells: the tables of which this node has no replica.
  *
- * They are the rows of replp2p.aside_tables with placed = true. Each process reads these rows once,
- * and again after an invalidation of that table. A table becomes a shell under ACCESS EXCLUSIVE,
- * and is filled under EXCLUSIVE (fill.c). So no transaction writes both to a shell and to its
- * replica.
+ * Suppose that the table orders is placed on berlin and lisbon. On oslo it is then a shell: oslo
+ * has its definition, and fetches its rows from a holder. This file answers three questions.
+ *
+ * Which tables are shells? They are the rows of replp2p.aside_tables with placed = true. Each
+ * process reads these rows once, and again after an invalidation of aside_tables. A table becomes a
+ * shell under ACCESS EXCLUSIVE, and is filled under EXCLUSIVE (fill.c). So no transaction writes
+ * both to a shell and to its replica.
+ *
+ * Can a snapshot use the local replica? Suppose that oslo is added to the placement:
+ *
+ *					orders on oslo							in aside_tables
+ *	  at first		a shell without rows					RP_ASIDE
+ *	  xid 700		commits the copied rows; still a shell	RP_ASIDE_COPYING
+ *	  xid 710		apply has caught up; now a replica		RP_NOT_ASIDE
+ *
+ * A REPEATABLE READ transaction that began before 700 sees no row in the new replica, and would
+ * take orders for empty. rp_replica_is_newer() detects that. The query then fetches the rows as if
+ * orders were still a shell, or fails with a serialization error (statement.c).
+ *
+ * How are the rows and keys of a shell encoded, hashed and compared? RpShell caches that.
  */
 #include "postgres.h"
 
@@ -35,10 +51,10 @@
 typedef struct Entry
 {
 	Oid relid;
-	bool has_replica_list;
+	bool has_replica_list; /* its security label names its holders, so it may become a shell */
 	bool is_shell;
-	bool is_filled;
-	bool is_described; /* shell is up to date */
+	bool is_filled;    /* a shell whose rows are copied, but not usable yet: RP_ASIDE_COPYING */
+	bool is_described; /* the field `shell` is up to date */
 	RpShell *shell;
 } Entry;
 
@@ -46,6 +62,7 @@ static HTAB *entries = NULL; /* of all tables that were placed during this proce
 static Oid aside_tables = InvalidOid;
 static bool is_loaded = false;
 static bool any_placed = false;
+/* Reading catalogs can process invalidations. If this changes meanwhile, read them again. */
 static uint64 invalidations = 1;
 
 static Entry *
@@ -72,6 +89,9 @@ relation_changed(Oid relid)
 	HASH_SEQ_STATUS scan;
 	Entry *entry = OidIsValid(relid) ? entry_find(relid) : NULL;
 
+	/*
+	 * InvalidOid means all tables. While the OID of aside_tables is unknown, any table may be it.
+	 */
 	if (!OidIsValid(relid) || relid == aside_tables || !OidIsValid(aside_tables))
 		is_loaded = false;
 	invalidations += entry != NULL || !is_loaded;
@@ -138,6 +158,10 @@ rp_placements_exist(void)
 bool
 rp_shells_exist(void)
 {
+	/*
+	 * Workers use the local table itself, for example to fill it. The exception runs commands of
+	 * users: a materialized view can read a shell.
+	 */
 	return (!rp_in_worker || rp_worker_fetches) && rp_placements_exist() && belongs_to_group();
 }
 
@@ -179,25 +203,45 @@ rp_shells_list(void)
 	return shells;
 }
 
+/* Return whether a transaction had ended before all that were running for a snapshot. */
+static bool
+precedes_snapshot(uint64 full_xid, Snapshot snapshot)
+{
+	/* the first test needs no lock, but can miss an xid that is 2^31 or more transactions old */
+	return TransactionIdPrecedes((TransactionId) full_xid, snapshot->xmin) ||
+		   full_xid < rp_versions_full_xid(snapshot->xmin);
+}
+
 bool
 rp_replica_is_newer(Oid relid, Snapshot snapshot)
 {
+	/*
+	 * the last transaction that has made any shell of this database a replica: 710 in the example
+	 */
 	uint64 fill_xid =
 		relid >= FirstNormalObjectId && !rp_in_worker ? rp_fence_xid(RP_FENCE_FILLED) : 0;
 	RpAside aside_then;
 	Oid file;
 
-	if (fill_xid == 0 || TransactionIdPrecedes((TransactionId) fill_xid, snapshot->xmin) ||
-		fill_xid < rp_versions_full_xid(snapshot->xmin) || !rp_extension_exists() ||
+	/* usually the snapshot is later than all fills, and no catalog need be read */
+	if (fill_xid == 0 || precedes_snapshot(fill_xid, snapshot) || !rp_extension_exists() ||
 		rp_is_shell(relid))
 		return false;
-	/* the snapshot of a statement can be a moment older than its plan; it has the rows then */
 	aside_then = rp_table_aside_in(relid, snapshot);
-	/* the replica may have been dropped and filled again; a cursor keeps a snapshot, too */
+	/*
+	 * The snapshot shows a replica, but that one may have been dropped and filled again. Dropping
+	 * truncates the table, so the table has another file then. A snapshot can be so old in
+	 * REPEATABLE READ, and also in READ COMMITTED if a cursor has kept it.
+	 */
 	if (aside_then == RP_NOT_ASIDE &&
 		(IsolationUsesXactSnapshot() || XidInMVCCSnapshot((TransactionId) fill_xid, snapshot)))
 		return OidIsValid(file = rp_table_file(relid, snapshot)) &&
 			   file != rp_table_file(relid, NULL);
+	/*
+	 * If the snapshot shows a shell, the replica is newer. There is one exception. In READ
+	 * COMMITTED, a statement can take its snapshot just before 710, and be planned for the replica
+	 * just after. That snapshot shows RP_ASIDE_COPYING, so it does see the copied rows.
+	 */
 	return (aside_then == RP_ASIDE ||
 			(aside_then == RP_ASIDE_COPYING && IsolationUsesXactSnapshot())) &&
 		   rp_table_aside(relid) == RP_NOT_ASIDE;
@@ -206,6 +250,7 @@ rp_replica_is_newer(Oid relid, Snapshot snapshot)
 bool
 rp_table_is_fetched(Oid relid)
 {
+	/* a table that was a shell for the snapshot of this transaction remains one until its end */
 	return rp_is_shell(relid) || (IsolationUsesXactSnapshot() && ActiveSnapshotSet() &&
 								  rp_replica_is_newer(relid, GetActiveSnapshot()) &&
 								  rp_table_aside_in(relid, GetActiveSnapshot()) != RP_NOT_ASIDE);
@@ -232,6 +277,7 @@ key_describe(RpShell *shell, Relation rel)
 		TypeCacheEntry *type =
 			lookup_type_cache(codec->type, TYPECACHE_EQ_OPR | TYPECACHE_HASH_PROC);
 
+		/* the type's hash function fits only if the key compares by the type's own equality */
 		if (OidIsValid(type->hash_proc) && OidIsValid(type->eq_opr) &&
 			get_opcode(type->eq_opr) == shell->key.equal[k].sk_func.fn_oid)
 			fmgr_info(type->hash_proc, &shell->key_hash[k]);

@@ -11,10 +11,20 @@
  *
  * So a commit usually does not wait for this worker, which does the rest:
  *
- *	  - It wakes capture for a commit that has not done so, or too early (wal/local_deletes.c). The
- *		callback that publishes a commit runs only after the wait.
- *	  - It asks the members to hurry, and lets them have their own acknowledgements (waits.c).
- *	  - It reports what nobody else has, for example after a change of the members or the settings.
+ *	  - It wakes capture if a commit waits and capture has not read all flushed WAL. A client wakes
+ *		capture before it writes its commit record (wal/local_deletes.c), so capture may look too
+ *		early, and sleep again. The client's commit callback would wake capture again, but runs
+ *		only after the wait.
+ *	  - It has gossip ask the members to "hurry": to acknowledge without their usual delays.
+ *	  - It breaks deadlocks between nodes; see below.
+ *	  - It reports a position that no other process has reported, for example when a change of the
+ *		members or the settings makes fewer acknowledgements sufficient.
+ *
+ * Suppose that berlin and lisbon both update row 1, with synchronous_commit = remote_apply. Each
+ * commit keeps its row lock until the other node has applied it, and each apply worker waits for
+ * that lock. So the node with the later commit, say lisbon, "yields": berlin's commit counts as
+ * acknowledged once lisbon stores it. That commit returns, and berlin can apply lisbon's. Nothing
+ * is lost, but lisbon applies berlin's commit only after it has returned. waits.c has the details.
  *
  * If this worker exits or loses its connection, commits wait until it has reconnected. Only
  * replp2p.synchronous_timeout lets them return without acknowledgements.
@@ -68,22 +78,32 @@
 /* Interval of the check whether waiting commits block apply. It doubles while nothing changes. */
 #define YIELD_FIRST_MS 4
 #define YIELD_LAST_MS 100
-/* After a timeout, commits wait again when the members have everything that is older than this. */
+/* After a timeout, commits wait again when the members reach a target within this time. */
 #define RESUME_US 2000000
 
-/* The commits that wait for one kind of acknowledgement. */
+/*
+ * The commits that wait for one level of synchronous_commit: until other members store them, or
+ * until they have applied them.
+ *
+ * Single commits are not timed. Instead, level_watch() takes the flush position as a target, and
+ * measures how long the acknowledgements need to reach it. Each arrow sets a new target:
+ *
+ *	  idle		-> waiting		a commit waits
+ *	  waiting	-> idle			no commit waits
+ *	  waiting	-> waiting		the target is reached, and later commits wait
+ *	  waiting	-> timed out	the target is not reached within replp2p.synchronous_timeout
+ *	  timed out	-> timed out	the target is not reached within RESUME_US
+ *	  timed out	-> idle			the target is reached, or the timeout is switched off; the new state
+ *								is "waiting" if a commit waits
+ */
 typedef struct Level
 {
 	RpAckKind kind;
-	bool waits;       /* there are such commits */
-	XLogRecPtr acked; /* commits before it need not wait; Invalid = not known */
-	/*
-	 * The flush position at since_us. The oldest commit has been waiting since that time. since_us
-	 * 0 = none waits.
-	 */
-	XLogRecPtr target_lsn;
-	int64 since_us;
-	bool timed_out; /* commits do not wait, because of a timeout */
+	bool waits;            /* there are such commits */
+	XLogRecPtr acked;      /* commits before it need not wait; Invalid = not known */
+	XLogRecPtr target_lsn; /* the flush position at since_us */
+	int64 since_us;        /* when the target was set; 0 = idle */
+	bool timed_out;        /* commits return without acknowledgements; published as RpSync.alone */
 } Level;
 
 static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
@@ -91,7 +111,7 @@ static Level levels[] = {{RP_ACK_STORED}, {RP_ACK_APPLIED}};
 static XLogRecPtr flushed;   /* by this server, as of the current step */
 static XLogRecPtr chosen;    /* all commits of leaders before it are chosen */
 static XLogRecPtr woken_lsn; /* capture was woken for what was flushed up to here */
-static RpBackoff yield_check = {YIELD_FIRST_MS};
+static RpBackoff yield_check = {YIELD_FIRST_MS}; /* the interval of nodes_yield() */
 static char role[NAMEDATALEN];
 
 /* Clear the entry in shared memory when this process exits. */
@@ -215,7 +235,7 @@ timeout_log(const Level *level)
 	pfree(lacking.data);
 }
 
-/* Find out for how long commits have been waiting, and whether that is too long. */
+/* Move a level to its next state (see Level). An early return keeps the state and the target. */
 static void
 level_watch(Level *level, int64 now_us)
 {
@@ -248,6 +268,7 @@ waits_publish(void)
 	const Level *shown = &levels[RP_ACK_STORED];
 	int64 waits_us;
 
+	/* only one level is shown: one that has timed out, or else the one that has waited longest */
 	for (size_t k = 1; k < lengthof(levels); k++)
 	{
 		const Level *level = &levels[k];
@@ -276,7 +297,7 @@ waits_publish(void)
 static bool
 levels_update(int64 now_us)
 {
-	RpReach reach = rp_reach_find();
+	RpReach reach = rp_reach_find(); /* the WAL positions up to which commits may return */
 	bool waits = false;
 
 	flushed = reach.flushed;
@@ -285,11 +306,13 @@ levels_update(int64 now_us)
 	{
 		Level *level = &levels[k];
 
+		/* commits return, so another one may be the next to block apply */
 		if (level->acked != reach.acked[level->kind])
 			yield_check.delay_ms = YIELD_FIRST_MS;
 		level->acked = reach.acked[level->kind];
 		level->waits = rp_any_commit_is_queued(level->kind == RP_ACK_APPLIED);
 		level_watch(level, now_us);
+		/* report all as acknowledged; level->acked keeps the true position */
 		if (level->timed_out)
 			reach.acked[level->kind] = flushed;
 		waits |= level->waits || level->timed_out;
@@ -298,7 +321,11 @@ levels_update(int64 now_us)
 	return waits;
 }
 
-/* Let other nodes have their acknowledgements if waiting commits here block apply. */
+/*
+ * For each node of this server, find out whether a waiting commit blocks its apply worker. If the
+ * answer has changed, tell the other members. yields_to is the stamp of that commit, or 0; so it
+ * must be updated once more when no commit waits any longer.
+ */
 static void
 nodes_yield(bool waits, int64 now_us)
 {
@@ -308,6 +335,7 @@ nodes_yield(bool waits, int64 now_us)
 		return;
 	if (!waits)
 		rp_backoff_reset(&yield_check);
+	/* nothing has failed: this doubles the interval, or sets the first one after a reset */
 	rp_backoff_fail(&yield_check, YIELD_FIRST_MS, YIELD_LAST_MS);
 	for (int i = 0; i < rp_shared->max_nodes; i++)
 	{
@@ -370,9 +398,18 @@ sync_step(void)
 	commits_hurry();
 	waits_publish();
 	nodes_yield(waits, now_us);
+	/* the delay begins at LOOK_AGAIN_MS, and doubles with each step in which nothing happens */
 	if (waits || flushed != before)
 		rp_backoff_reset(&recheck);
 	rp_backoff_fail(&recheck, LOOK_AGAIN_MS, LOOK_LAST_MS);
+	/*
+	 * With `flushed` as its first argument, the wait also ends when more WAL is flushed. With
+	 * InvalidXLogRecPtr, it ignores new WAL.
+	 *
+	 *	  a commit waits			follow new WAL, and wake up for the next nodes_yield()
+	 *	  new WAL, nobody waits		ignore WAL briefly, so that not each commit wakes this worker
+	 *	  no new WAL				follow new WAL; poll while a commit may still enter the queue
+	 */
 	if (waits)
 		rp_standby_wait(flushed, yield_check.delay_ms);
 	else if (flushed != before)
