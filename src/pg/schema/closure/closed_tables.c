@@ -154,7 +154,7 @@ rp_closed_tables_confirm(void)
 {
 	message_send(MESSAGE_CONFIRM,
 				 CLOSING_NODE ", max(serial), $2 FROM replp2p.closed_tables WHERE " UNCONFIRMED
-							  " GROUP BY " CLOSING_NODE "",
+							  " GROUP BY " CLOSING_NODE,
 				 (RpArg) {TEXTARRAYOID, rp_texts_array(NIL)});
 	(void) rp_catalog_execute("UPDATE replp2p.closed_tables SET is_enforced = true,"
 							  " confirmed_by = confirmed_by || " SELF " WHERE " UNCONFIRMED,
@@ -174,7 +174,7 @@ message_send(char kind, const char *fields, RpArg arg)
 }
 
 void
-rp_closed_tables_receive(int slot, TupleTableSlot *row)
+rp_closed_tables_receive(int sender, TupleTableSlot *row)
 {
 	static const char confirmed_sql[] =
 		"UPDATE replp2p.closed_tables SET confirmed_by = confirmed_by || " MEMBER
@@ -182,16 +182,16 @@ rp_closed_tables_receive(int slot, TupleTableSlot *row)
 		" AND " CLOSING_NODE " = " SELF;
 	char kind = DatumGetChar(rp_published_column(row, SENT_KIND));
 	int64 serial = DatumGetInt64(rp_published_column(row, SENT_SERIAL));
-	RpArg args[] = {rp_arg_int4(slot),
+	RpArg args[] = {rp_arg_int4(sender),
 					{BYTEAOID, rp_published_column(row, SENT_CLOSING_NODE)},
 					rp_arg_int8(serial)};
 
 	if (kind == MESSAGE_CLOSE)
-		tables_insert(slot, serial, rp_tables_named(rp_published_column(row, SENT_TABLES)));
+		tables_insert(sender, serial, rp_tables_named(rp_published_column(row, SENT_TABLES)));
 	else if (kind == MESSAGE_CONFIRM)
 		(void) rp_catalog_execute(confirmed_sql, SPI_OK_UPDATE, args, lengthof(args));
 	else if (kind == MESSAGE_OPEN)
-		tables_delete(slot);
+		tables_delete(sender);
 	else
 		ereport(ERROR, errcode(RP_REFUSED_CHANGE),
 				errmsg("a node has sent an unknown message about closed tables"),

@@ -40,8 +40,8 @@ List *rp_closed_tables_writers(RpNode *node);
 /* Return the slots of all other members whose rows can still arrive for any table. */
 List *rp_other_writers(RpNode *node);
 
-/* Carry out a row of replp2p.sent_closures that the member in `slot` has sent. */
-void rp_closed_tables_receive(int slot, TupleTableSlot *row);
+/* Carry out a row of replp2p.sent_closures that the member in slot `sender` has sent. */
+void rp_closed_tables_receive(int sender, TupleTableSlot *row);
 /* Confirm all closures. The caller has locked the unconfirmed tables against writes. */
 void rp_closed_tables_confirm(void);
 /* Open the tables of former members of which nothing can arrive. Return whether there were any. */

@@ -34,11 +34,11 @@ static bool closures_follow(RpNode *node);
 static void tables_confirm(void *tables);
 
 void
-rp_closure_receive(RpNode *node, int slot, TupleTableSlot *row)
+rp_closure_receive(RpNode *node, int sender, TupleTableSlot *row)
 {
 	if (rp_node_is_relay(node))
 		return;
-	rp_closed_tables_receive(slot, row);
+	rp_closed_tables_receive(sender, row);
 	has_news = true;
 }
 

@@ -12,8 +12,8 @@
 
 #include "node/shmem.h"
 
-/* In apply: carry out a row of replp2p.sent_closures that the member in `slot` has sent. */
-void rp_closure_receive(RpNode *node, int slot, TupleTableSlot *row);
+/* In apply: carry out a row of replp2p.sent_closures that the member in slot `sender` has sent. */
+void rp_closure_receive(RpNode *node, int sender, TupleTableSlot *row);
 /*
  * In apply, between transactions: keep the gate running, and confirm what it has locked. Returns
  * the monotonic time of the next call, or 0 if no table is closed.
