@@ -2,10 +2,24 @@
  * upgrade.c
  *	  The command upgrade, which takes a node through pg_upgrade.
  *
- *	  member --prepare--> out of the group --pg_upgrade, or not--> finish: fetch the changes
- *	  member --pg_upgrade--> cut off --> finish: evict the member, and compare the tables
+ * A node cannot stay the same member, because the new cluster has neither the node's key nor its
+ * change logs. For example, oslo goes from PostgreSQL 16 to 17, and berlin stays on 16:
  *
- * In between, the database refuses writes. Its tables say which state it is in.
+ *	  1  "upgrade prepare" waits until berlin has all writes of oslo. Then oslo leaves the group.
+ *	  2  The user runs pg_upgrade on oslo. Meanwhile, clients of berlin update 100 rows.
+ *	  3  "upgrade finish" gets an invite from berlin. oslo joins again, and fetches these 100 rows.
+ *
+ * Between steps 1 and 3, the database refuses writes. The program keeps no state of its own, so a
+ * command can be run again. "finish" finds one of these states in the database:
+ *
+ *	  prepared		replp2p.rejoining has a row. The node joins as in step 3, also if the user has
+ *					not run pg_upgrade after all.
+ *	  unprepared	replp2p.local_node has the system identifier of another cluster: pg_upgrade has
+ *					run without step 1. The old member is evicted, and the join compares all tables.
+ *	  neither		The node has begun to join, or is a member. "finish" only waits for the join.
+ *
+ * A node that knows no other member with tables has no sponsor. It creates the group again instead
+ * of joining (pg/rejoin/restore.c).
  */
 #include "postgres_fe.h"
 
@@ -32,7 +46,11 @@ static const char sponsors_sql[] =
 	"SELECT dsn FROM replp2p.members WHERE slot > 0 AND status = 'admitted' AND role <> 'relay'"
 	" UNION SELECT value FROM replp2p.former_node, jsonb_each_text(sponsors) ORDER BY 1";
 
-/* pg_upgrade copies no settings. Those that the program has made for a leader, it makes again. */
+/*
+ * The lines for postgresql.conf of the new cluster, since pg_upgrade copies no settings. $1 says
+ * whether the user has put replp2p into synchronous_standby_names. If the program has set that
+ * value, the line is left out, because upgrade_finish() sets the value again.
+ */
 static const char settings_lines_sql[] =
 	"SELECT string_agg(format(E'%s = %L\\n', name, current_setting(name)), '' ORDER BY name)"
 	" FROM pg_settings WHERE source IN ('configuration file', 'command line')"
@@ -41,7 +59,20 @@ static const char settings_lines_sql[] =
 	"  'max_active_replication_origins') OR (name = 'synchronous_standby_names' AND (setting <> "
 	"'replp2p' OR $1)))";
 
-/* Also sets options.name. */
+/* The columns of the query in upgrade_read(). */
+enum
+{
+	COLUMN_NAME,
+	COLUMN_DSN,
+	COLUMN_GROUP,
+	COLUMN_UNPREPARED_ID,
+	COLUMN_REJOINING_NAME
+};
+
+/*
+ * Read the state of the database, and set options.name. A member has a row in local_node, a node
+ * that has left has one in rejoining, and a node that is still leaving has both.
+ */
 static Upgrade
 upgrade_read(Session *node)
 {
@@ -59,10 +90,12 @@ upgrade_read(Session *node)
 
 	if (PQntuples(row) == 0)
 		fail("Name the database of a node.", "database %s is not a node", session_place(node));
-	options.name = PQgetvalue(row, 0, 0);
-	return (Upgrade) {node, PQgetvalue(row, 0, 1), PQgetvalue(row, 0, 2),
-					  PQgetisnull(row, 0, 3) ? NULL : PQgetvalue(row, 0, 3),
-					  !PQgetisnull(row, 0, 4)};
+	options.name = PQgetvalue(row, 0, COLUMN_NAME);
+	return (Upgrade) {node, PQgetvalue(row, 0, COLUMN_DSN), PQgetvalue(row, 0, COLUMN_GROUP),
+					  PQgetisnull(row, 0, COLUMN_UNPREPARED_ID)
+						  ? NULL
+						  : PQgetvalue(row, 0, COLUMN_UNPREPARED_ID),
+					  !PQgetisnull(row, 0, COLUMN_REJOINING_NAME)};
 }
 
 /* A node can join by a member whose major version is not newer. */
@@ -99,6 +132,7 @@ sponsor_find(const Upgrade *upgrade)
 	return NULL;
 }
 
+/* Return false if no other member has tables, as far as the database and the user know. */
 static bool
 needs_sponsor(const Upgrade *upgrade)
 {
@@ -122,7 +156,10 @@ departure_check(Session *node)
 	sql_change(node, "SELECT replp2p.wait_for_replication(timeout => '1 minute')", NO_ARGS);
 }
 
-/* pg_upgrade refuses a slot, which is the last thing that a node removes. */
+/*
+ * Wait until the node has left. pg_upgrade refuses our replication slot, which is the last thing
+ * that a node removes.
+ */
 static void
 departure_await(Session *node)
 {
@@ -167,7 +204,11 @@ upgrade_prepare(const Upgrade *upgrade)
 	return outcome_print(node, options.name, "prepared");
 }
 
-/* Return whether the group still counts the member. Exits if that runs, as in a rehearsal. */
+/*
+ * Return whether the group still counts the member that an unprepared database was. Exit if the old
+ * server of that member still runs: the user may have tried pg_upgrade on a copy of its files, and
+ * the eviction would remove a working node. `via` is the sponsor, or NULL.
+ */
 static bool
 eviction_is_due(const Upgrade *upgrade, Session *via)
 {
@@ -183,6 +224,7 @@ eviction_is_due(const Upgrade *upgrade, Session *via)
 	return true;
 }
 
+/* Make a prepared or unprepared database a member again. Does not wait for the join. */
 static void
 group_enter(const Upgrade *upgrade)
 {
@@ -200,12 +242,20 @@ group_enter(const Upgrade *upgrade)
 			psprintf("Node \"%s\" was upgraded without a preparation. It must be evicted, "
 					 "join again, and compare all tables. Continue?",
 					 options.name));
+
+	/*
+	 * Only our library refuses writes. If the new server runs without it, clients may have changed
+	 * any row, and the join must compare all tables. Check this first, because settings_require()
+	 * makes the server load the library.
+	 */
 	unguarded_rows_distrust(node);
 	settings_require(node, via, dsn);
+	/* "prepare" may have been interrupted while the node was still leaving */
 	if (upgrade->unprepared_id == NULL)
 		departure_await(node);
 	if (via == NULL)
 	{
+		/* no other member has tables, so the group begins again with those of this node */
 		sql_change(node, psprintf("SELECT replp2p.restore_group(%s)", sql_literal(node, dsn)),
 				   NO_ARGS);
 		return;
@@ -226,6 +276,7 @@ upgrade_finish(const Upgrade *upgrade)
 	ready_await(upgrade->node);
 	if (options.dry_run)
 		return EXIT_SUCCESS;
+	/* only a group with a leader has a term; to lead, a node needs synchronous_standby_names */
 	if (node_column(upgrade->node, "term") != NULL)
 		candidate_prepare(upgrade->node);
 	unsent_warn(upgrade->node);

@@ -2,13 +2,22 @@
  * restore.c
  *	  Lets a group begin again with the tables of one restored node.
  *
- * The group starts over, with this node as its first member. The node keeps its key and
- * the id of the group, so that the other nodes can still authenticate it. It takes a random epoch,
- * so no vector, token or batch from before fits the restored group. So no transaction from before
- * is applied or published here, whichever node still has it.
+ * For example, a DELETE at 10:05 has emptied the table orders on berlin, oslo and lisbon. The user
+ * restores berlin to 10:00, and calls restore_group() there. A worker (steps.c) then does this:
  *
- * The other members are strangers now. replp2p.awaited_members lets each of them join once, by
- * rejoin() (join/admission/successor.c).
+ *	  1  In one transaction, berlin leaves the group. rp_restore_prepare() lists oslo and lisbon in
+ *		 replp2p.awaited_members. The caller saves the group's name and id in replp2p.rejoining.
+ *	  2  The replication slot and the files of the former node are removed.
+ *	  3  rp_restore_create() creates the group again, with berlin as its only member.
+ *
+ * oslo and lisbon are no members now. Each awaited member can join once, by rejoin()
+ * (join/admission/successor.c), and gets the rows of berlin. prepare_upgrade() also takes step 1,
+ * on the last node that has tables.
+ *
+ * berlin keeps its key and the id of the group, so that the other nodes can still authenticate it.
+ * But an origin is a node id and an epoch, and berlin replaces its epoch 1 by a random one, such as
+ * 70413. So no vector, token or batch from before fits the restored group. No transaction from
+ * before is applied or published here, whichever node still has it: the DELETE does not return.
  *
  * Versions mean nothing in the restored group. So handlers and merges are set again, as those of a
  * dump are, and rows that had lost against others go to the conflict history. Placements name their
@@ -52,7 +61,10 @@ rp_restore_prepare(void)
 		SPI_OK_INSERT, NULL, 0);
 }
 
-/* After pg_upgrade the key is gone. The other nodes then need invites. */
+/*
+ * Make a new node id and key for the same group, because pg_upgrade has not kept the key. The other
+ * nodes cannot authenticate this node then, and need invites.
+ */
 static void
 identity_replace(RpIdentity *me)
 {
@@ -83,6 +95,7 @@ rp_restore_create(const char *name, const char *dsn)
 	if (!rp_key_copy_find(me))
 		identity_replace(me);
 	rp_random(&me->self.epoch, sizeof(me->self.epoch));
+	/* 0 means no origin, and 1 is the epoch of a new node; the shift makes it fit an SQL integer */
 	me->self.epoch = (me->self.epoch >> 2) + 2;
 	rp_setup_insert(&node);
 	row.subject = me->self;
@@ -90,8 +103,14 @@ rp_restore_create(const char *name, const char *dsn)
 	strlcpy(row.dsn, dsn, sizeof(row.dsn));
 	memcpy(row.public_key, me->public_key, sizeof(row.public_key));
 	rp_membership_add(NULL, me, &row);
+
+	/*
+	 * The node has undivided its sequences when it left. If other members are expected back, divide
+	 * all sequences now. Otherwise this is a group of one, which leaves them as the user has
+	 * defined them until its first admission (sequences/first_join.c).
+	 */
 	if (rp_catalog_has_row("awaited_members"))
-		rp_numbers_use(false);
+		rp_numbers_use(/* after_rows */ false);
 	else
 		rp_numbers_begin();
 }

@@ -1,6 +1,17 @@
 /*
  * view.c
  *	  The rows of the view replp2p.sequences. The warnings of health() come from that view, too.
+ *
+ * For example, on the first node of a group of two:
+ *
+ *	  the user's definition		divided	increment	collides	last_value	used_percent
+ *	  serial					true	16			false		1073741825	50
+ *	  MAXVALUE 100				false	1			true		81			80
+ *	  MAXVALUE 100 CYCLE		false	1			false		10			9
+ *
+ * The first sequence is divided: this node generates 1, 17, 33, and no other node does. The other
+ * two have too few values for that. The view turns `collides`, and a used_percent of 80 or more,
+ * into its column `warning`.
  */
 #include "postgres.h"
 
@@ -26,6 +37,31 @@ may_see(Oid relation, Oid user)
 		   has_privs_of_role(user, ROLE_PG_MONITOR);
 }
 
+/* Return whether a sequence needs the warning that the members generate the same values. */
+static bool
+collides(Oid relation, const P2pSequence *sequence)
+{
+	/* with CYCLE, a sequence repeats its values on a single server, too */
+	if (p2p_sequence_is_divided(sequence) || sequence->cycle)
+		return false;
+	/* this transaction has created the sequence, and divides it only at the commit */
+	if (rp_created_find(relation) != NULL)
+		return false;
+	/* a whole sequence has the user's definition, but only the leader draws from it */
+	return !rp_led_is_whole(relation);
+}
+
+/*
+ * Return the definition whose limits say when this node runs out of values. A divided pool ends
+ * with this node's range. In other divided sequences, one limit is shifted only to show that they
+ * are divided, so the user's limits count. Dividing with step 1 restores these.
+ */
+static P2pSequence
+usable_limits(const P2pSequence *sequence)
+{
+	return p2p_sequence_is_range(sequence) ? *sequence : p2p_sequence_divide(sequence, 0, 1);
+}
+
 /* SQL: get_sequences(): the rows behind the view sequences. */
 Datum
 rp_get_sequences(PG_FUNCTION_ARGS)
@@ -46,7 +82,7 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 	{
 		Oid relation = DatumGetObjectId(rp_column(i, 1));
 		P2pSequence sequence;
-		P2pSequence user;
+		P2pSequence limits;
 		int64 last;
 		bool called;
 
@@ -54,14 +90,18 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 			continue;
 		/* unlike pg_sequence_last_value(), this keeps no lock for which an admission would wait */
 		rp_sequence_state(relation, &last, &called);
-		user = p2p_sequence_is_range(&sequence) ? sequence : p2p_sequence_divide(&sequence, 0, 1);
+		limits = usable_limits(&sequence);
 		rp_row_oid(&row, relation);
+
+		/*
+		 * The column `divided`. p2p_sequence_is_divided() looks only at the definition, and a
+		 * user's definition can look divided. The function below also excludes whole sequences.
+		 */
 		rp_row_bool(&row, rp_sequence_is_divided(relation));
 		rp_row_int64(&row, sequence.increment);
-		rp_row_bool(&row, has_peers && !p2p_sequence_is_divided(&sequence) && !sequence.cycle &&
-							  rp_created_find(relation) == NULL && !rp_led_is_whole(relation));
+		rp_row_bool(&row, has_peers && collides(relation, &sequence));
 		rp_row_datum(&row, Int64GetDatum(last), !called);
-		rp_row_int32(&row, called ? rp_sequence_used_percent(&user, last) : 0);
+		rp_row_int32(&row, called ? rp_sequence_used_percent(&limits, last) : 0);
 		rp_row_end(&row);
 	}
 	rp_catalog_close(&catalog);

@@ -2,14 +2,26 @@
  * serve.c
  *	  Answers COPY: everything that a joining node reads from this node.
  *
- * The joining node sends a sealed request that names what it wants (core/p2p_copy.h). This backend
- * reads it as a superuser and delivers it in sealed replies. So the role by which peers connect
- * needs no right to read anything, and nobody on the network path can read or change what is
- * copied, whether or not the connection uses TLS.
+ * The joining node sends a sealed (encrypted and authenticated) request that names what it wants
+ * (core/p2p_copy.h). This backend reads it as a superuser and delivers it in sealed replies. So the
+ * role by which peers connect needs no right to read anything, and nobody on the network path can
+ * read or change what is copied, whether or not the connection uses TLS.
  *
- * Only a member can send COPY, and only until it publishes that it has joined. It must have proven
- * its key in the session. After that, it can only copy rows of replicated tables, which it gets
- * anyway: it fills a replica of a placed table (placement/fill.c).
+ * For example, oslo joins, and copies the table items from this node (join/worker/copy.c):
+ *
+ *	  request					answer
+ *	  BEGIN						the name of a snapshot, and its vector: berlin 120, lisbon 45
+ *	  COMPARISONS				the operators whose schema a dump cannot name (misread.c)
+ *	  PRE_DATA					CREATE TABLE items ...
+ *	  POST_DATA					CREATE INDEX ... ON items ...
+ *	  TABLES					a list with items, which is now locked against TRUNCATE
+ *	  ROWS of items, by blocks	the rows as of that vector
+ *	  END						nothing; oslo will apply berlin's changes from seq 121 on
+ *
+ * Only a member can send COPY, and the member must have proven its key in the session. A member
+ * that has published that it has joined can only copy rows of replicated tables, which it gets
+ * anyway. It needs them to fill a replica of a placed table (placement/fill.c). A member that is
+ * still joining can send every request:
  *
  * - It can read the schema of this database, all rows of its replicated tables, the configuration
  *   tables of extensions, its sequences, and those tables of replp2p that a join needs.
@@ -25,7 +37,8 @@
  *	  no transaction --BEGIN--> open --END--> no transaction
  *
  * The session is idle for as long as the joining node builds its indexes, for example, so there is
- * no time limit. But it is terminated when the node is not joining any more (rp_copy_end_others).
+ * no time limit. But the session is terminated when the node is not joining any more
+ * (rp_copy_end_others).
  */
 #include "postgres.h"
 
@@ -94,6 +107,10 @@ rp_copy_is_open(void)
 static void
 answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 {
+	/* no command may truncate or rewrite a listed table before its rows are copied */
+	bool locks_tables = copy->what == P2P_COPY_TABLES ||
+						(copy->what == P2P_COPY_SHARED_TABLES && rp_copy_is_open());
+
 	switch (copy->what)
 	{
 		case P2P_COPY_BEGIN:
@@ -115,7 +132,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_MISSING_CHANGES:
 		case P2P_COPY_MEMBERS:
 			/* the joining node also requests these before BEGIN */
-			rp_copy_list(answer, copy, copy->what == P2P_COPY_SHARED_TABLES && rp_copy_is_open());
+			rp_copy_list(answer, copy, locks_tables);
 			break;
 		case P2P_COPY_TABLES:
 		case P2P_COPY_LEFT_MEMBERS:
@@ -132,7 +149,7 @@ answer_request(const P2pCopy *copy, RpCopyAnswer *answer)
 		case P2P_COPY_OBJECTS:
 		case P2P_COPY_PRIVILEGES:
 			transaction_check();
-			rp_copy_list(answer, copy, copy->what == P2P_COPY_TABLES);
+			rp_copy_list(answer, copy, locks_tables);
 			break;
 		case P2P_COPY_SCHEMA_FACTS:
 			transaction_check();
@@ -180,7 +197,7 @@ rp_serve_copy(RpNode *node, const P2pCopy *copy, StringInfo reply)
 	caller_check(node, copy->what);
 	rp_answer_begin(&answer, node, reply);
 	if (copy->what == P2P_COPY_BEGIN)
-		answer_request(copy, &answer); /* it commits, which would reset the user */
+		answer_request(copy, &answer); /* BEGIN commits, which would reset the user */
 	else
 	{
 		rp_owner_begin(BOOTSTRAP_SUPERUSERID, &before);
@@ -339,6 +356,11 @@ transaction_begin(const P2pCopy *copy, RpCopyAnswer *answer)
 	rp_answer_put_value(answer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 2));
 	rp_answer_put_value(answer, one_table ? "f" : "t");
 	rp_catalog_close(&catalog);
+
+	/*
+	 * A member that has joined acknowledges transactions while it copies, so the change logs could
+	 * be trimmed beyond the snapshot. Keep these transactions: CHANGED_KEYS is read from them.
+	 */
 	if (one_table)
 		rp_copying_hold(answer->node, &transaction.vector);
 	transaction.id = rp_exchange_transaction();
@@ -355,25 +377,39 @@ transaction_end(RpNode *node)
 	(void) EndTransactionBlock(false);
 }
 
-/* Send a section of the schema. */
+/*
+ * Send a section of the dump. pg_dump reads the catalogs in the snapshot of the copy, but takes
+ * some names from the present catalogs. So the dump is valid only if both agree
+ * (changed_catalogs.c).
+ */
 static void
 schema_send(RpCopyAnswer *answer, RpDumpSection section)
 {
-	/* unlike the snapshot of the copy, this one lacks the commits that wait for other nodes */
+	/*
+	 * The snapshot of the copy was made to see the commits that still wait for other nodes
+	 * (snapshot.c). An ordinary snapshot does not see them, although it is taken later.
+	 */
 	Snapshot present = RegisterSnapshot(GetLatestSnapshot());
 	char *script;
 
 	rp_commands_visible_required();
+	/* the joining node runs the dump as a superuser, so no expression may add statements to it */
 	rp_misread_fields_check();
 	script = rp_dump_section(answer, section, transaction.snapshot);
+	/* catches a command that has committed after BEGIN */
 	rp_catalogs_unchanged_required(GetActiveSnapshot());
+	/* catches a waiting commit: the copy sees its new names, but pg_dump may have got the old */
 	rp_catalogs_unchanged_required(present);
 	UnregisterSnapshot(present);
 	rp_answer_put(answer, script, strlen(script));
 	pfree(script);
 }
 
-/* Send the facts of the schema. As in a dump, names come from the present catalogs. */
+/*
+ * Send each object of the schema with its facts, which describe it in the same way on all nodes. A
+ * joining node that keeps its own schema compares them (join/differences/same_schema.c). As in a
+ * dump, names come from the present catalogs, so these must not have changed since the snapshot.
+ */
 static void
 facts_send(RpCopyAnswer *answer)
 {
@@ -396,7 +432,14 @@ facts_send(RpCopyAnswer *answer)
 	}
 }
 
-/* Only a node that restores the dump asks for this list, so no other one is refused. */
+/*
+ * Send the comparisons whose text has no place for the schema of the operator, such as
+ * NULLIF(a, b) on citext. Restored from the dump alone, that would compare as text (misread.c).
+ *
+ * ERROR if the joining node could not restore one of these operators. That check is here and not
+ * in BEGIN, because only a node that restores the dump asks for this list. A node that keeps its
+ * own schema can join in spite of such an operator.
+ */
 static void
 comparisons_send(RpCopyAnswer *answer)
 {
