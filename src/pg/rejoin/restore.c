@@ -105,7 +105,10 @@ rp_restore_create(const char *name, const char *dsn)
 	rp_membership_add(NULL, me, &row);
 
 	/*
-	 * The node has undivided its sequences when it left. If other members are expected back, divide
+	 * When the node left, its sequences got the user's definitions back, and skipped the values in
+	 * the tables (rp_sequences_restore). So they need not skip these again.
+	 *
+	 * If other members are expected back, divide
 	 * all sequences now. Otherwise this is a group of one, which leaves them as the user has
 	 * defined them until its first admission (sequences/first_join.c).
 	 */
