@@ -8,17 +8,52 @@
  * expression of each later command that has changed the type, under the settings of the command's
  * session, such as TimeZone. Values that are read from a log are converted in the same way.
  *
+ * For example, b inserts a row with the integers price = 254 and tax = 1. Meanwhile a runs
+ *
+ *	  ALTER TABLE items ALTER price TYPE numeric USING price / 100.0 + tax;
+ *	  ALTER TABLE items ALTER price TYPE numeric(8,1);
+ *
+ * Each command leaves a record, which schema/late_rows/retype.c writes. In this file, a "change" is
+ * such a record (RpTypeChange), never a change of a row. When the row arrives, a has these two:
+ *
+ *	  types						 using				before_using  sources
+ *	  integer, numeric			 $1 / 100.0 + $2	1			  where the row has tax
+ *	  numeric, numeric(8,1)		 none
+ *
+ * conversion_make() turns the changes into Steps, and rp_conversion_run() runs those for a value:
+ *
+ *	  read		the sent value, as integer									254
+ *	  step 1	the expression: $1 is the value, and $2 the "input" tax		3.54
+ *	  step 2	the cast to numeric(8,1)									3.5
+ *
+ * An input has a conversion of its own, because its column may have changed, too. A cast to the
+ * type that the value has already makes no step.
+ *
+ * Further words:
+ *
+ *	  fill		the value of a column that was added after the row was written: the value that the
+ *				existing rows got. Later changes of that column convert it like a sent value
+ *	  reshape	a change that keeps the type, but alters the text of its values. After ALTER TYPE
+ *				mood RENAME VALUE 'sad' TO 'low', a sent 'sad' must be read as 'low' (reshape.c)
+ *	  code		a fingerprint of the user-defined functions that an expression or a cast calls
+ *				(expression_code.h). If it differs from the recorded one, the result could differ
+ *				from that of the existing rows, and the value is refused
+ *
  * If nothing is known of a command, because a user has run it on each node without replication, the
  * value is converted directly to the type that the column has now. If the result depends on
  * settings, such a value is refused.
  *
- * A value whose type does not exist any more, or does not count (sent_type.c), is read as text. An
- * expression that does more with it than take its text then fails.
+ * A change names its types, and any role could take the name of a dropped type. So a type "counts"
+ * only if it belongs to the table's owner or to a superuser (sent_type.c). A value whose type does
+ * not count, or does not exist any more, is read as text, which "stands in" for that type. An
+ * expression that does more with such a value than take its text then fails.
  *
- * The old types and the expression are no parts of the table any more. So each step chooses its own
- * role.
+ * The role that runs the code of a table is chosen by what the table contains now
+ * (rights/table_role.c). That does not cover the old types and the expression, whose functions can
+ * belong to other roles. So each step chooses its own role, in step_run().
  *
- * Called by rows/relation.c for each column of a map, and by rows/row_decode.c.
+ * Called by rows/map_build.c for each column of a received table, and by rows/row_decode.c and
+ * rows/row_body.c.
  */
 #include "postgres.h"
 
@@ -71,12 +106,12 @@ typedef struct Step
 	int32 to_typmod;
 	Expr *cast;            /* of parameter 1; NULL: `using` is not analyzed yet */
 	const char *using;     /* the text of an expression; "": it cannot be repeated; NULL: none */
-	const char *code;      /* of that expression, when the command has run */
-	List *needs;           /* its rp_expression_types(), at that time */
-	List *collations;      /* char *, of its parameters; "": none */
-	const char *cast_code; /* of the cast of its result, at that time */
-	List *inputs;          /* RpConversion *, for its further parameters; NULL: the row lacks it */
-	List *settings;        /* under which it runs, char *: name, value, name, value ... */
+	const char *code;      /* the fingerprint of `using`, when the command ran */
+	List *needs;           /* rp_expression_types() of `using`, when the command ran */
+	List *collations;      /* char *, of the parameters of `using`; "": none */
+	const char *cast_code; /* the fingerprint of the cast after `using`, when the command ran */
+	List *inputs;          /* RpConversion *, for $2, $3 ...; NULL: the row lacks that column */
+	List *settings;        /* of the command, char *: name, value, name, value ... */
 	bool depends;          /* on settings that are not known */
 	ExprState *state;      /* NULL: not needed yet */
 	ExprContext *context;
@@ -87,14 +122,14 @@ struct RpConversion
 {
 	Oid from; /* base type in which the value was sent */
 	Oid to;
-	int source;    /* of an input: the sent column; -1: `fill` */
-	P2pValue fill; /* the value of a row that did not have the column */
-	bool computes;
-	bool malformed;      /* one of its type changes is malformed; then it converts nothing */
-	bool reshaped_later; /* the result of an expression has changed since */
+	int source;     /* of an input: the sent column; -1: `fill` */
+	P2pValue fill;  /* the value of a row that did not have the column */
+	bool computes;  /* a step evaluates USING, so the result can depend on the rest of the row */
+	bool malformed; /* one of the changes is malformed; then every value is refused */
+	bool reshaped_later; /* a reshape follows a USING expression; then every step is refused */
 	bool casts_differ;   /* from those that the commands have used */
 	char column[NAMEDATALEN];
-	List *reshapes; /* how its text has changed since, RpReshape * */
+	List *reshapes; /* RpReshape *, applied to the sent text before it is read */
 	List *steps;    /* Step * */
 	/* if a value cannot be converted; NULL if a schema change has changed the type */
 	const char *hint;
@@ -147,8 +182,9 @@ making_run(void *arg)
 }
 
 /*
- * Create a conversion. If one of its changes is malformed, only using it fails: passes over logs
- * create conversions, too, and an ERROR there would stop the changes of all other tables.
+ * Create a conversion. If one of its changes is malformed, the ERROR comes only when a value is
+ * converted. Scans of the change logs create conversions, too, and apply cannot skip a scan. So an
+ * ERROR here would stop the replication of all other tables.
  */
 static RpConversion *
 making_try(Making *making)
@@ -158,11 +194,13 @@ making_try(Making *making)
 	else if (!rp_attempt(making_run, making))
 	{
 		making->made = palloc0_object(RpConversion);
+		/* rows/map_build.c would at once run the conversion of a fill that does not compute */
 		making->made->malformed = making->made->computes = true;
 	}
 	return making->made;
 }
 
+/* Return whether values were sent under the name of this type, including its modifier. */
 static bool
 is_sent_as(const Target *target, const RpChangedType *type)
 {
@@ -188,6 +226,10 @@ rp_conversion_make(const P2pColumn *sent, const List *changes, Form_pg_attribute
 	if (changes == NIL && is_sent_as(&target, &target.type))
 		return NULL;
 	from = rp_sent_base_type(sent->type, att->attrelid);
+	/*
+	 * the column's input function suffices: the sent type is unknown, or no modifier must be
+	 * applied
+	 */
 	if (changes == NIL &&
 		(!OidIsValid(from) || (from == getBaseTypeAndTypmod(att->atttypid, &typmod) && typmod < 0)))
 		return NULL;
@@ -216,7 +258,19 @@ rp_conversion_computes(const RpConversion *conversion)
 	return conversion != NULL && conversion->computes;
 }
 
-/* from: the base type in which values were sent; InvalidOid: they are read as text. */
+/* Return whether values were sent in exactly the old type of a change. from: their base type. */
+static bool
+is_sent_as_old_type(const Target *target, Oid from, const RpTypeChange *change)
+{
+	return change->types != NIL &&
+		   getBaseType(((RpChangedType *) linitial(change->types))->id) == from &&
+		   is_sent_as(target, linitial(change->types));
+}
+
+/*
+ * Build the steps that lead through the changes to the target's type. from: the base type in which
+ * values were sent; InvalidOid: they are read as text.
+ */
 static RpConversion *
 conversion_make(Oid from, const List *changes, const Target *target)
 {
@@ -235,11 +289,16 @@ conversion_make(Oid from, const List *changes, const Target *target)
 		RpTypeChange change;
 
 		rp_type_change_read(lfirst(cell), target->table, &change);
-		/* ALTER TABLE does not apply the old modifier either, and a value can exceed it */
-		if (conversion->steps == NIL && change.types != NIL &&
-			getBaseType(((RpChangedType *) linitial(change.types))->id) == from &&
-			is_sent_as(target, linitial(change.types)))
+
+		/*
+		 * A stored value can exceed the modifier of its column, and ALTER TABLE does not apply the
+		 * old modifier to it. A cast to the old type would, and so could alter or refuse a value
+		 * that the origin keeps. To avoid that cast, take the value to have the old type already.
+		 * That is right only if it was sent in that type, and no step has converted it since.
+		 */
+		if (conversion->steps == NIL && is_sent_as_old_type(target, from, &change))
 			type = *(RpChangedType *) linitial(change.types);
+		/* value_read() reshapes only the sent text, and cannot reach the result of USING */
 		if (change.reshape != NULL && conversion->computes)
 			conversion->reshaped_later = true;
 		else if (change.reshape != NULL)
@@ -252,15 +311,25 @@ conversion_make(Oid from, const List *changes, const Target *target)
 			code_then = psprintf("%s%s", code_then, change.cast_code);
 		}
 	}
+	/* this adds a step only if the changes have not led to the target's type */
 	casts_add(conversion, &(RpTypeChange) {0},
 			  list_make1(unconstify(RpChangedType *, &target->type)), &type);
+
+	/*
+	 * Compare the casts of the steps with those that the commands have recorded. A USING expression
+	 * adds to neither side: its step has no cast yet, and using_analyze() checks it later. A cast
+	 * that no command has made adds to code_now only, so it is refused if it has a fingerprint.
+	 */
 	foreach(cell, conversion->steps)
 		code_now = psprintf("%s%s", code_now, rp_cast_code((Node *) ((Step *) lfirst(cell))->cast));
 	conversion->casts_differ = changes != NIL && strcmp(code_then, code_now) != 0;
 	return conversion;
 }
 
-/* The value had the type that the first of the changes begins with. */
+/*
+ * Build the conversion of a fill. array: see rp_fill_conversion(). No sender names the type of a
+ * fill, so it is read as the old type of the first change that has types.
+ */
 static RpConversion *
 fill_make(const char *array, const List *changes, const Target *target)
 {
@@ -278,6 +347,11 @@ fill_make(const char *array, const List *changes, const Target *target)
 		rp_type_change_read(lfirst(cell), target->table, &change);
 		if (change.types == NIL)
 			continue;
+
+		/*
+		 * If no type precedes USING, the old type is gone or does not count, and the list begins
+		 * with the new type. The expression must not get its argument in that type, so read text.
+		 */
 		type = change.using != NULL && change.before_using == 0
 				   ? InvalidOid
 				   : getBaseType(((RpChangedType *) linitial(change.types))->id);
@@ -294,7 +368,14 @@ fill_make(const char *array, const List *changes, const Target *target)
 	return conversion;
 }
 
-/* Convert to these types, one after the other. type: that of the value, before and after. */
+/*
+ * Add a step that casts to these types, one after the other. *type is the type of the value, before
+ * and after. For ALTER v TYPE text USING v::numeric::varchar(3) on an integer, the list is
+ *
+ *	  integer (old), numeric, varchar(3), text (new)
+ *
+ * So only the types between the first and the last are explicit casts of USING.
+ */
 static void
 casts_add(RpConversion *conversion, const RpTypeChange *change, List *types, RpChangedType *type)
 {
@@ -309,12 +390,20 @@ casts_add(RpConversion *conversion, const RpTypeChange *change, List *types, RpC
 	value->paramtypmod = type->typmod;
 	value->paramcollid = get_typcollation(type->id);
 	value->location = -1;
-	/* no command has used a cast from text here, and the owner of a type can create one */
+
+	/*
+	 * The value is a text only because it stands in, so no command has used a cast from text. The
+	 * owner of the next type could create such a cast, and its function would see and could forge
+	 * the values of another role's table. So use the type's input function.
+	 */
 	if (type->stands_in && types != NIL)
 		cast = io_cast_make(cast, getBaseType(((RpChangedType *) linitial(types))->id));
 	foreach(cell, types)
-		cast =
-			cast_make(cast, lfirst(cell), cell != list_head(types) && lnext(types, cell) != NULL);
+	{
+		bool is_using = cell != list_head(types) && lnext(types, cell) != NULL;
+
+		cast = cast_make(cast, lfirst(cell), is_using);
+	}
 	if (cast == (Node *) value)
 		return;
 	step->from = type->id;
@@ -322,7 +411,8 @@ casts_add(RpConversion *conversion, const RpTypeChange *change, List *types, RpC
 	step->to = type->id;
 	step->cast = (Expr *) cast;
 	/*
-	 * setting them takes longer than most casts: the server reads a file for timezone_abbreviations
+	 * Use the command's settings only where they can matter. To set them takes longer than most
+	 * casts: the server reads a file for timezone_abbreviations.
 	 */
 	if (contain_mutable_functions(cast) || get_typtype(step->to) != TYPTYPE_BASE ||
 		OidIsValid(get_element_type(step->to)))
@@ -332,7 +422,15 @@ casts_add(RpConversion *conversion, const RpTypeChange *change, List *types, RpC
 	conversion->steps = lappend(conversion->steps, step);
 }
 
-/* Return how to get the value of another column for USING; NULL if that is not possible. */
+/*
+ * Return how to get the value of another column for USING; NULL if that is not possible. source is
+ * the text of an array, in one of two forms (RP_USING_SOURCE):
+ *
+ *	  the row has the column	{type, number of the sent column, sent type, changes ...}
+ *	  the column is a fill		{type, "", the value as an array or "" for NULL, changes ...}
+ *
+ * The first field is the type in which USING has read the column. The changes lead to that type.
+ */
 static RpConversion *
 input_make(const char *source, const char *column, Oid table)
 {
@@ -356,9 +454,9 @@ input_make(const char *source, const char *column, Oid table)
 }
 
 /*
- * Convert to the old type of a change, and compute its expression. That is analyzed only when a
- * value needs it, since it may name a function that is gone. If the new type is gone, the result is
- * a text.
+ * Add the steps that convert to the old type of a change, and compute its USING expression. The
+ * expression is analyzed only when a value needs it, since it may name a function that is gone. If
+ * the new type is gone, the result is a text.
  */
 static void
 using_add(RpConversion *conversion, const RpTypeChange *change, Oid table, RpChangedType *type)
@@ -475,6 +573,7 @@ rp_conversion_run(RpConversion *conversion, const P2pValue *value, const P2pValu
 		converted = (NullableDatum) {value_read(conversion, value), false};
 	foreach(cell, conversion->steps)
 	{
+		/* a NULL skips the casts, but USING can turn it into a value */
 		if (!converted.isnull || ((Step *) lfirst(cell))->using != NULL)
 			converted.value = step_run(conversion, lfirst(cell), &converted, row);
 	}
@@ -627,8 +726,12 @@ step_evaluate(Step *step, ParamListInfo parameters, bool *isnull)
 }
 
 /*
- * Return the role on whose behalf a step runs. The table may have got another owner since its
- * command, and USING must not get the rights of that one.
+ * Return the role on whose behalf a step runs. USING runs as its author, because the table may have
+ * got another owner since the command, and the expression must not get the rights of that owner.
+ *
+ * If the author was dropped, only the current role is left. An ordinary role trusts the code that
+ * its table uses, as on a single server (rights/table_role.c). A superuser's rights are never given
+ * to such code, so the value is refused then.
  */
 static Oid
 step_author(const RpConversion *conversion, const Step *step)
