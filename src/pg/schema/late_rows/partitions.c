@@ -2,16 +2,32 @@
  * partitions.c
  *	  Rows that belong to another partition after a schema change.
  *
- * A node has added a partition, and at the same time another node has written a row for it into the
- * default partition. A node that gets the new partition first stores the row in it
- * (apply/partition.c). On a node that gets the row first, the server refuses to add the partition.
- * So this file moves such rows. It also moves rows out of a table that is being attached, if they
- * violate its bound, and the same transaction has detached the table.
+ * Table orders has a default partition, rest. Node b inserts id 150, which goes into rest. At the
+ * same time, a runs
  *
- * The moved rows are written again under the xid of the command. So the table of the new partition
- * counts as rewritten (translate.c), and the rows count as older than all changes that arrive
- * later. That differs from their real version only if two nodes have written the same key without
- * seeing each other.
+ *	  CREATE TABLE high PARTITION OF orders FOR VALUES FROM (100) TO (200);
+ *
+ * A node that gets the command first stores the row in high (apply/partition.c). On a node that has
+ * the row first, the server refuses the command. So run/receive.c does this:
+ *
+ *	  1. rp_partitions_help() says that moving rows may cure the error. The command is tried again:
+ *	  2. rp_partition_rows_take() deletes 150 from rest, and keeps the row in memory.
+ *	  3. The command runs, and succeeds.
+ *	  4. rp_partition_rows_put() inserts the row into orders, which routes it to high.
+ *
+ * Rows are also moved out of a table that is being attached, if they violate its new bound. For
+ * example, one transaction of a splits high: it detaches high, creates top for 150 to 200, and
+ * attaches high for 100 to 150. A row 170 that b has written to high moves to top.
+ *
+ * That is done only if the table was in the same partition tree before the transaction. The writers
+ * of an unrelated table may have no right on the tree. A move would let them write to its other
+ * partitions. So there the command keeps failing until a user corrects the row.
+ *
+ * The version of a row is found by its xmin, and a moved row gets the xid of the command. So it
+ * loses its version. Its new partition is recorded as rewritten (translate.c), and the row counts
+ * as older than all changes that arrive later. That is wrong only if two nodes have written the
+ * same key without seeing each other: the write that arrives after the move then wins here, even if
+ * the moved row is the newer one.
  *
  * Called by receive.c and duplicates.c.
  */
@@ -54,7 +70,7 @@
 typedef struct Rows
 {
 	Oid table;
-	const char *columns; /* those that have values of their own */
+	const char *columns; /* the names of those that an INSERT can set */
 	Oid array_type;
 	Datum array;
 } Rows;
@@ -164,13 +180,21 @@ collations_keep(Node *node, void *arg)
 	return (Node *) collated;
 }
 
-/* Delete the rows of a table for which the condition on the parent's columns is true, or is not. */
+/*
+ * Delete rows of a table, and add them to `taken`. condition is a partition bound, on the parent's
+ * columns. is_true says whether to take the rows that satisfy it, or all the others.
+ *
+ * $1 in the statement is no value: rp_tree_query_run() puts the analyzed condition in its place.
+ * COALESCE(t.*) yields the whole row as one value of the table's row type. A plain t.* would expand
+ * to the columns, and a plain t could be the name of a column.
+ */
 static void
 rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool is_true)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	Relation rel = table_open(table, AccessExclusiveLock);
-	Node *there = (Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
+	Node *own_condition =
+		(Node *) make_ands_explicit(map_partition_varattnos(condition, 1, rel, parent));
 	Rows *rows = palloc0_object(Rows);
 	const char *sql = psprintf("WITH gone AS (DELETE FROM %s t WHERE $1 IS %s TRUE"
 							   " RETURNING COALESCE(t.*) AS r)"
@@ -186,7 +210,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	SPI_connect();
 	rp_owner_begin_statement(rp_table_role(table, NULL), &before);
 	rp_owner_statement_declare(sql, table);
-	rp_tree_query_run(sql, list_make1(collations_keep(there, NULL)));
+	rp_tree_query_run(sql, list_make1(collations_keep(own_condition, NULL)));
 	rp_owner_end(&before);
 	if (SPI_gettypeid(SPI_tuptable->tupdesc, 1) != rows->array_type)
 		elog(ERROR, "the rows of a partition have an unexpected type");
@@ -203,7 +227,7 @@ rows_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool 
 	table_close(rel, NoLock);
 }
 
-/* The same for a table that may be partitioned itself. */
+/* Like rows_take(), for a table that may be partitioned itself. */
 static void
 leaves_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, bool is_true)
 {
@@ -216,7 +240,10 @@ leaves_take(RpTakenRows *taken, Oid table, Relation parent, List *condition, boo
 	}
 }
 
-/* ERROR if a trigger in this tree could change or drop a row that moves. Other nodes fire none. */
+/*
+ * Raise an ERROR if a trigger in this partition tree could change or drop a row that moves. Other
+ * nodes would not fire the trigger for the row, and so would differ.
+ */
 static void
 triggers_refuse(Oid root)
 {
@@ -253,7 +280,7 @@ rp_partition_rows_take(const RpSchemaEntry *entry)
 	Addition addition;
 	Relation parent;
 	List *condition;
-	Oid rest;
+	Oid default_partition;
 	RpOwner before;
 	int level;
 
@@ -266,9 +293,10 @@ rp_partition_rows_take(const RpSchemaEntry *entry)
 	condition = get_qual_from_partbound(parent, transformPartitionBound(make_parsestate(NULL),
 																		parent, addition.bound));
 	rp_exec_context_end(level, &before);
-	rest = get_default_partition_oid(taken->parent);
-	if (OidIsValid(rest) && condition != NIL)
-		leaves_take(taken, rest, parent, condition, true);
+	default_partition = get_default_partition_oid(taken->parent);
+	if (OidIsValid(default_partition) && condition != NIL)
+		leaves_take(taken, default_partition, parent, condition, true);
+	/* only if the table was in this tree when the transaction began: see the head of the file */
 	if (OidIsValid(attached) && condition != NIL &&
 		!rp_was_outside_of_tree(attached, taken->parent))
 		leaves_take(taken, attached, parent, condition, false);
@@ -320,7 +348,12 @@ rp_partition_rows_put(RpApplyTransaction *txn, const RpTakenRows *taken)
 					errhint(
 						"Move them to another table, and insert them again after this command."),
 					rp_errtable(rows->table));
-			if (rp_table_is_placed(rows->table)) /* other nodes have had nothing to move */
+
+			/*
+			 * Only some nodes store the rows of a placed table. The others have had nothing to
+			 * move, so their partition may lack these rows.
+			 */
+			if (rp_table_is_placed(rows->table))
 				rp_unverified_add(lfirst_oid(partition));
 			rp_table_rewritten_note(txn->node, &txn->slot_version, lfirst_oid(partition));
 		}
