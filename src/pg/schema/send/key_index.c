@@ -8,7 +8,14 @@
  * later after each command that creates, alters or drops a table or an index. The origin of that
  * command chooses, and publish.c sends the choice as a further command.
  *
- * Users' commands must not notice such a chosen identity. So every node lists these tables in
+ * For example, with CREATE TABLE users (email text NOT NULL UNIQUE, id int):
+ *
+ *	  the user's command		  the further command, ALTER TABLE users ...
+ *	  CREATE TABLE users		  REPLICA IDENTITY USING INDEX users_email_key
+ *	  ADD PRIMARY KEY (id)		  REPLICA IDENTITY DEFAULT
+ *
+ * An identity that the extension has set is called "chosen" here; no vote is involved. Users'
+ * commands must not notice a chosen identity. So every node lists these tables in
  * replp2p.chosen_keys, and the identity gives way:
  *
  *	  - to a primary key;
@@ -16,8 +23,9 @@
  *	  - before DROP INDEX CONCURRENTLY, which would take the key away while clients write, and long
  *		before the command is sent.
  *
- * A replica identity that a user sets is left alone as long as its index exists. After that, no
- * dump can describe it, so a joining node would differ.
+ * A replica identity that a user sets is left alone as long as its index exists. When the index is
+ * dropped, the table still says USING INDEX. No dump can describe that state, so a joining node
+ * would differ. So the extension then chooses another index, or sets DEFAULT.
  */
 #include "postgres.h"
 
@@ -55,7 +63,7 @@
 #include "tables/replica_identity.h"
 #include "tables/replicated.h"
 
-/* The end of a command that sets a chosen identity. */
+/* Ends a command that sets a chosen identity. identity_accept() tells it from a user's by this. */
 #define CHOSEN " /* chosen by replp2p */"
 
 static bool is_suitable(Relation rel, Relation index);
@@ -96,7 +104,7 @@ is_suitable(Relation rel, Relation index)
 {
 	if (!index->rd_index->indisunique || !index->rd_index->indimmediate ||
 		!index->rd_index->indisvalid || index->rd_index->indisexclusion ||
-		/* without calling functions that belong to other roles */
+		/* no expression or predicate; to load those could call functions of other roles */
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indexprs, NULL) ||
 		!heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL))
 		return false;
@@ -176,7 +184,12 @@ rp_key_choice_command(const RpKeyChoice *choice)
 			   : psprintf("ALTER TABLE %s REPLICA IDENTITY DEFAULT", table);
 }
 
-/* By CASCADE, a role can drop the index of a table that it may not alter. No code of users runs. */
+/*
+ * Run the ALTER TABLE of a choice on this node, and update replp2p.chosen_keys.
+ *
+ * The command runs as a superuser, because the current role may have no right to alter the table:
+ * it can have dropped the index by CASCADE. That is safe, since the command runs no code of users.
+ */
 void
 rp_key_choice_set(const RpKeyChoice *choice)
 {
@@ -203,6 +216,17 @@ rp_key_choice_set(const RpKeyChoice *choice)
 /*
  * Return whether the replica identity of a table should be changed. *index: the index, or
  * InvalidOid for DEFAULT. doomed is an index that is about to be dropped, or InvalidOid.
+ *
+ *	  identity now							 new identity
+ *	  FULL or NOTHING						 unchanged
+ *	  DEFAULT, with a usable primary key	 unchanged
+ *	  DEFAULT, without one					 the best index, if there is any
+ *	  an index that a user has set			 unchanged
+ *	  a chosen index						 DEFAULT, once there is a suitable primary key
+ *	  an index that is gone or doomed		 DEFAULT if there is a suitable primary key; else the
+ *											 best index; else DEFAULT
+ *
+ * An excluded table is never changed, and a table that is never replicated gets no index.
  */
 static bool
 wants_identity(Relation rel, Oid doomed, Oid *index)
@@ -215,7 +239,12 @@ wants_identity(Relation rel, Oid doomed, Oid *index)
 	if (!may_get_identity(rel) || rp_table_is_excluded(table))
 		return false;
 	present = RelationGetReplicaIndex(rel);
-	/* handlers and displaced rows need the key that they have */
+
+	/*
+	 * Conflict handlers, column merges and displaced rows ("other versions") refer to rows by the
+	 * present key. So a table that has any keeps its chosen index, unless that index has itself
+	 * become the primary key, by ADD PRIMARY KEY USING INDEX. Then the key stays the same.
+	 */
 	if (has_index && OidIsValid(present) && present != doomed)
 		return index_serves(rel, rel->rd_pkindex) && is_chosen(table) &&
 			   (present == rel->rd_pkindex || !rp_table_has_other_versions(table));
@@ -227,7 +256,13 @@ wants_identity(Relation rel, Oid doomed, Oid *index)
 	return has_index || OidIsValid(*index);
 }
 
-/* Return the identity that a table should get, or NULL if it keeps its own. */
+/*
+ * Return the identity that a table should get, or NULL if the table keeps its present one.
+ *
+ * Other nodes run the command as choice->role: the current role if that may alter the table, else
+ * the owner. Even the owner cannot, if it is a predefined role such as pg_database_owner, or may
+ * not use the table's schema. Then the command could not be sent, so there is no choice.
+ */
 static RpKeyChoice *
 choice_make(Oid table, Oid doomed)
 {
@@ -343,7 +378,12 @@ rp_key_choices_after(Node *statement, const List *relations)
 	return choices;
 }
 
-/* The choice is committed first. So there is none for a statement that the server will refuse. */
+/*
+ * The caller commits the choice before DROP INDEX CONCURRENTLY runs. If the server then refused the
+ * statement, the table would have lost its identity for nothing. So the conditions here repeat the
+ * server's checks: of the statement and its transaction, of what needs the index, and of the
+ * rights.
+ */
 RpKeyChoice *
 rp_key_choice_before(const RpUtilityCall *call)
 {
@@ -366,9 +406,14 @@ rp_key_choice_before(const RpUtilityCall *call)
 }
 
 /*
- * Return whether a table has a chosen identity that can make a part of ALTER TABLE fail. From
- * PostgreSQL 18 on, NOT NULL is also a constraint. After a change of a type, the server looks for
- * the index by its name, but that of a partition can have another name then.
+ * Return whether a table has a chosen identity that can make a subcommand (`part`) of ALTER TABLE
+ * fail. named is the table that the command names: this table, or an ancestor. Such a subcommand is
+ * about a column of the index:
+ *
+ *	  DROP NOT NULL		 the server refuses it for a column of a replica identity
+ *	  DROP CONSTRAINT	 likewise: from PostgreSQL 18 on, NOT NULL is also a constraint
+ *	  TYPE				 only in a partition. The server looks for the rebuilt index by its former
+ *						 name, but the index of a partition can have another name then
  */
 static bool
 is_in_the_way(Oid table, Oid named, const AlterTableCmd *part)
@@ -395,7 +440,7 @@ table_lock(AlterTableStmt *alter)
 	return AlterTableLookupRelation(alter, AccessExclusiveLock);
 }
 
-/* Remove the chosen identities that are in the way of one part of a command. */
+/* Remove the chosen identities that are in the way of one subcommand. */
 static void
 identities_remove(AlterTableStmt *alter, const AlterTableCmd *part)
 {
@@ -438,6 +483,16 @@ identity_accept(RpUtilityCall *call, Oid table)
 	chosen_record(table, chosen);
 }
 
+/*
+ * Return whether a worker runs a command that no node has sent, as a join does with its dump. A
+ * dump does not say which identities are chosen. The join copies replp2p.chosen_keys instead.
+ */
+static bool
+is_restoring_dump(void)
+{
+	return rp_in_worker && rp_command_running == NULL;
+}
+
 void
 rp_key_index_utility(RpUtilityCall *call)
 {
@@ -449,9 +504,8 @@ rp_key_index_utility(RpUtilityCall *call)
 	{
 		foreach(cell, alter->cmds)
 			identities_remove(alter, lfirst(cell));
-		/* a join restores all identities alike, and copies the list */
-		if (identity_clause((Node *) alter) != NULL &&
-			(!rp_in_worker || rp_command_running != NULL) && OidIsValid(table = table_lock(alter)))
+		if (identity_clause((Node *) alter) != NULL && !is_restoring_dump() &&
+			OidIsValid(table = table_lock(alter)))
 			identity_accept(call, table);
 	}
 	rp_utility_continue(call);
