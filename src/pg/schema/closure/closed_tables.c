@@ -2,17 +2,36 @@
  * closed_tables.c
  *	  The list of closed tables, and the messages that change it.
  *
+ * Some commands cannot convert a row that arrives after them. Their node, the closing node, first
+ * closes the table to all other writers, and waits for their rows. There are three messages:
+ *
  *	  close		from the closing node: some tables, and a serial above its earlier ones
  *	  confirm	from each member: it writes none of the tables that were closed up to this serial
- *	  open		from the closing node: all its tables
+ *	  open		from the closing node: all tables that it has closed
  *
  * A message is an insert into replp2p.sent_closures, which keeps no rows. So it travels in the
  * change log of its author, and a node that has applied a confirmation has all earlier rows of that
  * member. Each node keeps the result in replp2p.closed_tables.
  *
- * The closing node knows each member that was admitted before its sponsor confirmed, and waits for
- * it. A later one copies the list, and must not write to these tables at all
- * (join/tables/own_tables.c).
+ * For example, a closes orders. The column "holder" is the closing node:
+ *
+ *								   holder  serial  relation  confirmed_by  is_enforced
+ *	  a sends close		   on a	   a	   740	   orders	 {}			   false
+ *	  b applies it		   on b	   a	   740	   orders	 {}			   false
+ *	  b sends confirm	   on b	   a	   740	   orders	 {b}		   true
+ *	  a applies it		   on a	   a	   740	   orders	 {b}		   false
+ *
+ * Now a runs its command and sends open, and both nodes delete the row. "Enforced" means that this
+ * node refuses to commit a client's write to the table (confirm.c). A member does not confirm while
+ * it is "owing": it has yet to send the values of a new column of a closed table
+ * (apply/column_values.c).
+ *
+ * A node c can join through b during the closure, and its rows must not arrive after the command:
+ *
+ *	  - If b admits c before it confirms, the admission precedes the confirmation in the log of b.
+ *		So a knows c in time, and waits for c, too.
+ *	  - If b admits c later, a may run the command without knowing c. But c copies the list from b,
+ *		and enforces all of it at once, before it has confirmed anything (join/tables/own_tables.c).
  *
  * A closure never expires, because its closing node may have committed the command. Only a final
  * eviction ends it without a message.
@@ -48,15 +67,25 @@ enum
 	SENT_TABLES
 };
 
-/* SQL: how the list names the member m, the member in a slot, and this node. */
+/*
+ * SQL: how the list names the member m, the member in a slot, and this node. The epoch tells apart
+ * the memberships of a node that has joined more than once.
+ */
 #define MEMBER "(m.node_id || int4send(m.epoch))"
 #define MEMBER_IN(slot) "(SELECT " MEMBER " FROM replp2p.members m WHERE slot = " slot ")"
 #define SELF MEMBER_IN("0")
 /* SQL: the column that names the closing node. It has nothing to do with placed tables. */
 #define CLOSING_NODE "holder"
-/* SQL: changes of the member m can still arrive. $1 is final_members(). */
+/*
+ * SQL: changes of the member m can still arrive. $1 is final_members(). A negative slot marks a
+ * former member that was released, and has given up its slot.
+ */
 #define CAN_SEND "m.slot >= 0 AND m.status <> 'left' AND " MEMBER " <> ALL ($1)"
 
+/*
+ * Partitioned tables (relkind 'p') sort before plain ones ('r'). Callers lock the tables in this
+ * order, which is also the order in which a statement locks a table and its partitions.
+ */
 #define TABLES_WHERE(condition) \
 	"SELECT relation::oid FROM replp2p.closed_tables c WHERE " condition " GROUP BY relation" \
 	" ORDER BY (SELECT relkind FROM pg_class WHERE oid = relation), 1"
@@ -117,7 +146,11 @@ rp_closed_tables_add(Oid root)
 	List *tables = NIL;
 	ListCell *cell;
 
-	/* the transaction that asks for this may have locked the table, or even created it */
+	/*
+	 * No root means all tables: a transaction asks for that after it has blocked apply twice
+	 * (drain.c). A root is not locked, and may be invisible here: gossip runs this function for a
+	 * transaction that may have locked the table, or even created it.
+	 */
 	if (!OidIsValid(root))
 		tables = oids_find(&all, NULL, 0);
 	else if (get_rel_name(root) != NULL)
@@ -134,6 +167,11 @@ rp_closed_tables_add(Oid root)
 				 (RpArg) {TEXTARRAYOID, rp_tables_names(tables)});
 }
 
+/*
+ * Send "open", but keep the rows of this node's list. The transaction of the command calls this, so
+ * that the other nodes get the message with the command, even if this node fails right after the
+ * commit. Gossip deletes the rows a moment later, by rp_closed_tables_open().
+ */
 void
 rp_closed_tables_release(void)
 {
@@ -161,7 +199,7 @@ rp_closed_tables_confirm(void)
 							  SPI_OK_UPDATE, NULL, 0);
 }
 
-/* Send messages. fields is the rest of a SELECT for their other columns, and $2 there is arg. */
+/* Send messages. fields continues a SELECT with the columns after the kind; its $2 is arg. */
 static void
 message_send(char kind, const char *fields, RpArg arg)
 {
@@ -224,7 +262,10 @@ tables_delete(int slot)
 							  SPI_OK_DELETE, &arg, 1);
 }
 
-/* One snapshot shows the confirmations, and the members that their authors had admitted. */
+/*
+ * This must be one query. With two snapshots, the closing node could see the confirmation of a
+ * sponsor, but miss a member that the sponsor had admitted before.
+ */
 List *
 rp_closed_tables_writers(RpNode *node)
 {
