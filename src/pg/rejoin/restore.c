@@ -108,9 +108,8 @@ rp_restore_create(const char *name, const char *dsn)
 	 * When the node left, its sequences got the user's definitions back, and skipped the values in
 	 * the tables (rp_sequences_restore). So they need not skip these again.
 	 *
-	 * If other members are expected back, divide
-	 * all sequences now. Otherwise this is a group of one, which leaves them as the user has
-	 * defined them until its first admission (sequences/first_join.c).
+	 * If other members are expected back, divide all sequences now. Otherwise this is a group of
+	 * one, which leaves them undivided until its first admission (sequences/first_join.c).
 	 */
 	if (rp_catalog_has_row("awaited_members"))
 		rp_numbers_use(/* after_rows */ false);
