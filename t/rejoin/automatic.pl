@@ -9,6 +9,7 @@ use Replp2p;
 use Replp2p::Ends;
 
 may_end(
+	$SLOT_IS_MISSING,
 	qr/^capture: the change log of this node is missing/,
 	qr/^repair: could not read table/,
 	qr/^rejoin: (?:cannot join: the group already has|no other member could be reached)/,

@@ -5,6 +5,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 use Replp2p;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING);
 
 my $g = Replp2p->group(['a'], conf => "max_wal_senders = 4\nmax_wal_size = 4GB\nshared_buffers = 128MB\n", schema => <<'SQL');
 CREATE TABLE big AS SELECT i AS id, 0 AS n, repeat('x', 350) AS filler FROM generate_series(1, 5200000) i;

@@ -6,6 +6,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Ledger;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING, qr/^rejoin: /);
 
 my $folder = $PostgreSQL::Test::Utils::tmp_check;
 my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.dead_after = 2\narchive_mode = on\n", schema => Replp2p::Ledger->schema . <<'SQL');

@@ -6,6 +6,9 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
+use Replp2p::Ends;
+
+may_end($SLOT_IS_MISSING);
 
 my $tables = <<'SQL';
 CREATE TABLE referenced (v text UNIQUE);
