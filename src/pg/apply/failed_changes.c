@@ -52,6 +52,7 @@
 #include "node/progress/leadership.h"
 #include "node/status/events.h"
 #include "node/subjects/conflict_counts.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/old_blockers.h"
 #include "query/search_path.h"
@@ -546,7 +547,7 @@ failure_row_write(int slot, const RpFailure *failure, const Rendered *rendered)
 			" VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17,"
 			" $18, $19, $20)",
 			SPI_OK_INSERT, args, lengthof(args));
-		stop_report(rp_node_required(), slot, failure);
+		stop_report(rp_this_node(), slot, failure);
 	}
 	rp_catalog_close(&catalog);
 }

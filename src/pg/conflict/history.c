@@ -33,6 +33,7 @@
 
 #include "conflict/history.h"
 #include "node/subjects/conflict_counts.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "rights/owner.h"
 #include "rows/row_body.h"
@@ -280,7 +281,7 @@ history_prune(void)
 void
 rp_conflict_prune(void)
 {
-	RpNode *node = rp_node_required();
+	RpNode *node = rp_this_node();
 
 	rp_conflict_counts_open(node);
 	history_prune();
