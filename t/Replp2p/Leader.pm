@@ -88,12 +88,13 @@ sub void_commit
 	return commit_strand($g, $name, $sql);
 }
 
-# Stop the leader's server while a commit waits that no other node has. Return the next leader.
+# Stop the leader's server while a commit waits that no other node has. Return the next leader. In place of
+# SQL, a function can let a client commit, and return that client.
 sub commit_strand
 {
 	my ($g, $name, $sql) = @_;
 	my $capture = capture_stop($g, $name);
-	my $client = $g->psql($name, "BEGIN; $sql; COMMIT;\n");
+	my $client = ref $sql ? $sql->() : $g->psql($name, "BEGIN; $sql; COMMIT;\n");
 	$g->eventually($name, q{SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'}) or die 'no commit';
 	kill 'QUIT', $g->node($name)->{_pid}, $capture;
 	kill 'CONT', $capture;

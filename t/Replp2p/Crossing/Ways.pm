@@ -348,8 +348,14 @@ sub rewind
 	my ($x, @cells) = @_;
 	my $g = $x->group;
 	my $void = $x->script(2, [ $x->rival_cells_take(tables_of(@cells)) ], open => 1);
+	my $blocker = $g->node('a')->background_psql('postgres');
 
-	leader_set($g, 'b', commit_strand($g, 'a', "SET client_min_messages = warning;\n$void"));
+	# A leader steps down if its capture worker stands still for long. So that is stopped only for the commit.
+	$blocker->query_safe('SELECT pg_advisory_lock(1)');
+	my $client = $x->start('a', "BEGIN;\n${void}SELECT pg_advisory_xact_lock(1); COMMIT;\n");
+
+	$x->await('the void transaction', sub { $g->sql('a', q{SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'advisory'}) });
+	leader_set($g, 'b', commit_strand($g, 'a', sub { $blocker->quit; $client }));
 	leader_await($g, 'b');
 	$x->run([ 'b', 'plain' ], 1, \@cells);
 	my $log = log_from_now($g->node('a'));
