@@ -51,7 +51,7 @@ sub count { return scalar @clusters }
 # Stop all clusters. Their logs stay.
 sub remove_all
 {
-	$_->teardown_node(fail_ok => 1) foreach splice @clusters;
+	$_->stop('immediate', fail_ok => 1) foreach splice @clusters;    # a server may have crashed
 	$removals++;
 	$copies = 0;
 }
