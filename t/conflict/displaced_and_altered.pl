@@ -3,6 +3,7 @@ use strict;
 use warnings;
 
 use Replp2p;
+use Replp2p::Backlog qw(applied);
 use Replp2p::Cases;
 use Test::More;
 
@@ -107,6 +108,34 @@ cases([qw(a b)],
 		outlive_snapshots();
 		$g->ddl('CREATE UNIQUE INDEX ON x ((100 / id)); DELETE FROM x');
 		ok($g->eventually($_, 'SELECT id FROM x', 1), "$_ goes on after a row for which a unique expression fails") foreach qw(a b);
+	},
+
+	# After the first rewrite, b has indexed an old version of row 2. It must not judge row 1 by that after the second.
+	'A displaced row does not take the place of a later row whose table was just rewritten' => sub {
+		my ($g) = @_;
+		my $rows = q{SELECT string_agg(id::text, ' ' ORDER BY id) FROM t};
+		my $rewrite = 'SET replp2p.ddl_lock = force; ALTER TABLE t ALTER n TYPE bigint USING n + 1';
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int)');
+		$g->turn_is_free($_) foreach $g->names;
+		$g->sql('a', 'SELECT replp2p.pause_apply()');
+		$g->sql('b', 'INSERT INTO t VALUES (2, 5, 0), (1, 7, 0), (0, 4, 0)');
+		$g->sql('a', "$rewrite; INSERT INTO t VALUES (3, 3, 0)");
+		applied($g, 'b', 'a');
+		$g->sql('b', 'UPDATE t SET u = 1 WHERE id = 1');
+		$g->sql('a', 'INSERT INTO t VALUES (2, 1, 0), (4, 4, 0); DELETE FROM t WHERE id = 3');
+		$g->eventually('b', $rows, '2 4') or die 'rows 0 and 1 are not displaced';
+
+		# The open transaction keeps the turn, whose end would be a further transaction.
+		my $session = $g->node('a')->background_psql('postgres');
+		$session->query_safe("$rewrite; BEGIN; CREATE TABLE u ()");
+		applied($g, 'b', 'a');
+		$g->sql('b', 'DELETE FROM t WHERE id = 4');
+		$g->eventually('b', 'SELECT count(*) FROM t WHERE id = 0', 1) or die 'b does not judge its displaced rows';
+		$session->quit;
+		$g->sql('a', 'SELECT replp2p.resume_apply()');
+		$g->sync;
+		is($g->sql($_, $rows), '0 2', "the later row stays on $_") foreach $g->names;
 	});
 
 done_testing();

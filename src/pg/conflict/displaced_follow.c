@@ -351,6 +351,7 @@ walk_continue(Walk *walk)
 		transaction_end(&txn);
 		return false;
 	}
+	rp_keyindex_rewrites_load();
 	owner_become(open);
 	do
 	{
@@ -474,6 +475,7 @@ row_return(Walk *walk)
 	if (open == NULL)
 		ereport(ERROR, errcode(ERRCODE_UNDEFINED_TABLE),
 				errmsg("table with displaced rows was dropped concurrently"));
+	rp_keyindex_rewrites_load();
 	owner_become(open);
 	image_decode(open, row, open->store);
 	if (row_is_superseded(&txn, open))

@@ -45,6 +45,7 @@
 #include "support/error_text.h"
 #include "support/monotonic.h"
 #include "support/time_limit.h"
+#include "versions/key_index.h"
 #include "wal/barrier.h"
 
 #define RETRY_FIRST_MS 100
@@ -150,6 +151,7 @@ key_follow(RpApplyTransaction *txn, Oid relid, RpKeyHash hash)
 	open = rp_displaced_open(relid);
 	if (open == NULL)
 		return; /* the table was dropped, or has no replica identity any more */
+	rp_keyindex_rewrites_load();
 	t.open = open;
 	t.handlers = rp_handlers_of(relid);
 	rp_owner_begin(open->map->role, &before);

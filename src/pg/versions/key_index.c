@@ -460,6 +460,8 @@ typedef struct Rewrite
 	TransactionId xid;
 } Rewrite;
 
+void (*rp_keyindex_rewrites_load)(void) = NULL;
+
 static Rewrite *rewrites = NULL;
 static size_t nrewrites = 0;
 static size_t max_rewrites = 0;

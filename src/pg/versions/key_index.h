@@ -59,6 +59,12 @@ void rp_keyindex_rewrite_note(Oid table, TransactionId xid);
 void rp_keyindex_rewrites_forget(void);
 /* Return whether rp_keyindex_rewrite_note() has noted that table was rewritten under xid. */
 bool rp_keyindex_is_rewritten(Oid table, TransactionId xid);
+/*
+ * rp_translate_versions(), for the folders below it; set when the library is loaded. Call it after
+ * locking a table, and before reading the version of one of its rows. Otherwise each row of a table
+ * that was just rewritten would seem older than everything.
+ */
+extern void (*rp_keyindex_rewrites_load)(void);
 
 /*
  * Add one change from a log (versions/log_pass.h) to the key index. Deletes, truncates and updates

@@ -152,6 +152,7 @@ void
 rp_translate_install(void)
 {
 	rp_pass_translate = translation_make;
+	rp_keyindex_rewrites_load = rp_translate_versions;
 }
 
 /* Return whether the key index must have the versions of the table's rows. */

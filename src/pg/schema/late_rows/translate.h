@@ -13,7 +13,7 @@
 #include "node/slot_version.h"
 #include "rows/relation.h"
 
-/* Let passes over the change logs translate their tables. Called when the library is loaded. */
+/* Set the callbacks by which lower folders use this file. Called when the library is loaded. */
 void rp_translate_install(void);
 
 /*
