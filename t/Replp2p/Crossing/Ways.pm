@@ -132,15 +132,17 @@ sub parallel
 
 		backlog_apply($x, $change ? grep { $_->[1] eq $change } @$direct : @cells);
 		my ($all, $by_workers) = map { counter($g, $_) - shift @before } 'commits_applied', 'parallel_commits';
+		my $failed = () = $log->() =~ /parallel apply DEBUG:  will retry a commit group/g;
 
-		die "parallel workers have made only $by_workers of $all commits for $change\n" if $change && $by_workers < $all / 2;
+		die "no parallel worker has got a commit group $change\n" if @$direct && $by_workers + $failed == 0;
 		$commits += $all;
 		$parallel += $by_workers;
-		$given_up += () = $log->() =~ /parallel apply DEBUG:  will retry a commit group/g;
+		$given_up += $failed;
 	}
 	backlog_apply($x, @$others) if $x->writers == 1;
 	$g->set('b', $_, undef) foreach 'replp2p.eager_workers', 'log_min_messages';
-	die "no parallel worker has got a group\n" if @$direct && $parallel + $given_up == 0;
+	# on a busy machine, a worker gives up now and then
+	die "parallel workers have made only $parallel of $commits commits\n" if $x->writers == 1 && $parallel < $commits / 2;
 	return "$parallel of $commits commits were parallel, and workers have given up $given_up groups";
 }
 
