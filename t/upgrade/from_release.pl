@@ -57,7 +57,8 @@ sub return_to_release
 		$g->sql($name, "COMMENT ON TABLE t IS '$name has the turn'");
 	}
 	is(scalar @files, $has_leader ? 2 : 1, "the release has left the votes of $name");
-	ok($g->wait_until(sub { slurp_file($_) =~ /P2PVOTES.{32}\z/s }), "$name has written its " . basename($_)) foreach @files;
+	ok($g->wait_until(sub { slurp_file($_) =~ /P2PVOTES.{32}\z/s }), "$name has written its " . basename($_))
+	  foreach grep { !$has_leader || /terms$/ } @files;    # a leader needs no votes for the turn
 	foreach my $install_path ($release, undef)
 	{
 		$g->install($name, $install_path);
