@@ -468,10 +468,11 @@ sub repair
 	my @stores = map { $_->stores } tables_of(@cells);
 	my $for_all = sub { join '', map { sprintf("SELECT $_[0];\n", $_) } @stores };
 	my @placed = grep { $_->has('placed') } tables_of(@cells);
+	my $list = join ',', map { $_->stores } @placed;
 
 	# a placed table cannot be excluded, so it is placed again before the repair
 	$g->sql('a', join '', map { "SELECT replp2p.set_placement('$_');\n" } map { $_->stores } @placed);
-	$x->await('the end of the placements', sub { !$g->sql('a', 'SELECT count(*) FROM replp2p.placements') });
+	$x->await('the end of the placements', sub { !$g->sql('a', "SELECT count(*) FROM replp2p.placements WHERE relation = ANY ('{$list}'::regclass[])") });
 	$x->settle;
 	$g->sql($_, $for_all->(q{replp2p.exclude_table('%s')})) foreach 'a', 'b';
 	$x->write(\@cells);
