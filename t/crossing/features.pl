@@ -7,6 +7,7 @@
 #   RP_SEED      repeats the random choices
 #   RP_TABLES    only so many tables, chosen at random
 #   RP_SECONDS   takes the ways in random order, and begins none after this time
+#   RP_NARROW    for how many seconds to search for the table and the change that have caused a crash
 #   TABLE, CHANGE, WAY, WRITERS
 #                only these, with commas: TABLE=range+counter,toast CHANGE=update WAY=parallel WRITERS=1
 use strict;

@@ -19,7 +19,7 @@ rp_apply_report_active(bool is_active)
 	BackendState state = is_active ? STATE_RUNNING : STATE_IDLE;
 
 	if (MyBEEntry->st_state != state)
-		pgstat_report_activity(state, NULL);
+		pgstat_report_activity(state, ""); /* with NULL, query_start would never change */
 }
 
 #endif /* RP_APPLY_ACTIVITY_H */
