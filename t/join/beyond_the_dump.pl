@@ -82,6 +82,7 @@ like(eval { $g->join('c', 'b') } // $@, qr/table "public.plain" has rows/, 'a jo
 $g->ddl_alone('c', 'DROP EXTENSION with_members');
 like(eval { $g->ready('c') } // $@, qr/who_else/, 'a join does not make a function SECURITY DEFINER again');
 $g->sql('c', 'SELECT replp2p.leave_group(force => true)');
+$g->eventually('c', 'SELECT count(*) = 0 FROM replp2p.local_node') or die;
 $g->sql('b', q{SELECT replp2p.evict_node('c')});
 $g->sql('c', 'CREATE EXTENSION with_members; ALTER FUNCTION who_else SECURITY INVOKER');
 $g->join('c', 'b');
