@@ -52,6 +52,19 @@ cases([qw(a b)], { schema => $DRAWN },
 		is($g->sql($_, 'SELECT relation FROM replp2p.sequences WHERE NOT divided'), '', "all are divided on $_") foreach $g->names;
 	},
 
+	'A sequence is not read while a transaction replaces its file, and the view does not wait' => sub {
+		my ($g) = @_;
+		my $last = q{SET lock_timeout = 1; SELECT last_value FROM replp2p.sequences WHERE relation = 'altered'::regclass};
+
+		$g->sql('a', q{CREATE SEQUENCE altered; SELECT nextval('altered')});
+		my $migration = $g->node('a')->background_psql('postgres');
+		$migration->query_safe('BEGIN; ALTER SEQUENCE altered CACHE 2');
+		is($g->sql('a', $last), '', 'the view has no value meanwhile');
+		$migration->query_safe('ROLLBACK');
+		$migration->quit;
+		ok($g->eventually('a', $last =~ s/last_value/last_value IS NOT NULL/r), 'but afterwards');
+	},
+
 	'An added column numbers the rows from 1, and concurrent rows get other values' => sub {
 		my ($g) = @_;
 

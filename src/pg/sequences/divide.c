@@ -134,7 +134,7 @@ page_state(Page page)
 void
 rp_sequence_state(Oid relation, int64 *last, bool *called)
 {
-	Relation rel = relation_open(relation, AccessShareLock);
+	Relation rel = relation_open(relation, RP_SEQUENCE_READ_LOCK);
 	Buffer buffer;
 
 	if (rel->rd_rel->relkind != RELKIND_SEQUENCE)
@@ -145,7 +145,7 @@ rp_sequence_state(Oid relation, int64 *last, bool *called)
 	*last = page_state(BufferGetPage(buffer))->last_value;
 	*called = page_state(BufferGetPage(buffer))->is_called;
 	UnlockReleaseBuffer(buffer);
-	relation_close(rel, AccessShareLock);
+	relation_close(rel, RP_SEQUENCE_READ_LOCK);
 }
 
 int32

@@ -40,6 +40,12 @@ bool rp_sequence_is_of_node(Oid relation);
 bool rp_sequence_awaits_division(Oid relation, P2pSequence *sequence);
 
 /*
+ * The lock for reading the state of a sequence. A weaker one would not exclude ALTER SEQUENCE,
+ * whose commit removes the file that is being read.
+ */
+#define RP_SEQUENCE_READ_LOCK RowExclusiveLock
+
+/*
  * Set *last and *called to the last_value and is_called of a sequence. The sequence is read by its
  * OID, since a view could have taken its name.
  */

@@ -202,13 +202,13 @@ rp_marks_publish(uint32 number)
 	foreach(cell, sequences)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!ConditionalLockRelationOid(lfirst_oid(cell), AccessShareLock))
+		if (!ConditionalLockRelationOid(lfirst_oid(cell), RP_SEQUENCE_READ_LOCK))
 		{
 			complete = false;
 			continue;
 		}
 		mark_renew(lfirst_oid(cell), (int32) number);
-		UnlockRelationOid(lfirst_oid(cell), AccessShareLock);
+		UnlockRelationOid(lfirst_oid(cell), RP_SEQUENCE_READ_LOCK);
 	}
 	rp_catalog_close(&catalog);
 	return complete;
@@ -225,12 +225,12 @@ rp_last_positions_publish(void)
 		Oid relation = lfirst_oid(cell);
 
 		CHECK_FOR_INTERRUPTS();
-		if (!ConditionalLockRelationOid(relation, AccessShareLock))
+		if (!ConditionalLockRelationOid(relation, RP_SEQUENCE_READ_LOCK))
 			continue;
 		if (rp_sequence_read(relation, &sequence) && rp_sequence_is_divided(relation) &&
 			rp_sequence_position(relation, &sequence) != sequence.start)
 			rp_mark_send(relation, LAST_POSITION, rp_sequence_position(relation, &sequence));
-		UnlockRelationOid(relation, AccessShareLock);
+		UnlockRelationOid(relation, RP_SEQUENCE_READ_LOCK);
 	}
 }
 

@@ -18,6 +18,7 @@
 #include "catalog/pg_authid.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "storage/lmgr.h"
 #include "utils/acl.h"
 
 #include "query/catalog.h"
@@ -83,13 +84,18 @@ rp_get_sequences(PG_FUNCTION_ARGS)
 		Oid relation = DatumGetObjectId(rp_column(i, 1));
 		P2pSequence sequence;
 		P2pSequence limits;
-		int64 last;
-		bool called;
+		int64 last = 0;
+		bool called = false;
 
 		if (!rp_sequence_read(relation, &sequence) || !may_see(relation, caller))
 			continue;
-		/* unlike pg_sequence_last_value(), this keeps no lock for which an admission would wait */
-		rp_sequence_state(relation, &last, &called);
+		/* health() must not wait for a migration, and an admission must not wait for this lock */
+		if (ConditionalLockRelationOid(relation, RP_SEQUENCE_READ_LOCK))
+		{
+			if (rp_sequence_read(relation, &sequence)) /* it may have been dropped just now */
+				rp_sequence_state(relation, &last, &called);
+			UnlockRelationOid(relation, RP_SEQUENCE_READ_LOCK);
+		}
 		limits = usable_limits(&sequence);
 		rp_row_oid(&row, relation);
 
