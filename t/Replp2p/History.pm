@@ -20,6 +20,9 @@ my $NO_TRANSACTION = qr/^--.*\b(?:(?:no|disable)[ _-]?transaction|transaction:fa
 my $COMMENT = qr{--[^\n]*|(?<block>/\*(?:[^/*]++|(?&block)|(?!\*/).)*+\*/)}s;
 my $QUOTED = qr/[Ee]'(?:[^'\\]++|\\.|'')*+'|'[^']*'|"[^"]*"|(?<tag>\$(?:[^\W\d]\w*)?\$).*?\k<tag>/s;
 
+my $WRITE = qr/INSERT\s+INTO|UPDATE|DELETE\s+FROM|MERGE\s+INTO|COPY|LOCK|FOR\s+(?:KEY\s+)?SHARE/i;
+my $SCHEMA_CHANGE = qr/CREATE(?!\s+TEMP)|ALTER|DROP(?<!COMMIT DROP)|COMMENT\s+ON|GRANT|REVOKE/i;
+
 # Return the migrations in their order: { name, steps => [{ statements, is_block }] }. A statement is { sql, place }.
 sub migrations
 {
@@ -29,6 +32,17 @@ sub migrations
 	find({ no_chdir => 1, wanted => sub { push @names, substr($_, length "$folder/") if -f && /\.sql(?:\.postgres)?$/ } }, $folder);
 	return map { { name => $_, steps => [ _steps($_, slurp_file("$folder/$_")) ] } }
 	  sort { _sort_key($a) cmp _sort_key($b) } grep { !/$NO_MIGRATION/ } @names;
+}
+
+# Return whether a migration writes or locks rows before its first schema change, if it has one. The
+# text decides, with that of DO blocks. A write by a function is not seen.
+sub writes_first
+{
+	my ($migration) = @_;
+	my $text = join "\n", map { $_->{sql} } map { @{ $_->{statements} } } @{ $migration->{steps} };
+
+	$text =~ s/$COMMENT|'[^']*'|"[^"]*"/ /g;
+	return $text =~ /\b(?:($WRITE)|$SCHEMA_CHANGE)\b/ && defined $1;
 }
 
 sub _sort_key

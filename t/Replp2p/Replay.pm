@@ -1,8 +1,8 @@
 # Replp2p::Replay: runs an application's migrations on a group and on a plain server, and compares them.
 #
 # Each step of a migration (History.pm) runs on node a, and then on the plain server. Before and during a
-# migration, node b writes invented rows into the tables that it names (t/replay/writer.sql). After 40001,
-# a step is repeated, three times at most. If it fails on a, the plain server shows why:
+# migration, node b inserts, updates and deletes invented rows in the tables that it names
+# (t/replay/writer.sql). If a step fails on a, the plain server shows why:
 #
 #   it cannot run in a transaction block   its statements run one by one
 #   the plain server refuses it, too       the statement is left out, and the replay is incomplete
@@ -10,6 +10,15 @@
 #                                          without the writer
 #   otherwise                              the replay has failed. It goes on in the same way, if necessary
 #                                          without the statement, to find the other refusals
+#
+# These are failures, too: 40001, a constraint that late rows leave NOT VALID, and a lost value. They are
+# only listed as exceptions if the migration writes or locks rows before its first schema change.
+#
+# To find lost values, the plain server gets the rows that b had before a step. It runs the step and the
+# very statements of the writer, and rolls back. Nobody knows which writes came before the step, so it
+# tries each possible order. A value is lost if the group has an empty field that no order leaves empty.
+# Values are not compared, so ids and times may differ. A row is compared only if the step keeps its
+# primary key and the name of its table.
 #
 # At the end, node c joins. All nodes must have the same rows, and the schema of the plain server. The
 # plain server lacks the invented rows, and has other times and ids. So its rows are only counted.
@@ -23,10 +32,11 @@ use PostgreSQL::Test::Utils qw(slurp_file);
 use Replp2p;
 use Replp2p::History;
 
-my $MAX_REPEATS = 3;
 my $MAX_LEFT_OUT = 50;
 my $MAX_ATTEMPTS = 8;    # of apply, before a change counts as stuck
 my $STATEMENT_TIMEOUT_S = 30;    # with invented rows, a loop in a migration may never end
+my $VALIDATION_TIMEOUT_S = 40;    # a node tries every 10 s to validate a relaxed constraint
+my $KEEPS_VALUES = qr/^(?:CREATE|DROP|COMMENT|GRANT|REVOKE|SET)\b/i;
 my $NEEDS_NO_BLOCK = qr/^(?:25001|2D000|55P04|55006)/;
 my $BAD_ROWS = qr/^2[123]|^55000.*displaced rows/;    # also duplicates that have arrived late
 my $ADVICE = qr/^WARNING on \w: (?:tables: tables that are not replicated|sequences:)/;    # about the application
@@ -37,7 +47,7 @@ my $TABLES = q{FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oi
 sub run
 {
 	my ($class, $folder, $report) = @_;
-	my $self = bless { report => $report, map { $_ => 0 } qw(failures left_out repeats resets) }, $class;
+	my $self = bless { report => $report, exceptions => [], map { $_ => 0 } qw(failures left_out resets compared uncompared) }, $class;
 	my @migrations = Replp2p::History::migrations($folder) or die "there are no SQL files\n";
 	my $statements = sum0(map { scalar @{ $_->{statements} } } map { @{ $_->{steps} } } @migrations);
 	local $Replp2p::DB = 'app';
@@ -52,8 +62,12 @@ sub run
 	} or $self->_fail("stopped at $self->{place}", $@);
 
 	my $result = $self->{failures} ? 'FAILED' : $self->{left_out} ? 'INCOMPLETE' : 'PASSED';
-	$self->_say("$result: $self->{failures} failures, $self->{left_out} statements left out, "
-		  . "$self->{repeats} repeats after 40001, $self->{resets} repeats without the invented rows");
+	my @exceptions = uniq @{ $self->{exceptions} };
+
+	$self->_say("the values of $self->{compared} steps were compared; the plain server could not repeat $self->{uncompared} more with the same writes");
+	$self->_say('exceptions, which write or lock rows before their first schema change:', @exceptions) if @exceptions;
+	$self->_say("$result: $self->{failures} failures, " . @exceptions . " exceptions, $self->{left_out} statements left out, "
+		  . "$self->{resets} repeats without the invented rows");
 	return $result;
 }
 
@@ -69,6 +83,16 @@ sub _fail
 
 	$self->{failures}++;
 	$self->_say("not ok - $line", @details);
+}
+
+# Report harm that the writer has done to the current migration.
+sub _fail_unless_exception
+{
+	my ($self, $line, @details) = @_;
+
+	return $self->_fail($line, @details) unless $self->{writes_first};
+	push @{ $self->{exceptions} }, $self->{place};
+	$self->_say("exception - $line", @details);
 }
 
 # Report a claim, which holds if nothing was found.
@@ -187,19 +211,26 @@ sub _migrate
 	return if $self->{left_out} >= $MAX_LEFT_OUT;
 	Replp2p::time_limit_start();
 	$self->{place} = $migration->{name};
+	$self->{writes_first} = Replp2p::History::writes_first($migration);
 	$self->{names} = "'{" . join(',', @words) . "}'";
 	$self->_writer_run("CALL pg_temp.fill($self->{names})");
 	$self->_step_run($_) foreach @{ $migration->{steps} };
-	$self->_sync;
 	$self->_say("too many statements are left out: the history ends with $self->{place}") if $self->{left_out} >= $MAX_LEFT_OUT;
 }
 
 sub _step_run
 {
 	my ($self, $step) = @_;
-	my $error = $self->_with_writer($self->{names}, sub { $self->_on_group($step) });
+	my $rows = (grep { $_->{sql} !~ $KEEPS_VALUES } @{ $step->{statements} }) && _rows_dump($self->{group}->node('b'));
+	my $writes_before = $self->_writer_run('SELECT coalesce(max(n), 0) FROM pg_temp.written');
+	my $error = $self->_with_writer($self->{names}, sub { _execute($self->{on_group}, $step) });
 
-	if ($error)
+	$self->_sync;
+	if (!$error)
+	{
+		$self->_values_compare($step, $rows, $writes_before) if $rows;
+	}
+	else
 	{
 		my $plain = _trial($self->{on_plain}, $step);
 
@@ -214,6 +245,7 @@ sub _step_run
 	}
 	$error = _execute($self->{on_plain}, $step);
 	$self->_fail(_described('only the plain server refuses', $error)) if $error;
+	$self->_constraints_check($step);
 }
 
 # If the commit has failed, nothing of the step runs.
@@ -232,20 +264,6 @@ sub _described
 	return ("$what $error->{statement}{place}", $error->{statement}{sql} =~ s/\s+/ /gr, $error->{text});
 }
 
-sub _on_group
-{
-	my ($self, $step) = @_;
-
-	for (my $repeats = 0;; $repeats++)
-	{
-		my $error = _execute($self->{on_group}, $step);
-
-		return $error if !$error || $error->{text} !~ /^40001/ || $repeats == $MAX_REPEATS;
-		$self->{repeats}++;
-		sleep $repeats;    # a client backs off
-	}
-}
-
 # Run a step, roll it back, and return its error. A single statement is tried without CONCURRENTLY.
 sub _trial
 {
@@ -262,12 +280,14 @@ sub _repeat_with_plain_rows
 {
 	my ($self, $step, $error) = @_;
 	my $is_excused = $error->{text} =~ $BAD_ROWS || $self->_plain_fails_with_rows($step, $error);
+	my $fail = $error->{text} =~ /^40001/ ? \&_fail_unless_exception : \&_fail;
 
-	$self->_fail(_described('the group refuses', $error)) unless $is_excused;
+	$self->$fail(_described('the group refuses', $error)) unless $is_excused;
 	$self->_rows_reset;
 	$self->{resets}++;
 
-	my $again = $self->_on_group($step);
+	my $again = _execute($self->{on_group}, $step);
+	$self->_sync;
 	$self->_fail(_described('the group refuses', $again)) if $again && ($is_excused || $again->{statement} != $error->{statement});
 	$self->_say("invented rows do not suit $error->{statement}{place}: " . $error->{text} =~ s/\n.*//sr) if $is_excused && !$again;
 	return $again;
@@ -277,19 +297,35 @@ sub _repeat_with_plain_rows
 sub _plain_fails_with_rows
 {
 	my ($self, $step, $error) = @_;
-	my $session = _session($self->{plain}, 'postgres');
-	my $path = $self->{on_plain}->run(q{SELECT quote_literal(current_setting('search_path'))});
+	my $plain = _trial($self->_plain_with(_rows_dump($self->{group}->node('a'))), $step);
 
-	$session->run("\\set ON_ERROR_STOP 0\n\\set ON_ERROR_ROLLBACK 1\n\\set VERBOSITY verbose\nBEGIN;" . _rows_script($self->{group}->node('a'))
-		  . "RESET ALL; SET SESSION AUTHORIZATION app; SELECT set_config('search_path', $path, true)");
-	$session->messages;
-
-	my $plain = _trial($session, $step);
 	return $plain && $plain->{statement} == $error->{statement} && substr($plain->{text}, 0, 5) eq substr($error->{text}, 0, 5);
 }
 
+# Return a session of the plain server, in a transaction that has loaded a dump. After a restart of a
+# sequence, the rollback also undoes setval() and nextval().
+sub _plain_with
+{
+	my ($self, $rows) = @_;
+	my $session = _session($self->{plain}, 'postgres');
+	my $path = $self->{on_plain}->run(q{SELECT quote_literal(current_setting('search_path'))});
+
+	$session->run(slurp_file('t/replay/writer.sql') . <<"SQL");
+\\set ON_ERROR_STOP 0
+\\set ON_ERROR_ROLLBACK 1
+\\set VERBOSITY verbose
+BEGIN;
+SELECT format('ALTER SEQUENCE %s RESTART', seqrelid::regclass) FROM pg_sequence JOIN pg_class ON oid = seqrelid WHERE relpersistence <> 't' \\gexec
+$rows
+RESET ALL; SET SESSION AUTHORIZATION app; SELECT set_config('search_path', $path, true);
+\\set ON_ERROR_ROLLBACK 0
+SQL
+	$session->messages;
+	return $session;
+}
+
 # Return a script that replaces all rows by those of a server, without triggers.
-sub _rows_script
+sub _rows_dump
 {
 	my ($from) = @_;
 	my ($rows, $errors) = ('', '');
@@ -297,8 +333,7 @@ sub _rows_script
 	IPC::Run::run([ 'pg_dump', '--data-only', '--no-unlogged-table-data', '-N', 'replp2p', '-e', 'plpgsql', $from->connstr('app') ],
 		'>', \$rows, '2>', \$errors) or die $errors;
 	return "SET session_replication_role = replica;\n"
-	  . "SELECT 'TRUNCATE ' || string_agg(oid::regclass::text, ', ') || ' CASCADE' $TABLES \\gexec\n"
-	  . $rows =~ s/^SELECT pg_catalog\.setval\(.*//mgr;
+	  . "SELECT 'TRUNCATE ' || string_agg(oid::regclass::text, ', ') || ' CASCADE' $TABLES \\gexec\n$rows";
 }
 
 # Give the group the rows of the plain server, and drop what a failed CREATE INDEX CONCURRENTLY has left.
@@ -309,8 +344,86 @@ sub _rows_reset
 
 	$self->_sync;
 	$g->sql('a', q{SELECT 'DROP INDEX ' || oid::regclass FROM pg_index JOIN pg_class ON oid = indexrelid WHERE NOT indisvalid AND relkind = 'i' \gexec});
-	$g->sql('a', 'BEGIN;' . _rows_script($self->{plain}) . 'COMMIT');
+	$g->sql('a', 'BEGIN;' . _rows_dump($self->{plain}) =~ s/^SELECT pg_catalog\.setval\(.*//mgr . 'COMMIT');
 	$self->_sync;
+}
+
+#
+# What the writer has done to a step.
+#
+
+# Report the values that only the group has lost. The plain server has not run the step yet.
+# rows: those of b before the step. writes_before: the number of the last write before the step.
+sub _values_compare
+{
+	my ($self, $step, $rows, $writes_before) = @_;
+	my @lost = split /\n/, $self->_writer_run(qq{SELECT "row", name FROM pg_temp.fields($self->{names}) WHERE is_empty});
+
+	return if !@lost;
+
+	# ADD COLUMN locks its table, so a write that has not met the new column is certainly before the step
+	my @writes = map { { is_early => scalar(/^t/), sql => substr($_, 2) } } split /\n/, $self->_writer_run(<<"SQL");
+SELECT coalesce(columns_ever < relnatts, false), format('CALL pg_temp.repeat(%s);', replace('E' || ltrim(quote_literal(statement), 'E'), E'\\n', '\\n'))
+FROM pg_temp.written LEFT JOIN pg_class ON oid = relation WHERE n > $writes_before ORDER BY n
+SQL
+	my $session = $self->_plain_with($rows);
+	my ($was_repeated, @later);
+
+	while (@lost)
+	{
+		if (my $filled = $self->_filled_on_plain($session, \@writes, $step, \@later))
+		{
+			$was_repeated = 1;
+			@lost = grep { $filled->{$_} } @lost;
+		}
+		my ($last) = grep { !$writes[$_]{is_early} } reverse 0 .. $#writes or last;
+		unshift @later, splice(@writes, $last, 1);
+	}
+	$session->run('ROLLBACK');
+	$self->{ $was_repeated ? 'compared' : 'uncompared' }++;
+	return if !$was_repeated || !@lost;
+	$self->_fail_unless_exception('only the group has lost ' . @lost . " values in $step->{statements}[0]{place}", grep { defined } (sort @lost)[ 0 .. 9 ]);
+}
+
+# Run writes, a step, and more writes, and undo all. Return the set of fields that are not empty in the
+# end, of the rows that were there before the step. Return undef if the step fails.
+sub _filled_on_plain
+{
+	my ($self, $session, $before, $step, $after) = @_;
+	my @scripts = map { join "\n;\n", map { $_->{sql} } @$_ } $before, $step->{statements}, $after;
+	my $output = $session->run(<<"SQL");
+SAVEPOINT attempt;
+\\o /dev/null
+SET CONSTRAINTS ALL IMMEDIATE;
+$scripts[0]
+SET CONSTRAINTS ALL DEFERRED;
+CREATE TEMP TABLE rows_before AS SELECT DISTINCT "row" FROM pg_temp.fields($self->{names});
+$scripts[1]
+;
+$scripts[2]
+\\o
+SELECT "row", name FROM pg_temp.fields($self->{names}) JOIN pg_temp.rows_before USING ("row") WHERE NOT is_empty;
+ROLLBACK TO attempt;
+SQL
+	my $messages = $session->messages;
+
+	defined $output or die "the session of the plain server has ended: $messages\n";
+	return $messages =~ /^psql:\S+ ERROR:/m ? undef : { map { $_ => 1 } split /\n/, $output };
+}
+
+# Report the constraints that late rows violate. As an operator would, remove these rows.
+sub _constraints_check
+{
+	my ($self, $step) = @_;
+	my $find = sub {
+		$self->{group}->sql($_[0], q{SELECT relation || '.' || conname FROM replp2p.relaxed_constraints
+			JOIN pg_constraint ON (conrelid, conname) = (relation, constraint_name) WHERE NOT convalidated});
+	};
+	my @relaxed = $self->_lasting($find, $VALIDATION_TIMEOUT_S) or return;
+
+	$self->_fail_unless_exception("$step->{statements}[0]{place} leaves constraints NOT VALID", uniq map { split /\n/ } @relaxed);
+	$self->_rows_reset;
+	$self->_lasting($find) and die "the constraints stay NOT VALID without the invented rows\n";
 }
 
 #
@@ -338,18 +451,20 @@ sub _compare
 {
 	my ($self) = @_;
 	my $g = $self->{group};
-	my $relaxed = 'SELECT relation FROM replp2p.relaxed_constraints UNION SELECT relation FROM replp2p.displaced';
+	my $displaced = 'SELECT DISTINCT relation FROM replp2p.displaced';
+	my $relaxed = q{SELECT relation || '.' || constraint_name FROM replp2p.relaxed_constraints};
 
 	$self->{place} = 'the comparison';
 	$self->_nodes_compare;
 	$self->_counts_compare;
+	$self->_check('no constraint is left NOT VALID', $self->_lasting(sub { $g->sql($_[0], $relaxed) }));
 
-	# Late rows can violate a new constraint. As an operator would, remove them.
-	if (my @tables = uniq map { split /\n/ } $g->sql_all($relaxed))
+	# A row of b can have the same unique value as one of a migration. As an operator would, remove it.
+	if (my @tables = uniq map { split /\n/ } $g->sql_all($displaced))
 	{
-		$self->_say("late rows violate constraints of @tables: removing the invented rows");
+		$self->_say("there are displaced rows of @tables: removing the invented rows");
 		$self->_rows_reset;
-		$self->_check('all constraints are valid again', $self->_lasting(sub { $g->sql($_[0], $relaxed) }));
+		$self->_check('no row is displaced any more', $self->_lasting(sub { $g->sql($_[0], $displaced) }));
 		$self->_nodes_compare;
 	}
 	$self->_schemas_compare;
@@ -360,9 +475,9 @@ sub _compare
 # Wait until a function finds nothing on any node. Return what it finds after a timeout.
 sub _lasting
 {
-	my ($self, $find) = @_;
+	my ($self, $find, $timeout_s) = @_;
 	my @found;
-	local $PostgreSQL::Test::Utils::timeout_default = $PostgreSQL::Test::Utils::timeout_default / 2;
+	local $PostgreSQL::Test::Utils::timeout_default = $timeout_s // $PostgreSQL::Test::Utils::timeout_default / 2;
 
 	$self->{group}->wait_until(sub { !(@found = grep { $_ ne '' } map { $find->($_) } $self->{group}->names) });
 	return @found;
