@@ -39,8 +39,8 @@ my @MEASURES = (
 	[ latency => 1, \&Bench::Measures::latency ],
 	[ memory => 0, \&Bench::Measures::memory ]);
 my @ALL = ((map { $_->[0] } @MEASURES), @Bench::KeepUp::NAMES, 'far', 'synchronous', 'synchronous_far', 'quorum',
-	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'flow', 'large',
-	'real_schema');
+	'join', 'donors', 'multi', 'same_rows', 'differences', 'restored', 'further_node', 'placement', 'schema', 'schema_far', 'flow',
+	'large', 'real_schema');
 
 my %option = (
 	systems => 'native,pglogical,replp2p', peers => '1,2,4,8', measures => join(',', @ALL));
@@ -268,11 +268,11 @@ sub group_of_four
 	return $group;
 }
 
-# Two nodes, and a plain server.
+# Add a plain server to a group.
 sub group_and_plain
 {
-	my ($system) = @_;
-	my $group = group_one_way($system, 1);
+	my ($group) = @_;
+	my $system = $group->{system};
 
 	$group->{plain} = cluster_make($system, 'plain', preload => $none->preload, conf => $none->conf);
 	$group->{plain}->start;
@@ -453,9 +453,10 @@ sub round_run
 	{
 		turn($system, 3, $round, \&group_of_four, [ placement => \&Bench::Placement::measure ]);
 	}
-	foreach my $system ($wanted{schema} ? grep { $_->can('changes_schemas') } @order : ())
+	foreach my $system (grep { $_->can('changes_schemas') } @order)
 	{
-		turn($system, 1, $round, \&group_and_plain, [ schema => \&Bench::Schema::measure ]);
+		turn($system, 1, $round, sub { group_and_plain(group_one_way(@_)) }, [ schema => \&Bench::Schema::measure ]) if $wanted{schema};
+		turn($system, 1, $round, sub { group_and_plain(group_far(@_)) }, [ schema_far => \&Bench::Schema::far ]) if $wanted{schema_far};
 	}
 	foreach my $system ($wanted{flow} ? grep { $_->name eq 'replp2p' } @order : ())
 	{

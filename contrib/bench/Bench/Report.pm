@@ -123,7 +123,8 @@ our @SECTIONS = (
 		'flow on, greatest lag by max_lag', 'flow on, origin by receiver' ],
 	[ 'A node of an idle group', map { my $what = $_; map { "$_ nodes, $what" } 3, 6, 12, 25 }
 			'sessions', 'private memory', 'idle cpu', 'idle wire' ],
-	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables' ],
+	[ 'Schema changes', 'schema, 900 small changes', 'schema, 900 temporary tables',
+		map { "schema, dump of 500 tables$_" } '', ', asleep', ', waits' ],
 	[ 'All of three nodes write', 'multi-master', 'multi-master throughput', 'multi-master lag at end',
 		'multi-master cpu', 'same rows', map { "same rows $_" } 'throughput', 'lag at end', 'cpu', 'that differ' ]);
 
