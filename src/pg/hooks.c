@@ -81,6 +81,7 @@
 #include "schema/send/publish.h"
 #include "schema/send/query_watch.h"
 #include "schema/send/raises.h"
+#include "schema/send/undeclared.h"
 #include "schema/touched.h"
 #include "schema/turn/turn_log.h"
 #include "schema/turn/lock.h"
@@ -145,7 +146,7 @@ static struct
  */
 
 #define MAX_STEPS_IN_PLACE 4
-#define COMMON_STEPS 9
+#define COMMON_STEPS 10
 #define MAX_STEPS (COMMON_STEPS + 3 * MAX_STEPS_IN_PLACE)
 
 /* The steps that only one type of statement has. Each list begins with its outermost step. */
@@ -311,6 +312,7 @@ steps_list(const Node *statement, RpUtilityStep steps[MAX_STEPS])
 	/* acts only in workers, around the script of an extension and for each command in it */
 	*next++ = rp_script_settings_utility;
 	next = steps_append(next, own->inner);
+	*next++ = rp_undeclared_utility;
 	*next++ = utility_execute;
 	Assert(next - steps <= MAX_STEPS);
 }
@@ -647,6 +649,9 @@ object_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 		return;
 	if (access == OAT_FUNCTION_EXECUTE)
 		creates_only_temporary = false;
+	/* also in a command for temporary relations: the hook of another extension can create more */
+	if (access == OAT_POST_CREATE && class_id == RelationRelationId && sub_id == 0)
+		rp_undeclared_created(object_id);
 	if (access_is_harmless(access, class_id, object_id))
 		return;
 	rp_fast_path_leave();
@@ -659,7 +664,8 @@ needs_fmgr(Oid function)
 {
 	return (previous.needs_fmgr != NULL && previous.needs_fmgr(function)) ||
 		   rp_join_conditions_need_hook(function) || rp_function_needs_hook(function) ||
-		   rp_calls_forbid_inlining(function) || rp_publish_forbids_inlining(function);
+		   rp_calls_forbid_inlining(function) || rp_publish_forbids_inlining(function) ||
+		   rp_undeclared_needs_hook(function);
 }
 
 static void
@@ -669,6 +675,7 @@ fmgr_event(FmgrHookEventType event, FmgrInfo *function, Datum *arg)
 		previous.fmgr(event, function, arg);
 	rp_join_conditions_event(event, function);
 	rp_function_event(event, function);
+	rp_undeclared_event(event, function);
 }
 
 /*
@@ -693,7 +700,9 @@ subjects_xact_event(XactEvent event)
 		rp_raises_send(); /* it writes, so it precedes the checks, too */
 		rp_drain_before_commit();
 	}
-	rp_local_objects_xact_event(event); /* it writes, too */
+	/* these write, too */
+	rp_undeclared_xact_event(event);
+	rp_local_objects_xact_event(event);
 	/* the server refuses this only after it has emptied them */
 	if (event == XACT_EVENT_PRE_PREPARE && rp_xact_used_temporary())
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -57,6 +57,14 @@ WITH tables AS (
 	('unlogged', 'Unlogged tables',
 		'Their rows are not replicated.',
 		'Run ALTER TABLE ... SET LOGGED before you create the group, if other nodes need the rows.',
-		ARRAY(SELECT name FROM tables WHERE relpersistence = 'u'))
+		ARRAY(SELECT name FROM tables WHERE relpersistence = 'u')),
+	('timescaledb', 'Extension TimescaleDB',
+		'Hypertables are not replicated, and get no new chunks unless they are excluded.',
+		'Call replp2p.exclude_table() for each hypertable. It then works on its node.',
+		ARRAY(SELECT extname::text FROM pg_extension WHERE extname = 'timescaledb')),
+	('pg_ivm', 'Extension pg_ivm',
+		'Its views miss the changes of other nodes, and become wrong without an error.',
+		'Use materialized views instead. Or call replp2p.exclude_table() for each view, and refresh_immv() before you read it.',
+		ARRAY(SELECT extname::text FROM pg_extension WHERE extname = 'pg_ivm'))
 )
 SELECT check_name, title, ARRAY(SELECT unnest(objects) ORDER BY 1) AS objects, detail, hint, NULL AS commands FROM checks WHERE objects <> '{}'

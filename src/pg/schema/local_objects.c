@@ -5,6 +5,8 @@
  * A full resync of a node must keep these (join/rewind/full_resync.c). The catalogs
  * cannot tell them from objects that a void command has created, or that the group has dropped.
  *
+ * Rows with class 0 are those of send/undeclared.c.
+ *
  * Called by hooks.c and join/worker/join_group.c.
  */
 #include "postgres.h"

@@ -294,6 +294,21 @@ rp_touched_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_
 	}
 }
 
+/*
+ * Return whether an object is a member of an extension. So is the index of an excluded member, or
+ * it would make DROP EXTENSION a command for both replicated and local objects.
+ */
+static bool
+is_of_extension(const ObjectAddress *object)
+{
+	Oid table = object->classId == RelationRelationId ? IndexGetRelation(object->objectId, true)
+													  : InvalidOid;
+
+	if (!OidIsValid(table) || !rp_table_is_excluded(table))
+		table = object->objectId;
+	return OidIsValid(getExtensionOfObject(object->classId, table));
+}
+
 /* Add an object that is created, altered, or about to be dropped. */
 static void
 object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *object, void *arg)
@@ -316,8 +331,7 @@ object_add(RpTouched *touched, ObjectAccessType access, const ObjectAddress *obj
 		 * the objects of an extension are dropped with it, and a table that ALTER TABLE made to
 		 * rewrite one
 		 */
-		if (OidIsValid(getExtensionOfObject(object->classId, object->objectId)) ||
-			is_new(touched, object))
+		if (is_of_extension(object) || is_new(touched, object))
 			return;
 		/* it still exists; afterwards nobody can tell what it was */
 		touched->repeats |=

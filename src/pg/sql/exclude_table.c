@@ -30,6 +30,7 @@
 #include "membership/setup.h"
 #include "node/lifecycle/at_commit.h"
 #include "query/catalog.h"
+#include "schema/send/undeclared.h"
 #include "tables/excluded.h"
 #include "tables/placement_label.h"
 #include "tables/replicated.h"
@@ -64,6 +65,7 @@ exclusion_change(Oid relation, bool exclude)
 	RpArg args[] = {rp_arg_oid(relation)};
 
 	CacheInvalidateRelcacheByRelid(relation);
+	(exclude ? rp_undeclared_exclude : rp_undeclared_include)(relation);
 	if (exclude)
 		/* Catalog tables do not support ON CONFLICT. The table's lock prevents duplicates. */
 		return rp_catalog_run(
@@ -75,8 +77,8 @@ exclusion_change(Oid relation, bool exclude)
 }
 
 /*
- * Exclude or include a table with its partitions. copies: the table will get the rows of another
- * node. Returns whether that changed anything.
+ * Exclude or include a table with its partitions or children. copies: the table will get the rows
+ * of another node. Returns whether that changed anything.
  */
 static bool
 table_change(Oid relation, bool exclude, bool copies)
@@ -90,8 +92,6 @@ table_change(Oid relation, bool exclude, bool copies)
 	LockRelationOid(relation, ShareRowExclusiveLock);
 	table_required(relation); /* repeat the checks under the lock */
 	relations = find_all_inheritors(relation, ShareRowExclusiveLock, NULL);
-	if (get_rel_relkind(relation) != RELKIND_PARTITIONED_TABLE)
-		relations = list_make1_oid(relation);
 
 	rp_catalog_open(&catalog);
 	if (!exclude && rp_catalog_has_row("rejoining"))
@@ -108,12 +108,14 @@ table_change(Oid relation, bool exclude, bool copies)
 		 * a join must compare its rows, and keep those that it replaces: no other node may have
 		 * them
 		 */
-		RpArg table = rp_arg_oid(relation);
+		rp_catalog_run("UPDATE replp2p.former_node SET is_known = false", SPI_OK_UPDATE, NULL, 0);
+		foreach(cell, relations)
+		{
+			RpArg table = rp_arg_oid(lfirst_oid(cell));
 
-		rp_catalog_run("WITH f AS (UPDATE replp2p.former_node SET is_known = false)"
-					   " INSERT INTO replp2p.included_tables SELECT $1::oid"
-					   " UNION SELECT relid::oid FROM pg_partition_tree($1) ON CONFLICT DO NOTHING",
-					   SPI_OK_INSERT, &table, 1);
+			rp_catalog_run("INSERT INTO replp2p.included_tables VALUES ($1) ON CONFLICT DO NOTHING",
+						   SPI_OK_INSERT, &table, 1);
+		}
 		if (!copies)
 			ereport(NOTICE,
 					errmsg("existing rows of table \"%s\" are not copied to other nodes",

@@ -60,6 +60,7 @@
 #include "support/monotonic.h"
 #include "support/random.h"
 #include "support/settings.h"
+#include "tables/local_extensions.h"
 #include "transfer/former.h"
 
 /* Limit of an invite's lifetime. Any server that has an unused invite can join the group. */
@@ -121,6 +122,7 @@ rp_create_group(PG_FUNCTION_ARGS)
 	rp_turns_begin(&me->self);
 	rp_numbers_begin();
 	rp_placements_forget();
+	rp_local_extensions_exclude();
 	rp_key_indexes_set();
 	if (rp_replicate_roles)
 		rp_roles_adopt_needed();

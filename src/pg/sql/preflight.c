@@ -54,6 +54,7 @@
 #include "sql/join_needs.h"
 #include "support/directory.h"
 #include "support/settings.h"
+#include "tables/local_extensions.h"
 #include "tables/replicated.h"
 #include "tables/subscribed.h"
 #include "transfer/dump.h"
@@ -108,6 +109,7 @@ static void check_expressions(Preflight *p);
 static void check_code_owners(Preflight *p);
 static void check_roles(Preflight *p);
 static void check_large_objects(Preflight *p);
+static void check_extensions(Preflight *p);
 static void check_publications(Preflight *p);
 static void check_prepared(Preflight *p);
 static void check_transactions(Preflight *p);
@@ -141,6 +143,7 @@ static const PreflightCheck checks[] = {
 	{"code_owners", check_code_owners, "no table of a superuser uses code of an ordinary role"},
 	{"roles", check_roles, "no role that the database needs is left out of replication"},
 	{"large_objects", check_large_objects, "there are no large objects"},
+	{"extensions", check_extensions, "no extension is known to need care"},
 	{"publications", check_publications, "no publication contains tables of replp2p"},
 	{"prepared_transactions", check_prepared, "there are no prepared transactions"},
 	{"running_transactions", check_transactions, "no transaction has been open for long"},
@@ -654,6 +657,19 @@ check_large_objects(Preflight *p)
 	names_check(p, "SELECT oid::text AS name FROM pg_catalog.pg_largeobject_metadata",
 				WARNING_STATUS, "large objects are not replicated, and cannot be written on a node",
 				RP_LARGE_OBJECTS_HINT);
+}
+
+static void
+check_extensions(Preflight *p)
+{
+	const ListCell *cell;
+
+	foreach(cell, rp_local_extensions())
+	{
+		const RpLocalExtension *extension = lfirst(cell);
+
+		rp_finding(&p->out, WARNING_STATUS, extension->hint, "%s", extension->problem);
+	}
 }
 
 static void

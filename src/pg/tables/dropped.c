@@ -19,10 +19,15 @@
 #include "server/callbacks.h"
 #include "tables/dropped.h"
 
-#define TABLE_EXISTS "EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)"
+/* relation 0: the row waits for a table that this node does not have yet */
+#define TABLE_EXISTS \
+	"relation::oid = 0 OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = relation)"
 #define CONSTRAINT_EXISTS \
-	"EXISTS (SELECT FROM pg_catalog.pg_constraint" \
+	"relation::oid = 0 OR EXISTS (SELECT FROM pg_catalog.pg_constraint" \
 	" WHERE conrelid = relation AND conname = constraint_name)"
+/* class 0: a table that no statement has declared (schema/send/undeclared.c) */
+#define UNDECLARED_EXISTS \
+	"class <> 0 OR EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = object)"
 
 /* Our tables, each with a condition that is true if the object of a row exists. */
 static const struct
@@ -39,6 +44,7 @@ static const struct
 	{"sibling_rows", TABLE_EXISTS},       {"table_handlers", TABLE_EXISTS},
 	{"truncated_tables", TABLE_EXISTS},   {"verified_tables", TABLE_EXISTS},
 	{"violated_keys", CONSTRAINT_EXISTS}, {"led_sequences", TABLE_EXISTS},
+	{"local_objects", UNDECLARED_EXISTS},
 };
 
 static bool is_due = true;
@@ -64,9 +70,7 @@ rp_dropped_may_exist(void)
 static void
 rows_delete(const char *table, const char *object)
 {
-	/* relation 0: the row waits for a table that this node does not have yet */
-	const char *rows =
-		psprintf("SELECT ctid FROM replp2p.%s WHERE relation::oid <> 0 AND NOT %s", table, object);
+	const char *rows = psprintf("SELECT ctid FROM replp2p.%s WHERE NOT (%s)", table, object);
 	uint64 n = rp_catalog_execute(rows, SPI_OK_SELECT, NULL, 0);
 
 	if (n > 0 && rp_catalog_execute(psprintf("DELETE FROM replp2p.%s"

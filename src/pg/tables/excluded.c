@@ -8,7 +8,9 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/indexing.h"
 #include "utils/inval.h"
 #include "utils/fmgroids.h"
 
@@ -62,6 +64,19 @@ bool
 rp_table_is_excluded(Oid relid)
 {
 	return is_listed("excluded_tables", "excluded_tables_pkey", relid, 0, NULL, NULL);
+}
+
+void
+rp_exclusion_add(Oid relid)
+{
+	Relation list;
+
+	if (rp_table_is_excluded(relid))
+		return;
+	list = table_open(rp_catalog_table("excluded_tables"), RowExclusiveLock);
+	CatalogTupleInsert(list, heap_form_tuple(RelationGetDescr(list),
+											 &(Datum) {ObjectIdGetDatum(relid)}, &(bool) {false}));
+	table_close(list, NoLock);
 }
 
 RpAside

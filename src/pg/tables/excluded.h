@@ -17,6 +17,11 @@
  * called in the middle of a command.
  */
 bool rp_table_is_excluded(Oid relid);
+/*
+ * Exclude a relation that no transaction has written since the node exists, such as a new one. This
+ * runs no query either, and takes effect with the next command.
+ */
+void rp_exclusion_add(Oid relid);
 
 /* Whether a table is set aside (replp2p.set_aside), and so gets no changes of other nodes. */
 typedef enum RpAside

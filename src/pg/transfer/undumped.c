@@ -42,6 +42,18 @@ static const char labels_sql[] =
 	" JOIN pg_seclabel ON (classoid, objoid, objsubid) = (classid, objid, 0)"
 	" WHERE classid = 'pg_class'::regclass AND provider ^@ 'replp2p'";
 
+/*
+ * The replica identities that create_group() has chosen (schema/send/key_index.c). If a user has
+ * added the index, the new node lacks it, and join/tables/extensions.c reports that.
+ */
+static const char identities_sql[] =
+	"SELECT format('DO %L;', format('BEGIN IF pg_catalog.to_regclass(%L) IS NOT NULL THEN"
+	" ALTER TABLE %s REPLICA IDENTITY USING INDEX %I; END IF; END',"
+	" indexrelid::regclass, indrelid::regclass, relname))"
+	" FROM replp2p._extension_members() JOIN replp2p.chosen_keys ON relation = objid"
+	" JOIN pg_index ON indrelid = objid JOIN pg_class c ON c.oid = indexrelid"
+	" WHERE classid = 'pg_class'::regclass AND indisreplident";
+
 /* Return the statements that a query makes, sorted, each on a new line. */
 static char *
 statements(const char *query)
@@ -56,8 +68,9 @@ statements(const char *query)
 char *
 rp_undumped_pre_data(void)
 {
-	return psprintf("%s%s%s%s%s", statements("SELECT * FROM replp2p._undumped_changes()"),
-					statements(labels_sql), statements(row_security_sql), statements(forced_sql),
+	return psprintf("%s%s%s%s%s%s", statements("SELECT * FROM replp2p._undumped_changes()"),
+					statements(identities_sql), statements(labels_sql),
+					statements(row_security_sql), statements(forced_sql),
 					rp_search_path_commands());
 }
 
