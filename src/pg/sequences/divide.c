@@ -188,20 +188,17 @@ rp_sequences_find(const List *which)
  * sequence.
  */
 static const char users_sql[] =
-	"SELECT a.attrelid, a.attname FROM pg_catalog.pg_attribute a"
+	"SELECT DISTINCT a.attrelid, a.attname FROM ("
+	"  SELECT refobjid, refobjsubid, true FROM pg_catalog.pg_depend"
+	"  WHERE classid = 'pg_class'::regclass AND objid = $1 AND refclassid = 'pg_class'::regclass"
+	"  UNION ALL SELECT f.adrelid, f.adnum, false FROM pg_catalog.pg_depend d"
+	"  JOIN pg_catalog.pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid"
+	"  WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = $1) u (relid, attnum, owns)"
+	" JOIN pg_catalog.pg_attribute a ON a.attrelid = u.relid AND a.attnum = u.attnum"
 	" JOIN pg_catalog.pg_class c ON c.oid = a.attrelid"
 	" WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND NOT a.attisdropped"
 	" AND a.atttypid IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype)"
-	" AND (EXISTS (SELECT FROM pg_catalog.pg_depend d"
-	"  WHERE d.classid = 'pg_class'::regclass AND d.objid = $1"
-	"  AND d.refclassid = 'pg_class'::regclass AND d.refobjid = a.attrelid"
-	"  AND d.refobjsubid = a.attnum)"
-	" OR EXISTS (SELECT FROM pg_catalog.pg_attrdef f"
-	"  JOIN pg_catalog.pg_depend d ON d.classid = 'pg_attrdef'::regclass"
-	"  AND d.objid = f.oid AND d.refclassid = 'pg_class'::regclass"
-	"  AND d.refobjid = $1"
-	"  WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum"
-	"  AND has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE')))";
+	" AND (owns OR has_sequence_privilege(c.relowner, $1, 'USAGE, UPDATE'))";
 
 /*
  * Where an ORM may store the values of sequence $1, which it calls without a default: in the
