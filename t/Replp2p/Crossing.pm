@@ -71,7 +71,7 @@ sub pass
 
 	$self->_refill if !$self->{is_filled} && (!$empties || $has_rival);
 	$self->{round}++;
-	$self->{rivals} = $has_rival ? { map { $_->name => [ _rival_cells($_, $empties) ] } _tables_of(@cells) } : {};
+	$self->{rivals} = $has_rival ? { map { $_->name => [ _rival_cells($_, $empties) ] } Replp2p::Crossing::Ways::tables_of(@cells) } : {};
 	@$self{qw(writers receiver is_filled)} = ($writers, 'b', 0);
 	$g->sql('b', 'BEGIN READ WRITE; DELETE FROM fired; COMMIT') if $way->{fires};
 	if ($writers == 2)
@@ -89,8 +89,6 @@ sub pass
 	$self->{is_filled} = $empties && !$has_rival && !@wrong && @cells == $self->tables;
 	return ($proof, @wrong);
 }
-
-sub _tables_of { return uniq map { $_->[0] } @_ }
 
 # Return what the second writer does to a table. A TRUNCATE meets another one, or all other changes.
 sub _rival_cells
@@ -132,7 +130,7 @@ sub rival_cells_take
 sub write
 {
 	my ($self, $cells, %opt) = @_;
-	my @tables = $self->{writers} == 2 ? shuffle(_tables_of(@$cells)) : ();
+	my @tables = $self->{writers} == 2 ? shuffle(Replp2p::Crossing::Ways::tables_of(@$cells)) : ();
 
 	$self->run(['b'], 2, [ $self->rival_cells_take(splice @tables, 0, @tables / 2) ]);
 	$self->run([ 'a', $self->{writers} == 1 ? 'plain' : () ], 1, $cells, %opt);
@@ -252,7 +250,7 @@ sub _differences
 {
 	my ($self, $way, @cells) = @_;
 	my ($model, @names) = ($self->{writers} == 1 ? 'plain' : (), $way->{compares} ? @{ $way->{compares} } : $self->{g}->names);
-	my @tables = _tables_of(@cells);
+	my @tables = Replp2p::Crossing::Ways::tables_of(@cells);
 	my %by_label = map { $_->label => $_ } @tables;
 	my $until = time + ($self->{writers} == 2 ? $PostgreSQL::Test::Utils::timeout_default / 6 : 0);
 	my @wrong;
@@ -274,7 +272,7 @@ sub _differences
 				  unless $self->_may_differ($by_label{$label}, $store);
 			}
 		}
-		@tables = _tables_of(@wrong);
+		@tables = Replp2p::Crossing::Ways::tables_of(@wrong);
 		return !@wrong || time >= $until;
 	});
 	return @wrong;
@@ -294,7 +292,7 @@ sub _silent_triggers
 	my ($self, @cells) = @_;
 	my %fired = map { $_ => 1 } split /\n/, $self->{g}->sql('b', 'TABLE fired');
 
-	return map { [ $_, $cells[0][1], 'its trigger has not fired on b' ] } grep { $_->has('trigger') && !$fired{ $_->name } } _tables_of(@cells);
+	return map { [ $_, $cells[0][1], 'its trigger has not fired on b' ] } grep { $_->has('trigger') && !$fired{ $_->name } } Replp2p::Crossing::Ways::tables_of(@cells);
 }
 
 # Die if health() has a critical finding, or if an index of the receiver lacks a row.

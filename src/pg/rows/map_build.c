@@ -179,8 +179,9 @@ map_columns(RpRelationMap *map, const RpTranslation *translation, Relation rel)
 			ereport(ERROR, errcode(ERRCODE_UNDEFINED_COLUMN),
 					errmsg("table \"%s.%s\" has no column \"%s\" here", map->remote.schema,
 						   map->remote.name, name),
-					errhint("Add the column with type %s on this node. "
-							"The change is then applied automatically.",
+					errhint("Add the column with type %s on this node, with replp2p.replicate_ddl "
+							"set to \"off\". For a partition, add it to the parent. The change is "
+							"then applied automatically.",
 							map->remote.columns[i].type));
 		if (att->attgenerated)
 		{

@@ -201,9 +201,7 @@ rp_exec_context_set(const RpExecContext *context, Node *statement, bool for_sess
 			continue;
 		if (rp_setting_is_unusable(name, value))
 			continue;
-		/* the server would read its file again */
-		if (strcmp(name, "timezone_abbreviations") == 0 &&
-			strcmp(GetConfigOption(name, false, false), value) == 0)
+		if (strcmp(name, "timezone_abbreviations") == 0 && rp_setting_has_value(name, value))
 			continue;
 		/*
 		 * Any caller of a SECURITY DEFINER function can have chosen the value. A library that

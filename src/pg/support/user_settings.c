@@ -93,3 +93,11 @@ rp_setting_is_unusable(const char *name, const char *value)
 	freelocale(locale);
 	return false;
 }
+
+bool
+rp_setting_has_value(const char *name, const char *value)
+{
+	const char *present = GetConfigOption(name, true, false);
+
+	return present != NULL && strcmp(present, value) == 0;
+}

@@ -25,5 +25,7 @@ bool rp_user_settings_are_changed(void);
  * fail.
  */
 bool rp_setting_is_unusable(const char *name, const char *value);
+/* Return whether a setting has this value now. To set timezone_abbreviations again reads a file. */
+bool rp_setting_has_value(const char *name, const char *value);
 
 #endif /* RP_SUPPORT_USER_SETTINGS_H */

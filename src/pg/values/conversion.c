@@ -677,15 +677,6 @@ step_prepare(Step *step)
 	MemoryContextSwitchTo(old);
 }
 
-/* To set timezone_abbreviations again would read a file for each row. */
-static bool
-setting_has_value(const char *name, const char *value)
-{
-	const char *present = GetConfigOption(name, true, false);
-
-	return present != NULL && strcmp(present, value) == 0;
-}
-
 /*
  * Evaluate the expression of a step under the settings and at the time of its command. That
  * includes its preparation, which computes the constant parts.
@@ -707,7 +698,7 @@ step_evaluate(Step *step, ParamListInfo parameters, bool *isnull)
 
 			if (strcmp(name, RP_CHANGE_TIME) == 0)
 				rp_now_set(pg_strtoint64(value), statement);
-			else if (!setting_has_value(name, value) && !rp_setting_is_unusable(name, value))
+			else if (!rp_setting_has_value(name, value) && !rp_setting_is_unusable(name, value))
 				(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE,
 										 true, 0, false);
 		}
