@@ -71,9 +71,12 @@
 #include "rights/calls.h"
 #include "schema/closure/confirm.h"
 #include "schema/closure/drain.h"
+#include "schema/closure/own_closure.h"
+#include "schema/closure/precaution.h"
 #include "schema/local_objects.h"
 #include "schema/roles/database_settings.h"
 #include "schema/run/script_settings.h"
+#include "schema/send/backfill.h"
 #include "schema/send/early_commands.h"
 #include "schema/send/key_index.h"
 #include "schema/send/local_commands.h"
@@ -438,6 +441,7 @@ query_starts(QueryDesc *query, int eflags)
 	if (query->operation != CMD_SELECT || query->plannedstmt->hasModifyingCTE)
 		rp_ids_await();
 	rp_drain_before_query(query);
+	rp_backfill_starts(query, eflags); /* it can replace the snapshot, so it precedes the rest */
 	rp_leader_statement();
 	rp_leader_guard_plan(query->plannedstmt);
 	rp_catalog_upkeep_note(NULL);
@@ -498,6 +502,7 @@ executor_run(RP_EXECUTOR_RUN_ARGS)
 	if (query->operation != CMD_SELECT || query->plannedstmt->rowMarks != NIL)
 		rp_leader_statement();
 	rp_ids_check(query->operation == CMD_SELECT);
+	rp_backfill_ran(query);
 }
 
 static void
@@ -698,7 +703,8 @@ subjects_xact_event(XactEvent event)
 	{
 		rp_on_commit_run();
 		rp_raises_send(); /* it writes, so it precedes the checks, too */
-		rp_drain_before_commit();
+		rp_backfill_before_commit();
+		rp_own_closure_before_commit();
 	}
 	/* these write, too */
 	rp_undeclared_xact_event(event);
@@ -721,7 +727,9 @@ subjects_xact_event(XactEvent event)
 	rp_leader_xact_event(event);
 	rp_write_guard_xact_event(event);
 	rp_closures_xact_event(event);
-	rp_drain_xact_event(event);
+	rp_own_closure_xact_event(event);
+	rp_precaution_xact_event(event);
+	rp_backfill_xact_event(event);
 	rp_sequences_xact_event(event);
 	rp_led_xact_event(event);
 	rp_delay_xact_event(event);
@@ -758,7 +766,8 @@ xact_event(XactEvent event, void *arg)
 static void
 subxact_event(SubXactEvent event, SubTransactionId self, SubTransactionId parent, void *arg)
 {
-	rp_drain_subxact_event(event, self);
+	rp_own_closure_subxact_event(event, self);
+	rp_precaution_subxact_event(event);
 	rp_schema_lock_subxact_event(event, self);
 	rp_drops_subxact_event(event, self, parent);
 	rp_identity_overrides_subxact_event(event);

@@ -33,25 +33,6 @@ cases([qw(a b c)], { schema => $schema },
 		is($g->sql('b', 'SELECT sum(n) FROM t'), $g->sql('b', 'SELECT sum(n) FROM witness'), 'no row is lost');
 	},
 
-	'A command waits for late rows if they could need a function or a label that goes, or lack the key' => sub {
-		my ($g) = @_;
-
-		$g->ddl(q{CREATE TYPE digit AS ENUM ('0', '2'); CREATE FUNCTION twice(int) RETURNS int IMMUTABLE RETURN 2 * $1});
-		foreach my $case (
-			[ 'ALTER n TYPE int USING twice(n); DROP FUNCTION twice', qr/^$/ ],
-			[ 'ALTER n TYPE digit USING n::text::digit', qr/invalid input value/ ],
-			[ 'ADD id int; ALTER TABLE t ADD PRIMARY KEY (id)', qr/contains null values/ ])
-		{
-			my $writer = begun($g, 'b', 'INSERT INTO t VALUES (1)');
-			my $client = closing($g, 'a', "ALTER TABLE t $case->[0]", 't');
-
-			$writer->query_safe('COMMIT');
-			$writer->quit;
-			like(output($client), $case->[1], "the command sees the late row: $case->[0]");
-			ends_well($g);
-		}
-	},
-
 	'The closing node waits for an open transaction of a writer, but not for ever' => sub {
 		my ($g) = @_;
 		my $writer = begun($g, 'b', 'INSERT INTO t VALUES (1)');

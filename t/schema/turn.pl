@@ -43,7 +43,7 @@ cases([qw(a b c)], { schema => $schema },
 		my ($g) = @_;
 
 		$g->ddl('CREATE SEQUENCE s; CREATE MATERIALIZED VIEW m AS SELECT 1; GRANT SELECT ON m TO PUBLIC');
-		my $first = begun($g, 'a', 'ALTER TABLE t ADD first int; CREATE FUNCTION f() RETURNS int RETURN 1');
+		my $first = begun($g, 'a', 'CREATE FUNCTION f() RETURNS int RETURN 1');
 		my $pid = $first->query_safe('SELECT pg_backend_pid()');
 
 		refused($g, 'b', qr/55P03: node "a" is changing the schema\nDETAIL:  The session with PID $pid there/,
@@ -59,6 +59,7 @@ cases([qw(a b c)], { schema => $schema },
 			CREATE FUNCTION pg_temp.g() RETURNS int RETURN 1; DROP FUNCTION pg_temp.g
 			SQL
 		like(with_short_timeout($g, 'b', 'GRANT INSERT ON m TO PUBLIC'), qr/55P03/, 'but a GRANT that changes something does');
+		$first->query_safe('ALTER TABLE t ADD first int');
 		my @clients = (waiting($g, 'b', 'ALTER TABLE t RENAME first TO second'), waiting($g, 'c', 'COMMENT ON FUNCTION f IS $$x$$'));
 		$first->query_safe('COMMIT');
 		$first->quit;
@@ -69,7 +70,7 @@ cases([qw(a b c)], { schema => $schema },
 
 	'A transaction that blocks an earlier change fails, and an idle one is ended' => sub {
 		my ($g) = @_;
-		my $first = begun($g, 'a', 'ALTER TABLE t ADD first int');
+		my $first = begun($g, 'a', 'CREATE INDEX ON t (v)');    # it does not close the table
 		my $writer = waiting($g, 'b', 'BEGIN; UPDATE t SET v = 8; ALTER TABLE t ADD second int');
 
 		$first->query_safe('COMMIT');
@@ -80,7 +81,7 @@ cases([qw(a b c)], { schema => $schema },
 		$g->sql('b', 'ALTER TABLE t ADD third int');
 		eval { $first->quit };
 		$g->sync;
-		is($g->sql($_, "$columns AND NOT attisdropped"), 'id v first third', "on $_") foreach $g->names;
+		is($g->sql($_, "$columns AND NOT attisdropped"), 'id v third', "on $_") foreach $g->names;
 	},
 
 	'All nodes change one table as fast as they can, and a series of commands takes one turn' => sub {

@@ -65,7 +65,7 @@
 #include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
-#include "schema/closure/drain.h"
+#include "schema/closure/own_closure.h"
 #include "schema/closure/gate.h"
 #include "schema/turn/voting.h"
 #include "sequences/alone.h"
@@ -322,7 +322,7 @@ gossip_exchange_messages(Gossip *gossip)
 		rp_majority_update(gossip->node);
 	is_tick = rp_monotonic_us() >= gossip->tick_due_us;
 	gate_due_us = rp_closure_gate_watch(gossip->node);
-	rp_drain_step(gossip->node); /* first, because a shutdown waits for the end of the turn */
+	rp_own_closure_step(gossip->node); /* first, because a shutdown waits for the end of the turn */
 	has_new_turn_message = rp_turn_voting_step(gossip->node, changed || is_tick);
 	if (is_tick)
 	{

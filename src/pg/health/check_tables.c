@@ -253,10 +253,10 @@ rp_check_schema(RpHealthRun *run)
 	find_long_commands(
 		run, P2P_FOUND_TABLES_CLOSED,
 		"SELECT count(DISTINCT relation), (extract(epoch FROM clock_timestamp() - min(since)) *"
-		" 1000000)::bigint, left(string_agg(DISTINCT relation::text, ', '), 200), node_name::text"
+		" 1000000)::bigint, ' (' || string_agg(DISTINCT relation::text, ', ') || ')', "
+		"node_name::text"
 		" FROM replp2p.closed_tables JOIN replp2p.members ON holder = node_id || int4send(epoch)"
-		" WHERE slot > 0 GROUP BY node_name HAVING min(since) < clock_timestamp() - interval '10 "
-		"s'");
+		" GROUP BY node_name HAVING min(since) < clock_timestamp() - interval '10 s'");
 	/* apply runs it itself, and everything else waits. Its query_start is a time of the origin */
 	find_long_commands(
 		run, P2P_FOUND_SLOW_COMMAND,

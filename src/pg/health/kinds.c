@@ -426,10 +426,10 @@ static const RpKind kinds[] = {
 		 "pg_terminate_backend({2})"},
 	[P2P_FOUND_TABLES_CLOSED] =
 		{"schema", WARN,
-		 "tables that clients cannot write, because node {a} has been rewriting one for {time 1}: "
-		 "{2}",
-		 "They open when that transaction has ended, and this node has applied it. If that node is "
-		 "down, start its server. " GONE_HINT},
+		 "tables that other nodes cannot write, because node {a} closed them {time 1} ago: "
+		 "{2}{more}",
+		 "They open when the migration there has ended, and this node has applied it. If that node "
+		 "is down, start its server. " GONE_HINT},
 	[P2P_FOUND_TURN_LOST] = {"schema", WARN,
 							 "no node can change the schema: node {a} has the turn, and cannot be "
 							 "reached",

@@ -35,6 +35,8 @@
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
+#include "node/subjects/new_tables.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "query/published.h"
 #include "rows/keys.h"
@@ -87,6 +89,9 @@ static void maps_invalidate(void);
 static void parts_invalidate(void);
 static RpRelationMap *map_find(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
+static MapEntry *entry_find(const P2pRelation *remote, const RpTranslation *translation,
+							LOCKMODE lock);
+static RpRelationMap *entry_use(MapEntry *entry, LOCKMODE lock);
 static bool entry_serves(MapEntry *entry, const P2pRelation *remote, LOCKMODE lock, bool may_wait);
 static bool map_fits(const RpRelationMap *map, const P2pRelation *remote);
 static void map_retire(RpRelationMap *map);
@@ -185,16 +190,29 @@ description_hash(const P2pRelation *remote)
 	return hash;
 }
 
+static RpRelationMap *
+owner_check(RpRelationMap *map)
+{
+	if (map->owner_differs && !rp_allow_different_owners)
+		rp_owner_refuse(map->remote.schema, map->remote.name, map->owner, map->remote.owner);
+	return map;
+}
+
 /* Lock the local table of a remote description and return its map, for writing. */
 RpRelationMap *
 rp_relation_map(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock,
 				bool may_wait)
 {
-	RpRelationMap *map = map_find(remote, translation, lock, may_wait);
+	return owner_check(map_find(remote, translation, lock, may_wait));
+}
 
-	if (map->owner_differs && !rp_allow_different_owners)
-		rp_owner_refuse(map->remote.schema, map->remote.name, map->owner, map->remote.owner);
-	return map;
+RpRelationMap *
+rp_relation_map_if_built(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock,
+						 bool may_wait)
+{
+	MapEntry *entry = entry_find(remote, translation, lock);
+
+	return entry_serves(entry, remote, lock, may_wait) ? owner_check(entry_use(entry, lock)) : NULL;
 }
 
 /* Return the map of a remote description, for decoding values. */
@@ -220,6 +238,29 @@ rp_relation_map_for_reading(const P2pRelation *remote, const RpTranslation *tran
 static RpRelationMap *
 map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock, bool may_wait)
 {
+	MapEntry *entry = entry_find(remote, translation, lock);
+
+	if (!entry_serves(entry, remote, lock, may_wait))
+	{
+		if (entry->map != NULL)
+			map_retire(entry->map);
+		entry->map = NULL;
+		entry->held_in = 0;
+		if (lock != NoLock)
+			built_count(entry, remote);
+		/* Enter the map first, so that invalidations reach it while it is built. */
+		entry->map = map_create(remote, lock == NoLock);
+		rp_map_build(entry->map, translation, lock, may_wait);
+		if (lock != NoLock)
+			rp_new_tables_written(rp_this_node(), entry->map->relid);
+	}
+	return entry_use(entry, lock);
+}
+
+/* Return the entry of a description. A new one has no map. */
+static MapEntry *
+entry_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE lock)
+{
 	MapKey key = {0};
 	MapEntry *entry;
 	bool found;
@@ -234,18 +275,12 @@ map_find(const P2pRelation *remote, const RpTranslation *translation, LOCKMODE l
 	entry = hash_search(maps, &key, HASH_ENTER, &found);
 	if (!found)
 		*entry = (MapEntry) {key};
-	if (!entry_serves(entry, remote, lock, may_wait))
-	{
-		if (entry->map != NULL)
-			map_retire(entry->map);
-		entry->map = NULL;
-		entry->held_in = 0;
-		if (lock != NoLock)
-			built_count(entry, remote);
-		/* Enter the map first, so that invalidations reach it while it is built. */
-		entry->map = map_create(remote, lock == NoLock);
-		rp_map_build(entry->map, translation, lock, may_wait);
-	}
+	return entry;
+}
+
+static RpRelationMap *
+entry_use(MapEntry *entry, LOCKMODE lock)
+{
 	if (holding && lock != NoLock && OidIsValid(entry->map->relid))
 		entry->held_in = holds;
 	return entry->map;

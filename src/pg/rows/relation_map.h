@@ -143,6 +143,9 @@ void rp_relation_maps_hold(bool hold);
  */
 RpRelationMap *rp_relation_map(const P2pRelation *remote, const RpTranslation *translation,
 							   LOCKMODE lock, bool may_wait);
+/* The same, but return NULL if the map would have to be built. The table may then be unlocked. */
+RpRelationMap *rp_relation_map_if_built(const P2pRelation *remote, const RpTranslation *translation,
+										LOCKMODE lock, bool may_wait);
 /*
  * Like rp_relation_map(), but for reading a log, which may describe the table as it was earlier.
  * Columns that do not exist here any more are left out, and has_key is false if there is no index

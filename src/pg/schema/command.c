@@ -230,6 +230,22 @@ constraints_added(Node *statement)
 	return added;
 }
 
+List *
+rp_command_constraints(Node *statement)
+{
+	List *added = constraints_added(statement);
+	ListCell *cell;
+
+	foreach(cell, IsA(statement, CreateStmt) ? ((CreateStmt *) statement)->tableElts : NIL)
+	{
+		if (IsA(lfirst(cell), ColumnDef))
+			added = list_concat(added, lfirst_node(ColumnDef, cell)->constraints);
+		else if (IsA(lfirst(cell), Constraint))
+			added = lappend(added, lfirst(cell));
+	}
+	return added;
+}
+
 bool
 rp_command_computes(Node *statement)
 {

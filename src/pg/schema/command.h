@@ -34,6 +34,9 @@ bool rp_command_sets_metadata(const Node *statement);
  */
 bool rp_command_computes(Node *statement);
 
+/* Return the constraints that an ALTER TABLE or CREATE TABLE adds: Constraint *. */
+List *rp_command_constraints(Node *statement);
+
 /* Return whether the command is an ALTER TABLE that adds a primary key. */
 bool rp_command_adds_primary_key(Node *statement);
 

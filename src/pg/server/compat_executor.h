@@ -37,6 +37,41 @@
 #define rp_permissions_check(plan) ExecCheckRTPerms((plan)->rtable, true)
 #endif
 
+/* What a statement does with a relation that it names. */
+typedef struct RpTableAccess
+{
+	Oid table;
+	AclMode rights;           /* that it needs */
+	const Bitmapset *updated; /* columns, minus FirstLowInvalidHeapAttributeNumber */
+} RpTableAccess;
+
+/* Return an RpTableAccess * for each relation that a statement updates, deletes from or locks. */
+static inline List *
+rp_table_accesses(const PlannedStmt *planned)
+{
+	List *accesses = NIL;
+	const ListCell *cell;
+
+#if PG_VERSION_NUM >= 160000
+	foreach(cell, planned->permInfos)
+	{
+		const RTEPermissionInfo *entry = lfirst(cell);
+#else
+	foreach(cell, planned->rtable)
+	{
+		const RangeTblEntry *entry = lfirst(cell);
+#endif
+		RpTableAccess *access;
+
+		if ((entry->requiredPerms & (ACL_UPDATE | ACL_DELETE)) == 0)
+			continue;
+		access = palloc(sizeof(RpTableAccess));
+		*access = (RpTableAccess) {entry->relid, entry->requiredPerms, entry->updatedCols};
+		accesses = lappend(accesses, access);
+	}
+	return accesses;
+}
+
 /* Make a table the only relation of an executor state, and return it as a target of writes. */
 static inline ResultRelInfo *
 rp_result_relation_make(EState *estate, Relation rel)

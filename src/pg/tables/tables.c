@@ -42,6 +42,13 @@ rp_table_is_replicated(Oid relid)
 }
 
 bool
+rp_table_allows(Oid relation, AclMode rights)
+{
+	return pg_class_aclcheck(relation, GetUserId(), rights) == ACLCHECK_OK ||
+		   pg_attribute_aclcheck_all(relation, GetUserId(), rights, ACLMASK_ANY) == ACLCHECK_OK;
+}
+
+bool
 rp_table_has_rows(Oid relid)
 {
 	ListCell *cell;

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "access/htup.h"
-#include "nodes/pg_list.h"
+#include "nodes/parsenodes.h"
 
 /*
  * Return whether a relation is a user's table that can be replicated (replicated.h), and is not
@@ -17,6 +17,8 @@
 bool rp_table_is_replicated(Oid relid);
 /* Return whether the current user can read all rows of a table. */
 bool rp_table_is_readable(Oid relation);
+/* Return whether the current user has one of these rights on a table, or on any of its columns. */
+bool rp_table_allows(Oid relation, AclMode rights);
 /*
  * Check that the current user has the rights of a relation's owner, and return the relation's
  * pg_class tuple. The caller releases it with ReleaseSysCache(). Raises an ERROR if the check fails

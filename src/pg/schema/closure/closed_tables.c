@@ -2,8 +2,8 @@
  * closed_tables.c
  *	  The list of closed tables, and the messages that change it.
  *
- * Some commands cannot convert a row that arrives after them. Their node, the closing node, first
- * closes the table to all other writers, and waits for their rows. There are three messages:
+ * The node of a migration, the closing node, closes a table to all other writers, and waits for
+ * their rows. There are three messages:
  *
  *	  close		from the closing node: some tables, and a serial above its earlier ones
  *	  confirm	from each member: it writes none of the tables that were closed up to this serial
@@ -33,8 +33,11 @@
  *	  - If b admits c later, a may run the command without knowing c. But c copies the list from b,
  *		and enforces all of it at once, before it has confirmed anything (join/tables/own_tables.c).
  *
- * A closure never expires, because its closing node may have committed the command. Only a final
- * eviction ends it without a message.
+ * A strict closure never expires, because its closing node may have committed the command. Only a
+ * final eviction ends it without a message. A precaution can lapse (confirm.c). The formats of
+ * 0.1.0 have no field for the kind. So the message of a precaution has an empty "holder", which
+ * 0.1.0 does not read, and its rows have an empty element in confirmed_by. A node of 0.1.0 treats
+ * it as a strict closure.
  */
 #include "postgres.h"
 
@@ -90,12 +93,13 @@ enum
 	"SELECT relation::oid FROM replp2p.closed_tables c WHERE " condition " GROUP BY relation" \
 	" ORDER BY (SELECT relkind FROM pg_class WHERE oid = relation), 1"
 #define UNCONFIRMED CLOSING_NODE " <> " SELF " AND " SELF " <> ALL (confirmed_by)"
+#define IS_PRECAUTION "''::bytea = ANY (confirmed_by)"
 #define WRITERS \
 	"SELECT slot::oid FROM replp2p.members m WHERE slot > 0 AND role <> 'relay' AND " CAN_SEND
 
 static List *oids_find(RpStatement *query, const RpArg *args, int nargs);
 static void message_send(char kind, const char *fields, RpArg arg);
-static void tables_insert(int slot, int64 serial, const List *tables);
+static void tables_insert(int slot, int64 serial, const List *tables, RpClosureKind kind);
 static void tables_delete(int slot);
 static RpArg final_members(RpNode *node);
 
@@ -104,7 +108,12 @@ rp_closed_tables(RpClosed which)
 {
 	static RpStatement queries[] = {
 		[RP_CLOSED_HERE] = {TABLES_WHERE(CLOSING_NODE " = " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_HERE_STRICTLY] = {TABLES_WHERE(CLOSING_NODE " = " SELF
+															   " AND NOT " IS_PRECAUTION),
+									 SPI_OK_SELECT},
 		[RP_CLOSED_ELSEWHERE] = {TABLES_WHERE(CLOSING_NODE " <> " SELF), SPI_OK_SELECT},
+		[RP_CLOSED_CAUTIOUSLY] = {TABLES_WHERE(CLOSING_NODE " <> " SELF " AND " IS_PRECAUTION),
+								  SPI_OK_SELECT},
 		[RP_CLOSED_UNCONFIRMED] = {TABLES_WHERE(UNCONFIRMED), SPI_OK_SELECT},
 		[RP_CLOSED_OWING] = {TABLES_WHERE("relation IN (SELECT relation FROM replp2p.owed_values)"),
 							 SPI_OK_SELECT},
@@ -138,8 +147,20 @@ oids_find(RpStatement *query, const RpArg *args, int nargs)
 	return oids;
 }
 
+static RpArg
+oids_arg(const List *oids)
+{
+	ArrayBuildState *array = initArrayResult(OIDOID, CurrentMemoryContext, false);
+	const ListCell *cell;
+
+	foreach(cell, oids)
+		(void) accumArrayResult(array, ObjectIdGetDatum(lfirst_oid(cell)), false, OIDOID,
+								CurrentMemoryContext);
+	return (RpArg) {OIDARRAYOID, makeArrayResult(array, CurrentMemoryContext)};
+}
+
 void
-rp_closed_tables_add(Oid root)
+rp_closed_tables_add(Oid root, RpClosureKind kind)
 {
 	static RpStatement all = {"SELECT oid FROM pg_class WHERE relkind IN ('r', 'p')",
 							  SPI_OK_SELECT};
@@ -162,8 +183,11 @@ rp_closed_tables_add(Oid root)
 	}
 	if (tables == NIL)
 		return;
-	tables_insert(RP_SELF, (int64) U64FromFullTransactionId(GetTopFullTransactionId()), tables);
-	message_send(MESSAGE_CLOSE, SELF ", pg_current_xact_id()::text::bigint, $2",
+	tables_insert(RP_SELF, (int64) U64FromFullTransactionId(GetTopFullTransactionId()), tables,
+				  kind);
+	message_send(MESSAGE_CLOSE,
+				 psprintf("%s, pg_current_xact_id()::text::bigint, $2",
+						  kind == RP_CLOSURE_STRICT ? SELF : "''::bytea"),
 				 (RpArg) {TEXTARRAYOID, rp_tables_names(tables)});
 }
 
@@ -225,7 +249,10 @@ rp_closed_tables_receive(int sender, TupleTableSlot *row)
 					rp_arg_int8(serial)};
 
 	if (kind == MESSAGE_CLOSE)
-		tables_insert(sender, serial, rp_tables_named(rp_published_column(row, SENT_TABLES)));
+		tables_insert(sender, serial, rp_tables_named(rp_published_column(row, SENT_TABLES)),
+					  VARSIZE_ANY_EXHDR(DatumGetByteaPP(args[1].value)) > 0
+						  ? RP_CLOSURE_STRICT
+						  : RP_CLOSURE_PRECAUTION);
 	else if (kind == MESSAGE_CONFIRM)
 		(void) rp_catalog_execute(confirmed_sql, SPI_OK_UPDATE, args, lengthof(args));
 	else if (kind == MESSAGE_OPEN)
@@ -237,19 +264,16 @@ rp_closed_tables_receive(int sender, TupleTableSlot *row)
 }
 
 static void
-tables_insert(int slot, int64 serial, const List *tables)
+tables_insert(int slot, int64 serial, const List *tables, RpClosureKind kind)
 {
-	static RpStatement insert = {"INSERT INTO replp2p.closed_tables SELECT " MEMBER ", $2, $3"
+	static RpStatement insert = {"INSERT INTO replp2p.closed_tables SELECT " MEMBER ", $2,"
+								 " unnest($3), array_fill(''::bytea, ARRAY[$4::int])"
 								 " FROM replp2p.members m WHERE slot = $1 ON CONFLICT DO NOTHING",
 								 SPI_OK_INSERT};
-	const ListCell *cell;
+	RpArg args[] = {rp_arg_int4(slot), rp_arg_int8(serial), oids_arg(tables),
+					rp_arg_bool(kind == RP_CLOSURE_PRECAUTION)};
 
-	foreach(cell, tables)
-	{
-		RpArg args[] = {rp_arg_int4(slot), rp_arg_int8(serial), rp_arg_oid(lfirst_oid(cell))};
-
-		(void) rp_statement_execute(&insert, args, lengthof(args));
-	}
+	(void) rp_statement_execute(&insert, args, lengthof(args));
 }
 
 static void
@@ -267,15 +291,16 @@ tables_delete(int slot)
  * sponsor, but miss a member that the sponsor had admitted before.
  */
 List *
-rp_closed_tables_writers(RpNode *node)
+rp_closed_tables_writers(RpNode *node, const List *tables)
 {
 	static RpStatement query = {WRITERS " AND EXISTS (SELECT FROM replp2p.closed_tables"
 										" WHERE " CLOSING_NODE " = " SELF " AND " MEMBER
-										" <> ALL (confirmed_by)) ORDER BY node_name",
+										" <> ALL (confirmed_by) AND relation::oid = ANY ($2))"
+										" ORDER BY node_name",
 								SPI_OK_SELECT, .is_generic = true};
-	RpArg members = final_members(node);
+	RpArg args[] = {final_members(node), oids_arg(tables)};
 
-	return oids_find(&query, &members, 1);
+	return oids_find(&query, args, lengthof(args));
 }
 
 List *
@@ -295,6 +320,27 @@ rp_closed_tables_abandon(RpNode *node)
 	return rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE " CLOSING_NODE " NOT IN"
 							  " (SELECT " MEMBER " FROM replp2p.members m WHERE " CAN_SEND ")",
 							  SPI_OK_DELETE, &members, 1) > 0;
+}
+
+List *
+rp_closed_tables_cautious(void)
+{
+	static RpStatement query = {"SELECT DISTINCT slot::oid FROM replp2p.closed_tables"
+								" JOIN replp2p.members m ON " CLOSING_NODE " = " MEMBER
+								" WHERE slot > 0 AND " IS_PRECAUTION,
+								SPI_OK_SELECT};
+
+	return rp_catalog_has_row("closed_tables") ? oids_find(&query, NULL, 0) : NIL;
+}
+
+void
+rp_closed_tables_lapse(int slot)
+{
+	RpArg arg = rp_arg_int4(slot);
+
+	(void) rp_catalog_execute("DELETE FROM replp2p.closed_tables WHERE " IS_PRECAUTION
+							  " AND " CLOSING_NODE " = " MEMBER_IN("$1"),
+							  SPI_OK_DELETE, &arg, 1);
 }
 
 /* Return the former members whose last transaction is applied here, as bytea[]. */

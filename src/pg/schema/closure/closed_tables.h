@@ -12,16 +12,18 @@
 #include "executor/tuptable.h"
 #include "nodes/pg_list.h"
 
-#include "node/shmem.h"
+#include "node/subjects/closure_state.h"
 
 /* Which of the closed tables are meant. */
 typedef enum RpClosed
 {
-	RP_CLOSED_HERE,        /* by this node */
-	RP_CLOSED_ELSEWHERE,   /* by other nodes; the next three are among these */
-	RP_CLOSED_UNCONFIRMED, /* this node has not confirmed that */
-	RP_CLOSED_OWING,       /* this node has yet to send values of a new column */
-	RP_CLOSED_ENFORCED     /* no write of a client may commit */
+	RP_CLOSED_HERE,          /* by this node */
+	RP_CLOSED_HERE_STRICTLY, /* and not only as a precaution */
+	RP_CLOSED_ELSEWHERE,     /* by other nodes; the next four are among these */
+	RP_CLOSED_CAUTIOUSLY,    /* as a precaution */
+	RP_CLOSED_UNCONFIRMED,   /* this node has not confirmed that */
+	RP_CLOSED_OWING,         /* this node has yet to send values of a new column */
+	RP_CLOSED_ENFORCED       /* no write of a client may commit */
 } RpClosed;
 
 /* Return such tables, partitioned ones first. InvalidOid stands for those that this node lacks. */
@@ -30,13 +32,13 @@ List *rp_closed_tables(RpClosed which);
 char *rp_closed_table_closing_node(Oid table);
 
 /* Close a table and its descendants. InvalidOid stands for all replicated tables. */
-void rp_closed_tables_add(Oid root);
+void rp_closed_tables_add(Oid root, RpClosureKind kind);
 /* Open the tables of this node on the other nodes, when this transaction commits. */
 void rp_closed_tables_release(void);
 /* The same, and here, too. */
 void rp_closed_tables_open(void);
-/* Return the slots of the members whose rows can still arrive for the tables of this node. */
-List *rp_closed_tables_writers(RpNode *node);
+/* Return the slots of the members whose rows can still arrive for tables that this node closes. */
+List *rp_closed_tables_writers(RpNode *node, const List *tables);
 /* Return the slots of all other members whose rows can still arrive for any table. */
 List *rp_other_writers(RpNode *node);
 
@@ -46,5 +48,9 @@ void rp_closed_tables_receive(int sender, TupleTableSlot *row);
 void rp_closed_tables_confirm(void);
 /* Open the tables of former members of which nothing can arrive. Return whether there were any. */
 bool rp_closed_tables_abandon(RpNode *node);
+/* Return the slots of the other members that have closed tables as a precaution. */
+List *rp_closed_tables_cautious(void);
+/* End the precautions of one of these members, on this node. */
+void rp_closed_tables_lapse(int slot);
 
 #endif /* RP_SCHEMA_CLOSURE_CLOSED_TABLES_H */

@@ -7,6 +7,9 @@
  * holds after a restart, and for writers that use no statement, such as subscriptions.
  *
  * Usually no writer gets that far, because the gate has locked the tables first (gate.c).
+ *
+ * A precaution must not keep writers out for long. It lapses if its closing node has been silent
+ *for replp2p.dead_after, or if apply is stuck and needs an operator. Late rows are then converted.
  */
 #include "postgres.h"
 
@@ -19,6 +22,7 @@
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/confirm.h"
 #include "schema/closure/gate.h"
+#include "schema/closure/writers.h"
 #include "server/compat_tables.h"
 #include "support/attempt.h"
 #include "support/crashpoint.h"
@@ -30,6 +34,7 @@
 
 static bool has_news = true; /* the list may have changed since the last upkeep */
 
+static bool precautions_lapse(RpNode *node);
 static bool closures_follow(RpNode *node);
 static void tables_confirm(void *tables);
 
@@ -57,10 +62,40 @@ rp_closures_upkeep(RpNode *node)
 		rp_closure_gate_notify(node);
 	StartTransactionCommand();
 	has_news = rp_closed_tables_abandon(node);
+	has_news |= precautions_lapse(node);
 	due_us = closures_follow(node) || has_news ? rp_monotonic_us() + UPKEEP_INTERVAL_US : 0;
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 	return due_us;
+}
+
+/* End the precautions that have lapsed, and return whether there were any. */
+static bool
+precautions_lapse(RpNode *node)
+{
+	static int64 began_us = 0; /* a node that has just started has heard nobody yet */
+	int64 silence_us = rp_dead_after_s * USECS_PER_SEC;
+	bool have_lapsed = false;
+	const ListCell *cell;
+
+	if (began_us == 0)
+		began_us = rp_monotonic_us();
+	foreach(cell, rp_closed_tables_cautious())
+	{
+		int slot = (int) lfirst_oid(cell);
+
+		if (!node->closure->apply_is_stuck && (rp_monotonic_us() - began_us < silence_us ||
+											   !rp_member_is_silent(node, slot, silence_us)))
+			continue;
+		rp_closed_tables_lapse(slot);
+		have_lapsed = true;
+		ereport(LOG,
+				errmsg("writers no longer wait for the migration of node \"%s\"",
+					   rp_member_name(node, slot)),
+				node->closure->apply_is_stuck ? errdetail("A change cannot be applied here.")
+											  : errdetail("That node cannot be reached."));
+	}
+	return have_lapsed;
 }
 
 static bool

@@ -1,13 +1,13 @@
 /*
  * drain.h
- *	  Closes tables for a transaction of this node, and waits until all their rows are here.
+ *	  Closes tables strictly for a transaction of this node, and waits until all their rows are
+ *here.
  */
 #ifndef RP_SCHEMA_CLOSURE_DRAIN_H
 #define RP_SCHEMA_CLOSURE_DRAIN_H
 
 #include "postgres.h"
 
-#include "access/xact.h"
 #include "executor/execdesc.h"
 
 #include "node/shmem.h"
@@ -20,8 +20,6 @@
  * serialization_failure if this transaction blocks apply.
  */
 void rp_tables_drain(RpNode *node, const List *tables);
-/* Return whether all members are there, and the session does not force its commands. */
-bool rp_drain_is_possible(RpNode *node);
 
 /*
  * After that serialization_failure, let apply finish before the next attempt takes its locks. Call
@@ -29,14 +27,5 @@ bool rp_drain_is_possible(RpNode *node);
  */
 void rp_drain_before_command(void);
 void rp_drain_before_query(const QueryDesc *query);
-
-/* Before a commit: let it open the tables. This writes to our own tables. */
-void rp_drain_before_commit(void);
-/* Transaction callbacks: give the closure up. */
-void rp_drain_xact_event(XactEvent event);
-void rp_drain_subxact_event(SubXactEvent event, SubTransactionId subtransaction);
-
-/* In the gossip worker, outside of a transaction: close or open tables, if that is due. */
-void rp_drain_step(RpNode *node);
 
 #endif /* RP_SCHEMA_CLOSURE_DRAIN_H */

@@ -10,8 +10,9 @@
  * A writer may have taken another lock before, which apply needs. That is a deadlock. The server
  * would always choose apply as its victim, because that waits last. So we fail the writer.
  *
- * If apply keeps failing, the gate releases the tables, because an operator or an index build may
- * need them. No rule depends on the gate: without it, writers fail (confirm.c).
+ * If apply keeps failing for another reason than a lock, the gate releases the tables, because an
+ * operator or an index build may need them. No rule depends on the gate: without it, writers fail
+ * (confirm.c).
  */
 #include "postgres.h"
 
@@ -39,11 +40,14 @@
 #define LOOK_MS 50
 /* Apply counts as stuck if it pauses for so long after an error. */
 #define STUCK_US (3 * USECS_PER_SEC / 2)
+/* The gate stays for so long without a closed table, because migrations come in series. */
+#define LINGER_US (2 * USECS_PER_SEC)
 /* The longest chain of waiting processes that is followed. */
 #define MAX_CHAIN 4
 
 static List *held = NIL; /* the tables that the gate has locked; in TopMemoryContext */
 
+static bool gate_step(RpNode *node);
 static bool apply_is_stuck(RpNode *node);
 static bool tables_hold(const List *tables);
 static void blockers_fail(pid_t apply, pid_t waiting, int depth);
@@ -60,7 +64,7 @@ rp_closure_gate_main(Datum dboid)
 	uint32 apply;
 	PGPROC *leader;
 	RpNode *node;
-	List *tables;
+	int64 until_us;
 
 	/* a process must join a lock group before it takes any lock */
 	memcpy(&apply, MyBgworkerEntry->bgw_extra, sizeof(apply));
@@ -70,22 +74,44 @@ rp_closure_gate_main(Datum dboid)
 	node = rp_worker_open_helper(DatumGetObjectId(dboid), "gate");
 	/* autovacuum gives way after deadlock_timeout. Apply must not queue behind us much longer */
 	rp_waits_limit(DeadlockTimeout + RP_LOCK_TIMEOUT_MS, 0);
-	while (apply_pid(node) == (pid_t) apply)
+	until_us = rp_monotonic_us() + LINGER_US;
+	ConditionVariablePrepareToSleep(&node->closure->changed_cv);
+	while (apply_pid(node) == (pid_t) apply && rp_monotonic_us() < until_us)
 	{
-		uint64 wanted = pg_atomic_read_u64(&node->closure->wanted);
-
-		StartTransactionCommand();
-		if ((tables = rp_closed_tables(RP_CLOSED_ELSEWHERE)) == NIL)
-			break;
-		if (apply_is_stuck(node))
-			(void) tables_hold(NIL);
-		else if (tables_hold(tables) &&
-				 pg_atomic_exchange_u64(&node->closure->locked, wanted) != wanted)
-			rp_worker_wake(node, RP_WORKER_APPLY);
-		CommitTransactionCommand();
+		if (gate_step(node))
+			until_us = rp_monotonic_us() + LINGER_US;
 		(void) rp_sleep_on(&node->closure->changed_cv, RP_NO_DEADLINE, LOOK_MS, RP_WAIT_APPLIED);
 	}
 	proc_exit(0);
+}
+
+/* Lock the closed tables, and release the others. Return whether any table is closed. */
+static bool
+gate_step(RpNode *node)
+{
+	static uint64 last_wanted = 0;
+	RpClosureState *closure = node->closure;
+	uint64 wanted = pg_atomic_read_u64(&closure->wanted);
+	const List *tables;
+
+	StartTransactionCommand();
+	tables = rp_closed_tables(RP_CLOSED_ELSEWHERE);
+	/* a table may have been opened and closed again. Its writers have their turn in between */
+	if (wanted != last_wanted && held != NIL)
+	{
+		const List *opened = list_difference_oid(held, rp_closed_tables(RP_CLOSED_ENFORCED));
+
+		(void) tables_hold(list_difference_oid(held, opened));
+	}
+	last_wanted = wanted;
+	closure->apply_is_stuck = apply_is_stuck(node) && tables != NIL;
+	/* a precaution lapses first, or else its writers would fail */
+	if (closure->apply_is_stuck)
+		(void) tables_hold(rp_closed_tables(RP_CLOSED_CAUTIOUSLY));
+	else if (tables_hold(tables) && pg_atomic_exchange_u64(&closure->locked, wanted) != wanted)
+		rp_worker_wake(node, RP_WORKER_APPLY);
+	CommitTransactionCommand();
+	return tables != NIL;
 }
 
 /* Return whether a transaction has failed several times, and is still not applied. */
@@ -100,8 +126,13 @@ apply_is_stuck(RpNode *node)
 	LWLockAcquire(&node->applying->lock, LW_SHARED);
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 	{
-		has_failed |= node->applying->origins[slot].error.message[0] != '\0';
-		pauses |= node->applying->origins[slot].state == RP_APPLY_ERROR;
+		const RpOriginStatus *origin = &node->applying->origins[slot];
+
+		/* on one server, writers also queue behind a command that waits for a lock */
+		if (origin->blocked_us != 0)
+			continue;
+		has_failed |= origin->error.message[0] != '\0';
+		pauses |= origin->state == RP_APPLY_ERROR;
 	}
 	LWLockRelease(&node->applying->lock);
 	if (!pauses || pauses_since_us == 0)
@@ -162,6 +193,7 @@ rp_closure_gate_is_ready(RpNode *node)
 	if (gate != NULL)
 		pfree(gate);
 	gate = NULL;
+	node->closure->apply_is_stuck = false;
 	BecomeLockGroupLeader();
 	if (!rp_worker_start(node->dboid, "gate", "rp_closure_gate_main", MyProcPid, &gate))
 		rp_worker_slot_warn("gate");

@@ -9,7 +9,7 @@
 
 #include "node/shmem.h"
 
-/* Main function of the gate. It exits when no table is closed, or its apply worker has exited. */
+/* Main function of the gate. It exits with its apply worker, or soon after all tables are open. */
 PGDLLEXPORT void rp_closure_gate_main(Datum dboid);
 
 /* In apply: tell the gate that a commit has changed the list of closed tables. */

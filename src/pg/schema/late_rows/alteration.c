@@ -107,7 +107,7 @@ rp_alterations_foresee(const RpTableCommand *command)
 	{
 		const Table *table = lfirst(cell);
 
-		table->alteration->changes_key = table->alteration->adds_primary_key =
+		table->alteration->changes_key =
 			rp_command_adds_primary_key(unconstify(Node *, command->statement));
 		foreach(part, parts_of(command->statement))
 			part_foresee(table, lfirst(part));
@@ -258,22 +258,14 @@ is_key_constraint(Oid table, const char *name)
 							  SPI_OK_SELECT, args, lengthof(args)) > 0;
 }
 
-/*
- * Migrations remove a label by converting to a new enum type, and they drop the function of a USING
- * right after it. A late row may need either.
- */
 static void
 conversion_foresee(const Table *table, const RpColumn *column, Oid type)
 {
 	RpAlteration *alteration = table->alteration;
 	const RpUsing *using = rp_using_read(table->command, &table->before, column);
-	Oid element = get_base_element_type(type);
 
 	alteration->is_unrepeatable |= using != NULL && !using->is_repeatable;
 	alteration->rewrites |= using != NULL || !IsBinaryCoercible(column->type.id, type);
-	alteration->is_fragile |= (using != NULL && using->calls_users) ||
-							  (type != column->type.id &&
-							   type_is_enum(getBaseType(OidIsValid(element) ? element : type)));
 }
 
 static void

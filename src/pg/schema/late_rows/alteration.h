@@ -16,10 +16,8 @@ typedef struct RpAlteration
 	bool rewrites;        /* its rows get a new xmin */
 	bool adds_varying;    /* they get a column whose values differ for each row or node */
 	bool is_unrepeatable; /* the old form of a row does not determine the new one */
-	bool is_fragile;      /* a late row is likely to fail in a conversion; only foreseen */
 	bool had_key;
 	bool changes_key;
-	bool adds_primary_key; /* only foreseen */
 	bool drops_key_column;
 	List *dropped; /* char *: the names of all dropped columns */
 } RpAlteration;

@@ -84,18 +84,6 @@ rp_alteration_need(const RpAlteration *alteration)
 	return RP_NEEDS_NOTHING;
 }
 
-bool
-rp_alteration_is_risky(const RpAlteration *alteration)
-{
-	RpArg arg = rp_arg_oid(alteration->table);
-
-	/* a late row has NULL in a new column, and the NOT NULL of a key cannot be relaxed */
-	return alteration->is_fragile ||
-		   (alteration->adds_primary_key &&
-			rp_catalog_execute(RECENT_CHANGES " AND change = 'a' AND value IS NULL", SPI_OK_SELECT,
-							   &arg, 1) > 0);
-}
-
 void
 rp_rewrite_refuse_local_rows(Oid relid)
 {

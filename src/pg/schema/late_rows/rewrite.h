@@ -19,8 +19,6 @@ typedef enum RpRowsNeed
 } RpRowsNeed;
 
 RpRowsNeed rp_alteration_need(const RpAlteration *alteration);
-/* Return whether a late row is likely to stop apply, so that it is better to drain the table. */
-bool rp_alteration_is_risky(const RpAlteration *alteration);
 
 /*
  * Call this after a command of another node for a relation that was unlogged. Raises an ERROR if

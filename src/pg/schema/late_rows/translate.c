@@ -414,47 +414,51 @@ is_seen(Change *change, const RpSlotVersion *version, const P2pVector *deps)
 	return p2p_vector_covers_dot(deps, &dot);
 }
 
-/*
- * Return whether the table is set aside. Lock it first, because its rows may be dropped here, or
- * its replica may become complete, while we wait. A repair also waits for transactions that have
- * skipped some of its changes.
- */
-static bool
-passes_over(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
-			bool may_wait)
+/* Lock a table by its present name, and return it. InvalidOid: it cannot be locked. */
+static Oid
+table_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
+		   bool may_wait)
 {
 	Oid relid = rp_table_of(translation ? translation->schema : described->schema,
 							translation ? translation->name : described->name);
 
 	/* a lock on a system catalog could stop the server: rp_relation_map() refuses such tables */
-	if (!OidIsValid(relid) || rp_table_refusal(relid, rp_never_replicated_reason) != NULL)
-		return false;
+	if (lock == NoLock || !OidIsValid(relid) ||
+		rp_table_refusal(relid, rp_never_replicated_reason) != NULL)
+		return InvalidOid;
 	if (may_wait)
 		LockRelationOid(relid, lock);
 	else if (!ConditionalLockRelationOid(relid, lock))
 		ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
 				errmsg("could not lock table \"%s.%s\"", described->schema, described->name));
-	return rp_table_aside(relid) == RP_ASIDE;
+	return relid;
 }
 
-/* Lock the table, unless lock is NoLock, and return its map, or NULL if its changes are skipped. */
+/*
+ * Lock the table, unless lock is NoLock, and return its map. Returns NULL if the table is set
+ * aside, or if the changes have become stale.
+ *
+ * The lock comes before each decision. While we wait for it, a client can drop a column that the
+ * translation still has, or the replica of the table can become complete. A repair also waits for
+ * transactions that have skipped some changes of a table.
+ */
 static RpRelationMap *
 map_lock(const P2pRelation *described, const RpTranslation *translation, LOCKMODE lock,
 		 bool may_wait)
 {
-	RpNode *node = rp_this_node();
-	RpRelationMap *map;
-	uint32 aside;
+	pg_atomic_uint32 *aside = &rp_this_node()->aside_tables;
+	RpRelationMap *map = pg_atomic_read_u32(aside) == 0
+							 ? rp_relation_map_if_built(described, translation, lock, may_wait)
+							 : NULL;
+	Oid relid;
 
-	do
-	{
-		aside = pg_atomic_read_u32(&node->aside_tables);
-		if (lock != NoLock && aside > 0 && passes_over(described, translation, lock, may_wait))
-			return NULL;
-		map = rp_relation_map(described, translation, lock, may_wait);
-		/* set aside while we waited for the lock */
-	} while (aside == 0 && pg_atomic_read_u32(&node->aside_tables) > 0);
-	return map;
+	if (map != NULL && pg_atomic_read_u32(aside) == 0)
+		return map;
+	relid = table_lock(described, translation, lock, may_wait);
+	if (stale ||
+		(OidIsValid(relid) && pg_atomic_read_u32(aside) > 0 && rp_table_aside(relid) == RP_ASIDE))
+		return NULL;
+	return rp_relation_map(described, translation, lock, may_wait);
 }
 
 /* The origin of the row has lost it with the reload, so only failed_changes can still show it. */
@@ -487,7 +491,7 @@ rp_translate_map(const P2pRelation *described, const RpSlotVersion *version, con
 		if (translation != NULL && translation->is_reloaded)
 			reloaded_refuse(translation);
 		map = map_lock(described, translation, lock, may_wait);
-	} while (stale && map != NULL);
+	} while (stale);
 	if (map == NULL)
 		return NULL;
 	/* each command of a migration would otherwise read the logs for the rewrite before it */
@@ -563,7 +567,7 @@ rp_translate_map_to(const RpRelationMap *map, Oid partition, const RpSlotVersion
 		strlcpy(now->name, get_rel_name(partition), P2P_NAME_SIZE);
 		now->id = rp_translation_hash(now, map->remote.ncolumns);
 		found = map_lock(&map->remote, now, RowExclusiveLock, true);
-	} while (stale && found != NULL);
+	} while (stale);
 	return found;
 }
 

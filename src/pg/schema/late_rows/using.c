@@ -57,7 +57,6 @@ static const RpColumn *referenced_column(const Analysis *analysis, const ColumnR
 static Node *parameter_make(ParseState *parser, ColumnRef *reference);
 static List *collations_name(const RpColumn *column, List *inputs);
 static bool names_local_object(Node *node, void *unused);
-static bool calls_users(Node *node, void *unused);
 static bool loses_operator(Node *node, void *unused);
 
 RpUsing *
@@ -95,7 +94,6 @@ rp_using_read(const RpTableCommand *command, const RpColumns *before, const RpCo
 		(column->key > 0 && analysis.using->inputs != NIL))
 		return analysis.using;
 	analysis.using->is_repeatable = true;
-	analysis.using->calls_users = calls_users(expression, NULL);
 
 	/*
 	 * the cast to the new type follows anyway, and that type often gets the name of the old one
@@ -241,21 +239,6 @@ names_local_object(Node *node, void *unused)
 	return check_functions_in_node(node, is_temporary, NULL) ||
 		   (!IsA(node, List) && !IsA(node, CaseWhen) && type_is_local(exprType(node))) ||
 		   expression_tree_walker(node, names_local_object, NULL);
-}
-
-/* Callback of check_functions_in_node(). */
-static bool
-is_users(Oid function, void *unused)
-{
-	return function >= FirstNormalObjectId;
-}
-
-/* Walker: search for a function that can be dropped. */
-static bool
-calls_users(Node *node, void *unused)
-{
-	return node != NULL && (check_functions_in_node(node, is_users, NULL) ||
-							expression_tree_walker(node, calls_users, NULL));
 }
 
 /* Walker: search for a comparison whose text would find another operator. */

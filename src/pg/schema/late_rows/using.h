@@ -15,7 +15,6 @@
 typedef struct RpUsing
 {
 	bool is_repeatable; /* if not, the next fields are incomplete */
-	bool calls_users;   /* it calls a function that is not built in */
 	char *text;         /* the expression with qualified names; $1 is the converted column */
 	char *code;  /* result of rp_expression_code(), to detect changes of the called functions */
 	List *types; /* result of rp_expression_types(), to detect changes of these */

@@ -6,6 +6,7 @@
  *
  *	  rp_publish_utility()	 classifies the statement (classify.c): other nodes may need it
  *	  command_begin()		 takes the schema lock (turn/lock.c)
+ *	  locked_prepare()		 lets the writers of orders on other nodes wait (locked_tables.c)
  *	  statement_run()		 the server adds the column; touched.c records that orders was altered
  *	  command_send()		 finds that all nodes have orders, so the command must be sent
  *	  command_insert()		 refuses what other nodes could not repeat (refusals.c), and inserts
@@ -72,6 +73,7 @@
 #include "schema/abandoned.h"
 #include "schema/bindings.h"
 #include "schema/closure/drain.h"
+#include "schema/closure/own_closure.h"
 #include "schema/command.h"
 #include "schema/exec_context.h"
 #include "schema/late_rows/relax.h"
@@ -83,6 +85,7 @@
 #include "schema/roles/password.h"
 #include "schema/roles/roles.h"
 #include "schema/run/needed.h"
+#include "schema/send/backfill.h"
 #include "schema/send/bring_roles.h"
 #include "schema/send/classify.h"
 #include "schema/send/clustered.h"
@@ -92,6 +95,7 @@
 #include "schema/send/if_exists.h"
 #include "schema/send/key_index.h"
 #include "schema/send/local_commands.h"
+#include "schema/send/locked_tables.h"
 #include "schema/send/outgoing.h"
 #include "schema/send/publish.h"
 #include "schema/send/query_watch.h"
@@ -140,6 +144,8 @@ rp_publish_utility(RpUtilityCall *call)
 	/* these two lock tables, but do not pass command_lock() */
 	if (IsA(statement, LockStmt) || IsA(statement, TruncateStmt))
 		rp_drain_before_command();
+	if (IsA(statement, TruncateStmt))
+		rp_backfill_truncates((TruncateStmt *) statement);
 	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
@@ -349,10 +355,11 @@ locked_prepare(RpUtilityCall *call, RpOutgoing *command)
 	if (rp_runs_concurrently(statement))
 		rp_concurrently_begin(command);
 	if (IsA(statement, AlterTableStmt))
-	{
 		rp_table_reload_prepare(command);
+	/* a strict closure also serves as a precaution, and no table may be locked before either */
+	rp_locked_tables_close(command);
+	if (IsA(statement, AlterTableStmt))
 		rp_concurrently_drop_abandoned(command);
-	}
 }
 
 /*
@@ -389,7 +396,7 @@ outer_check(RpOutgoing *command)
 						"instead of an EXCEPTION clause."));
 }
 
-/* Send a command that has succeeded. Release the schema lock if nothing was sent. */
+/* Send a command that has succeeded. Release the schema lock if nothing was sent or closed. */
 static void
 command_end(RpOutgoing *command)
 {
@@ -400,7 +407,8 @@ command_end(RpOutgoing *command)
 		rp_table_as_check(command->table_schema, command->touched.relations);
 	if (!command->published)
 		command_publish(command);
-	if (command->lock == RP_OUTGOING_LOCKED && rp_outgoing_count() == command->sent_before)
+	if (command->lock == RP_OUTGOING_LOCKED && rp_outgoing_count() == command->sent_before &&
+		!rp_own_closure_is_taken())
 		rp_schema_unlock(command->lock_mode, command->had_turn);
 }
 
@@ -600,6 +608,7 @@ command_insert(RpOutgoing *command)
 	else if (command->kind == RP_COMMAND_ORDERED)
 		rp_roles_bring(command);
 	rp_outgoing_insert(command, command->text, send_all);
+	rp_backfill_expect(command);
 }
 
 /* Decide by what a command has touched whether other nodes need it, and if so, insert its entry. */

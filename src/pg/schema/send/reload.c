@@ -8,8 +8,8 @@
  * empty the table even before they run the command (run/reloaded.c).
  *
  * Only the result of a command shows for certain what it needs. But by then it has locked the
- * table, and a late row makes it fail. So the tables are drained before, as far as the text shows
- * the need.
+ * table, and a late row that a precaution has left out makes it fail. So the tables are drained
+ * before, as far as the text shows the need.
  *
  * Called by publish.c.
  */
@@ -25,17 +25,16 @@
 #include "utils/rel.h"
 
 #include "conflict/handlers.h"
-#include "node/progress/leadership.h"
 #include "query/catalog.h"
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/drain.h"
+#include "schema/closure/writers.h"
 #include "schema/late_rows/rewrite.h"
 #include "schema/send/reload.h"
 #include "support/attempt.h"
 #include "tables/excluded.h"
 #include "tables/replica_identity.h"
 #include "tables/tables.h"
-#include "tables/writable_label.h"
 
 /* What a command needs. The lists contain OIDs of tables. */
 typedef struct Needs
@@ -135,8 +134,7 @@ needs_make(Needs *needs, const List *alterations)
 			needs->reloaded =
 				list_concat_unique_oid(list_append_unique_oid(needs->reloaded, table),
 									   referencing_tables(needs->command->statement, table));
-		else if (need == RP_NEEDS_DRAIN ||
-				 (rp_alteration_is_risky(alteration) && rp_drain_is_possible(node)))
+		else if (need == RP_NEEDS_DRAIN)
 			needs->drained = lappend_oid(needs->drained, table);
 	}
 	needs->drained = list_concat_unique_oid(needs->drained, needs->reloaded);
@@ -176,33 +174,18 @@ referencing_tables(const Node *statement, Oid table)
 	return tables;
 }
 
-static bool
-is_new(Oid table)
-{
-	Relation rel = relation_open(table, AccessShareLock);
-	SubTransactionId created_in = rel->rd_createSubid;
-
-	relation_close(rel, AccessShareLock);
-	return created_in != InvalidSubTransactionId;
-}
-
-/*
- * Return whether rows of other nodes can arrive for a table. A node that is admitted while the
- * table is locked copies it only after our commit.
- */
+/* Return whether rows of other nodes can arrive for a table. */
 static bool
 has_other_writers(RpNode *node, Oid table)
 {
-	return !is_new(table) &&
-		   (!p2p_election_leads(rp_election(node).state) || rp_is_writable_anywhere(table)) &&
-		   rp_other_writers(node) != NIL;
+	return rp_table_is_shared(node, table) && rp_other_writers(node) != NIL;
 }
 
 /* ERROR if other nodes can have rows of their own in a table that was unlogged. */
 static void
 sole_copy_required(RpNode *node, Oid table)
 {
-	if (!is_new(table) && rp_other_writers(node) != NIL)
+	if (!rp_table_is_uncommitted(table) && rp_other_writers(node) != NIL)
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot replicate the rows that unlogged table \"%s\" has",
 					   get_rel_name(table)),

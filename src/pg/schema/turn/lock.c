@@ -60,12 +60,21 @@ static struct
 	bool stays;            /* after a commit */
 } mine;
 
+/* How a wait for the turn has ended. */
+typedef enum TurnWait
+{
+	TURN_ENTERED,
+	TURN_TIMED_OUT,
+	TURN_BLOCKED /* an earlier schema change needs a lock of this transaction */
+} TurnWait;
+
 static RpNode *led_node = NULL; /* set if the transaction has taken the lock as a leader */
 
-static bool turn_await(RpNode *node);
+static bool turn_require(RpNode *node);
+static TurnWait turn_await(RpNode *node, int64 deadline_us);
 static bool turn_enter(RpNode *node);
 static bool turn_admits_at_once(RpSchemaState *state, bool *has_forced);
-static void apply_unblocked_required(RpNode *node);
+static bool blocks_earlier_change(RpNode *node);
 static void skipped_refuse(void);
 static void turn_leave(void);
 
@@ -81,7 +90,7 @@ rp_schema_lock_try(RpNode *node, RpSchemaLockMode mode)
 	Assert(IsTransactionState());
 	if (mode != RP_SCHEMA_LIST && p2p_election_leads(rp_election(node).state))
 		led_node = node;
-	else if (mine.node == NULL && !turn_await(node))
+	else if (mine.node == NULL && !turn_require(node))
 		return false;
 	/* a list of replicas is no part of the schema, and the lock on its table protects it */
 	if (mode != RP_SCHEMA_LIST)
@@ -105,14 +114,36 @@ rp_schema_lock(RpNode *node, RpSchemaLockMode mode)
 		rp_turn_refuse(node);
 }
 
-/* Enter the turn. Returns false after the timeout. */
-static bool
-turn_await(RpNode *node)
+bool
+rp_schema_turn_try(RpNode *node, int64 deadline_us)
 {
-	int64 deadline_us =
-		rp_monotonic_us() + Max(rp_ddl_lock_timeout_ms, MIN_TIMEOUT_MS) * INT64CONST(1000);
+	return mine.node != NULL || p2p_election_leads(rp_election(node).state) ||
+		   turn_await(node, deadline_us) == TURN_ENTERED;
+}
+
+/* Enter the turn for a command. Returns false after the timeout. */
+static bool
+turn_require(RpNode *node)
+{
+	int64 timeout_us = Max(rp_ddl_lock_timeout_ms, MIN_TIMEOUT_MS) * INT64CONST(1000);
+	TurnWait wait = turn_await(node, rp_monotonic_us() + timeout_us);
+
+	if (wait == TURN_BLOCKED)
+		ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				errmsg("cannot change the schema: this transaction blocks an earlier change of "
+					   "another node"),
+				errdetail("That change must be applied first, and needs a lock that this "
+						  "transaction has."),
+				errhint("Run the transaction again."));
+	return wait == TURN_ENTERED;
+}
+
+static TurnWait
+turn_await(RpNode *node, int64 deadline_us)
+{
 	bool may_ask = rp_ddl_lock == RP_DDL_LOCK_FORCE;
 	bool has_entered;
+	bool blocks = false;
 
 	ConditionVariablePrepareToSleep(&node->schema->changed_cv);
 	for (;;)
@@ -120,16 +151,17 @@ turn_await(RpNode *node)
 		/* leaders take no turn, so the votes would not prove that their commands are applied */
 		may_ask = may_ask || rp_turn_leaders_are_applied(node);
 		has_entered = may_ask && turn_enter(node);
-		if (has_entered || rp_monotonic_us() >= deadline_us)
+		if (has_entered || rp_monotonic_us() >= deadline_us ||
+			(blocks = blocks_earlier_change(node)))
 			break;
-		apply_unblocked_required(node);
 		(void) rp_sleep_on(&node->schema->changed_cv, deadline_us, LOOK_FOR_APPLY_MS,
 						   RP_WAIT_SCHEMA_LOCK);
 	}
 	ConditionVariableCancelSleep();
-	if (!has_entered)
-		turn_leave();
-	return has_entered;
+	if (has_entered)
+		return TURN_ENTERED;
+	turn_leave();
+	return blocks ? TURN_BLOCKED : TURN_TIMED_OUT;
 }
 
 /* Enter the turn if that is possible now. Otherwise count as waiting, and return false. */
@@ -199,11 +231,11 @@ turn_admits_at_once(RpSchemaState *state, bool *has_forced)
 }
 
 /*
- * ERROR if the apply worker waits for a lock that this transaction holds, while the turn waits for
- * apply. The deadlock detector cannot see that cycle.
+ * Return whether the apply worker waits for a lock that this transaction holds, while the turn
+ * waits for apply. The deadlock detector cannot see that cycle.
  */
-static void
-apply_unblocked_required(RpNode *node)
+static bool
+blocks_earlier_change(RpNode *node)
 {
 	pid_t apply = ((volatile RpNode *) node)->workers[RP_WORKER_APPLY].pid;
 	pid_t blocking[RP_BLOCKING_MAX];
@@ -211,13 +243,9 @@ apply_unblocked_required(RpNode *node)
 	for (int n = apply != 0 ? rp_blocking_pids(apply, blocking) : 0; n > 0; n--)
 	{
 		if (blocking[n - 1] == MyProcPid && rp_turn_is_elsewhere(node))
-			ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("cannot change the schema: this transaction blocks an earlier change "
-						   "of another node"),
-					errdetail("That change must be applied first, and needs a lock that this "
-							  "transaction has."),
-					errhint("Run the transaction again."));
+			return true;
 	}
+	return false;
 }
 
 /* ERROR if this node may have another schema than the others, because it has skipped a command. */
@@ -279,6 +307,13 @@ turn_leave(void)
 bool
 rp_schema_has_turn(void)
 {
+	return mine.node != NULL;
+}
+
+bool
+rp_schema_turn_number(P2pTurnNumber *number)
+{
+	*number = mine.number;
 	return mine.node != NULL;
 }
 

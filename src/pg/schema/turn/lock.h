@@ -10,6 +10,7 @@
 #include "access/xact.h"
 
 #include "node/shmem.h"
+#include "p2p_turn.h"
 
 /* What a command excludes on its own node. */
 typedef enum RpSchemaLockMode
@@ -36,8 +37,16 @@ void rp_schema_lock(RpNode *node, RpSchemaLockMode mode);
  */
 void rp_schema_unlock(RpSchemaLockMode mode, bool had_turn);
 
+/*
+ * Enter the turn without the schema lock, unless this node leads. Returns false at the monotonic
+ * deadline, or if apply needs a lock of this transaction meanwhile.
+ */
+bool rp_schema_turn_try(RpNode *node, int64 deadline_us);
+
 /* Return whether this transaction has entered the turn. */
 bool rp_schema_has_turn(void);
+/* The same. If so, set *number to the number of that turn. */
+bool rp_schema_turn_number(P2pTurnNumber *number);
 
 /* Choose whether this session stays in the turn when it commits. An abort always leaves it. */
 void rp_schema_turn_keep(bool keeps);

@@ -1,0 +1,231 @@
+/*
+ * precaution.c
+ *	  Closes tables for a migration, as far as that is possible within some seconds.
+ *
+ * On one server, the locks of a migration keep writers out. A precaution does that for the writers
+ * of other nodes. Without it, all nodes still end with the same rows (late_rows/), but a late row
+ * can empty a column that the migration has filled, or violate a new constraint.
+ *
+ * So a precaution never fails a command. It goes on without a member that
+ *
+ *	  - is down or joining, at once;
+ *	  - has not confirmed within WAIT_US. Later precautions of the turn do not wait for it;
+ *	  - has rows that wait for a lock of this transaction.
+ *
+ * It also lapses on a member that does not hear this node any more (confirm.c).
+ *
+ * Called by send/locked_tables.c and send/backfill.c.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_inherits.h"
+#include "storage/proc.h"
+#include "utils/memutils.h"
+
+#include "node/subjects/closure_state.h"
+#include "node/subjects/new_tables.h"
+#include "schema/closure/closed_tables.h"
+#include "schema/closure/own_closure.h"
+#include "schema/closure/precaution.h"
+#include "schema/closure/writers.h"
+#include "schema/turn/lock.h"
+#include "support/monotonic.h"
+#include "support/settings.h"
+#include "tables/tables.h"
+
+#define WAIT_US (5 * USECS_PER_SEC)
+/* A slow member gets another chance after this time. A leader has no turns that would end. */
+#define SLOW_US (60 * USECS_PER_SEC)
+
+static List *handled = NIL;       /* the tables that this transaction has passed; in its memory */
+static bool blocks_apply = false; /* no confirmation can arrive during this transaction */
+
+static void turn_follow(RpNode *node);
+static List *tables_to_close(RpNode *node, const List *tables);
+static List *awaited_of(RpNode *node, const List *slots);
+static void confirmations_await(RpNode *node, const List *tables, int64 deadline_us);
+static void slow_note(RpNode *node, const List *slots);
+
+static int64
+deadline_us(void)
+{
+	int64 us = Min(WAIT_US, rp_writers_timeout_us());
+
+	if (StatementTimeout > 0)
+		us = Min(us, StatementTimeout * INT64CONST(1000) / 2);
+	return rp_monotonic_us() + us;
+}
+
+bool
+rp_precaution_take(RpNode *node, const List *tables)
+{
+	MemoryContext caller;
+	int64 until_us = deadline_us();
+	const List *awaited;
+
+	turn_follow(node);
+	tables = tables_to_close(node, list_difference_oid(tables, handled));
+	if (tables == NIL || rp_ddl_lock == RP_DDL_LOCK_FORCE)
+		return false;
+	caller = MemoryContextSwitchTo(TopTransactionContext);
+	handled = list_concat(handled, tables);
+	MemoryContextSwitchTo(caller);
+	if ((awaited = awaited_of(node, rp_other_writers(node))) == NIL)
+		return false;
+	if (rp_schema_turn_try(node, until_us))
+	{
+		/* only the turn shows which tables are new */
+		turn_follow(node);
+		if ((tables = tables_to_close(node, tables)) == NIL)
+			return false;
+		if (rp_own_closure_add(node, tables, RP_CLOSURE_PRECAUTION, until_us))
+		{
+			confirmations_await(node, tables, until_us);
+			return true;
+		}
+	}
+	slow_note(node, awaited);
+	return false;
+}
+
+/* Begin afresh if this transaction is the first one of a turn. */
+static void
+turn_follow(RpNode *node)
+{
+	P2pTurnNumber turn;
+
+	if (!rp_schema_turn_number(&turn) || p2p_turn_compare(&turn, &node->closure->turn) == 0)
+		return;
+	rp_new_tables_begin(node);
+	rp_precaution_wait_again(node);
+	node->closure->turn = turn;
+}
+
+/* Return whether other members may have written a table or one of its descendants. */
+static bool
+needs_closure(RpNode *node, Oid root)
+{
+	const ListCell *cell;
+
+	foreach(cell, find_all_inheritors(root, NoLock, NULL))
+	{
+		Oid table = lfirst_oid(cell);
+
+		if (rp_table_is_replicated(table) &&
+			!(rp_schema_has_turn() && rp_table_is_new_in_turn(node, table)) &&
+			rp_table_is_shared(node, table))
+			return true;
+	}
+	return false;
+}
+
+static List *
+tables_to_close(RpNode *node, const List *tables)
+{
+	List *needed = NIL;
+	const ListCell *cell;
+
+	foreach(cell, tables)
+	{
+		if (needs_closure(node, lfirst_oid(cell)))
+			needed = list_append_unique_oid(needed, lfirst_oid(cell));
+	}
+	return needed;
+}
+
+/* Return those of the members that are worth waiting for. */
+static List *
+awaited_of(RpNode *node, const List *slots)
+{
+	List *awaited = list_difference_oid(slots, rp_absent_members(node, slots));
+	int64 now_us = rp_monotonic_us();
+	ListCell *cell;
+
+	LWLockAcquire(&node->lock, LW_SHARED);
+	foreach(cell, awaited)
+	{
+		if (node->members[lfirst_oid(cell)].paused ||
+			now_us < node->closure->slow_until_us[lfirst_oid(cell)])
+			awaited = foreach_delete_current(awaited, cell);
+	}
+	LWLockRelease(&node->lock);
+	return awaited;
+}
+
+static void
+confirmations_await(RpNode *node, const List *tables, int64 deadline_us)
+{
+	RpWritersWait wait = {0};
+	const List *awaited;
+
+	while (!blocks_apply &&
+		   (awaited = awaited_of(node, rp_closed_tables_writers(node, tables))) != NIL)
+	{
+		if (rp_monotonic_us() >= deadline_us)
+			slow_note(node, awaited);
+		else
+			blocks_apply = !rp_writers_pause(node, &wait);
+	}
+}
+
+static void
+slow_note(RpNode *node, const List *slots)
+{
+	const ListCell *cell;
+
+	foreach(cell, slots)
+		node->closure->slow_until_us[lfirst_oid(cell)] = rp_monotonic_us() + SLOW_US;
+	ereport(LOG, errmsg("a migration goes on without the latest rows of these members: %s",
+						rp_members_quoted(node, slots)));
+}
+
+void
+rp_precaution_wait_again(RpNode *node)
+{
+	for (int slot = 0; slot < RP_MAX_MEMBERS; slot++)
+		node->closure->slow_until_us[slot] = 0;
+}
+
+List *
+rp_precaution_left_out(RpNode *node, Oid table)
+{
+	List *writers = needs_closure(node, table) ? rp_other_writers(node) : NIL;
+	const List *unconfirmed;
+	ListCell *cell;
+
+	if (writers == NIL || !rp_own_closure_is_taken() ||
+		!list_member_oid(rp_closed_tables(RP_CLOSED_HERE), table))
+		return writers;
+	unconfirmed = rp_closed_tables_writers(node, list_make1_oid(table));
+	foreach(cell, writers)
+	{
+		if (!list_member_oid(unconfirmed, lfirst_oid(cell)) &&
+			!node->closure->was_silent[lfirst_oid(cell)])
+			writers = foreach_delete_current(writers, cell);
+	}
+	return writers;
+}
+
+static void
+transaction_forget(void)
+{
+	handled = NIL;
+	blocks_apply = false;
+}
+
+void
+rp_precaution_xact_event(XactEvent event)
+{
+	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
+		transaction_forget();
+}
+
+/* The abort may have opened the tables, and has released locks. */
+void
+rp_precaution_subxact_event(SubXactEvent event)
+{
+	if (event != SUBXACT_EVENT_ABORT_SUB)
+		return;
+	list_free(handled);
+	transaction_forget();
+}

@@ -1,0 +1,32 @@
+/*
+ * precaution.h
+ *	  Closes tables for a migration, as far as that is possible within some seconds.
+ */
+#ifndef RP_SCHEMA_CLOSURE_PRECAUTION_H
+#define RP_SCHEMA_CLOSURE_PRECAUTION_H
+
+#include "postgres.h"
+
+#include "access/xact.h"
+#include "nodes/pg_list.h"
+
+#include "node/shmem.h"
+
+/*
+ * Close tables (OIDs) and their descendants until the end of the transaction, and wait for the rows
+ * that other members have written. Relations that need no closure are skipped. This raises no ERROR
+ * of its own: it leaves out the members that do not answer. Returns whether it has waited for rows.
+ *
+ * Call it before each command that has the schema lock, even without tables.
+ */
+bool rp_precaution_take(RpNode *node, const List *tables);
+/* After that call: return the slots of the members whose rows can still arrive for a table. */
+List *rp_precaution_left_out(RpNode *node, Oid table);
+/* Let the next precaution of this node wait for all members again. */
+void rp_precaution_wait_again(RpNode *node);
+
+/* Transaction callbacks. */
+void rp_precaution_xact_event(XactEvent event);
+void rp_precaution_subxact_event(SubXactEvent event);
+
+#endif /* RP_SCHEMA_CLOSURE_PRECAUTION_H */
