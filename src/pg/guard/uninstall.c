@@ -14,7 +14,7 @@
  *
  * The function keeps its OID, so all defaults, domains and views that call it continue to work.
  *
- * The work has two steps, which hooks.c nests around the server's DROP:
+ * The work has two steps, which utility_steps.c nests around the server's DROP:
  *
  *	  inner		rp_uninstall_read_utility() runs before the DROP, when the workers have stopped. It
  *				reads our tables into a Remains, and takes next_id() out of the extension.

@@ -2,7 +2,7 @@
  * utility_call.h
  *	  A utility statement on its way through our ProcessUtility hook.
  *
- * The hook consists of steps, which hooks.c lists for each type of statement. Each step runs inside
+ * The hook consists of steps, which utility_steps.c lists for each type. Each step runs inside
  * the one before it. So a step can work before and after the statement, and can catch its errors.
  */
 #ifndef RP_SUPPORT_UTILITY_CALL_H
@@ -15,7 +15,7 @@
 typedef struct RpUtilityCall RpUtilityCall;
 
 /*
- * One step of our ProcessUtility hook; hooks.c lists them. A step must call rp_utility_continue()
+ * One step of our ProcessUtility hook; see utility_steps.c. A step must call rp_utility_continue()
  * exactly once, unless it raises an ERROR first.
  */
 typedef void (*RpUtilityStep)(RpUtilityCall *call);
