@@ -34,7 +34,7 @@ sub closed_by
 	my ($g, $session, $sql) = @_;
 
 	$g->eventually('a', $CLOSED, '');
-	my $messages = said($session, "BEGIN; $sql");
+	my $messages = said($session, "BEGIN; SET LOCAL client_min_messages = warning; $sql");
 	my $closed = $g->sql('a', $CLOSED);
 	$session->run('ROLLBACK');
 	return $messages . $closed;
@@ -50,7 +50,8 @@ cases([qw(a b)], { schema => $schema },
 		$g->ddl(q{CREATE TABLE tree (id int) PARTITION BY LIST (id); CREATE TABLE leaf PARTITION OF tree FOR VALUES IN (0);
 			CREATE TABLE empty (id int); CREATE TABLE filled AS SELECT 2 AS id; CREATE SCHEMA s;
 			ALTER TABLE other ADD CONSTRAINT positive CHECK (v > 0) NOT VALID; CREATE VIEW names AS TABLE other;
-			CREATE ROLE eve; GRANT CREATE ON SCHEMA public TO eve});
+			CREATE TYPE mood AS ENUM (); CREATE TABLE orders (account int CONSTRAINT buyer REFERENCES account, m mood);
+			CREATE INDEX other_v ON other (v); CREATE ROLE eve; GRANT CREATE ON SCHEMA public TO eve});
 		settled($g);
 		my $session = session($g, 'a');
 		foreach my $case (
@@ -66,6 +67,13 @@ cases([qw(a b)], { schema => $schema },
 			[ 'CREATE SCHEMA n; TRUNCATE other', 'other' ],
 			[ 'CREATE SCHEMA n; INSERT INTO other VALUES (2); SELECT FROM account FOR SHARE; EXPLAIN DELETE FROM other', '' ],
 			[ 'UPDATE account SET seen = 1; TRUNCATE other', '' ],
+			[ 'CREATE SCHEMA n; LOCK other IN SHARE MODE; LOCK account IN ROW SHARE MODE', 'other' ],
+			[ 'DROP INDEX other_v', 'other' ],
+			[ 'DROP TABLE orders', 'account orders' ],
+			[ 'ALTER TABLE orders DROP CONSTRAINT buyer', 'account orders' ],
+			[ 'ALTER TABLE orders ALTER account TYPE bigint', 'account orders' ],
+			[ 'DROP TYPE mood CASCADE', '' ],
+			[ "$add; DROP TYPE mood CASCADE; CREATE INDEX ON other (v)", 'account orders other' ],
 			[ 'CREATE INDEX ON account (mail)', '' ],
 			[ 'ALTER TABLE other VALIDATE CONSTRAINT positive, ALTER v SET STATISTICS 1', '' ],
 			[ 'ALTER TABLE tree ATTACH PARTITION empty FOR VALUES IN (1); CREATE TABLE l PARTITION OF tree DEFAULT', '' ],
@@ -190,7 +198,7 @@ cases([qw(a b)], { schema => $schema },
 		settled($g);
 		$g->ddl_alone('b', 'CREATE VIEW local AS SELECT mail FROM account');
 		$g->sql('a', $drop);
-		is($g->sql_as('postgres', 'b', 'UPDATE account SET seen = 1 WHERE id = 1'), '', 'without an error');
+		is($g->sql_as('postgres', 'b', 'UPDATE account SET seen = 1 WHERE id = 1'), "\n", 'without an error');
 		$g->ddl_alone('b', 'DROP VIEW local');
 		ends_well($g);
 	},
@@ -248,7 +256,7 @@ cases([qw(a b c)], { schema => $schema, conf => "replp2p.dead_after = 2\n" },
 		$g->eventually('b', $CLOSED, 'account');
 		$g->node('c')->stop('immediate');
 		eval { $migration->quit };
-		is($g->sql_as('postgres', 'b', 'UPDATE account SET seen = 1'), '', 'the writer goes on');
+		is($g->sql_as('postgres', 'b', 'UPDATE account SET seen = 1'), "\n", 'the writer goes on');
 		$g->node('c')->start;
 		ends_well($g);
 
@@ -268,7 +276,7 @@ cases([qw(a b c)], { schema => $schema, conf => "replp2p.dead_after = 2\n" },
 		settled($g);
 		said($session, "BEGIN; $add; $fill");
 		$g->node('c')->stop('immediate');
-		$g->eventually('a', q{SELECT state = 'dead' FROM replp2p.stat_members WHERE node_name = 'c'});
+		$g->eventually('a', q{SELECT state = 'unreachable' FROM replp2p.stat_members WHERE node_name = 'c'});
 		ok($g->wait_until(sub { said($session, "SAVEPOINT s; $drop; ROLLBACK TO s") =~ /55000: cannot drop .*"c"/ }), 'the drop is refused');
 		said($session, 'ROLLBACK');
 		$g->node('c')->start;

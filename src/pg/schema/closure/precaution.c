@@ -40,7 +40,6 @@
 static List *handled = NIL;       /* the tables that this transaction has passed; in its memory */
 static bool blocks_apply = false; /* no confirmation can arrive during this transaction */
 
-static void turn_follow(RpNode *node);
 static List *tables_to_close(RpNode *node, const List *tables);
 static List *awaited_of(RpNode *node, const List *slots);
 static void confirmations_await(RpNode *node, const List *tables, int64 deadline_us);
@@ -63,7 +62,6 @@ rp_precaution_take(RpNode *node, const List *tables)
 	int64 until_us = deadline_us();
 	const List *awaited;
 
-	turn_follow(node);
 	tables = tables_to_close(node, list_difference_oid(tables, handled));
 	if (tables == NIL || rp_ddl_lock == RP_DDL_LOCK_FORCE)
 		return false;
@@ -75,7 +73,7 @@ rp_precaution_take(RpNode *node, const List *tables)
 	if (rp_schema_turn_try(node, until_us))
 	{
 		/* only the turn shows which tables are new */
-		turn_follow(node);
+		rp_precaution_turn_follow(node);
 		if ((tables = tables_to_close(node, tables)) == NIL)
 			return false;
 		if (rp_own_closure_add(node, tables, RP_CLOSURE_PRECAUTION, until_us))
@@ -88,9 +86,8 @@ rp_precaution_take(RpNode *node, const List *tables)
 	return false;
 }
 
-/* Begin afresh if this transaction is the first one of a turn. */
-static void
-turn_follow(RpNode *node)
+void
+rp_precaution_turn_follow(RpNode *node)
 {
 	P2pTurnNumber turn;
 
@@ -107,7 +104,7 @@ needs_closure(RpNode *node, Oid root)
 {
 	const ListCell *cell;
 
-	foreach(cell, find_all_inheritors(root, NoLock, NULL))
+	foreach(cell, rp_table_is_replicated(root) ? find_all_inheritors(root, NoLock, NULL) : NIL)
 	{
 		Oid table = lfirst_oid(cell);
 

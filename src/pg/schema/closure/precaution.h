@@ -12,12 +12,13 @@
 
 #include "node/shmem.h"
 
+/* Call this before each command that has the schema lock. It notices when a new turn begins. */
+void rp_precaution_turn_follow(RpNode *node);
 /*
  * Close tables (OIDs) and their descendants until the end of the transaction, and wait for the rows
- * that other members have written. Relations that need no closure are skipped. This raises no ERROR
- * of its own: it leaves out the members that do not answer. Returns whether it has waited for rows.
- *
- * Call it before each command that has the schema lock, even without tables.
+ * that other members have written. InvalidOid and relations that need no closure are skipped. This
+ * raises no ERROR of its own: it leaves out the members that do not answer. Returns whether it has
+ * waited for rows.
  */
 bool rp_precaution_take(RpNode *node, const List *tables);
 /* After that call: return the slots of the members whose rows can still arrive for a table. */

@@ -159,16 +159,16 @@ rp_backfill_ran(QueryDesc *query)
 }
 
 void
-rp_backfill_truncates(const TruncateStmt *truncate)
+rp_backfill_locks(const List *names)
 {
 	RpNode *node = rp_outgoing_changes_schema() ? migrating_node() : NULL;
 	const ListCell *cell;
 
-	foreach(cell, node != NULL ? truncate->relations : NIL)
+	foreach(cell, node != NULL ? names : NIL)
 	{
 		Oid table = RangeVarGetRelid(lfirst(cell), NoLock, true);
 
-		if (OidIsValid(table) && rp_table_allows(table, ACL_TRUNCATE))
+		if (OidIsValid(table) && rp_table_allows(table, ACL_UPDATE | ACL_DELETE | ACL_TRUNCATE))
 			(void) rp_precaution_take(node, list_make1_oid(table));
 	}
 }

@@ -22,8 +22,8 @@ void rp_backfill_expect(const RpOutgoing *command);
 void rp_backfill_starts(QueryDesc *query, int eflags);
 /* After the query has run. */
 void rp_backfill_ran(QueryDesc *query);
-/* Before TRUNCATE. */
-void rp_backfill_truncates(const TruncateStmt *truncate);
+/* Before TRUNCATE or LOCK TABLE keeps writers out of some tables: RangeVar *. */
+void rp_backfill_locks(const List *names);
 
 /*
  * Before an ALTER TABLE that has closed its table: ERROR (object_not_in_prerequisite_state) if it

@@ -9,44 +9,59 @@
  *not ATTACH PARTITION		 the new partition, unless it is empty CREATE UNIQUE INDEX	 without
  *CONCURRENTLY a new foreign key		 the table that it references, also in CREATE TABLE
  *
- * Only the names in the text count, and not the tables that CASCADE reaches. A role closes only
- * tables that its command could lock. For other tables, the server refuses the command.
+ * Apply takes the transactions of a member in their order. So a late row that waits for any other
+ * lock of a migration also keeps the rows of the closed tables from arriving. For that reason, a
+ * command that is not alone in its transaction closes more:
+ *
+ *	  - the table of a DROP, and of a new trigger, rule or policy;
+ *	  - if the transaction has closed a table anyway, also the table of any index, and the tables
+ *		that the command reaches by dependencies (reached_tables.c).
+ *
+ * A role closes only tables that its command could lock. For others, the server refuses the
+ *command.
  *
  * Called by publish.c.
  */
 #include "postgres.h"
 
+#include "catalog/index.h"
 #include "catalog/namespace.h"
-#include "catalog/pg_inherits.h"
 #include "commands/tablecmds.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/lsyscache.h"
 
 #include "query/catalog.h"
+#include "schema/closure/own_closure.h"
 #include "schema/closure/precaution.h"
 #include "schema/send/backfill.h"
 #include "schema/send/locked_tables.h"
+#include "schema/send/reached_tables.h"
 #include "tables/tables.h"
 
 static Oid locked_table(const Node *statement);
 static Oid attached_table(const Node *statement);
 static List *referenced_tables(Node *statement);
+static List *named_tables(Node *statement);
+static List *further_tables(Node *statement, Oid locked);
 
 void
-rp_locked_tables_close(const RpOutgoing *command)
+rp_locked_tables_close(const RpOutgoing *command, bool is_alone)
 {
 	Node *statement = command->statement;
-	Oid locked = InvalidOid;
-	List *tables = NIL;
+	Oid locked;
+	List *tables;
 
-	if (!XactReadOnly && !command->is_no_op)
-	{
-		locked = locked_table(statement);
-		tables = list_concat(list_make2_oid(locked, attached_table(statement)),
-							 referenced_tables(statement));
-	}
-	(void) rp_precaution_take(command->node,
-							  list_difference_oid(tables, list_make1_oid(InvalidOid)));
+	rp_precaution_turn_follow(command->node);
+	if (XactReadOnly || command->is_no_op)
+		return;
+	locked = locked_table(statement);
+	tables = list_make2_oid(locked, attached_table(statement));
+	tables = list_concat(tables, referenced_tables(statement));
+	tables = list_concat(tables, is_alone ? NIL : named_tables(statement));
+	(void) rp_precaution_take(command->node, tables);
+	if (!is_alone && rp_own_closure_is_taken())
+		(void) rp_precaution_take(command->node, further_tables(statement, locked));
 	if (OidIsValid(locked) && IsA(statement, AlterTableStmt))
 		rp_backfill_check(command->node, locked, (AlterTableStmt *) statement);
 }
@@ -116,4 +131,37 @@ referenced_tables(Node *statement)
 			tables = lappend_oid(tables, table);
 	}
 	return tables;
+}
+
+/* Return the tables that a DROP names, or that get a trigger, rule or policy. */
+static List *
+named_tables(Node *statement)
+{
+	List *tables = NIL;
+	const ListCell *cell;
+
+	if (!IsA(statement, DropStmt) && !IsA(statement, CreateTrigStmt) && !IsA(statement, RuleStmt) &&
+		!IsA(statement, CreatePolicyStmt) && !IsA(statement, AlterPolicyStmt))
+		return NIL;
+	foreach(cell, rp_command_relations(statement))
+	{
+		Oid relation = owned_table(lfirst(cell));
+		char kind = get_rel_relkind(relation);
+		bool is_index = kind == RELKIND_INDEX || kind == RELKIND_PARTITIONED_INDEX;
+
+		tables = lappend_oid(tables, is_index ? IndexGetRelation(relation, true) : relation);
+	}
+	return tables;
+}
+
+static List *
+further_tables(Node *statement, Oid locked)
+{
+	if (IsA(statement, IndexStmt))
+		return list_make1_oid(owned_table(((IndexStmt *) statement)->relation));
+	if (IsA(statement, DropStmt))
+		return rp_tables_reached_by_drop((DropStmt *) statement);
+	if (IsA(statement, AlterTableStmt) && OidIsValid(locked))
+		return rp_tables_reached_by_alter((AlterTableStmt *) statement, locked);
+	return NIL;
 }

@@ -145,7 +145,9 @@ rp_publish_utility(RpUtilityCall *call)
 	if (IsA(statement, LockStmt) || IsA(statement, TruncateStmt))
 		rp_drain_before_command();
 	if (IsA(statement, TruncateStmt))
-		rp_backfill_truncates((TruncateStmt *) statement);
+		rp_backfill_locks(((TruncateStmt *) statement)->relations);
+	if (IsA(statement, LockStmt) && ((LockStmt *) statement)->mode >= ShareLock)
+		rp_backfill_locks(((LockStmt *) statement)->relations);
 	if (IsA(statement, ReindexStmt) && rp_publish_is_on())
 		rp_refuse_reindex((ReindexStmt *) statement);
 	if (IsA(statement, ExplainStmt) && rp_command_explained(statement) != NULL &&
@@ -357,7 +359,8 @@ locked_prepare(RpUtilityCall *call, RpOutgoing *command)
 	if (IsA(statement, AlterTableStmt))
 		rp_table_reload_prepare(command);
 	/* a strict closure also serves as a precaution, and no table may be locked before either */
-	rp_locked_tables_close(command);
+	rp_locked_tables_close(command,
+						   call->context == PROCESS_UTILITY_TOPLEVEL && !IsTransactionBlock());
 	if (IsA(statement, AlterTableStmt))
 		rp_concurrently_drop_abandoned(command);
 }
