@@ -11,8 +11,9 @@
 #   otherwise                              the replay has failed. It goes on in the same way, if necessary
 #                                          without the statement, to find the other refusals
 #
-# These are failures, too: 40001, a constraint that late rows leave NOT VALID, and a lost value. They are
-# only listed as exceptions if the migration writes or locks rows before its first schema change.
+# These are failures, too: 40001, a drop that waits for late rows, a constraint that these leave NOT VALID,
+# and a lost value. They are only listed as exceptions if the migration writes or locks rows before its
+# first schema change.
 #
 # To find lost values, the plain server gets the rows that b had before a step. It runs the step and the
 # very statements of the writer, and rolls back. Nobody knows which writes came before the step, so it
@@ -280,7 +281,7 @@ sub _repeat_with_plain_rows
 {
 	my ($self, $step, $error) = @_;
 	my $is_excused = $error->{text} =~ $BAD_ROWS || $self->_plain_fails_with_rows($step, $error);
-	my $fail = $error->{text} =~ /^40001/ ? \&_fail_unless_exception : \&_fail;
+	my $fail = $error->{text} =~ /^40001|^55000: cannot drop a column/ ? \&_fail_unless_exception : \&_fail;
 
 	$self->$fail(_described('the group refuses', $error)) unless $is_excused;
 	$self->_rows_reset;
