@@ -245,15 +245,15 @@ sub _digests
 }
 
 # With one writer, each node must equal the plain server. With two, it must equal a. A displaced row returns, and
-# a handler runs, a moment after the change that causes it. So nodes may differ at first.
+# a handler runs, a moment after the change that causes it. So nodes may differ while they converge.
 sub _differences
 {
 	my ($self, $way, @cells) = @_;
 	my ($model, @names) = ($self->{writers} == 1 ? 'plain' : (), $way->{compares} ? @{ $way->{compares} } : $self->{g}->names);
 	my @tables = Replp2p::Crossing::Ways::tables_of(@cells);
 	my %by_label = map { $_->label => $_ } @tables;
-	my $until = time + ($self->{writers} == 2 ? $PostgreSQL::Test::Utils::timeout_default / 6 : 0);
-	my @wrong;
+	my $quiet_s = $self->{writers} == 2 ? $PostgreSQL::Test::Utils::timeout_default / 6 : 0;
+	my ($changed_at, $fewest, @wrong);
 
 	Replp2p::Cluster::wait_until(sub {
 		my $expected = $self->_digests($model, @tables);
@@ -273,7 +273,8 @@ sub _differences
 			}
 		}
 		@tables = Replp2p::Crossing::Ways::tables_of(@wrong);
-		return !@wrong || time >= $until;
+		($changed_at, $fewest) = (time, scalar @wrong) if !defined $fewest || @wrong < $fewest;
+		return !@wrong || time >= $changed_at + $quiet_s;
 	});
 	return @wrong;
 }

@@ -138,4 +138,28 @@ cases([qw(a b)],
 		is($g->sql($_, $rows), '0 2', "the later row stays on $_") foreach $g->names;
 	});
 
+# Node c never gets the writes of a, so only that of b becomes stable. The logs then show an older write of row 1.
+cases([qw(a b c)],
+	'A displaced row does not take the place of a rewritten row whose last write is stable' => sub {
+		my ($g) = @_;
+		my $rows = q{SELECT string_agg(id::text, ' ' ORDER BY id) FROM t};
+
+		$g->ddl('CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int)');
+		$g->turn_is_free($_) foreach $g->names;
+		$g->sql($_, q{SELECT replp2p.pause_apply('a')}) foreach qw(b c);
+		$g->sql('a', 'INSERT INTO t VALUES (1, 9, 0); INSERT INTO t VALUES (2, 5, 0), (3, 3, 0)');
+		$g->sql('b', 'INSERT INTO t VALUES (1, 5, 0), (4, 3, 0)');
+		$g->eventually('a', $rows, '1 4') or die 'rows 2 and 3 are not displaced';
+		$g->eventually('a', q{SELECT stable_seq >= } . $g->seq('b') . q{ FROM replp2p.stat_log WHERE origin = 'b'}) or die;
+
+		# apply forgets stable versions once a minute, together with old conflicts
+		$g->set('a', 'replp2p.conflict_history_rows', 1);
+		$g->eventually('a', 'SELECT count(*) <= 1 FROM replp2p.conflicts') or die;
+		$g->sql('c', 'SET replp2p.ddl_lock = force; ALTER TABLE t ALTER n TYPE bigint USING n + 1; DELETE FROM t WHERE id = 4');
+		$g->eventually('a', 'SELECT count(*) FROM t WHERE id = 3', 1) or die 'a does not judge its displaced rows';
+		$g->sql_all('SELECT replp2p.resume_apply()');
+		$g->sync;
+		ok($g->eventually($_, $rows, '1 3'), "the later row stays on $_") foreach $g->names;
+	});
+
 done_testing();

@@ -29,6 +29,7 @@
 #include "rows/key_hash.h"
 #include "server/compat_indexes.h"
 #include "support/hash_table.h"
+#include "versions/key_index.h"
 #include "versions/row_version.h"
 
 typedef enum Look
@@ -297,11 +298,14 @@ rp_neighbour_version(RpApplyTransaction *txn, RpOpenRelation *open, TupleTableSl
 {
 	RpSlotVersion version = rp_row_version(txn, open, row);
 	const RpTableHandlers *handlers = rp_handlers_of(open->map->relid);
+	RpSlotVersion pinned;
 
 	if (handlers != NULL && handlers->tracked)
 		return tracked_row_version(txn->node, open, row, &version);
-	if (version.seq == 0)
-		(void) rp_displaced_pin_find(open, row, &version);
+	/* if the last write of a row is stable, the key index can have an earlier one that is not */
+	if ((version.seq == 0 || rp_keyindex_has_rows()) && rp_displaced_pin_find(open, row, &pinned) &&
+		rp_slot_version_compare(&pinned, &version) > 0)
+		return pinned;
 	return version;
 }
 

@@ -40,8 +40,8 @@ is_copied(const RpNode *node, const RpVersionEntry *entry)
  * A row whose writer has no entry is older than everything, unless the key index says more: a join
  * may have kept the row (join/differences/differences.c). While it is not stable, its version is
  * that of the last transaction that has written its key. If a later transaction has written the
- * row, and is stable, that version is too low, which does no harm: every change that is still to
- * come is greater than both.
+ * row, and is stable, that version is too low. Every change that is still to come is greater than
+ * both. A displaced row need not be, so rp_neighbour_version() also looks for a pin.
  *
  * captured_below must be read before the index. Capture has accounted for every committed xid below
  * it. If such an xid has no entry, it never had one, or its transaction is stable.
