@@ -361,7 +361,7 @@ is($g->sql($_, 'SELECT * FROM new_key'), '', "another key: nothing has returned 
 $g->sql('a', 'CREATE TABLE swapped (id int PRIMARY KEY, n int NOT NULL UNIQUE); INSERT INTO swapped VALUES (1, 10)');
 $g->sync;
 my $client = $g->node('a')->background_psql('postgres');
-$client->query_safe('BEGIN; ALTER TABLE swapped REPLICA IDENTITY USING INDEX swapped_n_key');
+$client->query_safe('BEGIN; SET LOCAL replp2p.ddl_lock = force; ALTER TABLE swapped REPLICA IDENTITY USING INDEX swapped_n_key');
 $g->sql('b', 'UPDATE swapped SET n = 11; INSERT INTO swapped VALUES (2, 20)');
 ok($g->eventually('a', q{SELECT count(*) = 1 FROM pg_locks WHERE relation = 'swapped'::regclass AND NOT granted}), 'the key changes: a row waits');
 $client->query_safe('COMMIT');

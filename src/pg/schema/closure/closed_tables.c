@@ -267,7 +267,7 @@ static void
 tables_insert(int slot, int64 serial, const List *tables, RpClosureKind kind)
 {
 	static RpStatement insert = {"INSERT INTO replp2p.closed_tables SELECT " MEMBER ", $2,"
-								 " unnest($3), array_fill(''::bytea, ARRAY[$4::int])"
+								 " unnest($3::oid[]), array_fill(''::bytea, ARRAY[$4::int])"
 								 " FROM replp2p.members m WHERE slot = $1 ON CONFLICT DO NOTHING",
 								 SPI_OK_INSERT};
 	RpArg args[] = {rp_arg_int4(slot), rp_arg_int8(serial), oids_arg(tables),

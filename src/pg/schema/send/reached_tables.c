@@ -22,7 +22,7 @@
 
 /* The relations of the object ($1, $2, $3), and of all objects that depend on it. */
 static const char reached_sql[] =
-	"WITH RECURSIVE d (class, object, part) AS (SELECT $1, $2, $3"
+	"WITH RECURSIVE d (class, object, part) AS (SELECT $1::oid, $2::oid, $3::int"
 	"  UNION SELECT classid, objid, objsubid FROM d JOIN pg_depend"
 	"  ON refclassid = class AND refobjid = object AND part IN (0, refobjsubid))"
 	" SELECT DISTINCT relation FROM (SELECT CASE class"
