@@ -234,14 +234,15 @@ cases([qw(a b c)], { schema => $schema, conf => "replp2p.dead_after = 2\n" },
 
 		settled($g);
 		$g->sql('c', q{SELECT replp2p.pause_apply('a')});
-		is(said($session, "SET lock_timeout = 2000; BEGIN; $add; ALTER TABLE other ADD w int; $fill; COMMIT"), '', 'the migration goes on');
+		like(said($session, "BEGIN; $add; ALTER TABLE other ADD w int; $fill; COMMIT"), qr/\A(?!.*ERROR).*WARNING:.*filled without.*"c"/s,
+			'the migration goes on, with a warning');
 		is(scalar(() = $g->node('a')->log_text =~ /goes on without.*"c"/g), 1, 'after one wait');
 		like(said($session, $drop), qr/55000: cannot drop a column of table "account" before the rows of .*"c"/, 'the error names the member');
 		is(said($session, 'BEGIN; ALTER TABLE account DROP email; ROLLBACK'), '', 'the new column can be dropped');
 		is(said($session, "BEGIN; SET LOCAL replp2p.ddl_lock = force; $drop; ROLLBACK"), '', 'force overrides the rule');
 		$g->sql('c', 'UPDATE account SET seen = 1 WHERE id = 1; SELECT replp2p.resume_apply()');
 		settled($g);
-		ok($g->wait_until(sub { said($session, "BEGIN; $drop; ROLLBACK") =~ /\AWARNING|: WARNING:.*"email".*filled without/ }),
+		ok($g->wait_until(sub { said($session, "BEGIN; $drop; ROLLBACK") =~ /WARNING:.*"email".*was filled without/ }),
 			'when its rows have arrived, the drop only warns');
 		ok($g->wait_until(sub { said($session, "BEGIN; $fill; $drop; COMMIT") eq '' }), 'but not after another backfill');
 		ends_well($g);

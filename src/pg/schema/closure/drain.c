@@ -1,7 +1,6 @@
 /*
  * drain.c
- *	  Closes tables strictly for a transaction of this node, and waits until all their rows are
- *here.
+ *	  Closes tables strictly, and waits until all their rows are here.
  *
  * The transaction may hold locks that it has taken without a closure, such as those of rows that it
  * has written before its first schema change. If apply needs one for a late row, each waits for the
@@ -13,6 +12,7 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "storage/proc.h"
 #include "utils/lsyscache.h"
 
 #include "node/workers/worker.h"
@@ -23,10 +23,13 @@
 #include "schema/closure/writers.h"
 #include "support/crashpoint.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "support/wait.h"
 
 /* The time between two looks at the members. */
 #define LOOK_MS 20
+/* Even a healthy member needs some time to confirm. */
+#define MIN_TIMEOUT_MS 2000
 
 /* One call of rp_tables_drain(). */
 typedef struct Drain
@@ -40,10 +43,19 @@ static void members_await(const Drain *drain);
 static void tables_close(const Drain *drain, const List *tables);
 static void confirmations_await(const Drain *drain, const List *tables);
 
+/* Writers queue behind a closure as behind a request for a lock, so lock_timeout counts, too. */
+static int64
+timeout_us(void)
+{
+	int ms = LockTimeout > 0 ? Min(LockTimeout, rp_ddl_lock_timeout_ms) : rp_ddl_lock_timeout_ms;
+
+	return Max(ms, MIN_TIMEOUT_MS) * (int64) 1000;
+}
+
 void
 rp_tables_drain(RpNode *node, const List *tables)
 {
-	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + rp_writers_timeout_us()};
+	Drain drain = {node, linitial_oid(tables), rp_monotonic_us() + timeout_us()};
 
 	if (list_difference_oid(tables, rp_closed_tables(RP_CLOSED_HERE_STRICTLY)) != NIL)
 		members_await(&drain);

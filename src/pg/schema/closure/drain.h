@@ -1,7 +1,6 @@
 /*
  * drain.h
- *	  Closes tables strictly for a transaction of this node, and waits until all their rows are
- *here.
+ *	  Closes tables strictly, and waits until all their rows are here.
  */
 #ifndef RP_SCHEMA_CLOSURE_DRAIN_H
 #define RP_SCHEMA_CLOSURE_DRAIN_H

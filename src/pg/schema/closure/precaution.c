@@ -45,14 +45,13 @@ static List *awaited_of(RpNode *node, const List *slots);
 static void confirmations_await(RpNode *node, const List *tables, int64 deadline_us);
 static void slow_note(RpNode *node, const List *slots);
 
+/* A precaution must not run into statement_timeout. It ignores lock_timeout for the same reason. */
 static int64
 deadline_us(void)
 {
-	int64 us = Min(WAIT_US, rp_writers_timeout_us());
+	int64 us = StatementTimeout > 0 ? StatementTimeout * INT64CONST(1000) / 2 : WAIT_US;
 
-	if (StatementTimeout > 0)
-		us = Min(us, StatementTimeout * INT64CONST(1000) / 2);
-	return rp_monotonic_us() + us;
+	return rp_monotonic_us() + Min(us, WAIT_US);
 }
 
 bool
@@ -82,7 +81,9 @@ rp_precaution_take(RpNode *node, const List *tables)
 			return true;
 		}
 	}
-	slow_note(node, awaited);
+	/* otherwise this transaction blocks the migration of another node, and no member is slow */
+	if (rp_monotonic_us() >= until_us)
+		slow_note(node, awaited);
 	return false;
 }
 

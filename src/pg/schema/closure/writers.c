@@ -6,7 +6,6 @@
 
 #include "access/relation.h"
 #include "lib/stringinfo.h"
-#include "storage/proc.h"
 #include "utils/rel.h"
 
 #include "node/progress/contacts.h"
@@ -14,7 +13,6 @@
 #include "query/blocking.h"
 #include "schema/closure/writers.h"
 #include "support/monotonic.h"
-#include "support/settings.h"
 #include "support/wait.h"
 #include "tables/writable_label.h"
 
@@ -22,8 +20,6 @@
 #define LONGEST_PAUSE_MS 20
 /* Apply may be blocked by a later row of one member, while another member has yet to confirm. */
 #define BLOCKING_US (USECS_PER_SEC / 2)
-/* Even a healthy member needs some time to confirm. */
-#define MIN_TIMEOUT_MS 2000
 
 bool
 rp_table_is_uncommitted(Oid table)
@@ -109,13 +105,4 @@ bool
 rp_blocks_apply(RpNode *node)
 {
 	return rp_blocking_process(((volatile RpNode *) node)->workers[RP_WORKER_APPLY].pid);
-}
-
-/* Writers queue behind a closure as behind a request for a lock, so lock_timeout counts, too. */
-int64
-rp_writers_timeout_us(void)
-{
-	int ms = LockTimeout > 0 ? Min(LockTimeout, rp_ddl_lock_timeout_ms) : rp_ddl_lock_timeout_ms;
-
-	return Max(ms, MIN_TIMEOUT_MS) * (int64) 1000;
 }

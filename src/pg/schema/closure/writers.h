@@ -42,7 +42,5 @@ typedef struct RpWritersWait
 bool rp_writers_pause(RpNode *node, RpWritersWait *wait);
 /* Return whether apply waits for a lock of this transaction at this moment. */
 bool rp_blocks_apply(RpNode *node);
-/* Return for how long a command may wait for confirmations, by the settings of its session. */
-int64 rp_writers_timeout_us(void);
 
 #endif /* RP_SCHEMA_CLOSURE_WRITERS_H */

@@ -240,6 +240,14 @@ fill_note(RpNode *node, const List *columns)
 		list_free(column->left_out);
 		column->left_out = NIL;
 		left_out_add(node, column);
+		if (column->left_out != NIL && rp_ddl_lock != RP_DDL_LOCK_FORCE)
+			ereport(WARNING,
+					errmsg("column \"%s\" of table \"%s\" is filled without the latest rows of %s",
+						   get_attname(column->table, column->attnum, false),
+						   get_rel_name(column->table), rp_members_quoted(node, column->left_out)),
+					errdetail("A late row can empty the column, or lose against this update."),
+					errhint("When all members have caught up, look at replp2p.conflicts, and fill "
+							"the column again."));
 	}
 }
 
@@ -293,7 +301,7 @@ arrival_require(RpNode *node, const NewColumn *column, const char *name)
 		ereport(WARNING,
 				errmsg("column \"%s\" of table \"%s\" was filled without the rows of some members",
 					   name, get_rel_name(column->table)),
-				errdetail("The rows of %s have arrived since, and may lack their values.",
+				errdetail("The rows of %s have arrived since, and may have emptied it.",
 						  rp_members_quoted(node, column->left_out)));
 		return;
 	}

@@ -5,9 +5,10 @@
  * The table is closed before the command locks it. So no late row waits for that lock, and a new
  * constraint is checked against the rows of all members. These commands close a table:
  *
- *	  ALTER TABLE			 if its lock conflicts with writers. That of VALIDATE CONSTRAINT does
- *not ATTACH PARTITION		 the new partition, unless it is empty CREATE UNIQUE INDEX	 without
- *CONCURRENTLY a new foreign key		 the table that it references, also in CREATE TABLE
+ *	  - ALTER TABLE, if its lock conflicts with writers. That of VALIDATE CONSTRAINT does not;
+ *	  - ATTACH PARTITION closes the new partition, unless it is empty;
+ *	  - CREATE UNIQUE INDEX without CONCURRENTLY;
+ *	  - a new foreign key closes the table that it references, also in CREATE TABLE.
  *
  * Apply takes the transactions of a member in their order. So a late row that waits for any other
  * lock of a migration also keeps the rows of the closed tables from arriving. For that reason, a
@@ -17,8 +18,7 @@
  *	  - if the transaction has closed a table anyway, also the table of any index, and the tables
  *		that the command reaches by dependencies (reached_tables.c).
  *
- * A role closes only tables that its command could lock. For others, the server refuses the
- *command.
+ * A role closes only tables that its command could lock. The server refuses it for other tables.
  *
  * Called by publish.c.
  */
