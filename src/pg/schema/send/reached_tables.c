@@ -2,8 +2,8 @@
  * reached_tables.c
  *	  The tables that a command locks because they depend on what it drops or converts.
  *
- * For example, ALTER TABLE orders DROP CONSTRAINT orders_customer_fkey also locks customers,
- *because the foreign key has triggers there. pg_depend shows that, as it does for CASCADE.
+ * For example, the drop of a foreign key from orders to customers also locks customers, because the
+ * key has triggers there. pg_depend shows that, as it does for CASCADE.
  *
  * Called by locked_tables.c.
  */
