@@ -102,7 +102,16 @@ cases([qw(a b)], { schema => $schema },
 		is($g->sql('a', $CLOSED), 'first', 'only that one');
 		said($session, 'COMMIT');
 		settled($g);
-		is(closed_by($g, $session, 'ALTER TABLE second ADD w int'), 'second', 'in the next turn, both are');
+		is(closed_by($g, session($g, 'a'), 'ALTER TABLE second ADD w int'), 'second', 'in the next turn, both are');
+
+		# As in a dump, the turn ends while rows are loaded.
+		settled($g);
+		$session = session($g, 'a');
+		is(said($session, q{BEGIN \; CREATE TABLE loaded (id int) \; COMMIT \; BEGIN \;
+			DO $$BEGIN INSERT INTO loaded VALUES (1);
+				WHILE (SELECT holder IS NOT NULL FROM replp2p.schema_turn) LOOP PERFORM pg_sleep(0.05); END LOOP; END$$ \;
+			COMMIT \; BEGIN \; ALTER TABLE loaded ADD PRIMARY KEY (id)}) . $g->sql('a', $CLOSED), '', 'unless the script has not paused');
+		said($session, 'COMMIT');
 	},
 
 	'A session that has added a column closes the table when it sets that in more than one row' => sub {

@@ -21,6 +21,7 @@
 #include "catalog/pg_inherits.h"
 #include "storage/proc.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "node/subjects/closure_state.h"
 #include "node/subjects/new_tables.h"
@@ -36,7 +37,10 @@
 #define WAIT_US (5 * USECS_PER_SEC)
 /* A slow member gets another chance after this time. A leader has no turns that would end. */
 #define SLOW_US (60 * USECS_PER_SEC)
+/* A script has ended when its session has been idle for so long. */
+#define SCRIPT_IDLE_US USECS_PER_SEC
 
+static TimestampTz script_at = 0; /* when the script of this session was last at work; or 0 */
 static List *handled = NIL;       /* the tables that this transaction has passed; in its memory */
 static bool blocks_apply = false; /* no confirmation can arrive during this transaction */
 
@@ -87,14 +91,30 @@ rp_precaution_take(RpNode *node, const List *tables)
 	return false;
 }
 
+/* Return whether this session has been at work from its last schema change until `time`. */
+static bool
+script_goes_on(TimestampTz time)
+{
+	return script_at != 0 && time - script_at < SCRIPT_IDLE_US;
+}
+
+/*
+ * The turn ends while a dump loads its rows, and the keys come after these. So the tables stay new
+ * if the same script takes the very next turn.
+ */
 void
 rp_precaution_turn_follow(RpNode *node)
 {
+	bool goes_on = script_goes_on(GetCurrentTransactionStartTimestamp());
 	P2pTurnNumber turn;
 
-	if (!rp_schema_turn_number(&turn) || p2p_turn_compare(&turn, &node->closure->turn) == 0)
+	if (!rp_schema_turn_number(&turn))
 		return;
-	rp_new_tables_begin(node);
+	script_at = GetCurrentTransactionStartTimestamp();
+	if (p2p_turn_compare(&turn, &node->closure->turn) == 0)
+		return;
+	if (!goes_on || turn.count != node->closure->turn.count + 1)
+		rp_new_tables_begin(node);
 	rp_precaution_wait_again(node);
 	node->closure->turn = turn;
 }
@@ -214,8 +234,18 @@ transaction_forget(void)
 void
 rp_precaution_xact_event(XactEvent event)
 {
-	if (event == XACT_EVENT_COMMIT || event == XACT_EVENT_ABORT || event == XACT_EVENT_PREPARE)
-		transaction_forget();
+	TimestampTz now;
+	bool has_written;
+
+	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_ABORT && event != XACT_EVENT_PREPARE)
+		return;
+	transaction_forget();
+	if (script_at == 0)
+		return;
+	/* a long transaction that writes nothing, such as pg_sleep(), counts as idle time */
+	now = GetCurrentTimestamp();
+	has_written = TransactionIdIsValid(GetTopTransactionIdIfAny());
+	script_at = script_goes_on(has_written ? GetCurrentTransactionStartTimestamp() : now) ? now : 0;
 }
 
 /* The abort may have opened the tables, and has released locks. */
