@@ -179,6 +179,9 @@ my ($only) = grep { $_ eq $with[0] } map { settled($g, "part_$_", 1) } 0 .. 7;
 $only //= $holder;
 my ($part) = grep { with_rows($g, "part_$_", $only) } 0 .. 7;
 my $rows = $g->sql($only, "SELECT count(*) FROM part_$part");
+is($g->sql($only, "BEGIN; INSERT INTO replp2p.aside_tables (relation, placed) VALUES ('part_$part', true);
+	SELECT state FROM replp2p.placements WHERE relation = 'part_$part'::regclass AND node_name = '$only'; ROLLBACK"),
+	'copying', 'old rows are not shown as an active replica, also before the list says so');
 $g->sql($only, "INSERT INTO replp2p.aside_tables (relation, placed) SELECT t::regclass, true FROM unnest(ARRAY['acc', 'part_$part']) t
 	WHERE t::regclass NOT IN (SELECT relation FROM replp2p.aside_tables)");
 $g->node($only)->restart;

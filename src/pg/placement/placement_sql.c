@@ -401,6 +401,10 @@ places_put(RpRow *out, const RpNodeView *view, RpPlacedTable *table)
 	/* the list does not say that a node is about to drop its replica */
 	if (table->step == P2P_PLACE_DROP)
 		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->drained = false;
+	/* nor that it has only old rows, as after a rewind: a user might stop the other holder */
+	if (table->step == P2P_PLACE_SAY_FILLS)
+		rp_placement_entry(&table->placement, view->members[RP_SELF].given_name)->replica_state =
+			P2P_PLACE_FILLS;
 	if (table->is_retained &&
 		rp_placement_find(&table->placement, view->members[RP_SELF].given_name) == NULL)
 	{
