@@ -6,7 +6,8 @@
  * them would cost a round trip for each command (schema/closure/precaution.c).
  *
  * No other node changes the schema during the turn. So these tables have the OIDs from a certain
- * one on. The first row of another member moves that limit beyond its table.
+ * one on. The first row of another member moves that limit beyond its table. If a script takes
+ * several turns in a row, as a dump does, they count as one.
  */
 #ifndef RP_NODE_SUBJECTS_NEW_TABLES_H
 #define RP_NODE_SUBJECTS_NEW_TABLES_H
