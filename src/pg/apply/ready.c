@@ -5,8 +5,8 @@
  * A transaction is ready if it is here and everything that it depends on is applied, unless its
  * origin is paused or its stamp is too far ahead of group time. The first part of a large
  * transaction is enough if the transaction may begin early (early.c). A leader's transaction must
- * also be chosen or void. While the node rewinds, only the transactions in the sponsor's snapshot
- * are ready.
+ * also be chosen or void, and its stamp does not matter. While the node rewinds, only the
+ * transactions in the sponsor's snapshot are ready.
  *
  * For example, node C inserts order 5 in its transaction 9. Node A applies that, and then updates
  * order 5 in its transaction 41, whose deps say "C up to 9". If this node has applied C only up to
@@ -38,14 +38,15 @@
 
 RpApplyOrigin rp_apply_origins[RP_MAX_MEMBERS];
 
-static TimestampTz began_at; /* by this node's clock, when the current commit began */
-static int64 wake_us;        /* wait no longer than this, monotonic; 0 = no limit */
+static TimestampTz began_at;  /* by this node's clock, when the current commit began */
+static int64 wake_us;         /* wait no longer than this, monotonic; 0 = no limit */
+static P2pStamp leader_stamp; /* the last stamp that was let in because it is a leader's */
 
 static bool early_is_possible(int slot, uint64 seq);
 static uint64_t applied_seq_of(void *arg, const P2pOrigin *origin);
 static bool is_after_leave(const RpMember *member, uint64 seq);
 static bool is_decided(const RpApplyOrigin *origin, uint64 seq);
-static bool is_held(P2pStamp stamp);
+static bool is_held(const RpApplyOrigin *origin, uint64 seq, P2pStamp stamp);
 static bool capture_is_late(XLogRecPtr lsn);
 
 void
@@ -85,15 +86,15 @@ rp_apply_next_is_ready(const RpApplyOrigin *origin, uint64 after_seq, P2pBegin *
 		(!rp_stream_has(origin->stream, after_seq, 1) &&
 		 !early_is_possible(origin->slot, after_seq + 1)))
 		*state = RP_APPLY_IDLE;
-	else if (!is_decided(origin, after_seq + 1))
-		*state = RP_APPLY_WAITING;
-	else if (member->paused)
-		*state = RP_APPLY_PAUSED;
-	else if (is_held(begin->stamp))
+	else if (!member->paused && is_held(origin, after_seq + 1, begin->stamp))
 	{
 		*state = RP_APPLY_HELD;
 		rp_apply_wake_by(rp_monotonic_us() + HELD_RECHECK_MS * INT64CONST(1000));
 	}
+	else if (!is_decided(origin, after_seq + 1))
+		*state = RP_APPLY_WAITING;
+	else if (member->paused)
+		*state = RP_APPLY_PAUSED;
 	else if (!p2p_follow_deps_are_applied(*deps, &member->origin, applied_seq_of, NULL))
 		*state = RP_APPLY_WAITING;
 	/* the last attempt timed out while it waited for capture (apply.c) */
@@ -216,6 +217,22 @@ is_after_leave(const RpMember *member, uint64 seq)
 	return !counts;
 }
 
+/* Return whether a transaction is the leader's, or precedes a chosen one in its origin's log. */
+static bool
+is_of_leader(const RpApplyOrigin *origin, uint64 seq)
+{
+	RpNode *node = rp_this_node();
+	const P2pOrigin *author = &node->members[origin->slot].origin;
+	RpOutcome *outcome = rp_outcome(node);
+	const P2pTermRecord *record = &outcome->record;
+	bool is_leaders =
+		rp_stream_tenure(origin->stream) != 0 || seq <= p2p_vector_get(&record->chosen, author) ||
+		(!p2p_record_is_off(record) && p2p_origin_equal(author, &record->config.leader));
+
+	pfree(outcome);
+	return is_leaders;
+}
+
 /*
  * Return whether a stamp is too far ahead to be applied now: more than max_clock_skew ahead of
  * group time, and also of every stamp that was let in before.
@@ -223,16 +240,27 @@ is_after_leave(const RpMember *member, uint64 seq)
  * A stamp is let in if the operator accepts it, or if it comes from our own clock (which is then
  * the wrong one). An origin that has seen such a stamp continues from there, and must not be held
  * for it.
+ *
+ * A leader's stamp is let in, too: no node could take over without its transactions. That also lets
+ * in their deps, whose stamps are less. After a restart, only the floor remembers such a stamp.
  */
 static bool
-is_held(P2pStamp stamp)
+is_held(const RpApplyOrigin *origin, uint64 seq, P2pStamp stamp)
 {
 	RpNode *node = rp_this_node();
 	int64 max_skew = (int64) rp_max_clock_skew_s * USECS_PER_SEC;
-	P2pStamp let_in = rp_capture_progress(node).own_time;
+	RpCaptureProgress capture = rp_capture_progress(node);
+	P2pStamp let_in = Max(capture.own_time, leader_stamp);
 	int64 offset = rp_group_offset_us(node);
 
 	for (int slot = RP_SELF + 1; slot < node->nmembers; slot++)
 		let_in = Max(let_in, node->members[slot].accepted_stamp);
-	return p2p_follow_is_held(stamp, began_at + offset, let_in, max_skew);
+	if (rp_election_runs(node))
+		let_in = Max(let_in, capture.floor);
+	if (!p2p_follow_is_held(stamp, began_at + offset, let_in, max_skew))
+		return false;
+	if (!is_of_leader(origin, seq))
+		return true;
+	leader_stamp = stamp;
+	return false;
 }

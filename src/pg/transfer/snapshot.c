@@ -113,7 +113,8 @@ rp_snapshot_vector(RpNode *node, Snapshot snapshot)
 	rp_barrier(node, BARRIER_TIMEOUT_MS);
 	captured_read(node, coverage);
 	rp_chosen_await(node);
-	donor_check(node, coverage->stamp);
+	if (!rp_election_runs(node)) /* all members follow the stamps of a leader */
+		donor_check(node, coverage->stamp);
 	return coverage_is_clean(coverage) ? coverage_encode(coverage) : NULL;
 }
 
