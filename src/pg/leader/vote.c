@@ -29,6 +29,7 @@
 #include "node/status/faults.h"
 #include "node/status/maintenance.h"
 #include "support/monotonic.h"
+#include "support/settings.h"
 #include "sync/release.h"
 #include "wal/barrier.h"
 
@@ -209,6 +210,37 @@ rp_vote_begin(RpNode *node)
 	return NULL;
 }
 
+/* Return whether a member has recently answered that it leads. */
+static bool
+leader_answers(const P2pElector *e)
+{
+	for (uint32 i = 0; i < e->npeers; i++)
+	{
+		if (p2p_election_leads(e->peers[i].state) && p2p_peer_is_fresh(e, &e->peers[i]))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Decide when a voter becomes ready after its start. A rolling restart then stops the next node, so
+ * the leader must be able to get this node's vote. Without a leader, the node must not wait for
+ * ever: its name may resolve only when it is ready.
+ */
+static void
+service_follow(RpNode *node)
+{
+	RpLeadership *shared = node->leadership;
+	const P2pElector *e = &shared->elector;
+
+	if (shared->awaits_leader_us == 0 || leader_answers(e))
+		shared->awaits_leader_us = e->facts.now_us + rp_dead_after_s * USECS_PER_SEC;
+	if (shared->leader_seen_us != 0 || e->facts.now_us >= shared->awaits_leader_us ||
+		rp_election(node).state == P2P_ELECTION_FREE ||
+		!p2p_voters_have(&e->record.config.voters, &node->members[RP_SELF].origin))
+		shared->is_in_service = true;
+}
+
 void
 rp_vote_end(RpNode *node)
 {
@@ -219,6 +251,8 @@ rp_vote_end(RpNode *node)
 	if (shared->elector.leads && config->mode == P2P_MODE_OPENING)
 		shared->opening_tenure = config->tenure;
 	rp_election_announce(node);
+	if (!shared->is_in_service && !XLogRecPtrIsInvalid(shared->start_lsn))
+		service_follow(node);
 	has_chosen = rp_leadership_publish(node);
 	LWLockRelease(&shared->vote_lock);
 	if (has_chosen)

@@ -62,13 +62,14 @@ rp_is_ready(PG_FUNCTION_ARGS)
 	if (!PG_ARGISNULL(1) && exceeds(0, PG_GETARG_DATUM(1)))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("max_lag must not be negative"), errhint("Use NULL to accept any lag."));
-	PG_RETURN_BOOL(node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
-				   pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
-				   !rp_node_is_relay(node) && !rp_must_hide_tables(node, rp_election(node)) &&
-				   !rp_is_in_maintenance(node) && !rp_shutdown_has_begun() &&
-				   !node->leadership->is_silent &&
-				   (!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&
-				   (PG_ARGISNULL(1) || is_up_to_date(node, PG_GETARG_DATUM(1))));
+	PG_RETURN_BOOL(
+		node != NULL && ((volatile RpNode *) node)->status == RP_NODE_ACTIVE &&
+		pg_atomic_read_u32(&node->checked_by) != 0 && rp_node_faults(node) == 0 &&
+		!rp_node_is_relay(node) && !rp_must_hide_tables(node, rp_election(node)) &&
+		!rp_is_in_maintenance(node) && !rp_shutdown_has_begun() && !node->leadership->is_silent &&
+		(node->leadership->is_in_service || rp_election(node).state == P2P_ELECTION_FREE) &&
+		(!PG_GETARG_BOOL(0) || rp_write_refusal_now() == NULL) &&
+		(PG_ARGISNULL(1) || is_up_to_date(node, PG_GETARG_DATUM(1))));
 }
 
 /* Error context callback. */

@@ -49,6 +49,7 @@ typedef struct RpLeadership
 	pg_atomic_uint32 urges_apply;   /* 1: the group waits for this node, so apply retries at once */
 	volatile bool lacks_rows;       /* rp_takeover_obstacle() at the last health check */
 	volatile bool is_reached;       /* another member has connected; writer: its backend */
+	volatile bool is_in_service;    /* since its start, it has stopped waiting for the leader */
 
 	/* Writer of these: the leader worker. */
 	volatile bool is_silent; /* the server has not answered a new connection for a lease */
@@ -67,6 +68,7 @@ typedef struct RpLeadership
 	XLogRecPtr start_lsn;      /* nor before capture has read this; 0 = not set yet */
 	uint64 opening_tenure;     /* in which this node has switched the mode on */
 	int64 leader_seen_us;      /* when it last led, or renewed a lease; monotonic; 0 = never */
+	int64 awaits_leader_us;    /* until then it waits to be reached; monotonic; 0 = not set yet */
 	char victory[160];         /* why it has won its tenure: leader/announce.c */
 	int64 unfit_until_us;      /* it could not prepare to lead, and does not try before this time */
 	bool lost[RP_MAX_MEMBERS]; /* the members that force_leader() evicts */
