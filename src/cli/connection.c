@@ -8,6 +8,9 @@
 
 #include "connection.h"
 
+/* The status of a result that stands for POOLER_MESSAGE. No query has it. */
+#define STATUS_POOLER PGRES_NONFATAL_ERROR
+
 #define CONNECT_TIMEOUT_S "3"
 #define QUERY_TIMEOUT_MS 4000
 
@@ -126,6 +129,8 @@ result_message(const PGresult *result)
 {
 	const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 
+	if (PQresultStatus(result) == STATUS_POOLER)
+		return POOLER_MESSAGE;
 	if (message == NULL)
 		message = PQresultErrorMessage(result);
 	return message[0] != '\0' ? message : "the server has not answered in time";
@@ -144,6 +149,13 @@ result_await(PGconn *conn, int timeout_ms)
 		if (poll(&socket, 1, timeout_ms) <= 0)
 			return false;
 	}
+}
+
+bool
+backend_is_own(const PGconn *conn, const PGresult *backend)
+{
+	return PQntuples(backend) == 1 &&
+		   strtol(PQgetvalue(backend, 0, 0), NULL, 10) == PQbackendPID(conn);
 }
 
 /* Close the connection, and return its error. */
@@ -185,6 +197,22 @@ reader_run(Reader *reader, const char *sql, Args args)
 	return reader_receive(reader);
 }
 
+/* Give a new session its settings, unless it belongs to a pooler. Returns the last result. */
+static PGresult *
+reader_prepare(Reader *reader)
+{
+	PGresult *backend = reader_run(reader, BACKEND_SQL, NO_ARGS);
+	bool is_own;
+
+	if (!result_is_ok(backend))
+		return backend;
+	is_own = backend_is_own(reader->conn, backend);
+	PQclear(backend);
+	if (!is_own)
+		return PQmakeEmptyPGresult(NULL, STATUS_POOLER);
+	return PQsendQuery(reader->conn, READER_SETUP) ? reader_receive(reader) : reader_close(reader);
+}
+
 /* Connect. Returns NULL, or an error. */
 static PGresult *
 reader_open(Reader *reader)
@@ -194,10 +222,9 @@ reader_open(Reader *reader)
 	PGresult *result;
 
 	reader->conn = PQconnectdbParams(keywords, values, true);
-	if (PQstatus(reader->conn) != CONNECTION_OK || PQsetnonblocking(reader->conn, true) != 0 ||
-		!PQsendQuery(reader->conn, READER_SETUP))
+	if (PQstatus(reader->conn) != CONNECTION_OK || PQsetnonblocking(reader->conn, true) != 0)
 		return reader_close(reader);
-	result = reader_receive(reader);
+	result = reader_prepare(reader);
 	if (result_is_ok(result) && reader->role != NULL)
 	{
 		PQclear(result);

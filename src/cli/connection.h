@@ -36,6 +36,14 @@ bool result_is_ok(const PGresult *result);
 /* Wait at most timeout_ms for the server. Returns whether PQgetResult() would return at once. */
 bool result_await(PGconn *conn, int timeout_ms);
 
+/*
+ * A pooler passes our session on to its other clients, with all settings. So each connection first
+ * runs BACKEND_SQL. A pooler has told libpq another process id than that query returns.
+ */
+#define BACKEND_SQL "SELECT pg_catalog.pg_backend_pid()"
+#define POOLER_MESSAGE "the connection leads through a pooler"
+bool backend_is_own(const PGconn *conn, const PGresult *backend);
+
 /* A connection that only reads, as pg_monitor. It is opened again when it is lost. */
 typedef struct Reader
 {

@@ -140,6 +140,9 @@ session_try(const char *dsn, bool may_prompt)
 	if (!session_is_open(session))
 		return session;
 	PQsetNoticeReceiver(session->conn, notice_print, NULL);
+	if (!backend_is_own(session->conn, result_require(PQexec(session->conn, BACKEND_SQL))))
+		fail("Connect to the port of the server itself.", "cannot use %s: " POOLER_MESSAGE,
+			 session_place(session));
 	result_require(
 		PQexec(session->conn,
 			   "SET search_path = pg_catalog; SET statement_timeout = 0;"

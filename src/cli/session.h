@@ -31,7 +31,10 @@ void interrupts_catch(void);
 /* Return a dsn from a database name or connection string, which may be NULL, and from -h, -p, -U.
  */
 char *dsn_from_options(const char *dbname);
-/* Try to connect; see session_is_open(). may_prompt allows to ask for a password. */
+/*
+ * Try to connect; see session_is_open(). may_prompt allows to ask for a password. Exits if
+ * the connection leads through a pooler.
+ */
 Session *session_try(const char *dsn, bool may_prompt);
 /* Try to connect to another database of the same server. */
 Session *session_beside(const Session *server, const char *dbname);

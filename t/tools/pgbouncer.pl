@@ -1,5 +1,5 @@
 # Clients work through pgBouncer. A dsn that leads through it is refused, and health() names one that
-# does so later.
+# does so later. The program leaves the pooled sessions as they are.
 use strict;
 use warnings;
 use IPC::Run;
@@ -7,6 +7,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Replp2p;
 use Replp2p::Ledger;
+use Replp2p::Program;
 
 my $g = Replp2p->group([ 'a', 'b' ], schema => Replp2p::Ledger->schema);
 my $user = $g->sql('a', 'SELECT current_user');
@@ -47,6 +48,10 @@ $ledger->stop;
 is(join('', map { $ledger->errors($_) } qw(a a2 b)), '', 'without errors');
 $ledger->kept($g, 'through pgBouncer');
 
+program_like([ $_, '-d', $pooled{a} ], 1, qr/through a pooler.*hint/s, "$_ refuses it") foreach qw(status events config);
+my @settings = ('psql', '-XAtc', q{SELECT current_user, current_setting('search_path')});
+command_like([ @settings, $pooled{a} ], qr/^$user\|.*public/, 'and leaves nothing in a session');
+
 like($g->sql_as($user, 'a', "SELECT replp2p.set_node_dsn('a', '$pooled{a} user=peer')"), qr/22023.*pooler.*HINT/s, 'set_node_dsn() refuses it');
 $g->add_cluster('c');
 my $dsn = pooler(PostgreSQL::Test::Cluster::get_free_port(), $g->node('c')->port) . ' user=peer';
@@ -58,6 +63,8 @@ like($g->sql_as($user, 'c', "SELECT replp2p.$_"), qr/pooler/, 'and so does ' . s
 $g->sql('a', "SELECT replp2p.set_node_dsn('b', '$pooled{b} user=peer')");
 $g->restart('b', 'fast');
 ok($g->wait_until(sub { $g->findings('a', 'members') =~ /pooler/ }), 'health() names a dsn that has come to lead through a pooler');
+like(program('status', '--json', '-d', $g->node('a')->connstr('postgres'))->{out}, qr/connection leads through a pooler/, 'status does not use that dsn');
+command_like([ @settings, $pooled{b} ], qr/^$user\|.*public/, 'and leaves nothing there');
 $g->sql('a', sprintf("SELECT replp2p.set_node_dsn('b', '%s')", $g->dsn_of('b')));
 $g->sql('b', 'INSERT INTO ledger DEFAULT VALUES');
 $g->sync;
