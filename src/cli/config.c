@@ -216,7 +216,8 @@ command_config(void)
 	Session *node = session_open(options.dbname);
 
 	(void) node_require(node);
-	if (options.setting != NULL)
-		return config_change(node, options.setting, options.value);
-	return config_show(node, options.argument);
+	if (options.setting == NULL)
+		return config_show(node, options.argument);
+	(void) sound_node_require(superuser_require(node));
+	return config_change(node, options.setting, options.value);
 }

@@ -235,6 +235,6 @@ command_leader(void)
 	if (!options.off && options.argument == NULL)
 		return leader_show();
 	node = superuser_open(options.dbname);
-	(void) node_require(node);
+	(void) sound_node_require(node);
 	return options.off ? leader_switch_off(node) : leader_set(node, options.argument);
 }

@@ -46,8 +46,9 @@ join_abandon(Session *node)
 	const char *dsn = stored_column(node, "sponsor_dsn");
 	Session *sponsor = session_try(dsn_for_member(node->dsn, dsn), true);
 
-	if (!session_is_open(sponsor) || !extension_exists(sponsor))
-		pg_log_warning("could not tell the group: also run \"replp2p remove --name\" on a member");
+	if (!session_is_open(sponsor) || !extension_exists(sponsor) || !node_is_sound(node))
+		pg_log_warning("could not tell the group: unless this is a clone, also run \"replp2p "
+					   "remove --name\" on a member");
 	else
 		sql_change(sponsor,
 				   psprintf("SELECT replp2p.evict_node(node_id) FROM replp2p.stat_members"
@@ -164,10 +165,13 @@ replacement_offer(Session *via)
 static int
 member_remove(Session *node, const char *id, const char *dsn)
 {
+	/* an eviction logs in nowhere, and a clone cannot send it */
 	if (!options.evict)
 	{
-		Session *member = member_open(node, dsn, id);
+		Session *member;
 
+		(void) sound_node_require(node);
+		member = member_open(node, dsn, id);
 		if (member != NULL)
 			return node_leave(member);
 		if (!member_is_silent(node, id))

@@ -120,7 +120,7 @@ int
 command_rotate_password(void)
 {
 	Session *node = superuser_open(options.dbname);
-	const char *name = node_require(node);
+	const char *name = sound_node_require(node);
 	const MemberSession *members = member_sessions_open(node, true);
 	const char *role = role_find(members);
 	const char *password = peer_password_make(node);

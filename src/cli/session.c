@@ -318,6 +318,43 @@ node_require(Session *session)
 	return name;
 }
 
+bool
+node_has_double(Session *node)
+{
+	static const char sql[] = "replp2p.node_fingerprint()";
+	Session *other = session_try(dsn_for_member(node->dsn, stored_column(node, "dsn")), false);
+	const char *id = session_is_open(other) ? node_column(other, "node_id") : NULL;
+	bool is_double = id != NULL && strcmp(id, node_column(node, "node_id")) == 0 &&
+					 strcmp(node_column(other, sql), node_column(node, sql)) != 0;
+
+	PQfinish(other->conn);
+	return is_double;
+}
+
+/* The server may not know yet that it is a clone, or an operator has confirmed it by mistake. */
+bool
+node_is_sound(Session *node)
+{
+	/* a node that stops leading is cut off for a moment */
+	rows_await(node,
+			   "SELECT 'waiting for the election' FROM replp2p.stat_members WHERE self"
+			   " AND term IS NOT NULL AND replp2p._is_cut_off() AND now() < to_timestamp($1) + '10 s'",
+			   ARGS(sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS)));
+	return node_column(node, "nullif(replp2p._is_cut_off(), true)") != NULL && !node_has_double(node);
+}
+
+const char *
+sound_node_require(Session *session)
+{
+	const char *name = node_require(session);
+
+	if (!node_is_sound(session))
+		fail("Connect to a member that works. \"replp2p health\" says what is wrong with this one.",
+			 "database %s is a clone of node \"%s\", or is cut off from its group",
+			 session_place(session), name);
+	return name;
+}
+
 static void
 progress_update(const Session *session, Reader *reader)
 {

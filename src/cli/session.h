@@ -70,6 +70,16 @@ const char *stored_column(Session *session, const char *column);
 /* Return the name of the node. Exits if the database is none. */
 const char *node_require(Session *session);
 
+/* Return whether the dsn of a node leads to another server that runs as this node. */
+bool node_has_double(Session *node);
+/*
+ * Return whether a node may speak for its group. A clone knows the addresses of the real members,
+ * so a command must check this before it changes one of them.
+ */
+bool node_is_sound(Session *node);
+/* Like node_require(), and exit unless the node is sound. */
+const char *sound_node_require(Session *session);
+
 /* Run a statement, and return its result, which can be an error. */
 PGresult *sql_try(Session *session, const char *sql, Args args);
 /* Exit if a result is an error. Returns its argument. */

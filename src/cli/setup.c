@@ -275,7 +275,7 @@ command_add(void)
 	Session *node = superuser_require(session_open(options.dbname));
 	Session *via = superuser_open(options.via);
 
-	(void) node_require(via);
+	(void) sound_node_require(via);
 	if (!copy_adopt(node, via) && !is_created(node, via))
 		join_begin(node, via);
 	ready_await(node);
@@ -314,7 +314,7 @@ command_rejoin(void)
 			 session_place(node));
 	if (options.discard)
 		confirmation_require("The writes that only this node has will be lost. Continue?");
-	if (via != NULL && node_require(via) != NULL)
+	if (via != NULL && sound_node_require(via) != NULL)
 		invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
 	sql = psprintf("SELECT replp2p.rejoin(%s, %s, '%s')", via != NULL ? "$1" : "NULL",
 				   sql_literal(node, peer_dsn_override(dsn)),

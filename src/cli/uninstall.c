@@ -417,7 +417,7 @@ command_uninstall(void)
 	bool departs;
 
 	session_prepare(node);
-	runs = is_running(node);
+	runs = is_running(node) && !node_has_double(node);
 	if (options.all && extension_exists(node) && !(runs && is_active(node)))
 		fail("Connect to an active member. For this database alone, leave out --all.",
 			 "database %s is no active member of a group", session_place(node));
