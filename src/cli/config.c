@@ -4,13 +4,18 @@
  *
  * ALTER SYSTEM is not transactional. So the program checks all nodes before it changes the first,
  * and stops if the first refuses the value.
+ *
+ * A server can also accept a value with which nobody can log in, such as a library that does not
+ * exist. Only a session that is open can then take the value back. So the program changes one node
+ * at a time, and tries new logins there. If one fails, all nodes get their former values again.
  */
 #include "postgres_fe.h"
 
 #include "commands.h"
 #include "files.h"
 #include "output.h"
-#include "session.h"
+#include "peers.h"
+#include "settings.h"
 
 #define LOOK_US 20000
 #define MAX_LOOKS 500
@@ -70,7 +75,18 @@ static const char note_sql[] =
 	" CASE WHEN $1 ~* '^replp2p\\.' THEN ' to ' || $2 END, ' on ', $3::text, ' nodes'))";
 
 #define IN_EFFECT "in effect"
+#define NEEDS_RESTART "needs a restart"
+#define NOT_RELOADED "the server has not reloaded its files"
 #define REFUSED "refused"
+
+/* The change of a setting on all members. */
+typedef struct Change
+{
+	const char *name; /* in lower case */
+	const char *command;
+	const MemberSession *members;
+	const char **undo; /* for each member: the command for its former value; NULL if unchanged */
+} Change;
 
 static void
 name_require(const MemberSession *member, const char *name)
@@ -132,14 +148,14 @@ reload_await(Session *node, const char *name)
 		 sql_value(node, "SELECT 1 WHERE pg_conf_load_time()::text = $1", ARGS(loaded)); looks++)
 	{
 		if (looks == MAX_LOOKS)
-			return "stored, but not reloaded";
+			return NOT_RELOADED;
 		pg_usleep(LOOK_US);
 	}
 	/* a server ignores all changes while one of its files has such an error */
 	if (sql_value(node,
 				  "SELECT 1 FROM pg_file_settings WHERE error ~ '^(syntax|unrecognized|could)'",
 				  NO_ARGS) != NULL)
-		return "stored, but not reloaded: see the errors in pg_file_settings";
+		return NOT_RELOADED ": see the errors in pg_file_settings";
 	effect = sql_value(node, effect_sql, ARGS(name));
 	return effect != NULL ? effect : IN_EFFECT;
 }
@@ -155,56 +171,136 @@ harm_refuse(Session *node, const char *name, const char *value)
 			 "the nodes need their value of setting \"%s\"", name);
 }
 
+/* Give the members up to `last` their former values, and exit. */
+static void
+change_take_back(const Change *change, int last, const char *fault)
+{
+	const char *state = "all nodes have their former value again";
+
+	for (int i = last; i >= 0; i--)
+	{
+		const MemberSession *member = &change->members[i];
+
+		if (change->undo[i] == NULL)
+			continue;
+		if (result_is_ok(sql_try(member->session, change->undo[i], NO_ARGS)))
+			(void) reload_await(member->session, change->name);
+		else
+		{
+			pg_log_warning("node \"%s\" keeps the new value in postgresql.auto.conf", member->name);
+			state = "the other nodes have their former value again";
+		}
+	}
+	fail("Correct the value. To empty a list, use \"replp2p config reset\".",
+		 "the trial of setting \"%s\" has failed on node \"%s\", and %s: %s", change->name,
+		 change->members[last].name, state, fault);
+}
+
+/* Return why the role for peers cannot log in to a member, or NULL. It is no superuser. */
+static const char *
+peer_login_fault(const MemberSession *member)
+{
+	return sql_value(member->session, PEER_DSN_FAULT_SQL, ARGS(member->dsn));
+}
+
+/* Reload a member that has stored the value, and return the effect. Exits if a login fails. */
+static const char *
+value_try(const Change *change, int i, bool admitted_peers)
+{
+	const MemberSession *member = &change->members[i];
+	const char *state = reload_await(member->session, change->name);
+	const char *fault = strstr(state, NOT_RELOADED) == state ? state : login_fault(member->session);
+
+	if (fault == NULL && admitted_peers)
+		fault = peer_login_fault(member);
+	if (fault != NULL)
+		change_take_back(change, i, fault);
+	return state;
+}
+
 /* Run the command on a member, and return what has become of the setting. */
 static const char *
-member_change(Session *member, const char *command, const char *name, bool is_first)
+member_change(Change *change, int i)
 {
+	Session *session = change->members[i].session;
+	const char *undo;
+	const char *state;
+	bool admits_peers;
 	PGresult *result;
 
-	if (member == NULL)
+	if (session == NULL)
 		return "not reached";
-	if (sql_is_printed(member, command))
-		return reload_await(member, name);
-	result = sql_try(member, command, NO_ARGS);
-	if (is_first)
+	if (sql_is_printed(session, change->command))
+		return reload_await(session, change->name);
+	undo =
+		sql_value(session, command_sql, ARGS(change->name, setting_stored(session, change->name)));
+	admits_peers = peer_login_fault(&change->members[i]) == NULL;
+	interrupts_hold(true);
+	result = sql_try(session, change->command, NO_ARGS);
+	if (i == 0)
 		(void) result_require(result);
-	return result_is_ok(result) ? reload_await(member, name)
-								: psprintf(REFUSED ": %s", result_message(result));
+	change->undo[i] = result_is_ok(result) ? undo : NULL;
+	state = result_is_ok(result) ? value_try(change, i, admits_peers)
+								 : psprintf(REFUSED ": %s", result_message(result));
+	interrupts_hold(false);
+	return state;
+}
+
+/* Connect to the members, and exit if one of them lacks the setting. *n gets their number. */
+static Change
+change_prepare(Session *node, const char *name, const char *value, int *n)
+{
+	const MemberSession *members = member_sessions_open(node, true);
+
+	harm_refuse(node, name, value);
+	for (*n = 0; members[*n].name != NULL; (*n)++)
+	{
+		if (members[*n].session != NULL)
+			name_require(&members[*n], name);
+	}
+	return (Change) {sql_value(node, "SELECT lower($1)", ARGS(name)),
+					 sql_value(node, command_sql, ARGS(name, value)), members,
+					 pg_malloc0((*n + 1) * sizeof(char *))};
+}
+
+static void
+restart_warn(const char *name)
+{
+	pg_log_warning("the value of \"%s\" cannot be tried without a restart", name);
+	pg_log_warning_hint("Restart one node first. If it does not start, correct its file "
+						"postgresql.auto.conf, and run this command with the right value.");
 }
 
 /* Set a setting on all nodes, or with a NULL value, reset it. */
 static int
 config_change(Session *node, const char *name, const char *value)
 {
-	const MemberSession *members = member_sessions_open(node, true);
-	const char *command = sql_value(node, command_sql, ARGS(name, value));
+	int n, stored = 0, in_effect = 0, untried = 0;
+	Change change = change_prepare(node, name, value, &n);
 	const char *states = "[]";
-	int n, stored = 0, in_effect = 0;
 
-	harm_refuse(node, name, value);
-	for (n = 0; members[n].name != NULL; n++)
-	{
-		if (members[n].session != NULL)
-			name_require(&members[n], name);
-	}
 	for (int i = 0; i < n; i++)
 	{
-		const char *state = member_change(members[i].session, command, name, i == 0);
+		const MemberSession *member = &change.members[i];
+		const char *state = member_change(&change, i);
 
-		stored += members[i].session != NULL && strstr(state, REFUSED) != state;
+		stored += change.undo[i] != NULL;
 		in_effect += strcmp(state, IN_EFFECT) == 0;
+		untried += strcmp(state, NEEDS_RESTART) == 0;
 		states = sql_value(
 			node,
 			"SELECT $1::jsonb || jsonb_build_object('node_name', $2::text, 'state', $3::text)",
-			ARGS(states, members[i].name, state));
+			ARGS(states, member->name, state));
 		if (!options.json && !options.dry_run)
-			printf("%s: %s\n", members[i].name, text_clean(state));
+			printf("%s: %s\n", member->name, text_clean(state));
 	}
 	if (options.dry_run)
 		return EXIT_SUCCESS;
 	sql_change(node, note_sql, ARGS(name, value, psprintf("%d of %d", stored, n)));
 	if (options.json)
 		puts(states);
+	if (untried > 0)
+		restart_warn(change.name);
 	if (stored < n)
 		pg_log_info("some nodes lack the change, so run this command again later");
 	return in_effect == n ? EXIT_SUCCESS : EXIT_ACTION;

@@ -74,6 +74,19 @@ interrupts_catch(void)
 	sigaction(SIGALRM, &action, NULL);
 }
 
+void
+interrupts_hold(bool hold)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGPIPE);
+	sigprocmask(hold ? SIG_BLOCK : SIG_UNBLOCK, &signals, NULL);
+}
+
 char *
 dsn_from_options(const char *dbname)
 {
@@ -150,7 +163,8 @@ session_try(const char *dsn, bool may_prompt)
 			   " SET default_transaction_isolation = 'read committed';"
 			   " SET log_parameter_max_length_on_error = 0;"
 			   " SELECT set_config(name, '0', false) FROM pg_show_all_settings()"
-			   " WHERE name LIKE '%log_parameter_max_length'"
+			   " WHERE name IN ('idle_session_timeout', 'transaction_timeout')"
+			   " OR name LIKE '%log_parameter_max_length'"
 			   " AND current_setting('is_superuser')::bool"));
 	return session;
 }
@@ -163,6 +177,27 @@ session_beside(const Session *server, const char *dbname)
 	dsn_append_all(dsn, server->dsn);
 	dsn_append(dsn, "dbname", dbname);
 	return session_try(dsn->data, false);
+}
+
+/* The pause lets a timeout show that lacks its unit. */
+const char *
+login_fault(const Session *session)
+{
+	StringInfo dsn = makeStringInfo();
+	const char *fault = NULL;
+	PGconn *conn;
+
+	appendStringInfoString(dsn, session->dsn);
+	dsn_append(dsn, "host", PQhost(session->conn));
+	dsn_append(dsn, "hostaddr", PQhostaddr(session->conn));
+	dsn_append(dsn, "port", PQport(session->conn));
+	dsn_append(dsn, "target_session_attrs", "any");
+	conn = server_connect(dsn->data);
+	pg_usleep(LOOK_US);
+	if (PQstatus(conn) != CONNECTION_OK || !result_is_ok(PQexec(conn, BACKEND_SQL)))
+		fault = pg_strdup(PQerrorMessage(conn));
+	PQfinish(conn);
+	return fault;
 }
 
 bool
@@ -336,11 +371,13 @@ bool
 node_is_sound(Session *node)
 {
 	/* a node that stops leading is cut off for a moment */
-	rows_await(node,
-			   "SELECT 'waiting for the election' FROM replp2p.stat_members WHERE self"
-			   " AND term IS NOT NULL AND replp2p._is_cut_off() AND now() < to_timestamp($1) + '10 s'",
-			   ARGS(sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS)));
-	return node_column(node, "nullif(replp2p._is_cut_off(), true)") != NULL && !node_has_double(node);
+	rows_await(
+		node,
+		"SELECT 'waiting for the election' FROM replp2p.stat_members WHERE self"
+		" AND term IS NOT NULL AND replp2p._is_cut_off() AND now() < to_timestamp($1) + '10 s'",
+		ARGS(sql_value(node, "SELECT extract(epoch FROM now())", NO_ARGS)));
+	return node_column(node, "nullif(replp2p._is_cut_off(), true)") != NULL &&
+		   !node_has_double(node);
 }
 
 const char *

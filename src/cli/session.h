@@ -27,6 +27,8 @@ typedef struct MemberSession
 extern const char *volatile interrupt_hint;
 /* Let SIGINT and SIGTERM cancel the running statement, and end the program. alarm() fails it. */
 void interrupts_catch(void);
+/* Hold Ctrl-C and a hangup back during steps that belong together, or let them take effect. */
+void interrupts_hold(bool hold);
 
 /* Return a dsn from a database name or connection string, which may be NULL, and from -h, -p, -U.
  */
@@ -38,6 +40,8 @@ char *dsn_from_options(const char *dbname);
 Session *session_try(const char *dsn, bool may_prompt);
 /* Try to connect to another database of the same server. */
 Session *session_beside(const Session *server, const char *dbname);
+/* Log in to the server of a session again, and run a query. Returns the error, or NULL. */
+const char *login_fault(const Session *session);
 bool session_is_open(const Session *session);
 /* Return whether the server of a failed attempt is down, rather than refusing this client. */
 bool session_is_down(const Session *session);

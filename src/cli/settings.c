@@ -90,8 +90,7 @@ setting_change(Session *node, const char *sql)
 		pg_log_info("at %s: %s", session_place(node), sql);
 }
 
-/* Return the value that ALTER SYSTEM has stored, or NULL. */
-static const char *
+const char *
 setting_stored(Session *node, const char *name)
 {
 	return sql_value(node,
