@@ -14,6 +14,7 @@
 #include "commands.h"
 #include "from_copy.h"
 #include "output.h"
+#include "password.h"
 #include "peers.h"
 #include "settings.h"
 
@@ -287,7 +288,7 @@ copy_adopt(Session *node, Session *via)
 		via = copy.source;
 	unguarded_rows_distrust(node);
 	settings_require(node, via, dsn);
-	peer_password_copy(node, via, dsn);
+	password_adopt(node, via, dsn);
 	links_require(node, via, dsn);
 	copy_detach(&copy);
 	sql_change(node,

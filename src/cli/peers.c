@@ -100,12 +100,6 @@ password_provide(Session *node, Session *via, const char *role, bool role_exists
 	return password;
 }
 
-void
-peer_password_copy(Session *node, Session *via, const char *dsn)
-{
-	(void) password_provide(node, via, dsn_value(dsn, "user"), true);
-}
-
 /* These commands take no parameters. */
 void
 peer_role_command(Session *node, const char *command, const char *role, const char *password)

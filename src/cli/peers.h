@@ -25,8 +25,6 @@ const char *peer_password_make(Session *node);
 void peer_role_command(Session *node, const char *command, const char *role, const char *password);
 /* Create the role of a dsn, if it is missing. via is a member; NULL for the first node. */
 void peer_role_prepare(Session *node, Session *via, const char *dsn);
-/* Give a server that has this role already the password that a member has for it. */
-void peer_password_copy(Session *node, Session *via, const char *dsn);
 /* Print what the user must edit before a restart, so that no second round is needed. */
 void access_print(Session *node, const char *dsn);
 /*

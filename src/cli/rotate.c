@@ -13,6 +13,7 @@
 
 #include "commands.h"
 #include "output.h"
+#include "password.h"
 #include "peers.h"
 
 #define AGAIN_HINT "Run this command again. Until then, nodes may be unable to connect again."
@@ -49,15 +50,6 @@ all_are_reached(const MemberSession *members)
 	return all;
 }
 
-static void
-file_write(Session *session, const char *role, const char *password)
-{
-	sql_change(session,
-			   psprintf("SELECT replp2p.set_peer_password(%s, $1, replace => true)",
-						sql_literal(session, role)),
-			   ARGS(password));
-}
-
 /* Exit unless the password file of a member has a line for the role, and can be written. */
 static void
 file_try(const MemberSession *member, const char *role)
@@ -69,16 +61,7 @@ file_try(const MemberSession *member, const char *role)
 			 "the password file of node \"%s\" has no line for role \"%s\" on all hosts",
 			 member->name, text_clean(role));
 	if (!options.dry_run)
-		file_write(member->session, role, old);
-}
-
-static void
-role_alter(Session *session, const char *role, const char *password)
-{
-	sql_change(session, "BEGIN", NO_ARGS);
-	sql_change(session, "SET LOCAL replp2p.replicate_roles = off", NO_ARGS);
-	peer_role_command(session, "ALTER ROLE", role, password);
-	sql_change(session, "COMMIT", NO_ARGS);
+		password_file_write(member->session, role, old);
 }
 
 /* Let a member connect again to those with which it has a link. Returns whether that works. */
@@ -142,8 +125,8 @@ command_rotate_password(void)
 	{
 		if (member->session == NULL)
 			continue;
-		file_write(member->session, role, password);
-		role_alter(member->session, role, password);
+		password_file_write(member->session, role, password);
+		password_role_alter(member->session, role, password);
 	}
 	if (options.dry_run)
 		return EXIT_SUCCESS;

@@ -1,6 +1,6 @@
 /*
  * setup.c
- *	  The commands init, add and rejoin, which make a database a node.
+ *	  The commands init and add, which make a database a node.
  *
  * The program keeps no state. Each step asks the server whether it is done, so a command continues
  * where it has stopped. Bad input is refused before the first change.
@@ -12,6 +12,7 @@
 #include "from_copy.h"
 #include "hints.h"
 #include "output.h"
+#include "password.h"
 #include "peers.h"
 #include "remove.h"
 #include "session.h"
@@ -104,6 +105,9 @@ server_prepare(Session *node, Session *via)
 	publications_check(node);
 	settings_require(node, via, dsn);
 	sql_change(node, "CREATE EXTENSION IF NOT EXISTS replp2p", NO_ARGS);
+	if (via != NULL && strcmp(options.copy, "differences") == 0 &&
+		sql_value(node, "SELECT to_regrole(quote_ident($1))", ARGS(dsn_value(dsn, "user"))) != NULL)
+		password_adopt(node, via, dsn);
 	peer_role_prepare(node, via, dsn);
 	if (options.dry_run)
 		return dsn;
@@ -292,43 +296,4 @@ unsent_warn(Session *node)
 	if (sql_value(node, "SELECT 1 FROM replp2p.conflict_history WHERE unsent IS NOT NULL LIMIT 1",
 				  NO_ARGS) != NULL)
 		pg_log_warning("some writes of this node were taken back: see \"replp2p conflicts\"");
-}
-
-int
-command_rejoin(void)
-{
-	Session *node = superuser_open(options.dbname);
-	Session *via = options.via != NULL ? superuser_open(options.via) : NULL;
-	const char *invite = NULL;
-	const char *dsn = NULL;
-	const char *sql;
-	PGresult *result;
-
-	if (extension_exists(node))
-		dsn = sql_value(node,
-						"SELECT dsn FROM replp2p.local_node"
-						" UNION ALL SELECT dsn FROM replp2p.rejoining",
-						NO_ARGS);
-	if (dsn == NULL)
-		fail("To add it to a group, use \"replp2p add\".", "database %s is not a node",
-			 session_place(node));
-	if (options.discard)
-		confirmation_require("The writes that only this node has will be lost. Continue?");
-	if (via != NULL && sound_node_require(via) != NULL)
-		invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
-	sql = psprintf("SELECT replp2p.rejoin(%s, %s, '%s')", via != NULL ? "$1" : "NULL",
-				   sql_literal(node, peer_dsn_override(dsn)),
-				   options.discard ? "discard" : "publish");
-	if (sql_is_printed(node, sql))
-	{
-		ready_await(node);
-		return EXIT_SUCCESS;
-	}
-	result = sql_try(node, sql, (Args) {via != NULL, &invite});
-	if (strstr(result_message(result), "there is nothing to do") == NULL)
-		result_require(result);
-	ready_await(node);
-	(void) outcome_print(node, stored_column(node, "node_name"), "active");
-	unsent_warn(node);
-	return EXIT_SUCCESS;
 }

@@ -26,6 +26,7 @@
 #include "commands.h"
 #include "from_copy.h"
 #include "output.h"
+#include "password.h"
 #include "peers.h"
 #include "remove.h"
 #include "settings.h"
@@ -260,7 +261,7 @@ group_enter(const Upgrade *upgrade)
 				   NO_ARGS);
 		return;
 	}
-	peer_password_copy(node, via, dsn);
+	password_renew(node, via, dsn);
 	links_require(node, via, dsn);
 	if (evicts)
 		member_evict(via, upgrade->unprepared_id);

@@ -1,0 +1,120 @@
+/*
+ * rejoin.c
+ *	  The command rejoin, which brings back a node that has lost its state.
+ *
+ * The server does the work. The program logs in to another member only for an invite, for the
+ * present password for peers, or to count the rows that --discard would remove.
+ */
+#include "postgres_fe.h"
+
+#include "commands.h"
+#include "output.h"
+#include "password.h"
+#include "peers.h"
+#include "setup.h"
+
+/* Return the dsns of the other members that the node remembers. Relays come last. */
+static const PGresult *
+others_read(Session *node)
+{
+	return sql_rows(node,
+					"SELECT dsn FROM replp2p.members WHERE slot <> 0 AND status = 'admitted'"
+					" ORDER BY role = 'relay', slot",
+					NO_ARGS);
+}
+
+/* Log in to a member that works. Returns NULL if there is none. */
+static Session *
+member_find(Session *node)
+{
+	static const char group[] = "encode(group_id, 'hex')";
+	const PGresult *others = others_read(node);
+
+	for (int i = 0; i < PQntuples(others); i++)
+	{
+		Session *member = session_try(dsn_for_member(node->dsn, PQgetvalue(others, i, 0)), true);
+
+		if (session_is_open(member) &&
+			sql_value(member, "SELECT 1 WHERE current_setting('is_superuser')::bool", NO_ARGS) != NULL &&
+			node_column(member, "node_id") != NULL &&
+			strcmp(stored_column(member, group), stored_column(node, group)) == 0 &&
+			node_is_sound(member))
+			return member;
+	}
+	return NULL;
+}
+
+/* Return whether a member refuses the password in the file of the node, and none accepts it. */
+static bool
+file_is_outdated(Session *node, Session *via)
+{
+	const PGresult *others =
+		via != NULL ? sql_rows(via, "SELECT dsn FROM replp2p.local_node", NO_ARGS) : others_read(node);
+	bool is_refused = false;
+
+	for (int i = 0; i < PQntuples(others); i++)
+	{
+		Login login = password_try(node, PQgetvalue(others, i, 0));
+
+		if (login == LOGIN_WORKS)
+			return false;
+		is_refused |= login == LOGIN_REFUSED;
+	}
+	return is_refused;
+}
+
+/* A backup can be older than the password for peers. */
+static void
+password_update(Session *node, Session *via, const char *dsn)
+{
+	Session *source = node;
+
+	if (file_is_outdated(node, via))
+		source = via != NULL ? via : member_find(node);
+	if (source == NULL)
+		fail("Name a member in --via. The program then fetches the password from there.",
+			 "the members refuse the password for peers that this server has");
+	password_renew(node, source, dsn);
+}
+
+int
+command_rejoin(void)
+{
+	Session *node = superuser_open(options.dbname);
+	Session *via = options.via != NULL ? superuser_open(options.via) : NULL;
+	const char *invite = NULL;
+	const char *dsn = NULL;
+	const char *sql;
+	PGresult *result;
+
+	if (extension_exists(node))
+		dsn = sql_value(node,
+						"SELECT dsn FROM replp2p.local_node"
+						" UNION ALL SELECT dsn FROM replp2p.rejoining",
+						NO_ARGS);
+	if (dsn == NULL)
+		fail("To add it to a group, use \"replp2p add\".", "database %s is not a node",
+			 session_place(node));
+	if (via != NULL)
+		(void) sound_node_require(via);
+	if (options.discard)
+		confirmation_require("The writes that only this node has will be lost. Continue?");
+	password_update(node, via, peer_dsn_override(dsn));
+	if (via != NULL)
+		invite = sql_change(via, "SELECT replp2p.create_invite()", NO_ARGS);
+	sql = psprintf("SELECT replp2p.rejoin(%s, %s, '%s')", via != NULL ? "$1" : "NULL",
+				   sql_literal(node, peer_dsn_override(dsn)),
+				   options.discard ? "discard" : "publish");
+	if (sql_is_printed(node, sql))
+	{
+		ready_await(node);
+		return EXIT_SUCCESS;
+	}
+	result = sql_try(node, sql, (Args) {via != NULL, &invite});
+	if (strstr(result_message(result), "there is nothing to do") == NULL)
+		result_require(result);
+	ready_await(node);
+	(void) outcome_print(node, stored_column(node, "node_name"), "active");
+	unsent_warn(node);
+	return EXIT_SUCCESS;
+}
