@@ -16,6 +16,7 @@
 #include "output.h"
 #include "password.h"
 #include "peers.h"
+#include "removed_rows.h"
 #include "settings.h"
 
 #define LOOK_US 100000
@@ -282,6 +283,9 @@ copy_adopt(Session *node, Session *via)
 	if (copy.source_name != NULL)
 	{
 		plan_print(&copy);
+		/* nobody can have written to a standby */
+		if (!copy.is_standby)
+			removed_rows_print(node, via);
 		confirmation_require("Continue?");
 	}
 	if (copy.source != NULL)
@@ -313,6 +317,7 @@ backup_accept(Session *node, Session *via)
 			"  - join as node \"%s\", and compare all tables with those of the group\n"
 			"  - replace the rows that differ, and keep the old ones in replp2p.conflicts\n",
 			options.name);
+	removed_rows_print(node, via);
 	confirmation_require("Continue?");
 	return true;
 }

@@ -169,8 +169,8 @@ command_conflicts(void)
 	return EXIT_SUCCESS;
 }
 
-/* Print the result of verify() or repair(). Returns whether there is any difference. */
-static bool
+/* Print the result of verify() or repair(). Returns it as JSON, or NULL if it is empty. */
+static const char *
 differences_print(Session *node, const char *sql)
 {
 	const char *differences;
@@ -189,7 +189,7 @@ differences_print(Session *node, const char *sql)
 				" coalesce(r ->> 'row', '(missing)')"
 				" || CASE r ->> 'displaced' WHEN 'true' THEN ' (displaced)' ELSE '' END AS row"),
 			false);
-	return !is_empty(differences);
+	return is_empty(differences) ? NULL : differences;
 }
 
 int
@@ -216,6 +216,22 @@ is_set_aside(Session *node, const char *table)
 					   NO_ARGS)) > 0;
 }
 
+/* Print what a repair would change. Returns false if that is nothing. */
+static bool
+preview_print(Session *node, const char *sql, const char *from)
+{
+	const char *differences = differences_print(node, sql);
+
+	if (differences != NULL)
+		pg_log_info("this removes %s rows that node \"%s\" lacks",
+					sql_value(node,
+							  "SELECT count(*) FROM json_array_elements($1) r"
+							  " WHERE r ->> 'row' IS NULL AND r ->> 'node_name' <> $2",
+							  ARGS(differences, node_require(node))),
+					text_clean(from));
+	return differences != NULL;
+}
+
 int
 command_repair(void)
 {
@@ -239,7 +255,7 @@ command_repair(void)
 	preview = psprintf("SELECT * FROM replp2p.repair(%s, dry_run => true)", arguments);
 	if (is_set_aside(node, table))
 		pg_log_warning("the table was set aside, so its differences cannot be shown");
-	else if (!sql_is_printed(node, preview) && !differences_print(node, preview))
+	else if (!sql_is_printed(node, preview) && !preview_print(node, preview, from))
 		return EXIT_SUCCESS;
 	confirmation_require(
 		psprintf("Replace the rows of %s on node \"%s\" with those of node \"%s\"?", table, name,

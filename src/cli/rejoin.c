@@ -11,6 +11,7 @@
 #include "output.h"
 #include "password.h"
 #include "peers.h"
+#include "removed_rows.h"
 #include "setup.h"
 
 /* Return the dsns of the other members that the node remembers. Relays come last. */
@@ -35,7 +36,8 @@ member_find(Session *node)
 		Session *member = session_try(dsn_for_member(node->dsn, PQgetvalue(others, i, 0)), true);
 
 		if (session_is_open(member) &&
-			sql_value(member, "SELECT 1 WHERE current_setting('is_superuser')::bool", NO_ARGS) != NULL &&
+			sql_value(member, "SELECT 1 WHERE current_setting('is_superuser')::bool", NO_ARGS) !=
+				NULL &&
 			node_column(member, "node_id") != NULL &&
 			strcmp(stored_column(member, group), stored_column(node, group)) == 0 &&
 			node_is_sound(member))
@@ -48,8 +50,9 @@ member_find(Session *node)
 static bool
 file_is_outdated(Session *node, Session *via)
 {
-	const PGresult *others =
-		via != NULL ? sql_rows(via, "SELECT dsn FROM replp2p.local_node", NO_ARGS) : others_read(node);
+	const PGresult *others = via != NULL
+								 ? sql_rows(via, "SELECT dsn FROM replp2p.local_node", NO_ARGS)
+								 : others_read(node);
 	bool is_refused = false;
 
 	for (int i = 0; i < PQntuples(others); i++)
@@ -97,6 +100,8 @@ command_rejoin(void)
 			 session_place(node));
 	if (via != NULL)
 		(void) sound_node_require(via);
+	if (options.discard && !options.yes)
+		removed_rows_print(node, via != NULL ? via : member_find(node));
 	if (options.discard)
 		confirmation_require("The writes that only this node has will be lost. Continue?");
 	password_update(node, via, peer_dsn_override(dsn));

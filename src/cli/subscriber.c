@@ -15,6 +15,7 @@
 #include "commands.h"
 #include "files.h"
 #include "output.h"
+#include "removed_rows.h"
 #include "subscriber.h"
 
 #include "query/publications.h"
@@ -229,6 +230,7 @@ subscriber_confirm(Session *node, Session *via)
 	steps_print(list, "drop", true);
 	pg_log_info("clients must not write to this database meanwhile; \"replp2p conflicts\" will "
 				"show the replaced rows");
+	removed_rows_print(node, via);
 	confirmation_require("Continue?");
 	is_confirmed = true;
 }
