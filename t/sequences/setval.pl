@@ -57,6 +57,29 @@ cases([qw(a b)],
 		  foreach 'parsed', 'quoted';
 	},
 
+	'The setval() of a dump does not set a sequence back to ids that are in use' => sub {
+		my ($g) = @_;
+
+		foreach my $increment (1, -1, 50)
+		{
+			my $insert = 'INSERT INTO t SELECT FROM generate_series(1, 100)';
+
+			$g->ddl("CREATE SEQUENCE s AS int INCREMENT $increment; CREATE TABLE t (id int PRIMARY KEY DEFAULT nextval('s'))");
+			my @dumped = $g->sql_all("$insert; SELECT last_value FROM s");
+			$g->sql('b', $insert);
+			$g->sync;
+			foreach my $value (@dumped)
+			{
+				unlike($g->sql_as('postgres', 'b', "SELECT setval('s', $value, true); $insert"), qr/ERROR/, "increment $increment, value $value");
+			}
+			$g->sync;
+			$g->ddl('TRUNCATE t');
+			is($g->sql('b', "SELECT FROM setval('s', $dumped[1]); SELECT abs(nextval('s') - $dumped[1]) <= 50") =~ s/\s//gr, 't',
+				'without the rows, it is set back');
+			$g->ddl('DROP TABLE t; DROP SEQUENCE s');
+		}
+	},
+
 	'ROLLBACK after a command that has failed in a savepoint defines no sequence in the aborted transaction' => sub {
 		my ($g) = @_;
 

@@ -332,6 +332,41 @@ is_pool(const P2pSequence *sequence)
 		   (p2p_sequence_is_range(sequence) || !p2p_sequence_is_divided(sequence));
 }
 
+/* Return whether the columns that use a sequence contain `from`, or one of its later values. */
+static bool
+rows_are_ahead(Oid relation, const P2pSequence *sequence, int64 from)
+{
+	int64 after = from;
+	RpCatalog catalog;
+
+	keys.owner = InvalidOid;
+	rp_catalog_open(&catalog);
+	if (is_pool(sequence))
+		pool_skip(relation, sequence, &after);
+	else
+		rows_skip(relation, sequence->increment < 0, &after);
+	rp_catalog_close(&catalog);
+	return after != from;
+}
+
+void
+rp_sequence_spare_rows(Oid relation, int64 *value, bool *called)
+{
+	P2pSequence now;
+	int64 position;
+	int64 from = *value;
+
+	if (!rp_sequence_read(relation, &now) || !rp_sequence_is_divided(relation) ||
+		*value < now.min || *value > now.max ||
+		(*called && pg_add_s64_overflow(*value, now.increment < 0 ? -1 : 1, &from)))
+		return;
+	position = rp_sequence_position(relation, &now);
+	/* the search can take long, and other sessions draw values meanwhile */
+	if ((now.increment < 0 ? from > position : from < position) &&
+		rows_are_ahead(relation, &now, from))
+		rp_sequence_state(relation, value, called);
+}
+
 int64
 rp_sequence_position(Oid relation, const P2pSequence *sequence)
 {

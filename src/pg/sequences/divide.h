@@ -64,6 +64,12 @@ int32 rp_sequence_used_percent(const P2pSequence *sequence, int64 last);
 bool rp_sequence_skip_rows(Oid relation, int64 *value);
 
 /*
+ * *value and *called are the arguments of setval() for a divided sequence. If they would set it
+ * back to values that its columns contain, replace them by its present state.
+ */
+void rp_sequence_spare_rows(Oid relation, int64 *value, bool *called);
+
+/*
  * Alter sequences so that they return only values that belong to this node ("divide" them), and
  * move each to its next such value. number and step determine the node's values
  * (core/p2p_sequence.c). `which` lists the OIDs of the sequences, and may include other relations;

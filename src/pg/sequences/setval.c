@@ -83,6 +83,22 @@ is_raised(Oid relation, int64 value)
 	return value > sequence.min && (call->isnull || value >= DatumGetInt64(last));
 }
 
+/* Adjust a call for a sequence that is no pool. */
+static void
+step_set(Oid relation, bool may_set, RpSetval *call)
+{
+	call->raises = may_set && is_raised(relation, call->used);
+	/*
+	 * the dump of a member has the last value of that member, and rows with greater ones of the
+	 * others
+	 */
+	if (call->raises && rp_sequence_skip_rows(relation, &call->used))
+		call->is_called = true;
+	call->next = call->used;
+	if (value_round(relation, call->used, &call->next))
+		call->is_called = false;
+}
+
 RpSetval
 rp_setval_adjust(Oid relation, int64 value, bool is_called)
 {
@@ -99,19 +115,11 @@ rp_setval_adjust(Oid relation, int64 value, bool is_called)
 	if (may_set)
 		rp_created_move_note(relation, true);
 	if (may_set && rp_pool_set(relation, false, &result.next, &result.is_called))
-	{
 		result.raises = true; /* the other nodes search for values of their own ranges */
-		return result;
-	}
-	result.raises = may_set && is_raised(relation, value);
-	/*
-	 * the dump of a member has the last value of that member, and rows with greater ones of the
-	 * others
-	 */
-	if (result.raises && rp_sequence_skip_rows(relation, &result.used))
-		result.is_called = true;
-	result.next = result.used;
-	if (value_round(relation, result.used, &result.next))
-		result.is_called = false;
+	else
+		step_set(relation, may_set, &result);
+	/* this node can be further than the member or the backup from which a dump was made */
+	if (may_set)
+		rp_sequence_spare_rows(relation, &result.next, &result.is_called);
 	return result;
 }
