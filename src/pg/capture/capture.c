@@ -99,7 +99,8 @@
  * The slot also keeps dead rows in the system catalogs, until it is confirmed beyond a record of
  * the running transactions. The server writes one every 15 seconds. Clients that create temporary
  * tables would meanwhile get slower and slower. So after many changes of the catalogs, capture
- * writes such a record itself, and confirms it at once.
+ * writes such a record itself, and confirms it at once. restart_lsn, too, advances only at these
+ * records, and a join can write gigabytes in 15 seconds. So capture also writes one after much WAL.
  */
 #include "postgres.h"
 
@@ -139,8 +140,8 @@
 
 #define TIMER_MS 1000
 /*
- * After reading this much WAL at once, capture soon checks for more: a large transaction may be
- * running.
+ * If this much WAL is new in one round, flushed or not, capture soon checks for more: a large
+ * transaction may be running.
  */
 #define MUCH_WAL ((XLogRecPtr) 256 * 1024)
 #define MUCH_TIMER_MS 10
@@ -162,6 +163,8 @@
  */
 #define RELEASE_COMMITS 20
 #define RELEASE_INTERVAL_MS 100
+/* WAL is released after this much of it. */
+#define RELEASE_BYTES ((XLogRecPtr) 8 * 1024 * 1024)
 
 static void sync_at_end(int code, Datum arg);
 static RpCapture *capture_create(RpNode *node);
@@ -212,7 +215,7 @@ rp_capture_main(Datum dboid)
 		release_if_due(capture);
 		MemoryContextReset(capture->step_memory);
 		pgstat_report_stat(false);
-		capture_wait(capture, limit, limit - before >= MUCH_WAL);
+		capture_wait(capture, limit, insert_end() - before >= MUCH_WAL);
 	}
 }
 
@@ -809,16 +812,22 @@ confirm_if_due(RpCapture *capture)
 }
 
 /*
- * Write a record of the running transactions, so that the slot can release dead rows of the
- * catalogs.
+ * Write a record of the running transactions, so that the slot can release WAL, and dead rows of
+ * the catalogs.
  */
 static void
 release_if_due(RpCapture *capture)
 {
-	if (capture->catalog_commits < RELEASE_COMMITS ||
-		capture->release_lsn > capture->confirmed_lsn ||
-		!time_is_up(capture->confirmed_us, RELEASE_INTERVAL_MS))
+	XLogRecPtr last = Max(capture->release_lsn, MyReplicationSlot->data.restart_lsn);
+	bool is_much = capture->done_lsn >= last + RELEASE_BYTES;
+	bool has_dead_rows = capture->catalog_commits >= RELEASE_COMMITS &&
+						 time_is_up(capture->confirmed_us, RELEASE_INTERVAL_MS);
+
+	if (!(is_much || has_dead_rows) || capture->release_lsn > capture->confirmed_lsn)
 		return;
 	capture->release_lsn = LogStandbySnapshot();
+	/* a large transaction flushes its WAL only at the end of a segment */
+	if (is_much)
+		XLogFlush(capture->release_lsn);
 	capture->catalog_commits = 0;
 }

@@ -18,6 +18,7 @@
 #include "join/write.h"
 #include "node/local_node.h"
 #include "node/names.h"
+#include "node/workers/worker.h"
 #include "query/catalog.h"
 #include "server/compat_origins.h"
 #include "support/own_lock.h"
@@ -41,6 +42,8 @@ rp_join_write_begin(RpJoin *join)
 	replorigin_session_origin_lsn = (XLogRecPtr) Max(join->stamp, 1);
 	replorigin_session_origin_timestamp = GetCurrentTimestamp();
 	joining_required();
+	/* our commits do not wake capture, and its slot keeps the WAL that it has not read */
+	rp_worker_wake(join->node, RP_WORKER_CAPTURE);
 	PushActiveSnapshot(GetTransactionSnapshot());
 }
 
