@@ -57,6 +57,28 @@ cases([],
 		$g->same('t');
 	},
 
+	# The restart lets b forget when its segments began.
+	'The last rows of a quiet node leave the logs after replp2p.keep_logs' => sub {
+		my $g = Replp2p->group([ 'a', 'b' ], conf => "replp2p.keep_logs = 0\n", schema => 'CREATE TABLE t (v text PRIMARY KEY)');
+		my @folders = map { $g->log_folder($_, 'a') } $g->names;
+		my sub holders { return scalar grep { (eval { slurp_file($_) } // '') =~ /erase-me/ } map { glob "$_/* $_/kept/*" } @folders }
+
+		$g->set('a', 'replp2p.keep_logs', '1d');
+		$g->sql('a', q{INSERT INTO t VALUES ('erase-me')});
+		$g->sync;
+		is(holders(), 2, 'both nodes have the value in a log');
+		$g->restart('b', 'fast');
+		$g->up('b');
+		$g->set('a', 'replp2p.keep_logs', 0);
+		ok($g->wait_until(sub { holders() == 0 }), 'and later neither has');
+
+		$g->restart($_, 'immediate') foreach $g->names;
+		$g->up($_) foreach $g->names;
+		$g->sql('a', q{INSERT INTO t VALUES ('next')});
+		$g->sync;
+		$g->same('t', 'the logs continue');
+	},
+
 	# t/rejoin/differences.pl shows how such a member comes back.
 	'If the logs for a member that is down are too large, health() warns, and the member can be evicted' => sub {
 		my $g = Replp2p->group([ 'a', 'b', 'c' ], conf => "replp2p.max_log_size = 16MB\nreplp2p.dead_after = 2s\n", schema => <<~'SQL');

@@ -35,6 +35,7 @@
 #include "health/check_schemas.h"
 #include "health/check_subscriptions.h"
 #include "health/checks.h"
+#include "health/filler.h"
 #include "health/lasting.h"
 #include "leader/ids_work.h"
 #include "membership/log_limit.h"
@@ -270,6 +271,7 @@ rp_health_main(Datum dboid)
 			int64 left_us = Min(due_us, Min(ids_us, marks_us)) - rp_monotonic_us();
 
 			rp_sent_position_advance(node);
+			rp_filler_send_if_due(node);
 			rp_worker_wait(node, RP_WORKER_HEALTH, Min(Max(left_us, 0) / 1000 + 1, ALERT_MS));
 		}
 		MemoryContextReset(watch->run);

@@ -134,6 +134,11 @@ uint64 rp_log_bytes_kept(Oid dboid, const P2pOrigin *origin, uint64 seq);
  */
 uint64 rp_log_trim(Oid dboid, const P2pOrigin *origin, uint64 stable_seq);
 /*
+ * Return the time that the batches of one segment span at most, in microseconds. It is a small part
+ * of replp2p.keep_logs.
+ */
+int64 rp_log_period_us(void);
+/*
  * Delete the trimmed segments that are older than replp2p.keep_logs, or for which there is no space
  * any more. This covers the change logs of the n given origins. Call it periodically.
  */

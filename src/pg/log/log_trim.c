@@ -5,7 +5,8 @@
  * Trimming removes whole segments from the beginning of the log. It may run in a process other than
  * the writer. It removes a segment only when the next one begins with a transaction that is stable,
  * and hence durable. So the last batch always stays, whatever a crash does to the last segment. It
- * must stay because the next batch contains its hash.
+ * must stay because the next batch contains its hash. A quiet origin sends an empty transaction, so
+ * that this batch has no rows (health/filler.c).
  *
  * No member needs the trimmed segments. But they tell a node that is restored from a backup which
  * rows have changed since the backup, so that it need not compare its tables
@@ -22,6 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "datatype/timestamp.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
 
@@ -35,6 +37,10 @@
 
 #define KEPT_FOLDER "kept"
 
+/* replp2p.keep_logs has this many periods, unless they would be shorter than MIN_PERIOD_S. */
+#define PERIODS 16
+#define MIN_PERIOD_S 5
+
 /* A kept file. */
 typedef struct Kept
 {
@@ -47,6 +53,12 @@ static char *
 kept_folder(const char *folder)
 {
 	return psprintf("%s/" KEPT_FOLDER, folder);
+}
+
+int64
+rp_log_period_us(void)
+{
+	return Max(rp_keep_logs_s / PERIODS, MIN_PERIOD_S) * USECS_PER_SEC;
 }
 
 void

@@ -36,6 +36,9 @@
  * a segment with a position. If the full segment contains only positions (other nodes write, this
  * one doesn't), the new segment has the same name and replaces it. A failed rotation is not an
  * error: the writer continues in the old segment, and the next flush retries.
+ *
+ * A segment that is not full ends, too, when a batch is a period later than its first one
+ * (rp_log_period_us()). Otherwise a log that grows slowly would keep old rows for ever.
  */
 #include "postgres.h"
 
@@ -86,6 +89,7 @@ struct RpLogWriter
 	bool failed; /* an ERROR has interrupted its work */
 	int fd;      /* -1: the next batch begins a segment */
 	RpLogSegment segment;
+	P2pStamp segment_stamp; /* of its first batch, or the last before a start; 0 = none */
 	WriterPlace now;
 	WriterPlace synced;
 	uint64 prepared; /* the file is at least this long */
@@ -115,6 +119,7 @@ static void writer_put_zeros(RpLogWriter *writer);
 static int writer_begun_await(RpLogWriter *writer);
 static void writer_make_durable(RpLogWriter *writer);
 static void writer_lose_tail(RpLogWriter *writer);
+static void writer_rotate_aged(RpLogWriter *writer, const P2pBatch *batch);
 static void writer_rotate(RpLogWriter *writer);
 static void writer_leave_segment(RpLogWriter *writer);
 static bool writer_rotate_own(RpLogWriter *writer);
@@ -155,6 +160,7 @@ rp_log_open_writer(Oid dboid, const P2pOrigin *origin, bool own, RpLogEnd *end)
 	if (!recovery->empty)
 	{
 		writer->segment = recovery->last;
+		writer->segment_stamp = end->last_stamp;
 		writer->now.length = recovery->length;
 		writer->prepared = recovery->length;
 		rp_log_segment_path(writer->folder, &writer->segment, path);
@@ -239,6 +245,7 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 {
 	P2pCursor *cursor = &writer->now.cursor;
 
+	writer_rotate_aged(writer, batch);
 	writer_begin_work(writer);
 	if (!p2p_origin_equal(&batch->origin, &writer->origin) ||
 		p2p_cursor_judge(cursor, &batch->span) != P2P_ARRIVAL_NEXT ||
@@ -253,6 +260,8 @@ rp_log_append_batch(RpLogWriter *writer, const P2pBatch *batch, const void *head
 		writer_begin_segment(writer, &batch->span);
 	writer_put_record(writer, P2P_LOG_BATCH, header, header_length, body, body_length);
 	p2p_cursor_advance(cursor, &batch->span, batch->hash);
+	if (writer->segment_stamp == 0)
+		writer->segment_stamp = batch->last_stamp;
 	writer->failed = false;
 }
 
@@ -370,6 +379,7 @@ writer_begin_segment(RpLogWriter *writer, const P2pSpan *span)
 	Assert(writer->fd < 0 && writer->buffered == 0);
 	writer->segment.seq = span->first_seq;
 	writer->segment.part = span->part;
+	writer->segment_stamp = 0;
 	writer->now.length = 0;
 	/* so that a truncation removes the segment */
 	writer->synced.length = 0;
@@ -578,6 +588,23 @@ writer_truncate(RpLogWriter *writer, int elevel)
 	writer->now = writer->synced;
 }
 
+/*
+ * Leave the segment if it began a period before the next batch. The own log can do that only after
+ * a position, so it may have to wait for a later batch.
+ */
+static void
+writer_rotate_aged(RpLogWriter *writer, const P2pBatch *batch)
+{
+	if (writer->segment_stamp == 0 || batch->span.part > 0 ||
+		batch->last_stamp - writer->segment_stamp < rp_log_period_us())
+		return;
+	if (!writer->own)
+		rp_log_sync(writer);
+	if (writer->fd >= 0 && !writer->failed && !writer->position_waits && writer->buffered == 0 &&
+		writer->now.length == writer->synced.length)
+		writer_rotate(writer);
+}
+
 /* Continue in another segment, or in this one if that fails. */
 static void
 writer_rotate(RpLogWriter *writer)
@@ -640,6 +667,7 @@ writer_rotate_own(RpLogWriter *writer)
 	writer_leave_segment(writer);
 	writer->fd = fd;
 	writer->segment = next;
+	writer->segment_stamp = 0;
 	writer->now.length = length;
 	writer->synced = writer->now;
 	writer->prepared = length;

@@ -131,6 +131,19 @@ mark_store(Oid relation, int32 number, int64 value)
 
 /* This uses no SQL, for the same reason as led_table.c. */
 static void
+values_send(Datum *values)
+{
+	bool nulls[COLUMN_IS_CALLED] = {0};
+	Relation table = table_open(rp_catalog_table(RP_SENT_SEQUENCE_MARKS), RowExclusiveLock);
+	HeapTuple row = heap_form_tuple(RelationGetDescr(table), values, nulls);
+
+	CatalogTupleInsert(table, row);
+	CommandCounterIncrement();
+	CatalogTupleDelete(table, &row->t_self);
+	table_close(table, NoLock);
+}
+
+static void
 row_send(const RpLed *led, int32 number, int64 start)
 {
 	Oid relation = led->relation;
@@ -143,14 +156,19 @@ row_send(const RpLed *led, int32 number, int64 start)
 					  Int64GetDatum(led->claim),
 					  Int64GetDatum(start),
 					  BoolGetDatum(led->is_called)};
-	bool nulls[lengthof(values)] = {0};
-	Relation table = table_open(rp_catalog_table(RP_SENT_SEQUENCE_MARKS), RowExclusiveLock);
-	HeapTuple row = heap_form_tuple(RelationGetDescr(table), values, nulls);
 
-	CatalogTupleInsert(table, row);
-	CommandCounterIncrement();
-	CatalogTupleDelete(table, &row->t_self);
-	table_close(table, NoLock);
+	values_send(values);
+}
+
+void
+rp_mark_send_empty(void)
+{
+	Datum name = rp_arg_name("").value;
+	Datum zero = Int64GetDatum(0);
+	Datum number = Int32GetDatum(0);
+	Datum values[] = {name, name, number, zero, name, zero, zero, zero, BoolGetDatum(false)};
+
+	values_send(values);
 }
 
 void

@@ -35,6 +35,8 @@ typedef struct RpSentMark
 
 /* Send a mark or a position with the current transaction. */
 void rp_mark_send(Oid relation, int32 number, int64 value);
+/* Send a mark that names no sequence. All releases ignore it. */
+void rp_mark_send_empty(void);
 /* Send a message of led.c, with the bound as its value. */
 void rp_mark_send_led(const RpLed *led, int32 number);
 /* Return the sequence that a row of another member names, or InvalidOid. */
