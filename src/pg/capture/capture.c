@@ -18,7 +18,8 @@
  *
  * Any ERROR terminates the worker, and the launcher starts it again. It then continues at the log's
  * last durable position, and assigns the seqs and stamps after that position again. Nodes that have
- * seen them find them unchanged (batch.c).
+ * seen them find them unchanged (batch.c). If the cause lasts, the node refuses writes until a
+ * worker has read all the WAL: see failure_note().
  *
  * Commits. Capture parses each commit record of the database, in WAL order, before the server's
  * decoding processes it. There are four kinds:
@@ -124,9 +125,11 @@
 #include "capture/position.h"
 #include "capture/skipped.h"
 #include "capture/tenures.h"
+#include "capture/unguarded.h"
 #include "node/lifecycle/shutdown.h"
 #include "node/progress/progress.h"
 #include "node/progress/sync_state.h"
+#include "node/status/faults.h"
 #include "node/status/protocol.h"
 #include "node/workers/worker.h"
 #include "server/callbacks.h"
@@ -166,6 +169,8 @@
 /* WAL is released after this much of it. */
 #define RELEASE_BYTES ((XLogRecPtr) 8 * 1024 * 1024)
 
+static void capture_run(RpCapture *capture);
+static void failure_note(const RpCapture *capture, int code);
 static void sync_at_end(int code, Datum arg);
 static RpCapture *capture_create(RpNode *node);
 static void error_context_add(void *arg);
@@ -204,6 +209,22 @@ rp_capture_main(Datum dboid)
 
 	error_context_stack = &context;
 	rp_shutdown_defer();
+	PG_TRY();
+	{
+		capture_run(capture);
+	}
+	PG_CATCH();
+	{
+		failure_note(capture, geterrcode());
+		PG_RE_THROW();
+	}
+	PG_END_TRY();
+}
+
+/* The main loop. */
+static void
+capture_run(RpCapture *capture)
+{
 	rp_capture_open(capture);
 	rp_before_exit(sync_at_end, PointerGetDatum(capture));
 	for (;;)
@@ -217,6 +238,27 @@ rp_capture_main(Datum dboid)
 		pgstat_report_stat(false);
 		capture_wait(capture, limit, insert_end() - before >= MUCH_WAL);
 	}
+}
+
+/*
+ * Set a fault if an error will last. Such an error ends the next worker in its first round, too,
+ * and its cause is in the data. A full disk or a wrong permission can be repaired, and the writes
+ * reach the group then.
+ */
+static void
+failure_note(const RpCapture *capture, int code)
+{
+	RpNode *node = capture->node;
+	bool is_lasting = code == ERRCODE_UNDEFINED_FILE ||
+					  ERRCODE_TO_CATEGORY(code) == ERRCODE_INTERNAL_ERROR ||
+					  ERRCODE_TO_CATEGORY(code) == ERRCODE_PROGRAM_LIMIT_EXCEEDED;
+
+	/* otherwise writes are refused already, with a more exact reason */
+	if (MyReplicationSlot == NULL && pg_atomic_read_u32(&node->checked_by) == 0)
+		return;
+	LWLockReleaseAll();
+	if (is_lasting && !capture->started && rp_node_faults(node) == 0)
+		rp_node_fault_set(node, RP_FAULT_NO_CAPTURE, true);
 }
 
 /*
@@ -304,6 +346,11 @@ capture_round(RpCapture *capture)
 		rp_capture_flush(capture);
 	else
 		rp_capture_publish(capture);
+	if (!capture->started)
+	{
+		rp_node_fault_set(capture->node, RP_FAULT_NO_CAPTURE, false);
+		rp_node_fault_set(capture->node, RP_FAULT_UNGUARDED, false);
+	}
 	/* An earlier worker has published only flushed WAL, so all of that has been read again. */
 	capture->started = true;
 	p2p_pace_note(&capture->pace, rp_monotonic_us(),
@@ -497,6 +544,8 @@ record_process(RpCapture *capture)
 	/* decoding begins before the start position; the log already has the earlier commits */
 	if (!capture->caught_up && reader->ReadRecPtr >= capture->start_lsn)
 		start_reached(capture);
+	if (capture->caught_up && XLogRecGetRmid(reader) == RM_XLOG_ID)
+		rp_unguarded_follow(reader);
 	(void) rp_commit_group_note_read(reader, &capture->commit_group);
 	if (capture->caught_up && rp_wal_note_parse(reader, &note) && note.kind == RP_WAL_NOTE_FLOOR)
 		floor_raise(capture, note.floor);

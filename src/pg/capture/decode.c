@@ -81,6 +81,7 @@
 #include "capture/open_transactions.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
+#include "capture/unguarded.h"
 #include "capture/value_sender.h"
 #include "node/names.h"
 #include "server/compat_decoding.h"
@@ -300,6 +301,7 @@ plugin_change(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, Relation relat
 	else if (entry->replicated &&
 			 (!entry->keeps_no_rows || change->action == REORDER_BUFFER_CHANGE_INSERT))
 	{
+		rp_unguarded_check(capture->node, relation, change->lsn);
 		switch (change->action)
 		{
 			case REORDER_BUFFER_CHANGE_INSERT:
@@ -352,6 +354,7 @@ plugin_truncate(LogicalDecodingContext *ctx, ReorderBufferTXN *txn, int nrelatio
 				rp_decode_rules_changed();
 			if (!entry->replicated)
 				continue;
+			rp_unguarded_check(capture->node, relations[i], change->lsn);
 			if (n == 0)
 				change_begin(capture);
 			relation_describe(capture, entry);

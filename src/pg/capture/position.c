@@ -60,6 +60,7 @@
 #include "capture/position.h"
 #include "capture/skipped.h"
 #include "capture/spool.h"
+#include "capture/unguarded.h"
 #include "membership/members.h"
 #include "node/names.h"
 #include "node/progress/progress.h"
@@ -100,6 +101,7 @@ static void running_describe(char *text, size_t size);
 static void waits_for_set(RpNode *node, const char *text);
 static void position_restore(RpCapture *capture, const RpLogEnd *end);
 static void position_check(const P2pPosition *position);
+static void wal_check(RpCapture *capture);
 static void node_stamps_raise(RpNode *node, P2pStamp stamp, P2pStamp floor);
 static void versions_retain(RpCapture *capture);
 static bool version_is_covered(const RpVersionEntry *entry, void *arg);
@@ -135,6 +137,8 @@ rp_capture_open(RpCapture *capture)
 	log_end_publish(capture->node, end.cursor.seq);
 	slot_acquire(capture, name, !end.has_position);
 	position_restore(capture, &end);
+	wal_check(capture);
+	rp_unguarded_open(pg_atomic_read_u32(&capture->node->checked_by) == 0);
 	pg_atomic_write_u32(&capture->node->checked_by, (uint32) MyProcPid);
 	ConditionVariableBroadcast(&capture->node->status_cv);
 	versions_retain(capture);
@@ -407,6 +411,20 @@ position_check(const P2pPosition *position)
 						  "confirmed %X/%X.",
 						  LSN_FORMAT_ARGS(position->lsn), LSN_FORMAT_ARGS(confirmed)),
 				errhint(RP_REJOIN_HINT));
+}
+
+/*
+ * Raise an error if the oldest WAL of the slot is gone, before the node accepts a write. The slot
+ * stays valid after pg_resetwal, or if somebody removes files.
+ */
+static void
+wal_check(RpCapture *capture)
+{
+	XLogReaderState *reader = rp_wal_reader_open(MyReplicationSlot->data.restart_lsn);
+
+	rp_wal_read_limit(GetFlushRecPtr(NULL));
+	(void) rp_wal_record_read(reader, capture->memory);
+	XLogReaderFree(reader);
 }
 
 /*

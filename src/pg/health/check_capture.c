@@ -57,6 +57,23 @@ find_lost_slot(RpHealthRun *run)
 	return true;
 }
 
+/* Report a fault at which capture stops after each start. Returns whether there is one. */
+static bool
+find_stuck(RpHealthRun *run)
+{
+	RpError error = run->view->workers[RP_WORKER_CAPTURE].last_error;
+	uint32 faults = rp_node_faults(run->node);
+
+	rp_error_hide_rows(error.message, error.quotes_rows);
+	if ((faults & RP_FAULT_UNGUARDED) != 0)
+		rp_found(run, P2P_FOUND_UNGUARDED_WRITES, (RpFacts) {0});
+	else if ((faults & RP_FAULT_NO_CAPTURE) != 0)
+		rp_found(run, P2P_FOUND_CAPTURE_STUCK, (RpFacts) {.more = rp_because(error.message)});
+	else
+		return false;
+	return true;
+}
+
 /* Return a hint if catalog changes slow decoding down (capture/feed.c), or NULL. */
 static const char *
 catalog_changes_hint(RpNode *node)
@@ -108,7 +125,7 @@ rp_check_capture(RpHealthRun *run)
 		run->fine = "this clone sends nothing: see the check \"clones\"";
 		return;
 	}
-	if (find_lost_slot(run))
+	if (find_lost_slot(run) || find_stuck(run))
 		return;
 	if (rp_node_has_fault(run->node, RP_FAULT_NO_LOG))
 	{

@@ -9,6 +9,7 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "capture/unguarded.h"
 #include "health/check_schemas.h"
 #include "health/checks.h"
 #include "node/lifecycle/blockers.h"
@@ -376,11 +377,15 @@ rp_check_equality(RpHealthRun *run)
 {
 	RpCatalog catalog;
 
-	find_some(run, P2P_FOUND_UNVERIFIED,
-			  NAMES("SELECT k.relation::text AS name FROM replp2p.doubted_tables k"
-					" JOIN pg_catalog.pg_class c ON c.oid = k.relation"
-					" LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"
-					" WHERE doubted_at > coalesce(verified_at, '-infinity')"));
+	find_some(
+		run, P2P_FOUND_UNVERIFIED,
+		psprintf(
+			NAMES("SELECT DISTINCT k.relation::text AS name"
+				  " FROM (SELECT relation, doubted_at FROM replp2p.doubted_tables UNION ALL %s) k"
+				  " JOIN pg_catalog.pg_class c ON c.oid = k.relation"
+				  " LEFT JOIN replp2p.verified_tables v ON v.relation = k.relation"
+				  " WHERE doubted_at > coalesce(verified_at, '-infinity')"),
+			rp_unguarded_tables_sql()));
 	rp_catalog_open(&catalog);
 	rp_catalog_run(
 		"SELECT coalesce(sum(differences), 0)::bigint, coalesce(min(verified_at), now()),"

@@ -100,6 +100,17 @@ static const RpKind kinds[] = {
 		 RP_REJOIN_HINT},
 	[P2P_FOUND_SLOT_MISSING] = {"capture", CRITICAL, NO_LONGER "replication slot {a} is missing",
 								RP_REJOIN_HINT},
+	[P2P_FOUND_CAPTURE_STUCK] =
+		{"capture", CRITICAL, NO_LONGER "the capture worker fails after each start{more}",
+		 "If files were removed from pg_wal, copy them back from the archive. "
+		 "If that is impossible: " RP_REJOIN_HINT},
+	[P2P_FOUND_UNGUARDED_WRITES] =
+		{"capture", CRITICAL,
+		 "tables of the leader were written on this node while its server ran without "
+		 "replp2p",
+		 "The node takes these writes back automatically, and keeps their rows in "
+		 "replp2p.conflicts. If replp2p.rejoin is manual, or if this stays, call "
+		 "replp2p.rejoin() there."},
 	[P2P_FOUND_SLOT_NOT_YET] =
 		{"capture", WARN, "the replication slot does not exist yet",
 		 "The server creates the slot when all transactions that are running now have ended. "
@@ -524,8 +535,9 @@ static const RpKind kinds[] = {
 		 "SET on the leader, in the replicated database. Change anything else on each server."},
 	[P2P_FOUND_UNVERIFIED] =
 		{"equality", WARN,
-		 "tables may differ, for example because rows were written during a schema change, or a "
-		 "row without a key was missing, or a leader's change was skipped: {1}{more}",
+		 "tables may differ, for example because rows were written during a schema change or "
+		 "without replp2p, or a row without a key was missing, or a leader's change was skipped: "
+		 "{1}{more}",
 		 "Call replp2p.verify() for these tables on this node."},
 	[P2P_FOUND_ASIDE] =
 		{"tables", CRITICAL,

@@ -75,6 +75,12 @@ static const struct
 	{RP_FAULT_NO_LOG,
 	 {"this node does not accept writes, because it has lost its change log, or the end of it",
 	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
+	{RP_FAULT_UNGUARDED,
+	 {"this node does not accept writes, because it was written to while it ran without replp2p",
+	  "It must take back these changes, which the leader does not have.", FAULT_HINT, true}},
+	{RP_FAULT_NO_CAPTURE,
+	 {"this node does not accept writes, because it cannot read its changes from the WAL",
+	  "New changes would not reach the other nodes.", FAULT_HINT, true}},
 };
 
 static const RpWriteRefusal of_start = {

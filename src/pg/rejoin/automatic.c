@@ -8,7 +8,8 @@
  *					 replp2p.rejoin is manual. This is a failover
  *	  health worker	 with replp2p.rejoin = auto, if the data directory was restored, or the slot or
  *					 the change logs are lost. A node that was only cloned or moved can be the same
- *					 member as before, so it waits for confirm_node()
+ *					 member as before, so it waits for confirm_node(). Unless replp2p.rejoin is
+ *					 manual, also to take back what was written without the library
  *	  launcher		 if the server was stopped before the node had joined again
  *
  * A failover is retried until the members agree (ask.c). But if the primary outlives the promotion,
@@ -58,12 +59,14 @@ bool
 rp_auto_rejoin_is_due(RpNode *node)
 {
 	uint32 faults = rp_node_faults(node);
+	uint32 causes = RP_FAULT_UNGUARDED;
 
 	if (rp_was_standby(node))
 		return rp_rejoin_mode != RP_REJOIN_MANUAL && rp_is_successor(node);
-	return rp_rejoin_mode == RP_REJOIN_AUTO && rp_node_status(node) == RP_NODE_ACTIVE &&
-		   (faults & (RP_FAULT_RESTORED | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG)) != 0 &&
-		   (faults & (RP_FAULT_NO_KEY | RP_FAULT_EVICTED)) == 0 &&
+	if (rp_rejoin_mode == RP_REJOIN_AUTO)
+		causes |= RP_FAULT_RESTORED | RP_FAULT_NO_SLOT | RP_FAULT_NO_LOG | RP_FAULT_NO_CAPTURE;
+	return rp_rejoin_mode != RP_REJOIN_MANUAL && rp_node_status(node) == RP_NODE_ACTIVE &&
+		   (faults & causes) != 0 && (faults & (RP_FAULT_NO_KEY | RP_FAULT_EVICTED)) == 0 &&
 		   rp_log_folder_lost(node->dboid) == NULL;
 }
 

@@ -65,6 +65,7 @@
 
 #include "node/names.h"
 #include "node/progress/progress.h"
+#include "node/status/faults.h"
 #include "node/workers/worker.h"
 #include "server/compat_slots.h"
 #include "wal/barrier.h"
@@ -124,7 +125,8 @@ rp_batch_notes_are_wanted(RpNode *node, int slot, uint64 seq)
 
 /*
  * Return the confirmed position of this node's slot: notes before it are no longer needed. Invalid:
- * there is no slot, or the server has invalidated it.
+ * there is no slot, the server has invalidated it, or its WAL may be unreadable. Gossip must still
+ * run then, so that the node can join again.
  */
 static XLogRecPtr
 notes_kept_from(RpNode *node)
@@ -135,7 +137,7 @@ notes_kept_from(RpNode *node)
 
 	rp_slot_name(node->dboid, name, sizeof(name));
 	slot = SearchNamedReplicationSlot(name, true);
-	if (slot == NULL)
+	if (slot == NULL || rp_node_has_fault(node, RP_FAULT_NO_CAPTURE))
 		return InvalidXLogRecPtr;
 	SpinLockAcquire(&slot->mutex);
 	if (!XLogRecPtrIsInvalid(slot->data.restart_lsn) && rp_slot_invalidated_by(slot) == NULL)

@@ -29,7 +29,11 @@ typedef enum RpFault
 	RP_FAULT_NO_SLOT = 1 << 3, /* the replication slot is missing or invalidated */
 	RP_FAULT_NO_LOG = 1 << 4,  /* the node's change log is missing, or does not fit the WAL */
 	RP_FAULT_EVICTED = 1 << 5, /* the status is RP_NODE_EVICTED; writer: rp_members_load */
-	RP_FAULTS_KNOWN = 1 << 30  /* not a fault: the faults have been read from disk */
+	/* Capture fails in the same way after each start, for example because WAL is missing. */
+	RP_FAULT_NO_CAPTURE = 1 << 6,
+	/* The leader's tables were written here without the library: capture/unguarded.c. */
+	RP_FAULT_UNGUARDED = 1 << 7,
+	RP_FAULTS_KNOWN = 1 << 30 /* not a fault: the faults have been read from disk */
 } RpFault;
 
 /*

@@ -1,0 +1,186 @@
+/*
+ * unguarded.c
+ *	  Finds the changes that were made while the server ran without the library.
+ *
+ * Somebody can remove replp2p from shared_preload_libraries. The slot then keeps the WAL, but
+ * nothing checks what clients write. A gap is the WAL between two runs with the library:
+ *
+ *	  ... | shutdown checkpoint | start, writes, shutdown | start | capture allows writes | ...
+ *		  ^ begin												  ^ end
+ *
+ * Each restart has a gap, which normally contains no change of a user's table. Its end is stored
+ * before the node accepts a write. Its begin is the first record after the previous gap that marks
+ *a shutdown, or the end of a recovery. Capture stores that when it reads the record.
+ *
+ * A change in a gap is sent like any other, and health() asks to compare its table. For example,
+ * the WAL can lack the old rows of a table without a key.
+ *
+ * But only the leader may change its tables. Such a change has not waited for a majority, and can
+ * be concurrent with the leader's, so that only a part of its transaction would win. Capture stops
+ * before it. The node then joins again (rejoin/automatic.c). In a group with a leader, that moves
+ * its unsent writes to the conflict history (join/differences/resend.c).
+ *
+ * The files "gaps" and "unguarded" are arrays of Gap and of Table, in the machine's byte order.
+ * Only capture writes them.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_control.h"
+#include "miscadmin.h"
+#include "replication/slot.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "capture/unguarded.h"
+#include "node/names.h"
+#include "node/progress/leadership.h"
+#include "node/status/faults.h"
+#include "support/small_file.h"
+#include "tables/writable_label.h"
+#include "wal/barrier.h"
+
+#define GAPS_FILE "gaps"
+#define TABLES_FILE "unguarded"
+/* Only a prepared transaction keeps the WAL of so many starts. The oldest gap is dropped then. */
+#define MAX_GAPS 1024
+/* If more tables are changed, one entry without a table stands for all. */
+#define MAX_TABLES 1024
+
+typedef struct Gap
+{
+	XLogRecPtr begin; /* 0 = not read yet */
+	XLogRecPtr end;
+} Gap;
+
+typedef struct Table
+{
+	uint64 relation;
+	XLogRecPtr gap_end; /* of the last gap in which it was changed */
+	TimestampTz found_at;
+} Table;
+
+static Gap gaps[MAX_GAPS]; /* in the order of the WAL */
+static int ngaps = 0;
+static Table tables[MAX_TABLES];
+static int ntables = 0;
+
+/* Read the array in a file. Return its number of entries, or -1 if there is no file. */
+static int
+array_read(const char *name, void *array, size_t size, size_t entry_size)
+{
+	int length = rp_file_read(MyDatabaseId, name, array, size);
+
+	return length < 0 ? -1 : (int) (Min((size_t) length, size) / entry_size);
+}
+
+static void
+gaps_write(void)
+{
+	rp_file_write(MyDatabaseId, GAPS_FILE, gaps, ngaps * sizeof(Gap));
+}
+
+void
+rp_unguarded_open(bool is_first)
+{
+	int stored = array_read(GAPS_FILE, gaps, sizeof(gaps), sizeof(Gap));
+	XLogRecPtr end;
+
+	ntables = Max(array_read(TABLES_FILE, tables, sizeof(tables), sizeof(Table)), 0);
+	ngaps = Max(stored, 0);
+	if (!is_first)
+		return;
+	end = rp_barrier_insert();
+	ngaps = 0;
+	for (int i = stored == MAX_GAPS ? 1 : 0; i < stored; i++)
+	{
+		if (gaps[i].end > MyReplicationSlot->data.restart_lsn && gaps[i].end < end)
+			gaps[ngaps++] = gaps[i];
+	}
+	/* without a file, earlier starts can be those of a release that did not store them */
+	gaps[ngaps++] = (Gap) {stored < 0 ? end : InvalidXLogRecPtr, end};
+	gaps_write();
+}
+
+/* Return the first gap that ends after a position, or NULL. */
+static Gap *
+gap_after(XLogRecPtr lsn)
+{
+	Gap *found = NULL;
+
+	for (int i = ngaps - 1; i >= 0 && gaps[i].end > lsn; i--)
+		found = &gaps[i];
+	return found;
+}
+
+void
+rp_unguarded_follow(XLogReaderState *reader)
+{
+	uint8 kind = XLogRecGetInfo(reader) & ~XLR_INFO_MASK;
+	Gap *gap = gap_after(reader->ReadRecPtr);
+
+	if ((kind != XLOG_CHECKPOINT_SHUTDOWN && kind != XLOG_END_OF_RECOVERY) || gap == NULL ||
+		!XLogRecPtrIsInvalid(gap->begin))
+		return;
+	gap->begin = reader->ReadRecPtr;
+	gaps_write();
+}
+
+/* Store that a table was changed in a gap. */
+static void
+table_note(Oid relation, const Gap *gap)
+{
+	int i = 0;
+
+	while (i < ntables && tables[i].relation != relation && tables[i].relation != InvalidOid)
+		i++;
+	if (i < ntables && tables[i].gap_end >= gap->end)
+		return;
+	tables[i] =
+		(Table) {i < MAX_TABLES - 1 ? relation : InvalidOid, gap->end, GetCurrentTimestamp()};
+	ntables = Max(ntables, i + 1);
+	rp_file_write(MyDatabaseId, TABLES_FILE, tables, ntables * sizeof(Table));
+}
+
+void
+rp_unguarded_check(RpNode *node, Relation table, XLogRecPtr lsn)
+{
+	const Gap *gap = gap_after(lsn);
+
+	/* our workers write to our own tables before clients may */
+	if (likely(gap == NULL) || XLogRecPtrIsInvalid(gap->begin) || lsn < gap->begin ||
+		strcmp(get_namespace_name(RelationGetNamespace(table)), RP_SCHEMA) == 0)
+		return;
+	if (rp_election(node).state == P2P_ELECTION_FREE ||
+		rp_is_writable_anywhere(RelationGetRelid(table)))
+	{
+		table_note(RelationGetRelid(table), gap);
+		return;
+	}
+	rp_node_fault_set(node, RP_FAULT_UNGUARDED, true);
+	ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			errmsg("table \"%s\" was changed while the server ran without replp2p",
+				   RelationGetRelationName(table)),
+			errdetail("The group has a leader, so the change does not count."),
+			errhint("This node takes it back. See replp2p.health()."));
+}
+
+const char *
+rp_unguarded_tables_sql(void)
+{
+	Table *stored = palloc_array(Table, MAX_TABLES);
+	int n = array_read(TABLES_FILE, stored, MAX_TABLES * sizeof(Table), sizeof(Table));
+	StringInfo rows = makeStringInfo();
+
+	for (int i = 0; i < n; i++)
+		appendStringInfo(rows, "%s(%u::oid, to_timestamp(%lld))", i > 0 ? ", " : "",
+						 (Oid) stored[i].relation,
+						 (long long) timestamptz_to_time_t(stored[i].found_at));
+	pfree(stored);
+	if (n <= 0)
+		return "SELECT NULL::regclass, now() WHERE false";
+	return psprintf(
+		"SELECT t.relation, found_at FROM replp2p.tables t, (VALUES %s) u (id, found_at)"
+		" WHERE t.replicated AND id IN (t.relation, 0)",
+		rows->data);
+}
