@@ -10,3 +10,28 @@ SET proallargtypes = proallargtypes || 'pg_catalog.int4'::pg_catalog.regtype::pg
 	proargmodes = proargmodes || 'o'::pg_catalog."char",
 	proargnames = proargnames || 'hint_code'::pg_catalog.text
 WHERE oid = 'replp2p.health()'::pg_catalog.regprocedure;
+
+-- Has a row from when this database has left a group that goes on, until it is a node again.
+CREATE TABLE replp2p.removed_node (
+	since timestamptz PRIMARY KEY
+);
+
+-- Has a row while the group has a leader (src/pg/rejoin/restore.c).
+CREATE TABLE replp2p.leader_mode (
+	since timestamptz PRIMARY KEY
+);
+
+COMMENT ON TABLE replp2p.removed_node IS 'has a row while this database is read-only, because it has left its group; internal';
+COMMENT ON TABLE replp2p.leader_mode IS 'has a row while the group has a leader, for restore_group(); internal';
+
+-- Other roles have no rights on these, whatever ALTER DEFAULT PRIVILEGES has given them.
+DO $$
+BEGIN
+	EXECUTE format('REVOKE ALL ON replp2p.removed_node, replp2p.leader_mode FROM %s',
+				   (SELECT concat_ws(', ', 'PUBLIC', string_agg(DISTINCT quote_ident(rolname), ', '))
+					FROM pg_default_acl, aclexplode(defaclacl) a JOIN pg_roles r ON r.oid = a.grantee
+					WHERE rolname <> current_user));
+END
+$$;
+ALTER TABLE replp2p.removed_node ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.leader_mode ENABLE ROW LEVEL SECURITY;

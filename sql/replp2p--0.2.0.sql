@@ -668,6 +668,16 @@ CREATE TABLE replp2p.outdated_rows (
 	since timestamptz PRIMARY KEY
 );
 
+-- Has a row from when this database has left a group that goes on, until it is a node again.
+CREATE TABLE replp2p.removed_node (
+	since timestamptz PRIMARY KEY
+);
+
+-- Has a row while the group has a leader (src/pg/rejoin/restore.c).
+CREATE TABLE replp2p.leader_mode (
+	since timestamptz PRIMARY KEY
+);
+
 -- The members of a group that restore_group() has taken back. Each can call rejoin() once.
 CREATE TABLE replp2p.awaited_members (
 	public_key bytea PRIMARY KEY,
@@ -682,6 +692,8 @@ COMMENT ON SCHEMA replp2p IS 'replp2p: peer-to-peer multi-master replication';
 COMMENT ON TABLE replp2p.local_node IS 'this node, one row at most; internal, see the view stat_members';
 COMMENT ON TABLE replp2p.membership IS 'the signed membership log, replicated to every node; internal, see the view stat_members';
 COMMENT ON TABLE replp2p.members IS 'the members of the group, computed from the membership log; internal, see the view stat_members';
+COMMENT ON TABLE replp2p.removed_node IS 'has a row while this database is read-only, because it has left its group; internal';
+COMMENT ON TABLE replp2p.leader_mode IS 'has a row while the group has a leader, for restore_group(); internal';
 COMMENT ON TABLE replp2p.invites IS 'hashes of the invites made on this node; internal, see create_invite()';
 COMMENT ON TABLE replp2p.join_tables IS 'the tables that a join is copying, which cannot be used until it is complete; internal, see the view stat_join';
 COMMENT ON TABLE replp2p.join_pieces IS 'parts of tables that a join copies or has copied; internal, see the view stat_join';
@@ -3494,6 +3506,8 @@ ALTER TABLE replp2p.void_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.outdated_rows ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.former_node ENABLE ROW LEVEL SECURITY;
 ALTER TABLE replp2p.awaited_members ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.removed_node ENABLE ROW LEVEL SECURITY;
+ALTER TABLE replp2p.leader_mode ENABLE ROW LEVEL SECURITY;
 
 -- Every user may call these. They reveal no data, or check the rights of their caller.
 GRANT EXECUTE ON FUNCTION

@@ -29,7 +29,7 @@ static const FindingHint hints[] = {
 	[P2P_FOUND_EVICTED] =
 		{"See \"replp2p status\" on other nodes. If this node is not a member there, stop its "
 		 "clients, save what only it has, and run \"replp2p rejoin --via MEMBER\". To use its "
-		 "database alone, run \"replp2p remove --force\"."},
+		 "database alone, run \"replp2p remove --force\", and then \"replp2p uninstall\"."},
 	[P2P_FOUND_MAINTENANCE] =
 		{"To put it back into service, run \"replp2p maintenance off\" there."},
 	[P2P_FOUND_PROMOTED] =

@@ -78,6 +78,21 @@ leave_run(Session *node, bool force)
 	interrupt_hint = hint;
 }
 
+/* Say so if a former node refuses writes. With the SQL objects of 0.1.0, it does not. */
+static void
+read_only_print(Session *node)
+{
+	if (sql_value(
+			node,
+			"SELECT 1 WHERE has_table_privilege(to_regclass('replp2p.removed_node'), 'SELECT')",
+			NO_ARGS) == NULL ||
+		sql_value(node, "TABLE replp2p.removed_node", NO_ARGS) == NULL)
+		return;
+	pg_log_info("database %s keeps its tables, and is read-only now", session_place(node));
+	pg_log_info_hint("To write there again, run \"replp2p add\", \"replp2p init\" or "
+					 "\"replp2p uninstall\".");
+}
+
 static int
 node_leave(Session *node)
 {
@@ -99,6 +114,7 @@ node_leave(Session *node)
 	else if (phase != NULL && options.name == NULL && isatty(STDIN_FILENO))
 		confirmation_require(psprintf("Remove node \"%s\" from its group?", name));
 	leave_run(node, is_inactive || options.force);
+	read_only_print(node);
 	return outcome_print(node, name, "removed");
 }
 

@@ -154,8 +154,9 @@ ok($g->eventually('d', "SELECT state = 'evicted' FROM replp2p.stat_members WHERE
 my $old_id = $g->sql('d', 'SELECT node_id FROM replp2p.stat_members WHERE self');
 $g->sql('d', 'SELECT replp2p.leave_group()');
 ok($g->eventually('d', 'SELECT count(*) = 0 FROM replp2p.stat_members'), 'it leaves at once');
-is($g->sql('d', "UPDATE t SET v = 'alone' WHERE id = 3000 RETURNING v"), 'alone', 'its data stays, and clients can write again');
-$g->sql('d', 'DROP TABLE t, bulk');
+is($g->sql('d', 'SELECT v FROM t WHERE id = 3000'), 'stays on d', 'its data stays');
+like($g->sql_as('postgres', 'd', 'DELETE FROM t'), qr/25006: .*removed from its group/, 'and clients still cannot write');
+$g->ddl_alone('d', 'DROP TABLE t, bulk');
 $g->join('d', 'c');
 isnt($g->sql('d', 'SELECT node_id FROM replp2p.stat_members WHERE self'), $old_id, 'it joins under its old name, as another node');
 $g->sql($_, "INSERT INTO t VALUES (4000 + ascii('$_'), 'with d')") foreach $g->names;

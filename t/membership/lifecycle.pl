@@ -292,7 +292,7 @@ foreach my $name ('a', 'b')
 }
 is($g->sql('a', "SELECT count(*) FROM replp2p.health() WHERE status <> 'OK' AND detail ~ '\\mc\\M' AND heard IS NULL"), 0, 'health() has nothing against one who left');
 
-$g->sql('c', 'DROP TABLE t, bulk, later, missing');
+$g->ddl_alone('c', 'DROP TABLE t, bulk, later, missing');
 $g->join('c', 'b');
 isnt($g->sql('c', 'SELECT node_id FROM replp2p.stat_members WHERE self'), $old_id, 'c again, but another node');
 $g->sql($_, "INSERT INTO t VALUES (6000 + ascii('$_'), 'with c')") foreach $g->names;
@@ -319,7 +319,7 @@ ok($g->eventually('a', "SELECT count(*) = 0 FROM replp2p.stat_members WHERE node
 # DROP EXTENSION while all workers run: it is refused if the database is still a member.
 #
 
-$g->sql('c', 'DROP TABLE t, bulk, later, missing');
+$g->ddl_alone('c', 'DROP TABLE t, bulk, later, missing');
 $g->join('c', 'a');
 $g->sql('c', "INSERT INTO t VALUES (8000, 'c')");
 $g->sync;

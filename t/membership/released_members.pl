@@ -110,7 +110,7 @@ cases([],
 			$g->sql('b', "INSERT INTO t VALUES ($id)");
 			$g->sql('b', 'SELECT replp2p.leave_group()');
 			$g->eventually('b', $has_left) or die;
-			$g->sql('b', 'DROP TABLE t');
+			$g->ddl_alone('b', 'DROP TABLE t');
 			$g->{names} = ['a'];
 			$g->join('b', 'a');
 		}

@@ -45,7 +45,7 @@ cases([],
 		$g->sql('a', "SELECT replp2p.evict_node('b')");
 		$g->sql('b', 'SELECT replp2p.leave_group(force => true)');
 		ok($g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.local_node'), 'the node can leave without its key');
-		$g->sql('b', 'DROP TABLE t');
+		$g->ddl_alone('b', 'DROP TABLE t');
 		$g->{names} = ['a'];
 		$g->join('b', 'a');
 		$g->same('t', 'and join again');
@@ -157,8 +157,8 @@ cases([],
 		ok($g->eventually('a', 'SELECT count(*) = 0 FROM replp2p.stat_members'), 'it leaves');
 		# as if apply had committed it a moment after that
 		my $row = $g->sql('b', 'SELECT m FROM replp2p.membership m ORDER BY made_at DESC LIMIT 1');
-		$g->sql('a', "INSERT INTO replp2p.membership SELECT ('$row'::replp2p.membership).*");
-		$g->sql('a', 'DROP TABLE t, apart');
+		$g->sql('a', "SET replp2p.allow_lost_writes = on; INSERT INTO replp2p.membership SELECT ('$row'::replp2p.membership).*");
+		$g->ddl_alone('a', 'DROP TABLE t, apart');
 		$g->{names} = ['b'];
 		$g->join('a', 'b');
 		$g->sql('a', "INSERT INTO t VALUES (17, 'back')");

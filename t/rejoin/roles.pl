@@ -70,7 +70,7 @@ cases([],
 		is($g->sql('b', 'SELECT count(*) FROM t'), 2, 'but not from superusers');
 
 		$g->sql('a', q{SELECT replp2p.evict_node('b')});
-		$g->sql('b', 'DROP INDEX obstacle');
+		$g->ddl_alone('b', 'DROP INDEX obstacle');
 		$g->sql('b', sprintf(q{SELECT replp2p.join_group('b2', '%s', %s, copy => 'differences')}, Replp2p::dsn($g->node('b')),
 			invite()));
 		$g->ready('b');

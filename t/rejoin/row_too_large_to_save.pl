@@ -18,7 +18,7 @@ like($g->sql('a', 'SELECT last_error FROM replp2p.stat_join'), qr/save the local
 $g->sql('a', 'SELECT replp2p.leave_group(force => true)');
 $g->eventually('a', 'SELECT count(*) = 0 FROM replp2p.stat_members') or die 'the node does not leave';
 is($g->sql('a', 'SELECT jsonb_array_length(v) FROM t'), 8301, 'the row is still there');
-$g->sql('a', q{UPDATE t SET v = '1'});
+$g->sql('a', q{SET replp2p.allow_lost_writes = on; UPDATE t SET v = '1'});
 $g->sql('b', q{SELECT replp2p.evict_node('a')});
 my $invite = $g->sql('b', 'SELECT replp2p.create_invite()');
 $g->sql('a', "SELECT replp2p.join_group('a', '@{[ $g->dsn_of('a') ]}', '$invite', copy => 'differences')");

@@ -141,8 +141,8 @@ $g->sql('b', 'SELECT replp2p.leave_group()');
 ok($g->eventually('b', 'SELECT count(*) = 0 FROM replp2p.local_node'), 'b leaves');
 is($g->sql('b', "SELECT string_agg(DISTINCT seqincrement || ' ' || seqmin || ' ' || seqstart, ', ') FROM pg_sequence WHERE seqrelid >= 16384
 	AND seqrelid <> 'replp2p.id_limit'::regclass"), '1 1 1, 50 1 1', 'and its sequences are as the user has defined them');
-$g->sql('b', "INSERT INTO $_ (node) SELECT 'alone' FROM generate_series(1, 2000)") foreach qw(by_serial by_bigserial by_identity);
-$g->sql('b', "INSERT INTO pooled SELECT nextval('pooled_seq') + 49 FROM generate_series(1, 100)");
+$g->sql('b', "SET replp2p.allow_lost_writes = on; INSERT INTO $_ (node) SELECT 'alone' FROM generate_series(1, 2000)") foreach qw(by_serial by_bigserial by_identity);
+$g->sql('b', "SET replp2p.allow_lost_writes = on; INSERT INTO pooled SELECT nextval('pooled_seq') + 49 FROM generate_series(1, 100)");
 pass('and go on after the values of all nodes');
 $g->{names} = [ 'a', 'c' ];
 is($g->succeeded(load('a', 100), load('c', 100)), 2, 'the others insert');

@@ -38,7 +38,8 @@ is_write(ObjectAccessType access, Oid class_id, Oid object_id)
 void
 rp_large_objects_access(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
 {
-	if (is_write(access, class_id, object_id) && rp_local_node_exists_or_rejoins())
+	if (is_write(access, class_id, object_id) &&
+		(rp_local_node_exists_or_rejoins() || rp_local_node_is_removed()))
 		ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				errmsg("cannot write large objects in a replicated database"),
 				errdetail("Large objects are not replicated, and their OIDs can mean other objects "

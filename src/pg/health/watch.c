@@ -49,6 +49,7 @@
 #include "placement/restored.h"
 #include "placement/worker.h"
 #include "rejoin/automatic.h"
+#include "rejoin/restore.h"
 #include "sequences/mark_timer.h"
 #include "support/monotonic.h"
 
@@ -179,6 +180,7 @@ watch_run(Watch *watch)
 	(void) rp_ids_step(node); /* clients can wait for it, and the checks can take long */
 	rp_auto_rejoin_start(node);
 	rp_restored_upkeep(node);
+	rp_restore_follow_leader(node, true);
 	commits_note(watch);
 	LWLockAcquire(&node->health->lock, LW_EXCLUSIVE);
 	node->health->waiting_lsn = watch->ncommits == 0 ? InvalidXLogRecPtr : watch->commits[0].lsn;
@@ -272,6 +274,7 @@ rp_health_main(Datum dboid)
 
 			rp_sent_position_advance(node);
 			rp_filler_send_if_due(node);
+			rp_restore_follow_leader(node, false);
 			rp_worker_wait(node, RP_WORKER_HEALTH, Min(Max(left_us, 0) / 1000 + 1, ALERT_MS));
 		}
 		MemoryContextReset(watch->run);

@@ -207,7 +207,8 @@ hidden_refuse(void)
 			errhint(
 				"Use another node. This one comes back when it has contact with the group; see "
 				"replp2p.health(). If an operator has evicted it, call replp2p.rejoin() with an "
-				"invite, or replp2p.leave_group(force => true) to use its tables alone."));
+				"invite. To use its tables alone, call replp2p.leave_group(force => true), and "
+				"then replp2p.create_group()."));
 }
 
 void

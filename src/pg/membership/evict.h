@@ -24,7 +24,8 @@
 #define RP_EVICTED_HINT \
 	"See replp2p.stat_members on other nodes. If this node is \"evicted\" there, stop its " \
 	"clients, save what only it has, and call replp2p.rejoin() with an invite of another node. " \
-	"To use its database alone, call replp2p.leave_group(force => true)."
+	"To use its database alone, call replp2p.leave_group(force => true), and then " \
+	"replp2p.create_group()."
 
 /*
  * Publish a freeze for each former member that needs one now. A freeze states that this node

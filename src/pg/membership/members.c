@@ -531,6 +531,22 @@ rp_member_origin_create(const P2pOrigin *origin)
 	return id != InvalidRepOriginId ? id : replorigin_create(name);
 }
 
+/*
+ * Make the database read-only if its group goes on, because clients may still have its address. A
+ * node that gives up its join knows no members, and has the group's tables only if it had them
+ * before. Needs an open catalog.
+ */
+static void
+removal_record(void)
+{
+	if (!OidIsValid(rp_catalog_table("removed_node")))
+		return; /* the SQL objects are those of 0.1.0 */
+	rp_catalog_run("INSERT INTO replp2p.removed_node SELECT now() FROM replp2p.local_node"
+				   " WHERE (SELECT coalesce(bool_or(status = 'admitted'), copy_differences)"
+				   "  FROM replp2p.members WHERE slot <> 0)",
+				   SPI_OK_INSERT, NULL, 0);
+}
+
 /* Delete all rows that make this database a node. Needs an open catalog. */
 static void
 rows_delete(void)
@@ -594,6 +610,7 @@ rp_node_remove(RpNode *node, void (*restore)(void))
 		rp_join_plan_drop();
 		restore();
 		rp_catalog_open(&catalog);
+		removal_record();
 		rows_delete();
 		rp_catalog_close(&catalog);
 		rp_members_changed(node);

@@ -28,6 +28,7 @@
 #include "node/identity.h"
 #include "node/lifecycle/at_commit.h"
 #include "node/lifecycle/prerequisites.h"
+#include "node/local_node.h"
 #include "node/names.h"
 #include "node/progress/status_wait.h"
 #include "node/shmem.h"
@@ -284,6 +285,8 @@ rp_setup_insert(const RpNewNode *node)
 	RpCatalog catalog;
 
 	rp_catalog_open(&catalog);
+	if (rp_local_node_is_removed())
+		rp_catalog_run("DELETE FROM replp2p.removed_node", SPI_OK_DELETE, NULL, 0);
 	schema_log_clear(node->differences);
 	if (node->status != RP_NODE_CREATING) /* the settings of the group count */
 		rp_catalog_run("DELETE FROM replp2p.restored_settings", SPI_OK_DELETE, NULL, 0);

@@ -8,6 +8,8 @@
  *	  faults	The node cannot send its changes (node/status/faults.h). What clients write can be
  *				lost when the node joins the group again. replp2p.allow_lost_writes allows it.
  *	  upgrade	The database has gone through pg_upgrade, or has left the group in order to.
+ *	  removed	The database has left a group that goes on. Clients may still have its address.
+ *				replp2p.allow_lost_writes allows writes here, too.
  *	  role		The node is read-only, or a relay (replp2p.set_node_role).
  *	  leaving	The node announces that it leaves, or has done so (membership/leave.c). Other
  *				members ignore its later writes.
@@ -114,6 +116,13 @@ static const RpWriteRefusal of_prepared_upgrade = {
 	"this database does not accept writes, because it has left its group for an upgrade",
 	"Other nodes would not get what is written here.", RP_UPGRADE_HINT, true};
 
+static const RpWriteRefusal of_removed = {
+	"this database does not accept writes, because it was removed from its group",
+	"The members would not get what is written here.",
+	"Use a member. To use this database alone, call replp2p.create_group(), or run DROP EXTENSION "
+	"replp2p. To prepare its schema for a join, run SET replp2p.replicate_ddl = off first.",
+	true};
+
 static const RpWriteRefusal of_read_only = {
 	"this node does not accept writes, because it is read-only",
 	"Its tables follow those of the other nodes.",
@@ -126,10 +135,7 @@ static const RpWriteRefusal of_relay = {
 
 static const RpWriteRefusal of_leaving = {
 	"this node does not accept writes, because it is leaving its group",
-	"Other nodes would not get what is written here.",
-	"Use another node. This database accepts writes of its own when replp2p.stat_members is empty "
-	"here.",
-	false};
+	"Other nodes would not get what is written here.", "Use another node.", false};
 
 static const RpWriteRefusal of_shutdown = {
 	"this node does not accept writes, because its server is shutting down",
@@ -255,13 +261,15 @@ absence_refusal(RpNodeStatus status)
 {
 	if (status == RP_NODE_ACTIVE)
 		return NULL;
-	if (is_locked("local_node") || is_locked("rejoining"))
+	if (is_locked("local_node") || is_locked("rejoining") || is_locked("removed_node"))
 		return &of_start;
 	/* leave.c lets open transactions finish */
 	if (rp_upgrade_is_prepared())
 		return status != RP_NODE_LEAVING ? &of_prepared_upgrade : NULL;
 	if (rp_catalog_has_row("rejoining"))
 		return &of_rejoin;
+	if (rp_local_node_is_removed())
+		return rp_allow_lost_writes ? NULL : &of_removed;
 	return rp_local_node_is_upgraded() ? &of_upgrade : NULL;
 }
 
@@ -338,11 +346,11 @@ rp_write_refuse_if_unready(void)
 }
 
 void
-rp_write_refuse_if_upgrading(void)
+rp_write_refuse_if_outside(void)
 {
 	const RpWriteRefusal *refusal = rp_write_refusal_now();
 
-	if (refusal == &of_upgrade || refusal == &of_prepared_upgrade)
+	if (refusal == &of_upgrade || refusal == &of_prepared_upgrade || refusal == &of_removed)
 		rp_write_refuse(refusal);
 }
 

@@ -35,8 +35,8 @@ const RpWriteRefusal *rp_write_refusal(void);
 void rp_write_require(void);
 /* ERROR if the node refuses writes because it joins, or has not started. */
 void rp_write_refuse_if_unready(void);
-/* ERROR if the database is out of its group because of pg_upgrade. */
-void rp_write_refuse_if_upgrading(void);
+/* ERROR if the database is out of its group because of pg_upgrade, or was removed. */
+void rp_write_refuse_if_outside(void);
 
 /*
  * Return the reason to refuse writes for `faults`, a mask of RpFault bits (node/status/faults.h).

@@ -48,6 +48,12 @@ rp_local_node_exists_or_rejoins(void)
 	return rp_local_node_exists() || rp_catalog_has_row("rejoining");
 }
 
+bool
+rp_local_node_is_removed(void)
+{
+	return rp_catalog_has_row("removed_node");
+}
+
 /* pg_upgrade keeps the OID of a database. CREATE DATABASE gives a copy another one. */
 bool
 rp_local_node_is_upgraded(void)

@@ -25,6 +25,9 @@ bool rp_local_node_exists_or_rejoins(void);
  */
 RpNodeStatus rp_local_node_status(void);
 
+/* Return whether this database has left a group that goes on, and is no node since. */
+bool rp_local_node_is_removed(void);
+
 /* Return whether the row of replp2p.local_node has come here by pg_upgrade. */
 bool rp_local_node_is_upgraded(void);
 /* Return whether prepare_upgrade() was called, and the database has not begun to join again. */

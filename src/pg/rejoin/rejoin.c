@@ -19,12 +19,17 @@
 
 #include "log/changelog.h"
 #include "membership/setup.h"
+#include "node/progress/leadership.h"
 #include "node/workers/worker.h"
 #include "rejoin/steps.h"
 #include "support/directory.h"
+#include "support/wait.h"
 
 /* How long a call waits for the end of an automatic attempt. Most take some seconds. */
 #define BUSY_TIMEOUT_MS 10000
+/* For so many leases, restore_group() waits for the election. */
+#define ELECTION_LEASES 3
+#define LOOK_MS 20
 
 PG_FUNCTION_INFO_V1(rp_rejoin);
 PG_FUNCTION_INFO_V1(rp_restore_group);
@@ -123,6 +128,25 @@ rp_rejoin(PG_FUNCTION_ARGS)
 	PG_RETURN_VOID();
 }
 
+/* If the restored group has a leader, wait until this node leads, and say so. */
+static void
+leader_await(void)
+{
+	int64 until_us = rp_monotonic_us() + ELECTION_LEASES * (int64) rp_leader_lease_ms * 1000;
+	RpNode *node = rp_node_current();
+
+	if (node == NULL || rp_election(node).state == P2P_ELECTION_FREE)
+		return;
+	while (!rp_leads_with_lease(node, rp_election(node)) && rp_monotonic_us() < until_us)
+		rp_pause(LOOK_MS, RP_WAIT_ELECTION);
+	if (rp_leads_with_lease(node, rp_election(node)))
+		ereport(NOTICE, errmsg("the group had a leader, and this node leads it now"),
+				errdetail("The other nodes vote again when they have joined."));
+	else
+		ereport(WARNING, errmsg("the group had a leader, but this node does not lead it yet"),
+				errdetail("No node accepts writes until then."), errhint("See replp2p.health()."));
+}
+
 /* SQL: restore_group(dsn text). */
 Datum
 rp_restore_group(PG_FUNCTION_ARGS)
@@ -132,5 +156,6 @@ rp_restore_group(PG_FUNCTION_ARGS)
 	if (!PG_ARGISNULL(0))
 		text_to_cstring_buffer(PG_GETARG_TEXT_PP(0), request.dsn, sizeof(request.dsn));
 	request_await("replp2p.restore_group()", &request);
+	leader_await();
 	PG_RETURN_VOID();
 }

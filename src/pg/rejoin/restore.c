@@ -22,12 +22,21 @@
  * Versions mean nothing in the restored group. So handlers and merges are set again, as those of a
  * dump are, and rows that had lost against others go to the conflict history. Placements name their
  * nodes, and stay as they are.
+ *
+ * If the group had a leader at 10:00, the restored group has one from its start. berlin is its only
+ * voter, and the others become voters when they have joined. The file "terms" is as old as the base
+ * backup. So the table replp2p.leader_mode tells whether there was a leader.
  */
 #include "postgres.h"
+
+#include "access/xact.h"
+#include "miscadmin.h"
 
 #include "membership/membership.h"
 #include "membership/setup.h"
 #include "node/key_copy.h"
+#include "node/progress/leadership.h"
+#include "node/status/faults.h"
 #include "query/catalog.h"
 #include "rejoin/restore.h"
 #include "sequences/numbers.h"
@@ -103,6 +112,8 @@ rp_restore_create(const char *name, const char *dsn)
 	strlcpy(row.dsn, dsn, sizeof(row.dsn));
 	memcpy(row.public_key, me->public_key, sizeof(row.public_key));
 	rp_membership_add(NULL, me, &row);
+	if (rp_catalog_has_row("leader_mode"))
+		rp_terms_begin(MyDatabaseId, &me->self);
 
 	/*
 	 * When the node left, its sequences got the user's definitions back, and skipped the values in
@@ -115,4 +126,30 @@ rp_restore_create(const char *name, const char *dsn)
 		rp_numbers_use(/* after_rows */ false);
 	else
 		rp_numbers_begin();
+}
+
+void
+rp_restore_follow_leader(RpNode *node, bool may_be_updated)
+{
+	static bool has_table = true; /* the SQL objects of 0.1.0 lack it */
+	static int stored = -1;       /* has_leader, once this process has stored it */
+	MemoryContext caller = CurrentMemoryContext;
+	bool has_leader = rp_election(node).state != P2P_ELECTION_FREE;
+
+	if (has_table ? stored == has_leader : !may_be_updated)
+		return;
+	/* the files of a restored node must not overrule its tables */
+	if (pg_atomic_read_u32(&node->checked_by) == 0 || rp_node_faults(node) != 0 ||
+		node->leadership->is_damaged)
+		return;
+	StartTransactionCommand();
+	has_table = OidIsValid(rp_catalog_table("leader_mode"));
+	if (has_table && has_leader && !rp_catalog_has_row("leader_mode"))
+		(void) rp_catalog_execute("INSERT INTO replp2p.leader_mode VALUES (now())", SPI_OK_INSERT,
+								  NULL, 0);
+	else if (!has_leader && rp_catalog_has_row("leader_mode"))
+		(void) rp_catalog_execute("DELETE FROM replp2p.leader_mode", SPI_OK_DELETE, NULL, 0);
+	CommitTransactionCommand();
+	MemoryContextSwitchTo(caller);
+	stored = has_leader;
 }

@@ -27,6 +27,7 @@
 #include "health/kinds.h"
 #include "membership/members.h"
 #include "membership/write_refusal.h"
+#include "node/local_node.h"
 #include "support/row_builder.h"
 #include "support/settings.h"
 
@@ -302,6 +303,7 @@ rp_health(PG_FUNCTION_ARGS)
 
 	/* In a clone, such as pg_upgrade creates, this raises an ERROR that says so. */
 	if (view == NULL && !rp_node_is_recorded() && rp_shared != NULL &&
+		(!rp_local_node_is_removed() || rp_local_node_exists_or_rejoins()) &&
 		(refusal = rp_write_refusal_now()) != NULL)
 		rp_write_refuse(refusal); /* rejoin() was interrupted */
 	node = rp_node_required();

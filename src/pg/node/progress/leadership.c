@@ -268,6 +268,21 @@ rp_terms_exist(Oid dboid)
 }
 
 void
+rp_terms_begin(Oid dboid, const P2pOrigin *voter)
+{
+	P2pTermRecord *record = palloc0_object(P2pTermRecord);
+	P2pConfiguration *config = &record->config;
+
+	config->term = config->tenure = 1;
+	config->leader = record->promised_to = *voter;
+	config->mode = P2P_MODE_ON;
+	config->lease_ms = (uint32) rp_leader_lease_ms;
+	(void) p2p_vector_set(&config->voters, voter, 1);
+	record->promised = record->chosen_term = record->chosen_tenure = config->term;
+	record_write(dboid, record);
+}
+
+void
 rp_leadership_resign(RpNode *node)
 {
 	RpLeadership *shared = node->leadership;

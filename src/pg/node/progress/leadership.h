@@ -141,6 +141,8 @@ bool rp_leadership_publish(RpNode *node);
 
 /* Return whether the node of a database has ever taken part in an election. Reads a file. */
 bool rp_terms_exist(Oid dboid);
+/* Let a group of one begin with an election. Call before its node has shared memory. */
+void rp_terms_begin(Oid dboid, const P2pOrigin *voter);
 
 /* Let the health worker look for sequences that must pass to the leader, or back. */
 void rp_ids_wake(RpNode *node);

@@ -169,7 +169,8 @@ rp_command_has_receivers(const RpOutgoing *command)
 	 * extension
 	 */
 	if (!rp_local_node_exists_or_rejoins())
-		return false;
+		return rp_local_node_is_removed() &&
+			   !rp_allow_lost_writes; /* so that the command is refused */
 	/* a new group has no peers yet, also before its status is in shared memory */
 	return node_was_ready_throughout(command) || rp_local_node_status() != RP_NODE_CREATING;
 }
@@ -179,7 +180,7 @@ rp_command_ready_require(const RpOutgoing *command)
 {
 	if (node_was_ready_throughout(command))
 		return;
-	rp_write_refuse_if_upgrading();
+	rp_write_refuse_if_outside();
 	ereport(ERROR, errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
 			errmsg("cannot change the schema: this node is not ready"),
 			errhint("Wait with replp2p.wait_for_ready(), or run the command on another node. "
