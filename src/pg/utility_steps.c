@@ -52,6 +52,7 @@
 #include "server/compat_statements.h"
 #include "sql/notify.h"
 #include "utility_steps.h"
+#include "schema/roles/one_server.h"
 #include "wal/local_deletes.h"
 
 /* The steps that only one type of statement has. Each list begins with its outermost step. */
@@ -139,12 +140,14 @@ static const TypeSteps steps_by_type[] = {
 
 	/* Commands that can need a database without sessions */
 	{T_CreatedbStmt,
+		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
 	{T_AlterDatabaseStmt,
 		.inner = {rp_drops_database_utility}},
 	{T_RenameStmt,
 		.inner = {rp_drops_database_utility}},
 	{T_DropdbStmt,
+		.outer = {rp_one_server_database_utility},
 		.inner = {rp_drops_database_utility}},
 
 	/* Maintenance and sessions */

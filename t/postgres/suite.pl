@@ -85,7 +85,17 @@ sub output_is_plain
 SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE application_name ~ '^(pg_regress|isolation)/' AND state <> 'idle';
 SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts \gexec
 SQL
-	return $is_plain;
+	return $is_plain || ($has_leader && defined $is_plain && only_warns($test));
+}
+
+# Return whether a test's output differs only by a leader's warnings of commands that stay on its server.
+sub only_warns
+{
+	my ($test) = @_;
+	my $file = "$work/$test/regression.diffs";
+	my $diffs = -e $file ? slurp_file($file) : '';
+
+	return $diffs =~ s/^\+WARNING: .* changes only this server.*\n(?:\+(?:DETAIL|HINT): .*\n)*//mg && $diffs !~ /^(?!---|\+\+\+)[-+]/m;
 }
 
 # Return the new lines of a test's output that no reason excuses: internal errors, deadlocks, and errors in

@@ -47,6 +47,7 @@ int rp_synchronous_timeout_ms = 0;
 char *rp_log_directory = NULL;
 bool rp_replicate_ddl = true;
 bool rp_replicate_roles = true;
+bool rp_replicate_superuser_password = false;
 bool rp_replicate_notify = true;
 static int role_adoption = 0;   /* stored for a role: membership/adopted_roles.c */
 static int role_generation = 0; /* stored for a role: schema/roles/identities.c */
@@ -330,6 +331,11 @@ schema_settings_define(void)
 							 "Replicates roles, and the owner and the privileges of the database.",
 							 "If this is off, a node neither sends nor applies such commands.",
 							 &rp_replicate_roles, true, PGC_SUSET, 0, NULL, NULL, NULL);
+	DefineCustomBoolVariable("replp2p.replicate_superuser_password",
+							 "Replicates the password of the superuser that initdb has created.",
+							 "It must have the same value on all nodes.",
+							 &rp_replicate_superuser_password, false, PGC_SIGHUP, 0, NULL, NULL,
+							 NULL);
 	DefineCustomEnumVariable("replp2p.adopted", "Marks a role as one that other nodes may alter.",
 							 "It counts only if it is set by ALTER ROLE ... IN DATABASE ... SET.",
 							 &role_adoption, 0, adoption_values, PGC_SUSET, 0, NULL, NULL, NULL);

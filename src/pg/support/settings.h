@@ -74,6 +74,8 @@ extern char *rp_unreachable_peers;
 extern bool rp_replicate_ddl;
 /* Replicate roles, and the owner and privileges of the database (superuser, default on). */
 extern bool rp_replicate_roles;
+/* Replicate the password of the first superuser (sighup, default off). */
+extern bool rp_replicate_superuser_password;
 /* Send the notifications of clients to the other nodes (any user, default on). */
 extern bool rp_replicate_notify;
 /* Apply the schema changes of other nodes (sighup, default on). */

@@ -78,8 +78,17 @@ static const char column_orders_sql[] =
 	" AND c.oid IN (SELECT inhrelid FROM pg_inherits)"
 	" ORDER BY c.oid, a.attnum";
 
-/* Columns: a command, the verifier for it, whether its role is adopted. */
-static const char roles_sql[] = "SELECT * FROM replp2p._role_commands($1, $2)";
+/*
+ * Columns: a command, the verifier for it, whether its role is adopted. The last command can be the
+ * password of the first superuser, unless that is an MD5 hash.
+ */
+static const char roles_sql[] =
+	"SELECT * FROM replp2p._role_commands($1, $2) UNION ALL"
+	" SELECT format('ALTER ROLE %I PASSWORD NULL', rolname), coalesce(rolpassword, ''), false"
+	" FROM pg_authid WHERE oid = 10 AND "
+	"current_setting('replp2p.replicate_superuser_password')::boolean"
+	" AND (rolpassword IS NULL OR rolpassword ^@ 'SCRAM-SHA-256$' AND octet_length(rolpassword) <= "
+	"$2)";
 
 /* The roles that own an object of this database. Columns: name, RpPrivilegeLevel. */
 /* clang-format off */

@@ -530,7 +530,9 @@ rp_join_roles_copy(RpJoin *join)
 			continue;
 		rp_password_put(statement, rp_join_text(rows, i, RP_LIST_ROLE_VERIFIER));
 		rp_roles_localize(statement);
-		if (IsA(statement, AlterRoleStmt))
+		if (rp_replicate_superuser_password && rp_password_is_of_first_superuser(statement))
+			command_run(&command);
+		else if (IsA(statement, AlterRoleStmt))
 			taken = lappend_oid(taken, role_take(join->node, ((AlterRoleStmt *) statement)->role,
 												 rp_join_bool(rows, i, RP_LIST_ROLE_IS_ADOPTED)));
 		if (!alters_only(statement, taken))

@@ -133,3 +133,14 @@ rp_password_put(Node *statement, const char *verifier)
 				errhint(RP_SENDER_HINT));
 	option->arg = (Node *) makeString(pstrdup(verifier));
 }
+
+bool
+rp_password_is_of_first_superuser(Node *statement)
+{
+	const AlterRoleStmt *alter = (AlterRoleStmt *) statement;
+	const DefElem *next;
+
+	return IsA(alter, AlterRoleStmt) && list_length(alter->options) == 1 &&
+		   option_find(statement, &next) != NULL && alter->role->roletype != ROLESPEC_PUBLIC &&
+		   get_rolespec_oid(alter->role, true) == BOOTSTRAP_SUPERUSERID;
+}

@@ -10,7 +10,8 @@
  * refuses any command that would alter one. But a new membership that links such a role to the
  * group brings it along (send/bring_roles.c).
  *
- * password.c keeps passwords out of the commands.
+ * password.c keeps passwords out of the commands. The first superuser is never adopted, but an
+ * operator can let its password count as the group's (replp2p.replicate_superuser_password).
  *
  * Called by publish.c for commands of this node, and by run/ for commands of other
  * nodes.
@@ -31,6 +32,8 @@
 #include "schema/command.h"
 #include "schema/roles/database_settings.h"
 #include "schema/roles/named_roles.h"
+#include "schema/roles/one_server.h"
+#include "schema/roles/password.h"
 #include "schema/roles/roles.h"
 #include "schema/stored_settings.h"
 #include "support/settings.h"
@@ -94,7 +97,8 @@ rp_roles_touch(RpTouched *touched, Node *statement, bool on_request)
 				errhint("Use a command of its own for this role."));
 	if (touched->permanent && IsA(statement, RenameStmt))
 		rename_check((RenameStmt *) statement);
-	if (named.can_be_adopted && !IsA(statement, AlterRoleSetStmt))
+	if (named.foreign != NULL && !rp_one_server_role_warn(statement, named.foreign) &&
+		named.can_be_adopted && !IsA(statement, AlterRoleSetStmt))
 		ereport(NOTICE,
 				errmsg("this command is not replicated, because role \"%s\" does not belong to the "
 					   "group",
@@ -141,7 +145,8 @@ named_find(Node *statement, bool is_origin)
 
 		if (!OidIsValid(role))
 			continue;
-		if (rp_role_is_adopted(role))
+		if (rp_role_is_adopted(role) ||
+			(rp_replicate_superuser_password && rp_password_is_of_first_superuser(statement)))
 			named.adopted++;
 		else if (action != 0 && (role < FirstNormalObjectId || superuser_arg(role)))
 			continue;
@@ -274,6 +279,12 @@ rp_roles_guard(Node *statement)
 
 	if (OidIsValid(existing) && !rp_role_is_adopted(existing))
 		named.foreign = pstrdup(created);
+	if (named.foreign != NULL && rp_password_is_of_first_superuser(statement))
+		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				errmsg("other nodes cannot change the password of role \"%s\" on this server",
+					   named.foreign),
+				errhint("Turn on replp2p.replicate_superuser_password here, too. The command is "
+						"retried automatically."));
 	if (named.foreign != NULL)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("role \"%s\" of this server does not belong to the group", named.foreign),
