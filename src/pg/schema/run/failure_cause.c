@@ -31,6 +31,7 @@
 #include "port/pg_bitutils.h"
 #include "storage/lmgr.h"
 #include "storage/lock.h"
+#include "storage/lwlock.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/acl.h"
@@ -82,6 +83,8 @@ rp_failure_cause_note(const RpSchemaEntry *entry)
 	last.locks = NIL;
 	MemoryContextReset(last.memory);
 	old = MemoryContextSwitchTo(CurTransactionContext);
+	/* the error can have left a partition of the lock table locked; the abort would do this next */
+	LWLockReleaseAll();
 	all = GetLockStatusData();
 	MemoryContextSwitchTo(last.memory);
 	for (int i = 0; i < all->nelements; i++)
