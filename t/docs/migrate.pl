@@ -99,7 +99,7 @@ SQL
 	  foreach 'only the group has table later.t', 'only this database has index public.extra', 'item.v .* NOT NULL" in the group',
 	  'GRANT SELECT TO pg_monitor', 'public.ordered have another order';
 	$g->sql('lisbon', "$missing; DROP INDEX extra; ALTER TABLE ordered DROP b, ADD b int");
-	program_like([ grep { $_ ne '--yes' } @$add ], 2, qr/plan is:\n +disable subscription "S".*nothing was changed/s, 'it asks');
+	program_like([ grep { $_ ne '--yes' } @$add ], 2, qr/plan is:\n +disable subscription "S".*removes \d+ rows.*nothing was changed/s, 'it asks');
 	program_like([ @$add, '--dry-run' ], 0, qr/"S" DISABLE.*join_group.*differences.*DROP SUBSCRIPTION "S"/s, '--dry-run prints the SQL');
 	is(extensions('lisbon') . $g->sql('lisbon', 'SELECT subenabled FROM pg_subscription'), '0t', 'nothing has changed');
 
