@@ -94,7 +94,7 @@ cases([],
 			schema => q{CREATE TABLE t (id int PRIMARY KEY, n text); INSERT INTO t VALUES (1, '1')});
 
 		foreach my $case ([ rewind_before_commit => q{INSERT INTO t SELECT generate_series(2, 20000), repeat('x', 1000)} ],
-			[ rewind_after_commit => 'TRUNCATE t' ], [ join_before_index => 'ALTER TABLE t DROP n' ])
+			[ rewind_after_commit => 'TRUNCATE t' ], [ join_before_index => 'CREATE SEQUENCE s; ALTER SEQUENCE s MAXVALUE 5000; ALTER TABLE t DROP n' ])
 		{
 			my ($point, $sql) = @$case;
 

@@ -57,7 +57,7 @@ unlike(is_undone($leader, 'simple void commands are taken back, and missed ones 
 
 $g->sql('a', 'BEGIN READ WRITE; INSERT INTO cart (n) VALUES (1); COMMIT');
 $leader = void_commit($g, 'a', 'TRUNCATE log; DROP TABLE one; GRANT CREATE ON SCHEMA public TO PUBLIC; CREATE VIEW draft AS TABLE item;
-	ALTER DATABASE postgres SET app.kept = 2');
+	ALTER DATABASE postgres SET app.kept = 2; ALTER SEQUENCE cart_id_seq CACHE 2');
 my ($third) = grep { $_ ne $leader } qw(b c);
 $g->node('a')->start;
 ok($g->wait_until(sub { $g->findings('a', 'leader') =~ /cannot take back.*view public.local_items depends on/ }), 'a local object keeps it from copying afresh')

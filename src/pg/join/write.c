@@ -20,6 +20,7 @@
 #include "node/names.h"
 #include "node/workers/worker.h"
 #include "query/catalog.h"
+#include "query/spare_locks.h"
 #include "server/compat_origins.h"
 #include "support/own_lock.h"
 #include "support/usual_settings.h"
@@ -31,9 +32,23 @@
 static void settings_pin(void);
 static void joining_required(void);
 
+/* Let the rest of the one transaction see its changes so far, as a new transaction would. */
+static void
+write_continue(void)
+{
+	CommandCounterIncrement();
+	UpdateActiveSnapshotCommandId();
+}
+
 void
 rp_join_write_begin(RpJoin *join)
 {
+	if (join->is_one_write)
+	{
+		settings_pin(); /* a script of pg_dump changes some */
+		write_continue();
+		return;
+	}
 	Assert(!IsTransactionState());
 	StartTransactionCommand();
 	join->settings_level = NewGUCNestLevel();
@@ -50,10 +65,43 @@ rp_join_write_begin(RpJoin *join)
 void
 rp_join_write_commit(RpJoin *join)
 {
+	if (join->is_one_write)
+	{
+		static int calls = RP_SPARE_LOCKS_CALLS;
+
+		write_continue();
+		rp_spare_locks_release(&calls);
+		MemoryContextSwitchTo(join->memory);
+		return;
+	}
 	AtEOXact_GUC(false, join->settings_level);
 	rp_join_versions_enter();
 	PopActiveSnapshot();
 	CommitTransactionCommand();
+	replorigin_session_origin = InvalidRepOriginId;
+	MemoryContextSwitchTo(join->memory);
+}
+
+void
+rp_join_one_write_begin(RpJoin *join)
+{
+	rp_join_write_begin(join);
+	join->is_one_write = true;
+	MemoryContextSwitchTo(join->memory);
+}
+
+void
+rp_join_one_write_commit(RpJoin *join)
+{
+	join->is_one_write = false;
+	rp_join_write_commit(join);
+}
+
+void
+rp_join_one_write_abort(RpJoin *join)
+{
+	join->is_one_write = false;
+	AbortOutOfAnyTransaction();
 	replorigin_session_origin = InvalidRepOriginId;
 	MemoryContextSwitchTo(join->memory);
 }

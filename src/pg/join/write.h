@@ -28,6 +28,14 @@ void rp_join_write_begin(RpJoin *join);
 void rp_join_write_commit(RpJoin *join);
 
 /*
+ * Make one transaction of all writes until its commit or abort. Meanwhile, the two functions above
+ * neither begin nor commit one.
+ */
+void rp_join_one_write_begin(RpJoin *join);
+void rp_join_one_write_commit(RpJoin *join);
+void rp_join_one_write_abort(RpJoin *join);
+
+/*
  * Mark the rows of this transaction and its subtransactions as copied, by entering their xids into
  * the version index. Flushes the index. rp_join_write_commit() calls this function itself.
  */

@@ -13,7 +13,7 @@
  * table is full. So a server with a standby keeps these locks, too, and is the one that fails. The
  * same holds if it archives its WAL, which a standby or a recovery can replay.
  *
- * Called by join/schema/schema.c, sequences/copy.c and sequences/divide.c.
+ * Called by join/write.c, join/schema/schema.c, sequences/copy.c and sequences/divide.c.
  */
 #include "postgres.h"
 

@@ -54,6 +54,7 @@ typedef struct RpJoin
 	pid_t leader;                         /* PID of the join worker */
 	/* GUC nesting level from rp_join_write_begin() until rp_join_write_commit() */
 	int settings_level;
+	bool is_one_write;              /* see rp_join_one_write_begin() */
 	char sponsor_name[NAMEDATALEN]; /* known after the admission */
 	List *others;   /* an RpJoin for each other donor; set only in the join worker */
 	bool copied;    /* the attempt has begun to copy tables (join/tables/pieces.c) */

@@ -182,6 +182,12 @@ enum
 	RP_LIST_OBJECT_ACL, /* only in the second */
 };
 
+/* The beginnings of two further rows of P2P_COPY_OBJECTS. The rest of each is SQL. */
+#define RP_LIST_DATABASE_OPTIONS "database options "
+#define RP_LIST_DATABASE_COMMENT "database comment "
+/* Further rows. The rest is JSON: a name; a table, "" for a schema, or null; the command for it. */
+#define RP_LIST_PUBLICATION "publication command "
+
 /* Columns of P2P_COPY_SCHEMA_FACTS, the result of rp_objects_described(). */
 enum
 {

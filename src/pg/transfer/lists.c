@@ -25,6 +25,7 @@
 #include "query/privilege_level.h"
 #include "schema/roles/password.h"
 #include "sequences/divide.h"
+#include "transfer/list_columns.h"
 #include "transfer/lists.h"
 
 /* Returns a row if this node has failed transactions, or has skipped changes. */
@@ -89,6 +90,27 @@ static const char roles_sql[] =
 	"current_setting('replp2p.replicate_superuser_password')::boolean"
 	" AND (rolpassword IS NULL OR rolpassword ^@ 'SCRAM-SHA-256$' AND octet_length(rolpassword) <= "
 	"$2)";
+
+/* The objects of users, and what no dump has: properties of the database, and publications. */
+/* clang-format off */
+static const char objects_sql[] =
+	"SELECT object FROM replp2p._user_objects() UNION ALL SELECT unnest(ARRAY["
+	" format('" RP_LIST_DATABASE_OPTIONS "CONNECTION LIMIT %s IS_TEMPLATE %s',"
+	"  datconnlimit, datistemplate::text),"
+	" format('" RP_LIST_DATABASE_COMMENT "%L', shobj_description(oid, 'pg_database'))])"
+	" FROM pg_database WHERE datname = current_database()"
+	" UNION ALL SELECT '" RP_LIST_PUBLICATION "' || json_build_array(pubname, NULL,"
+	"  format('CREATE PUBLICATION %1$I %2$s"
+	" WITH (publish = %3$L, publish_via_partition_root = %4$s);"
+	" ALTER PUBLICATION %1$I OWNER TO %5$s',"
+	"   pubname, CASE WHEN puballtables THEN 'FOR ALL TABLES' END,"
+	"   concat_ws(',', CASE WHEN pubinsert THEN 'insert' END,"
+	"    CASE WHEN pubupdate THEN 'update' END, CASE WHEN pubdelete THEN 'delete' END,"
+	"    CASE WHEN pubtruncate THEN 'truncate' END), pubviaroot::text,"
+	"   CASE pubowner WHEN 10 THEN 'CURRENT_USER' ELSE pubowner::regrole::text END))"
+	" FROM pg_publication UNION ALL SELECT '" RP_LIST_PUBLICATION "'"
+	" || json_build_array(pubname, relation, command) FROM " RP_PUBLISHED;
+/* clang-format on */
 
 /* The roles that own an object of this database. Columns: name, RpPrivilegeLevel. */
 /* clang-format off */
@@ -198,7 +220,7 @@ list_sql(P2pCopyWhat what)
 		case P2P_COPY_EXTENSION_FACTS:
 			return "SELECT * FROM replp2p._extension_facts()";
 		case P2P_COPY_OBJECTS:
-			return "SELECT object FROM replp2p._user_objects()";
+			return objects_sql;
 		case P2P_COPY_PRIVILEGES:
 			return "SELECT object, acl FROM replp2p._privileges()";
 		case P2P_COPY_RIGHTS:

@@ -52,4 +52,19 @@ bool rp_copy_special_table(const char *schema, const char *table, Oid *relid, ch
 /* Return the materialized view that has this name in the transaction's snapshot, or InvalidOid. */
 Oid rp_copy_materialized_view(const char *schema, const char *name);
 
+/* SQL: the tables and schemas of all publications, each with the command that adds it. */
+/* clang-format off */
+#define RP_PUBLISHED \
+	"(SELECT r.tableoid, r.oid, pubname, prrelid::regclass::text," \
+	"  format('ALTER PUBLICATION %I ADD TABLE ONLY %s%s%s', pubname, prrelid::regclass," \
+	"   (SELECT ' (' || string_agg(quote_ident(attname), ', ') || ')' FROM pg_attribute" \
+	"    WHERE attrelid = prrelid AND attnum = ANY (prattrs))," \
+	"   ' WHERE (' || pg_get_expr(prqual, prrelid) || ')')" \
+	" FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid" \
+	" UNION ALL SELECT n.tableoid, n.oid, pubname, ''," \
+	"  format('ALTER PUBLICATION %I ADD TABLES IN SCHEMA %s', pubname, pnnspid::regnamespace)" \
+	" FROM pg_publication_namespace n JOIN pg_publication p ON p.oid = pnpubid)" \
+	" published (classid, objid, pubname, relation, command)"
+/* clang-format on */
+
 #endif /* RP_TRANSFER_LISTS_H */

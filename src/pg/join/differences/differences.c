@@ -50,8 +50,6 @@
 #include "join/differences/unsent.h"
 #include "join/plan/plan.h"
 #include "join/progress.h"
-#include "join/rewind/rewind.h"
-#include "join/rewind/take_back.h"
 #include "join/schema/guard.h"
 #include "join/schema/roles.h"
 #include "join/schema/schema.h"
@@ -441,27 +439,11 @@ rp_join_differences_copy(RpJoin *join)
 	return empty_views(views);
 }
 
-/*
- * A member has run all commands before those that it has missed. So no schemas are compared, and
- * both nodes can have local objects.
- */
 List *
-rp_join_changes_copy(RpJoin *join)
+rp_join_changes_copy(RpJoin *join, List *tables)
 {
-	List *tables = rp_join_tables(join); /* first, because it keeps further commands away */
-	const char *views;
+	const char *views = views_script(join);
 
-	rp_join_phase_set(join->node, "schema", NULL);
-	rp_join_pending_finish(join);
-	if (rp_apply_ddl)
-		(void) rp_join_replay(join, "This node has missed it.");
-	rp_join_roles_copy(join);
-	rp_join_write_begin(join);
-	if (rp_catalog_execute("SELECT FROM replp2p.former_node WHERE has_void_grants", SPI_OK_SELECT,
-						   NULL, 0) > 0)
-		rp_take_back_privileges(join);
-	views = views_script(join);
-	tables = rp_rewind_tables(join, tables);
 	(void) rp_join_plan_drop();
 	rp_join_plan_make(join, no_hash, tables);
 	rp_join_phase_set(join->node, "data", NULL);

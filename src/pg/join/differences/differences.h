@@ -13,7 +13,7 @@
  * empty.
  */
 List *rp_join_differences_copy(RpJoin *join);
-/* Do the same for a node that rewinds, and has taken back its void commands. */
-List *rp_join_changes_copy(RpJoin *join);
+/* Do the same for these RpJoinTable * of a node that rewinds, and has the schema. In a write. */
+List *rp_join_changes_copy(RpJoin *join, List *tables);
 
 #endif /* RP_JOIN_DIFFERENCES_DIFFERENCES_H */

@@ -11,7 +11,8 @@
  * equal. If a user may have made them so, only those run that set rights.
  *
  * If one fails, the earlier ones are committed: the next attempt may need a new value of an enum,
- * and a user needs the roles and objects that the command has found.
+ * and a user needs the roles and objects that the command has found. But a rewind commits nothing
+ * before it has all rows (worker/rewind_schema.c).
  *
  * The commands can grant rights that later ones revoke, or that were not meant for the old rows
  * here. So only superusers can use tables from then on, until the copy is complete (guard.c).
@@ -46,7 +47,6 @@
 #include "join/differences/unsent.h"
 #include "join/progress.h"
 #include "join/rewind/layouts.h"
-#include "join/rewind/rewind.h"
 #include "join/schema/guard.h"
 #include "join/schema/roles.h"
 #include "join/schema/schema.h"
@@ -68,6 +68,7 @@
 #include "schema/run/run.h"
 #include "schema/run/seen.h"
 #include "server/compat_version.h"
+#include "server/enum_values.h"
 #include "support/attempt.h"
 #include "support/pinned_settings.h"
 #include "support/texts.h"
@@ -549,6 +550,28 @@ entry_is_due(const RpSchemaEntry *entry, Scope scope)
 	return entry_scope(entry) <= scope && !rp_roles_are_switched_off(entry->raw->stmt);
 }
 
+/*
+ * Let the one transaction of a rewind use the values that it has added to enums. Only an operator
+ * class for a pseudo-type, such as anyenum or anyarray, compares such values.
+ */
+static void
+enum_values_allow(bool *is_reindexed)
+{
+	const ListCell *cell;
+
+	foreach(cell, *is_reindexed
+					  ? NIL
+					  : rp_catalog_oids("SELECT DISTINCT indexrelid FROM pg_index"
+										" JOIN pg_class c ON c.oid = indexrelid"
+										" JOIN pg_opclass o ON o.oid = ANY (indclass)"
+										" JOIN pg_type t ON t.oid = opcintype"
+										" WHERE typtype = 'p' AND relkind = 'i' AND indisready"
+										" AND relpersistence <> 't' AND c.oid >= 16384"))
+		rp_join_reindex(lfirst_oid(cell));
+	*is_reindexed = true;
+	rp_enum_values_allow();
+}
+
 bool
 rp_join_replay(RpJoin *join, const char *difference)
 {
@@ -557,6 +580,7 @@ rp_join_replay(RpJoin *join, const char *difference)
 	ErrorData *error;
 	const char *rights;
 	Scope scope;
+	bool is_reindexed = false;
 	int nuncertain;
 	int n = 0;
 
@@ -592,12 +616,11 @@ rp_join_replay(RpJoin *join, const char *difference)
 			if (!cause_explain(error) && !may_fail &&
 				error->sqlerrcode != ERRCODE_LOCK_NOT_AVAILABLE)
 				help_expect(join);
-			if (join->rewinds && rp_join_error_lasts(error->sqlerrcode))
-				rp_rewind_require_full_resync(join,
-											  "A schema change of the group has failed here.");
 			entries_commit(join, entries, foreach_current_index(cell), rights);
 			failure_report(entry, error, difference);
 		}
+		if (join->is_one_write && IsA(entry->raw->stmt, AlterEnumStmt))
+			enum_values_allow(&is_reindexed);
 		n += !may_fail;
 	}
 	entries_commit(join, entries, list_length(entries), rights);

@@ -11,13 +11,14 @@
  *
  * No row of a user's table is read.
  *
- * Called by differences.c.
+ * Called by differences.c and replace_objects.c.
  */
 #include "postgres.h"
 
 #include "lib/stringinfo.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "utils/memutils.h"
 
 #include "join/differences/reprint.h"
 #include "join/differences/same_schema.h"
@@ -36,7 +37,9 @@ typedef struct Comparison
 {
 	const List *columns_here; /* the names of all catalog columns, sorted */
 	const List *columns_there;
-	StringInfo report;
+	int limit;         /* of `differences` */
+	List *differences; /* RpDifferingObject * */
+	StringInfo report; /* about the present object */
 } Comparison;
 
 static void objects_compare(Comparison *comparison, const List *here, const RpJoinRows *there);
@@ -50,7 +53,19 @@ static void values_report(StringInfo report, const char *name, const char *ours,
 const char *
 rp_join_schema_difference(RpJoin *join, const RpJoinRows *there)
 {
-	Comparison comparison = {NIL};
+	const List *differences = rp_join_schema_differences(join, there, MAX_DIFFERENCES);
+	StringInfo report = makeStringInfo();
+	const ListCell *cell;
+
+	foreach(cell, differences)
+		appendStringInfo(report, " %s", ((RpDifferingObject *) lfirst(cell))->sentence);
+	return report->len > 0 ? report->data + 1 : NULL;
+}
+
+List *
+rp_join_schema_differences(RpJoin *join, const RpJoinRows *there, int limit)
+{
+	Comparison comparison = {.limit = limit};
 	const List *here;
 
 	MemoryContextSwitchTo(join->memory);
@@ -68,7 +83,7 @@ rp_join_schema_difference(RpJoin *join, const RpJoinRows *there)
 	}
 	PG_END_TRY();
 	rp_join_write_commit(join);
-	return comparison.report->len > 0 ? comparison.report->data + 1 : NULL;
+	return comparison.differences;
 }
 
 static List *
@@ -77,17 +92,30 @@ facts_of(const RpJoinRows *rows, int i)
 	return i < rows->nrows ? rp_texts_split(rp_join_text(rows, i, RP_LIST_DESCRIBED_FACTS)) : NIL;
 }
 
+/* Move the report about an object to the list. */
+static void
+difference_add(Comparison *comparison, const RpSchemaObject *object, bool is_there)
+{
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(comparison->report));
+	RpDifferingObject *difference = palloc_object(RpDifferingObject);
+
+	*difference = (RpDifferingObject) {object, is_there, pstrdup(comparison->report->data + 1)};
+	comparison->differences = lappend(comparison->differences, difference);
+	resetStringInfo(comparison->report);
+	MemoryContextSwitchTo(old);
+}
+
 /* Merge the two sorted lists. Each sentence of the report begins with a blank. */
 static void
 objects_compare(Comparison *comparison, const List *here, const RpJoinRows *there)
 {
-	int found = 0;
 	int h = 1;
 	int t = 1;
 
 	comparison->columns_here = ((RpSchemaObject *) linitial(here))->facts;
 	comparison->columns_there = facts_of(there, 0);
-	while (found < MAX_DIFFERENCES && (h < list_length(here) || t < there->nrows))
+	while (list_length(comparison->differences) < comparison->limit &&
+		   (h < list_length(here) || t < there->nrows))
 	{
 		const RpSchemaObject *object = h < list_length(here) ? list_nth(here, h) : NULL;
 		const char *name = t < there->nrows ? rp_join_text(there, t, RP_LIST_DESCRIBED_NAME) : NULL;
@@ -99,7 +127,8 @@ objects_compare(Comparison *comparison, const List *here, const RpJoinRows *ther
 			appendStringInfo(comparison->report, " Only this database has %s.", object->name);
 		else if (order > 0)
 			appendStringInfo(comparison->report, " Only the sponsor has %s.", name);
-		found += order != 0 || object_differs(comparison, object, facts_of(there, t));
+		if (order != 0 || object_differs(comparison, object, facts_of(there, t)))
+			difference_add(comparison, order <= 0 ? object : NULL, order >= 0);
 		h += order <= 0;
 		t += order >= 0;
 		rp_scratch_end(scratch);

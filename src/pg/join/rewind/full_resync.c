@@ -5,9 +5,9 @@
  * replp2p._group_objects() says what goes. Excluded tables and other local objects stay. So do the
  * schemas, extensions and enums that the sponsor has, too, because local objects often need them.
  *
- * One transaction drops the objects and creates those of the sponsor. So nothing is dropped if that
- * fails, and the transaction can carry over what no sponsor has: how far this node has used its
- * share of each sequence, and its replicas of placed tables.
+ * One transaction drops the objects, creates those of the sponsor, and copies all rows. So nothing
+ * is dropped if that fails, and the transaction can carry over what no sponsor has: how far this
+ * node has used its share of each sequence, its replicas of placed tables, and its publications.
  *
  * Called by copy.c.
  */
@@ -21,12 +21,14 @@
 #include "utils/builtins.h"
 
 #include "join/rewind/full_resync.h"
+#include "join/rewind/publications.h"
 #include "join/rewind/saved_replicas.h"
 #include "join/rewind/take_back.h"
 #include "join/schema/schema.h"
 #include "schema/touched.h"
 #include "sequences/copy.h"
 #include "support/settings.h"
+#include "support/texts.h"
 #include "tables/dropped.h"
 #include "transfer/list_columns.h"
 
@@ -63,11 +65,12 @@ objects_find(const RpArg *there)
 }
 
 RpSaved
-rp_full_resync_drop(RpJoin *join)
+rp_full_resync_drop(RpJoin *join, const RpRewindCommands *commands)
 {
 	RpArg there = rp_join_column(rp_join_list(join, P2P_COPY_OBJECTS), RP_LIST_OBJECT_ADDRESS);
+	List *published = rp_publications_clear(join, commands);
 	ObjectAddresses *objects = objects_find(&there);
-	RpSaved saved = {rp_sequences_save(), rp_replicas_save()};
+	RpSaved saved = {rp_sequences_save(), rp_replicas_save(), published};
 
 	if (!rp_apply_ddl)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
@@ -178,10 +181,61 @@ rp_full_resync_statements(List *statements)
 	return statements;
 }
 
+/*
+ * Return the sponsor's version of an extension, or NULL if this server cannot install it. Servers
+ * can have different versions on purpose. But an update must count on all nodes or on none.
+ */
+static const char *
+version_choose(const RpJoinRows *facts, const char *extension, const RpRewindCommands *commands)
+{
+	for (int i = 0; i < facts->nrows; i++)
+	{
+		const char *version = rp_join_text(facts, i, RP_LIST_FACT_VERSION);
+		RpArg args[] = {rp_arg_text(extension), rp_arg_text(version)};
+
+		if (strcmp(rp_join_text(facts, i, RP_LIST_FACT_EXTENSION), extension) != 0)
+			continue;
+		if (rp_catalog_execute(
+				"SELECT FROM pg_extension WHERE extname = $1 AND extversion = $2 UNION ALL"
+				" SELECT FROM pg_available_extension_versions WHERE name = $1 AND version = $2",
+				SPI_OK_SELECT, args, lengthof(args)) > 0)
+			return version;
+		if (rp_texts_contain(rp_texts_sorted(commands->extensions), extension))
+			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					errmsg("version %s of extension \"%s\" is not installed on this server",
+						   version, extension),
+					errhint("Install the files of that version here, or update the extension on "
+							"the leader to a version that all servers have."));
+		break;
+	}
+	return NULL;
+}
+
+void
+rp_full_resync_versions_pin(RpJoin *join, List *statements, const RpRewindCommands *commands)
+{
+	const RpJoinRows *facts = rp_join_list(join, P2P_COPY_EXTENSION_FACTS);
+	const ListCell *cell;
+
+	foreach(cell, statements)
+	{
+		RpJoinStatement *statement = lfirst(cell);
+		const CreateExtensionStmt *create = (CreateExtensionStmt *) statement->tree;
+		const char *version = IsA(create, CreateExtensionStmt)
+								  ? version_choose(facts, create->extname, commands)
+								  : NULL;
+
+		if (version != NULL)
+			statement->text =
+				psprintf("%s VERSION %s", statement->text, quote_literal_cstr(version));
+	}
+}
+
 void
 rp_full_resync_restore(RpJoin *join, const RpSaved *saved)
 {
 	rp_take_back_privileges(join);
 	rp_sequences_resume(saved->sequences);
 	rp_replicas_restore(saved->replicas);
+	rp_publications_restore(saved->published);
 }

@@ -8,12 +8,15 @@
  *
  *	  begin		 Stop apply, and record which transactions the tables contain (former.c).
  *	  open		 Take a snapshot that has all these. So it has each write of this node that counts.
- *	  schema	 Take back void schema changes (take_back.c), and run the missed ones (replay.c).
- *				 If that is impossible, drop the schema, and copy everything (full_resync.c).
+ *	  schema	 Take back void schema changes, and catch up with the missed ones
+ *				 (worker/rewind_schema.c). Or else copy everything (full_resync.c).
  *	  rows		 Copy the rows that either side has changed (since.c).
  *	  pass		 Apply advances exactly to the snapshot. It applies only changes of the members and
  *				 of the turn (apply/stream.c), so these tables are not copied.
  *	  end		 The commit of the rows makes the node active. Then it leaves the state VOID.
+ *
+ * One transaction changes the schema and all rows. If the sponsor is lost, this node may be the
+ *last one with the data, and restore_group() then finds the database as it was before the rewind.
  *
  * Each attempt can use another sponsor. After a crash just before it leaves VOID, the node
  * rewinds again, and finds nothing to change.
@@ -125,31 +128,19 @@ sponsors_find(RpNode *node)
 	return sponsors;
 }
 
-/* Record the next sponsor in turn. But a copy that has begun stays with its own, if that runs. */
+/* Record the next sponsor in turn. */
 static void
 sponsor_choose(RpNode *node)
 {
 	MemoryContext caller = CurrentMemoryContext;
 	const List *sponsors = sponsors_find(node);
-	const RpSponsor *next;
-	const ListCell *cell;
 
 	if (sponsors == NIL)
 		ereport(ERROR, errcode(ERRCODE_CONNECTION_FAILURE),
 				errmsg("could not reach a member that has the tables of the group"),
 				errhint("Start one, or repair the connection."));
-	next = list_nth(sponsors, node->join->nfailures % list_length(sponsors));
 	StartTransactionCommand();
-	foreach(cell, sponsors)
-	{
-		RpArg id = rp_arg_bytes(&((RpSponsor *) lfirst(cell))->id, P2P_ID_SIZE);
-
-		if (rp_catalog_execute(
-				"SELECT FROM replp2p.local_node, replp2p.join_steps WHERE sponsor_id = $1",
-				SPI_OK_SELECT, &id, 1) > 0)
-			next = lfirst(cell);
-	}
-	rp_sponsor_record(next);
+	rp_sponsor_record(list_nth(sponsors, node->join->nfailures % list_length(sponsors)));
 	CommitTransactionCommand();
 	MemoryContextSwitchTo(caller);
 }
@@ -180,17 +171,8 @@ rp_rewind_open(RpNode *node, uint32 lock_wait_ms)
 	}
 }
 
-void
-rp_rewind_require_full_resync(RpJoin *join, const char *reason)
-{
-	ereport(LOG, errmsg("this node copies the database afresh"), errdetail_internal("%s", reason));
-	(void) rp_catalog_execute("UPDATE replp2p.local_node SET copy_differences = false",
-							  SPI_OK_UPDATE, NULL, 0);
-	join->differences = false;
-}
-
 List *
-rp_rewind_tables(const RpJoin *join, List *tables)
+rp_rewind_tables(List *tables, bool creates_missing)
 {
 	ListCell *cell;
 
@@ -201,7 +183,7 @@ rp_rewind_tables(const RpJoin *join, List *tables)
 
 		if (OidIsValid(here) && rp_table_is_excluded(here))
 			table->excluded = true;
-		else if (!OidIsValid(here) && join->differences)
+		else if (!OidIsValid(here) && !creates_missing)
 			tables = foreach_delete_current(tables, cell);
 		else if (OidIsValid(here) && (table->excluded || (table->aside && !table->placed)))
 			ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

@@ -15,14 +15,10 @@ void rp_rewind_begin(RpNode *node);
 /* Begin an attempt: choose a sponsor, and take a snapshot there. ERROR if no member can serve. */
 RpJoin *rp_rewind_open(RpNode *node, uint32 lock_wait_ms);
 /*
- * Let this attempt and all later ones copy the whole database. `reason` is a sentence. In a write.
- */
-void rp_rewind_require_full_resync(RpJoin *join, const char *reason);
-/*
  * Adapt the sponsor's RpJoinTable * to the tables that only one of the nodes replicates. ERROR if
  * the sponsor lacks rows that this node needs. In a write.
  */
-List *rp_rewind_tables(const RpJoin *join, List *tables);
+List *rp_rewind_tables(List *tables, bool creates_missing);
 
 /* Let apply pass over the transactions that the snapshot has. */
 void rp_rewind_pass(const RpJoin *join);

@@ -4,9 +4,9 @@
  *
  * A command can be taken back if it has destroyed nothing, or only what the rewind copies anyway.
  * That is done for the kinds that applications run without a migration, and for added columns.
- * After any other command, the node does a full resync, which is always right.
+ * After any other command, the node compares its schema with the sponsor's instead.
  *
- * Called by copy.c, before replay.c runs the commands that the node has missed.
+ * Called by worker/rewind_schema.c, before replay.c runs the commands that the node has missed.
  */
 #include "postgres.h"
 
@@ -15,20 +15,14 @@
 #include "utils/lsyscache.h"
 
 #include "join/rewind/layouts.h"
-#include "join/rewind/rewind.h"
 #include "join/rewind/take_back.h"
 #include "join/schema/schema.h"
 #include "join/schema/views.h"
-#include "join/write.h"
 #include "query/acl.h"
 #include "query/pinned_name.h"
 #include "schema/entry.h"
 #include "schema/run/adapt.h"
-#include "schema/run/seen.h"
-#include "support/attempt.h"
-#include "tables/replicated.h"
 #include "transfer/list_columns.h"
-#include "versions/log_pass.h"
 
 typedef enum Remedy
 {
@@ -73,6 +67,8 @@ remedy_of(const RpSchemaEntry *entry)
 		case T_DropRoleStmt:
 		case T_AlterDatabaseSetStmt:
 			return REMEDY_COPIED;
+		case T_AlterOwnerStmt:
+			return rp_command_is_about_database(statement) ? REMEDY_COPIED : REMEDY_NONE;
 		case T_GrantStmt:
 			return REMEDY_PRIVILEGES;
 		case T_RefreshMatViewStmt:
@@ -152,13 +148,18 @@ entry_undo(const RpSchemaEntry *entry)
 	return true;
 }
 
-/* Callback of rp_attempt_if(): take back commands, the last one first. */
-static void
-entries_undo(void *entries)
+void
+rp_take_back_commands(const RpRewindCommands *commands)
 {
+	RpArg xids = rp_arg_text(commands->void_xids);
+	const List *entries = rp_schema_entries_find(
+		"SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log"
+		" JOIN replp2p.local_node ON author_id = node_id"
+		" WHERE xid = ANY ($1::bigint[]) ORDER BY logical_time DESC, number DESC",
+		&xids, 1);
 	const ListCell *cell;
 
-	foreach(cell, (List *) entries)
+	foreach(cell, entries)
 	{
 		RpSchemaEntry *entry = lfirst(cell);
 		RpArg args[] = {RP_SCHEMA_ENTRY_ARGS(entry)};
@@ -173,66 +174,6 @@ entries_undo(void *entries)
 		(void) rp_catalog_execute("DELETE FROM replp2p.schema_log" RP_SCHEMA_ENTRY_WHERE,
 								  SPI_OK_DELETE, args, lengthof(args));
 	}
-}
-
-/* Callback of rp_log_pass_void(): append the xid of a schema change to the text of an array. */
-static bool
-xid_append(const RpPassItem *item, void *xids)
-{
-	if (item->tag == P2P_TAG_INSERT &&
-		rp_pass_relid(item->table) == rp_catalog_table(RP_SCHEMA_LOG))
-		appendStringInfo(xids, "," UINT64_FORMAT, item->xid);
-	return true;
-}
-
-/* Return whether the sponsor's list has lost a command that follows the last one here. */
-static bool
-commands_are_forgotten(RpJoin *join)
-{
-	const RpJoinRows *rows = rp_join_list(join, P2P_COPY_SCHEMA_CHANGES);
-	RpArg entries = rp_join_column(rows, RP_LIST_CHANGE_ROW);
-
-	return rows->nrows >= RP_KEPT_COMMANDS &&
-		   rp_catalog_execute("SELECT FROM replp2p._sent_commands($1), (SELECT coalesce("
-							  " max(logical_time), 0) FROM replp2p.schema_log) l (here)"
-							  " WHERE logical_time > here GROUP BY here"
-							  " HAVING count(DISTINCT logical_time) < max(logical_time) - here",
-							  SPI_OK_SELECT, &entries, 1) > 0;
-}
-
-/* Take back all void commands. Returns a sentence if the database must be copied instead. */
-static const char *
-commands_undo(RpJoin *join)
-{
-	StringInfo xids = makeStringInfo();
-	const ErrorData *error;
-	RpArg arg;
-
-	if (!rp_own_voids_visit(join->node, xid_append, xids))
-		return "The change log lacks void transactions.";
-	arg = rp_arg_text(psprintf("{0%s}", xids->data));
-	error =
-		rp_attempt_if(entries_undo,
-					  rp_schema_entries_find(
-						  "SELECT author_id, author_epoch, xid, number FROM replp2p.schema_log"
-						  " JOIN replp2p.local_node ON author_id = node_id"
-						  " WHERE xid = ANY ($1::bigint[]) ORDER BY logical_time DESC, number DESC",
-						  &arg, 1),
-					  rp_error_is_lasting);
-	if (error != NULL)
-		return psprintf("A void schema change cannot be taken back: %s.", error->message);
-	return commands_are_forgotten(join) ? "The sponsor has forgotten schema changes." : NULL;
-}
-
-void
-rp_take_back_commands(RpJoin *join)
-{
-	const char *reason;
-
-	rp_join_write_begin(join);
-	if ((reason = commands_undo(join)) != NULL)
-		rp_rewind_require_full_resync(join, reason);
-	rp_join_write_commit(join);
 }
 
 void

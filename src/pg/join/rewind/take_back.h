@@ -7,14 +7,13 @@
 
 #include "postgres.h"
 
-#include "transfer/donor_session.h"
+#include "join/rewind/commands.h"
 
 /*
- * Give this database the schema after its last chosen command, except for roles and privileges. If
- * that is impossible, or the sponsor has forgotten the next command, call
- * rp_rewind_require_full_resync().
+ * Give this database the schema after its last chosen command, except for roles and privileges.
+ * ERROR if that is impossible. In a write.
  */
-void rp_take_back_commands(RpJoin *join);
+void rp_take_back_commands(const RpRewindCommands *commands);
 
 /* Give each object that the sponsor has, too, the privileges that it has there. In a write. */
 void rp_take_back_privileges(RpJoin *join);

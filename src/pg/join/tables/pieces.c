@@ -226,7 +226,8 @@ static void
 pieces_copy_all(RpJoin *join, int64 left)
 {
 	Assert(ncopiers == 0);
-	for (int i = 1; i < rp_join_workers && i < left; i++)
+	/* a copier could not see the tables of an open transaction */
+	for (int i = 1; i < rp_join_workers && i < left && !join->is_one_write; i++)
 	{
 		if (!copier_start(join->node))
 			break;

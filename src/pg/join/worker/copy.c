@@ -26,6 +26,8 @@
  * If the database has the tables already, and most of their rows, differences.c replaces all phases
  * but the last.
  *
+ * A rewind does all that in one transaction, because it drops tables that have rows.
+ *
  * A relay node copies no schema and no rows. It has only the last transaction, which copies the
  * members and the conflict handlers.
  *
@@ -66,9 +68,9 @@
 #include "join/differences/differences.h"
 #include "join/plan/plan.h"
 #include "join/progress.h"
+#include "join/rewind/database.h"
 #include "join/rewind/full_resync.h"
 #include "join/rewind/rewind.h"
-#include "join/rewind/take_back.h"
 #include "join/schema/guard.h"
 #include "join/schema/operators.h"
 #include "join/schema/rights.h"
@@ -82,6 +84,7 @@
 #include "join/tables/pieces.h"
 #include "join/tables/renew.h"
 #include "join/worker/copy.h"
+#include "join/worker/rewind_schema.h"
 #include "join/write.h"
 #include "membership/join_undo.h"
 #include "membership/members.h"
@@ -108,7 +111,9 @@ typedef struct Described
 	/* NIL or NULL unless everything is copied */
 	List *tables; /* RpJoinTable * */
 	const RpJoinRows *comparisons;
-	List *operators; /* rp_join_operators() */
+	List *operators;                  /* rp_join_operators() */
+	const RpRewindCommands *commands; /* of a rewind */
+	bool keeps_sequences;             /* a rewind has replaced none by the sponsor's */
 } Described;
 
 static const char *schema_copy(RpJoin *join, Described *described);
@@ -122,6 +127,25 @@ statements_of(const RpJoin *join, const char *script)
 	List *statements = rp_join_statements(script);
 
 	return join->rewinds ? rp_full_resync_statements(statements) : statements;
+}
+
+/* Rewind, unless the whole database must be copied. Returns whether the rewind is complete. */
+static bool
+changes_rewind(RpJoin *join, Described *described)
+{
+	RpRewindSchema schema = {.join = join, .rights = described->rights};
+
+	rp_join_write_begin(join);
+	schema.commands = described->commands = rp_rewind_commands(join);
+	rp_take_back_database(join, schema.commands);
+	rp_join_write_commit(join);
+	/* 0.1.0 can have begun a copy of the whole database */
+	join->differences = join->differences && rp_rewind_schema_match(&schema);
+	if (!join->differences)
+		return false;
+	described->keeps_sequences = !schema.has_replaced;
+	copy_complete(join, rp_join_changes_copy(join, schema.tables), described);
+	return true;
 }
 
 void
@@ -138,17 +162,17 @@ rp_join_copy(RpJoin *join)
 	}
 	/* before the dump, which fails if names have changed since the snapshot */
 	described.rights = rp_join_list(join, P2P_COPY_RIGHTS);
-	if (join->rewinds && join->differences)
-		rp_take_back_commands(join);
+	if (join->rewinds && changes_rewind(join, &described))
+		return;
 	if (join->differences)
 	{
-		copy_complete(join,
-					  join->rewinds ? rp_join_changes_copy(join) : rp_join_differences_copy(join),
-					  &described);
+		copy_complete(join, rp_join_differences_copy(join), &described);
 		return;
 	}
 	rp_join_roles_copy(join);
 	rp_join_owners_check(join);
+	if (join->rewinds)
+		rp_join_one_write_begin(join);
 	post_data = schema_copy(join, &described);
 	rp_join_phase_set(join->node, "data", NULL);
 	do
@@ -224,13 +248,17 @@ schema_create(RpJoin *join, const Described *described, const char *script, cons
 	const RpJoinRows *orders = rp_join_list(join, P2P_COPY_COLUMN_ORDERS);
 	RpSaved saved = {0};
 	Snapshot before;
+	List *statements;
 
 	rp_join_write_begin(join);
 	before = RegisterSnapshot(GetLatestSnapshot());
 	if (join->rewinds)
-		saved = rp_full_resync_drop(join);
+		saved = rp_full_resync_drop(join, described->commands);
 	rp_join_extension_rows_check(described->tables);
-	rp_join_execute(statements_of(join, script), described->operators, orders, described->rights);
+	statements = statements_of(join, script);
+	if (join->rewinds)
+		rp_full_resync_versions_pin(join, statements, described->commands);
+	rp_join_execute(statements, described->operators, orders, described->rights);
 	rp_join_rights_take(described->rights);
 	rp_join_extensions_compare(join);
 	rp_join_comparisons_check(described->comparisons, false);
@@ -244,8 +272,6 @@ schema_create(RpJoin *join, const Described *described, const char *script, cons
 	rp_join_plan_make(join, hash, described->tables);
 	rp_join_extension_rows_copy(join, described->tables, true);
 	rp_join_write_commit(join);
-	if (join->rewinds)
-		rp_join_errors_forget(join->node);
 }
 
 /*
@@ -273,7 +299,7 @@ schema_copy(RpJoin *join, Described *described)
 
 	rp_join_write_begin(join);
 	if (join->rewinds)
-		tables = described->tables = rp_rewind_tables(join, tables);
+		tables = described->tables = rp_rewind_tables(tables, true);
 	fits = rp_join_plan_fits(hash);
 	if (fits)
 	{
@@ -393,7 +419,7 @@ rewind_commit(RpJoin *join)
 	rp_node_set_status(join->node, RP_NODE_ACTIVE);
 	ForceSyncCommit();
 	RP_CRASH_POINT("rewind_before_commit");
-	rp_join_write_commit(join);
+	rp_join_one_write_commit(join);
 	RP_CRASH_POINT("rewind_after_commit");
 }
 
@@ -421,7 +447,7 @@ copy_complete(RpJoin *join, List *statements, const Described *described)
 		rp_join_rights_take(described->rights);
 	rp_join_views_copy(join, statements);
 	rp_join_own_tables_complete(join);
-	rp_numbers_use(!(join->rewinds && join->differences));
+	rp_numbers_use(!described->keeps_sequences);
 	rp_join_plan_forget();
 	rp_join_roles_keep();
 	if (!join->rewinds)
