@@ -32,6 +32,13 @@
 #include "tables/dropped.h"
 #include "transfer/list_columns.h"
 
+/* replp2p._group_objects() misses a transform or a language that needs only built-in functions. */
+static const char going_sql[] =
+	"SELECT * FROM replp2p._group_objects($1) UNION SELECT *, '' FROM ("
+	" SELECT tableoid, oid FROM pg_transform UNION SELECT tableoid, oid FROM pg_language"
+	" EXCEPT SELECT classid, objid FROM pg_depend EXCEPT TABLE replp2p.local_objects) o"
+	" WHERE oid >= 16384";
+
 /* Return the objects that go. `there` has those of the sponsor. */
 static ObjectAddresses *
 objects_find(const RpArg *there)
@@ -42,8 +49,7 @@ objects_find(const RpArg *there)
 	uint64 n;
 
 	rp_catalog_open(&catalog);
-	n = rp_catalog_run("SELECT DISTINCT * FROM replp2p._group_objects($1)", SPI_OK_SELECT, there,
-					   1);
+	n = rp_catalog_run(going_sql, SPI_OK_SELECT, there, 1);
 	for (uint64 i = 0; i < n; i++)
 	{
 		ObjectAddress object = {DatumGetObjectId(rp_column(i, 1)),
