@@ -138,8 +138,8 @@ cases([],
 		my $version = q{SELECT extversion FROM pg_extension WHERE extname = 'pg_freespacemap'};
 
 		# No server can install 1.0 any more, but each can update from it.
-		$g->ddl(q{CREATE EXTENSION pg_freespacemap VERSION '1.1'});
-		$g->ddl_alone($_, q{UPDATE pg_extension SET extversion = '1.0' WHERE extname = 'pg_freespacemap'}) foreach $g->names;
+		$g->ddl_alone($_, q{CREATE EXTENSION pg_freespacemap VERSION '1.1';
+			UPDATE pg_extension SET extversion = '1.0' WHERE extname = 'pg_freespacemap'}) foreach $g->names;
 		my $leader = void_commit($g, 'a', 'ALTER EXTENSION pg_freespacemap UPDATE');
 		$g->node('a')->start;
 		ok($g->wait_until(sub { $g->findings('a', 'leader') =~ /version 1.0 of extension "pg_freespacemap" is not installed/ }), 'health() says why');

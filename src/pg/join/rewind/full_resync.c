@@ -70,18 +70,32 @@ objects_find(const RpArg *there)
 	return objects;
 }
 
+/* An extension that a command of the group has updated is not local, even if it once was. */
+static void
+extensions_share(const RpRewindCommands *commands)
+{
+	RpArg names = rp_arg_text(rp_texts_join(commands->extensions));
+
+	(void) rp_catalog_execute(
+		"DELETE FROM replp2p.local_objects WHERE (class, object) IN"
+		" (SELECT tableoid, oid FROM pg_extension WHERE extname = ANY ($1::name[]))",
+		SPI_OK_DELETE, &names, 1);
+}
+
 RpSaved
 rp_full_resync_drop(RpJoin *join, const RpRewindCommands *commands)
 {
 	RpArg there = rp_join_column(rp_join_list(join, P2P_COPY_OBJECTS), RP_LIST_OBJECT_ADDRESS);
 	List *published = rp_publications_clear(join, commands);
-	ObjectAddresses *objects = objects_find(&there);
+	ObjectAddresses *objects;
 	RpSaved saved = {rp_sequences_save(), rp_replicas_save(), published};
 
 	if (!rp_apply_ddl)
 		ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				errmsg("cannot copy the database afresh while replp2p.apply_ddl is off"),
 				errhint("Turn the setting on until this node is ready."));
+	extensions_share(commands);
+	objects = objects_find(&there);
 	performMultipleDeletions(objects, DROP_CASCADE,
 							 PERFORM_DELETION_INTERNAL | PERFORM_DELETION_QUIETLY);
 	CommandCounterIncrement();
