@@ -88,6 +88,20 @@ cases([qw(a b)], { schema => $schema },
 		is($g->seq('a'), $seq, 'closes nothing');
 	},
 
+	'A gate that is terminated leaves no lock behind' => sub {
+		my ($g) = @_;
+		my $session = session($g, 'a');
+		my $locks = q{pg_locks WHERE relation = 'account'::regclass AND mode = 'ShareLock'};
+
+		settled($g);
+		said($session, "BEGIN; $add");
+		$g->eventually('b', "SELECT count(*) = 1 FROM $locks") or die 'the table is not closed';
+		$g->sql('b', "SELECT pg_terminate_backend(pid, 60000) FROM $locks");
+		said($session, 'COMMIT');
+		$g->sync;
+		ok($g->eventually('b', "SELECT count(*) = 0 FROM $locks"), 'the table can be written again');
+	},
+
 	'A table of this turn is closed only if another node has written it' => sub {
 		my ($g) = @_;
 		my $session = session($g, 'a');

@@ -35,6 +35,7 @@
 #include "node/workers/reload.h"
 #include "node/workers/worker.h"
 #include "query/old_blockers.h"
+#include "server/callbacks.h"
 #include "server/compat_settings.h"
 #include "server/setting_records.h"
 #include "support/attempt.h"
@@ -198,6 +199,17 @@ settings_detach(const char *first, const char *second)
 	rp_setting_detach(second);
 }
 
+/*
+ * Exit callback. The server releases a session's locks on tables only by the abort of a
+ * transaction. If a worker exits between two transactions, its locks would stay until the next
+ * restart.
+ */
+static void
+session_locks_release(int code, Datum arg)
+{
+	LockReleaseAll(DEFAULT_LOCKMETHOD, true);
+}
+
 /* Connect to a database, override the settings, and set application_name for pg_stat_activity. */
 static void
 worker_connect(Oid dboid, uint32 flags, const char *role)
@@ -207,6 +219,7 @@ worker_connect(Oid dboid, uint32 flags, const char *role)
 	/* the owner of the database can store these, too; only the folder rights changes the user */
 	settings_detach("role", "session_authorization");
 	BackgroundWorkerInitializeConnectionByOid(dboid, InvalidOid, flags);
+	rp_on_exit(session_locks_release, 0);
 	rp_settings_pin();
 	for (size_t i = 0; i < lengthof(pinned_settings); i++)
 		SetConfigOption(pinned_settings[i].name, pinned_settings[i].value, PGC_SUSET,

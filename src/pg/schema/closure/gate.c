@@ -30,6 +30,7 @@
 #include "query/blocking.h"
 #include "schema/closure/closed_tables.h"
 #include "schema/closure/gate.h"
+#include "server/callbacks.h"
 #include "server/lock_queue.h"
 #include "support/attempt.h"
 #include "support/monotonic.h"
@@ -46,6 +47,7 @@
 #define MAX_CHAIN 4
 
 static List *held = NIL; /* the tables that the gate has locked; in TopMemoryContext */
+static BackgroundWorkerHandle *gate = NULL; /* in the apply worker */
 
 static bool gate_step(RpNode *node);
 static bool apply_is_stuck(RpNode *node);
@@ -181,10 +183,22 @@ rp_closure_gate_notify(RpNode *node)
 	ConditionVariableBroadcast(&node->closure->changed_cv);
 }
 
+/*
+ * Exit callback of apply. The server expects the leader of a lock group to exit last, as in a
+ * parallel query.
+ */
+static void
+gate_end(int code, Datum arg)
+{
+	if (gate == NULL)
+		return;
+	TerminateBackgroundWorker(gate);
+	(void) WaitForBackgroundWorkerShutdown(gate);
+}
+
 bool
 rp_closure_gate_is_ready(RpNode *node)
 {
-	static BackgroundWorkerHandle *gate = NULL;
 	pid_t pid;
 
 	if (gate != NULL && GetBackgroundWorkerPid(gate, &pid) != BGWH_STOPPED)
@@ -195,6 +209,7 @@ rp_closure_gate_is_ready(RpNode *node)
 	gate = NULL;
 	node->closure->apply_is_stuck = false;
 	BecomeLockGroupLeader();
+	rp_before_exit(gate_end, 0);
 	if (!rp_worker_start(node->dboid, "gate", "rp_closure_gate_main", MyProcPid, &gate))
 		rp_worker_slot_warn("gate");
 	rp_worker_wake(node, RP_WORKER_GOSSIP);
